@@ -88,7 +88,7 @@ function readMerged(sources: readonly PropertySource[], variables: Variables): N
       `Cannot set authorizer.class.name: found '${authorizer}', but this version has no authorizer, and would let everybody do everything`,
     )
   }
-  // It is opened last, but a mistake in it must be known before anything is written.
+  // HTTP opens later, but a mistake in it must be known before anything is written.
   httpAddress(settings)
   const logDirs = [
     ...new Set((settings.get('log.dirs') ?? settings.get('log.dir')).map((dir) => resolve(dir))),

@@ -2,7 +2,7 @@
  * The composition root: configuration in, running node out. Everything is built here and in `start-broker.ts`, in this order, and nowhere else:
  *
  *     configuration → identity → log dirs → metadata quorum → controller → controller's listener
- *       → partitions, groups → brokers' listeners → registration → unfenced → serving
+ *       → HTTP → partitions, groups → brokers' listeners → registration → unfenced → serving
  *
  * A node has the role of a controller, of a broker, or both. A single node is a quorum of one and a cluster of one, on the code path of a larger one.
  */
@@ -36,6 +36,7 @@ import { openBufferPool } from './spare-buffers.ts'
 import { startBroker } from './start-broker.ts'
 import { Teardown } from './teardown.ts'
 import { TopicPolicies } from './topic-policies.ts'
+import { reportWhileWaiting, waitingReason } from './waiting.ts'
 
 /**
  * Starts a node; resolves when it serves clients, or, as a controller alone, knows the metadata.
@@ -94,16 +95,23 @@ async function assemble(
   const { identity, quorum, logs } = core
   const access = openClusterAccess(core)
   registerAsController(core, access)
-  const started = config.isBroker ? startBroker(core, access) : quorum.whenCaughtUp().then(() => [])
-  const kafka = await unlessFailed(started, Promise.race([failed.promise, refusal]))
-  core.server.serve()
-  const startedInMs = io.clock.monotonicMs() - startedMs
 
-  let isStopping = false
-  const isAlive = (): boolean =>
-    !isStopping && quorum.failure === null && logs.dirs.some(({ failure }) => failure === null)
-  const http = await openHttp(core, events, isAlive)
+  let phase: 'starting' | 'serving' | 'stopping' = 'starting'
+  const whyNotReady = (): string | null => {
+    if (phase === 'starting') return waitingReason(core)
+    const isSound = quorum.failure === null && logs.dirs.some(({ failure }) => failure === null)
+    return phase === 'serving' && isSound ? null : 'stopping, or its log directories failed'
+  }
+  // HTTP opens before the node waits for its peers, so that an orchestrator does not kill it meanwhile.
+  const http = await openHttp(core, events, whyNotReady)
   teardown.push(() => http?.close())
+
+  const started = config.isBroker ? startBroker(core, access) : quorum.whenCaughtUp().then(() => [])
+  const settled = unlessFailed(started, Promise.race([failed.promise, refusal]))
+  const kafka = await reportWhileWaiting(io, () => waitingReason(core), settled)
+  core.server.serve()
+  phase = 'serving'
+  const startedInMs = io.clock.monotonicMs() - startedMs
   return {
     ...identity,
     kafka,
@@ -112,7 +120,7 @@ async function assemble(
     startedInMs,
     failed: failed.promise,
     async stop() {
-      isStopping = true
+      phase = 'stopping'
       await teardown.run()
     },
   }
@@ -263,14 +271,14 @@ async function openControllerListeners(
 async function openHttp(
   core: NodeCore,
   events: EventLog,
-  isAlive: () => boolean,
+  whyNotReady: () => string | null,
 ): Promise<HttpServer | null> {
   const { io, config } = core
   const address = httpAddress(config.settings)
   if (address === null) return null
   const health = (): { isReady: boolean; reason: string | null } => {
-    const isReady = isAlive()
-    return { isReady, reason: isReady ? null : 'stopping, or its log directories failed' }
+    const reason = whyNotReady()
+    return { isReady: reason === null, reason }
   }
   return serveHttp(address, async () => {
     const { adminHttp } = await loadAdminHttp()

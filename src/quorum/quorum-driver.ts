@@ -157,6 +157,13 @@ export class Quorum {
   get kraftVersion(): number {
     return this.#state.kraftVersion
   }
+  /** True when the leader's high watermark is known and the listener has everything below it. */
+  get isCaughtUp(): boolean {
+    const { role } = this.#state
+    const known =
+      role.name === 'follower' ? role.leaderHighWatermark : leaderHighWatermark(this.#state)
+    return known !== null && this.#delivery.offset >= known
+  }
   /** Why nothing works any more; null while all is well. */
   get failure(): QuorumError | null {
     return this.#failure
@@ -209,7 +216,7 @@ export class Quorum {
   /** Resolves when a high watermark is known and the listener has everything below it. Rejects with QuorumError. */
   whenCaughtUp(): Promise<void> {
     if (this.#failure !== null) return Promise.reject(this.#failure)
-    if (this.#isCaughtUp()) return Promise.resolve()
+    if (this.isCaughtUp) return Promise.resolve()
     return new Promise((resolve, reject) => this.#catchingUp.push({ resolve, reject }))
   }
 
@@ -355,15 +362,8 @@ export class Quorum {
     this.#wakeCaughtUp()
   }
 
-  #isCaughtUp(): boolean {
-    const { role } = this.#state
-    const known =
-      role.name === 'follower' ? role.leaderHighWatermark : leaderHighWatermark(this.#state)
-    return known !== null && this.#delivery.offset >= known
-  }
-
   #wakeCaughtUp(): void {
-    if (this.#catchingUp.length === 0 || !this.#isCaughtUp()) return
+    if (this.#catchingUp.length === 0 || !this.isCaughtUp) return
     for (const { resolve } of this.#catchingUp.splice(0)) resolve()
   }
 
