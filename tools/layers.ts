@@ -21,6 +21,8 @@ const MAY_IMPORT: ReadonlyArray<readonly [room: string, may: readonly string[] |
   ['controller', ['base', 'io', 'wire', 'metadata', 'protocol', 'quorum']],
   ['replication', ['base', 'io', 'records', 'log', 'metadata', 'protocol', 'rpc']],
   ['coordinators', ['base', 'io', 'wire', 'records', 'metadata', 'protocol', 'replication', 'log']],
+  ['client', ['base', 'io', 'wire', 'records', 'protocol', 'rpc', 'metadata']],
+  ['durability', ['base', 'replication', 'client']],
   ['server', '*'],
   ['node', '*'],
   ['cli', '*'],

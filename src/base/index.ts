@@ -11,6 +11,7 @@ export {
   writeInt64,
 } from './int64.ts'
 export { Prng } from './prng.ts'
+export { formatSize, isoTime } from './readable.ts'
 export {
   isUuid,
   METADATA_TOPIC_ID,

@@ -1,7 +1,7 @@
 /** What `config set`, `config delete` and `topic alter` have in common. */
-import { alterConfigs, targetText } from './client/configs.ts'
-import type { ConfigChange, ConfigTarget } from './client/configs.ts'
-import type { ClusterClient } from './client/cluster-client.ts'
+import { alterConfigs, targetText } from '../client/admin/index.ts'
+import type { ConfigChange, ConfigTarget } from '../client/admin/index.ts'
+import type { ClusterClient } from '../client/index.ts'
 import { printJson, printText } from './command-kit.ts'
 import type { Format } from './command-kit.ts'
 import { UsageError } from './failure.ts'

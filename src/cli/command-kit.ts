@@ -1,16 +1,15 @@
 /** What commands share: options, the client, and how they print. */
 import { InvalidArgumentError, Option } from 'commander'
 import type { Command } from 'commander'
-import { nodeIo } from '../io/index.ts'
-import { parseBootstrap } from './client/address.ts'
-import type { Address } from './client/address.ts'
-import { ClusterClient } from './client/cluster-client.ts'
+import { ClusterClient, parseBootstrap } from '../client/index.ts'
+import type { Address } from '../client/index.ts'
+import type { OffsetSpec } from '../client/offsets/index.ts'
+import { nodeFetchJson, nodeIo } from '../io/index.ts'
 import { exitCodes, failureAsJson, UsageError } from './failure.ts'
 import { chooseBootstrap, contextFiles } from './profile.ts'
 import { parseDuration } from './text/duration.ts'
-import type { OffsetSpec } from './text/offset-spec.ts'
-import { isoTime } from './text/time.ts'
 import type { Column } from './text/table.ts'
+import { isoTime } from './text/time.ts'
 
 export interface ClusterOptions {
   readonly bootstrap?: string
@@ -31,6 +30,7 @@ export interface HttpOptions {
 export type CommonOptions = ClusterOptions & FormatOptions
 
 const TIMEOUT_DEFAULT_MS = 10_000
+const HOUR_MS = 3_600_000
 
 /** Adds the options by which a cluster is chosen. */
 export function withCluster(command: Command): Command {
@@ -82,10 +82,11 @@ export function examples(...lines: readonly string[]): string {
   return `\nExamples:\n${lines.map((line) => `  $ ${line}\n`).join('')}`
 }
 
-export function makeClient(options: ClusterOptions): ClusterClient {
+function makeClient(options: ClusterOptions): ClusterClient {
   const files = (): ReturnType<typeof contextFiles> => contextFiles(process.cwd(), process.env)
   const bootstrap = chooseBootstrap(options, process.env, files)
-  return new ClusterClient(nodeIo(), addressesOf(bootstrap), options.timeout)
+  const io = { ...nodeIo(), fetchJson: nodeFetchJson }
+  return new ClusterClient(io, addressesOf(bootstrap), options.timeout, 'highwater-cli')
 }
 
 function addressesOf(bootstrap: string): ReturnType<typeof parseBootstrap> {
@@ -102,10 +103,13 @@ export async function useClient<T>(
   body: (client: ClusterClient) => Promise<T>,
 ): Promise<T> {
   const client = makeClient(options)
+  // The client's timers do not keep the process alive, and between retries no socket may be open.
+  const keepAlive = setInterval(() => {}, HOUR_MS)
   try {
     return await body(client)
   } finally {
     await client.close()
+    clearInterval(keepAlive)
   }
 }
 
@@ -180,11 +184,6 @@ export function countArgument(min: number): (text: string) => number {
     if (!(value >= min)) throw new InvalidArgumentError(`It must be a whole number from ${min} on.`)
     return value
   }
-}
-
-/** For options that may be repeated. */
-export function collect(value: string, previous: readonly string[] | undefined): readonly string[] {
-  return [...(previous ?? []), value]
 }
 
 /** Partition numbers: `0,3,5-7`. */

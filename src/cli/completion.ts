@@ -4,10 +4,9 @@
  */
 import tab from '@bomb.sh/tab/commander'
 import type { Command } from 'commander'
-import { makeClient } from './command-kit.ts'
-import { listBrokers } from './client/brokers.ts'
-import { listGroups } from './client/groups.ts'
-import type { ClusterClient } from './client/cluster-client.ts'
+import { listBrokers, listGroups } from '../client/admin/index.ts'
+import type { ClusterClient } from '../client/index.ts'
+import { useClient } from './command-kit.ts'
 import { commands } from './commands/index.ts'
 
 /** A tab that hangs is worse than one without names. */
@@ -70,14 +69,12 @@ function wantedNames(words: readonly string[]): Kind | null {
 async function namesOf(kind: Kind, words: readonly string[]): Promise<string[]> {
   const option = words.findIndex((word) => word === '-b' || word === '--bootstrap')
   const bootstrap = option < 0 ? undefined : words[option + 1]
-  const client = makeClient({ timeout: ASK_MS, ...(bootstrap !== undefined && { bootstrap }) })
+  const options = { timeout: ASK_MS, ...(bootstrap !== undefined && { bootstrap }) }
   try {
-    return await ASK[kind](client)
+    return await useClient(options, ASK[kind])
   } catch {
     // Nothing to tell: an error would be printed into the line that is being typed.
     return []
-  } finally {
-    await client.close()
   }
 }
 

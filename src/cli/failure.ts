@@ -9,6 +9,7 @@ export class UsageError extends Error {
 
 /** Errors that users cause or meet: their message says all there is to say. All others are bugs and show their stack. */
 const EXPECTED = new Set([
+  'ArgumentError',
   'ConfigError',
   'DamagedBatchError',
   'DiskError',
@@ -26,8 +27,10 @@ const EXPECTED = new Set([
   'WireError',
 ])
 
+const USAGE = new Set(['ArgumentError', 'ConfigError', 'UsageError'])
+
 function isUsage(error: unknown): boolean {
-  return error instanceof Error && (error.name === 'UsageError' || error.name === 'ConfigError')
+  return error instanceof Error && USAGE.has(error.name)
 }
 
 /** Prints the error for a person; returns the exit code. */

@@ -27,11 +27,3 @@ export function stopForClosedPipe(): boolean {
   controller?.abort()
   return controller !== null
 }
-
-/** Resolves when the signal comes. */
-export function aborted(signal: AbortSignal): Promise<void> {
-  if (signal.aborted) return Promise.resolve()
-  return new Promise((resolve) => {
-    signal.addEventListener('abort', () => resolve(), { once: true })
-  })
-}

@@ -1,12 +1,6 @@
 import { InvalidArgumentError } from 'commander'
+import type { TopicSelection } from '../client/index.ts'
 import { partitionsArgument } from './command-kit.ts'
-
-/** A topic, or some of its partitions. */
-export interface TopicSelection {
-  readonly topic: string
-  /** Null: all. */
-  readonly partitions: readonly number[] | null
-}
 
 /** For a repeated option: `orders`, `orders:0,3,5-7`. */
 export function topicSelection(

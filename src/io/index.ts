@@ -2,6 +2,7 @@ export type { Clock, Timer } from './clock.ts'
 export { DiskError } from './disk.ts'
 export type { DirectoryEntry, Disk, DiskErrorCode, DiskFile, FileStat, OpenMode } from './disk.ts'
 export type { Entropy } from './entropy.ts'
+export type { FetchJson } from './fetch-json.ts'
 export type { Io } from './io.ts'
 export { LogLimiter } from './log-limiter.ts'
 export { MetricRegistry } from './metric-registry.ts'
@@ -23,6 +24,7 @@ export {
   nodeClock,
   nodeDisk,
   nodeEntropy,
+  nodeFetchJson,
   nodeIo,
   openFilesMax,
   returnMemoryWhenIdle,

@@ -1,8 +1,8 @@
 /** What a node tells about itself over HTTP. */
 import manifest from '../../package.json' with { type: 'json' }
+import type { NodeReport, ReplicaDurability } from '../client/http/index.ts'
 import { openFilesMax } from '../io/index.ts'
 import { logDirDurability, replicaDurability } from '../server/index.ts'
-import type { NodeReport, ReplicaDurability } from '../server/index.ts'
 import type { NodeCore } from './node-core.ts'
 
 export function nodeReport({ io, identity, logs }: NodeCore): NodeReport {

@@ -3,8 +3,8 @@
  * open, so that it costs no start-up time.
  */
 import { Hono } from 'hono'
+import type { NodeReport, ReplicaDurability } from '../client/http/index.ts'
 import type { Clock, Metrics } from '../io/index.ts'
-import type { LogDirDurability, ReplicaDurability } from './durability.ts'
 import { metricsLines } from './metrics-text.ts'
 
 export interface NodeHealth {
@@ -12,20 +12,6 @@ export interface NodeHealth {
   readonly isReady: boolean
   /** Why not; null when it is. */
   readonly reason: string | null
-}
-
-/** Which node answers, how it runs, and how its log dirs are. */
-export interface NodeReport {
-  readonly clusterId: string
-  readonly nodeId: number
-  /** Of this package. */
-  readonly version: string
-  readonly nodeVersion: string
-  /** Time of day here: milliseconds since 1970. */
-  readonly nowMs: number
-  /** Null: the system does not say. */
-  readonly openFilesMax: number | null
-  readonly logDirs: readonly LogDirDurability[]
 }
 
 /** What the application shows. */

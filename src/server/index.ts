@@ -1,9 +1,7 @@
 import type * as AdminHttp from './admin-http.ts'
 
-export type { NodeReport } from './admin-http.ts'
 export { registerBrokerMetrics } from './broker-metrics.ts'
 export { logDirDurability, replicaDurability } from './durability.ts'
-export type { ReplicaDurability } from './durability.ts'
 export { controllerHandlers } from './handlers/controller-index.ts'
 export { handlers } from './handlers/index.ts'
 export { KafkaServer } from './kafka-server.ts'

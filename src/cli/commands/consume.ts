@@ -1,11 +1,10 @@
 import { Option } from 'commander'
 import type { Command } from 'commander'
-import type { ClusterClient } from '../client/cluster-client.ts'
-import { partitionsOf, planPartitions } from '../client/consume-plan.ts'
-import { FetchLoop } from '../client/fetch-loop.ts'
-import type { FetchLoopOptions, PartitionPlan } from '../client/fetch-loop.ts'
-import { consumeAsGroup } from '../client/group-consumer.ts'
-import type { Isolation } from '../client/list-offsets.ts'
+import { consumeAsGroup, FetchLoop, planPartitions } from '../../client/consumer/index.ts'
+import type { FetchLoopOptions, PartitionPlan } from '../../client/consumer/index.ts'
+import type { ClusterClient } from '../../client/index.ts'
+import { partitionsOf } from '../../client/offsets/index.ts'
+import type { Isolation, OffsetRange } from '../../client/offsets/index.ts'
 import {
   countArgument,
   examples,
@@ -21,7 +20,6 @@ import { Progress } from '../progress.ts'
 import { RecordPrinter } from '../record-printer.ts'
 import { stopSignal } from '../stop-signal.ts'
 import { OFFSET_HELP, parseOffsetRange } from '../text/offset-spec.ts'
-import type { OffsetRange } from '../text/offset-spec.ts'
 import { FORMAT_HELP } from '../text/record-format.ts'
 
 interface ConsumeOptions extends ClusterOptions {

@@ -1,7 +1,7 @@
 import { existsSync, mkdirSync, writeFileSync } from 'node:fs'
 import { dirname } from 'node:path'
 import type { Command } from 'commander'
-import { parseBootstrap } from '../client/address.ts'
+import { parseBootstrap } from '../../client/index.ts'
 import {
   examples,
   printJson,

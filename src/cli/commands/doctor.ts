@@ -1,5 +1,7 @@
 import type { Command } from 'commander'
-import type { ClusterClient } from '../client/cluster-client.ts'
+import type { ClusterClient } from '../../client/index.ts'
+import { diagnose, gatherCluster } from '../../durability/index.ts'
+import type { Finding } from '../../durability/index.ts'
 import {
   examples,
   failPartly,
@@ -10,9 +12,6 @@ import {
   withCommon,
 } from '../command-kit.ts'
 import type { CommonOptions, HttpOptions } from '../command-kit.ts'
-import { diagnose } from '../durability/diagnose.ts'
-import type { Finding } from '../durability/finding.ts'
-import { gatherCluster } from '../durability/gather-cluster.ts'
 
 type DoctorOptions = CommonOptions & HttpOptions
 

@@ -5,14 +5,8 @@ import { checkBrokerConfigs, metadataVersionName, planListeners } from '../../me
 import { ConfigError, controllerEndpoints, fromEnvironment } from '../../node/index.ts'
 import { formatDirectories, planFormat } from '../../quorum/index.ts'
 import type { FormatNode } from '../../quorum/index.ts'
-import {
-  collect,
-  examples,
-  printJson,
-  printText,
-  tellingFailure,
-  withFormat,
-} from '../command-kit.ts'
+import { collect } from '../collect.ts'
+import { examples, printJson, printText, tellingFailure, withFormat } from '../command-kit.ts'
 import type { FormatOptions } from '../command-kit.ts'
 import { UsageError } from '../failure.ts'
 import { readServerProperties } from '../server-properties-file.ts'

@@ -1,12 +1,12 @@
 import { existsSync, statSync } from 'node:fs'
 import type { Command } from 'commander'
+import { formatSize } from '../../base/index.ts'
 import { nodeIo } from '../../io/index.ts'
 import { verifyLogDir } from '../../log/index.ts'
 import type { Finding } from '../../log/index.ts'
 import { examples, failPartly, printJson, printText, withFormat } from '../command-kit.ts'
 import type { Format, FormatOptions } from '../command-kit.ts'
 import { UsageError } from '../failure.ts'
-import { formatSize } from '../text/size.ts'
 
 interface VerifyOptions extends FormatOptions {
   readonly json?: boolean

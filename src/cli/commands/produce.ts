@@ -1,11 +1,11 @@
 import { Option } from 'commander'
 import type { Command } from 'commander'
+import type { ClusterClient } from '../../client/index.ts'
+import { Producer } from '../../client/producer/index.ts'
+import type { Acks } from '../../client/producer/index.ts'
 import type { Codec } from '../../records/index.ts'
-import type { Acks } from '../client/produce.ts'
-import { Producer } from '../client/producer.ts'
-import type { ClusterClient } from '../client/cluster-client.ts'
+import { collect } from '../collect.ts'
 import {
-  collect,
   countArgument,
   examples,
   note,

@@ -9,14 +9,14 @@ import {
   returnMemoryWhenIdle,
 } from '../../io/index.ts'
 import { fromCommandLine, fromEnvironment, StartGivenUp, startNode } from '../../node/index.ts'
-import { collect } from '../command-kit.ts'
+import type { PropertySource, RunningNode } from '../../node/index.ts'
+import { collect } from '../collect.ts'
 import { UsageError } from '../failure.ts'
-import { readServerProperties } from '../server-properties-file.ts'
 import { planLocalCluster } from '../local-cluster/plan.ts'
 import { prepareLocalCluster } from '../local-cluster/prepare.ts'
 import { superviseLocalCluster } from '../local-cluster/supervise.ts'
+import { readServerProperties } from '../server-properties-file.ts'
 import { outliveReader } from '../stdout.ts'
-import type { PropertySource, RunningNode } from '../../node/index.ts'
 
 interface StartOptions {
   readonly config?: string

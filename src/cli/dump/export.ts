@@ -3,9 +3,9 @@
  */
 import { readdirSync } from 'node:fs'
 import { basename, join, resolve } from 'node:path'
+import { AbortedFilter } from '../../client/consumer/index.ts'
+import type { AbortedTransaction } from '../../client/consumer/index.ts'
 import { isLogAppendTime, readRecords, RecordsError } from '../../records/index.ts'
-import { AbortedFilter } from '../client/aborted-filter.ts'
-import type { AbortedTransaction } from '../client/aborted-filter.ts'
 import { toJsonLine } from '../text/json-lines.ts'
 import { readBatches } from './batches.ts'
 import { fileKind, partitionOfDir } from './file-kind.ts'

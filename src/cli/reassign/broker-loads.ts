@@ -1,5 +1,5 @@
 /** How many replicas each broker would hold, in all and of each topic, and in which rack it stands. */
-import type { TopicPartition } from '../client/partitions.ts'
+import type { TopicPartition } from '../../client/index.ts'
 
 export interface PlanBroker {
   readonly id: number

@@ -1,7 +1,7 @@
 /** Plans as files, in the form that Kafka's own tool reads and writes: `{"version":1,"partitions":[{"topic","partition","replicas"}]}`. */
 import { readFileSync } from 'node:fs'
 import { buffer } from 'node:stream/consumers'
-import { partitionName } from '../client/partitions.ts'
+import { partitionName } from '../../client/index.ts'
 import { UsageError } from '../failure.ts'
 import { decodeText } from '../text/decode.ts'
 import type { Placement } from './planner.ts'

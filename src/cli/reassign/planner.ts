@@ -9,8 +9,8 @@
  * 4. While one broker holds at least two more than another, one replica moves between them, unless that would put two into one rack.
  * 5. Of the partitions that change anyway, the first replicas (the preferred leaders) are spread.
  */
-import { comparePartitions } from '../client/partitions.ts'
-import type { TopicPartition } from '../client/partitions.ts'
+import { comparePartitions } from '../../client/index.ts'
+import type { TopicPartition } from '../../client/index.ts'
 import { BrokerLoads } from './broker-loads.ts'
 import type { Draft, PlanBroker } from './broker-loads.ts'
 

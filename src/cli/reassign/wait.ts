@@ -1,9 +1,7 @@
-import type { ClusterClient } from '../client/cluster-client.ts'
-import { mayPass } from '../client/errors.ts'
-import { partitionName } from '../client/partitions.ts'
-import type { TopicPartition } from '../client/partitions.ts'
-import { listReassignments } from '../client/reassignments.ts'
-import type { Reassignment } from '../client/reassignments.ts'
+import { listReassignments } from '../../client/admin/index.ts'
+import type { Reassignment } from '../../client/admin/index.ts'
+import { mayPass, partitionName } from '../../client/index.ts'
+import type { ClusterClient, TopicPartition } from '../../client/index.ts'
 import { Progress } from '../progress.ts'
 
 const POLL_MS = 500

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest'
-import { parseOffsetRange, parseOffsetSpec, resolveOffset } from './offset-spec.ts'
+import { resolveOffset } from '../../client/offsets/index.ts'
+import { parseOffsetRange, parseOffsetSpec } from './offset-spec.ts'
 
 const NOW_MS = 1_800_000_000_000
 

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest'
-import { formatSize, parseSize } from './size.ts'
+import { formatSize } from '../../base/index.ts'
+import { parseSize } from './size.ts'
 
 describe('formatSize', () => {
   it.each([

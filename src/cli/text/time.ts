@@ -4,7 +4,10 @@
  * Kafka counts milliseconds since 1970. Most other programs count seconds: read as milliseconds they lie in January 1970, and retention deletes
  * such a record at once. So a number is refused that makes sense only in another unit, unless its unit is named.
  */
+import { isoTime } from '../../base/index.ts'
 import { InputError } from './input-error.ts'
+
+export { isoTime }
 
 export const TIME_UNITS = ['s', 'ms', 'us', 'ns'] as const
 export type TimeUnit = (typeof TIME_UNITS)[number]
@@ -41,13 +44,6 @@ function likelyUnit(value: number): TimeUnit {
   if (value >= NANOSECONDS_MIN) return 'ns'
   if (value >= MICROSECONDS_MIN) return 'us'
   return value >= SECONDS.min && value < SECONDS.max ? 's' : 'ms'
-}
-
-/** ISO 8601 in UTC; empty for -1, which stands for no time; the bare number for a moment that no calendar has. */
-export function isoTime(timestampMs: number): string {
-  if (timestampMs < 0) return ''
-  const date = new Date(timestampMs)
-  return Number.isNaN(date.getTime()) ? String(timestampMs) : date.toISOString()
 }
 
 const ISO =

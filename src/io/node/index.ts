@@ -9,6 +9,7 @@ import { nodeNetwork } from './network.ts'
 import { nodeTelemetry } from './telemetry.ts'
 import type { NodeTelemetryOptions } from './telemetry.ts'
 
+export { nodeFetchJson } from './fetch-json.ts'
 export { nodeClock } from './clock.ts'
 export { nodeDisk } from './disk.ts'
 export { nodeEntropy } from './entropy.ts'

@@ -1,12 +1,10 @@
 import type { Command } from 'commander'
 import { InvalidArgumentError } from 'commander'
-import { formatAddress } from '../../client/address.ts'
-import { brokersWith, listBrokers } from '../../client/brokers.ts'
-import type { Broker } from '../../client/brokers.ts'
-import type { ClusterClient } from '../../client/cluster-client.ts'
-import { mayPass } from '../../client/errors.ts'
-import { describeLogDirs } from '../../client/log-dirs.ts'
-import type { LogDir } from '../../client/log-dirs.ts'
+import { formatSize } from '../../../base/index.ts'
+import { brokersWith, describeLogDirs, listBrokers } from '../../../client/admin/index.ts'
+import type { Broker, LogDir } from '../../../client/admin/index.ts'
+import { formatAddress, mayPass } from '../../../client/index.ts'
+import type { ClusterClient } from '../../../client/index.ts'
 import {
   examples,
   failPartly,
@@ -18,7 +16,6 @@ import {
   withCommon,
 } from '../../command-kit.ts'
 import type { CommonOptions } from '../../command-kit.ts'
-import { formatSize } from '../../text/size.ts'
 
 interface DescribeOptions extends CommonOptions {
   readonly replicas?: true

@@ -1,6 +1,6 @@
 import type { Command } from 'commander'
-import { listBrokers } from '../../client/brokers.ts'
-import type { ClusterClient } from '../../client/cluster-client.ts'
+import { listBrokers } from '../../../client/admin/index.ts'
+import type { ClusterClient } from '../../../client/index.ts'
 import { examples, printJson, printTable, runCommand, withCommon } from '../../command-kit.ts'
 import type { CommonOptions } from '../../command-kit.ts'
 

@@ -1,8 +1,8 @@
 import type { Command } from 'commander'
+import { brokersWith, listBrokers } from '../../../client/admin/index.ts'
+import { checkError } from '../../../client/index.ts'
+import type { ClusterClient } from '../../../client/index.ts'
 import { UnregisterBrokerRequest, UnregisterBrokerResponse } from '../../../protocol/index.ts'
-import { brokersWith, listBrokers } from '../../client/brokers.ts'
-import type { ClusterClient } from '../../client/cluster-client.ts'
-import { checkError } from '../../client/errors.ts'
 import {
   countArgument,
   examples,

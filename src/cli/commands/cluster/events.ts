@@ -1,9 +1,10 @@
 import { Option } from 'commander'
 import type { Command } from 'commander'
-import { parseBootstrap } from '../../client/address.ts'
-import type { Address } from '../../client/address.ts'
-import { readEvents } from '../../client/node-events.ts'
-import type { NodeEvent } from '../../client/node-events.ts'
+import { readEvents } from '../../../client/http/index.ts'
+import type { NodeEvent } from '../../../client/http/index.ts'
+import { parseBootstrap } from '../../../client/index.ts'
+import type { Address } from '../../../client/index.ts'
+import { nodeFetchJson } from '../../../io/index.ts'
 import {
   durationArgument,
   examples,
@@ -79,7 +80,7 @@ async function eventsOf(
   { timeout }: EventsOptions,
 ): Promise<NodeEvent[]> {
   try {
-    return await readEvents(address, timeout)
+    return await readEvents(nodeFetchJson, address, timeout)
   } catch (error) {
     if (count === 1) throw error
     note((error as Error).message)

@@ -1,7 +1,9 @@
 import type { Command } from 'commander'
-import type { ClusterClient } from '../../client/cluster-client.ts'
+import type { ClusterClient } from '../../../client/index.ts'
+import { gatherExposure, sumOf } from '../../../durability/index.ts'
+import type { ClusterExposure, Loss, PartitionExposure } from '../../../durability/index.ts'
+import { collect } from '../../collect.ts'
 import {
-  collect,
   countArgument,
   examples,
   failPartly,
@@ -14,9 +16,6 @@ import {
   withCommon,
 } from '../../command-kit.ts'
 import type { CommonOptions, HttpOptions } from '../../command-kit.ts'
-import { sumOf } from '../../durability/exposure.ts'
-import type { ClusterExposure, Loss, PartitionExposure } from '../../durability/exposure.ts'
-import { gatherExposure } from '../../durability/gather-exposure.ts'
 
 interface ExposureOptions extends CommonOptions, HttpOptions {
   readonly topic?: readonly string[]

@@ -1,9 +1,9 @@
 import { Option } from 'commander'
 import type { Command } from 'commander'
-import type { ClusterClient } from '../../client/cluster-client.ts'
-import { mayPass } from '../../client/errors.ts'
-import { healthOf, lookAtCluster, problemsOf } from '../../client/health.ts'
-import type { Health } from '../../client/health.ts'
+import { healthOf, lookAtCluster, problemsOf } from '../../../client/admin/index.ts'
+import type { Health } from '../../../client/admin/index.ts'
+import { mayPass } from '../../../client/index.ts'
+import type { ClusterClient } from '../../../client/index.ts'
 import {
   countArgument,
   durationArgument,

@@ -1,8 +1,7 @@
 import type { Command } from 'commander'
-import type { Broker } from '../../client/brokers.ts'
-import type { ClusterClient } from '../../client/cluster-client.ts'
-import { healthOf, lookAtCluster, problemsOf } from '../../client/health.ts'
-import type { ClusterView, Health } from '../../client/health.ts'
+import { healthOf, lookAtCluster, problemsOf } from '../../../client/admin/index.ts'
+import type { Broker, ClusterView, Health } from '../../../client/admin/index.ts'
+import type { ClusterClient } from '../../../client/index.ts'
 import {
   examples,
   printJson,

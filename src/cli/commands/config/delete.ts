@@ -1,10 +1,10 @@
 import type { Command } from 'commander'
+import { configTarget } from '../../../client/admin/index.ts'
+import type { ConfigKind } from '../../../client/admin/index.ts'
 import { alterAndPrint } from '../../alter-command.ts'
-import { configTarget } from '../../client/configs.ts'
-import type { ConfigKind } from '../../client/configs.ts'
-import { kindArgument } from './kind-argument.ts'
 import { examples, runCommand, withCommon } from '../../command-kit.ts'
 import type { CommonOptions } from '../../command-kit.ts'
+import { kindArgument } from './kind-argument.ts'
 
 interface DeleteOptions extends CommonOptions {
   readonly dryRun?: true

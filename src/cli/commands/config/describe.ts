@@ -1,8 +1,7 @@
 import type { Command } from 'commander'
-import type { ClusterClient } from '../../client/cluster-client.ts'
-import { configTarget, describeConfigs } from '../../client/configs.ts'
-import type { ConfigKind, ConfigValue } from '../../client/configs.ts'
-import { kindArgument } from './kind-argument.ts'
+import { configTarget, describeConfigs } from '../../../client/admin/index.ts'
+import type { ConfigKind, ConfigValue } from '../../../client/admin/index.ts'
+import type { ClusterClient } from '../../../client/index.ts'
 import {
   examples,
   printJson,
@@ -13,6 +12,7 @@ import {
 } from '../../command-kit.ts'
 import type { CommonOptions } from '../../command-kit.ts'
 import type { Column } from '../../text/table.ts'
+import { kindArgument } from './kind-argument.ts'
 
 interface DescribeOptions extends CommonOptions {
   readonly all?: true

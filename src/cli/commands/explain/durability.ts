@@ -1,9 +1,11 @@
 import { Option } from 'commander'
 import type { Command } from 'commander'
-import { listBrokers } from '../../client/brokers.ts'
-import type { ClusterClient } from '../../client/cluster-client.ts'
+import { listBrokers } from '../../../client/admin/index.ts'
+import type { ClusterClient } from '../../../client/index.ts'
+import { explainDurability, gatherTopics, settingText } from '../../../durability/index.ts'
+import type { Acks, Explanation, Statement } from '../../../durability/index.ts'
+import { collect } from '../../collect.ts'
 import {
-  collect,
   examples,
   printJson,
   printTable,
@@ -12,11 +14,6 @@ import {
   withCommon,
 } from '../../command-kit.ts'
 import type { CommonOptions } from '../../command-kit.ts'
-import { explainDurability } from '../../durability/explain.ts'
-import type { Explanation, Statement } from '../../durability/explain.ts'
-import { gatherTopics } from '../../durability/gather-topics.ts'
-import type { Acks } from '../../durability/survival.ts'
-import { settingText } from '../../durability/topic-facts.ts'
 
 interface DurabilityOptions extends CommonOptions {
   readonly topic: readonly string[]

@@ -1,6 +1,6 @@
-import type { ClusterClient } from '../../client/cluster-client.ts'
-import { levelText, parseFeatureLevel, updateFeatures } from '../../client/features.ts'
-import type { updateTypes } from '../../client/features.ts'
+import { levelText, parseFeatureLevel, updateFeatures } from '../../../client/admin/index.ts'
+import type { updateTypes } from '../../../client/admin/index.ts'
+import type { ClusterClient } from '../../../client/index.ts'
 import { parsePairs, printJson, printText } from '../../command-kit.ts'
 import type { CommonOptions } from '../../command-kit.ts'
 

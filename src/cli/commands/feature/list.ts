@@ -1,6 +1,6 @@
 import type { Command } from 'commander'
-import type { ClusterClient } from '../../client/cluster-client.ts'
-import { levelText, listFeatures } from '../../client/features.ts'
+import { levelText, listFeatures } from '../../../client/admin/index.ts'
+import type { ClusterClient } from '../../../client/index.ts'
 import { examples, printJson, printTable, runCommand, withCommon } from '../../command-kit.ts'
 import type { CommonOptions } from '../../command-kit.ts'
 

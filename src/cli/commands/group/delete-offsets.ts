@@ -1,14 +1,13 @@
 import type { Command } from 'commander'
+import { askCoordinator, committedOffsets } from '../../../client/admin/index.ts'
+import { checkError } from '../../../client/index.ts'
+import type { ClusterClient, TopicSelection } from '../../../client/index.ts'
 import { OffsetDeleteRequest, OffsetDeleteResponse } from '../../../protocol/index.ts'
-import type { ClusterClient } from '../../client/cluster-client.ts'
-import { checkError } from '../../client/errors.ts'
-import { askCoordinator, committedOffsets } from '../../client/groups.ts'
 import { examples, runCommand, withCommon } from '../../command-kit.ts'
 import type { CommonOptions } from '../../command-kit.ts'
 import { UsageError } from '../../failure.ts'
 import { printOutcomes } from '../../outcomes.ts'
 import { topicSelection } from '../../topic-selection.ts'
-import type { TopicSelection } from '../../topic-selection.ts'
 
 interface DeleteOptions extends CommonOptions {
   readonly topic: readonly TopicSelection[]

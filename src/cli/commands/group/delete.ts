@@ -1,13 +1,13 @@
 import type { Command } from 'commander'
+import { askCoordinator } from '../../../client/admin/index.ts'
+import { checkError } from '../../../client/index.ts'
+import type { ClusterClient } from '../../../client/index.ts'
 import {
   DeleteGroupsRequest,
   DeleteGroupsResponse,
   errorCodes,
   isRetriable,
 } from '../../../protocol/index.ts'
-import type { ClusterClient } from '../../client/cluster-client.ts'
-import { checkError } from '../../client/errors.ts'
-import { askCoordinator } from '../../client/groups.ts'
 import { examples, runCommand, withCommon } from '../../command-kit.ts'
 import type { CommonOptions } from '../../command-kit.ts'
 import { printOutcomes } from '../../outcomes.ts'

@@ -1,9 +1,13 @@
 import type { Command } from 'commander'
-import type { ClusterClient } from '../../client/cluster-client.ts'
-import { committedOffsets, describeGroup } from '../../client/groups.ts'
-import type { GroupDescription } from '../../client/groups.ts'
-import { groupLag, outOfRangeText, totalLag } from '../../client/lag.ts'
-import type { PartitionLag } from '../../client/lag.ts'
+import {
+  committedOffsets,
+  describeGroup,
+  groupLag,
+  outOfRangeText,
+  totalLag,
+} from '../../../client/admin/index.ts'
+import type { GroupDescription, PartitionLag } from '../../../client/admin/index.ts'
+import type { ClusterClient } from '../../../client/index.ts'
 import {
   examples,
   printJson,

@@ -1,13 +1,16 @@
 import { Option } from 'commander'
 import type { Command } from 'commander'
+import { askCoordinator, committedOffsets, describeGroup } from '../../../client/admin/index.ts'
+import { comparePartitions, KafkaError, partitionName } from '../../../client/index.ts'
+import type { ClusterClient, TopicPartition, TopicSelection } from '../../../client/index.ts'
+import {
+  commitOffsets,
+  logEnds,
+  outsider,
+  partitionsOf,
+  resolveOffsets,
+} from '../../../client/offsets/index.ts'
 import { errorName } from '../../../protocol/index.ts'
-import type { ClusterClient } from '../../client/cluster-client.ts'
-import { commitOffsets, outsider } from '../../client/commit.ts'
-import { logEnds, partitionsOf, resolveOffsets } from '../../client/consume-plan.ts'
-import { KafkaError } from '../../client/errors.ts'
-import { askCoordinator, committedOffsets, describeGroup } from '../../client/groups.ts'
-import { comparePartitions, partitionName } from '../../client/partitions.ts'
-import type { TopicPartition } from '../../client/partitions.ts'
 import {
   examples,
   failPartly,
@@ -22,7 +25,6 @@ import type { CommonOptions } from '../../command-kit.ts'
 import { UsageError } from '../../failure.ts'
 import { OFFSET_HELP, parseOffsetSpec } from '../../text/offset-spec.ts'
 import { topicSelection } from '../../topic-selection.ts'
-import type { TopicSelection } from '../../topic-selection.ts'
 
 interface ResetOptions extends CommonOptions {
   readonly topic?: readonly TopicSelection[]

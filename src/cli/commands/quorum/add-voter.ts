@@ -1,10 +1,9 @@
 import type { Command } from 'commander'
 import { InvalidArgumentError } from 'commander'
-import { formatAddress, parseBootstrap } from '../../client/address.ts'
-import type { ClusterClient } from '../../client/cluster-client.ts'
-import { describeQuorum } from '../../client/quorum.ts'
-import type { QuorumEndpoint, QuorumReplica, QuorumState } from '../../client/quorum.ts'
-import { addVoter, findVoter } from '../../client/voters.ts'
+import { addVoter, describeQuorum, findVoter } from '../../../client/admin/index.ts'
+import type { QuorumEndpoint, QuorumReplica, QuorumState } from '../../../client/admin/index.ts'
+import { formatAddress, parseBootstrap } from '../../../client/index.ts'
+import type { ClusterClient } from '../../../client/index.ts'
 import {
   countArgument,
   examples,

@@ -1,8 +1,8 @@
 import type { Command } from 'commander'
-import { formatAddress } from '../../client/address.ts'
-import type { ClusterClient } from '../../client/cluster-client.ts'
-import { describeQuorum } from '../../client/quorum.ts'
-import type { QuorumReplica, QuorumState } from '../../client/quorum.ts'
+import { describeQuorum } from '../../../client/admin/index.ts'
+import type { QuorumReplica, QuorumState } from '../../../client/admin/index.ts'
+import { formatAddress } from '../../../client/index.ts'
+import type { ClusterClient } from '../../../client/index.ts'
 import {
   examples,
   printJson,

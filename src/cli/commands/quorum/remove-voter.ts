@@ -1,7 +1,6 @@
 import type { Command } from 'commander'
-import type { ClusterClient } from '../../client/cluster-client.ts'
-import { describeQuorum } from '../../client/quorum.ts'
-import { findVoter, removeVoter } from '../../client/voters.ts'
+import { describeQuorum, findVoter, removeVoter } from '../../../client/admin/index.ts'
+import type { ClusterClient } from '../../../client/index.ts'
 import {
   countArgument,
   examples,

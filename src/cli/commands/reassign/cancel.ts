@@ -1,12 +1,14 @@
 import type { Command } from 'commander'
+import {
+  alterReassignments,
+  clearThrottles,
+  listReassignments,
+  selectedPartitions,
+} from '../../../client/admin/index.ts'
+import type { ReassignmentAnswer } from '../../../client/admin/index.ts'
+import { partitionName } from '../../../client/index.ts'
+import type { ClusterClient, TopicPartition, TopicSelection } from '../../../client/index.ts'
 import { errorCodes } from '../../../protocol/index.ts'
-import type { ClusterClient } from '../../client/cluster-client.ts'
-import { partitionName } from '../../client/partitions.ts'
-import type { TopicPartition } from '../../client/partitions.ts'
-import { alterReassignments, listReassignments } from '../../client/reassignments.ts'
-import type { ReassignmentAnswer } from '../../client/reassignments.ts'
-import { clearThrottles } from '../../client/throttle.ts'
-import { selectedPartitions } from '../../client/topic-partitions.ts'
 import { examples, printText, runCommand, withCommon } from '../../command-kit.ts'
 import type { CommonOptions } from '../../command-kit.ts'
 import { UsageError } from '../../failure.ts'
@@ -14,7 +16,6 @@ import { printOutcomes } from '../../outcomes.ts'
 import type { Outcome } from '../../outcomes.ts'
 import { readPlan } from '../../reassign/plan-file.ts'
 import { topicSelection } from '../../topic-selection.ts'
-import type { TopicSelection } from '../../topic-selection.ts'
 
 interface CancelOptions extends CommonOptions {
   readonly all?: true

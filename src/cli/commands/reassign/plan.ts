@@ -1,14 +1,17 @@
 import type { Command } from 'commander'
 import { InvalidArgumentError } from 'commander'
+import { formatSize } from '../../../base/index.ts'
+import {
+  brokersWith,
+  describeLogDirs,
+  describeTopics,
+  listBrokers,
+  listReassignments,
+} from '../../../client/admin/index.ts'
+import type { Broker } from '../../../client/admin/index.ts'
+import { KafkaError, partitionName } from '../../../client/index.ts'
+import type { ClusterClient } from '../../../client/index.ts'
 import { errorCodes } from '../../../protocol/index.ts'
-import { brokersWith, listBrokers } from '../../client/brokers.ts'
-import type { Broker } from '../../client/brokers.ts'
-import type { ClusterClient } from '../../client/cluster-client.ts'
-import { KafkaError } from '../../client/errors.ts'
-import { describeLogDirs } from '../../client/log-dirs.ts'
-import { partitionName } from '../../client/partitions.ts'
-import { listReassignments } from '../../client/reassignments.ts'
-import { describeTopics } from '../../client/topic-partitions.ts'
 import {
   countArgument,
   examples,
@@ -24,7 +27,6 @@ import { UsageError } from '../../failure.ts'
 import { planAsJson } from '../../reassign/plan-file.ts'
 import { planMoves } from '../../reassign/planner.ts'
 import type { Move } from '../../reassign/planner.ts'
-import { formatSize } from '../../text/size.ts'
 
 interface PlanOptions extends CommonOptions {
   readonly brokers?: readonly number[]

@@ -1,13 +1,17 @@
 import { Option } from 'commander'
 import type { Command } from 'commander'
+import {
+  alterReassignments,
+  clearThrottles,
+  copyOf,
+  listReassignments,
+  selectedPartitions,
+  setThrottle,
+} from '../../../client/admin/index.ts'
+import type { ReassignmentAnswer } from '../../../client/admin/index.ts'
+import { KafkaError, partitionName } from '../../../client/index.ts'
+import type { ClusterClient } from '../../../client/index.ts'
 import { errorCodes } from '../../../protocol/index.ts'
-import type { ClusterClient } from '../../client/cluster-client.ts'
-import { KafkaError } from '../../client/errors.ts'
-import { partitionName } from '../../client/partitions.ts'
-import { alterReassignments, listReassignments } from '../../client/reassignments.ts'
-import type { ReassignmentAnswer } from '../../client/reassignments.ts'
-import { clearThrottles, copyOf, setThrottle } from '../../client/throttle.ts'
-import { selectedPartitions } from '../../client/topic-partitions.ts'
 import {
   durationArgument,
   examples,

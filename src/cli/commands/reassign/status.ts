@@ -1,13 +1,15 @@
 import { Option } from 'commander'
 import type { Command } from 'commander'
-import type { ClusterClient } from '../../client/cluster-client.ts'
-import { mayPass } from '../../client/errors.ts'
-import { describeLogDirs } from '../../client/log-dirs.ts'
-import { partitionName } from '../../client/partitions.ts'
-import type { TopicPartition } from '../../client/partitions.ts'
-import type { Reassignment } from '../../client/reassignments.ts'
-import { findThrottles, hasThrottles } from '../../client/throttle.ts'
-import { selectedPartitions } from '../../client/topic-partitions.ts'
+import { formatSize } from '../../../base/index.ts'
+import {
+  describeLogDirs,
+  findThrottles,
+  hasThrottles,
+  selectedPartitions,
+} from '../../../client/admin/index.ts'
+import type { Reassignment } from '../../../client/admin/index.ts'
+import { mayPass, partitionName } from '../../../client/index.ts'
+import type { ClusterClient, TopicPartition } from '../../../client/index.ts'
 import {
   durationArgument,
   examples,
@@ -23,7 +25,6 @@ import type { CommonOptions } from '../../command-kit.ts'
 import { readPlan } from '../../reassign/plan-file.ts'
 import type { Placement } from '../../reassign/planner.ts'
 import { untilMoved } from '../../reassign/wait.ts'
-import { formatSize } from '../../text/size.ts'
 
 interface StatusOptions extends CommonOptions {
   /** True: as long as it takes. */

@@ -1,10 +1,14 @@
 import type { Command } from 'commander'
-import type { ClusterClient } from '../../client/cluster-client.ts'
-import { listReassignments } from '../../client/reassignments.ts'
-import { clearThrottles, copyOf, setThrottle } from '../../client/throttle.ts'
+import { formatSize } from '../../../base/index.ts'
+import {
+  clearThrottles,
+  copyOf,
+  listReassignments,
+  setThrottle,
+} from '../../../client/admin/index.ts'
+import type { ClusterClient } from '../../../client/index.ts'
 import { examples, printJson, printText, runCommand, withCommon } from '../../command-kit.ts'
 import type { CommonOptions } from '../../command-kit.ts'
-import { formatSize } from '../../text/size.ts'
 import { rateArgument } from './rate-argument.ts'
 
 const NONE = 'none'

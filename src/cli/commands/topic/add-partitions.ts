@@ -1,6 +1,6 @@
 import type { Command } from 'commander'
+import type { ClusterClient } from '../../../client/index.ts'
 import { CreatePartitionsRequest, CreatePartitionsResponse } from '../../../protocol/index.ts'
-import type { ClusterClient } from '../../client/cluster-client.ts'
 import { countArgument, examples, runCommand, withCommon } from '../../command-kit.ts'
 import type { CommonOptions } from '../../command-kit.ts'
 import { UsageError } from '../../failure.ts'

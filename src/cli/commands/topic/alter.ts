@@ -1,6 +1,7 @@
 import type { Command } from 'commander'
 import { alterAndPrint } from '../../alter-command.ts'
-import { collect, examples, parsePairs, runCommand, withCommon } from '../../command-kit.ts'
+import { collect } from '../../collect.ts'
+import { examples, parsePairs, runCommand, withCommon } from '../../command-kit.ts'
 import type { CommonOptions } from '../../command-kit.ts'
 
 interface AlterOptions extends CommonOptions {

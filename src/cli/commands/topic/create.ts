@@ -1,18 +1,12 @@
 import type { Command } from 'commander'
+import type { ClusterClient } from '../../../client/index.ts'
 import { CreateTopicsRequest, CreateTopicsResponse, errorCodes } from '../../../protocol/index.ts'
-import type { ClusterClient } from '../../client/cluster-client.ts'
-import {
-  collect,
-  countArgument,
-  examples,
-  parsePairs,
-  runCommand,
-  withCommon,
-} from '../../command-kit.ts'
+import type { Decoded } from '../../../wire/index.ts'
+import { collect } from '../../collect.ts'
+import { countArgument, examples, parsePairs, runCommand, withCommon } from '../../command-kit.ts'
 import type { CommonOptions } from '../../command-kit.ts'
 import { printOutcomes } from '../../outcomes.ts'
 import type { Outcome } from '../../outcomes.ts'
-import type { Decoded } from '../../../wire/index.ts'
 
 interface CreateOptions extends CommonOptions {
   readonly partitions?: number

@@ -1,7 +1,7 @@
 import type { Command } from 'commander'
 import { ZERO_UUID } from '../../../base/index.ts'
+import type { ClusterClient } from '../../../client/index.ts'
 import { DeleteTopicsRequest, DeleteTopicsResponse, errorCodes } from '../../../protocol/index.ts'
-import type { ClusterClient } from '../../client/cluster-client.ts'
 import { examples, runCommand, withCommon } from '../../command-kit.ts'
 import type { CommonOptions } from '../../command-kit.ts'
 import { printOutcomes } from '../../outcomes.ts'

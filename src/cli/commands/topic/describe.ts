@@ -1,12 +1,18 @@
 import type { Command } from 'commander'
-import type { ClusterClient } from '../../client/cluster-client.ts'
-import { describeTopicConfigs, minInsyncReplicas } from '../../client/configs.ts'
-import { logEnds } from '../../client/consume-plan.ts'
-import { mayPass } from '../../client/errors.ts'
-import { isUnderMinIsr } from '../../client/health.ts'
-import { partitionName } from '../../client/partitions.ts'
-import { describeTopics } from '../../client/topic-partitions.ts'
-import type { PartitionState, TopicState } from '../../client/topic-partitions.ts'
+import { formatSize } from '../../../base/index.ts'
+import {
+  describeTopicConfigs,
+  describeTopics,
+  isUnderMinIsr,
+  minInsyncReplicas,
+} from '../../../client/admin/index.ts'
+import type { PartitionState, TopicState } from '../../../client/admin/index.ts'
+import { gatherReplicas } from '../../../client/http/index.ts'
+import type { ReplicaRow } from '../../../client/http/index.ts'
+import { mayPass, partitionName } from '../../../client/index.ts'
+import type { ClusterClient } from '../../../client/index.ts'
+import { logEnds } from '../../../client/offsets/index.ts'
+import type { LogEnds } from '../../../client/offsets/index.ts'
 import {
   examples,
   httpOption,
@@ -18,10 +24,6 @@ import {
   withCommon,
 } from '../../command-kit.ts'
 import type { CommonOptions, HttpOptions } from '../../command-kit.ts'
-import { gatherReplicas } from '../../durability/gather-replicas.ts'
-import type { ReplicaRow } from '../../durability/gather-replicas.ts'
-import { formatSize } from '../../text/size.ts'
-import type { LogEnds } from '../../text/offset-spec.ts'
 import type { Column } from '../../text/table.ts'
 
 interface Filters {

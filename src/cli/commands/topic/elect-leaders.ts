@@ -1,18 +1,15 @@
 import type { Command } from 'commander'
+import { selectedPartitions } from '../../../client/admin/index.ts'
+import { byTopic, checkError, comparePartitions, partitionName } from '../../../client/index.ts'
+import type { ClusterClient, TopicPartition, TopicSelection } from '../../../client/index.ts'
 import { ElectLeadersRequest, ElectLeadersResponse, errorCodes } from '../../../protocol/index.ts'
 import type { Decoded } from '../../../wire/index.ts'
-import type { ClusterClient } from '../../client/cluster-client.ts'
-import { checkError } from '../../client/errors.ts'
-import { byTopic, comparePartitions, partitionName } from '../../client/partitions.ts'
-import type { TopicPartition } from '../../client/partitions.ts'
-import { selectedPartitions } from '../../client/topic-partitions.ts'
 import { examples, printText, runCommand, withCommon } from '../../command-kit.ts'
 import type { CommonOptions } from '../../command-kit.ts'
 import { UsageError } from '../../failure.ts'
 import { printOutcomes } from '../../outcomes.ts'
 import type { Outcome } from '../../outcomes.ts'
 import { topicSelection } from '../../topic-selection.ts'
-import type { TopicSelection } from '../../topic-selection.ts'
 
 interface ElectOptions extends CommonOptions {
   readonly all?: true

@@ -1,5 +1,5 @@
 import type { Command } from 'commander'
-import type { ClusterClient, TopicMetadata } from '../../client/cluster-client.ts'
+import type { ClusterClient, TopicMetadata } from '../../../client/index.ts'
 import { examples, printJson, printTable, runCommand, withCommon } from '../../command-kit.ts'
 import type { CommonOptions } from '../../command-kit.ts'
 

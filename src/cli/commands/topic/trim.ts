@@ -1,9 +1,8 @@
 import type { Command } from 'commander'
-import { DeleteRecordsRequest, DeleteRecordsResponse } from '../../../protocol/index.ts'
-import type { ClusterClient } from '../../client/cluster-client.ts'
-import { logEnds, partitionsOf, resolveOffsets } from '../../client/consume-plan.ts'
-import { askLeaders, byTopic, partitionName } from '../../client/partitions.ts'
-import type { PartitionAnswer, TopicPartition } from '../../client/partitions.ts'
+import { askLeaders, byTopic, partitionName } from '../../../client/index.ts'
+import type { ClusterClient, PartitionAnswer, TopicPartition } from '../../../client/index.ts'
+import { logEnds, partitionsOf, resolveOffsets } from '../../../client/offsets/index.ts'
+import { DeleteRecordsRequest, DeleteRecordsResponse, errorName } from '../../../protocol/index.ts'
 import {
   examples,
   failPartly,
@@ -16,7 +15,6 @@ import {
   withCommon,
 } from '../../command-kit.ts'
 import type { CommonOptions } from '../../command-kit.ts'
-import { errorName } from '../../../protocol/index.ts'
 import { OFFSET_HELP, parseOffsetSpec } from '../../text/offset-spec.ts'
 
 interface TrimOptions extends CommonOptions {

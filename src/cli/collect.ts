@@ -1,0 +1,4 @@
+/** Parses a repeated option. Not in `command-kit.ts`, so that `start` does not load the client. */
+export function collect(value: string, previous: readonly string[] | undefined): readonly string[] {
+  return [...(previous ?? []), value]
+}

@@ -1,0 +1,84 @@
+/** The value of a key that is in force, and who says so: DescribeConfigs with synonyms (KIP-226). */
+import { DescribeConfigsRequest, DescribeConfigsResponse } from '../../protocol/index.ts'
+import type { NodeConnection } from '../../rpc/index.ts'
+import type { Decoded } from '../../wire/index.ts'
+import { checkError } from '../errors.ts'
+
+/** A value in force, and who says so. */
+export interface Setting {
+  readonly key: string
+  readonly value: string
+  /** `topic`, `broker's file (log.flush.before.ack)`, `default` … */
+  readonly origin: string
+}
+
+/** By key; keys that the cluster does not have, or that have no value, are missing. */
+export type Settings = ReadonlyMap<string, Setting>
+
+const TOPIC = 2
+const BROKER = 4
+
+const ORIGINS: Readonly<Record<number, string>> = {
+  1: 'topic',
+  2: 'broker, dynamic',
+  3: 'all brokers, dynamic',
+  4: "broker's file",
+  5: 'default',
+}
+
+/** Of each topic, in their order. Throws KafkaError. */
+export function topicSettings(
+  node: NodeConnection,
+  topics: readonly string[],
+  keys: readonly string[],
+): Promise<Settings[]> {
+  return settingsOf(node, TOPIC, topics, keys)
+}
+
+/** Of the broker that is asked. Throws KafkaError. */
+export async function brokerSettings(
+  node: NodeConnection,
+  brokerId: number,
+  keys: readonly string[],
+): Promise<Settings> {
+  const [settings] = await settingsOf(node, BROKER, [String(brokerId)], keys)
+  return settings ?? new Map()
+}
+
+async function settingsOf(
+  node: NodeConnection,
+  resourceType: number,
+  names: readonly string[],
+  keys: readonly string[],
+): Promise<Settings[]> {
+  if (names.length === 0) return []
+  const { results } = await node.send(DescribeConfigsRequest, DescribeConfigsResponse, {
+    resources: names.map((resourceName) => ({
+      resourceType,
+      resourceName,
+      configurationKeys: [...keys],
+    })),
+    includeSynonyms: true,
+    includeDocumentation: false,
+  })
+  const byName = new Map(results.map((result) => [result.resourceName, result]))
+  return names.map((name) => {
+    const result = byName.get(name)
+    checkError(result?.errorCode ?? -1, `read the configuration of '${name}'`, result?.errorMessage)
+    const found = (result?.configs ?? []).flatMap((entry) => settingOf(entry))
+    return new Map(found.map((setting) => [setting.key, setting]))
+  })
+}
+
+type Entry = Decoded<typeof DescribeConfigsResponse>['results'][number]['configs'][number]
+
+function settingOf({ name: key, value, configSource, synonyms }: Entry): Setting[] {
+  if (value === null) return []
+  const strongest = synonyms[0]
+  const origin = ORIGINS[configSource] ?? `source ${configSource}`
+  const isNamedElsewhere =
+    strongest !== undefined && strongest.source === configSource && strongest.name !== key
+  // The name of the broker's key helps whoever wants to change it; that a default has another name there does not.
+  const by = isNamedElsewhere && origin !== 'default' ? ` (${strongest.name})` : ''
+  return [{ key, value, origin: `${origin}${by}` }]
+}

@@ -1,0 +1,36 @@
+export { brokersWith, listBrokers } from './brokers.ts'
+export type { Broker } from './brokers.ts'
+export {
+  alterConfigs,
+  configTarget,
+  describeConfigs,
+  describeTopicConfigs,
+  minInsyncReplicas,
+  targetText,
+} from './configs.ts'
+export type { ConfigChange, ConfigKind, ConfigTarget, ConfigValue } from './configs.ts'
+export { brokerSettings, topicSettings } from './effective-configs.ts'
+export type { Setting, Settings } from './effective-configs.ts'
+export {
+  levelText,
+  listFeatures,
+  parseFeatureLevel,
+  updateFeatures,
+  updateTypes,
+} from './features.ts'
+export { askCoordinator, committedOffsets, describeGroup, listGroups } from './groups.ts'
+export type { GroupDescription, GroupSummary } from './groups.ts'
+export { healthOf, isUnderMinIsr, lookAtCluster, problemsOf } from './health.ts'
+export type { ClusterView, Health } from './health.ts'
+export { groupLag, lagOfAll, outOfRangeText, standing, totalLag } from './lag.ts'
+export type { GroupLag, OutOfRange, PartitionLag } from './lag.ts'
+export { describeLogDirs } from './log-dirs.ts'
+export type { LogDir } from './log-dirs.ts'
+export { describeQuorum } from './quorum.ts'
+export type { QuorumEndpoint, QuorumReplica, QuorumState } from './quorum.ts'
+export { alterReassignments, listReassignments } from './reassignments.ts'
+export type { Reassignment, ReassignmentAnswer } from './reassignments.ts'
+export { clearThrottles, copyOf, findThrottles, hasThrottles, setThrottle } from './throttle.ts'
+export { describeTopics, selectedPartitions } from './topic-partitions.ts'
+export type { PartitionState, TopicState } from './topic-partitions.ts'
+export { addVoter, findVoter, removeVoter } from './voters.ts'

@@ -1,0 +1,7 @@
+export { AbortedFilter } from './aborted-filter.ts'
+export type { AbortedTransaction } from './aborted-filter.ts'
+export { planPartitions } from './consume-plan.ts'
+export { FetchLoop } from './fetch-loop.ts'
+export type { FetchLoopOptions, PartitionPlan } from './fetch-loop.ts'
+export type { FetchedBatch } from './fetch.ts'
+export { consumeAsGroup } from './group-consumer.ts'

@@ -1,0 +1,37 @@
+/** Asks the nodes how much of each replica is on its disk. */
+import type { Address } from '../address.ts'
+import { listBrokers } from '../admin/brokers.ts'
+import type { TopicState } from '../admin/topic-partitions.ts'
+import type { ClusterClient } from '../cluster-client.ts'
+import { findHttpNodes, readReplicasOfAll } from './node-http.ts'
+import type { ReplicaDurability } from './reports.ts'
+
+export interface ReplicaRow extends ReplicaDurability {
+  readonly broker: number
+}
+
+export interface GatheredReplicas {
+  /** By topic, in order of partitions and brokers. */
+  readonly rows: ReadonlyMap<string, readonly ReplicaRow[]>
+  /** Why a broker could not be asked, by its id. */
+  readonly missing: ReadonlyMap<number, string>
+}
+
+/** @param http null: where the brokers' configuration says */
+export async function gatherReplicas(
+  client: ClusterClient,
+  topics: readonly TopicState[],
+  http: readonly Address[] | null,
+): Promise<GatheredReplicas> {
+  const { clusterId } = await client.metadata([])
+  const brokers = await listBrokers(client)
+  const nodes = await findHttpNodes(client, clusterId, brokers, http)
+  const missing = new Map(nodes.missing)
+  const names = topics.map(({ name }) => name)
+  const answers = await readReplicasOfAll(client, nodes.found, names, missing)
+  const rows = answers.flatMap(({ nodeId, replicas }) =>
+    replicas.map((replica) => ({ ...replica, broker: nodeId })),
+  )
+  rows.sort((a, b) => a.partition - b.partition || a.broker - b.broker)
+  return { rows: Map.groupBy(rows, ({ topic }) => topic), missing }
+}

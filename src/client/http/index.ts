@@ -1,0 +1,7 @@
+export { gatherReplicas } from './gather-replicas.ts'
+export type { ReplicaRow } from './gather-replicas.ts'
+export { readEvents } from './node-events.ts'
+export type { NodeEvent } from './node-events.ts'
+export { findHttpNodes, readReplicasOfAll } from './node-http.ts'
+export type { HttpNode, NodeReplicas } from './node-http.ts'
+export type { LogDirDurability, NodeReport, ReplicaDurability } from './reports.ts'

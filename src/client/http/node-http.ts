@@ -1,0 +1,175 @@
+/**
+ * What nodes of Highwater tell over HTTP, because Kafka's protocol has no place for it. Where a node's HTTP port is, its configuration says
+ * (`http.listener`, which Kafka's protocol tells); whoever answers there says which node it is.
+ */
+import type { FetchJson } from '../../io/index.ts'
+import { formatAddress } from '../address.ts'
+import type { Address } from '../address.ts'
+import type { Broker } from '../admin/brokers.ts'
+import { brokerSettings } from '../admin/effective-configs.ts'
+import type { ClusterClient } from '../cluster-client.ts'
+import { mayPass, UnreachableError } from '../errors.ts'
+import type { NodeReport, ReplicaDurability } from './reports.ts'
+
+/** A node that was found over HTTP. */
+export interface HttpNode {
+  readonly address: Address
+  readonly report: NodeReport
+  /** Its time of day minus that of this machine, give or take half of what the answer took. */
+  readonly clockAheadMs: number
+}
+
+export interface HttpNodes {
+  /** By node id. */
+  readonly found: ReadonlyMap<number, HttpNode>
+  /** Why a broker was not found, by its id. */
+  readonly missing: ReadonlyMap<number, string>
+}
+
+const HTTP_LISTENER = 'http.listener'
+const WILDCARDS: readonly string[] = ['', '0.0.0.0', '::']
+
+/**
+ * Where a broker's HTTP port may be reached from here; null: nobody can know.
+ *
+ * @param httpListener as the broker has it configured; null or empty: switched off, or not a node of Highwater
+ * @param brokerHost where it tells clients that it listens
+ */
+export function httpAddressOf(httpListener: string | null, brokerHost: string): Address | null {
+  const match = /^(\[[^\]]+\]|[^:]*):(\d+)$/.exec(httpListener?.trim() ?? '')
+  const port = Number(match?.[2] ?? 0)
+  // Port 0 is any free one: only the node itself knows which.
+  if (match === null || port === 0) return null
+  const host = (match[1] ?? '').replace(/^\[|\]$/g, '')
+  return { host: WILDCARDS.includes(host) ? brokerHost : host, port }
+}
+
+/**
+ * Asks every broker that serves, and whoever else `addresses` names.
+ *
+ * @param addresses where to ask; null: where the brokers' configuration says
+ */
+export async function findHttpNodes(
+  client: ClusterClient,
+  clusterId: string | null,
+  brokers: readonly Broker[],
+  addresses: readonly Address[] | null,
+): Promise<HttpNodes> {
+  const missing = new Map<number, string>()
+  const places = addresses ?? (await configuredPlaces(client, brokers, missing))
+  const found = new Map<number, HttpNode>()
+  await Promise.all(
+    places.map(async (address) => {
+      try {
+        const startedMs = client.io.clock.wallMs()
+        const report = (await getJson(
+          client.io.fetchJson,
+          address,
+          '/api/node',
+          client.timeoutMs,
+        )) as NodeReport
+        const clockAheadMs = report.nowMs - (startedMs + client.io.clock.wallMs()) / 2
+        if (report.clusterId === clusterId) {
+          found.set(report.nodeId, { address, report, clockAheadMs })
+        }
+      } catch (error) {
+        if (!(error instanceof UnreachableError)) throw error
+        if (addresses === null) return
+        // What a person has named must be told of, if only in the reasons below.
+        const { message } = error
+        for (const { id } of brokers) if (!missing.has(id)) missing.set(id, message)
+      }
+    }),
+  )
+  for (const { id } of brokers) {
+    if (found.has(id)) missing.delete(id)
+    else if (!missing.has(id))
+      missing.set(id, 'nothing that is this node answers at its http.listener')
+  }
+  return { found, missing }
+}
+
+async function configuredPlaces(
+  client: ClusterClient,
+  brokers: readonly Broker[],
+  missing: Map<number, string>,
+): Promise<Address[]> {
+  const places = await Promise.all(
+    brokers.map(async ({ id, host, isFenced }) => {
+      const place = isFenced ? 'it does not serve' : await configuredPlace(client, id, host)
+      if (typeof place !== 'string') return [place]
+      missing.set(id, place)
+      return []
+    }),
+  )
+  // Several hosts may name the same loopback address: the one that is reached from here answers for itself alone.
+  return [...new Map(places.flat().map((place) => [formatAddress(place), place])).values()]
+}
+
+/** Or why there is none. */
+async function configuredPlace(
+  client: ClusterClient,
+  id: number,
+  host: string,
+): Promise<Address | string> {
+  try {
+    const settings = await brokerSettings(await client.node(id), id, [HTTP_LISTENER])
+    const setting = settings.get(HTTP_LISTENER)
+    if (setting === undefined)
+      return 'it has no http.listener, so it is not a node of Highwater, or HTTP is off'
+    return httpAddressOf(setting.value, host) ?? `its http.listener is '${setting.value}'`
+  } catch (error) {
+    if (mayPass(error)) return (error as Error).message
+    throw error
+  }
+}
+
+/** What one node says of its replicas. */
+export interface NodeReplicas {
+  readonly nodeId: number
+  readonly replicas: readonly ReplicaDurability[]
+}
+
+/**
+ * What all nodes say of their replicas.
+ *
+ * @param topics null: all
+ * @param missing takes up why a node could not be asked
+ */
+export async function readReplicasOfAll(
+  client: ClusterClient,
+  nodes: ReadonlyMap<number, HttpNode>,
+  topics: readonly string[] | null,
+  missing: Map<number, string>,
+): Promise<NodeReplicas[]> {
+  const query = (topics ?? []).map((topic) => `topic=${encodeURIComponent(topic)}`).join('&')
+  const path = `/api/durability${query && `?${query}`}`
+  const answers = await Promise.all(
+    Array.from(nodes, async ([nodeId, { address }]) => {
+      try {
+        const answer = await getJson(client.io.fetchJson, address, path, client.timeoutMs)
+        return [{ nodeId, replicas: (answer as NodeReplicas).replicas }]
+      } catch (error) {
+        if (!(error instanceof UnreachableError)) throw error
+        missing.set(nodeId, error.message)
+        return []
+      }
+    }),
+  )
+  return answers.flat()
+}
+
+/** Throws UnreachableError. */
+export async function getJson(
+  fetchJson: FetchJson,
+  address: Address,
+  path: string,
+  timeoutMs: number,
+): Promise<unknown> {
+  const url = `http://${formatAddress(address)}${path}`
+  try {
+    return await fetchJson(url, timeoutMs)
+  } catch (error) {
+    throw new UnreachableError(`Cannot read ${url}: ${(error as Error).message}`, { cause: error })
+  }
+}

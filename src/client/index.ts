@@ -1,0 +1,8 @@
+export { formatAddress, parseBootstrap } from './address.ts'
+export type { Address } from './address.ts'
+export { ClusterClient } from './cluster-client.ts'
+export type { ClientIo, TopicMetadata } from './cluster-client.ts'
+export { ArgumentError, checkError, KafkaError, mayPass } from './errors.ts'
+export { askLeaders, byTopic, comparePartitions, partitionName } from './partitions.ts'
+export type { PartitionAnswer, TopicPartition, TopicSelection } from './partitions.ts'
+export type { ConsumedRecord, ProducedRecord, RecordSource } from './record.ts'

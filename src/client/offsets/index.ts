@@ -1,0 +1,6 @@
+export { commitOffsets, outsider } from './commit.ts'
+export { newestTimestamps } from './list-offsets.ts'
+export type { Isolation } from './list-offsets.ts'
+export { resolveOffset } from './offset-spec.ts'
+export type { LogEnds, OffsetRange, OffsetSpec } from './offset-spec.ts'
+export { logEnds, partitionsOf, resolveOffsets } from './resolve.ts'

@@ -1,0 +1,2 @@
+export type { Acks } from './produce.ts'
+export { Producer } from './producer.ts'

@@ -1,0 +1,103 @@
+import fc from 'fast-check'
+import { describe, expect, it } from 'vitest'
+import type { NodeReplicas, ReplicaDurability } from '../client/http/index.ts'
+import { EVERYTHING, exposureOf, NO_RACK, sumOf } from './exposure.ts'
+
+const RACKS = new Map([
+  [1, 'a'],
+  [2, 'b'],
+  [3, 'b'],
+])
+
+interface Sketch {
+  readonly durableEnd: number
+  readonly isr?: readonly number[]
+  readonly leaderEpoch?: number
+}
+
+function node(nodeId: number, { durableEnd, isr, leaderEpoch = 5 }: Sketch): NodeReplicas {
+  const replica: ReplicaDurability = {
+    topic: 't',
+    partition: 0,
+    logDir: '/d',
+    leaderEpoch,
+    logStart: 10,
+    highWatermark: 100,
+    logEnd: 120,
+    durableEnd,
+    dirtyBytes: 0,
+    flushedAtMs: null,
+    flushBeforeAck: false,
+    leader: isr === undefined ? null : { isr, minIsr: 2 },
+  }
+  return { nodeId, replicas: [replica] }
+}
+
+function exposed(nodes: readonly NodeReplicas[], disks: number | null = null) {
+  const [found] = exposureOf(nodes, nodes, RACKS, disks)
+  return found
+}
+
+describe('exposureOf', () => {
+  it('counts committed records that lie on no disk, and on too few', () => {
+    const nodes = [
+      node(1, { durableEnd: 60, isr: [1, 2, 3] }),
+      node(2, { durableEnd: 90 }),
+      node(3, { durableEnd: 40 }),
+    ]
+    expect(exposed(nodes)).toMatchObject({ onNoDisk: 10, onFewerDisks: 40, disks: 2, leader: 1 })
+    expect(exposed(nodes, 3)).toMatchObject({ onFewerDisks: 60, disks: 3 })
+    expect(exposed(nodes)?.lostWith).toEqual(
+      new Map([
+        ['a', { records: 0, atWorst: 0 }],
+        ['b', { records: 0, atWorst: 0 }],
+        [EVERYTHING, { records: 10, atWorst: 60 }],
+      ]),
+    )
+  })
+
+  it('counts a rack that has all in sync, and nobody who is not in sync', () => {
+    const nodes = [
+      node(1, { durableEnd: 100 }),
+      node(2, { durableEnd: 70, isr: [2, 3] }),
+      node(3, { durableEnd: 50 }),
+    ]
+    expect(exposed(nodes)?.lostWith.get('b')).toEqual({ records: 30, atWorst: 50 })
+    expect(exposed(nodes)?.lostWith.get('a')).toEqual({ records: 0, atWorst: 0 })
+  })
+
+  it('takes a node that does not answer, or tells of another leadership, to have nothing', () => {
+    const leader = node(1, { durableEnd: 60, isr: [1, 2] })
+    const stale = node(2, { durableEnd: 100, leaderEpoch: 4 })
+    for (const nodes of [[leader], [leader, stale]]) {
+      expect(exposed(nodes)).toMatchObject({ onNoDisk: 40, onFewerDisks: 90 })
+    }
+  })
+
+  it('takes brokers without a rack for one domain', () => {
+    const nodes = [node(1, { durableEnd: 60, isr: [1, 2] }), node(2, { durableEnd: 80 })]
+    const [found] = exposureOf(nodes, nodes, new Map([[1, null]]), null)
+    expect(found?.lostWith.get(NO_RACK)).toEqual({ records: 20, atWorst: 40 })
+  })
+
+  it('adds up, and a larger failure never loses less', () => {
+    const end = fc.integer({ min: 0, max: 120 })
+    const set = fc.subarray([1, 2, 3], { minLength: 1 })
+    fc.assert(
+      fc.property(end, end, end, set, (a, b, c, isr) => {
+        const nodes = [a, b, c].map((durableEnd, index) =>
+          node(index + 1, index + 1 === isr[0] ? { durableEnd, isr } : { durableEnd }),
+        )
+        const found = exposureOf(nodes, nodes, RACKS, null)
+        const { lostWith, onNoDisk, onFewerDisks } = sumOf(found)
+        const all = lostWith.get(EVERYTHING) ?? { records: -1, atWorst: -1 }
+        expect(all.records).toBe(onNoDisk)
+        expect(onFewerDisks).toBeGreaterThanOrEqual(onNoDisk)
+        for (const { records, atWorst } of lostWith.values()) {
+          expect(records).toBeLessThanOrEqual(Math.min(atWorst, all.records))
+          expect(atWorst).toBeLessThanOrEqual(all.atWorst)
+        }
+      }),
+    )
+  })
+})

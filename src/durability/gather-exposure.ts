@@ -1,0 +1,43 @@
+/** Asks all nodes how far their disks are. */
+import { listBrokers } from '../client/admin/index.ts'
+import { findHttpNodes, readReplicasOfAll } from '../client/http/index.ts'
+import type { Address, ClusterClient } from '../client/index.ts'
+import { exposureOf } from './exposure.ts'
+import type { PartitionExposure } from './exposure.ts'
+
+export interface GatheredExposure {
+  readonly partitions: readonly PartitionExposure[]
+  /** Partitions of which nobody knows: there is no leader, or it could not be asked. */
+  readonly unknown: readonly string[]
+  /** Why a node could not be asked, by its id. What it has on its disk does not count. */
+  readonly missing: ReadonlyMap<number, string>
+}
+
+export interface ExposureQuestion {
+  /** Null: all topics. */
+  readonly topics: readonly string[] | null
+  /** Null: `min.insync.replicas`. */
+  readonly disks: number | null
+  /** Null: where the brokers' configuration says. */
+  readonly http: readonly Address[] | null
+}
+
+/** Throws KafkaError, UnreachableError. */
+export async function gatherExposure(
+  client: ClusterClient,
+  { topics, disks, http }: ExposureQuestion,
+): Promise<GatheredExposure> {
+  const metadata = await client.metadata(topics)
+  const brokers = await listBrokers(client, metadata)
+  const { found, missing } = await findHttpNodes(client, metadata.clusterId, brokers, http)
+  const why = new Map(missing)
+  const first = await readReplicasOfAll(client, found, topics, why)
+  const second = await readReplicasOfAll(client, found, topics, why)
+  const racks = new Map(brokers.map(({ id, rack }) => [id, rack]))
+  const partitions = exposureOf(first, second, racks, disks)
+  const known = new Set(partitions.map(({ topic, partition }) => `${topic}-${partition}`))
+  const unknown = metadata.topics
+    .flatMap(({ name, partitions: all }) => all.map((it) => `${name}-${it.partitionIndex}`))
+    .filter((name) => !known.has(name))
+  return { partitions, unknown, missing: why }
+}

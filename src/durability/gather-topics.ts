@@ -1,0 +1,67 @@
+/** Reads what the promises of topics depend on, from any Kafka cluster. */
+import { describeTopics, topicSettings } from '../client/admin/index.ts'
+import type { Setting, Settings, TopicState } from '../client/admin/index.ts'
+import type { ClusterClient } from '../client/index.ts'
+import type { TopicFacts } from './topic-facts.ts'
+
+const MIN_ISR = 'min.insync.replicas'
+const UNCLEAN = 'unclean.leader.election.enable'
+const FLUSH_BEFORE_ACK = 'flush.before.ack'
+const FLUSH_MESSAGES = 'flush.messages'
+const FLUSH_MS = 'flush.ms'
+const CLEANUP_POLICY = 'cleanup.policy'
+const RETENTION_MS = 'retention.ms'
+const KEYS = [
+  MIN_ISR,
+  UNCLEAN,
+  FLUSH_BEFORE_ACK,
+  FLUSH_MESSAGES,
+  FLUSH_MS,
+  CLEANUP_POLICY,
+  RETENTION_MS,
+]
+
+/** Long.MAX_VALUE: never. */
+const NEVER = '9223372036854775807'
+
+/**
+ * @param names null: all topics
+ * @throws KafkaError, for a topic that does not exist as well
+ */
+export async function gatherTopics(
+  client: ClusterClient,
+  names: readonly string[] | null,
+): Promise<TopicFacts[]> {
+  const topics = await describeTopics(client, names)
+  const node = await client.any()
+  const settings = await topicSettings(
+    node,
+    topics.map(({ name }) => name),
+    KEYS,
+  )
+  return topics.map((topic, index) => factsOf(topic, settings[index] ?? new Map()))
+}
+
+function factsOf({ name, isInternal, partitions }: TopicState, settings: Settings): TopicFacts {
+  return {
+    topic: name,
+    isInternal,
+    partitions: partitions.map(({ partition, leader, replicas, isr }) => ({
+      partition,
+      leader,
+      replicas,
+      inSync: isr,
+    })),
+    minInsyncReplicas: settings.get(MIN_ISR) ?? unsaid(MIN_ISR, '1'),
+    uncleanElection: settings.get(UNCLEAN) ?? unsaid(UNCLEAN, 'false'),
+    flushBeforeAck: settings.get(FLUSH_BEFORE_ACK) ?? null,
+    flushMessages: settings.get(FLUSH_MESSAGES) ?? unsaid(FLUSH_MESSAGES, NEVER),
+    flushMs: settings.get(FLUSH_MS) ?? unsaid(FLUSH_MS, NEVER),
+    cleanupPolicy: settings.get(CLEANUP_POLICY) ?? unsaid(CLEANUP_POLICY, 'delete'),
+    retentionMs: settings.get(RETENTION_MS) ?? unsaid(RETENTION_MS, '604800000'),
+  }
+}
+
+function unsaid(key: string, value: string): Setting {
+  return { key, value, origin: "Kafka's default, the cluster does not say" }
+}

@@ -1,0 +1,107 @@
+/** What the promise of a topic depends on, and what of it can be derived. Pure. */
+import type { Setting } from '../client/admin/index.ts'
+import type { Acks, Guard } from './survival.ts'
+
+export interface PartitionFacts {
+  readonly partition: number
+  /** -1: nobody leads. */
+  readonly leader: number
+  readonly replicas: readonly number[]
+  readonly inSync: readonly number[]
+}
+
+export interface TopicFacts {
+  readonly topic: string
+  readonly isInternal: boolean
+  readonly partitions: readonly PartitionFacts[]
+  readonly minInsyncReplicas: Setting
+  readonly uncleanElection: Setting
+  /** Null: the cluster has no such key, so it is not Highwater's. */
+  readonly flushBeforeAck: Setting | null
+  readonly flushMessages: Setting
+  readonly flushMs: Setting
+  readonly cleanupPolicy: Setting
+  readonly retentionMs: Setting
+}
+
+/** By broker; null: it names none. Brokers that are not registered are missing. */
+export type Racks = ReadonlyMap<number, string | null>
+
+/** `min.insync.replicas`, but no partition needs more than it has. */
+export function effectiveMinIsr(
+  { minInsyncReplicas }: TopicFacts,
+  { replicas }: PartitionFacts,
+): number {
+  return Math.max(1, Math.min(Number(minInsyncReplicas.value), replicas.length))
+}
+
+/** Whether records go when they are old enough. */
+export function agesOut({ cleanupPolicy, retentionMs }: TopicFacts): boolean {
+  return cleanupPolicy.value.includes('delete') && Number(retentionMs.value) >= 0
+}
+
+/** The promise of one partition. */
+export function guardOf(
+  topic: TopicFacts,
+  partition: PartitionFacts,
+  acks: Acks,
+  racks: Racks,
+): Guard {
+  const replicas = partition.replicas.length
+  // Those who are in sync now have everything; those who have left may be passed over when a leader is elected.
+  const copies = Math.min(effectiveMinIsr(topic, partition), partition.inSync.length || 1)
+  const isUncleanAllowed = topic.uncleanElection.value === 'true'
+  return { acks, replicas, copies, isUncleanAllowed, flushedBy: flushedBy(topic, partition, racks) }
+}
+
+function flushedBy(topic: TopicFacts, partition: PartitionFacts, racks: Racks): Guard['flushedBy'] {
+  if (isFlushedBeforeAck(topic, partition, racks)) return 'all'
+  if (Number(topic.flushMessages.value) > 1) return 'nobody'
+  // Apache Kafka flushes a follower's appends by the same rule (UnifiedLog.append); a follower of Highwater flushes with flush.before.ack alone.
+  return topic.flushBeforeAck === null ? 'all' : 'leader'
+}
+
+/** `flush.before.ack`, with `auto` resolved as the brokers resolve it. */
+export function isFlushedBeforeAck(
+  { flushBeforeAck }: TopicFacts,
+  partition: PartitionFacts,
+  racks: Racks,
+): boolean {
+  if (flushBeforeAck === null) return false
+  if (flushBeforeAck.value !== 'auto') return flushBeforeAck.value === 'true'
+  return partition.replicas.length <= 1 || commonRack(partition, racks) !== null
+}
+
+/** The rack that all replicas stand in; null: there are several, or some is not named. */
+export function commonRack({ replicas }: PartitionFacts, racks: Racks): string | null {
+  const [first = null] = replicas.map((id) => racks.get(id) ?? null)
+  return replicas.every((id) => (racks.get(id) ?? null) === first) ? first : null
+}
+
+/**
+ * The most replicas that one rack can take with it.
+ *
+ * @returns `known` if every broker without a rack stands alone, `possible` if they may all stand in that rack
+ */
+export function replicasInOneRack(
+  { replicas }: PartitionFacts,
+  racks: Racks,
+): { readonly known: number; readonly possible: number } {
+  const counts = new Map<string, number>()
+  let unnamed = 0
+  for (const id of replicas) {
+    const rack = racks.get(id) ?? null
+    if (rack === null) unnamed += 1
+    else counts.set(rack, (counts.get(rack) ?? 0) + 1)
+  }
+  const most = Math.max(0, ...counts.values())
+  return { known: Math.max(most, 1), possible: most + unnamed }
+}
+
+/** Kafka's Long.MAX_VALUE. */
+const NO_LIMIT = '9223372036854775807'
+
+/** `min.insync.replicas=2 (topic)` */
+export function settingText({ key, value, origin }: Setting): string {
+  return `${key}=${value === NO_LIMIT ? 'no limit' : value} (${origin})`
+}

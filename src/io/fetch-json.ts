@@ -1,0 +1,5 @@
+/**
+ * Sends an HTTP GET and parses the response as JSON. Rejects with an Error whose message gives the
+ * reason: no connection, a timeout, a status other than 2xx, or a body that is not JSON.
+ */
+export type FetchJson = (url: string, timeoutMs: number) => Promise<unknown>
