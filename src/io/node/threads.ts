@@ -1,10 +1,14 @@
 /**
- * Threads for calls that wait for a device. libuv has four, of which a disk that has stopped would take all, and the other log dirs would stand still
- * with it.
+ * Size of libuv's thread pool. With the default of four, calls to one stalled disk would take all threads and block the other log dirs too.
+ * `bin/highwater.cjs` has the same number.
  */
 const THREADS = 16
 
-/** To be called before anything is asked of a disk: the threads are made then. A size that the user has set stays. */
+/**
+ * Sets the size of the pool, unless the user has. Call it before the first asynchronous file call, which creates the pool.
+ *
+ * Node 20, 22.18 and 24.0 make such calls themselves to load ES modules, so there this comes too late and only the launcher can set the size.
+ */
 export function keepThreadsForOthers(): void {
   process.env['UV_THREADPOOL_SIZE'] ??= String(THREADS)
 }
