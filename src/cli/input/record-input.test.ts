@@ -81,6 +81,13 @@ describe('toRecord', () => {
     expect(() => read('{"a":{}}', { ...rows, keyField: 'a' })).toThrow('cannot be the key')
     expect(() => read('[1]', rows)).toThrow('wanted a JSON object')
   })
+
+  it.each([
+    String.raw`{"note":"\"id\":1, \\","id":-1.50e+3}`,
+    String.raw`{"id":1,"\u0069d":-1.50e+3,"part":{"id":2},"list":[3,true]}`,
+  ])('takes a numeric key as it is written in %s', (row) => {
+    expect(read(row, { form: 'rows', keyField: 'id' })).toMatchObject({ key: '-1.50e+3' })
+  })
 })
 
 describe('readInput', () => {

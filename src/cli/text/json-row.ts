@@ -37,12 +37,15 @@ function keyOf(
   throw new InputError(`the field '${name}' cannot be the key: wanted a text or a number`)
 }
 
-/** `12345678901234567890` and `1.0` would be other texts once JavaScript had them as numbers. */
+const STRING_OR_NUMBER = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g
+
+/**
+ * The digits of a numeric field of valid JSON. JavaScript's numbers would change `12345678901234567890` and `1.0`, and JSON.parse of Node 20 does
+ * not give a reviver the source text. So this puts all numbers in quotes and parses the row again.
+ */
 function numberAsWritten(json: string, name: string): string {
-  const keepSource = (
-    key: string,
-    value: unknown,
-    ...[context]: ReadonlyArray<{ readonly source: string }>
-  ): unknown => (key === name && typeof value === 'number' ? context?.source : value)
-  return String((JSON.parse(json, keepSource) as Readonly<Record<string, unknown>>)[name])
+  const quoted = json.replace(STRING_OR_NUMBER, (token) =>
+    token[0] === '"' ? token : `"${token}"`,
+  )
+  return String(asObject(JSON.parse(quoted))[name])
 }
