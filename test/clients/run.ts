@@ -19,7 +19,6 @@ import type { ClientContext } from './context.ts'
 import { corpusStartMs, makeCorpus, withoutNullHeaders, writeCorpus } from './corpus.ts'
 import * as kcat from './kcat.ts'
 import * as kafkajs from './kafkajs/checks.ts'
-import * as platformatic from './platformatic/checks.ts'
 import { programs } from './program.ts'
 
 /** One client's checks, and its reading of what all clients wrote. */
@@ -28,8 +27,6 @@ interface ClientChecks {
   run(context: ClientContext): Promise<void>
   readCorpora(context: ClientContext): Promise<void>
 }
-
-const clients: readonly ClientChecks[] = [kcat, kafkajs, platformatic, ...programs]
 
 /** The short form of test/process/kill-nine.ts. */
 const shortKillNine = { rounds: 5, secondsMax: 120, rate: 3000, seed: 5 }
@@ -51,6 +48,15 @@ async function makeBroker(): Promise<Broker> {
   return HighwaterNode.create()
 }
 
+async function chosenClients(): Promise<ClientChecks[]> {
+  const isChosen = (client: string): boolean => options.client?.includes(client) ?? true
+  // Loaded only when chosen: it needs Node 22.22 or 24.6, and the other clients also run on older ones.
+  const platformatic = isChosen('@platformatic/kafka')
+    ? [await import('./platformatic/checks.ts')]
+    : []
+  return [kcat, kafkajs, ...platformatic, ...programs].filter(({ client }) => isChosen(client))
+}
+
 async function runAll(suite: Suite): Promise<void> {
   const broker = await makeBroker()
   suite.note(`against ${broker.title}`)
@@ -67,7 +73,7 @@ async function runAll(suite: Suite): Promise<void> {
     ),
     corpusTopics: [],
   }
-  const chosen = clients.filter(({ client }) => options.client?.includes(client) ?? true)
+  const chosen = await chosenClients()
   for (const client of chosen) await client.run(context)
   for (const client of chosen) await client.readCorpora(context)
   if (options.bootstrap === undefined) {

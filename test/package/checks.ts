@@ -1,4 +1,5 @@
 /** What somebody does with an installed highwater: the library, the command, a node, a client with each codec. */
+import { readdirSync } from 'node:fs'
 import { join } from 'node:path'
 
 import { Child, freePorts, run, type Finished } from '../harness/processes.ts'
@@ -82,6 +83,10 @@ class InstalledNode {
     return new InstalledNode(bootstrap, child)
   }
 
+  get threads(): number {
+    return readdirSync(`/proc/${this.#child.pid}/task`).length
+  }
+
   async stop(): Promise<void> {
     const { code } = await this.#child.stop()
     expectEqual('the exit code of the node', code, 0)
@@ -125,6 +130,24 @@ export async function codecsWork(
   } finally {
     await node.stop()
   }
+}
+
+/** Behaviour that depends on the version of Node, though the compiler cannot see it: the thread pool, JSON.parse, text decoders. */
+export async function commandsWork(project: Project): Promise<void> {
+  const node = await InstalledNode.start(project, 'data-commands')
+  try {
+    expect('a pool of 16 threads', node.threads > 16, node.threads)
+    const topic = [`rows-${Date.now()}`, '--bootstrap', node.bootstrap]
+    const row = '{"id":12345678901234567890,"city":"Zürich"}'
+    project.write('rows.jsonl', Buffer.from(`\ufeff${row}\r\n`, 'utf16le'))
+    succeeded(await project.highwater(['topic', 'create', ...topic]))
+    succeeded(await project.highwater(['produce', ...topic, '--key-field', 'id', 'rows.jsonl']))
+    const { stdout } = await project.highwater(['consume', ...topic, '--exit', '-f', '%k %s'])
+    expectEqual('key and value', stdout, `12345678901234567890 ${row}`)
+  } finally {
+    await node.stop()
+  }
+  succeeded(await project.highwater(['log', 'verify', 'data-commands']))
 }
 
 function kcatProduces(

@@ -19,7 +19,14 @@ export class Project {
   static async install(source: string, path: string): Promise<Project> {
     const project = new Project(temporaryFolder('project'), path)
     project.write('package.json', '{ "name": "empty", "private": true }')
-    const args = ['install', '--engine-strict', '--no-audit', '--no-fund', source]
+    const args = [
+      'install',
+      '--engine-strict',
+      '--prefer-offline',
+      '--no-audit',
+      '--no-fund',
+      source,
+    ]
     await runOk('npm', args, { ...project.#options, timeoutMs: INSTALL_TIMEOUT_MS })
     return project
   }
@@ -29,8 +36,8 @@ export class Project {
     return new Project(this.folder, path)
   }
 
-  write(name: string, text: string): void {
-    writeFileSync(join(this.folder, name), text)
+  write(name: string, content: string | Buffer): void {
+    writeFileSync(join(this.folder, name), content)
   }
 
   /** What a program of the project printed; a word on stderr is a failure. */

@@ -11,7 +11,8 @@ import { installKcat, installOrReport } from '../clients/install.ts'
 import { installNode, installNpm, NODES, userPath, whyNoOtherNodes } from '../harness/nodes.ts'
 import { projectRoot, runOk, temporaryFolder } from '../harness/processes.ts'
 import { runSuite, type Suite } from '../harness/suite.ts'
-import { codecsWork, importsExist, libraryWorks, locksWork } from './checks.ts'
+import { checkoutIsPrepared } from './checkout.ts'
+import { codecsWork, commandsWork, importsExist, libraryWorks, locksWork } from './checks.ts'
 import { Project } from './project.ts'
 
 /** Comes with Node 20.19; the machine's own installs the tarball. */
@@ -49,6 +50,9 @@ await runSuite('the package, installed', options, async (suite) => {
   const objection = whyNoOtherNodes()
   if (objection !== null) return suite.skip('other versions of Node', objection)
   const oldest = await installNode(NODES.oldest)
+  await suite.check('a checkout builds nothing, and drops a Node that does not run', () =>
+    checkoutIsPrepared(userPath(oldest)),
+  )
   const tarball = await fromTarball(suite, oldest)
   const git = await fromGit(suite, oldest)
   const kcat = await installOrReport(suite, 'kcat', installKcat)
@@ -69,6 +73,7 @@ await runSuite('the package, installed', options, async (suite) => {
     await check('a node and clients with each codec', () =>
       codecsWork(tarball.on(path), hasZstd, kcat),
     )
+    await check('the thread pool, and rows with numeric keys', () => commandsWork(tarball.on(path)))
     await check('a log dir has one user', () => locksWork(tarball.on(path)))
   }
 })
