@@ -2,10 +2,11 @@
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { afterEach, expect, test } from 'vitest'
+import { afterEach, expect, test, vi } from 'vitest'
 import { randomUuid } from '../base/index.ts'
 import { nodeIo } from '../io/index.ts'
 import { LogManager } from '../log/index.ts'
+import { errorCodes } from '../protocol/index.ts'
 import { buildBatch, stampBatch } from '../records/index.ts'
 import { cutOff } from '../records/cut-off.conformance.ts'
 import { policyWith } from './cluster.conformance.ts'
@@ -16,6 +17,7 @@ import { LocalReplica } from './local-replica.ts'
 const io = nodeIo({ telemetry: { level: 'error' } })
 const cleanups: Array<() => Promise<void>> = []
 afterEach(async () => {
+  vi.restoreAllMocks()
   for (const cleanup of cleanups.splice(0)) await cleanup()
 })
 
@@ -58,9 +60,9 @@ const batches = [10, 2_000, 70, 300].map((valueBytes, index) => {
 const LOG_END = 12
 
 /** The answer of a leader whose log begins at `logStart`. */
-function take(follower: Follower, records: Buffer, logStart = 0): FetchVerdict {
+function take(follower: Follower, records: Buffer, logStart = 0, errorCode = 0): FetchVerdict {
   const answer = {
-    errorCode: 0,
+    errorCode,
     records,
     highWatermark: LOG_END,
     logStartOffset: logStart,
@@ -115,4 +117,22 @@ test('a log that begins within a batch may come cut off, too', async () => {
   expect([log.logStart, log.logEnd, follower.isReady]).toEqual([4, 6, true])
   expect(take(follower, recordsFrom(6), 4)).toBe('ok')
   expect(log.logEnd).toBe(LOG_END)
+})
+
+test('a follower takes the offset gaps of a compacted log', async () => {
+  const follower = await makeFollower()
+  for (const index of [1, 3]) expect(take(follower, batches[index]?.buffer as Buffer)).toBe('ok')
+  expect(follower.replica.highWatermark).toBe(LOG_END)
+})
+
+test('an error that waiting does not cure is logged once, and the follower keeps asking', async () => {
+  const follower = await makeFollower()
+  const log = vi.spyOn(io.telemetry, 'log')
+  const { NOT_LEADER_OR_FOLLOWER: passing, OFFSET_MOVED_TO_TIERED_STORAGE: lasting } = errorCodes
+  for (const errorCode of [passing, lasting, lasting]) {
+    expect(take(follower, Buffer.alloc(0), 0, errorCode)).toBe('later')
+  }
+  expect(log.mock.calls.map(([level, , message]) => [level, message])).toEqual([
+    ['warn', expect.stringContaining('t-0: broker 2 answers OFFSET_MOVED_TO_TIERED_STORAGE')],
+  ])
 })

@@ -5,6 +5,7 @@
 import { readInt64 } from '../base/index.ts'
 import type { Telemetry } from '../io/index.ts'
 import { LogError } from '../log/index.ts'
+import { errorName, isRetriable } from '../protocol/index.ts'
 import { BATCH_PREFIX_SIZE, verifyBatch } from '../records/index.ts'
 import { remedyFor, repairFor, truncationOffset } from './follower-rules.ts'
 import type { FetchRemedy, LogEnds } from './follower-rules.ts'
@@ -57,6 +58,7 @@ export class Follower {
   #busy: Promise<void> | null = null
   #isOver = false
   #isFailed = false
+  #loggedErrorCode = 0
 
   constructor(replica: LocalReplica, options: FollowerOptions) {
     this.replica = replica
@@ -134,7 +136,7 @@ export class Follower {
   /** Takes an answer to a fetch from `fetchOffset`. Stale ones are not heard (KAFKA-18991). */
   take(answer: FetchedPartition, fetchOffset: number): FetchVerdict {
     if (this.#isOver || this.#busy !== null) return 'ok'
-    if (answer.errorCode !== 0) return remedyFor(answer.errorCode)
+    if (answer.errorCode !== 0) return this.#refused(answer.errorCode)
     try {
       if (this.replica.log.logEnd !== fetchOffset) return 'ok'
       if (answer.divergingEpoch.epoch >= 0) return this.#diverged(answer.divergingEpoch)
@@ -165,6 +167,18 @@ export class Follower {
       this.#failed(error)
       return 'failed'
     }
+  }
+
+  /** Logs an error that needs an operator, such as records that an Apache Kafka leader has moved to tiered storage. */
+  #refused(errorCode: number): FetchRemedy {
+    const remedy = remedyFor(errorCode)
+    if (remedy === 'later' && !isRetriable(errorCode) && errorCode !== this.#loggedErrorCode) {
+      this.#loggedErrorCode = errorCode
+      const fields = { partition: this.replica.name, leader: this.leaderId }
+      const message = `Cannot replicate ${fields.partition}: broker ${fields.leader} answers ${errorName(errorCode)}`
+      this.#telemetry.log('warn', 'replica.fetch.error', message, fields)
+    }
+    return remedy
   }
 
   async #prepare(): Promise<void> {
