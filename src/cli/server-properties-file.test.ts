@@ -5,10 +5,14 @@ import { describe, expect, it } from 'vitest'
 import { ConfigError } from '../node/index.ts'
 import { readServerProperties } from './server-properties-file.ts'
 
-function read(bytes: Buffer): Record<string, string> {
+function save(bytes: Buffer): string {
   const file = join(mkdtempSync(join(tmpdir(), 'highwater-properties-')), 'server.properties')
   writeFileSync(file, bytes)
-  return Object.fromEntries(readServerProperties(file).properties)
+  return file
+}
+
+function read(bytes: Buffer): Record<string, string> {
+  return Object.fromEntries(readServerProperties(save(bytes)).properties)
 }
 
 const TEXT = '# Préparé\nnode.id=7\nlog.dirs=/srv/données\n'
@@ -36,6 +40,13 @@ describe('a server.properties', () => {
     const bytes = Buffer.from('node.id=7\nbroker.rack=5\u0080\n', 'latin1')
     expect(() => read(bytes)).toThrow(ConfigError)
     expect(() => read(bytes)).toThrow('line 2 has the byte 0x80')
+  })
+
+  it('causes a warning when it has no settings', () => {
+    const warningsOf = (text: string) =>
+      readServerProperties(save(Buffer.from(text))).warnings ?? []
+    expect(warningsOf('')).toEqual([expect.stringContaining('has no settings')])
+    expect(warningsOf(TEXT)).toEqual([])
   })
 
   it('does not begin anew beside the directory that Apache Kafka made from the same bytes', () => {

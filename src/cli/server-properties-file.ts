@@ -18,6 +18,9 @@ export function readServerProperties(path: string): PropertySource {
     throw new ConfigError(`Cannot read --config ${path}: ${(error as Error).message}`)
   }
   const source = fromFile(text)
+  if (source.properties.size === 0) {
+    return { ...source, warnings: [`--config ${path} has no settings: defaults are used instead`] }
+  }
   for (const [key, value] of source.properties) {
     if (DIRECTORY_KEYS.has(key)) refuseDirectoriesOfApache(path, key, value)
   }

@@ -29,6 +29,11 @@ describe('a plan', () => {
 
   it.each([
     ['{"version":1', 'JSON'],
+    [' \r\n', 'it is empty'],
+    ['```json\n{\n  "version": 1\n}\n```', /^it is not JSON: [^\n]+$/],
+    [one('"topic":"t","partition":"0","replicas":[1]'), 'found "0", wanted the number'],
+    [one('"topic":"t","partition":0,"replicas":["1"]'), 'found ["1"], wanted replicas'],
+    [one('"Topic":"t","partition":0,"replicas":[1]'), "found no 'topic'"],
     ['[]', 'wanted an object'],
     ['{"partitions":[]}', 'found version undefined'],
     ['{"version":2,"partitions":[]}', 'wanted 1'],

@@ -4,6 +4,7 @@ import { buffer } from 'node:stream/consumers'
 import { partitionName } from '../../client/index.ts'
 import { UsageError } from '../failure.ts'
 import { decodeText } from '../text/decode.ts'
+import { parseJson } from '../text/json-lines.ts'
 import type { Placement } from './planner.ts'
 
 /** @param path `-`: stdin; rejects with UsageError */
@@ -18,7 +19,8 @@ export async function readPlan(path: string): Promise<Placement[]> {
 
 /** Throws an Error that says what is wrong. */
 export function parsePlan(json: string): Placement[] {
-  const { version, partitions } = asObject(JSON.parse(json), 'the plan')
+  if (json.trim() === '') throw new Error('it is empty')
+  const { version, partitions } = asObject(parseJson(json), 'the plan')
   if (version !== 1) throw new Error(`found version ${JSON.stringify(version)}, wanted 1`)
   if (!Array.isArray(partitions)) throw new Error("wanted a list 'partitions'")
   const placements = partitions.map(placementOf)
@@ -33,12 +35,17 @@ export function parsePlan(json: string): Placement[] {
 
 function placementOf(value: unknown, index: number): Placement {
   const what = `partitions[${index}]`
-  const { topic, partition, replicas, log_dirs: logDirs } = asObject(value, what)
-  if (typeof topic !== 'string' || topic === '') throw new Error(`${what}: wanted a topic`)
-  if (!isId(partition)) throw new Error(`${what}: wanted the number of a partition`)
+  const fields = asObject(value, what)
+  const wrong = (name: string, wanted: string): Error => {
+    const found = name in fields ? JSON.stringify(fields[name]) : `no '${name}'`
+    return new Error(`${what}: found ${found}, wanted ${wanted}`)
+  }
+  const { topic, partition, replicas, log_dirs: logDirs } = fields
+  if (typeof topic !== 'string' || topic === '') throw wrong('topic', 'a topic')
+  if (!isId(partition)) throw wrong('partition', 'the number of a partition')
   const isList = Array.isArray(replicas) && replicas.length > 0 && replicas.every(isId)
   if (!isList || new Set(replicas).size !== replicas.length)
-    throw new Error(`${what}: wanted replicas, a list of different broker ids`)
+    throw wrong('replicas', 'replicas, a list of different broker ids')
   if (Array.isArray(logDirs) && logDirs.some((dir) => dir !== 'any'))
     throw new Error(`${what}: log directories cannot be chosen, wanted "any"`)
   return { topic, partition, replicas }

@@ -93,7 +93,8 @@ export function parseJson(text: string): unknown {
   try {
     return JSON.parse(text)
   } catch (error) {
-    throw new InputError(`it is not JSON: ${(error as Error).message}`)
+    // V8 quotes the text around the error, with its line ends.
+    throw new InputError(`it is not JSON: ${(error as Error).message.replaceAll(/\s+/g, ' ')}`)
   }
 }
 

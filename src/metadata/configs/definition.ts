@@ -33,6 +33,8 @@ export interface ConfigDefinition<T = unknown> {
   readonly update: UpdateMode
   /** Never shown: for tests of Kafka's own and ours. */
   readonly internal: boolean
+  /** The text is turned into lower case before it is checked. */
+  readonly isLowerCased?: boolean
 }
 
 export type ConfigDefinitions = Readonly<Record<string, ConfigDefinition>>
@@ -160,16 +162,16 @@ export function text<D extends string | null>(
   })
 }
 
-/** A text that must be one of a few, typed as such. */
+/** A text that must be one of a few, typed as such. If `true` is among them, letter case does not matter, as for booleans. */
 export function choice<const C extends string>(
   defaultValue: NoInfer<C>,
   oneOf: readonly C[],
   options: Options,
 ): ConfigDefinition<C> {
   const known: ReadonlySet<string> = new Set(oneOf)
-  return define('STRING', defaultValue, options, `one of ${oneOf.join(', ')}`, (value) =>
-    known.has(value),
-  )
+  const wanted = `one of ${oneOf.join(', ')}`
+  const definition = define<C>('STRING', defaultValue, options, wanted, (value) => known.has(value))
+  return { ...definition, isLowerCased: known.has('true') }
 }
 
 export function className(

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import { INT64_MAX } from '../../base/index.ts'
-import { bool, double, int, list, long, password, short, text } from './definition.ts'
+import { bool, choice, double, int, list, long, password, short, text } from './definition.ts'
 import type { ConfigDefinition } from './definition.ts'
 import { formatConfig, normalizeText, parseConfig } from './value.ts'
 
@@ -112,4 +112,11 @@ describe('formatConfig', () => {
   ])('%s brings %j into one form', (name, value, expected) => {
     expect(normalizeText(kind(name), value)).toBe(expected)
   })
+})
+
+it('reads a choice that extends a boolean in any letter case, and other choices exactly', () => {
+  const flag = choice('auto', ['auto', 'true', 'false'], { doc: '' })
+  expect(parseConfig('k', flag, 'True')).toEqual({ ok: true, value: 'true' })
+  expect(normalizeText(flag, ' AUTO')).toBe('auto')
+  expect(parseConfig('k', choice('gzip', ['gzip'], { doc: '' }), 'GZIP').ok).toBe(false)
 })

@@ -38,7 +38,7 @@ export function parseConfig<T>(
 }
 
 /** undefined: the text is not of the type. */
-function parseType({ type }: ConfigDefinition, text: string): unknown {
+function parseType({ type, isLowerCased = false }: ConfigDefinition, text: string): unknown {
   const trimmed = text.trim()
   switch (type) {
     case 'BOOLEAN':
@@ -57,7 +57,7 @@ function parseType({ type }: ConfigDefinition, text: string): unknown {
       return text
     case 'STRING':
     case 'CLASS':
-      return trimmed
+      return isLowerCased ? trimmed.toLowerCase() : trimmed
     default:
       return unreachable(type)
   }
