@@ -5,10 +5,11 @@ import { expect, test } from 'vitest'
 const MODULE = JSON.stringify(join(import.meta.dirname, 'threads.ts'))
 const LAUNCHER = JSON.stringify(join(import.meta.dirname, '../../../bin/highwater.cjs'))
 /** The first asynchronous file call creates the pool. */
-const PRINT_THREADS = `fs.stat('.', () => {
-  console.log(String(fs.readdirSync('/proc/self/task').length))
+const PRINT_THREADS = `
+  fs.stat('.', () => {})
+  fs.writeSync(1, String(fs.readdirSync('/proc/self/task').length))
   process.exit()
-})`
+`
 
 test.skipIf(process.platform !== 'linux').each([
   ['keepThreadsForOthers()', `require(${MODULE}).keepThreadsForOthers()`],
@@ -18,7 +19,7 @@ test.skipIf(process.platform !== 'linux').each([
     const env = { ...process.env, UV_THREADPOOL_SIZE: size }
     const args = ['--eval', `${setUp}; ${PRINT_THREADS}`]
     const { stdout } = spawnSync(process.execPath, args, { env, encoding: 'utf8' })
-    return Number(/^\d+$/m.exec(stdout)?.[0] ?? 0)
+    return Number(stdout)
   }
   // A size that the user has set wins.
   expect(threadsOf(undefined)).toBe(threadsOf('4') + 12)
