@@ -13,7 +13,7 @@ import type {
   OffsetDeleteAnswer,
   OffsetFetchAnswer,
 } from './api.ts'
-import { holdsGroups } from './topic-lookup.ts'
+import { holdsGroups } from './offsets/topic-lookup.ts'
 
 /** From this version on the protocol of a JoinGroup that has failed is null instead of empty. */
 const NULLABLE_PROTOCOL_SINCE = 7

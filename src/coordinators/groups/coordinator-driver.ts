@@ -31,8 +31,8 @@ import {
   namesTopicsById,
   topicExists,
   withTopicIds,
-} from './topic-lookup.ts'
-import type { TopicLookup } from './topic-lookup.ts'
+} from './offsets/topic-lookup.ts'
+import type { TopicLookup } from './offsets/topic-lookup.ts'
 import { randomUniqueId } from './unique-id.ts'
 
 export interface GroupCoordinatorOptions {

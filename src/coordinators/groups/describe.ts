@@ -2,8 +2,8 @@
 import { errorCodes } from '../../protocol/index.ts'
 import type { DescribedGroup, ListedGroup } from './api.ts'
 import type { DescribeEvent, ListEvent } from './events.ts'
-import { DEAD, metadataOf } from './group.ts'
-import type { Group, Member } from './group.ts'
+import { DEAD, metadataOf } from './classic/group.ts'
+import type { Group, Member } from './classic/group.ts'
 import { findGroup, groupIds, NO_BYTES } from './state.ts'
 import type { GroupStep } from './state.ts'
 

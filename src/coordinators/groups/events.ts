@@ -22,7 +22,7 @@ import type {
   Sync,
   SyncAnswer,
 } from './api.ts'
-import type { Protocol } from './group.ts'
+import type { Protocol } from './classic/group.ts'
 
 export interface JoinEvent {
   readonly kind: 'join'

@@ -8,29 +8,29 @@ import type { GroupConfig } from './config.ts'
 import { onDelete } from './delete.ts'
 import { onDescribe, onList } from './describe.ts'
 import type { GroupAnswer, GroupEvent, GroupFollowUp, TimerEvent } from './events.ts'
-import { onHeartbeat, onSessionExpired } from './heartbeat.ts'
-import { onGroupWritten, onJoin } from './join.ts'
-import { onLeave } from './leave.ts'
-import { onCommit } from './offset-commit.ts'
+import { onHeartbeat, onSessionExpired } from './classic/heartbeat.ts'
+import { onGroupWritten, onJoin } from './classic/join.ts'
+import { onLeave } from './classic/leave.ts'
+import { onCommit } from './offsets/commit.ts'
 import {
   forgetMissingTopics,
   onDeleteOffsets,
   onTopicsDeleted,
   onTopicsForgotten,
-} from './offset-delete.ts'
-import { onExpireOffsets, scheduleExpiry } from './offset-expiry.ts'
-import { onFetch } from './offset-fetch.ts'
+} from './offsets/delete.ts'
+import { onExpireOffsets, scheduleExpiry } from './offsets/expiry.ts'
+import { onFetch } from './offsets/fetch.ts'
 import {
   completeJoin,
   onInitialDelayOver,
   onSyncTimedOut,
   prepareRebalance,
   scheduleSession,
-} from './rebalance.ts'
+} from './classic/rebalance.ts'
 import { blankGroups, findGroup, GroupStep } from './state.ts'
 import type { GroupsState, TopicExists } from './state.ts'
-import { onStaticMemberWritten } from './static-member.ts'
-import { onAssignmentWritten, onSync } from './sync.ts'
+import { onStaticMemberWritten } from './classic/static-member.ts'
+import { onAssignmentWritten, onSync } from './classic/sync.ts'
 
 export type GroupMachine = Machine<GroupsState, GroupEvent, GroupFollowUp, GroupAnswer>
 

@@ -1,4 +1,4 @@
-import type { GroupState } from './group.ts'
+import type { GroupState } from './classic/group.ts'
 import { groupIds } from './state.ts'
 import type { GroupsState } from './state.ts'
 import type { StoredOffset, TopicOffsets } from './stored.ts'

@@ -1,5 +1,5 @@
 /**
- * Random histories. After every event the harness checks the invariants (invariants.ts), that generations never fall, and that the state that was
+ * Random histories. After every event the harness checks the invariants (classic/invariants.ts), that generations never fall, and that the state that was
  * lived is the one that a replay of the log gives (reference L25).
  */
 import * as fc from 'fast-check'

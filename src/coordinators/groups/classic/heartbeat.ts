@@ -1,13 +1,13 @@
 /** Heartbeat, and what happens without it. Rules: org.apache.kafka.coordinator.group.GroupMetadataManager (`classicGroupHeartbeat...`). */
-import { errorCodes } from '../../protocol/index.ts'
-import type { Heartbeat } from './api.ts'
-import type { HeartbeatEvent } from './events.ts'
+import { errorCodes } from '../../../protocol/index.ts'
+import type { Heartbeat } from '../api.ts'
+import type { HeartbeatEvent } from '../events.ts'
 import { hasAllJoined } from './group.ts'
 import type { Group, Member } from './group.ts'
 import { authenticate, removeMember } from './members.ts'
 import { completeJoin, dismiss, rebalanceOrGoOn, scheduleSession } from './rebalance.ts'
-import { findGroup } from './state.ts'
-import type { GroupStep } from './state.ts'
+import { findGroup } from '../state.ts'
+import type { GroupStep } from '../state.ts'
 
 export function onHeartbeat(step: GroupStep, { request, call }: HeartbeatEvent): void {
   step.answer(request, { errorCode: beat(step, call) })

@@ -11,8 +11,8 @@
  *
  * Rules: org.apache.kafka.coordinator.group.classic.ClassicGroup.
  */
-import { assert } from '../../base/index.ts'
-import type { RequestId } from '../runtime/index.ts'
+import { assert } from '../../../base/index.ts'
+import type { RequestId } from '../../runtime/index.ts'
 import { subscribedTopicsOf } from './subscription.ts'
 
 /** Kafka's names, which DescribeGroups and ListGroups show. A group that is gone is described as {@link DEAD}. */

@@ -1,15 +1,15 @@
 /** OffsetDelete (KIP-496), and offsets of topics that were deleted. Rules: org.apache.kafka.coordinator.group.OffsetMetadataManager. */
-import { ZERO_UUID } from '../../base/index.ts'
-import { errorCodes } from '../../protocol/index.ts'
-import type { DeletingTopic, OffsetDeleteAnswer } from './api.ts'
-import type { DeleteOffsetsEvent, TopicsDeletedEvent } from './events.ts'
-import { isSubscribedTo, usesConsumerProtocol } from './group.ts'
-import type { Group } from './group.ts'
-import { offsetTombstone } from './records.ts'
-import { findGroup } from './state.ts'
-import type { GroupStep } from './state.ts'
-import { isPending } from './stored.ts'
-import type { TopicOffsets } from './stored.ts'
+import { ZERO_UUID } from '../../../base/index.ts'
+import { errorCodes } from '../../../protocol/index.ts'
+import type { DeletingTopic, OffsetDeleteAnswer } from '../api.ts'
+import type { DeleteOffsetsEvent, TopicsDeletedEvent } from '../events.ts'
+import { isSubscribedTo, usesConsumerProtocol } from '../classic/group.ts'
+import type { Group } from '../classic/group.ts'
+import { offsetTombstone } from '../records.ts'
+import { findGroup } from '../state.ts'
+import type { GroupStep } from '../state.ts'
+import { isPending } from '../stored.ts'
+import type { TopicOffsets } from '../stored.ts'
 
 /** Between two attempts to write tombstones that the log refused. */
 const RETRY_MS = 5_000

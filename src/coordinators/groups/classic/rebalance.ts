@@ -3,9 +3,9 @@
  *
  * Rules: org.apache.kafka.coordinator.group.GroupMetadataManager (`prepareRebalance` and what follows).
  */
-import { errorCodes } from '../../protocol/index.ts'
-import type { JoinAnswer, SyncAnswer } from './api.ts'
-import type { EmptyGroupWritten, TimerEvent } from './events.ts'
+import { errorCodes } from '../../../protocol/index.ts'
+import type { JoinAnswer, SyncAnswer } from '../api.ts'
+import type { EmptyGroupWritten, TimerEvent } from '../events.ts'
 import {
   beginGeneration,
   canRebalance,
@@ -17,8 +17,8 @@ import {
 } from './group.ts'
 import type { Group, Member } from './group.ts'
 import { electJoinedLeader, removeMember, setAwaitingJoin } from './members.ts'
-import { NO_BYTES, recordOf, timerKey } from './state.ts'
-import type { GroupStep } from './state.ts'
+import { NO_BYTES, recordOf, timerKey } from '../state.ts'
+import type { GroupStep } from '../state.ts'
 
 /** Begins a rebalance where one may begin, or sees whether the one under way can go on. */
 export function rebalanceOrGoOn(step: GroupStep, group: Group, reason: string): void {

@@ -3,13 +3,13 @@
  *
  * Rules: KIP-211; org.apache.kafka.coordinator.group.GroupCoordinatorShard (`cleanupGroupMetadata`), ClassicGroup (`offsetExpirationCondition`).
  */
-import { isSubscribedTo, usesConsumerProtocol } from './group.ts'
-import type { Group } from './group.ts'
-import { groupTombstone, offsetTombstone } from './records.ts'
-import { findGroup, groupIds } from './state.ts'
-import type { GroupStep } from './state.ts'
-import { hasOpenTransaction, isPending } from './stored.ts'
-import type { StoredOffset } from './stored.ts'
+import { isSubscribedTo, usesConsumerProtocol } from '../classic/group.ts'
+import type { Group } from '../classic/group.ts'
+import { groupTombstone, offsetTombstone } from '../records.ts'
+import { findGroup, groupIds } from '../state.ts'
+import type { GroupStep } from '../state.ts'
+import { hasOpenTransaction, isPending } from '../stored.ts'
+import type { StoredOffset } from '../stored.ts'
 
 export function onExpireOffsets(step: GroupStep): void {
   step.isDivisible = true

@@ -1,7 +1,7 @@
 /** Changes of who is in a group. They keep the counters of {@link Group} right. */
-import { assert, present } from '../../base/index.ts'
-import { errorCodes } from '../../protocol/index.ts'
-import type { RequestId } from '../runtime/index.ts'
+import { assert, present } from '../../../base/index.ts'
+import { errorCodes } from '../../../protocol/index.ts'
+import type { RequestId } from '../../runtime/index.ts'
 import type { Group, Member, Protocol } from './group.ts'
 
 /** Adds a member. The first one gives an empty group its protocol type, and leads it. */

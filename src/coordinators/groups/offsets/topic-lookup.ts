@@ -1,7 +1,7 @@
 /** What an offset request says of topics, held against the topics that exist (kafka.server.KafkaApis). */
-import { ZERO_UUID } from '../../base/index.ts'
-import type { Uuid } from '../../base/index.ts'
-import { errorCodes } from '../../protocol/index.ts'
+import { ZERO_UUID } from '../../../base/index.ts'
+import type { Uuid } from '../../../base/index.ts'
+import { errorCodes } from '../../../protocol/index.ts'
 import type {
   CommittingTopic,
   DeletingTopic,
@@ -10,7 +10,7 @@ import type {
   OffsetCommit,
   OffsetDelete,
   OffsetFetch,
-} from './api.ts'
+} from '../api.ts'
 
 /** The topics of the newest metadata. */
 export interface TopicLookup {

@@ -3,9 +3,9 @@ import {
   errorCodes,
   writeConsumerProtocol,
   ConsumerProtocolSubscription,
-} from '../../protocol/index.ts'
-import { CoreHarness } from './harness.conformance.ts'
-import { offsetCommitRecord } from './records.ts'
+} from '../../../protocol/index.ts'
+import { CoreHarness } from '../harness.conformance.ts'
+import { offsetCommitRecord } from '../records.ts'
 
 const {
   COORDINATOR_NOT_AVAILABLE,

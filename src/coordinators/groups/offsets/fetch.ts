@@ -1,11 +1,11 @@
 /** OffsetFetch. Rules: org.apache.kafka.coordinator.group.OffsetMetadataManager (`fetchOffsets`, `fetchAllOffsets`). */
-import { ZERO_UUID } from '../../base/index.ts'
-import { errorCodes } from '../../protocol/index.ts'
-import type { FetchedGroupAnswer, FetchedPartitionAnswer, FetchedTopicAnswer } from './api.ts'
-import type { FetchEvent } from './events.ts'
-import type { GroupStep } from './state.ts'
-import { isPending } from './stored.ts'
-import type { StoredOffset } from './stored.ts'
+import { ZERO_UUID } from '../../../base/index.ts'
+import { errorCodes } from '../../../protocol/index.ts'
+import type { FetchedGroupAnswer, FetchedPartitionAnswer, FetchedTopicAnswer } from '../api.ts'
+import type { FetchEvent } from '../events.ts'
+import type { GroupStep } from '../state.ts'
+import { isPending } from '../stored.ts'
+import type { StoredOffset } from '../stored.ts'
 
 /** A group or partition without an offset is no error: consumers then begin where `auto.offset.reset` says. */
 export function onFetch(step: GroupStep, event: FetchEvent): void {

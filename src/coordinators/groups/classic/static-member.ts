@@ -4,10 +4,10 @@
  *
  * Rules: org.apache.kafka.coordinator.group.GroupMetadataManager (`updateStaticMemberThenRebalanceOrCompleteJoin`).
  */
-import { present } from '../../base/index.ts'
-import { errorCodes } from '../../protocol/index.ts'
-import type { JoinAnswer } from './api.ts'
-import type { JoinEvent, StaticMemberWritten } from './events.ts'
+import { present } from '../../../base/index.ts'
+import { errorCodes } from '../../../protocol/index.ts'
+import type { JoinAnswer } from '../api.ts'
+import type { JoinEvent, StaticMemberWritten } from '../events.ts'
 import { isLeader, selectProtocol } from './group.ts'
 import type { Group, Protocol } from './group.ts'
 import { renameStaticMember, setAwaitingJoin, updateMember } from './members.ts'
@@ -19,8 +19,8 @@ import {
   prepareRebalance,
   scheduleSession,
 } from './rebalance.ts'
-import { recordOf, timerKey } from './state.ts'
-import type { GroupStep } from './state.ts'
+import { recordOf, timerKey } from '../state.ts'
+import type { GroupStep } from '../state.ts'
 
 /** From this version on a returning leader is told the members and that it need not assign again (KIP-814). */
 const SKIP_ASSIGNMENT_SINCE = 9

@@ -1,5 +1,5 @@
-import { ConsumerProtocolSubscription } from '../../protocol/index.ts'
-import { Reader, WireError } from '../../wire/index.ts'
+import { ConsumerProtocolSubscription } from '../../../protocol/index.ts'
+import { Reader, WireError } from '../../../wire/index.ts'
 
 /**
  * The topics in a consumer's metadata; null when the bytes have another form. Read as version 0, of which every version is an extension: what

@@ -1,12 +1,12 @@
 /** LeaveGroup. Rules: org.apache.kafka.coordinator.group.GroupMetadataManager (`classicGroupLeave...`), KIP-345 for the batched form. */
-import { errorCodes } from '../../protocol/index.ts'
-import type { LeavingMember } from './api.ts'
-import type { LeaveEvent } from './events.ts'
+import { errorCodes } from '../../../protocol/index.ts'
+import type { LeavingMember } from '../api.ts'
+import type { LeaveEvent } from '../events.ts'
 import type { Group } from './group.ts'
 import { authenticate, removeMember } from './members.ts'
 import { dismiss, rebalanceOrGoOn } from './rebalance.ts'
-import { findGroup, timerKey } from './state.ts'
-import type { GroupStep } from './state.ts'
+import { findGroup, timerKey } from '../state.ts'
+import type { GroupStep } from '../state.ts'
 
 export function onLeave(step: GroupStep, { request, groupId, members }: LeaveEvent): void {
   const group = findGroup(step, groupId)

@@ -3,9 +3,9 @@
  *
  * Rules: org.apache.kafka.coordinator.group.GroupMetadataManager (`classicGroupSync...`).
  */
-import { errorCodes } from '../../protocol/index.ts'
-import type { Sync } from './api.ts'
-import type { AssignmentWritten, SyncEvent } from './events.ts'
+import { errorCodes } from '../../../protocol/index.ts'
+import type { Sync } from '../api.ts'
+import type { AssignmentWritten, SyncEvent } from '../events.ts'
 import { isLeader, transition } from './group.ts'
 import type { Group, Member } from './group.ts'
 import { authenticate } from './members.ts'
@@ -17,8 +17,8 @@ import {
   synced,
   syncRefusal,
 } from './rebalance.ts'
-import { findGroup, recordOf } from './state.ts'
-import type { GroupStep } from './state.ts'
+import { findGroup, recordOf } from '../state.ts'
+import type { GroupStep } from '../state.ts'
 
 export function onSync(step: GroupStep, event: SyncEvent): void {
   const { request, call } = event

@@ -2,10 +2,10 @@
  * JoinGroup. Rules: org.apache.kafka.coordinator.group.GroupMetadataManager (`classicGroupJoin...`), KIP-394 (member ids), KIP-345 (static members),
  * KIP-389 (group.max.size).
  */
-import { errorCodes } from '../../protocol/index.ts'
-import type { RequestId } from '../runtime/index.ts'
-import { NEW_MEMBER_JOIN_TIMEOUT_MS } from './config.ts'
-import type { GroupFollowUp, GroupWritten, JoinEvent } from './events.ts'
+import { errorCodes } from '../../../protocol/index.ts'
+import type { RequestId } from '../../runtime/index.ts'
+import { NEW_MEMBER_JOIN_TIMEOUT_MS } from '../config.ts'
+import type { GroupFollowUp, GroupWritten, JoinEvent } from '../events.ts'
 import { isLeader, newGroup, supportsProtocols } from './group.ts'
 import type { Group, Member, Protocol } from './group.ts'
 import {
@@ -25,8 +25,8 @@ import {
   rebalanceOrGoOn,
   scheduleSession,
 } from './rebalance.ts'
-import { findGroup, firstRecordOf, NO_BYTES, timerKey } from './state.ts'
-import type { GroupStep } from './state.ts'
+import { findGroup, firstRecordOf, NO_BYTES, timerKey } from '../state.ts'
+import type { GroupStep } from '../state.ts'
 import { replaceStaticMember } from './static-member.ts'
 
 /** Versions from 4 on must come back with the id they were given (KIP-394): clients that never come back leave no member behind. */

@@ -1,13 +1,13 @@
 /** OffsetCommit. Rules: org.apache.kafka.coordinator.group.OffsetMetadataManager, ClassicGroup (`validateOffsetCommit`). */
-import { errorCodes } from '../../protocol/index.ts'
-import type { CommittingPartition, OffsetCommitAnswer } from './api.ts'
-import type { CommitEvent } from './events.ts'
-import type { Group, Member } from './group.ts'
-import { authenticate } from './members.ts'
-import { scheduleSession } from './rebalance.ts'
-import { offsetCommitRecord } from './records.ts'
-import { findGroup } from './state.ts'
-import type { GroupStep } from './state.ts'
+import { errorCodes } from '../../../protocol/index.ts'
+import type { CommittingPartition, OffsetCommitAnswer } from '../api.ts'
+import type { CommitEvent } from '../events.ts'
+import type { Group, Member } from '../classic/group.ts'
+import { authenticate } from '../classic/members.ts'
+import { scheduleSession } from '../classic/rebalance.ts'
+import { offsetCommitRecord } from '../records.ts'
+import { findGroup } from '../state.ts'
+import type { GroupStep } from '../state.ts'
 
 /** From this version on a missing group is called so; before, clients understood only ILLEGAL_GENERATION. */
 const GROUP_ID_NOT_FOUND_SINCE = 9

@@ -1,8 +1,8 @@
 /** What must always hold of the groups of a shard, whatever has happened. For tests and the simulator. */
-import { assert } from '../../base/index.ts'
+import { assert } from '../../../base/index.ts'
 import type { Group } from './group.ts'
-import { groupFromLog } from './state.ts'
-import type { GroupsState } from './state.ts'
+import { groupFromLog } from '../state.ts'
+import type { GroupsState } from '../state.ts'
 
 /** Always: every group is consistent in itself, and agrees with what the log says of it. */
 export function checkGroups({ stored, live }: GroupsState): void {
