@@ -1,30 +1,30 @@
 /**
- * Cuts a byte stream into Kafka frames: an int32 length, then that many bytes.
+ * Splits a byte stream into Kafka frames: an int32 length, then that many bytes.
  *
- * Memory follows the bytes that came, never the length that was declared: a frame's buffer starts small and grows as it fills, unless
- * the connection has already delivered that many bytes in its life (CVE-2026-111115 and its kin: reference
- * reliability-and-performance.md A.4).
+ * The reader does not trust the declared length, or a peer could exhaust memory with a few bytes
+ * (as in CVE-2026-111115). A frame's buffer starts small and grows as data arrives. It gets its
+ * full size at once only if the connection has already delivered that many bytes.
  */
 
 import type { BufferPool } from '../base/index.ts'
 
-/** Allocated for a frame without having seen a byte of it. */
+/** The most that a new connection can make the reader allocate before it sends a frame's body. */
 const FIRST_ALLOCATION_BYTES = 64 * 1024
 /**
- * Beyond this a frame grows by large steps, so that little of it is copied again. The kernel gives memory only to pages that are written, so
- * what is taken ahead costs addresses.
+ * Above this size a buffer grows in larger steps, to reduce copying. The unused part costs only
+ * address space, because the kernel allocates a page when it is first written.
  */
 const LARGE_FRAME_BYTES = 2 * 1024 * 1024
 const LARGE_GROWTH = 8
 
 export interface FrameProblem {
-  /** What stands on the port instead of Kafka's protocol, as far as four bytes tell. */
+  /** The protocol that the peer seems to speak, judged by four bytes; otherwise `length`. */
   readonly kind: 'http' | 'tls' | 'ssh' | 'length'
   readonly message: string
 }
 
 export class FrameReader {
-  /** Frames longer than this are refused. May be raised once a client has proved who it is. */
+  /** Longer frames are refused. The limit may be raised after the client has authenticated. */
   sizeBytesMax: number
   #header = Buffer.allocUnsafe(4)
   #headerBytes = 0
@@ -34,7 +34,7 @@ export class FrameReader {
   #receivedBytes = 0
   readonly #buffers: BufferPool | null
 
-  /** @param buffers where frames get their memory; whoever is done with a frame may give it back there */
+  /** @param buffers the pool that frames are allocated from; the caller may return them to it */
   constructor(sizeBytesMax: number, buffers: BufferPool | null = null) {
     this.sizeBytesMax = sizeBytesMax
     this.#buffers = buffers
@@ -45,7 +45,7 @@ export class FrameReader {
     return this.#headerBytes > 0
   }
 
-  /** Bytes of the current frame that have come. */
+  /** Bytes of the current frame received so far. */
   get frameBytes(): number {
     return this.#frameBytes
   }
@@ -55,14 +55,15 @@ export class FrameReader {
     return this.#frame?.length ?? 0
   }
 
-  /** Bytes of the stream that have come. */
+  /** Total bytes received. */
   get receivedBytes(): number {
     return this.#receivedBytes
   }
 
   /**
-   * Takes the next bytes of the stream and calls `onFrame` for each frame that they complete. `chunk` is copied. After a problem the
-   * stream has no frame boundaries any more: close the connection.
+   * Takes the next bytes of the stream and calls `onFrame` for each frame that they complete.
+   * `chunk` is copied. If a problem is returned, the frame boundaries are lost and the caller must
+   * close the connection.
    */
   push(chunk: Buffer, onFrame: (frame: Buffer) => void): FrameProblem | null {
     this.#receivedBytes += chunk.length

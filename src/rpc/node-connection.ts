@@ -1,6 +1,6 @@
 /**
- * One connection to a node: requests leave in order, answers come back in order and are matched by correlation id, versions are
- * agreed once by ApiVersions (KIP-511).
+ * One connection to a node: requests leave in order, answers come back in order and are matched by
+ * correlation id, versions are agreed once by ApiVersions (KIP-511).
  */
 
 import { INT32_MAX } from '../base/index.ts'
@@ -20,7 +20,10 @@ import { FrameReader } from './frame-reader.ts'
 
 export type RpcErrorCode = 'CLOSED' | 'TIMED_OUT' | 'BAD_RESPONSE' | 'UNSUPPORTED_VERSION'
 
-/** A request that got no usable answer. Whether it took effect is unknown, except with UNSUPPORTED_VERSION: nothing was sent. */
+/**
+ * A request that got no usable answer. Whether it took effect is unknown, except with
+ * UNSUPPORTED_VERSION: nothing was sent.
+ */
 export class RpcError extends Error {
   override readonly name = 'RpcError'
   readonly code: RpcErrorCode
@@ -37,11 +40,11 @@ export interface NodeConnectionOptions {
   readonly host: string
   readonly port: number
   readonly clientId: string
-  /** For connecting, and for each request that names no time-out of its own. */
+  /** Timeout for connecting, and the default timeout of requests. */
   readonly timeoutMs: number
   /** Largest response that is read. Default 256 MiB. */
   readonly responseBytesMax?: number
-  /** Where large answers get their memory; {@link NodeConnection.sendTaking} gives it back. */
+  /** The pool for large responses. {@link NodeConnection.sendTaking} returns buffers to it. */
   readonly buffers?: BufferPool
 }
 
@@ -49,17 +52,20 @@ export interface SendOptions {
   readonly timeoutMs?: number
   /** Exactly this version instead of the highest that both sides know. */
   readonly version?: number
-  /** Not above this version. */
+  /** The highest version to use. */
   readonly versionMax?: number
 }
 
-/** A follower uses up all ids within weeks, then they begin at 0. So near to the end every connection does, and not only an old one. */
+/**
+ * Correlation ids wrap around to 0, which takes a follower weeks. Starting near the maximum makes
+ * every connection wrap, so a bug in that case shows at once.
+ */
 const FIRST_CORRELATION_ID = INT32_MAX - 2
 
 interface Waiting {
   readonly correlationId: number
   readonly timer: Timer
-  /** Nothing refers to the bytes of the answer once it is settled. */
+  /** The response's buffer can be reused as soon as `settle` returns. */
   readonly isTransient: boolean
   settle(frame: ReturnType<typeof openResponse>): void
   reject(error: RpcError): void
@@ -115,7 +121,7 @@ export class NodeConnection {
     return this.#closed !== null
   }
 
-  /** What the node said in ApiVersions, its features included. */
+  /** The node's ApiVersions response, including its features. */
   get apiVersions(): Decoded<typeof ApiVersionsResponse> | null {
     return this.#features
   }
@@ -143,8 +149,9 @@ export class NodeConnection {
   }
 
   /**
-   * As {@link send}, for answers with many bytes: `take` gets the answer at once, and what it throws is what this rejects with. The memory of the answer is
-   * used again afterwards: copy what must stay.
+   * Like {@link send}, for large responses. Passes the response to `take` as soon as it arrives,
+   * and rejects if `take` throws. The buffer is reused afterwards, so `take` must copy any bytes it
+   * keeps.
    */
   async sendTaking<T, D>(
     request: Message<unknown, D>,
@@ -180,7 +187,7 @@ export class NodeConnection {
       const timeoutMs = options.timeoutMs ?? this.#options.timeoutMs
       const timer = this.#options.clock.after(timeoutMs, () => {
         const message = `${request.name} to ${this.host}:${this.port} was not answered within ${timeoutMs} ms`
-        // Answers come in order: after one that is missing, none can be trusted to come.
+        // Responses arrive in order, so a missing one blocks all later ones. Close the connection.
         this.#fail(new RpcError('TIMED_OUT', message))
       })
       const settle = (opened: ReturnType<typeof openResponse>): void => {
@@ -189,7 +196,7 @@ export class NodeConnection {
           take?.(answer)
           resolve(answer)
         } catch (error) {
-          // The answer was right; who took it was not.
+          // `take` failed on a valid response, so the connection stays open.
           reject(error)
         }
       }
@@ -221,7 +228,7 @@ export class NodeConnection {
   async #agreeOnVersions(): Promise<void> {
     const draft = { clientSoftwareName: 'highwater', clientSoftwareVersion: '0.1.0' }
     let answer: Decoded<typeof ApiVersionsResponse> | null = null
-    // A node that does not know the version asked for answers in version 0, which is then asked for.
+    // Fall back to version 0 if the node does not support version 3.
     for (const version of [3, 0]) {
       answer = await this.send(ApiVersionsRequest, versionTolerant(version), draft, { version })
       if (answer.errorCode !== errorCodes.UNSUPPORTED_VERSION) break
@@ -274,8 +281,8 @@ export class NodeConnection {
 }
 
 /**
- * The response schema of ApiVersions as seen by one who asked for `version`: an old node answers with the body of version 0 and
- * UNSUPPORTED_VERSION, which every version's reader must recognise.
+ * Returns an ApiVersions response schema that also decodes a refusal. A node that does not support
+ * `version` replies with UNSUPPORTED_VERSION in a version 0 body.
  */
 function versionTolerant(version: number): typeof ApiVersionsResponse {
   if (version === 0) return ApiVersionsResponse

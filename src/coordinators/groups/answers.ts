@@ -1,4 +1,4 @@
-/** Answers in the form that their version wants, and answers that are nothing but an error. */
+/** Adapts responses to the request's API version, and builds error responses. */
 import { errorCodes } from '../../protocol/index.ts'
 import type {
   CommittingTopic,
@@ -15,14 +15,16 @@ import type {
 } from './api.ts'
 import { holdsGroups } from './offsets/topic-lookup.ts'
 
-/** From this version on the protocol of a JoinGroup that has failed is null instead of empty. */
+/**
+ * From this version on, a failed JoinGroup returns a null protocol name instead of an empty one.
+ */
 const NULLABLE_PROTOCOL_SINCE = 7
 /** From this version on LeaveGroup answers for each member. */
 const BATCHED_LEAVE_SINCE = 3
-/** From this version on OffsetFetch has an error for the whole. */
+/** From this version on, OffsetFetch has a top-level error code. */
 const FETCH_ERROR_SINCE = 2
 
-/** kafka: org.apache.kafka.common.requests.JoinGroupResponse */
+/** Follows org.apache.kafka.common.requests.JoinGroupResponse. */
 export function finishJoin(answer: JoinAnswer, apiVersion: number): JoinAnswer {
   const protocolName = answer.protocolName ?? ''
   if (apiVersion < NULLABLE_PROTOCOL_SINCE) return { ...answer, protocolName }
@@ -38,14 +40,16 @@ export function leavingMembers(
   return [{ memberId: call.memberId, groupInstanceId: null, reason: null }]
 }
 
-/** Versions before 3 take the error of their one member for their own. */
+/** Versions before 3 report the error of their single member as the top-level error. */
 export function finishLeave(answer: LeaveAnswer, apiVersion: number): LeaveAnswer {
   if (apiVersion >= BATCHED_LEAVE_SINCE) return answer
   const [only] = answer.members ?? []
   return { errorCode: answer.errorCode === 0 ? (only?.errorCode ?? 0) : answer.errorCode }
 }
 
-/** OffsetCommit has no error for the whole: every partition gets it, unless it has one of its own. */
+/**
+ * OffsetCommit has no top-level error, so each partition without its own error gets `errorCode`.
+ */
 export function failedCommit(
   topics: readonly CommittingTopic[],
   errorCode: number,
@@ -62,7 +66,7 @@ export function failedCommit(
   }
 }
 
-/** What remains to be said where no partition exists. */
+/** The OffsetDelete response when none of the requested partitions exists. */
 export function refusedDeletion(topics: readonly DeletingTopic[]): OffsetDeleteAnswer {
   return {
     errorCode: 0,
@@ -77,15 +81,16 @@ export function refusedDeletion(topics: readonly DeletingTopic[]): OffsetDeleteA
 }
 
 /**
- * Consumers before 3.9 do not know COORDINATOR_NOT_AVAILABLE in an OffsetFetch, and would not try again
- * (org.apache.kafka.coordinator.group.GroupCoordinatorService, `handleOffsetFetchException`).
+ * Replaces COORDINATOR_NOT_AVAILABLE, because consumers before 3.9 do not retry an OffsetFetch
+ * after that error (org.apache.kafka.coordinator.group.GroupCoordinatorService,
+ * `handleOffsetFetchException`).
  */
 export function failedFetch({ groupId }: FetchedGroup, errorCode: number): FetchedGroupAnswer {
   const isUnknown = errorCode === errorCodes.COORDINATOR_NOT_AVAILABLE
   return { groupId, topics: [], errorCode: isUnknown ? errorCodes.NOT_COORDINATOR : errorCode }
 }
 
-/** Puts the answers for the groups of an OffsetFetch into the form of the version. */
+/** Combines the results for each group into an OffsetFetch response of the given version. */
 export function finishFetch(
   groups: readonly FetchedGroup[],
   answers: readonly FetchedGroupAnswer[],

@@ -1,4 +1,4 @@
-/** Requests and responses of the group APIs, by the names the core uses. */
+/** Short names for the request and response types of the group APIs. */
 import type { Uuid } from '../../base/index.ts'
 import type {
   DeleteGroupsRequest,
@@ -45,18 +45,18 @@ export type ListAnswer = Draft<typeof ListGroupsResponse>
 export type Delete = Decoded<typeof DeleteGroupsRequest>
 export type DeleteAnswer = Draft<typeof DeleteGroupsResponse>
 
-/** One member of a LeaveGroup, as versions from 3 on name it. */
+/** One member of a LeaveGroup request, in the form of version 3 and later. */
 export type LeavingMember = Leave['members'][number]
 export type DescribedGroup = DescribeAnswer['groups'][number]
 export type ListedGroup = ListAnswer['groups'][number]
 export type DeletedGroup = DeleteAnswer['results'][number]
 
-/** A partition whose offset is to be committed; `refusal` is the error found before the group was asked, or 0. */
+/** A partition of an OffsetCommit. `refusal` is the error from the topic lookup, or 0. */
 export type CommittingPartition = OffsetCommit['topics'][number]['partitions'][number] & {
   readonly refusal: number
 }
 
-/** A topic of an OffsetCommit, with name and id both known as far as this node knows them. */
+/** A topic of an OffsetCommit. Both name and id are filled in if this node knows the topic. */
 export interface CommittingTopic {
   readonly name: string
   readonly topicId: Uuid
@@ -75,16 +75,16 @@ export interface FetchedTopic {
   /** All zero in versions before 10. */
   readonly topicId: Uuid
   readonly partitionIndexes: readonly number[]
-  /** The error found before the group was asked, or 0. */
+  /** The error from the topic lookup, or 0. */
   readonly refusal: number
 }
 
-/** The answer for one group, as versions from 8 on have it. */
+/** The result for one group, in the form of version 8 and later. */
 export type FetchedGroupAnswer = NonNullable<OffsetFetchAnswer['groups']>[number]
 export type FetchedTopicAnswer = FetchedGroupAnswer['topics'][number]
 export type FetchedPartitionAnswer = FetchedTopicAnswer['partitions'][number]
 
-/** A topic of an OffsetDelete; `refusal` is the error found before the group was asked, or 0. */
+/** A topic of an OffsetDelete. `refusal` is the error from the topic lookup, or 0. */
 export interface DeletingTopic {
   readonly name: string
   readonly partitions: ReadonlyArray<{
@@ -93,9 +93,9 @@ export interface DeletingTopic {
   }>
 }
 
-/** Who calls, for APIs whose answer depends on it. */
+/** The client that sent a request, and the API version it used. */
 export interface CallContext {
-  /** Of the request header; empty when the client gave none. */
+  /** From the request header; empty if the client sent none. */
   readonly clientId: string
   /** As Kafka writes it: `/127.0.0.1`. */
   readonly clientHost: string

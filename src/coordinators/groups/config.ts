@@ -1,10 +1,16 @@
-/** Settings of the group coordinator, with Kafka's defaults (org.apache.kafka.coordinator.group.GroupCoordinatorConfig). */
+/**
+ * Settings of the group coordinator, with Kafka's defaults
+ * (org.apache.kafka.coordinator.group.GroupCoordinatorConfig).
+ */
 export interface GroupConfig {
   /** `group.min.session.timeout.ms` */
   readonly sessionTimeoutMsMin: number
   /** `group.max.session.timeout.ms` */
   readonly sessionTimeoutMsMax: number
-  /** `group.initial.rebalance.delay.ms`: how long an empty group waits for more members before its first rebalance. */
+  /**
+   * `group.initial.rebalance.delay.ms`: how long an empty group waits for more members before its
+   * first rebalance.
+   */
   readonly initialRebalanceDelayMs: number
   /** `group.max.size` */
   readonly groupSizeMax: number
@@ -26,5 +32,8 @@ export const defaultGroupConfig: GroupConfig = {
   offsetsRetentionCheckIntervalMs: 600_000,
 }
 
-/** How long the JoinGroup of a new member may be parked before the member counts as gone. Not configurable in Kafka. */
+/**
+ * How long the JoinGroup of a new member may be parked before the member counts as gone. Not
+ * configurable in Kafka.
+ */
 export const NEW_MEMBER_JOIN_TIMEOUT_MS = 5 * 60_000

@@ -44,7 +44,10 @@ export interface GroupCoordinatorOptions {
   readonly commitTimeoutMs: number
   /** `offsets.topic.compression.codec` */
   readonly codec: Codec
-  /** How many partitions `__consumer_offsets` has, or will have when it is made (`offsets.topic.num.partitions`). */
+  /**
+   * How many partitions `__consumer_offsets` has, or will have when it is made
+   * (`offsets.topic.num.partitions`).
+   */
   partitionCount(): number
   /** The log of a partition that this node leads in `epoch`. */
   openLog(partition: number, epoch: number): ShardLog
@@ -54,18 +57,22 @@ export interface GroupCoordinatorOptions {
 
 type GroupShard = Shard<GroupsState, GroupEvent, GroupFollowUp, GroupAnswer>
 
-/** SyncGroup from this version on must name the protocol it was told (KIP-559). */
+/** From this version on, SyncGroup must repeat the protocol type and name (KIP-559). */
 const SYNC_NAMES_PROTOCOL_SINCE = 5
-/** Before this version JoinGroup has one timeout for both. */
+/** Before this version, the session timeout of JoinGroup is also the rebalance timeout. */
 const REBALANCE_TIMEOUT_SINCE = 1
-/** What may be done with a group where no authorizer forbids anything: bits READ, DELETE, DESCRIBE, DESCRIBE_CONFIGS, ALTER_CONFIGS (KIP-430). */
+/**
+ * The operations allowed on a group when there is no authorizer, as bits: READ, DELETE, DESCRIBE,
+ * DESCRIBE_CONFIGS, ALTER_CONFIGS (KIP-430).
+ */
 const ALL_GROUP_OPERATIONS = (1 << 3) | (1 << 6) | (1 << 8) | (1 << 10) | (1 << 11)
 
 /**
- * The coordinator of the groups whose `__consumer_offsets` partitions this node leads: classic consumer groups and committed offsets.
+ * Serves the group and offset APIs for the `__consumer_offsets` partitions that this node leads.
  *
- * Every method answers with a response of the protocol, in the form of the caller's version; none rejects. A group of another node is refused with
- * NOT_COORDINATOR, one whose partition is still being read with COORDINATOR_LOAD_IN_PROGRESS. Requests of one group are decided in the order of the calls.
+ * Each API method resolves with a response for the caller's version and never rejects. The error is
+ * NOT_COORDINATOR if another node coordinates the group, and COORDINATOR_LOAD_IN_PROGRESS while its
+ * partition is loading. Requests for one group are handled in call order.
  */
 export class GroupCoordinator {
   readonly #options: GroupCoordinatorOptions
@@ -88,8 +95,10 @@ export class GroupCoordinator {
     return coordinatorPartition(groupId, this.#options.partitionCount())
   }
 
-  /** This node has become the leader of a partition in `epoch`: reads it, then serves its groups. An epoch that is known already is passed over,
-   * unless reading it had failed. */
+  /**
+   * This node has become the leader of a partition in `epoch`: reads it, then serves its groups. An
+   * epoch that is known already is passed over, unless reading it had failed.
+   */
   onElected(partition: number, epoch: number): void {
     const current = this.#shards.get(partition)
     if (this.#isClosed || (current?.epoch ?? -1) > epoch) return
@@ -110,7 +119,7 @@ export class GroupCoordinator {
     this.#shards.delete(partition)
   }
 
-  /** Topics were deleted: the offsets committed for them go, too. */
+  /** Deletes the committed offsets of deleted topics. */
   onTopicsDeleted(topics: TopicsDeletedEvent['topics']): void {
     for (const shard of this.#shards.values()) {
       if (!hasNoGroups(shard)) shard.tell({ kind: 'topicsDeleted', topics })
@@ -144,7 +153,10 @@ export class GroupCoordinator {
     return Promise.resolve({ ok: false, errorCode })
   }
 
-  /** Answered when the member's rebalance is over, which may take as long as the group's rebalance timeout. */
+  /**
+   * Answered when the member's rebalance is over, which may take as long as the group's rebalance
+   * timeout.
+   */
   async joinGroup(request: api.Join, context: CallContext): Promise<api.JoinAnswer> {
     const { groupId, memberId, sessionTimeoutMs } = request
     const { apiVersion } = context
@@ -195,7 +207,7 @@ export class GroupCoordinator {
       call: request,
     }))
     if (outcome.ok) return outcome.response
-    // While the group is being read nobody can fail: its members are given a full session afterwards.
+    // No session expires during loading, and each member gets a full session timeout afterwards.
     const isLoading = outcome.errorCode === errorCodes.COORDINATOR_LOAD_IN_PROGRESS
     return { errorCode: isLoading ? 0 : outcome.errorCode }
   }
@@ -305,7 +317,9 @@ export class GroupCoordinator {
     return { results }
   }
 
-  /** Asks the shard of each group about all of its groups at once. The answers come in the order of the groups. */
+  /**
+   * Sends one event to each shard that owns any of the groups. Results follow `groupIds` in order.
+   */
   async #askEach<R extends api.DescribedGroup | api.DeletedGroup>(
     groupIds: readonly string[],
     how: {
@@ -328,7 +342,10 @@ export class GroupCoordinator {
     )
   }
 
-  /** The groups of this node alone: clients ask all. While a partition is being read the list would lack groups, and there is none. */
+  /**
+   * Lists only this node's groups; clients ask every broker. Returns an error while a partition is
+   * loading, because the list would be incomplete.
+   */
   async listGroups(request: api.List, _context: CallContext): Promise<api.ListAnswer> {
     if (this.#isClosed) return { errorCode: errorCodes.COORDINATOR_NOT_AVAILABLE, groups: [] }
     const states = new Set(request.statesFilter.map((state) => state.trim().toLowerCase()))
@@ -356,7 +373,7 @@ export class GroupCoordinator {
   }
 }
 
-/** True when it is known to have none: there may be thousands of partitions, and few groups. */
+/** Lets callers skip empty shards: there may be thousands of partitions and few groups. */
 function hasNoGroups({ state }: GroupShard): boolean {
   return state !== null && !hasGroups(state)
 }

@@ -1,4 +1,7 @@
-/** DeleteGroups (KIP-229). Rules: org.apache.kafka.coordinator.group.GroupCoordinatorShard (`deleteGroups`). */
+/**
+ * DeleteGroups (KIP-229). Rules: org.apache.kafka.coordinator.group.GroupCoordinatorShard
+ * (`deleteGroups`).
+ */
 import { errorCodes } from '../../protocol/index.ts'
 import type { DeletedGroup } from './api.ts'
 import type { DeleteEvent } from './events.ts'
@@ -7,7 +10,7 @@ import { findGroup } from './state.ts'
 import type { GroupStep } from './state.ts'
 
 export function onDelete(step: GroupStep, { request, groupIds }: DeleteEvent): void {
-  // A group's own record goes last: what a failure in between leaves is still a group.
+  // The group's tombstone follows those of its offsets, so a partial write leaves a valid group.
   step.isDivisible = true
   const results: DeletedGroup[] = groupIds.map((groupId) => ({
     groupId,

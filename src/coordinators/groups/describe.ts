@@ -1,4 +1,7 @@
-/** DescribeGroups and ListGroups. Rules: org.apache.kafka.coordinator.group.GroupMetadataManager (`describeGroups`, `listGroups`), KIP-1043. */
+/**
+ * DescribeGroups and ListGroups. Rules: org.apache.kafka.coordinator.group.GroupMetadataManager
+ * (`describeGroups`, `listGroups`), KIP-1043.
+ */
 import { errorCodes } from '../../protocol/index.ts'
 import type { DescribedGroup, ListedGroup } from './api.ts'
 import type { DescribeEvent, ListEvent } from './events.ts'
@@ -23,7 +26,7 @@ export function onDescribe(
 }
 
 function describe(group: Group): DescribedGroup {
-  // Before the generation is complete, members may not even support the group's last protocol.
+  // During a rebalance, some members may not support the group's previous protocol.
   const protocolName = group.state === 'Stable' ? (group.protocolName ?? '') : null
   return {
     errorCode: 0,

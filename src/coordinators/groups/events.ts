@@ -1,4 +1,4 @@
-/** What the core of the group coordinator is told, and what it gives back. */
+/** The inputs (events, follow-ups) and outputs (answers) of the group state machine. */
 import type { Uuid } from '../../base/index.ts'
 import type { RequestId } from '../runtime/index.ts'
 import type {
@@ -84,9 +84,9 @@ export interface DescribeEvent {
 export interface ListEvent {
   readonly kind: 'list'
   readonly request: RequestId
-  /** Lower case; empty: all. */
+  /** The states to list, in lower case. Empty means all. */
   readonly states: ReadonlySet<string>
-  /** Lower case; empty: all. */
+  /** The group types to list, in lower case. Empty means all. */
   readonly types: ReadonlySet<string>
 }
 
@@ -96,20 +96,20 @@ export interface DeleteEvent {
   readonly groupIds: readonly string[]
 }
 
-/** The topics exist no longer. */
+/** These topics were deleted. */
 export interface TopicsDeletedEvent {
   readonly kind: 'topicsDeleted'
   readonly topics: ReadonlyArray<{ readonly name: string; readonly topicId: Uuid }>
 }
 
-/** Timers. */
+/** Events that timers deliver. */
 export type TimerEvent =
   | { readonly kind: 'sessionExpired'; readonly groupId: string; readonly memberId: string }
   | {
       readonly kind: 'initialDelayOver'
       readonly groupId: string
       readonly delayMs: number
-      /** By how much it may still be extended. */
+      /** How much longer the delay may be extended. */
       readonly remainingMs: number
     }
   | { readonly kind: 'joinTimedOut'; readonly groupId: string }
@@ -140,7 +140,7 @@ export interface AssignmentWritten {
   readonly assignments: ReadonlyMap<string, Buffer>
 }
 
-/** The record of a group in which a static member has replaced its former self was appended. */
+/** A group's record was appended because a static member got a new member id. */
 export interface StaticMemberWritten {
   readonly kind: 'staticMemberWritten'
   readonly groupId: string
@@ -149,7 +149,7 @@ export interface StaticMemberWritten {
   readonly apiVersion: number
   readonly oldMemberId: string
   readonly newMemberId: string
-  /** Before the replacement. */
+  /** The group's leader before the replacement. */
   readonly oldLeaderId: string | null
   readonly oldProtocols: readonly Protocol[]
   readonly oldRebalanceTimeoutMs: number
@@ -168,9 +168,9 @@ export interface EmptyGroupWritten {
   readonly groupId: string
 }
 
-/** The offsets of topics that are gone were deleted. */
-export interface TopicsForgotten {
-  readonly kind: 'topicsForgotten'
+/** Tombstones for the offsets of deleted topics were appended. */
+export interface TombstonesWritten {
+  readonly kind: 'tombstonesWritten'
 }
 
 export type GroupFollowUp =
@@ -178,7 +178,7 @@ export type GroupFollowUp =
   | StaticMemberWritten
   | GroupWritten
   | EmptyGroupWritten
-  | TopicsForgotten
+  | TombstonesWritten
 
 export type GroupAnswer =
   | JoinAnswer

@@ -1,4 +1,4 @@
-/** Drives the core of the group coordinator without a shard: time, log and commits are plain values that a test turns by hand. */
+/** Runs the group state machine without a shard. The test controls time, the log and commits. */
 import { deepStrictEqual } from 'node:assert/strict'
 import { ZERO_UUID } from '../../base/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
@@ -52,7 +52,7 @@ export interface CommitOptions {
   readonly leaderEpoch?: number
 }
 
-/** The answer is owed still, or an error took its place. */
+/** The request has no response yet, or it failed. */
 export class NoAnswer extends Error {
   override readonly name = 'NoAnswer'
 }
@@ -84,7 +84,7 @@ export class CoreHarness {
     this.perform(this.machine.loaded(this.state, this.nowMs))
   }
 
-  /** A second coordinator that has read this one's log, when there are no more topics of these names. */
+  /** Returns a new coordinator that loads this one's log after `deletedTopics` were deleted. */
   reloaded(config: Partial<GroupConfig> = {}, deletedTopics: readonly string[] = []): CoreHarness {
     const other = new CoreHarness(config)
     for (const name of deletedTopics) other.missingTopics.add(name)
@@ -132,7 +132,7 @@ export class CoreHarness {
     this.answers.set(request, answer)
   }
 
-  /** Lets everything that was held be committed, or fail. */
+  /** Completes all held commits, or fails them with `errorCode`. */
   commitAll(errorCode = 0): void {
     const held = this.#held
     this.#held = []
@@ -167,7 +167,7 @@ export class CoreHarness {
     this.nowMs = endMs
   }
 
-  /** Invariants, and: the state that was lived is the state that the log gives. */
+  /** Checks the invariants, and that replaying the log gives the current stored state. */
   check(): void {
     checkGroups(this.state)
     checkProgress(this.#generations, this.state)
@@ -185,7 +185,7 @@ export class CoreHarness {
     return group
   }
 
-  /** The answer, or null while it is owed. */
+  /** The response, or null if there is none yet. */
   answer(request: RequestId): GroupAnswer | null {
     const answer = this.answers.get(request)
     return answer === undefined ? null : (answer as GroupAnswer)
@@ -226,7 +226,10 @@ export class CoreHarness {
     return this.#answered(request) as JoinAnswer
   }
 
-  /** Joins as clients from version 4 on do: fetches an id, then comes back with it. Returns the second request. */
+  /**
+   * Joins as clients from version 4 on do: fetches an id, then comes back with it. Returns the
+   * second request.
+   */
   joinDynamic(groupId: string, options: JoinOptions = {}): RequestId {
     const first = this.joinAnswer(this.join(groupId, options))
     if (first.errorCode !== errorCodes.MEMBER_ID_REQUIRED) {
@@ -397,7 +400,7 @@ export class CoreHarness {
     return (this.#answered(request) as FetchedGroupAnswer).topics
   }
 
-  /** The error of the whole, or the errors of the partitions. */
+  /** Returns the top-level error if there is one, otherwise the error code of each partition. */
   deleteOffsets(groupId: string, topic: string, partitions: readonly number[]): number | number[] {
     const request = this.ask((id) => ({
       kind: 'deleteOffsets',

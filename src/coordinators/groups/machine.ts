@@ -1,6 +1,7 @@
 /**
- * The pure core of the group coordinator: what each event means for the groups of one `__consumer_offsets` partition. No clock, no I/O, no
- * randomness; the shard (runtime/) brings them and performs what is decided.
+ * The state machine for the groups of one `__consumer_offsets` partition: it passes each event to
+ * its handler. It uses no clock, I/O or randomness. The shard (`runtime/`) carries out its
+ * decisions.
  */
 import { unreachable } from '../../base/index.ts'
 import type { Machine } from '../runtime/index.ts'
@@ -13,10 +14,10 @@ import { onGroupWritten, onJoin } from './classic/join.ts'
 import { onLeave } from './classic/leave.ts'
 import { onCommit } from './offsets/commit.ts'
 import {
-  forgetMissingTopics,
+  deleteOrphanedOffsets,
   onDeleteOffsets,
   onTopicsDeleted,
-  onTopicsForgotten,
+  onTombstonesWritten,
 } from './offsets/delete.ts'
 import { onExpireOffsets, scheduleExpiry } from './offsets/expiry.ts'
 import { onFetch } from './offsets/fetch.ts'
@@ -34,7 +35,7 @@ import { onAssignmentWritten, onSync } from './classic/sync.ts'
 
 export type GroupMachine = Machine<GroupsState, GroupEvent, GroupFollowUp, GroupAnswer>
 
-/** @param topicExists what the metadata says at the moment */
+/** @param topicExists looks a topic up in the current metadata */
 export function groupMachine(config: GroupConfig, topicExists: TopicExists): GroupMachine {
   const stepFor = (state: GroupsState, nowMs: number): GroupStep =>
     new GroupStep(state, config, topicExists, nowMs)
@@ -74,8 +75,8 @@ function onLoaded(step: GroupStep): void {
     }
   }
   scheduleExpiry(step)
-  // Nobody may have led the partition when they were deleted.
-  forgetMissingTopics(step)
+  // Topics may have been deleted while this partition had no leader.
+  deleteOrphanedOffsets(step)
 }
 
 function decide(step: GroupStep, event: GroupEvent): void {
@@ -107,10 +108,10 @@ function decide(step: GroupStep, event: GroupEvent): void {
   }
 }
 
-/** A timer of a group that is gone means nothing. */
+/** Timers of deleted groups are ignored. */
 function onTimer(step: GroupStep, event: TimerEvent): void {
   if (event.kind === 'expireOffsets') return onExpireOffsets(step)
-  if (event.kind === 'checkTopics') return forgetMissingTopics(step)
+  if (event.kind === 'checkTopics') return deleteOrphanedOffsets(step)
   const group = step.live.get(event.groupId)
   if (group === undefined) return
   switch (event.kind) {
@@ -135,10 +136,11 @@ function finish(step: GroupStep, followUp: GroupFollowUp, errorCode: number): vo
       return onStaticMemberWritten(step, followUp, errorCode)
     case 'groupWritten':
       return onGroupWritten(step, followUp, errorCode)
-    case 'topicsForgotten':
-      return onTopicsForgotten(step, errorCode)
+    case 'tombstonesWritten':
+      return onTombstonesWritten(step, errorCode)
     case 'emptyGroupWritten':
-      // Until the next record the log shows the last generation: after a failover its members would time out. Nothing is lost.
+      // A failed write loses nothing. The log keeps the previous generation until the next record,
+      // and after a failover that generation's members simply time out.
       if (errorCode !== 0) {
         step.note(
           'warn',

@@ -8,13 +8,16 @@ export interface GroupOverview {
   readonly groupId: string
   readonly state: GroupState
   readonly memberCount: number
-  /** topic → partition → what was committed last */
+  /** topic → partition → last committed offset */
   readonly offsets: ReadonlyMap<string, ReadonlyMap<number, StoredOffset>>
 }
 
 const NO_OFFSETS: TopicOffsets = new Map()
 
-/** Looks without touching: a group that nobody has asked for yet is empty, for those with members come to life when the log has been read. */
+/**
+ * Does not change the state. A group that is not in `live` is reported as empty, because loading
+ * puts every group with members there.
+ */
 export function* overviewOf({ stored, live }: GroupsState): Generator<GroupOverview> {
   for (const groupId of groupIds({ stored, live })) {
     const group = live.get(groupId)

@@ -1,6 +1,7 @@
 /**
- * Random histories. After every event the harness checks the invariants (classic/invariants.ts), that generations never fall, and that the state that was
- * lived is the one that a replay of the log gives (reference L25).
+ * Random histories. After every event the harness checks the invariants (classic/invariants.ts),
+ * that generations never fall, and that the state that was lived is the one that a replay of the
+ * log gives.
  */
 import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
@@ -20,7 +21,10 @@ const action = fc.tuple(
   fc.nat(),
 ) satisfies fc.Arbitrary<Action>
 
-/** A group was deleted and came back while an assignment of the old one was still being committed: it was taken for one of the new one. */
+/**
+ * A group was deleted and came back while an assignment of the old one was still being committed:
+ * it was taken for one of the new one.
+ */
 const DELETED_MEANWHILE: Action[] = [
   [3, 1, 0, 0],
   [17, 1, 0, 913_000],

@@ -1,8 +1,10 @@
 /**
- * The records of `__consumer_offsets` that the classic protocol writes, byte for byte as Apache Kafka 4.3 does
- * (org.apache.kafka.coordinator.group.GroupCoordinatorRecordHelpers, and the schemas in kafka-group-coordinator).
+ * The records of `__consumer_offsets` that the classic protocol writes, byte for byte as Apache
+ * Kafka 4.3 does (org.apache.kafka.coordinator.group.GroupCoordinatorRecordHelpers, and the schemas
+ * in kafka-group-coordinator).
  *
- * Key: int16 type, then the key's fields. Value: int16 version, then the value's fields; no value deletes the key.
+ * Key: int16 type, then the key's fields. Value: int16 version, then the value's fields; a null
+ * value deletes the key.
  */
 import type { Uuid } from '../../base/index.ts'
 import {
@@ -22,7 +24,10 @@ import {
 import type { Decoded, Draft, Message } from '../../wire/index.ts'
 import type { DraftRecord } from '../runtime/index.ts'
 
-/** Key types. 0 and 1 are the same; 0 was written before Kafka 0.9. From 3 on they belong to the newer group protocols. */
+/**
+ * Key types. 0 and 1 are the same; 0 was written before Kafka 0.9. From 3 on they belong to the
+ * newer group protocols.
+ */
 const LEGACY_OFFSET_COMMIT = 0
 const OFFSET_COMMIT = 1
 const GROUP_METADATA = 2
@@ -71,7 +76,7 @@ export const GroupMetadataValue = message(
 )
 
 const OFFSET_COMMIT_VERSION = 4
-/** The only version that holds an expiry of its own; it lacks leader epoch and topic id. */
+/** The only version with an expiry timestamp. It lacks leader epoch and topic id. */
 const OFFSET_COMMIT_VERSION_WITH_EXPIRY = 1
 const GROUP_METADATA_VERSION = 3
 
@@ -95,14 +100,15 @@ export interface CommittedOffset {
   readonly metadata: string
   /** Wall clock of the broker. */
   readonly commitTimestampMs: number
-  /** -1: as the retention of the broker says. Otherwise asked for by a client of old. */
+  /** The expiry time that an old client asked for, or -1 to use the broker's retention. */
   readonly expireTimestampMs: number
   /** All zero: unknown. */
   readonly topicId: Uuid
 }
 
 /**
- * Reads a key. Null for the types of other group protocols, which a broker may meet in a log of Apache Kafka.
+ * Reads a key. Returns null for key types of other group protocols, which can occur in a log that
+ * Apache Kafka wrote.
  *
  * @throws WireError when the bytes are not what their type says
  */

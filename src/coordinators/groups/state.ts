@@ -1,4 +1,4 @@
-/** All groups of one `__consumer_offsets` partition: what the log says of them, and those that are alive. */
+/** The groups of one `__consumer_offsets` partition: their stored and their in-memory state. */
 import type { Uuid } from '../../base/index.ts'
 import { Step } from '../runtime/index.ts'
 import type { DraftRecord } from '../runtime/index.ts'
@@ -12,10 +12,11 @@ import { hasOpenTransaction, StoredGroups } from './stored.ts'
 import type { StoredView } from './stored.ts'
 
 export interface GroupsState {
-  /** Changed by the fold alone. */
+  /** Changed only by applying records of the log. */
   readonly stored: StoredGroups
   /**
-   * Groups with members or a history of them, until the log deletes them. A group that only stores offsets is not among them.
+   * Groups that have or once had members, until their tombstone is applied. Excludes groups that
+   * only store offsets.
    */
   readonly live: Map<string, Group>
 }
@@ -24,10 +25,13 @@ export function blankGroups(): GroupsState {
   return { stored: new StoredGroups(), live: new Map() }
 }
 
-/** Whether an offset that was committed for this name and id has a topic, as the metadata is now. Old offsets have no id: the zero one. */
+/**
+ * Whether the current metadata has a topic with this name and id. Old offsets have the zero id,
+ * which matches any topic of that name.
+ */
 export type TopicExists = (name: string, topicId: Uuid) => boolean
 
-/** One event being worked on. */
+/** Gives an event handler its context, and collects the handler's decision. */
 export class GroupStep extends Step<GroupEvent, GroupFollowUp, GroupAnswer> {
   readonly stored: StoredView
   readonly live: Map<string, Group>
@@ -47,8 +51,9 @@ export class GroupStep extends Step<GroupEvent, GroupFollowUp, GroupAnswer> {
 }
 
 /**
- * The group, or null when there is none. What the log knows and nobody has asked for comes to life; a group that only stores offsets is made up for
- * the occasion, and lives on only if it gets a member.
+ * Returns the group, or null if it does not exist. A group with a record in the log is added to
+ * `live` on first use. A group that only stores offsets gets a temporary object, which is kept only
+ * if a member joins.
  */
 export function findGroup({ stored, live, nowMs }: GroupStep, groupId: string): Group | null {
   const known = live.get(groupId)
@@ -63,7 +68,7 @@ export function findGroup({ stored, live, nowMs }: GroupStep, groupId: string): 
   return storesOffsets ? newGroup(groupId, nowMs) : null
 }
 
-/** False when there is nothing to tell about any group. */
+/** True if the partition has any group or offset. */
 export function hasGroups({ stored, live }: GroupsState): boolean {
   return [stored.metadata, stored.offsets, stored.pending, live].some(({ size }) => size > 0)
 }
@@ -78,7 +83,10 @@ export function groupIds({ stored, live }: Pick<GroupStep, 'stored' | 'live'>): 
   return ids
 }
 
-/** A group as its newest GroupMetadata record left it (org.apache.kafka.coordinator.group.GroupMetadataManager, `replay`). */
+/**
+ * Rebuilds a group from its latest GroupMetadata record
+ * (org.apache.kafka.coordinator.group.GroupMetadataManager, `replay`).
+ */
 export function groupFromLog(groupId: string, value: Buffer): Group {
   const stored = readGroupMetadata(value)
   const group = newGroup(groupId, 0)
@@ -96,7 +104,7 @@ export function groupFromLog(groupId: string, value: Buffer): Group {
       clientId,
       clientHost,
       protocolType: stored.protocolType,
-      // Records of version 0 lack it.
+      // Version 0 records have no rebalance timeout.
       rebalanceTimeoutMs: member.rebalanceTimeout === -1 ? sessionTimeout : member.rebalanceTimeout,
       sessionTimeoutMs: sessionTimeout,
       protocols: [{ name: stored.protocol ?? '', metadata: member.subscription }],
@@ -110,7 +118,7 @@ export function groupFromLog(groupId: string, value: Buffer): Group {
   return group
 }
 
-/** The GroupMetadata record of the group as it is, with these assignments (memberId → bytes; none: empty). */
+/** Builds the group's GroupMetadata record. Members missing from `assignments` get empty bytes. */
 export function recordOf(group: Group, assignments: ReadonlyMap<string, Buffer>): DraftRecord {
   const members = [...group.members.values()].map((member) => ({
     memberId: member.memberId,
@@ -146,7 +154,7 @@ export function firstRecordOf(group: Group): DraftRecord {
 
 export const NO_BYTES: Buffer = Buffer.alloc(0)
 
-/** Key of a timer. The length keeps ids with separators in them apart. */
+/** Key of a timer. It includes the group id's length, so ids that contain `/` cannot collide. */
 export function timerKey(
   kind: 'session' | 'join' | 'sync',
   groupId: string,

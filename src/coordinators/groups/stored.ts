@@ -1,6 +1,7 @@
 /**
- * What the log of one `__consumer_offsets` partition says: the fold over its records, and nothing else. Live and in replay it is changed only by
- * {@link StoredGroups.apply} and {@link StoredGroups.applyMarker}, on the bytes of the log.
+ * The state stored in one `__consumer_offsets` partition. Only {@link StoredGroups.apply} and
+ * {@link StoredGroups.applyMarker} change it, from the bytes of the log, both during replay and
+ * while serving.
  *
  * Rules: org.apache.kafka.coordinator.group.OffsetMetadataManager, GroupMetadataManager (`replay`).
  */
@@ -17,7 +18,7 @@ export interface StoredOffset extends CommittedOffset {
 type OffsetMap = Map<string, Map<string, Map<number, StoredOffset>>>
 export type TopicOffsets = ReadonlyMap<string, ReadonlyMap<number, StoredOffset>>
 
-/** What {@link StoredGroups} lets others see. */
+/** A read-only view of {@link StoredGroups}. */
 export interface StoredView {
   /** Value of the newest GroupMetadata record of each group, undecoded. */
   readonly metadata: ReadonlyMap<string, Buffer>
@@ -32,7 +33,7 @@ export class StoredGroups implements StoredView {
   readonly pending = new Map<number, OffsetMap>()
 
   /**
-   * Unknown keys are passed over: they belong to group protocols that this coordinator does not serve.
+   * Unknown keys are skipped: they belong to group protocols that this coordinator does not serve.
    *
    * @returns the id of the group that the record deletes, or null
    */
@@ -66,7 +67,10 @@ export class StoredGroups implements StoredView {
     return offsets
   }
 
-  /** A transaction has ended: its offsets count, unless a later commit is there already, or are forgotten. */
+  /**
+   * Ends a transaction. An abort drops its offsets. A commit stores them, except where a later
+   * record has already set the offset.
+   */
   applyMarker({ producerId, isCommit }: TransactionMarker): void {
     const ended = this.pending.get(producerId)
     if (ended === undefined) return

@@ -1,6 +1,9 @@
 import type { Entropy } from '../../io/index.ts'
 
-/** A random UUID (version 4) as text: what makes the id of a new member unique. Kafka's clients and tools show ids of this form. */
+/**
+ * Returns a random version 4 UUID, the suffix of a new member's id. Kafka's clients and tools show
+ * ids of this form.
+ */
 export function randomUniqueId(entropy: Entropy): string {
   const bytes = Buffer.from(entropy.randomBytes(16))
   bytes[6] = ((bytes[6] ?? 0) & 0x0f) | 0x40

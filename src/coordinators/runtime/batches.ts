@@ -1,4 +1,4 @@
-/** Between records and the batches of a shard's log. */
+/** Packs a shard's records into batches, and applies the batches read from its log. */
 import {
   buildBatch,
   COMMIT,
@@ -10,22 +10,22 @@ import {
 import type { BatchHeader, Codec } from '../../records/index.ts'
 import type { DraftRecord, LoggedRecord, TransactionMarker } from './machine.ts'
 
-/** What a record takes in a batch beside key and value: lengths, deltas, attributes. */
+/** Bytes that a record needs besides its key and value: lengths, deltas, attributes. */
 const RECORD_OVERHEAD_BYTES = 32
 const BATCH_OVERHEAD_BYTES = 128
 
-/** What the fold of a log is made of. */
+/** Receives the records and transaction markers of a log, in order. */
 export interface Fold {
   apply(record: LoggedRecord): void
   applyMarker(marker: TransactionMarker): void
 }
 
-/** One batch of `records`, all at `nowMs` (wall clock), to be stamped by the log. */
+/** Builds one batch with timestamp `nowMs`. The log sets its base offset and leader epoch. */
 export function draftBatch(records: readonly DraftRecord[], nowMs: number, codec: Codec): Buffer {
   return buildBatch(records, { timestampMs: nowMs, codec })
 }
 
-/** Cuts records that may be stored apart into parts that fit a batch each. A record that alone is too large gets a part of its own. */
+/** Splits records into parts that each fit one batch. An oversized record gets its own part. */
 export function* partsOf(
   records: readonly DraftRecord[],
   batchBytesMax: number,
@@ -45,8 +45,8 @@ export function* partsOf(
 }
 
 /**
- * Applies the batch whose header was read from `buffer`, leaving out records below `fromOffset`. Records without a key mean nothing to a state
- * machine, and control records other than the ends of transactions are the log's own.
+ * Applies one batch from `buffer`. Skips records below `fromOffset`, records without a key, and
+ * control records that are not transaction markers.
  *
  * @returns how many records were applied
  */

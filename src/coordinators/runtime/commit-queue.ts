@@ -1,6 +1,6 @@
 import { assert } from '../../base/index.ts'
 
-/** Somebody waits until the log is committed up to `offsetEnd`. */
+/** A callback that waits until the log is committed up to `offsetEnd`. */
 export interface Waiting {
   readonly offsetEnd: number
   readonly deadlineMs: number
@@ -8,7 +8,7 @@ export interface Waiting {
   readonly done: (errorCode: number) => void
 }
 
-/** Who waits for which offset, in order of offsets and therefore of deadlines. */
+/** Callbacks that wait for a commit, ordered by offset and therefore also by deadline. */
 export class CommitQueue {
   #waiting: Waiting[] = []
 
@@ -16,7 +16,7 @@ export class CommitQueue {
     return this.#waiting.length
   }
 
-  /** When the first waiting entry gives up; null when nobody waits. */
+  /** The earliest deadline, or null if the queue is empty. */
   get nextDeadlineMs(): number | null {
     return this.#waiting[0]?.deadlineMs ?? null
   }
@@ -33,7 +33,7 @@ export class CommitQueue {
     this.#take(end < 0 ? this.#waiting.length : end, 0)
   }
 
-  /** Gives up on those whose deadline has come. */
+  /** Fails the entries whose deadline has passed. */
   expire(nowMs: number, errorCode: number): void {
     const end = this.#waiting.findIndex((entry) => entry.deadlineMs > nowMs)
     this.#take(end < 0 ? this.#waiting.length : end, errorCode)
@@ -43,7 +43,7 @@ export class CommitQueue {
     this.#take(this.#waiting.length, errorCode)
   }
 
-  /** The entries leave the queue before they are called: they may add new ones. */
+  /** Removes the entries before calling them, because a callback may add new entries. */
   #take(count: number, errorCode: number): void {
     if (count === 0) return
     for (const { done } of this.#waiting.splice(0, count)) done(errorCode)

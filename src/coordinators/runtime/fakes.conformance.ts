@@ -1,11 +1,11 @@
-/** A clock, a log and a telemetry that a test turns by hand. */
+/** A fake clock, log and telemetry that a test controls. */
 import type { Clock, LogLevel, Telemetry, Timer } from '../../io/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
 import { offsetEndOf, readBatchHeader, stampBatch } from '../../records/index.ts'
 import { ShardLogError } from './shard-log.ts'
 import type { AppendedBatch, ShardLog } from './shard-log.ts'
 
-/** Lets everything run that promises have made ready. */
+/** Waits until pending promise callbacks have run. */
 export async function settle(): Promise<void> {
   for (let i = 0; i < 5; i++) await new Promise<void>((resolve) => setImmediate(resolve))
 }
@@ -93,7 +93,7 @@ export class FakeLog implements ShardLog {
     reject: (error: Error) => void
   }> = []
 
-  /** Puts a batch there as if an earlier leader had. */
+  /** Adds a batch as if an earlier leader had appended it. */
   preload(batch: Buffer, isCommitted = true): void {
     stampBatch(batch, 0, this.logEnd, this.currentEpoch)
     this.batches.push(batch)
@@ -132,7 +132,7 @@ export class FakeLog implements ShardLog {
     await settle()
   }
 
-  /** What is not committed is lost: cut off, and those who wait are told. */
+  /** Truncates the uncommitted batches and rejects the promises that wait for them. */
   async lose(errorCode: number = errorCodes.NOT_LEADER_OR_FOLLOWER): Promise<void> {
     const waiting = this.#waiting
     this.#waiting = []

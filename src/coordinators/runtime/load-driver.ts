@@ -4,12 +4,14 @@ import { applyBatch } from './batches.ts'
 import type { Fold } from './batches.ts'
 import type { ShardLog } from './shard-log.ts'
 
-/** The loop is given back after this long: a large partition must not hold up its neighbours' heartbeats. */
+/**
+ * Replay yields to the event loop this often, so that it does not delay other groups' heartbeats.
+ */
 const SLICE_MS = 5
 
 export interface ReplayOptions {
   readonly clock: Clock
-  /** Asked after every pause: true when nobody wants the result any more. */
+  /** Checked after every pause. True cancels the replay. */
   readonly mustStop: () => boolean
 }
 
@@ -20,11 +22,11 @@ export interface Replayed {
 }
 
 /**
- * Applies the whole log, from its start to its end. To the end, not the high watermark: what a new leader's log holds above the high watermark it
- * has just taken over may have been acknowledged by the last one.
+ * Applies the whole log. It reads up to the log end, not the high watermark: a new leader's high
+ * watermark can be behind records that the previous leader has acknowledged.
  *
  * @returns null when stopped
- * @throws RecordsError, ShardLogError, or an Error of the fold
+ * @throws RecordsError, ShardLogError, or an error from `fold`
  */
 export async function replayLog(
   log: ShardLog,

@@ -1,13 +1,14 @@
 /**
- * The contract between a coordinator's pure core and the shard that runs it: decide, append, wait for commit, apply, answer.
+ * The contract between a coordinator's pure state machine and the shard that runs it.
  *
- * A core has two kinds of state. What is in the log is changed by `apply` alone, live and in replay, so that it is
- * always what a replay would give. What is not in the log (who waits for an answer, who must heartbeat) is changed by `decide`.
+ * A machine has two kinds of state. Only `apply` and `applyMarker` change the stored state, so it
+ * always equals the result of replaying the log. Decisions change the state that is not in the log,
+ * such as waiting requests and sessions.
  */
 import { assert } from '../../base/index.ts'
 import type { LogFields, LogLevel } from '../../io/index.ts'
 
-/** Names a request whose answer is still owed. */
+/** Identifies a request that has not been answered yet. */
 export type RequestId = number
 
 /** A record to append. */
@@ -17,16 +18,21 @@ export interface DraftRecord {
   readonly value: Buffer | null
 }
 
-/** A record of the log, replayed or just appended. The buffers are views: copy what is kept. */
+/**
+ * A record of the log, replayed or just appended. The buffers are views: copy them to keep them.
+ */
 export interface LoggedRecord {
   readonly offset: number
   readonly key: Buffer
   readonly value: Buffer | null
-  /** Of a transactional batch, whose records count only once its marker says so; -1 otherwise. */
+  /**
+   * The producer id if the record is transactional, otherwise -1. A transactional record takes
+   * effect only with its commit marker.
+   */
   readonly transactionalProducerId: number
 }
 
-/** The end of a transaction, as a control batch of the log tells it. */
+/** The commit or abort of a transaction, read from a control batch. */
 export interface TransactionMarker {
   readonly producerId: number
   readonly isCommit: boolean
@@ -42,8 +48,8 @@ export interface Machine<State, Event, FollowUp, Response> {
   /** @param nowMs wall clock, for timestamps in records and their age */
   decide(state: State, event: Event, nowMs: number): Decision<Event, FollowUp, Response>
   /**
-   * Goes on with a decision's follow-up: its records are committed (0), were not appended, or were not committed in time (the
-   * error code for clients).
+   * Handles a decision's follow-up. `errorCode` is 0 if the decision's records were committed. If
+   * the append failed or the commit timed out, it is the error code for the client.
    */
   finish(
     state: State,
@@ -53,15 +59,15 @@ export interface Machine<State, Event, FollowUp, Response> {
   ): Decision<Event, FollowUp, Response>
 }
 
-/** What a core wants done. */
+/** The actions that a machine asks its shard to carry out. */
 export interface Decision<Event, FollowUp, Response> {
-  /** Appended as one batch, or not at all. */
+  /** Appended atomically as one batch, unless `isDivisible` is set. */
   readonly records: readonly DraftRecord[]
-  /** The records may be split over several batches: each is right without the others. */
+  /** The records may be split over several batches, because a partial write does no harm. */
   readonly isDivisible: boolean
   readonly answers: ReadonlyArray<Answer<Response>>
   readonly timers: ReadonlyArray<TimerChange<Event>>
-  /** Given back to {@link Machine.finish} when the fate of the records is known. */
+  /** Passed to {@link Machine.finish} when the records are committed or have failed. */
   readonly followUp: FollowUp | null
   readonly notes: readonly Note[]
 }
@@ -70,13 +76,16 @@ export interface Answer<Response> {
   readonly to: RequestId
   readonly response: Response
   /**
-   * Wait until all that the answer may rest on is committed: the records of this decision and everything appended before. If that fails, the
-   * requester gets the error instead.
+   * Delays the response until this decision's records and all earlier ones are committed. If that
+   * fails, the client gets the error instead.
    */
   readonly whenCommitted: boolean
 }
 
-/** Sets the timer `key` anew, or cancels it (null). The event comes back to {@link Machine.decide}. */
+/**
+ * Sets or resets the timer `key`, which passes `event` to {@link Machine.decide} when it fires. A
+ * null event cancels the timer.
+ */
 export interface TimerChange<Event> {
   readonly key: string
   readonly delayMs: number
@@ -91,7 +100,7 @@ export interface Note {
   readonly fields: LogFields
 }
 
-/** Collects a {@link Decision} while a core works through an event. */
+/** Collects a {@link Decision} while a machine handles an event. */
 export class Step<Event, FollowUp, Response> implements Decision<Event, FollowUp, Response> {
   readonly records: DraftRecord[] = []
   readonly answers: Array<Answer<Response>> = []
@@ -109,7 +118,7 @@ export class Step<Event, FollowUp, Response> implements Decision<Event, FollowUp
     this.records.push(record)
   }
 
-  /** Answers at once: nothing in `response` rests on the log. */
+  /** Answers at once. Use it when `response` does not depend on uncommitted records. */
   answer(to: RequestId, response: Response): void {
     this.answers.push({ to, response, whenCommitted: false })
   }
@@ -128,7 +137,7 @@ export class Step<Event, FollowUp, Response> implements Decision<Event, FollowUp
     this.timers.push({ key, delayMs: 0, event: null })
   }
 
-  /** Goes on with `followUp` when the fate of the records is known. Once a step. */
+  /** Sets the decision's follow-up. A step can have only one. */
   continueWith(followUp: FollowUp): void {
     assert(this.#followUp === null, 'A step can wait for its records only once')
     this.#followUp = followUp

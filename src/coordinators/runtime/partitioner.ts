@@ -8,8 +8,9 @@ export function javaStringHash(text: string): number {
 }
 
 /**
- * The partition of an internal topic that holds the state of `key` (a group id or transactional id). Every
- * broker and client must agree on it, for the leader of that partition is the coordinator (org.apache.kafka.common.utils.Utils.abs).
+ * The partition of an internal topic that holds the state of `key` (a group id or transactional
+ * id). Every broker and client must agree on it, because the leader of that partition is the
+ * coordinator (org.apache.kafka.common.utils.Utils.abs).
  */
 export function coordinatorPartition(key: string, partitionCount: number): number {
   const hash = javaStringHash(key)

@@ -1,9 +1,12 @@
 /**
- * Runs the pure core of a coordinator over one led partition of an internal topic: decide, append, wait for commit, apply, answer.
+ * Runs a coordinator's state machine on one partition of an internal topic that this node leads.
  *
- * A shard lives in one leader epoch. Everything it still owes is failed before that epoch ends, and what is committed later, in another
- * epoch, acknowledges nothing of it (reference L11). Its state is a fold over its log: `Machine.apply` runs on
- * the very bytes that were appended, at once, so that the next decision sees them; answers wait until they are committed.
+ * The shard appends a decision's records and applies them at once, so that the next decision sees
+ * them. Responses wait until the records are committed.
+ *
+ * A shard serves one leader epoch. When the epoch ends, all waiting requests fail. A commit in a
+ * later epoch never acknowledges them, because the log may hold other records at the same offsets
+ * by then (KAFKA-20634).
  */
 import type { Clock, Telemetry, Timer } from '../../io/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
@@ -17,16 +20,19 @@ import { coordinatorError, ShardLogError } from './shard-log.ts'
 import type { ShardLog } from './shard-log.ts'
 import { TimerSet } from './timers.ts'
 
-/** Between two attempts to read a log that cannot be read now. */
+/** Pause before the shard tries again to load its log. */
 const RELOAD_MS = 1_000
 
 /**
- * `loading`: replaying the log. `active`: deciding. `failed`: the log could not be read, or failed and is no longer led;
- * `resigned`: told to stop, which is final. A log that cannot be read now is tried again after a while: until then callers are told that it is being loaded.
+ * - `loading`: replaying the log.
+ * - `active`: serving requests.
+ * - `failed`: the log could not be read or committed, or leadership was lost. If a reload is
+ *   scheduled, clients get COORDINATOR_LOAD_IN_PROGRESS meanwhile.
+ * - `resigned`: stopped permanently.
  */
 export type ShardPhase = 'loading' | 'active' | 'failed' | 'resigned'
 
-/** An answer, or the error code that the client is to be told. */
+/** A response, or an error code for the client. */
 export type Outcome<Response> =
   | { readonly ok: true; readonly response: Response }
   | { readonly ok: false; readonly errorCode: number }
@@ -38,7 +44,7 @@ export interface ShardOptions {
   readonly epoch: number
   /** How long an answer waits for its commit (`offsets.commit.timeout.ms`). */
   readonly commitTimeoutMs: number
-  /** Of the batches it writes (`offsets.topic.compression.codec`). */
+  /** Compression of the batches that the shard writes (`offsets.topic.compression.codec`). */
   readonly codec: Codec
   readonly clock: Clock
   readonly telemetry: Telemetry
@@ -50,23 +56,23 @@ export class Shard<State, Event, FollowUp, Response> {
   readonly #options: ShardOptions
   readonly #timers: TimerSet<Event>
   readonly #commits = new CommitQueue()
-  readonly #owed = new Map<RequestId, (outcome: Outcome<Response>) => void>()
-  /** Told while the log was being read. */
-  #early: Event[] = []
+  readonly #unanswered = new Map<RequestId, (outcome: Outcome<Response>) => void>()
+  /** Events passed to {@link tell} during loading. */
+  #queuedEvents: Event[] = []
   #deadline: Timer | null = null
-  /** Set while a log that could not be read is to be tried again. */
+  /** Set while a reload is scheduled. */
   #reload: Timer | null = null
   #phase: ShardPhase = 'loading'
   #state: State
   #nextRequest: RequestId = 1
-  /** Counts loads and ends: what an earlier life started is ignored. */
-  #life = 0
-  /** Exclusive end of what the state holds. */
+  /** Increases with each load and reset. Callbacks from an earlier incarnation are ignored. */
+  #incarnation = 0
+  /** The state includes all records below this offset. */
   #appliedEnd = 0
-  /** Exclusive end of what is known to be committed. */
+  /** All records below this offset are known to be committed. */
   #committedEnd = 0
-  /** True from a reload to the next commit: a log that fails twice in a row is given up. */
-  #isReloaded = false
+  /** True from a failed commit until a successful one. A second failure delays the next reload. */
+  #hasCommitFailed = false
 
   constructor(
     machine: Machine<State, Event, FollowUp, Response>,
@@ -88,27 +94,28 @@ export class Shard<State, Event, FollowUp, Response> {
     return this.#options.epoch
   }
 
-  /** The state for looking at, never for changing; null while there is none. */
+  /** The machine's state, or null unless the shard is active. Callers must not change it. */
   get state(): State | null {
     return this.#phase === 'active' ? this.#state : null
   }
 
   /**
-   * Replays the log, then becomes active. Never rejects: a log that cannot be read makes the shard `failed`. Nothing happens once it has resigned.
+   * Replays the log, then becomes active. Never rejects: a log that cannot be read makes the shard
+   * `failed`. Nothing happens once it has resigned.
    */
   async load(): Promise<void> {
     if (this.#phase === 'resigned') return
     this.#phase = 'loading'
-    const life = ++this.#life
+    const incarnation = ++this.#incarnation
     const { clock, telemetry, name } = this.#options
     const state = this.#machine.blank()
     const startMs = clock.monotonicMs()
     try {
       const loaded = await replayLog(this.#log, this.#foldInto(state), {
         clock,
-        mustStop: () => life !== this.#life,
+        mustStop: () => incarnation !== this.#incarnation,
       })
-      if (life !== this.#life || loaded === null) return
+      if (incarnation !== this.#incarnation || loaded === null) return
       this.#activate(state, loaded.offsetEnd)
       const durationMs = Math.round(clock.monotonicMs() - startMs)
       telemetry.log(
@@ -123,8 +130,8 @@ export class Shard<State, Event, FollowUp, Response> {
         },
       )
     } catch (error) {
-      if (life !== this.#life) return
-      this.#end('failed')
+      if (incarnation !== this.#incarnation) return
+      this.#reset('failed')
       const message = error instanceof Error ? error.message : String(error)
       telemetry.log('error', 'coordinator.load.failed', `Cannot load ${name}: ${message}`, {
         shard: name,
@@ -134,7 +141,7 @@ export class Shard<State, Event, FollowUp, Response> {
     }
   }
 
-  /** What failed for want of a log may work soon: the log may be busy, or be repaired. */
+  /** Schedules a reload. A log error can be temporary: the log may be busy or under repair. */
   #loadLater(): void {
     this.#reload = this.#options.clock.after(RELOAD_MS, () => {
       this.#reload = null
@@ -154,37 +161,41 @@ export class Shard<State, Event, FollowUp, Response> {
     this.#appliedEnd = offsetEnd
     this.#committedEnd = this.#log.highWatermark
     this.#phase = 'active'
-    // What an earlier leader appended and nobody has acknowledged yet is part of the state, but no answer may rest on it before it is committed.
+    // The state includes an earlier leader's uncommitted records. Responses must wait for those
+    // too.
     if (this.#committedEnd < offsetEnd)
-      this.#awaitCommit(this.#life, offsetEnd, this.#log.whenCommitted(offsetEnd))
+      this.#awaitCommit(this.#incarnation, offsetEnd, this.#log.whenCommitted(offsetEnd))
     this.#perform(this.#machine.loaded(state, this.#options.clock.wallMs()))
-    for (const event of this.#early.splice(0)) this.tell(event)
+    for (const event of this.#queuedEvents.splice(0)) this.tell(event)
   }
 
   /**
-   * Decides one request. Resolves with the answer that the core gives, now or later, or with the error code for the client; never rejects.
+   * Handles one request. Resolves with the machine's response or an error code; never rejects.
    *
-   * @param event the request as an event that carries this id
+   * @param event builds the event from the id that the shard gives the request
    */
   handle<R extends Response>(event: (request: RequestId) => Event): Promise<Outcome<R>> {
     const refusal = this.#refusal()
     if (refusal !== 0) return Promise.resolve({ ok: false, errorCode: refusal })
     const request = this.#nextRequest++
     return new Promise((resolve) => {
-      this.#owed.set(request, resolve as (outcome: Outcome<Response>) => void)
+      this.#unanswered.set(request, resolve as (outcome: Outcome<Response>) => void)
       this.#decide(event(request))
     })
   }
 
-  /** Decides an event to which nobody wants an answer; while the log is being read it waits for that. Nothing happens where the partition is not led. */
+  /**
+   * Handles an event that needs no response. The event is queued during loading, and dropped if
+   * this node no longer leads the partition.
+   */
   tell(event: Event): void {
-    if (this.#isLoading) this.#early.push(event)
+    if (this.#isLoading) this.#queuedEvents.push(event)
     else if (this.#refusal() === 0) this.#decide(event)
   }
 
-  /** This node leads the partition no longer, or is going to stop. All that is owed is answered NOT_COORDINATOR. */
+  /** Stops the shard permanently. Waiting requests fail with NOT_COORDINATOR. */
   resign(): void {
-    this.#end('resigned')
+    this.#reset('resigned')
   }
 
   get #isLoading(): boolean {
@@ -205,11 +216,11 @@ export class Shard<State, Event, FollowUp, Response> {
     this.#perform(this.#machine.decide(this.#state, event, this.#options.clock.wallMs()))
   }
 
-  /** Append, apply; then answer what need not wait, and line up the rest. */
+  /** Appends and applies the records, sets the timers, and sends or queues the responses. */
   #perform(decision: Decision<Event, FollowUp, Response>): void {
-    const life = this.#life
+    const incarnation = this.#incarnation
     const errorCode = this.#append(decision)
-    if (life !== this.#life) return
+    if (incarnation !== this.#incarnation) return
     for (const { level, event, message, fields } of decision.notes) {
       this.#options.telemetry.log(level, event, message, fields)
     }
@@ -226,22 +237,22 @@ export class Shard<State, Event, FollowUp, Response> {
     }
     const { followUp } = decision
     if (followUp === null) return
-    this.#afterCommit(errorCode, (code) => this.#finish(life, followUp, code))
+    this.#afterCommit(errorCode, (code) => this.#finish(incarnation, followUp, code))
   }
 
-  #finish(life: number, followUp: FollowUp, errorCode: number): void {
-    if (life !== this.#life || this.#phase !== 'active') return
+  #finish(incarnation: number, followUp: FollowUp, errorCode: number): void {
+    if (incarnation !== this.#incarnation || this.#phase !== 'active') return
     const nowMs = this.#options.clock.wallMs()
     this.#perform(this.#machine.finish(this.#state, followUp, errorCode, nowMs))
   }
 
   #settle(request: RequestId, outcome: Outcome<Response>): void {
-    const resolve = this.#owed.get(request)
-    this.#owed.delete(request)
+    const resolve = this.#unanswered.get(request)
+    this.#unanswered.delete(request)
     resolve?.(outcome)
   }
 
-  /** @returns 0, or the error code for the client when (the rest of) the records could not be appended */
+  /** @returns 0, or the error code for the client if some of the records could not be appended */
   #append({ records, isDivisible }: Decision<Event, FollowUp, Response>): number {
     if (records.length === 0) return 0
     if (this.#log.currentEpoch !== this.epoch) return errorCodes.NOT_COORDINATOR
@@ -259,7 +270,7 @@ export class Shard<State, Event, FollowUp, Response> {
     if (batch.length > this.#log.batchBytesMax) {
       return this.#refused(errorCodes.MESSAGE_TOO_LARGE, `a batch of ${batch.length} bytes`)
     }
-    const life = this.#life
+    const incarnation = this.#incarnation
     let appended
     try {
       appended = this.#log.append(batch)
@@ -268,9 +279,9 @@ export class Shard<State, Event, FollowUp, Response> {
       return this.#refused(error.errorCode, error.message)
     }
     const isCommitted = this.#log.highWatermark >= appended.offsetEnd
-    if (!isCommitted) this.#awaitCommit(life, appended.offsetEnd, appended.committed)
-    // The append itself may have ended this life: a failed log dir gives up its partitions at once.
-    if (life !== this.#life) return errorCodes.NOT_COORDINATOR
+    if (!isCommitted) this.#awaitCommit(incarnation, appended.offsetEnd, appended.committed)
+    // The append itself can stop this shard: a failed log dir gives up its partitions at once.
+    if (incarnation !== this.#incarnation) return errorCodes.NOT_COORDINATOR
     if (isCommitted) this.#committedEnd = appended.offsetEnd
     const baseOffset = appended.offsetEnd - records.length
     records.forEach(({ key, value }, index) => {
@@ -288,27 +299,27 @@ export class Shard<State, Event, FollowUp, Response> {
     return coordinatorError(logErrorCode)
   }
 
-  #awaitCommit(life: number, offsetEnd: number, committed: Promise<void>): void {
+  #awaitCommit(incarnation: number, offsetEnd: number, committed: Promise<void>): void {
     committed.then(
       () => {
-        if (life === this.#life) this.#committed(offsetEnd)
+        if (incarnation === this.#incarnation) this.#committed(offsetEnd)
       },
       (error: unknown) => {
-        if (life === this.#life) this.#commitFailed(error)
+        if (incarnation === this.#incarnation) this.#commitFailed(error)
       },
     )
   }
 
   #committed(offsetEnd: number): void {
-    // Committed, but in whose epoch? Only the log of our own may acknowledge (reference L11).
-    if (this.#log.currentEpoch !== this.epoch) return this.#end('failed')
-    this.#isReloaded = false
+    // In another epoch, these offsets may hold other records than the ones this shard appended.
+    if (this.#log.currentEpoch !== this.epoch) return this.#reset('failed')
+    this.#hasCommitFailed = false
     this.#committedEnd = Math.max(this.#committedEnd, offsetEnd)
     this.#commits.committed(this.#committedEnd)
     this.#armDeadline()
   }
 
-  /** What was appended will never be committed: the state that holds it is worth nothing. */
+  /** Discards the state, which includes records that failed to commit. Reloads if still leader. */
   #commitFailed(error: unknown): void {
     const { name, telemetry } = this.#options
     const message = error instanceof Error ? error.message : String(error)
@@ -317,15 +328,15 @@ export class Shard<State, Event, FollowUp, Response> {
       epoch: this.epoch,
     })
     const isLed = this.#log.currentEpoch === this.epoch
-    const isFirst = !this.#isReloaded
-    this.#isReloaded = true
-    this.#end(isLed && isFirst ? 'loading' : 'failed')
+    const isFirst = !this.#hasCommitFailed
+    this.#hasCommitFailed = true
+    this.#reset(isLed && isFirst ? 'loading' : 'failed')
     if (!isLed) return
     if (isFirst) void this.load()
     else this.#loadLater()
   }
 
-  /** Calls `done` once all that is applied is committed, or at once with the error that is known already. */
+  /** Calls `done` when all applied records are committed, or at once if `errorCode` is not 0. */
   #afterCommit(errorCode: number, done: (errorCode: number) => void): void {
     if (errorCode !== 0 || this.#committedEnd >= this.#appliedEnd) return done(errorCode)
     const deadlineMs = this.#options.clock.monotonicMs() + this.#options.commitTimeoutMs
@@ -346,18 +357,18 @@ export class Shard<State, Event, FollowUp, Response> {
     })
   }
 
-  /** Ends a life of the shard: nothing that it started will be heard again. */
-  #end(phase: ShardPhase): void {
-    this.#life += 1
+  /** Ends the current incarnation: cancels timers, fails waiting requests and clears the state. */
+  #reset(phase: ShardPhase): void {
+    this.#incarnation += 1
     this.#phase = phase
     this.#reload?.cancel()
     this.#reload = null
     this.#timers.cancelAll()
     this.#commits.failAll(errorCodes.NOT_COORDINATOR)
     this.#armDeadline()
-    const owed = [...this.#owed.values()]
-    this.#owed.clear()
-    for (const resolve of owed) resolve({ ok: false, errorCode: errorCodes.NOT_COORDINATOR })
+    const unanswered = [...this.#unanswered.values()]
+    this.#unanswered.clear()
+    for (const resolve of unanswered) resolve({ ok: false, errorCode: errorCodes.NOT_COORDINATOR })
     this.#state = this.#machine.blank()
   }
 }

@@ -1,7 +1,8 @@
 import { errorCodes, errorName } from '../../protocol/index.ts'
 
 /**
- * One led partition of an internal topic, as a shard sees it. Whoever implements it answers for leadership, replication and durability.
+ * The log of a shard: one partition of an internal topic. The implementation is responsible for
+ * leadership, replication and durability.
  *
  *     log start            high watermark         log end
  *         |----- committed ------|---- appended -----|
@@ -13,20 +14,22 @@ export interface ShardLog {
   readonly logStart: number
   /** Exclusive. Only the shard appends, so it moves only by {@link append}. */
   readonly logEnd: number
-  /** Exclusive end of what is committed. */
+  /** All records below this offset are committed. */
   readonly highWatermark: number
-  /** A batch at most (`max.message.bytes` of the topic). */
+  /** Maximum size of a batch (`max.message.bytes` of the topic). */
   readonly batchBytesMax: number
   /**
-   * Whole batches up to the log end, the first one containing `fromOffset` or, where compaction left a gap, following it. As
-   * much as is good for one slice of the loop (a MiB or less, but always one batch). Rejects with {@link ShardLogError} when it cannot.
+   * Reads whole batches, at most up to the log end. The first batch contains `fromOffset`, or
+   * follows it if compaction left a gap. Returns up to 1 MiB to keep the event loop responsive, but
+   * always at least one batch. Rejects with {@link ShardLogError}.
    */
   read(fromOffset: number): Promise<Buffer>
   /**
-   * Appends one batch, whose base offset and leader epoch the log stamps. Throws {@link ShardLogError} when nothing was appended.
+   * Appends one batch, whose base offset and leader epoch the log stamps. Throws
+   * {@link ShardLogError} when nothing was appended.
    */
   append(batch: Buffer): AppendedBatch
-  /** Like {@link AppendedBatch.committed}, for what was in the log already. */
+  /** Like {@link AppendedBatch.committed}, for records that were already in the log. */
   whenCommitted(offsetEnd: number): Promise<void>
 }
 
@@ -34,8 +37,9 @@ export interface AppendedBatch {
   /** The log end after the batch. */
   readonly offsetEnd: number
   /**
-   * Resolves when the high watermark has reached `offsetEnd` in the leader epoch of the append; rejects with {@link ShardLogError} when that
-   * can no longer happen (leadership lost, log dir failed, partition deleted).
+   * Resolves when the high watermark has reached `offsetEnd` in the leader epoch of the append;
+   * rejects with {@link ShardLogError} when that can no longer happen (leadership lost, log dir
+   * failed, partition deleted).
    */
   readonly committed: Promise<void>
 }
@@ -53,7 +57,7 @@ export class ShardLogError extends Error {
 }
 
 /**
- * What a coordinator's client is told for an error of its log: clients of coordinators know only a few
+ * Maps a log error to one of the few error codes that clients expect from a coordinator
  * (org.apache.kafka.coordinator.common.runtime.CoordinatorOperationExceptionHelper).
  */
 export function coordinatorError(logErrorCode: number): number {

@@ -9,8 +9,8 @@ interface Entry<Event> {
 }
 
 /**
- * Named timers, each with the event it brings. A timer that is put off again and again, as heartbeats do, is not armed anew each time: it
- * fires once, sees that its deadline has moved, and sleeps on.
+ * Named timers that each deliver an event. Postponing a timer, as every heartbeat does, only moves
+ * its deadline. The clock's timer still fires at the old time and is then set for the remainder.
  */
 export class TimerSet<Event> {
   readonly #clock: Clock

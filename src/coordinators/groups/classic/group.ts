@@ -1,13 +1,16 @@
 /**
- * A classic group while it is alive: who is in it, what phase its rebalance is in, who waits for an answer. Most of it is not in the log: a group
- * is written when a generation has its assignment, when it becomes empty, and when a static member is replaced.
+ * The in-memory state of a classic group: its members, its rebalance phase and its waiting
+ * requests. Most of this is not in the log. The coordinator writes a group when it is created, when
+ * a generation gets its assignment, when it becomes empty, and when a static member is replaced.
  *
  *     Empty ─► PreparingRebalance ─► CompletingRebalance ─► Stable
  *       ▲          │  ▲                      │                │
  *       └──────────┘  └──────────────────────┴────────────────┘
  *
- * To PreparingRebalance: a member joins, leaves or fails. From there to CompletingRebalance: all have joined or the time is up; to Empty: nobody has
- * joined. To Stable: the leader's assignment is committed.
+ * - To PreparingRebalance: a member joins, leaves or fails.
+ * - To CompletingRebalance: all members have joined, or the rebalance timeout has passed.
+ * - To Empty: no member has joined.
+ * - To Stable: the leader's assignment is committed.
  *
  * Rules: org.apache.kafka.coordinator.group.classic.ClassicGroup.
  */
@@ -15,14 +18,20 @@ import { assert } from '../../../base/index.ts'
 import type { RequestId } from '../../runtime/index.ts'
 import { subscribedTopicsOf } from './subscription.ts'
 
-/** Kafka's names, which DescribeGroups and ListGroups show. A group that is gone is described as {@link DEAD}. */
+/**
+ * Kafka's names, which DescribeGroups and ListGroups show. A group that is gone is described as
+ * {@link DEAD}.
+ */
 export type GroupState = 'Empty' | 'PreparingRebalance' | 'CompletingRebalance' | 'Stable'
 export const DEAD = 'Dead'
 
-/** Protocol type of consumers; only of those the coordinator understands the subscription. */
+/** The protocol type of consumers. The coordinator can parse subscriptions of this type only. */
 export const CONSUMER_PROTOCOL_TYPE = 'consumer'
 
-/** An assignment strategy that a member supports, with its opaque metadata (for consumers: their subscription). */
+/**
+ * An assignment strategy that a member supports, with its opaque metadata (for consumers: their
+ * subscription).
+ */
 export interface Protocol {
   readonly name: string
   readonly metadata: Buffer
@@ -30,7 +39,7 @@ export interface Protocol {
 
 export interface Member {
   readonly memberId: string
-  /** Of a static member (KIP-345). */
+  /** Set for static members only (KIP-345). */
   readonly groupInstanceId: string | null
   readonly clientId: string
   readonly clientHost: string
@@ -40,22 +49,22 @@ export interface Member {
   /** Most preferred first. */
   protocols: readonly Protocol[]
   assignment: Buffer
-  /** The parked JoinGroup. */
+  /** The member's JoinGroup request that is parked: it waits for its response. */
   awaitingJoin: RequestId | null
-  /** The parked SyncGroup. */
+  /** The member's parked SyncGroup request. */
   awaitingSync: RequestId | null
-  /** Has not yet been told its member id by the end of a rebalance. */
+  /** True until the member's first join phase completes. */
   isNew: boolean
 }
 
 export interface Group {
   readonly groupId: string
   state: GroupState
-  /** The rebalance under way began with an empty group: it waits its delay, however many have joined. */
+  /** The current rebalance began with an empty group, so it waits for the full initial delay. */
   isInitialRebalance: boolean
-  /** Somebody joined during the delay of the initial rebalance: it may be extended. */
+  /** A member joined during the initial delay, so the delay may be extended. */
   newMemberAdded: boolean
-  /** Wall clock of the last change of state; null where an old record did not say. */
+  /** Wall-clock time of the last state change; null if loaded from an old record that lacks it. */
   stateSinceMs: number | null
   /** null: a simple group, which only stores offsets. */
   protocolType: string | null
@@ -66,7 +75,7 @@ export interface Group {
   readonly members: Map<string, Member>
   /** groupInstanceId → memberId */
   readonly staticMembers: Map<string, string>
-  /** Members that were given an id and have not come back with it. */
+  /** Member ids that were handed out to clients that have not yet joined with them. */
   readonly pendingJoin: Set<string>
   /** Members of this generation that have not sent SyncGroup. */
   readonly pendingSync: Set<string>
@@ -76,8 +85,8 @@ export interface Group {
   awaitingJoinCount: number
   /** Topics of all members; null when unknown. */
   subscribedTopics: ReadonlySet<string> | null
-  /** memberId → assignment, as the leader brought it last: appended, and not yet committed as far as anybody knows. */
-  writing: ReadonlyMap<string, Buffer> | null
+  /** The leader's latest assignment (memberId → bytes), while its record waits for commit. */
+  pendingAssignments: ReadonlyMap<string, Buffer> | null
 }
 
 export function newGroup(groupId: string, nowMs: number): Group {
@@ -98,7 +107,7 @@ export function newGroup(groupId: string, nowMs: number): Group {
     protocolCounts: new Map(),
     awaitingJoinCount: 0,
     subscribedTopics: null,
-    writing: null,
+    pendingAssignments: null,
   }
 }
 
@@ -136,12 +145,12 @@ export function rebalanceTimeoutMsOf(group: Group): number {
   return longest
 }
 
-/** Every member has a JoinGroup parked, and nobody holds an id with which to come back. */
+/** True if every member has a parked JoinGroup and no pending member is still expected. */
 export function hasAllJoined(group: Group): boolean {
   return group.members.size === group.awaitingJoinCount && group.pendingJoin.size === 0
 }
 
-/** True when a member with these protocols can be in the group: at least one is common to all. */
+/** True if a member with these protocols may join: all members support at least one of them. */
 export function supportsProtocols(
   group: Group,
   protocolType: string,
@@ -153,7 +162,10 @@ export function supportsProtocols(
   return protocols.some(({ name }) => (group.protocolCounts.get(name) ?? 0) === memberCount)
 }
 
-/** The protocol of the next generation: each member votes for its first that all support; ties go to the one voted for first. */
+/**
+ * Selects the protocol of the next generation. Each member votes for its most preferred protocol
+ * among those that all members support. In a tie, the protocol that got a vote first wins.
+ */
 export function selectProtocol(group: Group): string {
   const memberCount = group.members.size
   assert(memberCount > 0, `Cannot select a protocol for the empty group '${group.groupId}'`)
@@ -180,7 +192,10 @@ export function metadataOf(member: Member, protocolName: string): Buffer {
   return protocol.metadata
 }
 
-/** Begins the next generation: selects its protocol, or leaves the group empty when it has no members. */
+/**
+ * Begins the next generation: selects its protocol, or leaves the group empty when it has no
+ * members.
+ */
 export function beginGeneration(group: Group, nowMs: number): void {
   group.generationId += 1
   const isEmpty = group.members.size === 0
@@ -208,7 +223,7 @@ export function usesConsumerProtocol(group: Group): boolean {
   return group.protocolType === CONSUMER_PROTOCOL_TYPE
 }
 
-/** Whether a member reads the topic. Of consumers that cannot be understood it is assumed. */
+/** Whether any member reads the topic. Assumes so if the consumers' subscriptions are unknown. */
 export function isSubscribedTo(group: Group, topic: string): boolean {
   return group.subscribedTopics?.has(topic) ?? usesConsumerProtocol(group)
 }

@@ -1,10 +1,10 @@
-/** What must always hold of the groups of a shard, whatever has happened. For tests and the simulator. */
+/** Invariants of the classic groups of a shard, for tests. */
 import { assert } from '../../../base/index.ts'
 import type { Group } from './group.ts'
 import { groupFromLog } from '../state.ts'
 import type { GroupsState } from '../state.ts'
 
-/** Always: every group is consistent in itself, and agrees with what the log says of it. */
+/** Checks that every group is consistent in itself and with its record in the log. */
 export function checkGroups({ stored, live }: GroupsState): void {
   for (const [groupId, group] of live) {
     assert(group.groupId === groupId, `Group '${group.groupId}' is filed under '${groupId}'`)
@@ -42,7 +42,7 @@ function checkState(group: Group): void {
   const hasLeader = leaderId !== null && members.has(leaderId)
   assert(hasLeader || members.size === 0, `Group '${groupId}' has members but no leader`)
   assert(state !== 'Empty' || members.size === 0, `The empty group '${groupId}' has members`)
-  // A group whose last member is being removed passes on within the same step.
+  // A group that loses its last member leaves the other two states within the same step.
   const mayBeWithout = state === 'Empty' || state === 'PreparingRebalance'
   assert(mayBeWithout || members.size > 0, `Group '${groupId}' is ${state} without members`)
   for (const memberId of group.pendingSync) {
@@ -55,7 +55,7 @@ function checkState(group: Group): void {
   }
 }
 
-/** The log is never ahead: it may lag behind while a generation is in the making. */
+/** The logged generation may be behind the group's during a rebalance, but never ahead of it. */
 function checkAgainstLog(group: Group, logged: Group): void {
   const { groupId } = group
   assert(logged.generationId <= group.generationId, `The log is ahead of group '${groupId}'`)
@@ -63,7 +63,7 @@ function checkAgainstLog(group: Group, logged: Group): void {
   if (logged.members.size === 0) return
   for (const [memberId, member] of group.members) {
     const written = logged.members.get(memberId)
-    // A static member that returns is written at once; if that failed it is who it was before.
+    // The ids can differ: a static member gets its old id back if its replacement fails.
     if (written === undefined) continue
     const isSame = written.assignment.equals(member.assignment)
     assert(isSame, `The assignment of '${memberId}' in group '${groupId}' is not what is written`)
@@ -74,7 +74,7 @@ function isSameMap<V>(left: ReadonlyMap<string, V>, right: ReadonlyMap<string, V
   return left.size === right.size && [...left].every(([key, value]) => right.get(key) === value)
 }
 
-/** Between two moments: generations never fall while a group exists. */
+/** Checks that no group's generation has decreased since `before`. */
 export function checkProgress(
   before: ReadonlyMap<string, number>,
   { live }: Pick<GroupsState, 'live'>,

@@ -1,6 +1,7 @@
 /**
- * JoinGroup. Rules: org.apache.kafka.coordinator.group.GroupMetadataManager (`classicGroupJoin...`), KIP-394 (member ids), KIP-345 (static members),
- * KIP-389 (group.max.size).
+ * JoinGroup. Rules: org.apache.kafka.coordinator.group.GroupMetadataManager
+ * (`classicGroupJoin...`), KIP-394 (member ids), KIP-345 (static members), KIP-389
+ * (group.max.size).
  */
 import { errorCodes } from '../../../protocol/index.ts'
 import type { RequestId } from '../../runtime/index.ts'
@@ -10,7 +11,7 @@ import { isLeader, newGroup, supportsProtocols } from './group.ts'
 import type { Group, Member, Protocol } from './group.ts'
 import {
   addMember,
-  authenticate,
+  validateMember,
   hasSameProtocols,
   removeMember,
   setAwaitingJoin,
@@ -18,18 +19,21 @@ import {
 } from './members.ts'
 import {
   answerJoin,
-  dismiss,
-  goOnIfAllJoined,
+  failParkedRequests,
+  completeJoinIfAllJoined,
   joined,
   joinRefusal,
-  rebalanceOrGoOn,
+  rebalanceOrCompleteJoin,
   scheduleSession,
 } from './rebalance.ts'
 import { findGroup, firstRecordOf, NO_BYTES, timerKey } from '../state.ts'
 import type { GroupStep } from '../state.ts'
 import { replaceStaticMember } from './static-member.ts'
 
-/** Versions from 4 on must come back with the id they were given (KIP-394): clients that never come back leave no member behind. */
+/**
+ * From this version on, a new member first gets an id and must join again with it (KIP-394). A
+ * client that never returns then leaves no member behind.
+ */
 const MEMBER_ID_REQUIRED_SINCE = 4
 
 export function onJoin(step: GroupStep, event: JoinEvent): void {
@@ -42,8 +46,8 @@ export function onJoin(step: GroupStep, event: JoinEvent): void {
   if (!hasRoomFor(group, memberId, step.config.groupSizeMax)) {
     removeMember(group, memberId)
     step.cancel(timerKey('session', groupId, memberId))
-    // It may have been the last one that the others waited for.
-    goOnIfAllJoined(step, group)
+    // The removed member may have been the last one that the rebalance was waiting for.
+    completeJoinIfAllJoined(step, group)
     return refuse(errorCodes.GROUP_MAX_SIZE_REACHED, '')
   }
   if (!supportsProtocols(group, event.call.protocolType, event.call.protocols)) {
@@ -53,20 +57,23 @@ export function onJoin(step: GroupStep, event: JoinEvent): void {
   if (memberId === '') joinAsNew(step, group, event)
   else joinAsKnown(step, group, event)
   if (known === null && step.records.length === 0) {
-    // The group exists once the log says so.
+    // A new group needs a record in the log.
     step.append(firstRecordOf(group))
     const followUp: GroupFollowUp = { kind: 'groupWritten', groupId }
     step.continueWith(followUp)
   }
 }
 
-/** A group that could not be written is taken back, unless the log holds it after all and only its commit is late. */
+/**
+ * Removes a new group if its first record could not be appended. The group stays if the record is
+ * in the log and only its commit timed out.
+ */
 export function onGroupWritten(step: GroupStep, followUp: GroupWritten, errorCode: number): void {
   const { groupId } = followUp
   const group = step.live.get(groupId)
   if (errorCode === 0 || group === undefined || step.stored.metadata.has(groupId)) return
   for (const member of group.members.values()) {
-    dismiss(step, group, member, errorCode)
+    failParkedRequests(step, group, member, errorCode)
     step.cancel(timerKey('session', groupId, member.memberId))
   }
   for (const memberId of group.pendingJoin) step.cancel(timerKey('session', groupId, memberId))
@@ -75,8 +82,8 @@ export function onGroupWritten(step: GroupStep, followUp: GroupWritten, errorCod
 }
 
 /**
- * During a rebalance those who have joined count, not those who are in the group: so the last to come are the ones left out when `group.max.size` was
- * lowered.
+ * During a rebalance, only members that have rejoined count towards `group.max.size`. So if the
+ * limit was lowered, the last members to rejoin are rejected.
  */
 function hasRoomFor(group: Group, memberId: string, groupSizeMax: number): boolean {
   const member = group.members.get(memberId)
@@ -95,7 +102,7 @@ function joinAsNew(step: GroupStep, group: Group, event: JoinEvent): void {
   if (groupInstanceId !== null) {
     const oldId = group.staticMembers.get(groupInstanceId)
     if (oldId === undefined) addAndRebalance(step, group, event, newId)
-    else replaceStaticMember(step, group, { event, oldId, newId, protocols: ownProtocols(event) })
+    else replaceStaticMember(step, group, { event, oldId, newId, protocols: copyProtocols(event) })
   } else if (context.apiVersion >= MEMBER_ID_REQUIRED_SINCE) {
     group.pendingJoin.add(newId)
     const { groupId } = group
@@ -109,17 +116,17 @@ function joinAsKnown(step: GroupStep, group: Group, event: JoinEvent): void {
   const { request, call } = event
   const { memberId, groupInstanceId } = call
   if (group.pendingJoin.has(memberId)) {
-    // Only dynamic members are sent away to come back.
+    // Only dynamic members can be pending, so a static member must not use this id.
     if (groupInstanceId === null) return addAndRebalance(step, group, event, memberId)
     return step.answer(request, joinRefusal(memberId, errorCodes.UNKNOWN_SERVER_ERROR))
   }
-  const member = authenticate(group, memberId, groupInstanceId)
+  const member = validateMember(group, memberId, groupInstanceId)
   if (typeof member === 'number') return step.answer(request, joinRefusal(memberId, member))
   switch (group.state) {
     case 'PreparingRebalance':
       return rejoin(step, group, member, event)
     case 'CompletingRebalance':
-      // With the same metadata: it has missed the answer to its last JoinGroup.
+      // Unchanged protocols mean that the member missed its last JoinGroup response: repeat it.
       if (!hasSameProtocols(member, call.protocols)) return rejoin(step, group, member, event)
       return step.answer(request, joined(group, member))
     case 'Stable':
@@ -135,10 +142,10 @@ function joinAsKnown(step: GroupStep, group: Group, event: JoinEvent): void {
 
 function rejoin(step: GroupStep, group: Group, member: Member, event: JoinEvent): void {
   const { rebalanceTimeoutMs, sessionTimeoutMs } = event.call
-  const protocols = ownProtocols(event)
+  const protocols = copyProtocols(event)
   updateMember(group, member, { protocols, rebalanceTimeoutMs, sessionTimeoutMs })
   park(step, group, member, event.request)
-  rebalanceOrGoOn(step, group, `member '${member.memberId}' rejoins${reasonOf(event)}`)
+  rebalanceOrCompleteJoin(step, group, `member '${member.memberId}' rejoins${reasonOf(event)}`)
 }
 
 function addAndRebalance(step: GroupStep, group: Group, event: JoinEvent, memberId: string): void {
@@ -151,7 +158,7 @@ function addAndRebalance(step: GroupStep, group: Group, event: JoinEvent, member
     protocolType: call.protocolType,
     rebalanceTimeoutMs: call.rebalanceTimeoutMs,
     sessionTimeoutMs: call.sessionTimeoutMs,
-    protocols: ownProtocols(event),
+    protocols: copyProtocols(event),
     assignment: NO_BYTES,
     awaitingJoin: event.request,
     awaitingSync: null,
@@ -159,21 +166,21 @@ function addAndRebalance(step: GroupStep, group: Group, event: JoinEvent, member
   }
   if (group.state === 'PreparingRebalance' && group.isInitialRebalance) group.newMemberAdded = true
   addMember(group, member)
-  // It does not know its id yet and cannot send heartbeats. Should its connection break meanwhile it will come back as somebody else, so its
-  // JoinGroup may not be parked for ever.
+  // A new member may not know its id yet, and sends no heartbeats. If its connection breaks, it may
+  // return under another id. So limit how long this JoinGroup stays parked.
   scheduleSession(step, group, member, NEW_MEMBER_JOIN_TIMEOUT_MS)
-  rebalanceOrGoOn(step, group, `member '${memberId}' joins${reasonOf(event)}`)
+  rebalanceOrCompleteJoin(step, group, `member '${memberId}' joins${reasonOf(event)}`)
 }
 
-/** Parks the member's JoinGroup. One that was parked already is sent away: its client has given it up. */
+/** Parks the member's JoinGroup. An earlier parked one gets an error: the client abandoned it. */
 export function park(step: GroupStep, group: Group, member: Member, request: RequestId): void {
   const { memberId } = member
   answerJoin(step, group, member, joinRefusal(memberId, errorCodes.REBALANCE_IN_PROGRESS))
   setAwaitingJoin(group, member, request)
 }
 
-/** The metadata is kept as long as the member: a view would keep the whole request. */
-function ownProtocols({ call }: JoinEvent): readonly Protocol[] {
+/** Copies the metadata. A view would keep the whole request in memory while the member exists. */
+function copyProtocols({ call }: JoinEvent): readonly Protocol[] {
   return call.protocols.map(({ name, metadata }) => ({ name, metadata: Buffer.from(metadata) }))
 }
 

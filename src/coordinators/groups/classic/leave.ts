@@ -1,10 +1,13 @@
-/** LeaveGroup. Rules: org.apache.kafka.coordinator.group.GroupMetadataManager (`classicGroupLeave...`), KIP-345 for the batched form. */
+/**
+ * LeaveGroup. Rules: org.apache.kafka.coordinator.group.GroupMetadataManager
+ * (`classicGroupLeave...`), KIP-345 for the batched form.
+ */
 import { errorCodes } from '../../../protocol/index.ts'
 import type { LeavingMember } from '../api.ts'
 import type { LeaveEvent } from '../events.ts'
 import type { Group } from './group.ts'
-import { authenticate, removeMember } from './members.ts'
-import { dismiss, rebalanceOrGoOn } from './rebalance.ts'
+import { validateMember, removeMember } from './members.ts'
+import { failParkedRequests, rebalanceOrCompleteJoin } from './rebalance.ts'
 import { findGroup, timerKey } from '../state.ts'
 import type { GroupStep } from '../state.ts'
 
@@ -17,7 +20,7 @@ export function onLeave(step: GroupStep, { request, groupId, members }: LeaveEve
   }))
   const leftCount = results.filter(({ errorCode }) => errorCode === 0).length
   if (group !== null && leftCount > 0 && group.state !== 'Empty') {
-    rebalanceOrGoOn(step, group, `${leftCount} members leave${reasonOf(members)}`)
+    rebalanceOrCompleteJoin(step, group, `${leftCount} members leave${reasonOf(members)}`)
   }
   step.answerWhenCommitted(request, { errorCode: 0, members: results })
 }
@@ -27,13 +30,13 @@ function leave(step: GroupStep, group: Group, leaving: LeavingMember): number {
     remove(step, group, leaving.memberId)
     return 0
   }
-  // Tools remove a static member by its instance alone.
+  // Admin tools remove a static member by its instance id, without a member id.
   const { groupInstanceId } = leaving
   const isByInstance = leaving.memberId === '' && groupInstanceId !== null
   const memberId = isByInstance ? group.staticMembers.get(groupInstanceId) : leaving.memberId
-  const member = authenticate(group, memberId ?? '', groupInstanceId)
+  const member = validateMember(group, memberId ?? '', groupInstanceId)
   if (typeof member === 'number') return member
-  dismiss(step, group, member, errorCodes.UNKNOWN_MEMBER_ID)
+  failParkedRequests(step, group, member, errorCodes.UNKNOWN_MEMBER_ID)
   remove(step, group, member.memberId)
   return 0
 }

@@ -1,4 +1,4 @@
-/** Changes of who is in a group. They keep the counters of {@link Group} right. */
+/** Adds, removes and updates members, and keeps the counters of {@link Group} correct. */
 import { assert, present } from '../../../base/index.ts'
 import { errorCodes } from '../../../protocol/index.ts'
 import type { RequestId } from '../../runtime/index.ts'
@@ -21,7 +21,7 @@ export function addMember(group: Group, member: Member): void {
   group.pendingJoin.delete(memberId)
 }
 
-/** Removes a member or pending member, whichever it is. If it led the group, the first of the others does. */
+/** Removes a member or pending member. If it was the leader, the oldest member takes over. */
 export function removeMember(group: Group, memberId: string): void {
   const member = group.members.get(memberId)
   if (member !== undefined) {
@@ -41,7 +41,8 @@ function firstMemberId(group: Group): string | null {
 }
 
 /**
- * Gives a static member the id under which it has come back, in the place of the old one. The caller has answered what was parked.
+ * Replaces the member id of a static member. The caller must first answer the member's parked
+ * requests.
  *
  * @returns the member under its new id
  */
@@ -50,7 +51,7 @@ export function renameStaticMember(group: Group, oldId: string, newId: string): 
   assert(old.groupInstanceId !== null, `Member '${oldId}' of '${group.groupId}' is not static`)
   assert(old.awaitingJoin === null && old.awaitingSync === null, `'${oldId}' awaits an answer`)
   const renamed: Member = { ...old, memberId: newId, isNew: false }
-  // In the place of the old one: its order is its age in the group.
+  // Rebuild the map so that the member keeps its position in the join order.
   const members = [...group.members.values()]
   group.members.clear()
   for (const member of members) {
@@ -63,7 +64,7 @@ export function renameStaticMember(group: Group, oldId: string, newId: string): 
   return renamed
 }
 
-/** Makes the leader somebody who has joined the rebalance. False: nobody has. */
+/** Makes sure that the leader is a member that has rejoined. Returns false if none has. */
 export function electJoinedLeader(group: Group): boolean {
   if (group.leaderId === null) return false
   const leader = group.members.get(group.leaderId)
@@ -81,22 +82,22 @@ export function setAwaitingJoin(group: Group, member: Member, request: RequestId
   member.awaitingJoin = request
 }
 
-/** Takes over what a member's newest JoinGroup says. */
+/** Updates a member from its latest JoinGroup request. */
 export function updateMember(
   group: Group,
   member: Member,
-  news: Pick<Member, 'protocols' | 'rebalanceTimeoutMs' | 'sessionTimeoutMs'>,
+  update: Pick<Member, 'protocols' | 'rebalanceTimeoutMs' | 'sessionTimeoutMs'>,
 ): void {
   countProtocols(group, member.protocols, -1)
-  member.protocols = news.protocols
+  member.protocols = update.protocols
   countProtocols(group, member.protocols, 1)
-  member.rebalanceTimeoutMs = news.rebalanceTimeoutMs
-  member.sessionTimeoutMs = news.sessionTimeoutMs
+  member.rebalanceTimeoutMs = update.rebalanceTimeoutMs
+  member.sessionTimeoutMs = update.sessionTimeoutMs
 }
 
 function countProtocols(group: Group, protocols: readonly Protocol[], by: 1 | -1): void {
   const { protocolCounts } = group
-  // A member that names a protocol twice supports it once.
+  // A protocol that a member lists twice counts once.
   for (const name of new Set(protocols.map((protocol) => protocol.name))) {
     const count = (protocolCounts.get(name) ?? 0) + by
     if (count === 0) protocolCounts.delete(name)
@@ -104,8 +105,11 @@ function countProtocols(group: Group, protocols: readonly Protocol[], by: 1 | -1
   }
 }
 
-/** The member that calls, or the error: UNKNOWN_MEMBER_ID, or FENCED_INSTANCE_ID when its instance has come back under another id. */
-export function authenticate(
+/**
+ * Returns the member that sent a request, or an error code: UNKNOWN_MEMBER_ID, or
+ * FENCED_INSTANCE_ID if the instance id now belongs to another member id.
+ */
+export function validateMember(
   group: Group,
   memberId: string,
   groupInstanceId: string | null,
@@ -118,7 +122,7 @@ export function authenticate(
   return group.members.get(memberId) ?? errorCodes.UNKNOWN_MEMBER_ID
 }
 
-/** True when the member's newest protocols are the ones it is in the group with. */
+/** True if `protocols` equal the member's current protocols, including order and metadata. */
 export function hasSameProtocols(member: Member, protocols: readonly Protocol[]): boolean {
   return (
     member.protocols.length === protocols.length &&

@@ -1,7 +1,9 @@
 /**
- * How a group gets from one generation to the next: wait for the members to join, begin the generation, wait for the leader's assignment.
+ * How a group gets from one generation to the next: wait for the members to join, begin the
+ * generation, wait for the leader's assignment.
  *
- * Rules: org.apache.kafka.coordinator.group.GroupMetadataManager (`prepareRebalance` and what follows).
+ * Rules: org.apache.kafka.coordinator.group.GroupMetadataManager (`prepareRebalance` and what
+ * follows).
  */
 import { errorCodes } from '../../../protocol/index.ts'
 import type { JoinAnswer, SyncAnswer } from '../api.ts'
@@ -20,13 +22,13 @@ import { electJoinedLeader, removeMember, setAwaitingJoin } from './members.ts'
 import { NO_BYTES, recordOf, timerKey } from '../state.ts'
 import type { GroupStep } from '../state.ts'
 
-/** Begins a rebalance where one may begin, or sees whether the one under way can go on. */
-export function rebalanceOrGoOn(step: GroupStep, group: Group, reason: string): void {
+/** Starts a rebalance. If one is already in its join phase, checks whether that phase can end. */
+export function rebalanceOrCompleteJoin(step: GroupStep, group: Group, reason: string): void {
   if (canRebalance(group)) prepareRebalance(step, group, reason)
-  else goOnIfAllJoined(step, group)
+  else completeJoinIfAllJoined(step, group)
 }
 
-/** Begins a rebalance: everybody must join anew. */
+/** Starts a rebalance: all members must join again. */
 export function prepareRebalance(step: GroupStep, group: Group, reason: string): void {
   if (group.state === 'CompletingRebalance') {
     giveAssignments(step, group, new Map(), errorCodes.REBALANCE_IN_PROGRESS)
@@ -56,13 +58,15 @@ function scheduleJoinTimeout(step: GroupStep, group: Group): void {
   step.schedule(timerKey('join', groupId), rebalanceTimeoutMsOf(group), event)
 }
 
-/** Ends the join phase early if all are there. The initial rebalance waits its delay out. */
-export function goOnIfAllJoined(step: GroupStep, group: Group): void {
+/** Ends the join phase early if all members have joined, except in an initial rebalance. */
+export function completeJoinIfAllJoined(step: GroupStep, group: Group): void {
   if (group.state !== 'PreparingRebalance' || group.isInitialRebalance) return
   if (hasAllJoined(group)) completeJoin(step, group)
 }
 
-/** The delay of an initial rebalance is over: extend it once more if somebody came, as far as the rebalance timeout allows. */
+/**
+ * Ends the initial delay, or extends it (up to the rebalance timeout) if a member joined during it.
+ */
 export function onInitialDelayOver(
   step: GroupStep,
   group: Group,
@@ -80,7 +84,10 @@ export function onInitialDelayOver(
   })
 }
 
-/** Ends the join phase with those who have joined. Static members stay until their session ends. */
+/**
+ * Ends the join phase and removes dynamic members that have not rejoined. Static members stay until
+ * their sessions expire.
+ */
 export function completeJoin(step: GroupStep, group: Group): void {
   const { groupId } = group
   if (group.state !== 'PreparingRebalance') return
@@ -91,7 +98,8 @@ export function completeJoin(step: GroupStep, group: Group): void {
     step.cancel(timerKey('session', groupId, member.memberId))
   }
   if (!electJoinedLeader(group) && group.members.size > 0) {
-    // Only static members that are away. Nobody could lead: wait until they are back or their sessions end.
+    // Only absent static members remain, so there is no leader. Wait until they return or their
+    // sessions expire.
     return scheduleJoinTimeout(step, group)
   }
   beginGeneration(group, step.nowMs)
@@ -128,7 +136,7 @@ function startSyncPhase(step: GroupStep, group: Group): void {
   step.schedule(timerKey('sync', groupId), rebalanceTimeoutMsOf(group), event)
 }
 
-/** Members that have not asked for their assignment in time are gone. */
+/** Removes the members that did not send SyncGroup in time, and starts a rebalance. */
 export function onSyncTimedOut(step: GroupStep, group: Group, generationId: number): void {
   const isSyncing = group.state === 'CompletingRebalance' || group.state === 'Stable'
   if (!isSyncing || generationId !== group.generationId || group.pendingSync.size === 0) return
@@ -140,13 +148,13 @@ export function onSyncTimedOut(step: GroupStep, group: Group, generationId: numb
   prepareRebalance(step, group, `${missing.length} members did not ask for their assignment`)
 }
 
-/** Takes a member's SyncGroup off the list of those awaited. */
+/** Records that a member has sent its SyncGroup. */
 export function noteSynced(step: GroupStep, group: Group, memberId: string): void {
   group.pendingSync.delete(memberId)
   if (group.pendingSync.size === 0) step.cancel(timerKey('sync', group.groupId))
 }
 
-/** Gives every member its assignment (none: empty) and answers those who wait for it. */
+/** Gives each member its assignment (empty if it has none) and answers parked SyncGroups. */
 export function giveAssignments(
   step: GroupStep,
   group: Group,
@@ -157,12 +165,12 @@ export function giveAssignments(
     member.assignment = assignments.get(member.memberId) ?? NO_BYTES
     if (member.awaitingSync === null) continue
     answerSync(step, member, errorCode === 0 ? synced(group, member) : syncRefusal(errorCode))
-    // It has not been counted while the answer was owed.
+    // Restart the session: its expiry was ignored while the request was parked.
     scheduleSession(step, group, member)
   }
 }
 
-/** (Re)starts the time within which the member must be heard of. */
+/** Starts or restarts the member's session timer. */
 export function scheduleSession(
   step: GroupStep,
   group: Group,
@@ -194,8 +202,13 @@ export function answerSync(step: GroupStep, member: Member, answer: SyncAnswer):
   member.awaitingSync = null
 }
 
-/** Answers whatever the member waits for with an error. */
-export function dismiss(step: GroupStep, group: Group, member: Member, errorCode: number): void {
+/** Answers the member's parked JoinGroup and SyncGroup with an error. */
+export function failParkedRequests(
+  step: GroupStep,
+  group: Group,
+  member: Member,
+  errorCode: number,
+): void {
   const knowsId = errorCode !== errorCodes.UNKNOWN_MEMBER_ID
   answerJoin(step, group, member, joinRefusal(knowsId ? member.memberId : '', errorCode))
   answerSync(step, member, syncRefusal(errorCode))
@@ -209,7 +222,7 @@ export function syncRefusal(errorCode: number): SyncAnswer {
   return { errorCode, assignment: NO_BYTES }
 }
 
-/** The answer of a JoinGroup that has come to a generation: only the leader is told the members. */
+/** A successful JoinGroup response. Only the leader gets the list of members. */
 export function joined(group: Group, member: Member): JoinAnswer {
   return {
     errorCode: 0,

@@ -1,8 +1,10 @@
 /**
- * A static member that has come back without its id takes its own place (KIP-345). In a stable group whose protocol stays the same nobody else need
- * notice: no rebalance, only a new record (KIP-814 for its leader).
+ * Handles a static member that rejoins without a member id: it replaces the member with the same
+ * instance id (KIP-345). If the group is stable and its protocol does not change, the coordinator
+ * only writes a new record and does not rebalance. KIP-814 covers a returning leader.
  *
- * Rules: org.apache.kafka.coordinator.group.GroupMetadataManager (`updateStaticMemberThenRebalanceOrCompleteJoin`).
+ * Rules: org.apache.kafka.coordinator.group.GroupMetadataManager
+ * (`updateStaticMemberThenRebalanceOrCompleteJoin`).
  */
 import { present } from '../../../base/index.ts'
 import { errorCodes } from '../../../protocol/index.ts'
@@ -12,8 +14,8 @@ import { isLeader, selectProtocol } from './group.ts'
 import type { Group, Protocol } from './group.ts'
 import { renameStaticMember, setAwaitingJoin, updateMember } from './members.ts'
 import {
-  dismiss,
-  goOnIfAllJoined,
+  failParkedRequests,
+  completeJoinIfAllJoined,
   joined,
   joinRefusal,
   prepareRebalance,
@@ -22,7 +24,7 @@ import {
 import { recordOf, timerKey } from '../state.ts'
 import type { GroupStep } from '../state.ts'
 
-/** From this version on a returning leader is told the members and that it need not assign again (KIP-814). */
+/** From this version on, a returning leader gets the member list and `skipAssignment` (KIP-814). */
 const SKIP_ASSIGNMENT_SINCE = 9
 
 export interface Replacement {
@@ -45,8 +47,8 @@ export function replaceStaticMember(
     oldRebalanceTimeoutMs: old.rebalanceTimeoutMs,
     oldSessionTimeoutMs: old.sessionTimeoutMs,
   }
-  // Two processes that claim to be the same instance: the one that came first is fenced.
-  dismiss(step, group, old, errorCodes.FENCED_INSTANCE_ID)
+  // If two processes use the same instance id, the older one is fenced.
+  failParkedRequests(step, group, old, errorCodes.FENCED_INSTANCE_ID)
   step.cancel(timerKey('session', groupId, oldId))
   const member = renameStaticMember(group, oldId, newId)
   const { rebalanceTimeoutMs, sessionTimeoutMs } = call
@@ -55,9 +57,10 @@ export function replaceStaticMember(
   scheduleSession(step, group, member)
 
   const who = `static member '${call.groupInstanceId}' returns`
-  if (group.state === 'PreparingRebalance') return goOnIfAllJoined(step, group)
+  if (group.state === 'PreparingRebalance') return completeJoinIfAllJoined(step, group)
   if (group.state !== 'Stable' || selectProtocol(group) !== group.protocolName) {
-    // While the generation is completing, the leader may have been told the old id: what it assigns would reach nobody.
+    // In CompletingRebalance the leader may already have the old id, and would assign partitions to
+    // a member that no longer exists.
     return prepareRebalance(step, group, who)
   }
   const assignments = new Map([...group.members].map(([id, { assignment }]) => [id, assignment]))
@@ -83,15 +86,15 @@ export function onStaticMemberWritten(
 ): void {
   const group = step.live.get(followUp.groupId)
   const member = group?.members.get(followUp.newMemberId)
-  // Otherwise it has been answered already, or was replaced once more.
+  // Stop if the request was already answered, or the member was replaced again.
   if (group === undefined || member === undefined || member.awaitingJoin !== followUp.request)
     return
-  // A rebalance that has begun meanwhile counts this JoinGroup, by what it supports now, and will answer it.
+  // If a rebalance has started since, it uses the member's new protocols and answers this request.
   if (group.state !== 'Stable' || group.generationId !== followUp.generationId) return
-  if (errorCode !== 0) return takeBack(step, group, followUp, errorCode)
+  if (errorCode !== 0) return undoReplacement(step, group, followUp, errorCode)
   step.answer(followUp.request, answerOf(group, followUp))
   setAwaitingJoin(group, member, null)
-  // While the answer was owed its session may have ended unnoticed.
+  // Restart the session: its expiry was ignored while the request was parked.
   scheduleSession(step, group, member)
 }
 
@@ -101,12 +104,12 @@ function answerOf(group: Group, followUp: StaticMemberWritten): JoinAnswer {
   if (followUp.apiVersion >= SKIP_ASSIGNMENT_SINCE) {
     return { ...answer, skipAssignment: isLeader(group, member.memberId) }
   }
-  // Told of its old self as the leader, it does not assign again.
+  // Name the old leader id, so that a returning leader does not compute a new assignment.
   return { ...answer, leader: followUp.oldLeaderId ?? '', members: [] }
 }
 
-/** The record could not be written: the member is who it was, and whoever came must try again. */
-function takeBack(
+/** Restores the old member after a failed write. The client gets an error and must join again. */
+function undoReplacement(
   step: GroupStep,
   group: Group,
   followUp: StaticMemberWritten,

@@ -2,8 +2,8 @@ import { ConsumerProtocolSubscription } from '../../../protocol/index.ts'
 import { Reader, WireError } from '../../../wire/index.ts'
 
 /**
- * The topics in a consumer's metadata; null when the bytes have another form. Read as version 0, of which every version is an extension: what
- * newer fields hold is no concern of the coordinator.
+ * Returns the topics in a consumer's subscription, or null if it cannot be parsed. Decodes it as
+ * version 0: later versions only append fields, which the coordinator does not need.
  */
 export function subscribedTopicsOf(metadata: Buffer): readonly string[] | null {
   const reader = new Reader(metadata)

@@ -1,5 +1,5 @@
 /**
- * SyncGroup: the leader brings the assignment of all, the others wait for theirs.
+ * SyncGroup: the leader sends every member's assignment, and the other members wait for theirs.
  *
  * Rules: org.apache.kafka.coordinator.group.GroupMetadataManager (`classicGroupSync...`).
  */
@@ -8,12 +8,12 @@ import type { Sync } from '../api.ts'
 import type { AssignmentWritten, SyncEvent } from '../events.ts'
 import { isLeader, transition } from './group.ts'
 import type { Group, Member } from './group.ts'
-import { authenticate } from './members.ts'
+import { validateMember } from './members.ts'
 import {
   answerSync,
   giveAssignments,
   noteSynced,
-  rebalanceOrGoOn,
+  rebalanceOrCompleteJoin,
   synced,
   syncRefusal,
 } from './rebalance.ts'
@@ -31,7 +31,7 @@ export function onSync(step: GroupStep, event: SyncEvent): void {
     case 'PreparingRebalance':
       return refuse(errorCodes.REBALANCE_IN_PROGRESS)
     case 'CompletingRebalance':
-      // A SyncGroup that was parked already was given up by its client.
+      // If an earlier SyncGroup is still parked, the client has abandoned it.
       answerSync(step, member, syncRefusal(errorCodes.REBALANCE_IN_PROGRESS))
       member.awaitingSync = request
       noteSynced(step, group, member.memberId)
@@ -44,32 +44,35 @@ export function onSync(step: GroupStep, event: SyncEvent): void {
 }
 
 function check(group: Group, call: Sync): Member | number {
-  const member = authenticate(group, call.memberId, call.groupInstanceId)
+  const member = validateMember(group, call.memberId, call.groupInstanceId)
   if (typeof member === 'number') return member
   if (call.generationId !== group.generationId) return errorCodes.ILLEGAL_GENERATION
-  return isOther(call.protocolType, group.protocolType) ||
-    isOther(call.protocolName, group.protocolName)
+  return conflicts(call.protocolType, group.protocolType) ||
+    conflicts(call.protocolName, group.protocolName)
     ? errorCodes.INCONSISTENT_GROUP_PROTOCOL
     : member
 }
 
-/** Only what both sides name can differ. */
-function isOther(named: string | null, known: string | null): boolean {
+/** True if both values are given and they differ. */
+function conflicts(named: string | null, known: string | null): boolean {
   return named !== null && known !== null && named !== known
 }
 
 function writeAssignment(step: GroupStep, group: Group, call: Sync): void {
-  // Kept as long as the generation: a view would keep the whole request.
+  // Copy the bytes. A view would keep the whole request in memory for the whole generation.
   const assignments = new Map(
     call.assignments.map(({ memberId, assignment }) => [memberId, Buffer.from(assignment)]),
   )
   const { groupId, generationId } = group
-  group.writing = assignments
+  group.pendingAssignments = assignments
   step.append(recordOf(group, assignments))
   step.continueWith({ kind: 'assignmentWritten', groupId, generationId, assignments })
 }
 
-/** The generation is stable once its assignment is committed; unless the generation is over, another assignment came after it, or the group is not the same any more. */
+/**
+ * Makes the group stable when its assignment is committed, or rebalances if the write failed. Does
+ * nothing if the generation has ended, a newer assignment has arrived, or the group was recreated.
+ */
 export function onAssignmentWritten(
   step: GroupStep,
   { groupId, generationId, assignments }: AssignmentWritten,
@@ -77,9 +80,9 @@ export function onAssignmentWritten(
 ): void {
   const group = step.live.get(groupId)
   if (group?.state !== 'CompletingRebalance' || group.generationId !== generationId) return
-  if (group.writing !== assignments) return
-  group.writing = null
+  if (group.pendingAssignments !== assignments) return
+  group.pendingAssignments = null
   giveAssignments(step, group, errorCode === 0 ? assignments : new Map(), errorCode)
   if (errorCode === 0) transition(group, 'Stable', step.nowMs)
-  else rebalanceOrGoOn(step, group, 'the assignment could not be written')
+  else rebalanceOrCompleteJoin(step, group, 'the assignment could not be written')
 }

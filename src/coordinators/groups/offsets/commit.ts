@@ -1,15 +1,18 @@
-/** OffsetCommit. Rules: org.apache.kafka.coordinator.group.OffsetMetadataManager, ClassicGroup (`validateOffsetCommit`). */
+/**
+ * OffsetCommit. Rules: org.apache.kafka.coordinator.group.OffsetMetadataManager, ClassicGroup
+ * (`validateOffsetCommit`).
+ */
 import { errorCodes } from '../../../protocol/index.ts'
 import type { CommittingPartition, OffsetCommitAnswer } from '../api.ts'
 import type { CommitEvent } from '../events.ts'
 import type { Group, Member } from '../classic/group.ts'
-import { authenticate } from '../classic/members.ts'
+import { validateMember } from '../classic/members.ts'
 import { scheduleSession } from '../classic/rebalance.ts'
 import { offsetCommitRecord } from '../records.ts'
 import { findGroup } from '../state.ts'
 import type { GroupStep } from '../state.ts'
 
-/** From this version on a missing group is called so; before, clients understood only ILLEGAL_GENERATION. */
+/** From this version on, a missing group is GROUP_ID_NOT_FOUND instead of ILLEGAL_GENERATION. */
 const GROUP_ID_NOT_FOUND_SINCE = 9
 
 export function onCommit(step: GroupStep, event: CommitEvent): void {
@@ -36,7 +39,7 @@ export function onCommit(step: GroupStep, event: CommitEvent): void {
     }),
   }))
   const answer: OffsetCommitAnswer = { topics }
-  // A refusal rests on nothing that is being written.
+  // If every partition was refused, nothing is written and there is no commit to wait for.
   if (step.records.length === 0) step.answer(event.request, answer)
   else step.answerWhenCommitted(event.request, answer)
 }
@@ -46,11 +49,11 @@ function checkMetadata(step: GroupStep, { committedMetadata }: CommittingPartiti
   return length > step.config.offsetMetadataLengthMax ? errorCodes.OFFSET_METADATA_TOO_LARGE : 0
 }
 
-/** 0, or why this caller may not commit. A commit is a sign of life, too. */
+/** Returns 0 if the caller may commit, otherwise an error code. A commit counts as a heartbeat. */
 function checkCommitter(step: GroupStep, { call, apiVersion }: CommitEvent): number {
   const group = findGroup(step, call.groupId)
   if (group === null) {
-    // Somebody who only stores offsets makes the group by storing them.
+    // A client that only stores offsets creates the group with its first commit.
     if (call.generationIdOrMemberEpoch < 0) return 0
     return apiVersion >= GROUP_ID_NOT_FOUND_SINCE
       ? errorCodes.GROUP_ID_NOT_FOUND
@@ -63,14 +66,16 @@ function checkCommitter(step: GroupStep, { call, apiVersion }: CommitEvent): num
   return 0
 }
 
-/** The member that commits; null: somebody outside the group, while it has no members; or the error. */
+/**
+ * Returns the committing member, null if a non-member commits to an empty group, or an error code.
+ */
 function memberOf(group: Group, call: CommitEvent['call']): Member | null | number {
   const { memberId, groupInstanceId, generationIdOrMemberEpoch: generationId } = call
   if (generationId < 0 && group.state === 'Empty') return null
   if (generationId < 0 && memberId === '' && groupInstanceId === null) {
     return errorCodes.UNKNOWN_MEMBER_ID
   }
-  const member = authenticate(group, memberId, groupInstanceId)
+  const member = validateMember(group, memberId, groupInstanceId)
   if (typeof member === 'number') return member
   return generationId === group.generationId ? member : errorCodes.ILLEGAL_GENERATION
 }

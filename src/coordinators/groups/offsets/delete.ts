@@ -1,4 +1,7 @@
-/** OffsetDelete (KIP-496), and offsets of topics that were deleted. Rules: org.apache.kafka.coordinator.group.OffsetMetadataManager. */
+/**
+ * OffsetDelete (KIP-496), and offsets of topics that were deleted. Rules:
+ * org.apache.kafka.coordinator.group.OffsetMetadataManager.
+ */
 import { ZERO_UUID } from '../../../base/index.ts'
 import { errorCodes } from '../../../protocol/index.ts'
 import type { DeletingTopic, OffsetDeleteAnswer } from '../api.ts'
@@ -11,7 +14,7 @@ import type { GroupStep } from '../state.ts'
 import { isPending } from '../stored.ts'
 import type { TopicOffsets } from '../stored.ts'
 
-/** Between two attempts to write tombstones that the log refused. */
+/** Pause before retrying tombstones that could not be written. */
 const RETRY_MS = 5_000
 
 export function onDeleteOffsets(step: GroupStep, event: DeleteOffsetsEvent): void {
@@ -28,7 +31,10 @@ export function onDeleteOffsets(step: GroupStep, event: DeleteOffsetsEvent): voi
   step.answerWhenCommitted(request, answer)
 }
 
-/** Of a group with members only the topics can be told apart that nobody reads, and only if it can be known. */
+/**
+ * A group with members may delete offsets only for topics that no member reads. The coordinator
+ * knows those topics only if the members use the consumer protocol.
+ */
 function checkDeletion(group: Group | null): number {
   if (group === null) return errorCodes.GROUP_ID_NOT_FOUND
   return group.state === 'Empty' || usesConsumerProtocol(group) ? 0 : errorCodes.NON_EMPTY_GROUP
@@ -47,14 +53,16 @@ function deleteFromTopic(step: GroupStep, group: Group, { name, partitions }: De
   }
 }
 
-/** Writes a tombstone where there is something to delete. */
+/** Writes a tombstone if the partition has a stored or pending offset. */
 function deleteOffset(step: GroupStep, groupId: string, topic: string, partition: number): void {
   const isStored = step.stored.offsets.get(groupId)?.get(topic)?.has(partition) === true
   if (!isStored && !isPending(step.stored, groupId, topic, partition)) return
   step.append(offsetTombstone(groupId, topic, partition))
 }
 
-/** Offsets of topics that are gone: a new topic of that name must not begin with them. */
+/**
+ * Deletes the offsets of deleted topics, so that a new topic of the same name starts without them.
+ */
 export function onTopicsDeleted(step: GroupStep, { topics }: TopicsDeletedEvent): void {
   for (const [groupId, byTopic] of storedOffsets(step)) {
     for (const { name, topicId } of topics) {
@@ -64,11 +72,11 @@ export function onTopicsDeleted(step: GroupStep, { topics }: TopicsDeletedEvent)
       }
     }
   }
-  finishForgetting(step)
+  awaitTombstones(step)
 }
 
-/** The same for topics of whose deletion this coordinator has not heard, or which it could not write down. */
-export function forgetMissingTopics(step: GroupStep): void {
+/** Deletes offsets whose topic no longer exists. This covers missed deletions and failed writes. */
+export function deleteOrphanedOffsets(step: GroupStep): void {
   for (const [groupId, byTopic] of storedOffsets(step)) {
     for (const [name, partitions] of byTopic) {
       for (const [partition, { topicId }] of partitions) {
@@ -76,21 +84,21 @@ export function forgetMissingTopics(step: GroupStep): void {
       }
     }
   }
-  finishForgetting(step)
+  awaitTombstones(step)
 }
 
-/** By group, those of open transactions too. */
+/** Yields the offsets of each group, including those in open transactions. */
 function* storedOffsets({ stored }: GroupStep): Generator<readonly [string, TopicOffsets]> {
   yield* stored.offsets
   for (const offsets of stored.pending.values()) yield* offsets
 }
 
-function finishForgetting(step: GroupStep): void {
+function awaitTombstones(step: GroupStep): void {
   if (step.records.length === 0) return
   step.isDivisible = true
-  step.continueWith({ kind: 'topicsForgotten' })
+  step.continueWith({ kind: 'tombstonesWritten' })
 }
 
-export function onTopicsForgotten(step: GroupStep, errorCode: number): void {
+export function onTombstonesWritten(step: GroupStep, errorCode: number): void {
   if (errorCode !== 0) step.schedule('topics', RETRY_MS, { kind: 'checkTopics' })
 }

@@ -1,7 +1,9 @@
 /**
- * Offsets that nobody has needed for `offsets.retention.minutes` are deleted, and groups that have neither members nor offsets.
+ * Deletes offsets that were unused for `offsets.retention.minutes`, and groups that have neither
+ * members nor offsets.
  *
- * Rules: KIP-211; org.apache.kafka.coordinator.group.GroupCoordinatorShard (`cleanupGroupMetadata`), ClassicGroup (`offsetExpirationCondition`).
+ * Rules: KIP-211; org.apache.kafka.coordinator.group.GroupCoordinatorShard
+ * (`cleanupGroupMetadata`), ClassicGroup (`offsetExpirationCondition`).
  */
 import { isSubscribedTo, usesConsumerProtocol } from '../classic/group.ts'
 import type { Group } from '../classic/group.ts'
@@ -25,7 +27,7 @@ export function onExpireOffsets(step: GroupStep): void {
   scheduleExpiry(step)
 }
 
-/** Sets the time of the next look. */
+/** Schedules the next check for expired offsets. */
 export function scheduleExpiry(step: GroupStep): void {
   step.schedule('expiry', step.config.offsetsRetentionCheckIntervalMs, { kind: 'expireOffsets' })
 }
@@ -51,15 +53,18 @@ function expireOffsets(step: GroupStep, group: Group): boolean {
   return isEmptied && !isInTransaction
 }
 
-/** From when on an offset's retention counts; null: not at all for the time being. */
+/**
+ * Returns a function that gives the start of an offset's retention period, or null if the group's
+ * offsets cannot expire now.
+ */
 function retentionStart(group: Group): ((stored: StoredOffset) => number) | null {
   const sinceCommit = (stored: StoredOffset): number => stored.commitTimestampMs
-  // Somebody who only stores offsets: since the last commit.
+  // A group that only stores offsets: count from the last commit.
   if (group.protocolType === null) return sinceCommit
-  // A group that has lost its members: since then. Old records do not say when that was.
+  // An empty group: count from when it became empty. Old records lack that time.
   const { stateSinceMs } = group
   if (group.state === 'Empty') return stateSinceMs === null ? sinceCommit : () => stateSinceMs
-  // Consumers at work: offsets of topics that they have ceased to read.
+  // A stable consumer group: only offsets of topics that it no longer reads can expire.
   const knowsTopics = usesConsumerProtocol(group) && group.subscribedTopics !== null
   return group.state === 'Stable' && knowsTopics ? sinceCommit : null
 }

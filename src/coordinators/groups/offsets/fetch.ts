@@ -1,4 +1,7 @@
-/** OffsetFetch. Rules: org.apache.kafka.coordinator.group.OffsetMetadataManager (`fetchOffsets`, `fetchAllOffsets`). */
+/**
+ * OffsetFetch. Rules: org.apache.kafka.coordinator.group.OffsetMetadataManager (`fetchOffsets`,
+ * `fetchAllOffsets`).
+ */
 import { ZERO_UUID } from '../../../base/index.ts'
 import { errorCodes } from '../../../protocol/index.ts'
 import type { FetchedGroupAnswer, FetchedPartitionAnswer, FetchedTopicAnswer } from '../api.ts'
@@ -7,7 +10,10 @@ import type { GroupStep } from '../state.ts'
 import { isPending } from '../stored.ts'
 import type { StoredOffset } from '../stored.ts'
 
-/** A group or partition without an offset is no error: consumers then begin where `auto.offset.reset` says. */
+/**
+ * A group or partition without an offset is no error: consumers then begin where
+ * `auto.offset.reset` says.
+ */
 export function onFetch(step: GroupStep, event: FetchEvent): void {
   const { groupId } = event.group
   const answer: FetchedGroupAnswer = { groupId, topics: topicsOf(step, event) }
@@ -17,7 +23,8 @@ export function onFetch(step: GroupStep, event: FetchEvent): void {
 function topicsOf(step: GroupStep, event: FetchEvent): FetchedTopicAnswer[] {
   const { groupId, topics } = event.group
   const offsets = step.stored.offsets.get(groupId)
-  // Requests that want stable offsets are told to wait for the end of a transaction; others get what is known.
+  // With `requireStable`, an open transaction makes the client retry. Without it, the client gets
+  // the last committed offset.
   const isUnstable = (topic: string, partition: number): boolean =>
     event.requireStable && isPending(step.stored, groupId, topic, partition)
   if (topics === null) {
@@ -42,7 +49,10 @@ function topicsOf(step: GroupStep, event: FetchEvent): FetchedTopicAnswer[] {
   }))
 }
 
-/** An offset committed for a topic of the same name that was deleted since is none; where an id is unknown the name decides. */
+/**
+ * An offset of a deleted topic must not be returned for a new topic with the same name. If either
+ * id is unknown, the name alone decides.
+ */
 function isSameTopic(storedId: string, askedId: string): boolean {
   return storedId === askedId || storedId === ZERO_UUID || askedId === ZERO_UUID
 }

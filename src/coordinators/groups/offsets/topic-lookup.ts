@@ -1,4 +1,4 @@
-/** What an offset request says of topics, held against the topics that exist (kafka.server.KafkaApis). */
+/** Checks the topics of offset requests against the metadata (kafka.server.KafkaApis). */
 import { ZERO_UUID } from '../../../base/index.ts'
 import type { Uuid } from '../../../base/index.ts'
 import { errorCodes } from '../../../protocol/index.ts'
@@ -36,7 +36,9 @@ const FETCH_BY_ID_SINCE = 10
 /** From this version on a request may ask for several groups. */
 const FETCH_GROUPS_SINCE = 8
 
-/** The topics of an OffsetCommit, each with both of its names, and a refusal for every partition that does not exist. */
+/**
+ * Fills in name and id of each topic of an OffsetCommit, and refuses partitions that do not exist.
+ */
 export function committingTopics(
   { topics }: OffsetCommit,
   apiVersion: number,
@@ -82,7 +84,10 @@ function checkPartition(topic: KnownTopic, partition: { readonly partitionIndex:
     : 0
 }
 
-/** The groups of an OffsetFetch in one form. Offsets of topics that are gone may be asked for by name, not by id. */
+/**
+ * Returns the groups of an OffsetFetch in the same form for all versions. An unknown topic id is an
+ * error, but an unknown topic name is not.
+ */
 export function fetchedGroups(
   call: OffsetFetch,
   apiVersion: number,
@@ -106,7 +111,7 @@ export function fetchedGroups(
   }))
 }
 
-/** Topics of an answer that must be named by id: those without one cannot be told. */
+/** Adds topic ids to a response. Drops topics whose id is unknown. */
 export function withTopicIds(
   topics: readonly FetchedTopicAnswer[],
   lookup: TopicLookup,
