@@ -74,7 +74,7 @@ test('a commit that was answered is there on the next leader; one that was not i
   const [one, two] = [cluster.broker(1), cluster.broker(2)]
   const first = coordinatorOn(one)
   const second = coordinatorOn(two)
-  first.onElected(0, 0)
+  first.shards.onElected(0, 0)
   await world.run({ forMs: 10 })
   expect(await world.settle(commit(first, 5))).toBe(0)
   expect(await world.settle(committed(second))).toMatchObject({
@@ -90,7 +90,7 @@ test('a commit that was answered is there on the next leader; one that was not i
   for (const other of [2, 3]) world.network.unblock(cluster.broker(other).machine, one.machine)
 
   await world.run({ forMs: 50 })
-  second.onElected(0, 1)
+  second.shards.onElected(0, 1)
   await world.run({ forMs: 100 })
   const found = await world.settle(committed(second))
   expect(found.errorCode).toBe(0)

@@ -93,7 +93,7 @@ export class MetadataFollower implements MetadataListener {
     followers.partitions.start(this.image)
     for (const { index, leader, leaderEpoch } of this.image.topics.byName(OFFSETS_TOPIC)
       ?.partitions ?? []) {
-      if (leader === this.#nodeId) followers.groups.onElected(index, leaderEpoch)
+      if (leader === this.#nodeId) followers.groups.shards.onElected(index, leaderEpoch)
     }
     this.#following.resolve()
   }
@@ -119,13 +119,13 @@ export class MetadataFollower implements MetadataListener {
     // A namesake that came with the same change begins at epoch 0.
     for (const topic of delta.topics.removed) {
       if (topic.name !== OFFSETS_TOPIC) continue
-      for (const { index } of topic.partitions) groups.onResigned(index)
+      for (const { index } of topic.partitions) groups.shards.onResigned(index)
     }
     for (const { topic, partition } of delta.topics.partitions) {
       if (topic.name !== OFFSETS_TOPIC) continue
       if (partition.leader === this.#nodeId)
-        groups.onElected(partition.index, partition.leaderEpoch)
-      else groups.onResigned(partition.index)
+        groups.shards.onElected(partition.index, partition.leaderEpoch)
+      else groups.shards.onResigned(partition.index)
     }
     const removed = delta.topics.removed.filter(({ name }) => name !== OFFSETS_TOPIC)
     if (removed.length > 0)

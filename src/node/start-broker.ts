@@ -61,7 +61,7 @@ export async function startBroker(
   const broker = makeBroker(core, controller, voters, lifecycle)
   membership.partitions = broker.partitions
   teardown.push(() => broker.partitions.close())
-  teardown.push(() => broker.groups.close())
+  teardown.push(() => broker.groups.shards.close())
   const addresses = clientListeners(config)
   const clients = { listeners: addresses, handlers, services: broker }
   const endpoint = await server.open(clients, { waits: true })

@@ -2,7 +2,7 @@
  * Splits a byte stream into Kafka frames: an int32 length, then that many bytes.
  *
  * The reader does not trust the declared length, or a peer could exhaust memory with a few bytes
- * (as in CVE-2026-111115). A frame's buffer starts small and grows as data arrives. It gets its
+ * (compare CVE-2026-111115). A frame's buffer starts small and grows as data arrives. It gets its
  * full size at once only if the connection has already delivered that many bytes.
  */
 

@@ -59,7 +59,7 @@ class Bench {
 
   async elect(partition = 0, epoch = 1): Promise<this> {
     this.log(partition).currentEpoch = epoch
-    this.groups.onElected(partition, epoch)
+    this.groups.shards.onElected(partition, epoch)
     await settle()
     return this
   }
@@ -110,7 +110,7 @@ describe('leadership', () => {
     const { groups } = new Bench()
     const joined = await groups.joinGroup(joinOf(), context(9))
     expect(joined.errorCode).toBe(NOT_COORDINATOR)
-    expect(groups.phaseOf(0)).toBeNull()
+    expect(groups.shards.phaseOf(0)).toBeNull()
   })
 
   it('begins with the log: callers must wait, heartbeats need not', async () => {
@@ -120,30 +120,30 @@ describe('leadership', () => {
     bench.log().currentEpoch = 2
     let read = (): void => {}
     bench.log().beforeRead = () => new Promise((resolve) => (read = resolve))
-    groups.onElected(0, 2)
+    groups.shards.onElected(0, 2)
     const beat = { groupId: 'g', generationId: 1, memberId: 'm', groupInstanceId: null }
     expect(await groups.heartbeat(beat, context(4))).toEqual({ errorCode: 0 })
     const listed = await groups.listGroups({ statesFilter: [], typesFilter: [] }, context(5))
     expect(listed).toEqual({ errorCode: COORDINATOR_LOAD_IN_PROGRESS, groups: [] })
     read()
     await settle()
-    expect(groups.phaseOf(0)).toBe('active')
+    expect(groups.shards.phaseOf(0)).toBe('active')
   })
 
   it('ends with an answer to everybody who waits', async () => {
     const bench = await new Bench().elect()
     const first = bench.groups.joinGroup(joinOf({ rebalanceTimeoutMs: 1_000_000 }), context(3))
     await settle()
-    bench.groups.onResigned(0)
+    bench.groups.shards.onResigned(0)
     expect(await first).toMatchObject({ errorCode: NOT_COORDINATOR, memberId: '' })
-    expect(bench.groups.phaseOf(0)).toBeNull()
+    expect(bench.groups.shards.phaseOf(0)).toBeNull()
   })
 
   it('goes on with what the log says', async () => {
     const bench = await new Bench().elect()
     const topics = [{ name: 't', topicId: ZERO_UUID, partitions: [partition(1)] }]
     await bench.groups.commitOffsets(commitOf(topics), context(8))
-    bench.groups.onResigned(0)
+    bench.groups.shards.onResigned(0)
     await bench.elect(0, 5)
     const groups = [{ groupId: 'g', memberId: null, memberEpoch: -1, topics: null }]
     const fetched = await bench.groups.fetchOffsets(fetchOf({ groups }), context(8))
@@ -154,9 +154,9 @@ describe('leadership', () => {
 
   it('is not begun anew for an epoch that is known', async () => {
     const bench = await new Bench().elect(0, 3)
-    bench.groups.onElected(0, 3)
-    bench.groups.onElected(0, 2)
-    expect(bench.groups.phaseOf(0)).toBe('active')
+    bench.groups.shards.onElected(0, 3)
+    bench.groups.shards.onElected(0, 2)
+    expect(bench.groups.shards.phaseOf(0)).toBe('active')
   })
 
   it('has one shard in an epoch, also when the log could not be read at first', async () => {
@@ -170,7 +170,7 @@ describe('leadership', () => {
     expect(listed).toEqual({ errorCode: COORDINATOR_LOAD_IN_PROGRESS, groups: [] })
     log.readError = null
     await bench.elect(0, 2)
-    expect(bench.groups.phaseOf(0)).toBe('active')
+    expect(bench.groups.shards.phaseOf(0)).toBe('active')
     const { readCount } = log
     await bench.clock.advance(5_000)
     expect(log.readCount).toBe(readCount)
@@ -181,26 +181,26 @@ describe('leadership', () => {
     bench.clock.tickMs = 1
     for (let index = 0; index < 10; index++) {
       bench.log(index).currentEpoch = 1
-      bench.groups.onElected(index, 1)
+      bench.groups.shards.onElected(index, 1)
     }
     await Promise.resolve()
     const waiting = Array.from({ length: 10 }, (_, index) => index).filter(
-      (index) => bench.groups.phaseOf(index) === 'loading',
+      (index) => bench.groups.shards.phaseOf(index) === 'loading',
     )
     expect(waiting.length).toBeGreaterThan(4)
     const listing = { statesFilter: [], typesFilter: [] }
     const early = await bench.groups.listGroups(listing, context(5))
     expect(early.errorCode).toBe(COORDINATOR_LOAD_IN_PROGRESS)
-    bench.groups.onResigned(9)
+    bench.groups.shards.onResigned(9)
     await settle()
-    expect(bench.groups.phaseOf(8)).toBe('active')
-    expect(bench.groups.phaseOf(9)).toBeNull()
+    expect(bench.groups.shards.phaseOf(8)).toBe('active')
+    expect(bench.groups.shards.phaseOf(9)).toBeNull()
     expect(await bench.groups.listGroups(listing, context(5))).toEqual({ errorCode: 0, groups: [] })
   })
 
   it('is over for good when the coordinator closes', async () => {
     const bench = await new Bench().elect()
-    bench.groups.close()
+    bench.groups.shards.close()
     await bench.elect(0, 9)
     const answer = await bench.groups.joinGroup(joinOf(), context(9))
     expect(answer.errorCode).toBe(COORDINATOR_NOT_AVAILABLE)
@@ -374,7 +374,7 @@ describe('OffsetCommit', () => {
     bench.groups.onTopicsDeleted([{ name: 't', topicId: TOPIC.id }])
     read()
     await settle()
-    expect(bench.groups.phaseOf(0)).toBe('active')
+    expect(bench.groups.shards.phaseOf(0)).toBe('active')
     expect([...bench.groups.overview()]).toEqual([])
   })
 })
@@ -404,7 +404,7 @@ describe('OffsetFetch', () => {
   it('answers for many groups, each with its own error', async () => {
     const bench = new Bench(2)
     const [here = '', there = ''] = ['g0', 'g1'].sort(
-      (a, b) => bench.groups.partitionFor(a) - bench.groups.partitionFor(b),
+      (a, b) => bench.groups.shards.partitionFor(a) - bench.groups.shards.partitionFor(b),
     )
     await bench.elect(0)
     const groups = [here, there].map((groupId) => ({
@@ -477,7 +477,7 @@ describe('many groups at once', () => {
     )
     expect(described.groups.map(({ groupId }) => groupId)).toEqual(ids)
     for (const group of described.groups) {
-      const isHere = groups.partitionFor(group.groupId) === 0
+      const isHere = groups.shards.partitionFor(group.groupId) === 0
       expect(group).toMatchObject({ errorCode: isHere ? 0 : NOT_COORDINATOR })
       expect(group.authorizedOperations).toBe(isHere ? 3400 : undefined)
     }

@@ -1,29 +1,14 @@
-import { Slices } from '../../io/index.ts'
-import type { Clock, Entropy, Telemetry } from '../../io/index.ts'
+import type { Entropy } from '../../io/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
-import type { Codec } from '../../records/index.ts'
-import { coordinatorPartition, Shard } from '../runtime/index.ts'
-import type { Outcome, RequestId, ShardLog, ShardPhase } from '../runtime/index.ts'
-import {
-  failedCommit,
-  failedDescription,
-  failedFetch,
-  finishFetch,
-  finishJoin,
-  finishLeave,
-  leavingMembers,
-  refusedDeletion,
-} from './answers.ts'
-import type * as api from './api.ts'
+import { ShardSet } from '../runtime/index.ts'
+import type { RequestId, ShardSetOptions } from '../runtime/index.ts'
+import { failedCommit, failedFetch, finishFetch, refusedDeletion } from './offsets/answers.ts'
 import type { CallContext } from './api.ts'
+import { finishJoin, finishLeave, leavingMembers } from './classic/answers.ts'
 import type { GroupConfig } from './config.ts'
+import { failedDescription } from './describe.ts'
 import type { GroupAnswer, GroupEvent, GroupFollowUp, TopicsDeletedEvent } from './events.ts'
 import { groupMachine } from './machine.ts'
-import type { GroupMachine } from './machine.ts'
-import { overviewOf } from './overview.ts'
-import type { GroupOverview } from './overview.ts'
-import { hasGroups } from './state.ts'
-import type { GroupsState } from './state.ts'
 import {
   committingTopics,
   deletingTopics,
@@ -33,29 +18,19 @@ import {
   withTopicIds,
 } from './offsets/topic-lookup.ts'
 import type { TopicLookup } from './offsets/topic-lookup.ts'
+import { overviewOf } from './overview.ts'
+import type { GroupOverview } from './overview.ts'
+import { hasGroups } from './state.ts'
+import type { GroupsState } from './state.ts'
 import { randomUniqueId } from './unique-id.ts'
+import type * as api from './api.ts'
 
-export interface GroupCoordinatorOptions {
-  readonly clock: Clock
+export interface GroupCoordinatorOptions extends ShardSetOptions {
   readonly entropy: Entropy
-  readonly telemetry: Telemetry
   readonly config: GroupConfig
-  /** `offsets.commit.timeout.ms` */
-  readonly commitTimeoutMs: number
-  /** `offsets.topic.compression.codec` */
-  readonly codec: Codec
-  /**
-   * How many partitions `__consumer_offsets` has, or will have when it is made
-   * (`offsets.topic.num.partitions`).
-   */
-  partitionCount(): number
-  /** The log of a partition that this node leads in `epoch`. */
-  openLog(partition: number, epoch: number): ShardLog
   /** The topics of the newest metadata. */
   topics(): TopicLookup
 }
-
-type GroupShard = Shard<GroupsState, GroupEvent, GroupFollowUp, GroupAnswer>
 
 /** From this version on, SyncGroup must repeat the protocol type and name (KIP-559). */
 const SYNC_NAMES_PROTOCOL_SINCE = 5
@@ -76,81 +51,27 @@ const ALL_GROUP_OPERATIONS = (1 << 3) | (1 << 6) | (1 << 8) | (1 << 10) | (1 << 
  */
 export class GroupCoordinator {
   readonly #options: GroupCoordinatorOptions
-  readonly #machine: GroupMachine
-  /** Of every partition that this node leads. */
-  readonly #shards = new Map<number, GroupShard>()
-  readonly #slices: Slices
-  #isClosed = false
+  /** The node reports leadership changes of `__consumer_offsets` here, and closes the shards. */
+  readonly shards: ShardSet<GroupsState, GroupEvent, GroupFollowUp, GroupAnswer>
 
   constructor(options: GroupCoordinatorOptions) {
     this.#options = options
-    this.#slices = new Slices(options.clock)
-    this.#machine = groupMachine(options.config, (name, topicId) =>
+    const machine = groupMachine(options.config, (name, topicId) =>
       topicExists(options.topics(), name, topicId),
     )
-  }
-
-  /** The partition of `__consumer_offsets` whose leader coordinates the group. */
-  partitionFor(groupId: string): number {
-    return coordinatorPartition(groupId, this.#options.partitionCount())
-  }
-
-  /**
-   * This node has become the leader of a partition in `epoch`: reads it, then serves its groups. An
-   * epoch that is known already is passed over, unless reading it had failed.
-   */
-  onElected(partition: number, epoch: number): void {
-    const current = this.#shards.get(partition)
-    if (this.#isClosed || (current?.epoch ?? -1) > epoch) return
-    if (current?.epoch === epoch && current.phase !== 'failed') return
-    current?.resign()
-    const { clock, telemetry, codec, commitTimeoutMs } = this.#options
-    const name = `__consumer_offsets-${partition}`
-    const log = this.#options.openLog(partition, epoch)
-    const options = { name, epoch, commitTimeoutMs, codec, clock, telemetry }
-    const shard: GroupShard = new Shard(this.#machine, log, options)
-    this.#shards.set(partition, shard)
-    this.#slices.do(() => void shard.load())
-  }
-
-  /** This node leads the partition no longer. What is still owed is answered NOT_COORDINATOR. */
-  onResigned(partition: number): void {
-    this.#shards.get(partition)?.resign()
-    this.#shards.delete(partition)
+    this.shards = new ShardSet('__consumer_offsets', machine, options)
   }
 
   /** Deletes the committed offsets of deleted topics. */
   onTopicsDeleted(topics: TopicsDeletedEvent['topics']): void {
-    for (const shard of this.#shards.values()) {
+    for (const shard of this.shards.values()) {
       if (!hasNoGroups(shard)) shard.tell({ kind: 'topicsDeleted', topics })
     }
   }
 
-  /** Gives up all partitions, for good. */
-  close(): void {
-    this.#isClosed = true
-    for (const partition of this.#shards.keys()) this.onResigned(partition)
-  }
-
-  /** How far the shard of a partition is; null: this node does not lead it. */
-  phaseOf(partition: number): ShardPhase | null {
-    return this.#shards.get(partition)?.phase ?? null
-  }
-
   /** The groups of the partitions that are active here, for metrics and consoles. */
   *overview(): Generator<GroupOverview, void, undefined> {
-    for (const { state } of this.#shards.values()) if (state !== null) yield* overviewOf(state)
-  }
-
-  #ask<R extends GroupAnswer>(
-    partition: number,
-    event: (request: RequestId) => GroupEvent,
-  ): Promise<Outcome<R>> {
-    const shard = this.#shards.get(partition)
-    if (shard !== undefined) return shard.handle<R>(event)
-    const { COORDINATOR_NOT_AVAILABLE, NOT_COORDINATOR } = errorCodes
-    const errorCode = this.#isClosed ? COORDINATOR_NOT_AVAILABLE : NOT_COORDINATOR
-    return Promise.resolve({ ok: false, errorCode })
+    for (const { state } of this.shards.values()) if (state !== null) yield* overviewOf(state)
   }
 
   /**
@@ -169,7 +90,7 @@ export class GroupCoordinator {
     }
     const rebalanceTimeoutMs =
       apiVersion < REBALANCE_TIMEOUT_SINCE ? sessionTimeoutMs : request.rebalanceTimeoutMs
-    const outcome = await this.#ask<api.JoinAnswer>(this.partitionFor(groupId), (id) => ({
+    const outcome = await this.shards.handle<api.JoinAnswer>(groupId, (id) => ({
       kind: 'join',
       request: id,
       call: { ...request, rebalanceTimeoutMs },
@@ -190,7 +111,7 @@ export class GroupCoordinator {
       return refuse(errorCodes.INCONSISTENT_GROUP_PROTOCOL)
     }
     if (request.groupId === '') return refuse(errorCodes.INVALID_GROUP_ID)
-    const outcome = await this.#ask<api.SyncAnswer>(this.partitionFor(request.groupId), (id) => ({
+    const outcome = await this.shards.handle<api.SyncAnswer>(request.groupId, (id) => ({
       kind: 'sync',
       request: id,
       call: request,
@@ -200,8 +121,7 @@ export class GroupCoordinator {
 
   async heartbeat(request: api.Heartbeat, _context: CallContext): Promise<api.HeartbeatAnswer> {
     if (request.groupId === '') return { errorCode: errorCodes.INVALID_GROUP_ID }
-    const partition = this.partitionFor(request.groupId)
-    const outcome = await this.#ask<api.HeartbeatAnswer>(partition, (id) => ({
+    const outcome = await this.shards.handle<api.HeartbeatAnswer>(request.groupId, (id) => ({
       kind: 'heartbeat',
       request: id,
       call: request,
@@ -216,7 +136,7 @@ export class GroupCoordinator {
     const { groupId } = request
     if (groupId === '') return { errorCode: errorCodes.INVALID_GROUP_ID, members: [] }
     const members = leavingMembers(request, apiVersion)
-    const outcome = await this.#ask<api.LeaveAnswer>(this.partitionFor(groupId), (id) => ({
+    const outcome = await this.shards.handle<api.LeaveAnswer>(groupId, (id) => ({
       kind: 'leave',
       request: id,
       groupId,
@@ -233,8 +153,7 @@ export class GroupCoordinator {
     const topics = committingTopics(request, apiVersion, this.#options.topics())
     const hasAny = topics.some(({ partitions }) => partitions.some(({ refusal }) => refusal === 0))
     if (!hasAny) return failedCommit(topics, 0)
-    const partition = this.partitionFor(request.groupId)
-    const outcome = await this.#ask<api.OffsetCommitAnswer>(partition, (id) => ({
+    const outcome = await this.shards.handle<api.OffsetCommitAnswer>(request.groupId, (id) => ({
       kind: 'commit',
       request: id,
       call: request,
@@ -261,8 +180,7 @@ export class GroupCoordinator {
     requireStable: boolean,
     apiVersion: number,
   ): Promise<api.FetchedGroupAnswer> {
-    const partition = this.partitionFor(group.groupId)
-    const outcome = await this.#ask<api.FetchedGroupAnswer>(partition, (id) => ({
+    const outcome = await this.shards.handle<api.FetchedGroupAnswer>(group.groupId, (id) => ({
       kind: 'fetch',
       request: id,
       group,
@@ -283,7 +201,7 @@ export class GroupCoordinator {
     const hasAny = topics.some(({ partitions }) => partitions.some(({ refusal }) => refusal === 0))
     if (!hasAny) return refusedDeletion(topics)
     if (groupId === '') return { errorCode: errorCodes.INVALID_GROUP_ID, topics: [] }
-    const outcome = await this.#ask<api.OffsetDeleteAnswer>(this.partitionFor(groupId), (id) => ({
+    const outcome = await this.shards.handle<api.OffsetDeleteAnswer>(groupId, (id) => ({
       kind: 'deleteOffsets',
       request: id,
       groupId,
@@ -327,16 +245,14 @@ export class GroupCoordinator {
       failed(groupId: string, errorCode: number): R
     },
   ): Promise<R[]> {
-    const byPartition = Map.groupBy(groupIds, (groupId) => this.partitionFor(groupId))
+    const outcomes = await this.shards.handleEach(groupIds, (id, ids) => how.event(id, ids))
     const answers = new Map<string, R>()
-    const asked = [...byPartition].map(async ([partition, ids]) => {
-      const outcome = await this.#ask<GroupAnswer>(partition, (id) => how.event(id, ids))
+    for (const { keys, outcome } of outcomes) {
       const results = outcome.ok
         ? (outcome.response as readonly R[])
-        : ids.map((id) => how.failed(id, outcome.errorCode))
+        : keys.map((groupId) => how.failed(groupId, outcome.errorCode))
       for (const result of results) answers.set(result.groupId, result)
-    })
-    await Promise.all(asked)
+    }
     return groupIds.map(
       (groupId) => answers.get(groupId) ?? how.failed(groupId, errorCodes.UNKNOWN_SERVER_ERROR),
     )
@@ -347,11 +263,11 @@ export class GroupCoordinator {
    * loading, because the list would be incomplete.
    */
   async listGroups(request: api.List, _context: CallContext): Promise<api.ListAnswer> {
-    if (this.#isClosed) return { errorCode: errorCodes.COORDINATOR_NOT_AVAILABLE, groups: [] }
+    if (this.shards.isClosed) return { errorCode: errorCodes.COORDINATOR_NOT_AVAILABLE, groups: [] }
     const states = new Set(request.statesFilter.map((state) => state.trim().toLowerCase()))
     const types = new Set(request.typesFilter.map((type) => type.trim().toLowerCase()))
     const outcomes = await Promise.all(
-      [...this.#shards.values()]
+      [...this.shards.values()]
         .filter((shard) => !hasNoGroups(shard))
         .map((shard) =>
           shard.handle<readonly api.ListedGroup[]>((id) => ({
@@ -374,6 +290,6 @@ export class GroupCoordinator {
 }
 
 /** Lets callers skip empty shards: there may be thousands of partitions and few groups. */
-function hasNoGroups({ state }: GroupShard): boolean {
+function hasNoGroups({ state }: { readonly state: GroupsState | null }): boolean {
   return state !== null && !hasGroups(state)
 }

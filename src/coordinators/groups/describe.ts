@@ -4,10 +4,10 @@
  */
 import { errorCodes } from '../../protocol/index.ts'
 import type { DescribedGroup, ListedGroup } from './api.ts'
-import type { DescribeEvent, ListEvent } from './events.ts'
-import { DEAD, metadataOf } from './classic/group.ts'
+import { DEAD, metadataOf, NO_BYTES } from './classic/group.ts'
 import type { Group, Member } from './classic/group.ts'
-import { findGroup, groupIds, NO_BYTES } from './state.ts'
+import type { DescribeEvent, ListEvent } from './events.ts'
+import { findGroup, groupIds } from './state.ts'
 import type { GroupStep } from './state.ts'
 
 /** From this version on a missing group is an error; before, it is described as dead. */
@@ -81,4 +81,8 @@ export function onList(step: GroupStep, { request, states, types }: ListEvent): 
     })
   }
   step.answerWhenCommitted(request, listed)
+}
+
+export function failedDescription(groupId: string, errorCode: number): DescribedGroup {
+  return { errorCode, groupId, groupState: '', protocolType: '', protocolData: '', members: [] }
 }

@@ -17,15 +17,15 @@ import type {
   OffsetDeleteAnswer,
   SyncAnswer,
 } from './api.ts'
+import type { Group } from './classic/group.ts'
+import { checkGroups, checkProgress } from './classic/invariants.ts'
 import { defaultGroupConfig } from './config.ts'
 import type { GroupConfig } from './config.ts'
 import type { GroupAnswer, GroupEvent, GroupFollowUp } from './events.ts'
-import type { Group } from './classic/group.ts'
-import { checkGroups, checkProgress } from './classic/invariants.ts'
 import { groupMachine } from './machine.ts'
 import type { GroupMachine } from './machine.ts'
-import { StoredGroups } from './stored.ts'
 import type { GroupsState } from './state.ts'
+import { StoredGroups } from './stored.ts'
 
 type GroupDecision = Decision<GroupEvent, GroupFollowUp, GroupAnswer>
 

@@ -5,22 +5,9 @@
  */
 import { unreachable } from '../../base/index.ts'
 import type { Machine } from '../runtime/index.ts'
-import type { GroupConfig } from './config.ts'
-import { onDelete } from './delete.ts'
-import { onDescribe, onList } from './describe.ts'
-import type { GroupAnswer, GroupEvent, GroupFollowUp, TimerEvent } from './events.ts'
 import { onHeartbeat, onSessionExpired } from './classic/heartbeat.ts'
 import { onGroupWritten, onJoin } from './classic/join.ts'
 import { onLeave } from './classic/leave.ts'
-import { onCommit } from './offsets/commit.ts'
-import {
-  deleteOrphanedOffsets,
-  onDeleteOffsets,
-  onTopicsDeleted,
-  onTombstonesWritten,
-} from './offsets/delete.ts'
-import { onExpireOffsets, scheduleExpiry } from './offsets/expiry.ts'
-import { onFetch } from './offsets/fetch.ts'
 import {
   completeJoin,
   onInitialDelayOver,
@@ -28,10 +15,23 @@ import {
   prepareRebalance,
   scheduleSession,
 } from './classic/rebalance.ts'
-import { blankGroups, findGroup, GroupStep } from './state.ts'
-import type { GroupsState, TopicExists } from './state.ts'
 import { onStaticMemberWritten } from './classic/static-member.ts'
 import { onAssignmentWritten, onSync } from './classic/sync.ts'
+import type { GroupConfig } from './config.ts'
+import { onDelete } from './delete.ts'
+import { onDescribe, onList } from './describe.ts'
+import type { GroupAnswer, GroupEvent, GroupFollowUp, TimerEvent } from './events.ts'
+import { onCommit } from './offsets/commit.ts'
+import {
+  deleteOrphanedOffsets,
+  onDeleteOffsets,
+  onTombstonesWritten,
+  onTopicsDeleted,
+} from './offsets/delete.ts'
+import { onExpireOffsets, scheduleExpiry } from './offsets/expiry.ts'
+import { onFetch } from './offsets/fetch.ts'
+import { blankGroups, findGroup, GroupStep } from './state.ts'
+import type { GroupsState, TopicExists } from './state.ts'
 
 export type GroupMachine = Machine<GroupsState, GroupEvent, GroupFollowUp, GroupAnswer>
 

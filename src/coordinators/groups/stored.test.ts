@@ -1,12 +1,12 @@
 import { describe, expect, it } from 'vitest'
 import { ZERO_UUID } from '../../base/index.ts'
+import { groupFromLog } from './classic/group-record.ts'
 import {
   groupMetadataRecord,
   groupTombstone,
   offsetCommitRecord,
   offsetTombstone,
 } from './records.ts'
-import { groupFromLog } from './state.ts'
 import { hasOpenTransaction, isPending, StoredGroups } from './stored.ts'
 
 function commitOf(partition: number, offset: number): { key: Buffer; value: Buffer | null } {

@@ -45,7 +45,8 @@ async function find(
     if (errorCode !== 0) return refusal(key, errorCodes.COORDINATOR_NOT_AVAILABLE)
   }
   const image = broker.image()
-  const partition = image.topics.byName(OFFSETS_TOPIC)?.partitions[broker.groups.partitionFor(key)]
+  const partition =
+    image.topics.byName(OFFSETS_TOPIC)?.partitions[broker.groups.shards.partitionFor(key)]
   const node = partition === undefined ? undefined : image.cluster.broker(partition.leader)
   const endpoint = node === undefined || node.fenced ? undefined : endpointOf(node, listenerName)
   if (node === undefined || endpoint === undefined || broker.isLost(node.id))

@@ -28,6 +28,8 @@ export const DEAD = 'Dead'
 /** The protocol type of consumers. The coordinator can parse subscriptions of this type only. */
 export const CONSUMER_PROTOCOL_TYPE = 'consumer'
 
+export const NO_BYTES: Buffer = Buffer.alloc(0)
+
 /**
  * An assignment strategy that a member supports, with its opaque metadata (for consumers: their
  * subscription).

@@ -5,18 +5,18 @@
  */
 import { errorCodes } from '../../../protocol/index.ts'
 import type { Heartbeat } from '../api.ts'
-import type { HeartbeatEvent } from '../events.ts'
+import { findGroup } from '../state.ts'
+import type { GroupStep } from '../state.ts'
+import type { HeartbeatEvent } from './events.ts'
 import { hasAllJoined } from './group.ts'
 import type { Group, Member } from './group.ts'
-import { validateMember, removeMember } from './members.ts'
+import { removeMember, validateMember } from './members.ts'
 import {
   completeJoin,
   failParkedRequests,
   rebalanceOrCompleteJoin,
   scheduleSession,
 } from './rebalance.ts'
-import { findGroup } from '../state.ts'
-import type { GroupStep } from '../state.ts'
 
 export function onHeartbeat(step: GroupStep, { request, call }: HeartbeatEvent): void {
   step.answer(request, { errorCode: beat(step, call) })

@@ -1,8 +1,8 @@
 /** Invariants of the classic groups of a shard, for tests. */
 import { assert } from '../../../base/index.ts'
-import type { Group } from './group.ts'
-import { groupFromLog } from '../state.ts'
 import type { GroupsState } from '../state.ts'
+import { groupFromLog } from './group-record.ts'
+import type { Group } from './group.ts'
 
 /** Checks that every group is consistent in itself and with its record in the log. */
 export function checkGroups({ stored, live }: GroupsState): void {

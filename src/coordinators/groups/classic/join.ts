@@ -6,28 +6,31 @@
 import { errorCodes } from '../../../protocol/index.ts'
 import type { RequestId } from '../../runtime/index.ts'
 import { NEW_MEMBER_JOIN_TIMEOUT_MS } from '../config.ts'
-import type { GroupFollowUp, GroupWritten, JoinEvent } from '../events.ts'
-import { isLeader, newGroup, supportsProtocols } from './group.ts'
+import type { GroupFollowUp } from '../events.ts'
+import { findGroup } from '../state.ts'
+import type { GroupStep } from '../state.ts'
+import type { GroupWritten, JoinEvent } from './events.ts'
+import { firstRecordOf } from './group-record.ts'
+import { isLeader, newGroup, NO_BYTES, supportsProtocols } from './group.ts'
 import type { Group, Member, Protocol } from './group.ts'
 import {
   addMember,
-  validateMember,
   hasSameProtocols,
   removeMember,
   setAwaitingJoin,
   updateMember,
+  validateMember,
 } from './members.ts'
 import {
   answerJoin,
-  failParkedRequests,
   completeJoinIfAllJoined,
+  failParkedRequests,
   joined,
   joinRefusal,
   rebalanceOrCompleteJoin,
   scheduleSession,
+  timerKey,
 } from './rebalance.ts'
-import { findGroup, firstRecordOf, NO_BYTES, timerKey } from '../state.ts'
-import type { GroupStep } from '../state.ts'
 import { replaceStaticMember } from './static-member.ts'
 
 /**

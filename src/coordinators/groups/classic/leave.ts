@@ -4,12 +4,12 @@
  */
 import { errorCodes } from '../../../protocol/index.ts'
 import type { LeavingMember } from '../api.ts'
-import type { LeaveEvent } from '../events.ts'
-import type { Group } from './group.ts'
-import { validateMember, removeMember } from './members.ts'
-import { failParkedRequests, rebalanceOrCompleteJoin } from './rebalance.ts'
-import { findGroup, timerKey } from '../state.ts'
+import { findGroup } from '../state.ts'
 import type { GroupStep } from '../state.ts'
+import type { LeaveEvent } from './events.ts'
+import type { Group } from './group.ts'
+import { removeMember, validateMember } from './members.ts'
+import { failParkedRequests, rebalanceOrCompleteJoin, timerKey } from './rebalance.ts'
 
 export function onLeave(step: GroupStep, { request, groupId, members }: LeaveEvent): void {
   const group = findGroup(step, groupId)

@@ -7,20 +7,22 @@
  */
 import { errorCodes } from '../../../protocol/index.ts'
 import type { JoinAnswer, SyncAnswer } from '../api.ts'
-import type { EmptyGroupWritten, TimerEvent } from '../events.ts'
+import type { TimerEvent } from '../events.ts'
+import type { GroupStep } from '../state.ts'
+import type { EmptyGroupWritten } from './events.ts'
+import { recordOf } from './group-record.ts'
 import {
   beginGeneration,
   canRebalance,
   hasAllJoined,
   isLeader,
   metadataOf,
+  NO_BYTES,
   rebalanceTimeoutMsOf,
   transition,
 } from './group.ts'
 import type { Group, Member } from './group.ts'
 import { electJoinedLeader, removeMember, setAwaitingJoin } from './members.ts'
-import { NO_BYTES, recordOf, timerKey } from '../state.ts'
-import type { GroupStep } from '../state.ts'
 
 /** Starts a rebalance. If one is already in its join phase, checks whether that phase can end. */
 export function rebalanceOrCompleteJoin(step: GroupStep, group: Group, reason: string): void {
@@ -251,4 +253,13 @@ export function synced(group: Group, member: Member): SyncAnswer {
     protocolName: group.protocolName,
     assignment: member.assignment,
   }
+}
+
+/** Key of a timer. It includes the group id's length, so ids that contain `/` cannot collide. */
+export function timerKey(
+  kind: 'session' | 'join' | 'sync',
+  groupId: string,
+  memberId = '',
+): string {
+  return `${kind}/${groupId.length}/${groupId}/${memberId}`
 }

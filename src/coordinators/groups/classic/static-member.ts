@@ -9,20 +9,21 @@
 import { present } from '../../../base/index.ts'
 import { errorCodes } from '../../../protocol/index.ts'
 import type { JoinAnswer } from '../api.ts'
-import type { JoinEvent, StaticMemberWritten } from '../events.ts'
+import type { GroupStep } from '../state.ts'
+import type { JoinEvent, StaticMemberWritten } from './events.ts'
+import { recordOf } from './group-record.ts'
 import { isLeader, selectProtocol } from './group.ts'
 import type { Group, Protocol } from './group.ts'
 import { renameStaticMember, setAwaitingJoin, updateMember } from './members.ts'
 import {
-  failParkedRequests,
   completeJoinIfAllJoined,
+  failParkedRequests,
   joined,
   joinRefusal,
   prepareRebalance,
   scheduleSession,
+  timerKey,
 } from './rebalance.ts'
-import { recordOf, timerKey } from '../state.ts'
-import type { GroupStep } from '../state.ts'
 
 /** From this version on, a returning leader gets the member list and `skipAssignment` (KIP-814). */
 const SKIP_ASSIGNMENT_SINCE = 9

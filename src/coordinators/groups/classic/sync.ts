@@ -5,7 +5,10 @@
  */
 import { errorCodes } from '../../../protocol/index.ts'
 import type { Sync } from '../api.ts'
-import type { AssignmentWritten, SyncEvent } from '../events.ts'
+import { findGroup } from '../state.ts'
+import type { GroupStep } from '../state.ts'
+import type { AssignmentWritten, SyncEvent } from './events.ts'
+import { recordOf } from './group-record.ts'
 import { isLeader, transition } from './group.ts'
 import type { Group, Member } from './group.ts'
 import { validateMember } from './members.ts'
@@ -17,8 +20,6 @@ import {
   synced,
   syncRefusal,
 } from './rebalance.ts'
-import { findGroup, recordOf } from '../state.ts'
-import type { GroupStep } from '../state.ts'
 
 export function onSync(step: GroupStep, event: SyncEvent): void {
   const { request, call } = event

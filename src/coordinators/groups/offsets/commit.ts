@@ -4,10 +4,10 @@
  */
 import { errorCodes } from '../../../protocol/index.ts'
 import type { CommittingPartition, OffsetCommitAnswer } from '../api.ts'
-import type { CommitEvent } from '../events.ts'
 import type { Group, Member } from '../classic/group.ts'
 import { validateMember } from '../classic/members.ts'
 import { scheduleSession } from '../classic/rebalance.ts'
+import type { CommitEvent } from '../events.ts'
 import { offsetCommitRecord } from '../records.ts'
 import { findGroup } from '../state.ts'
 import type { GroupStep } from '../state.ts'

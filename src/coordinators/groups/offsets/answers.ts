@@ -1,51 +1,18 @@
-/** Adapts responses to the request's API version, and builds error responses. */
-import { errorCodes } from '../../protocol/index.ts'
+/** Builds error responses of the offset APIs, and adapts OffsetFetch to the request's version. */
+import { errorCodes } from '../../../protocol/index.ts'
 import type {
   CommittingTopic,
   DeletingTopic,
-  DescribedGroup,
   FetchedGroup,
   FetchedGroupAnswer,
-  JoinAnswer,
-  LeaveAnswer,
-  LeavingMember,
   OffsetCommitAnswer,
   OffsetDeleteAnswer,
   OffsetFetchAnswer,
-} from './api.ts'
-import { holdsGroups } from './offsets/topic-lookup.ts'
+} from '../api.ts'
+import { holdsGroups } from './topic-lookup.ts'
 
-/**
- * From this version on, a failed JoinGroup returns a null protocol name instead of an empty one.
- */
-const NULLABLE_PROTOCOL_SINCE = 7
-/** From this version on LeaveGroup answers for each member. */
-const BATCHED_LEAVE_SINCE = 3
 /** From this version on, OffsetFetch has a top-level error code. */
 const FETCH_ERROR_SINCE = 2
-
-/** Follows org.apache.kafka.common.requests.JoinGroupResponse. */
-export function finishJoin(answer: JoinAnswer, apiVersion: number): JoinAnswer {
-  const protocolName = answer.protocolName ?? ''
-  if (apiVersion < NULLABLE_PROTOCOL_SINCE) return { ...answer, protocolName }
-  return { ...answer, protocolName: protocolName === '' ? null : protocolName }
-}
-
-/** The members that a LeaveGroup names; versions before 3 name one. */
-export function leavingMembers(
-  call: { readonly memberId: string; readonly members: readonly LeavingMember[] },
-  apiVersion: number,
-): readonly LeavingMember[] {
-  if (apiVersion >= BATCHED_LEAVE_SINCE) return call.members
-  return [{ memberId: call.memberId, groupInstanceId: null, reason: null }]
-}
-
-/** Versions before 3 report the error of their single member as the top-level error. */
-export function finishLeave(answer: LeaveAnswer, apiVersion: number): LeaveAnswer {
-  if (apiVersion >= BATCHED_LEAVE_SINCE) return answer
-  const [only] = answer.members ?? []
-  return { errorCode: answer.errorCode === 0 ? (only?.errorCode ?? 0) : answer.errorCode }
-}
 
 /**
  * OffsetCommit has no top-level error, so each partition without its own error gets `errorCode`.
@@ -113,8 +80,4 @@ export function finishFetch(
       })),
     })),
   }
-}
-
-export function failedDescription(groupId: string, errorCode: number): DescribedGroup {
-  return { errorCode, groupId, groupState: '', protocolType: '', protocolData: '', members: [] }
 }
