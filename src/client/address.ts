@@ -6,7 +6,10 @@ export interface Address {
 
 const PORT_DEFAULT = 9092
 
-/** Reads `host:port,host:port`. The port defaults to 9092; IPv6 stands in brackets. Throws RangeError on anything else. */
+/**
+ * Reads `host:port,host:port`. The port defaults to 9092; IPv6 addresses need brackets. Throws
+ * RangeError on anything else.
+ */
 export function parseBootstrap(text: string): Address[] {
   return text.split(',').map((part) => {
     const match = /^\s*(\[[^\]]+\]|[^:[\]\s]+)(?::(\d+))?\s*$/.exec(part)

@@ -3,7 +3,7 @@ import type { ClusterClient } from './cluster-client.ts'
 const FIRST_MS = 50
 const LONGEST_MS = 1_000
 
-/** Growing pauses between tries, up to a total time. {@link reset} when there was progress. */
+/** Exponential backoff with a total time budget. Call {@link reset} after progress. */
 export class Backoff {
   readonly #client: ClusterClient
   readonly #budgetMs: number
@@ -15,7 +15,7 @@ export class Backoff {
     this.#budgetMs = budgetMs
   }
 
-  /** Waits. False, at once: the time is over. The time begins with the first call. */
+  /** Waits, or returns false at once if the budget is used up. The first call starts the budget. */
   async pause(): Promise<boolean> {
     const nowMs = this.#client.nowMs()
     this.#endMs ??= nowMs + this.#budgetMs

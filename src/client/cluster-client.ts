@@ -1,6 +1,6 @@
 /**
- * What the commands need of a client: a connection to any node, to the leader of a partition, to a group's coordinator; against any Kafka
- * cluster, not only ours.
+ * Opens and caches connections to the nodes of any Kafka cluster: to any broker, a given broker,
+ * the controller, or a group's coordinator.
  */
 import type { FetchJson, Io } from '../io/index.ts'
 import {
@@ -28,7 +28,7 @@ export interface ClientIo extends Pick<Io, 'clock' | 'network' | 'entropy'> {
 }
 
 export class ClusterClient {
-  /** For connecting, for each request, and for all tries of one step together. */
+  /** Timeout for connecting, for each request, and for all retries of one operation together. */
   readonly timeoutMs: number
   readonly io: ClientIo
   readonly #clientId: string
@@ -58,7 +58,7 @@ export class ClusterClient {
     throw new UnreachableError(explain(failures))
   }
 
-  /** A connection to the node with this id, as the newest metadata places it. */
+  /** A connection to the node with this id, at its address in the latest metadata. */
   async node(id: number): Promise<NodeConnection> {
     if (!this.#nodes.has(id)) await this.metadata([])
     const address = this.#nodes.get(id)
@@ -73,12 +73,12 @@ export class ClusterClient {
     }
   }
 
-  /** A connection to whatever listens there. */
+  /** A connection to the node at this address. */
   at(address: Address): Promise<NodeConnection> {
     return this.#connect(address)
   }
 
-  /** A connection to the broker that takes changes: the controller, or one that passes them on to it. */
+  /** A connection for admin requests: to the controller, or to a broker that forwards them. */
   async controller(): Promise<NodeConnection> {
     const { controllerId } = await this.metadata([])
     return controllerId >= 0 && this.#nodes.has(controllerId) ? this.node(controllerId) : this.any()
@@ -99,7 +99,10 @@ export class ClusterClient {
     return answer
   }
 
-  /** One topic, at least one of whose partitions is led. Waits a little for leaders and for automatic creation. */
+  /**
+   * Returns a topic's metadata once at least one partition has a leader. Waits up to the timeout
+   * for leaders and for automatic creation.
+   */
   async topic(name: string, allowAutoTopicCreation = false): Promise<TopicMetadata> {
     const backoff = new Backoff(this, this.timeoutMs)
     for (;;) {
@@ -119,7 +122,8 @@ export class ClusterClient {
   /**
    * A connection to the coordinator of a group.
    *
-   * @param purpose one connection for each: a node answers in order, so what waits long would hold up the rest
+   * @param purpose each purpose gets its own connection, because a node responds in order and a
+   *   slow request would delay the others
    */
   async coordinator(groupId: string, purpose = ''): Promise<NodeConnection> {
     const backoff = new Backoff(this, this.timeoutMs)
@@ -152,7 +156,7 @@ export class ClusterClient {
     return (await this.any()).send(request, response, draft, options)
   }
 
-  /** Of the clock that only goes forward. */
+  /** The time on the monotonic clock. */
   nowMs(): number {
     return this.io.clock.monotonicMs()
   }

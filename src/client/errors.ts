@@ -1,6 +1,6 @@
 import { errorCodes, errorMessage, errorName, isRetriable } from '../protocol/index.ts'
 
-/** A Kafka error that a node answered. */
+/** An error code that a node returned. */
 export class KafkaError extends Error {
   override readonly name = 'KafkaError'
   /** Kafka's name: `UNKNOWN_TOPIC_OR_PARTITION`. */
@@ -26,16 +26,16 @@ export class ArgumentError extends Error {
   readonly code = 'USAGE'
 }
 
-/** No node of the cluster could be asked. */
+/** A node, or the whole cluster, could not be reached. */
 export class UnreachableError extends Error {
   override readonly name = 'UnreachableError'
   readonly code = 'UNREACHABLE'
 }
 
-/** True when the same step may succeed a little later: the connection broke, or Kafka says that the condition passes. */
+/** True if a retry may succeed: the connection broke, or Kafka marks the error as retriable. */
 export function mayPass(error: unknown): boolean {
   if (error instanceof KafkaError) {
-    // A leader that the metadata does not list is about to come or to be replaced.
+    // A leader that is missing from the metadata will soon appear or be replaced.
     return isRetriable(error.errorCode) || error.errorCode === errorCodes.BROKER_NOT_AVAILABLE
   }
   if (!(error instanceof Error)) return false

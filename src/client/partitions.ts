@@ -1,4 +1,4 @@
-/** Partitions by name, and requests that only their leaders answer. */
+/** Names and groups partitions, and sends requests to their leaders. */
 import { errorCodes, isRetriable } from '../protocol/index.ts'
 import type { NodeConnection } from '../rpc/index.ts'
 import { Backoff } from './backoff.ts'
@@ -10,7 +10,7 @@ export interface TopicPartition {
   readonly partition: number
 }
 
-/** Names the partition, also as a key of maps: `orders-3`. */
+/** Returns a name such as `orders-3`, for messages and as a map key. */
 export function partitionName({ topic, partition }: TopicPartition): string {
   return `${topic}-${partition}`
 }
@@ -21,7 +21,7 @@ export function comparePartitions(a: TopicPartition, b: TopicPartition): number 
   return a.partition - b.partition
 }
 
-/** The form in which most requests want partitions: topic by topic. */
+/** Groups partitions by topic, as most requests need them. */
 export function byTopic<T extends TopicPartition>(
   items: readonly T[],
 ): { readonly topic: string; readonly items: T[] }[] {
@@ -34,7 +34,10 @@ export function byTopic<T extends TopicPartition>(
   return [...groups].map(([topic, items]) => ({ topic, items }))
 }
 
-/** The id of the leader of each partition, by {@link partitionName}; -1 where there is none now. Throws KafkaError for unknown topics. */
+/**
+ * The id of the leader of each partition, by {@link partitionName}; -1 where there is none now.
+ * Throws KafkaError for unknown topics.
+ */
 export async function findLeaders(
   client: ClusterClient,
   topics: readonly string[],
@@ -58,8 +61,8 @@ export interface PartitionAnswer extends TopicPartition {
 type Ask<Item, Answer> = (node: NodeConnection, items: readonly Item[]) => Promise<Answer[]>
 
 /**
- * Asks the leaders of `items`. What is answered with a retriable error, or not at all, is asked again with new metadata until
- * the time-out of the client is over; the last answer counts then.
+ * Sends each item to its partition's leader. Retries items with a retriable error or no response,
+ * using fresh metadata. When the client's timeout has passed, returns their last response.
  *
  * @returns answers in the order of `items`
  */

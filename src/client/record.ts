@@ -19,8 +19,8 @@ export interface ProducedRecord {
   readonly key: Buffer | null
   readonly value: Buffer | null
   readonly headers: readonly RecordHeader[]
-  /** Undefined: now. */
+  /** Defaults to the current time. */
   readonly timestampMs?: number
-  /** Undefined: as the partitioner says. */
+  /** If undefined, the partitioner chooses. */
   readonly partition?: number
 }

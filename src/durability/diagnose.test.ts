@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { healthOf, standing } from '../client/admin/index.ts'
+import { healthOf, compareWithLog } from '../client/admin/index.ts'
 import type { HttpNode } from '../client/http/index.ts'
 import type { BrokerFacts, ClusterFacts } from './cluster-facts.ts'
 import { diagnose } from './diagnose.ts'
@@ -72,7 +72,7 @@ const withReport = (more: object): Pick<ClusterFacts, 'brokers'> =>
 const withGroup = (state: string, committed: number): Pick<ClusterFacts, 'groups'> => {
   const ends = { start: 5, end: 10 }
   const place = { topic: 't', partition: 0, clientId: null, host: null }
-  const partitions = [{ ...place, ...standing(committed, ends) }]
+  const partitions = [{ ...place, ...compareWithLog(committed, ends) }]
   return {
     groups: [
       { group: 'g', state, type: 'classic', protocolType: 'consumer', coordinator: 1, partitions },

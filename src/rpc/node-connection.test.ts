@@ -12,7 +12,10 @@ import { NodeConnection } from './node-connection.ts'
 
 const apiKeys = [{ apiKey: 3, minVersion: 0, maxVersion: 13 }]
 
-/** A node that answers ApiVersions and Metadata at once, with the correlation id that `answerTo` makes of the request's. */
+/**
+ * A node that answers ApiVersions and Metadata at once, with the correlation id that `answerTo`
+ * makes of the request's.
+ */
 function nodeThat(answerTo: (correlationId: number) => number): Network {
   let deliver: (chunk: Buffer) => void = () => {}
   const connection = {

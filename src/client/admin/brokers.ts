@@ -1,4 +1,4 @@
-/** The brokers of a cluster, with those that are registered but not serving. */
+/** Lists the brokers of a cluster, including fenced ones. */
 import { DescribeClusterRequest, DescribeClusterResponse } from '../../protocol/index.ts'
 import type { ClusterClient, ClusterMetadata } from '../cluster-client.ts'
 import { ArgumentError, checkError } from '../errors.ts'
@@ -8,17 +8,20 @@ export interface Broker {
   readonly host: string
   readonly port: number
   readonly rack: string | null
-  /** Registered, but down or not caught up: it serves nothing (KIP-1073; false where the cluster is too old to say). */
+  /**
+   * The broker is registered, but down or not caught up, and serves no clients (KIP-1073). Always
+   * false on older clusters.
+   */
   readonly isFenced: boolean
 }
 
-/** Fenced brokers are told of from here on. */
+/** DescribeCluster reports fenced brokers from this version on. */
 const FENCED_SINCE = 2
 
 /**
- * By id. Fenced ones are missing where the cluster is too old to tell of them.
+ * Returns the brokers sorted by id. Older clusters do not report fenced brokers.
  *
- * @param metadata for clusters that are too old to be asked
+ * @param metadata used if the cluster does not support DescribeCluster
  */
 export async function listBrokers(
   client: ClusterClient,

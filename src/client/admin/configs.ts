@@ -15,11 +15,11 @@ export type ConfigKind = keyof typeof resourceTypes
 
 export interface ConfigTarget {
   readonly kind: ConfigKind
-  /** Of a broker: its id, or empty for what all brokers share. */
+  /** The topic name or broker id. Empty for the defaults that all brokers share. */
   readonly name: string
 }
 
-/** What people call the configuration that all brokers share. */
+/** The name that users type for the defaults that all brokers share. */
 const ALL_BROKERS = 'default'
 
 /** Throws ArgumentError. */
@@ -47,7 +47,7 @@ const SOURCES: Readonly<Record<number, string>> = {
   7: 'client metrics',
   8: 'group',
 }
-/** Of a value that nobody has set. */
+/** The source of a value that nobody has set. */
 const DEFAULT_SOURCE = 5
 
 export interface ConfigValue {
@@ -62,12 +62,12 @@ export interface ConfigValue {
 }
 
 interface DescribeOptions {
-  /** Null: all. */
+  /** The keys to describe, or null for all. */
   readonly keys: readonly string[] | null
   readonly documentation: boolean
 }
 
-/** By name. Throws KafkaError. */
+/** Returns the target's configuration, sorted by key. Throws KafkaError. */
 export async function describeConfigs(
   client: ClusterClient,
   target: ConfigTarget,
@@ -78,7 +78,7 @@ export async function describeConfigs(
   return values ?? []
 }
 
-/** Of several topics at once, by topic. Throws KafkaError. */
+/** Returns the configuration of each topic, using one request. Throws KafkaError. */
 export async function describeTopicConfigs(
   client: ClusterClient,
   topics: readonly string[],
@@ -92,7 +92,7 @@ export async function describeTopicConfigs(
 
 const MIN_ISR = 'min.insync.replicas'
 
-/** What `min.insync.replicas` is in force for each topic. */
+/** Returns the effective `min.insync.replicas` of each topic. */
 export async function minInsyncReplicas(
   client: ClusterClient,
   topics: readonly string[],
@@ -134,14 +134,14 @@ function valueOf(entry: ConfigEntry): ConfigValue {
   return { name, value, source, isDefault, isSensitive, readOnly, documentation }
 }
 
-/** A broker is asked itself: only it knows its file. */
+/** Only the broker itself knows its configuration file, so the request must go to that broker. */
 function nodeFor(client: ClusterClient, { kind, name }: ConfigTarget): Promise<NodeConnection> {
   return kind === 'broker' && name !== '' ? client.node(Number(name)) : client.any()
 }
 
 export interface ConfigChange {
   readonly name: string
-  /** Null: back to the default. */
+  /** Null resets the key to its default. */
   readonly value: string | null
 }
 
@@ -165,7 +165,7 @@ export async function alterConfigs(
   await alterAt(node, [{ target, changes }], validateOnly)
 }
 
-/** The same for several topics at once. Throws KafkaError for the first that fails. */
+/** Changes values of several topics in one request. Throws KafkaError for the first that fails. */
 export async function alterTopicConfigs(
   client: ClusterClient,
   changes: readonly TargetChanges[],

@@ -1,10 +1,12 @@
-/** The value of a key that is in force, and who says so: DescribeConfigs with synonyms (KIP-226). */
+/**
+ * Reads effective configuration values and their origins: DescribeConfigs with synonyms (KIP-226).
+ */
 import { DescribeConfigsRequest, DescribeConfigsResponse } from '../../protocol/index.ts'
 import type { NodeConnection } from '../../rpc/index.ts'
 import type { Decoded } from '../../wire/index.ts'
 import { checkError } from '../errors.ts'
 
-/** A value in force, and who says so. */
+/** An effective value and where it was set. */
 export interface Setting {
   readonly key: string
   readonly value: string
@@ -12,7 +14,7 @@ export interface Setting {
   readonly origin: string
 }
 
-/** By key; keys that the cluster does not have, or that have no value, are missing. */
+/** Settings by key. Keys that are unknown to the cluster or have no value are left out. */
 export type Settings = ReadonlyMap<string, Setting>
 
 const TOPIC = 2
@@ -26,7 +28,7 @@ const ORIGINS: Readonly<Record<number, string>> = {
   5: 'default',
 }
 
-/** Of each topic, in their order. Throws KafkaError. */
+/** Returns the settings of each topic, in the order of `topics`. Throws KafkaError. */
 export function topicSettings(
   node: NodeConnection,
   topics: readonly string[],
@@ -35,7 +37,7 @@ export function topicSettings(
   return settingsOf(node, TOPIC, topics, keys)
 }
 
-/** Of the broker that is asked. Throws KafkaError. */
+/** Returns a broker's settings. `node` must be connected to that broker. Throws KafkaError. */
 export async function brokerSettings(
   node: NodeConnection,
   brokerId: number,
@@ -78,7 +80,7 @@ function settingOf({ name: key, value, configSource, synonyms }: Entry): Setting
   const origin = ORIGINS[configSource] ?? `source ${configSource}`
   const isNamedElsewhere =
     strongest !== undefined && strongest.source === configSource && strongest.name !== key
-  // The name of the broker's key helps whoever wants to change it; that a default has another name there does not.
+  // If a broker key with another name set the value, name it, so the user knows what to change.
   const by = isNamedElsewhere && origin !== 'default' ? ` (${strongest.name})` : ''
   return [{ key, value, origin: `${origin}${by}` }]
 }

@@ -10,14 +10,14 @@ import { ArgumentError, checkError, KafkaError } from '../errors.ts'
 
 export interface FeatureState {
   readonly name: string
-  /** In force; 0: off. */
+  /** The finalized level. 0 means disabled. */
   readonly level: number
-  /** What the broker that was asked can work with; null: it does not say. */
+  /** `min` and `max` are the levels that the responding broker supports; null if not reported. */
   readonly min: number | null
   readonly max: number | null
 }
 
-/** By name. Empty where the cluster is too old for features. */
+/** Returns the features sorted by name. Empty if the cluster is too old to have features. */
 export async function listFeatures(client: ClusterClient): Promise<FeatureState[]> {
   const { apiVersions } = await client.any()
   const levels = new Map(
@@ -46,7 +46,7 @@ export function parseFeatureLevel([name, text]: readonly [string, string]): Feat
   throw new ArgumentError(`Cannot read the level '${text}' of ${name}: wanted ${wanted}`)
 }
 
-/** The level, and what the level of metadata.version is called. */
+/** Formats a level. For metadata.version it adds the release name. */
 export function levelText({ name, level }: FeatureLevel): string {
   const called = name === METADATA_VERSION ? metadataVersionName(level) : undefined
   return called === undefined ? String(level) : `${level} (${called})`
@@ -54,7 +54,7 @@ export function levelText({ name, level }: FeatureLevel): string {
 
 export const updateTypes = { upgrade: 1, 'safe downgrade': 2, 'unsafe downgrade': 3 } as const
 
-/** Changes all or none. Throws KafkaError. */
+/** Changes all the given features or none. Throws KafkaError. */
 export async function updateFeatures(
   client: ClusterClient,
   levels: readonly FeatureLevel[],
@@ -72,7 +72,7 @@ export async function updateFeatures(
     validateOnly,
   })
   checkError(answer.errorCode, 'change features', answer.errorMessage)
-  // Before version 2 each has a result of its own.
+  // Before version 2, each feature has its own result.
   for (const { feature, errorCode, errorMessage } of answer.results) {
     if (errorCode !== errorCodes.NONE)
       throw new KafkaError(errorCode, `change ${feature}`, errorMessage)

@@ -1,4 +1,4 @@
-/** Groups: which there are, who is in them, how far they have read. */
+/** Lists and describes groups, and reads their committed offsets. */
 import {
   ConsumerGroupDescribeRequest,
   ConsumerGroupDescribeResponse,
@@ -20,12 +20,12 @@ import { checkError, KafkaError, mayPass } from '../errors.ts'
 import { comparePartitions, partitionName } from '../partitions.ts'
 import type { TopicPartition } from '../partitions.ts'
 
-/** Names instead of topic ids. */
+/** The last OffsetFetch version that uses topic names instead of ids. */
 const OFFSET_VERSION_MAX = 9
 
 export interface GroupSummary {
   readonly group: string
-  /** Empty where the brokers are too old to say. */
+  /** Empty if the broker is too old to report it. */
   readonly state: string
   readonly type: string
   readonly protocolType: string
@@ -33,7 +33,7 @@ export interface GroupSummary {
   readonly coordinator: number
 }
 
-/** The groups of all brokers, by name. */
+/** Returns the groups of all brokers, sorted by name. */
 export async function listGroups(client: ClusterClient): Promise<GroupSummary[]> {
   const { brokers } = await client.metadata([])
   const lists = await Promise.all(
@@ -77,13 +77,13 @@ export interface GroupMember {
 export interface GroupDescription {
   readonly group: string
   readonly state: string
-  /** Assignor of the members. */
+  /** The partition assignor that the members use. */
   readonly assignor: string
   readonly protocolType: string
   readonly members: readonly GroupMember[]
 }
 
-/** Asks the coordinator, again while it says that it is not ready or no longer the one. */
+/** Runs `ask` on the group's coordinator. Retries while the coordinator is loading or moving. */
 export async function askCoordinator<T>(
   client: ClusterClient,
   group: string,
@@ -100,7 +100,7 @@ export async function askCoordinator<T>(
   }
 }
 
-/** Throws KafkaError GROUP_ID_NOT_FOUND for one that does not exist. */
+/** Throws KafkaError GROUP_ID_NOT_FOUND if the group does not exist. */
 export function describeGroup(client: ClusterClient, group: string): Promise<GroupDescription> {
   return askCoordinator(client, group, async (node) => {
     const classic = await describeClassic(node, group)
@@ -138,7 +138,9 @@ async function describeClassic(
   }
 }
 
-/** Empty as well for groups that are not of consumers: their bytes mean something else. */
+/**
+ * Returns no partitions if the bytes are not a consumer assignment, as in other kinds of groups.
+ */
 function assignedPartitions(assignment: Buffer): TopicPartition[] {
   const read = readConsumerProtocol(ConsumerProtocolAssignment, assignment)
   return (read?.assignedPartitions ?? [])
@@ -146,7 +148,7 @@ function assignedPartitions(assignment: Buffer): TopicPartition[] {
     .sort(comparePartitions)
 }
 
-/** Groups of the protocol of KIP-848. Null: none of this name, or the cluster does not know the protocol. */
+/** Describes a KIP-848 group. Returns null if there is none, or the cluster lacks that protocol. */
 async function describeModern(
   node: NodeConnection,
   group: string,
@@ -184,7 +186,10 @@ export interface Committed extends TopicPartition {
   readonly metadata: string | null
 }
 
-/** What the group has committed: all of it, or that of `partitions`. Partitions without a commit are left out. */
+/**
+ * Returns the group's committed offsets for `partitions`, or for all partitions if null. Partitions
+ * without a commit are left out.
+ */
 export function committedOffsets(
   client: ClusterClient,
   group: string,
@@ -198,7 +203,7 @@ export function committedOffsets(
       { groupId: group, topics, groups: [{ groupId: group, topics }] },
       { versionMax: OFFSET_VERSION_MAX },
     )
-    // One group is answered at the top in old versions, in a list in new ones.
+    // Old versions put the result at the top level; new versions return a list of groups.
     const found = answer.groups[0] ?? answer
     checkError(found.errorCode, `read the offsets of group '${group}'`)
     const committed: Committed[] = []

@@ -1,4 +1,4 @@
-/** Whether a cluster can do its work, from what its brokers and its controllers say. */
+/** Judges a cluster's health from what its brokers and controllers report. */
 import { listBrokers } from './brokers.ts'
 import type { Broker } from './brokers.ts'
 import type { ClusterClient, ClusterMetadata } from '../cluster-client.ts'
@@ -9,16 +9,16 @@ import type { QuorumState } from './quorum.ts'
 
 export interface Health {
   readonly isHealthy: boolean
-  /** Brokers that serve. */
+  /** The number of brokers that serve clients. */
   readonly nodes: number
   readonly nodesWanted: number
   readonly partitions: number
   readonly hasController: boolean
   /** Brokers that are registered but do not serve. */
   readonly fenced: readonly number[]
-  /** Brokers that are not fenced, but do not answer where they say they listen. */
+  /** Brokers that are not fenced, but do not respond at their advertised address. */
   readonly unreachable: readonly number[]
-  /** Voters of the controllers' quorum that no longer ask the leader for what is new. */
+  /** Quorum voters that have stopped fetching from the leader. */
   readonly silentVoters: readonly number[]
   /** Partitions that nobody leads: neither readable nor writable. */
   readonly leaderless: readonly string[]
@@ -28,22 +28,28 @@ export interface Health {
   readonly underReplicated: readonly string[]
 }
 
-/** What {@link healthOf} judges. */
+/** The input of {@link healthOf}. */
 export interface ClusterView {
   readonly metadata: ClusterMetadata
   readonly brokers: readonly Broker[]
-  /** Ids of those that metadata names but that do not answer: dead and not noticed yet, or out of this client's reach. */
+  /**
+   * Brokers in the metadata that do not respond: dead but not yet fenced, or unreachable from here.
+   */
   readonly unreachable: readonly number[]
-  /** Null: nobody leads it, or it cannot be reached; undefined: the cluster has none that can be asked. */
+  /**
+   * Null if the quorum has no leader or is unreachable. Undefined without DescribeQuorum support.
+   */
   readonly quorum: QuorumState | null | undefined
   /** By topic; topics whose partitions are all in sync may be missing. */
   readonly minIsr: ReadonlyMap<string, number>
 }
 
-/** Voters ask at least twice a second; one that was paused by its operating system is not reported at once. */
+/**
+ * Voters fetch at least twice a second. This limit is much longer, to tolerate a paused process.
+ */
 const SILENT_MS = 10_000
 
-/** @param nodesWanted so many brokers must serve */
+/** @param nodesWanted the minimum number of serving brokers */
 export function healthOf(view: ClusterView, nodesWanted = 1): Health {
   const { metadata, brokers, unreachable, quorum, minIsr } = view
   const leaderless: string[] = []
@@ -80,7 +86,7 @@ export function healthOf(view: ClusterView, nodesWanted = 1): Health {
   }
 }
 
-/** As Kafka counts (`UnderMinIsrPartitionCount`): no partition needs more replicas in sync than it has. */
+/** Like Kafka's `UnderMinIsrPartitionCount`, caps the minimum at the number of replicas. */
 export function isUnderMinIsr(inSync: number, replicas: number, minIsr: number): boolean {
   return inSync < Math.min(minIsr, replicas)
 }
@@ -91,11 +97,14 @@ function silentVotersOf(quorum: ClusterView['quorum']): number[] {
   return silent.map(({ id }) => id)
 }
 
-/** Asks for everything that {@link healthOf} needs. Throws KafkaError, UnreachableError, RpcError, NetworkError. */
+/**
+ * Asks for everything that {@link healthOf} needs. Throws KafkaError, UnreachableError, RpcError,
+ * NetworkError.
+ */
 export async function lookAtCluster(client: ClusterClient): Promise<ClusterView> {
   const metadata = await client.metadata(null)
   const brokers = await listBrokers(client, metadata)
-  // All others have enough in sync, whatever the configuration says.
+  // Only topics with an out-of-sync replica can be below `min.insync.replicas`.
   const behind = metadata.topics.filter(({ partitions }) =>
     partitions.some(({ isrNodes, replicaNodes }) => isrNodes.length < replicaNodes.length),
   )
@@ -110,7 +119,10 @@ export async function lookAtCluster(client: ClusterClient): Promise<ClusterView>
   return { metadata, brokers, unreachable, quorum, minIsr }
 }
 
-/** Without a controller nobody fences a broker that has died, so metadata alone would call it healthy. */
+/**
+ * Without a controller nobody fences a broker that has died, so metadata alone would call it
+ * healthy.
+ */
 async function unreachableOf(client: ClusterClient, metadata: ClusterMetadata): Promise<number[]> {
   const ids = await Promise.all(
     metadata.brokers.map(async ({ nodeId }) => {
@@ -128,7 +140,7 @@ async function unreachableOf(client: ClusterClient, metadata: ClusterMetadata): 
 
 const SHOWN_MAX = 5
 
-/** What is wrong, one sentence each, the worst first; empty when nothing is. */
+/** Returns one sentence per problem, worst first. Empty if the cluster is healthy. */
 export function problemsOf(health: Health): string[] {
   const problems: string[] = []
   const { nodes, nodesWanted } = health

@@ -1,11 +1,11 @@
 import { expect, it } from 'vitest'
-import { outOfRangeText, standing, totalLag } from './lag.ts'
+import { outOfRangeText, compareWithLog, totalLag } from './lag.ts'
 import type { PartitionLag } from './lag.ts'
 
 const partition = (committed: number | null, start: number, end: number): PartitionLag => ({
   topic: 't',
   partition: 0,
-  ...standing(committed, { start, end }),
+  ...compareWithLog(committed, { start, end }),
   clientId: null,
   host: null,
 })

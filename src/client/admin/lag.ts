@@ -1,4 +1,4 @@
-/** How far groups are behind, and whether they can go on where they stopped. */
+/** Computes consumer lag, and finds committed offsets that are out of range. */
 import { errorCodes } from '../../protocol/index.ts'
 import type { ClusterClient } from '../cluster-client.ts'
 import { KafkaError } from '../errors.ts'
@@ -10,27 +10,29 @@ import { committedOffsets, listGroups } from './groups.ts'
 import type { Committed, GroupMember, GroupSummary } from './groups.ts'
 
 /**
- * Why a consumer cannot go on at a committed offset, so that `auto.offset.reset` sends it elsewhere. `below-start`: records that the group has not
- * read were deleted. `beyond-end`: the log is shorter than what was read of it, because it was restored from an older copy or has lost its end.
+ * Why a consumer cannot resume at its committed offset and falls back to `auto.offset.reset`.
+ *
+ * - `below-start`: records that the group has not read were deleted.
+ * - `beyond-end`: the log was restored from an older copy or has lost its last records.
  */
 export type OutOfRange = 'below-start' | 'beyond-end'
 
 export interface PartitionLag extends TopicPartition {
   /** Null: nothing is committed. */
   readonly committed: number | null
-  /** Where the log begins; null: the topic is gone, or nobody leads the partition. */
+  /** The log start offset; null if the topic was deleted or the partition has no leader. */
   readonly start: number | null
-  /** The high watermark; null as above. */
+  /** The high watermark; null whenever `start` is null. */
   readonly end: number | null
-  /** End minus committed offset, as Kafka's tools count: negative beyond the end. */
+  /** `end` minus `committed`, as in Kafka's tools. Negative if the offset is beyond the end. */
   readonly lag: number | null
-  /** Null: the next record is there, or will be. */
+  /** Null if the committed offset is in range, or if that is unknown. */
   readonly outOfRange: OutOfRange | null
   readonly clientId: string | null
   readonly host: string | null
 }
 
-/** Every partition that has a commit or a member, in order. */
+/** Returns the lag of each partition that has a committed offset or an assigned member, sorted. */
 export async function groupLag(
   client: ClusterClient,
   members: readonly GroupMember[],
@@ -65,15 +67,15 @@ function lagsOf(
     return {
       topic,
       partition,
-      ...standing(offsets.get(name) ?? null, ends.get(name) ?? null),
+      ...compareWithLog(offsets.get(name) ?? null, ends.get(name) ?? null),
       clientId: owner?.clientId ?? null,
       host: owner?.host ?? null,
     }
   })
 }
 
-/** What a committed offset means in a log with these ends; null: nothing is committed, the ends are not known. */
-export function standing(
+/** Compares a committed offset with the ends of the log. The lag is null if either is missing. */
+export function compareWithLog(
   committed: number | null,
   ends: LogEnds | null,
 ): Pick<PartitionLag, 'committed' | 'start' | 'end' | 'lag' | 'outOfRange'> {
@@ -87,13 +89,15 @@ export function standing(
   return { committed, start, end, lag: ends.end - committed, outOfRange }
 }
 
-/** Of all partitions together; null when none is known. What lies beyond one log's end makes up for nothing in another. */
+/** Sums the lag of the partitions, counting negative lag as 0. Null if no lag is known. */
 export function totalLag(partitions: readonly PartitionLag[]): number | null {
   const known = partitions.flatMap(({ lag }) => (lag === null ? [] : [Math.max(lag, 0)]))
   return known.length === 0 ? null : known.reduce((sum, lag) => sum + lag, 0)
 }
 
-/** `6 beyond the end`, `4 deleted unread`; null where there is nothing to tell. */
+/**
+ * Returns text such as `6 beyond the end` or `4 deleted unread`; null if the offset is in range.
+ */
 export function outOfRangeText({ committed, start, end, outOfRange }: PartitionLag): string | null {
   if (outOfRange === null) return null
   return outOfRange === 'beyond-end'
@@ -105,7 +109,7 @@ export interface GroupLag extends GroupSummary {
   readonly partitions: readonly PartitionLag[]
 }
 
-/** All groups by name, with what they have committed; who owns the partitions is left out. */
+/** Returns the lag of all groups, sorted by name. Does not look up the partitions' owners. */
 export async function lagOfAll(client: ClusterClient): Promise<GroupLag[]> {
   const groups = await listGroups(client)
   const committed = await Promise.all(groups.map((group) => offsetsOf(client, group)))
@@ -116,12 +120,15 @@ export async function lagOfAll(client: ClusterClient): Promise<GroupLag[]> {
   }))
 }
 
-/** Share groups keep offsets of another kind; Kafka Connect's workers keep none. An empty protocol: offsets were committed without members. */
+/**
+ * Share groups store another kind of offset, and Kafka Connect workers store none. An empty
+ * protocol type means that offsets were committed without members.
+ */
 function keepsOffsets({ protocolType, type }: GroupSummary): boolean {
   return type.toLowerCase() !== 'share' && ['consumer', 'streams', ''].includes(protocolType)
 }
 
-/** None of a group that was deleted meanwhile. */
+/** Returns no offsets if the group was deleted after it was listed. */
 async function offsetsOf(client: ClusterClient, group: GroupSummary): Promise<Committed[]> {
   if (!keepsOffsets(group)) return []
   try {
@@ -133,7 +140,10 @@ async function offsetsOf(client: ClusterClient, group: GroupSummary): Promise<Co
   }
 }
 
-/** The ends of those that can be asked: a group may still have offsets of a topic that was deleted. */
+/**
+ * Returns the log ends, skipping topics that lack a leader or no longer exist. A group may still
+ * have offsets for a deleted topic.
+ */
 async function knownEnds(
   client: ClusterClient,
   partitions: readonly TopicPartition[],

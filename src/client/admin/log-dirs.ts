@@ -1,4 +1,4 @@
-/** What lies in the log directories of a broker (KIP-113, KIP-827). */
+/** Describes the log directories of a broker (KIP-113, KIP-827). */
 import { DescribeLogDirsRequest, DescribeLogDirsResponse, errorName } from '../../protocol/index.ts'
 import type { ClusterClient } from '../cluster-client.ts'
 import { checkError } from '../errors.ts'
@@ -7,7 +7,7 @@ import type { TopicPartition } from '../partitions.ts'
 
 export interface LogDirReplica extends TopicPartition {
   readonly sizeBytes: number
-  /** Records behind the high watermark. */
+  /** How many records the replica is behind the high watermark. */
   readonly offsetLag: number
   /** The copy that a move between log directories is building. */
   readonly isFuture: boolean
@@ -15,9 +15,9 @@ export interface LogDirReplica extends TopicPartition {
 
 export interface LogDir {
   readonly path: string
-  /** Kafka's name of what is wrong with it; null: nothing. */
+  /** Kafka's error name, or null if the directory works. */
   readonly error: string | null
-  /** Of the volume; null: the broker does not say. */
+  /** Size of the volume; null if the broker does not report it. */
   readonly totalBytes: number | null
   readonly usableBytes: number | null
   readonly replicas: readonly LogDirReplica[]

@@ -1,4 +1,7 @@
-/** The quorum of the controllers: who leads, how far each voter and observer is, and changing the voters (KIP-595, KIP-836, KIP-853). */
+/**
+ * Describes the controller quorum: its leader and the progress of each voter and observer (KIP-595,
+ * KIP-836, KIP-853).
+ */
 import { ZERO_UUID } from '../../base/index.ts'
 import {
   DescribeClusterRequest,
@@ -19,22 +22,25 @@ const METADATA_TOPIC = '__cluster_metadata'
 
 /** Where a controller listens. */
 export interface QuorumEndpoint extends Address {
-  /** Of the listener. */
+  /** The listener name. */
   readonly name: string
 }
 
 export interface QuorumReplica {
   readonly id: number
-  /** Null: the quorum is too old to know (before KIP-853). */
+  /** Null if the quorum predates KIP-853. */
   readonly directoryId: string | null
   readonly logEnd: number
-  /** Records behind the leader's log end. */
+  /** How many records the replica is behind the leader's log end. */
   readonly lag: number
-  /** How long ago it last had everything, by the leader's clock; null: not since this leader leads, or nobody knows. */
+  /**
+   * Time since the replica was last caught up, by the leader's clock. Null if unknown, or if it has
+   * not caught up with this leader.
+   */
   readonly lagMs: number | null
-  /** How long ago it last asked, by the leader's clock; null as above. */
+  /** Time since the replica's last fetch, by the leader's clock. Null if unknown. */
   readonly silentMs: number | null
-  /** As Kafka tells them: milliseconds since 1970, -1 for unknown. */
+  /** Both timestamps are as Kafka reports them: milliseconds since 1970, or -1 if unknown. */
   readonly lastFetchTimestamp: number
   readonly lastCaughtUpTimestamp: number
   readonly endpoints: readonly QuorumEndpoint[]
@@ -44,7 +50,7 @@ export interface QuorumState {
   readonly leaderId: number
   readonly leaderEpoch: number
   readonly highWatermark: number
-  /** Whether the leader tells when replicas fetched (from version 1 on). */
+  /** Whether the leader reports fetch times (from version 1 on). */
   readonly hasTimes: boolean
   readonly voters: readonly QuorumReplica[]
   readonly observers: readonly QuorumReplica[]
@@ -76,7 +82,8 @@ export function stateOf(partition: PartitionAnswer, { nodes }: Pick<Answer, 'nod
   const all = [...currentVoters, ...observers]
   const leader = all.find(({ replicaId }) => replicaId === leaderId)
   const leaderEnd = leader?.logEndOffset ?? highWatermark
-  // The leader stamps itself with its own time: all others are compared with that, not with the clock of this machine.
+  // The leader's own entry holds its current time. Use that, because this machine's clock may
+  // differ.
   const nowMs = leader?.lastFetchTimestamp ?? -1
   const ago = (timestamp: number): number | null =>
     timestamp < 0 || nowMs < 0 ? null : Math.max(nowMs - timestamp, 0)
@@ -101,7 +108,7 @@ export function stateOf(partition: PartitionAnswer, { nodes }: Pick<Answer, 'nod
   }
 }
 
-/** As errors of KRaft: whoever was asked does not lead, so nothing has happened. */
+/** These errors mean that the request did not reach the leader, so it is safe to retry. */
 const NOT_THE_LEADER: readonly number[] = [
   errorCodes.NOT_LEADER_OR_FOLLOWER,
   errorCodes.NOT_CONTROLLER,
@@ -109,8 +116,8 @@ const NOT_THE_LEADER: readonly number[] = [
 ]
 
 /**
- * Asks a broker, which passes it on, or the controller that leads when the client was given controllers to start from. While
- * nobody leads it asks again.
+ * Sends a request to the quorum's leader: through a broker, or directly if the bootstrap servers
+ * are controllers. Retries while there is no leader.
  */
 export async function askQuorum<T>(
   client: ClusterClient,
@@ -138,11 +145,15 @@ async function leaderOrBroker(client: ClusterClient): Promise<NodeConnection> {
   })
   checkError(answer.errorCode, 'find the active controller', answer.errorMessage)
   const leader = answer.brokers.find(({ brokerId }) => brokerId === answer.controllerId)
-  // Before controllers have registered, the one at hand may lead all the same; else it says that it does not.
+  // The leader is not listed until it has registered. Try this node, which refuses if it is not the
+  // leader.
   return leader === undefined ? node : client.at(leader)
 }
 
-/** For a look at the whole: null when the quorum cannot be reached now, undefined when the cluster has none to ask. */
+/**
+ * Like {@link describeQuorum}, but returns null if the quorum is unreachable, and undefined if the
+ * cluster does not support DescribeQuorum.
+ */
 export async function tryQuorum(client: ClusterClient): Promise<QuorumState | null | undefined> {
   const node = await client.any()
   if (node.versionOf(DescribeQuorumRequest) === null) return undefined

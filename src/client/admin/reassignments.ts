@@ -10,15 +10,15 @@ import { checkError } from '../errors.ts'
 import { byTopic, comparePartitions } from '../partitions.ts'
 import type { PartitionAnswer, TopicPartition } from '../partitions.ts'
 
-/** A move under way. */
+/** A reassignment in progress. */
 export interface Reassignment extends TopicPartition {
-  /** All that there are now, those that come and those that go included. */
+  /** All current replicas, including those being added and removed. */
   readonly replicas: readonly number[]
   readonly adding: readonly number[]
   readonly removing: readonly number[]
 }
 
-/** All that are under way, in order. Throws KafkaError. */
+/** Returns the reassignments in progress, sorted by partition. Throws KafkaError. */
 export async function listReassignments(client: ClusterClient): Promise<Reassignment[]> {
   const answer = await client.send(
     ListPartitionReassignmentsRequest,
@@ -40,7 +40,7 @@ export async function listReassignments(client: ClusterClient): Promise<Reassign
 }
 
 interface Change extends TopicPartition {
-  /** Null: give up the move that is under way. */
+  /** The target replicas, or null to cancel the reassignment in progress. */
   readonly replicas: readonly number[] | null
 }
 
@@ -48,7 +48,10 @@ export interface ReassignmentAnswer extends PartitionAnswer {
   readonly errorMessage: string | null
 }
 
-/** Begins moves, or gives them up; what became of each, in order. Throws KafkaError when none could be considered. */
+/**
+ * Starts or cancels reassignments, and returns the results sorted by partition. Throws KafkaError
+ * if the whole request fails.
+ */
 export async function alterReassignments(
   client: ClusterClient,
   changes: readonly Change[],

@@ -1,6 +1,6 @@
 /**
- * Holding back the copies of a reassignment, with the configuration that Kafka's own tool sets (KIP-73): on topics, which replicas are held
- * back when they send and when they receive; on brokers, to how many bytes per second.
+ * Throttles reassignments with the same keys that Kafka's own tool sets (KIP-73). Topic keys list
+ * the throttled sending and receiving replicas. Broker keys set the rate in bytes per second.
  */
 import {
   alterConfigs,
@@ -44,14 +44,14 @@ export async function setThrottle(
   const { brokers } = await client.metadata([])
   const involved = new Set(copies.flatMap(({ sources, targets }) => [...sources, ...targets]))
   const value = String(bytesPerSecond)
-  // One that is down neither sends nor receives.
+  // Skip brokers that are down: they neither send nor receive.
   for (const { nodeId } of brokers.filter((broker) => involved.has(broker.nodeId))) {
     const changes = BROKER_KEYS.map((name) => ({ name, value }))
     await alterConfigs(client, brokerTarget(nodeId), changes, false)
   }
 }
 
-/** What is to be set on each topic. */
+/** Builds each topic's lists of throttled replicas. */
 export function throttledReplicas(copies: readonly Copy[]): TargetChanges[] {
   const pairs = ({ partition }: Copy, ids: readonly number[]): string[] =>
     ids.map((id) => `${partition}:${id}`)
@@ -69,7 +69,7 @@ export function throttledReplicas(copies: readonly Copy[]): TargetChanges[] {
   })
 }
 
-/** Who is held back. */
+/** The topics and brokers that have a throttle. */
 export interface Throttles {
   readonly topics: readonly string[]
   readonly brokers: readonly number[]
@@ -79,7 +79,7 @@ export function hasThrottles({ topics, brokers }: Throttles): boolean {
   return topics.length > 0 || brokers.length > 0
 }
 
-/** What is set, whoever has set it. */
+/** Finds all replication throttles, including those that other tools have set. */
 export async function findThrottles(client: ClusterClient): Promise<Throttles> {
   const { topics, brokers } = await client.metadata(null)
   const names = topics.map(({ name }) => name ?? '')
@@ -99,7 +99,7 @@ export async function findThrottles(client: ClusterClient): Promise<Throttles> {
   return { topics: throttled, brokers: rates.flat() }
 }
 
-/** Takes away all that {@link findThrottles} finds, and tells what that was. Throws KafkaError. */
+/** Removes all throttles that {@link findThrottles} finds, and returns them. Throws KafkaError. */
 export async function clearThrottles(client: ClusterClient): Promise<Throttles> {
   const throttles = await findThrottles(client)
   const unset = (keys: readonly string[]): TargetChanges['changes'] =>

@@ -1,4 +1,4 @@
-/** Topics with all that is known of their partitions, the eligible leader replicas included (KIP-966). */
+/** Describes topics and their partitions, including eligible leader replicas (KIP-966). */
 import {
   DescribeTopicPartitionsRequest,
   DescribeTopicPartitionsResponse,
@@ -9,15 +9,18 @@ import { ArgumentError, checkError } from '../errors.ts'
 import type { TopicPartition, TopicSelection } from '../partitions.ts'
 
 export interface PartitionState extends TopicPartition {
-  /** -1: nobody leads. */
+  /** -1 if the partition has no leader. */
   readonly leader: number
   readonly leaderEpoch: number
   readonly replicas: readonly number[]
   readonly isr: readonly number[]
-  /** Not in sync, yet known to have everything that was committed; null: the cluster does not know of such. */
+  /**
+   * Eligible leader replicas: out of sync, but known to have all committed records. Null if the
+   * cluster does not report them.
+   */
   readonly elr: readonly number[] | null
   readonly lastKnownElr: readonly number[] | null
-  /** Replicas whose broker or disk is away. */
+  /** Replicas whose broker or disk is offline. */
   readonly offline: readonly number[]
 }
 
@@ -29,7 +32,7 @@ export interface TopicState {
 }
 
 /**
- * In order of names and numbers.
+ * Returns topics sorted by name, and their partitions sorted by number.
  *
  * @param names null: all topics
  * @throws KafkaError for a topic that does not exist
@@ -62,7 +65,8 @@ async function inPages(
     const { topics, nextCursor }: Page = await client.send(
       DescribeTopicPartitionsRequest,
       DescribeTopicPartitionsResponse,
-      // Those before the cursor have been answered; it must lie in one that is asked for.
+      // Skip topics before the cursor, which are done. The cursor's own topic must stay in the
+      // list.
       {
         topics: (names ?? []).filter((name) => isFrom(name, cursor)).map((name) => ({ name })),
         cursor,
@@ -120,7 +124,7 @@ function partitionOf(
   }
 }
 
-/** The partitions that are meant. Throws KafkaError, ArgumentError. */
+/** Describes the selected partitions. Throws KafkaError, ArgumentError. */
 export async function selectedPartitions(
   client: ClusterClient,
   selections: readonly TopicSelection[],

@@ -1,4 +1,4 @@
-/** Changing who votes in the quorum (KIP-853). */
+/** Adds and removes quorum voters (KIP-853). */
 import {
   AddRaftVoterRequest,
   AddRaftVoterResponse,
@@ -11,16 +11,17 @@ import { ArgumentError, KafkaError } from '../errors.ts'
 import { askQuorum } from './quorum.ts'
 import type { QuorumEndpoint, QuorumReplica } from './quorum.ts'
 
-/** A controller, and the disk that it votes with. */
+/** A controller and the id of its metadata directory. */
 export interface Voter {
   readonly id: number
   readonly directoryId: string
 }
 
 /**
- * The one among `replicas` that is meant.
+ * Finds the replica with this node id.
  *
- * @param directoryId needed only where several have the id: a node that came back with a new disk, for a while
+ * @param directoryId needed if several replicas have the id, which happens for a while after a node
+ *   returns with a new disk
  * @throws ArgumentError
  */
 export function findVoter(
@@ -47,7 +48,7 @@ function whyNot(replicas: readonly QuorumReplica[], id: number, found: readonly 
   return `the quorum knows only ${known.join(', ') || 'nobody'}`
 }
 
-/** Resolves when the voters have agreed on it. Throws KafkaError. */
+/** Resolves when the quorum has committed the change. Throws KafkaError. */
 export async function addVoter(
   client: ClusterClient,
   { id, directoryId }: Voter,
@@ -65,7 +66,7 @@ export async function addVoter(
   })
 }
 
-/** Resolves when the voters have agreed on it. Throws KafkaError. */
+/** Resolves when the quorum has committed the change. Throws KafkaError. */
 export async function removeVoter(
   client: ClusterClient,
   { id, directoryId }: Voter,

@@ -1,6 +1,7 @@
 /**
- * Which batches of a fetch belong to transactions that were aborted: the answer names producer and first offset of each, the log holds
- * a marker where it ends (org.apache.kafka.clients.consumer.internals.CompletedFetch).
+ * Filters out the batches of aborted transactions. The Fetch response gives the producer and first
+ * offset of each, and an abort marker in the log ends it
+ * (org.apache.kafka.clients.consumer.internals.CompletedFetch).
  */
 import {
   ABORT,
@@ -18,16 +19,16 @@ export interface AbortedTransaction {
 }
 
 export class AbortedFilter {
-  /** By first offset, ascending. */
+  /** Aborted transactions not reached yet, sorted by first offset. */
   readonly #coming: AbortedTransaction[]
   readonly #aborted = new Set<number>()
 
-  /** @param transactions null: nothing was aborted, or nobody asked */
+  /** @param transactions null if none was aborted, or the fetch was read_uncommitted */
   constructor(transactions: readonly AbortedTransaction[] | null) {
     this.#coming = [...(transactions ?? [])].sort((a, b) => a.firstOffset - b.firstOffset)
   }
 
-  /** Whether the records of this batch are for applications. To be asked for every batch, in order. */
+  /** Whether the application may see this batch. Must be called for every batch, in order. */
   passes(buffer: Buffer, header: BatchHeader): boolean {
     const last = lastOffsetOf(header)
     while (this.#coming[0] !== undefined && this.#coming[0].firstOffset <= last) {
@@ -42,7 +43,7 @@ export class AbortedFilter {
   }
 }
 
-/** An emptied control batch (after compaction) ends nothing. */
+/** Compaction can leave a control batch empty. Such a batch ends no transaction. */
 function isAbort(buffer: Buffer, header: BatchHeader): boolean {
   const record = readRecords(buffer, header)[0]
   return record !== undefined && readControlRecord(record).type === ABORT

@@ -1,4 +1,4 @@
-/** From "topics, partitions and a range" to the offsets of each partition. */
+/** Turns a requested range into start and end offsets for each partition. */
 import type { ClusterClient } from '../cluster-client.ts'
 import type { Isolation } from '../offsets/list-offsets.ts'
 import type { LogEnds, OffsetRange } from '../offsets/offset-spec.ts'

@@ -1,6 +1,6 @@
 /**
- * Reads partitions continuously: one loop for each leader, so that a slow or idle one never holds up another. Survives moves of
- * leaders and restarts of brokers.
+ * Reads partitions continuously: one loop for each leader, so that a slow or idle one never holds
+ * up another. Survives moves of leaders and restarts of brokers.
  */
 import { errorCodes, isRetriable } from '../../protocol/index.ts'
 import { Backoff } from '../backoff.ts'
@@ -13,7 +13,7 @@ import type { Isolation } from '../offsets/list-offsets.ts'
 import { findLeaders, partitionName } from '../partitions.ts'
 import type { TopicPartition } from '../partitions.ts'
 
-/** How long nothing may work at all before the loop gives up. */
+/** The loop gives up after failing for this long without progress. */
 const FAILING_MS_MAX = 60_000
 /** Pause before partitions without a leader are looked up again while others are read. */
 const LEADER_RETRY_MS = 1_000
@@ -21,7 +21,7 @@ const LEADER_RETRY_MS = 1_000
 export interface PartitionPlan extends TopicPartition {
   /** Offset of the first record wanted. */
   readonly from: number
-  /** Exclusive. Null: for ever. */
+  /** Exclusive end offset, or null to read without end. */
   readonly to: number | null
 }
 
@@ -30,18 +30,18 @@ export interface FetchLoopOptions {
   /** Ends the loop. */
   readonly signal: AbortSignal
   /**
-   * Takes records, of one partition in order; the next fetch waits for it. Resolves with null, or to end the loop with the offset of the
-   * first record that it did not take.
+   * Receives each partition's batches in order; the next fetch waits for it. Resolves with null to
+   * continue. To stop the loop, resolves with the offset of the first record that it did not take.
    */
   readonly take: (batch: FetchedBatch) => Promise<number | null>
-  /** Something worth a line on stderr. */
+  /** Receives warnings for the user. */
   readonly warn: (message: string) => void
 }
 
 interface State extends TopicPartition {
   position: number
   readonly to: number | null
-  /** Null: to be found. */
+  /** Null if the leader must be looked up. */
   leaderId: number | null
 }
 
@@ -50,7 +50,7 @@ export class FetchLoop {
   readonly #options: FetchLoopOptions
   readonly #states: readonly State[]
   readonly #backoff: Backoff
-  #hasEnough = false
+  #isStopped = false
 
   constructor(client: ClusterClient, plans: readonly PartitionPlan[], options: FetchLoopOptions) {
     this.#client = client
@@ -59,49 +59,49 @@ export class FetchLoop {
     this.#backoff = new Backoff(client, FAILING_MS_MAX)
   }
 
-  /** Offsets of the next record of each partition, all before it having been taken. */
+  /** The next offset to read in each partition. */
   get positions(): ReadonlyArray<TopicPartition & { readonly position: number }> {
     return this.#states
   }
 
-  /** Resolves when every partition has reached its end, `take` has had enough, or the signal came. */
+  /** Resolves when all partitions reach their end, `take` stops the loop, or the signal aborts. */
   async run(): Promise<void> {
     const loops = new Map<number, Promise<void>>()
     try {
       while (!this.#isOver()) {
         await this.#findLeaders()
-        for (const { leaderId } of this.#open()) {
+        for (const { leaderId } of this.#unfinished()) {
           if (leaderId === null || loops.has(leaderId)) continue
-          const loop = this.#follow(leaderId).finally(() => loops.delete(leaderId))
+          const loop = this.#fetchFrom(leaderId).finally(() => loops.delete(leaderId))
           loops.set(leaderId, loop)
         }
-        await this.#change(loops)
+        await this.#waitForChange(loops)
       }
     } finally {
-      this.#hasEnough = true
+      this.#isStopped = true
       await Promise.allSettled(loops.values())
     }
   }
 
   /** Waits until some loop has ended, or it is time to look for missing leaders again. */
-  async #change(loops: ReadonlyMap<number, Promise<void>>): Promise<void> {
+  async #waitForChange(loops: ReadonlyMap<number, Promise<void>>): Promise<void> {
     const waits = [...loops.values()]
-    const isMissing = this.#open().some(({ leaderId }) => leaderId === null)
+    const isMissing = this.#unfinished().some(({ leaderId }) => leaderId === null)
     if (isMissing) waits.push(this.#client.pause(LEADER_RETRY_MS))
     await Promise.race(waits)
   }
 
   #isOver(): boolean {
-    return this.#hasEnough || this.#options.signal.aborted || this.#open().length === 0
+    return this.#isStopped || this.#options.signal.aborted || this.#unfinished().length === 0
   }
 
-  #open(): readonly State[] {
+  #unfinished(): readonly State[] {
     return this.#states.filter(({ position, to }) => to === null || position < to)
   }
 
   async #findLeaders(): Promise<void> {
     while (!this.#isOver()) {
-      const lost = this.#open().filter(({ leaderId }) => leaderId === null)
+      const lost = this.#unfinished().filter(({ leaderId }) => leaderId === null)
       if (lost.length === 0) return
       try {
         const topics = lost.map(({ topic }) => topic)
@@ -117,18 +117,18 @@ export class FetchLoop {
     }
   }
 
-  /** Fetches from one leader until it leads none of the open partitions. */
-  async #follow(nodeId: number): Promise<void> {
+  /** Fetches from one broker until it leads none of the unfinished partitions. */
+  async #fetchFrom(nodeId: number): Promise<void> {
     while (!this.#isOver()) {
-      const mine = this.#open().filter(({ leaderId }) => leaderId === nodeId)
+      const mine = this.#unfinished().filter(({ leaderId }) => leaderId === nodeId)
       if (mine.length === 0) return
       try {
         const node = await this.#client.node(nodeId)
         const { errorCode, partitions } = await fetchOnce(node, mine, this.#options.isolation)
         checkError(errorCode, `fetch from node ${nodeId}`)
-        const isWhole = await this.#takeAll(partitions, mine, nodeId)
-        // Back to the one who finds leaders: some have moved.
-        if (!isWhole) return
+        const leadsAll = await this.#takeAll(partitions, mine, nodeId)
+        // A leader has changed. Return to `run`, which looks it up.
+        if (!leadsAll) return
         this.#backoff.reset()
       } catch (error) {
         await this.#retry(error)
@@ -142,14 +142,14 @@ export class FetchLoop {
     if (!mayPass(error) || !(await this.#backoff.pause())) throw error
   }
 
-  /** False: some partition must find its leader anew. */
+  /** Returns false if a partition's leader must be looked up again. */
   async #takeAll(
     partitions: readonly FetchedPartition[],
     mine: readonly State[],
     nodeId: number,
   ): Promise<boolean> {
     const byName = new Map(mine.map((state) => [partitionName(state), state]))
-    let isWhole = true
+    let leadsAll = true
     for (const fetched of partitions) {
       const { topic, partitionIndex: partition, errorCode } = fetched
       const state = byName.get(partitionName({ topic, partition }))
@@ -158,7 +158,7 @@ export class FetchLoop {
         await this.#moveToStart(state)
       } else if (isRetriable(errorCode)) {
         state.leaderId = null
-        isWhole = false
+        leadsAll = false
         if (!(await this.#backoff.pause())) checkError(errorCode, `fetch ${partitionName(state)}`)
       } else {
         checkError(errorCode, `fetch ${partitionName(state)}`)
@@ -166,7 +166,7 @@ export class FetchLoop {
       }
       if (this.#isOver()) break
     }
-    return isWhole
+    return leadsAll
   }
 
   async #takePartition(fetched: FetchedPartition, state: State, nodeId: number): Promise<void> {
@@ -177,13 +177,13 @@ export class FetchLoop {
         ? { ...batch, records: batch.records.filter(({ offset }) => offset < to), offsetEnd: to }
         : batch
       const stoppedAt = wanted.records.length === 0 ? null : await this.#options.take(wanted)
-      if (stoppedAt !== null) this.#hasEnough = true
+      if (stoppedAt !== null) this.#isStopped = true
       state.position = stoppedAt ?? wanted.offsetEnd
       if (this.#isOver() || isCut) return
     }
   }
 
-  /** Retention or DeleteRecords has overtaken the reader. */
+  /** Skips to the log start after retention or DeleteRecords has removed unread records. */
   async #moveToStart(state: State): Promise<void> {
     const starts = await listOffsets(this.#client, [state], START)
     const start = starts.get(partitionName(state)) ?? 0

@@ -1,4 +1,4 @@
-/** One Fetch request and what its answer means, partition by partition. */
+/** Sends one Fetch request and decodes the batches in its response. */
 import { FetchRequest, FetchResponse } from '../../protocol/index.ts'
 import {
   isLogAppendTime,
@@ -16,16 +16,16 @@ import type { TopicPartition } from '../partitions.ts'
 import type { ConsumedRecord, RecordSource } from '../record.ts'
 import { AbortedFilter } from './aborted-filter.ts'
 
-/** How long the broker may wait for records: also how long a stop may take. */
+/** How long the broker may wait for records. Stopping the consumer can take this long too. */
 const WAIT_MS = 500
 const FETCH_BYTES_MAX = 16 * 1024 * 1024
-/** A single batch that is larger comes all the same (KIP-74). */
+/** The broker still returns a first batch that exceeds this limit (KIP-74). */
 const PARTITION_BYTES_MAX = 4 * 1024 * 1024
-/** Names instead of topic ids; all releases that know ids know this, too. */
+/** The last version that uses topic names instead of ids. Newer brokers still support it. */
 const VERSION_MAX = 12
 
 export interface FetchPosition extends TopicPartition {
-  /** Of the next record wanted. */
+  /** The offset of the next record to read. */
   readonly position: number
 }
 
@@ -34,12 +34,12 @@ export type FetchedPartition = Decoded<
 >['responses'][number]['partitions'][number] & { readonly topic: string }
 
 export interface Fetched {
-  /** Of the whole answer. */
+  /** The top-level error code. */
   readonly errorCode: number
   readonly partitions: readonly FetchedPartition[]
 }
 
-/** Fetches without a session. The broker answers when there is something, or after a while. */
+/** Fetches without a session. The broker responds when it has records, or after `WAIT_MS`. */
 export async function fetchOnce(
   node: NodeConnection,
   positions: readonly FetchPosition[],
@@ -74,18 +74,18 @@ export async function fetchOnce(
 export interface FetchedBatch {
   readonly source: RecordSource
   readonly records: readonly ConsumedRecord[]
-  /** Where to go on after it. */
+  /** The offset to fetch after this batch. */
   readonly offsetEnd: number
 }
 
-/** The batch came damaged. */
+/** A fetched batch failed verification. */
 export class DamagedBatchError extends Error {
   override readonly name = 'DamagedBatchError'
   readonly code = 'DAMAGED_BATCH'
 }
 
 /**
- * The batches of one partition of a fetch, in order; those of aborted transactions and control batches with no records.
+ * Yields one partition's batches in order. Aborted and control batches have empty `records`.
  *
  * @throws DamagedBatchError or RecordsError
  */

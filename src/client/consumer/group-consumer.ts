@@ -1,4 +1,4 @@
-/** Reads as a member of a group: one fetch loop for each generation, offsets committed as records are taken. */
+/** Consumes as a group member: runs one fetch loop per generation and commits its progress. */
 import { committedOffsets } from '../admin/groups.ts'
 import type { ClusterClient } from '../cluster-client.ts'
 import type { OffsetSpec } from '../offsets/offset-spec.ts'
@@ -10,7 +10,7 @@ import type { FetchLoopOptions, PartitionPlan } from './fetch-loop.ts'
 import { GroupMember } from './group-member.ts'
 import { repeat } from './repeat.ts'
 
-/** As Apache Kafka's `auto.commit.interval.ms`. */
+/** The default of Apache Kafka's `auto.commit.interval.ms`. */
 const COMMIT_INTERVAL_MS = 5_000
 
 export interface GroupConsumerOptions extends FetchLoopOptions {
@@ -18,7 +18,7 @@ export interface GroupConsumerOptions extends FetchLoopOptions {
   readonly topics: readonly string[]
   /** Where to begin in a partition that has no committed offset. */
   readonly from: OffsetSpec
-  /** Stop when all partitions of this member are read to the end that they had when it got them. */
+  /** Stop at the end offsets that the partitions had when they were assigned. */
   readonly stopsAtEnd: boolean
 }
 
@@ -34,7 +34,7 @@ export async function consumeAsGroup(
   }
 }
 
-/** True: there is a next generation to join. */
+/** Returns true if the group is rebalancing and the member must rejoin. */
 async function consumeGeneration(
   client: ClusterClient,
   member: GroupMember,
@@ -49,12 +49,12 @@ async function consumeGeneration(
   const committer = new PositionCommitter(member, plans)
   const timer = repeat(client.io.clock, COMMIT_INTERVAL_MS, () => {
     committer.commit(loop).catch(() => {
-      // The commit at the end of the generation tells what is wrong.
+      // If the error persists, the final commit of this generation reports it.
     })
   })
   try {
     await loop.run()
-    // Without a partition, or with all of them read, there may be others to come.
+    // A member without partitions waits, because the next rebalance may assign it some.
     if (!options.stopsAtEnd && plans.length === 0) await aborted(signal)
   } finally {
     timer.cancel()
@@ -63,7 +63,7 @@ async function consumeGeneration(
   return over.signal.aborted && !options.signal.aborted
 }
 
-/** Joining may take as long as the slowest member; Ctrl-C does not wait for it. */
+/** A join waits for the slowest member, so return null as soon as `signal` aborts. */
 async function joinUnlessStopped(
   member: GroupMember,
   signal: AbortSignal,
@@ -91,7 +91,7 @@ async function planAssigned(
   })
 }
 
-/** Commits what has changed, one commit at a time. */
+/** Commits the positions that have changed, one request at a time. */
 class PositionCommitter {
   readonly #member: GroupMember
   readonly #committed: Map<string, number>
@@ -120,7 +120,7 @@ class PositionCommitter {
   }
 }
 
-/** Resolves when the signal comes. */
+/** Resolves when the signal is aborted. */
 function aborted(signal: AbortSignal): Promise<void> {
   if (signal.aborted) return Promise.resolve()
   return new Promise((resolve) => {

@@ -1,5 +1,6 @@
 /**
- * A member of a consumer group of the classic protocol: joins, assigns if it is made the leader, sends heartbeats, commits, leaves.
+ * A member of a consumer group of the classic protocol: joins, assigns if it is made the leader,
+ * sends heartbeats, commits, leaves.
  */
 import type { Timer } from '../../io/index.ts'
 import {
@@ -32,14 +33,17 @@ import { repeat } from './repeat.ts'
 const SESSION_MS = 45_000
 const REBALANCE_MS = 60_000
 const HEARTBEAT_MS = 3_000
-/** How long nothing may work before the member gives up. */
+/** The member gives up after failing to join for this long. */
 const FAILING_MS_MAX = 60_000
 const PROTOCOL_TYPE = 'consumer'
 const ASSIGNOR = 'range'
-/** Both messages with what a member owned (KIP-429), which range does not need but others may read. */
+/**
+ * The version of subscriptions and assignments. Version 1 adds owned partitions (KIP-429), which
+ * the range assignor does not need but other members may read.
+ */
 const PROTOCOL_VERSION = 1
 
-/** The group is in another generation: join again. The member id is kept or lost. */
+/** Errors after which the member must rejoin. UNKNOWN_MEMBER_ID also invalidates its member id. */
 const REJOIN = new Set<number>([
   errorCodes.REBALANCE_IN_PROGRESS,
   errorCodes.ILLEGAL_GENERATION,
@@ -64,10 +68,10 @@ export class GroupMember {
   }
 
   /**
-   * Becomes a member of the current generation; waits for the others.
+   * Joins the group and waits for the rebalance to finish.
    *
-   * @param onRebalance called once when this generation is over: commit, then join again
-   * @returns the partitions that are this member's now
+   * @param onRebalance called once when this generation ends; the caller then commits and rejoins
+   * @returns the partitions assigned to this member
    */
   async join(onRebalance: () => void): Promise<TopicPartition[]> {
     this.#stopHeartbeats()
@@ -85,7 +89,7 @@ export class GroupMember {
     }
   }
 
-  /** False: the generation is over and the offsets were not taken. Throws KafkaError for anything else. */
+  /** Returns false if the commit failed because the generation ended. Throws on other errors. */
   async commit(commits: readonly Commit[]): Promise<boolean> {
     if (commits.length === 0) return true
     const committer = {
@@ -102,20 +106,23 @@ export class GroupMember {
         }
         return true
       } catch (error) {
-        // While a rebalance is under way the coordinator still takes commits of the old generation, but not after.
+        // The coordinator accepts commits of the old generation only until the next one begins.
         if (this.#mustRejoin(error)) return false
         if (!mayPass(error) || !(await backoff.pause())) throw error
       }
     }
   }
 
-  /** Lets the others have the partitions at once. Failure to do so is no harm: the session ends by itself. */
+  /**
+   * Leaves the group, so that its partitions are reassigned at once. A failure is harmless, because
+   * the session expires anyway.
+   */
   async leave(): Promise<void> {
     this.#stopHeartbeats()
     if (this.#memberId === '') return
     const memberId = this.#memberId
     try {
-      // Not behind a join that still waits for its answer.
+      // Use a separate connection, so that this request does not wait behind a pending join.
       const node = await this.#client.coordinator(this.groupId, 'leave')
       await node.send(LeaveGroupRequest, LeaveGroupResponse, {
         groupId: this.groupId,
@@ -143,7 +150,7 @@ export class GroupMember {
         protocolType: PROTOCOL_TYPE,
         protocols: [{ name: ASSIGNOR, metadata }],
       },
-      // The answer comes when all members are there or their time is over.
+      // The coordinator responds when all members have joined or the rebalance times out.
       { timeoutMs: REBALANCE_MS + this.#client.timeoutMs },
     )
     if (joined.memberId !== '') this.#memberId = joined.memberId
@@ -204,12 +211,12 @@ export class GroupMember {
     const timer = repeat(this.#client.io.clock, HEARTBEAT_MS, () => {
       this.#heartbeat().then(
         (isOver) => {
-          // An answer may come when the next generation has its own heartbeats.
+          // Ignore a late response from an earlier generation.
           if (!isOver || this.#heartbeats !== timer) return
           this.#stopHeartbeats()
           onRebalance()
         },
-        // A broken connection or a moved coordinator: the next one tries again, within the session.
+        // The connection broke or the coordinator moved. The next heartbeat retries.
         () => {},
       )
     })
@@ -221,7 +228,7 @@ export class GroupMember {
     this.#heartbeats = null
   }
 
-  /** True: this generation is over, or joining again will say what is wrong. */
+  /** Returns true if the member must rejoin. After a fatal error, that join reports it. */
   async #heartbeat(): Promise<boolean> {
     const node: NodeConnection = await this.#client.coordinator(this.groupId, 'group')
     const { errorCode } = await node.send(HeartbeatRequest, HeartbeatResponse, {

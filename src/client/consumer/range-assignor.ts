@@ -1,8 +1,11 @@
-/** Who reads what: topic by topic, members in order get neighbouring partitions (org.apache.kafka.clients.consumer.RangeAssignor). */
+/**
+ * For each topic, gives each member a consecutive range of partitions
+ * (org.apache.kafka.clients.consumer.RangeAssignor).
+ */
 
 export interface Subscriber {
   readonly memberId: string
-  /** Of a static member; takes the place of the member id in the order. */
+  /** Set for a static member, which is sorted by this id instead of its member id. */
   readonly instanceId: string | null
   readonly topics: readonly string[]
 }
@@ -13,9 +16,9 @@ export interface AssignedTopic {
 }
 
 /**
- * The partitions of each member, by member id; every member is in it.
+ * Returns the assigned partitions by member id, with an entry for every member.
  *
- * @param partitionCounts by topic; a topic that is not in it is given to nobody
+ * @param partitionCounts by topic; topics missing here are not assigned
  */
 export function assignRange(
   subscribers: readonly Subscriber[],

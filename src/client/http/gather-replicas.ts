@@ -11,13 +11,13 @@ export interface ReplicaRow extends ReplicaDurability {
 }
 
 export interface GatheredReplicas {
-  /** By topic, in order of partitions and brokers. */
+  /** The replicas of each topic, sorted by partition and broker. */
   readonly rows: ReadonlyMap<string, readonly ReplicaRow[]>
   /** Why a broker could not be asked, by its id. */
   readonly missing: ReadonlyMap<number, string>
 }
 
-/** @param http null: where the brokers' configuration says */
+/** @param http the nodes' HTTP addresses, or null to read them from the brokers' configuration */
 export async function gatherReplicas(
   client: ClusterClient,
   topics: readonly TopicState[],

@@ -1,11 +1,11 @@
-/** What happened on a node lately, from its HTTP port; Kafka's protocol has no place for it. */
+/** Reads a node's recent events from its HTTP port. Kafka's protocol does not carry them. */
 import type { FetchJson } from '../../io/index.ts'
 import { formatAddress } from '../address.ts'
 import type { Address } from '../address.ts'
 import { getJson } from './node-http.ts'
 
 export interface NodeEvent {
-  /** Where the node was asked: host:port. */
+  /** The node's HTTP address, as host:port. */
   readonly node: string
   /** Counts from 1 with each start of the node. */
   readonly number: number

@@ -1,6 +1,7 @@
 /**
- * What nodes of Highwater tell over HTTP, because Kafka's protocol has no place for it. Where a node's HTTP port is, its configuration says
- * (`http.listener`, which Kafka's protocol tells); whoever answers there says which node it is.
+ * Reads data that Kafka's protocol does not carry from the HTTP ports of Highwater nodes. The
+ * client gets each port from the broker's `http.listener` with DescribeConfigs. The HTTP response
+ * identifies the node that sent it.
  */
 import type { FetchJson } from '../../io/index.ts'
 import { formatAddress } from '../address.ts'
@@ -15,7 +16,7 @@ import type { NodeReport, ReplicaDurability } from './reports.ts'
 export interface HttpNode {
   readonly address: Address
   readonly report: NodeReport
-  /** Its time of day minus that of this machine, give or take half of what the answer took. */
+  /** The node's wall clock minus the local one, accurate to half the round-trip time. */
   readonly clockAheadMs: number
 }
 
@@ -30,24 +31,24 @@ const HTTP_LISTENER = 'http.listener'
 const WILDCARDS: readonly string[] = ['', '0.0.0.0', '::']
 
 /**
- * Where a broker's HTTP port may be reached from here; null: nobody can know.
+ * Returns the address of a broker's HTTP port, or null if the configuration does not reveal it.
  *
- * @param httpListener as the broker has it configured; null or empty: switched off, or not a node of Highwater
- * @param brokerHost where it tells clients that it listens
+ * @param httpListener the broker's setting; null or empty if HTTP is off or it is not Highwater
+ * @param brokerHost the broker's advertised host
  */
 export function httpAddressOf(httpListener: string | null, brokerHost: string): Address | null {
   const match = /^(\[[^\]]+\]|[^:]*):(\d+)$/.exec(httpListener?.trim() ?? '')
   const port = Number(match?.[2] ?? 0)
-  // Port 0 is any free one: only the node itself knows which.
+  // Port 0 means any free port, and only the node knows which one it got.
   if (match === null || port === 0) return null
   const host = (match[1] ?? '').replace(/^\[|\]$/g, '')
   return { host: WILDCARDS.includes(host) ? brokerHost : host, port }
 }
 
 /**
- * Asks every broker that serves, and whoever else `addresses` names.
+ * Requests `/api/node` at each address, and keeps the nodes that belong to this cluster.
  *
- * @param addresses where to ask; null: where the brokers' configuration says
+ * @param addresses null to use the `http.listener` of every broker that is not fenced
  */
 export async function findHttpNodes(
   client: ClusterClient,
@@ -75,7 +76,7 @@ export async function findHttpNodes(
       } catch (error) {
         if (!(error instanceof UnreachableError)) throw error
         if (addresses === null) return
-        // What a person has named must be told of, if only in the reasons below.
+        // The user gave this address, so report its error for every broker that stays missing.
         const { message } = error
         for (const { id } of brokers) if (!missing.has(id)) missing.set(id, message)
       }
@@ -102,11 +103,11 @@ async function configuredPlaces(
       return []
     }),
   )
-  // Several hosts may name the same loopback address: the one that is reached from here answers for itself alone.
+  // Brokers on different hosts may have the same loopback address. Ask it only once.
   return [...new Map(places.flat().map((place) => [formatAddress(place), place])).values()]
 }
 
-/** Or why there is none. */
+/** Returns the broker's HTTP address, or a text that explains why there is none. */
 async function configuredPlace(
   client: ClusterClient,
   id: number,
@@ -124,17 +125,17 @@ async function configuredPlace(
   }
 }
 
-/** What one node says of its replicas. */
+/** One node's report on its replicas. */
 export interface NodeReplicas {
   readonly nodeId: number
   readonly replicas: readonly ReplicaDurability[]
 }
 
 /**
- * What all nodes say of their replicas.
+ * Reads `/api/durability` from all nodes.
  *
- * @param topics null: all
- * @param missing takes up why a node could not be asked
+ * @param topics null for all topics
+ * @param missing receives the reason for each node that could not be read
  */
 export async function readReplicasOfAll(
   client: ClusterClient,

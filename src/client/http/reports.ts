@@ -1,22 +1,25 @@
-/** The JSON that a node serves at `/api/node` and `/api/durability`. The server uses these types too. */
+/**
+ * The JSON that a node serves at `/api/node` and `/api/durability`. The server uses these types
+ * too.
+ */
 
-/** Which node answers, how it runs, and how its log dirs are. */
+/** A node's identity, runtime and log directories. */
 export interface NodeReport {
   readonly clusterId: string
   readonly nodeId: number
-  /** Of this package. */
+  /** The version of Highwater. */
   readonly version: string
   readonly nodeVersion: string
-  /** Time of day here: milliseconds since 1970. */
+  /** The node's wall clock, in milliseconds since 1970. */
   readonly nowMs: number
-  /** Null: the system does not say. */
+  /** The limit on open files; null if the operating system does not report it. */
   readonly openFilesMax: number | null
   readonly logDirs: readonly LogDirDurability[]
 }
 
 export interface LogDirDurability {
   readonly path: string
-  /** Why it failed; null: it works. */
+  /** Why the directory failed, or null if it works. */
   readonly failure: string | null
   /** Flushes of data since the node started. */
   readonly flushes: {
@@ -24,7 +27,7 @@ export interface LogDirDurability {
     readonly sumMs: number
     readonly lastAtMs: number | null
   }
-  /** Names of directories in it that look like partitions and are no replicas of this node. */
+  /** Subdirectories that are named like partitions but are not replicas of this node. */
   readonly strays: readonly string[]
 }
 
@@ -37,15 +40,15 @@ export interface ReplicaDurability {
   readonly logStart: number
   readonly highWatermark: number
   readonly logEnd: number
-  /** All below is on this node's disk. */
+  /** All records below this offset are on this node's disk. */
   readonly durableEnd: number
-  /** Bytes that no flush has covered. */
+  /** Bytes not flushed yet. */
   readonly dirtyBytes: number
-  /** Milliseconds since 1970; null: not since the node opened the log. */
+  /** Time of the last flush, in milliseconds since 1970. Null if none since the log was opened. */
   readonly flushedAtMs: number | null
   /** Whether an acknowledgement waits for the disk: `flush.before.ack`, with `auto` resolved. */
   readonly flushBeforeAck: boolean
-  /** What the leader knows; null on followers. */
+  /** The leader's view of the in-sync replicas; null on followers. */
   readonly leader: LeaderKnowledge | null
 }
 

@@ -1,17 +1,17 @@
-/** Storing how far a group has read. */
+/** Commits a group's offsets. */
 import { OffsetCommitRequest, OffsetCommitResponse } from '../../protocol/index.ts'
 import type { NodeConnection } from '../../rpc/index.ts'
 import { byTopic } from '../partitions.ts'
 import type { TopicPartition } from '../partitions.ts'
 
-/** Names instead of topic ids. */
+/** The last version that uses topic names instead of ids. */
 const VERSION_MAX = 9
 
 export interface Commit extends TopicPartition {
   readonly offset: number
 }
 
-/** Who commits: a member in its generation, or somebody from outside while the group is empty. */
+/** Identifies who commits: a member of a generation, or a non-member while the group is empty. */
 export interface Committer {
   readonly groupId: string
   readonly memberId: string

@@ -1,4 +1,4 @@
-/** Offsets of partitions by place and by time. */
+/** Looks up the offsets of partitions at their start, at their end, or at a time. */
 import { ListOffsetsRequest, ListOffsetsResponse } from '../../protocol/index.ts'
 import type { ClusterClient } from '../cluster-client.ts'
 import { checkError } from '../errors.ts'
@@ -9,7 +9,7 @@ import type { PartitionAnswer, TopicPartition } from '../partitions.ts'
 export const END = -1
 export const START = -2
 
-/** 0: also what open transactions wrote; 1: only what is committed. */
+/** read_uncommitted includes records of open transactions; read_committed does not. */
 export const isolationLevels = { read_uncommitted: 0, read_committed: 1 } as const
 export type Isolation = keyof typeof isolationLevels
 
@@ -23,8 +23,9 @@ interface OffsetAnswer extends PartitionAnswer {
 }
 
 /**
- * The offset of each partition at `timestampMs`, or at {@link START} or {@link END}; -1: no record is that young. The end is the high
- * watermark, with read_committed the last stable offset.
+ * The offset of each partition at `timestampMs`, or at {@link START} or {@link END}. It is -1 if
+ * all records are older. The end is the high watermark, or the last stable offset with
+ * read_committed.
  *
  * @throws KafkaError
  */
@@ -42,7 +43,8 @@ export async function listOffsets(
 }
 
 /**
- * The greatest timestamp of each partition that answers; those without any are left out. Null: the cluster is too old to say (before Kafka 3.0).
+ * Returns the greatest timestamp of each partition, leaving out those with an error or no
+ * timestamp. Returns null for clusters older than Kafka 3.0.
  *
  * @throws KafkaError for a topic that does not exist
  */

@@ -14,16 +14,17 @@ export interface OffsetRange {
   readonly to: OffsetSpec | null
 }
 
-/** What a partition answers about itself. */
+/** A partition's start and end offsets. */
 export interface LogEnds {
   readonly start: number
   readonly end: number
 }
 
 /**
- * The offset that `spec` means in one partition. A number is taken as it is; all others lie between the two ends.
+ * Resolves `spec` in one partition. An explicit offset is returned unchanged; every other result is
+ * between `start` and `end`.
  *
- * @param byTime what ListOffsets answered for the time of a `time` spec; -1: no record is that young
+ * @param byTime the ListOffsets result for a `time` spec; -1 if all records are older
  */
 export function resolveOffset(spec: OffsetSpec, { start, end }: LogEnds, byTime: number): number {
   switch (spec.kind) {

@@ -8,7 +8,10 @@ import type { Isolation } from './list-offsets.ts'
 import { resolveOffset } from './offset-spec.ts'
 import type { LogEnds, OffsetSpec } from './offset-spec.ts'
 
-/** The partitions of topics, or those of them with the given numbers. Throws KafkaError, ArgumentError. */
+/**
+ * Returns all partitions of the topics, or only those in `numbers`. Throws KafkaError,
+ * ArgumentError.
+ */
 export async function partitionsOf(
   client: ClusterClient,
   topics: readonly string[],
@@ -48,7 +51,7 @@ export async function logEnds(
   )
 }
 
-/** What `spec` means in each partition, by {@link partitionName}. */
+/** Resolves `spec` to an offset in each partition, keyed by {@link partitionName}. */
 export async function resolveOffsets(
   client: ClusterClient,
   partitions: readonly TopicPartition[],

@@ -1,4 +1,4 @@
-/** Records of one partition that wait to be sent: batches in order, of which only the first is ever on its way. */
+/** Queues one partition's records as batches. Only the first batch is ever in flight. */
 import { assert, INT32_MAX } from '../../base/index.ts'
 import { buildBatch } from '../../records/index.ts'
 import type { Codec, RecordDraft } from '../../records/index.ts'
@@ -11,25 +11,25 @@ export interface ProducerIdentity {
 export interface BatchSettings {
   readonly codec: Codec
   readonly compressionLevel: number | null
-  /** Bytes of records, before compression, after which a batch takes no more. */
+  /** A batch is full when its records reach this size before compression. */
   readonly batchBytes: number
   /** Null: not idempotent. */
   readonly identity: ProducerIdentity | null
 }
 
-interface Waiting {
+interface QueuedBatch {
   readonly drafts: readonly RecordDraft[]
   readonly sizeBytes: number
-  /** Built when it is first sent, so that every further try sends the same bytes. */
+  /** Encoded at the first send, so that retries send the same bytes. */
   encoded: Buffer | null
-  /** -1 until it is first sent, and without an identity. */
+  /** -1 before the first send, and always if the producer is not idempotent. */
   baseSequence: number
 }
 
-/** Bytes that a record takes beside key, value and headers: an estimate. */
+/** Estimated bytes that a record needs besides its key, value and headers. */
 const RECORD_OVERHEAD = 16
 
-/** About what the record takes in a batch before compression. */
+/** Estimates the record's size in a batch, before compression. */
 export function estimateSize({ key, value, headers = [] }: RecordDraft): number {
   let sizeBytes = RECORD_OVERHEAD + (key?.length ?? 0) + (value?.length ?? 0)
   for (const header of headers) sizeBytes += header.key.length + (header.value?.length ?? 0) + 2
@@ -39,7 +39,7 @@ export function estimateSize({ key, value, headers = [] }: RecordDraft): number 
 export class BatchQueue {
   readonly partition: number
   readonly #settings: BatchSettings
-  readonly #sealed: Waiting[] = []
+  readonly #sealed: QueuedBatch[] = []
   #drafts: RecordDraft[] = []
   #draftBytes = 0
   #nextSequence = 0
@@ -53,7 +53,10 @@ export class BatchQueue {
     return this.#sealed.length === 0 && this.#drafts.length === 0
   }
 
-  /** True when the record filled a batch. `sizeBytes` as {@link estimateSize} says. */
+  /**
+   * Adds a record and returns true if a batch became full. Get `sizeBytes` from
+   * {@link estimateSize}.
+   */
   add(draft: RecordDraft, sizeBytes: number): boolean {
     const { batchBytes } = this.#settings
     const overflows = this.#drafts.length > 0 && this.#draftBytes + sizeBytes > batchBytes
@@ -64,7 +67,7 @@ export class BatchQueue {
     return overflows || this.#drafts.length === 0
   }
 
-  /** The batch to send now, or again; null when there is none. */
+  /** The next batch to send or retry, or null if the queue is empty. */
   head(): Buffer | null {
     if (this.#sealed.length === 0 && this.#drafts.length > 0) this.#seal()
     const head = this.#sealed[0]
@@ -73,14 +76,16 @@ export class BatchQueue {
     return head.encoded
   }
 
-  /** The first batch is done. Returns what was in it. */
+  /** Removes the first batch after it was acknowledged, and returns its size. */
   shift(): { readonly recordCount: number; readonly sizeBytes: number } {
     const head = this.#sealed.shift()
     assert(head !== undefined, 'Cannot finish a batch: none was sent')
     return { recordCount: head.drafts.length, sizeBytes: head.sizeBytes }
   }
 
-  /** The first batch is too large for the topic: halves it. False: it is a single record. */
+  /**
+   * Splits the first batch in half because it was too large. Returns false if it has one record.
+   */
   split(): boolean {
     const head = this.#sealed[0]
     if (head === undefined || head.drafts.length < 2) return false
@@ -110,7 +115,7 @@ export class BatchQueue {
     this.#draftBytes = 0
   }
 
-  #encode(batch: Waiting): Buffer {
+  #encode(batch: QueuedBatch): Buffer {
     const { codec, compressionLevel, identity } = this.#settings
     const options = { codec, ...(compressionLevel !== null && { compressionLevel }) }
     if (identity === null) return buildBatch(batch.drafts, options)

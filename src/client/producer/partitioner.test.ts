@@ -17,7 +17,8 @@ describe('murmur2', () => {
 
 describe('partitionOfKey', () => {
   it('is never negative', () => {
-    // The hash of this key is negative: taking its absolute value, or its remainder, would give another partition.
+    // The hash of this key is negative: taking its absolute value, or its remainder, would give
+    // another partition.
     expect(partitionOfKey(Buffer.from('21'), 7)).toBe((-973_932_308 & 0x7fff_ffff) % 7)
   })
 })

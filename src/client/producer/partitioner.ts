@@ -1,4 +1,7 @@
-/** Which partition a key belongs to: as Apache Kafka's Java client decides, so that all producers agree (BuiltInPartitioner, Utils.murmur2). */
+/**
+ * Maps a key to a partition as Apache Kafka's Java client does, so that all producers agree
+ * (BuiltInPartitioner, Utils.murmur2).
+ */
 
 const SEED = 0x9747b28c
 const M = 0x5bd1e995

@@ -8,7 +8,10 @@ import {
 import type { NodeConnection } from '../../rpc/index.ts'
 import type { TopicMetadata } from '../cluster-client.ts'
 
-/** -1: all in-sync replicas; 1: the leader; 0: nobody answers. */
+/**
+ * Who must have a batch before the response: all in-sync replicas (-1) or the leader (1). With 0
+ * there is no response.
+ */
 export type Acks = -1 | 0 | 1
 
 export interface SentBatch {
@@ -48,7 +51,7 @@ export async function sendBatches(
   }
   if (acks === 0) {
     node.sendUnanswered(ProduceRequest, request)
-    await everythingRead(node)
+    await waitUntilRead(node)
     return batches.map(({ partition }) => ({
       partition,
       errorCode: 0,
@@ -56,7 +59,7 @@ export async function sendBatches(
       message: null,
     }))
   }
-  // The broker gives up after `timeoutMs`, and needs some time to say so.
+  // Wait longer than the broker does, so that its timeout error can still arrive.
   const options = { timeoutMs: timeoutMs * 2 }
   const answer = await node.send(ProduceRequest, ProduceResponse, request, options)
   return answer.responses.flatMap(({ partitionResponses }) =>
@@ -69,7 +72,10 @@ export async function sendBatches(
   )
 }
 
-/** A node reads requests in order: once it answers this one, it has those before. Without it the last would be lost when the process ends. */
-async function everythingRead(node: NodeConnection): Promise<void> {
+/**
+ * Waits until the node has read all earlier requests, which it reads in order. Otherwise the last
+ * acks=0 batches could be lost when the process exits.
+ */
+async function waitUntilRead(node: NodeConnection): Promise<void> {
   await node.send(MetadataRequest, MetadataResponse, { topics: [] })
 }

@@ -1,6 +1,7 @@
 /**
- * Sends records to one topic in batches: one request at a time to each leader, in which every partition has one batch at most, so that
- * order needs no further care. Batches grow while an answer is awaited.
+ * Sends records to one topic in batches. Each leader gets one request at a time, with at most one
+ * batch per partition, which keeps records in order. The next batches grow while a request is in
+ * flight.
  */
 import type { Timer } from '../../io/index.ts'
 import {
@@ -20,21 +21,21 @@ import { partitionOfKey } from './partitioner.ts'
 import { sendBatches } from './produce.ts'
 import type { Acks, SentBatch } from './produce.ts'
 
-/** As Apache Kafka's `delivery.timeout.ms`. */
+/** The default of Apache Kafka's `delivery.timeout.ms`. */
 const DELIVERY_MS = 120_000
 const BUFFER_BYTES_MAX = 32 * 1024 * 1024
-/** How long a record may wait for company. */
+/** How long the producer waits for more records before it sends a batch. */
 const LINGER_MS = 5
-/** The batch limit of a topic is 1 MiB by default, of which headers take a little. */
+/** Slightly below a topic's default batch limit of 1 MiB, to leave room for headers. */
 const BATCH_BYTES = 1_000_000
 
 export interface ProducerOptions {
   readonly acks: Acks
   readonly codec: Codec
   readonly compressionLevel: number | null
-  /** `auto`: where the cluster allows it. */
+  /** `auto` uses idempotence if the cluster allows it. */
   readonly idempotence: 'auto' | 'required' | 'off'
-  /** A batch is where its leader has promised to keep it. `baseOffset` is -1 when the leader did not say. */
+  /** Called when a batch is acknowledged. `baseOffset` is -1 if the leader did not report it. */
   readonly onAcked: (partition: number, baseOffset: number, recordCount: number) => void
 }
 
@@ -65,18 +66,18 @@ export class Producer {
     this.#sticky = Math.floor(this.#client.io.entropy.random() * this.#queues.length)
   }
 
-  /** Finds the topic, which the cluster may create for it, and gets a producer id. */
+  /** Looks up the topic, allowing automatic creation, and gets a producer id. */
   static async open(
     client: ClusterClient,
     topicName: string,
     options: ProducerOptions,
   ): Promise<Producer> {
     const topic = await client.topic(topicName, true)
-    const identity = options.idempotence === 'off' ? null : await identify(client, options)
+    const identity = options.idempotence === 'off' ? null : await initProducerId(client, options)
     return new Producer(client, topic, identity, options)
   }
 
-  /** Takes a record. What goes wrong shows in {@link room} and {@link flush}. */
+  /** Queues a record. {@link room} and {@link flush} report send errors. */
   add(record: ProducedRecord): void {
     const queue = this.#queueFor(record)
     const { key, value, headers, timestampMs = this.#client.io.clock.wallMs() } = record
@@ -85,14 +86,14 @@ export class Producer {
     const isFull = queue.add(draft, sizeBytes)
     this.#bufferedBytes += sizeBytes
     if (isFull) {
-      if (queue.partition === this.#sticky) this.#stickElsewhere()
+      if (queue.partition === this.#sticky) this.#nextStickyPartition()
       this.#start()
     } else if (this.#sender === null) {
       this.#timer ??= this.#client.io.clock.after(LINGER_MS, () => this.#start())
     }
   }
 
-  /** Resolves when the buffer has room for more. Throws what made sending fail. */
+  /** Resolves when the buffer has room for more records. Rejects if sending has failed. */
   async room(): Promise<void> {
     while (this.#failure === null && this.#bufferedBytes >= BUFFER_BYTES_MAX) {
       await new Promise<void>((resolve) => {
@@ -102,7 +103,7 @@ export class Producer {
     this.#throwFailure()
   }
 
-  /** Resolves when all that was added is acknowledged. Throws what made sending fail. */
+  /** Resolves when all added records are acknowledged. Rejects if sending has failed. */
   async flush(): Promise<void> {
     this.#throwFailure()
     while (this.#queues.some((queue) => !queue.isEmpty)) {
@@ -126,7 +127,7 @@ export class Producer {
   }
 
   /** Records without a key go to one partition until its batch is full (KIP-480). */
-  #stickElsewhere(): void {
+  #nextStickyPartition(): void {
     const count = this.#queues.length
     const step = count > 2 ? 1 + Math.floor(this.#client.io.entropy.random() * (count - 1)) : 1
     this.#sticky = (this.#sticky + step) % count
@@ -159,13 +160,13 @@ export class Producer {
     }
   }
 
-  /** One batch of every partition that has one. Returns what made some of them wait for another round. */
+  /** Sends the first batch of each partition. Returns the worst error, or null. */
   async #sendRound(): Promise<unknown> {
     const byLeader = new Map<number, SentBatch[]>()
     for (const queue of this.#queues) {
       const batch = queue.head()
       if (batch === null) continue
-      if (queue.partition === this.#sticky) this.#stickElsewhere()
+      if (queue.partition === this.#sticky) this.#nextStickyPartition()
       const leaderId = this.#leaderOf(queue.partition)
       const group = byLeader.get(leaderId)
       if (group === undefined) byLeader.set(leaderId, [{ partition: queue.partition, batch }])
@@ -193,7 +194,7 @@ export class Producer {
       const action = `produce to partition ${partition} of '${this.#topic.name ?? ''}'`
       if (errorCode === 0 || errorCode === errorCodes.DUPLICATE_SEQUENCE_NUMBER) {
         this.#finish(partition, errorCode === 0 ? baseOffset : -1)
-      } else if (!this.#isSplit(partition, errorCode)) {
+      } else if (!this.#splitIfTooLarge(partition, errorCode)) {
         failure = worse(failure, new KafkaError(errorCode, action, message))
       }
     }
@@ -209,7 +210,7 @@ export class Producer {
     this.#wakeRoom()
   }
 
-  #isSplit(partition: number, errorCode: number): boolean {
+  #splitIfTooLarge(partition: number, errorCode: number): boolean {
     const isTooLarge =
       errorCode === errorCodes.MESSAGE_TOO_LARGE || errorCode === errorCodes.RECORD_LIST_TOO_LARGE
     return isTooLarge && this.#queues[partition]?.split() === true
@@ -224,13 +225,16 @@ export class Producer {
   }
 }
 
-/** The failure that cannot pass, if there is one. */
+/** Chooses between two errors, preferring one that cannot be retried. */
 function worse(known: unknown, added: unknown): unknown {
   return known === null || mayPass(known) ? added : known
 }
 
-/** A producer id, with which the brokers recognise what is sent twice. Null: this cluster or user may not have one. */
-async function identify(
+/**
+ * Gets a producer id, which lets brokers detect duplicates. With `auto`, returns null if the
+ * cluster does not support it or the user lacks permission.
+ */
+async function initProducerId(
   client: ClusterClient,
   { idempotence }: ProducerOptions,
 ): Promise<ProducerIdentity | null> {

@@ -93,7 +93,9 @@ export class ShardSet<State, Event, FollowUp, Response> {
     return this.#handleIn<R>(this.partitionFor(key), event)
   }
 
-  /** Splits a request about many keys into one event per shard, and returns each shard's outcome. */
+  /**
+   * Splits a request about many keys into one event per shard, and returns each shard's outcome.
+   */
   handleEach<R extends Response>(
     keys: readonly string[],
     event: (request: RequestId, keys: readonly string[]) => Event,
