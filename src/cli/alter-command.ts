@@ -6,7 +6,7 @@ import { printJson, printText } from './command-kit.ts'
 import type { Format } from './command-kit.ts'
 import { UsageError } from './failure.ts'
 
-/** Changes the configuration and says so. */
+/** Changes the configuration and prints the result. */
 export async function alterAndPrint(
   client: ClusterClient,
   target: ConfigTarget,

@@ -1,4 +1,4 @@
-/** What commands share: options, the client, and how they print. */
+/** Shared parts of the commands: options, argument parsers, the client and printing. */
 import { InvalidArgumentError, Option } from 'commander'
 import type { Command } from 'commander'
 import { ClusterClient, parseBootstrap } from '../client/index.ts'
@@ -32,7 +32,7 @@ export type CommonOptions = ClusterOptions & FormatOptions
 const TIMEOUT_DEFAULT_MS = 10_000
 const HOUR_MS = 3_600_000
 
-/** Adds the options by which a cluster is chosen. */
+/** Adds the options that select a cluster. */
 export function withCluster(command: Command): Command {
   return command
     .option(
@@ -56,12 +56,12 @@ export function withFormat(command: Command): Command {
   )
 }
 
-/** Both of the above. */
+/** Adds the cluster options and `--format`. */
 export function withCommon(command: Command): Command {
   return withCluster(withFormat(command))
 }
 
-/** `--http`, for what Kafka's protocol does not carry. */
+/** The `--http` option, for commands that read the nodes' HTTP ports. */
 export function httpOption(): Option {
   return new Option(
     '--http <host:port,...>',
@@ -113,7 +113,7 @@ export async function useClient<T>(
   }
 }
 
-/** As {@link useClient}; with `--format json` a failure is told on stdout, too. */
+/** Like {@link useClient}. With `--format json` it also prints a failure on stdout. */
 export async function runCommand(
   options: CommonOptions,
   body: (client: ClusterClient) => Promise<void>,
@@ -121,7 +121,7 @@ export async function runCommand(
   await tellingFailure(options, () => useClient(options, body))
 }
 
-/** With `--format json` there is one JSON object on stdout, whatever happens. */
+/** Runs `body`. With `--format json` it prints a failure as JSON on stdout, then rethrows it. */
 export async function tellingFailure(
   { format }: FormatOptions,
   body: () => Promise<void> | void,
@@ -134,7 +134,7 @@ export async function tellingFailure(
   }
 }
 
-/** The command has done what it could, but not all. */
+/** Sets the failure exit code without stopping the command. */
 export function failPartly(): void {
   process.exitCode = exitCodes.failure
 }
@@ -154,17 +154,20 @@ export async function printTable<Row>(
   const { formatTable } = await import('./text/table.ts')
   const text = formatTable(columns, rows)
   const titleEnd = text.indexOf('\n')
-  // Only on a terminal that wants colours, which `styleText` finds out.
+  // `styleText` applies the style only on a terminal that supports colours.
   const { styleText } = await import('node:util')
   process.stdout.write(styleText('bold', text.slice(0, titleEnd)) + text.slice(titleEnd))
 }
 
-/** A note beside the output. */
+/** Prints a note on stderr. */
 export function note(message: string): void {
   process.stderr.write(`highwater: ${message}\n`)
 }
 
-/** Tells what the times in `text` were taken for, so that a wrong zone is seen before anything is moved or deleted by them. */
+/**
+ * Prints how the times in `text` were interpreted, so that the user notices a wrong time zone
+ * before moving offsets or deleting records.
+ */
 export function noteTimes(text: string, specs: ReadonlyArray<OffsetSpec | null>): void {
   const times = specs.flatMap((spec) => (spec?.kind === 'time' ? [isoTime(spec.timestampMs)] : []))
   if (times.length > 0) note(`${text} is ${times.join(' and ')}`)
@@ -177,7 +180,7 @@ export function durationArgument(text: string): number {
   return durationMs
 }
 
-/** A whole number from `min` on. */
+/** Returns a parser for integers of at least `min`. */
 export function countArgument(min: number): (text: string) => number {
   return (text) => {
     const value = /^\d{1,9}$/.test(text) ? Number(text) : Number.NaN

@@ -1,6 +1,7 @@
 /**
- * Shell completion: `highwater completion bash` prints a script, which calls `highwater complete -- <words>` at every tab. Commands and
- * options come from the commands themselves, names of topics and groups and ids of brokers from the cluster.
+ * Shell completion: `highwater completion bash` prints a script, which calls
+ * `highwater complete -- <words>` at every tab. The command definitions supply commands and
+ * options. The cluster supplies topics, groups and broker ids.
  */
 import tab from '@bomb.sh/tab/commander'
 import type { Command } from 'commander'
@@ -9,7 +10,7 @@ import type { ClusterClient } from '../client/index.ts'
 import { useClient } from './command-kit.ts'
 import { commands } from './commands/index.ts'
 
-/** A tab that hangs is worse than one without names. */
+/** A short timeout: offering no names is better than blocking the shell. */
 const ASK_MS = 700
 
 const HELP = `
@@ -35,7 +36,7 @@ export async function register(program: Command, argv: readonly string[]): Promi
   const names = await namesOf(wanted, words)
   for (const command of root.commands.values()) {
     for (const argument of command.arguments.values()) {
-      // `config describe topic <name>` has the kind in the word before.
+      // In `config describe topic <name>` the argument is called `name`, not `topic`.
       const isName = argument.name === wanted || (words[0] === 'config' && argument.name === 'name')
       if (!isName) continue
       argument.handler = (complete) => {
@@ -53,7 +54,7 @@ const ASK: Readonly<Record<Kind, (client: ClusterClient) => Promise<string[]>>> 
   broker: brokerNames,
 }
 
-/** What the word at the cursor may name; null: no name of the cluster, so it need not be asked. */
+/** The kind of name to complete at the cursor, or null if the cluster need not be asked. */
 function wantedNames(words: readonly string[]): Kind | null {
   const [command, subcommand, kind] = words
   const atCursor = words.at(-1) ?? ''
@@ -73,7 +74,7 @@ async function namesOf(kind: Kind, words: readonly string[]): Promise<string[]> 
   try {
     return await useClient(options, ASK[kind])
   } catch {
-    // Nothing to tell: an error would be printed into the line that is being typed.
+    // Stay silent: an error message would appear in the line that the user is typing.
     return []
   }
 }

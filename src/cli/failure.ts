@@ -1,13 +1,15 @@
-/** Exit codes of every command: 0 success, 1 failure, 2 usage (DESIGN.md section 5). */
+/** The exit codes of every command. */
 export const exitCodes = { success: 0, failure: 1, usage: 2 } as const
 
-/** The command line asks for something that cannot be meant. */
+/** The command's arguments or options are invalid. */
 export class UsageError extends Error {
   override readonly name = 'UsageError'
   readonly code = 'USAGE'
 }
 
-/** Errors that users cause or meet: their message says all there is to say. All others are bugs and show their stack. */
+/**
+ * Expected errors, for which the message is enough. Any other error is a bug and prints its stack.
+ */
 const EXPECTED = new Set([
   'ArgumentError',
   'ConfigError',
@@ -41,7 +43,7 @@ export function reportFailure(error: unknown): number {
 
 function describe(error: unknown): string {
   if (!(error instanceof Error)) return String(error)
-  // What the operating system refuses names its call, and mostly the file.
+  // System errors are expected too. Their message names the call and usually the file.
   const isExpected = EXPECTED.has(error.name) || 'syscall' in error
   return isExpected ? error.message : (error.stack ?? error.message)
 }

@@ -1,5 +1,6 @@
 /**
- * The `highwater` command. Only the module of the command that runs is loaded: starting must be quick.
+ * The `highwater` command. Only the module of the command that runs is loaded: starting must be
+ * quick.
  */
 import { Command, CommanderError } from 'commander'
 import { commands } from './commands/index.ts'
@@ -7,7 +8,9 @@ import { exitCodes, reportFailure } from './failure.ts'
 import { endWithReader } from './stdout.ts'
 import { version } from './version.ts'
 
-/** What the shell calls to complete a line, and what prints the script that makes it do so. */
+/**
+ * The shell calls `complete` to complete a line. `completion` prints the script that sets this up.
+ */
 const COMPLETION_NAMES = ['complete', 'completion']
 
 function makeProgram(): Command {
@@ -15,7 +18,7 @@ function makeProgram(): Command {
     new Command('highwater')
       .description("A distributed write-ahead log that speaks Apache Kafka's protocol")
       .version(version, '-v, --version')
-      // So that `-v` after a command is the command's.
+      // Makes `-v` after a command name an option of that command.
       .enablePositionalOptions()
       .showHelpAfterError('(add --help for the options and examples)')
       .showSuggestionAfterError()

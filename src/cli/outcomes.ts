@@ -1,4 +1,6 @@
-/** Commands that do the same to several things: what became of each. */
+/**
+ * Prints the result for each item of a command that acts on several topics, groups or partitions.
+ */
 import { errorMessage, errorName } from '../protocol/index.ts'
 import { failPartly, printJson, printText } from './command-kit.ts'
 import type { Format } from './command-kit.ts'
@@ -6,17 +8,19 @@ import type { Format } from './command-kit.ts'
 export interface Outcome {
   readonly name: string
   readonly errorCode: number
-  /** What the broker says; null: nothing more than the code. */
+  /** The broker's error message, if it sent one. */
   readonly errorMessage: string | null
-  /** What was tried, after "Cannot". */
+  /** The action, worded to follow "Cannot" in an error message. */
   readonly action: string
-  /** For people, when it worked. */
+  /** The text printed on success. */
   readonly done: string
-  /** For scripts, when it worked. */
+  /** The JSON fields printed on success. */
   readonly details?: Readonly<Record<string, unknown>>
 }
 
-/** Prints `{"<title>":[...]}` or a line for each; failures go to stderr and make the command fail. */
+/**
+ * Prints `{"<title>":[...]}` or a line for each; failures go to stderr and make the command fail.
+ */
 export function printOutcomes(format: Format, title: string, outcomes: readonly Outcome[]): void {
   const failed = outcomes.filter(({ errorCode }) => errorCode !== 0)
   if (format === 'json') printJson({ [title]: outcomes.map(toJson) })

@@ -1,6 +1,6 @@
 /**
- * Which cluster a command talks to. Contexts are named in `.highwater.json`, found from the working directory upward to the repository's
- * root, and in `~/.config/highwater/config.json`:
+ * Which cluster a command talks to. Contexts are named in `.highwater.json`, found from the working
+ * directory upward to the repository's root, and in `~/.config/highwater/config.json`:
  *
  *     { "current": "dev", "contexts": { "dev": { "bootstrap": "127.0.0.1:9092" } } }
  */
@@ -25,7 +25,7 @@ export const BOOTSTRAP_DEFAULT = '127.0.0.1:9092'
 
 type Environment = Readonly<Record<string, string | undefined>>
 
-/** Where the user's own contexts lie. */
+/** The path of the user's own context file. */
 export function userFilePath(env: Environment): string {
   const config = env['XDG_CONFIG_HOME'] || env['APPDATA'] || join(homeOf(env), '.config')
   return join(config, 'highwater', 'config.json')
@@ -35,7 +35,9 @@ function homeOf(env: Environment): string {
   return env['HOME'] ?? env['USERPROFILE'] ?? '.'
 }
 
-/** The project's file, then the user's; those that exist. Throws UsageError for one that cannot be read. */
+/**
+ * Reads the project's file and then the user's, if they exist. Throws UsageError for a bad file.
+ */
 export function contextFiles(workingDir: string, env: Environment): ContextFile[] {
   const paths = [projectFilePath(workingDir), userFilePath(env)]
   return paths.flatMap((path) => (path !== null && existsSync(path) ? [readContextFile(path)] : []))
@@ -88,8 +90,8 @@ export interface ClusterChoice {
 }
 
 /**
- * The bootstrap servers: what the command line says, then HIGHWATER_BOOTSTRAP, KAFKA_BOOTSTRAP_SERVERS, HIGHWATER_CONTEXT, the current
- * context, and the node of this machine.
+ * Chooses the bootstrap servers. In order of precedence: the command line, HIGHWATER_BOOTSTRAP,
+ * KAFKA_BOOTSTRAP_SERVERS, HIGHWATER_CONTEXT, the current context, and the node of this machine.
  *
  * @throws UsageError
  */
@@ -108,7 +110,8 @@ export function chooseBootstrap(
 }
 
 /**
- * What has a say before the current context of the user's own file, and names another one: a variable or a project's file. Null: nothing has.
+ * Returns the environment variable or project file that would override `name` as the user's current
+ * context, or null if there is none.
  */
 export function overruling(
   name: string,

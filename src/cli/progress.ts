@@ -1,4 +1,4 @@
-/** How far long work has come: a line on stderr, on a terminal only. */
+/** A progress bar on stderr, shown only on a terminal. */
 import type { SingleBar } from 'cli-progress'
 
 const REFRESH_PER_SECOND = 5
@@ -11,8 +11,8 @@ export class Progress {
   }
 
   /**
-   * @param total null: nobody knows
-   * @param isWanted false where something else writes to the terminal
+   * @param total null if unknown
+   * @param isWanted false if other output goes to the terminal
    */
   static async start(unit: string, total: number | null, isWanted: boolean): Promise<Progress> {
     if (!isWanted || !process.stderr.isTTY) return new Progress(null)

@@ -1,4 +1,4 @@
-/** Prints what a consumer takes, up to a number of records. */
+/** Prints consumed records, up to a maximum count. */
 import type { FetchedBatch } from '../client/consumer/index.ts'
 import { UsageError } from './failure.ts'
 import { writeOut } from './stdout.ts'
@@ -25,14 +25,17 @@ export class RecordPrinter {
     this.#left = countMax
   }
 
-  /** For {@link FetchLoop}: null, or the first offset that was not printed, and that is the end. */
+  /**
+   * The `take` callback of {@link FetchLoop}. Returns null to continue, or the first unprinted
+   * offset to stop.
+   */
   async print({ source, records, offsetEnd }: FetchedBatch): Promise<number | null> {
     const first = records[0]?.offset ?? offsetEnd
     if (this.#left <= 0) return first
     const wanted = records.length < this.#left ? records : records.slice(0, this.#left)
     this.#left -= wanted.length
     for (const record of wanted) this.#write(this.#out, source, record)
-    // What nobody has read is not done with: a group must not commit it.
+    // If stdout is closed, nobody read these records, so a group must not commit them.
     if (!(await writeOut(this.#out.take()))) return first
     if (this.#left > 0) return null
     return records[wanted.length]?.offset ?? offsetEnd

@@ -1,6 +1,7 @@
 /**
- * A `server.properties` as people save it. Apache Kafka reads such files as Latin-1 (`Utils.loadProps`, java.util.Properties), editors mostly write
- * UTF-8. So what is sound UTF-8 is read as that, any other line as Latin-1, and what could be meant otherwise is refused.
+ * Reads a `server.properties` file. Apache Kafka reads it as Latin-1 (`Utils.loadProps`,
+ * java.util.Properties), but most editors write UTF-8. So valid UTF-8 is read as UTF-8, other lines
+ * as Latin-1, and ambiguous text is refused.
  */
 import { isUtf8 } from 'node:buffer'
 import { existsSync, readFileSync } from 'node:fs'
@@ -53,8 +54,8 @@ function decodeLine(latin1: string, index: number): string {
 const DIRECTORY_KEYS = new Set(['log.dir', 'log.dirs', 'metadata.log.dir'])
 
 /**
- * From a file in UTF-8 with `log.dirs=/srv/données` Apache Kafka reads `/srv/donnÃ©es`, and there it keeps its data. A node that goes on with them
- * must not begin anew in an empty directory.
+ * Apache Kafka reads `log.dirs=/srv/données` in a UTF-8 file as `/srv/donnÃ©es`, and keeps its data
+ * there. Refuses to start in a new, empty directory if that data exists.
  */
 function refuseDirectoriesOfApache(path: string, key: string, value: string): void {
   for (const dir of value.split(',').map((part) => part.trim())) {

@@ -1,19 +1,22 @@
 import { exitCodes, reportFailure } from './failure.ts'
 import { stopForClosedPipe } from './stop-signal.ts'
 
-/** Writes to stdout and waits until it is taken. False: the reader has gone away, which stop-signal.ts tells as well. */
+/**
+ * Writes to stdout and waits for the write. Returns false if the pipe is closed, which also aborts
+ * the signal of `stop-signal.ts`.
+ */
 export function writeOut(bytes: Uint8Array | string): Promise<boolean> {
   return new Promise((resolve) => {
     process.stdout.write(bytes, (error) => resolve(!error))
   })
 }
 
-/** A closed pipe (`highwater consume … | head`) is the reader's way to say "enough". */
+/** Ends the command without an error when the pipe closes, as in `highwater consume … | head`. */
 export function endWithReader(): void {
   process.stdout.on('error', onError)
 }
 
-/** For a node: it serves others than those who read what it says. */
+/** Ignores errors on stdout and stderr. A node must keep serving when nobody reads its output. */
 export function outliveReader(): void {
   process.stdout.off('error', onError)
   for (const stream of [process.stdout, process.stderr]) stream.on('error', () => {})

@@ -1,10 +1,10 @@
-/** How a command that runs on learns that it is enough. */
+/** Tells a long-running command to stop. */
 
 let controller: AbortController | null = null
 
 /**
- * Aborted by SIGINT, SIGTERM, or when the reader of stdout has gone away. The command then ends in order; a second signal ends the
- * process at once.
+ * Aborted by SIGINT, SIGTERM, or when the reader of stdout has gone away. The command then stops
+ * cleanly; a second signal ends the process at once.
  */
 export function stopSignal(): AbortSignal {
   if (controller !== null) return controller.signal
@@ -19,10 +19,13 @@ export function stopSignal(): AbortSignal {
   return made.signal
 }
 
-/** As shells report a process that SIGINT has ended. */
+/** The exit code that shells report for a process ended by SIGINT. */
 const EXIT_SIGNALLED = 130
 
-/** Stdout has no reader any more. False: no command waits for the signal, so nothing is left to be done in order. */
+/**
+ * Aborts the signal because stdout is closed. Returns false if no command uses the signal, in which
+ * case the process can exit at once.
+ */
 export function stopForClosedPipe(): boolean {
   controller?.abort()
   return controller !== null

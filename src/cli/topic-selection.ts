@@ -2,7 +2,7 @@ import { InvalidArgumentError } from 'commander'
 import type { TopicSelection } from '../client/index.ts'
 import { partitionsArgument } from './command-kit.ts'
 
-/** For a repeated option: `orders`, `orders:0,3,5-7`. */
+/** Parses a repeated option such as `orders` or `orders:0,3,5-7`. */
 export function topicSelection(
   text: string,
   previous: readonly TopicSelection[] | undefined,

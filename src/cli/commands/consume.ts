@@ -118,7 +118,7 @@ function groupOptions(
   return { groupId: group, topics, from: range.from, stopsAtEnd: exit === true }
 }
 
-/** Shows how far it is, where the records themselves go elsewhere. */
+/** Shows a progress bar if stdout is redirected. */
 async function withProgress(
   plans: readonly PartitionPlan[],
   options: FetchLoopOptions,

@@ -140,7 +140,7 @@ function remove(name: string, { format }: FormatOptions): void {
   else printText(`Deleted context '${name}'`)
 }
 
-/** Changes the user's own file; projects keep theirs by hand, under version control. */
+/** Edits the user's own file. A project's file is under version control and is edited by hand. */
 function change(edit: (contents: Contents) => void): void {
   const path = userFilePath(process.env)
   const known = existsSync(path) ? readContextFile(path) : null

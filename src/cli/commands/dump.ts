@@ -16,7 +16,7 @@ import { dumpJournal } from '../dump/journal.ts'
 import { itemToJson, itemToText } from '../dump/item.ts'
 import type { Item } from '../dump/item.ts'
 import { dumpSegment } from '../dump/segment.ts'
-import { recordShower } from '../dump/show-record.ts'
+import { recordDecoder } from '../dump/show-record.ts'
 import { dumpCheckpoint, dumpJson, dumpProperties } from '../dump/text-files.ts'
 import { UsageError } from '../failure.ts'
 import { Progress } from '../progress.ts'
@@ -24,7 +24,7 @@ import { writeOut } from '../stdout.ts'
 import { ByteBuilder } from '../text/byte-builder.ts'
 
 interface DumpOptions extends FormatOptions {
-  /** Undefined: where they are decoded. */
+  /** If undefined, records are shown only for the metadata log and `__consumer_offsets`. */
   readonly records?: boolean
   readonly as: 'auto' | 'plain' | 'metadata' | 'offsets'
   readonly export?: boolean
@@ -126,7 +126,7 @@ function segmentOptions(path: string, options: DumpOptions): Parameters<typeof d
   const kind = asked === 'auto' ? recordKind(path) : asked
   const showsRecords = options.records ?? kind !== 'plain'
   return {
-    showRecord: showsRecords ? recordShower(kind) : null,
+    showRecord: showsRecords ? recordDecoder(kind) : null,
     from: options.from ?? 0,
     to: options.to ?? Infinity,
   }
@@ -164,7 +164,7 @@ async function printAll(lines: Iterable<string>, progress: Progress): Promise<vo
     progress.add(count)
     count = 0
     await writeOut(out.take())
-    // Decompressed records are freed in a later turn of the loop only.
+    // Yield, because the memory of decompressed records is freed only in a later event loop turn.
     await new Promise((resolve) => {
       setImmediate(resolve)
     })

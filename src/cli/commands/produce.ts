@@ -41,7 +41,7 @@ interface ProduceOptions extends ClusterOptions {
   readonly acks: '-1' | 'all' | '0' | '1'
   readonly compression: 'none' | Codec
   readonly compressionLevel?: number
-  /** Undefined: where it can be had. */
+  /** If undefined, idempotence is used when `acks` and the cluster allow it. */
   readonly idempotent?: boolean
   readonly verbose?: true
 }
@@ -177,7 +177,7 @@ async function produce(
   report(topic, summary, options)
 }
 
-/** What was read before an error in the input is produced all the same. */
+/** Produces the input. If it has an error, the records before the error are still sent. */
 async function feed(
   producer: Producer,
   files: readonly string[],

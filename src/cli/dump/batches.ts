@@ -8,13 +8,13 @@ export interface FoundBatch {
   readonly header: BatchHeader
   /** Holds the batch. */
   readonly bytes: Buffer
-  /** In the file. */
+  /** The batch's position in the file. */
   readonly position: number
-  /** CRC or format are wrong: the batch is shown, its records cannot be. */
+  /** Set if the CRC or format is wrong. The header can still be shown, but not the records. */
   readonly problem: BatchProblem | null
 }
 
-/** Bytes at the end of a file that are no batch. */
+/** Bytes at the end of a file that do not form a batch. */
 export interface BadEnd {
   readonly position: number
   readonly message: string
@@ -22,7 +22,7 @@ export interface BadEnd {
 
 const CHUNK = 4 * 1024 * 1024
 
-/** A piece of a file in memory that moves along. */
+/** A sliding window over a file. */
 class Window {
   readonly #file: ReadOnlyFile
   bytes: Buffer = Buffer.alloc(0)
@@ -32,7 +32,10 @@ class Window {
     this.#file = file
   }
 
-  /** Where in {@link bytes} the file's `position` is, once `sizeBytes` from there are loaded, or all there are. */
+  /**
+   * Loads `sizeBytes` from `position` (fewer at the end of the file); returns their index in
+   * {@link bytes}.
+   */
   at(position: number, sizeBytes: number): number {
     const at = position - this.#start
     if (at >= 0 && at + sizeBytes <= this.bytes.length) return at
@@ -42,7 +45,7 @@ class Window {
   }
 }
 
-/** Returns what lies behind the last whole batch; null when that is the end of the file. */
+/** Yields each batch. Returns the damage after the last whole batch, or null if there is none. */
 export function* readBatches(file: ReadOnlyFile): Generator<FoundBatch, BadEnd | null> {
   const window = new Window(file)
   let position = 0
@@ -61,7 +64,7 @@ export function* readBatches(file: ReadOnlyFile): Generator<FoundBatch, BadEnd |
   return null
 }
 
-/** Zeros are no damage: the file was made larger than it is yet needed. */
+/** Trailing zeros are not damage: the file was preallocated. */
 function badEnd(file: ReadOnlyFile, position: number, window: Window): BadEnd | null {
   if (isZero(file, position)) return null
   const at = window.at(position, BATCH_HEADER_SIZE)

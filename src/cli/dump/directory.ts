@@ -1,4 +1,4 @@
-/** What lies in a partition's directory, and in a whole log directory. */
+/** Dumps a partition directory or a whole log directory. */
 import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { fileKind, partitionOfDir } from './file-kind.ts'
@@ -14,7 +14,7 @@ export function isPartitionDir(path: string): boolean {
   return !names.includes('meta.properties') && partitionOfDir(resolve(path)) !== null
 }
 
-/** Its segments, epochs and topic id. Reads every batch header and checks every CRC. */
+/** Dumps a partition's segments, epochs and topic id. Reads every batch and checks its CRC. */
 export function* dumpPartitionDir(path: string): Generator<Item> {
   for (const name of readdirSync(path).sort()) {
     const file = join(path, name)
@@ -47,7 +47,7 @@ const CHECKPOINTS = {
 
 const KINDS = { delete: 'deleted', stray: 'stray', future: 'future' } as const
 
-/** Its identity, and its partitions with what the checkpoints say of them. Reads no segment. */
+/** Dumps a log directory's identity, partitions and checkpointed offsets. Reads no segment. */
 export function* dumpLogDir(path: string): Generator<Item> {
   const meta = join(path, 'meta.properties')
   if (existsSync(meta)) yield* dumpProperties(meta)
@@ -80,7 +80,7 @@ function sizesOf(dir: string): { segments: number; sizeBytes: number } {
   return { segments, sizeBytes }
 }
 
-/** By the name of the partition's directory. */
+/** Reads an offset checkpoint file into a map keyed by partition directory name. */
 function readOffsets(path: string): Map<string, number> {
   if (!existsSync(path)) return new Map()
   const rows = readFileSync(path, 'utf8').split('\n').slice(2)

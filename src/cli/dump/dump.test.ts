@@ -13,7 +13,7 @@ import { itemToJson, itemToText } from './item.ts'
 import type { Item } from './item.ts'
 import { dumpJournal } from './journal.ts'
 import { dumpSegment, summarizeSegment } from './segment.ts'
-import { recordShower } from './show-record.ts'
+import { recordDecoder } from './show-record.ts'
 import { dumpCheckpoint } from './text-files.ts'
 
 let dir = ''
@@ -34,7 +34,7 @@ function batch(baseOffset: number, value: string): Buffer {
   return bytes
 }
 
-const all = { showRecord: recordShower('plain'), from: 0, to: Infinity }
+const all = { showRecord: recordDecoder('plain'), from: 0, to: Infinity }
 const kinds = (items: Iterable<Item>): string[] => [...items].map(({ kind }) => kind)
 const SEGMENT = '00000000000000000010.log'
 
@@ -76,7 +76,7 @@ describe('dumpSegment', () => {
 
   it('shows what cannot be decoded as it is', () => {
     const path = write(SEGMENT, batch(10, 'not metadata'))
-    const [, record] = dumpSegment(path, { ...all, showRecord: recordShower('metadata') })
+    const [, record] = dumpSegment(path, { ...all, showRecord: recordDecoder('metadata') })
     expect(record).toMatchObject({ payload: 'not metadata', problem: expect.any(String) })
   })
 

@@ -1,5 +1,6 @@
 /**
- * The records of a partition's directory, without a node: the lines that `consume --format json` would print, which `produce --format json` writes into a topic.
+ * Exports the records of a partition directory without a running node. The lines have the form that
+ * `consume --format json` prints and `produce --format json` reads.
  */
 import { readdirSync } from 'node:fs'
 import { basename, join, resolve } from 'node:path'
@@ -12,13 +13,16 @@ import { fileKind, partitionOfDir } from './file-kind.ts'
 import { dumpTxnIndex } from './index-files.ts'
 import { withFile } from './read-only-file.ts'
 
-/** A line, or what is the matter with records that are left out. */
+/** An exported line, or the reason why some records were skipped. */
 export type Exported = { readonly line: string } | { readonly problem: string }
 
-/** Nobody has answered: the records come from a file. */
+/** The node id for records that come from a file. */
 const NO_NODE = -1
 
-/** Offsets `from` and later, below `to`. Records of aborted transactions are left out, as for a consumer. */
+/**
+ * Exports offsets from `from` up to but excluding `to`. Skips aborted transactions, as a consumer
+ * does.
+ */
 export function* exportPartitionDir(
   path: string,
   { from, to }: { readonly from: number; readonly to: number },

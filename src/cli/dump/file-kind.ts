@@ -1,4 +1,4 @@
-/** What a file of a log directory holds, by its name and the directory it lies in. */
+/** Identifies a file in a log directory by its name and its parent directory. */
 import { basename, dirname } from 'node:path'
 import { parseMovedDirName, parsePartitionDirName } from '../../log/index.ts'
 import type { Fate, TopicPartition } from '../../log/index.ts'
@@ -33,18 +33,18 @@ const BY_NAME: ReadonlyMap<string, FileKind> = new Map([
   ['highwater.journal', 'journal'],
 ])
 
-/** Of files that wait to be removed or renamed: their content is that of the name before. */
-const PASSING = /\.(deleted|cleaned|swap|part)$/
+/** Suffixes of files that wait to be removed or renamed. The rest of the name gives the format. */
+const TEMPORARY_SUFFIX = /\.(deleted|cleaned|swap|part)$/
 
-/** Null: no file of a log directory. */
+/** Returns null for a name that does not belong in a log directory. */
 export function fileKind(path: string): FileKind | null {
-  const name = basename(path).replace(PASSING, '')
+  const name = basename(path).replace(TEMPORARY_SUFFIX, '')
   const known = BY_NAME.get(name)
   if (known !== undefined) return known
   return BY_SUFFIX.find(([suffix]) => name.endsWith(suffix))?.[1] ?? null
 }
 
-/** The first offset of a segment and of the files beside it; null for other names. */
+/** The base offset in the name of a segment, index or producer snapshot; null for other names. */
 export function baseOffsetOf(path: string): number | null {
   const digits = /^(\d{20})\./.exec(basename(path))
   return digits === null ? null : Number(digits[1])
@@ -52,7 +52,7 @@ export function baseOffsetOf(path: string): number | null {
 
 export type RecordKind = 'metadata' | 'groupOffsets' | 'plain'
 
-/** What the records of a segment or snapshot mean. */
+/** Chooses how to decode the records of a segment or snapshot. */
 export function recordKind(path: string): RecordKind {
   if (fileKind(path) === 'metadataSnapshot') return 'metadata'
   const dir = basename(dirname(path))
@@ -60,7 +60,7 @@ export function recordKind(path: string): RecordKind {
   return /^__consumer_offsets-\d+(\.|$)/.test(dir) ? 'groupOffsets' : 'plain'
 }
 
-/** Topic and partition of a partition's directory, also of one that was renamed; null for any other. */
+/** Parses the name of a partition directory, including a renamed one. Null for other names. */
 export function partitionOfDir(path: string): (TopicPartition & { readonly fate?: Fate }) | null {
   const name = basename(path)
   return parsePartitionDirName(name) ?? parseMovedDirName(name)

@@ -9,7 +9,10 @@ import { ReadOnlyFile } from './read-only-file.ts'
 
 type ShowEntry = (bytes: Buffer, at: number) => Iterable<Item>
 
-/** Entries of one size. Indexes are made larger than needed: the rest is zero, and no entry but the first may be. */
+/**
+ * Dumps fixed-size entries. Indexes are preallocated with zeros, so an all-zero entry marks the
+ * end, unless it is the first.
+ */
 function* dumpEntries(path: string, entryBytes: number, show: ShowEntry): Generator<Item> {
   const bytes = readFileSync(path)
   for (let at = 0; at + entryBytes <= bytes.length; at += entryBytes) {
@@ -21,13 +24,14 @@ function* dumpEntries(path: string, entryBytes: number, show: ShowEntry): Genera
   if (rest !== 0) yield problem(`${rest} bytes are left over: entries have ${entryBytes} bytes`)
 }
 
-/** Entries: offset relative to the file's (int32), position of the batch that ends with it (int32). */
+/** Each entry: relative offset (int32), position of the batch that ends at that offset (int32). */
 export function* dumpOffsetIndex(path: string): Generator<Item> {
   const baseOffset = baseOffsetOf(path) ?? 0
   const logPath = path.replace(/\.index(?=\.|$)/, '.log')
   const segment = logPath !== path && existsSync(logPath) ? new ReadOnlyFile(logPath) : null
   try {
-    // An empty index is all zeros, which reads as an entry for the first batch: true or harmless.
+    // An empty index is all zeros, which looks like an entry for the first batch. Skipping it is
+    // harmless.
     yield* dumpEntries(path, 8, function* (bytes, at) {
       const offset = baseOffset + bytes.readInt32BE(at)
       const position = bytes.readInt32BE(at + 4)
@@ -48,7 +52,7 @@ function wrongEntry(segment: ReadOnlyFile, offset: number, position: number): st
   return last === offset ? null : `the batch at this position ends with offset ${last}`
 }
 
-/** Entries: greatest timestamp so far (int64), offset relative to the file's (int32). */
+/** Each entry: greatest timestamp so far (int64), relative offset (int32). */
 export function dumpTimeIndex(path: string): Iterable<Item> {
   const baseOffset = baseOffsetOf(path) ?? 0
   return dumpEntries(path, 12, function* (bytes, at) {
@@ -58,7 +62,10 @@ export function dumpTimeIndex(path: string): Iterable<Item> {
   })
 }
 
-/** Entries: version 0 (int16), producer id, first offset, last offset, last stable offset (int64 each). */
+/**
+ * Entries: version 0 (int16), producer id, first offset, last offset, last stable offset (int64
+ * each).
+ */
 export function dumpTxnIndex(path: string): Iterable<Item> {
   return dumpEntries(path, 34, function* (bytes, at) {
     yield {

@@ -1,10 +1,10 @@
 /** What `dump` prints: one line for each thing found in a file. */
 import { bytesToJson } from '../text/json-lines.ts'
 
-/** Its fields in the order in which they are shown; `kind` first. */
+/** One line of output. Fields are printed in order, starting with `kind`. */
 export type Item = { readonly kind: string } & Readonly<Record<string, unknown>>
 
-/** Something is not as it should be: makes the command fail. */
+/** An item that reports damage and makes the command fail. */
 export function problem(message: string, position?: number): Item {
   return { kind: 'problem', ...(position !== undefined && { position }), message }
 }
@@ -14,7 +14,9 @@ export function itemToJson(item: Item): string {
   return JSON.stringify(item, plain)
 }
 
-/** One line for people: `kind` and then names and values; records stand indented below their batch. */
+/**
+ * Formats an item as text: `kind`, then names and values. Records are indented below their batch.
+ */
 export function itemToText({ kind, ...fields }: Item): string {
   const shown = Object.entries(fields).map(([name, value]) => `${name}: ${valueText(value)}`)
   const line = `${kind} ${shown.join(' ')}`
@@ -27,7 +29,7 @@ function valueText(value: unknown): string {
     : (JSON.stringify(value, plain) ?? 'null')
 }
 
-/** `JSON.stringify` has turned a Buffer into `{type, data}` before it asks. */
+/** A JSON replacer for Buffers, which `JSON.stringify` has already turned into `{type, data}`. */
 function plain(_: string, value: unknown): unknown {
   if (typeof value !== 'object' || value === null || !('type' in value) || !('data' in value)) {
     return value

@@ -3,7 +3,10 @@ import { readJournal } from '../../log/index.ts'
 import { problem } from './item.ts'
 import type { Item } from './item.ts'
 
-/** `highwater.journal`: its frames, and of which partitions' segments they hold what. Of frames that no start would read only the number. */
+/**
+ * Dumps `highwater.journal`: its frames and the segment writes in them. Frames that recovery no
+ * longer needs are only counted.
+ */
 export function* dumpJournal(path: string): Generator<Item> {
   const { header, frames, problem: found } = readJournal(readFileSync(path))
   if (header !== null) yield { kind: 'journal', ...header, frames: frames.length }

@@ -1,6 +1,6 @@
 import { closeSync, fstatSync, openSync, readSync } from 'node:fs'
 
-/** A file that is read and never written, however it was opened by others. */
+/** A file opened for reading only, so that `dump` is safe while a node uses it. */
 export class ReadOnlyFile {
   readonly sizeBytes: number
   readonly #descriptor: number
@@ -28,7 +28,7 @@ export class ReadOnlyFile {
   }
 }
 
-/** Opens the file for as long as `body` yields. */
+/** Keeps the file open until the iteration of `body` ends. */
 export function* withFile<T>(
   path: string,
   body: (file: ReadOnlyFile) => Iterable<T>,

@@ -18,7 +18,7 @@ import type { Item } from './item.ts'
 import { withFile } from './read-only-file.ts'
 
 export interface SegmentOptions {
-  /** Null: only the batches. */
+  /** Null to show only the batches. */
   readonly showRecord: ((record: RecordView, header: BatchHeader) => Item) | null
   /** Batches that end before this offset are left out. */
   readonly from: number
@@ -104,12 +104,12 @@ function batchItem(header: BatchHeader, position: number): Item {
 /** What a segment holds, without its records. */
 export interface SegmentSummary {
   readonly baseOffset: number
-  /** Of the last batch; null for an empty segment. */
+  /** The last offset of the last batch; null for an empty segment. */
   readonly lastOffset: number | null
   readonly sizeBytes: number
   readonly batches: number
   readonly records: number
-  /** Null: none. */
+  /** Null if no batch has a timestamp. */
   readonly maxTimestampMs: number | null
   readonly problem: string | null
 }

@@ -1,4 +1,4 @@
-/** Records by what they mean: control records, metadata, offsets and groups, and those of applications. */
+/** Decodes records for display: control, metadata, group and offset, and application records. */
 import {
   ConsumerProtocolAssignment,
   ConsumerProtocolSubscription,
@@ -28,8 +28,11 @@ import { bytesToJson } from '../text/json-lines.ts'
 import type { RecordKind } from './file-kind.ts'
 import type { Item } from './item.ts'
 
-/** How the records of a file are shown. What cannot be decoded is shown as it is, with the reason. */
-export function recordShower(kind: RecordKind): (record: RecordView, header: BatchHeader) => Item {
+/**
+ * Returns the decoder for this kind of record. A record that fails to decode is shown raw, with the
+ * error.
+ */
+export function recordDecoder(kind: RecordKind): (record: RecordView, header: BatchHeader) => Item {
   const show = { metadata: metadataItem, groupOffsets: groupItem, plain: plainItem }[kind]
   return (record, header) => {
     try {
@@ -98,7 +101,7 @@ function groupItem(record: RecordView): Item {
 
 type Member = ReturnType<typeof readGroupMetadata>['members'][number]
 
-/** With what consumers wrote into the bytes that the coordinator passes on unread. */
+/** Decodes a member's subscription and assignment if they use the consumer protocol. */
 function memberValue({ subscription, assignment, ...member }: Member): unknown {
   const subscribed = readConsumerProtocol(ConsumerProtocolSubscription, subscription)
   const assigned = readConsumerProtocol(ConsumerProtocolAssignment, assignment)

@@ -4,7 +4,10 @@ import { getProperties } from 'properties-file'
 import { problem } from './item.ts'
 import type { Item } from './item.ts'
 
-/** A version, the number of entries, and one entry a line: epoch and offset, or topic, partition and offset. */
+/**
+ * The file has a version, an entry count, and one entry per line: epoch and offset, or topic,
+ * partition and offset.
+ */
 export function* dumpCheckpoint(path: string): Generator<Item> {
   const [version = '', count = '', ...lines] = readFileSync(path, 'utf8').split('\n')
   const entries = lines.filter((line) => line.trim() !== '')

@@ -1,15 +1,18 @@
-/** A cluster on one machine (`highwater start --nodes 3`): which node gets which ports, directory, rack and configuration. */
+/**
+ * A cluster on one machine (`highwater start --nodes 3`): which node gets which ports, directory,
+ * rack and configuration.
+ */
 import { UsageError } from '../failure.ts'
 
 export interface LocalClusterOptions {
   readonly nodes: number
   /** The directory that holds one directory per node. */
   readonly dataDir: string
-  /** Of the first node's Kafka listener; the others follow. */
+  /** The first node's Kafka port. Each further node uses the next port. */
   readonly kafkaPort: number
-  /** Of the first node's HTTP listener; the others follow. */
+  /** The first node's HTTP port. */
   readonly httpPort: number
-  /** Of the first node's controller listener; the others follow. */
+  /** The first node's controller port. */
   readonly controllerPort: number
 }
 
@@ -18,7 +21,7 @@ export interface LocalNode {
   readonly logDir: string
   readonly kafkaPort: number
   readonly httpPort: number
-  /** Kafka's keys and ours. */
+  /** The node's configuration. */
   readonly properties: ReadonlyMap<string, string>
 }
 

@@ -6,10 +6,12 @@ import { UsageError } from '../failure.ts'
 import type { LocalNode } from './plan.ts'
 
 /**
- * Formats the directories at the first start. Later a directory that is gone is not made anew by itself: its controller would vote as if it had never
- * promised anything.
+ * Formats the node directories at the first start. It never recreates a single lost directory,
+ * because that controller would have forgotten its votes and could vote twice.
  *
- * @throws UsageError the directory is that of a single node, some directories are formatted and some are not, or they are of different clusters; QuorumError, DiskError
+ * @throws UsageError if `dataDir` belongs to a single node, only some directories are formatted, or
+ *   they belong to different clusters
+ * @throws QuorumError, DiskError
  */
 export async function prepareLocalCluster(
   dataDir: string,

@@ -1,13 +1,13 @@
-/** How many replicas each broker would hold, in all and of each topic, and in which rack it stands. */
+/** Tracks each broker's rack and its planned number of replicas, in total and per topic. */
 import type { TopicPartition } from '../../client/index.ts'
 
 export interface PlanBroker {
   readonly id: number
-  /** Brokers without one count as a rack each. */
+  /** A broker without a rack counts as its own rack. */
   readonly rack: string | null
 }
 
-/** A partition while it is planned. */
+/** A partition's current and planned replicas. */
 export interface Draft extends TopicPartition {
   readonly from: readonly number[]
   to: number[]
@@ -21,7 +21,7 @@ export class BrokerLoads {
   readonly #topicCounts = new Map<string, Map<number, number>>()
 
   constructor(brokers: readonly PlanBroker[]) {
-    // No rack has a name that begins so: Kafka's are not empty.
+    // The leading newline keeps a made-up rack name apart from real ones.
     this.#racks = new Map(brokers.map(({ id, rack }) => [id, rack ?? `\n${id}`]))
     for (const { id } of brokers) this.#counts.set(id, 0)
   }
@@ -42,7 +42,7 @@ export class BrokerLoads {
     return this.#topicCounts.get(topic)?.get(id) ?? 0
   }
 
-  /** The brokers, the emptiest first. */
+  /** The broker ids, least loaded first. */
   byLoad(): number[] {
     return [...this.#counts.keys()].sort((a, b) => this.count(a) - this.count(b) || a - b)
   }
@@ -51,28 +51,28 @@ export class BrokerLoads {
     this.#change(draft, id, 1)
   }
 
-  /** Puts `to` in the place of `from`. */
+  /** Moves the partition's replica from broker `from` to broker `to`. */
   move(draft: Draft, from: number, to: number): void {
     draft.to = draft.to.map((id) => (id === from ? to : id))
     this.#change(draft, from, -1)
     this.#change(draft, to, 1)
   }
 
-  /** The racks that hold no replica of the partition; null: none is left. */
+  /** The racks that hold no replica of the partition, or null if every rack has one. */
   racksWithout({ to }: Draft): ReadonlySet<string> | null {
     const unused = new Set(this.#racks.values())
     for (const id of to) unused.delete(this.rackOf(id))
     return unused.size === 0 ? null : unused
   }
 
-  /** The replicas that share their rack with another of the partition. */
+  /** The partition's replicas that share a rack with another of its replicas. */
   crowded({ to }: Draft): number[] {
     return to.filter((id) =>
       to.some((other) => other !== id && this.rackOf(other) === this.rackOf(id)),
     )
   }
 
-  /** Whether the partition would use as many racks as now. */
+  /** Whether the partition still spans as many racks after a move from `from` to `next`. */
   keepsRacks({ to }: Draft, from: number, next: number): boolean {
     const rack = this.rackOf(next)
     const rest = to.filter((id) => id !== from).map((id) => this.rackOf(id))
@@ -80,9 +80,10 @@ export class BrokerLoads {
   }
 
   /**
-   * The best broker for one more replica of the partition: with the fewest replicas, then the fewest of its topic.
+   * Chooses the broker for a new replica: the one with the fewest replicas, then with the fewest of
+   * this topic.
    *
-   * @param racks null: any
+   * @param racks the allowed racks, or null for any
    */
   leastLoaded(draft: Draft, racks: ReadonlySet<string> | null): number {
     const candidates = [...this.#racks.keys()].filter(

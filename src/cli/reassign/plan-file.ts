@@ -1,4 +1,7 @@
-/** Plans as files, in the form that Kafka's own tool reads and writes: `{"version":1,"partitions":[{"topic","partition","replicas"}]}`. */
+/**
+ * Plans as files, in the form that Kafka's own tool reads and writes:
+ * `{"version":1,"partitions":[{"topic","partition","replicas"}]}`.
+ */
 import { readFileSync } from 'node:fs'
 import { buffer } from 'node:stream/consumers'
 import { partitionName } from '../../client/index.ts'

@@ -149,7 +149,8 @@ describe('planMoves, whatever the cluster', () => {
         const gone = total - before.reduce((sum, count) => sum + count, 0)
         const excess = before.reduce((sum, count) => sum + Math.max(count - high, 0), gone)
         const deficit = before.reduce((sum, count) => sum + Math.max(low - count, 0), 0)
-        // With few brokers those that lack a replica of a partition may not be those that are emptiest.
+        // With few brokers those that lack a replica of a partition may not be those that are
+        // emptiest.
         expect(copies(moves)).toBeLessThanOrEqual(Math.max(excess, deficit) + placements.length)
         if (gone === 0) expect(copies(moves)).toBe(Math.max(excess, deficit))
       }),

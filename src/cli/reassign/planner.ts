@@ -1,13 +1,15 @@
 /**
- * Which replicas should move so that some brokers hold all of them, evenly and spread over racks. As few as possible move: each copies its
- * whole log over the network.
+ * Plans replica moves so that the given brokers hold all replicas, evenly and spread over racks. It
+ * moves as few as possible, because each move copies a whole log over the network.
  *
- * The steps, each of which leaves what the one before has reached:
- * 1. Replicas on brokers that may hold none go, and those beyond the wanted number.
- * 2. Missing ones are placed: in a rack that the partition does not use yet, then where the fewest are.
- * 3. A partition that has two replicas in one rack while another rack has none moves one of them.
- * 4. While one broker holds at least two more than another, one replica moves between them, unless that would put two into one rack.
- * 5. Of the partitions that change anyway, the first replicas (the preferred leaders) are spread.
+ * Each step preserves what the earlier steps achieved:
+ * 1. Remove replicas on excluded brokers, and replicas beyond the wanted number.
+ * 2. Place missing replicas: prefer a rack that the partition does not use, then the least loaded
+ *    broker.
+ * 3. If a partition has two replicas in one rack and none in another, move one of them.
+ * 4. While a broker has at least two replicas more than another, move one between them, unless the
+ *    partition would then span fewer racks.
+ * 5. Balance the preferred leaders (first replicas) of the partitions that change anyway.
  */
 import { comparePartitions } from '../../client/index.ts'
 import type { TopicPartition } from '../../client/index.ts'
@@ -19,16 +21,16 @@ export interface Placement extends TopicPartition {
   readonly replicas: readonly number[]
 }
 
-/** A partition that changes: from where, and to which replicas. */
+/** A partition whose replicas change from `from` to `replicas`. */
 export interface Move extends Placement {
   readonly from: readonly number[]
 }
 
 /**
- * @param brokers those that may hold replicas
- * @param replicas how many each partition should have; null: as many as it has
- * @returns the partitions that change, in order
- * @throws RangeError there are fewer brokers than replicas
+ * @param brokers the brokers that may hold replicas
+ * @param replicas the replication factor, or null to keep each partition's
+ * @returns the partitions that change, sorted
+ * @throws RangeError if there are fewer brokers than replicas
  */
 export function planMoves(
   placements: readonly Placement[],
@@ -58,7 +60,7 @@ function draftOf({ topic, partition, replicas: from }: Placement, replicas: numb
 function keep(draft: Draft, loads: BrokerLoads): void {
   draft.to = draft.to.filter((id) => loads.has(id))
   while (draft.to.length > draft.wanted) {
-    // From the end where all else is equal: the preferred leader stays.
+    // In a tie remove the last replica, to keep the preferred leader.
     const surplus = draft.to.toReversed()
     const racks = draft.to.map((id) => loads.rackOf(id))
     const isTwice = (id: number): boolean =>
@@ -69,7 +71,10 @@ function keep(draft: Draft, loads: BrokerLoads): void {
   for (const id of draft.to) loads.add(draft, id)
 }
 
-/** What comes takes the place of what goes, so that the order, and with it the preferred leader, changes as little as can be. */
+/**
+ * Puts each new replica at the position of a removed one, so that the order and the preferred
+ * leader change as little as possible.
+ */
 function fill(draft: Draft, loads: BrokerLoads): void {
   const gone = draft.from.flatMap((id, index) => (draft.to.includes(id) ? [] : [index]))
   while (draft.to.length < draft.wanted) {
@@ -116,7 +121,9 @@ interface Step {
   readonly to: number
 }
 
-/** From the fullest broker to the emptiest, or the next best pair where racks forbid it. */
+/**
+ * Finds a move from the most to the least loaded broker, or for the next pair if racks forbid it.
+ */
 function nextStep(loads: BrokerLoads, holdersOf: (id: number) => ReadonlySet<Draft>): Step | null {
   const byLoad = loads.byLoad()
   for (const from of byLoad.toReversed()) {
@@ -139,7 +146,7 @@ function bestToMove(
   let bestScore = -Infinity
   for (const draft of drafts) {
     if (draft.to.includes(to) || !loads.keepsRacks(draft, from, to)) continue
-    // One that has just been placed here costs nothing to place elsewhere; else the topic that is least even gains.
+    // Prefer a move that adds no copying to the plan, then the most unevenly spread topic.
     const isFree = !draft.from.includes(from) || draft.from.includes(to)
     const score = (isFree ? 1e9 : 0) + loads.topicCount(draft, from) - loads.topicCount(draft, to)
     if (score > bestScore) [best, bestScore] = [draft, score]
@@ -147,13 +154,13 @@ function bestToMove(
   return best
 }
 
-/** @param all counted, but only `moved` change */
+/** Balances preferred leaders. Counts the leaders of `all` partitions, but changes only `moved`. */
 function spreadLeaders(moved: readonly Draft[], all: readonly Draft[]): void {
   const counts = new Map<number, number>()
   const countOf = (id: number): number => counts.get(id) ?? 0
   for (const { to } of all) counts.set(to[0] ?? -1, countOf(to[0] ?? -1) + 1)
   let hasChanged = true
-  // Ends: each swap makes the counts more even.
+  // The loop ends because each swap makes the counts more even.
   while (hasChanged) {
     hasChanged = false
     for (const draft of moved) {

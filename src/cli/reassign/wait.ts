@@ -7,11 +7,11 @@ import { Progress } from '../progress.ts'
 const POLL_MS = 500
 
 /**
- * Waits until none of the partitions moves any more.
+ * Waits until the partitions have finished moving.
  *
- * @param partitions null: all
- * @param waitMs Infinity: as long as it takes
- * @returns those that still move when the time is over
+ * @param partitions null for all
+ * @param waitMs Infinity for no limit
+ * @returns the reassignments still in progress at the timeout
  */
 export async function untilMoved(
   client: ClusterClient,
@@ -35,7 +35,7 @@ export async function untilMoved(
   return moving
 }
 
-/** A broker or the controller may change while a long move goes on. */
+/** Retries until `endMs`, because a broker or the controller may change during a long move. */
 async function movingOf(
   client: ClusterClient,
   names: ReadonlySet<string> | null,

@@ -22,7 +22,7 @@ interface DescribeOptions extends CommonOptions {
 }
 
 interface Described extends Broker {
-  /** Null: it could not be asked. */
+  /** Null if the broker is fenced or unreachable. */
   readonly logDirs: readonly LogDir[] | null
 }
 
@@ -67,7 +67,7 @@ async function describe(
   }
 }
 
-/** A fenced broker serves nothing; one that does not answer is no reason to hide the others. */
+/** Skips a fenced broker. Reports an unreachable one without throwing, so the others still show. */
 async function withLogDirs(client: ClusterClient, broker: Broker): Promise<Described> {
   if (broker.isFenced) return { ...broker, logDirs: null }
   try {

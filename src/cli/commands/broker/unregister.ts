@@ -52,7 +52,10 @@ async function unregister(
   printText(`Broker ${id} is not registered any more`)
 }
 
-/** A broker that is up would only fall out of the cluster until its next start; replicas on one that is forgotten stay missing. */
+/**
+ * Refuses a broker that is up or has replicas. A running broker would leave the cluster only until
+ * its next start, and the replicas of an unregistered broker stay missing.
+ */
 async function checkUnused(client: ClusterClient, id: number): Promise<void> {
   const [broker] = brokersWith(await listBrokers(client), [id])
   const { topics } = await client.metadata(null)

@@ -73,7 +73,7 @@ async function events(options: EventsOptions): Promise<void> {
   )
 }
 
-/** One of several nodes that is down hides nothing of the others. */
+/** With several nodes, reports an unreachable one without throwing, so the others still show. */
 async function eventsOf(
   address: Address,
   count: number,

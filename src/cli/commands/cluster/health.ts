@@ -18,12 +18,12 @@ import {
 import type { CommonOptions } from '../../command-kit.ts'
 
 interface HealthOptions extends CommonOptions {
-  /** True: as long as it takes. */
+  /** Milliseconds to wait; true means no limit. */
   readonly wait: number | boolean
   readonly nodes: number
 }
 
-/** Between two looks. */
+/** Pause between health checks. */
 const POLL_MS = 250
 
 export function register(cluster: Command): void {
@@ -72,7 +72,7 @@ async function health(
   }
 }
 
-/** Null: nothing answered, and there is time to try again. */
+/** Checks health once. Returns null after a retriable error, unless this is the last try. */
 async function look(client: ClusterClient, nodes: number, isLast: boolean): Promise<Health | null> {
   try {
     return healthOf(await lookAtCluster(client), nodes)

@@ -29,8 +29,8 @@ export function register(cluster: Command): void {
     .action((options: CommonOptions) => runCommand(options, (client) => info(client, options)))
 }
 
-/** As Kafka says that there is no controller. */
-const NOBODY = -1
+/** Kafka's controller id when there is no controller. */
+const NO_CONTROLLER = -1
 
 interface NodeRow extends Broker {
   readonly isController: boolean
@@ -43,9 +43,9 @@ async function info(client: ClusterClient, { format }: CommonOptions): Promise<v
   const view = await lookAtCluster(client)
   const { metadata } = view
   const node = await client.any()
-  // Brokers of a KRaft cluster name any broker as controller in their metadata; the quorum knows better.
+  // Prefer the quorum's leader: in KRaft, Metadata names an arbitrary broker as the controller.
   const controllerId =
-    view.quorum === null ? NOBODY : (view.quorum?.leaderId ?? metadata.controllerId)
+    view.quorum === null ? NO_CONTROLLER : (view.quorum?.leaderId ?? metadata.controllerId)
   const nodes = nodesOf(view, controllerId)
   const features = (node.apiVersions?.finalizedFeatures ?? []).map(({ name, maxVersionLevel }) => ({
     name,

@@ -1,6 +1,6 @@
 import { Argument } from 'commander'
 
-/** What a configuration belongs to. */
+/** The argument that selects topic or broker configuration. */
 export function kindArgument(): Argument {
   return new Argument('<kind>', 'topic or broker').choices(['topic', 'broker'])
 }

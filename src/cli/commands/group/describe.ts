@@ -45,7 +45,7 @@ export function register(group: Command): void {
 }
 
 type Described = GroupDescription & {
-  /** Of all partitions together; null when none is known. */
+  /** Total lag of all partitions; null if no lag is known. */
   readonly lag: number | null
   readonly partitions: readonly PartitionLag[]
 }

@@ -104,7 +104,7 @@ async function reset(client: ClusterClient, group: string, options: ResetOptions
   if (!options.execute) note('nothing was changed: add --execute to do it')
 }
 
-/** Where every partition would be: always between the two ends of its log. */
+/** Computes each partition's new offset, clamped to the start and end of its log. */
 async function plan(
   client: ClusterClient,
   group: string,
@@ -147,7 +147,7 @@ async function selected(
   return [...found.values()]
 }
 
-/** Members would overwrite the offsets with their own. A group that does not exist yet is fine. */
+/** Refuses a group with members, which would overwrite the offsets. Accepts a missing group. */
 async function mustBeEmpty(client: ClusterClient, group: string): Promise<void> {
   try {
     const { state, members } = await describeGroup(client, group)

@@ -66,10 +66,15 @@ async function add(client: ClusterClient, id: number, options: AddOptions): Prom
   printText(`Node ${id} votes: ${endpoints.map(formatAddress).join(', ')}`)
 }
 
-/** Observers ask at least twice a second. */
+/**
+ * An observer counts as running if it fetched this recently. They fetch at least twice a second.
+ */
 const RUNNING_MS = 3_000
 
-/** Without what a node was before it lost its disk; all of them where the quorum does not tell when they asked. */
+/**
+ * Drops stale observers, such as a node's entry from before it lost its disk. Returns all observers
+ * if none has a recent fetch time.
+ */
 function running(observers: readonly QuorumReplica[]): readonly QuorumReplica[] {
   const found = observers.filter(({ silentMs }) => silentMs !== null && silentMs < RUNNING_MS)
   return found.length === 0 ? observers : found
@@ -90,7 +95,7 @@ function endpointArgument(text: string, previous: readonly Endpoint[] | undefine
     if (address !== undefined && more.length === 0)
       return [...(previous ?? []), { ...address, name: match?.[1] ?? null }]
   } catch {
-    // Told below, as for every argument.
+    // Fall through to the usual argument error.
   }
   throw new InvalidArgumentError('It must be host:port or NAME://host:port.')
 }

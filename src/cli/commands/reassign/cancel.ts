@@ -48,7 +48,8 @@ async function cancel(
   const partitions = await chosen(client, selections, options)
   const changes = partitions.map(({ topic, partition }) => ({ topic, partition, replicas: null }))
   const answers = changes.length === 0 ? [] : await alterReassignments(client, changes)
-  // Throttles serve the moves, whoever has set them: without the last one they only slow down what heals.
+  // With no reassignment left, a throttle only slows replicas that are catching up. Remove all
+  // throttles, whoever set them.
   if ((await listReassignments(client)).length === 0) await clearThrottles(client)
   printOutcomes(options.format, 'partitions', answers.map(outcomeOf))
   if (options.format === 'text' && answers.length === 0) printText('Nothing is moving')

@@ -130,7 +130,7 @@ function chosenBrokers(
   )
 }
 
-/** What cannot be placed was asked for on the command line. */
+/** Reports an impossible placement as a usage error, because the options caused it. */
 function movesOf(plan: () => Move[]): Move[] {
   try {
     return plan()
@@ -145,7 +145,7 @@ function copied({ from, replicas }: Move): number {
   return replicas.filter((id) => !from.includes(id)).length
 }
 
-/** The largest replica of each partition that moves, by name. */
+/** Returns the size of the largest replica of each moving partition, by partition name. */
 async function sizesOf(
   client: ClusterClient,
   brokers: readonly Broker[],

@@ -31,7 +31,7 @@ import { rateArgument } from './rate-argument.ts'
 interface StartOptions extends CommonOptions {
   readonly throttle?: number
   readonly additional?: true
-  /** True: as long as it takes. */
+  /** Milliseconds to wait; true means no limit. */
   readonly wait: number | boolean
 }
 
@@ -108,7 +108,7 @@ async function start(client: ClusterClient, file: string, options: StartOptions)
   }
 }
 
-/** The plan, and where the replicas are now. Throws KafkaError, UsageError. */
+/** Adds each partition's current replicas to the plan. Throws KafkaError, ArgumentError. */
 async function movesOf(client: ClusterClient, plan: readonly Placement[]): Promise<Move[]> {
   const selections = plan.map(({ topic, partition }) => ({ topic, partitions: [partition] }))
   const found = await selectedPartitions(client, selections)

@@ -27,7 +27,7 @@ import type { Placement } from '../../reassign/planner.ts'
 import { untilMoved } from '../../reassign/wait.ts'
 
 interface StatusOptions extends CommonOptions {
-  /** True: as long as it takes. */
+  /** Milliseconds to wait; true means no limit. */
   readonly wait: number | boolean
 }
 
@@ -56,7 +56,7 @@ export function register(reassign: Command): void {
 }
 
 interface Moving extends Reassignment {
-  /** Of all copies together; null: a broker could not be asked. */
+  /** Sum over all new replicas; null if one of their brokers is unreachable. */
   readonly copiedBytes: number | null
   readonly totalBytes: number | null
 }
@@ -103,7 +103,9 @@ function sizeText(sizeBytes: number | null): string | null {
   return sizeBytes === null ? null : formatSize(sizeBytes)
 }
 
-/** By bytes: a replica that is added is complete when it is as large as the largest. */
+/**
+ * Estimates progress in bytes: a new replica is complete when it is as large as the largest one.
+ */
 async function withProgress(
   client: ClusterClient,
   reassignments: readonly Reassignment[],
@@ -127,7 +129,7 @@ async function withProgress(
   })
 }
 
-/** By partition; null: the broker could not be asked. */
+/** Returns replica sizes by partition name, or null if the broker is unreachable. */
 async function replicaSizes(
   client: ClusterClient,
   brokerId: number,
@@ -148,7 +150,10 @@ interface Elsewhere extends TopicPartition {
   readonly wanted: readonly number[]
 }
 
-/** Partitions that neither move nor are where the plan wants them: they were moved elsewhere, or never started. */
+/**
+ * Finds partitions that differ from the plan and are not moving: their reassignment never started,
+ * or they were moved elsewhere.
+ */
 async function notAsPlanned(
   client: ClusterClient,
   plan: readonly Placement[],

@@ -70,16 +70,16 @@ export function register(topic: Command): void {
 }
 
 interface Partition extends Omit<PartitionState, 'topic'> {
-  /** Null: no leader can say. */
+  /** Null if the partition has no reachable leader. */
   readonly start: number | null
   readonly end: number | null
 }
 
 interface Topic extends Omit<TopicState, 'partitions'> {
   readonly partitions: readonly Partition[]
-  /** What was set for the topic itself. */
+  /** The values set on the topic itself, without defaults. */
   readonly configs: Readonly<Record<string, string | null>>
-  /** With `--durability`, of replicas whose node could be asked. */
+  /** Set with `--durability`. Includes only replicas on reachable nodes. */
   readonly replicas?: readonly ReplicaRow[]
 }
 
@@ -109,7 +109,7 @@ async function describe(
   }
 }
 
-/** By topic. */
+/** Returns the durability of each replica, by topic. */
 async function replicasOf(
   client: ClusterClient,
   topics: readonly TopicState[],
@@ -122,7 +122,7 @@ async function replicasOf(
   return rows
 }
 
-/** Topics without any such partition are left out. */
+/** Keeps the partitions that match any filter, and drops topics that have none. */
 async function filtered(
   client: ClusterClient,
   topics: readonly TopicState[],
@@ -154,7 +154,7 @@ async function configsOf(
   )
 }
 
-/** By topic. */
+/** Returns the partitions with their start and end offsets, by topic. */
 async function withOffsets(
   client: ClusterClient,
   topics: readonly TopicState[],
@@ -170,7 +170,7 @@ async function withOffsets(
   return new Map(topics.map(({ name, partitions }) => [name, partitions.map(withEnds)]))
 }
 
-/** One leader that does not answer hides nothing but the offsets of its own partitions. */
+/** Asks each leader separately, so an unreachable one affects only its own partitions. */
 async function knownEnds(
   client: ClusterClient,
   partitions: readonly PartitionState[],

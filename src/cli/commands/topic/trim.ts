@@ -106,7 +106,7 @@ async function deleteRecords(client: ClusterClient, cuts: readonly Cut[]): Promi
         })),
       })),
     }
-    // The broker waits for followers, at most that long, and needs some time to say so.
+    // The broker waits up to `timeoutMs` for followers. Wait longer, so that its error can arrive.
     const options = { timeoutMs: timeoutMs * 2 }
     const { topics } = await node.send(
       DeleteRecordsRequest,
