@@ -73,10 +73,6 @@ function spoil(...offsets: number[]): void {
   realDisk.writeFile(`${path}/${LOG}`, bytes)
 }
 
-function mayForget(offset: number): boolean {
-  return log.mayForget(readBatchHeader(batches[offset] as Buffer, 0))
-}
-
 /** What the start has found is known without a scrub. */
 async function repair(): Promise<void> {
   for (const damage of log.damage) {
@@ -107,10 +103,10 @@ test.each([[[3]], [[2, 3]], [[1, 3]], [[2]], [[0, 1, 2, 3]]])(
   async (offsets) => {
     spoil(...offsets)
     await start()
-    // Of a batch whose header is sound enough is known, unless it is its producer's last.
-    expect(mayForget(3)).toBe(offsets.includes(3))
+    // A sound header tells enough about a batch, unless it is its producer's last.
+    expect(log.hasHiddenBatches).toBe(offsets.includes(3))
     await repair()
-    for (let offset = 0; offset < 4; offset++) expect(mayForget(offset)).toBe(false)
+    expect(log.hasHiddenBatches).toBe(false)
     for (const [producerId, offset] of [
       [1, 0],
       [1, 1],
@@ -139,9 +135,9 @@ test('damage that an earlier process knew of is looked for after a clean stop, a
   await start()
   const { damage } = log
   await restart()
-  expect(mayForget(3)).toBe(true)
+  expect(log.hasHiddenBatches).toBe(true)
   await expect.poll(() => log.damage).toEqual(damage)
-  expect(mayForget(3)).toBe(true)
+  expect(log.hasHiddenBatches).toBe(true)
   await repair()
   expect(log.append(numbered(2, 1), EPOCH)).toMatchObject({ kind: 'duplicate', baseOffset: 3 })
 })
@@ -152,7 +148,7 @@ test('a batch that was repaired is known to the next process, although a snapsho
   log.roll()
   await repair()
   await restart()
-  await expect.poll(() => mayForget(3)).toBe(false)
+  await expect.poll(() => log.hasHiddenBatches).toBe(false)
   expect(log.append(numbered(2, 1), EPOCH)).toMatchObject({ kind: 'duplicate', baseOffset: 3 })
   expect(log.append(numbered(2, 3), EPOCH)).toMatchObject(REFUSED)
 })
@@ -163,7 +159,7 @@ test('an older batch of a producer may be there too, where a header cannot be re
   bytes[magicAt] = 7
   realDisk.writeFile(`${path}/${LOG}`, bytes)
   await start()
-  expect([0, 1, 2, 3].map(mayForget)).toEqual([false, false, true, false])
+  expect(log.hasHiddenBatches).toBe(true)
   await repair()
   expect(log.append(numbered(2, 0), EPOCH)).toMatchObject({ kind: 'duplicate', baseOffset: 2 })
 })

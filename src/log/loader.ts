@@ -8,7 +8,7 @@ import type { LogEnv } from './log-env.ts'
 import { LogFlush } from './log-flush.ts'
 import { activeSegment, unsyncedBytesOf } from './log-state.ts'
 import type { LogState } from './log-state.ts'
-import { LEADER_EPOCHS, LOG_SUFFIX, offsetFileName, PARTITION_METADATA } from './names.ts'
+import { LEADER_EPOCHS, LOG_SUFFIX, offsetFileName } from './names.ts'
 import { readPartitionDir } from './partition-dir.ts'
 import { loadSnapshot, reloadProducers } from './producer-replay.ts'
 import { Producers } from './producers.ts'
@@ -49,8 +49,6 @@ export interface LoadRequest {
   readonly birthUnsynced: boolean
   /** Nor are, perhaps, the names in it. */
   readonly entriesUnsynced: boolean
-  /** `producer.id.expiration.ms` */
-  readonly producerExpirationMs: number
 }
 
 export interface LoadedLog {
@@ -75,7 +73,6 @@ export function* loadLog(request: LoadRequest): Steps<LoadedLog> {
   // What stood before the first segment is known from a snapshot alone, flushed for sure or not; a damaged one is recognised.
   const snapshotMax = Math.max(recoveryPoint, log.segments[0]?.baseOffset ?? 0)
   const producersFrom = yield* loadSnapshot(log, snapshotMax)
-  const fromSnapshot = log.snapshots.latest >= 0
   const replayFrom = epochs === null ? 0 : producersFrom
   const findings = {
     fileSizes,
@@ -97,7 +94,7 @@ export function* loadLog(request: LoadRequest): Steps<LoadedLog> {
 
   log.recoveryPoint = Math.min(recoveryPoint, log.logEnd)
   log.durableEnd = log.recoveryPoint
-  yield* finish(log, request, epochs === null && !isNew, fromSnapshot)
+  yield* finish(log, request, epochs === null && !isNew)
   log.recovering = false
   // Known from the first moment, it is repaired before somebody sends again what was in it.
   for (const segment of damaged) if (!segment.retired) yield* examine(log, segment)
@@ -211,12 +208,7 @@ function dropBelowStart(log: LogState): void {
 }
 
 /** What follows from the log's bounds. */
-function* finish(
-  log: LogState,
-  request: LoadRequest,
-  epochsMissing: boolean,
-  fromSnapshot: boolean,
-): Steps<void> {
+function* finish(log: LogState, request: LoadRequest, epochsMissing: boolean): Steps<void> {
   const { env } = log
   const active = activeSegment(log)
   if (active.onDisk) yield* active.prepare(false)
@@ -236,7 +228,6 @@ function* finish(
     log.snapshots.latest >= active.baseOffset ? log.unsettledBytes : active.sizeBytes
   log.highWatermark = Math.min(Math.max(request.highWatermark ?? 0, log.logStart), log.logEnd)
   log.producers.onHighWatermark(log.highWatermark)
-  log.producers.isWhole = log.logStart === 0 && (!fromSnapshot || isYoung(log, request))
   log.hotStart = log.logEnd
   log.hotNext = log.logEnd
   if (log.unsettledBytes > 0 || log.epochsStale) {
@@ -244,12 +235,4 @@ function* finish(
     log.dirtySinceMs = LONG_AGO
     env.wantsSettling(log)
   }
-}
-
-/** True when no producer can have expired since the partition was made. */
-function isYoung(log: LogState, request: LoadRequest): boolean {
-  const madeMs = log.env.files.disk.stat(`${log.path}/${PARTITION_METADATA}`)?.modifiedMs
-  if (madeMs === undefined) return false
-  const ageMs = log.env.clock.wallMs() - madeMs
-  return ageMs >= 0 && ageMs < request.producerExpirationMs
 }

@@ -502,13 +502,12 @@ export class LogManager {
     createdWith: Uuid | null,
     listed: boolean,
   ): PartitionLog {
-    const { configOf, topicIdOf, producerExpirationMs = aDay } = this.#options
+    const { configOf, topicIdOf } = this.#options
     return new PartitionLog({
       dir,
       topic,
       partition,
       configOf,
-      producerExpirationMs,
       createdWith,
       listed,
       topicIdOf,

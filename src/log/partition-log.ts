@@ -1,6 +1,6 @@
 import { randomUuid } from '../base/index.ts'
 import type { Uuid } from '../base/index.ts'
-import type { BatchHeader, CheckedBatch } from '../records/index.ts'
+import type { CheckedBatch } from '../records/index.ts'
 import { RecordsError } from '../records/index.ts'
 import { appendFollower, appendLeader, appendTogether } from './append.ts'
 import type { AppendOptions } from './append.ts'
@@ -49,7 +49,6 @@ export interface PartitionOrigin {
   readonly partition: number
   /** Asked at the load and by retention, unless {@link PartitionLog.configure} came first. */
   readonly configOf: (topic: string) => LogConfig
-  readonly producerExpirationMs: () => number
   /** Made by this process just now: with this id. */
   readonly createdWith: Uuid | null
   /** Part of checkpoints and retention. */
@@ -272,11 +271,16 @@ export class PartitionLog {
     return appendTogether(this.#open(), batches, options)
   }
 
-  /** The batch of an idempotent producer may be in the log already, in records that are damaged: nobody can tell. */
-  mayForget(header: BatchHeader): boolean {
+  /** Damage that may still be repaired hides batches from the producer state, so the log cannot recognise every duplicate. */
+  get hasHiddenBatches(): boolean {
     const { producers, logStart } = this.#open()
-    const mayBeRepaired = this.#isLookingAgain || this.damage.length > 0
-    return mayBeRepaired && producers.mayForget(header, logStart)
+    const isIncomplete = producers.missing.some(({ offsetEnd }) => offsetEnd > logStart)
+    return isIncomplete && (this.#isLookingAgain || this.damage.length > 0)
+  }
+
+  /** False when the log would accept a gap in the producer's sequence numbers. */
+  knowsNextSequence(producerId: number): boolean {
+    return this.#open().producers.knowsNextSequence(producerId)
   }
 
   /** Follower append: whole batches as fetched, offsets and epochs kept, CRCs checked. Throws as {@link append}. */
@@ -577,7 +581,7 @@ export class PartitionLog {
 
   #request(): Parameters<typeof loadLog>[0] {
     this.#checkOwner()
-    const { dir, listed, createdWith, producerExpirationMs } = this.#origin
+    const { dir, listed, createdWith } = this.#origin
     const name = this.#name
     const { findings } = dir
     return {
@@ -593,7 +597,6 @@ export class PartitionLog {
       clean: listed && findings.clean,
       birthUnsynced: createdWith !== null || this.#isIdUnsynced || !this.#flushedOnce,
       entriesUnsynced: !findings.clean,
-      producerExpirationMs: producerExpirationMs(),
     }
   }
 

@@ -76,17 +76,9 @@ export function findDuplicate(entry: ProducerEntry, header: BatchHeader): BatchM
   return null
 }
 
-/** The batch comes before the last one that is known of its producer. */
-export function isOlder(entry: ProducerEntry, header: BatchHeader): boolean {
-  const isSameEpoch = header.producerEpoch === entry.epoch && entry.batches.length > 0
-  return isSameEpoch && isSequenceBehind(header.baseSequence, lastSequence(entry))
-}
-
 export interface SequenceRules {
   /** The coordinators write without sequence numbers. */
   readonly checkSequence: boolean
-  /** The log holds all that any producer ever wrote to it: who is unknown has written nothing. */
-  readonly historyIsWhole: boolean
   /** The producer may have written more than is known, in records that cannot be read: its next batch may have any later number. */
   readonly mayHaveMore: boolean
 }
@@ -136,15 +128,11 @@ export function checkMarker(
 function sequenceProblem(
   entry: ProducerEntry | null,
   header: BatchHeader,
-  { historyIsWhole, mayHaveMore }: SequenceRules,
+  { mayHaveMore }: SequenceRules,
 ): string | null {
   const { baseSequence, producerEpoch } = header
-  if (entry === null) {
-    // Kafka takes any number from a producer it does not know. Where we know that there is nothing to know, a batch that is not the first would
-    // leave a gap for ever: the client sends again in order instead.
-    if (!historyIsWhole || baseSequence === 0) return null
-    return `found sequence ${baseSequence} from a producer that has written nothing yet, need 0`
-  }
+  // As in Kafka, an unknown producer may start at any number: its state may have expired, or the topic may have been created again.
+  if (entry === null) return null
   if (producerEpoch !== entry.epoch) {
     if (baseSequence === 0 || mayHaveMore) return null
     return `found sequence ${baseSequence} at the beginning of epoch ${producerEpoch}, need 0`

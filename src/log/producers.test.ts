@@ -153,25 +153,12 @@ describe('sequence numbers', () => {
 })
 
 describe('the first batch of a producer', () => {
-  test('must be its first where the log holds all that was ever written to it, also after a restart', async () => {
-    let log = await open()
-    log.append(numbered(1, 0), EPOCH)
-    expect(log.append(numbered(2, 4), EPOCH)).toEqual(refused('outOfOrderSequence'))
-    log = await restart()
-    expect(log.append(numbered(3, 4), EPOCH)).toEqual(refused('outOfOrderSequence'))
-    expect(log.append(numbered(3, 0), EPOCH).kind).toBe('appended')
-    log = await crash()
-    expect(log.append(numbered(4, 4), EPOCH)).toEqual(refused('outOfOrderSequence'))
-  })
-
-  test('may be any where records are gone that could have been its', async () => {
+  test('may have any sequence number, and the next batch must follow it', async () => {
     const log = await open()
-    log.append(numbered(1, 0), EPOCH)
-    log.highWatermark = 1
-    await log.deleteRecordsBefore(1)
-    // This process has seen them all.
-    expect(log.append(numbered(2, 4), EPOCH)).toEqual(refused('outOfOrderSequence'))
+    expect(log.append(numbered(1, 4), EPOCH).kind).toBe('appended')
+    expect(log.append(numbered(1, 6), EPOCH)).toEqual(refused('outOfOrderSequence'))
     expect((await restart()).append(numbered(2, 4), EPOCH).kind).toBe('appended')
+    expect((await crash()).append(numbered(3, 4), EPOCH).kind).toBe('appended')
   })
 
   test('may be any once a producer was forgotten', async () => {

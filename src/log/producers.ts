@@ -20,7 +20,6 @@ import {
   enterBatch,
   enterMarker,
   findDuplicate,
-  isOlder,
   lastOffset,
   newProducerEntry,
   recallBatch,
@@ -71,8 +70,6 @@ export class Producers {
   #firstUnstable: number | null = null
   /** Where batches were never entered, because they cannot be read, or are gone with their segment. */
   #missing = NO_RANGES
-  /** No producer can have been forgotten: the log was read from offset 0, or is younger than the expiry. Set by whoever loads it. */
-  isWhole = false
 
   /** See {@link mayBeMissing}. */
   get missing(): readonly OffsetRange[] {
@@ -107,7 +104,6 @@ export class Producers {
     const entry = this.#entries.get(header.producerId) ?? null
     const rules = {
       checkSequence: origin === 'client',
-      historyIsWhole: this.isWhole && this.#missing.length === 0,
       mayHaveMore: entry !== null && this.#mayHaveMore(entry),
     }
     const refusal = checkBatch(entry, header, rules)
@@ -189,13 +185,10 @@ export class Producers {
     this.#missing = left.filter((range) => range.offset < range.offsetEnd)
   }
 
-  /** The batch may be one that is missing, and that may still be found, above the log start. */
-  mayForget(header: BatchHeader, logStart: number): boolean {
-    if (!this.#missing.some(({ offsetEnd }) => offsetEnd > logStart)) return false
-    const entry = this.#entries.get(header.producerId)
-    if (entry === undefined) return true
-    if (findDuplicate(entry, header) !== null) return false
-    return this.#mayHaveMore(entry) || isOlder(entry, header)
+  /** False for an unknown producer, and for one whose last batches may be in a range that cannot be read. */
+  knowsNextSequence(producerId: number): boolean {
+    const entry = this.#entries.get(producerId)
+    return entry !== undefined && !this.#mayHaveMore(entry)
   }
 
   #mayHaveMore(entry: ProducerEntry): boolean {
@@ -239,7 +232,7 @@ export class Producers {
     return [...this.#missing.map(entryOf), ...this.#entries.values()]
   }
 
-  /** Forgets everything but {@link isWhole}. */
+  /** Forgets everything. */
   clear(): void {
     this.#entries = NO_ENTRIES
     this.#openTxns = NO_TXNS
@@ -256,7 +249,6 @@ export class Producers {
       this.#entries.delete(entry.producerId)
       expired += 1
     }
-    if (expired > 0) this.isWhole = false
     return expired
   }
 

@@ -81,8 +81,6 @@ async function beginAnew(log: LogState, offset: number): Promise<void> {
     log.doomed.length = 0
     log.snapshots.remove(() => true)
     log.producers.clear()
-    // Of those who wrote what lies in front nobody here knows.
-    log.producers.isWhole = offset === 0
     segment.create(log.config, log.env.entropy.random(), log.env.disk.isLate)
     log.entriesUnsynced = true
   } catch (error) {

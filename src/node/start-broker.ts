@@ -8,7 +8,7 @@ import type { Io } from '../io/index.ts'
 import { endpointOf } from '../metadata/index.ts'
 import type { LogDirStatus } from '../log/index.ts'
 import { errorCodes } from '../protocol/index.ts'
-import { FetchSessions, Partitions } from '../replication/index.ts'
+import { FetchSessions, Partitions, RefusedBatches } from '../replication/index.ts'
 import type { Partition } from '../replication/index.ts'
 import { NodeConnection, RpcError } from '../rpc/index.ts'
 import { handlers, OFFSETS_TOPIC, ProducerIds, registerBrokerMetrics } from '../server/index.ts'
@@ -130,6 +130,7 @@ function makeBroker(
     fetchSessions: new FetchSessions(
       config.settings.get('max.incremental.fetch.session.cache.slots'),
     ),
+    refusedBatches: new RefusedBatches(io.clock),
     producerIds: new ProducerIds(() => nextProducerIds(controller, nodeId, lifecycle.epoch)),
     groups: makeGroups(io, config, metadata, partitions),
     isLost: (brokerId) => watch.isLost(brokerId),

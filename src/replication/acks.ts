@@ -36,22 +36,32 @@ export class PendingAcks {
   /**
    * Resolves when every append is acknowledged, has failed, or `timeoutMs` has passed. After the time-out the records stay in the log and may
    * still be committed: REQUEST_TIMED_OUT says "unknown".
+   *
+   * As in Kafka, the timeout limits only the wait for other replicas. With acks=1 the answer waits for the leader's disk however long it takes:
+   * a timeout would make the client send a stored record again.
    */
   settled(clock: Clock, timeoutMs: number): Promise<void> {
     if (this.#open.size === 0) return Promise.resolve()
     return new Promise((resolve) => {
       const timer = clock.after(Math.max(0, timeoutMs), () => {
-        for (const [ack, waiter] of this.#open) {
-          // Else the request would be kept for as long as the high watermark stands still.
-          waitersOf(ack).remove(waiter)
-          this.#settle(ack, errorCodes.REQUEST_TIMED_OUT)
-        }
+        for (const [ack, waiter] of this.#open) if (ack.acks === -1) this.#expire(ack, waiter)
       })
       this.#onSettled = () => {
         timer.cancel()
         resolve()
       }
     })
+  }
+
+  /** Stops waiting, because the client is gone. */
+  giveUp(): void {
+    for (const [ack, waiter] of this.#open) this.#expire(ack, waiter)
+  }
+
+  #expire(ack: PendingAck, waiter: CommitWaiter): void {
+    // Otherwise the request would stay in memory for as long as the partition stands still.
+    waitersOf(ack).remove(waiter)
+    this.#settle(ack, errorCodes.REQUEST_TIMED_OUT)
   }
 
   #settle(ack: PendingAck, errorCode: number): void {

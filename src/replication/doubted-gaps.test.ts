@@ -24,15 +24,16 @@ beforeEach(async () => {
 })
 
 test('a leader that has a successor without knowing it tells nobody that records are gone', async () => {
+  expect(await send(1, 0)).toBe(0)
   cluster.metadataDelayMs.set(1, 60_000)
   cluster.controller.change(0, { leader: 2, isr: [2, 3] })
   await cluster.world.run({ forMs: 20 })
-  expect(await send(2, 0)).toBe(0)
+  expect(await send(2, 1)).toBe(0)
   for (let round = 0; round < 5; round++) {
-    expect(await send(1, 1)).toBe(NOT_SURE)
+    expect(await send(1, 2)).toBe(NOT_SURE)
     await cluster.world.run({ forMs: ROUND_MS })
   }
-  expect(await send(2, 1)).toBe(0)
+  expect(await send(2, 2)).toBe(0)
 })
 
 test('a leader whom all follow says so once they have fetched again', async () => {
@@ -47,6 +48,7 @@ test('a leader whom all follow says so once they have fetched again', async () =
 })
 
 test('nobody has to be asked when nobody else can lead', async () => {
+  expect(await send(1, 0)).toBe(0)
   for (const id of [2, 3]) cluster.crash(cluster.broker(id), false)
   await cluster.world.run({ forMs: 2_000 })
   expect(await send(1, 2)).toBe(GAP)

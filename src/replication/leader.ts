@@ -13,7 +13,6 @@ import type { CheckedBatch } from '../records/index.ts'
 import { DoubtedGaps } from './doubted-gaps.ts'
 import type { ReplicaEnds } from './exposure.ts'
 import type { FollowerFetch } from './follower-progress.ts'
-import { HeldBack } from './held-back.ts'
 import type { IsrAnswer, IsrProposal, IsrVerdict } from './isr.ts'
 import { LeaderState } from './leader-state.ts'
 import type { BrokerRegister, LeaderAssignment } from './leader-state.ts'
@@ -21,6 +20,9 @@ import type { LocalReplica } from './local-replica.ts'
 import type { TopicPolicy } from './policy.ts'
 import { nearestReplica } from './read-replica.ts'
 import type { ReplicationThrottle } from './throttle.ts'
+
+/** How long after its election a leader makes idempotent producers wait for a repair. Perhaps no live replica has the damaged range. */
+const REPAIR_WAIT_MS_MAX = 10_000
 
 export type Acks = -1 | 0 | 1
 
@@ -53,7 +55,7 @@ export class Leader {
   readonly replica: LocalReplica
   readonly state: LeaderState
   readonly #env: LeaderEnv
-  readonly #heldBack: HeldBack
+  readonly #repairDeadlineMs: number
   readonly #gaps = new DoubtedGaps()
   #policy: TopicPolicy
   #isFlushAwaited = false
@@ -73,7 +75,7 @@ export class Leader {
     this.replica = replica
     this.#env = env
     const startedMs = env.clock.monotonicMs()
-    this.#heldBack = new HeldBack(log, startedMs)
+    this.#repairDeadlineMs = startedMs + REPAIR_WAIT_MS_MAX
     this.#policy = policy
     log.assignEpoch(assignment.leaderEpoch)
     this.state = new LeaderState(
@@ -148,10 +150,8 @@ export class Leader {
     }
     let result: AppendResult
     try {
-      const nowMs = this.#env.clock.monotonicMs()
-      const problem = this.#heldBack.problem(batch.header, nowMs, state.followers.length > 0)
-      if (problem !== null) {
-        const message = `Cannot append to ${replica.name} yet: ${problem}`
+      if (batch.header.producerId >= 0 && this.#isBeingRepaired()) {
+        const message = `Cannot append to ${replica.name} yet: damage in its log is being repaired`
         return { ok: false, errorCode: errorCodes.NOT_ENOUGH_REPLICAS, message }
       }
       result = replica.log.append(batch, { leaderEpoch: state.leaderEpoch })
@@ -166,7 +166,6 @@ export class Leader {
       }
       return { ok: false, errorCode: errorOfRefusal[result.reason], message: result.message }
     }
-    this.#heldBack.taken(batch.header)
     this.#gaps.taken(batch.header.producerId)
     const offsetEnd = result.lastOffset + 1
     let mustFlush = this.#policy.log.flushBeforeAck
@@ -291,6 +290,15 @@ export class Leader {
     // Whoever was about to join held up the high watermark, also if it does not join now.
     if (verdict === 'committed' || verdict === 'reverted') this.#advance()
     return verdict
+  }
+
+  /** A producer may resend a batch that damage hides. If we appended it now, the log would hold it twice after the repair. Throws LogError. */
+  #isBeingRepaired(): boolean {
+    return (
+      this.state.followers.length > 0 &&
+      this.replica.log.hasHiddenBatches &&
+      this.#env.clock.monotonicMs() < this.#repairDeadlineMs
+    )
   }
 
   #isGapCertain({ header }: CheckedBatch): boolean {

@@ -240,6 +240,20 @@ describe('Partition', () => {
     expect(codes).toEqual([errorCodes.REQUEST_TIMED_OUT])
   })
 
+  test('with acks=1 the answer waits for the disk beyond the timeout, unless the client is gone', async () => {
+    const partition = await makePartition(true)
+    const codes: number[] = []
+    const waitFor = (offsetEnd: number): PendingAcks =>
+      pendingAcks([{ partition, acks: 1, offsetEnd, done: (code) => codes.push(code) }])
+    const settled = waitFor(1).settled(io.clock, 0)
+    await new Promise<void>((resolve) => void io.clock.after(5, resolve))
+    partition.append(batchOf('a'), 1)
+    await settled
+    expect(codes).toEqual([0])
+    waitFor(2).giveUp()
+    expect(partition.durable.count).toBe(0)
+  })
+
   test('what is flushed before the request asks is acknowledged all the same', async () => {
     const partition = await makePartition(true)
     const codes: number[] = []

@@ -14,7 +14,7 @@ import type {
   RemoveRaftVoterResponse,
 } from '../protocol/index.ts'
 import type { Quorum } from '../quorum/index.ts'
-import type { FetchSessions, Partitions } from '../replication/index.ts'
+import type { FetchSessions, Partitions, RefusedBatches } from '../replication/index.ts'
 import type { Decoded, Draft } from '../wire/index.ts'
 import type { ProducerIds } from './producer-ids.ts'
 
@@ -88,6 +88,7 @@ export interface Broker extends NodeServices {
   readonly logs: LogManager
   readonly partitions: Partitions
   readonly fetchSessions: FetchSessions
+  readonly refusedBatches: RefusedBatches
   readonly producerIds: ProducerIds
   readonly groups: GroupCoordinator
   /** True for a broker whose connection has just broken: nobody is sent there, although the metadata may not know of it yet. */

@@ -147,6 +147,18 @@ describe('Produce', () => {
     expect((await produce('produce-txn', { records: batchOf(['b']) }))?.baseOffset).toBe(0)
   })
 
+  test('an unknown producer may start at any sequence number, but may not overtake a batch that was just refused', async () => {
+    const send = (baseSequence: number) =>
+      produce('first-batch', {
+        records: batchOf(['a'], { producerId: 8, producerEpoch: 0, baseSequence }),
+      })
+    expect((await send(5))?.errorCode).toBe(errorCodes.UNKNOWN_TOPIC_OR_PARTITION)
+    await createTopic('first-batch')
+    expect((await send(6))?.errorCode).toBe(errorCodes.NOT_ENOUGH_REPLICAS)
+    expect(await send(5)).toMatchObject({ errorCode: 0, baseOffset: 0 })
+    expect(await send(6)).toMatchObject({ errorCode: 0, baseOffset: 1 })
+  })
+
   test('a topic id of zero names no topic', async () => {
     const { responses } = await client.send(
       ProduceRequest,

@@ -5,7 +5,12 @@
  * partitions with `flush.before.ack` for its disk. acks=all waits for the high watermark.
  */
 import { errorCodes, errorMessage, ProduceRequest, ProduceResponse } from '../../protocol/index.ts'
-import { checkProduced, isTransactional } from '../../records/index.ts'
+import {
+  BATCH_HEADER_SIZE,
+  checkProduced,
+  isTransactional,
+  readBatchHeader,
+} from '../../records/index.ts'
 import type { Refusal } from '../../records/index.ts'
 import { PendingAcks } from '../../replication/index.ts'
 import type { Acks } from '../../replication/index.ts'
@@ -108,7 +113,10 @@ class Producing {
       const results = this.#responses[this.#topicIndex]?.partitionResponses as PartitionResult[]
       while (results.length < topic.partitionData.length) {
         if (this.#turnBytes >= TURN_BYTES || !this.#pace.mayGoOn()) return false
-        results.push(this.#produceTo(topic, topic.partitionData[results.length] as PartitionData))
+        const data = topic.partitionData[results.length] as PartitionData
+        const result = this.#produceTo(topic, data)
+        if (result.errorCode !== 0) this.#rememberRefused(topic, data)
+        results.push(result)
       }
     }
     return true
@@ -131,7 +139,11 @@ class Producing {
     if (this.#request.acks === 0) return closeOnError(responses)
     if (this.#pending.count === 0) return this.#response()
     const { clock } = this.#broker.io
-    return this.#pending.settled(clock, this.#request.timeoutMs).then(() => this.#response())
+    const stay = this.#context.onceGone(() => this.#pending.giveUp())
+    return this.#pending.settled(clock, this.#request.timeoutMs).then(() => {
+      stay()
+      return this.#response()
+    })
   }
 
   /** With where the leaders are that this node is not. */
@@ -156,6 +168,12 @@ class Producing {
   #refuse(result: PartitionResult, errorCode: number, message?: string): PartitionResult {
     if (asksForLeader(errorCode)) this.#isMisled = true
     return refuse(result, errorCode, message ?? undefined)
+  }
+
+  #rememberRefused({ name, topicId }: TopicData, { index, records }: PartitionData): void {
+    if (records === null || records.length < BATCH_HEADER_SIZE) return
+    const topic = this.#context.apiVersion >= TOPIC_IDS_SINCE ? topicId : name
+    this.#broker.refusedBatches.remember(topic, index, readBatchHeader(records, 0))
   }
 
   /**
@@ -200,7 +218,7 @@ class Producing {
       return this.#refuse(result, errorOfRefusal[kind], message)
     }
     if (isTransactional(checked.batch.header)) return this.#refuse(result, this.#transactionError)
-    const appended = found.append(checked.batch, acks)
+    const appended = this.#broker.refusedBatches.appendInOrder(found, checked.batch, acks)
     if (!appended.ok) return this.#refuse(result, appended.errorCode, appended.message)
     result.logStartOffset = found.log.logStart
     result.baseOffset = appended.baseOffset
@@ -211,7 +229,9 @@ class Producing {
       acks,
       offsetEnd: appended.offsetEnd,
       done: (errorCode) => {
-        if (errorCode !== 0) this.#refuse(result, errorCode)
+        if (errorCode === 0) return
+        this.#refuse(result, errorCode)
+        this.#rememberRefused(topic, data)
       },
     })
     return result

@@ -225,7 +225,24 @@ def produce_checks(checks, corpus):
             values = [int(row[1]) for row in found[partition]]
             expect_equal("in order", values, list(range(partition, 5000, 2)))
 
+    def topic_created_again():
+        topic = checks.create("again")
+        producer = checks.producer(**{"enable.idempotence": True})
+        reports = []
+
+        def send(value):
+            producer.produce(topic, value, on_delivery=lambda error, _: reports.append(error))
+            producer.flush(TIMEOUT_S)
+
+        send(b"before")
+        checks.admin.delete_topics([topic])[topic].result(TIMEOUT_S)
+        checks.admin.create_topics([NewTopic(topic, 1, 1)])[topic].result(TIMEOUT_S)
+        send(b"after")
+        expect_equal("delivery errors", reports, [None, None])
+        expect_equal("value", checks.read_all(topic, 1, 1)[0][0][1], b"after")
+
     checks.check("idempotent producer", idempotent)
+    checks.check("idempotent producer goes on when its topic is created again", topic_created_again)
 
 
 def size_checks(checks):

@@ -4,6 +4,7 @@ import { errorCodes } from '../protocol/index.ts'
 import { buildBatch, readBatchHeader } from '../records/index.ts'
 import type { CheckedBatch } from '../records/index.ts'
 import { bytesOf, TestCluster } from './cluster.conformance.ts'
+import { RefusedBatches } from './refused-batches.ts'
 
 const SEGMENT = '/data/t-0/00000000000000000000.log'
 const PRODUCER = 77
@@ -13,6 +14,7 @@ const HELD = errorCodes.NOT_ENOUGH_REPLICAS
 const SETTLED_MS = 70_000
 
 let cluster: TestCluster
+let refused: RefusedBatches
 
 function numbered(baseSequence: number, producerId = PRODUCER): CheckedBatch {
   const record = { key: null, value: Buffer.from(`value ${baseSequence}`.padEnd(100)) }
@@ -22,7 +24,9 @@ function numbered(baseSequence: number, producerId = PRODUCER): CheckedBatch {
 
 /** The base offset, or the error code. */
 function send(baseSequence: number, producerId?: number): { offset: number } | { error: number } {
-  const outcome = cluster.broker(1).partition().append(numbered(baseSequence, producerId), 1)
+  const batch = numbered(baseSequence, producerId)
+  const outcome = refused.appendInOrder(cluster.broker(1).partition(), batch, 1)
+  if (!outcome.ok) refused.remember('t', 0, batch.header)
   return outcome.ok ? { offset: outcome.baseOffset } : { error: outcome.errorCode }
 }
 
@@ -57,6 +61,7 @@ async function repaired(): Promise<void> {
 beforeEach(async () => {
   cluster = new TestCluster({ seed: 1, log: { retentionMs: -1 } })
   await cluster.start()
+  refused = new RefusedBatches({ monotonicMs: () => cluster.world.nowMs })
   for (let sequence = 0; sequence < RECORDS; sequence++) {
     expect(send(sequence)).toEqual({ offset: sequence })
   }
@@ -94,4 +99,36 @@ test('a batch that is sent again waits for the repair also where a later one of 
   expect(send(RECORDS - 1)).toEqual({ offset: RECORDS - 1 })
   const text = (await bytesOf(cluster, cluster.broker(1))).toString('latin1')
   expect(text.match(/value \d/gu)).toHaveLength(RECORDS)
+})
+
+test('every idempotent producer waits for the repair, and other producers do not', async () => {
+  await spoil(2)
+  expect(send(RECORDS)).toEqual({ error: HELD })
+  expect(send(-1, -1)).toEqual({ offset: RECORDS })
+  await pass(10_000)
+  expect(send(RECORDS)).toEqual({ offset: RECORDS + 1 })
+})
+
+describe('a refused batch', () => {
+  test('holds up later ones for ten seconds if it never comes again, and they keep their order', async () => {
+    refused.remember('t', 0, numbered(0, 5).header)
+    await pass(9_999)
+    expect(send(1, 5)).toEqual({ error: HELD })
+    await pass(2)
+    expect(send(2, 5)).toEqual({ error: HELD })
+    expect(send(1, 5)).toEqual({ offset: RECORDS })
+    expect(send(2, 5)).toEqual({ offset: RECORDS + 1 })
+  })
+
+  test('holds up nothing once the log has it', () => {
+    refused.remember('t', 0, numbered(RECORDS - 1).header)
+    expect(send(RECORDS)).toEqual({ offset: RECORDS })
+  })
+
+  test('is forgotten when 10,000 other producers were refused after it', () => {
+    const { header } = numbered(0)
+    for (let i = 0; i <= 10_000; i++) refused.remember('t', 0, { ...header, producerId: 100 + i })
+    expect(send(1, 101)).toEqual({ error: HELD })
+    expect(send(1, 100)).toEqual({ offset: RECORDS })
+  })
 })
