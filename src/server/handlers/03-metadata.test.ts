@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { applyRecords, emptyImage, metadataRecord } from '../../metadata/index.ts'
+import { applyRecords, directoryIds, emptyImage, metadataRecord } from '../../metadata/index.ts'
 import type { MetadataImage } from '../../metadata/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
 import type { MetadataResponse } from '../../protocol/index.ts'
@@ -7,6 +7,7 @@ import type { Draft } from '../../wire/index.ts'
 import type { RequestContext } from '../handler.ts'
 import type { Broker } from '../services.ts'
 import { metadata } from './03-metadata.ts'
+import { describeTopicPartitions } from './75-describe-topic-partitions.ts'
 
 const TOPIC_ID = 'NmM1Zrg1QcSTPYwOwS5EFQ'
 
@@ -96,3 +97,35 @@ describe('Metadata', () => {
     expect(await listed([])).toEqual([1])
   })
 })
+
+const GOOD_DIR = 'gggggggggggggggggggggg'
+
+it.each([
+  ['a working log dir', GOOD_DIR, []],
+  ['a log dir that is not chosen yet', directoryIds.UNASSIGNED, []],
+  ['a failed log dir', 'fffffffffffffffffffffg', [2]],
+  ['a lost log dir', directoryIds.LOST, [2]],
+])(
+  'Metadata and DescribeTopicPartitions tell whether a replica on %s is offline',
+  async (_what, directory, offlineReplicas) => {
+    const changed = applyRecords(image, [
+      metadataRecord('brokerRegistrationChange', {
+        brokerId: 2,
+        brokerEpoch: 2,
+        logDirs: [GOOD_DIR],
+      }),
+      metadataRecord('partitionChange', {
+        topicId: TOPIC_ID,
+        partitionId: 0,
+        directories: [directoryIds.MIGRATING, directory],
+      }),
+    ])
+    const expected = { topics: [{ partitions: [{ offlineReplicas }, { offlineReplicas: [] }] }] }
+    expect(await ask({ image: changed })).toMatchObject(expected)
+    const broker = { image: () => changed, settings: { describedPartitionsMax: 9 } } as Broker
+    const request = { topics: [], cursor: null, responsePartitionLimit: 9 }
+    expect(describeTopicPartitions.handle(broker, request, {} as RequestContext)).toMatchObject(
+      expected,
+    )
+  },
+)

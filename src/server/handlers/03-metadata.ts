@@ -11,6 +11,7 @@ import type { Decoded, Draft } from '../../wire/index.ts'
 import { CLUSTER_OPERATIONS, TOPIC_OPERATIONS } from '../authorized-operations.ts'
 import type { Broker } from '../services.ts'
 import { defineHandler } from '../handler.ts'
+import { offlineReplicas } from '../offline-replicas.ts'
 import { isInternalTopic } from '../topic-lookup.ts'
 
 type Request = Decoded<typeof MetadataRequest>
@@ -142,6 +143,6 @@ function partitionAnswer(
     leaderEpoch,
     replicaNodes: [...replicas],
     isrNodes: [...isr],
-    offlineReplicas: replicas.filter((id) => !image.cluster.isAlive(id)),
+    offlineReplicas: offlineReplicas(image, partition),
   }
 }

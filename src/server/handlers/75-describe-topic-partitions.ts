@@ -11,6 +11,7 @@ import {
 import type { Decoded, Draft } from '../../wire/index.ts'
 import { TOPIC_OPERATIONS } from '../authorized-operations.ts'
 import { defineHandler } from '../handler.ts'
+import { offlineReplicas } from '../offline-replicas.ts'
 import { isInternalTopic } from '../topic-lookup.ts'
 
 type Request = Decoded<typeof DescribeTopicPartitionsRequest>
@@ -95,7 +96,7 @@ function topicAnswer(
       isrNodes: [...partition.isr],
       eligibleLeaderReplicas: [...partition.elr],
       lastKnownElr: [...partition.lastKnownElr],
-      offlineReplicas: partition.replicas.filter((id) => !image.cluster.isAlive(id)),
+      offlineReplicas: offlineReplicas(image, partition),
     })),
     topicAuthorizedOperations: TOPIC_OPERATIONS,
   }
