@@ -10,6 +10,7 @@ import {
   openResponse,
 } from '../protocol/index.ts'
 import { RpcError } from '../rpc/index.ts'
+import { saysNotController } from '../server/index.ts'
 import type { Message } from '../wire/index.ts'
 import type { ControllerChannel } from './controller-channel.ts'
 
@@ -43,7 +44,11 @@ export class Forwarder {
   }
 
   async forward<D, T, A>(forwarded: Forwarded<D, T, A>): Promise<A | T> {
-    if (this.#isHere()) return forwarded.here()
+    if (this.#isHere()) {
+      const answer = await forwarded.here()
+      // If the controller lost its leadership during the request, ask its successor.
+      if (!saysNotController(answer)) return answer
+    }
     const { request, response, body, info, timeoutMs = 0 } = forwarded
     try {
       const { errorCode, responseData } = await this.#channel.ask({

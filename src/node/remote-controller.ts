@@ -14,6 +14,7 @@ import {
   errorCodes,
 } from '../protocol/index.ts'
 import { RpcError } from '../rpc/index.ts'
+import { saysNotController } from '../server/index.ts'
 import type { Message } from '../wire/index.ts'
 import type { ControllerChannel } from './controller-channel.ts'
 import type { Forwarder } from './forwarder.ts'
@@ -36,6 +37,12 @@ const ASKED_TIMEOUT_MS = 5_000
 const ITSELF: RequestInfo = {
   apiVersion: CreateTopicsRequest.versions[1],
   principal: 'User:ANONYMOUS',
+}
+
+/** What a client gets in place of NOT_CONTROLLER, which it can do nothing about: it never talks to the controller. */
+const NO_CONTROLLER = {
+  code: errorCodes.REQUEST_TIMED_OUT,
+  message: 'No active controller answered in time',
 }
 
 interface Asked<Request, Response> {
@@ -67,7 +74,9 @@ export class RemoteController implements ClusterController {
       return this.#askForItself({ request, response, body, through, here })
     }
     const { timeoutMs = 0 } = body as { readonly timeoutMs?: number }
-    return forwarder.forward({ request, response, body, info, timeoutMs, here })
+    return forwarder
+      .forward({ request, response, body, info, timeoutMs, here })
+      .then((answer) => (saysNotController(answer) ? what.refuse(body, NO_CONTROLLER) : answer))
   }
 
   registerBroker: ClusterController['registerBroker'] = (body) =>
@@ -90,10 +99,15 @@ export class RemoteController implements ClusterController {
 
   async ensureTopic(name: string): Promise<number> {
     const { local } = this.#options
-    if (local.isActive) return local.ensureTopic(name)
+    if (local.isActive) {
+      const outcome = await local.ensureTopic(name)
+      if (outcome !== errorCodes.NOT_CONTROLLER) return outcome
+    }
     const request = ensureTopicRequest(name, this.#options.settings())
     const { topics } = await this.ask(controllerRequests.createTopics, request)
     const errorCode = topics[0]?.errorCode ?? errorCodes.UNKNOWN_SERVER_ERROR
+    // The code goes into a Metadata response, where clients retry this one.
+    if (errorCode === errorCodes.REQUEST_TIMED_OUT) return errorCodes.LEADER_NOT_AVAILABLE
     return errorCode === errorCodes.TOPIC_ALREADY_EXISTS ? errorCodes.NONE : errorCode
   }
 

@@ -5,6 +5,7 @@ export { logDirDurability, replicaDurability } from './durability.ts'
 export { controllerHandlers } from './handlers/controller-index.ts'
 export { handlers } from './handlers/index.ts'
 export { KafkaServer } from './kafka-server.ts'
+export { saysNotController } from './not-controller.ts'
 export { ProducerIds } from './producer-ids.ts'
 export type { ProducerIdBlock } from './producer-ids.ts'
 export type {
@@ -14,7 +15,7 @@ export type {
   QuorumAdmin,
   ServerSettings,
 } from './services.ts'
-export { OFFSETS_TOPIC } from './topic-lookup.ts'
+export { isInternalTopic, OFFSETS_TOPIC } from './topic-lookup.ts'
 
 /** Loads the HTTP application when it is needed: the web framework costs start-up time. */
 export function loadAdminHttp(): Promise<typeof AdminHttp> {

@@ -5,6 +5,7 @@ import {
   decodeResponse,
   encodePrincipal,
   encodeRequest,
+  errorCodes,
   errorName,
   openResponse,
 } from '../../protocol/index.ts'
@@ -37,6 +38,7 @@ async function send(
   overrides: { requestData?: Buffer; requestPrincipal?: Buffer | null; clientHostAddress?: Buffer },
   leaderId = 1,
   errorMessage: string | null = null,
+  errorCode = 36,
 ) {
   const asked: unknown[] = []
   const services = {
@@ -48,7 +50,7 @@ async function send(
         const { principal, clientId, apiVersion, clientHost } = info
         asked.push({ principal, clientId, apiVersion, clientHost, topic: request.topics[0]?.name })
         return Promise.resolve({
-          topics: [{ name: 'a', errorCode: 36, errorMessage, configs: [] }],
+          topics: [{ name: 'a', errorCode, errorMessage, configs: [] }],
         })
       },
     },
@@ -104,6 +106,13 @@ describe('an envelope', () => {
   ])('is refused with %s', async (_what, overrides, error) => {
     const result = await send(overrides)
     expect([result.error, result.data, result.asked]).toEqual([error, null, []])
+  })
+
+  it('is refused as a whole when the controller loses its leadership during the request', async () => {
+    expect(await send({}, 1, null, errorCodes.NOT_CONTROLLER)).toMatchObject({
+      error: 'NOT_CONTROLLER',
+      data: null,
+    })
   })
 
   it('is refused by a controller that does not lead', async () => {

@@ -15,6 +15,7 @@ import { WireError } from '../../wire/index.ts'
 import type { Decoded, Draft } from '../../wire/index.ts'
 import { defineHandler, Staged } from '../handler.ts'
 import type { Handler, RequestContext } from '../handler.ts'
+import { saysNotController } from '../not-controller.ts'
 import type { ControllerServices } from '../services.ts'
 
 type Answer = Draft<typeof EnvelopeResponse>
@@ -75,6 +76,8 @@ async function answer(
   }
   const handled = handler.handle(services, decoded, context)
   const response = await (handled instanceof Staged ? handled.response : handled)
+  // Brokers try again only when the envelope itself has this error. They would show an inner one to the client.
+  if (saysNotController(response)) return refuse(errorCodes.NOT_CONTROLLER)
   try {
     const frame = encodeResponse(api.response, version, header.correlationId, response)
     const responseData = Buffer.concat(frame).subarray(LENGTH_SIZE)
