@@ -116,6 +116,6 @@ describe('limits of the server', () => {
     const overrides = '10.0.0.1:5, [::1]:6,2001:db8::1:7'
     const limited = limits({ 'max.connections.per.ip.overrides': overrides })
     const hosts = ['10.0.0.1', '::1', '2001:db8::1', '10.0.0.2']
-    expect(hosts.map((host) => limited.connectionsPerHostMax(host))).toEqual([5, 6, 7, 1024])
+    expect(hosts.map((host) => limited.connectionsPerHostMax(host))).toEqual([5, 6, 7, 2 ** 31 - 1])
   })
 })

@@ -32,6 +32,15 @@ function requestMemoryBytesMax(node: NodeServices): number {
   return Math.min(configured, (node.io.memoryBytesMax ?? Infinity) * MEMORY_SHARE)
 }
 
+/** What a connection may hold outside the memory budget: its own objects and the first 16 KiB of a frame. */
+const CONNECTION_BYTES = 32 * 1024
+
+function connectionsMax(node: NodeServices): number {
+  const { connectionsMax: configured } = node.settings
+  if (node.brokerSettings().isSet('max.connections')) return configured
+  return Math.min(configured, Math.floor((node.io.memoryBytesMax ?? Infinity) / CONNECTION_BYTES))
+}
+
 /** The listeners of one node and what they share: metrics, turns of the loop and the memory budget. */
 export class KafkaServer {
   readonly #listeners: Listener[] = []
@@ -56,7 +65,7 @@ export class KafkaServer {
       frameBytesMax: settings.requestBytesMax,
       // The cluster may change these while the node runs.
       get connectionsMax() {
-        return node.settings.connectionsMax
+        return connectionsMax(node)
       },
       connectionsPerHostMax: (host) => node.settings.connectionsPerHostMax(host),
       idleMsMax: settings.connectionsIdleMsMax,

@@ -92,14 +92,15 @@ export class Listener {
     const { limits, io, budget, turns, buffers } = this.#options
     const host = connection.remoteHost
     const ofHost = this.#countByHost.get(host) ?? 0
-    if (
-      this.#clients.size >= limits.connectionsMax ||
-      ofHost >= limits.connectionsPerHostMax(host)
-    ) {
+    const isFull = this.#clients.size >= limits.connectionsMax
+    if (isFull || ofHost >= limits.connectionsPerHostMax(host)) {
+      const limit = isFull
+        ? `${this.#clients.size}, see max.connections`
+        : `${ofHost} from there, see max.connections.per.ip`
       this.#log.log(
         'warn',
         'connection.refused',
-        `Cannot accept a connection from ${host}: too many are open`,
+        `Cannot accept a connection from ${host}: too many are open (${limit})`,
         { host },
       )
       connection.destroy()

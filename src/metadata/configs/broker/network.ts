@@ -71,15 +71,15 @@ export const networkConfigs = {
   'socket.connection.setup.timeout.max.ms': long(30_000, {
     doc: 'How long a connection to another node may take to be made after repeated failures.',
   }),
-  'max.connections': int(8192, {
+  'max.connections': int(INT32_MAX, {
     min: 0,
     update: 'cluster-wide',
-    doc: 'Connections that the broker keeps at a time. Apache Kafka sets no limit unless told to.',
+    doc: 'Connections that the broker keeps at a time. Unless this is set, each listener accepts one for every 32 KiB of memory that the process may use.',
   }),
-  'max.connections.per.ip': int(1024, {
+  'max.connections.per.ip': int(INT32_MAX, {
     min: 0,
     update: 'cluster-wide',
-    doc: 'Connections that the broker keeps at a time from one address. Apache Kafka sets no limit unless told to.',
+    doc: 'Connections that the broker keeps at a time from one address.',
   }),
   'max.connections.per.ip.overrides': text('', {
     update: 'cluster-wide',
