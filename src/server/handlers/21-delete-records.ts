@@ -85,7 +85,8 @@ function deleteUpTo(
   if (isInternalTopic(name)) return refuse(errorCodes.INVALID_TOPIC_EXCEPTION)
   const found = findPartition(broker, { name }, partitionIndex)
   if (typeof found === 'number') return refuse(found)
-  if (!found.log.config.cleanupDelete) return refuse(errorCodes.POLICY_VIOLATION)
+  const { cleanupCompact, cleanupDelete } = found.log.config
+  if (cleanupCompact && !cleanupDelete) return refuse(errorCodes.POLICY_VIOLATION)
   const target = offset === HIGH_WATERMARK ? found.highWatermark : offset
   if (target < 0 || target > found.highWatermark) return refuse(errorCodes.OFFSET_OUT_OF_RANGE)
   return moveLogStart(found, target).then(
