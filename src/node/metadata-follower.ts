@@ -13,6 +13,7 @@ import type { MetadataListener } from '../quorum/index.ts'
 import type { Partitions } from '../replication/index.ts'
 import { OFFSETS_TOPIC } from '../server/index.ts'
 import { reportChange } from './cluster-events.ts'
+import { warnOfCompaction } from './compaction-warning.ts'
 
 /** The rooms that act on changed metadata. */
 export interface Followers {
@@ -90,6 +91,7 @@ export class MetadataFollower implements MetadataListener {
   /** From now on the rooms are told of every change; of the coordinator's partitions at once. */
   follow(followers: Followers): void {
     this.#followers = followers
+    warnOfCompaction(this.#telemetry, this.image.topics, this, null)
     followers.partitions.start(this.image)
     for (const { index, leader, leaderEpoch } of this.image.topics.byName(OFFSETS_TOPIC)
       ?.partitions ?? []) {
@@ -104,6 +106,7 @@ export class MetadataFollower implements MetadataListener {
   }
 
   #tellFollowers(delta: MetadataDelta): void {
+    const before = { image: delta.before, settings: this.#settings }
     const touchesBrokers = delta.configs.some(({ type }) => type === configResourceTypes.BROKER)
     if (touchesBrokers || delta.before.provenance.offsetLast < 0) {
       const { configs } = delta.image
@@ -114,6 +117,10 @@ export class MetadataFollower implements MetadataListener {
     }
     if (this.#followers === null) return
     reportChange(delta, this.#telemetry)
+    const changed = touchesBrokers
+      ? delta.image.topics
+      : [...delta.topics.created, ...delta.configs]
+    warnOfCompaction(this.#telemetry, changed, this, before)
     const { partitions, groups } = this.#followers
     partitions.apply(delta)
     // A namesake that came with the same change begins at epoch 0.

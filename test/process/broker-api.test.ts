@@ -17,6 +17,8 @@ import {
   ApiVersionsResponse,
   CreateTopicsRequest,
   CreateTopicsResponse,
+  DeleteRecordsRequest,
+  DeleteRecordsResponse,
   DeleteTopicsRequest,
   DeleteTopicsResponse,
   DescribeClusterRequest,
@@ -30,8 +32,12 @@ import {
   errorCodes,
   FetchRequest,
   FetchResponse,
+  FindCoordinatorRequest,
+  FindCoordinatorResponse,
   IncrementalAlterConfigsRequest,
   IncrementalAlterConfigsResponse,
+  InitProducerIdRequest,
+  InitProducerIdResponse,
   ListOffsetsRequest,
   ListOffsetsResponse,
   MetadataRequest,
@@ -442,7 +448,93 @@ describe('DescribeTopicPartitions', () => {
   })
 })
 
+describe('transactions', () => {
+  test('are refused with errors that clients do not retry', async () => {
+    const { coordinators } = await client.send(FindCoordinatorRequest, FindCoordinatorResponse, {
+      keyType: 1,
+      coordinatorKeys: ['tx'],
+    })
+    expect(coordinators[0]?.errorCode).toBe(errorCodes.INVALID_REQUEST)
+    expect(coordinators[0]?.errorMessage).toContain('does not support transactions')
+    const { errorCode } = await client.send(InitProducerIdRequest, InitProducerIdResponse, {
+      transactionalId: 'tx',
+      transactionTimeoutMs: 1_000,
+    })
+    expect(errorCode).toBe(errorCodes.TRANSACTIONAL_ID_AUTHORIZATION_FAILED)
+  })
+})
+
+describe('cleanup.policy', () => {
+  const create = (on: NodeConnection, name: string, value: string) =>
+    on.send(CreateTopicsRequest, CreateTopicsResponse, {
+      topics: [
+        {
+          name,
+          numPartitions: 1,
+          replicationFactor: 1,
+          assignments: [],
+          configs: [{ name: 'cleanup.policy', value }],
+        },
+      ],
+      timeoutMs: 5_000,
+    })
+
+  test.each([
+    ['', { errorCode: 0, lowWatermark: 1 }],
+    ['compact', { errorCode: errorCodes.POLICY_VIOLATION }],
+  ])('DeleteRecords with the policy "%s" answers %j', async (policy, expected) => {
+    const name = `policy-${policy}`
+    await create(client, name, policy)
+    const record = { key: Buffer.from('k'), value: null, timestampMs: Date.now() }
+    await produce(name, { records: buildBatch([record]) })
+    const { topics } = await client.send(DeleteRecordsRequest, DeleteRecordsResponse, {
+      topics: [{ name, partitions: [{ partitionIndex: 0, offset: 1 }] }],
+      timeoutMs: 5_000,
+    })
+    expect(topics[0]?.partitions[0]).toMatchObject(expected)
+  })
+
+  test('compact gives one warning when a topic gets it, and one at each start', async () => {
+    const home = mkdtempSync(join(tmpdir(), 'highwater-api-'))
+    const lines: string[] = []
+    const start = () =>
+      startNode(nodeIo({ telemetry: { write: (line) => lines.push(line) } }), settings(home))
+    const first = await start()
+    const admin = await connect(first)
+    await create(admin, 'a', 'compact')
+    await create(admin, 'b', 'delete')
+    await create(admin, 'c', 'delete')
+    const configs = [{ name: 'cleanup.policy', configOperation: 0, value: 'compact,delete' }]
+    await admin.send(IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse, {
+      resources: ['a', 'b'].map((resourceName) => ({ resourceType: 2, resourceName, configs })),
+      validateOnly: false,
+    })
+    admin.close()
+    await first.stop()
+    await (await start()).stop()
+    rmSync(home, { recursive: true })
+    const named = lines.flatMap((line) => /does not compact.*\((.*)\)/.exec(line)?.[1] ?? [])
+    expect(named).toEqual(['a', 'b', 'a, b'])
+  })
+})
+
 describe('connections', () => {
+  test('one address may open more than 1,024, until memory sets the limit', async () => {
+    const home = mkdtempSync(join(tmpdir(), 'highwater-api-'))
+    const small = await startNode(
+      { ...quietIo(), memoryBytesMax: 1_030 * 32 * 1024 },
+      settings(home),
+    )
+    try {
+      for (let i = 0; i < 10; i++)
+        await Promise.all(Array.from({ length: 103 }, () => connect(small)))
+      await expect(connect(small)).rejects.toThrow()
+    } finally {
+      await small.stop()
+      rmSync(home, { recursive: true })
+    }
+  })
+
   const per = (name: string, value: string) =>
     client.send(IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse, {
       resources: [

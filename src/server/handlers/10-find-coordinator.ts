@@ -17,6 +17,7 @@ import { Pace } from '../turns.ts'
 type Coordinator = NonNullable<Draft<typeof FindCoordinatorResponse>['coordinators']>[number]
 
 const GROUP = 0
+const TRANSACTION = 1
 /** One answer per request from here on holds the keys' own errors. */
 const BATCHED_SINCE = 4
 
@@ -24,7 +25,9 @@ export const findCoordinator = defineHandler(FindCoordinatorRequest, FindCoordin
   async handle(broker, request, { apiVersion, listenerName, turns }) {
     const keys = apiVersion >= BATCHED_SINCE ? request.coordinatorKeys : [request.key]
     const coordinators = await new Pace(turns).map(keys, (key) =>
-      find(broker, key, request.keyType, listenerName),
+      request.keyType === GROUP
+        ? find(broker, key, listenerName)
+        : refuseKeyType(key, request.keyType, apiVersion),
     )
     if (apiVersion >= BATCHED_SINCE) return { coordinators }
     const [only] = coordinators
@@ -32,14 +35,7 @@ export const findCoordinator = defineHandler(FindCoordinatorRequest, FindCoordin
   },
 })
 
-async function find(
-  broker: Broker,
-  key: string,
-  keyType: number,
-  listenerName: string,
-): Promise<Coordinator> {
-  // Transactions and share groups are not served: say so instead of sending the client on a search.
-  if (keyType !== GROUP) return refusal(key, errorCodes.INVALID_REQUEST)
+async function find(broker: Broker, key: string, listenerName: string): Promise<Coordinator> {
   if (broker.image().topics.byName(OFFSETS_TOPIC) === undefined) {
     const errorCode = await broker.controller.ensureTopic(OFFSETS_TOPIC)
     if (errorCode !== 0) return refusal(key, errorCodes.COORDINATOR_NOT_AVAILABLE)
@@ -55,6 +51,21 @@ async function find(
   return { key, nodeId: node.id, host, port, errorCode: 0, errorMessage: null }
 }
 
-function refusal(key: string, errorCode: number): Coordinator {
-  return { key, nodeId: -1, host: '', port: -1, errorCode, errorMessage: errorMessage(errorCode) }
+/** Chooses the error code with which a client gives up and shows our message. */
+function refuseKeyType(key: string, keyType: number, apiVersion: number): Coordinator {
+  if (keyType !== TRANSACTION) {
+    const message = `Highwater has coordinators only for consumer groups, not for key type ${keyType}`
+    return refusal(key, errorCodes.INVALID_REQUEST, message)
+  }
+  // librdkafka, which does not use the batched versions, retries everything but an authorization error (rdkafka_txnmgr.c).
+  // The Java client would hide the message of that error.
+  const errorCode =
+    apiVersion < BATCHED_SINCE
+      ? errorCodes.TRANSACTIONAL_ID_AUTHORIZATION_FAILED
+      : errorCodes.INVALID_REQUEST
+  return refusal(key, errorCode, 'Highwater does not support transactions: remove transactional.id')
+}
+
+function refusal(key: string, errorCode: number, message = errorMessage(errorCode)): Coordinator {
+  return { key, nodeId: -1, host: '', port: -1, errorCode, errorMessage: message }
 }

@@ -9,7 +9,8 @@ export const initProducerId = defineHandler(InitProducerIdRequest, InitProducerI
     // The transaction coordinator's APIs are not served, so no transactional id can be initialised here.
     if (transactionalId === '') return { errorCode: errorCodes.INVALID_REQUEST, producerEpoch: -1 }
     if (transactionalId !== null) {
-      return { errorCode: errorCodes.COORDINATOR_NOT_AVAILABLE, producerEpoch: -1 }
+      // Clients would retry a coordinator error forever.
+      return { errorCode: errorCodes.TRANSACTIONAL_ID_AUTHORIZATION_FAILED, producerEpoch: -1 }
     }
     if ((producerId === -1) !== (producerEpoch === -1)) {
       return { errorCode: errorCodes.INVALID_REQUEST, producerEpoch: -1 }

@@ -29,6 +29,7 @@ import { describeTopicPartitions } from './75-describe-topic-partitions.ts'
 import { forwardAddRaftVoter } from './80-add-raft-voter.ts'
 import { forwardRemoveRaftVoter } from './81-remove-raft-voter.ts'
 import { fromClients } from './controller-requests.ts'
+import { unsupported } from './unsupported.ts'
 import type { Handler } from '../handler.ts'
 
 const own: readonly Handler[] = [
@@ -62,6 +63,7 @@ const own: readonly Handler[] = [
   forwardDescribeQuorum,
   forwardAddRaftVoter,
   forwardRemoveRaftVoter,
+  ...unsupported,
 ]
 
 const ownKeys = new Set(own.map(({ api }) => api.key))

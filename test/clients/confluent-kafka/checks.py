@@ -19,6 +19,10 @@ from confluent_kafka import (
     TopicPartition,
 )
 from confluent_kafka.admin import (
+    AclBinding,
+    AclBindingFilter,
+    AclOperation,
+    AclPermissionType,
     AdminClient,
     AlterConfigOpType,
     ConfigEntry,
@@ -26,6 +30,7 @@ from confluent_kafka.admin import (
     NewPartitions,
     NewTopic,
     OffsetSpec,
+    ResourcePatternType,
     ResourceType,
 )
 
@@ -569,6 +574,47 @@ def admin_checks(checks):
     checks.check("read committed", read_committed)
 
 
+def feature_checks(checks):
+    """A feature either works, as on Apache Kafka, or the client fails and says why. It never hangs."""
+
+    def expect_reason(error, reason):
+        if reason not in error.str():
+            raise AssertionError(f"wanted {reason!r}, found {error}")
+
+    def transactions():
+        try:
+            checks.producer(**{"transactional.id": checks.name("txn")}).init_transactions(TIMEOUT_S)
+        except KafkaException as error:
+            expect_reason(error.args[0], "does not support transactions")
+            expect_equal("fatal", error.args[0].fatal(), True)
+
+    def consumer_protocol():
+        topic = checks.create("protocol")
+        checks.send(topic, [(0, None, b"value", [], 0)])
+        config = {"group.id": topic, "group.protocol": "consumer", "auto.offset.reset": "earliest"}
+        consumer = Consumer({"bootstrap.servers": checks.bootstrap, **config})
+        consumer.subscribe([topic])
+        message = consumer.poll(TIMEOUT_S)
+        consumer.close()
+        expect_equal("a record or an error", message is not None, True)
+        if message.error():
+            expect_reason(message.error(), "API version not supported")
+
+    def acls():
+        admin = checks.admin
+        resource = (ResourceType.TOPIC, "t", ResourcePatternType.LITERAL)
+        rule = (*resource, "User:a", "*", AclOperation.READ, AclPermissionType.ALLOW)
+        described = admin.describe_acls(AclBindingFilter(*rule))
+        [created] = admin.create_acls([AclBinding(*rule)]).values()
+        [deleted] = admin.delete_acls([AclBindingFilter(*rule)]).values()
+        for what, future in (("create", created), ("delete", deleted), ("describe", described)):
+            expect_error(what, "SECURITY_DISABLED", future.result)
+
+    checks.check("feature: transactions start or fail with a reason", transactions)
+    checks.check("feature: group.protocol=consumer reads or fails with a reason", consumer_protocol)
+    checks.check("feature: ACLs are refused without an authorizer", acls)
+
+
 def main():
     parser = argparse.ArgumentParser()
     parser.add_argument("--bootstrap", required=True)
@@ -587,6 +633,7 @@ def main():
         group_checks(checks)
         offset_checks(checks, corpus)
         admin_checks(checks)
+        feature_checks(checks)
     return 0
 
 
