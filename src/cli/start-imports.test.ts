@@ -1,0 +1,18 @@
+import { execFileSync } from 'node:child_process'
+import { expect, it } from 'vitest'
+
+const SOURCES = new URL('../', import.meta.url).href
+const PRINT_IMPORTS = `
+  const urls = []
+  require('node:module').registerHooks({ load: (url, context, next) => (urls.push(url), next(url, context)) })
+  import(process.argv[1]).then(() => console.log(JSON.stringify(urls)))
+`
+
+// Every module that `start` imports costs each node start time and idle memory.
+it('start imports neither the client nor the durability checks', () => {
+  const args = ['-e', PRINT_IMPORTS, `${SOURCES}cli/commands/start.ts`]
+  const urls = JSON.parse(execFileSync(process.execPath, args, { encoding: 'utf8' })) as string[]
+  const files = urls.map((url) => url.replace(SOURCES, ''))
+  expect(files).toContain('server/index.ts')
+  expect(files.filter((file) => /^(client|durability)\//.test(file))).toEqual([])
+})
