@@ -1,6 +1,7 @@
 /** Shared parts of the commands: options, argument parsers, the client and printing. */
 import { InvalidArgumentError, Option } from 'commander'
 import type { Command } from 'commander'
+import { isoTime } from '../base/index.ts'
 import { ClusterClient, parseBootstrap } from '../client/index.ts'
 import type { Address } from '../client/index.ts'
 import type { OffsetSpec } from '../client/offsets/index.ts'
@@ -9,7 +10,6 @@ import { exitCodes, failureAsJson, UsageError } from './failure.ts'
 import { chooseBootstrap, contextFiles } from './profile.ts'
 import { parseDuration } from './text/duration.ts'
 import type { Column } from './text/table.ts'
-import { isoTime } from './text/time.ts'
 
 export interface ClusterOptions {
   readonly bootstrap?: string

@@ -1,11 +1,11 @@
 /** Prints consumed records, up to a maximum count. */
 import type { FetchedBatch } from '../client/consumer/index.ts'
+import type { ConsumedRecord, RecordSource } from '../client/index.ts'
 import { UsageError } from './failure.ts'
 import { writeOut } from './stdout.ts'
 import { ByteBuilder } from './text/byte-builder.ts'
 import { toJsonLine } from './text/json-lines.ts'
 import { RecordFormat } from './text/record-format.ts'
-import type { ConsumedRecord, RecordSource } from './text/record.ts'
 
 type WriteRecord = (out: ByteBuilder, source: RecordSource, record: ConsumedRecord) => void
 

@@ -1,8 +1,8 @@
 import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
+import type { ProducedRecord } from '../../client/index.ts'
 import { InputError } from './input-error.ts'
 import { parseJson, recordFromJson, toJsonLine } from './json-lines.ts'
-import type { ProducedRecord } from './record.ts'
 
 const source = {
   topic: 't',

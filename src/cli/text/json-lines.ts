@@ -7,9 +7,9 @@
  * A key, payload or header value is a string, null, or for bytes that are not UTF-8 `{"base64":"..."}`.
  */
 import { isUtf8 } from 'node:buffer'
+import type { ConsumedRecord, ProducedRecord, RecordSource } from '../../client/index.ts'
 import type { RecordHeader } from '../../records/index.ts'
 import { InputError } from './input-error.ts'
-import type { ConsumedRecord, ProducedRecord, RecordSource } from './record.ts'
 import { momentOf } from './time.ts'
 import type { TimeUnit } from './time.ts'
 

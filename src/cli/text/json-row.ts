@@ -1,8 +1,8 @@
 /** Rows of the user's own as records: the whole object is the value, byte by byte, and one of its fields may be the key. */
+import type { ProducedRecord } from '../../client/index.ts'
 import { decodeText } from './decode.ts'
 import { InputError } from './input-error.ts'
 import { asObject, bytesOfText } from './json-lines.ts'
-import type { ProducedRecord } from './record.ts'
 
 /** A JSON object with the bytes that it was read from. */
 export interface JsonItem {

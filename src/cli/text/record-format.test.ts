@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
+import type { ConsumedRecord, RecordSource } from '../../client/index.ts'
 import { ByteBuilder } from './byte-builder.ts'
-import type { ConsumedRecord, RecordSource } from './record.ts'
 import { RecordFormat } from './record-format.ts'
 
 const source: RecordSource = {

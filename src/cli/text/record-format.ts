@@ -7,11 +7,11 @@
  *
  * A null key or value has length -1. Escapes: see escapes.ts.
  */
+import { isoTime } from '../../base/index.ts'
+import type { ConsumedRecord, RecordSource } from '../../client/index.ts'
 import { UsageError } from '../failure.ts'
 import type { ByteBuilder } from './byte-builder.ts'
 import { unescape } from './escapes.ts'
-import type { ConsumedRecord, RecordSource } from './record.ts'
-import { isoTime } from './time.ts'
 
 type Part = (out: ByteBuilder, source: RecordSource, record: ConsumedRecord) => void
 

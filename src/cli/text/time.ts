@@ -7,8 +7,6 @@
 import { isoTime } from '../../base/index.ts'
 import { InputError } from './input-error.ts'
 
-export { isoTime }
-
 export const TIME_UNITS = ['s', 'ms', 'us', 'ns'] as const
 export type TimeUnit = (typeof TIME_UNITS)[number]
 

@@ -15,7 +15,7 @@ interface Written {
   readonly transactional?: boolean
 }
 
-/** What passes of batches with one record each, at offsets from 0 on. */
+/** Filters batches of one record each, with offsets starting at 0. */
 function passing(
   written: readonly Written[],
   aborted: readonly AbortedTransaction[] | null,

@@ -1,6 +1,6 @@
 /**
  * Random histories. After every event the harness checks the invariants (classic/invariants.ts),
- * that generations never fall, and that the state that was lived is the one that a replay of the
+ * that generations never fall, and that the current stored state is the one that a replay of the
  * log gives.
  */
 import * as fc from 'fast-check'
@@ -23,7 +23,7 @@ const action = fc.tuple(
 
 /**
  * A group was deleted and came back while an assignment of the old one was still being committed:
- * it was taken for one of the new one.
+ * the coordinator mistook it for the new group's assignment.
  */
 const DELETED_MEANWHILE: Action[] = [
   [3, 1, 0, 0],
@@ -157,7 +157,7 @@ class World {
     })
   }
 
-  /** The leader of each generation is told so alone. */
+  /** Only one member of each generation is told that it is the leader. */
   checkLeaders(): void {
     const leaders = new Map<string, string>()
     for (const [request, answer] of this.core.answers) {

@@ -36,7 +36,7 @@ type WordEvent =
   | { kind: 'due'; request: RequestId }
 
 interface FollowUp {
-  /** A word to write once the fate of the others is known. */
+  /** A word to write once the others are committed or have failed. */
   readonly after: string | null
 }
 

@@ -88,7 +88,7 @@ describe('a static member that returns to a stable group', () => {
     core.holdsCommits = true
     const protocols = { range: 'subscription', sticky: 'x' }
     const request = core.join('g', { instanceId: 'a', protocols })
-    // Somebody who has got an id, and for whom the rebalance waits.
+    // A pending member, for which the rebalance waits.
     core.join('g', { protocols: { sticky: 'y' } })
     core.joinDynamic('g', { protocols: { sticky: 'y' } })
     core.commitAll(COORDINATOR_NOT_AVAILABLE)

@@ -35,7 +35,7 @@ describe('SyncGroup', () => {
       assignment: Buffer.from('b'),
     })
     expect(core.group().state).toBe('Stable')
-    // Whom the leader has forgotten gets nothing, and who comes later gets an answer at once.
+    // A member that the leader left out gets an empty assignment. A late sync returns at once.
     expect(core.syncAnswer(core.sync('g', three)).assignment).toHaveLength(0)
     expect(String(core.syncAnswer(core.sync('g', two)).assignment)).toBe('b')
   })

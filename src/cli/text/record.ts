@@ -1,1 +1,0 @@
-export type { ConsumedRecord, ProducedRecord, RecordSource } from '../../client/index.ts'
