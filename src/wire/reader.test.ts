@@ -4,6 +4,16 @@ import { Reader, WireError } from './reader.ts'
 const hex = (text: string): Buffer => Buffer.from(text.replaceAll(' ', ''), 'hex')
 
 describe('Reader', () => {
+  it('does not take a neighbour of Long.MAX_VALUE or Long.MIN_VALUE for the sentinel', () => {
+    const reader = new Reader(
+      hex('7fffffffffffffff 7ffffffffffffffe 8000000000000000 8000000000000001'),
+    )
+    expect(reader.int64()).toBe(2 ** 63)
+    expect(reader.int64()).toBeLessThan(2 ** 63)
+    expect(reader.int64()).toBe(-(2 ** 63))
+    expect(reader.int64()).toBeGreaterThan(-(2 ** 63))
+  })
+
   it('reads the primitive types', () => {
     const reader = new Reader(
       hex('ff 01 fffe ffff fffffffd ffffffff ffffffffffffffff 3ff8000000000000 ac02'),

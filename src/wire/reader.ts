@@ -1,4 +1,4 @@
-import { readInt64, uuidFromBytes, varint } from '../base/index.ts'
+import { INT64_MAX, readInt64, uuidFromBytes, varint } from '../base/index.ts'
 import type { Uuid } from '../base/index.ts'
 
 /** The bytes do not have the form that the schema says. Always the sender's fault, never ours. */
@@ -13,6 +13,8 @@ const TAG_COUNT_MAX = 10_000
  * struct of three bytes takes a hundred in memory, so without the bound a frame of 100 MiB with arrays in arrays would take gigabytes.
  */
 const ELEMENT_COUNT_MAX = 1_000_000
+/** The largest `number` below INT64_MAX. */
+const BELOW_INT64_MAX = INT64_MAX - 1024
 
 /**
  * Reads the protocol's primitive types from a buffer, front to back. Every read checks the end first, so a reader never leaves its bytes and
@@ -79,8 +81,13 @@ export class Reader {
     return this.buffer.readUInt32BE(this.#take(4))
   }
 
+  /** Values beyond ±2^53 are rounded, but never to INT64_MAX or INT64_MIN: callers may rely on those two being exact. */
   int64(): number {
-    return readInt64(this.buffer, this.#take(8))
+    const position = this.#take(8)
+    const value = readInt64(this.buffer, position)
+    if (Math.abs(value) !== INT64_MAX) return value
+    const isExact = this.buffer.readInt32BE(position + 4) === (value > 0 ? -1 : 0)
+    return isExact ? value : Math.sign(value) * BELOW_INT64_MAX
   }
 
   float64(): number {

@@ -2,6 +2,7 @@
  * OffsetCommit. Rules: org.apache.kafka.coordinator.group.OffsetMetadataManager, ClassicGroup
  * (`validateOffsetCommit`).
  */
+import { INT64_MAX } from '../../../base/index.ts'
 import { errorCodes } from '../../../protocol/index.ts'
 import type { CommittingPartition, OffsetCommitAnswer } from '../api.ts'
 import type { Group, Member } from '../classic/group.ts'
@@ -22,7 +23,8 @@ export function onCommit(step: GroupStep, event: CommitEvent): void {
     topicId,
     partitions: partitions.map((partition) => {
       const { partitionIndex } = partition
-      const refusal = partition.refusal || errorCode || checkMetadata(step, partition)
+      const refusal =
+        partition.refusal || errorCode || checkOffset(partition) || checkMetadata(step, partition)
       if (refusal !== 0) return { partitionIndex, errorCode: refusal }
       const expireTimestampMs =
         event.call.retentionTimeMs === -1 ? -1 : step.nowMs + event.call.retentionTimeMs
@@ -42,6 +44,12 @@ export function onCommit(step: GroupStep, event: CommitEvent): void {
   // If every partition was refused, nothing is written and there is no commit to wait for.
   if (step.records.length === 0) step.answer(event.request, answer)
   else step.answerWhenCommitted(event.request, answer)
+}
+
+/** An offset beyond ±2^53 was rounded when it was decoded, so OffsetFetch would return another one. Only the two ends of int64 stay exact. */
+function checkOffset({ committedOffset }: CommittingPartition): number {
+  const isExact = Number.isSafeInteger(committedOffset) || Math.abs(committedOffset) === INT64_MAX
+  return isExact ? 0 : errorCodes.OFFSET_OUT_OF_RANGE
 }
 
 function checkMetadata(step: GroupStep, { committedMetadata }: CommittingPartition): number {

@@ -30,6 +30,14 @@ function subscribedTo(...topics: readonly string[]): { protocols: Record<string,
 }
 
 describe('OffsetCommit', () => {
+  it('refuses an offset that it could not return exactly', () => {
+    const core = new CoreHarness()
+    const offsets = { 0: 2 ** 53 - 1, 1: 2 ** 53, 2: -(2 ** 60), 3: 2 ** 63 }
+    const refused = errorCodes.OFFSET_OUT_OF_RANGE
+    expect(core.commit('g', 't', offsets)).toEqual([0, refused, refused, 0])
+    expect(core.reloaded().fetch('g', 't', [0, 1, 2, 3])).toEqual([2 ** 53 - 1, -1, -1, 2 ** 63])
+  })
+
   it('stores offsets for somebody outside of any group', () => {
     const core = new CoreHarness()
     expect(core.commit('g', 't', { 0: 10, 3: 13 })).toEqual([0, 0])
