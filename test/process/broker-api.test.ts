@@ -21,6 +21,8 @@ import {
   DeleteRecordsResponse,
   DeleteTopicsRequest,
   DeleteTopicsResponse,
+  DescribeAclsRequest,
+  DescribeAclsResponse,
   DescribeClusterRequest,
   DescribeClusterResponse,
   DescribeConfigsRequest,
@@ -445,6 +447,20 @@ describe('DescribeTopicPartitions', () => {
     ]) {
       expect((await page({ topics: ['pages-e'], cursor })).found).toEqual(refused)
     }
+  })
+})
+
+describe('DescribeAcls', () => {
+  test('says that there is no authorizer', async () => {
+    const { errorCode } = await client.send(DescribeAclsRequest, DescribeAclsResponse, {
+      resourceTypeFilter: 1,
+      resourceNameFilter: null,
+      principalFilter: null,
+      hostFilter: null,
+      operation: 1,
+      permissionType: 1,
+    })
+    expect(errorCode).toBe(errorCodes.SECURITY_DISABLED)
   })
 })
 

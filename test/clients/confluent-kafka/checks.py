@@ -604,10 +604,11 @@ def feature_checks(checks):
         admin = checks.admin
         resource = (ResourceType.TOPIC, "t", ResourcePatternType.LITERAL)
         rule = (*resource, "User:a", "*", AclOperation.READ, AclPermissionType.ALLOW)
-        described = admin.describe_acls(AclBindingFilter(*rule))
+        # librdkafka drops the error code of DescribeAcls and reports no rules.
+        expect_equal("rules", admin.describe_acls(AclBindingFilter(*rule)).result(), [])
         [created] = admin.create_acls([AclBinding(*rule)]).values()
         [deleted] = admin.delete_acls([AclBindingFilter(*rule)]).values()
-        for what, future in (("create", created), ("delete", deleted), ("describe", described)):
+        for what, future in (("create", created), ("delete", deleted)):
             expect_error(what, "SECURITY_DISABLED", future.result)
 
     checks.check("feature: transactions start or fail with a reason", transactions)
