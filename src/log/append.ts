@@ -1,6 +1,6 @@
 /** Appending to a log: by its leader, who gives batches their offsets, and by a follower, who keeps them. */
 import { assert } from '../base/index.ts'
-import { readBatchHeader, stampBatch, verifyBatch } from '../records/index.ts'
+import { BatchWalker, readBatchHeader, stampBatch } from '../records/index.ts'
 import type { BatchHeader, CheckedBatch } from '../records/index.ts'
 import { activeSegment } from './log-state.ts'
 import type { LogState } from './log-state.ts'
@@ -10,7 +10,6 @@ import type {
   FollowerAppendResult,
   RefusedAppend,
 } from './results.ts'
-import { headerProblem } from './scan.ts'
 import { rollTo } from './roll.ts'
 import type { Segment } from './segment.ts'
 
@@ -248,23 +247,18 @@ function noteDirty(log: LogState, baseOffset: number, sizeBytes: number): void {
 /** The headers of the whole batches that were fetched, or why they may not be appended. */
 function checkFetched(buffer: Buffer, logEnd: number): BatchHeader[] | FollowerAppendResult {
   const headers: BatchHeader[] = []
-  let offsetMin = logEnd
-  for (let position = 0; position < buffer.length;) {
-    const problem = verifyBatch(buffer, position, buffer.length)
-    if (problem?.kind === 'partial' && headers.length > 0) break
+  // The leader's log may have been compacted, whatever the topic's policy is today.
+  const walker = new BatchWalker({ offsetMin: logEnd, mayHaveGaps: true })
+  while (walker.sizeBytes < buffer.length) {
+    const position = walker.sizeBytes
+    const problem = walker.verify(buffer, position)
+    if (problem?.kind === 'partial' && position > 0) break
     if (problem !== null) {
       const message = `Cannot append fetched batches: at byte ${position} ${problem.message}`
-      return { kind: 'refused', reason: 'corrupt', message }
+      const reason = problem.kind === 'offset' ? 'unexpectedOffset' : 'corrupt'
+      return { kind: 'refused', reason, message }
     }
-    const header = readBatchHeader(buffer, position)
-    const misplaced = headerProblem(header, offsetMin, offsetMin, buffer.length - position)
-    if (misplaced !== null) {
-      const message = `Cannot append fetched batches: ${misplaced}`
-      return { kind: 'refused', reason: 'unexpectedOffset', message }
-    }
-    headers.push(header)
-    offsetMin = header.baseOffset + header.lastOffsetDelta + 1
-    position += header.sizeBytes
+    headers.push(readBatchHeader(buffer, position))
   }
   return headers
 }

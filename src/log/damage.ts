@@ -1,6 +1,6 @@
 /**
  * What is known of damaged bytes in a segment: which they are, and which offsets cannot be read for them. Nothing here is kept on disk: a read or a scrub
- * finds it again, because whatever may have left the page cache is checked before it is served (sound.ts).
+ * finds it again, because whatever may have left the page cache is checked before it is served (read.ts).
  */
 import type { LogState } from './log-state.ts'
 import type { Segment } from './segment.ts'

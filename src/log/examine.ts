@@ -95,7 +95,7 @@ function* learnDamage(log: LogState, segment: Segment, visit: VisitSound): Steps
     baseOffset: segment.baseOffset,
     offsetEnd: offsetEndOfSegment(log, segment),
     mayHaveGaps: log.config.cleanupCompact,
-    epochAt: (offset: number) => log.epochs.epochAt(offset),
+    epochs: log.epochs,
   }
   const damage = yield* survey(range, visit)
   if (log.truncations !== truncations || segment.mends !== mends) return false

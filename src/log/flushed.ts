@@ -109,8 +109,6 @@ function* readAround(range: FlushedRange, visit: VisitFlushed): Steps<FlushedEnd
   const whole = {
     ...range,
     offsetEnd: mayHaveGaps ? Infinity : offsetEnd,
-    // A wrong epoch is for readers to find.
-    epochAt: () => -1,
   }
   const found = yield* survey(whole, (header, at, control) => {
     if (offsetEndOf(header) > offsetEnd) return

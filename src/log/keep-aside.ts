@@ -25,10 +25,10 @@ export class KeptAside {
     segment.moveTo(this.#directory())
   }
 
-  /** Copies what is sound behind the first bad batch, at `from`: the segment is about to be cut there. Nothing is behind a tail that a crash tore. Throws DiskError. */
+  /** The segment is about to be cut at `from`. Copies the tail, from its first batch with a matching CRC; a torn tail has none. Throws DiskError. */
   *keepTail(segment: Segment, from: number, end: number): Steps<void> {
     const { log: file, baseOffset } = segment
-    const position = yield* findNextBatch({ file, from: from + 1, end, baseOffset })
+    const position = yield* findNextBatch({ file, from, end, baseOffset })
     if (position === null) return
     const head = yield { file, position, sizeBytes: BATCH_HEADER_SIZE, hot: false }
     const name = offsetFileName(readBatchHeader(head, 0).baseOffset, LOG_SUFFIX)

@@ -1,6 +1,10 @@
 /** Reading whole batches from a log by offset. */
-import { readInt64 } from '../base/index.ts'
-import { BATCH_HEADER_SIZE, BATCH_PREFIX_SIZE } from '../records/index.ts'
+import {
+  baseOffsetAt,
+  BATCH_HEADER_SIZE,
+  BATCH_PREFIX_SIZE,
+  BatchWalker,
+} from '../records/index.ts'
 import { damageFrom } from './damage.ts'
 import { DamagedLog, LogError } from './errors.ts'
 import { examine } from './examine.ts'
@@ -10,7 +14,6 @@ import { activeSegment, offsetEndOfSegment, segmentAfter, segmentAt } from './lo
 import type { LogState } from './log-state.ts'
 import type { AbortedTransaction, ReadOptions, ReadResult } from './results.ts'
 import type { Segment } from './segment.ts'
-import { problemOfRun } from './sound.ts'
 import type { Steps } from './steps.ts'
 
 /** After the last append: pages that were written longer ago may have left the cache. */
@@ -156,21 +159,36 @@ function* readAt(
     if (!minOneBatch) return nothingFits
     bytes = yield { file, position, sizeBytes: firstBytes, hot, buffers }
   }
-  const run = trim(bytes, offset, offsetEndMax)
+  const run = trim(bytes, segment, offset, offsetEndMax)
   const { sizeBytes, offsetEnd } = run
   const found = { buffer: bytes.subarray(0, sizeBytes), offsetEnd, problem: run.problem }
-  if (hot) return found
+  // Recent appends were checked on their way in and are still in the page cache.
+  if (hot || (sizeBytes === 0 && run.problem !== null)) return found
   // A first batch that claims to lie beyond the bound has to prove that too.
   const checked = sizeBytes > 0 ? sizeBytes : firstBytes
-  const problem = problemOfRun({
-    bytes,
-    sizeBytes: checked,
-    previousEnd: previousEndOf(place),
-    nextOffset: yield* nextOffsetOf(log, place, bytes, checked),
-    epochs: log.epochs,
-    mayHaveGaps: segment.surveyed || log.config.cleanupCompact,
-  })
+  const nextOffset = yield* nextOffsetOf(log, place, bytes, checked)
+  const problem = verifyRun(log, place, bytes.subarray(0, checked), nextOffset)
   return problem === null ? found : { ...nothingFits, problem }
+}
+
+/** Checks batches that may have come from the device. Returns the first problem, or null. */
+function verifyRun(log: LogState, place: Place, run: Buffer, nextOffset: number): string | null {
+  const { baseOffset, surveyed } = place.segment
+  const offsetMin = previousEndOf(place)
+  const mayHaveGaps = log.config.cleanupCompact
+  const walker = new BatchWalker({
+    offsetMin,
+    baseOffset,
+    nextOffset,
+    mayHaveGaps,
+    isStartUnproven: offsetMin === -1 && !surveyed && !mayHaveGaps,
+    epochs: log.epochs,
+  })
+  while (walker.sizeBytes < run.length) {
+    const problem = walker.verify(run, walker.sizeBytes)
+    if (problem !== null) return problem.message
+  }
+  return null
 }
 
 /** Where the batch in front of the place ends; -1 when nobody knows. */
@@ -180,7 +198,7 @@ function previousEndOf({ segment, position, previousEnd }: Place): number {
   return before?.offsetEnd ?? previousEnd
 }
 
-/** Base offset of what follows a run that does not show it. */
+/** The base offset of whatever follows the first `sizeBytes` of `bytes`; -1 if unknown. */
 function* nextOffsetOf(
   log: LogState,
   place: Place,
@@ -192,9 +210,9 @@ function* nextOffsetOf(
   const damage = damageFrom(segment, next)
   if (damage?.position === next) return damage.offset
   if (next >= segment.sizeBytes) return offsetEndOfSegment(log, segment)
-  if (bytes.length >= sizeBytes + 8) return -1
-  const header = yield { file: segment.log, position: next, sizeBytes: 8, hot: false }
-  return header.length === 8 ? readInt64(header, 0) : -1
+  if (bytes.length >= sizeBytes + BATCH_HEADER_SIZE) return baseOffsetAt(bytes, sizeBytes)
+  const file = segment.log
+  return baseOffsetAt(yield { file, position: next, sizeBytes: BATCH_HEADER_SIZE, hot: false }, 0)
 }
 
 function sizeOfFirst(bytes: Buffer): number {
@@ -209,31 +227,24 @@ interface Trimmed {
   readonly problem: string | null
 }
 
-/** How many of the bytes are whole batches below `offsetEndMax`. No objects here: a fetch may hold ten thousand batches. */
-function trim(bytes: Buffer, offset: number, offsetEndMax: number): Trimmed {
-  let position = 0
+/** Measures the whole batches that end at or below `offsetEndMax`. The first must end after `offset`. */
+function trim(bytes: Buffer, segment: Segment, offset: number, offsetEndMax: number): Trimmed {
+  const { baseOffset } = segment
+  const walker = new BatchWalker({ offsetMin: baseOffset, baseOffset })
+  let sizeBytes = 0
   let offsetEnd = offset
-  let offsetMin = -1
-  let problem: string | null = null
-  while (position + BATCH_HEADER_SIZE <= bytes.length) {
-    const baseOffset = readInt64(bytes, position)
-    const sizeBytes = bytes.readInt32BE(position + 8) + BATCH_PREFIX_SIZE
-    const batchEnd = baseOffset + bytes.readInt32BE(position + 23) + 1
-    if (sizeBytes < BATCH_HEADER_SIZE || bytes[position + 16] !== 2) {
-      problem = 'no batch begins where one should'
-      break
+  while (sizeBytes < bytes.length) {
+    const found = walker.skip(bytes, sizeBytes)
+    if (found?.kind === 'partial') break
+    if (found !== null) return { sizeBytes, offsetEnd, problem: found.message }
+    if (walker.offsetEnd <= offset) {
+      return { sizeBytes, offsetEnd, problem: `the batch here ends before offset ${offset}` }
     }
-    // The first one holds the offset asked for; each other begins where the one before ended, or behind a gap.
-    if (position === 0 ? batchEnd <= offset : baseOffset < offsetMin) {
-      problem = `a batch of the offsets ${baseOffset} to ${batchEnd - 1} is out of place`
-      break
-    }
-    if (batchEnd > offsetEndMax || position + sizeBytes > bytes.length) break
-    position += sizeBytes
-    offsetEnd = batchEnd
-    offsetMin = batchEnd
+    if (walker.offsetEnd > offsetEndMax) break
+    sizeBytes = walker.sizeBytes
+    offsetEnd = walker.offsetEnd
   }
-  return { sizeBytes: position, offsetEnd, problem }
+  return { sizeBytes, offsetEnd, problem: null }
 }
 
 /** The aborted transactions that overlap `[offset, offsetEnd)`: from this segment on, until one says that there are no more. */

@@ -121,7 +121,7 @@ describe('above the recovery point', () => {
     const { path, bytes } = await crashed(4)
     const size = bytes.length / 12
     for (let at = 8 * size; at < bytes.length; at += 7) {
-      // The leader epoch is outside the CRC and only recorded: see the next test.
+      // A raised leader epoch looks like a new leader: header-bits.test.ts covers that field.
       if (at % size >= 12 && at % size < 16) continue
       const rotten = copyOf(path)
       const damaged = Buffer.from(bytes)
@@ -130,8 +130,6 @@ describe('above the recovery point', () => {
       const log = await open(rotten)
       const { cut } = await log.load()
       const whole = Math.floor(at / size)
-      // The base offset is outside the CRC too: a larger one looks like a gap, as after compaction, and only that.
-      if (at % size < 8 && cut === null) continue
       expect(log.logEnd, `byte ${at}`).toBe(whole * 3)
       expect(cut).toMatchObject({ offset: whole * 3, position: whole * size, segmentBaseOffset: 0 })
     }

@@ -9,18 +9,19 @@
  * - The cost depends on what was not flushed, not on the size of the log: reading begins at the last index entry below the recovery point, even
  *   in the middle of a segment. (Kafka reads the whole segment.)
  */
-import { BATCH_HEADER_SIZE, readBatchHeader } from '../records/index.ts'
+import { baseOffsetAt, BATCH_HEADER_SIZE, BatchWalker, offsetEndOf } from '../records/index.ts'
 import type { BatchHeader } from '../records/index.ts'
 import type { Damage } from './damage.ts'
 import { readFlushed } from './flushed.ts'
 import type { FlushedRange } from './flushed.ts'
 import { KeptAside } from './keep-aside.ts'
 import type { EpochEntry } from './leader-epochs.ts'
+import { segmentAfter } from './log-state.ts'
 import type { LogState } from './log-state.ts'
 import { loadSnapshot, positionIn } from './producer-replay.ts'
 import type { CutTail, RecoveryOutcome } from './results.ts'
 import { newSegment } from './roll.ts'
-import { headerProblem, scanBatches } from './scan.ts'
+import { scanBatches } from './scan.ts'
 import type { ScanEnd } from './scan.ts'
 import type { Segment } from './segment.ts'
 import type { Steps } from './steps.ts'
@@ -75,6 +76,8 @@ class Recovery {
   #goOnAt: number | null = null
   /** Of the batch before, in what was never flushed. */
   #epochMin = -1
+  /** An unflushed batch followed a confirmed gap: the log was compacted, whatever its policy is today. */
+  #hasGaps = false
   /** Of the last flushed batch: see {@link Recovery.#learnEpoch}. */
   #doubtfulEpoch: EpochEntry | null = null
 
@@ -223,9 +226,9 @@ class Recovery {
     if (ascends && position === 0) return 0
     if (ascends && position > 0 && position + BATCH_HEADER_SIZE <= end) {
       const bytes = yield { file: segment.log, position, sizeBytes: BATCH_HEADER_SIZE, hot: COLD }
-      const header = readBatchHeader(bytes, 0)
-      const problem = headerProblem(header, segment.baseOffset, segment.baseOffset, end - position)
-      if (problem === null && header.baseOffset <= offset) return position
+      const walker = new BatchWalker({ offsetMin: segment.baseOffset })
+      const problem = walker.peek(bytes, 0, end - position)
+      if (problem === null && baseOffsetAt(bytes, 0) <= offset) return position
     }
     this.#notes.push(`the index of segment ${segment.baseOffset} did not fit its log`)
     segment.offsetIndex.file.reset()
@@ -282,7 +285,11 @@ class Recovery {
   }
 
   *#verify(segment: Segment, from: number, end: number, offsetMin: number): Steps<ScanEnd> {
-    const range = { file: segment.log, from, end, baseOffset: segment.baseOffset, offsetMin }
+    const { log: file, baseOffset } = segment
+    const nextOffset = segmentAfter(this.#log, segment)?.baseOffset ?? -1
+    const mayHaveGaps = this.#log.config.cleanupCompact || this.#hasGaps
+    const range = { file, from, end, baseOffset, offsetMin, nextOffset, mayHaveGaps }
+    let previousEnd = offsetMin
     let stale: string | null = null
     const scan = yield* scanBatches(
       range,
@@ -290,6 +297,8 @@ class Recovery {
       (header, position, buffer) => {
         stale = this.#staleness(header)
         if (stale !== null) return false
+        if (header.baseOffset > previousEnd) this.#hasGaps = true
+        previousEnd = offsetEndOf(header)
         this.#note(segment, header, position)
         const aborted = this.#enter(header, buffer)
         if (aborted !== null) segment.txnIndex.add(aborted)
@@ -301,6 +310,10 @@ class Recovery {
       },
     )
     this.#verifiedBytes += scan.position - from
+    if (scan.problem !== null && this.#hasGaps && !mayHaveGaps) {
+      // The scan has shown that the log is compacted. Judge the refused batch again, knowing that.
+      return yield* this.#verify(segment, scan.position, end, scan.offsetEnd)
+    }
     return { ...scan, problem: stale ?? scan.problem }
   }
 

@@ -1,5 +1,5 @@
-/** What batches of another replica must be like before they may take the place of damaged ones. Pure. */
-import { offsetEndOf, readBatchHeader, verifyBatch } from '../records/index.ts'
+/** Decides whether batches from another replica may replace damaged ones. */
+import { BatchWalker, readBatchHeader } from '../records/index.ts'
 
 export interface Gap {
   /** Offsets that the batches must fill, without a gap. */
@@ -21,9 +21,9 @@ export type Judgement =
   | { readonly kind: 'refused'; readonly message: string }
 
 /**
- * Judges fetched bytes, which may hold the first part of what is missing, and more than that. Replicas hold the same batches byte by byte, and an offset of one
- * leader epoch was given to one record only: a batch that is whole, begins where the last sound one ends and has the epoch that this log knows there is the one
- * that was written here.
+ * Judges fetched bytes, which may hold less or more than the gap needs. A repair overwrites data, so
+ * sound batches are not enough: they must have consecutive offsets and epochs that this log knows.
+ * Offset and epoch identify a record on all replicas, so such a batch is the one that was here.
  *
  * @param epochAt leader epoch of the record at an offset; -1 when unknown
  */
@@ -32,28 +32,24 @@ export function judgeReplacement(
   gap: Gap,
   epochAt: (offset: number) => number,
 ): Judgement {
-  let position = 0
-  let { offset } = gap
-  while (position < bytes.length && offset < gap.offsetEnd) {
-    const damage = verifyBatch(bytes, position, bytes.length)
-    // Apache Kafka cuts off the last batch where the answer is full.
-    if (damage?.kind === 'partial' && position > 0) break
-    if (damage !== null) return refused(damage.message)
-    const header = readBatchHeader(bytes, position)
-    const offsetEnd = offsetEndOf(header)
-    if (header.baseOffset !== offset || offsetEnd <= offset || offsetEnd > gap.offsetEnd) {
-      const found = `${header.baseOffset} to ${offsetEnd - 1}`
-      return refused(
-        `a batch of the offsets ${found} where ${offset} to ${gap.offsetEnd - 1} are due`,
-      )
+  const walker = new BatchWalker({ offsetMin: gap.offset })
+  while (walker.sizeBytes < bytes.length && walker.offsetEnd < gap.offsetEnd) {
+    const { sizeBytes: at, offsetEnd: due } = walker
+    const problem = walker.verify(bytes, at)
+    // Apache Kafka cuts off the last batch when the response is full.
+    if (problem?.kind === 'partial' && at > 0) break
+    if (problem !== null) return refused(problem.message)
+    const { baseOffset, leaderEpoch } = readBatchHeader(bytes, at)
+    if (baseOffset !== due || walker.offsetEnd > gap.offsetEnd) {
+      const found = `${baseOffset} to ${walker.offsetEnd - 1}`
+      return refused(`a batch of the offsets ${found} where ${due} to ${gap.offsetEnd - 1} are due`)
     }
-    const epoch = epochAt(offset)
-    if (epoch < 0 || header.leaderEpoch !== epoch) {
-      return refused(`leader epoch ${header.leaderEpoch} at offset ${offset} where ${epoch} is due`)
+    const epoch = epochAt(due)
+    if (epoch < 0 || leaderEpoch !== epoch) {
+      return refused(`leader epoch ${leaderEpoch} at offset ${due} where ${epoch} is due`)
     }
-    position += header.sizeBytes
-    offset = offsetEnd
   }
+  const { sizeBytes: position, offsetEnd: offset } = walker
   if (position === 0) return refused(`no records at offset ${offset}`)
   const isFull = position === gap.roomBytes
   const isMisfit = gap.isExact && (offset === gap.offsetEnd) !== isFull

@@ -1,21 +1,24 @@
-import { BATCH_HEADER_SIZE, readBatchHeader, verifyBatch } from '../records/index.ts'
-import { headerProblem } from './scan.ts'
+import {
+  baseOffsetAt,
+  BATCH_HEADER_SIZE,
+  BatchWalker,
+  readBatchHeader,
+  verifyBatch,
+} from '../records/index.ts'
 import type { ScanRange } from './scan.ts'
 import type { Steps } from './steps.ts'
 
 const CHUNK_BYTES = 1024 * 1024
-const MAGIC_POSITION = 16
-const MAGIC = 2
 
 /**
- * Looks for the next whole, undamaged batch behind damaged bytes. Flushed records behind them are not lost because something in front of them is:
- * a batch that fits its CRC, its place and its offsets is one.
+ * Searches byte by byte for the next batch with a plausible header and a matching CRC, so that
+ * damage does not hide the records that follow it.
  *
- * @returns its position; null when there is none before the end
+ * @returns the position of that batch; null if the range has none
  */
 export function* findNextBatch(range: ScanRange): Steps<number | null> {
   const { file, end, baseOffset } = range
-  const offsetMin = range.offsetMin ?? baseOffset
+  const walker = new BatchWalker({ baseOffset, offsetMin: range.offsetMin ?? baseOffset })
   let chunkStart = range.from
   while (chunkStart + BATCH_HEADER_SIZE <= end) {
     const sizeBytes = Math.min(CHUNK_BYTES, end - chunkStart)
@@ -23,10 +26,10 @@ export function* findNextBatch(range: ScanRange): Steps<number | null> {
     const last = chunk.length - BATCH_HEADER_SIZE
     if (last < 0) return null
     for (let at = 0; at <= last; at++) {
-      if (chunk[at + MAGIC_POSITION] !== MAGIC) continue
+      if (baseOffsetAt(chunk, at) < 0) continue
       const position = chunkStart + at
+      if (walker.peek(chunk, at, end - position) !== null) continue
       const header = readBatchHeader(chunk, at)
-      if (headerProblem(header, baseOffset, offsetMin, end - position) !== null) continue
       const batch = yield { file, position, sizeBytes: header.sizeBytes, hot: false }
       if (verifyBatch(batch, 0, batch.length) === null) return position
     }

@@ -7,9 +7,10 @@ import type { BatchHeader } from './header.ts'
 export interface BatchProblem {
   /**
    * `partial`: the bytes end before the batch does, as after a torn write;
-   * `length`: the length field cannot be right; `magic`: another format; `crc`: the content changed.
+   * `length`: the length field cannot be right; `magic`: another format; `crc`: the content changed;
+   * `offset`, `epoch`: the batch does not fit its place in the log.
    */
-  readonly kind: 'partial' | 'length' | 'magic' | 'crc'
+  readonly kind: 'partial' | 'length' | 'magic' | 'crc' | 'offset' | 'epoch'
   readonly message: string
 }
 
@@ -35,13 +36,18 @@ export function verifyBatch(buffer: Buffer, position: number, end: number): Batc
   if (sizeBytes > available) {
     return problem('partial', `found ${available} bytes, need ${sizeBytes}`)
   }
-  const found = crc32c(buffer, position + AT.attributes, position + sizeBytes)
+  return checkCrc(buffer, position, position + sizeBytes)
+}
+
+/** Compares the CRC of the batch `buffer[position, end)` with the one in its header. */
+export function checkCrc(buffer: Buffer, position: number, end: number): BatchProblem | null {
+  const found = crc32c(buffer, position + AT.attributes, end)
   const wanted = buffer.readUInt32BE(position + AT.crc)
   if (found !== wanted) return problem('crc', `found CRC ${found}, the header says ${wanted}`)
   return null
 }
 
-function problem(kind: BatchProblem['kind'], message: string): BatchProblem {
+export function problem(kind: BatchProblem['kind'], message: string): BatchProblem {
   return { kind, message }
 }
 

@@ -59,6 +59,7 @@ export async function* verifyPartition(
         dir,
         baseOffset,
         nextOffset: baseOffsets[index + 1] ?? null,
+        logEnd: offsets.clean ? offsets.recoveryPoint : null,
         recoveryPoint: offsets.clean ? Infinity : recoveryPoint,
         epochs: epochs ?? new LeaderEpochs(),
         producers: snapshots.get(baseOffset) ?? (baseOffset === 0 ? [] : null),

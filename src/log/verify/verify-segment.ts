@@ -24,6 +24,8 @@ export interface SegmentToVerify {
   readonly baseOffset: number
   /** Base offset of the next segment; null for the last one. */
   readonly nextOffset: number | null
+  /** The log end that a clean stop has recorded; null if unknown. */
+  readonly logEnd: number | null
   /** All below was flushed for sure. */
   readonly recoveryPoint: number
   readonly epochs: LeaderEpochs
@@ -61,10 +63,10 @@ export async function verifySegment(
       file,
       end: sizeBytes,
       baseOffset,
-      offsetEnd: nextOffset ?? Infinity,
+      offsetEnd: nextOffset ?? segment.logEnd ?? Infinity,
       // Whether the topic is compacted is not written in the dir.
       mayHaveGaps: true,
-      epochAt: (offset: number) => epochs.epochAt(offset),
+      epochs,
     }
     const damage = await runLater(
       survey(range, (header, position, control) => {

@@ -60,6 +60,12 @@ test('a changed bit in records is damage, with its place', async () => {
   ])
 })
 
+test('a raised base offset of the last batch is damage after a clean stop', async () => {
+  change(`u-0/${FIRST}.log`, 5)
+  const [first] = await findings()
+  expect(first).toMatchObject({ severity: 'damage', position: 0, offset: 0, offsetEnd: 1 })
+})
+
 test.each([
   [`t-0/${FIRST}.index`, 5],
   [`t-0/${FIRST}.timeindex`, 9],
