@@ -71,16 +71,25 @@ export function checkAssignments(
   return { ok: true, assignments }
 }
 
-function assignmentProblem(
+/** What is wrong with a list of replicas, or null. Its brokers must be registered, but may be down. */
+export function replicasProblem(
   cluster: ClusterImage,
   brokerIds: readonly number[],
-  replicationFactor: number,
 ): string | null {
   if (brokerIds.length === 0) return 'has an empty replica list'
   const unknown = brokerIds.find((id) => cluster.broker(id) === undefined)
   if (unknown !== undefined) return `names broker ${unknown}, which is not registered`
   const twice = brokerIds.find((id, i) => brokerIds.indexOf(id) !== i)
-  if (twice !== undefined) return `names broker ${twice} more than once`
+  return twice === undefined ? null : `names broker ${twice} more than once`
+}
+
+function assignmentProblem(
+  cluster: ClusterImage,
+  brokerIds: readonly number[],
+  replicationFactor: number,
+): string | null {
+  const problem = replicasProblem(cluster, brokerIds)
+  if (problem !== null) return problem
   if (brokerIds.length !== replicationFactor) {
     return `has ${brokerIds.length} replica(s), but other partitions have ${replicationFactor}`
   }

@@ -121,12 +121,23 @@ describe('beginning a move', () => {
     expect(partition).toMatchObject({ elr: [2], addingReplicas: [4] })
   })
 
-  const fenced = applyRecords(clusterOf(6), [brokerRecord(4, { fenced: true })])
+  it('accepts brokers that are down, and keeps the old replicas until they are back', () => {
+    const fenced = applyRecords(clusterOf(6), [brokerRecord(4, { fenced: true })])
+    const { error, partition } = alter(imageOf({}, fenced), [4])
+    expect(error).toBe('NONE')
+    expect(partition).toMatchObject({ replicas: [4, 1, 2, 3], isr: [1, 2, 3], leader: 1 })
+  })
+
+  it('keeps the leader when the only replica that is to stay is down', () => {
+    const fenced = applyRecords(clusterOf(6), [brokerRecord(3, { fenced: true })])
+    const { partition } = alter(imageOf({ isr: [1, 2] }, fenced), [3])
+    expect(partition).toMatchObject({ removingReplicas: [1, 2], isr: [1, 2], leader: 1 })
+  })
+
   it.each<[string, string, () => ReturnType<typeof alter>]>([
     ['no replicas', 'INVALID_REPLICA_ASSIGNMENT', () => alter(imageOf(), [])],
     ['a broker twice', 'INVALID_REPLICA_ASSIGNMENT', () => alter(imageOf(), [1, 1])],
     ['an unknown broker', 'INVALID_REPLICA_ASSIGNMENT', () => alter(imageOf(), [1, 99])],
-    ['nobody alive', 'INVALID_REPLICA_ASSIGNMENT', () => alter(imageOf({}, fenced), [4])],
     [
       'an unknown partition',
       'UNKNOWN_TOPIC_OR_PARTITION',

@@ -15,7 +15,7 @@ import type {
 import { errorFields, noError } from './decision.ts'
 import type { ApiError, ControllerContext, Decision, RequestOf, ResponseOf } from './decision.ts'
 import { changePartition } from './partition-change.ts'
-import { checkAssignments } from './partition-records.ts'
+import { replicasProblem } from './partition-records.ts'
 import { beginReassignment, isReassigning, revertedReassignment } from './reassignment-progress.ts'
 import { rulesByTopic } from './topic-rules.ts'
 
@@ -82,8 +82,12 @@ function alterOne(
     return refuse(errorCodes.UNKNOWN_TOPIC_OR_PARTITION)
   }
   if (replicas === null) return cancel(image, topic, partition, context)
-  const checked = checkAssignments(image.cluster, [replicas], partitionIndex)
-  if (!checked.ok) return { error: checked.error, record: null }
+  // Brokers that are down are accepted: the old replicas serve until the new ones are in sync.
+  const problem = replicasProblem(image.cluster, replicas)
+  if (problem !== null) {
+    const message = `The manual assignment of partition ${partitionIndex} ${problem}.`
+    return refuse(errorCodes.INVALID_REPLICA_ASSIGNMENT, message)
+  }
   const { addingReplicas } = partition
   const present = partition.replicas.filter((id) => !addingReplicas.includes(id))
   if (!mayChangeFactor && replicas.length !== present.length) {
