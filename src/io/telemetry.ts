@@ -4,6 +4,8 @@ export interface Telemetry {
    * One log line. `event` is a short stable name (`listener.started`), `fields` its data, `message` the sentence for people.
    */
   log(level: LogLevel, event: string, message: string, fields?: LogFields): void
+  /** The least level that is written; missing: every line is. */
+  readonly level?: LogLevel
   readonly metrics: Metrics
 }
 

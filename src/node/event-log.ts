@@ -33,6 +33,7 @@ export class EventLog {
   /** `telemetry`, with its notable lines kept here. */
   over(telemetry: Telemetry): Telemetry {
     return {
+      level: telemetry.level ?? 'debug',
       metrics: telemetry.metrics,
       log: (level, event, message, fields = {}) => {
         telemetry.log(level, event, message, fields)

@@ -39,8 +39,8 @@ export class MetadataFollower implements MetadataListener {
   constructor(nodeId: number, settings: BrokerSettings, telemetry: Telemetry) {
     this.#telemetry = telemetry
     this.#nodeId = nodeId
-    this.#fixed = settings
-    this.#settings = settings
+    this.#fixed = settings.withNodeId(nodeId)
+    this.#settings = this.#fixed
   }
 
   get image(): MetadataImage {

@@ -22,6 +22,7 @@ export function nodeTelemetry(options: NodeTelemetryOptions = {}): Telemetry {
   const format = options.format ?? (isatty(2) ? 'pretty' : 'json')
   const log = format === 'pretty' ? prettyLog(write) : jsonLog(write)
   return {
+    level,
     log: (lineLevel, event, message, fields = {}) => {
       if (RANK[lineLevel] >= RANK[level]) log(lineLevel, event, message, fields)
     },

@@ -45,6 +45,12 @@ export class BrokerSettings {
     return new BrokerSettings(this.#fixed, dynamic, dynamicDefault)
   }
 
+  /** The node's own configuration with its id under both of Kafka's names, wherever the id came from. */
+  withNodeId(nodeId: number): BrokerSettings {
+    const id = String(nodeId)
+    return new BrokerSettings(new Map(this.#fixed).set('node.id', id).set('broker.id', id))
+  }
+
   /** The value of a key, typed by its declaration; null where it has neither value nor default. */
   get<K extends BrokerConfigName>(key: K): BrokerConfigValue<K> {
     return this.#cached(key, [key]) as BrokerConfigValue<K>

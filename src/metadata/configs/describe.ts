@@ -113,6 +113,21 @@ export function describeDefaultBrokerConfigs(
   })
 }
 
+/** A node has one logger. Kafka's tools know it as `root`, with its level in capitals (KIP-412). */
+export function describeLoggers(level: string, names: readonly string[] | null): ConfigRow[] {
+  const root: ConfigRow = {
+    name: 'root',
+    value: level.toUpperCase(),
+    readOnly: true,
+    source: configSources.DYNAMIC_BROKER_LOGGER_CONFIG,
+    sensitive: false,
+    synonyms: [],
+    type: TYPE_NUMBERS.STRING,
+    documentation: 'The least level that this node writes to its log.',
+  }
+  return names === null || names.includes(root.name) ? [root] : []
+}
+
 function brokerRow(name: BrokerConfigName, candidates: readonly SourcedValue[]): ConfigRow {
   const definition = brokerConfigs[name] as ConfigDefinition
   const synonyms = candidates.map((value) => asSynonym(definition, value))

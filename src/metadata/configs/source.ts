@@ -5,6 +5,7 @@ export const configSources = {
   DYNAMIC_DEFAULT_BROKER_CONFIG: 3,
   STATIC_BROKER_CONFIG: 4,
   DEFAULT_CONFIG: 5,
+  DYNAMIC_BROKER_LOGGER_CONFIG: 6,
 } as const
 
 export type ConfigSource = (typeof configSources)[keyof typeof configSources]

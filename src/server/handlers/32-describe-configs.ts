@@ -6,6 +6,7 @@ import {
   configResourceTypes,
   describeBrokerConfigs,
   describeDefaultBrokerConfigs,
+  describeLoggers,
   describeTopicConfigs,
 } from '../../metadata/index.ts'
 import type { ConfigRow } from '../../metadata/index.ts'
@@ -49,7 +50,9 @@ function describe(services: NodeServices, request: Request, resource: Resource):
       configs: [],
     }
   }
-  const configs = rows.map((row) => configOf(row, request))
+  const configs = rows
+    .map((row) => configOf(row, request))
+    .sort((a, b) => (a.name < b.name ? -1 : 1))
   return { errorCode: 0, errorMessage: null, resourceType, resourceName, configs }
 }
 
@@ -77,6 +80,9 @@ function rowsOf(
         return describeDefaultBrokerConfigs(image.configs.ofDefaultBroker(), names)
       if (resourceName !== String(services.nodeId)) return errorCodes.INVALID_REQUEST
       return describeBrokerConfigs(services.brokerSettings(), names)
+    case configResourceTypes.BROKER_LOGGER:
+      if (resourceName !== String(services.nodeId)) return errorCodes.INVALID_REQUEST
+      return describeLoggers(services.io.telemetry.level ?? 'debug', names)
     default:
       return errorCodes.INVALID_REQUEST
   }
