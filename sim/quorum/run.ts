@@ -69,6 +69,7 @@ function chaos(soup: Soup, profile: QuorumProfile): void {
     if (faults-- > 0) fault(soup, profile)
   })
   if (profile.kraftVersion === 1) every(900, () => changeVoters(soup))
+  else every(900, () => soup.upgrade(soup.prng.pick(soup.nodes)))
   soup.runUntil(profile.chaosMs)
 }
 

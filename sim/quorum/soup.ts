@@ -16,6 +16,7 @@ import type {
   QuorumState,
   Reply,
 } from '../../src/quorum/state.ts'
+import { upgradedVoters } from '../../src/quorum/version-upgrade.ts'
 import { Trace } from '../trace.ts'
 import { Violation } from '../violation.ts'
 import { Checks } from './checks.ts'
@@ -261,6 +262,15 @@ export class Soup {
       return false
     this.#appendOwn(node, null)
     return true
+  }
+
+  /** Raises kraft.version from 0 to 1, if the node leads and has heard from all voters. */
+  upgrade(node: Node): void {
+    if (node.state?.kraftVersion !== 0 || !node.epochStartAppended || node.isPaused) return
+    const voters = upgradedVoters(node.state)
+    if (typeof voters === 'string') return
+    this.note(`node ${node.id} raises kraft.version`)
+    this.#appendOwn(node, { kraftVersion: 1, voters })
   }
 
   #sync(node: Node): void {

@@ -10,6 +10,7 @@ import {
   decodeRecord,
   encodeRecord,
   METADATA_VERSION_LATEST,
+  metadataRecord,
 } from '../metadata/index.ts'
 import type { BrokerSettings, MetadataImage, MetadataRecord } from '../metadata/index.ts'
 import { errorCodes, errorMessage } from '../protocol/index.ts'
@@ -43,7 +44,14 @@ export interface ControllerDeps {
 
 export type DecisionLog = Pick<
   Quorum,
-  'nextOffset' | 'append' | 'whenCommitted' | 'whenCaughtUp' | 'voters'
+  | 'nextOffset'
+  | 'append'
+  | 'whenCommitted'
+  | 'whenCaughtUp'
+  | 'voters'
+  | 'kraftVersion'
+  | 'upgradeProblem'
+  | 'upgrade'
 >
 
 export interface Operation<T, D extends Decision<T> = Decision<T>> {
@@ -134,6 +142,7 @@ export class ActiveController {
     try {
       const step = divisible ? RECORDS_PER_BATCH : Math.max(records.length, 1)
       for (let i = 0; i < records.length; i += step) this.#write(records.slice(i, i + step))
+      if (decision.upgradesQuorum === true) this.#upgradeQuorum(operation.principal)
       operation.appended?.(decision, this.#quorum.nextOffset - 1)
       // Also without records: the answer may rest on what others appended just now.
       await this.#quorum.whenCommitted()
@@ -142,6 +151,14 @@ export class ActiveController {
     }
     if (records.length > 0) this.#report(operation, records.length)
     return response
+  }
+
+  #upgradeQuorum(principal: string): void {
+    this.#quorum.upgrade()
+    // As in Apache Kafka, a metadata record follows, so that every node publishes a new image.
+    this.#write([metadataRecord('noOp', {})])
+    const message = `Wrote kraft.version 1 for UpdateFeatures by ${principal}`
+    this.#deps.telemetry.log('info', 'controller.wrote', message, { principal })
   }
 
   /** Appends one batch. Applied first: what the image cannot take must never reach the log. */
@@ -164,6 +181,8 @@ export class ActiveController {
       clusterId: this.#options.clusterId,
       nodeId: this.#options.nodeId,
       voterIds: this.#quorum.voters.map(({ id }) => id),
+      kraftVersion: this.#quorum.kraftVersion,
+      quorumUpgradeProblem: () => this.#quorum.upgradeProblem(),
       broker: this.settings,
       nextOffset: this.#quorum.nextOffset,
       random: () => entropy.random(),

@@ -19,6 +19,8 @@ export interface Decision<T> {
   readonly response: T
   /** Each record stands for itself, so that many of them may be written as several batches. Default: false. */
   readonly divisible?: boolean
+  /** After the records, the quorum raises kraft.version from 0 to 1. Default: false. */
+  readonly upgradesQuorum?: boolean
 }
 
 /** A refusal that the protocol knows, or {@link noError}. */
@@ -49,6 +51,9 @@ export interface ControllerContext {
   readonly nodeId: number
   /** The controllers that vote. */
   readonly voterIds: readonly number[]
+  readonly kraftVersion: number
+  /** Why the quorum cannot raise kraft.version now; null: it can. */
+  readonly quorumUpgradeProblem: () => string | null
   /** This node's configuration, with what the image says has been set through the cluster. */
   readonly broker: BrokerSettings
   /** Offset that the first record of the decision will have in the metadata log. */

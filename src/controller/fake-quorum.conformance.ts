@@ -12,6 +12,7 @@ export function voter(id: number): Voter {
 export class FakeQuorum {
   readonly epoch = 1
   voters: VoterSet = [voter(1)]
+  kraftVersion = 1
   nextOffset = 5
   readonly loader = new MetadataLoader()
   refuse: QuorumError | null = null
@@ -29,6 +30,14 @@ export class FakeQuorum {
     this.nextOffset += values.length
     if (this.commitsAtOnce) this.commit()
     return { baseOffset, offsetEnd: this.nextOffset, epoch: 1 }
+  }
+
+  upgradeProblem(): null {
+    return null
+  }
+
+  upgrade(): void {
+    this.kraftVersion = 1
   }
 
   commit(): void {

@@ -21,6 +21,8 @@ export function contextOf(
     clusterId: CLUSTER_ID,
     nodeId: 1,
     voterIds: [1],
+    kraftVersion: 1,
+    quorumUpgradeProblem: () => null,
     broker: new BrokerSettings(new Map(Object.entries(config))),
     nextOffset: 100,
     random: () => prng.float(),

@@ -134,6 +134,62 @@ describe('updateFeatures', () => {
   })
 })
 
+describe('kraft.version', () => {
+  const feature = 'kraft.version'
+  const usual = {
+    from: 0,
+    to: 1,
+    upgradeType: UPGRADE,
+    metadataVersion: 30,
+    brokerMax: 1,
+    validateOnly: false,
+    quorumProblem: null as string | null,
+  }
+
+  function decide(changes: Partial<typeof usual>) {
+    const given = { ...usual, ...changes }
+    const { to, upgradeType, validateOnly } = given
+    const range = { name: feature, minSupportedVersion: 0, maxSupportedVersion: given.brokerMax }
+    const image = applyRecords(emptyImage, [
+      metadataRecord('featureLevel', {
+        name: 'metadata.version',
+        featureLevel: given.metadataVersion,
+      }),
+      brokerRecord(1, { features: [range] }),
+    ])
+    const quorum = { kraftVersion: given.from, quorumUpgradeProblem: () => given.quorumProblem }
+    const featureUpdates = [{ feature, maxVersionLevel: to, upgradeType, allowDowngrade: false }]
+    const request = { timeoutMs: 0, featureUpdates, validateOnly }
+    return updateFeatures(image, request, { ...contextOf(), ...quorum }, { apiVersion: 1 })
+  }
+
+  it('is raised by the quorum, not by a feature record', () => {
+    expect(decide({})).toMatchObject({
+      records: [],
+      response: { errorCode: 0 },
+      upgradesQuorum: true,
+    })
+  })
+
+  it.each([{ validateOnly: true }, { from: 1 }, { to: 0 }])('stays as it is with %j', (changes) => {
+    const { records, response, upgradesQuorum = false } = decide(changes)
+    expect([records, response.errorCode, upgradesQuorum]).toEqual([[], 0, false])
+  })
+
+  it.each([
+    [{ from: 1, to: 0, upgradeType: UNSAFE_DOWNGRADE }, 'cannot be lowered'],
+    [{ upgradeType: SAFE_DOWNGRADE }, 'does not go up'],
+    [{ to: 2 }, 'supports only versions 0 to 1'],
+    [{ metadataVersion: 20 }, '3.9-IV0'],
+    [{ brokerMax: 0 }, 'Broker 1 supports only'],
+    [{ quorumProblem: 'Voter 2 is missing.' }, 'Voter 2 is missing.'],
+  ])('is refused with %j', (changes, reason) => {
+    const { response, upgradesQuorum } = decide(changes)
+    expect(response.errorMessage).toContain(reason)
+    expect(upgradesQuorum).toBeUndefined()
+  })
+})
+
 describe('eligible leader replicas', () => {
   const feature = 'eligible.leader.replicas.version'
   const ranges = [...rangeOf(30), { name: feature, minSupportedVersion: 0, maxSupportedVersion: 1 }]

@@ -1,5 +1,7 @@
 /** UpdateFeatures (FeatureControlManager in Apache Kafka; KIP-584, KIP-778): raises and lowers finalized levels. All of them or none. */
 import {
+  KRAFT_VERSION,
+  KRAFT_VERSION_1_SINCE,
   METADATA_VERSION,
   METADATA_VERSION_MIN,
   metadataRecord,
@@ -27,7 +29,6 @@ type Response = ResponseOf<typeof UpdateFeaturesResponse>
 type Update = Request['featureUpdates'][number]
 
 const kinds = { UPGRADE: 1, SAFE_DOWNGRADE: 2, UNSAFE_DOWNGRADE: 3 } as const
-const KRAFT_VERSION = 'kraft.version'
 const NOTHING: FeatureRange = { min: 0, max: 0 }
 /** Controllers say what they support from here on. */
 const CONTROLLERS_REGISTER_SINCE = 15
@@ -39,9 +40,10 @@ const LEVELS_WITH_NEW_RECORDS = [8, 11, 13, 14, 15, 17, 23, 30]
 export function updateFeatures(
   image: MetadataImage,
   request: Request,
-  { nodeId, voterIds, broker }: ControllerContext,
+  context: ControllerContext,
   { apiVersion }: Pick<RequestInfo, 'apiVersion'>,
 ): Decision<Response> {
+  const { nodeId, voterIds, broker, kraftVersion } = context
   const proposed = new Map<string, number>(image.features.levels)
   for (const { feature, maxVersionLevel } of request.featureUpdates) {
     proposed.set(feature, maxVersionLevel)
@@ -52,7 +54,8 @@ export function updateFeatures(
   for (const update of updates.values()) {
     const kind = kindOf(update, apiVersion)
     const problem =
-      problemOf(image, update, kind, proposed) ?? unsupportedBy(image, update, nodeId, voterIds)
+      problemOf(image, update, kind, proposed, context) ??
+      unsupportedBy(image, update, nodeId, voterIds)
     if (problem !== null) {
       const { feature, maxVersionLevel } = update
       const message = `Invalid update version ${maxVersionLevel} for feature ${feature}. ${problem}`
@@ -60,13 +63,16 @@ export function updateFeatures(
       return { records: [], response: refuseUpdateFeatures(error) }
     }
     const { feature: name, maxVersionLevel: featureLevel } = update
+    if (name === KRAFT_VERSION) continue
     records.push(metadataRecord('featureLevel', { name, featureLevel }))
     if (name !== ELR_FEATURE || featureLevel === image.features.level(name)) continue
     if (featureLevel > 0) records.push(...elrSafetyRecords(image, broker))
     else records.push(...clearEligible(image, ''))
   }
   const response = success([...updates.keys()])
-  return { records: request.validateOnly ? [] : records, response }
+  if (request.validateOnly) return { records: [], response }
+  const upgradesQuorum = (updates.get(KRAFT_VERSION)?.maxVersionLevel ?? 0) > kraftVersion
+  return { records, response, upgradesQuorum }
 }
 
 export function refuseUpdateFeatures(error: ApiError): Response {
@@ -90,6 +96,7 @@ function problemOf(
   { feature, maxVersionLevel: level }: Update,
   kind: number,
   proposed: ReadonlyMap<string, number>,
+  context: ControllerContext,
 ): string | null {
   if (!Object.values<number>(kinds).includes(kind)) {
     return 'The controller does not support the given upgrade type.'
@@ -97,17 +104,32 @@ function problemOf(
   const isMetadata = feature === METADATA_VERSION
   const current = isMetadata ? features.metadataVersion : features.level(feature)
   if (level < 0) return 'A feature version cannot be less than 0.'
-  if (feature === KRAFT_VERSION) return 'It is the version of the quorum, which does not change.'
+  const metadataVersion = proposed.get(METADATA_VERSION) ?? features.metadataVersion
+  if (feature === KRAFT_VERSION) return kraftVersionProblem(level, kind, metadataVersion, context)
   if (level < current && kind === kinds.UPGRADE) {
     return 'Going down needs a safe or unsafe downgrade.'
   }
   if (level > current && kind !== kinds.UPGRADE) return 'A downgrade does not go up.'
   if (isMetadata) return metadataVersionProblem(current, level)
-  const metadataVersion = proposed.get(METADATA_VERSION) ?? features.metadataVersion
   if (feature === ELR_FEATURE && level > 0 && metadataVersion < ELR_RECORDS_SINCE) {
     return `It needs a metadata.version of ${metadataVersionName(ELR_RECORDS_SINCE)} or more.`
   }
   return null
+}
+
+function kraftVersionProblem(
+  level: number,
+  kind: number,
+  metadataVersion: number,
+  { kraftVersion, quorumUpgradeProblem }: ControllerContext,
+): string | null {
+  if (level === kraftVersion) return null
+  if (level < kraftVersion) return 'It cannot be lowered.'
+  if (kind !== kinds.UPGRADE) return 'A downgrade does not go up.'
+  if (metadataVersion < KRAFT_VERSION_1_SINCE) {
+    return `It needs a metadata.version of ${metadataVersionName(KRAFT_VERSION_1_SINCE)} or more.`
+  }
+  return kraftVersion === 0 ? quorumUpgradeProblem() : null
 }
 
 function metadataVersionProblem(current: number, level: number): string | null {

@@ -8,6 +8,11 @@ export const METADATA_VERSION_LATEST = 30
 /** The level of metadata.version from which on brokers name their log directories, and partitions those of their replicas (KIP-858). */
 export const LOG_DIRECTORIES_SINCE = 17
 
+/** The quorum keeps the level of this feature in control records of its own, not in a feature record. */
+export const KRAFT_VERSION = 'kraft.version'
+/** The metadata.version that kraft.version 1 needs. */
+export const KRAFT_VERSION_1_SINCE = 21
+
 /** Levels of one feature, both inclusive. */
 export interface FeatureRange {
   readonly min: number
@@ -53,7 +58,7 @@ function feature(name: string, max: number, ...defaults: Feature['defaults'][num
  * promises to clients and other nodes is served, so most stand at 0.
  */
 export const features: readonly Feature[] = [
-  feature('kraft.version', 1, { level: 1, since: 21 }),
+  feature(KRAFT_VERSION, 1, { level: 1, since: KRAFT_VERSION_1_SINCE }),
   feature('transaction.version', 0, { level: 2, since: 24 }),
   feature('group.version', 0, { level: 1, since: 22 }),
   // Apache Kafka gives it to new clusters from 26 on, here it is for those who ask for it. Once all nodes have lost power at a time, only the

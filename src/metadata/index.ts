@@ -35,6 +35,8 @@ export {
   METADATA_VERSION,
   METADATA_VERSION_LATEST,
   METADATA_VERSION_MIN,
+  KRAFT_VERSION,
+  KRAFT_VERSION_1_SINCE,
   metadataVersionLevel,
   metadataVersionName,
   supportedFeatures,

@@ -231,4 +231,6 @@ export function onFetchFailed(turn: Turn, id: number, reason: FailureReason, to:
 
 export function onMembershipAnswered(turn: Turn, news: EpochNews): void {
   observe(turn, news)
+  const isAccepted = news.errorCode === errorCodes.NONE && news.epoch === turn.state.epoch
+  if (isAccepted && turn.role('follower') !== null) turn.setRole('follower', { hasAnnounced: true })
 }

@@ -2,6 +2,8 @@
 import { isUuid } from '../base/index.ts'
 import {
   defaultFeatureLevels,
+  KRAFT_VERSION,
+  KRAFT_VERSION_1_SINCE,
   METADATA_VERSION,
   METADATA_VERSION_LATEST,
   metadataVersionLevel,
@@ -37,10 +39,6 @@ export interface FormatFlags {
   /** `name=level` */
   readonly features: readonly string[]
 }
-
-/** kraft.version has no record among the features; the voter set in the log began with this metadata.version. */
-const KRAFT_VERSION = 'kraft.version'
-const KRAFT_VERSION_1_SINCE = 21
 
 /** How to format, or, as text, what is wrong with what was asked. */
 export function planFormat(node: FormatNode, flags: FormatFlags): FormatOptions | string {

@@ -4,6 +4,7 @@ import type { MetaProperties } from '../log/index.ts'
 import {
   defaultFeatureLevels,
   encodeRecord,
+  KRAFT_VERSION,
   METADATA_VERSION,
   METADATA_VERSION_LATEST,
   metadataRecord,
@@ -13,9 +14,6 @@ import { noFacts } from './metadata-batch.ts'
 import { BOOTSTRAP_SNAPSHOT, encodeSnapshot } from './snapshot-file.ts'
 import { KRAFT_VERSION_MAX, KRAFT_VERSION_MIN } from './voters.ts'
 import type { VoterEndpoint, VoterSet } from './voters.ts'
-
-/** The quorum keeps its level in records of its own. */
-const KRAFT_VERSION = 'kraft.version'
 
 export const META_PROPERTIES = 'meta.properties'
 

@@ -13,15 +13,24 @@ export function sendMembership(turn: Turn): void {
   if (role === null || !role.hasFetched || nowMs < role.membershipAtMs) return
   turn.setRole('follower', { membershipAtMs: nowMs + state.timings.fetchTimeoutMs })
   const to = leaderAddress(state, turn.random)
-  const request = wanted(state)
+  const request = wanted(state, role.hasAnnounced)
   if (to !== null && request !== null) turn.do({ kind: 'send', to, request })
 }
 
-function wanted(state: QuorumState): Outgoing | null {
-  const { self, selfEndpoints, canVote, kraftVersion, epoch, voters } = state
-  if (!canVote || kraftVersion === 0 || selfEndpoints.length === 0) return null
+/** This replica as it should stand in the voter set. */
+export function ownVoter({ self, selfEndpoints }: QuorumState): Voter {
   const range = { kraftVersionMin: KRAFT_VERSION_MIN, kraftVersionMax: KRAFT_VERSION_MAX }
-  const voter = { ...self, endpoints: selfEndpoints, ...range }
+  return { ...self, endpoints: selfEndpoints, ...range }
+}
+
+function wanted(state: QuorumState, hasAnnounced: boolean): Outgoing | null {
+  const { self, selfEndpoints, canVote, kraftVersion, epoch, voters } = state
+  if (!canVote || selfEndpoints.length === 0) return null
+  const voter = ownVoter(state)
+  if (kraftVersion === 0) {
+    // Each leader must hear this once, or it cannot raise kraft.version (version-upgrade.ts).
+    return isVoterNow(state) && !hasAnnounced ? { kind: 'updateVoter', epoch, voter } : null
+  }
   const known = voters.find(({ id }) => id === self.id)
   if (known !== undefined && isVoter([known], self)) {
     return isVoterNow(state) && isOutdated(known, voter)

@@ -73,6 +73,11 @@ export function buildVotersBatch(voters: VoterSet, timestampMs: number): Buffer 
   return buildControlBatch([{ type: controlTypes.kraftVoters, value }], { timestampMs })
 }
 
+/** The batch that raises kraft.version from 0 to 1. */
+export function buildUpgradeBatch(voters: VoterSet, timestampMs: number): Buffer {
+  return buildControlBatch(quorumDrafts(1, voters), { timestampMs })
+}
+
 /** kraft.version and voter set, as log and snapshot have them. */
 export function quorumDrafts(kraftVersion: number, voters: VoterSet): ControlDraft[] {
   return [

@@ -10,7 +10,7 @@ import type { MetadataListener } from './delivery-driver.ts'
 import { messageOf, QuorumError } from './error.ts'
 import { isFullDisk, readElection } from './files-driver.ts'
 import type { MetadataLog } from './log-driver.ts'
-import { buildMetadataBatch, METADATA_BATCH_SIZE_MAX } from './metadata-batch.ts'
+import { buildMetadataBatch, buildUpgradeBatch, METADATA_BATCH_SIZE_MAX } from './metadata-batch.ts'
 import { examine } from './open-driver.ts'
 import type { Found } from './open-driver.ts'
 import { otherVoters } from './peers.ts'
@@ -26,6 +26,7 @@ import { Snapshots } from './snapshots-driver.ts'
 import type { FoundSnapshot } from './snapshots-driver.ts'
 import { TIMING_DEFAULTS } from './state.ts'
 import type { QuorumState } from './state.ts'
+import { upgradedVoters } from './version-upgrade.ts'
 import { isVoter } from './voters.ts'
 import type { VoterSet } from './voters.ts'
 
@@ -178,8 +179,7 @@ export class Quorum {
    */
   append(values: readonly Buffer[]): Appended {
     assert(values.length > 0, 'A batch has at least one record')
-    if (this.#failure !== null) throw this.#failure
-    if (!this.#replica.mayAppend) throw notLeader()
+    this.#checkMayAppend()
     const batch = buildMetadataBatch(values, { timestampMs: this.#deps.clock.wallMs() })
     if (batch.length > METADATA_BATCH_SIZE_MAX) {
       throw new QuorumError(
@@ -189,6 +189,30 @@ export class Quorum {
     }
     const baseOffset = this.nextOffset
     const { epoch } = this
+    this.#appendBatch(batch)
+    return { baseOffset, offsetEnd: baseOffset + values.length, epoch }
+  }
+
+  /** Why {@link upgrade} cannot be called now; null: it can. */
+  upgradeProblem(): string | null {
+    const voters = upgradedVoters(this.#state)
+    return typeof voters === 'string' ? voters : null
+  }
+
+  /** Raises kraft.version from 0 to 1. The batch is committed, and errors are thrown, as with {@link append}. */
+  upgrade(): void {
+    this.#checkMayAppend()
+    const voters = upgradedVoters(this.#state)
+    assert(this.kraftVersion === 0 && typeof voters !== 'string', 'The upgrade was checked first')
+    this.#appendBatch(buildUpgradeBatch(voters, this.#deps.clock.wallMs()))
+  }
+
+  #checkMayAppend(): void {
+    if (this.#failure !== null) throw this.#failure
+    if (!this.#replica.mayAppend) throw notLeader()
+  }
+
+  #appendBatch(batch: Buffer): void {
     try {
       this.#replica.appendOwn(batch)
     } catch (error) {
@@ -198,7 +222,6 @@ export class Quorum {
       else this.#deps.clock.soon(() => this.#replica.feed({ kind: 'ownRefused' }))
       throw failure
     }
-    return { baseOffset, offsetEnd: baseOffset + values.length, epoch }
   }
 
   /**

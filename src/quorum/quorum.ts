@@ -48,6 +48,7 @@ import type { AppendedBatch, Moment, QuorumEffect, QuorumEvent, QuorumState } fr
 import { TIMING_DEFAULTS } from './state.ts'
 import { becomeProspective, becomeUnattached, isVoterNow, resign } from './transitions.ts'
 import { Turn } from './turn.ts'
+import { onUpgradeAppended } from './version-upgrade.ts'
 import { isVoter } from './voters.ts'
 import {
   onAddVoterAsked,
@@ -224,6 +225,7 @@ function appended(turn: Turn, batches: readonly AppendedBatch[]): void {
     takeFacts(turn)
   }
   if (turn.role('leader') === null) return onFollowerAppended(turn)
+  if (turn.state.kraftVersion > state.kraftVersion) onUpgradeAppended(turn)
   turn.do({ kind: 'sync', logEnd: log.end })
   onChangeAppended(turn)
   wakeFetches(turn)

@@ -107,6 +107,8 @@ export type Role =
       /** When to tell a voter of this epoch again. */
       readonly beginAtMs: ReadonlyMap<number, number>
       readonly change: VoterChange | null
+      /** With kraft.version 0: what the other voters have said of themselves, by id. */
+      readonly announced: ReadonlyMap<number, Voter>
       /** Null: there was always room. */
       readonly fullDisk: FullDisk | null
     }
@@ -121,6 +123,8 @@ export type Role =
       readonly leaderHighWatermark: number | null
       /** When to tell the leader what it should know of this replica. */
       readonly membershipAtMs: number
+      /** This leader has accepted an UpdateRaftVoter of this replica. */
+      readonly hasAnnounced: boolean
     }
   /** Led this epoch and does not any more. */
   | {

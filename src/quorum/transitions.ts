@@ -78,7 +78,8 @@ export function becomeFollower(
       hasFetched: false,
       isLost: false,
       leaderHighWatermark: null,
-      membershipAtMs: turn.nowMs + state.timings.fetchTimeoutMs,
+      membershipAtMs: turn.nowMs + (state.kraftVersion === 0 ? 0 : state.timings.fetchTimeoutMs),
+      hasAnnounced: false,
     },
     fetching: { kind: 'idle', atMs: turn.nowMs },
   })
@@ -192,6 +193,7 @@ export function becomeLeader(turn: Turn): void {
       parked: [],
       beginAtMs: new Map(otherVoters(state).map(({ id }) => [id, nowMs] as const)),
       change: null,
+      announced: new Map(),
       fullDisk: null,
     },
   })

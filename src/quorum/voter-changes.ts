@@ -4,6 +4,7 @@ import { leaderHighWatermark, leaderProblem } from './leadership.ts'
 import type { QuorumState, UpdateVoterCore } from './state.ts'
 import { replicaName } from './transitions.ts'
 import type { Turn } from './turn.ts'
+import { noteAnnouncement } from './version-upgrade.ts'
 import { isVoter, sameEndpoints } from './voters.ts'
 import type { ReplicaKey, Voter, VoterSet } from './voters.ts'
 
@@ -26,7 +27,8 @@ function changeProblem(state: QuorumState): Problem | null {
     return { errorCode: errorCodes.REQUEST_TIMED_OUT, message }
   }
   if (kraftVersion === 0) {
-    const message = 'The voters are configured on each node (kraft.version 0) and cannot be changed'
+    const message =
+      'The voters are configured on each node (kraft.version 0) and cannot be changed: raise kraft.version to 1 first'
     return { errorCode: errorCodes.UNSUPPORTED_VERSION, message }
   }
   const isPending = role.change !== null || (history.at(-1)?.offsetEnd ?? 0) > (highWatermark ?? 0)
@@ -89,8 +91,7 @@ export function onUpdateVoterAsked(turn: Turn, token: number, request: UpdateVot
   const answer = (errorCode: number): void => turn.answer(token, { kind: 'plain', errorCode })
   const refusal = leaderProblem(state, epoch)
   if (refusal !== errorCodes.NONE) return answer(refusal)
-  // With kraft.version 0 there is no record of the voters; what a voter supports would only matter for raising the version.
-  if (state.kraftVersion === 0) return answer(errorCodes.NONE)
+  if (state.kraftVersion === 0) return answer(noteAnnouncement(turn, voter))
   const problem = changeProblem(state)
   if (problem !== null) return answer(problem.errorCode)
   if (!isVoter(state.voters, voter)) return answer(errorCodes.VOTER_NOT_FOUND)

@@ -65,12 +65,22 @@ async function runChecks(suite: Suite, quorum: MixedQuorum): Promise<void> {
       }
     },
   )
+  await suite.check('mixed quorum: Highwater as leader could raise kraft.version', async () => {
+    expectEqual('the leader', await quorum.leader(), OURS)
+    await quorum.raiseKraftVersion('--dry-run')
+  })
   await suite.check('mixed quorum: Highwater is killed, follows, and gives its vote', async () => {
     const first = await quorum.fell(OURS)
     expect('Apache Kafka leads', first !== OURS)
     // Two of three are left, so whoever leads next has Highwater's vote.
     const second = await quorum.fell(first)
     expect('another leads', second !== first)
+  })
+  await suite.check('mixed quorum: Apache Kafka as leader raises kraft.version', async () => {
+    if ((await quorum.leader()) === OURS) await quorum.fell(OURS)
+    await quorum.raiseKraftVersion()
+    await quorum.changes()
+    await quorum.expectKraftVersion(1)
   })
   await suite.check('mixed quorum: the three metadata logs are the same bytes', async () => {
     const end = await quorum.highWatermark()
@@ -116,6 +126,35 @@ class MixedQuorum {
 
   async highWatermark(): Promise<number> {
     return Number(columns(await this.#status(), /^HighWatermark:/)[1])
+  }
+
+  /** The leader refuses until every voter has told it its directory id. */
+  async raiseKraftVersion(...flags: string[]): Promise<void> {
+    const args = ['upgrade', '--feature', 'kraft.version=1', ...flags]
+    await eventually(
+      'the upgrade of kraft.version',
+      async () => {
+        const answer = await this.#tools.run('features', args)
+        expect('it is accepted', /(was|can be) upgraded to 1/.test(answer), answer)
+        return true
+      },
+      60_000,
+    )
+  }
+
+  async expectKraftVersion(level: number): Promise<void> {
+    for (const { id } of this.nodes) {
+      await eventually(
+        `kraft.version ${level} on controller ${id}`,
+        async () => {
+          const shown = await this.#tools.run('features', ['describe', '--node-id', String(id)])
+          const row = columns(shown, /kraft\.version/).join(' ')
+          expect('the level', row.includes(`FinalizedVersionLevel: ${level}`), shown)
+          return true
+        },
+        60_000,
+      )
+    }
   }
 
   /** Kills a controller; those that are left elect a leader and write; it comes back and has what they wrote. Who leads then. */

@@ -3,7 +3,7 @@
  * KIP-584). Version 5 lets a client say whom it means to reach (KIP-1242).
  */
 import { ApiVersionsRequest, ApiVersionsResponse, errorCodes } from '../../protocol/index.ts'
-import { supportedFeatures } from '../../metadata/index.ts'
+import { KRAFT_VERSION, supportedFeatures } from '../../metadata/index.ts'
 import { defineHandler } from '../handler.ts'
 import type { NodeServices } from '../services.ts'
 
@@ -24,6 +24,9 @@ export const apiVersions = defineHandler(ApiVersionsRequest, ApiVersionsResponse
       (nodeId !== -1 && nodeId !== services.nodeId)
     if (meansAnother) return { errorCode: errorCodes.REBOOTSTRAP_REQUIRED, apiKeys: [] }
     const { features, provenance } = services.image()
+    const levels = new Map(features.levels)
+    const { kraftVersion } = services.quorum
+    if (kraftVersion > 0) levels.set(KRAFT_VERSION, kraftVersion)
     return {
       errorCode: 0,
       apiKeys: services.served.map(({ api }) => ({
@@ -37,7 +40,7 @@ export const apiVersions = defineHandler(ApiVersionsRequest, ApiVersionsResponse
         .map(([name, range]) => ({ name, minVersion: range.min, maxVersion: range.max })),
       finalizedFeaturesEpoch: provenance.offsetLast,
       // A cluster of Apache Kafka may have finalized what is not served here: clients must not count on it.
-      finalizedFeatures: [...features.levels].filter(isServed).map(([name, level]) => ({
+      finalizedFeatures: [...levels].filter(isServed).map(([name, level]) => ({
         name,
         maxVersionLevel: level,
         minVersionLevel: level,
