@@ -7,6 +7,9 @@ import type { PropertySource } from './server-properties.ts'
 
 export type Environment = Readonly<Record<string, string | undefined>>
 
+/** The first is that of Apache Kafka's and Confluent's images, the others are bitnami's. */
+const CLUSTER_ID_NAMES = ['CLUSTER_ID', 'KAFKA_CLUSTER_ID', 'KAFKA_KRAFT_CLUSTER_ID']
+
 /** Variables that are no keys: of Kafka's start scripts and images, and of clients. */
 const NOT_KEYS = new Set([
   'KAFKA_OPTS',
@@ -25,10 +28,9 @@ const NOT_KEYS = new Set([
   'KAFKA_VERSION',
   'KAFKA_MODE',
   'KAFKA_DEBUG',
-  'KAFKA_CLUSTER_ID',
-  // Of bitnami's image. It has no other mode than KRaft any more, formats with the id, and names a listener to its own clients.
+  ...CLUSTER_ID_NAMES,
+  // Of bitnami's image. It has no other mode than KRaft any more, and names a listener to its own clients.
   'KAFKA_ENABLE_KRAFT',
-  'KAFKA_KRAFT_CLUSTER_ID',
   'KAFKA_SKIP_KRAFT_STORAGE_INIT',
   'KAFKA_CLIENT_LISTENER_NAME',
   'HIGHWATER_NODE',
@@ -79,5 +81,6 @@ export function fromEnvironment(
       variables.set(key, name)
     }
   }
-  return { origin: 'environment', properties, variables, warnings: bitnami.warnings }
+  const clusterId = CLUSTER_ID_NAMES.map((name) => environment[name]?.trim()).find(Boolean)
+  return { origin: 'environment', properties, variables, clusterId, warnings: bitnami.warnings }
 }

@@ -14,18 +14,31 @@ export interface Identity {
 }
 
 /** Of a node that stands alone and names no `node.id`. */
-const NODE_ID_ALONE = 1
+export const NODE_ID_ALONE = 1
 /** A node that stands alone has a controller of its own, which nobody reaches by the network. */
-const CONTROLLER_ALONE = { name: 'CONTROLLER', host: 'localhost', port: 9093 }
+export const CONTROLLER_ALONE = { name: 'CONTROLLER', host: 'localhost', port: 9093 }
+
+/** What the first formatted directory says; undefined: none is formatted. Throws ConfigError, QuorumError, DiskError. */
+export function storedIdentity(disk: Disk, config: NodeConfig): DirectoryIdentity | undefined {
+  const dirs = allDirectories(config)
+  for (const dir of dirs) {
+    checkNoCluster(disk, dir)
+    checkHasMetadata(disk, dir, config.metadataLogDir)
+  }
+  return dirs.map((dir) => readIdentity(disk, dir)).find((identity) => identity !== null)
+}
+
+function allDirectories({ logDirs, metadataLogDir }: NodeConfig): string[] {
+  return [...new Set([...logDirs, metadataLogDir])]
+}
 
 /** Reads the identity, formatting what is not formatted where that is allowed. Throws ConfigError, QuorumError, DiskError. */
 export async function establishIdentity(io: Io, config: NodeConfig): Promise<Identity> {
-  const dirs = [...new Set([...config.logDirs, config.metadataLogDir])]
-  for (const dir of dirs) {
-    checkNoCluster(io.disk, dir)
-    checkHasMetadata(io.disk, dir, config.metadataLogDir)
+  const known = storedIdentity(io.disk, config)
+  if (known !== undefined && config.clusterId !== null && config.clusterId !== known.clusterId) {
+    const message = `Ignoring the cluster id ${config.clusterId} of the environment: this node is formatted for cluster ${known.clusterId}`
+    io.telemetry.log('warn', 'config.ignored', message)
   }
-  const known = dirs.map((dir) => readIdentity(io.disk, dir)).find((identity) => identity !== null)
   const nodeId = config.nodeId ?? known?.nodeId ?? (config.standsAlone ? NODE_ID_ALONE : null)
   if (nodeId === null)
     throw new ConfigError('Cannot start without node.id: set it to a number of at least 0')
@@ -33,12 +46,13 @@ export async function establishIdentity(io: Io, config: NodeConfig): Promise<Ide
   if (!config.standsAlone) {
     if (known === undefined) {
       throw new ConfigError(
-        `Cannot start with ${dirs.join(', ')}: not formatted. A node with process.roles or controller.quorum.voters is formatted by hand, once: highwater format`,
+        `Cannot start with ${allDirectories(config).join(', ')}: not formatted. A node with process.roles or controller.quorum.voters is formatted once: set CLUSTER_ID, or run highwater format`,
       )
     }
     return { clusterId: known.clusterId, nodeId }
   }
-  const clusterId = known?.clusterId ?? randomUuid((size) => io.entropy.randomBytes(size))
+  const clusterId =
+    known?.clusterId ?? config.clusterId ?? randomUuid((size) => io.entropy.randomBytes(size))
   await formatDirectories(io, {
     clusterId,
     nodeId,

@@ -1,4 +1,4 @@
-export { controllerEndpoints } from './node-config.ts'
+export { readFormatNode } from './format-node.ts'
 export { fromEnvironment } from './environment.ts'
 export { ConfigError, fromCommandLine, fromFile } from './server-properties.ts'
 export type { PropertySource } from './server-properties.ts'

@@ -21,9 +21,11 @@ export interface NodeConfig {
   readonly metadataLogDir: string
   /** Null: not configured; the log dirs know it, or it is 1. */
   readonly nodeId: number | null
+  /** `CLUSTER_ID` of the environment; it counts only for a node that is not formatted. */
+  readonly clusterId: string | null
   /**
    * True when nothing was said of roles and voters: then the node is a cluster of its own and formats itself. A configured node must be
-   * formatted by hand: a controller that comes back with an empty disk must never vote as if it were new.
+   * formatted by hand or with {@link clusterId}: a controller that comes back with an empty disk must never vote as if it were new.
    */
   readonly standsAlone: boolean
   /** `process.roles`; a node that stands alone has both. */
@@ -67,7 +69,7 @@ export function readNodeConfig(sources: readonly PropertySource[]): NodeConfig {
 
 function readMerged(sources: readonly PropertySource[], variables: Variables): NodeConfig {
   const given = allProperties(sources)
-  const standsAlone = !CLUSTER_KEYS.some((key) => given.has(key))
+  const standsAlone = isAlone(given)
   const properties = standsAlone ? new Map([...ALONE, ...given]) : given
   const { settings, errors, refusals, warnings } = checkBrokerConfigs(properties, variables)
   if (errors.length > 0) {
@@ -90,11 +92,7 @@ function readMerged(sources: readonly PropertySource[], variables: Variables): N
   }
   // HTTP opens later, but a mistake in it must be known before anything is written.
   httpAddress(settings)
-  const logDirs = [
-    ...new Set((settings.get('log.dirs') ?? settings.get('log.dir')).map((dir) => resolve(dir))),
-  ]
-  const metadataDir = settings.get('metadata.log.dir')
-  const metadataLogDir = metadataDir === null ? (logDirs[0] as string) : resolve(metadataDir)
+  const { logDirs, metadataLogDir } = directoriesOf(settings)
   const nodeId = settings.get('node.id') ?? settings.get('broker.id')
   const staticVoters = settings.get('controller.quorum.voters').map((text) => readVoter(text, plan))
   const bootstrapServers = settings.get('controller.quorum.bootstrap.servers').map(readServer)
@@ -107,6 +105,7 @@ function readMerged(sources: readonly PropertySource[], variables: Variables): N
     logDirs,
     metadataLogDir,
     nodeId: nodeId < 0 ? null : nodeId,
+    clusterId: sources.findLast(({ clusterId }) => clusterId !== undefined)?.clusterId ?? null,
     standsAlone,
     isBroker,
     isController,
@@ -121,6 +120,22 @@ function readMerged(sources: readonly PropertySource[], variables: Variables): N
     ],
     refusals: [...refusals.map(({ message }) => message), ...checkNesting(logDirs, metadataLogDir)],
   }
+}
+
+/** True when the properties say nothing of roles and voters. */
+export function isAlone(properties: ReadonlyMap<string, string>): boolean {
+  return !CLUSTER_KEYS.some((key) => properties.has(key))
+}
+
+export function directoriesOf(
+  settings: BrokerSettings,
+): Pick<NodeConfig, 'logDirs' | 'metadataLogDir'> {
+  const logDirs = [
+    ...new Set((settings.get('log.dirs') ?? settings.get('log.dir')).map((dir) => resolve(dir))),
+  ]
+  const metadataDir = settings.get('metadata.log.dir')
+  const metadataLogDir = metadataDir === null ? (logDirs[0] as string) : resolve(metadataDir)
+  return { logDirs, metadataLogDir }
 }
 
 /** In a log dir Apache Kafka takes every folder for a partition, and does not start with any other: the way back would be closed. */

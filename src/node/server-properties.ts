@@ -6,6 +6,8 @@ export interface PropertySource {
   readonly properties: ReadonlyMap<string, string>
   /** Of values from the environment: key → variable. */
   readonly variables?: ReadonlyMap<string, string>
+  /** The cluster id that a new node is formatted with. It is no configuration key. */
+  readonly clusterId?: string | undefined
   /** What was there and is not among the properties, one line each. */
   readonly warnings?: readonly string[]
 }

@@ -20,6 +20,7 @@ import { openClusterAccess } from './cluster-access.ts'
 import type { ClusterAccess } from './cluster-access.ts'
 import { ControllerRegistration } from './controller-registration.ts'
 import { EventLog } from './event-log.ts'
+import { formatNewNode } from './first-start.ts'
 import { establishIdentity } from './identity.ts'
 import { Leadership } from './leadership.ts'
 import { MetadataFollower } from './metadata-follower.ts'
@@ -90,6 +91,7 @@ async function assemble(
   config: NodeConfig,
   { teardown, events, startedMs, refusal }: StartContext,
 ): Promise<RunningNode> {
+  await formatNewNode(io, config, refusal)
   const failed = Promise.withResolvers<Error>()
   const core = await startCore(io, config, teardown, failed.resolve)
   const { identity, quorum, logs } = core

@@ -41,7 +41,7 @@ export function waitingReason({ quorum, config, identity, membership }: NodeCore
   return `waiting for the metadata log from a leader of the quorum, which needs ${majority} of its ${voters.length} voters. Asking ${others.join(', ')}`
 }
 
-function showVoter({ id, endpoints: [endpoint] }: Voter): string {
+export function showVoter({ id, endpoints: [endpoint] }: Voter): string {
   return endpoint === undefined ? `node ${id}` : `node ${id} at ${showAddress(endpoint)}`
 }
 

@@ -60,6 +60,7 @@ export class Quorum {
   #catchingUp: Waiter[] = []
   #failure: QuorumError | null = null
   #started = false
+  #isLoading = true
   #logged = ''
 
   private constructor(
@@ -164,6 +165,10 @@ export class Quorum {
     const known =
       role.name === 'follower' ? role.leaderHighWatermark : leaderHighWatermark(this.#state)
     return known !== null && this.#delivery.offset >= known
+  }
+  /** True until this process has caught up for the first time: the listener may have only a part of the log. */
+  get isLoading(): boolean {
+    return this.#isLoading
   }
   /** Why nothing works any more; null while all is well. */
   get failure(): QuorumError | null {
@@ -386,7 +391,8 @@ export class Quorum {
   }
 
   #wakeCaughtUp(): void {
-    if (this.#catchingUp.length === 0 || !this.isCaughtUp) return
+    if (!this.isCaughtUp) return
+    this.#isLoading = false
     for (const { resolve } of this.#catchingUp.splice(0)) resolve()
   }
 

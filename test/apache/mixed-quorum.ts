@@ -4,6 +4,8 @@
  */
 import { join } from 'node:path'
 
+import { nodeIo } from '../../src/io/index.ts'
+import { askPeer, type PeerReport } from '../../src/quorum/index.ts'
 import { expect, expectEqual } from '../clients/records.ts'
 import { ApacheNode, javaToolOk } from '../harness/apache.ts'
 import type { Settings } from '../harness/broker.ts'
@@ -82,6 +84,10 @@ async function runChecks(suite: Suite, quorum: MixedQuorum): Promise<void> {
     await quorum.changes()
     await quorum.expectKraftVersion(1)
   })
+  await suite.check('mixed quorum: Apache Kafka tells a new voter from a former one', async () => {
+    expectEqual('a member', await quorum.askLeaderAbout(OURS), 'wasMember')
+    expectEqual('a stranger', await quorum.askLeaderAbout(9), 'neverMember')
+  })
   await suite.check('mixed quorum: the three metadata logs are the same bytes', async () => {
     const end = await quorum.highWatermark()
     for (const node of quorum.nodes) await node.stop()
@@ -155,6 +161,15 @@ class MixedQuorum {
         60_000,
       )
     }
+  }
+
+  /** What that node would hear if it started with CLUSTER_ID and an empty disk. */
+  async askLeaderAbout(nodeId: number): Promise<PeerReport> {
+    const { id, address } = this.#node(await this.leader())
+    const [host = '', port] = address.split(':')
+    const endpoints = [{ name: 'CONTROLLER', host, port: Number(port) }]
+    const clusterId = columns(await this.#status(), /^ClusterId:/)[1] ?? ''
+    return askPeer(nodeIo(), { id, endpoints }, { clusterId, nodeId })
   }
 
   /** Kills a controller; those that are left elect a leader and write; it comes back and has what they wrote. Who leads then. */

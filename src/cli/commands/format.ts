@@ -1,10 +1,9 @@
-import { resolve } from 'node:path'
+import { existsSync } from 'node:fs'
 import type { Command } from 'commander'
 import { nodeIo } from '../../io/index.ts'
-import { checkBrokerConfigs, metadataVersionName, planListeners } from '../../metadata/index.ts'
-import { ConfigError, controllerEndpoints, fromEnvironment } from '../../node/index.ts'
+import { metadataVersionName } from '../../metadata/index.ts'
+import { fromCommandLine, fromEnvironment, readFormatNode } from '../../node/index.ts'
 import { formatDirectories, planFormat } from '../../quorum/index.ts'
-import type { FormatNode } from '../../quorum/index.ts'
 import { collect } from '../collect.ts'
 import { examples, printJson, printText, tellingFailure, withFormat } from '../command-kit.ts'
 import type { FormatOptions } from '../command-kit.ts'
@@ -12,8 +11,9 @@ import { UsageError } from '../failure.ts'
 import { readServerProperties } from '../server-properties-file.ts'
 
 interface Options extends FormatOptions {
-  readonly config: string
-  readonly clusterId: string
+  readonly config?: string
+  readonly set?: readonly string[]
+  readonly clusterId?: string
   readonly standalone?: boolean
   /** Commander's name for `--no-initial-controllers` and `--initial-controllers` together. */
   readonly initialControllers?: string | boolean
@@ -27,8 +27,12 @@ export function register(program: Command): void {
     .description(
       "Prepare the log directories of a cluster's node, once, with kafka-storage's flags",
     )
-    .requiredOption('-c, --config <file>', 'the server.properties of the node')
-    .requiredOption('-t, --cluster-id <id>', "the same for all nodes: 'highwater cluster id'")
+    .option('-c, --config <file>', 'the server.properties of the node; the environment is read too')
+    .option('--set <key=value>', 'one configuration key, as for start; may be repeated', collect)
+    .option(
+      '-t, --cluster-id <id>',
+      "the same for all nodes: 'highwater cluster id' (default: $CLUSTER_ID)",
+    )
     .option('-s, --standalone', 'this controller is the only voter, for now')
     .option('-I, --initial-controllers <id@host:port:dirId,...>', 'the first voters')
     .option('-N, --no-initial-controllers', 'this controller joins voters that exist already')
@@ -40,16 +44,34 @@ export function register(program: Command): void {
       examples(
         'highwater format -t $(highwater cluster id) -c server.properties --standalone',
         'highwater format -t $ID -c server.properties --no-initial-controllers   # brokers too: no flag',
+        'highwater format -t $ID   # configured by KAFKA_* variables',
       ),
     )
     .action((options: Options) => tellingFailure(options, () => format(options)))
 }
 
 async function format(options: Options): Promise<void> {
-  const { initialControllers, clusterId } = options
-  const plan = planFormat(readNode(options.config), {
+  const { initialControllers, config, set = [] } = options
+  const environment = fromEnvironment(process.env, {
+    hasFile: config !== undefined,
+    exists: existsSync,
+  })
+  const clusterId = options.clusterId ?? environment.clusterId
+  if (clusterId === undefined) {
+    throw new UsageError(
+      "Cannot format without --cluster-id or CLUSTER_ID: 'highwater cluster id' makes one",
+    )
+  }
+  const files = config === undefined ? [] : [readServerProperties(config)]
+  const node = readFormatNode([...files, environment, fromCommandLine(set)])
+  if (node.standsAlone && initialControllers !== undefined) {
+    throw new UsageError(
+      'Cannot format a node of a cluster without process.roles: give its configuration by --config, --set or the environment',
+    )
+  }
+  const plan = planFormat(node, {
     clusterId,
-    standalone: options.standalone === true,
+    standalone: options.standalone === true || node.standsAlone,
     noInitialControllers: initialControllers === false,
     initialControllers: typeof initialControllers === 'string' ? initialControllers : null,
     ignoreFormatted: options.ignoreFormatted === true,
@@ -65,32 +87,5 @@ async function format(options: Options): Promise<void> {
       ? `Formatted ${path} for node ${plan.nodeId}, directory ${directoryId}, metadata.version ${version}`
       : `Left ${path} as it is: formatted already, directory ${directoryId ?? 'without an id, which it gets at its first start'}`
     printText(text)
-  }
-}
-
-/** What formatting needs of a configuration; the rest is checked when the node starts. */
-function readNode(path: string): FormatNode {
-  const properties = new Map([
-    ...readServerProperties(path).properties,
-    ...fromEnvironment(process.env, { hasFile: true }).properties,
-  ])
-  const { settings, errors } = checkBrokerConfigs(properties)
-  if (errors.length > 0) throw new ConfigError(errors.map(({ message }) => message).join('\n'))
-  const { plan } = planListeners(settings)
-  const nodeId = settings.get('node.id') ?? settings.get('broker.id')
-  if (nodeId < 0) throw new ConfigError(`Cannot format without node.id: ${path} does not set it`)
-  const dirs = (settings.get('log.dirs') ?? settings.get('log.dir')).map((dir) => resolve(dir))
-  const metadataLogDir = settings.get('metadata.log.dir')
-  const isController = settings.get('process.roles')?.includes('controller') ?? false
-  const [listenerName = 'CONTROLLER'] = plan.controllerNames
-  const [controllerEndpoint = null] = controllerEndpoints(plan, 'localhost')
-  return {
-    nodeId,
-    isController,
-    hasStaticVoters: settings.get('controller.quorum.voters').length > 0,
-    controllerEndpoint,
-    listenerName,
-    dirs: [...new Set(dirs)],
-    metadataLogDir: metadataLogDir === null ? (dirs[0] as string) : resolve(metadataLogDir),
   }
 }
