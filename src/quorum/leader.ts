@@ -174,7 +174,8 @@ function isDispensable(state: QuorumState, role: LeaderRole, nowMs: number): boo
   const { voters, timings } = state
   const ready = otherVoters(state).filter((voter) => {
     const caughtUpMs = role.replicas.get(replicaName(voter))?.lastCaughtUpMs ?? -Infinity
-    return nowMs - caughtUpMs <= timings.fetchTimeoutMs
+    // Live followers fetch four times per timeout. A whole timeout would count one that died just as the disk filled up.
+    return nowMs - caughtUpMs <= timings.fetchTimeoutMs / 2
   })
   return isMajority(ready.length, voters)
 }
