@@ -154,12 +154,13 @@ describe('a quorum that does not find itself again', () => {
 
   test('a node that goes back to an older epoch', () => {
     const found = sabotaged((soup) => {
-      const node = soup.nodes.find(({ state }) => (state?.epoch ?? 0) > 0)
+      const [node] = soup.nodes
       if (node === undefined) return
       const step = node.step.bind(node)
       node.step = (...moment) => {
+        const hadEpoch = (node.state?.epoch ?? 0) > 0
         const effects = step(...moment)
-        if (node.state !== null) node.state = { ...node.state, epoch: 0 }
+        if (hadEpoch && node.state !== null) node.state = { ...node.state, epoch: 0 }
         return effects
       }
     })
