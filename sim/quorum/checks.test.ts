@@ -65,6 +65,17 @@ describe('rules that hold at every moment', () => {
     expect(complaint(() => checks.leads(other, stateOf(other, 3)))).toBe('leader completeness')
   })
 
+  test('no vote for a log that is behind', () => {
+    const checks = new Checks()
+    const node = nodeOf(0)
+    append(checks, node, 'r0', 2)
+    append(checks, node, 'r1', 2)
+    const vote = (lastEpoch: number, lastOffset: number) =>
+      complaint(() => checks.castsVote(node, { lastEpoch, lastOffset }))
+    expect([vote(2, 2), vote(3, 1)]).toEqual([null, null])
+    expect([vote(2, 1), vote(1, 9)]).toEqual(['election restriction', 'election restriction'])
+  })
+
   test('one vote per epoch', () => {
     const checks = new Checks()
     checks.votes('1:a', 4, '2:b')

@@ -1,5 +1,5 @@
 /** What must hold at every moment, whatever happens to the replicas. */
-import type { QuorumState } from '../../src/quorum/state.ts'
+import type { QuorumState, VoteRequestCore } from '../../src/quorum/state.ts'
 import { Violation } from '../violation.ts'
 import type { Entry, Node } from './node.ts'
 
@@ -39,6 +39,17 @@ export class Checks {
       throw new Violation('one vote per epoch', `${key}: ${earlier}, then ${candidate}`)
     }
     this.#votes.set(key, candidate)
+  }
+
+  /** A node casts its vote only for a log that is at least as up to date as its own (Raft 5.4.1). */
+  castsVote(
+    node: Node,
+    { lastEpoch, lastOffset }: Pick<VoteRequestCore, 'lastEpoch' | 'lastOffset'>,
+  ): void {
+    const ownEpoch = node.disk.entries.at(-1)?.epoch ?? node.disk.base.epoch
+    if (lastEpoch > ownEpoch || (lastEpoch === ownEpoch && lastOffset >= node.logEnd)) return
+    const text = `node ${node.id} at ${ownEpoch}/${node.logEnd} votes for a log at ${lastEpoch}/${lastOffset}`
+    throw new Violation('election restriction', text)
   }
 
   /** Log matching. */

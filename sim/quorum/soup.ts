@@ -141,6 +141,8 @@ export class Soup {
       this.note(`${node.id} ${event.kind} ${node.logEnd}`, detail)
     }
     this.#checkRole(node, before, node.state)
+    const hasVoted = node.state.votedFor !== null && node.state.votedFor !== before.votedFor
+    if (event.kind === 'voteAsked' && hasVoted) this.checks.castsVote(node, event.request)
     for (const effect of effects) {
       const mayCrash = !this.isCalm && this.prng.chance(this.profile.crashInEffectsChance)
       if (mayCrash) return this.crash(node)
