@@ -150,11 +150,30 @@ describe.each(compressing)('a bomb: %s', (codec) => {
   })
 
   it('is none when the topic would take the records uncompressed', () => {
-    const value = Buffer.alloc(9_500_000)
+    const value = Buffer.alloc(17_500_000)
     const prng = new Prng(7)
     for (let at = 0; at < value.length; at += 1000) value.writeUInt32BE(prng.uint32(), at)
     const batch = buildBatch([{ key: null, value, timestampMs: NOW }], { codec })
-    expect(checkProduced(batch, { ...rules, maxMessageBytes: 10_000_000 }).ok).toBe(true)
+    expect(checkProduced(batch, { ...rules, maxMessageBytes: 18_000_000 }).ok).toBe(true)
+  })
+})
+
+describe('a large JSON record compressed with zstd', () => {
+  function batchOf(sizeBytes: number): Buffer {
+    const value = Buffer.alloc(sizeBytes, '{"id":1,"city":"Graz"},')
+    return buildBatch([{ key: null, value, timestampMs: NOW }], { codec: 'zstd' })
+  }
+
+  it('is accepted at 10 MiB with default settings', () => {
+    expect(checkProduced(batchOf(10 * MIB), rules).ok).toBe(true)
+  })
+
+  it('is refused above the limit, with the name of the setting that admits it', () => {
+    const batch = batchOf(17 * MIB)
+    expect(checkProduced(batch, rules)).toMatchObject({
+      refusal: { kind: 'messageTooLarge', message: expect.stringContaining('max.message.bytes') },
+    })
+    expect(checkProduced(batch, { ...rules, maxMessageBytes: 18 * MIB }).ok).toBe(true)
   })
 })
 
@@ -226,8 +245,10 @@ describe('a bomb of records', () => {
 })
 
 describe('producedLimitBytes', () => {
-  it('lets small batches have 8 MiB, large ones 64 times their size up to 16 MiB', () => {
-    expect(producedLimitBytes(100, 1_048_588)).toBe(8 * MIB)
+  it('lets small batches have 16 MiB, large ones 16 times their size up to 64 MiB', () => {
+    expect(producedLimitBytes(100, 1_048_588)).toBe(16 * MIB)
+    expect(producedLimitBytes(2 * MIB, 10 * MIB)).toBe(32 * MIB)
+    expect(producedLimitBytes(10 * MIB, 10 * MIB)).toBe(64 * MIB)
     expect(producedLimitBytes(MIB / 4, 1_048_588)).toBe(16 * MIB)
     expect(producedLimitBytes(MIB, 1_048_588)).toBe(16 * MIB)
   })

@@ -50,6 +50,10 @@ export class RecordsCheck {
         return refuse('invalidRecord', `Cannot append: in record ${index} ${cursor.problem}`)
       }
       if (cursor.offsetDelta !== index) this.isInOrder = false
+      if (!Number.isSafeInteger(cursor.timestampDelta)) {
+        const message = `Cannot append: the timestamp of record ${index} is outside the range of milliseconds`
+        return refuse('invalidTimestamp', message, [{ index, message }])
+      }
       const timestamp = baseTimestamp + cursor.timestampDelta
       if (timestamp > maxTimestamp) maxTimestamp = timestamp
       if (compacted && cursor.keyLength < 0) this.#refuseKey(index)

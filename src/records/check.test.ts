@@ -338,6 +338,28 @@ describe('timestamps that a number cannot hold', () => {
     expect(refusalOf(far, rules)?.kind).toBe('invalidTimestamp')
   })
 
+  it.each(['CreateTime', 'LogAppendTime'] as const)(
+    'include nanoseconds, with %s',
+    (timestampType) => {
+      const rules = { timestampType, timestampAfterMaxMs: INT64_MAX }
+      const nanos = recordOf('a', { timestampMs: NOW * 1e6 })
+      for (const records of [[nanos], [recordOf('b'), nanos]]) {
+        expect(refusalOf(buildBatch(records), rules)).toMatchObject({
+          kind: 'invalidTimestamp',
+          message: expect.stringContaining('milliseconds'),
+        })
+      }
+      const micros = buildBatch([recordOf('a', { timestampMs: NOW * 1000 + 1 })])
+      expect(taken(micros, rules).header.baseTimestamp).toBe(NOW * 1000 + 1)
+    },
+  )
+
+  it('are refused in a delta even where a negative base hides the rounding', () => {
+    const record = '1a00828080808080802000010100' // timestamp delta 2^53 + 1
+    const batch = patched(batchAround(record, 1), 27, 'fff0000000000000')
+    expect(refusalOf(batch, { timestampAfterMaxMs: INT64_MAX })?.kind).toBe('invalidTimestamp')
+  })
+
   it('are refused in the base even where a record brings them back to 0', () => {
     const backToZero = '1c00ffffffffffffffff1f00010100' // timestamp delta -2^60
     const batch = patched(batchAround(backToZero, 1), 27, '1000000000000000')

@@ -78,7 +78,10 @@ function uncompressed(records: Buffer, codec: Codec, rules: ProduceRules): Buffe
 
 function refusalOf(error: unknown): Refusal {
   if (!(error instanceof RecordsError)) throw error
-  return refuse(REFUSAL_OF[error.code], error.message)
+  const advice =
+    "; send smaller batches, or raise the topic's max.message.bytes to their uncompressed size"
+  const isTooLarge = error.code === 'RECORDS_TOO_LARGE'
+  return refuse(REFUSAL_OF[error.code], isTooLarge ? error.message + advice : error.message)
 }
 
 /** The batch as it goes into the log: `records` itself, corrected in place, unless it must be built anew. */

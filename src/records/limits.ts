@@ -1,31 +1,37 @@
-/** How much memory the records of one batch may take once decompressed. */
+/**
+ * Limits on the memory and time that one batch may cost (docs/limits.md). Kafka has none of these.
+ * We need them because the event loop that checks a batch also sends heartbeats and votes.
+ */
 
 const MIB = 1024 * 1024
 
-/** Accepted from every batch, however small: a client's buffer of equal lines compresses a thousandfold. */
-const PRODUCED_ALWAYS_BYTES = 8 * MIB
-/** Accepted from a batch that is itself large; more would hold the event loop and its memory for too long. */
-const PRODUCED_RATIO = 64
-const PRODUCED_RATIO_UP_TO_BYTES = 16 * MIB
+/** Any batch may expand to this size. Repetitive JSON can compress by a factor of a thousand. */
+const PRODUCED_ALWAYS_BYTES = 16 * MIB
+/** A batch above the default `max.message.bytes` may expand further, in proportion to its size. */
+const PRODUCED_RATIO = 16
+const PRODUCED_RATIO_UP_TO_BYTES = 64 * MIB
 
 /**
- * Of one produced batch: each is looked at, so that this, too, is a matter of time. More than fit uncompressed into a batch of the usual 1 MiB; Java's
- * producer splits what is refused for it.
+ * Maximum number of records in a produced batch; the gateway checks each one. An uncompressed batch
+ * of 1 MiB cannot hold this many. Java's producer splits a refused batch and sends it again.
  */
 export const PRODUCED_RECORDS_MAX = 200_000
 
 /**
- * Records whose offsets do not count 0, 1, 2 … are written anew up to this size, as Kafka does at any size. No client of today sends them, and
- * a large batch of small records would hold the event loop for a second.
+ * The gateway renumbers records whose offset deltas are not 0, 1, 2 … only up to this total size.
+ * Current clients never send such records, and a large batch would block the loop for a second.
  */
 export const RENUMBERED_BYTES_MAX = 128 * 1024
 
-/** For readers that name no limit: batches of a log, which the gateway (or Apache Kafka) has already taken. */
+/** Each zstd frame needs a new native decoder, which is slow to create. Most clients send one frame. */
+export const ZSTD_FRAMES_MAX = 256
+
+/** Default limit for decompressing a stored batch, which we or Apache Kafka accepted earlier. */
 export const READ_LIMIT_BYTES = 256 * MIB
 
 /**
- * How far the gateway decompresses a produced batch of `sizeBytes`. Kafka has no limit here. Nothing that the topic
- * would take uncompressed is refused for being compressed, so `maxMessageBytes` is a lower bound as well.
+ * Maximum decompressed size of a produced batch of `sizeBytes`. It is at least `maxMessageBytes`, so
+ * that a topic never refuses compressed records that it would accept uncompressed.
  */
 export function producedLimitBytes(sizeBytes: number, maxMessageBytes: number): number {
   const byRatio = Math.min(PRODUCED_RATIO * sizeBytes, PRODUCED_RATIO_UP_TO_BYTES)

@@ -1,4 +1,5 @@
 import { spawnSync } from 'node:child_process'
+import { constants, zstdCompressSync } from 'node:zlib'
 import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { Prng } from '../../base/index.ts'
@@ -62,9 +63,10 @@ describe.each(codecs)('%s', (codec) => {
       ).toBe('RECORDS_DAMAGED')
     }
     for (const tail of ['00', '0102030405', compressed.toString('hex')]) {
-      // A second gzip member belongs to the stream; a snappy-java stream has no end.
+      // Zero padding (gzip) and a second member or frame (gzip, zstd) are valid: see below.
       const extra = Buffer.concat([compressed, Buffer.from(tail, 'hex')])
-      if (codec === 'gzip' && tail.length > 10) continue
+      if (codec === 'gzip' && tail === '00') continue
+      if ((codec === 'gzip' || codec === 'zstd') && tail.length > 10) continue
       expect(
         codeOf(() => decompress(codec, extra, MIB)),
         `tail ${tail}`,
@@ -106,6 +108,13 @@ describe.each(codecs)('%s', (codec) => {
 })
 
 describe('gzip', () => {
+  it.each([1, 2, 4, 512])('accepts %i trailing zeros, but no data after them', (count) => {
+    const padded = Buffer.concat([compress('gzip', text), Buffer.alloc(count)])
+    expect(decompress('gzip', padded, MIB).equals(text)).toBe(true)
+    const more = Buffer.concat([padded, compress('gzip', text)])
+    expect(codeOf(() => decompress('gzip', more, MIB))).toBe('RECORDS_DAMAGED')
+  })
+
   it('reads all members as one stream', () => {
     const members = Buffer.concat([
       compress('gzip', Buffer.from('a')),
@@ -121,6 +130,35 @@ describe('gzip', () => {
 })
 
 describe('zstd', () => {
+  const zeros = Buffer.alloc(300_000)
+  const params = { [constants.ZSTD_c_checksumFlag]: 1, [constants.ZSTD_c_contentSizeFlag]: 0 }
+  const first = compress('zstd', text)
+  const skippable = Buffer.from('532a4d1802000000abcd', 'hex')
+  const streamed = zstdCompressSync(zeros, { params })
+
+  it('reads several frames as one stream, with one limit for all', () => {
+    const frames = Buffer.concat([first, skippable, streamed])
+    const all = Buffer.concat([text, zeros])
+    expect(decompress('zstd', frames, all.length).equals(all)).toBe(true)
+    expect(() => decompress('zstd', frames, all.length - 1)).toThrow(`limit of ${all.length - 1}`)
+  })
+
+  it('refuses a later frame that is cut at any byte', () => {
+    for (const frame of [first, skippable, streamed]) {
+      for (let end = 1; end < frame.length; end++) {
+        const cut = Buffer.concat([first, frame.subarray(0, end)])
+        expect(() => decompress('zstd', cut, MIB)).toThrow('a frame is cut short')
+      }
+    }
+  })
+
+  it('limits the number of frames', () => {
+    const frame = compress('zstd', Buffer.from('a'))
+    const framesOf = (count: number): Buffer => Buffer.alloc(count * frame.length, frame)
+    expect(decompress('zstd', framesOf(256), MIB)).toHaveLength(256)
+    expect(() => decompress('zstd', framesOf(257), MIB)).toThrow('limit of 256 frames')
+  })
+
   it('has levels', () => {
     const mixed = Buffer.concat([new Prng(1).bytes(3000), text, new Prng(1).bytes(3000)])
     expect(compress('zstd', mixed, 19).length).toBeLessThan(compress('zstd', mixed, -20).length)
