@@ -14,7 +14,7 @@ export function present<T>(value: T | null | undefined, message: string): T {
   return value
 }
 
-/** The end of an exhaustive switch: the compiler proves that no case is left. */
+/** Ends an exhaustive switch. The compiler reports an error if a case is missing. */
 export function unreachable(value: never): never {
   throw new AssertionError(`Cannot get here: unexpected value ${String(value)}`)
 }

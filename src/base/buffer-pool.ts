@@ -1,39 +1,41 @@
-/** Less than this comes from Node's own slab and costs next to nothing, if it is let go of soon. */
+/** Smaller buffers are cheap to allocate and to collect, so the pool does not keep them. */
 const POOLED_BYTES_MIN = 16 * 1024
 const POOLED_BYTES_MAX = 4 * 1024 * 1024
 
 /**
- * Memory of large buffers, to be used again.
+ * Reuses the memory of large buffers.
  *
- * A large Buffer lies outside of V8's heap, and V8 collects garbage whenever some ten megabytes of such memory have been asked for: at a hundred
- * megabytes a second of frames and answers that was a third of a node's CPU.
+ * A large Buffer lies outside V8's heap, and V8 collects garbage after every few tens of megabytes
+ * of such allocations. At 100 MB/s of traffic, that took a third of a node's CPU time.
  */
 export class BufferPool {
   readonly #heldBytesMax: number
   readonly #pooledBytesMin: number
   #heldBytes = 0
-  /** The least that was held since {@link trim}: nobody has needed it. */
+  /** The lowest value of `heldBytes` since the last {@link trim}. This much memory went unused. */
   #idleBytes = 0
-  /** Free memory by the logarithm of its size. */
+  /** Free blocks, indexed by log2 of their size. */
   readonly #free: readonly ArrayBuffer[][] = Array.from({ length: 32 }, () => [])
-  /** Handed out: nothing else is taken back, and nothing twice. */
+  /** Blocks in use. The pool takes back only these, and each only once. */
   readonly #lent = new WeakSet<ArrayBufferLike>()
 
   /**
-   * @param heldBytesMax how much memory waits for its next use at most
-   * @param pooledBytesMin smaller buffers are not kept
+   * @param heldBytesMax maximum free memory that the pool keeps
+   * @param pooledBytesMin the pool does not keep smaller buffers
    */
   constructor(heldBytesMax: number, pooledBytesMin = POOLED_BYTES_MIN) {
     this.#heldBytesMax = heldBytesMax
     this.#pooledBytesMin = pooledBytesMin
   }
 
-  /** Bytes that wait for their next use. */
+  /** Free memory in the pool. */
   get heldBytes(): number {
     return this.#heldBytes
   }
 
-  /** A buffer of this size with any contents. Whoever is sure that nothing refers to it any more may {@link give} it back; nobody has to. */
+  /**
+   * Returns an uninitialized buffer. The caller may {@link give} it back once nothing refers to it.
+   */
   take(sizeBytes: number): Buffer {
     if (sizeBytes < this.#pooledBytesMin || sizeBytes > POOLED_BYTES_MAX) {
       return Buffer.allocUnsafe(sizeBytes)
@@ -49,7 +51,10 @@ export class BufferPool {
     return Buffer.from(memory, 0, sizeBytes)
   }
 
-  /** Takes back the memory behind a buffer of {@link take}, or behind a part of one. Other buffers are left alone. */
+  /**
+   * Takes back a buffer from {@link take}, given the buffer or a slice of it. Ignores other
+   * buffers.
+   */
   give({ buffer: memory }: Buffer): void {
     if (!(memory instanceof ArrayBuffer) || !this.#lent.delete(memory)) return
     if (this.#heldBytes + memory.byteLength > this.#heldBytesMax) return
@@ -57,7 +62,10 @@ export class BufferPool {
     const log2 = 31 - Math.clz32(memory.byteLength)
     this.#free[log2]?.push(memory)
   }
-  /** Lets go of what nobody has needed since the last call. To be called now and then: what a burst took would be held for ever. */
+  /**
+   * Frees memory that went unused since the last call. Call it periodically, to shrink after a
+   * burst.
+   */
   trim(): void {
     for (const free of this.#free.toReversed()) {
       while (free.length > 0) {

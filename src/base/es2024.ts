@@ -1,6 +1,6 @@
 /**
- * What ES2024 has and Node 20 lacks. The sources use the built-in functions; the build puts these in their place
- * (`tsdown.config.ts`), so that the package runs on Node 20 without a change to anybody's globals.
+ * Replacements for the ES2024 functions that Node 20 lacks. The sources call the built-in
+ * functions, and the build substitutes these (`tsdown.config.ts`). No global object is changed.
  */
 
 /** `Map.groupBy`. */

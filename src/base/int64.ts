@@ -1,6 +1,6 @@
 /**
- * An int64 of the protocol is held as a `number` (decision: DESIGN.md section 4). Offsets, timestamps
- * and ids stay below 2^53; the sentinels below survive a round trip although they are not exact.
+ * We hold the protocol's int64 values as `number`, because `bigint` is too slow for the hot path.
+ * Offsets, timestamps and ids stay below 2^53. The two sentinels below survive a round trip too.
  */
 
 /** Kafka's `Long.MAX_VALUE`. Written back as 0x7fff_ffff_ffff_ffff. */

@@ -2,8 +2,8 @@ import { assert } from './assert.ts'
 
 /**
  * A 128-bit id in Kafka's text form: 22 characters of URL-safe base64 without padding
- * (org.apache.kafka.common.Uuid). Text, because ids are compared and used as map keys far more
- * often than they are written.
+ * (org.apache.kafka.common.Uuid). We keep ids as text because we mostly compare them and use them
+ * as map keys.
  */
 export type Uuid = string
 
@@ -22,16 +22,16 @@ export function uuidToBytes(uuid: Uuid): Buffer {
   return bytes
 }
 
-/** True for the 22 characters that {@link uuidFromBytes} writes. */
+/** True if `text` has the form that {@link uuidFromBytes} returns. */
 export function isUuid(text: string): boolean {
   return /^[A-Za-z0-9_-]{21}[AQgw]$/.test(text)
 }
 
 /**
- * A fresh random id (version 4 bits, as Kafka's), never one of the first 100 reserved values and never
- * beginning with '-', which command lines would take for an option.
+ * Creates a random id (version 4, as in Kafka). It is never one of the 100 reserved values. It
+ * never begins with '-', because a command line would read that as an option.
  *
- * @param randomBytes the Entropy seam's source: `size` bytes
+ * @param randomBytes returns `size` random bytes
  */
 export function randomUuid(randomBytes: (size: number) => Buffer): Uuid {
   for (;;) {

@@ -2,7 +2,7 @@ import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import * as varint from './varint.ts'
 
-/** The definition, with BigInt: zig-zag of `value` in 64 bits, seven bits a byte, lowest first. */
+/** Reference encoder using BigInt: 64-bit zig-zag, seven bits per byte, lowest bits first. */
 function twin(value: bigint): Buffer {
   let rest = BigInt.asUintN(64, (value << 1n) ^ (value >> 63n))
   const bytes: number[] = []

@@ -7,7 +7,7 @@
 /** Where the last `read…` call stopped: the position after the varint, or -1 when it was malformed. */
 export let next = 0
 
-/** The 28 bits of four bytes are the most that integer arithmetic holds without care. */
+/** Four varint bytes hold 28 bits. A fifth would overflow JavaScript's 32-bit operators. */
 const BITS_OF_FOUR_BYTES = 28
 
 /** Reads an unsigned varint of at most five bytes (32 bits). Sets {@link next} to -1 on bad input. */
@@ -53,7 +53,7 @@ export function readVarint64(buffer: Uint8Array, position: number, end: number):
   return readHighBytes(buffer, position, end, low)
 }
 
-/** The fifth to tenth byte of a 64-bit varint whose first four gave `low`. */
+/** Reads bytes five to ten of a 64-bit varint. `low` is the value of the first four. */
 function readHighBytes(buffer: Uint8Array, position: number, end: number, low: number): number {
   let high = 0
   let scale = 1
@@ -77,7 +77,7 @@ function malformed(): number {
   return 0
 }
 
-/** Bytes that {@link writeUvarint} takes for `value`. */
+/** The number of bytes that {@link writeUvarint} writes for `value`. */
 export function uvarintSize(value: number): number {
   let size = 1
   while (value >= 0x80) {
@@ -87,7 +87,7 @@ export function uvarintSize(value: number): number {
   return size
 }
 
-/** Bytes that {@link writeVarint} takes for `value`. */
+/** The number of bytes that {@link writeVarint} writes for `value`. */
 export function varintSize(value: number): number {
   const magnitude = value >= 0 ? value : -value - 1
   return magnitude < 0x40 ? 1 : 1 + uvarintSize(Math.floor(magnitude / 0x40))
@@ -104,8 +104,8 @@ export function writeUvarint(buffer: Uint8Array, value: number, position: number
 }
 
 /**
- * Writes a zig-zag varint (0, -1, 1, -2 … become 0, 1, 2, 3 …); returns the position after it.
- * Exact within ±2^53: twice the value is never formed.
+ * Writes a zig-zag varint (0, -1, 1, -2 … become 0, 1, 2, 3 …) and returns the position after it.
+ * The code avoids doubling the value, so the result is exact within ±2^53.
  */
 export function writeVarint(buffer: Uint8Array, value: number, position: number): number {
   const sign = value >= 0 ? 0 : 1

@@ -1,8 +1,8 @@
-import { BATCH_PREFIX_SIZE } from './header.ts'
+import { BATCH_PREFIX_SIZE } from './batch/header.ts'
 
 /**
- * Fetched records as a leader of Apache Kafka sends them: `bytesMax` of them wherever that is within a batch, but the first batch whole (LogSegment.read).
- * Our own leaders send whole batches.
+ * For tests: cuts fetched records as an Apache Kafka leader does (LogSegment.read). It sends the
+ * first batch whole, then stops at `bytesMax` even inside a batch. Our leaders send whole batches.
  */
 export function cutOff(records: Buffer, bytesMax: number): Buffer {
   if (records.length === 0) return records

@@ -1,12 +1,12 @@
 /**
  * Why records could not be read:
- * `RECORDS_DAMAGED`: bytes that are not what they claim to be;
- * `RECORDS_TOO_LARGE`: more than the limit once decompressed (found before that memory is taken);
- * `CODEC_UNAVAILABLE`: an unknown codec, or one without a native build for this platform.
+ * - `RECORDS_DAMAGED`: the bytes are malformed.
+ * - `RECORDS_TOO_LARGE`: the decompressed size exceeds the limit.
+ * - `CODEC_UNAVAILABLE`: the codec is unknown, or not available on this platform.
  */
 export type RecordsErrorCode = 'RECORDS_DAMAGED' | 'RECORDS_TOO_LARGE' | 'CODEC_UNAVAILABLE'
 
-/** The gateway for produced batches turns it into a refusal; everyone else meets it as thrown. */
+/** Thrown by readers and codecs. The gateway catches it and returns a refusal. */
 export class RecordsError extends Error {
   override readonly name = 'RecordsError'
   readonly code: RecordsErrorCode

@@ -1,16 +1,20 @@
 import { describe, expect, it } from 'vitest'
 import { INT64_MAX } from '../base/index.ts'
-import { buildBatch } from './build.ts'
-import type { BatchOptions, RecordDraft } from './build.ts'
-import { checkProduced } from './check.ts'
-import type { ProduceRules } from './check-rules.ts'
+import { buildBatch } from './encoding/build.ts'
+import type { BatchOptions, RecordDraft } from './encoding/build.ts'
+import { checkProduced } from './gateway/check.ts'
+import type { ProduceRules } from './gateway/check-rules.ts'
 import type { Codec } from './compression/codec.ts'
-import { buildEndTransactionMarker, coordinatorEpochOf, readControlRecord } from './control.ts'
-import { codecOf, readBatchHeader } from './header.ts'
-import { verifyBatch } from './iterate.ts'
-import { readRecords } from './read.ts'
+import {
+  buildEndTransactionMarker,
+  coordinatorEpochOf,
+  readControlRecord,
+} from './encoding/control.ts'
+import { codecOf, readBatchHeader } from './batch/header.ts'
+import { verifyBatch } from './batch/iterate.ts'
+import { readRecords } from './encoding/read.ts'
 
-/** What Apache Kafka 4.3.1 makes of the three records below: MemoryRecords of its clients library, in hexadecimal. */
+/** The three records below as MemoryRecords of Apache Kafka 4.3.1 encodes them, in hexadecimal. */
 const RECORDS =
   '30000000046b311276616c7565206f6e6504026802780268010e00f60102010100100013040004c3a900'
 /** lastOffsetDelta to recordCount: three records of 2023-11-14, no producer. */

@@ -1,6 +1,6 @@
-export { buildBatch } from './build.ts'
-export type { BatchOptions, RecordDraft, RecordHeader } from './build.ts'
-export { checkProduced } from './check.ts'
+export { buildBatch } from './encoding/build.ts'
+export type { BatchOptions, RecordDraft, RecordHeader } from './encoding/build.ts'
+export { checkProduced } from './gateway/check.ts'
 export type {
   Checked,
   CheckedBatch,
@@ -9,7 +9,7 @@ export type {
   RecordError,
   Refusal,
   TimestampType,
-} from './check-rules.ts'
+} from './gateway/check-rules.ts'
 export type { Codec } from './compression/codec.ts'
 export { compress, decompress } from './compression/compress.ts'
 export {
@@ -19,13 +19,13 @@ export {
   COMMIT,
   coordinatorEpochOf,
   readControlRecord,
-} from './control.ts'
+} from './encoding/control.ts'
 export type {
   ControlBatchOptions,
   ControlDraft,
   ControlRecord,
   EndTransactionMarker,
-} from './control.ts'
+} from './encoding/control.ts'
 export { RecordsError } from './error.ts'
 export type { RecordsErrorCode } from './error.ts'
 export {
@@ -41,12 +41,12 @@ export {
   isSequenceBehind,
   offsetEndOf,
   readBatchHeader,
-} from './header.ts'
-export type { BatchHeader } from './header.ts'
-export { verifyBatch, wholeBatches } from './iterate.ts'
-export type { BatchProblem } from './iterate.ts'
-export { findRecord, readRecords } from './read.ts'
-export type { RecordView } from './read.ts'
-export { stampBatch } from './stamp.ts'
-export { baseOffsetAt, BatchWalker } from './walker.ts'
-export type { KnownEpochs, WalkContext } from './walker.ts'
+} from './batch/header.ts'
+export type { BatchHeader } from './batch/header.ts'
+export { verifyBatch, wholeBatches } from './batch/iterate.ts'
+export type { BatchProblem } from './batch/iterate.ts'
+export { findRecord, readRecords } from './encoding/read.ts'
+export type { RecordView } from './encoding/read.ts'
+export { stampBatch } from './batch/stamp.ts'
+export { baseOffsetAt, BatchWalker } from './batch/walker.ts'
+export type { KnownEpochs, WalkContext } from './batch/walker.ts'

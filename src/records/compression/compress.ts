@@ -1,4 +1,4 @@
-/** Compression by the name of a codec, synchronous: for one batch at a time. */
+/** Compresses and decompresses the records of one batch, synchronously. */
 import type { Codec } from './codec.ts'
 import { tooLarge } from './damage.ts'
 import { compressLz4, decompressLz4 } from './lz4.ts'
@@ -19,7 +19,7 @@ const implementations: Readonly<Record<Codec, Implementation>> = {
 }
 
 /**
- * Compresses `bytes`. `level` is of gzip and zstd, the two codecs that have levels here.
+ * Compresses `bytes`. Only gzip and zstd use `level`.
  *
  * @throws RecordsError `CODEC_UNAVAILABLE`
  */
@@ -28,9 +28,10 @@ export function compress(codec: Codec, bytes: Buffer, level?: number): Buffer {
 }
 
 /**
- * Decompresses all of `bytes`. `limitBytes` bounds the result, and with it the memory taken on the way.
- * The result of lz4 lies in memory that is freed only after a turn of the event loop: whoever decompresses much in
- * one turn must yield in between.
+ * Decompresses all of `bytes`. `limitBytes` bounds the result, and therefore the memory used.
+ *
+ * Node frees lz4 output only between turns of the event loop. A caller that decompresses many
+ * batches must yield from time to time.
  *
  * @throws RecordsError
  */

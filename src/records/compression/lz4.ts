@@ -1,6 +1,6 @@
 /**
- * LZ4 in its frame format (KIP-57). The native decoder has no limit and stops without a word after the first frame or
- * at a missing end, so the frame is walked from block header to block header first.
+ * The LZ4 frame format (KIP-57). The native decoder has no output limit, and silently accepts a
+ * truncated frame or trailing data. So we check the block headers before we call it.
  */
 import { damaged, tooLarge } from './damage.ts'
 import { lazyNative } from './native.ts'
@@ -13,7 +13,7 @@ interface Lz4 {
 const lz4 = lazyNative('lz4-napi') as () => Lz4
 
 const MAGIC = 0x184d_2204
-/** Kafka's Java classes can read no others. */
+/** Kafka's Java client can read only independent blocks. */
 const INDEPENDENT_BLOCKS_FLAG = 0x20
 const BLOCK_CHECKSUM_FLAG = 0x10
 const CONTENT_SIZE_FLAG = 0x08
@@ -22,10 +22,10 @@ const DICTIONARY_FLAG = 0x01
 const UNCOMPRESSED_BLOCK = 0x8000_0000
 /** Magic, flags, block size and header checksum: the smallest header. */
 const HEADER_SIZE_MIN = 7
-/** Each byte of a block adds at most so many to the output: the length codes go up to 255. */
+/** One input byte adds at most 255 output bytes, the largest value of a length code. */
 const EXPANSION_MAX = 255
 
-/** This codec has one level only; `compression.lz4.level` chooses among Java's. */
+/** The native encoder has only one level, so `compression.lz4.level` has no effect. */
 export function compressLz4(bytes: Buffer): Buffer {
   return lz4().compressFrameSync(bytes)
 }
@@ -43,8 +43,9 @@ export function decompressLz4(bytes: Buffer, limitBytes: number): Buffer {
 }
 
 /**
- * How large a frame becomes, without its last block: the others are full, how far that one is filled shows only once it is decompressed. So
- * the result is larger than the limit by one block at most.
+ * Checks the frame's structure and estimates its decompressed size. The estimate assumes full
+ * blocks and omits the last one, which may be partly filled. So the real size is at most one block
+ * larger.
  */
 function knownSizeOf(frame: Buffer): number {
   if (frame.length < HEADER_SIZE_MIN) throw damaged('lz4', 'the frame header is cut short')

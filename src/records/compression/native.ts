@@ -4,9 +4,8 @@ import { RecordsError } from '../error.ts'
 const require = createRequire(import.meta.url)
 
 /**
- * A native codec module, loaded at its first use: starting a node must not wait for codecs that nobody sends.
- *
- * @throws RecordsError `CODEC_UNAVAILABLE` where the platform has no build of it
+ * Returns a function that loads a native codec on first use, so that unused codecs do not slow down
+ * the start. That function throws `CODEC_UNAVAILABLE` if the platform has no build of the codec.
  */
 export function lazyNative(name: string): () => unknown {
   let loaded: unknown = null

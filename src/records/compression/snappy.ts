@@ -1,6 +1,6 @@
 /**
- * Snappy in its two forms: a raw block, as librdkafka writes it, and the blocks of snappy-java
- * (org.xerial.snappy.SnappyOutputStream) with a length before each, as Java writes it. Every client reads both.
+ * Snappy comes in two forms. librdkafka writes one raw block. Java writes a series of
+ * length-prefixed blocks (org.xerial.snappy.SnappyOutputStream). Clients read both forms.
  */
 import { varint } from '../../base/index.ts'
 import { damaged, tooLarge } from './damage.ts'
@@ -12,23 +12,23 @@ interface Snappy {
 }
 
 const snappy = lazyNative('snappy') as () => Snappy
-/** Outputs in foreign memory would be freed only after a turn of the event loop, and pile up until then. */
+/** Without a copy, outputs stay in native memory and pile up until the next turn of the event loop. */
 const COPY = { copyOutputData: true } as const
 
-/** No block expands further: its densest element makes 64 bytes of three. */
+/** Maximum compression ratio of a block: its densest element turns 3 bytes into 64. */
 const EXPANSION_MAX = 22
 
 /** Magic, version 1, compatible with version 1. */
 const XERIAL_HEADER = Buffer.from('82534e41505059000000000100000001', 'hex')
 const XERIAL_MAGIC_SIZE = 8
-/** Bytes of input per block, as snappy-java has them by default. */
+/** Input bytes per block: the default of snappy-java. */
 const XERIAL_BLOCK_SIZE = 32 * 1024
 
-/** More and smaller blocks than this no encoder writes; each costs a native call. */
+/** Each block costs a native call, so we refuse many tiny blocks. Real encoders do not write them. */
 const XERIAL_BLOCKS_ALWAYS = 64
 const XERIAL_BLOCK_SIZE_MEAN_MIN = 1024
 
-/** In the form that Java writes. */
+/** Writes the snappy-java form. */
 export function compressSnappy(bytes: Buffer): Buffer {
   const parts: Buffer[] = [XERIAL_HEADER]
   for (let start = 0; start < bytes.length; start += XERIAL_BLOCK_SIZE) {
@@ -40,7 +40,7 @@ export function compressSnappy(bytes: Buffer): Buffer {
   return Buffer.concat(parts)
 }
 
-/** Either form; nothing is allocated before the declared lengths have been held against the limit and the input. */
+/** Reads both forms. Checks the declared lengths before it allocates the output. */
 export function decompressSnappy(bytes: Buffer, limitBytes: number): Buffer {
   if (!isXerial(bytes)) {
     if (declaredLength(bytes) > limitBytes) throw tooLarge('snappy', limitBytes)
@@ -58,7 +58,7 @@ export function decompressSnappy(bytes: Buffer, limitBytes: number): Buffer {
   return Buffer.concat(blocks.map(decompressBlock), size)
 }
 
-/** A raw block cannot begin like this: its first element would copy from before the beginning. */
+/** Detects the snappy-java form. Its magic bytes are never a valid start of a raw block. */
 function isXerial(bytes: Buffer): boolean {
   return (
     bytes.length >= XERIAL_MAGIC_SIZE &&
@@ -82,7 +82,7 @@ function xerialBlocks(bytes: Buffer): Buffer[] {
   return blocks
 }
 
-/** The uncompressed length that a raw block declares, held against what its size allows. */
+/** Returns the uncompressed length that a raw block declares. Throws if that length is impossible. */
 function declaredLength(block: Buffer): number {
   const length = varint.readUvarint32(block, 0, block.length)
   if (varint.next < 0) throw damaged('snappy', 'its length is malformed')

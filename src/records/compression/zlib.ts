@@ -7,10 +7,10 @@ import { zstdFrames } from './zstd-frames.ts'
 /** Output of unknown size is collected in chunks of at most this size; small batches take a smaller one. */
 const CHUNK_SIZE_MAX = 256 * 1024
 const CHUNK_SIZE_MIN = 4 * 1024
-/** A declared size is believed, and has its memory at once, up to so many times the input. */
+/** We allocate the declared output size at once only if it is at most this multiple of the input. */
 const DECLARED_RATIO_MAX = 40
 
-/** What zlib's `info` option makes of a result. */
+/** The result of a zlib call with the `info` option. */
 interface Inflated {
   readonly buffer: Buffer
   readonly engine: { readonly bytesWritten: number }
@@ -28,7 +28,7 @@ export function compressZstd(bytes: Buffer, level?: number): Buffer {
 }
 
 /**
- * Node's zlib, where it has zstd.
+ * Returns Node's zlib module if it supports zstd.
  *
  * @throws RecordsError `CODEC_UNAVAILABLE` before Node 22.15
  */
@@ -73,13 +73,13 @@ function inflate(
   // After padding or several members, gzip's declared size is too small. Tiny chunks would be slow.
   const isBelieved =
     declaredBytes > bytes.length / 2 && declaredBytes <= DECLARED_RATIO_MAX * bytes.length
-  // In one chunk there is nothing to put together. With a byte to spare, or zlib would look for more.
+  // A single chunk saves a copy. The spare byte keeps zlib from allocating a second chunk.
   const chunkSize = isBelieved
     ? Math.max(Math.min(declaredBytes, limitBytes) + 1, constants.Z_MIN_CHUNK)
     : Math.min(Math.max(4 * bytes.length, CHUNK_SIZE_MIN), CHUNK_SIZE_MAX)
   let inflated: Inflated
   try {
-    // zlib takes no limit of 0; the caller looks at the result once more.
+    // zlib rejects a limit of 0. `decompress` checks the exact limit afterwards.
     const options = { maxOutputLength: Math.max(limitBytes, 1), chunkSize, info: true }
     inflated = inflateSync(bytes, options) as unknown as Inflated
   } catch (error) {

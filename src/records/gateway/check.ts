@@ -1,21 +1,21 @@
 /**
- * The gateway: what a client produced is held against everything a leader must know before it appends
- * (Kafka's LogValidator), once, here. What passes needs nothing but its place in the log.
+ * The gateway validates each produced batch once, as Kafka's LogValidator does. The log then only
+ * assigns the base offset and the leader epoch.
  */
-import { readInt64 } from '../base/index.ts'
+import { readInt64 } from '../../base/index.ts'
 import { checkFrame, checkHeader, checkSize } from './check-batch.ts'
 import { RecordsCheck } from './check-records.ts'
 import type { Checked, ProduceRules, Refusal } from './check-rules.ts'
-import type { Codec } from './compression/codec.ts'
-import { compress, decompress } from './compression/compress.ts'
+import type { Codec } from '../compression/codec.ts'
+import { compress, decompress } from '../compression/compress.ts'
 import { renumberRecords, replaceRecords, setTimestamps } from './correct.ts'
-import { RecordsError } from './error.ts'
-import type { RecordsErrorCode } from './error.ts'
-import { AT, BATCH_HEADER_SIZE, codecOf, readBatchHeader } from './header.ts'
-import { producedLimitBytes, RENUMBERED_BYTES_MAX } from './limits.ts'
+import { RecordsError } from '../error.ts'
+import type { RecordsErrorCode } from '../error.ts'
+import { AT, BATCH_HEADER_SIZE, codecOf, readBatchHeader } from '../batch/header.ts'
+import { producedLimitBytes, RENUMBERED_BYTES_MAX } from '../limits.ts'
 import { refuse } from './refusal.ts'
 
-/** Too large is answered as such, because clients then split the batch and send it again. */
+/** An oversized batch must get MESSAGE_TOO_LARGE, because clients then split it and retry. */
 const REFUSAL_OF: Readonly<Record<RecordsErrorCode, Refusal['kind']>> = {
   RECORDS_TOO_LARGE: 'messageTooLarge',
   RECORDS_DAMAGED: 'invalidRecord',
@@ -23,14 +23,14 @@ const REFUSAL_OF: Readonly<Record<RecordsErrorCode, Refusal['kind']>> = {
 }
 
 /**
- * Checks the `records` of one partition in a Produce request: exactly one batch of format 2, whole,
- * undamaged, within the limits, its records sound and allowed by the topic. Compressed records are decompressed for
- * it (within `limits.ts`), uncompressed ones are passed over in place.
+ * Checks the `records` of one partition in a Produce request. They must be exactly one undamaged
+ * batch of format 2, within the limits, with well-formed records that the topic allows.
  *
- * As Kafka does, it corrects instead of refusing: a wrong `maxTimestamp`, LogAppendTime, another codec than the
- * topic's `compression.type`, offsets that do not count 0, 1, 2 … Corrections in place write to `records`.
+ * Like Kafka, it corrects a wrong `maxTimestamp` and offset deltas that are not 0, 1, 2 …, and
+ * applies the topic's timestamp type and `compression.type`. It may modify `records` to do so.
  *
- * @returns never throws for what a client sent; `decompressedBytes` tells how much memory may be waiting for a turn of the event loop
+ * Bad input gives a refusal, never an exception. The result's `decompressedBytes` is memory that
+ * may stay allocated until the next turn of the event loop.
  */
 export function checkProduced(records: Buffer | null, rules: ProduceRules): Checked {
   if (records === null) return refused(refuse('invalidRecord', 'Cannot append: found no records'))
@@ -66,7 +66,7 @@ function refused(refusal: Refusal, decompressedBytes = 0): Checked {
   return { ok: false, refusal, decompressedBytes }
 }
 
-/** The records alone, without the header; a view where they are not compressed. */
+/** Returns the uncompressed records without the batch header. Does not copy uncompressed input. */
 function uncompressed(records: Buffer, codec: Codec, rules: ProduceRules): Buffer | Refusal {
   try {
     const limitBytes = producedLimitBytes(records.length, rules.maxMessageBytes)
@@ -84,7 +84,7 @@ function refusalOf(error: unknown): Refusal {
   return refuse(REFUSAL_OF[error.code], isTooLarge ? error.message + advice : error.message)
 }
 
-/** The batch as it goes into the log: `records` itself, corrected in place, unless it must be built anew. */
+/** Returns the batch to append. Rebuilds it if codec or offsets change, else corrects it in place. */
 function correct(
   records: Buffer,
   plain: Buffer,
@@ -96,7 +96,7 @@ function correct(
   const maxTimestamp = isLogAppendTime ? rules.nowMs : check.maxTimestamp
   const wanted = rules.compressionType === 'producer' ? codec : rules.compressionType
   if (check.isInOrder && wanted === codec) {
-    // Nothing to take back from LogAppendTime: a client that sets it has been refused.
+    // The LogAppendTime bit never needs clearing: checkHeader refuses batches that set it.
     if (isLogAppendTime || readInt64(records, AT.maxTimestamp) !== maxTimestamp) {
       setTimestamps(records, isLogAppendTime, maxTimestamp)
     }

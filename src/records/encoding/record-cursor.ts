@@ -1,17 +1,20 @@
 /**
- * Steps through the records of one batch without making an object of any: the gateway's check, the reader and
- * the renumbering all see records through it. Layout and rules: org.apache.kafka.common.record.DefaultRecord.
+ * Steps through the records of one batch without creating objects. The gateway and the readers
+ * share this parser. The layout is that of org.apache.kafka.common.record.DefaultRecord.
  */
-import { varint } from '../base/index.ts'
+import { varint } from '../../base/index.ts'
 
-/** Lengths, attributes, two deltas, key, value and header count in a byte each: no record is smaller. */
+/**
+ * A record has at least one byte each for its length, attributes, two deltas, key length, value
+ * length and header count.
+ */
 export const RECORD_SIZE_MIN = 7
 
 export class RecordCursor {
   /** What is wrong with the record that {@link next} refused. */
   problem: string | null = null
 
-  /** Behind the record's length. */
+  /** The position after the record's length field. */
   bodyStart = 0
   /** Exclusive; where the next record begins. */
   end = 0
@@ -19,13 +22,13 @@ export class RecordCursor {
   offsetDelta = 0
   /** Where `offsetDelta` begins. */
   offsetDeltaStart = 0
-  /** Where the key's length begins: everything from here on is independent of the record's place. */
+  /** The position of the key length. Renumbering copies the bytes from here on unchanged. */
   keyLengthStart = 0
   keyStart = 0
-  /** -1: null. */
+  /** -1 for a null key. */
   keyLength = 0
   valueStart = 0
-  /** -1: null. */
+  /** -1 for a null value. */
   valueLength = 0
   headerCount = 0
   headersStart = 0
@@ -33,18 +36,18 @@ export class RecordCursor {
   readonly #bytes: Buffer
   readonly #limit: number
 
-  /** Over the uncompressed records that fill `bytes`. */
+  /** `bytes` holds the uncompressed records and nothing else. */
   constructor(bytes: Buffer) {
     this.#bytes = bytes
     this.#limit = bytes.length
   }
 
-  /** Bytes behind the current record. */
+  /** The number of bytes after the current record. */
   get remaining(): number {
     return this.#limit - this.end
   }
 
-  /** Moves to the next record and checks its structure. False: {@link problem} says what is wrong with it. */
+  /** Moves to the next record. If it is malformed, sets {@link problem} and returns false. */
   next(): boolean {
     const bytes = this.#bytes
     const length = varint.readVarint32(bytes, this.end, this.#limit)
@@ -55,7 +58,7 @@ export class RecordCursor {
     this.end = end
     this.bodyStart = bodyStart
 
-    // One byte of attributes, which have no meaning yet.
+    // Skip the attributes byte, which the format does not use yet.
     this.timestampDelta = varint.readVarint64(bytes, bodyStart + 1, end)
     if (varint.next < 0) return this.#fail('its timestamp is malformed')
     this.offsetDeltaStart = varint.next

@@ -1,7 +1,7 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { buildBatch } from './build.ts'
-import { readBatchHeader } from './header.ts'
+import { readBatchHeader } from '../batch/header.ts'
 import { findRecord, readRecords } from './read.ts'
 
 const T0 = 1_700_000_000_000

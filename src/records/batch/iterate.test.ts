@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
-import { INT32_MIN } from '../base/index.ts'
-import { buildBatch } from './build.ts'
+import { INT32_MIN } from '../../base/index.ts'
+import { buildBatch } from '../encoding/build.ts'
 import { verifyBatch, wholeBatches } from './iterate.ts'
 
 function batchOf(value: string, baseOffset: number): Buffer {

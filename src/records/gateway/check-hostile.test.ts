@@ -1,15 +1,15 @@
 import { describe, expect, it } from 'vitest'
-import { crc32c, INT64_MAX, Prng, varint } from '../base/index.ts'
-import { buildBatch } from './build.ts'
-import type { RecordDraft } from './build.ts'
+import { crc32c, INT64_MAX, Prng, varint } from '../../base/index.ts'
+import { buildBatch } from '../encoding/build.ts'
+import type { RecordDraft } from '../encoding/build.ts'
 import { checkProduced } from './check.ts'
 import type { Checked, ProduceRules } from './check-rules.ts'
-import { readBatchHeader } from './header.ts'
-import type { Codec } from './compression/codec.ts'
-import { compress } from './compression/compress.ts'
-import { verifyBatch } from './iterate.ts'
-import { producedLimitBytes } from './limits.ts'
-import { readRecords } from './read.ts'
+import { readBatchHeader } from '../batch/header.ts'
+import type { Codec } from '../compression/codec.ts'
+import { compress } from '../compression/compress.ts'
+import { verifyBatch } from '../batch/iterate.ts'
+import { producedLimitBytes } from '../limits.ts'
+import { readRecords } from '../encoding/read.ts'
 
 const MIB = 1024 * 1024
 const NOW = 1_700_000_000_000
@@ -41,7 +41,7 @@ const drafts: readonly RecordDraft[] = [
   },
 ]
 
-/** Refused, or in a state in which the log and every reader may rely on it. Never thrown. */
+/** The gateway must either refuse the batch or return one that every reader can rely on. */
 function expectSafe(checked: Checked): void {
   if (!checked.ok) {
     expect(checked.refusal.message).toMatch(/^Cannot |^Only /)
@@ -187,7 +187,7 @@ describe('a bomb of records', () => {
     expect(performance.now() - startMs).toBeLessThan(50)
   })
 
-  /** The smallest records there are, in a batch that few bytes make. */
+  /** Builds a small compressed batch of `count` minimal records. */
   function manyRecords(count: number, delta: (index: number) => number): Buffer {
     const records = Buffer.alloc(count * 12)
     let size = 0

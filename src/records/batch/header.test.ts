@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { buildBatch } from './build.ts'
+import { buildBatch } from '../encoding/build.ts'
 import {
   codecOf,
   deleteHorizonOf,

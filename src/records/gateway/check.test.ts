@@ -1,15 +1,15 @@
 import { describe, expect, it } from 'vitest'
-import { crc32c, INT64_MAX, writeInt64 } from '../base/index.ts'
-import { buildBatch } from './build.ts'
-import type { BatchOptions, RecordDraft } from './build.ts'
+import { crc32c, INT64_MAX, writeInt64 } from '../../base/index.ts'
+import { buildBatch } from '../encoding/build.ts'
+import type { BatchOptions, RecordDraft } from '../encoding/build.ts'
 import { checkProduced } from './check.ts'
 import type { CheckedBatch, ProduceRules, Refusal } from './check-rules.ts'
-import type { Codec } from './compression/codec.ts'
-import { buildEndTransactionMarker } from './control.ts'
-import { codecOf, isLogAppendTime } from './header.ts'
-import { verifyBatch } from './iterate.ts'
-import { readRecords } from './read.ts'
-import { compress } from './compression/compress.ts'
+import type { Codec } from '../compression/codec.ts'
+import { buildEndTransactionMarker } from '../encoding/control.ts'
+import { codecOf, isLogAppendTime } from '../batch/header.ts'
+import { verifyBatch } from '../batch/iterate.ts'
+import { readRecords } from '../encoding/read.ts'
+import { compress } from '../compression/compress.ts'
 
 const NOW = 1_700_000_000_000
 const HOUR = 3_600_000
@@ -34,7 +34,7 @@ function batchOf(options: BatchOptions = {}): Buffer {
   return buildBatch([recordOf('one'), recordOf('two'), recordOf('three')], options)
 }
 
-/** With these bytes at `position`, and the CRC made right again. */
+/** Copies the batch, writes `hex` at `position`, and updates the CRC. */
 function patched(batch: Buffer, position: number, hex: string): Buffer {
   const copy = Buffer.from(batch)
   copy.write(hex, position, 'hex')

@@ -1,18 +1,23 @@
 /**
- * What the leader checks of the records in a produced batch: items 18 to 20 of Kafka's order
- * (DefaultRecord.readFrom, LogValidator.validateRecord), and what it learns on the way.
+ * Checks each record of a produced batch (Kafka's DefaultRecord.readFrom and
+ * LogValidator.validateRecord).
  */
 import type { ProduceRules, RecordError, Refusal } from './check-rules.ts'
-import type { BatchHeader } from './header.ts'
-import { RecordCursor } from './record-cursor.ts'
+import type { BatchHeader } from '../batch/header.ts'
+import { RecordCursor } from '../encoding/record-cursor.ts'
 import { refuse } from './refusal.ts'
 
-/** Kafka lists every refused record; a client treats those that are not listed like the batch. */
+/**
+ * Kafka lists all refused records. We list the first ones; clients give the rest the batch's error.
+ */
 const RECORD_ERRORS_MAX = 100
-/** In a timestamp: none given. */
+/** The timestamp of a record that has none. */
 const NO_TIMESTAMP = -1
 
-/** One walk over the records, uncompressed, of a batch whose header has been checked. */
+/**
+ * Checks the records in one pass, and collects the facts that the gateway needs to correct the
+ * batch.
+ */
 export class RecordsCheck {
   /** The newest of the records' timestamps; -1 when none has one. */
   maxTimestamp = NO_TIMESTAMP
@@ -30,7 +35,7 @@ export class RecordsCheck {
     this.#header = header
     this.#rules = rules
     const isCreateTime = rules.timestampType === 'CreateTime'
-    // Wherever a timestamp counts it must be an exact number.
+    // Whatever the topic allows, a `number` must hold the timestamp exactly.
     const newest = isCreateTime ? rules.nowMs + rules.timestampAfterMaxMs : Infinity
     const oldest = isCreateTime ? rules.nowMs - rules.timestampBeforeMaxMs : -Infinity
     this.#newestMs = Math.min(newest, Number.MAX_SAFE_INTEGER)

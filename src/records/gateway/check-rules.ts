@@ -1,15 +1,15 @@
-/** What the gateway for produced batches is told, and what it answers. */
-import type { Codec } from './compression/codec.ts'
-import type { BatchHeader } from './header.ts'
+/** The input and result types of the gateway. */
+import type { Codec } from '../compression/codec.ts'
+import type { BatchHeader } from '../batch/header.ts'
 
 /** Kafka's `message.timestamp.type`. */
 export type TimestampType = 'CreateTime' | 'LogAppendTime'
 /** Kafka's `compression.type`. */
 export type CompressionType = 'producer' | Codec
 
-/** The topic's configuration and the moment, as far as a produced batch is held against them. */
+/** The topic settings and request details that the gateway checks a batch against. */
 export interface ProduceRules {
-  /** `max.message.bytes`: of the whole batch, compressed, with its 12-byte prefix. */
+  /** `max.message.bytes`: maximum size of the compressed batch, including its 12-byte prefix. */
   readonly maxMessageBytes: number
   /** `segment.bytes`: a batch must fit one segment. */
   readonly segmentBytes: number
@@ -54,13 +54,16 @@ export interface Refusal {
     | 'unsupportedCompression'
     | 'unsupportedFormat'
   readonly message: string
-  /** Empty where the batch as a whole is at fault; at most the first hundred. */
+  /** The first hundred refused records. Empty if the fault lies in the batch as a whole. */
   readonly recordErrors: readonly RecordError[]
 }
 
 /** A batch that may be appended as it is, after `stampBatch`. */
 export interface CheckedBatch {
-  /** Exactly the batch: a view on the request, corrected in place where needed, or a rebuilt one. */
+  /**
+   * The bytes of the batch. They share memory with the request, unless the gateway rebuilt the
+   * batch.
+   */
   readonly buffer: Buffer
   readonly header: BatchHeader
 }

@@ -1,6 +1,6 @@
 import type { RecordError, Refusal } from './check-rules.ts'
 
-/** A refusal of the batch as a whole, or for the sake of some records in it. */
+/** Refuses a batch. `recordErrors` lists the records that caused the refusal, if any. */
 export function refuse(
   kind: Refusal['kind'],
   message: string,

@@ -3,10 +3,10 @@
  * (org.apache.kafka.common.record.ControlRecordType). They take offsets and are never compressed.
  */
 import { buildBatch } from './build.ts'
-import { RecordsError } from './error.ts'
+import { RecordsError } from '../error.ts'
 import type { RecordView } from './read.ts'
 
-/** Type of an end-of-transaction marker; the types from 2 on belong to the quorum. */
+/** The types of transaction markers. The metadata quorum uses the types from 2 upward. */
 export const ABORT = 0
 export const COMMIT = 1
 
@@ -18,7 +18,7 @@ const MARKER_SIZE = 6
 export interface ControlDraft {
   /** {@link ABORT}, {@link COMMIT}, or a type of the quorum. */
   readonly type: number
-  /** As the schema of the type has it. */
+  /** Encoded with the schema that belongs to `type`. */
   readonly value: Buffer
 }
 
@@ -28,14 +28,14 @@ export interface ControlRecord {
 }
 
 export interface ControlBatchOptions {
-  /** Default 0: to be stamped. */
+  /** Default 0. The log sets the real offset on append. */
   readonly baseOffset?: number
-  /** Default -1: to be stamped. */
+  /** Default -1. The log sets the real epoch on append. */
   readonly leaderEpoch?: number
   readonly timestampMs: number
 }
 
-/** One batch of control records, such as the quorum writes. */
+/** Builds a batch of control records, as the metadata quorum writes them. */
 export function buildControlBatch(
   records: readonly ControlDraft[],
   options: ControlBatchOptions,
@@ -46,13 +46,13 @@ export function buildControlBatch(
 
 export interface EndTransactionMarker {
   readonly commit: boolean
-  /** Epoch of the transaction coordinator that decided: a later one fences it. */
+  /** Epoch of the coordinator that ended the transaction. A higher epoch fences that coordinator. */
   readonly coordinatorEpoch: number
   readonly producerId: number
   readonly producerEpoch: number
 }
 
-/** The batch that ends a producer's transaction in one partition: one marker, without a sequence. */
+/** Builds the batch that ends a transaction in one partition: one marker, with no sequence number. */
 export function buildEndTransactionMarker(
   marker: EndTransactionMarker,
   options: ControlBatchOptions,
@@ -70,7 +70,8 @@ export function buildEndTransactionMarker(
 }
 
 /**
- * Type and value of a record in a control batch. Versions of the key above ours only add to it (KIP-98).
+ * Reads the type and value of a control record. It accepts newer key versions, because they only
+ * add fields (KIP-98).
  *
  * @throws RecordsError `RECORDS_DAMAGED`
  */

@@ -6,8 +6,8 @@ import {
   coordinatorEpochOf,
   readControlRecord,
 } from './control.ts'
-import { RecordsError } from './error.ts'
-import { isControl, isTransactional, readBatchHeader } from './header.ts'
+import { RecordsError } from '../error.ts'
+import { isControl, isTransactional, readBatchHeader } from '../batch/header.ts'
 import { readRecords } from './read.ts'
 import type { RecordView } from './read.ts'
 

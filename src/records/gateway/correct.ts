@@ -1,8 +1,8 @@
 /**
- * What the leader changes in a produced batch inside the CRC (LogValidator, DefaultRecordBatch.setMaxTimestamp): the
- * timestamp type and the newest timestamp in place, the codec and the record offsets by building the batch anew.
+ * Corrections to a produced batch that change its CRC (Kafka's LogValidator and
+ * DefaultRecordBatch.setMaxTimestamp).
  */
-import { assert, crc32c, varint, writeInt64 } from '../base/index.ts'
+import { assert, varint, writeInt64 } from '../../base/index.ts'
 import {
   AT,
   BATCH_HEADER_SIZE,
@@ -11,19 +11,15 @@ import {
   DELETE_HORIZON_BIT,
   KNOWN_BITS,
   LOG_APPEND_TIME_BIT,
-} from './header.ts'
-import { idOfCodec } from './compression/codec.ts'
-import type { Codec } from './compression/codec.ts'
-import { RecordCursor } from './record-cursor.ts'
-
-/** Writes the CRC of the batch that fills `batch`. */
-export function sealBatch(batch: Buffer): void {
-  batch.writeUInt32BE(crc32c(batch, AT.attributes, batch.length), AT.crc)
-}
+} from '../batch/header.ts'
+import { idOfCodec } from '../compression/codec.ts'
+import type { Codec } from '../compression/codec.ts'
+import { RecordCursor } from '../encoding/record-cursor.ts'
+import { sealBatch } from '../batch/stamp.ts'
 
 /**
- * Gives the batch that fills `batch` its timestamp type and newest timestamp, in place. Attributes without a meaning
- * are cleared. The caller knows that something changes: the whole CRC is computed again.
+ * Sets the timestamp type and `maxTimestamp` in place, and clears undefined attribute bits. This
+ * recomputes the CRC, so call it only if something changes.
  */
 export function setTimestamps(batch: Buffer, isLogAppendTime: boolean, maxTimestamp: number): void {
   const kept = batch.readInt16BE(AT.attributes) & KNOWN_BITS & ~LOG_APPEND_TIME_BIT
@@ -32,7 +28,10 @@ export function setTimestamps(batch: Buffer, isLogAppendTime: boolean, maxTimest
   sealBatch(batch)
 }
 
-/** A batch with the header of `source` and other (compressed) records. Its CRC is not yet right. */
+/**
+ * Joins the header of `source` with new, already compressed records. The caller must update the
+ * CRC.
+ */
 export function replaceRecords(source: Buffer, codec: Codec, records: Buffer): Buffer {
   const batch = Buffer.allocUnsafe(BATCH_HEADER_SIZE + records.length)
   source.copy(batch, 0, 0, BATCH_HEADER_SIZE)
@@ -43,7 +42,7 @@ export function replaceRecords(source: Buffer, codec: Codec, records: Buffer): B
   return batch
 }
 
-/** The same records, which are known to be sound, with the offsets 0, 1, 2 … */
+/** Copies validated records, giving them the offset deltas 0, 1, 2 … */
 export function renumberRecords(records: Buffer): Buffer {
   let size = 0
   const sizing = new RecordCursor(records)

@@ -1,17 +1,17 @@
-/** Reading the records of a batch as objects: for consumers, for the state that is folded from a log, for people. */
-import { varint } from '../base/index.ts'
+/** Decodes the records of a batch into objects. */
+import { varint } from '../../base/index.ts'
 import type { RecordHeader } from './build.ts'
-import { decompress } from './compression/compress.ts'
-import { RecordsError } from './error.ts'
-import { BATCH_HEADER_SIZE, codecOf, isLogAppendTime, readBatchHeader } from './header.ts'
-import type { BatchHeader } from './header.ts'
-import { READ_LIMIT_BYTES } from './limits.ts'
+import { decompress } from '../compression/compress.ts'
+import { RecordsError } from '../error.ts'
+import { BATCH_HEADER_SIZE, codecOf, isLogAppendTime, readBatchHeader } from '../batch/header.ts'
+import type { BatchHeader } from '../batch/header.ts'
+import { READ_LIMIT_BYTES } from '../limits.ts'
 import { RECORD_SIZE_MIN, RecordCursor } from './record-cursor.ts'
 
 /** One record; `key`, `value` and header values are views on the batch or on its decompressed bytes. */
 export interface RecordView {
   readonly offset: number
-  /** -1: none. */
+  /** -1 if the record has no timestamp. */
   readonly timestampMs: number
   readonly key: Buffer | null
   readonly value: Buffer | null
@@ -21,10 +21,10 @@ export interface RecordView {
 const NO_HEADERS: readonly RecordHeader[] = []
 
 /**
- * The records of the batch that begins at `header.position` in `buffer` (default: at 0), in order.
- * Does not check the CRC: that is `verifyBatch`.
+ * Decodes the records of the batch at `header.position` in `buffer`. Use `verifyBatch` first to
+ * check the CRC.
  *
- * @param limitBytes how large they may be once decompressed
+ * @param limitBytes maximum size of the decompressed records
  * @throws RecordsError
  */
 export function readRecords(
@@ -54,8 +54,10 @@ export function readRecords(
 }
 
 /**
- * The first record of a batch that has at least this timestamp and this offset; null when none has. Makes no objects of the others, of which
- * there may be hundreds of thousands. Otherwise as {@link readRecords}, but it looks no further than that record.
+ * Finds the first record with at least this timestamp and this offset, or returns null. It creates
+ * no objects for the records that it skips.
+ *
+ * @throws RecordsError
  */
 export function findRecord(
   buffer: Buffer,
@@ -75,7 +77,7 @@ export function findRecord(
   return null
 }
 
-/** Checks that they can be as many as the header says. */
+/** Returns the uncompressed records, after checking that `recordCount` records can fit in them. */
 function recordBytesOf(buffer: Buffer, header: BatchHeader, limitBytes: number): Buffer {
   const bytes = uncompressedRecords(buffer, header, limitBytes)
   const { recordCount } = header
@@ -104,7 +106,7 @@ function viewOf(bytes: Buffer, start: number, length: number): Buffer | null {
   return length < 0 ? null : bytes.subarray(start, start + length)
 }
 
-/** The headers of the record at the cursor, whose structure it has checked. */
+/** Decodes the headers of the current record. The cursor has already checked their lengths. */
 function readHeaders(bytes: Buffer, cursor: RecordCursor): readonly RecordHeader[] {
   if (cursor.headerCount === 0) return NO_HEADERS
   const headers: RecordHeader[] = []

@@ -1,10 +1,10 @@
 /**
- * The 61 bytes in front of every record batch of format 2
- * (org.apache.kafka.common.record.DefaultRecordBatch), and what follows from them alone.
+ * The 61-byte header of a record batch in format 2
+ * (org.apache.kafka.common.record.DefaultRecordBatch).
  */
-import { INT32_MAX, readInt64 } from '../base/index.ts'
-import type { Codec } from './compression/codec.ts'
-import { codecOfId } from './compression/codec.ts'
+import { INT32_MAX, readInt64 } from '../../base/index.ts'
+import type { Codec } from '../compression/codec.ts'
+import { codecOfId } from '../compression/codec.ts'
 
 /** `baseOffset` and `batchLength`: enough to step from one batch to the next. */
 export const BATCH_PREFIX_SIZE = 12
@@ -36,15 +36,15 @@ export const LOG_APPEND_TIME_BIT = 0x08
 export const TRANSACTIONAL_BIT = 0x10
 export const CONTROL_BIT = 0x20
 export const DELETE_HORIZON_BIT = 0x40
-/** All bits that mean something. */
+/** All attribute bits that the format defines. */
 export const KNOWN_BITS = 0x7f
 
-/** A batch header in numbers. Offsets and times are int64 held as `number` (base/int64.ts). */
+/** A decoded batch header. Offsets and times are int64 values held as `number` (base/int64.ts). */
 export interface BatchHeader {
   /** Byte in the buffer (or file) where the batch begins. */
   readonly position: number
   readonly baseOffset: number
-  /** Of the whole batch, with its 12-byte prefix. */
+  /** Size of the whole batch, including its 12-byte prefix. */
   readonly sizeBytes: number
   readonly leaderEpoch: number
   readonly magic: number
@@ -52,10 +52,10 @@ export interface BatchHeader {
   readonly crc: number
   readonly attributes: number
   readonly lastOffsetDelta: number
-  /** Milliseconds; the delete horizon instead where {@link deleteHorizonOf} is not null. */
+  /** In milliseconds. Compaction may store the delete horizon here: see {@link deleteHorizonOf}. */
   readonly baseTimestamp: number
   readonly maxTimestamp: number
-  /** -1: not an idempotent producer; epoch and sequence then mean nothing. */
+  /** -1 if the producer is not idempotent. Its epoch and sequence are then unused. */
   readonly producerId: number
   readonly producerEpoch: number
   readonly baseSequence: number
@@ -103,7 +103,9 @@ export function lastSequenceOf(header: BatchHeader): number {
   return last > INT32_MAX ? last - INT32_MAX - 1 : last
 }
 
-/** True when `sequence` comes before `other`: behind 2^31-1 they begin again at 0, so of two the shorter way counts. */
+/**
+ * True if `sequence` comes before `other`. Sequences wrap at 2^31, so the shorter distance decides.
+ */
 export function isSequenceBehind(sequence: number, other: number): boolean {
   const ahead = (other - sequence + INT32_MAX + 1) % (INT32_MAX + 1)
   return ahead > 0 && ahead < INT32_MAX / 2
@@ -118,7 +120,7 @@ export function isTransactional(header: BatchHeader): boolean {
   return (header.attributes & TRANSACTIONAL_BIT) !== 0
 }
 
-/** A marker or a Raft control record: it takes an offset, and no application ever sees it. */
+/** True for transaction markers and Raft control records. Clients hide them from applications. */
 export function isControl(header: BatchHeader): boolean {
   return (header.attributes & CONTROL_BIT) !== 0
 }
@@ -128,7 +130,10 @@ export function isLogAppendTime(header: BatchHeader): boolean {
   return (header.attributes & LOG_APPEND_TIME_BIT) !== 0
 }
 
-/** When compaction may drop the batch's tombstones and markers (ms, KIP-534); null before it has decided. */
+/**
+ * The time (ms) after which compaction may drop the batch's tombstones and markers (KIP-534). Null
+ * if compaction has not set it yet.
+ */
 export function deleteHorizonOf(header: BatchHeader): number | null {
   return (header.attributes & DELETE_HORIZON_BIT) === 0 ? null : header.baseTimestamp
 }

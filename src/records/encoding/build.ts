@@ -1,9 +1,8 @@
-/** Building whole batches: for the broker's own logs, for clients, for tests. */
-import { assert, varint, writeInt64 } from '../base/index.ts'
-import { idOfCodec } from './compression/codec.ts'
-import type { Codec } from './compression/codec.ts'
-import { compress } from './compression/compress.ts'
-import { sealBatch } from './correct.ts'
+/** Encodes records into a batch. */
+import { assert, varint, writeInt64 } from '../../base/index.ts'
+import { idOfCodec } from '../compression/codec.ts'
+import type { Codec } from '../compression/codec.ts'
+import { compress } from '../compression/compress.ts'
 import {
   AT,
   BATCH_HEADER_SIZE,
@@ -12,10 +11,10 @@ import {
   LOG_APPEND_TIME_BIT,
   MAGIC,
   TRANSACTIONAL_BIT,
-} from './header.ts'
-import { stampBatch } from './stamp.ts'
+} from '../batch/header.ts'
+import { sealBatch, stampBatch } from '../batch/stamp.ts'
 
-/** A header of a record, which is not the header of a batch. Order and duplicates are kept. */
+/** A key-value header of one record. Headers keep their order, and keys may repeat. */
 export interface RecordHeader {
   readonly key: string
   readonly value: Buffer | null
@@ -25,9 +24,12 @@ export interface RecordDraft {
   readonly key: Buffer | null
   readonly value: Buffer | null
   readonly headers?: readonly RecordHeader[]
-  /** Default: the batch's. */
+  /** Default: `timestampMs` of the batch options. */
   readonly timestampMs?: number
-  /** Default: its place in the batch. Given, they ascend (a batch after compaction has gaps). */
+  /**
+   * Default: the record's index. Explicit deltas must ascend, and may have gaps as after
+   * compaction.
+   */
   readonly offsetDelta?: number
 }
 
@@ -36,13 +38,13 @@ export interface BatchOptions {
   readonly baseOffset?: number
   /** Default -1: unknown. */
   readonly leaderEpoch?: number
-  /** Of the records that name none. Default -1: no timestamp. */
+  /** The timestamp for records without their own. Default -1: no timestamp. */
   readonly timestampMs?: number
-  /** Given: the batch's timestamp type is LogAppendTime, at this time. */
+  /** If set, the batch gets the timestamp type LogAppendTime and this time. */
   readonly logAppendTimeMs?: number
   /** Default: uncompressed. */
   readonly codec?: Codec
-  /** Of gzip and zstd. */
+  /** Applies to gzip and zstd only. */
   readonly compressionLevel?: number
   /** Default -1: not idempotent. */
   readonly producerId?: number
@@ -50,14 +52,14 @@ export interface BatchOptions {
   readonly baseSequence?: number
   readonly transactional?: boolean
   readonly control?: boolean
-  /** Default: that of the last record. A compacted batch keeps the one it was written with. */
+  /** Default: the last record's offset delta. A compacted batch keeps its original value. */
   readonly lastOffsetDelta?: number
 }
 
 const NO_HEADERS: readonly RecordHeader[] = []
 
 /**
- * One whole batch with its CRC.
+ * Builds a complete batch, including its CRC.
  *
  * @throws RecordsError `CODEC_UNAVAILABLE`
  */
@@ -97,7 +99,7 @@ function attributesOf(codec: Codec, options: BatchOptions): number {
   )
 }
 
-/** 0 for an empty batch: without `lastOffsetDelta` it still takes one offset. */
+/** The offset delta of the last record. An empty batch gets 0, so it still takes one offset. */
 function lastDeltaOf(records: readonly RecordDraft[]): number {
   const last = records.length - 1
   return records[last]?.offsetDelta ?? Math.max(last, 0)
@@ -109,7 +111,7 @@ function maxTimestampOf(records: readonly RecordDraft[], timestampMs: number): n
   return newest
 }
 
-/** The records behind room for the header of their batch. */
+/** Encodes the records into a new buffer, leaving room for the batch header at the start. */
 function encodeRecords(
   records: readonly RecordDraft[],
   baseTimestamp: number,

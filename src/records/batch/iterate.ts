@@ -1,5 +1,5 @@
-/** From batch to batch: the steps of recovery, followers and fetch. */
-import { crc32c } from '../base/index.ts'
+/** Checks and lists batches without knowing their place in a log. For a log, use walker.ts. */
+import { crc32c } from '../../base/index.ts'
 import { AT, BATCH_HEADER_SIZE, BATCH_PREFIX_SIZE, MAGIC, readBatchHeader } from './header.ts'
 import type { BatchHeader } from './header.ts'
 
@@ -15,10 +15,9 @@ export interface BatchProblem {
 }
 
 /**
- * Checks the batch that begins at `position` and may reach up to `end`: length, format, CRC.
- * The caller steps on by `readInt32BE(position + 8) + 12` after null.
+ * Checks the length, format and CRC of the batch at `position`, reading no further than `end`.
  *
- * @returns null when it is one whole, undamaged batch
+ * @returns null if the batch is complete and undamaged
  */
 export function verifyBatch(buffer: Buffer, position: number, end: number): BatchProblem | null {
   const available = end - position
@@ -52,8 +51,8 @@ export function problem(kind: BatchProblem['kind'], message: string): BatchProbl
 }
 
 /**
- * The headers of the whole batches in `buffer`, in order. Stops at a partial tail and at a length that
- * cannot be right. Checks nothing else: that is {@link verifyBatch}.
+ * Yields the headers of the complete batches in `buffer`. Stops at a partial batch or an impossible
+ * length. Use {@link verifyBatch} to check format and CRC.
  */
 export function* wholeBatches(buffer: Buffer): Generator<BatchHeader, void, undefined> {
   let position = 0

@@ -11,7 +11,7 @@
  * - The base offset must be where the previous batch ends. A higher one is either a gap left by
  *   compaction or damage. The following batch decides: a raised base offset makes the two overlap.
  */
-import { INT32_MAX } from '../base/index.ts'
+import { INT32_MAX } from '../../base/index.ts'
 import { AT, BATCH_HEADER_SIZE, BATCH_PREFIX_SIZE, MAGIC } from './header.ts'
 import { checkCrc, problem } from './iterate.ts'
 import type { BatchProblem } from './iterate.ts'

@@ -1,10 +1,12 @@
 /**
- * What the leader checks of a produced batch before it looks at records: items 7, 8 and 11 to 17 of the order in Kafka
- * (ProduceRequest.validateRecords, UnifiedLog.analyzeAndValidateRecords, LogValidator.validateBatch).
- * What the CRC covers is believed only after the CRC has been computed: a batch that was damaged on
- * its way must be answered as corrupt, because clients then send it again.
+ * Checks the size, CRC and header of a produced batch, in Kafka's order
+ * (ProduceRequest.validateRecords, UnifiedLog.analyzeAndValidateRecords,
+ * LogValidator.validateBatch).
+ *
+ * The CRC check comes before the checks of the fields that it covers. A batch that was damaged in
+ * transit then gets CORRUPT_MESSAGE, and the client sends it again.
  */
-import { crc32c } from '../base/index.ts'
+import { crc32c } from '../../base/index.ts'
 import type { ProduceRules, Refusal } from './check-rules.ts'
 import {
   AT,
@@ -14,12 +16,15 @@ import {
   isControl,
   isLogAppendTime,
   MAGIC,
-} from './header.ts'
-import type { BatchHeader } from './header.ts'
-import { PRODUCED_RECORDS_MAX } from './limits.ts'
+} from '../batch/header.ts'
+import type { BatchHeader } from '../batch/header.ts'
+import { PRODUCED_RECORDS_MAX } from '../limits.ts'
 import { refuse } from './refusal.ts'
 
-/** Exactly one whole batch of format 2 with base offset 0, within the limits of size, and undamaged. */
+/**
+ * Requires exactly one complete batch of format 2, with base offset 0, an allowed size and a valid
+ * CRC.
+ */
 export function checkFrame(records: Buffer, rules: ProduceRules): Refusal | null {
   if (records.length === 0) return refuse('invalidRecord', 'Cannot append: found no record batch')
   if (records.length > AT.magic && records.readInt8(AT.magic) !== MAGIC) {
@@ -57,7 +62,9 @@ function lengthProblem(records: Buffer): Refusal | null {
   return null
 }
 
-/** `max.message.bytes` and `segment.bytes`; once more after a batch has been rebuilt. */
+/**
+ * Enforces `max.message.bytes` and `segment.bytes`. The gateway calls it again for a rebuilt batch.
+ */
 export function checkSize(sizeBytes: number, rules: ProduceRules): Refusal | null {
   if (sizeBytes > rules.maxMessageBytes) {
     return refuse(
@@ -81,7 +88,7 @@ function checkCrc(records: Buffer): Refusal | null {
   return refuse('corrupt', `Cannot append: found CRC ${found}, the batch header says ${wanted}`)
 }
 
-/** Whether the header, undamaged, may come from a client. */
+/** Checks that a client may send this header. The caller has verified the CRC. */
 export function checkHeader(header: BatchHeader, rules: ProduceRules): Refusal | null {
   return checkCodec(header, rules) ?? checkCounts(header) ?? checkOrigin(header)
 }
