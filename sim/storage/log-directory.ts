@@ -23,8 +23,18 @@ const CHECKPOINTS = [
   'replication-offset-checkpoint',
 ]
 
-/** Checks a log dir after a clean stop; throws {@link Violation}. Returns how many batches it read. */
-export function checkLogDirectory(disk: Disk, dir: string, withIndexes: boolean): number {
+/**
+ * Checks a log dir after a clean stop; throws {@link Violation}. Returns how many batches it read.
+ *
+ * @param isDeleted true for the directory of a deleted partition. A crash before its rename leaves it
+ * as a stray, which a node must neither recover nor tidy up, so it can be in any state.
+ */
+export function checkLogDirectory(
+  disk: Disk,
+  dir: string,
+  withIndexes: boolean,
+  isDeleted: (name: string) => boolean,
+): number {
   const found = new Map<string, Found>()
   const starts = new Map(
     linesOf(disk, `${dir}/${LOG_STARTS}`).map(([topic, partition, offset]) => [
@@ -35,6 +45,10 @@ export function checkLogDirectory(disk: Disk, dir: string, withIndexes: boolean)
   let batches = 0
   for (const { name, kind } of disk.list(dir)) {
     if (kind !== 'directory' || !/^.+-\d+$/.test(name) || name.endsWith('-delete')) continue
+    if (isDeleted(name)) {
+      found.set(name, { logStart: 0, logEnd: Infinity })
+      continue
+    }
     const partition = checkPartition(disk, `${dir}/${name}`, withIndexes)
     batches += partition.batches
     found.set(name, partition.hasSegments ? partition : emptyAt(starts.get(name) ?? 0))

@@ -139,7 +139,11 @@ export class StorageRun {
     if (!this.cluster.isClean) throw new Violation('clean stop', 'a log dir bears no mark of it')
     this.afterCleanStop()
     const { disk } = this.cluster.machine.process('reader').io
-    for (const dir of this.cluster.logDirs) checkLogDirectory(disk, dir, !this.shadow.hasBadIndexes)
+    for (const dir of this.cluster.logDirs) {
+      checkLogDirectory(disk, dir, !this.shadow.hasBadIndexes, (name) =>
+        this.shadow.isDeleted(name),
+      )
+    }
     await this.#restart()
     await this.cluster.stop()
   }

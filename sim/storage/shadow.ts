@@ -103,6 +103,14 @@ export class Shadow {
     return this.topics.flatMap(({ incarnation }) => (incarnation === null ? [] : [incarnation]))
   }
 
+  /** True for the name of a partition directory whose topic is absent, or has fewer partitions now. */
+  isDeleted(directory: string): boolean {
+    const topic = this.topics.find(({ name }) => directory.startsWith(`${name}-`))
+    if (topic === undefined) return false
+    const index = Number(directory.slice(topic.name.length + 1))
+    return topic.state === 'absent' || topic.incarnation?.partitions[index] === undefined
+  }
+
   /** Those that are there for sure. */
   present(): Incarnation[] {
     return this.topics.flatMap(({ state, incarnation }) =>

@@ -1,3 +1,5 @@
+export { replaceAtomically, writeDurably, writeWholeFile } from './awaited-disk.ts'
+export type { AwaitedDisk, AwaitedFile } from './awaited-disk.ts'
 export type { Clock, Timer } from './clock.ts'
 export { DiskError } from './disk.ts'
 export type { DirectoryEntry, Disk, DiskErrorCode, DiskFile, FileStat, OpenMode } from './disk.ts'
@@ -16,7 +18,6 @@ export type {
   NetworkErrorCode,
 } from './network.ts'
 export { Slices } from './slices.ts'
-export { SteadyDisk } from './steady/steady-disk.ts'
 export type { LogFields, LogLevel, Metric, Metrics, Sample, Telemetry } from './telemetry.ts'
 export {
   keepThreadsForOthers,

@@ -10,12 +10,9 @@ import type {
   FollowerAppendResult,
   RefusedAppend,
 } from './results.ts'
-import { rollTo } from './roll.ts'
+import { createSegment, rollTo } from './roll.ts'
 import type { Segment } from './segment.ts'
 
-/** What was appended this lately, by size and by time, and up to twice as much, counts as being in the page cache: the kernel has not even written it yet. */
-const HOT_BYTES = 8 * 1024 * 1024
-const HOT_MS = 1000
 /** With so much unsettled the log is settled without delay, so that recovery stays short. */
 const UNSETTLED_BYTES_MAX = 64 * 1024 * 1024
 
@@ -54,10 +51,7 @@ export function appendLeader(
   writeBatches(log, segment, buffer)
   enterBatch(log, segment, header, baseOffset, buffer)
   noteDirty(log, baseOffset, buffer.length)
-
-  const { flushBeforeAck, flushMessages } = log.config
-  const mustFlush = flushBeforeAck || log.logEnd - log.durableEnd >= flushMessages
-  return { kind: 'appended', baseOffset, lastOffset, flushBeforeAck: mustFlush }
+  return { kind: 'appended', baseOffset, lastOffset }
 }
 
 /** The batch is there already, or must not come now; null when it may be appended. */
@@ -71,8 +65,7 @@ function checkProducer(
   if (mark === null) return log.producers.check(header, buffer, origin)
   const { lastOffset, offsetDelta, timestampMs } = mark
   const baseOffset = lastOffset - offsetDelta
-  const mustFlush = log.config.flushBeforeAck && lastOffset >= log.durableEnd
-  return { kind: 'duplicate', baseOffset, lastOffset, timestampMs, flushBeforeAck: mustFlush }
+  return { kind: 'duplicate', baseOffset, lastOffset, timestampMs }
 }
 
 /**
@@ -165,18 +158,14 @@ function prepare(log: LogState, incoming: Incoming): Segment {
     let segment = activeSegment(log)
     const question = { ...incoming, nowMs: env.clock.wallMs() }
     if (segment.mustRoll(question, config)) segment = rollTo(log, incoming.baseOffset)
-    if (!segment.onDisk) {
-      segment.create(config, env.entropy.random(), env.disk.isLate)
-      log.entriesUnsynced = true
-    }
-    segment.relieveIndexes()
+    if (!segment.onDisk) createSegment(log, segment)
+    // Before the batch is written, so that a full disk refuses the whole append.
+    segment.indexes.spillIfCrowded()
     const { leaderEpoch, baseOffset } = incoming
-    if (leaderEpoch > log.epochs.latest && log.epochs.assign(leaderEpoch, baseOffset)) {
-      log.epochsStale = true
-    }
+    if (leaderEpoch > log.epochs.latest) log.epochs.assign(leaderEpoch, baseOffset)
     return segment
   } catch (error) {
-    throw env.failed(error)
+    throw env.health.failed(error)
   }
 }
 
@@ -186,12 +175,12 @@ function writeBatches(log: LogState, segment: Segment, bytes: Buffer): void {
   try {
     segment.append(bytes, log.config.flushBeforeAck && env.journal?.isReady === true)
   } catch (error) {
-    const failure = env.failed(error)
+    const failure = env.health.failed(error)
     if (failure.code === 'NO_SPACE') {
       try {
         segment.cut()
       } catch (second) {
-        throw env.failed(second)
+        throw env.health.failed(second)
       }
     }
     throw failure
@@ -213,35 +202,25 @@ function enterBatch(
   if (header.producerId >= 0) {
     const txn = log.producers.enter(header, baseOffset, buffer, log.env.clock.monotonicMs())
     if (txn !== null) {
-      if (txn.aborted) segment.txnIndex.add(txn)
+      if (txn.aborted) segment.indexes.txns.add(txn)
       log.producers.complete(txn)
     }
   }
-  log.writtenEnd.appended(log.logEnd, lastOffset + 1)
+  log.writtenEnd.appended(log.logEnd)
   log.logEnd = lastOffset + 1
 }
 
 /** So many bytes were appended from `baseOffset` on. */
 function noteDirty(log: LogState, baseOffset: number, sizeBytes: number): void {
-  const nowMs = log.env.disk.lastWriteMs
-  log.touched = true
-  log.appendedAtMs = nowMs
-  log.unsettledBytes += sizeBytes
-  log.unsnapshottedBytes += sizeBytes
-  log.hotBytes += sizeBytes
-  const hotForMs = nowMs - log.hotNextMs
-  if (log.hotBytes >= HOT_BYTES || hotForMs >= HOT_MS) {
-    log.hotStart = hotForMs < 2 * HOT_MS ? log.hotNext : baseOffset
-    log.hotNext = log.logEnd
-    log.hotNextMs = nowMs
-    log.hotBytes = 0
-  }
-  if (log.dirtySinceMs === null) {
-    log.dirtySinceMs = nowMs
-    log.env.wantsSettling(log)
-  } else if (log.unsettledBytes >= UNSETTLED_BYTES_MAX) {
-    log.env.wantsSettling(log)
-  }
+  const { env, backlog } = log
+  const nowMs = env.clock.monotonicMs()
+  log.hot.appended(baseOffset, log.logEnd, sizeBytes, nowMs)
+  backlog.needsSealing = true
+  backlog.unsettledBytes += sizeBytes
+  backlog.unsnapshottedBytes += sizeBytes
+  const wasSettled = backlog.sinceMs === null
+  backlog.sinceMs ??= nowMs
+  if (wasSettled || backlog.unsettledBytes >= UNSETTLED_BYTES_MAX) env.wantsSettling(log)
 }
 
 /** The headers of the whole batches that were fetched, or why they may not be appended. */

@@ -1,6 +1,6 @@
 /** `.kafka_cleanshutdown`: the log dir was closed in order (org.apache.kafka.storage.internals.log.CleanShutdownFileHandler). Its existence is what counts. */
-import type { Disk } from '../io/index.ts'
-import { writeDurably } from './checkpoint-file.ts'
+import type { AwaitedDisk } from '../io/index.ts'
+import { writeDurably } from '../io/index.ts'
 import { CLEAN_SHUTDOWN } from './names.ts'
 
 export interface CleanShutdown {
@@ -9,7 +9,7 @@ export interface CleanShutdown {
   readonly brokerEpoch: number | null
 }
 
-export function readCleanShutdown(disk: Disk, dirPath: string): CleanShutdown {
+export function readCleanShutdown(disk: AwaitedDisk, dirPath: string): CleanShutdown {
   const path = `${dirPath}/${CLEAN_SHUTDOWN}`
   if (!disk.exists(path)) return { clean: false, brokerEpoch: null }
   const match = /"brokerEpoch"\s*:\s*(-?\d+)/.exec(disk.readFile(path).toString('utf8'))
@@ -18,13 +18,13 @@ export function readCleanShutdown(disk: Disk, dirPath: string): CleanShutdown {
   return { clean: true, brokerEpoch: isEpoch ? brokerEpoch : null }
 }
 
-export async function removeCleanShutdown(disk: Disk, dirPath: string): Promise<void> {
-  disk.removeFile(`${dirPath}/${CLEAN_SHUTDOWN}`)
+export async function removeCleanShutdown(disk: AwaitedDisk, dirPath: string): Promise<void> {
+  await disk.removeLater(`${dirPath}/${CLEAN_SHUTDOWN}`)
   await disk.syncDirectory(dirPath)
 }
 
 export async function writeCleanShutdown(
-  disk: Disk,
+  disk: AwaitedDisk,
   dirPath: string,
   brokerEpoch: number,
 ): Promise<void> {

@@ -15,6 +15,7 @@ import {
   marker,
   MovableClock,
   numbered,
+  logOf,
   openManager,
   PatientDisk,
   readAll,
@@ -44,7 +45,7 @@ function directory(path = temporaryDirectory()): string {
 async function create(path: string): Promise<PartitionLog> {
   const { manager } = await openManager(path)
   managers.push(manager)
-  return manager.create('t', 0, freshUuid(), SMALL)
+  return await manager.openOrCreate('t', 0, freshUuid(), SMALL)
 }
 
 /** One machine with a log dir, whose power can be cut. */
@@ -75,9 +76,7 @@ function fetched(offset: number, epoch: number): Buffer {
 async function open(path: string): Promise<PartitionLog> {
   const { manager } = await openManager(path)
   managers.push(manager)
-  const log = manager.get('t', 0) as PartitionLog
-  await log.load()
-  return log
+  return logOf(manager, 't', 0)
 }
 
 test('an epoch that a start has cut off does not come back behind records of an earlier one', async () => {
@@ -101,7 +100,7 @@ test('nor does one that a follower has cut off, when the power goes', async () =
   for (let seed = 1; seed <= 40; seed++) {
     const { world, machine, openOn } = simulated(seed)
     const manager = await world.settle(openOn('before'))
-    const log = manager.create('t', 0, freshUuid(), SMALL)
+    const log = await world.settle(manager.openOrCreate('t', 0, freshUuid(), SMALL))
     for (let i = 0; i < 3; i++) log.append(batch(), { leaderEpoch: 6 })
     log.assignEpoch(7)
     await world.run({ forMs: 8000 })
@@ -111,8 +110,7 @@ test('nor does one that a follower has cut off, when the power goes', async () =
     machine.powerCut()
     machine.powerOn()
     const again = await world.settle(openOn('after'))
-    const found = again.get('t', 0) as PartitionLog
-    await world.settle(found.load())
+    const found = await world.settle(logOf(again, 't', 0))
     if (found.logEnd === 3) continue
     const options = { maxBytes: 1000, offsetEndMax: found.logEnd, minOneBatch: true }
     const result = await world.settle(Promise.resolve(found.read(3, options)))
@@ -124,7 +122,7 @@ test('nor does anything by a journal whose removal a kill has interrupted', asyn
   for (let seed = 1; seed <= 20; seed++) {
     const { world, machine, openOn } = simulated(seed, 128 * 1024)
     const manager = await world.settle(openOn('before'))
-    const log = manager.create('t', 0, freshUuid(), SMALL)
+    const log = await world.settle(manager.openOrCreate('t', 0, freshUuid(), SMALL))
     for (let i = 0; i < 20; i++) {
       log.append(batch(), EPOCH)
       await world.settle(log.flush())
@@ -137,12 +135,11 @@ test('nor does anything by a journal whose removal a kill has interrupted', asyn
     openOn('interrupted').catch(() => {})
     await new Promise((resolve) => setImmediate(resolve))
     await world.run({ until: () => machine.processes.size === 0 })
-    const found = (await world.settle(openOn('cutting'))).get('t', 0) as PartitionLog
+    const found = await world.settle(logOf(await world.settle(openOn('cutting')), 't', 0))
     await world.settle(found.truncateTo(15))
     machine.powerCut()
     machine.powerOn()
-    const again = (await world.settle(openOn('after'))).get('t', 0) as PartitionLog
-    await world.settle(again.load())
+    const again = await world.settle(logOf(await world.settle(openOn('after')), 't', 0))
     expect(again.logEnd, `seed ${seed}`).toBe(15)
   }
 })
@@ -163,13 +160,26 @@ test('what is cut within a batch ends at its beginning, and a torn end there is 
   expect([found.logEnd, found.damage]).toEqual([10, []])
 })
 
+test('a log that has lost its last segments lowers its recovery point before it takes records', async () => {
+  const path = directory()
+  const written = await create(path)
+  for (let i = 0; i < 5; i++) written.append(batch(), EPOCH)
+  written.roll()
+  written.append(batch(), EPOCH)
+  await managers.pop()?.close()
+  realDisk.removeFile(`${path}/t-0/00000000000000000005.log`)
+  const log = await open(path)
+  const checkpoint = realDisk.readFile(`${path}/recovery-point-offset-checkpoint`).toString()
+  expect([log.logEnd, checkpoint]).toEqual([5, '0\n1\nt 0 5\n'])
+})
+
 test('a log that begins anew while older segments are still being removed keeps its file', async () => {
   const path = directory()
   const starts = new PatientDisk('log-start-offset-checkpoint.tmp')
   const clock = new MovableClock()
   const { manager } = await openManager(path, { clock, disk: starts.disk })
   managers.push(manager)
-  const log = manager.create('t', 0, freshUuid(), SMALL)
+  const log = await manager.openOrCreate('t', 0, freshUuid(), SMALL)
   for (let i = 0; i < 200; i++) log.append(batch({ valueBytes: 100 }), EPOCH)
   await log.flush()
   log.highWatermark = log.logEnd
@@ -195,7 +205,7 @@ test.each([20, 120])(
     const config = { ...SMALL, segmentBytes: 100_000 }
     const { manager } = await openManager(directory(), { clock, config, disk: reads.disk })
     managers.push(manager)
-    const log = manager.create('t', 0, freshUuid(), config)
+    const log = await manager.openOrCreate('t', 0, freshUuid(), config)
     for (let i = 0; i < 10; i++) log.append(batch({ valueBytes: 60 }), EPOCH)
     await log.flush()
     // Not from the page cache for sure.
@@ -223,7 +233,7 @@ test('a settling and a cut that begin at the same moment come one after the othe
   const epochFiles = new PatientDisk('leader-epoch-checkpoint.tmp')
   const { manager, telemetry } = await openManager(path, { clock, disk: epochFiles.disk })
   managers.push(manager)
-  const log = manager.create('t', 0, freshUuid(), SMALL)
+  const log = await manager.openOrCreate('t', 0, freshUuid(), SMALL)
   for (const leaderEpoch of [3, 4, 5]) log.append(batch(), { leaderEpoch })
   epochFiles.held = []
   const settled = clock.advance(6000)
@@ -236,16 +246,16 @@ test('a settling and a cut that begin at the same moment come one after the othe
 })
 
 test('what is written late behind a cut is not in the page cache because what was cut off is', () => {
-  const disk = { lateMark: 5, reached: 0, hasReached: (mark: number) => disk.reached >= mark }
-  const end = new WrittenEnd(disk as never)
-  end.appended(90, 100)
-  end.cutTo(50)
+  const queue = { added: 5, done: 0 }
+  const end = new WrittenEnd(queue)
+  end.appended(90)
+  end.truncated(50)
   expect(end.of(50)).toBe(50)
-  disk.reached = 5
-  disk.lateMark = 9
-  end.appended(50, 60)
+  queue.done = 5
+  queue.added = 9
+  end.appended(50)
   expect(end.of(60)).toBe(50)
-  disk.reached = 9
+  queue.done = 9
   expect(end.of(60)).toBe(60)
 })
 
@@ -255,7 +265,7 @@ test('whatever cannot be read while a log is cut, the next attempt knows its pro
     const faulty = new FaultyDisk()
     const { manager } = await openManager(directory(), { disk: faulty.disk, config })
     managers.push(manager)
-    const log = manager.create('t', 0, freshUuid(), config)
+    const log = await manager.openOrCreate('t', 0, freshUuid(), config)
     for (let i = 0; i < 30; i++) log.append(numbered(i % 3, Math.floor(i / 3)), EPOCH)
     await log.flush()
     let reads = 0
@@ -290,7 +300,7 @@ test('a full disk gets room from what retention lets go, and nothing is left beh
   const faulty = new FaultyDisk()
   const { manager } = await openManager(path, { disk: faulty.disk })
   managers.push(manager)
-  const log = manager.create('t', 0, freshUuid(), SMALL)
+  const log = await manager.openOrCreate('t', 0, freshUuid(), SMALL)
   for (let i = 0; i < 200; i++) log.append(batch({ valueBytes: 100 }), EPOCH)
   await log.flush()
   log.highWatermark = log.logEnd
@@ -312,13 +322,13 @@ test('a cut that a full disk refused lowers the recovery point on the disk when 
   const faulty = new FaultyDisk()
   const { manager } = await openManager(path, { disk: faulty.disk })
   managers.push(manager)
-  const log = manager.create('t', 0, freshUuid(), SMALL)
+  const log = await manager.openOrCreate('t', 0, freshUuid(), SMALL)
   for (let i = 0; i < 10; i++) log.append(batch(), EPOCH)
   await log.flush()
   await manager.close()
   const again = (await openManager(path, { disk: faulty.disk })).manager
   managers.push(again)
-  const found = again.get('t', 0) as PartitionLog
+  const found = await logOf(again, 't', 0)
   let refusals = 1
   faulty.fault = (action, name) =>
     action === 'write' && name.includes('recovery-point') && refusals-- > 0 ? 'NO_SPACE' : null
@@ -334,7 +344,7 @@ test('retention in the middle of a cut leaves a log that can be written and read
     const path = directory()
     const { manager } = await openManager(path, { disk: slowly.disk })
     managers.push(manager)
-    const log = manager.create('t', 0, freshUuid(), { ...SMALL, retentionMs: 1000 })
+    const log = await manager.openOrCreate('t', 0, freshUuid(), { ...SMALL, retentionMs: 1000 })
     const timestampMs = 1_000_000
     for (let i = 0; i < 200; i++) log.append(batch({ valueBytes: 100, timestampMs }), EPOCH)
     await log.flush()
@@ -360,7 +370,7 @@ test('what is durable stays behind segments that are on their way out when the p
   for (let seed = 1; seed <= 40; seed++) {
     const { world, machine, openOn } = simulated(seed)
     const manager = await world.settle(openOn('before'))
-    const log = manager.create('t', 0, freshUuid(), SMALL)
+    const log = await world.settle(manager.openOrCreate('t', 0, freshUuid(), SMALL))
     await world.settle(log.flush())
     for (let i = 0; i < 100; i++) log.append(batch({ valueBytes: 100 }), EPOCH)
     log.highWatermark = log.logEnd
@@ -375,8 +385,7 @@ test('what is durable stays behind segments that are on their way out when the p
     await world.run({ until: () => isDurable })
     machine.powerCut()
     machine.powerOn()
-    const found = (await world.settle(openOn('after'))).get('t', 0) as PartitionLog
-    await world.settle(found.load())
+    const found = await world.settle(logOf(await world.settle(openOn('after')), 't', 0))
     expect(found.logEnd, `seed ${seed}`).toBe(logEnd)
   }
 })
@@ -386,7 +395,7 @@ test('a full disk gets room also when all has expired', async () => {
   const faulty = new FaultyDisk()
   const { manager } = await openManager(path, { disk: faulty.disk })
   managers.push(manager)
-  const log = manager.create('t', 0, freshUuid(), { ...SMALL, retentionMs: 1000 })
+  const log = await manager.openOrCreate('t', 0, freshUuid(), { ...SMALL, retentionMs: 1000 })
   for (let i = 0; i < 200; i++) log.append(batch({ valueBytes: 100, timestampMs: 1 }), EPOCH)
   await log.flush()
   log.highWatermark = log.logEnd
@@ -402,7 +411,7 @@ test('a cut that a full disk has interrupted is durable when the next attempt sa
   const faulty = new FaultyDisk()
   const { manager } = await openManager(directory(), { disk: faulty.disk })
   managers.push(manager)
-  const log = manager.create('t', 0, freshUuid(), SMALL)
+  const log = await manager.openOrCreate('t', 0, freshUuid(), SMALL)
   for (let i = 0; i < 10; i++) log.append(batch(), EPOCH)
   await log.flush()
   faulty.fault = (_, name) => (name.includes('leader-epoch') ? 'NO_SPACE' : null)
@@ -428,9 +437,8 @@ test('a follower that a start has left with too many epochs waits until the file
   const epochFiles = new PatientDisk('leader-epoch-checkpoint.tmp')
   const { manager } = await openManager(path, { clock, disk: epochFiles.disk })
   managers.push(manager)
-  const log = manager.get('t', 0) as PartitionLog
   epochFiles.held = []
-  await log.load()
+  const log = await logOf(manager, 't', 0)
   // It is settled without delay: the file is being written.
   await expect.poll(() => clock.advance(1000).then(() => epochFiles.held)).toHaveLength(1)
   const cut = log.truncateTo(log.logEnd).then(() => realDisk.readFile(`${path}/${EPOCHS}`))
@@ -444,7 +452,7 @@ test('a scrub that a cut overtakes does not bring back aborted transactions', as
   for (let at = 1, reads = at; reads >= at; at++) {
     const { manager } = await openManager(directory(), { config })
     managers.push(manager)
-    const log = manager.create('t', 0, freshUuid(), config)
+    const log = await manager.openOrCreate('t', 0, freshUuid(), config)
     log.append(batch(), EPOCH)
     log.append(numbered(7, 0, { transactional: true }), EPOCH)
     log.append(marker(7, false), BY_COORDINATOR)

@@ -28,7 +28,7 @@ let batches: Buffer[] = []
 beforeEach(async () => {
   path = temporaryDirectory()
   await reopen()
-  const log = manager.create('t', 0, freshUuid(), CONFIG)
+  const log = await manager.openOrCreate('t', 0, freshUuid(), CONFIG)
   for (let i = 0; i < BATCHES; i++) {
     const records = 1 + (i % 3)
     log.append(batch({ records, valueBytes: 60, mark: i }), { leaderEpoch: i < 8 ? 3 : 4 })
@@ -46,7 +46,7 @@ async function reopen(): Promise<PartitionLog | null> {
   const opened = await openManager(path, { config: CONFIG })
   manager = opened.manager
   telemetry = opened.telemetry
-  return manager.get('t', 0)
+  return manager.get('t', 0)?.open() ?? null
 }
 
 function flip(file: string, at: number, bit: number): void {

@@ -3,25 +3,8 @@
  * finds it again, because whatever may have left the page cache is checked before it is served (read.ts).
  */
 import type { LogState } from './log-state.ts'
+import type { Damage } from './results.ts'
 import type { Segment } from './segment.ts'
-
-/** A stretch of a `.log` file that is not what was written. */
-export interface Damage {
-  /** First byte, where a sound batch ends. */
-  readonly position: number
-  /** Where the next sound batch begins, or the segment ends. The same as `position` where bytes are missing at the end. */
-  readonly positionEnd: number
-  /** The first offset that cannot be read. */
-  readonly offset: number
-  /** The first one behind it that can (exclusive). */
-  readonly offsetEnd: number
-  readonly problem: string
-}
-
-/** Damaged bytes of a log, and the file they are in. */
-export interface LogDamage extends Damage {
-  readonly file: string
-}
 
 /** The damage that holds `offset`; null when there is none known. */
 export function damageAt(segment: Segment, offset: number): Damage | null {
@@ -47,13 +30,7 @@ export function replaceDamage(log: LogState, segment: Segment, found: readonly D
       !before.some((known) => known.position <= position && positionEnd <= known.positionEnd),
   )
   for (const damage of news) reportDamage(log, segment, damage)
-  if (news.length > 0) log.env.damaged(log)
-}
-
-/** Forgets what lies above a new end of the segment. */
-export function forgetDamageFrom(segment: Segment, positionEnd: number): void {
-  if (segment.damage.length === 0) return
-  segment.damage = segment.damage.filter((damage) => damage.positionEnd <= positionEnd)
+  if (news.length > 0) log.env.damaged(log.name)
 }
 
 export function reportDamage(log: LogState, segment: Segment, damage: Damage): void {

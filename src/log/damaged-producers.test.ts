@@ -9,6 +9,7 @@ import {
   EPOCH,
   freshUuid,
   numbered,
+  logOf,
   openManager,
   readAll,
   realDisk,
@@ -29,7 +30,7 @@ let batches: Buffer[] = []
 beforeEach(async () => {
   const home = temporaryDirectory()
   const first = (await openManager(home, { config: SMALL })).manager
-  const written = first.create('t', 0, freshUuid(), SMALL)
+  const written = await first.openOrCreate('t', 0, freshUuid(), SMALL)
   for (const [producerId, sequence] of [
     [1, 0],
     [1, 1],
@@ -54,8 +55,7 @@ afterEach(async () => {
 
 async function start(): Promise<void> {
   manager = (await openManager(path, { config: SMALL })).manager
-  log = manager.get('t', 0) as PartitionLog
-  await log.load()
+  log = await logOf(manager, 't', 0)
 }
 
 async function restart(): Promise<void> {

@@ -1,129 +1,91 @@
-/** Taking records off the beginning of a log: retention, DeleteRecords. */
-import { DiskError } from '../io/index.ts'
+/**
+ * Deletes records from the front of a log, for retention and DeleteRecords.
+ *
+ * The commit point is the log start in the checkpoint. Files go only after it is durable, and
+ * opening the log deletes the segments that a crash left below it.
+ */
 import { LogError } from './errors.ts'
-import { syncFailure, writeFailure } from './failures.ts'
-import { segmentAt } from './log-state.ts'
+import { checkUsable } from './log-state.ts'
 import type { LogState } from './log-state.ts'
-import { rollTo } from './roll.ts'
-import type { Segment } from './segment.ts'
+import { deleteSegments, rollTo, segmentsBelow } from './roll.ts'
 
-/** Moves the log start up to `offset`; whole segments in front of it go. Resolves when the new start survives a crash. */
+/**
+ * Moves the log start up to `offset` at once. Resolves with the log start when it survives a crash.
+ * Rejects with LogError.
+ */
 export async function deleteBefore(log: LogState, offset: number): Promise<number> {
-  const isMoved = offset > log.logStart
-  if (isMoved) moveStart(log, offset)
-  const first = segmentAt(log, log.logStart)?.baseOffset ?? 0
-  await dropSegments(log, isMoved ? log.segments.filter((one) => one.baseOffset < first) : [])
-  // Also where retention had moved it: whoever asked is told where the log starts, and may rely on it.
-  if (log.logStart > 0) log.startWasAsked = true
-  await log.env.logStartMoved()
-  return log.logStart
+  moveStart(log, offset)
+  const { logStart } = log
+  if (!(await commitStart(log))) await log.env.checkpoints.write('logStart')
+  return logStart
 }
 
-/** Removes segments at the beginning of the log, and those that an earlier attempt has left. The active one is rolled first if it is among them. */
-export async function dropSegments(log: LogState, segments: readonly Segment[]): Promise<void> {
-  if (segments.length > 0) takeOff(log, segments)
-  if (log.doomed.length === 0) return
-  // What was taken off before goes before: a crash in between leaves no gap.
-  const work = (log.retiring ?? Promise.resolve()).then(() => removeDoomed(log))
-  const done = (): void => {
-    if (log.retiring === retiring) log.retiring = null
-  }
-  const retiring = work.then(done, done)
-  log.retiring = retiring
-  await work
-}
-
-function takeOff(log: LogState, segments: readonly Segment[]): void {
-  let count = segments.length
+/** Deletes the first `count` segments, which may be all. Rejects with LogError. */
+export async function dropSegments(log: LogState, count: number): Promise<void> {
+  if (count === 0) return
   try {
     if (count === log.segments.length) rollTo(log, log.logEnd)
   } catch (error) {
-    const failure = log.env.failed(error)
-    // A full disk has no room for a new segment. Without the others it will have.
+    // A full disk has no room for a new segment. Deleting the others makes room for the next time.
+    const failure = log.env.health.failed(error)
     if (failure.code !== 'NO_SPACE' || count === 1) throw failure
     count -= 1
   }
-  const kept = log.segments.slice(count)
-  moveStart(log, Math.max(log.logStart, kept[0]?.baseOffset ?? 0))
-  log.segments = kept
-  log.doomed.push(...segments.slice(0, count))
+  moveStart(log, log.segments[count]?.baseOffset ?? 0)
+  await commitStart(log)
 }
 
-async function removeDoomed(log: LogState): Promise<void> {
-  const segments = [...log.doomed]
-  // The name of the file that the log begins with survives a power cut before the older ones go: with none the log would begin at 0 again.
-  await syncNames(log)
-  if (log.closed) return
-  // And so does the log start: a power cut may bring some of the older files back and not others, and what lies behind the hole must not look like
-  // a tail that was lost.
-  log.startWasAsked = true
-  let isTold = await tellStart(log)
-  // The first one first.
-  for (const segment of segments) {
-    if (log.closed || segment.retired) return
-    const paths = retire(log, segment)
-    if (isTold) {
-      log.env.removeLater(paths, log.config.fileDeleteDelayMs)
-      continue
+/** Writes `offset` to the checkpoint as the log's start. Rejects with LogError. */
+export function checkpointStart(log: LogState, offset: number): Promise<void> {
+  log.checkpointStart = offset > 0 ? offset : null
+  const { checkpoints } = log.env
+  const isWritten = checkpoints.hasLogStart(log.name, log.checkpointStart)
+  return isWritten ? Promise.resolve() : checkpoints.write('logStart')
+}
+
+function moveStart(log: LogState, offset: number): void {
+  if (offset <= log.logStart) return
+  log.logStart = offset
+  log.backlog.needsSealing = true
+  // The epoch file can follow later: opening the log drops the epochs below its start.
+  log.epochs.truncateFromStart(offset)
+}
+
+/** Makes the log start durable and deletes the segments below it. False: no room for the checkpoint. */
+function commitStart(log: LogState): Promise<boolean> {
+  const { health, writer } = log.env
+  const work = async (): Promise<boolean> => {
+    checkUsable(log)
+    const { logStart } = log
+    const expired = segmentsBelow(log, logStart)
+    await writer.written()
+    if (expired.length > 0) {
+      // The new first segment and its producer snapshot must outlive the old segments.
+      await health.synced(log.snapshots.sync())
+      await health.synced(log.directory.sync())
     }
-    // On a full disk its room is needed at once. It is gone for sure before the next one goes: that leaves no hole either.
-    await removeNow(log, paths)
-    isTold = await tellStart(log)
+    let isCommitted = await unlessDiskFull(checkpointStart(log, logStart))
+    // On a full disk, free one segment at a time, each durably, so that a power cut leaves no gap.
+    while (!isCommitted && expired.length > 0) {
+      expired.shift()?.discard()
+      log.segments = log.segments.slice(1)
+      await health.synced(writer.syncDirectory(log.path))
+      isCommitted = await unlessDiskFull(checkpointStart(log, logStart))
+    }
+    deleteSegments(log, expired)
+    const firstOffset = log.segments[0]?.baseOffset ?? 0
+    log.snapshots.remove((offset) => offset < firstOffset)
+    return isCommitted
   }
+  return log.lock.run('start', () => health.guard(work))
 }
 
-/** False when the disk is full. */
-async function tellStart(log: LogState): Promise<boolean> {
+async function unlessDiskFull(write: Promise<void>): Promise<boolean> {
   try {
-    await log.env.logStartMoved()
+    await write
     return true
   } catch (error) {
     if (error instanceof LogError && error.code === 'NO_SPACE') return false
     throw error
   }
-}
-
-function retire(log: LogState, segment: Segment): string[] {
-  try {
-    const paths = segment.retire()
-    log.doomed.splice(log.doomed.indexOf(segment), 1)
-    log.snapshots.remove((offset) => offset === segment.baseOffset)
-    return paths
-  } catch (error) {
-    throw log.env.failed(error)
-  }
-}
-
-async function removeNow(log: LogState, paths: readonly string[]): Promise<void> {
-  const { disk } = log.env.files
-  try {
-    for (const path of paths) await disk.removeLater(path)
-  } catch (error) {
-    throw writeFailure(log, error)
-  }
-  try {
-    await disk.syncDirectory(log.path)
-  } catch (error) {
-    throw syncFailure(log, error)
-  }
-}
-
-async function syncNames(log: LogState): Promise<void> {
-  try {
-    // What the producers wrote into the segments that go is known from the snapshot alone.
-    await log.snapshots.sync()
-    await log.env.files.disk.syncDirectory(log.path)
-  } catch (error) {
-    // The log was deleted meanwhile.
-    if (log.closed && error instanceof DiskError && error.code === 'NOT_FOUND') return
-    throw log.env.syncFailed(error)
-  }
-  log.env.check()
-}
-
-/** The epochs follow in the file with the next one that is written: recovery knows the log start, and cuts what lies before it. */
-function moveStart(log: LogState, offset: number): void {
-  log.logStart = offset
-  log.touched = true
-  if (log.epochs.truncateFromStart(offset)) log.epochsStale = true
 }

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest'
 import { World } from '../../sim/index.ts'
 import { EntryFile } from './entry-file.ts'
-import { FileCache } from './file-cache.ts'
 import { runNow } from './steps.ts'
+import { writerOn } from './test-support.ts'
 
 const PATH = '/d/index'
 const ENTRY_BYTES = 8
@@ -14,8 +14,8 @@ function machineWithIndex() {
   machine.process('setup').io.disk.makeDirectory('/d')
   let lives = 0
   const open = (): EntryFile => {
-    const { disk } = machine.process(`life ${lives++}`).io
-    const file = new EntryFile(new FileCache(disk, 8), PATH, ENTRY_BYTES)
+    const { disk, clock } = machine.process(`life ${lives++}`).io
+    const file = new EntryFile(writerOn(disk, { clock }), PATH, ENTRY_BYTES)
     runNow(file.open(true))
     return file
   }

@@ -4,9 +4,9 @@
  * New entries stay in memory until {@link EntryFile.spill}, so that an append costs one write and not three. Losing them costs nothing: recovery
  * makes again whatever belongs to data above the recovery point, and the recovery point moves only after a spill and a sync.
  */
-import type { FileCache } from './file-cache.ts'
-import { PooledFile } from './file-cache.ts'
-import type { Steps } from './steps.ts'
+import type { DirWriter } from './disk/dir-writer.ts'
+import { LogFile } from './disk/log-file.ts'
+import type { ReadStep, Steps } from './steps.ts'
 
 /** Entries are searched in the file one by one until the rest fits into one read of about a page. */
 const BLOCK_BYTES = 4096
@@ -16,11 +16,8 @@ const PENDING_MIN = 8
 const UNKNOWN = -1
 
 export class EntryFile {
-  readonly path: string
-  readonly #files: FileCache
+  readonly #file: LogFile
   readonly #entryBytes: number
-  /** Opened when first needed. */
-  #file: PooledFile | null = null
   /** Entries in the file; {@link UNKNOWN} until somebody asks. */
   #stored = UNKNOWN
   #pending: Buffer | null = null
@@ -30,9 +27,8 @@ export class EntryFile {
   /** Zeros follow the last entry. */
   #hasTail = false
 
-  constructor(files: FileCache, path: string, entryBytes: number) {
-    this.#files = files
-    this.path = path
+  constructor(writer: DirWriter, path: string, entryBytes: number) {
+    this.#file = new LogFile(writer, path)
     this.#entryBytes = entryBytes
   }
 
@@ -56,8 +52,8 @@ export class EntryFile {
    */
   *open(hot: boolean): Steps<void> {
     if (this.isOpen) return
-    const stat = this.#files.disk.stat(this.path)
-    const wholeEntries = Math.floor((stat?.sizeBytes ?? 0) / this.#entryBytes)
+    const sizeBytes = this.#file.size()
+    const wholeEntries = Math.floor((sizeBytes ?? 0) / this.#entryBytes)
     let [low, high] = [0, wholeEntries]
     if (wholeEntries > 0 && isZero(yield* this.#stored1(wholeEntries - 1, hot))) {
       while (low < high) {
@@ -69,24 +65,23 @@ export class EntryFile {
     // Somebody else may have asked at the same time.
     if (this.isOpen) return
     this.#stored = high
-    this.#isOnDisk = stat !== null
+    this.#isOnDisk = sizeBytes !== null
     this.#hasTail = high < wholeEntries
   }
 
-  /** For a file that this process has just made, or that may be overwritten: it counts as empty. `isLate`: without a look whether it is there. */
-  reset(isLate = false): void {
+  /** For a new segment: the index has no file yet, and nobody needs to look for one. */
+  assumeMissing(): void {
+    this.#stored = 0
+  }
+
+  /** Removes all entries. */
+  reset(): void {
+    if (!this.isOpen) this.#isOnDisk = this.#file.size() !== null
+    if (this.#isOnDisk) this.#file.create()
     this.#pending = null
     this.#pendingCount = 0
     this.#stored = 0
     this.#hasTail = false
-    if (isLate) {
-      this.#files.disk.removeFile(this.path)
-      this.#isOnDisk = false
-      return
-    }
-    const stat = this.#files.disk.stat(this.path)
-    this.#isOnDisk = stat !== null
-    if (stat !== null && stat.sizeBytes > 0) this.#open().truncate(0)
     this.#noteCut()
   }
 
@@ -115,10 +110,8 @@ export class EntryFile {
   spill(): void {
     if (this.#pending === null || this.#pendingCount === 0) return
     const bytes = this.#pending.subarray(0, this.#pendingCount * this.#entryBytes)
-    const file = this.#open()
-    file.create()
-    this.#isOnDisk = true
-    file.write([bytes], this.#stored * this.#entryBytes)
+    this.#createIfMissing()
+    this.#file.append(bytes, this.#stored * this.#entryBytes)
     this.#stored += this.#pendingCount
     this.#pending = null
     this.#pendingCount = 0
@@ -128,10 +121,8 @@ export class EntryFile {
   /** Spills, cuts off a preallocated tail, and makes the file if it is missing: as Kafka leaves it at a roll and a clean stop. */
   seal(): void {
     this.spill()
-    const file = this.#open()
-    file.create()
-    this.#isOnDisk = true
-    file.truncate(this.#stored * this.#entryBytes)
+    this.#createIfMissing()
+    this.#file.truncate(this.#stored * this.#entryBytes)
     this.#unsynced ||= this.#hasTail
     this.#hasTail = false
   }
@@ -141,7 +132,7 @@ export class EntryFile {
     if (!this.#unsynced) return
     this.#unsynced = false
     try {
-      await this.#open().sync()
+      await this.#file.sync()
     } catch (error) {
       this.#unsynced = true
       throw error
@@ -154,7 +145,7 @@ export class EntryFile {
     this.#noteCut()
     if (count >= this.#stored && !this.#hasTail) return
     this.#stored = Math.min(count, this.#stored)
-    this.#open().truncate(this.#stored * this.#entryBytes)
+    this.#file.truncate(this.#stored * this.#entryBytes)
     this.#hasTail = false
   }
 
@@ -198,14 +189,13 @@ export class EntryFile {
     return low + countUpTo(block, Math.floor(block.length / size), size, target, keyAt)
   }
 
-  /** Closes the file; it opens again when it is used again. */
   close(): void {
-    this.#file?.close()
+    this.#file.close()
   }
 
-  /** Closes it for good: see {@link PooledFile.retire}. */
-  retire(): void {
-    this.#open().retire()
+  #createIfMissing(): void {
+    if (!this.#isOnDisk) this.#file.create()
+    this.#isOnDisk = true
   }
 
   *#stored1(index: number, hot: boolean): Steps<Buffer> {
@@ -214,22 +204,9 @@ export class EntryFile {
     return bytes.length === this.#entryBytes ? bytes : Buffer.alloc(this.#entryBytes)
   }
 
-  #read(
-    index: number,
-    count: number,
-    hot: boolean,
-  ): {
-    file: PooledFile
-    position: number
-    sizeBytes: number
-    hot: boolean
-  } {
+  #read(index: number, count: number, hot: boolean): ReadStep {
     const position = index * this.#entryBytes
-    return { file: this.#open(), position, sizeBytes: count * this.#entryBytes, hot }
-  }
-
-  #open(): PooledFile {
-    return (this.#file ??= new PooledFile(this.#files, this.path))
+    return { file: this.#file, position, sizeBytes: count * this.#entryBytes, hot }
   }
 }
 

@@ -1,43 +1,63 @@
-/**
- * `leader-epoch-checkpoint` of one partition. It is derived from the batches, and follows them in the background: with the next settling, or before anything is
- * appended where epochs were cut off.
- */
-import { encodeEpochs } from './checkpoint-text.ts'
-import { checkUsable, syncFailure, writeFailure } from './failures.ts'
-import type { LogState } from './log-state.ts'
+import { replaceAtomically } from '../io/index.ts'
+import type { AwaitedDisk } from '../io/index.ts'
+import { decodeEpochs, encodeEpochs } from './checkpoint-text.ts'
+import type { EpochEntry, LeaderEpochs } from './leader-epochs.ts'
 import { LEADER_EPOCHS } from './names.ts'
 
 /**
- * Writes it if it does not have what is known. The new one is durable before it takes the place of the old: a power cut leaves one of the two. The name is not synced.
- * Rejects with LogError.
+ * A partition's `leader-epoch-checkpoint`. The file may lag behind the log, because recovery reads
+ * newer epochs from the batches. It must not be ahead of the log when a follower appends.
  */
-export async function saveEpochs(log: LogState): Promise<void> {
-  if (!log.epochsStale) return
-  checkUsable(log)
-  log.epochsStale = false
-  const { disk } = log.env.files
-  const path = `${log.path}/${LEADER_EPOCHS}`
-  try {
-    disk.writeFile(`${path}.tmp`, Buffer.from(encodeEpochs(log.epochs.entries)))
-    await syncFile(log, `${path}.tmp`)
-    checkUsable(log)
-    disk.rename(`${path}.tmp`, path)
-    log.entriesUnsynced = true
-    // Only now does whoever appends not have to wait for it; unless more was cut off meanwhile.
-    if (!log.epochsStale) log.epochsCut = false
-  } catch (error) {
-    log.epochsStale = true
-    throw writeFailure(log, error)
-  }
-}
+export class EpochFile {
+  readonly #disk: AwaitedDisk
+  readonly #dirPath: string
+  readonly #epochs: LeaderEpochs
+  /** The entries in the file; null when unsure. LeaderEpochs makes a new array for each change. */
+  #saved: readonly EpochEntry[] | null
+  /** The highest epoch that the file has, or will have after a running save. */
+  #savedEpochMax = -1
 
-async function syncFile(log: LogState, path: string): Promise<void> {
-  const file = log.env.files.disk.open(path, 'write')
-  try {
-    await file.sync()
-  } catch (error) {
-    throw syncFailure(log, error)
-  } finally {
-    file.close()
+  constructor(disk: AwaitedDisk, dirPath: string, epochs: LeaderEpochs) {
+    this.#disk = disk
+    this.#dirPath = dirPath
+    this.#epochs = epochs
+    this.#saved = epochs.entries
+  }
+
+  get isStale(): boolean {
+    return this.#saved !== this.#epochs.entries
+  }
+
+  /** The file names a truncated epoch. Older epochs' records would look damaged behind it. */
+  get isAhead(): boolean {
+    return this.#savedEpochMax > this.#epochs.latest
+  }
+
+  /** Reads the file into the epochs. Returns false when it is missing or malformed. */
+  load(): boolean {
+    if (!this.#disk.exists(this.#path)) return false
+    const entries = decodeEpochs(this.#disk.readFile(this.#path).toString('utf8'))
+    if (entries === null) return false
+    for (const { epoch, startOffset } of entries) this.#epochs.assign(epoch, startOffset)
+    this.#saved = this.#epochs.entries
+    this.#savedEpochMax = this.#epochs.latest
+    return true
+  }
+
+  markStale(): void {
+    this.#saved = null
+  }
+
+  /** Replaces the file; the caller syncs the directory. One at a time. Rejects with DiskError. */
+  async save(): Promise<void> {
+    const { entries, latest } = this.#epochs
+    this.#savedEpochMax = Math.max(this.#savedEpochMax, latest)
+    await replaceAtomically(this.#disk, this.#path, Buffer.from(encodeEpochs(entries)))
+    this.#saved = entries
+    this.#savedEpochMax = latest
+  }
+
+  get #path(): string {
+    return `${this.#dirPath}/${LEADER_EPOCHS}`
   }
 }

@@ -8,6 +8,7 @@ import type { LogState } from './log-state.ts'
 import type { ProducerEntry } from './producer-entry.ts'
 import { scanBatches } from './scan.ts'
 import type { Segment } from './segment.ts'
+import { runPaced } from './steps.ts'
 import type { Steps } from './steps.ts'
 import { survey } from './survey.ts'
 import type { VisitSound } from './survey.ts'
@@ -35,20 +36,39 @@ export function* examine(
   return isSame
 }
 
+/** Scrubs all segments as fast as `mayRead` allows. Returns what was wrong with their indexes. */
+export async function scrubLog(
+  log: LogState,
+  mayRead: (sizeBytes: number) => Promise<void>,
+): Promise<string[]> {
+  const problems: string[] = []
+  for (const segment of log.segments) {
+    const isUnused = segment.sizeBytes === 0 && segment === activeSegment(log)
+    if (segment.retired || isUnused) continue
+    try {
+      const found = await runPaced(scrubSegment(log, segment), mayRead)
+      for (const problem of found) problems.push(`segment ${segment.baseOffset}: ${problem}`)
+    } catch (error) {
+      if (!segment.retired) throw log.env.health.failed(error)
+    }
+  }
+  return problems
+}
+
 /**
- * The same, and the indexes of a segment that is written no more are held against it; what is not true is made anew.
+ * Like {@link examine}, and the indexes of a segment that is written no more are held against it; what is not true is made anew.
  *
  * @returns what was wrong with its indexes
  */
-export function* scrubSegment(log: LogState, segment: Segment): Steps<string[]> {
+function* scrubSegment(log: LogState, segment: Segment): Steps<string[]> {
   if (segment === activeSegment(log)) {
     yield* learnDamage(log, segment, () => {})
     return []
   }
   const end = segment.sizeBytes
   const builder = new IndexBuilder(segment.baseOffset, log.config.indexIntervalBytes)
-  const offsets = yield* segment.offsetIndex.entries(false)
-  const check = new IndexCheck(offsets, yield* segment.timeIndex.entries(false))
+  const offsets = yield* segment.indexes.offsets.entries(false)
+  const check = new IndexCheck(offsets, yield* segment.indexes.times.entries(false))
   const producers = producersAt(log, segment.baseOffset)
   const txns = producers === null ? null : new TxnCheck(producers)
   const isSame = yield* learnDamage(log, segment, (header, position, control) => {
@@ -68,21 +88,19 @@ export function* scrubSegment(log: LogState, segment: Segment): Steps<string[]> 
   if (timeIndex !== null) problems.push(`time index: ${timeIndex}`)
   // Without a word where it may be true as well.
   if (problems.length > 0 || check.mayBeFlipped) yield* reindex(log, segment, builder, end)
-  const txnIndex = txns?.problem(yield* segment.txnIndex.entries(false)) ?? null
+  const txnIndex = txns?.problem(yield* segment.indexes.txns.entries(false)) ?? null
   if (txnIndex === null || txns === null) return problems
   // What was cut off meanwhile is missing there with good reason.
   if (segment.retired || log.truncations !== truncations) return problems
-  segment.txnIndex.file.reset()
-  for (const txn of txns.aborted) segment.txnIndex.add(txn)
-  segment.spillIndexes()
+  segment.indexes.txns.file.reset()
+  for (const txn of txns.aborted) segment.indexes.txns.add(txn)
+  segment.indexes.spill()
   return [...problems, `transaction index: ${txnIndex}`]
 }
 
 /** The producers as they were where the segment begins; null when no snapshot tells. */
 function producersAt(log: LogState, baseOffset: number): readonly ProducerEntry[] | null {
-  if (baseOffset === 0) return []
-  const snapshot = log.snapshots.read(baseOffset, 0)
-  return snapshot?.offset === baseOffset ? snapshot.entries : null
+  return baseOffset === 0 ? [] : log.snapshots.readAt(baseOffset, 0)
 }
 
 /** False when the segment was cut, mended or removed meanwhile. */
@@ -99,7 +117,7 @@ function* learnDamage(log: LogState, segment: Segment, visit: VisitSound): Steps
   }
   const damage = yield* survey(range, visit)
   if (log.truncations !== truncations || segment.mends !== mends) return false
-  if (segment.retired || log.closed) return false
+  if (segment.retired || log.phase !== 'open') return false
   segment.surveyed = true
   replaceDamage(log, segment, damage)
   return true
@@ -125,8 +143,8 @@ function* reindex(
     if (scan.problem !== null || log.truncations !== truncations) return
     from = scan.position
   }
-  segment.replaceIndexes(builder.contents())
-  segment.indexTrusted = true
+  segment.indexes.replace(builder.contents())
+  segment.indexes.offsetsTrusted = true
 }
 
 const HEADERS = { verify: false, hot: false } as const

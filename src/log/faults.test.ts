@@ -2,7 +2,8 @@
 import { afterEach, describe, expect, test } from 'vitest'
 import type { LogError } from './errors.ts'
 import type { LogConfig } from './config.ts'
-import type { LogDirStatus, LogManager } from './log-manager.ts'
+import type { LogManager } from './log-manager.ts'
+import type { LogDirStatus } from './manager-options.ts'
 import type { PartitionLog } from './partition-log.ts'
 import {
   baseOffsets,
@@ -13,6 +14,7 @@ import {
   freshUuid,
   MovableClock,
   numbered,
+  logOf,
   openManager,
   readAll,
   realDisk,
@@ -42,7 +44,7 @@ async function open(dirs = 1, config: LogConfig = SMALL): Promise<PartitionLog> 
   const onDirFailure = (dir: LogDirStatus, error: LogError): void =>
     void failures.push([dir, error])
   manager = (await openManager(paths, { disk: faults.disk, clock, config, onDirFailure })).manager
-  return manager.create('t', 0, freshUuid(), config)
+  return await manager.openOrCreate('t', 0, freshUuid(), config)
 }
 
 async function reopened(
@@ -51,7 +53,7 @@ async function reopened(
 ): Promise<{ log: PartitionLog; close: () => Promise<void> }> {
   const copy = crashCopy(path)
   const { manager } = await openManager(copy, { config })
-  const log = manager.get('t', 0) as PartitionLog
+  const log = await logOf(manager, 't', 0)
   return {
     log,
     close: async () => {
@@ -145,18 +147,18 @@ describe('a full disk', () => {
     await open()
     faults.fault = (action, path) =>
       action === 'write' && path.endsWith('partition.metadata') ? 'NO_SPACE' : null
-    expect(() => manager.create('u', 0, freshUuid(), SMALL)).toThrow(
+    await expect(manager.openOrCreate('u', 0, freshUuid(), SMALL)).rejects.toThrow(
       expect.objectContaining({ code: 'NO_SPACE' }) as Error,
     )
     faults.fault = () => null
-    expect(manager.create('u', 0, freshUuid(), SMALL).logEnd).toBe(0)
+    expect((await manager.openOrCreate('u', 0, freshUuid(), SMALL)).logEnd).toBe(0)
   })
 })
 
 describe('a failed write', () => {
   test('fails its log dir for good, once, with a name; the other dir goes on', async () => {
     const log = await open(2)
-    const other = manager.create('u', 0, freshUuid(), SMALL)
+    const other = await manager.openOrCreate('u', 0, freshUuid(), SMALL)
     expect(other.logDir).not.toBe(log.logDir)
     log.append(batch(), EPOCH)
     other.append(batch(), EPOCH)
@@ -178,10 +180,10 @@ describe('a failed write', () => {
     expect(failures.map(([dir, error]) => [dir.path, dir.failure === error, error.code])).toEqual([
       [log.logDir, true, 'FAILED'],
     ])
-    expect([manager.get('t', 0), manager.get('u', 0)]).toEqual([null, other])
+    expect([manager.get('t', 0), manager.get('u', 0)?.opened]).toEqual([null, other])
     expect(other.append(batch(), EPOCH)).toMatchObject({ baseOffset: 1 })
     await other.flush()
-    expect(manager.create('v', 0, freshUuid(), SMALL).logDir).toBe(other.logDir)
+    expect((await manager.openOrCreate('v', 0, freshUuid(), SMALL)).logDir).toBe(other.logDir)
     await manager.close()
     expect(
       [log.logDir, other.logDir].map((dir) => realDisk.exists(`${dir}/.kafka_cleanshutdown`)),
@@ -220,7 +222,7 @@ describe('a failed sync', () => {
 
   test('of one log, while the sync of another in the dir still runs: neither is acknowledged after it', async () => {
     const log = await open()
-    const other = manager.create('u', 0, freshUuid(), SMALL)
+    const other = await manager.openOrCreate('u', 0, freshUuid(), SMALL)
     log.append(batch(), EPOCH)
     other.append(batch(), EPOCH)
     faults.fault = (action, path) => (action === 'sync' && path.includes('/t-0/') ? 'IO' : null)
@@ -256,14 +258,14 @@ describe('a failed read', () => {
   test('while a partition is loaded keeps that partition away, and no other', async () => {
     const log = await open()
     for (let i = 0; i < 3; i++) log.append(batch(), EPOCH)
-    manager.create('u', 0, freshUuid(), SMALL).append(batch(), EPOCH)
+    ;(await manager.openOrCreate('u', 0, freshUuid(), SMALL)).append(batch(), EPOCH)
     await manager.close()
     faults.fault = (action, path) => (action === 'read' && path.includes('/t-0/') ? 'IO' : null)
     manager = (await openManager(paths, { disk: faults.disk, clock })).manager
-    await expect(manager.get('t', 0)?.load()).rejects.toMatchObject({ code: 'UNREADABLE' })
-    expect(manager.get('u', 0)?.logEnd).toBe(1)
+    await expect(manager.get('t', 0)?.open()).rejects.toMatchObject({ code: 'UNREADABLE' })
+    expect((await manager.get('u', 0)?.open())?.logEnd).toBe(1)
     faults.fault = () => null
-    expect(manager.get('t', 0)?.logEnd).toBe(3)
+    expect((await manager.get('t', 0)?.open())?.logEnd).toBe(3)
   })
 })
 
@@ -286,7 +288,7 @@ test('a dir that cannot be opened is offline from the start; with no other there
   faults.fault = (action, path) => (action === 'syncDirectory' && path === one ? 'IO' : null)
   manager = (await openManager(paths, { disk: faults.disk, clock })).manager
   expect(manager.dirs.map(({ failure }) => failure?.code ?? null)).toEqual(['FAILED', null])
-  expect(manager.create('u', 0, freshUuid(), SMALL).logDir).toBe(two)
+  expect((await manager.openOrCreate('u', 0, freshUuid(), SMALL)).logDir).toBe(two)
   expect(log.logDir).toBe(one)
   await manager.close()
   realDisk.writeFile(`${one}/.kafka_cleanshutdown`, Buffer.alloc(0))

@@ -6,7 +6,7 @@
 import { readInt64 } from '../base/index.ts'
 import { offsetEndOf, readBatchHeader, verifyBatch } from '../records/index.ts'
 import type { BatchHeader } from '../records/index.ts'
-import type { Damage } from './damage.ts'
+import type { Damage } from './results.ts'
 import { findNextBatch } from './resync.ts'
 import { scanBatches } from './scan.ts'
 import type { ReadableFile, Steps } from './steps.ts'

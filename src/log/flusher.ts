@@ -3,6 +3,7 @@
  * largest when all together have much, each after a while, and each in time for its `flush.ms`.
  */
 import type { Clock, Timer } from '../io/index.ts'
+import { settle } from './log-flush.ts'
 import type { LogState } from './log-state.ts'
 
 /** Recovery reads about 2 GB/s from the page cache. */
@@ -20,6 +21,7 @@ export class Flusher {
   /** Logs with something to settle, in the order in which they came. */
   readonly #dirty = new Set<LogState>()
   readonly #urgent = new Set<LogState>()
+  readonly #settling = new Set<LogState>()
   #workers = 0
   #timer: Timer | null = null
   #closed = false
@@ -32,7 +34,7 @@ export class Flusher {
     if (this.#closed) return
     this.#dirty.add(log)
     this.#timer ??= this.#clock.after(TICK_MS, () => this.#tick())
-    if (log.unsettledBytes >= LOG_BYTES_MAX) this.#hurry(log)
+    if (log.backlog.unsettledBytes >= LOG_BYTES_MAX) this.#hurry(log)
   }
 
   /** Nothing is begun any more. */
@@ -51,13 +53,13 @@ export class Flusher {
     let aged = 0
     let largest: LogState | null = null
     for (const log of this.#dirty) {
-      if (log.closed || log.dirtySinceMs === null) {
+      if (log.phase !== 'open' || log.backlog.sinceMs === null) {
         this.#dirty.delete(log)
         continue
       }
-      sumBytes += log.unsettledBytes
-      if (log.unsettledBytes > (largest?.unsettledBytes ?? 0)) largest = log
-      const ageMs = nowMs - log.dirtySinceMs
+      sumBytes += log.backlog.unsettledBytes
+      if (log.backlog.unsettledBytes > (largest?.backlog.unsettledBytes ?? 0)) largest = log
+      const ageMs = nowMs - log.backlog.sinceMs
       if (ageMs >= log.config.flushMs) {
         this.#hurry(log)
       } else if ((ageMs >= AGE_MS_MAX || hasNewEpoch(log)) && aged < AGED_PER_TICK) {
@@ -81,15 +83,16 @@ export class Flusher {
       const log = this.#urgent.values().next().value
       if (log === undefined) break
       this.#urgent.delete(log)
-      if (log.closed || log.settling) continue
+      if (log.phase !== 'open' || this.#settling.has(log)) continue
+      this.#settling.add(log)
       try {
-        await log.flush.settle()
+        await settle(log)
       } catch {
         // A failed dir has said so to everybody. A full disk leaves the log dirty: its next turn comes by age.
-        log.dirtySinceMs = this.#clock.monotonicMs()
-        continue
+        log.backlog.sinceMs = this.#clock.monotonicMs()
       }
-      if (log.dirtySinceMs === null) this.#dirty.delete(log)
+      this.#settling.delete(log)
+      if (log.backlog.sinceMs === null) this.#dirty.delete(log)
     }
     this.#workers -= 1
   }
@@ -99,6 +102,6 @@ export class Flusher {
  * Some file systems (ext4 with data=writeback) show what a block held before when the power went soon after it was given to a file: that may be what the log had cut off there.
  * Once the first records of a new epoch are settled, recovery knows that nothing older belongs behind them.
  */
-function hasNewEpoch({ epochsStale, epochs }: LogState): boolean {
-  return epochsStale && epochs.entries.length > 1
+function hasNewEpoch({ epochFile, epochs }: LogState): boolean {
+  return epochFile.isStale && epochs.entries.length > 1
 }

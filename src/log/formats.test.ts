@@ -4,7 +4,6 @@ import { crc32c } from '../base/index.ts'
 import { decodeEpochs, decodeOffsets, encodeCheckpoint, encodeEpochs } from './checkpoint-text.ts'
 import { readCleanShutdown } from './clean-shutdown.ts'
 import { LogError } from './errors.ts'
-import { FileCache } from './file-cache.ts'
 import { addDirectoryId, readMetaProperties, writeMetaProperties } from './meta-properties.ts'
 import {
   movedDirName,
@@ -28,6 +27,7 @@ import {
   realDisk,
   SMALL,
   temporaryDirectory,
+  writerOn,
 } from './test-support.ts'
 import { TimeIndex } from './time-index.ts'
 import { TxnIndex } from './txn-index.ts'
@@ -36,14 +36,14 @@ import { TxnIndex } from './txn-index.ts'
 const T0 = 1_700_000_000_000
 const dir = temporaryDirectory()
 afterAll(() => realDisk.removeTree(dir))
-const files = new FileCache(realDisk, 10)
+const writer = writerOn(realDisk)
 const hex = (path: string): string => realDisk.readFile(path).toString('hex')
 const text = (path: string): string => realDisk.readFile(path).toString('utf8')
 
 describe('indexes', () => {
   test('an offset index entry is the offset relative to the base and the position, int32 each', () => {
     const path = `${dir}/a.index`
-    const index = new OffsetIndex(files, path, 1000)
+    const index = new OffsetIndex(writer, path, 1000)
     runNow(index.file.open(false))
     index.add(1003, 0x1234)
     index.add(1010, 0x7fffffff)
@@ -53,7 +53,7 @@ describe('indexes', () => {
 
   test('a time index entry is the timestamp as int64 and the relative offset as int32', () => {
     const path = `${dir}/a.timeindex`
-    const index = new TimeIndex(files, path, 1000)
+    const index = new TimeIndex(writer, path, 1000)
     runNow(index.open(false))
     index.add(0x0123_4567_89ab, 1002)
     index.add(0x0123_4567_89ab, 1005) // Not larger: no entry.
@@ -64,7 +64,7 @@ describe('indexes', () => {
 
   test('an aborted transaction is 34 bytes: version, producer, first, last, last stable offset', () => {
     const path = `${dir}/a.txnindex`
-    const index = new TxnIndex(files, path)
+    const index = new TxnIndex(writer, path)
     runNow(index.file.open(false))
     index.add({ producerId: 7, firstOffset: 100, lastOffset: 110, lastStableOffset: 111 })
     index.file.spill()
@@ -81,7 +81,7 @@ describe('indexes', () => {
       bytes.writeInt32BE((i + 1) * 100, i * 8 + 4)
     }
     realDisk.writeFile(path, bytes)
-    const index = new OffsetIndex(files, path, 0)
+    const index = new OffsetIndex(writer, path, 0)
     expect(runNow(index.floor(1_000_000, false))).toEqual({ offset: 2999, position: 30_000 })
     expect(runNow(index.floor(9, false))).toEqual({ offset: 9, position: 100 })
     expect(runNow(index.floor(8, false))).toBeNull()
@@ -225,8 +225,8 @@ describe('names and small files', () => {
       expect(parseMovedDirName(name)).toBeNull()
   })
 
-  test('partition.metadata has two lines and no newline at its end', () => {
-    writePartitionMetadata(realDisk, dir, 'Yda3nY5TQeqEnZv5zk0u2A')
+  test('partition.metadata has two lines and no newline at its end', async () => {
+    await writePartitionMetadata(realDisk, dir, 'Yda3nY5TQeqEnZv5zk0u2A')
     expect(text(`${dir}/partition.metadata`)).toBe('version: 0\ntopic_id: Yda3nY5TQeqEnZv5zk0u2A')
     expect(readPartitionMetadata(realDisk, dir)).toBe('Yda3nY5TQeqEnZv5zk0u2A')
     realDisk.writeFile(`${dir}/partition.metadata`, Buffer.from('version: 0\ntopic_id: Yda3nY5'))
@@ -309,7 +309,7 @@ describe('a partition after a clean stop', () => {
   test('has the files of Kafka with the contents of Kafka', async () => {
     const path = temporaryDirectory()
     const { manager } = await openManager(path)
-    const log = manager.create('orders', 0, 'Yda3nY5TQeqEnZv5zk0u2A', {
+    const log = await manager.openOrCreate('orders', 0, 'Yda3nY5TQeqEnZv5zk0u2A', {
       ...SMALL,
       segmentBytes: 700,
     })

@@ -12,7 +12,7 @@ async function groups(appendMs: number, commitMs: number): Promise<number[]> {
   const log = { logEnd: 0, durableEnd: 0, env: { clock, journal: null } }
   const taken: number[] = []
   const group = new GroupCommit({
-    log,
+    log: () => log,
     commit: async () => {
       const target = log.logEnd
       const doneMs = nowMs + commitMs

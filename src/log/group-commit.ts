@@ -4,7 +4,7 @@ import type { LogError } from './errors.ts'
 
 /** What makes a log durable for those who wait. */
 export interface Committer {
-  readonly log: {
+  log(): {
     readonly logEnd: number
     readonly durableEnd: number
     readonly env: {
@@ -45,7 +45,7 @@ export class GroupCommit {
 
   /** Resolves when all below `offsetEnd` survives a power cut. */
   whenDurable(offsetEnd: number): Promise<void> {
-    const { log } = this.#committer
+    const log = this.#committer.log()
     assert(offsetEnd <= log.logEnd, `Cannot wait for ${offsetEnd}: the log ends at ${log.logEnd}`)
     if (offsetEnd <= log.durableEnd) return Promise.resolve()
     return new Promise((resolve, reject) => {
@@ -63,7 +63,7 @@ export class GroupCommit {
 
   /** What is ready at this moment shares the next commit. A journal sees to that for all its logs together. */
   #gather(): void {
-    const { clock, journal } = this.#committer.log.env
+    const { clock, journal } = this.#committer.log().env
     if (journal?.isReady === true) {
       void this.#commit()
       return
@@ -82,12 +82,12 @@ export class GroupCommit {
   #isEnough(): boolean {
     const { length } = this.#waiting
     if (length * 2 < this.#company || length >= this.#company) return false
-    const gatheredMs = this.#committer.log.env.clock.monotonicMs() - this.#sinceMs
+    const gatheredMs = this.#committer.log().env.clock.monotonicMs() - this.#sinceMs
     return (gatheredMs / (length - this.#before)) * this.#company > this.#commitMs
   }
 
   async #commit(): Promise<void> {
-    const { log } = this.#committer
+    const log = this.#committer.log()
     const { clock } = log.env
     this.#stage = 'committing'
     const startedMs = clock.monotonicMs()

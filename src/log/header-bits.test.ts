@@ -3,7 +3,15 @@ import { expect, test } from 'vitest'
 import { BATCH_HEADER_SIZE } from '../records/index.ts'
 import { LOG_SUFFIX, offsetFileName } from './names.ts'
 import type { PartitionLog } from './partition-log.ts'
-import { batch, openManager, readAll, realDisk, SMALL, temporaryDirectory } from './test-support.ts'
+import {
+  batch,
+  openManager,
+  readAll,
+  realDisk,
+  SMALL,
+  temporaryDirectory,
+  logOf,
+} from './test-support.ts'
 
 const LEADER_EPOCH = 5
 const RECOVERY_POINT = 6
@@ -40,10 +48,7 @@ async function recoverEach(
   const { manager } = await openManager(path, { config })
   try {
     for (const index of cases.keys()) {
-      const log = manager.get('t', index)
-      if (log === null) throw new Error(`partition ${index} is missing`)
-      await log.load()
-      await check(log, index)
+      await check(await logOf(manager, 't', index), index)
     }
   } finally {
     await manager.close()

@@ -1,7 +1,7 @@
 /** What is done for all logs from time to time: recovery of those that nobody uses, retention, expiry of producers. */
 import type { Clock, Telemetry, Timer } from '../io/index.ts'
 import { LogError, PASSED_OVER } from './errors.ts'
-import type { PartitionLog } from './partition-log.ts'
+import type { StoredLog } from './stored-log.ts'
 
 /** After an unclean stop the logs in use are recovered at once; the others follow when the start is over. */
 const RECOVERY_DELAY_MS = 2000
@@ -11,7 +11,7 @@ const FIRST_RETENTION_MS = 30_000
 const CLOCK_SLACK_MS = 60_000
 
 export interface HousekeepingOptions {
-  readonly logs: () => Iterable<PartitionLog>
+  readonly logs: () => Iterable<StoredLog>
   readonly retentionCheckIntervalMs: number
   readonly producerExpirationMs: () => number
 }
@@ -38,7 +38,7 @@ export class Housekeeping {
   }
 
   start(recover: boolean): void {
-    if (recover) this.#after(RECOVERY_DELAY_MS, () => this.#eachLog((log) => log.load()))
+    if (recover) this.#after(RECOVERY_DELAY_MS, () => this.#eachLog((log) => log.open()))
     const { retentionCheckIntervalMs } = this.#options
     this.#after(Math.min(FIRST_RETENTION_MS, retentionCheckIntervalMs), () => this.#retainAll())
   }
@@ -61,7 +61,8 @@ export class Housekeeping {
   async #retainAll(): Promise<void> {
     const { retentionCheckIntervalMs, producerExpirationMs } = this.#options
     const seenMsMin = this.#clock.monotonicMs() - producerExpirationMs()
-    await this.#eachLog(async (log) => {
+    await this.#eachLog(async (stored) => {
+      const log = await stored.open()
       log.expireProducers(seenMsMin)
       const count = await log.retain(this.nowMs())
       if (count === 0) return
@@ -72,7 +73,7 @@ export class Housekeeping {
   }
 
   /** One after another, with a turn of the loop for others in between. */
-  async #eachLog(work: (log: PartitionLog) => Promise<unknown>): Promise<void> {
+  async #eachLog(work: (log: StoredLog) => Promise<unknown>): Promise<void> {
     for (const log of this.#options.logs()) {
       if (this.#stopped) return
       try {

@@ -2,7 +2,6 @@ export { syncAncestors } from './ancestors.ts'
 export type { AppendOptions } from './append.ts'
 export { LOG_CONFIG_DEFAULTS } from './config.ts'
 export type { LogConfig } from './config.ts'
-export type { LogDamage } from './damage.ts'
 export { LogError } from './errors.ts'
 export { readJournal } from './journal-dump.ts'
 export type { JournalFrame } from './journal-dump.ts'
@@ -11,7 +10,7 @@ export type { LogErrorCode } from './errors.ts'
 export { FLUSH_BUCKETS_MS } from './flush-times.ts'
 export type { FlushFigures } from './flush-times.ts'
 export { LogManager } from './log-manager.ts'
-export type { LogDeps, LogDirStatus, LogManagerOptions } from './log-manager.ts'
+export type { LogDeps, LogDirStatus, LogManagerOptions } from './manager-options.ts'
 export { encodeMetaProperties, OF_ZOOKEEPER, parseMetaProperties } from './meta-properties.ts'
 export type { MetaProperties } from './meta-properties.ts'
 export { parseMovedDirName, parsePartitionDirName } from './names.ts'
@@ -29,6 +28,7 @@ export type {
   DuplicateAppend,
   EpochEnd,
   FollowerAppendResult,
+  LogDamage,
   ReadBatches,
   ReadCorrupt,
   ReadOptions,
@@ -38,5 +38,6 @@ export type {
   RefusedAppend,
   TimestampedOffset,
 } from './results.ts'
+export type { StoredLog } from './stored-log.ts'
 export type { Finding } from './verify/finding.ts'
 export { verifyLogDir } from './verify/verify-log-dir.ts'

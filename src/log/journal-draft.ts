@@ -20,7 +20,6 @@ export interface Member {
   /** How much of the segment the frames hold then. */
   readonly end: number
   readonly target: number
-  readonly truncations: number
 }
 
 /** taken: with the frame. later: there is room for it in the next one. declined: it must flush its segments. */
@@ -41,10 +40,9 @@ export class JournalDraft {
   add(log: LogState): Choice {
     if (!isJournalable(log)) return 'declined'
     const segment = activeSegment(log)
-    const from = coveredBytes(segment)
+    const from = segment.durability.durableBytes
     const end = segment.sizeBytes
-    const { logEnd: target, truncations } = log
-    const member = { log, segment, end, target, truncations }
+    const member = { log, segment, end, target: log.logEnd }
     // Another commit covered it meanwhile, or it has nothing to flush.
     if (from >= end) {
       this.members.push(member)
@@ -68,22 +66,13 @@ export class JournalDraft {
   }
 }
 
-/** How much of the segment is durable, in its file or in the journal. */
-function coveredBytes(segment: Segment): number {
-  return Math.max(segment.syncedBytes, segment.journaledBytes)
-}
-
 /** True when a crash finds the file that the bytes belong into as they expect it, and the bytes are few. */
 function isJournalable(log: LogState): boolean {
-  if (log.closed || log.flush.hasUnsyncedNames) return false
-  const segments = [...log.doomed, ...log.segments]
+  if (log.phase !== 'open' || !log.directory.isDurable) return false
   const active = activeSegment(log)
-  if (!active.anchored || active.sizeBytes - coveredBytes(active) > LARGE_BYTES) return false
-  for (let index = 0; index < segments.length - 1; index++) {
-    const segment = segments[index] as Segment
-    if (coveredBytes(segment) < segment.sizeBytes) return false
-  }
-  return true
+  const { isEndSynced, durableBytes } = active.durability
+  if (!isEndSynced || active.sizeBytes - durableBytes > LARGE_BYTES) return false
+  return log.segments.every((one) => one === active || one.durability.durableBytes >= one.sizeBytes)
 }
 
 function filler(segment: Segment, from: number): WrittenDraft['fill'] {
@@ -109,7 +98,7 @@ function read(segment: Segment, position: number, target: Buffer): boolean {
 /** The id of the log's topic, from its directory; zeros where it cannot be read. */
 export function topicIdOnDisk(log: LogState): Buffer {
   try {
-    return uuidToBytes(readPartitionMetadata(log.env.files.disk, log.path) ?? ZERO_UUID)
+    return uuidToBytes(readPartitionMetadata(log.env.disk, log.path) ?? ZERO_UUID)
   } catch (error) {
     if (error instanceof DiskError) return uuidToBytes(ZERO_UUID)
     throw error

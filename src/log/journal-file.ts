@@ -1,6 +1,6 @@
 /** The file of a commit journal: made, and taken away. */
 import type { Uuid } from '../base/index.ts'
-import type { Disk, DiskFile } from '../io/index.ts'
+import type { AwaitedDisk } from '../io/index.ts'
 import { encodeHeader, PAGE_BYTES } from './journal-format.ts'
 import { JOURNAL } from './names.ts'
 
@@ -15,11 +15,11 @@ export function journalPath(dirPath: string): string {
  * DiskError; what there is of it by then is no journal.
  */
 export async function makeJournal(
-  disk: Disk,
+  disk: AwaitedDisk,
   dirPath: string,
   header: { readonly id: Uuid; readonly ringBytes: number },
-): Promise<DiskFile> {
-  const file = disk.open(journalPath(dirPath), 'create')
+): Promise<void> {
+  const file = await disk.openLater(journalPath(dirPath), 'create')
   try {
     await file.writeLater([encodeHeader(header)], 0)
     const zeros = Buffer.alloc(Math.min(STEP_BYTES, header.ringBytes))
@@ -28,16 +28,14 @@ export async function makeJournal(
     }
     await file.sync()
     await disk.syncDirectory(dirPath)
-  } catch (error) {
+  } finally {
     file.close()
-    throw error
   }
-  return file
 }
 
 /** Takes the journal away, durably, if there is one. Rejects with DiskError. */
-export async function removeJournal(disk: Disk, dirPath: string): Promise<void> {
+export async function removeJournal(disk: AwaitedDisk, dirPath: string): Promise<void> {
   if (!disk.exists(journalPath(dirPath))) return
-  disk.removeFile(journalPath(dirPath))
+  await disk.removeLater(journalPath(dirPath))
   await disk.syncDirectory(dirPath)
 }

@@ -39,7 +39,9 @@ async function commit(log: PartitionLog): Promise<void> {
 async function begin(disk: Disk): Promise<PartitionLog[]> {
   const opened = await openManager(path, { disk, config: CONFIG, journalBytes: FIRST_BYTES * 4 })
   manager = opened.manager
-  const logs = [0, 1, 2, 3].map((index) => manager.create('t', index, freshUuid(), CONFIG))
+  const logs = await Promise.all(
+    [0, 1, 2, 3].map((index) => manager.openOrCreate('t', index, freshUuid(), CONFIG)),
+  )
   for (const log of [...logs, ...logs]) await commit(log)
   await expect.poll(sizeBytes).toBe(FIRST_BYTES)
   return logs

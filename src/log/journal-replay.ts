@@ -1,7 +1,7 @@
 /** What a crash left in a journal is put where it belongs, before any log of the dir is opened. */
 import { ZERO_UUID } from '../base/index.ts'
 import { DiskError } from '../io/index.ts'
-import type { Disk, DiskFile, Telemetry } from '../io/index.ts'
+import type { AwaitedDisk, AwaitedFile, Telemetry } from '../io/index.ts'
 import { BATCH_HEADER_SIZE, readBatchHeader, verifyBatch, wholeBatches } from '../records/index.ts'
 import { LogError } from './errors.ts'
 import { journalPath, removeJournal } from './journal-file.ts'
@@ -15,7 +15,7 @@ import { readPartitionMetadata } from './partition-metadata.ts'
  * nothing: the segments get the bytes that they were given before. Rejects with DiskError; LogError UNREADABLE for a journal that this version does not know.
  */
 export async function replayJournal(
-  disk: Disk,
+  disk: AwaitedDisk,
   dirPath: string,
   telemetry: Telemetry,
 ): Promise<void> {
@@ -46,7 +46,7 @@ export async function replayJournal(
  * stopped in order: what it says is out of date. Rejects with DiskError.
  */
 export async function discardJournal(
-  disk: Disk,
+  disk: AwaitedDisk,
   dirPath: string,
   telemetry: Telemetry,
 ): Promise<void> {
@@ -72,7 +72,7 @@ function planOf(path: string, file: Buffer): ReturnType<typeof planReplay> {
 
 /** Bytes written. A segment that is not there was removed: names are synced before a journal takes what is in the file. */
 async function replayPartition(
-  disk: Disk,
+  disk: AwaitedDisk,
   path: string,
   entries: readonly WrittenEntry[],
   telemetry: Telemetry,
@@ -92,7 +92,7 @@ async function replayPartition(
 }
 
 async function replaySegment(
-  disk: Disk,
+  disk: AwaitedDisk,
   path: string,
   writes: readonly WrittenEntry[],
   telemetry: Telemetry,
@@ -134,7 +134,7 @@ async function replaySegment(
  * Position of the first whole batch that somebody has written in the place of one that the journal has; null when there is none. What a power cut leaves there is a
  * part of what was written, or nothing, or what the block held before: a batch of another place in some log, or one that was cut off here by a later leader.
  */
-function foreignBatch(file: DiskFile, position: number, bytes: Buffer): number | null {
+function foreignBatch(file: AwaitedFile, position: number, bytes: Buffer): number | null {
   for (const batch of wholeBatches(bytes)) {
     const { position: at, sizeBytes } = batch
     const found = readUpTo(file, position + at, sizeBytes)
@@ -149,7 +149,7 @@ function foreignBatch(file: DiskFile, position: number, bytes: Buffer): number |
   return null
 }
 
-function readUpTo(file: DiskFile, position: number, sizeBytes: number): Buffer {
+function readUpTo(file: AwaitedFile, position: number, sizeBytes: number): Buffer {
   const bytes = Buffer.alloc(sizeBytes)
   return bytes.subarray(0, file.read(bytes, position))
 }

@@ -49,7 +49,7 @@ export class JournalTenants {
     this.#tenants.delete(next.segment)
     this.#flushing.add(next)
     try {
-      await next.segment.syncLog()
+      await next.segment.syncAppends()
     } catch (error) {
       // Deleted meanwhile: nobody needs it.
       if (!next.segment.retired && this.#flushing.has(next)) {
@@ -70,14 +70,14 @@ export class JournalTenants {
     this.#tenants = new Map([[segment, { ...tenant, end }], ...this.#tenants])
   }
 
-  /** What the journal has of these logs is in their segments, or they are deleted. */
-  forget(which: (log: LogState) => boolean): void {
-    for (const [segment, { log }] of this.#tenants) if (which(log)) this.#tenants.delete(segment)
-    for (const tenant of this.#flushing) if (which(tenant.log)) this.#flushing.delete(tenant)
+  /** The log no longer needs its frames: its segments were synced, or it is being deleted. */
+  forget(log: LogState): void {
+    for (const segment of log.segments) this.#tenants.delete(segment)
+    for (const tenant of this.#flushing) if (tenant.log === log) this.#flushing.delete(tenant)
   }
 }
 
 /** The segment has all by itself, or is part of no log any more. */
 function isFree({ segment, end }: Tenant): boolean {
-  return segment.retired || segment.syncedBytes >= end
+  return segment.retired || segment.durability.syncedBytes >= end
 }

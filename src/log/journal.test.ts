@@ -15,6 +15,7 @@ import {
   EPOCH,
   FaultyDisk,
   freshUuid,
+  logOf,
   openManager,
   PatientDisk,
   readAll,
@@ -84,8 +85,10 @@ async function ready(
   options: OpenOptions = {},
 ): Promise<PartitionLog[]> {
   const manager = await start(path, options)
-  const logs = Array.from({ length: count }, (_, index) =>
-    manager.create(`t${index}`, 0, freshUuid(), CONFIG),
+  const logs = await Promise.all(
+    Array.from({ length: count }, (_, index) =>
+      manager.openOrCreate(`t${index}`, 0, freshUuid(), CONFIG),
+    ),
   )
   for (const log of logs) await commit(log, 0)
   // The eighth commit is the one that makes a journal wanted.
@@ -171,13 +174,14 @@ describe('a commit', () => {
     const disk: Disk = {
       ...healthy,
       space: () => space,
+      openLater: async (at, mode) => disk.open(at, mode),
       open: (at, mode) => {
         if (at.endsWith('journal')) throw new DiskError('NO_SPACE', 'write to', at)
         return healthy.open(at, mode)
       },
     }
     const manager = await start(path, { disk })
-    const log = manager.create('t', 0, freshUuid(), CONFIG)
+    const log = await manager.openOrCreate('t', 0, freshUuid(), CONFIG)
     for (let i = 0; i < 20; i++) await commit(log, i)
     await settleDown()
     expect([log.durableEnd, realDisk.exists(journalPath(path))]).toEqual([20, false])
@@ -198,7 +202,7 @@ describe('after a crash', () => {
     const manager = await start(copy)
     expect(realDisk.exists(journalPath(copy))).toBe(false)
     for (const [index, end] of ends.entries()) {
-      const log = manager.get(`t${index}`, 0) as PartitionLog
+      const log = await logOf(manager, `t${index}`, 0)
       expect(log.logEnd).toBe(end)
       expect((await marksOf(log)).slice(-4)).toEqual([1, 2, 3, 4])
     }
@@ -213,11 +217,11 @@ describe('after a crash', () => {
     const journal = realDisk.readFile(journalPath(copy))
     cutSegment(copy, 't0', size)
     const first = await start(copy)
-    const whole = await marksOf(first.get('t0', 0) as PartitionLog)
+    const whole = await marksOf(await logOf(first, 't0', 0))
     const again = crashed(copy)
     realDisk.writeFile(journalPath(again), journal)
     const second = await start(again)
-    expect(await marksOf(second.get('t0', 0) as PartitionLog)).toEqual(whole)
+    expect(await marksOf(await logOf(second, 't0', 0))).toEqual(whole)
   })
 
   test('what was appended behind the journal and never flushed survives the end of the process', async () => {
@@ -226,7 +230,7 @@ describe('after a crash', () => {
     await commit(log, 1)
     log.append(batch({ mark: 2 }), EPOCH)
     const manager = await start(crashed(path))
-    expect((await marksOf(manager.get('t0', 0) as PartitionLog)).slice(-2)).toEqual([1, 2])
+    expect((await marksOf(await logOf(manager, 't0', 0))).slice(-2)).toEqual([1, 2])
   })
 
   test('what was truncated does not come back', async () => {
@@ -237,7 +241,7 @@ describe('after a crash', () => {
     await commit(log, 2)
     await log.truncateTo(logEnd + 1)
     const manager = await start(crashed(path))
-    const again = manager.get('t0', 0) as PartitionLog
+    const again = await logOf(manager, 't0', 0)
     expect([again.logEnd, (await marksOf(again)).at(-1)]).toEqual([logEnd + 1, 1])
   })
 
@@ -255,21 +259,21 @@ describe('after a crash', () => {
     const copy = crashed(path)
     expect(sizeOf(copy, 't0')).toBe(kept)
     const manager = await start(copy)
-    expect((await marksOf(manager.get('t0', 0) as PartitionLog)).at(-1)).toBe(1)
+    expect((await marksOf(await logOf(manager, 't0', 0))).at(-1)).toBe(1)
   })
 
   test('a partition that was deleted and made anew gets nothing of the one before', async () => {
     const path = fresh()
     const [log] = (await ready(path, 1)) as [PartitionLog]
     for (let i = 1; i < 5; i++) await commit(log, i)
-    const { topicId } = log
     const manager = open.at(-1) as LogManager
-    manager.delete('t0', 0)
-    const anew = manager.create('t0', 0, topicId as string, CONFIG)
+    const topicId = manager.get('t0', 0)?.topicId
+    await manager.delete('t0', 0)
+    const anew = await manager.openOrCreate('t0', 0, topicId as string, CONFIG)
     anew.append(batch({ mark: 99 }), EPOCH)
-    await anew.whenWritten()
+    await anew.advanceAckEnd()
     const again = await start(crashed(path))
-    expect(await marksOf(again.get('t0', 0) as PartitionLog)).toEqual([99])
+    expect(await marksOf(await logOf(again, 't0', 0))).toEqual([99])
   })
 
   test('one that was made anew while the one before was being cut has all that it acknowledged', async () => {
@@ -283,18 +287,20 @@ describe('after a crash', () => {
     const held = segments.held
     segments.held = null
     const manager = open.at(-1) as LogManager
-    manager.delete('t0', 0)
-    const anew = manager.create('t0', 0, freshUuid(), CONFIG)
+    const deleted = manager.delete('t0', 0)
+    const created = manager.openOrCreate('t0', 0, freshUuid(), CONFIG)
+    await settleDown()
+    held[0]?.()
+    const [anew] = await Promise.all([created, deleted])
     await commit(anew, 2)
     const size = sizeOf(path, 't0')
     await commit(anew, 3)
-    held[0]?.()
     await cut
     await settleDown()
     const copy = crashed(path)
     cutSegment(copy, 't0', size)
     const again = await start(copy)
-    expect(await marksOf(again.get('t0', 0) as PartitionLog)).toEqual([2, 3])
+    expect(await marksOf(await logOf(again, 't0', 0))).toEqual([2, 3])
   })
 
   test('what another broker has written since is not written over', async () => {
@@ -314,7 +320,7 @@ describe('after a crash', () => {
     const { manager, telemetry } = await openManager(copy, { config: CONFIG })
     open.push(manager)
     expect(telemetry.lines.map(({ event }) => event)).toContain('log.journal.foreign')
-    expect((await marksOf(manager.get('t0', 0) as PartitionLog)).at(-1)).toBe(77)
+    expect((await marksOf(await logOf(manager, 't0', 0))).at(-1)).toBe(77)
   })
 
   test.each([
@@ -335,7 +341,7 @@ describe('after a crash', () => {
       const file = realDisk.open(segmentOf(copy, 't0'), 'write')
       file.write([buffer], size)
       file.close()
-      const again = (await start(copy)).get('t0', 0) as PartitionLog
+      const again = await logOf(await start(copy), 't0', 0)
       expect([again.logEnd, (await marksOf(again)).at(-1)]).toEqual([offset + 1, 1])
     },
   )
@@ -365,7 +371,7 @@ test('is shown to people who look at it: what is needed, and what is wrong', asy
   expect([header?.ringBytes, frames.length, problem]).toEqual([JOURNAL_BYTES, 2, null])
   expect(frames[0]).toMatchObject({
     isNeeded: true,
-    entries: [{ kind: 'written', name: 't0-0', topicId: log.topicId, position }],
+    entries: [{ kind: 'written', name: 't0-0', topicId: open[0]?.get('t0', 0)?.topicId, position }],
   })
   file[PAGE_BYTES + 60] = 255
   expect(readJournal(file).problem).toBe('1 frames that were flushed are damaged')
@@ -394,7 +400,7 @@ describe('what a start finds', () => {
     await open.at(-1)?.close()
     realDisk.writeFile(journalPath(path), journal)
     const manager = await start(path)
-    expect(manager.get('t0', 0)?.logEnd).toBe(0)
+    expect((await manager.get('t0', 0)?.open())?.logEnd).toBe(0)
     expect(realDisk.exists(journalPath(path))).toBe(false)
   })
 
@@ -445,10 +451,8 @@ describe('what a start finds', () => {
       open.push(manager)
       const lines = telemetry.lines.filter(({ event }) => event === 'log.journal.damaged')
       expect(lines).toHaveLength(told)
-      expect((await marksOf(manager.get(`t${1 - frame}`, 0) as PartitionLog)).at(-1)).toBe(
-        2 - frame,
-      )
-      expect((await marksOf(manager.get(`t${frame}`, 0) as PartitionLog)).at(-1)).toBe(0)
+      expect((await marksOf(await logOf(manager, `t${1 - frame}`, 0))).at(-1)).toBe(2 - frame)
+      expect((await marksOf(await logOf(manager, `t${frame}`, 0))).at(-1)).toBe(0)
     }
   })
 

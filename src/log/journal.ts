@@ -11,12 +11,11 @@
  * - A needed frame says of a log nothing but what is true: before records are taken off its end, or another log gets its name, a frame says that the
  *   older ones count no more.
  * - Behind what was synced of a segment there is only what this process appended: what lies behind the bytes of a frame would look as if it
- *   followed them ({@link Segment.anchored}).
+ *   followed them (`SegmentDurability.isEndSynced`).
  */
 import { randomUuid } from '../base/index.ts'
 import type { Uuid } from '../base/index.ts'
-import { DiskError } from '../io/index.ts'
-import type { Clock, Disk, DiskFile, Entropy, Telemetry } from '../io/index.ts'
+import { LogFile } from './disk/log-file.ts'
 import { JournalDraft, topicIdOnDisk } from './journal-draft.ts'
 import type { Member } from './journal-draft.ts'
 import { journalPath, makeJournal, removeJournal } from './journal-file.ts'
@@ -24,10 +23,8 @@ import { encodeFrame, entryBytes, frameBytes, PAGE_BYTES, positionOf } from './j
 import type { FramePlace, VoidEntry, WrittenDraft } from './journal-format.ts'
 import { JournalRing } from './journal-ring.ts'
 import { JournalTenants } from './journal-tenants.ts'
-import type { LogError } from './errors.ts'
-import { checkUsable } from './failures.ts'
-import type { LogState } from './log-state.ts'
-import { syncSegments } from './sync-segments.ts'
+import { syncSegments } from './log-flush.ts'
+import type { CommitJournal, LogEnv, LogState } from './log-state.ts'
 
 /** A journal is made for a log dir that flushes more than a few times. */
 const COMMITS_BEFORE = 8
@@ -39,20 +36,6 @@ const RING_BYTES_FIRST = 4 * 1024 * 1024
 const GROWTH = 4
 /** More flushes of segments for so many of the journal are too many. */
 const FRAMES_PER_FLUSH_MIN = 20
-
-/** What the journal needs of its log dir. */
-export interface JournalHost {
-  readonly path: string
-  readonly clock: Clock
-  readonly entropy: Entropy
-  readonly telemetry: Telemetry
-  readonly failure: LogError | null
-  check(): void
-  failed(error: unknown): LogError
-  syncFailed(error: unknown): LogError
-  /** A flush that began then has succeeded; returns the time of day. */
-  flushed(startedMs: number): number
-}
 
 /** Of the journal of one log dir, since the process began. */
 export interface JournalFigures {
@@ -80,16 +63,15 @@ interface Release {
 }
 
 interface Ready {
-  readonly file: DiskFile
+  readonly file: LogFile
   readonly id: Uuid
   readonly ring: JournalRing
   /** Its name is gone, though perhaps not for good: nothing is committed into it any more. */
   isUnlinked: boolean
 }
 
-export class Journal {
-  readonly #host: JournalHost
-  readonly #disk: Disk
+export class Journal implements CommitJournal {
+  readonly #host: LogEnv
   readonly #ringBytesMax: number
   readonly #tenants = new JournalTenants()
   /** By directory of a partition: the last frame with bytes of it. */
@@ -99,23 +81,20 @@ export class Journal {
   #ringBytes: number
   #ready: Ready | null = null
   #isTooSmall = false
-  #requests: Request[] = []
-  #releases: Release[] = []
+  readonly #requests: Request[] = []
+  readonly #releases: Release[] = []
   #isRunning = false
   /** Making the file, or flushing segments; one at a time. */
   #chore: Promise<void> | null = null
   /** Takes no commits any more: closed, or the disk has no room for a journal. */
   #isOver = false
   #asked = 0
-  #flushes = 0
   #flushesAtDrain = 0
-  #flushMs = 0
-  #commits = 0
+  readonly #counts = { flushes: 0, flushMs: 0, commits: 0 }
 
   /** `sizeBytesMax`: of the ring; it may be much smaller. Nothing is written before it is worth it. */
-  constructor(host: JournalHost, disk: Disk, sizeBytesMax: number) {
+  constructor(host: LogEnv, sizeBytesMax: number) {
     this.#host = host
-    this.#disk = disk
     this.#ringBytesMax = Math.ceil(sizeBytesMax / PAGE_BYTES) * PAGE_BYTES
     this.#ringBytes = Math.min(RING_BYTES_FIRST, this.#ringBytesMax)
   }
@@ -125,9 +104,7 @@ export class Journal {
     return {
       sizeBytes: ring?.ringBytes ?? 0,
       usedBytes: ring?.usedBytes ?? 0,
-      flushes: this.#flushes,
-      flushMs: this.#flushMs,
-      commits: this.#commits,
+      ...this.#counts,
     }
   }
 
@@ -153,48 +130,24 @@ export class Journal {
     })
   }
 
-  /**
-   * Resolves when a crash brings back nothing of the log by the journal, and takes nothing from it. Call it before records are taken off the log's end, and
-   * while nothing of it is flushed. Rejects with LogError, CLOSED when the log was deleted meanwhile.
-   */
   async release(log: LogState): Promise<void> {
     if (!this.#mayHold(log.name)) return
-    try {
-      await syncSegments(log)
-    } catch (error) {
-      throw this.#host.syncFailed(error)
-    }
-    // The name may be another log's by now, whose entries the void would take as well.
-    checkUsable(log)
-    this.#tenants.forget((other) => other === log)
-    const entry = { kind: 'void', name: log.name } as const
+    await syncSegments(log)
+    this.forget(log)
+    await this.invalidate(log.name)
+  }
+
+  forget(log: LogState): void {
+    this.#tenants.forget(log)
+  }
+
+  /** Resolves when a replay will skip all earlier entries with this name. Rejects with LogError. */
+  async invalidate(name: string): Promise<void> {
+    if (!this.#mayHold(name)) return
     await new Promise<void>((resolve, reject) => {
-      this.#releases.push({ entry, resolve, reject })
+      this.#releases.push({ entry: { kind: 'void', name }, resolve, reject })
       this.#wake()
     })
-  }
-
-  /** A partition is deleted: nobody needs what the journal has of it. */
-  forget(name: string): void {
-    this.#tenants.forget((log) => log.name === name)
-  }
-
-  /** A partition of this name is about to be made: nothing of an older one may get into its files. On the loop. Throws DiskError, LogError FAILED. */
-  makeRoomFor(name: string): void {
-    const ready = this.#ready
-    if (ready === null || !this.#mayHold(name)) return
-    const { file, ring } = ready
-    const place = this.#write(ready, [{ kind: 'void', name }])
-    if (place === null) {
-      throw new DiskError('NO_SPACE', 'write to', file.path, new Error('the journal is full'))
-    }
-    try {
-      file.syncNow()
-    } catch (error) {
-      throw this.#host.syncFailed(error)
-    }
-    ring.committed(place)
-    this.#frameOf.delete(name)
   }
 
   /** Takes no commits any more; what was begun is finished. */
@@ -211,7 +164,7 @@ export class Journal {
     if (this.#ready === null) return true
     if (this.#tenants.oldest() !== null) return false
     this.close()
-    await removeJournal(this.#disk, this.#host.path)
+    await removeJournal(this.#host.disk, this.#host.path)
     return true
   }
 
@@ -235,14 +188,12 @@ export class Journal {
     // What is ready at this moment shares the first flush as well.
     await new Promise<void>((resolve) => this.#host.clock.soon(resolve))
     while (this.#requests.length > 0 || this.#releases.length > 0) {
-      const requests = this.#requests
-      const releases = this.#releases
-      this.#requests = []
-      this.#releases = []
+      const requests = this.#requests.splice(0)
+      const releases = this.#releases.splice(0)
       try {
         await this.#round(requests, releases)
       } catch (error) {
-        const failure = this.#host.failed(error)
+        const failure = this.#host.health.failed(error)
         for (const { reject } of requests) reject(failure)
         for (const { reject } of releases) reject(failure)
       }
@@ -251,7 +202,7 @@ export class Journal {
   }
 
   async #round(requests: readonly Request[], releases: readonly Release[]): Promise<void> {
-    this.#host.check()
+    this.#host.health.check()
     if (this.#ready?.isUnlinked === true) await this.#retire(this.#ready)
     else if (this.#isTooSmall && this.#ready !== null) await this.#grow(this.#ready)
     const voids = releases.map(({ entry }) => entry)
@@ -259,20 +210,19 @@ export class Journal {
     const choices = requests.map(({ log }) => (this.isReady ? draft.add(log) : 'declined'))
     const isDurable = await this.#flush(draft, voids)
     // The dir may have failed meanwhile, by another file: then nothing that a sync said may be believed.
-    this.#host.check()
+    this.#host.health.check()
     for (const { entry, resolve } of releases) {
-      // One of the same name may have been made since, and be in this frame.
-      if (!draft.members.some(({ log }) => log.name === entry.name))
-        this.#frameOf.delete(entry.name)
+      this.#frameOf.delete(entry.name)
       resolve()
     }
-    const settled = new Set<LogState>()
-    if (isDurable) for (const member of draft.members) if (settle(member)) settled.add(member.log)
+    if (isDurable) {
+      for (const member of draft.members) markDurable(member)
+      this.#counts.commits += draft.members.length
+    }
     for (const [index, request] of requests.entries()) {
       if (choices[index] === 'later') this.#requests.push(request)
-      else request.resolve(choices[index] === 'taken' && settled.has(request.log))
+      else request.resolve(choices[index] === 'taken' && isDurable)
     }
-    this.#commits += settled.size
     this.#lookAhead()
   }
 
@@ -289,7 +239,7 @@ export class Journal {
       if (await this.#commitFrame(ready, voids, [])) return false
     } catch (error) {
       // Where a file system takes new room for what is written anew.
-      if (this.#host.failed(error).code !== 'NO_SPACE') throw error
+      if (this.#host.health.failed(error).code !== 'NO_SPACE') throw error
       this.#isOver = true
     }
     await this.#retire(ready)
@@ -310,16 +260,12 @@ export class Journal {
     }
     const { clock } = this.#host
     const startedMs = clock.monotonicMs()
-    try {
-      await ready.file.sync()
-    } catch (error) {
-      throw this.#host.syncFailed(error)
-    }
-    this.#flushes += 1
-    this.#flushMs += clock.monotonicMs() - startedMs
+    await this.#host.health.synced(ready.file.sync('inPlace'))
+    this.#counts.flushes += 1
+    this.#counts.flushMs += clock.monotonicMs() - startedMs
     const flushedAtMs = this.#host.flushed(startedMs)
     for (const { log, target } of members) {
-      if (target > log.durableEnd) log.flushedAtMs = flushedAtMs
+      if (target > log.durableEnd) log.backlog.flushedAtMs = flushedAtMs
     }
     ready.ring.committed(place)
     return true
@@ -337,7 +283,7 @@ export class Journal {
     const place = ring.place(size, this.#tenants.oldest(), isForRoom)
     const frame = place === null ? null : encodeFrame(id, place, entries)
     if (place === null || frame === null) return null
-    file.write([frame], positionOf(place.number, ring.ringBytes))
+    file.overwrite(frame, positionOf(place.number, ring.ringBytes))
     ring.wrote(place, size)
     return place
   }
@@ -356,8 +302,8 @@ export class Journal {
       return oldest === null || ring.head - oldest < ring.ringBytes / 4
     }
     const flushed = await this.#flushUntil(isEnough)
-    const frames = this.#flushes - this.#flushesAtDrain
-    this.#flushesAtDrain = this.#flushes
+    const frames = this.#counts.flushes - this.#flushesAtDrain
+    this.#flushesAtDrain = this.#counts.flushes
     this.#isTooSmall =
       ring.ringBytes < this.#ringBytesMax && flushed * FRAMES_PER_FLUSH_MIN > frames
     if (this.#frameOf.size > 0) this.#forgetNames()
@@ -367,7 +313,11 @@ export class Journal {
   async #flushUntil(isEnough: () => boolean): Promise<number> {
     let flushed = 0
     const worker = async (): Promise<void> => {
-      while (!isEnough() && this.#host.failure === null && (await this.#tenants.flushOldest())) {
+      while (
+        !isEnough() &&
+        this.#host.health.failure === null &&
+        (await this.#tenants.flushOldest())
+      ) {
         flushed += 1
       }
     }
@@ -384,7 +334,7 @@ export class Journal {
     this.#chore = work()
       .catch((error: unknown) => {
         // A dir that failed has said so to everybody; another time there may be room.
-        this.#host.syncFailed(error)
+        this.#host.health.syncFailed(error)
       })
       .finally(() => {
         this.#chore = null
@@ -394,21 +344,22 @@ export class Journal {
   async #make(): Promise<void> {
     const { path, entropy, telemetry } = this.#host
     try {
-      const { freeBytes } = this.#disk.space(path)
+      const { freeBytes } = this.#host.disk.space(path)
       if (freeBytes < this.#ringBytes * FREE_JOURNALS_MIN) {
         this.#isOver = true
         return
       }
       const id = randomUuid((size) => entropy.randomBytes(size))
       const ringBytes = this.#ringBytes
-      const file = await makeJournal(this.#disk, path, { id, ringBytes })
+      await makeJournal(this.#host.disk, path, { id, ringBytes })
+      const file = new LogFile(this.#host.writer, journalPath(path))
       this.#ready = { file, id, ring: new JournalRing(ringBytes), isUnlinked: false }
     } catch (error) {
       this.#isOver = true
-      const failure = this.#host.failed(error)
+      const failure = this.#host.health.failed(error)
       if (failure.code === 'FAILED') return
       telemetry.log('warn', 'log.journal.none', `${failure.message}; going on without a journal`)
-      await removeJournal(this.#disk, path)
+      await removeJournal(this.#host.disk, path)
     }
   }
 
@@ -425,20 +376,11 @@ export class Journal {
    */
   async #retire(ready: Ready): Promise<void> {
     await this.#chore
-    try {
-      await this.#flushUntil(() => false)
-    } catch (error) {
-      throw this.#host.syncFailed(error)
-    }
-    this.#host.check()
-    const { path } = this.#host
-    this.#disk.removeFile(journalPath(path))
+    const { path, disk, health } = this.#host
+    await health.synced(this.#flushUntil(() => false))
+    await disk.removeLater(journalPath(path))
     ready.isUnlinked = true
-    try {
-      await this.#disk.syncDirectory(path)
-    } catch (error) {
-      throw this.#host.syncFailed(error)
-    }
+    await health.synced(disk.syncDirectory(path))
     this.close()
     this.#asked = 0
     this.#frameOf.clear()
@@ -453,10 +395,7 @@ export class Journal {
   }
 }
 
-/** The frame is durable: so is what it holds, unless the log is gone. */
-function settle({ log, segment, end, target, truncations }: Member): boolean {
-  if (log.truncations !== truncations) return false
-  segment.journaledBytes = Math.max(segment.journaledBytes, end)
+function markDurable({ log, segment: { durability }, end, target }: Member): void {
+  durability.journaledBytes = Math.max(durability.journaledBytes, end)
   log.durableEnd = Math.max(log.durableEnd, target)
-  return true
 }

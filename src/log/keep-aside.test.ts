@@ -7,6 +7,7 @@ import {
   batch,
   EPOCH,
   freshUuid,
+  logOf,
   openManager,
   readAll,
   realDisk,
@@ -22,7 +23,7 @@ const config = { ...SMALL, segmentBytes: 700 }
 beforeEach(async () => {
   path = temporaryDirectory()
   manager = (await openManager(path)).manager
-  const log = manager.create('t', 0, freshUuid(), config)
+  const log = await manager.openOrCreate('t', 0, freshUuid(), config)
   for (let i = 0; i < BATCHES; i++) log.append(batch({ mark: i }), EPOCH)
   await manager.close()
   // As after a crash in which the partition was lost.
@@ -62,8 +63,7 @@ test.each([0, 1])(
     realDisk.writeFile(file, bytes)
 
     manager = (await openManager(path, { config })).manager
-    const log = manager.get('t', 0)!
-    await log.load()
+    const log = await logOf(manager, 't', 0)
     const before = baseOffsets(await readAll(log))
     const [stray = ''] = manager.dirs[0]?.strays ?? []
     await manager.close()
@@ -77,7 +77,7 @@ test('a tail that a crash tore leaves nothing that could be kept', async () => {
   const file = `${path}/t-0/${segmentsIn(`${path}/t-0`).at(-1)}`
   realDisk.writeFile(file, realDisk.readFile(file).subarray(0, -5))
   manager = (await openManager(path)).manager
-  await manager.get('t', 0)?.load()
-  expect(manager.get('t', 0)?.logEnd).toBe(BATCHES - 1)
+  await manager.get('t', 0)?.open()
+  expect((await manager.get('t', 0)?.open())?.logEnd).toBe(BATCHES - 1)
   expect(manager.dirs[0]?.strays).toEqual([])
 })

@@ -9,6 +9,7 @@ import {
   EPOCH,
   FaultyDisk,
   freshUuid,
+  logOf,
   openManager,
   realDisk,
   settleDown,
@@ -61,16 +62,16 @@ async function open(path = temporaryDirectory()): Promise<SlowReads> {
 
 async function filled(): Promise<{ slow: SlowReads; log: PartitionLog }> {
   const slow = await open()
-  const log = manager.create('t', 0, freshUuid(), SEGMENTS)
+  const log = await manager.openOrCreate('t', 0, freshUuid(), SEGMENTS)
   for (let i = 0; i < BATCHES; i++) log.append(batch({ timestampMs: T0 + i }), EPOCH)
   log.highWatermark = log.logEnd
   await log.flush()
   return { slow, log }
 }
 
-function expectHealthy(): void {
+async function expectHealthy(): Promise<void> {
   expect(manager.dirs[0]?.failure).toBeNull()
-  const again = manager.create('u', 0, freshUuid(), SEGMENTS)
+  const again = await manager.openOrCreate('u', 0, freshUuid(), SEGMENTS)
   expect(again.append(batch(), EPOCH)).toMatchObject({ baseOffset: 0 })
 }
 
@@ -85,10 +86,10 @@ describe('a log that is deleted', () => {
     const working = work(log)
     const failure = expect(working).rejects.toMatchObject({ code: 'CLOSED' })
     await settleDown()
-    manager.delete('t', 0)
+    await manager.delete('t', 0)
     slow.go()
     await failure
-    expectHealthy()
+    await expectHealthy()
   })
 
   test('during a search, and made anew: the search ends, and touches nothing of the new one', async () => {
@@ -98,14 +99,14 @@ describe('a log that is deleted', () => {
       code: 'CLOSED',
     })
     await settleDown()
-    manager.delete('t', 0)
-    const anew = manager.create('t', 0, freshUuid(), SEGMENTS)
+    await manager.delete('t', 0)
+    const anew = await manager.openOrCreate('t', 0, freshUuid(), SEGMENTS)
     for (let i = 0; i < BATCHES; i++) anew.append(batch({ timestampMs: T0 - i }), EPOCH)
     slow.go()
     await working
     await anew.flush()
     expect(await anew.offsetForTimestamp(T0)).toMatchObject({ offset: 0 })
-    expectHealthy()
+    await expectHealthy()
   })
 
   test('while it is loaded after a crash: nothing of its name is touched, and the dir goes on', async () => {
@@ -114,18 +115,19 @@ describe('a log that is deleted', () => {
     await manager.close()
     const slow = await open(copy)
     slow.isSlow = true
-    const log = manager.get('t', 0) as PartitionLog
-    const loading = expect(log.load()).rejects.toMatchObject({ code: 'CLOSED' })
+    const loading = expect(logOf(manager, 't', 0)).rejects.toMatchObject({ code: 'CLOSED' })
     await settleDown()
-    manager.delete('t', 0)
-    const anew = manager.create('t', 0, freshUuid(), SEGMENTS)
-    for (let i = 0; i < BATCHES * 2; i++) anew.append(batch({ timestampMs: T0 + i }), EPOCH)
+    const deleted = manager.delete('t', 0)
+    const created = manager.openOrCreate('t', 0, freshUuid(), SEGMENTS)
+    await settleDown()
     slow.go()
+    const [anew] = await Promise.all([created, deleted])
+    for (let i = 0; i < BATCHES * 2; i++) anew.append(batch({ timestampMs: T0 + i }), EPOCH)
     await loading
     await settleDown()
     expect([anew.logStart, anew.logEnd]).toEqual([0, BATCHES * 2])
     expect(await anew.offsetForTimestamp(T0 + 100)).toMatchObject({ offset: 100 })
-    expectHealthy()
+    await expectHealthy()
   })
 })
 
@@ -140,6 +142,6 @@ describe('segments that are deleted', () => {
     slow.go()
     expect(await deleting).toBe(BATCHES / 2)
     expect(await searching).toMatchObject({ offset: BATCHES / 2 })
-    expectHealthy()
+    await expectHealthy()
   })
 })

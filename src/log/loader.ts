@@ -1,54 +1,46 @@
-/** From a partition's directory to a {@link LogState}. */
-import { decodeEpochs } from './checkpoint-text.ts'
+/** Opens a log: from a partition's directory to a {@link LogState}. */
+import { Backlog } from './backlog.ts'
 import type { LogConfig } from './config.ts'
+import { DirectorySync } from './directory-sync.ts'
+import { EpochFile } from './epoch-file.ts'
 import { examine } from './examine.ts'
+import { GroupCommit } from './group-commit.ts'
+import { HotRange } from './hot-range.ts'
 import { KeptAside } from './keep-aside.ts'
 import { LeaderEpochs } from './leader-epochs.ts'
-import type { LogEnv } from './log-env.ts'
-import { LogFlush } from './log-flush.ts'
+import { commit, removeOldSnapshots } from './log-flush.ts'
+import { LogLock } from './log-lock.ts'
 import { activeSegment, unsyncedBytesOf } from './log-state.ts'
-import type { LogState } from './log-state.ts'
-import { LEADER_EPOCHS, LOG_SUFFIX, offsetFileName } from './names.ts'
+import type { LogEnv, LogState } from './log-state.ts'
 import { readPartitionDir } from './partition-dir.ts'
+import type { PartitionFiles } from './partition-dir.ts'
 import { loadSnapshot, reloadProducers } from './producer-replay.ts'
 import { Producers } from './producers.ts'
 import { ReadHints } from './read-hints.ts'
+import { reportRecovery } from './recovery-report.ts'
 import { recover } from './recovery.ts'
 import type { Recovered } from './recovery.ts'
 import type { RecoveryOutcome } from './results.ts'
-import { newSegment } from './roll.ts'
-import type { Segment } from './segment.ts'
+import { deleteSegments, newSegment, segmentsBelow } from './roll.ts'
+import { Segment } from './segment.ts'
 import { Snapshots } from './snapshots.ts'
-import type { Steps } from './steps.ts'
+import { runLater, runPaced } from './steps.ts'
+import { syncEnd } from './truncate.ts'
 import { WrittenEnd } from './written-end.ts'
 
-const NOTHING: Recovered = {
+const NOTHING_RECOVERED: Recovered = {
   outcome: { verifiedBytes: 0, cut: null, rebuilt: [] },
   damaged: new Set(),
+  torn: null,
 }
-const LONG_AGO = Number.MIN_SAFE_INTEGER
 
-export interface LoadRequest {
+export interface LoadRequest extends Pick<LogState, 'path' | 'name' | 'listed'> {
   readonly env: LogEnv
-  /** Directory of the partition. */
-  readonly path: string
-  /** `topic-partition`. */
-  readonly name: string
   readonly config: LogConfig
-  /** False for the metadata log. */
-  readonly listed: boolean
-  /** From the checkpoints; null where they do not name the partition. */
-  readonly recoveryPoint: number | null
-  /** There is a checkpoint of recovery points: a partition that it does not name was never settled. */
-  readonly hasCheckpoint: boolean
-  readonly logStart: number | null
-  readonly highWatermark: number | null
-  /** The log dir was closed in order. */
-  readonly clean: boolean
-  /** The directory was made by this process, or by one that was killed since, and is not synced. */
-  readonly birthUnsynced: boolean
-  /** Nor are, perhaps, the names in it. */
-  readonly entriesUnsynced: boolean
+  /** No crash can have touched the directory: it is new, or its log dir was stopped cleanly. */
+  readonly isClean: boolean
+  /** No flush is known to have synced the directory's own name. */
+  readonly isNewDirectory: boolean
 }
 
 export interface LoadedLog {
@@ -56,126 +48,120 @@ export interface LoadedLog {
   readonly outcome: RecoveryOutcome
 }
 
-/** Reads what a partition's directory holds and recovers it. Throws DiskError. */
-export function* loadLog(request: LoadRequest): Steps<LoadedLog> {
-  const { env, path, clean } = request
-  const found = yield* readPartitionDir(env.files, path)
-  const log = emptyLog(request, found.snapshots)
-  const fileSizes = adoptSegments(log, found.baseOffsets)
-
-  const epochs = readEpochs(log)
-  const isNew = fileSizes.size === 0
-  if (isNew) log.segments = [newSegment(log, log.logStart)]
-  if (epochs !== null)
-    for (const { epoch, startOffset } of epochs) log.epochs.assign(epoch, startOffset)
-
-  const recoveryPoint = request.recoveryPoint ?? (clean ? Infinity : 0)
-  // What stood before the first segment is known from a snapshot alone, flushed for sure or not; a damaged one is recognised.
-  const snapshotMax = Math.max(recoveryPoint, log.segments[0]?.baseOffset ?? 0)
-  const producersFrom = yield* loadSnapshot(log, snapshotMax)
-  const replayFrom = epochs === null ? 0 : producersFrom
-  const findings = {
-    fileSizes,
-    recoveryPoint,
-    hasCheckpoint: request.hasCheckpoint,
-    mayBeBrought: request.listed && request.recoveryPoint === null && !clean,
-    mayBeLost: request.entriesUnsynced,
-    producersFrom,
-    hasEpochs: epochs !== null,
-    replayFrom,
+/** Reads and recovers a partition's directory off the loop. Rejects with DiskError or LogError. */
+export async function loadLog(request: LoadRequest): Promise<LoadedLog> {
+  const { env, path } = request
+  const log = initialState(request, await readPartitionDir(env, path))
+  try {
+    const { outcome, damaged } = await recoverRecords(log, request)
+    await deriveState(log, request, outcome)
+    log.phase = 'open'
+    // Damage must be known before the first append, which may be a retry of a batch hidden in it.
+    for (const segment of damaged) if (!segment.retired) await runLater(examine(log, segment))
+    reportRecovery(log, outcome)
+    await joinLogDir(log)
+    return { log, outcome }
+  } catch (error) {
+    for (const segment of log.segments) segment.close()
+    // The next attempt must find the directory as this one left it.
+    await env.writer.written()
+    throw error
   }
-  const { outcome, damaged } = isNew ? NOTHING : yield* recover(log, findings)
-  if (isNew) log.logEnd = log.logStart
-  if (log.logEnd < log.logStart) startAnew(log)
-  else dropBelowStart(log)
-  if (producersFrom > log.logEnd) yield* reloadProducers(log, log.logEnd)
-
-  if (outcome.cut !== null) makeCutDurable(log)
-
-  log.recoveryPoint = Math.min(recoveryPoint, log.logEnd)
-  log.durableEnd = log.recoveryPoint
-  yield* finish(log, request, epochs === null && !isNew)
-  log.recovering = false
-  // Known from the first moment, it is repaired before somebody sends again what was in it.
-  for (const segment of damaged) if (!segment.retired) yield* examine(log, segment)
-  log.touched =
-    !clean || outcome.cut !== null || outcome.rebuilt.length > 0 || log.dirtySinceMs !== null
-  return { log, outcome }
 }
 
-function emptyLog(request: LoadRequest, snapshots: readonly number[]): LogState {
-  const { env, path, name, config } = request
-  const flush = new LogFlush()
+function initialState(request: LoadRequest, files: PartitionFiles): LogState {
+  const { env, path, name, config, listed } = request
+  const checkpointStart = env.checkpoints.offsetOf(name, 'logStart')
+  const epochs = new LeaderEpochs()
   const log: LogState = {
     env,
     path,
     name,
+    listed,
     config,
-    listed: request.listed,
-    segments: [],
-    logStart: request.logStart ?? 0,
-    startWasAsked: request.logStart !== null,
-    doomed: [],
-    retiring: null,
-    logEnd: 0,
-    durableEnd: 0,
-    flushedAtMs: null,
+    phase: 'recovering',
+    segments: files.baseOffsets.map((baseOffset) => existingSegment(request, baseOffset)),
+    logStart: Math.max(checkpointStart ?? 0, files.baseOffsets[0] ?? 0),
+    checkpointStart,
     recoveryPoint: 0,
+    durableEnd: 0,
     highWatermark: 0,
-    producers: new Producers(),
-    epochs: new LeaderEpochs(),
-    writtenEnd: new WrittenEnd(env.disk),
-    snapshots: new Snapshots(env.files.disk, path, snapshots),
-    hints: new ReadHints(),
-    flush,
-    hotStart: 0,
-    hotNext: 0,
-    hotNextMs: 0,
-    hotBytes: 0,
-    appendedAtMs: 0,
-    unsettledBytes: 0,
-    unsnapshottedBytes: 0,
-    dirtySinceMs: null,
-    settling: false,
-    entriesUnsynced: request.entriesUnsynced,
-    birthUnsynced: request.birthUnsynced,
-    epochsStale: false,
-    epochsCut: false,
-    isHalfCut: false,
+    logEnd: 0,
     truncations: 0,
-    recovering: true,
-    touched: false,
-    closed: false,
-    deleted: false,
+    writtenEnd: new WrittenEnd(env.writer.queue),
+    producers: new Producers(),
+    snapshots: new Snapshots(env.writer, path, files.snapshots),
+    epochs,
+    epochFile: new EpochFile(env.disk, path, epochs),
+    directory: new DirectorySync(env, path, request.isNewDirectory),
+    backlog: new Backlog(),
+    commits: new GroupCommit({ log: () => log, commit: () => commit(log) }),
+    lock: new LogLock(),
+    hot: new HotRange(),
+    hints: new ReadHints(),
   }
-  flush.log = log
   return log
 }
 
-function adoptSegments(log: LogState, baseOffsets: readonly number[]): Map<Segment, number> {
-  const fileSizes = new Map<Segment, number>()
-  for (const baseOffset of baseOffsets) {
-    const segment = newSegment(log, baseOffset)
-    segment.indexTrusted = false
-    segment.onDisk = true
-    const path = `${log.path}/${offsetFileName(baseOffset, LOG_SUFFIX)}`
-    segment.sizeBytes = log.env.files.disk.stat(path)?.sizeBytes ?? 0
-    fileSizes.set(segment, segment.sizeBytes)
+function existingSegment({ env, path }: LoadRequest, baseOffset: number): Segment {
+  const segment = new Segment(env.writer, path, baseOffset)
+  segment.onDisk = true
+  segment.sizeBytes = segment.log.size() ?? 0
+  return segment
+}
+
+/** Finds the log's segments, ends, epochs and producers. */
+async function recoverRecords(log: LogState, request: LoadRequest): Promise<Recovered> {
+  const { env, listed, name, isClean } = request
+  const fileSizes = new Map(log.segments.map((segment) => [segment, segment.sizeBytes]))
+  const isEmpty = fileSizes.size === 0
+  if (isEmpty) startEmpty(log)
+  const hasEpochs = log.epochFile.load()
+  if (!hasEpochs && !isEmpty) log.epochFile.markStale()
+
+  const checkpointed = listed ? env.checkpoints.offsetOf(name, 'recoveryPoint') : 0
+  const recoveryPoint = checkpointed ?? (isClean ? Infinity : 0)
+  // Only a snapshot knows the producers of deleted segments, so that one counts even if unflushed.
+  const snapshotMax = Math.max(recoveryPoint, log.segments[0]?.baseOffset ?? 0)
+  const producersFrom = await runLater(loadSnapshot(log, snapshotMax))
+  // Somebody may have copied in a log that this node never settled. Its cut-off records are kept.
+  const aside = checkpointed === null && !isClean ? new KeptAside(log) : null
+  const findings = {
+    fileSizes,
+    recoveryPoint,
+    hasCheckpoint: !listed || env.checkpoints.hasRecoveryPoints,
+    aside,
+    mayBeLost: !isClean,
+    producersFrom,
+    hasEpochs,
+    replayFrom: hasEpochs ? producersFrom : 0,
   }
-  log.segments = [...fileSizes.keys()]
-  log.logStart = Math.max(log.logStart, baseOffsets[0] ?? 0)
-  return fileSizes
+  // Recovery rewrites what it verifies. It must not read faster than the writer can follow.
+  const recovered = isEmpty
+    ? NOTHING_RECOVERED
+    : await runPaced(recover(log, findings), () => env.writer.written())
+  const { torn } = recovered
+  if (torn !== null) {
+    await aside?.keepTail(torn, fileSizes.get(torn) ?? 0)
+    torn.cut()
+  }
+  finishFrontDeletion(log)
+  if (producersFrom > log.logEnd) await runLater(reloadProducers(log, log.logEnd))
+  // Otherwise a power cut could bring the cut records back, behind or in place of new ones.
+  if (recovered.outcome.cut !== null) await syncEnd(log)
+  log.recoveryPoint = log.durableEnd = Math.min(recoveryPoint, log.logEnd)
+  return recovered
 }
 
-/** Null when the file is missing or not one: the batches know the same. */
-function readEpochs(log: LogState): ReturnType<typeof decodeEpochs> {
-  const { disk } = log.env.files
-  const path = `${log.path}/${LEADER_EPOCHS}`
-  return disk.exists(path) ? decodeEpochs(disk.readFile(path).toString('utf8')) : null
+function startEmpty(log: LogState): void {
+  log.segments = [newSegment(log, log.logStart)]
+  log.logEnd = log.logStart
 }
 
-/** The log ends before it starts: somebody has removed files, or put an older copy in its place. Nothing in it may be read, and it is kept. */
-function startAnew(log: LogState): void {
+/** Takes out the segments below the log start, which a crash left or a power cut brought back. */
+function finishFrontDeletion(log: LogState): void {
+  if (log.logEnd >= log.logStart) return deleteSegments(log, segmentsBelow(log, log.logStart))
+  // The log ends before it starts: somebody removed files or restored an older copy. Keep the data.
   const aside = new KeptAside(log)
   for (const segment of log.segments.toReversed()) {
     if (segment.onDisk && segment.sizeBytes > 0) aside.keepSegment(segment)
@@ -183,56 +169,51 @@ function startAnew(log: LogState): void {
   }
   log.snapshots.remove(() => true)
   log.producers.clear()
-  log.segments = [newSegment(log, log.logStart)]
-  log.logEnd = log.logStart
+  startEmpty(log)
 }
 
-/** A power cut would bring back what was cut, behind what is appended now or in its place: so all that is written from now on comes after this. */
-function makeCutDurable(log: LogState): void {
-  const { disk } = log.env
-  const { baseOffset, onDisk } = activeSegment(log)
-  if (onDisk) {
-    const file = disk.open(`${log.path}/${offsetFileName(baseOffset, LOG_SUFFIX)}`, 'write')
-    file.syncNow()
-    file.close()
-  }
-  disk.syncDirectoryNow(log.path)
-}
-
-/** Segments wholly below the log start were removed before: a power cut has brought them back, or pieces of them. */
-function dropBelowStart(log: LogState): void {
-  const kept = log.segments.findLastIndex(({ baseOffset }) => baseOffset <= log.logStart)
-  for (const segment of log.segments.splice(0, Math.max(kept, 0))) {
-    log.env.removeLater(segment.retire(), log.config.fileDeleteDelayMs)
-  }
-}
-
-/** What follows from the log's bounds. */
-function* finish(log: LogState, request: LoadRequest, epochsMissing: boolean): Steps<void> {
-  const { env } = log
+/** Fits epochs, snapshots, high watermark and backlog to the recovered start and end. */
+async function deriveState(
+  log: LogState,
+  request: LoadRequest,
+  outcome: RecoveryOutcome,
+): Promise<void> {
+  const { env, name, logStart, logEnd, backlog } = log
   const active = activeSegment(log)
-  if (active.onDisk) yield* active.prepare(false)
-  const cutEpochs = log.epochs.truncateFromEnd(log.logEnd)
-  const movedEpochs = log.epochs.truncateFromStart(log.logStart)
-  // Also what recovery has learnt: the recovery point may pass it before anything is appended.
-  // An earlier process may have failed to sync the file, after which a sync of it says nothing.
-  const isDoubtful = request.entriesUnsynced && log.epochs.latest >= 0
-  if (cutEpochs || movedEpochs || epochsMissing || isDoubtful) log.epochsStale = true
-  log.epochsCut = cutEpochs
-
-  const bases = new Set(log.segments.map(({ baseOffset }) => baseOffset))
-  const newest = Math.min(log.snapshots.latest, log.logEnd)
-  log.snapshots.remove((offset) => offset > log.logEnd || (offset < newest && !bases.has(offset)))
-  log.unsettledBytes = unsyncedBytesOf(log)
-  log.unsnapshottedBytes =
-    log.snapshots.latest >= active.baseOffset ? log.unsettledBytes : active.sizeBytes
-  log.highWatermark = Math.min(Math.max(request.highWatermark ?? 0, log.logStart), log.logEnd)
-  log.producers.onHighWatermark(log.highWatermark)
-  log.hotStart = log.logEnd
-  log.hotNext = log.logEnd
-  if (log.unsettledBytes > 0 || log.epochsStale) {
-    // Overdue: a process that dies again and again soon after its start must not have more to verify each time.
-    log.dirtySinceMs = LONG_AGO
-    env.wantsSettling(log)
+  if (active.onDisk) await runLater(active.prepare(false))
+  log.epochs.truncateFromEnd(logEnd)
+  log.epochs.truncateFromStart(logStart)
+  if (!request.isClean) {
+    log.directory.changed()
+    // The last process may have failed to sync the file. Only a new file can be trusted then.
+    if (log.epochs.latest >= 0) log.epochFile.markStale()
   }
+  log.snapshots.remove((offset) => offset > logEnd)
+  removeOldSnapshots(log)
+
+  const highWatermark = env.checkpoints.offsetOf(name, 'highWatermark') ?? 0
+  log.highWatermark = Math.min(Math.max(highWatermark, logStart), logEnd)
+  log.producers.onHighWatermark(log.highWatermark)
+  log.hot.resetTo(logEnd)
+
+  backlog.unsettledBytes = unsyncedBytesOf(log)
+  backlog.unsnapshottedBytes =
+    log.snapshots.latest >= active.baseOffset ? backlog.unsettledBytes : active.sizeBytes
+  const isRepaired = outcome.cut !== null || outcome.rebuilt.length > 0
+  backlog.needsSealing = isRepaired || !request.isClean || !log.listed
+}
+
+/** Hands the log to the checkpoints and the background flusher of its log dir. */
+async function joinLogDir(log: LogState): Promise<void> {
+  const { env, backlog } = log
+  const checkpointed = env.checkpoints.offsetOf(log.name, 'recoveryPoint') ?? 0
+  if (log.listed) env.checkpoints.track(log)
+  // The log has lost its end, perhaps to an older copy. New records there must not pass for flushed.
+  if (checkpointed > log.recoveryPoint) await env.checkpoints.write('recoveryPoint')
+  if (log.recoveryPoint === log.logEnd && backlog.unsettledBytes === 0 && !log.epochFile.isStale)
+    return
+  // Overdue from the start, so that a process in a crash loop does not verify more each time.
+  backlog.sinceMs = Number.MIN_SAFE_INTEGER
+  backlog.needsSealing = true
+  env.wantsSettling(log)
 }

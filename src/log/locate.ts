@@ -42,12 +42,12 @@ export function* locate(
   hot: boolean,
 ): Steps<Located | null> {
   let walk = yield* walkFromIndex(segment, offset, hot)
-  if (walk.problem !== null && !segment.indexTrusted) {
+  if (walk.problem !== null && !segment.indexes.offsetsTrusted) {
     yield* rebuildIndexes(segment, log.config.indexIntervalBytes, hot)
-    segment.indexTrusted = true
+    segment.indexes.offsetsTrusted = true
     walk = yield* walkFromIndex(segment, offset, hot)
   }
-  if (walk.problem !== null && !log.recovering && (yield* examine(log, segment))) {
+  if (walk.problem !== null && log.phase !== 'recovering' && (yield* examine(log, segment))) {
     walk = yield* walkFromIndex(segment, offset, hot)
   }
   if (walk.problem === null) return walk.found
@@ -62,7 +62,7 @@ function* walkFromIndex(segment: Segment, offset: number, hot: boolean): Steps<W
 
 /** Where the index says to begin; 0 without an entry that could be right. */
 function* startFor(segment: Segment, offset: number, hot: boolean): Steps<number> {
-  const entry = yield* segment.offsetIndex.floor(offset, hot)
+  const entry = yield* segment.indexes.offsets.floor(offset, hot)
   const position = entry?.position ?? 0
   return position > 0 && position + BATCH_HEADER_SIZE <= segment.sizeBytes ? position : 0
 }
@@ -87,7 +87,7 @@ function* walkTo(segment: Segment, from: number, offset: number, hot: boolean): 
       problem = `the index points to offset ${baseOffset}`
     } else if (lastOffset >= offset) {
       found = { position, sizeBytes, baseOffset, lastOffset, maxTimestamp, previousEnd }
-    } else if (position - from > WALK_BYTES_MAX && !segment.indexTrusted) {
+    } else if (position - from > WALK_BYTES_MAX && !segment.indexes.offsetsTrusted) {
       problem = 'the index has no entry near'
     } else {
       previousEnd = lastOffset + 1
@@ -133,5 +133,5 @@ export function* rebuildIndexes(
     if (end.problem === null) continue
     from = (yield* findNextBatch({ ...range, from: from + 1, offsetMin })) ?? range.end
   }
-  segment.replaceIndexes(builder.contents())
+  segment.indexes.replace(builder.contents())
 }

@@ -29,7 +29,7 @@ afterEach(async () => {
 async function open(config: LogConfig = SMALL, options: OpenOptions = {}): Promise<PartitionLog> {
   path = temporaryDirectory()
   manager = (await openManager(path, { config, ...options })).manager
-  return manager.create('t', 0, freshUuid(), config)
+  return await manager.openOrCreate('t', 0, freshUuid(), config)
 }
 
 /** Counts the syncs of `.log` files. */
@@ -96,7 +96,7 @@ test('flush.before.ack and flush.messages say which append has to wait', async (
   const log = await open({ ...SMALL, flushMessages: 4 })
   const asks = (): boolean => {
     const result = log.append(batch(), EPOCH)
-    return result.kind === 'appended' && result.flushBeforeAck
+    return result.kind === 'appended' && log.ackEnd <= result.lastOffset
   }
   expect([asks(), asks(), asks(), asks(), asks()]).toEqual([false, false, false, true, true])
   await log.flush()

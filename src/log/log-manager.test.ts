@@ -16,6 +16,7 @@ import {
   settleDown,
   SMALL,
   temporaryDirectory,
+  logOf,
 } from './test-support.ts'
 import type { OpenOptions } from './test-support.ts'
 
@@ -85,7 +86,7 @@ describe('identity', () => {
   test('one partition in two dirs is refused, with both names', async () => {
     const [one, two] = [directory(), directory()]
     const manager = await open(one)
-    manager.create('t', 0, freshUuid(), SMALL)
+    await manager.openOrCreate('t', 0, freshUuid(), SMALL)
     await manager.close()
     realDisk.makeDirectory(`${two}/t-0`)
     await expect(open([one, two])).rejects.toThrow(`it has a copy of t-0, as has ${one}`)
@@ -95,7 +96,7 @@ describe('identity', () => {
     const [one, two] = [directory(), directory()]
     const first = await open(two)
     for (let partition = 0; partition < 5; partition++) {
-      const log = first.create('t', partition, freshUuid(), SMALL)
+      const log = await first.openOrCreate('t', partition, freshUuid(), SMALL)
       for (let i = 0; i < 10; i++) log.append(batch(), EPOCH)
       log.highWatermark = 10
       await log.deleteRecordsBefore(7)
@@ -105,9 +106,8 @@ describe('identity', () => {
     await expect(open([one, two])).rejects.toMatchObject({ code: 'UNREADABLE' })
     realDisk.removeTree(`${one}/t-2`)
     const logs = [...(await open([one, two])).list()]
-    expect(logs.map(({ recovered, logStart }) => [recovered, logStart])).toEqual(
-      Array.from({ length: 5 }, () => [true, 7]),
-    )
+    const found = logs.map(async (stored) => [stored.isRecovered, (await stored.open()).logStart])
+    expect(await Promise.all(found)).toEqual(Array.from({ length: 5 }, () => [true, 7]))
   })
 })
 
@@ -116,11 +116,9 @@ describe('partitions', () => {
     const path = directory()
     const ids = [freshUuid(), freshUuid()]
     const manager = await open(path)
-    manager.create('orders', 0, ids[0] as string, SMALL)
-    manager.create('orders-2', 11, ids[1] as string, SMALL)
-    expect(() => manager.create('orders', 0, freshUuid(), SMALL)).toThrow(
-      'the node has a log of this name',
-    )
+    const log = await manager.openOrCreate('orders', 0, ids[0] as string, SMALL)
+    await manager.openOrCreate('orders-2', 11, ids[1] as string, SMALL)
+    expect(await manager.openOrCreate('orders', 0, ids[0] as string, SMALL)).toBe(log)
     realDisk.makeDirectory(`${path}/lost+found`)
     realDisk.makeDirectory(`${path}/highwater`)
     realDisk.makeDirectory(`${path}/__cluster_metadata-0`)
@@ -133,20 +131,20 @@ describe('partitions', () => {
     expect(realDisk.exists(`${path}/lost+found`)).toBe(true)
   })
 
-  test('listing, topic ids, epochs and configs load no log', async () => {
+  test('listing, topic ids and configs open no log', async () => {
     const path = directory()
     const manager = await open(path)
-    for (let i = 0; i < 3; i++) manager.create('t', i, freshUuid(), SMALL).append(batch(), EPOCH)
+    for (let i = 0; i < 3; i++)
+      (await manager.openOrCreate('t', i, freshUuid(), SMALL)).append(batch(), EPOCH)
     await manager.close()
     const again = await open(path)
     for (const log of again.list()) {
-      log.assignEpoch(7)
-      log.configure(SMALL)
-      expect([log.topicId === null, log.dirtyBytes, log.loaded]).toEqual([false, 0, false])
+      expect([log.topicId === null, log.config, log.opened]).toEqual([false, SMALL, null])
     }
     expect(again.openFileCount).toBe(0)
-    const log = again.get('t', 1)
-    expect([log?.logEnd, log?.latestEpoch, log?.loaded]).toEqual([1, 7, true])
+    const log = await again.get('t', 1)?.open()
+    expect(log?.logEnd).toBe(1)
+    expect([...again.opened()]).toEqual([log])
     await again.close()
     // And what was not loaded keeps its place in the checkpoints.
     expect(text(`${path}/recovery-point-offset-checkpoint`)).toBe('0\n3\nt 0 1\nt 1 1\nt 2 1\n')
@@ -154,7 +152,7 @@ describe('partitions', () => {
 
   test('new partitions go to the dir with the fewest', async () => {
     const manager = await open([directory(), directory(), directory()])
-    for (let i = 0; i < 7; i++) manager.create('t', i, freshUuid(), SMALL)
+    for (let i = 0; i < 7; i++) await manager.openOrCreate('t', i, freshUuid(), SMALL)
     const counts = new Map<string, number>()
     for (const { logDir } of manager.list()) counts.set(logDir, (counts.get(logDir) ?? 0) + 1)
     expect([...counts.values()].sort((a, b) => a - b)).toEqual([2, 2, 3])
@@ -163,13 +161,15 @@ describe('partitions', () => {
   test('none goes into the dir of the metadata, and what lies there already is served', async () => {
     const [data, metadata] = [directory(), directory()]
     const before = await open(metadata)
-    before.create('old', 0, freshUuid(), SMALL).append(batch(), EPOCH)
+    ;(await before.openOrCreate('old', 0, freshUuid(), SMALL)).append(batch(), EPOCH)
     const ends = async (metadataDir: string): Promise<unknown> => {
       const manager = await open(data, { metadataDir })
       for (let i = 0; i < 3; i++)
-        if (!manager.get('t', i)) manager.create('t', i, freshUuid(), SMALL)
+        if (!manager.get('t', i)) await manager.openOrCreate('t', i, freshUuid(), SMALL)
       const dirs = manager.dirs.map(({ path, holdsPartitions }) => [path, holdsPartitions])
-      const placed = [...manager.list()].map((log) => [log.logDir, log.topic, log.logEnd])
+      const placed = await Promise.all(
+        [...manager.list()].map(async (log) => [log.logDir, log.topic, (await log.open()).logEnd]),
+      )
       await manager.close()
       return { dirs, placed }
     }
@@ -196,14 +196,17 @@ describe('partitions', () => {
     const path = directory()
     const clock = new MovableClock()
     const manager = await open(path, { clock })
-    const log = manager.create('t', 0, freshUuid(), { ...SMALL, fileDeleteDelayMs: 60_000 })
+    const log = await manager.openOrCreate('t', 0, freshUuid(), {
+      ...SMALL,
+      fileDeleteDelayMs: 60_000,
+    })
     log.append(batch(), EPOCH)
-    const waiting = log.whenDurable(1)
-    manager.delete('t', 0)
-    await expect(waiting).rejects.toMatchObject({ code: 'CLOSED' })
+    const refused = expect(log.whenDurable(1)).rejects.toMatchObject({ code: 'CLOSED' })
+    await manager.delete('t', 0)
+    await refused
     expect(() => log.logEnd).toThrow('closed')
     expect(manager.get('t', 0)).toBeNull()
-    manager.delete('t', 0)
+    await manager.delete('t', 0)
     const names = (): string[] =>
       realDisk
         .list(path)
@@ -256,7 +259,7 @@ describe('partitions', () => {
     const path = directory()
     const clock = new MovableClock()
     const manager = await open(path, { clock })
-    const old = manager.create('t', 0, freshUuid(), SMALL)
+    const old = await manager.openOrCreate('t', 0, freshUuid(), SMALL)
     for (let i = 0; i < 5; i++) old.append(batch(), EPOCH)
     old.highWatermark = 5
     await old.deleteRecordsBefore(3)
@@ -265,14 +268,14 @@ describe('partitions', () => {
     await manager.close()
 
     const again = await open(path)
-    again.delete('t', 0)
-    const anew = again.create('t', 0, freshUuid(), SMALL)
+    await again.delete('t', 0)
+    const anew = await again.openOrCreate('t', 0, freshUuid(), SMALL)
     expect([anew.logStart, anew.logEnd, anew.highWatermark]).toEqual([0, 0, 0])
     anew.append(batch(), EPOCH)
     await anew.flush()
     const crashed = crashCopy(path)
     directories.push(crashed)
-    const log = (await open(crashed)).get('t', 0)
+    const log = await (await open(crashed)).get('t', 0)?.open()
     expect([log?.logStart, log?.logEnd]).toEqual([0, 1])
   })
 })
@@ -280,41 +283,36 @@ describe('partitions', () => {
 test('one whose deletion a log dir did not live to see through is not made anew in another', async () => {
   const faults = new FaultyDisk()
   const manager = await open([directory(), directory()], { disk: faults.disk })
-  const log = manager.create('t', 0, freshUuid(), SMALL)
+  const log = await manager.openOrCreate('t', 0, freshUuid(), SMALL)
   log.append(batch(), EPOCH)
   // While something is flushed, names are changed off the loop.
   void log.flush().catch(() => undefined)
   await new Promise((resolve) => setImmediate(resolve))
   faults.fault = (action) => (action === 'rename' ? 'IO' : null)
-  try {
-    manager.delete('t', 0)
-  } catch (error) {
-    expect(error).toMatchObject({ code: 'FAILED' })
-  }
+  await expect(manager.delete('t', 0)).rejects.toMatchObject({ code: 'FAILED' })
   await vi.waitFor(() => expect(manager.dirs.some(({ failure }) => failure !== null)).toBe(true))
-  expect(() => manager.create('t', 0, freshUuid(), SMALL)).toThrow(/has failed/)
+  await expect(manager.openOrCreate('t', 0, freshUuid(), SMALL)).rejects.toThrow(/has failed/)
 })
 
-test('one that was deleted twice is made anew where it was until that is durable, too', async () => {
+test('a deleted partition is created in no log dir until its deletion is durable', async () => {
   const [one, two] = [directory(), directory()]
   const names = new PatientDisk(two, 'syncDirectory')
   const manager = await open([one, two], { disk: names.disk })
-  const create = (partition: number): string =>
-    manager.create('t', partition, freshUuid(), SMALL).logDir
-  expect([0, 1, 2, 3].map(create)).toEqual([one, two, one, two])
+  const create = async (partition: number): Promise<string> =>
+    (await manager.openOrCreate('t', partition, freshUuid(), SMALL)).logDir
+  for (const [partition, dir] of [one, two, one, two].entries())
+    expect(await create(partition)).toBe(dir)
   // From now on the other dir has fewer.
-  manager.delete('t', 0)
+  await manager.delete('t', 0)
   names.held = []
-  manager.delete('t', 1)
-  expect(create(1)).toBe(two)
-  manager.delete('t', 1)
-  await expect.poll(() => names.held?.length).toBeGreaterThan(0)
+  const deleted = manager.delete('t', 1)
+  const created = create(1)
+  await expect.poll(() => names.held).toHaveLength(1)
   await settleDown()
-  for (const goOn of names.held.splice(0)) goOn()
-  await settleDown()
-  const third = create(1)
+  const early = [one, two].filter((dir) => realDisk.exists(`${dir}/t-1`))
   names.release()
-  expect(third).toBe(two)
+  await deleted
+  expect([early, await created]).toEqual([[], one])
 })
 
 test('checkpoints that name a partition which is not there say nothing of one that is made later', async () => {
@@ -323,7 +321,7 @@ test('checkpoints that name a partition which is not there say nothing of one th
   for (const name of ['recovery-point', 'log-start', 'replication']) {
     realDisk.writeFile(`${path}/${name}-offset-checkpoint`, Buffer.from('0\n1\nt 0 500\n'))
   }
-  const log = (await open(path)).create('t', 0, freshUuid(), SMALL)
+  const log = await (await open(path)).openOrCreate('t', 0, freshUuid(), SMALL)
   expect([log.logStart, log.logEnd, log.highWatermark]).toEqual([0, 0, 0])
 })
 
@@ -335,19 +333,15 @@ test('nor do they when a full disk refused to make it at first', async () => {
   const manager = await open(path, { disk: faults.disk })
   faults.fault = (action, at) =>
     action === 'write' && at.includes('log-start') ? 'NO_SPACE' : null
-  const create = (): PartitionLog => manager.create('t', 0, freshUuid(), SMALL)
-  try {
-    create()
-  } catch (error) {
-    expect(error).toMatchObject({ code: 'NO_SPACE' })
-  }
+  const create = (): Promise<PartitionLog> => manager.openOrCreate('t', 0, freshUuid(), SMALL)
+  await expect(create()).rejects.toMatchObject({ code: 'NO_SPACE' })
   faults.fault = () => null
-  const log = manager.get('t', 0) ?? create()
+  const log = await create()
   log.append(batch(), EPOCH)
   await log.flush()
   const crashed = crashCopy(path)
   directories.push(crashed)
-  expect((await open(crashed)).get('t', 0)?.logStart).toBe(0)
+  expect((await (await open(crashed)).get('t', 0)?.open())?.logStart).toBe(0)
 })
 
 describe('stop and start', () => {
@@ -364,21 +358,21 @@ describe('stop and start', () => {
   test('high watermark, log start and recovery point come back; the high watermark within the log', async () => {
     const path = directory()
     const manager = await open(path)
-    const log = manager.create('t', 0, freshUuid(), SMALL)
+    const log = await manager.openOrCreate('t', 0, freshUuid(), SMALL)
     for (let i = 0; i < 10; i++) log.append(batch(), EPOCH)
     log.highWatermark = 8
     await log.deleteRecordsBefore(4)
     await manager.close()
     expect(text(`${path}/replication-offset-checkpoint`)).toBe('0\n1\nt 0 8\n')
     expect(text(`${path}/log-start-offset-checkpoint`)).toBe('0\n1\nt 0 4\n')
-    const again = (await open(path)).get('t', 0)
+    const again = await (await open(path)).get('t', 0)?.open()
     expect([again?.logStart, again?.highWatermark, again?.durableEnd]).toEqual([4, 8, 10])
   })
 
   test('the first recovery point is written down at once, and what a crash left is settled without delay', async () => {
     const path = directory()
     const clock = new MovableClock()
-    const log = (await open(path, { clock })).create('t', 0, freshUuid(), SMALL)
+    const log = await (await open(path, { clock })).openOrCreate('t', 0, freshUuid(), SMALL)
     for (let i = 0; i < 10; i++) log.append(batch(), EPOCH)
     await clock.advance(5_250)
     await clock.advance(250)
@@ -387,8 +381,8 @@ describe('stop and start', () => {
     const copy = crashCopy(path)
     directories.push(copy)
     const later = new MovableClock()
-    const again = (await open(copy, { clock: later })).get('t', 0)
-    expect((await again?.load())?.verifiedBytes).toBeGreaterThan(0)
+    const again = await (await open(copy, { clock: later })).get('t', 0)?.open()
+    expect(again?.recovery?.verifiedBytes).toBeGreaterThan(0)
     await later.advance(250)
     expect(text(`${copy}/recovery-point-offset-checkpoint`)).toBe('0\n1\nt 0 15\n')
   })
@@ -397,7 +391,7 @@ describe('stop and start', () => {
     const path = directory()
     const clock = new MovableClock()
     const manager = await open(path, { clock, highWatermarkIntervalMs: 60_000 })
-    const log = manager.create('t', 0, freshUuid(), SMALL)
+    const log = await manager.openOrCreate('t', 0, freshUuid(), SMALL)
     log.append(batch(), EPOCH)
     log.highWatermark = 1
     await clock.advance(40_000)
@@ -409,19 +403,19 @@ describe('stop and start', () => {
 
   test('DeleteRecords is durable when it resolves', async () => {
     const path = directory()
-    const log = (await open(path)).create('t', 0, freshUuid(), SMALL)
+    const log = await (await open(path)).openOrCreate('t', 0, freshUuid(), SMALL)
     for (let i = 0; i < 10; i++) log.append(batch(), EPOCH)
     log.highWatermark = 6
     expect(await log.deleteRecordsBefore(9)).toBe(6)
     const copy = crashCopy(path)
     directories.push(copy)
-    expect((await open(copy)).get('t', 0)?.logStart).toBe(6)
+    expect((await (await open(copy)).get('t', 0)?.open())?.logStart).toBe(6)
   })
 
   test('logs that nobody used since a crash are recovered in the background, and only then a stop is clean', async () => {
     const path = directory()
     const first = await open(path)
-    first.create('t', 0, freshUuid(), SMALL).append(batch(), EPOCH)
+    ;(await first.openOrCreate('t', 0, freshUuid(), SMALL)).append(batch(), EPOCH)
     const [one, two] = [crashCopy(path), crashCopy(path)]
     directories.push(one, two)
 
@@ -431,10 +425,10 @@ describe('stop and start', () => {
 
     const clock = new MovableClock()
     const later = await open(two, { clock })
-    expect(later.get('t', 0)?.loaded).toBe(false)
+    expect(later.get('t', 0)?.isRecovered).toBe(false)
     await clock.advance(3000)
     // It reads a real disk, which may be busy.
-    await vi.waitFor(() => expect(later.get('t', 0)?.loaded).toBe(true))
+    await vi.waitFor(() => expect(later.get('t', 0)?.isRecovered).toBe(true))
     await later.close()
     expect(realDisk.exists(`${two}/.kafka_cleanshutdown`)).toBe(true)
   })
@@ -442,13 +436,13 @@ describe('stop and start', () => {
   test('a stop without changes writes nothing into a partition', async () => {
     const path = directory()
     const manager = await open(path)
-    manager.create('t', 0, freshUuid(), SMALL).append(batch(), EPOCH)
+    ;(await manager.openOrCreate('t', 0, freshUuid(), SMALL)).append(batch(), EPOCH)
     await manager.close()
     const before = realDisk
       .list(`${path}/t-0`)
       .map(({ name }) => [name, realDisk.stat(`${path}/t-0/${name}`)?.modifiedMs])
     const again = await open(path)
-    await again.get('t', 0)?.load()
+    await again.get('t', 0)?.open()
     await again.close()
     const after = realDisk
       .list(`${path}/t-0`)
@@ -458,11 +452,11 @@ describe('stop and start', () => {
 
   test('closing twice, and using a log that is closed', async () => {
     const manager = await open(directory())
-    const log = manager.create('t', 0, freshUuid(), SMALL)
+    const log = await manager.openOrCreate('t', 0, freshUuid(), SMALL)
     await manager.close()
     await manager.close()
     expect(() => log.append(batch(), EPOCH)).toThrow('closed')
-    await expect(log.load()).rejects.toMatchObject({ code: 'CLOSED' })
+    await expect(logOf(manager, 't', 0)).rejects.toMatchObject({ code: 'CLOSED' })
   })
 })
 
@@ -471,37 +465,40 @@ describe('a log of its own', () => {
     const path = directory()
     const config = { ...SMALL, cleanupDelete: false }
     const manager = await open(path)
-    const log = manager.openUnlisted(path, '__cluster_metadata', 0, freshUuid(), config)
-    expect(manager.openUnlisted(path, '__cluster_metadata', 0, freshUuid(), config)).toBe(log)
+    const log = await manager.openUnlisted(path, '__cluster_metadata', 0, freshUuid(), config)
+    expect(await manager.openUnlisted(path, '__cluster_metadata', 0, freshUuid(), config)).toBe(log)
     for (let i = 0; i < 5; i++) log.append(batch({ mark: i }), EPOCH)
     await log.flush()
     expect([...manager.list()]).toEqual([])
     await manager.close()
     expect(text(`${path}/recovery-point-offset-checkpoint`)).toBe('0\n0\n')
-    const again = (await open(path)).openUnlisted(
-      path,
-      '__cluster_metadata',
-      0,
-      freshUuid(),
-      config,
-    )
-    expect((await again.load()).verifiedBytes).toBe(again.sizeBytes)
+    const again = await (
+      await open(path)
+    ).openUnlisted(path, '__cluster_metadata', 0, freshUuid(), config)
+    expect(again.recovery.verifiedBytes).toBe(again.sizeBytes)
     expect((await readAll(again)).length).toBe(5)
-    expect(() => managers[1]?.openUnlisted('/nowhere', 'x', 0, freshUuid(), config)).toThrow(
-      'not one of the log dirs',
-    )
+    await expect(
+      managers[1]?.openUnlisted('/nowhere', 'x', 0, freshUuid(), config),
+    ).rejects.toThrow('not one of the log dirs')
   })
 })
 
 test('ten thousand partitions: few files open, little memory, a quick start', async () => {
   const path = directory()
   const manager = await open(path)
-  for (let i = 0; i < 10_000; i++) manager.create(`topic-${i >> 5}`, i & 31, freshUuid(), SMALL)
-  for (let i = 0; i < 700; i++) manager.get(`topic-${i}`, 3)?.append(batch(), EPOCH)
+  await Promise.all(
+    Array.from({ length: 10_000 }, (_, i) =>
+      manager.openOrCreate(`topic-${i >> 5}`, i & 31, freshUuid(), SMALL),
+    ),
+  )
+  for (let i = 0; i < 700; i++) (await manager.get(`topic-${i}`, 3)?.open())?.append(batch(), EPOCH)
   expect(manager.openFileCount).toBeLessThanOrEqual(500)
   await manager.close()
   const again = await open(path)
   expect([...again.list()].length).toBe(10_000)
-  expect([again.get('topic-7', 3)?.logEnd, again.get('topic-7', 4)?.logEnd]).toEqual([1, 0])
+  expect([
+    (await again.get('topic-7', 3)?.open())?.logEnd,
+    (await again.get('topic-7', 4)?.open())?.logEnd,
+  ]).toEqual([1, 0])
   expect(again.openFileCount).toBeLessThanOrEqual(10)
 })

@@ -1,91 +1,121 @@
+/** The state of an open log, and what the log needs from its log dir. */
 import { present } from '../base/index.ts'
+import type { AwaitedDisk, Clock, Entropy, Telemetry } from '../io/index.ts'
+import type { Backlog } from './backlog.ts'
+import type { Checkpoints } from './checkpoints.ts'
 import type { LogConfig } from './config.ts'
+import type { DirHealth } from './dir-health.ts'
+import type { DirectorySync } from './directory-sync.ts'
+import type { DirWriter } from './disk/dir-writer.ts'
+import type { EpochFile } from './epoch-file.ts'
+import { LogError } from './errors.ts'
+import type { GroupCommit } from './group-commit.ts'
+import type { HotRange } from './hot-range.ts'
 import type { LeaderEpochs } from './leader-epochs.ts'
-import type { LogEnv } from './log-env.ts'
-import type { LogFlush } from './log-flush.ts'
+import type { LogLock } from './log-lock.ts'
 import type { Producers } from './producers.ts'
 import type { ReadHints } from './read-hints.ts'
 import type { Segment } from './segment.ts'
 import type { Snapshots } from './snapshots.ts'
+import type { Trash } from './trash.ts'
 import type { WrittenEnd } from './written-end.ts'
 
-/** A log that is loaded: what its files mean. The functions of this room work on it, one file per subject. */
+/** The functions that append, read, flush and truncate all work on this record. */
 export interface LogState {
   readonly env: LogEnv
-  /** Directory of the partition. */
+  /** The partition's directory. */
   readonly path: string
-  /** `topic-partition`, for messages. */
+  /** `topic-partition` */
   readonly name: string
-  config: LogConfig
-  /** Part of checkpoints, retention and the journal of its log dir. */
+  /** False for the metadata log, which takes no part in checkpoints, retention or the journal. */
   readonly listed: boolean
-  /** Ascending by base offset; the last one is appended to. Never empty. */
-  segments: Segment[]
+  config: LogConfig
+  /** A `closing` log takes no new work from outside, but still flushes. */
+  phase: 'recovering' | 'open' | 'closing' | 'closed'
+  /**
+   * Ascending by base offset, never empty; appends go to the last one. The first ones may lie
+   * wholly below the log start until their deletion is committed.
+   */
+  segments: readonly Segment[]
   logStart: number
-  /** Taken off the beginning, and still to be removed: the first one first. */
-  readonly doomed: Segment[]
-  /** They are being removed; never rejects. */
-  retiring: Promise<void> | null
-  /** By DeleteRecords, not by retention alone. */
-  startWasAsked: boolean
-  logEnd: number
-  readonly writtenEnd: WrittenEnd
-  /** A sync covers all below. Not above the log end. */
-  durableEnd: number
-  /** When the durable end was last confirmed by a flush, in milliseconds since 1970; null: not since the log was loaded. */
-  flushedAtMs: number | null
-  /** All below is verified, flushed and indexed: recovery begins here. Not above the durable end. */
+  /** The log start that the checkpoint holds or is about to hold; null when it needs no line. */
+  checkpointStart: number | null
+  /** Records below are flushed and indexed, so recovery begins here. At most the durable end. */
   recoveryPoint: number
+  /** Records below survive a power cut. At most the log end. */
+  durableEnd: number
   highWatermark: number
-  readonly producers: Producers
-  readonly epochs: LeaderEpochs
-  readonly snapshots: Snapshots
-  readonly hints: ReadHints
-  readonly flush: LogFlush
-  /** Offsets from here on were written by this process lately: their bytes are in the page cache. */
-  hotStart: number
-  /** What {@link hotStart} becomes when enough was appended, or after a while. */
-  hotNext: number
-  /** Monotonic clock when {@link hotNext} was set. */
-  hotNextMs: number
-  /** Bytes appended since {@link hotNext}. */
-  hotBytes: number
-  /** Monotonic clock of the last append. */
-  appendedAtMs: number
-  /** Bytes appended since the log was last settled. */
-  unsettledBytes: number
-  /** Bytes appended since the last producer snapshot. */
-  unsnapshottedBytes: number
-  /** Monotonic clock when the log became dirty; null while it is not. */
-  dirtySinceMs: number | null
-  /** A settling is under way, or waits for a truncation to end. */
-  settling: boolean
-  /** Names in the partition's directory that no sync covers. */
-  entriesUnsynced: boolean
-  /** The partition's own name in the log dir, and its `partition.metadata`, that no sync covers. */
-  birthUnsynced: boolean
-  /** `leader-epoch-checkpoint` does not have what is known: see epoch-file.ts. */
-  epochsStale: boolean
-  /** It has epochs that were cut off: records of earlier ones would look wrong behind them, so it is written before any are appended. */
-  epochsCut: boolean
-  /** Records were taken off the end, and something has failed before all that follows from it was known and durable: the next cut does it again. */
-  isHalfCut: boolean
-  /** How often records were taken off the end: a flush that spans one of these proves nothing. */
+  logEnd: number
+  /** Counts truncations, so that a reader can tell that one happened while it waited. */
   truncations: number
-  /** It is being loaded: what its files hold is not known for sure. */
-  recovering: boolean
-  /** Written to since it was loaded. */
-  touched: boolean
-  closed: boolean
-  /** Its directory has another name now, and the old name may be another log's: see {@link checkUsable}. */
-  deleted: boolean
+
+  readonly writtenEnd: WrittenEnd
+  readonly producers: Producers
+  readonly snapshots: Snapshots
+  readonly epochs: LeaderEpochs
+  readonly epochFile: EpochFile
+  readonly directory: DirectorySync
+  readonly backlog: Backlog
+  readonly commits: GroupCommit
+  readonly lock: LogLock
+  readonly hot: HotRange
+  readonly hints: ReadHints
+}
+
+/** What a log needs from its log dir. */
+export interface LogEnv {
+  readonly path: string
+  /** For changes that the log does not wait for. */
+  readonly writer: DirWriter
+  /** For looking at files, and for changes that the log awaits. */
+  readonly disk: AwaitedDisk
+  readonly clock: Clock
+  readonly entropy: Entropy
+  readonly telemetry: Telemetry
+  readonly health: DirHealth
+  readonly checkpoints: Checkpoints
+  readonly trash: Trash
+  /** Null when the journal is disabled. */
+  readonly journal: CommitJournal | null
+  /** Asks the background flusher to settle the log in due time. */
+  wantsSettling(log: LogState): void
+  /** Records a successful flush that began at `startedMs` (monotonic). Returns the wall time. */
+  flushed(startedMs: number): number
+  /** Reports newly found damage in the log with this name. */
+  damaged(name: string): void
+  /** Makes the names of the partition directories durable. Rejects with DiskError. */
+  syncEntries(): Promise<void>
+  /** Records a directory that is no replica of this node, and logs `message` once. */
+  noteStray(name: string, message?: string): void
+}
+
+/** What a log needs from the commit journal of its log dir. Promises reject with LogError. */
+export interface CommitJournal {
+  /** True while the journal takes commits. */
+  readonly isReady: boolean
+  /** Makes the log durable and moves its durable end. False: declined, so flush the segments. */
+  commit(log: LogState): Promise<boolean>
+  /** Makes the log independent of the journal, so that a replay cannot undo a truncation. */
+  release(log: LogState): Promise<void>
+  /** The log is being deleted, so its entries may be overwritten. */
+  forget(log: LogState): void
+}
+
+/** Throws LogError FAILED or CLOSED when the log's files must not be touched any more. */
+export function checkUsable(log: LogState): void {
+  log.env.health.check()
+  if (log.phase === 'closed') throw closedError(log.name)
+}
+
+export function closedError(name: string): LogError {
+  return new LogError('CLOSED', `Log ${name} is closed`)
 }
 
 export function activeSegment(log: LogState): Segment {
   return present(log.segments.at(-1), 'a log has at least one segment')
 }
 
-/** The segment that holds `offset` or, after compaction, the one in front of the gap; null when all begin later. */
+/** The last segment that begins at or before `offset`; null when all begin later. */
 export function segmentAt(log: LogState, offset: number): Segment | null {
   const { segments } = log
   let [low, high] = [0, segments.length]
@@ -101,29 +131,21 @@ export function segmentAfter(log: LogState, segment: Segment): Segment | null {
   return log.segments.find(({ baseOffset }) => baseOffset > segment.baseOffset) ?? null
 }
 
-/** Offset where a segment's records end (exclusive). */
+/** The offset where a segment's records end (exclusive). */
 export function offsetEndOfSegment(log: LogState, segment: Segment): number {
   return segmentAfter(log, segment)?.baseOffset ?? log.logEnd
 }
 
 export function sizeOf(log: LogState): number {
-  let sizeBytes = 0
-  for (const segment of log.segments) sizeBytes += segment.sizeBytes
-  return sizeBytes
+  return log.segments.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0)
 }
 
-/** Bytes that a power cut would take. */
+/** Bytes that a power cut could take. */
 export function dirtyBytesOf(log: LogState): number {
-  let dirtyBytes = 0
-  for (const { sizeBytes, syncedBytes, journaledBytes } of log.segments) {
-    dirtyBytes += sizeBytes - Math.max(syncedBytes, journaledBytes)
-  }
-  return dirtyBytes
+  return log.segments.reduce((sum, one) => sum + one.sizeBytes - one.durability.durableBytes, 0)
 }
 
-/** Bytes that are not in their segments for sure. */
+/** Bytes that no sync of their segment covers. The journal may still hold them. */
 export function unsyncedBytesOf(log: LogState): number {
-  let unsyncedBytes = 0
-  for (const segment of log.segments) unsyncedBytes += segment.sizeBytes - segment.syncedBytes
-  return unsyncedBytes
+  return log.segments.reduce((sum, one) => sum + one.sizeBytes - one.durability.syncedBytes, 0)
 }

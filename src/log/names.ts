@@ -9,6 +9,7 @@ export const LOG_SUFFIX = '.log'
 export const INDEX_SUFFIX = '.index'
 export const TIME_INDEX_SUFFIX = '.timeindex'
 export const TXN_INDEX_SUFFIX = '.txnindex'
+export const SEGMENT_SUFFIXES = [LOG_SUFFIX, INDEX_SUFFIX, TIME_INDEX_SUFFIX, TXN_INDEX_SUFFIX]
 export const SNAPSHOT_SUFFIX = '.snapshot'
 /** Renamed out of the way, to be removed later. */
 export const DELETED_SUFFIX = '.deleted'
@@ -16,6 +17,7 @@ export const DELETED_SUFFIX = '.deleted'
 export const CLEANED_SUFFIX = '.cleaned'
 export const SWAP_SUFFIX = '.swap'
 
+export const METADATA_PARTITION = '__cluster_metadata-0'
 export const PARTITION_METADATA = 'partition.metadata'
 export const LEADER_EPOCHS = 'leader-epoch-checkpoint'
 export const META_PROPERTIES = 'meta.properties'

@@ -34,8 +34,8 @@ afterEach(async () => {
   realDisk.removeTree(path)
 })
 
-function create(leaderEpoch: number): PartitionLog {
-  const log = opened.manager.create('t', 0, freshUuid(), SMALL)
+async function create(leaderEpoch: number): Promise<PartitionLog> {
+  const log = await opened.manager.openOrCreate('t', 0, freshUuid(), SMALL)
   log.append(batch(), { leaderEpoch })
   return log
 }
@@ -46,7 +46,7 @@ async function expectUnharmed(log: PartitionLog): Promise<void> {
   const batches = await readAll(log, 1)
   const copy = crashCopy(path)
   const { manager } = await openManager(copy)
-  const found = manager.get('t', 0)
+  const found = await manager.get('t', 0)?.open()
   expect([found?.logStart, found?.logEnd]).toEqual([logStart, logEnd])
   expect(await readAll(found as PartitionLog, 1)).toEqual(batches)
   await manager.close()
@@ -57,19 +57,17 @@ async function expectUnharmed(log: PartitionLog): Promise<void> {
 test.each([
   ['begun anew', (log: PartitionLog) => log.truncateFully(50)],
   ['cut', (log: PartitionLog) => log.truncateTo(0)],
-  [
-    'rid of an epoch',
-    (log: PartitionLog) => {
-      log.assignEpoch(4)
-      return log.truncateTo(log.logEnd)
-    },
-  ],
+  ['rid of an epoch', (log: PartitionLog) => log.truncateTo(log.logEnd)],
 ])('while it is being %s', async (_what, work) => {
-  const old = create(3)
+  const old = await create(3)
+  old.assignEpoch(4)
+  // Only an epoch that has reached the file takes disk work to remove.
+  await clock.advance(6000)
+  await expect.poll(() => realDisk.exists(`${old.dir}/leader-epoch-checkpoint`)).toBe(true)
   await old.flush()
   const cut = expect(work(old)).rejects.toMatchObject({ code: 'CLOSED' })
-  opened.manager.delete('t', 0)
-  const anew = create(0)
+  await opened.manager.delete('t', 0)
+  const anew = await create(0)
   await anew.flush()
   await cut
   await settleDown()
@@ -78,14 +76,16 @@ test.each([
 
 test('while its epochs are being saved', async () => {
   epochFiles.held = []
-  create(EPOCH.leaderEpoch)
+  await create(EPOCH.leaderEpoch)
   await clock.advance(6000)
   expect(epochFiles.held).toHaveLength(1)
-  opened.manager.delete('t', 0)
-  const anew = create(EPOCH.leaderEpoch)
+  const deleted = opened.manager.delete('t', 0)
+  const created = create(EPOCH.leaderEpoch)
   await clock.advance(6000)
-  expect(epochFiles.held).toHaveLength(2)
+  const early = opened.manager.get('t', 0)
   epochFiles.release()
-  await settleDown()
+  const [anew] = await Promise.all([created, deleted])
+  expect(early).toBeNull()
+  await clock.advance(6000)
   await expectUnharmed(anew)
 })

@@ -3,7 +3,7 @@
  * (org.apache.kafka.storage.internals.log.OffsetIndex). The offset is the last one of a batch, the position where that batch begins.
  */
 import { EntryFile } from './entry-file.ts'
-import type { FileCache } from './file-cache.ts'
+import type { DirWriter } from './disk/dir-writer.ts'
 import type { Steps } from './steps.ts'
 
 const ENTRY_BYTES = 8
@@ -17,8 +17,8 @@ export class OffsetIndex {
   readonly file: EntryFile
   readonly #baseOffset: number
 
-  constructor(files: FileCache, path: string, baseOffset: number) {
-    this.file = new EntryFile(files, path, ENTRY_BYTES)
+  constructor(writer: DirWriter, path: string, baseOffset: number) {
+    this.file = new EntryFile(writer, path, ENTRY_BYTES)
     this.#baseOffset = baseOffset
   }
 

@@ -2,29 +2,26 @@
  * What lies in a partition's directory, and the tidying up that a start begins with: files that wait for removal, and what an interrupted compaction of
  * Apache Kafka left behind (org.apache.kafka.storage.internals.log.LogLoader).
  */
-import type { Disk } from '../io/index.ts'
-import type { FileCache } from './file-cache.ts'
-import { PooledFile } from './file-cache.ts'
+import type { AwaitedDisk } from '../io/index.ts'
+import { LogFile } from './disk/log-file.ts'
+import type { LogEnv } from './log-state.ts'
 import {
   CLEANED_SUFFIX,
   DELETED_SUFFIX,
-  INDEX_SUFFIX,
   LEADER_EPOCHS,
   LOG_SUFFIX,
   offsetFileName,
   offsetOfFileName,
   PARTITION_METADATA,
+  SEGMENT_SUFFIXES,
   SNAPSHOT_SUFFIX,
   SWAP_SUFFIX,
-  TIME_INDEX_SUFFIX,
-  TXN_INDEX_SUFFIX,
 } from './names.ts'
 import { scanBatches } from './scan.ts'
-import type { Steps } from './steps.ts'
+import { runLater } from './steps.ts'
 
 /** `partition.metadata.tmp` is Apache Kafka's alone. */
 const TEMPORARY = new Set([LEADER_EPOCHS, PARTITION_METADATA].map((name) => `${name}.tmp`))
-const SEGMENT_SUFFIXES = [LOG_SUFFIX, INDEX_SUFFIX, TIME_INDEX_SUFFIX, TXN_INDEX_SUFFIX]
 
 export interface PartitionFiles {
   /** Base offsets of the segments, ascending. */
@@ -37,7 +34,7 @@ export interface PartitionFiles {
 export type DirContent = 'log' | 'empty' | 'other'
 
 /** What a directory with the name of a partition holds. Reads the names alone. */
-export function contentOf(disk: Disk, path: string): DirContent {
+export function contentOf(disk: AwaitedDisk, path: string): DirContent {
   const entries = disk.exists(path) ? disk.list(path) : []
   if (entries.length === 0) return 'empty'
   const isOfLog = (name: string): boolean =>
@@ -46,24 +43,24 @@ export function contentOf(disk: Disk, path: string): DirContent {
 }
 
 /** Tidies the directory up and tells what is in it. */
-export function* readPartitionDir(files: FileCache, path: string): Steps<PartitionFiles> {
-  const { disk } = files
+export async function readPartitionDir(env: LogEnv, path: string): Promise<PartitionFiles> {
+  const { disk } = env
   let names = namesIn(disk, path)
   if (names.some(isLeftover)) {
-    yield* clearLeftovers(files, path, names)
+    await clearLeftovers(env, path, names)
     names = namesIn(disk, path)
   }
   const baseOffsets = offsetsOf(names, LOG_SUFFIX)
   const known = new Set(baseOffsets)
   for (const suffix of SEGMENT_SUFFIXES.slice(1)) {
     for (const offset of offsetsOf(names, suffix)) {
-      if (!known.has(offset)) disk.removeFile(`${path}/${offsetFileName(offset, suffix)}`)
+      if (!known.has(offset)) await disk.removeLater(`${path}/${offsetFileName(offset, suffix)}`)
     }
   }
   return { baseOffsets, snapshots: offsetsOf(names, SNAPSHOT_SUFFIX) }
 }
 
-function namesIn(disk: Disk, path: string): string[] {
+function namesIn(disk: AwaitedDisk, path: string): string[] {
   return disk
     .list(path)
     .filter(({ kind }) => kind === 'file')
@@ -88,8 +85,8 @@ function isLeftover(name: string): boolean {
  * Unfinished output of a compaction goes. Finished output (`.swap`) takes the place of the segments it was made from, unless unfinished output at or
  * below its offset shows that it belongs to a split that did not finish (KAFKA-6264).
  */
-function* clearLeftovers(files: FileCache, path: string, names: readonly string[]): Steps<void> {
-  const { disk } = files
+async function clearLeftovers(env: LogEnv, path: string, names: readonly string[]): Promise<void> {
+  const { disk } = env
   const cleanedOffsets = names
     .filter((name) => name.endsWith(CLEANED_SUFFIX))
     .map((name) => Number.parseInt(name, 10))
@@ -98,42 +95,40 @@ function* clearLeftovers(files: FileCache, path: string, names: readonly string[
   for (const name of names.filter(isLeftover)) {
     const finished = name.endsWith(SWAP_SUFFIX) && Number.parseInt(name, 10) < cleanedMin
     if (finished) swaps.push(name)
-    else disk.removeFile(`${path}/${name}`)
+    else await disk.removeLater(`${path}/${name}`)
   }
-  yield* removeReplaced(files, path, names, swaps)
+  await removeReplaced(env, path, names, swaps)
   for (const name of swaps) {
-    disk.rename(`${path}/${name}`, `${path}/${name.slice(0, -SWAP_SUFFIX.length)}`)
+    await disk.renameLater(`${path}/${name}`, `${path}/${name.slice(0, -SWAP_SUFFIX.length)}`)
   }
 }
 
 /** Removes the files of the segments whose offsets the finished output covers. */
-function* removeReplaced(
-  files: FileCache,
+async function removeReplaced(
+  env: LogEnv,
   path: string,
   names: readonly string[],
   swaps: readonly string[],
-): Steps<void> {
+): Promise<void> {
   let [from, end] = [Infinity, -Infinity]
   for (const name of swaps) {
     const baseOffset = offsetOfFileName(name, LOG_SUFFIX + SWAP_SUFFIX)
     if (baseOffset === null) continue
     from = Math.min(from, baseOffset)
-    end = Math.max(end, yield* offsetEndOf(files, `${path}/${name}`, baseOffset))
+    end = Math.max(end, await offsetEndOf(env, `${path}/${name}`, baseOffset))
   }
   for (const suffix of SEGMENT_SUFFIXES) {
     for (const offset of offsetsOf(names, suffix)) {
       if (offset >= from && offset < end) {
-        files.disk.removeFile(`${path}/${offsetFileName(offset, suffix)}`)
+        await env.disk.removeLater(`${path}/${offsetFileName(offset, suffix)}`)
       }
     }
   }
 }
 
-function* offsetEndOf(files: FileCache, path: string, baseOffset: number): Steps<number> {
-  const file = new PooledFile(files, path)
-  const end = files.disk.stat(path)?.sizeBytes ?? 0
-  const range = { file, from: 0, end, baseOffset }
-  const { offsetEnd } = yield* scanBatches(range, { verify: false, hot: false }, () => true)
-  file.close()
-  return offsetEnd
+async function offsetEndOf({ writer }: LogEnv, path: string, baseOffset: number): Promise<number> {
+  const file = new LogFile(writer, path)
+  const range = { file, from: 0, end: file.size() ?? 0, baseOffset }
+  const scan = runLater(scanBatches(range, { verify: false, hot: false }, () => true))
+  return (await scan.finally(() => file.close())).offsetEnd
 }

@@ -149,7 +149,9 @@ class Pair {
 
   async open(): Promise<void> {
     this.#manager = (await openManager(this.#path, { config: this.#config })).manager
-    this.#log = this.#manager.get('t', 0) ?? this.#manager.create('t', 0, freshUuid(), this.#config)
+    this.#log =
+      (await this.#manager.get('t', 0)?.open()) ??
+      (await this.#manager.openOrCreate('t', 0, freshUuid(), this.#config))
   }
 
   async close(): Promise<void> {

@@ -12,6 +12,7 @@ import {
   FaultyDisk,
   freshUuid,
   MovableClock,
+  logOf,
   openManager,
   PatientDisk,
   readAll,
@@ -33,13 +34,13 @@ afterEach(async () => {
 async function open(config: LogConfig = SMALL, options: OpenOptions = {}): Promise<PartitionLog> {
   path = temporaryDirectory()
   manager = (await openManager(path, { config, ...options })).manager
-  return manager.create('t', 0, freshUuid(), config)
+  return await manager.openOrCreate('t', 0, freshUuid(), config)
 }
 
 async function reopen(config: LogConfig = SMALL, options: OpenOptions = {}): Promise<PartitionLog> {
   await manager.close()
   manager = (await openManager(path, { config, ...options })).manager
-  return manager.get('t', 0) as PartitionLog
+  return await logOf(manager, 't', 0)
 }
 
 function segments(): string[] {
@@ -61,7 +62,6 @@ describe('append', () => {
       kind: 'appended',
       baseOffset: 3,
       lastOffset: 4,
-      flushBeforeAck: false,
     })
     const stored = [...wholeBatches(Buffer.concat(await readAll(log)))]
     expect(stored.map(({ baseOffset, leaderEpoch }) => [baseOffset, leaderEpoch])).toEqual([
@@ -139,11 +139,11 @@ describe('append', () => {
     // 60 bytes: room for 7 offset entries, for 4 time entries and the last one.
     for (let i = 0; i < 40; i++) log.append(batch({ timestampMs: T0 + i, valueBytes: 0 }), EPOCH)
     log.configure({ ...SMALL, segmentBytes: 100_000, indexSizeMaxBytes: 60 })
-    await log.whenWritten()
+    await log.advanceAckEnd()
     const before = segments().length
     for (let i = 0; i < 40; i++)
       log.append(batch({ timestampMs: T0 + 1000 + i, valueBytes: 200 }), EPOCH)
-    await log.whenWritten()
+    await log.advanceAckEnd()
     expect(segments().length).toBeGreaterThan(before + 5)
     expect(baseOffsets(await readAll(log)).length).toBe(84)
   })
@@ -389,7 +389,7 @@ describe('truncation', () => {
     for (let i = 0; i < 10; i++) log.append(batch(), EPOCH)
     const clock = new MovableClock()
     await reopen(SMALL, { clock })
-    const again = manager.get('t', 0) as PartitionLog
+    const again = await logOf(manager, 't', 0)
     await again.truncateTo(4)
     expect(realDisk.readFile(`${path}/recovery-point-offset-checkpoint`).toString()).toBe(
       '0\n1\nt 0 4\n',

@@ -1,24 +1,24 @@
 /** The small pieces of the room that others stand on. */
 import { afterAll, describe, expect, test } from 'vitest'
 import { LOG_CONFIG_DEFAULTS } from './config.ts'
-import { FileCache, PooledFile } from './file-cache.ts'
+import { LogFile } from './disk/log-file.ts'
 import { countExpired } from './retention.ts'
 import { SharedTask } from './shared-task.ts'
-import { run, Running, runLater, runNow } from './steps.ts'
+import { run, runLater, runNow } from './steps.ts'
 import type { Steps } from './steps.ts'
-import { FaultyDisk, realDisk, temporaryDirectory } from './test-support.ts'
+import { FaultyDisk, realDisk, temporaryDirectory, writerOn } from './test-support.ts'
 
 const dir = temporaryDirectory()
 afterAll(() => realDisk.removeTree(dir))
 
 describe('a cache of open files', () => {
   test('opens no more than it may, and what was closed opens again', async () => {
-    const cache = new FileCache(realDisk, 3)
-    const files = Array.from({ length: 10 }, (_, i) => new PooledFile(cache, `${dir}/f${i}`))
+    const writer = writerOn(realDisk, { openFilesMax: 3 })
+    const files = Array.from({ length: 10 }, (_, i) => new LogFile(writer, `${dir}/f${i}`))
     for (const [i, file] of files.entries()) {
       file.create()
-      file.write([Buffer.from([i])], 0)
-      expect(cache.openCount).toBeLessThanOrEqual(3)
+      file.append(Buffer.from([i]), 0)
+      expect(writer.files.openCount).toBeLessThanOrEqual(3)
     }
     for (const [i, file] of files.entries()) {
       const byte = Buffer.alloc(1)
@@ -26,49 +26,49 @@ describe('a cache of open files', () => {
       expect(byte[0]).toBe(i)
       await file.readLater(byte, 0)
     }
-    expect(cache.openCount).toBe(3)
+    expect(writer.files.openCount).toBe(3)
     for (const file of files) file.close()
-    expect(cache.openCount).toBe(0)
+    expect(writer.files.openCount).toBe(0)
   })
 
   test('keeps what was used lately, and what is in use, above the limit if need be', async () => {
-    const cache = new FileCache(realDisk, 2)
+    const writer = writerOn(realDisk, { openFilesMax: 2 })
     const [a, b, c, d] = ['a', 'b', 'c', 'd'].map(
-      (name) => new PooledFile(cache, `${dir}/${name}`),
-    ) as [PooledFile, PooledFile, PooledFile, PooledFile]
+      (name) => new LogFile(writer, `${dir}/${name}`),
+    ) as [LogFile, LogFile, LogFile, LogFile]
     for (const file of [a, b, c, d]) {
       realDisk.writeFile(file.path, Buffer.from('x'))
     }
     const byte = Buffer.alloc(1)
     const reads = [a, b, c].map((file) => file.readLater(byte, 0))
-    expect(cache.openCount).toBe(3)
+    expect(writer.files.openCount).toBe(3)
     await Promise.all(reads)
     d.read(byte, 0)
-    expect(cache.openCount).toBeLessThanOrEqual(2)
+    expect(writer.files.openCount).toBeLessThanOrEqual(2)
   })
 
   test('does not make files that are gone', () => {
-    const cache = new FileCache(realDisk, 2)
-    expect(() => new PooledFile(cache, `${dir}/gone`).read(Buffer.alloc(1), 0)).toThrow('ENOENT')
+    const writer = writerOn(realDisk, { openFilesMax: 2 })
+    expect(() => new LogFile(writer, `${dir}/gone`).read(Buffer.alloc(1), 0)).toThrow('ENOENT')
     expect(realDisk.exists(`${dir}/gone`)).toBe(false)
   })
 
   test('gives up descriptors of its own when the process has none left', () => {
     const faults = new FaultyDisk()
-    const cache = new FileCache(faults.disk, 100)
-    const files = Array.from({ length: 5 }, (_, i) => new PooledFile(cache, `${dir}/g${i}`))
+    const writer = writerOn(faults.disk, { openFilesMax: 100 })
+    const files = Array.from({ length: 5 }, (_, i) => new LogFile(writer, `${dir}/g${i}`))
     for (const file of files) file.create()
     let times = 0
     faults.fault = (action) => (action === 'create' && ++times === 1 ? 'TOO_MANY_FILES' : null)
-    new PooledFile(cache, `${dir}/one-more`).create()
-    expect(cache.openCount).toBe(1)
+    new LogFile(writer, `${dir}/one-more`).create()
+    expect(writer.files.openCount).toBe(1)
   })
 })
 
 describe('steps', () => {
-  const cache = new FileCache(realDisk, 10)
+  const writer = writerOn(realDisk, { openFilesMax: 10 })
   realDisk.writeFile(`${dir}/digits`, Buffer.from('0123456789'))
-  const file = new PooledFile(cache, `${dir}/digits`)
+  const file = new LogFile(writer, `${dir}/digits`)
 
   function* digits(hot: (index: number) => boolean, count = 4): Steps<string> {
     let text = ''
@@ -87,23 +87,14 @@ describe('steps', () => {
     expect(await mixed).toBe('0123')
   })
 
-  test('that are under way can be finished at once; both get the same', async () => {
-    const running = new Running(digits(() => false, 10))
-    await new Promise((resolve) => setImmediate(resolve))
-    expect(running.finish()).toBe('0123456789')
-    expect(await running.done).toBe('0123456789')
-    expect(running.finish()).toBe('0123456789')
-  })
-
-  test('an error reaches whoever waits, and whoever finishes', async () => {
+  test('an error reaches the caller, on and off the loop', async () => {
     function* failing(): Steps<string> {
       yield { file, position: 0, sizeBytes: 1, hot: false }
       throw new Error('no')
     }
-    const running = new Running(failing())
-    expect(() => running.finish()).toThrow('no')
-    await expect(running.done).rejects.toThrow('no')
-    const missing = new PooledFile(cache, `${dir}/missing`)
+    expect(() => runNow(failing())).toThrow('no')
+    await expect(runLater(failing())).rejects.toThrow('no')
+    const missing = new LogFile(writer, `${dir}/missing`)
     function* catching(): Steps<string> {
       try {
         yield { file: missing, position: 0, sizeBytes: 1, hot: false }
@@ -131,6 +122,18 @@ describe('a shared task', () => {
     await Promise.all([second, third])
     await task.idle()
     expect(finish.length).toBe(2)
+  })
+
+  test('a request right at the end of a run joins the next run instead of starting another', async () => {
+    const finish: (() => void)[] = []
+    const task = new SharedTask(() => new Promise((resolve) => finish.push(resolve)))
+    const atTheEnd = task.request().then(() => task.request())
+    const waiting = task.request()
+    finish[0]?.()
+    await new Promise((resolve) => setImmediate(resolve))
+    expect(finish).toHaveLength(2)
+    finish[1]?.()
+    await Promise.all([atTheEnd, waiting])
   })
 
   test('a run that fails is the failure of those who asked for it, not of the next', async () => {

@@ -61,7 +61,9 @@ describe('many logs under power cuts and kills, in the simulator', () => {
     const oneLog = async (index: number): Promise<void> => {
       const name = `t${index}`
       for (;;) {
-        const log = manager.get(name, 0) ?? manager.create(name, 0, topicId, config)
+        const log =
+          (await manager.get(name, 0)?.open()) ??
+          (await manager.openOrCreate(name, 0, topicId, config))
         const values = said.appended.get(name) ?? []
         const roll = prng.float()
         if (roll < 0.02) {
@@ -69,7 +71,7 @@ describe('many logs under power cuts and kills, in the simulator', () => {
           said.ghosts.set(name, [...(said.ghosts.get(name) ?? []), values])
           said.durable.set(name, [])
           said.appended.set(name, [])
-          manager.delete(name, 0)
+          await manager.delete(name, 0)
           continue
         }
         if (roll < 0.06 && log.logEnd > 0) {
@@ -141,7 +143,7 @@ describe('many logs under power cuts and kills, in the simulator', () => {
           const durable = said.durable.get(name) ?? []
           const appended = said.appended.get(name) ?? []
           const log = manager.get(name, 0)
-          const found = log === null ? [] : await world.settle(valuesOf(log))
+          const found = log === null ? [] : await world.settle(log.open().then(valuesOf))
           const context = `seed ${seed}, round ${round}, ${name}, ${isPowerCut ? 'power' : 'kill'}`
           expect(found.slice(0, durable.length), context).toEqual(durable)
           said.durable.set(name, found)
@@ -175,7 +177,9 @@ describe('what an earlier process left in the page cache, in the simulator', () 
       const dirs = ['/d/log']
       const options = { dirs, clusterId: 'c', nodeId: 1, format: true, configOf: () => SMALL }
       const manager = await LogManager.open(io, options)
-      const log = manager.get('t', 0) ?? manager.create('t', 0, 'AAAAAAAAAAAAAAAAAAAAAQ', SMALL)
+      const log =
+        (await manager.get('t', 0)?.open()) ??
+        (await manager.openOrCreate('t', 0, 'AAAAAAAAAAAAAAAAAAAAAQ', SMALL))
       await work(log, io.clock)
       return manager
     }
@@ -239,7 +243,7 @@ test('nobody is told while another commit still makes the name of the file durab
   const clock = new MovableClock()
   const path = temporaryDirectory()
   const { manager } = await openManager(path, { disk: { ...disk, syncDirectory }, clock })
-  const log = manager.create('t', 0, freshUuid(), SMALL)
+  const log = await manager.openOrCreate('t', 0, freshUuid(), SMALL)
   log.append(batch(), EPOCH)
   await log.flush()
   log.roll()

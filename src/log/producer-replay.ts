@@ -75,7 +75,7 @@ function* recall(log: LogState, offset: number): Steps<void> {
 }
 
 function* recallFrom(log: LogState, segment: Segment, wanted: number, end: number): Steps<void> {
-  const from = wanted <= 0 ? 0 : yield* segment.offsetIndex.positionBelow(wanted, false)
+  const from = wanted <= 0 ? 0 : yield* segment.indexes.offsets.positionBelow(wanted, false)
   if (from >= end) return
   const range = { file: segment.log, from, end, baseOffset: segment.baseOffset }
   yield* scanBatches(range, { verify: false, hot: false }, (header) => {

@@ -38,7 +38,10 @@ async function open(
 
 async function reopen(options: Parameters<typeof open>[0] = {}): Promise<PartitionLog> {
   manager = (await openManager(path, options)).manager
-  return manager.get('t', 0) ?? manager.create('t', 0, freshUuid(), options?.config ?? SMALL)
+  return (
+    (await manager.get('t', 0)?.open()) ??
+    (await manager.openOrCreate('t', 0, freshUuid(), options?.config ?? SMALL))
+  )
 }
 
 async function restart(options: Parameters<typeof open>[0] = {}): Promise<PartitionLog> {
@@ -117,7 +120,6 @@ describe('sequence numbers', () => {
         baseOffset: i * 2,
         lastOffset: i * 2 + 1,
         timestampMs: 1000 + i,
-        flushBeforeAck: false,
       })
     }
     // A batch that covers part of a known one is no duplicate.
@@ -129,16 +131,11 @@ describe('sequence numbers', () => {
 
   test('a duplicate waits for the flush of the first copy, until that is durable', async () => {
     const log = await open({ config: { ...SMALL, flushBeforeAck: true } })
-    expect(log.append(numbered(1, 0), EPOCH)).toMatchObject({ flushBeforeAck: true })
-    expect(log.append(numbered(1, 0), EPOCH)).toMatchObject({
-      kind: 'duplicate',
-      flushBeforeAck: true,
-    })
+    const duplicate = { kind: 'duplicate', lastOffset: 0 }
+    log.append(numbered(1, 0), EPOCH)
+    expect([log.append(numbered(1, 0), EPOCH), log.ackEnd]).toMatchObject([duplicate, 0])
     await log.flush()
-    expect(log.append(numbered(1, 0), EPOCH)).toMatchObject({
-      kind: 'duplicate',
-      flushBeforeAck: false,
-    })
+    expect([log.append(numbered(1, 0), EPOCH), log.ackEnd]).toMatchObject([duplicate, 1])
   })
 
   test('coordinators write without sequence numbers, and are fenced by epoch all the same', async () => {

@@ -16,8 +16,6 @@ import type { AbortedTransaction, ReadOptions, ReadResult } from './results.ts'
 import type { Segment } from './segment.ts'
 import type { Steps } from './steps.ts'
 
-/** After the last append: pages that were written longer ago may have left the cache. */
-const HOT_MS = 1000
 const NO_BYTES = Buffer.alloc(0)
 
 /** Reads as the options say; `outOfRange` and `corrupt` are values. */
@@ -50,10 +48,9 @@ export function* readBatches(
 
 /** True when what begins at `offset` was written by this process a short while ago. */
 export function isHot(log: LogState, offset: number): boolean {
-  const { clock, disk } = log.env
-  if (offset < log.hotStart || clock.monotonicMs() - log.appendedAtMs >= HOT_MS) return false
-  // The kernel may have given up a page after all: nobody may find that out on the loop while the device stands still.
-  return !disk.isSlow
+  const nowMs = log.env.clock.monotonicMs()
+  // The kernel may have dropped a page after all. On a stalled device that would block the loop.
+  return log.hot.includes(offset, nowMs) && !log.env.writer.device.isStalled(nowMs)
 }
 
 interface Run {
@@ -257,7 +254,7 @@ function* readAborted(
   const found: AbortedTransaction[] = []
   let segment = offsetEnd > offset ? segmentAt(log, offset) : null
   while (segment !== null) {
-    if (yield* segment.txnIndex.collect(offset, offsetEnd, found, hot)) break
+    if (yield* segment.indexes.txns.collect(offset, offsetEnd, found, hot)) break
     segment = segmentAfter(log, segment)
   }
   return found
@@ -283,6 +280,6 @@ function asResult(log: LogState, offset: number, error: unknown): ReadResult {
   if (offset < logStart || offset > logEnd) return { kind: 'outOfRange', logStart, logEnd }
   const isDamage =
     error instanceof DamagedLog || (error instanceof LogError && error.code === 'UNREADABLE')
-  if (!isDamage) throw log.env.failed(error)
+  if (!isDamage) throw log.env.health.failed(error)
   return { kind: 'corrupt', offset, message: `${log.name}: ${error.message}` }
 }

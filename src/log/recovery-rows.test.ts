@@ -13,6 +13,7 @@ import {
   realDisk,
   SMALL,
   temporaryDirectory,
+  logOf,
 } from './test-support.ts'
 
 let path = ''
@@ -22,7 +23,7 @@ const topicId = freshUuid()
 beforeEach(async () => {
   path = temporaryDirectory()
   manager = (await openManager(path)).manager
-  const log = manager.create('t', 0, topicId, SMALL)
+  const log = await manager.openOrCreate('t', 0, topicId, SMALL)
   for (let i = 0; i < 12; i++) log.append(batch({ records: 3, mark: i }), EPOCH)
   await manager.close()
 })
@@ -34,9 +35,7 @@ afterEach(async () => {
 
 async function reopen(): Promise<PartitionLog> {
   manager = (await openManager(path)).manager
-  const log = manager.get('t', 0)
-  if (log === null) throw new Error('no log')
-  return log
+  return logOf(manager, 't', 0)
 }
 
 /** Removes batches from the middle of the log's only file, as compaction does. */
@@ -67,16 +66,19 @@ test('offsets with gaps, as compaction leaves them, are no damage: who asks for 
 })
 
 test('a directory with the id of another topic is not that of this one, and is left as it is', async () => {
-  const log = await reopen()
-  const other = freshUuid()
-  expect([log.belongsTo(other), log.claim(other)]).toEqual([false, false])
-  expect([log.belongsTo(topicId), log.claim(topicId), log.logEnd]).toEqual([true, true, 36])
+  let owner = freshUuid()
+  manager = (await openManager(path, { topicIdOf: () => owner })).manager
+  const stored = manager.get('t', 0)
+  expect([stored?.belongsTo(owner), stored?.belongsTo(topicId)]).toEqual([false, true])
+  await expect(stored?.open()).rejects.toMatchObject({ code: 'WRONG_IDENTITY' })
+  owner = topicId
+  expect((await stored?.open())?.logEnd).toBe(36)
 })
 
 test('a directory whose id cannot be read is that of the topic if its log was left in order, and gets the id again', async () => {
   const file = `${path}/t-0/partition.metadata`
   realDisk.writeFile(file, Buffer.from('version: 0\ntop'))
-  const log = await reopen()
-  expect(log.claim(topicId)).toBe(true)
+  manager = (await openManager(path)).manager
+  expect((await manager.openOrCreate('t', 0, topicId, SMALL)).logEnd).toBe(36)
   expect(realDisk.readFile(file).toString()).toContain(topicId)
 })

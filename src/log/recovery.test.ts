@@ -15,6 +15,7 @@ import {
   realDisk,
   SMALL,
   temporaryDirectory,
+  logOf,
 } from './test-support.ts'
 
 const managers: LogManager[] = []
@@ -28,7 +29,9 @@ afterEach(async () => {
 async function open(path: string, config: LogConfig = SMALL): Promise<PartitionLog> {
   const { manager } = await openManager(path, { config })
   managers.push(manager)
-  return manager.get('t', 0) ?? manager.create('t', 0, freshUuid(), config)
+  return (
+    (await manager.get('t', 0)?.open()) ?? (await manager.openOrCreate('t', 0, freshUuid(), config))
+  )
 }
 
 function directory(): string {
@@ -92,7 +95,7 @@ describe('above the recovery point', () => {
       realDisk.removeFile(`${copy}/.kafka_cleanshutdown`)
       realDisk.writeFile(`${copy}/recovery-point-offset-checkpoint`, Buffer.from(checkpoint))
       const { manager } = await openManager(copy, { config })
-      await manager.get('t', 0)?.load()
+      await manager.get('t', 0)?.open()
       await manager.close()
       expect(realDisk.readFile(times)).toEqual(closed)
     }
@@ -105,7 +108,7 @@ describe('above the recovery point', () => {
       const torn = copyOf(path)
       realDisk.writeFile(`${torn}/t-0/${LOG}`, bytes.subarray(0, length))
       const log = await open(torn)
-      const { cut } = await log.load()
+      const { cut } = log.recovery
       const whole = Math.floor(length / size)
       expect(log.logEnd).toBe(whole * 3)
       expect(Buffer.concat(await readAll(log))).toEqual(bytes.subarray(0, whole * size))
@@ -128,7 +131,7 @@ describe('above the recovery point', () => {
       damaged[at] = (damaged[at] ?? 0) ^ 0x10
       realDisk.writeFile(`${rotten}/t-0/${LOG}`, damaged)
       const log = await open(rotten)
-      const { cut } = await log.load()
+      const { cut } = log.recovery
       const whole = Math.floor(at / size)
       expect(log.logEnd, `byte ${at}`).toBe(whole * 3)
       expect(cut).toMatchObject({ offset: whole * 3, position: whole * size, segmentBaseOffset: 0 })
@@ -139,7 +142,7 @@ describe('above the recovery point', () => {
     const { path, bytes } = await crashed(4)
     realDisk.writeFile(`${path}/t-0/${LOG}`, Buffer.concat([bytes, Buffer.alloc(5000)]))
     const log = await open(path)
-    expect(await log.load()).toMatchObject({
+    expect(log.recovery).toMatchObject({
       cut: { offset: 36, sizeBytes: 5000, reason: /zeros/ },
     })
     expect(log.logEnd).toBe(36)
@@ -156,7 +159,7 @@ describe('above the recovery point', () => {
     bytes[size + 70] = 99
     realDisk.writeFile(second, bytes)
     const recovered = await open(copy, { ...SMALL, segmentBytes: 400 })
-    const { cut } = await recovered.load()
+    const { cut } = recovered.recovery
     expect(cut).toEqual({
       offset: 12,
       segmentBaseOffset: 9,
@@ -199,7 +202,7 @@ describe('above the recovery point', () => {
       realDisk.writeFile(`${copy}/t-0/${LOG}`, changed)
       realDisk.writeFile(`${copy}/t-0/leader-epoch-checkpoint`, Buffer.from(checkpoint))
       const log = await open(copy)
-      const outcome = await log.load()
+      const outcome = log.recovery
       expect(log.logEnd, `${epochs.join()} ${checkpoint}`).toBe(end)
       if (end < 36) expect(outcome?.cut?.reason).toContain('leader epoch 0 at offset')
     }
@@ -211,7 +214,7 @@ describe('above the recovery point', () => {
     const checkpoint = Buffer.from('0\n2\n0 0\n2 24\n')
     realDisk.writeFile(`${path}/t-0/leader-epoch-checkpoint`, checkpoint)
     const log = await open(path)
-    const outcome = await log.load()
+    const outcome = log.recovery
     expect(log.logEnd).toBe(24)
     expect(outcome?.cut?.reason).toContain('leader epoch 0 at offset 24, behind epoch 2')
   })
@@ -219,7 +222,7 @@ describe('above the recovery point', () => {
   test('only what is above the recovery point is verified, wherever in a segment that is', async () => {
     for (const unflushed of [0, 1, 5, 12]) {
       const { path, bytes } = await crashed(unflushed)
-      const { verifiedBytes, cut } = await (await open(path)).load()
+      const { verifiedBytes, cut } = (await open(path)).recovery
       expect([verifiedBytes, cut]).toEqual([(bytes.length / 12) * unflushed, null])
     }
   })
@@ -236,7 +239,7 @@ describe('below the recovery point', () => {
       realDisk.writeFile(`${path}/t-0/${LOG}`, bytes)
       if (realDisk.exists(`${path}/t-0/${INDEX}`)) realDisk.removeFile(`${path}/t-0/${INDEX}`)
       const log = await open(path, config)
-      const outcome = await log.load()
+      const outcome = log.recovery
       expect(outcome.cut).toBeNull()
       expect(outcome.rebuilt.join()).toContain('damaged')
       expect(log.logEnd).toBe(36)
@@ -258,7 +261,6 @@ describe('below the recovery point', () => {
     const size = bytes.length / 12
     realDisk.writeFile(`${path}/t-0/${LOG}`, bytes.subarray(0, 10 * size + 30))
     const log = await open(path)
-    await log.load()
     expect(log.logEnd).toBe(36)
     const options = { maxBytes: 10_000, offsetEndMax: 37, minOneBatch: true }
     expect(await log.read(30, options)).toMatchObject({ kind: 'corrupt' })
@@ -403,7 +405,7 @@ describe('derived files are hints', () => {
     realDisk.writeFile(`${path}/.kafka_cleanshutdown`, Buffer.from('{"version":0,"brokerEpoch":1}'))
     realDisk.writeFile(`${path}/t-0/${LOG}`, bytes.subarray(0, bytes.length - 1))
     const log = await open(path)
-    expect((await log.load()).cut).not.toBeNull()
+    expect(log.recovery.cut).not.toBeNull()
     expect(log.logEnd).toBe(33)
   })
 })
@@ -477,13 +479,14 @@ test('the log start of the checkpoint holds; a log that ends before it is kept a
   expect(anew.append(batch(), EPOCH)).toMatchObject({ baseOffset: 100 })
 })
 
-test('whoever cannot wait for a recovery that runs gets it done at once, and it is done once', async () => {
-  const { path } = await crashed(12)
-  const log = await open(path)
-  const loading = log.load()
+test('callers who open a log at the same time share one recovery', async () => {
+  const { manager } = await openManager((await crashed(12)).path)
+  managers.push(manager)
+  const [log, same] = await Promise.all([logOf(manager, 't', 0), logOf(manager, 't', 0)])
+  expect(same).toBe(log)
   expect(log.logEnd).toBe(36)
   expect(log.append(batch(), EPOCH)).toMatchObject({ baseOffset: 36 })
-  expect((await loading).cut).toBeNull()
+  expect(log.recovery.cut).toBeNull()
   expect(log.logEnd).toBe(37)
   expect((await readAll(log)).length).toBe(13)
 })

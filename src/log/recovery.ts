@@ -11,22 +11,22 @@
  */
 import { baseOffsetAt, BATCH_HEADER_SIZE, BatchWalker, offsetEndOf } from '../records/index.ts'
 import type { BatchHeader } from '../records/index.ts'
-import type { Damage } from './damage.ts'
+import type { Damage } from './results.ts'
 import { readFlushed } from './flushed.ts'
 import type { FlushedRange } from './flushed.ts'
-import { KeptAside } from './keep-aside.ts'
+import type { KeptAside } from './keep-aside.ts'
 import type { EpochEntry } from './leader-epochs.ts'
 import { segmentAfter } from './log-state.ts'
 import type { LogState } from './log-state.ts'
 import { loadSnapshot, positionIn } from './producer-replay.ts'
 import type { CutTail, RecoveryOutcome } from './results.ts'
-import { newSegment } from './roll.ts'
+import { deleteSegments, newSegment } from './roll.ts'
 import { scanBatches } from './scan.ts'
 import type { ScanEnd } from './scan.ts'
 import type { Segment } from './segment.ts'
 import type { Steps } from './steps.ts'
 
-/** Recovery reads off the loop, or all of it on the loop: see steps.ts. */
+/** Recovery always reads off the loop. */
 const COLD = false
 
 export interface Findings {
@@ -36,8 +36,8 @@ export interface Findings {
   readonly recoveryPoint: number
   /** There is a checkpoint, so that the recovery point is no guess. */
   readonly hasCheckpoint: boolean
-  /** This node has never settled the log, and may not have written it: what is cut off is kept. */
-  readonly mayBeBrought: boolean
+  /** Set when segments that recovery takes out must be kept instead of deleted. */
+  readonly aside: KeptAside | null
   /** Batches below are in the producer state already. */
   readonly producersFrom: number
   /**
@@ -55,20 +55,22 @@ export interface Recovered {
   readonly outcome: RecoveryOutcome
   /** Segments with damage in flushed records, which are to be examined. */
   readonly damaged: ReadonlySet<Segment>
+  /** The segment whose file goes on behind its last sound batch. The caller truncates it. */
+  readonly torn: Segment | null
 }
 
 /** Brings segments, indexes, epochs, producers and log end of `log` in line with what is whole on disk. */
 export function* recover(log: LogState, findings: Findings): Steps<Recovered> {
   const recovery = new Recovery(log, findings)
   const outcome = yield* recovery.run()
-  return { outcome, damaged: recovery.damaged }
+  return { outcome, damaged: recovery.damaged, torn: recovery.torn }
 }
 
 class Recovery {
   readonly damaged = new Set<Segment>()
+  torn: Segment | null = null
   readonly #log: LogState
   readonly #findings: Findings
-  readonly #aside: KeptAside
   readonly #notes: string[] = []
   #verifiedBytes = 0
   #cut: CutTail | null = null
@@ -84,7 +86,6 @@ class Recovery {
   constructor(log: LogState, findings: Findings) {
     this.#log = log
     this.#findings = findings
-    this.#aside = new KeptAside(log)
   }
 
   *run(): Steps<RecoveryOutcome> {
@@ -112,7 +113,7 @@ class Recovery {
     if (this.#doubtfulEpoch !== null && !hasEpochs) this.#assignEpoch(this.#doubtfulEpoch)
     if (this.#goOnAt !== null) log.segments = [...log.segments, newSegment(log, this.#goOnAt)]
     log.logEnd = Math.max(offsetEnd, log.segments.at(-1)?.baseOffset ?? 0)
-    for (const segment of log.segments.slice(first, -1)) segment.addTimeEntry()
+    for (const segment of log.segments.slice(first, -1)) segment.indexes.addTimeEntry()
     return { verifiedBytes: this.#verifiedBytes, cut: this.#cut, rebuilt: this.#notes }
   }
 
@@ -140,13 +141,11 @@ class Recovery {
     const first = dropped[0]
     if (first === undefined) return
     log.segments = log.segments.slice(0, index)
-    let sizeBytes = 0
-    // The last one first: a crash in between leaves no gap.
-    for (const segment of dropped.toReversed()) {
-      sizeBytes += this.#findings.fileSizes.get(segment) ?? 0
-      if (this.#findings.mayBeBrought) this.#aside.keepSegment(segment)
-      else log.env.removeLater(segment.retire(), log.config.fileDeleteDelayMs)
-    }
+    const { aside, fileSizes } = this.#findings
+    const sizeBytes = dropped.reduce((sum, segment) => sum + (fileSizes.get(segment) ?? 0), 0)
+    // The last one goes first, so that a crash in between leaves no gap.
+    if (aside === null) deleteSegments(log, dropped.toReversed())
+    else for (const segment of dropped.toReversed()) aside.keepSegment(segment)
     this.#cut ??= {
       offset: offsetEnd,
       segmentBaseOffset: first.baseOffset,
@@ -161,10 +160,8 @@ class Recovery {
   *#dropBefore(index: number): Steps<void> {
     const log = this.#log
     this.#cut = null
-    for (const segment of log.segments.slice(0, index)) {
-      log.env.removeLater(segment.retire(), log.config.fileDeleteDelayMs)
-    }
-    log.segments = log.segments.slice(index)
+    this.torn = null
+    deleteSegments(log, log.segments.slice(0, index))
     yield* loadSnapshot(log, log.segments[0]?.baseOffset ?? 0)
   }
 
@@ -176,7 +173,7 @@ class Recovery {
       const segment = log.segments[index] as Segment
       const end = fileSizes.get(segment) ?? 0
       segment.sizeBytes = end
-      segment.syncedBytes = end
+      segment.durability.syncedBytes = end
       const next = log.segments[index + 1]
       if (next === undefined || next.baseOffset <= replayFrom) continue
       const from = yield* positionIn(log, segment, replayFrom)
@@ -190,7 +187,7 @@ class Recovery {
 
   /** Returns the offset after the last batch of the segment. */
   *#recoverSegment(segment: Segment): Steps<number> {
-    const { fileSizes, recoveryPoint, replayFrom, mayBeBrought } = this.#findings
+    const { fileSizes, recoveryPoint, replayFrom } = this.#findings
     const end = fileSizes.get(segment) ?? 0
     segment.sizeBytes = end
     let from = 0
@@ -199,22 +196,17 @@ class Recovery {
       const noted = yield* this.#rewind(segment, end)
       from = Math.min(replayed, noted)
     } else {
-      segment.offsetIndex.file.reset()
-      segment.timeIndex.reset()
-      segment.txnIndex.file.reset()
+      segment.indexes.reset()
       yield* segment.rewind(segment.baseOffset, COLD)
     }
     yield* segment.prepare(COLD)
 
     let scan = yield* this.#readFlushed(segment, from, end)
-    segment.syncedBytes = scan.position
+    segment.durability.syncedBytes = scan.position
     if (scan.position < end && scan.problem === null) {
       scan = yield* this.#verify(segment, scan.position, end, scan.offsetEnd)
     }
-    if (segment.sizeBytes < end) {
-      if (mayBeBrought) yield* this.#aside.keepTail(segment, segment.sizeBytes, end)
-      this.#cutTail(segment, end, scan)
-    }
+    if (segment.sizeBytes < end) this.#noteTornTail(segment, end, scan)
     return scan.offsetEnd
   }
 
@@ -231,13 +223,14 @@ class Recovery {
       if (problem === null && baseOffsetAt(bytes, 0) <= offset) return position
     }
     this.#notes.push(`the index of segment ${segment.baseOffset} did not fit its log`)
-    segment.offsetIndex.file.reset()
-    segment.timeIndex.reset()
+    segment.indexes.offsets.file.reset()
+    segment.indexes.times.reset()
     return yield* segment.rewind(offset, COLD)
   }
 
   /** What was written to an index and not flushed may have left zeros, or anything else, when the power went. */
-  *#indexesAscend({ offsetIndex, timeIndex }: Segment): Steps<boolean> {
+  *#indexesAscend({ indexes }: Segment): Steps<boolean> {
+    const { offsets: offsetIndex, times: timeIndex } = indexes
     const offsets = yield* offsetIndex.entries(COLD)
     const times = yield* timeIndex.entries(COLD)
     return (
@@ -301,10 +294,10 @@ class Recovery {
         previousEnd = offsetEndOf(header)
         this.#note(segment, header, position)
         const aborted = this.#enter(header, buffer)
-        if (aborted !== null) segment.txnIndex.add(aborted)
+        if (aborted !== null) segment.indexes.txns.add(aborted)
         if (this.#findings.mayBeLost) {
           const { position: at, sizeBytes } = header
-          segment.log.write([buffer.subarray(at, at + sizeBytes)], position)
+          segment.log.overwrite(buffer.subarray(at, at + sizeBytes), position)
         }
         return true
       },
@@ -332,7 +325,7 @@ class Recovery {
     return null
   }
 
-  #cutTail(segment: Segment, end: number, scan: ScanEnd): void {
+  #noteTornTail(segment: Segment, end: number, scan: ScanEnd): void {
     this.#cut = {
       offset: scan.offsetEnd,
       segmentBaseOffset: segment.baseOffset,
@@ -340,7 +333,7 @@ class Recovery {
       sizeBytes: end - segment.sizeBytes,
       reason: scan.problem ?? 'bytes behind the last batch',
     }
-    segment.cut()
+    this.torn = segment
   }
 
   #note(segment: Segment, header: BatchHeader, position: number): void {
@@ -384,8 +377,7 @@ class Recovery {
   }
 
   #assignEpoch({ epoch, startOffset }: EpochEntry): void {
-    const log = this.#log
-    if (log.epochs.assign(epoch, startOffset)) log.epochsStale = true
+    this.#log.epochs.assign(epoch, startOffset)
   }
 
   #reportDamage(segment: Segment, damage: readonly Damage[]): void {

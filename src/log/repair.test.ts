@@ -48,7 +48,9 @@ afterEach(async () => {
 
 async function opened(dir: string): Promise<PartitionLog> {
   manager = (await openManager(dir, { config: CONFIG })).manager
-  return manager.get('t', 0) ?? manager.create('t', 0, freshUuid(), CONFIG)
+  return (
+    (await manager.get('t', 0)?.open()) ?? (await manager.openOrCreate('t', 0, freshUuid(), CONFIG))
+  )
 }
 
 function filesOf(dir: string): Map<string, Buffer> {
@@ -162,7 +164,7 @@ test('a crash at any moment leaves what is found out, and never serves anything 
   expect(copies.length).toBeGreaterThan(2)
   for (const copy of copies) {
     const crashed = await openManager(copy, { config: CONFIG })
-    const found = crashed.manager.get('t', 0)
+    const found = await crashed.manager.get('t', 0)?.open()
     await found?.scrub(AT_ONCE)
     expect(found?.logEnd).toBe(log.logEnd)
     expect(found?.damage).toHaveLength(1)

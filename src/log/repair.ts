@@ -4,7 +4,7 @@
  */
 import { INT32_MAX } from '../base/index.ts'
 import { readBatchHeader } from '../records/index.ts'
-import type { Damage, LogDamage } from './damage.ts'
+import type { Damage, LogDamage } from './results.ts'
 import { examine } from './examine.ts'
 import { activeSegment } from './log-state.ts'
 import type { LogState } from './log-state.ts'
@@ -73,8 +73,8 @@ class Repair {
 
   /** False when the log was cut or closed, or the segment removed. */
   get isWanted(): boolean {
-    const { truncations, closed } = this.#log
-    return truncations === this.#truncations && !closed && !this.#segment.retired
+    const { truncations, phase } = this.#log
+    return truncations === this.#truncations && phase === 'open' && !this.#segment.retired
   }
 
   /** Written so far. */
@@ -115,27 +115,20 @@ class Repair {
   /** Makes durable what was written, and finds out what the segment is like now. */
   async settle(): Promise<void> {
     if (this.sizeBytes === 0 || !this.isWanted) return
-    const { env } = this.#log
-    try {
-      await this.#segment.syncMended()
-    } catch (error) {
-      throw env.syncFailed(error)
-    }
-    env.check()
-    try {
-      await runLater(examine(this.#log, this.#segment))
-    } catch (error) {
-      throw env.failed(error)
-    }
+    const { health } = this.#log.env
+    await health.synced(this.#segment.sync())
+    // A survey that ran while the new bytes were still queued has seen the old ones.
+    this.#segment.mends += 1
+    await health.guard(() => runLater(examine(this.#log, this.#segment)))
   }
 
   #write(bytes: Buffer): void {
     const { env } = this.#log
-    env.check()
+    env.health.check()
     try {
       this.#segment.mend(bytes, this.#position)
     } catch (error) {
-      throw env.failed(error)
+      throw env.health.failed(error)
     }
     this.#position += bytes.length
   }
@@ -156,7 +149,7 @@ class Repair {
       this.#segment.sizeBytes = this.#position
       this.#segment.cut()
     } catch (error) {
-      throw this.#log.env.failed(error)
+      throw this.#log.env.health.failed(error)
     }
   }
 }

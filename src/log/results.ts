@@ -8,8 +8,6 @@ export interface Appended {
   readonly baseOffset: number
   /** Inclusive. */
   readonly lastOffset: number
-  /** True when `flush.before.ack` or `flush.messages` asks that this append be durable before it is acknowledged: await `whenDurable(lastOffset + 1)`. */
-  readonly flushBeforeAck: boolean
 }
 
 /** The batch is one of the last five of its producer: it is in the log already, at these offsets. */
@@ -19,8 +17,6 @@ export interface DuplicateAppend {
   readonly lastOffset: number
   /** The batch's max timestamp as it was stored. */
   readonly timestampMs: number
-  /** As of {@link Appended}: the first copy may not be durable yet. */
-  readonly flushBeforeAck: boolean
 }
 
 export interface RefusedAppend {
@@ -130,4 +126,22 @@ export interface CutTail {
   readonly position: number
   readonly sizeBytes: number
   readonly reason: string
+}
+
+/** A stretch of a `.log` file that is not what was written. */
+export interface Damage {
+  /** First byte, where a sound batch ends. */
+  readonly position: number
+  /** Where the next sound batch begins, or the segment ends. The same as `position` where bytes are missing at the end. */
+  readonly positionEnd: number
+  /** The first offset that cannot be read. */
+  readonly offset: number
+  /** The first one behind it that can (exclusive). */
+  readonly offsetEnd: number
+  readonly problem: string
+}
+
+/** Damaged bytes of a log, and the file they are in. */
+export interface LogDamage extends Damage {
+  readonly file: string
 }

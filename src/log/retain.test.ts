@@ -27,7 +27,11 @@ async function warningsFor(aheadMs: readonly number[], config = {}): Promise<str
   paths.push(path)
   const { manager, telemetry } = await openManager(path, { clock })
   managers.push(manager)
-  const log = manager.create('t', 0, freshUuid(), { ...SMALL, retentionMs: 1000, ...config })
+  const log = await manager.openOrCreate('t', 0, freshUuid(), {
+    ...SMALL,
+    retentionMs: 1000,
+    ...config,
+  })
   for (const ms of aheadMs) {
     log.roll()
     log.append(batch({ timestampMs: clock.wallMs() + ms }), EPOCH)

@@ -11,19 +11,20 @@ import { segmentTimestamp } from './timestamps.ts'
 /** Removes what retention lets go; returns how many segments went. Rejects with LogError. */
 export async function retain(log: LogState, nowMs: number): Promise<number> {
   for (const segment of log.segments) await learnTimestamp(log, segment)
-  if (log.closed) return 0
+  if (log.phase !== 'open') return 0
   const { logStart, highWatermark, config } = log
   const facts = log.segments.map((segment) => factsOf(log, segment))
   const count = countExpired(facts, { logStart, highWatermark, nowMs }, config)
   const next = log.segments[count]
   const nextFacts = facts[count]
   if (next !== undefined && nextFacts !== undefined) warnOfFuture(log, next, nextFacts.timestampMs)
-  await dropSegments(log, log.segments.slice(0, count))
+  await dropSegments(log, count)
   return count
 }
 
 /** Clocks differ: by so much a timestamp may be ahead of the one here. */
 const AHEAD_MS_MAX = 60_000
+const warnedOfFuture = new WeakSet<Segment>()
 
 /**
  * Retention by time stops at a segment with a record from the future, and the log grows: Kafka warns as well (`UnifiedLog.deleteRetentionMsBreachedSegments`),
@@ -31,10 +32,10 @@ const AHEAD_MS_MAX = 60_000
  */
 function warnOfFuture({ env, name, config }: LogState, next: Segment, timestampMs: number): void {
   const { cleanupDelete, retentionMs } = config
-  if (next.futureTold || !cleanupDelete || retentionMs < 0) return
+  if (warnedOfFuture.has(next) || !cleanupDelete || retentionMs < 0) return
   // Not the time by which retention goes: that may be behind on purpose.
   if (timestampMs <= env.clock.wallMs() + AHEAD_MS_MAX) return
-  next.futureTold = true
+  warnedOfFuture.add(next)
   const date = new Date(timestampMs)
   const time = Number.isNaN(date.getTime()) ? `${timestampMs} ms` : date.toISOString()
   const message = `${name}: retention.ms keeps the segment at offset ${next.baseOffset}, and all behind it: it holds a record from the future (${time})`
@@ -48,15 +49,15 @@ async function learnTimestamp(log: LogState, segment: Segment): Promise<void> {
   } catch (error) {
     // Cut off meanwhile.
     if (segment.retired) return
-    const failure = error instanceof DamagedLog ? error : log.env.failed(error)
+    const failure = error instanceof DamagedLog ? error : log.env.health.failed(error)
     if (failure instanceof LogError && failure.code !== 'UNREADABLE') throw failure
   }
 }
 
 /** A segment without timestamps, or with unreadable ones, has the time of its file. */
 function factsOf(log: LogState, segment: Segment): SegmentFacts {
-  const { sizeBytes, largestKnown } = segment
-  const known = largestKnown?.timestampMs ?? -1
+  const { sizeBytes, indexes } = segment
+  const known = indexes.largest?.timestampMs ?? -1
   const timestampMs = known >= 0 ? known : segment.modifiedMs()
   return { sizeBytes, offsetEnd: offsetEndOfSegment(log, segment), timestampMs }
 }

@@ -26,7 +26,7 @@ let bytes: Buffer
 beforeAll(async () => {
   const home = temporaryDirectory()
   const { manager } = await openManager(home, { config: SMALL })
-  const log = manager.create('t', 0, freshUuid(), SMALL)
+  const log = await manager.openOrCreate('t', 0, freshUuid(), SMALL)
   for (let i = 0; i < BATCHES; i++) {
     const draft = { records: RECORDS, valueBytes: 10, mark: i }
     const next = i % 3 === 0 ? numbered(7, i, draft) : batch(draft)
@@ -58,8 +58,8 @@ test.each(ENDS)('any bit of any header below a recovery point behind batch %i', 
       realDisk.writeFile(`${copy}/${LOG}`, rotten)
       realDisk.writeFile(`${copy}/recovery-point-offset-checkpoint`, checkpoint)
       const { manager } = await openManager(copy, { config: SMALL })
-      const log = manager.get('t', 0)
-      const outcome = await log?.load()
+      const log = await manager.get('t', 0)?.open()
+      const outcome = log?.recovery
       const what = `byte ${at} bit ${bit} of batch ${index}`
       expect(outcome?.cut, what).toBeNull()
       expect(log?.logEnd, what).toBe(BATCHES * RECORDS)
@@ -86,8 +86,7 @@ test('two headers that each say another epoch that never was are not believed', 
   realDisk.writeFile(`${copy}/${LOG}`, rotten)
   realDisk.writeFile(`${copy}/recovery-point-offset-checkpoint`, Buffer.from('0\n1\nt 0 27\n'))
   const { manager } = await openManager(copy, { config: SMALL })
-  const log = manager.get('t', 0)
-  await log?.load()
+  const log = await manager.get('t', 0)?.open()
   expect([log?.latestEpoch, log?.epochAt(26)]).toEqual([2, 2])
   await manager.close()
   realDisk.removeTree(copy)
@@ -101,7 +100,7 @@ test('epochs that only unflushed records tell are written down with the settling
   realDisk.writeFile(`${copy}/recovery-point-offset-checkpoint`, Buffer.from('0\n1\nt 0 6\n'))
   const clock = new MovableClock()
   const { manager } = await openManager(copy, { config: SMALL, clock })
-  await manager.get('t', 0)?.load()
+  await manager.get('t', 0)?.open()
   await clock.advance(1000)
   expect(realDisk.readFile(epochs).toString()).toBe(expected)
   await manager.close()

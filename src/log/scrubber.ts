@@ -5,13 +5,13 @@
 import type { Clock, Telemetry, Timer } from '../io/index.ts'
 import { LogError, PASSED_OVER } from './errors.ts'
 import { Pacer } from './pacer.ts'
-import type { PartitionLog } from './partition-log.ts'
+import type { StoredLog } from './stored-log.ts'
 
 /** The first pass begins so long after a start, or after the interval if that is shorter: a node that starts has more urgent things to read. */
 const FIRST_PASS_MS = 10 * 60 * 1000
 
 export interface ScrubOptions {
-  readonly logs: () => Iterable<PartitionLog>
+  readonly logs: () => Iterable<StoredLog>
   /** `log.scrub.interval.ms`: from the beginning of one pass to that of the next; -1: none. */
   readonly intervalMs: number
   /** `log.scrub.bytes.per.second` */
@@ -84,8 +84,9 @@ export class Scrubber {
     this.#after(Math.max(0, this.#options.intervalMs - tookMs))
   }
 
-  async #scrub(log: PartitionLog): Promise<void> {
+  async #scrub(stored: StoredLog): Promise<void> {
     try {
+      const log = await stored.open()
       const problems = await log.scrub((sizeBytes) => this.#mayRead(sizeBytes))
       for (const problem of problems) {
         this.#telemetry.log('warn', 'log.rebuilt', `${log.topic}-${log.partition}: ${problem}`)

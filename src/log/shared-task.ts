@@ -12,8 +12,9 @@ export class SharedTask {
 
   /** Resolves, or rejects, with a run that begins after this call. */
   request(): Promise<void> {
+    if (this.#next !== null) return this.#next
     if (this.#running === null) return this.#start()
-    this.#next ??= this.#running.then(
+    this.#next = this.#running.then(
       () => this.#start(),
       () => this.#start(),
     )
@@ -22,8 +23,8 @@ export class SharedTask {
 
   /** Resolves when nothing runs and nobody waits. */
   async idle(): Promise<void> {
-    while (this.#running !== null) {
-      await (this.#next ?? this.#running).catch(() => undefined)
+    for (let run = this.#next ?? this.#running; run !== null; run = this.#next ?? this.#running) {
+      await run.catch(() => undefined)
     }
   }
 

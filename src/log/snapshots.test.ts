@@ -8,6 +8,7 @@ import {
   realDisk,
   settleDown,
   temporaryDirectory,
+  writerOn,
 } from './test-support.ts'
 
 const producers = new Producers()
@@ -18,7 +19,7 @@ afterEach(() => realDisk.removeTree(path))
 
 test('what could not be synced is synced by the next call, unless it was removed', async () => {
   const faulty = new FaultyDisk()
-  const snapshots = new Snapshots(faulty.disk, path, [])
+  const snapshots = new Snapshots(writerOn(faulty.disk), path, [])
   for (const offset of [5, 7, 9]) snapshots.write(offset, producers)
   const synced: string[] = []
   faulty.fault = (action, at) => {
@@ -35,7 +36,7 @@ test('what could not be synced is synced by the next call, unless it was removed
 
 test('whoever asks while others are at it waits as long, and for what was written since', async () => {
   const syncs = new PatientDisk('.snapshot')
-  const snapshots = new Snapshots(syncs.disk, path, [])
+  const snapshots = new Snapshots(writerOn(syncs.disk), path, [])
   syncs.held = []
   snapshots.write(5, producers)
   const done: string[] = []

@@ -1,103 +1,101 @@
 /**
- * The producer snapshots of one log: which there are, writing them, and which may go. One lies at the beginning of each segment, one where the log was
- * last settled or closed.
+ * The producer snapshots of one log. One lies at the start of each segment, and one where the log
+ * was last settled or closed. All methods fail with DiskError.
  */
 import { DiskError } from '../io/index.ts'
-import type { Disk } from '../io/index.ts'
+import type { DirWriter } from './disk/dir-writer.ts'
 import { offsetFileName, SNAPSHOT_SUFFIX } from './names.ts'
-import { decodeSnapshot, encodeSnapshot } from './producer-snapshot.ts'
 import type { ProducerEntry } from './producer-entry.ts'
+import { decodeSnapshot, encodeSnapshot } from './producer-snapshot.ts'
 import type { Producers } from './producers.ts'
 import { SharedTask } from './shared-task.ts'
 
-/** An object for each time that one was written. */
-interface Written {
+interface SnapshotFile {
   readonly offset: number
+  isSynced: boolean
+  /** The content, while it may still wait in the write queue. */
+  queuedBytes: Buffer | null
 }
 
-const NONE: readonly never[] = []
-
 export class Snapshots {
-  readonly #disk: Disk
+  readonly #writer: DirWriter
   readonly #dirPath: string
-  /** Ascending. */
-  #offsets: readonly number[]
-  /** No completed sync covers them. */
-  #unsynced: readonly Written[] = NONE
+  /** Ascending by offset. */
+  #files: readonly SnapshotFile[]
   #syncing: SharedTask | null = null
 
-  constructor(disk: Disk, dirPath: string, offsets: readonly number[]) {
-    this.#disk = disk
+  /** @param offsets of the existing snapshots, ascending */
+  constructor(writer: DirWriter, dirPath: string, offsets: readonly number[]) {
+    this.#writer = writer
     this.#dirPath = dirPath
-    this.#offsets = offsets.length === 0 ? NONE : [...offsets].sort((a, b) => a - b)
-    // An earlier process wrote it, and may not have come as far as to sync it.
-    if (offsets.length > 0) this.#unsynced = [{ offset: this.latest }]
+    // The previous process may have ended before it synced the newest one.
+    const newest = offsets.at(-1)
+    this.#files = offsets.map((offset) => ({
+      offset,
+      isSynced: offset !== newest,
+      queuedBytes: null,
+    }))
   }
 
-  /** Offset of the newest; -1 when there is none. */
+  /** The offset of the newest snapshot; -1 when there is none. */
   get latest(): number {
-    return this.#offsets.at(-1) ?? -1
+    return this.#files.at(-1)?.offset ?? -1
   }
 
-  /** Writes what is known at `offset`, unless that is written already. Not synced. */
+  /** Writes the producer state at the log end `offset`, unless that snapshot exists. No sync. */
   write(offset: number, producers: Producers): void {
     if (this.latest === offset) return
     const bytes = encodeSnapshot(producers.forSnapshot())
-    this.#disk.writeFile(this.#path(offset), bytes)
-    this.#offsets = [...this.#offsets, offset].sort((a, b) => a - b)
-    this.#unsynced = [...this.#unsynced, { offset }]
+    this.#writer.writeFile(this.#path(offset), bytes)
+    const file = { offset, isSynced: false, queuedBytes: this.#writer.queue.isEmpty ? null : bytes }
+    this.#files = [...this.#files, file].sort((a, b) => a.offset - b.offset)
   }
 
-  /** Resolves when all that was written before the call is synced, or removed. Rejects with DiskError; the next call then tries again. */
+  /** Makes the content of all snapshots written so far durable. */
   async sync(): Promise<void> {
-    if (this.#unsynced.length === 0) return
+    if (this.#files.every(({ isSynced }) => isSynced)) return
     this.#syncing ??= new SharedTask(() => this.#syncAll())
     await this.#syncing.request()
   }
 
-  async #syncAll(): Promise<void> {
-    for (const written of this.#unsynced) {
-      const path = this.#path(written.offset)
-      if (this.#disk.exists(path)) await this.#syncFile(path)
-      this.#unsynced = this.#unsynced.filter((other) => other !== written)
-    }
-  }
-
-  async #syncFile(path: string): Promise<void> {
-    const file = this.#disk.open(path, 'write')
-    try {
-      await file.sync()
-    } finally {
-      file.close()
-    }
-  }
-
-  /** The newest undamaged one at or below `offsetMax`; damaged ones are removed. */
+  /** The newest undamaged snapshot at or below `offsetMax`. Removes damaged ones on the way. */
   read(offsetMax: number, seenMs: number): { offset: number; entries: ProducerEntry[] } | null {
-    for (const offset of this.#offsets.toReversed()) {
+    for (const { offset } of this.#files.toReversed()) {
       if (offset > offsetMax) continue
-      const entries = this.#readOne(offset, seenMs)
+      const entries = this.readAt(offset, seenMs)
       if (entries !== null) return { offset, entries }
-      this.remove((found) => found === offset)
+      this.remove((other) => other === offset)
     }
     return null
   }
 
-  #readOne(offset: number, seenMs: number): ProducerEntry[] | null {
+  /** The snapshot at exactly `offset`; null when it is missing or damaged. */
+  readAt(offset: number, seenMs: number): ProducerEntry[] | null {
+    const file = this.#files.find((one) => one.offset === offset)
+    if (file === undefined) return null
     try {
-      return decodeSnapshot(this.#disk.readFile(this.#path(offset)), seenMs)
+      const bytes = file.queuedBytes ?? this.#writer.files.disk.readFile(this.#path(offset))
+      return decodeSnapshot(bytes, seenMs)
     } catch (error) {
       if (error instanceof DiskError) return null
       throw error
     }
   }
 
-  /** Removes those whose offset `matches`. */
   remove(matches: (offset: number) => boolean): void {
-    for (const offset of this.#offsets) {
-      if (matches(offset)) this.#disk.removeFile(this.#path(offset))
+    for (const { offset } of this.#files) {
+      if (matches(offset)) this.#writer.remove(this.#path(offset))
     }
-    this.#offsets = this.#offsets.filter((offset) => !matches(offset))
+    this.#files = this.#files.filter(({ offset }) => !matches(offset))
+  }
+
+  async #syncAll(): Promise<void> {
+    for (const file of this.#files) {
+      if (file.isSynced) continue
+      await this.#writer.syncFile(this.#path(file.offset))
+      file.isSynced = true
+      file.queuedBytes = null
+    }
   }
 
   #path(offset: number): string {

@@ -2,7 +2,6 @@
  * Reading files in steps. What has to look at several places of a log (search an index, walk batches, recover) is written once, as a
  * generator that asks for bytes; whoever runs it decides whether the loop may wait for them.
  */
-import { assert } from '../base/index.ts'
 import type { BufferPool } from '../base/index.ts'
 import { DiskError } from '../io/index.ts'
 import type { DiskFile } from '../io/index.ts'
@@ -67,57 +66,10 @@ export async function runPaced<T>(
   return turn.value
 }
 
-/** Steps that are under way off the loop, and that somebody may need done at once. */
-export class Running<T> {
-  readonly done: Promise<T>
-  readonly #steps: Steps<T>
-  #turn: Turn<T>
-  /** What the steps threw, in a box because anything can be thrown. */
-  #failure: { readonly error: unknown } | null = null
-
-  constructor(steps: Steps<T>) {
-    this.#steps = steps
-    this.#turn = steps.next()
-    this.done = this.#goOn()
-  }
-
-  /** Ends it with this error, unless it is done. What is being read is thrown away. */
-  cancel(error: unknown): void {
-    if (this.#turn.done !== true) this.#failure ??= { error }
-  }
-
-  /** Does the rest on the loop. */
-  finish(): T {
-    try {
-      while (this.#turn.done !== true && this.#failure === null)
-        this.#turn = readNow(this.#steps, this.#turn.value)
-    } catch (error) {
-      this.#failure = { error }
-    }
-    return this.#result()
-  }
-
-  async #goOn(): Promise<T> {
-    for (;;) {
-      const turn = this.#turn
-      if (turn.done === true || this.#failure !== null) return this.#result()
-      const answer = await readLater(turn.value)
-      // If `finish` went on without this answer, there is nothing left to do with it.
-      if (this.#turn === turn && this.#failure === null) this.#turn = resume(this.#steps, answer)
-    }
-  }
-
-  #result(): T {
-    if (this.#failure !== null) throw this.#failure.error
-    assert(this.#turn.done === true, 'the steps are done')
-    return this.#turn.value
-  }
-}
-
 type Turn<T> = IteratorResult<ReadStep, T>
 
 function readNow<T>(steps: Steps<T>, step: ReadStep): Turn<T> {
-  const target = step.into?.subarray(0, step.sizeBytes) ?? allocate(step)
+  const target = targetOf(step)
   let count: number
   try {
     count = step.file.read(target, step.position)
@@ -127,15 +79,14 @@ function readNow<T>(steps: Steps<T>, step: ReadStep): Turn<T> {
   return steps.next(count === target.length ? target : target.subarray(0, count))
 }
 
-function allocate({ buffers, sizeBytes }: ReadStep): Buffer {
-  return buffers?.take(sizeBytes) ?? Buffer.allocUnsafe(sizeBytes)
+function targetOf({ into, buffers, sizeBytes }: ReadStep): Buffer {
+  return into?.subarray(0, sizeBytes) ?? buffers?.take(sizeBytes) ?? Buffer.allocUnsafe(sizeBytes)
 }
 
 type Answer = { readonly bytes: Buffer } | { readonly error: unknown }
 
-/** Always into memory of its own: whoever waits may have been overtaken by {@link Running.finish}, which uses `into`. */
 async function readLater(step: ReadStep): Promise<Answer> {
-  const target = allocate(step)
+  const target = targetOf(step)
   try {
     const count = await step.file.readLater(target, step.position)
     return { bytes: count === target.length ? target : target.subarray(0, count) }

@@ -24,7 +24,7 @@ const topicId = freshUuid()
 beforeEach(async () => {
   path = temporaryDirectory()
   await reopen()
-  manager.create('t', 0, topicId, SMALL).append(batch(), EPOCH)
+  ;(await manager.openOrCreate('t', 0, topicId, SMALL)).append(batch(), EPOCH)
   await manager.close()
 })
 
@@ -40,7 +40,7 @@ async function reopen(options: OpenOptions = {}): Promise<void> {
 /** Opens the dir and leaves all alone that is in it. */
 async function reopenAsStranger(options: OpenOptions = {}): Promise<void> {
   await reopen(options)
-  for (const log of manager.list()) manager.leaveAlone(log)
+  for (const log of manager.list()) await manager.leaveAlone(log)
 }
 
 const names = (): string[] =>
@@ -56,23 +56,23 @@ test('a log that is left alone is served no more, stays as it is, and is the log
   const before = bytesOf('t-0')
   await reopenAsStranger()
   expect([manager.get('t', 0), names(), manager.dirs[0]?.strays]).toEqual([null, ['t-0'], ['t-0']])
-  manager.makeWayFor('t', 0, topicId)
+  await manager.makeWayFor('t', 0, topicId)
   expect(names()).toEqual(['t-0'])
   await manager.close()
   // Its place in the checkpoints stays, too.
   await reopenAsStranger()
-  expect(manager.create('t', 0, topicId, SMALL).logEnd).toBe(1)
+  expect((await manager.openOrCreate('t', 0, topicId, SMALL)).logEnd).toBe(1)
   expect([bytesOf('t-0'), manager.dirs[0]?.strays]).toEqual([before, []])
 })
 
 test('a log with the id of another topic is renamed when that one comes, and kept for good', async () => {
   const before = bytesOf('t-0')
   await reopenAsStranger()
-  expect(manager.create('t', 0, freshUuid(), SMALL).logEnd).toBe(0)
+  expect((await manager.openOrCreate('t', 0, freshUuid(), SMALL)).logEnd).toBe(0)
   // The new one is made when the new name of the old one is on the device.
   await vi.waitFor(() => expect(names()).toEqual(['t-0', expect.stringMatching(STRAY)]))
   const [, stray = ''] = names()
-  manager.delete('t', 0)
+  await manager.delete('t', 0)
   await manager.close()
   await reopen()
   expect([manager.get('t', 0), manager.dirs[0]?.strays]).toEqual([null, [stray]])
@@ -102,8 +102,8 @@ test('what was copied in since the start is renamed as well, be it a file', asyn
   realDisk.makeDirectory(`${path}/t-1`)
   realDisk.writeFile(`${path}/t-1/${SEGMENT}`, Buffer.from('saved'))
   realDisk.writeFile(`${path}/t-2`, Buffer.from('saved'))
-  expect(manager.create('t', 1, freshUuid(), SMALL).logEnd).toBe(0)
-  expect(manager.create('t', 2, freshUuid(), SMALL).logEnd).toBe(0)
+  expect((await manager.openOrCreate('t', 1, freshUuid(), SMALL)).logEnd).toBe(0)
+  expect((await manager.openOrCreate('t', 2, freshUuid(), SMALL)).logEnd).toBe(0)
   const [directory = '', file = ''] = names().filter((name) => name.endsWith('-stray'))
   expect(bytesOf(directory).toString()).toBe('saved')
   expect(realDisk.readFile(`${path}/${file}`).toString()).toBe('saved')
@@ -115,7 +115,7 @@ test('a log with the id of another topic is not even recovered, and told once', 
   const { manager: opened, telemetry } = await openManager(path, { topicIdOf: () => freshUuid() })
   manager = opened
   for (let i = 0; i < 2; i++) {
-    await expect(manager.get('t', 0)?.load()).rejects.toMatchObject({ code: 'WRONG_IDENTITY' })
+    await expect(manager.get('t', 0)?.open()).rejects.toMatchObject({ code: 'WRONG_IDENTITY' })
   }
   expect(telemetry.lines.filter(({ event }) => event === 'log.stray')).toHaveLength(1)
   expect(bytesOf('t-0').toString()).toBe('torn')
@@ -132,11 +132,11 @@ function shortNames(lengthMax: number): Disk {
   }
   return {
     ...disk,
-    rename: (from, to) => {
+    renameLater: async (from, to) => {
       check(to)
       disk.rename(from, to)
     },
-    makeDirectory: (name) => {
+    makeDirectoryLater: async (name) => {
       check(name)
       disk.makeDirectory(name)
     },
@@ -146,14 +146,16 @@ function shortNames(lengthMax: number): Disk {
 test('a name that is too long for the file system is cut, and one that cannot be is refused; the log dir goes on', async () => {
   const topic = 't'.repeat(120)
   await reopen({ disk: shortNames(143) })
-  manager.create(topic, 0, freshUuid(), SMALL)
+  await manager.openOrCreate(topic, 0, freshUuid(), SMALL)
   await manager.close()
   await reopenAsStranger({ disk: shortNames(143) })
-  manager.create(topic, 0, freshUuid(), SMALL)
+  await manager.openOrCreate(topic, 0, freshUuid(), SMALL)
   const stray = names().find((name) => name.endsWith('-stray'))
   expect(stray).toMatch(/^t{102}-0\.[0-9a-f]{32}-stray$/)
-  manager.delete(topic, 0)
-  expect(() => manager.create('t'.repeat(200), 0, freshUuid(), SMALL)).toThrow('NAME_TOO_LONG')
+  await manager.delete(topic, 0)
+  await expect(manager.openOrCreate('t'.repeat(200), 0, freshUuid(), SMALL)).rejects.toThrow(
+    'NAME_TOO_LONG',
+  )
   await settleDown()
   expect(manager.dirs[0]?.failure).toBeNull()
 })
@@ -163,6 +165,8 @@ test('where names that differ in case are one, no log takes the place of another
   const exists = (name: string): boolean =>
     disk.exists(name) || disk.exists(name.replace(/T-0$/, 't-0'))
   await reopen({ disk: { ...disk, exists } })
-  expect(() => manager.create('T', 0, freshUuid(), SMALL)).toThrow('upper and lower case')
-  expect(manager.get('t', 0)?.logEnd).toBe(1)
+  await expect(manager.openOrCreate('T', 0, freshUuid(), SMALL)).rejects.toThrow(
+    'upper and lower case',
+  )
+  expect((await manager.get('t', 0)?.open())?.logEnd).toBe(1)
 })

@@ -8,7 +8,7 @@ import {
   verifyBatch,
 } from '../records/index.ts'
 import type { BatchHeader, KnownEpochs } from '../records/index.ts'
-import type { Damage } from './damage.ts'
+import type { Damage } from './results.ts'
 import type { FileWindow } from './file-window.ts'
 import { findNextBatch } from './resync.ts'
 import { scanBatches, windowOn } from './scan.ts'

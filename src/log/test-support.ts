@@ -13,8 +13,11 @@ import {
 import type { BatchOptions, CheckedBatch } from '../records/index.ts'
 import { LOG_CONFIG_DEFAULTS } from './config.ts'
 import type { LogConfig } from './config.ts'
+import type { Device, SyncKind } from './disk/device.ts'
+import { DirWriter } from './disk/dir-writer.ts'
+import type { DirWriterOptions } from './disk/dir-writer.ts'
 import { LogManager } from './log-manager.ts'
-import type { LogManagerOptions } from './log-manager.ts'
+import type { LogManagerOptions } from './manager-options.ts'
 import type { PartitionLog } from './partition-log.ts'
 
 export const realIo = nodeIo({ telemetry: { level: 'error' } })
@@ -269,6 +272,26 @@ export async function openManager(
   return { manager, telemetry }
 }
 
+/** A writer for tests of single files. It never queues, unless `options` say otherwise. */
+export function writerOn(disk: Disk, options: Partial<DirWriterOptions> = {}): DirWriter {
+  const onFailure = (error: DiskError): never => {
+    throw error
+  }
+  const defaults = { clock: realIo.clock, path: tmpdir(), openFilesMax: 10, writesNow: true }
+  return new DirWriter({ ...defaults, disk, onFailure, ...options })
+}
+
+/** Opens a log that must exist. */
+export function logOf(
+  manager: LogManager,
+  topic: string,
+  partition: number,
+): Promise<PartitionLog> {
+  const stored = manager.get(topic, partition)
+  if (stored === null) throw new Error(`There is no log ${topic}-${partition}`)
+  return stored.open()
+}
+
 export function freshUuid(): string {
   return randomUuid((size) => realIo.entropy.randomBytes(size))
 }
@@ -349,4 +372,35 @@ export async function readAll(log: PartitionLog, maxBytes = 1000): Promise<Buffe
 
 export function baseOffsets(batches: readonly Buffer[]): number[] {
   return batches.map((bytes) => readBatchHeader(bytes, 0).baseOffset)
+}
+
+/** Starts a sync that lasts until the returned function is called. */
+export function keepBusy(device: Device, kind?: SyncKind): () => Promise<void> {
+  const { promise, resolve } = Promise.withResolvers<void>()
+  const sync = device.sync(() => promise, kind)
+  return () => {
+    resolve()
+    return sync
+  }
+}
+
+/** Named pieces of work that end when the test says so. */
+export class HeldWork {
+  readonly #running = new Map<string, () => void>()
+
+  get running(): string[] {
+    return [...this.#running.keys()]
+  }
+
+  named(name: string): () => Promise<void> {
+    return () => new Promise((resolve) => void this.#running.set(name, resolve))
+  }
+
+  /** Ends one piece. Returns the names of those that run afterwards. */
+  async finish(name: string): Promise<string[]> {
+    this.#running.get(name)?.()
+    this.#running.delete(name)
+    await quickly()
+    return this.running
+  }
 }

@@ -4,7 +4,7 @@
  */
 import { assert, readInt64, writeInt64 } from '../base/index.ts'
 import { EntryFile } from './entry-file.ts'
-import type { FileCache } from './file-cache.ts'
+import type { DirWriter } from './disk/dir-writer.ts'
 import type { Steps } from './steps.ts'
 
 const ENTRY_BYTES = 12
@@ -20,8 +20,8 @@ export class TimeIndex {
   /** Of the last entry; -1 when there is none, null before {@link open}. Others who look into the file open it as well, and do not know this. */
   #lastTimestamp: number | null = null
 
-  constructor(files: FileCache, path: string, baseOffset: number) {
-    this.file = new EntryFile(files, path, ENTRY_BYTES)
+  constructor(writer: DirWriter, path: string, baseOffset: number) {
+    this.file = new EntryFile(writer, path, ENTRY_BYTES)
     this.#baseOffset = baseOffset
   }
 
@@ -32,8 +32,8 @@ export class TimeIndex {
     this.#lastTimestamp ??= last?.timestampMs ?? -1
   }
 
-  reset(isLate = false): void {
-    this.file.reset(isLate)
+  reset(): void {
+    this.file.reset()
     this.#lastTimestamp = -1
   }
 

@@ -22,7 +22,7 @@ export function* findTimestamp(
 ): Steps<TimestampedOffset | null> {
   for (const segment of log.segments) {
     yield* checkTimeIndex(log, segment)
-    const largest = yield* segment.largestTimestamp(COLD)
+    const largest = yield* segment.indexes.readLargest(COLD)
     if (largest === null || largest.timestampMs < timestampMs) continue
     const found = yield* searchSegment(log, segment, timestampMs)
     if (found !== null) return found
@@ -38,7 +38,7 @@ export function* findMaxTimestamp(log: LogState): Steps<TimestampedOffset | null
     const timestampMs =
       segment.baseOffset < log.logStart
         ? yield* largestFromStart(log, segment)
-        : ((yield* segment.largestTimestamp(COLD))?.timestampMs ?? -1)
+        : ((yield* segment.indexes.readLargest(COLD))?.timestampMs ?? -1)
     if (timestampMs > (best?.timestampMs ?? -1)) best = { segment, timestampMs }
   }
   return best === null ? null : yield* searchSegment(log, best.segment, best.timestampMs)
@@ -68,7 +68,7 @@ function* largestFromStart(log: LogState, segment: Segment): Steps<number> {
 /** Largest timestamp of a segment, for retention; null when it has none. */
 export function* segmentTimestamp(log: LogState, segment: Segment): Steps<number | null> {
   yield* checkTimeIndex(log, segment)
-  const largest = yield* segment.largestTimestamp(COLD)
+  const largest = yield* segment.indexes.readLargest(COLD)
   return largest === null || largest.timestampMs < 0 ? null : largest.timestampMs
 }
 
@@ -118,10 +118,10 @@ function searchBatch(
 /** Position of the batch where the search begins, as the time index tells; null when the segment has nothing from there on. */
 function* startFor(log: LogState, segment: Segment, timestampMs: number): Steps<number | null> {
   const { indexIntervalBytes } = log.config
-  let entry = yield* segment.timeIndex.floor(timestampMs, COLD)
+  let entry = yield* segment.indexes.times.floor(timestampMs, COLD)
   if (entry !== null && !(yield* isGenuine(log, segment, entry))) {
     yield* rebuildIndexes(segment, indexIntervalBytes, COLD)
-    entry = yield* segment.timeIndex.floor(timestampMs, COLD)
+    entry = yield* segment.indexes.times.floor(timestampMs, COLD)
   }
   const offset = Math.max(entry?.offset ?? segment.baseOffset, log.logStart)
   return (yield* locate(log, segment, offset, COLD))?.position ?? null
@@ -149,13 +149,13 @@ function* batchOf(
  * segment and retention would remove it too early; it is made anew.
  */
 function* checkTimeIndex(log: LogState, segment: Segment): Steps<void> {
-  if (segment.timesTrusted || segment.sizeBytes === 0) return
-  const last = yield* segment.timeIndex.last(COLD)
+  if (segment.indexes.timesTrusted || segment.sizeBytes === 0) return
+  const last = yield* segment.indexes.times.last(COLD)
   // The active segment keeps its largest timestamp in memory, and its index may be behind.
   const isActive = segment === log.segments.at(-1)
   const isTrue = last === null ? isActive : yield* isLargest(log, segment, last, isActive)
   if (!isTrue) yield* rebuildIndexes(segment, log.config.indexIntervalBytes, COLD)
-  segment.timesTrusted = true
+  segment.indexes.timesTrusted = true
 }
 
 /** Reads the headers from the entry's batch to the end of the segment: not many, where time goes forward. */

@@ -1,83 +1,73 @@
-import type { Clock, Disk, Telemetry, Timer } from '../io/index.ts'
+import type { AwaitedDisk, Clock, Telemetry, Timer } from '../io/index.ts'
 
-interface Doomed {
-  readonly path: string
-  readonly kind: 'file' | 'directory'
-  readonly dueMs: number
+export interface TrashHost {
+  readonly disk: AwaitedDisk
+  readonly writer: { written(): Promise<void> }
+  readonly clock: Clock
+  readonly telemetry: Telemetry
 }
 
-/** Files and directories that were renamed out of the way and are removed after `file.delete.delay.ms`, so that readers may finish. */
+interface Item {
+  readonly paths: readonly string[]
+  readonly dueMs: number
+  /** Resolves when the rename to these paths has left the write queue. */
+  readonly renamed: Promise<void>
+}
+
+/** Removes renamed files and directories after `file.delete.delay.ms`, one at a time. */
 export class Trash {
-  readonly #disk: Disk
-  readonly #clock: Clock
-  readonly #telemetry: Telemetry
-  /** By time. */
-  #doomed: Doomed[] = []
+  readonly #host: TrashHost
+  /** Ordered by due time. */
+  readonly #items: Item[] = []
   #timer: Timer | null = null
-  #isRemoving = false
+  #removing: Promise<void> | null = null
 
-  constructor(disk: Disk, clock: Clock, telemetry: Telemetry) {
-    this.#disk = disk
-    this.#clock = clock
-    this.#telemetry = telemetry
+  constructor(host: TrashHost) {
+    this.#host = host
   }
 
-  add(kind: 'file' | 'directory', paths: readonly string[], delayMs: number): void {
-    const dueMs = this.#clock.monotonicMs() + delayMs
-    // Delays differ between topics.
-    const before = this.#doomed.findLastIndex((other) => other.dueMs <= dueMs)
-    this.#doomed.splice(before + 1, 0, ...paths.map((path) => ({ path, kind, dueMs })))
-    if (before === -1) {
-      this.#timer?.cancel()
-      this.#timer = null
-    }
-    this.#schedule()
+  add(paths: readonly string[], delayMs: number): void {
+    const dueMs = this.#host.clock.monotonicMs() + delayMs
+    const renamed = this.#host.writer.written().catch(() => undefined)
+    const index = this.#items.findLastIndex((other) => other.dueMs <= dueMs) + 1
+    this.#items.splice(index, 0, { paths, dueMs, renamed })
+    if (index === 0) this.#schedule()
   }
 
-  /** Removes everything now. */
-  empty(): void {
-    for (const doomed of this.#doomed.splice(0)) this.#removeNow(doomed)
+  /** Removes everything without further delay. */
+  async empty(): Promise<void> {
+    for (const item of this.#items.splice(0)) await this.#remove(item)
+    await this.#removing
   }
 
+  /** Leaves the rest to the next start. */
   close(): void {
     this.#timer?.cancel()
-    this.#timer = null
-    this.#doomed = []
+    this.#items.length = 0
   }
 
   #schedule(): void {
-    const first = this.#doomed[0]
-    if (first === undefined || this.#timer !== null || this.#isRemoving) return
-    const delayMs = Math.max(0, first.dueMs - this.#clock.monotonicMs())
-    this.#timer = this.#clock.after(delayMs, () => {
-      this.#timer = null
-      const due = this.#doomed.shift()
-      if (due !== undefined) void this.#removeLater(due)
+    this.#timer?.cancel()
+    const [first] = this.#items
+    if (first === undefined || this.#removing !== null) return
+    const { clock } = this.#host
+    this.#timer = clock.after(Math.max(0, first.dueMs - clock.monotonicMs()), () => {
+      const due = this.#items.shift()
+      if (due === undefined) return
+      this.#removing = this.#remove(due).then(() => {
+        this.#removing = null
+        this.#schedule()
+      })
     })
   }
 
-  /** One at a time: others need the threads and the file system as well. */
-  async #removeLater({ path }: Doomed): Promise<void> {
-    this.#isRemoving = true
-    try {
-      await this.#disk.removeLater(path)
-    } catch (error) {
-      this.#failed(path, error)
+  async #remove({ paths, renamed }: Item): Promise<void> {
+    const { disk, telemetry } = this.#host
+    await renamed
+    for (const path of paths) {
+      await disk.removeLater(path).catch((error: unknown) => {
+        telemetry.log('warn', 'log.remove.failed', `Cannot remove ${path}: ${String(error)}`)
+      })
     }
-    this.#isRemoving = false
-    this.#schedule()
-  }
-
-  #removeNow({ path, kind }: Doomed): void {
-    try {
-      if (kind === 'file') this.#disk.removeFile(path)
-      else this.#disk.removeTree(path)
-    } catch (error) {
-      this.#failed(path, error)
-    }
-  }
-
-  #failed(path: string, error: unknown): void {
-    this.#telemetry.log('warn', 'log.remove.failed', `Cannot remove ${path}: ${String(error)}`)
   }
 }

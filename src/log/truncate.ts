@@ -1,190 +1,168 @@
-/** Taking records off a log: at its end (followers), or all of it. For its beginning see drop-front.ts. */
+/**
+ * Removes records from the end of a log, or all of them. Nothing may be appended meanwhile. All
+ * exported functions reject with LogError.
+ *
+ * The commit point is the recovery point in the checkpoint. It is lowered first, so recovery verifies
+ * whatever a crash leaves above it and keeps a valid prefix of the old log.
+ */
 import type { BatchHeader } from '../records/index.ts'
-import { saveEpochs } from './epoch-file.ts'
-import { checkUsable, syncFailure } from './failures.ts'
+import { checkpointStart } from './drop-front.ts'
+import { LogError } from './errors.ts'
 import { locate } from './locate.ts'
-import { activeSegment, unsyncedBytesOf } from './log-state.ts'
+import { saveEpochs } from './log-flush.ts'
+import { activeSegment, checkUsable, unsyncedBytesOf } from './log-state.ts'
 import type { LogState } from './log-state.ts'
 import { reloadProducers } from './producer-replay.ts'
-import { newSegment } from './roll.ts'
+import { createSegment, deleteSegments, newSegment } from './roll.ts'
 import { scanBatches } from './scan.ts'
 import type { Segment } from './segment.ts'
 import { runLater, runNow } from './steps.ts'
 import type { Steps } from './steps.ts'
 
-/**
- * Removes all batches that reach to `offset` or beyond, and epochs that have no batch. Order: the checkpoint comes first, because a recovery point above the log's end would
- * keep recovery from verifying what is appended there later.
- */
+/** Removes all batches that reach `offset` or beyond, and epochs that have no batch. */
 export async function truncateEnd(log: LogState, offset: number): Promise<void> {
-  if (offset >= log.logEnd && !log.isHalfCut) {
-    // An epoch that this node began as leader and wrote nothing in would be taken for that of the next leader's records.
-    dropEpochsFrom(log, log.logEnd)
-    if (!log.epochsCut) return
-    return log.flush.exclusively(async () => {
-      await saveEpochs(log)
-      await syncCut(log, () => log.env.files.disk.syncDirectory(log.path))
+  if (offset >= log.logEnd && !log.backlog.isHalfCut) {
+    // This node may have led an epoch without a record. The next leader's records are not in it.
+    log.epochs.truncateFromEnd(log.logEnd)
+    if (!log.epochFile.isAhead) return
+    return exclusively(log, async () => {
+      log.backlog.isHalfCut = true
+      await syncEpochs(log)
+      log.backlog.isHalfCut = false
     })
   }
-  await log.flush.exclusively(async () => {
-    const end = await rehearse(log, offset)
-    await lowerRecoveryPoint(log, end)
-    await log.env.journal?.release(log)
-    checkUsable(log)
-    // Perhaps only now: retention goes on meanwhile. And an earlier attempt may not have come as far as to make the file.
-    if (end < log.logStart || !activeSegment(log).onDisk) {
-      return beginAnew(log, Math.min(offset, log.logStart))
-    }
-    const { isHalfCut } = log
-    log.isHalfCut = true
-    try {
-      cut(log, offset)
-      await runLater(reloadProducers(log, log.logEnd))
-      log.producers.onHighWatermark(log.highWatermark)
-    } catch (error) {
-      throw log.env.failed(error)
-    }
-    await saveEpochs(log)
-    // The names as well: whole segments that came back with a power cut would look as if they followed.
-    await syncCut(log, () =>
-      Promise.all([activeSegment(log).log.sync(), log.env.files.disk.syncDirectory(log.path)]),
-    )
-    // The last attempt may have moved it, and not come as far as to write it down.
-    if (isHalfCut) await log.env.logStartMoved()
-    log.isHalfCut = false
+  await exclusively(log, async () => {
+    const end = await runLater(findEnd(log, offset))
+    await changeEnd(log, end, () => {
+      // Decided this late because retention may have moved the log start meanwhile.
+      const keepsRecords = end >= log.logStart && activeSegment(log).onDisk
+      if (keepsRecords) cutAt(log, offset)
+      else emptyAt(log, Math.min(offset, log.logStart))
+    })
   })
 }
 
-/** Removes everything; the log begins anew at `offset`, which may lie beyond its old end. */
+/** Removes everything. The log starts again at `offset`, which may lie beyond its old end. */
 export function restartAt(log: LogState, offset: number): Promise<void> {
-  return log.flush.exclusively(async () => {
-    await lowerRecoveryPoint(log, offset)
-    await log.env.journal?.release(log)
-    await beginAnew(log, offset)
+  // A crash may leave any part of the old log, so the recovery point must vouch for none of it.
+  return exclusively(log, () => changeEnd(log, 0, () => emptyAt(log, offset)))
+}
+
+/** Makes the log's end durable, so that a power cut cannot bring truncated records back. */
+export async function syncEnd(log: LogState): Promise<void> {
+  const { health, writer } = log.env
+  const active = activeSegment(log)
+  if (active.onDisk) await health.synced(active.sync())
+  await health.synced(writer.syncDirectory(log.path))
+}
+
+/** Runs `work` while nothing flushes, then refuses those who wait for records that are gone. */
+function exclusively(log: LogState, work: () => Promise<void>): Promise<void> {
+  return log.lock.run('end', async () => {
+    checkUsable(log)
+    try {
+      await log.env.health.guard(work)
+    } finally {
+      const message = `Cannot wait for records of ${log.name}: they were truncated`
+      log.commits.refuseFrom(log.logEnd, new LogError('TRUNCATED', message))
+    }
+    checkUsable(log)
   })
 }
 
-async function beginAnew(log: LogState, offset: number): Promise<void> {
-  // A file that is still to be removed may have the name of the new one.
-  while (log.retiring !== null) await log.retiring
+/** The steps of every truncation. `apply` runs in one turn, so no reader sees half of it. */
+async function changeEnd(log: LogState, end: number, apply: () => void): Promise<void> {
+  const { backlog, env } = log
+  backlog.needsSealing = true
+  await lowerRecoveryPoint(log, end)
+  await env.journal?.release(log)
   checkUsable(log)
-  log.isHalfCut = true
-  const segment = newSegment(log, offset)
-  // Whatever fails from here on, nobody takes them for part of the log, and the next attempt removes them.
-  log.doomed.push(...log.segments)
-  log.segments = [segment]
-  log.logStart = offset
-  try {
-    setEnd(log, offset)
-    log.durableEnd = offset
-    retireSegments(log, log.doomed)
-    log.doomed.length = 0
-    log.snapshots.remove(() => true)
-    log.producers.clear()
-    segment.create(log.config, log.env.entropy.random(), log.env.disk.isLate)
-    log.entriesUnsynced = true
-  } catch (error) {
-    throw log.env.failed(error)
+
+  backlog.isHalfCut = true
+  apply()
+  const { logStart, logEnd } = log
+  const isEmpty = log.segments[0]?.baseOffset === logEnd
+  await runLater(reloadProducers(log, logEnd))
+  log.producers.onHighWatermark(log.highWatermark)
+
+  await syncEnd(log)
+  await syncEpochs(log)
+  if (isEmpty) {
+    // Only now: old segments that a power cut brought back would not be flushed up to here.
+    log.recoveryPoint = log.durableEnd = logEnd
+    await checkpointStart(log, logStart)
   }
+  backlog.isHalfCut = false
+}
+
+async function syncEpochs(log: LogState): Promise<void> {
   await saveEpochs(log)
-  await syncCut(log, () => log.env.files.disk.syncDirectory(log.path))
-  // Not before: what a power cut brings back was not flushed up to here.
-  log.recoveryPoint = offset
-  await log.env.logStartMoved()
-  log.isHalfCut = false
-}
-
-/**
- * Makes it durable that the log ends where it does, and not further on: a process that was killed may have cut it and not come as far. Else a power cut
- * brings back what is gone. Rejects with LogError.
- */
-export function confirmEnd(log: LogState): Promise<void> {
-  const active = activeSegment(log)
-  return syncCut(log, () =>
-    Promise.all([
-      active.onDisk ? active.syncMended() : null,
-      log.env.files.disk.syncDirectory(log.path),
-    ]),
-  )
-}
-
-async function syncCut(log: LogState, sync: () => Promise<unknown>): Promise<void> {
-  try {
-    await sync()
-  } catch (error) {
-    throw syncFailure(log, error)
-  }
-  checkUsable(log)
-}
-
-/**
- * Reads off the loop what {@link cut} is going to read, so that nothing has to be waited for then.
- *
- * @returns where the batch that holds `offset` begins: there the log will end
- */
-async function rehearse(log: LogState, offset: number): Promise<number> {
-  const segment = log.segments.findLast(({ baseOffset }) => baseOffset < offset)
-  if (segment === undefined) return offset
-  try {
-    return await runLater(readForCut(log, segment, offset))
-  } catch (error) {
-    throw log.env.failed(error)
-  }
-}
-
-function* readForCut(log: LogState, segment: Segment, offset: number): Steps<number> {
-  const found = yield* locate(log, segment, offset, false)
-  const entry = yield* segment.offsetIndex.floor(offset, false)
-  yield* segment.timeIndex.entries(false)
-  yield* segment.txnIndex.entries(false)
-  const { log: file, baseOffset, sizeBytes } = segment
-  const range = { file, from: entry?.position ?? 0, end: found?.position ?? sizeBytes, baseOffset }
-  yield* scanBatches(range, { verify: false, hot: false }, () => true)
-  return Math.min(found?.baseOffset ?? offset, offset)
+  await log.env.health.synced(log.directory.sync())
 }
 
 async function lowerRecoveryPoint(log: LogState, offset: number): Promise<void> {
-  checkUsable(log)
-  log.touched = true
   const { recoveryPoint } = log
   if (recoveryPoint <= offset) return
   log.recoveryPoint = offset
   try {
-    await log.env.recoveryPointLowered()
+    await log.env.checkpoints.write('recoveryPoint')
   } catch (error) {
-    // The disk still has the higher one, which the next attempt must know.
+    // The disk still has the higher value, so the next attempt must write again.
     log.recoveryPoint = recoveryPoint
     throw error
   }
 }
 
-/** The last one first: a crash in between leaves no gap. */
-function retireSegments(log: LogState, segments: readonly Segment[]): void {
-  // Should nothing else make it so, the next commit makes it durable that they are gone.
-  log.entriesUnsynced ||= segments.length > 0
-  for (const segment of segments.toReversed()) {
-    log.env.removeLater(segment.retire(), log.config.fileDeleteDelayMs)
-  }
+/**
+ * Returns the base offset of the batch that holds `offset`: the log will end there. Also pulls
+ * everything that {@link cutSegment} reads into the page cache, because that runs on the loop.
+ */
+function* findEnd(log: LogState, offset: number): Steps<number> {
+  const segment = log.segments.findLast(({ baseOffset }) => baseOffset < offset)
+  if (segment === undefined) return offset
+  const { log: file, baseOffset, sizeBytes, indexes } = segment
+  const found = yield* locate(log, segment, offset, false)
+  const entry = yield* indexes.offsets.floor(offset, false)
+  yield* indexes.times.entries(false)
+  yield* indexes.txns.entries(false)
+  const range = { file, from: entry?.position ?? 0, end: found?.position ?? sizeBytes, baseOffset }
+  yield* scanBatches(range, { verify: false, hot: false }, () => true)
+  return Math.min(found?.baseOffset ?? offset, offset)
 }
 
-/** In one turn of the loop: nobody who reads or scrubs sees a log that is half cut. */
-function cut(log: LogState, offset: number): void {
-  // The first is kept, if empty: with later ones that a power cut brings back and without it the log would seem to begin with them.
-  const kept = log.segments.filter(({ baseOffset }, index) => index === 0 || baseOffset < offset)
-  retireSegments(log, log.segments.slice(kept.length))
-  log.segments = kept
+function emptyAt(log: LogState, offset: number): void {
+  deleteSegments(log, log.segments.toReversed())
+  log.segments = [newSegment(log, offset)]
+  log.logStart = offset
+  log.producers.clear()
+  setEnd(log, offset)
+  log.snapshots.remove(() => true)
+  createSegment(log, activeSegment(log))
+}
+
+function cutAt(log: LogState, offset: number): void {
+  // The segment with the log start stays even if it becomes empty. Without it, later segments that
+  // a power cut brings back would look like the start of the log.
+  const removed = log.segments.filter(
+    ({ baseOffset }) => baseOffset >= offset && baseOffset > log.logStart,
+  )
+  deleteSegments(log, removed.toReversed())
+  if (removed.length > 0) log.directory.changed()
   const segment = activeSegment(log)
   const { sizeBytes } = segment
+  let offsetEnd: number
   try {
-    runNow(cutSegment(log, segment, offset))
+    offsetEnd = runNow(cutSegment(log, segment, offset))
   } catch (error) {
-    // The next attempt must find the same end: the segment seems short while its indexes are made anew.
+    // Rewinding has shortened the segment in memory. The next attempt must see all of it.
     segment.sizeBytes = sizeBytes
     throw error
   }
+  setEnd(log, offsetEnd)
 }
 
-function* cutSegment(log: LogState, segment: Segment, offset: number): Steps<void> {
+/** Returns the offset where the segment ends afterwards. */
+function* cutSegment(log: LogState, segment: Segment, offset: number): Steps<number> {
   const { indexIntervalBytes } = log.config
   const found = yield* locate(log, segment, offset, true)
   const end = found?.position ?? segment.sizeBytes
@@ -199,26 +177,19 @@ function* cutSegment(log: LogState, segment: Segment, offset: number): Steps<voi
   }
   const { offsetEnd } = yield* scanBatches(range, { verify: false, hot: true }, note)
   segment.cut()
-  setEnd(log, offsetEnd)
+  return offsetEnd
 }
 
 function setEnd(log: LogState, offset: number): void {
   log.truncations += 1
-  log.unsettledBytes = unsyncedBytesOf(log)
   log.logEnd = offset
   log.durableEnd = Math.min(log.durableEnd, offset)
   log.recoveryPoint = Math.min(log.recoveryPoint, offset)
   log.highWatermark = Math.min(Math.max(log.highWatermark, log.logStart), offset)
-  log.hotStart = offset
-  log.hotNext = offset
+  log.backlog.unsettledBytes = unsyncedBytesOf(log)
+  log.hot.resetTo(offset)
   log.hints.clear()
-  log.writtenEnd.cutTo(offset)
-  dropEpochsFrom(log, offset)
+  log.writtenEnd.truncated(offset)
+  log.epochs.truncateFromEnd(offset)
   log.snapshots.remove((snapshot) => snapshot > offset)
-}
-
-function dropEpochsFrom(log: LogState, offset: number): void {
-  if (!log.epochs.truncateFromEnd(offset)) return
-  log.epochsStale = true
-  log.epochsCut = true
 }

@@ -4,7 +4,7 @@
  */
 import { readInt64, writeInt64 } from '../base/index.ts'
 import { EntryFile } from './entry-file.ts'
-import type { FileCache } from './file-cache.ts'
+import type { DirWriter } from './disk/dir-writer.ts'
 import type { Steps } from './steps.ts'
 
 const ENTRY_BYTES = 34
@@ -21,8 +21,8 @@ export interface AbortedTxn {
 export class TxnIndex {
   readonly file: EntryFile
 
-  constructor(files: FileCache, path: string) {
-    this.file = new EntryFile(files, path, ENTRY_BYTES)
+  constructor(writer: DirWriter, path: string) {
+    this.file = new EntryFile(writer, path, ENTRY_BYTES)
   }
 
   add(txn: AbortedTxn): void {

@@ -1,51 +1,43 @@
-import type { SteadyDisk } from '../io/index.ts'
-
-interface Late {
-  readonly mark: number
-  readonly offsetEnd: number
+/** The progress of a log dir's write queue, counted in jobs. */
+export interface QueueProgress {
+  readonly added: number
+  readonly done: number
 }
 
-/** Up to where a log is in the page cache, where a killed process leaves it: behind the log end while the device of its log dir is slow. */
+interface QueuedAppend {
+  /** The append is in the page cache once the queue has done this many jobs. */
+  readonly job: number
+  readonly baseOffset: number
+}
+
+/** Tracks up to which offset a log is in the page cache, and so survives the death of the process. */
 export class WrittenEnd {
-  readonly #disk: SteadyDisk
-  #end = 0
-  /** Ascending. */
-  #late: Late[] = []
+  readonly #queue: QueueProgress
+  /** Oldest first. */
+  #queued: QueuedAppend[] = []
 
-  constructor(disk: SteadyDisk) {
-    this.#disk = disk
+  constructor(queue: QueueProgress) {
+    this.#queue = queue
   }
 
-  /** The log has grown from `before` to `offsetEnd`. */
-  appended(before: number, offsetEnd: number): void {
-    const { lateMark } = this.#disk
-    if (lateMark === null) return
-    // Also for those who never ask.
-    this.#forgetReached()
-    if (this.#late.length === 0) this.#end = before
-    this.#late.push({ mark: lateMark, offsetEnd })
+  /** Records an append to a log that ended at `baseOffset`. Call it right after the write. */
+  appended(baseOffset: number): void {
+    const { added, done } = this.#queue
+    if (added === done || this.#queued.at(-1)?.job === added) return
+    this.#dropWritten()
+    this.#queued.push({ job: added, baseOffset })
   }
 
-  /** Nothing at or above `offsetEnd` is part of the log any more. */
-  cutTo(offsetEnd: number): void {
-    this.#end = Math.min(this.#end, offsetEnd)
-    this.#late = this.#late.map(({ mark, offsetEnd: end }) => ({
-      mark,
-      offsetEnd: Math.min(end, offsetEnd),
-    }))
+  truncated(logEnd: number): void {
+    this.#queued = this.#queued.filter(({ baseOffset }) => baseOffset < logEnd)
   }
 
   of(logEnd: number): number {
-    this.#forgetReached()
-    return this.#late.length === 0 ? logEnd : Math.min(this.#end, logEnd)
+    this.#dropWritten()
+    return this.#queued[0]?.baseOffset ?? logEnd
   }
 
-  #forgetReached(): void {
-    let count = 0
-    while (count < this.#late.length && this.#disk.hasReached((this.#late[count] as Late).mark)) {
-      this.#end = (this.#late[count] as Late).offsetEnd
-      count += 1
-    }
-    if (count > 0) this.#late.splice(0, count)
+  #dropWritten(): void {
+    while ((this.#queued[0]?.job ?? Infinity) <= this.#queue.done) this.#queued.shift()
   }
 }

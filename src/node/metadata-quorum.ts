@@ -16,11 +16,11 @@ export interface StartQuorumOptions {
 }
 
 /** Opens the metadata log; a sole voter leads when this resolves. Rejects with QuorumError, LogError. */
-export function startQuorum(io: Io, options: StartQuorumOptions): Promise<Quorum> {
+export async function startQuorum(io: Io, options: StartQuorumOptions): Promise<Quorum> {
   const { config, identity, logs, metadata, leadership } = options
   const { settings } = config
   const directoryId = logs.dirs.find(({ path }) => path === config.metadataLogDir)?.directoryId
-  const log = openMetadataLog(logs, config.metadataLogDir, {
+  const log = await openMetadataLog(logs, config.metadataLogDir, {
     segmentBytes: settings.get('metadata.log.segment.bytes'),
     segmentMs: settings.get('metadata.log.segment.ms'),
   })

@@ -27,10 +27,14 @@ const NOBODY = {
 } as unknown as Followers
 
 let path = ''
+const managers: LogManager[] = []
 beforeEach(() => {
   path = mkdtempSync(join(tmpdir(), 'highwater-open-logs-'))
 })
-afterEach(() => rmSync(path, { recursive: true }))
+afterEach(async () => {
+  for (const logs of managers.splice(0)) await logs.close()
+  rmSync(path, { recursive: true })
+})
 
 async function open(): Promise<{ logs: LogManager; metadata: MetadataFollower }> {
   const properties = [`log.dirs=${path}`, `log.retention.check.interval.ms=${CHECK_MS}`]
@@ -46,6 +50,7 @@ async function open(): Promise<{ logs: LogManager; metadata: MetadataFollower }>
     onDirFailure: () => {},
     onFailure: () => {},
   })
+  managers.push(logs)
   return { logs, metadata }
 }
 
@@ -77,7 +82,7 @@ test('the cluster may change how long producers are remembered', async () => {
   const { logs, metadata } = await open()
   metadata.follow(NOBODY)
   const id = randomUuid((size) => io.entropy.randomBytes(size))
-  const log = logs.create('t', 0, id, LOG_CONFIG_DEFAULTS)
+  const log = await logs.openOrCreate('t', 0, id, LOG_CONFIG_DEFAULTS)
   const producer = { producerId: 1, producerEpoch: 0, baseSequence: 0 }
   const buffer = buildBatch([{ key: null, value: null, timestampMs: 1 }], producer)
   log.append({ buffer, header: readBatchHeader(buffer, 0) }, { leaderEpoch: 0 })
@@ -87,7 +92,6 @@ test('the cluster may change how long producers are remembered', async () => {
   const records = [metadataRecord('config', { ...config, value: '1' })]
   metadata.load([{ offsetLast: 1, epoch: 1, timestampMs: 1, records }])
   await expect.poll(() => log.activeProducers()).toEqual([])
-  await logs.close()
 })
 
 test('nothing is dropped before the node knows how long it is to be kept, nor what no topic owns', async () => {
@@ -96,14 +100,14 @@ test('nothing is dropped before the node knows how long it is to be kept, nor wh
     TOPICS.map((name) => [name, randomUuid((size) => io.entropy.randomBytes(size))]),
   )
   for (const [name, id] of ids) {
-    const log = before.logs.create(name, 0, id, LOG_CONFIG_DEFAULTS)
+    const log = await before.logs.openOrCreate(name, 0, id, LOG_CONFIG_DEFAULTS)
     const buffer = buildBatch([{ key: null, value: Buffer.from('old'), timestampMs: 1 }], {})
     log.append({ buffer, header: readBatchHeader(buffer, 0) }, { leaderEpoch: 0 })
     log.highWatermark = log.logEnd
   }
   await before.logs.close()
 
-  const { logs, metadata } = await open()
+  const { metadata } = await open()
   // Of the first segment. To ask the log would load it.
   const starts = () =>
     TOPICS.map((name) => {
@@ -123,5 +127,4 @@ test('nothing is dropped before the node knows how long it is to be kept, nor wh
   // A log that nobody uses hears of changes, too.
   metadata.load([{ offsetLast: 10, epoch: 1, timestampMs: 1, records: [retention(null)] }])
   await expect.poll(starts).toEqual([1, 1, 0])
-  await logs.close()
 })

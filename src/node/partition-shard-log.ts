@@ -1,3 +1,4 @@
+import { present } from '../base/index.ts'
 import { ShardLogError } from '../coordinators/runtime/index.ts'
 import type { AppendedBatch, ShardLog } from '../coordinators/runtime/index.ts'
 import { LogError } from '../log/index.ts'
@@ -13,24 +14,28 @@ const READ_BYTES = 256 * 1024
  * first use, so that a log dir that is offline costs the coordinator this shard and not the node its start.
  */
 export class PartitionShardLog implements ShardLog {
-  readonly #open: () => Partition
+  readonly #open: () => Partition | Promise<Partition>
   #opened: Partition | null = null
 
-  /** @param open may throw LogError */
-  constructor(open: () => Partition) {
+  /** @param open may fail with LogError */
+  constructor(open: () => Partition | Promise<Partition>) {
     this.#open = open
   }
 
-  get #partition(): Partition {
+  async open(): Promise<void> {
     try {
-      return (this.#opened ??= this.#open())
+      this.#opened ??= await this.#open()
     } catch (error) {
       throw storageError(error)
     }
   }
 
+  get #partition(): Partition {
+    return present(this.#opened ?? undefined, 'a shard opens its log before it uses it')
+  }
+
   get currentEpoch(): number {
-    return this.#partition.leader?.epoch ?? -1
+    return this.#opened?.leader?.epoch ?? -1
   }
 
   get logStart(): number {

@@ -73,7 +73,7 @@ export async function startBroker(
   await lifecycle.register()
   teardown.push(() => leave(core, lifecycle))
   metadata.follow(broker)
-  reportStrays(io, logs.dirs)
+  void logs.idle().then(() => reportStrays(io, logs.dirs))
   await lifecycle.join()
   metadata.onChange(() => {
     // One that leaves waits until the others have taken its leaderships over, which they tell with their heartbeats.
@@ -216,7 +216,7 @@ function offsetsPartition(
   { image }: MetadataFollower,
   partitions: Partitions,
   index: number,
-): Partition {
+): Partition | Promise<Partition> {
   const topic = image.topics.byName(OFFSETS_TOPIC)
   const partition = topic?.partitions[index]
   if (topic !== undefined && partition !== undefined) return partitions.get(topic, partition)

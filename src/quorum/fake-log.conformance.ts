@@ -50,9 +50,6 @@ export class FakeLog implements MetadataLog {
     }
   }
 
-  load(): ReturnType<PartitionLog['load']> {
-    return Promise.resolve({ verifiedBytes: 0, cut: null, rebuilt: [] })
-  }
   get logEnd(): number {
     const last = this.batches.at(-1)
     return last === undefined ? this.#base : offsetEndOf(last.header)
@@ -74,7 +71,7 @@ export class FakeLog implements MetadataLog {
     const header = readBatchHeader(stamped, 0)
     this.batches.push({ buffer: stamped, header })
     const lastOffset = offsetEndOf(header) - 1
-    return { kind: 'appended', baseOffset: header.baseOffset, lastOffset, flushBeforeAck: false }
+    return { kind: 'appended', baseOffset: header.baseOffset, lastOffset }
   }
 
   appendFollower(batches: Buffer): ReturnType<PartitionLog['appendFollower']> {

@@ -1,6 +1,6 @@
 /** The small files beside the metadata log: replaced whole, durable before anybody relies on them. */
 import { DiskError } from '../io/index.ts'
-import type { Disk } from '../io/index.ts'
+import type { AwaitedDisk } from '../io/index.ts'
 import { LogError } from '../log/index.ts'
 import { QuorumError } from './error.ts'
 import { decodeQuorumState, encodeQuorumState, QUORUM_STATE_FILE } from './quorum-state.ts'
@@ -14,29 +14,29 @@ import type { VoterSet } from './voters.ts'
  * @throws DiskError
  */
 export async function replaceFile(
-  disk: Disk,
+  disk: AwaitedDisk,
   dir: string,
   name: string,
   content: Iterable<Uint8Array>,
   pause: () => Promise<void> = () => Promise.resolve(),
 ): Promise<number> {
   const temporary = `${dir}/${name}.part`
-  disk.removeFile(temporary)
-  const file = disk.open(temporary, 'exclusive')
+  await disk.removeLater(temporary)
+  const file = await disk.openLater(temporary, 'exclusive')
   let sizeBytes = 0
   try {
     for (const piece of content) {
       if (sizeBytes > 0) await pause()
-      sizeBytes += file.write([piece], sizeBytes)
+      sizeBytes += await file.writeLater([piece], sizeBytes)
     }
     await file.sync()
   } catch (error) {
     file.close()
-    disk.removeFile(temporary)
+    await disk.removeLater(temporary)
     throw error
   }
   file.close()
-  disk.rename(temporary, `${dir}/${name}`)
+  await disk.renameLater(temporary, `${dir}/${name}`)
   await disk.syncDirectory(dir)
   return sizeBytes
 }
@@ -46,7 +46,7 @@ export async function replaceFile(
  *
  * @throws QuorumError `DAMAGED`: without its memory it might vote twice in an epoch
  */
-export function readElection(disk: Disk, dir: string): Election | null {
+export function readElection(disk: AwaitedDisk, dir: string): Election | null {
   const path = `${dir}/${QUORUM_STATE_FILE}`
   if (!disk.exists(path)) return null
   const text = disk.readFile(path).toString('utf8')
@@ -60,7 +60,7 @@ export function readElection(disk: Disk, dir: string): Election | null {
 
 /** Durable when it resolves. Throws DiskError. */
 export async function writeElection(
-  disk: Disk,
+  disk: AwaitedDisk,
   dir: string,
   election: Election,
   kraftVersion: number,

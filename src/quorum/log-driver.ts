@@ -15,7 +15,6 @@ import type { FactsAt } from './state.ts'
 export type MetadataLog = Pick<
   PartitionLog,
   | 'dir'
-  | 'load'
   | 'logStart'
   | 'logEnd'
   | 'latestEpoch'
@@ -48,7 +47,7 @@ export function openMetadataLog(
   logs: LogManager,
   metadataLogDir: string,
   options: Partial<Pick<LogConfig, 'segmentBytes' | 'segmentMs'>> = {},
-): PartitionLog {
+): Promise<PartitionLog> {
   const config: LogConfig = {
     ...LOG_CONFIG_DEFAULTS,
     ...options,

@@ -137,7 +137,7 @@ export class Cluster {
     const failures: string[] = []
     const { isDynamic, overrides } = this.#options
     const steady = { ...io, disk: logs.diskOf(LOG_DIR) }
-    const quorum = await Quorum.start(steady, openMetadataLog(logs, LOG_DIR), listener, {
+    const quorum = await Quorum.start(steady, await openMetadataLog(logs, LOG_DIR), listener, {
       nodeId,
       directoryId,
       clusterId: FORMAT.clusterId,

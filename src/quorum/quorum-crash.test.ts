@@ -31,7 +31,7 @@ async function live(machine: Machine, directoryId: string, snapshots: boolean): 
     snapshotDelayMs: 0,
     retainedBytes: 2000,
   }
-  const log = openMetadataLog(logs, LOG_DIR)
+  const log = await openMetadataLog(logs, LOG_DIR)
   const io = { ...process.io, disk: logs.diskOf(LOG_DIR) }
   const node = await start(io, log, { directoryId, retention })
   return { ...node, process, logs }

@@ -124,7 +124,6 @@ export class Quorum {
     options: QuorumOptions,
   ): Promise<Quorum> {
     try {
-      await log.load()
       const found = await examine(deps, log)
       const quorum = new Quorum(deps, log, listener, options, found)
       await quorum.#start(found.snapshot)

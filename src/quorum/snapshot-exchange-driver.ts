@@ -1,4 +1,5 @@
 /** Snapshots between nodes, piece by piece (KIP-630): the one who asks, and the one who is asked. */
+import type { AwaitedFile } from '../io/index.ts'
 import { errorCodes, FetchSnapshotRequest, FetchSnapshotResponse } from '../protocol/index.ts'
 import type { Decoded } from '../wire/index.ts'
 import { isFullDisk } from './files-driver.ts'
@@ -37,6 +38,7 @@ export class SnapshotFetcher {
   readonly #report: (event: QuorumEvent) => void
   #fetched: FoundSnapshot | null = null
   #turn = 0
+  #creating: Promise<unknown> = Promise.resolve()
 
   constructor(
     deps: SnapshotDeps,
@@ -87,7 +89,7 @@ export class SnapshotFetcher {
     if (fetched === null) return null
     const { disk } = this.#deps
     const path = `${this.#dir}/${snapshotFileName(fetched.id)}`
-    disk.rename(`${path}.part`, path)
+    await disk.renameLater(`${path}.part`, path)
     await disk.syncDirectory(this.#dir)
     return fetched
   }
@@ -101,9 +103,9 @@ export class SnapshotFetcher {
   ): Promise<FoundSnapshot['snapshot'] | null> {
     const { disk } = this.#deps
     const path = `${this.#dir}/${snapshotFileName(id)}.part`
-    disk.removeFile(path)
     const connection = await this.#peers.connect(from, 'snapshot')
-    const file = disk.open(path, 'exclusive')
+    const file = await this.#createPart(path, isWanted)
+    if (file === null) return null
     try {
       for (let position = 0, size = Infinity; position < size;) {
         const draft = this.#draft(epoch, id, position)
@@ -114,7 +116,7 @@ export class SnapshotFetcher {
         if (piece.bytes.length === 0 || piece.position !== position) {
           throw new Error(`found ${piece.bytes.length} bytes at ${piece.position} of ${size}`)
         }
-        file.write([piece.bytes], position)
+        await file.writeLater([Buffer.from(piece.bytes)], position)
         position += piece.bytes.length
         report({ kind: 'snapshotProgress' })
       }
@@ -125,6 +127,18 @@ export class SnapshotFetcher {
     const snapshot = decodeSnapshot(disk.readFile(path))
     if (typeof snapshot === 'string') throw new Error(snapshot)
     return snapshot
+  }
+
+  /** One at a time, so that an abandoned fetch never removes the file of the one that replaced it. */
+  #createPart(path: string, isWanted: () => boolean): Promise<AwaitedFile | null> {
+    const { disk } = this.#deps
+    const created = this.#creating.then(async () => {
+      if (!isWanted()) return null
+      await disk.removeLater(path)
+      return disk.openLater(path, 'exclusive')
+    })
+    this.#creating = created.catch(() => undefined)
+    return created
   }
 
   #draft(

@@ -133,7 +133,7 @@ export class SnapshotKeeper {
         const logStart = await this.#log.deleteRecordsBefore(next.offsetEnd)
         if (logStart === next.offsetEnd) this.#events.onStartMoved(next)
       }
-      this.#snapshots.remove(oldest)
+      await this.#snapshots.remove(oldest)
       if (isBootstrap(oldest)) continue
       const message = `Removed the metadata snapshot at ${oldest.offsetEnd} and the log before ${next.offsetEnd}`
       this.#deps.telemetry.log('info', 'quorum.snapshot.removed', message)

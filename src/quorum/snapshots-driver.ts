@@ -1,5 +1,5 @@
 /** The snapshots in the metadata log's directory: find the newest whole one, write, retire. */
-import type { Clock, Disk, Telemetry } from '../io/index.ts'
+import type { Clock, AwaitedDisk, Telemetry } from '../io/index.ts'
 import type { MetadataImage } from '../metadata/index.ts'
 import { encodeRecord, snapshotRecords } from '../metadata/index.ts'
 import { QuorumError } from './error.ts'
@@ -15,7 +15,7 @@ import {
 import type { Snapshot, SnapshotId } from './snapshot-file.ts'
 
 export interface SnapshotDeps {
-  readonly disk: Disk
+  readonly disk: AwaitedDisk
   readonly clock: Clock
   readonly telemetry: Telemetry
 }
@@ -109,8 +109,8 @@ export class Snapshots {
     }
   }
 
-  remove(id: SnapshotId): void {
-    this.#deps.disk.removeFile(this.#path(id))
+  remove(id: SnapshotId): Promise<void> {
+    return this.#deps.disk.removeLater(this.#path(id))
   }
 
   #path(id: SnapshotId): string {
@@ -124,7 +124,7 @@ function* framedRecords(image: MetadataImage): Generator<Buffer> {
 }
 
 /** A snapshot file that must be whole. Throws QuorumError `DAMAGED`. */
-export function readSnapshotFile(disk: Disk, path: string): Snapshot {
+export function readSnapshotFile(disk: AwaitedDisk, path: string): Snapshot {
   const snapshot = decodeSnapshot(disk.readFile(path))
   if (typeof snapshot !== 'string') return snapshot
   throw new QuorumError('DAMAGED', `Cannot read ${path}: ${snapshot}`)

@@ -42,8 +42,8 @@ async function spoil(offset: number): Promise<void> {
   const { length } = machine.volume.durableBytes(SEGMENT)
   machine.volume.flipBit(SEGMENT, (length * offset) / RECORDS + 16, 3)
   await cluster.world.settle(cluster.broker(1).start())
-  await pass(20)
-  // It leads from its first use on.
+  // The time for the repair counts from here.
+  await cluster.world.run({ forMs: 1_000, until: () => cluster.broker(1).hasOpened() })
   expect(cluster.broker(1).partition().log.damage).toHaveLength(1)
 }
 

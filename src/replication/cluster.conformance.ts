@@ -18,6 +18,7 @@ import { errorCodes } from '../protocol/index.ts'
 import type { CheckedBatch } from '../records/index.ts'
 import { buildBatch, readBatchHeader } from '../records/index.ts'
 import { NodeConnection } from '../rpc/index.ts'
+import { produce } from '../server/handlers/00-produce.ts'
 import { fetch } from '../server/handlers/01-fetch.ts'
 import { listOffsets } from '../server/handlers/02-list-offsets.ts'
 import { apiVersions } from '../server/handlers/18-api-versions.ts'
@@ -31,10 +32,11 @@ import type { Acks } from './leader.ts'
 import type { Partition } from './partition.ts'
 import { Partitions } from './partitions.ts'
 import type { TopicPolicy } from './policy.ts'
+import { RefusedBatches } from './refused-batches.ts'
 
 export const TOPIC_ID = 'AAAAAAAAAAAAAAAAAAAAFw'
 const PORT = 9092
-const handlers = [fetch, listOffsets, apiVersions, offsetForLeaderEpoch]
+const handlers = [produce, fetch, listOffsets, apiVersions, offsetForLeaderEpoch]
 
 export interface ClusterOptions extends WorldOptions {
   readonly nodeCount?: number
@@ -158,6 +160,7 @@ export class TestBroker {
       image: () => this.image,
       partitions,
       fetchSessions: new FetchSessions(100),
+      refusedBatches: new RefusedBatches(io.clock),
       served: handlers,
       brokerSettings: () => settings,
     } as unknown as Broker
@@ -180,8 +183,19 @@ export class TestBroker {
     return delta
   }
 
-  /** The partition, as far as this broker has it. */
+  hasOpened(index = 0): boolean {
+    return this.isUp && [...(this.partitions?.active() ?? [])].some((one) => one.index === index)
+  }
+
+  /** The partition, whose log must be open. */
   partition(index = 0): Partition {
+    const partition = this.open(index)
+    if (!(partition instanceof Promise)) return partition
+    throw new Error(`Broker ${this.id} has not opened partition ${index} yet`)
+  }
+
+  /** As {@link Partitions.get}. */
+  open(index = 0): Partition | Promise<Partition> {
     const topic = this.image.topics.byId(TOPIC_ID)
     const image = topic?.partitions[index]
     if (topic === undefined || image === undefined || this.partitions === null) {

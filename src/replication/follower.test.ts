@@ -36,14 +36,9 @@ async function makeFollower(): Promise<Follower> {
     rmSync(dir, { recursive: true, force: true })
   })
   const topicId = randomUuid((size) => io.entropy.randomBytes(size))
-  const replica = new LocalReplica(logs.create('t', 0, topicId, policy.log), topicId)
+  const replica = new LocalReplica(await logs.openOrCreate('t', 0, topicId, policy.log), topicId)
   const { telemetry } = io
-  const follower = new Follower(replica, {
-    leaderId: 2,
-    leaderEpoch: 3,
-    flushBeforeAck: false,
-    telemetry,
-  })
+  const follower = new Follower(replica, { leaderId: 2, leaderEpoch: 3, telemetry })
   await follower.busy
   return follower
 }

@@ -35,8 +35,6 @@ export type FetchVerdict = 'ok' | 'busy' | 'failed' | FetchRemedy
 export interface FollowerOptions {
   readonly leaderId: number
   readonly leaderEpoch: number
-  /** With `flush.before.ack`: what is fetched next is on this disk first. */
-  readonly flushBeforeAck: boolean
   readonly telemetry: Telemetry
 }
 
@@ -47,6 +45,7 @@ export class Follower {
   readonly replica: LocalReplica
   readonly leaderId: number
   readonly leaderEpoch: number
+  /** Followers that wait for their disk get a fetcher of their own, so that they delay no others. */
   readonly flushBeforeAck: boolean
   /** Called when it is ready again after having been busy. */
   onReady: () => void = () => {}
@@ -64,12 +63,12 @@ export class Follower {
     this.replica = replica
     this.leaderId = options.leaderId
     this.leaderEpoch = options.leaderEpoch
-    this.flushBeforeAck = options.flushBeforeAck
+    this.flushBeforeAck = replica.log.config.flushBeforeAck
     this.#telemetry = options.telemetry
     this.#occupy(this.#prepare())
   }
 
-  /** False while the log is loaded or cut, and after a failure. */
+  /** False while the log is being truncated, and after a failure. */
   get isReady(): boolean {
     return this.#busy === null && !this.#isFailed && !this.#isOver
   }
@@ -119,7 +118,7 @@ export class Follower {
     if (!this.isReady) return false
     const { log } = this.replica
     try {
-      return (this.flushBeforeAck ? log.durableEnd : log.writtenEnd) < log.logEnd
+      return log.ackEnd < log.logEnd
     } catch (error) {
       this.#failed(error)
       return false
@@ -128,9 +127,7 @@ export class Follower {
 
   /** Resolves when what it has is there, or cannot get there. */
   flush(): Promise<void> {
-    const { log } = this.replica
-    const there = this.flushBeforeAck ? log.whenDurable(log.logEnd) : log.whenWritten()
-    return there.catch((error: unknown) => this.#failed(error))
+    return this.replica.log.advanceAckEnd().catch((error: unknown) => this.#failed(error))
   }
 
   /** Takes an answer to a fetch from `fetchOffset`. Stale ones are not heard (KAFKA-18991). */
@@ -183,7 +180,6 @@ export class Follower {
 
   async #prepare(): Promise<void> {
     const { log } = this.replica
-    await log.load()
     // An epoch that it led without a record is none that the leader needs to know of.
     await log.truncateTo(log.logEnd)
     this.replica.resetHighWatermark()

@@ -48,7 +48,7 @@ test.each([2, 3])(
     const hurry = faults.inject({ operations: ['read'], times: Infinity, effect: slowly })
     await world.settle(three.start())
     await pass(50)
-    expect(three.partition().log.isLoading).toBe(true)
+    expect(three.logs?.get('t', 0)?.opened).toBeNull()
     controller.change(0, { leader, isr: [1, 2, 3] })
     const makeRoom = faults.inject({
       operations: ['write', 'truncate', 'writeFile'],
@@ -102,6 +102,7 @@ test('a replica that was taken away while its broker was not there is served no 
 test('a batch that is sent again after a flush has failed is acknowledged once it is on the disk', async () => {
   const [one] = (await start({ nodeCount: 1, log: { flushBeforeAck: true } })) as [TestBroker]
   const { world } = cluster
+  await world.settle(Promise.resolve(one.open()))
   const effect = { kind: 'fail', code: 'TOO_MANY_FILES' } as const
   one.machine.volume.faults.inject({ operations: ['syncDirectory'], effect })
   const producer = { producerId: 7, producerEpoch: 0, baseSequence: 0 }

@@ -2,8 +2,9 @@
  * A replica that leads its partition, in one leader epoch: appends, hears from its followers, moves the high watermark, and keeps the in-sync set. Performs
  * what {@link LeaderState} decides.
  *
- * With `flush.before.ack` the acknowledged end of every replica is its *durable* end, so the high watermark means "on the disks of all in sync"; without
- * it, the page cache counts, as in Kafka (DESIGN.md section 4). While the device is slow the log end is ahead of that.
+ * The log says how far this replica may acknowledge (`ackEnd`). With `flush.before.ack` that is its
+ * durable end, so the high watermark means "on the disks of all in-sync replicas". Without it, the
+ * page cache counts, as in Kafka.
  */
 import type { Clock } from '../io/index.ts'
 import { LogError } from '../log/index.ts'
@@ -58,8 +59,7 @@ export class Leader {
   readonly #repairDeadlineMs: number
   readonly #gaps = new DoubtedGaps()
   #policy: TopicPolicy
-  #isFlushAwaited = false
-  #isWriteAwaited = false
+  #isLogAwaited = false
   #isOver = false
   #recovering: Promise<void> | null = null
   /** Bytes appended since the high watermark last moved. */
@@ -87,8 +87,6 @@ export class Leader {
       startedMs,
     )
     this.#advance()
-    // What an unclean stop left behind may be on no disk yet: it is committed once it is, not with the next append.
-    if (this.#mustFlushMore() && log.durableEnd < log.logEnd) this.#awaitFlush()
     if (replica.highWatermark >= this.state.epochStart) return
     this.#recovering = new Promise((resolve) => {
       replica.committed.add(this.state.epochStart, () => {
@@ -118,8 +116,6 @@ export class Leader {
   configure(policy: TopicPolicy): void {
     this.#policy = policy
     this.state.minInsyncReplicas = policy.minInsyncReplicas
-    const { log } = this.replica
-    if (this.#mustFlushMore() && log.durableEnd < log.logEnd) this.#awaitFlush()
     this.#advance()
   }
 
@@ -168,26 +164,21 @@ export class Leader {
     }
     this.#gaps.taken(batch.header.producerId)
     const offsetEnd = result.lastOffset + 1
-    let mustFlush = this.#policy.log.flushBeforeAck
     if (result.kind === 'appended') {
-      mustFlush ||= result.flushBeforeAck
       this.#unseenBytes += batch.buffer.length
       replica.traffic.recordsIn += batch.header.recordCount
       replica.traffic.bytesIn += batch.buffer.length
-      if (mustFlush) this.#awaitFlush()
-      this.#advance()
-      replica.followers.notify(batch.buffer.length)
-    } else if (replica.highWatermark < offsetEnd || replica.log.durableEnd < offsetEnd) {
-      // It is sent again because the flush that it waited for has failed, perhaps: nobody waits for another.
-      if (mustFlush) this.#awaitFlush()
-      this.#advance()
     }
+    // Also for a duplicate: the producer may be retrying because the first flush failed.
+    this.#advance()
+    if (result.kind === 'appended') replica.followers.notify(batch.buffer.length)
+    const ackedEnd = acks === -1 ? replica.highWatermark : replica.log.ackEnd
     return {
       ok: true,
       baseOffset: result.baseOffset,
       offsetEnd,
       logAppendTimeMs: this.#logAppendTime(batch, result),
-      isAcked: acks === 0 || this.#endFor(acks, mustFlush) >= offsetEnd,
+      isAcked: acks === 0 || ackedEnd >= offsetEnd,
     }
   }
 
@@ -225,8 +216,8 @@ export class Leader {
         ackedEnd,
         durableEnd: flushBeforeAck ? ackedEnd : -1,
       }))
-    const { writtenEnd, durableEnd } = log
-    return [{ nodeId: this.state.nodeId, ackedEnd: writtenEnd, durableEnd }, ...followers]
+    const { ackEnd, durableEnd } = log
+    return [{ nodeId: this.state.nodeId, ackedEnd: ackEnd, durableEnd }, ...followers]
   }
 
   /** The follower that a consumer in `rack` had better read from; null: here. */
@@ -306,70 +297,32 @@ export class Leader {
     return this.#gaps.isCertain(header.producerId, nowMs, this.state.undisputedMs)
   }
 
-  #endFor(acks: Acks, mustFlush: boolean): number {
-    if (acks === -1) return this.replica.highWatermark
-    return mustFlush ? this.replica.log.durableEnd : this.replica.log.writtenEnd
-  }
-
   #logAppendTime(batch: CheckedBatch, result: AppendResult): number {
     if (this.#policy.produceRules.timestampType !== 'LogAppendTime') return -1
     return result.kind === 'duplicate' ? result.timestampMs : batch.header.maxTimestamp
   }
 
-  /** One waiter for the log's group commit serves all appends that came before it resolves. */
-  #awaitFlush(): void {
-    if (this.#isFlushAwaited || this.#isOver) return
-    this.#isFlushAwaited = true
-    const { log } = this.replica
-    log
-      .whenDurable(log.logEnd)
-      .then(() => {
-        this.#isFlushAwaited = false
-        if (this.#isOver) return
-        if (log.logEnd > log.durableEnd && this.#mustFlushMore()) this.#awaitFlush()
-        this.#advance()
-      })
-      .catch((error: unknown) => {
-        // The log dir failed, or the log was closed meanwhile: nobody may be told that anything is committed.
-        this.#isFlushAwaited = false
-        if (!this.#isOver) this.replica.failWaiters('storageFailed')
-        if (!(error instanceof LogError)) throw error
-      })
-  }
-
-  /** The device is slow: what was appended is not even in the page cache yet. */
-  #awaitWrite(): void {
-    if (this.#isWriteAwaited || this.#isOver) return
-    this.#isWriteAwaited = true
+  /** One wait for the log serves all appends that came before it. */
+  #awaitLog(): void {
+    if (this.#isLogAwaited || this.#isOver) return
+    this.#isLogAwaited = true
     this.replica.log
-      .whenWritten()
+      .advanceAckEnd()
       .then(() => {
-        this.#isWriteAwaited = false
+        this.#isLogAwaited = false
         if (!this.#isOver) this.#advance()
       })
       .catch((error: unknown) => {
-        this.#isWriteAwaited = false
+        this.#isLogAwaited = false
         if (!this.#isOver) this.replica.failWaiters('storageFailed')
         if (!(error instanceof LogError)) throw error
       })
-  }
-
-  #mustFlushMore(): boolean {
-    return this.#acksDurableEnd() || this.replica.durable.count > 0
-  }
-
-  /** Whether only the durable end counts now: always, or because `flush.messages` records wait for the flush that they made due. */
-  #acksDurableEnd(): boolean {
-    const { logEnd, durableEnd, config } = this.replica.log
-    return this.#policy.log.flushBeforeAck || logEnd - durableEnd >= config.flushMessages
   }
 
   #advance(): void {
     const { replica, state } = this
-    const { log } = replica
-    const { logEnd, writtenEnd } = log
-    if (writtenEnd < logEnd) this.#awaitWrite()
-    const ackedEnd = this.#acksDurableEnd() ? log.durableEnd : writtenEnd
+    const { logEnd, ackEnd: ackedEnd } = replica.log
+    if (ackedEnd < logEnd) this.#awaitLog()
     replica.durable.advance(ackedEnd)
     const before = replica.highWatermark
     if (ackedEnd <= before) return

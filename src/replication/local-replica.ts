@@ -23,33 +23,27 @@ export class LocalReplica {
   readonly traffic = { recordsIn: 0, bytesIn: 0, bytesOut: 0, replicatedIn: 0, replicatedOut: 0 }
   /** Whether the topic's configuration asks for this replica to be held back, as a leader and as a follower; see throttle.ts. */
   readonly throttled = { asLeader: false, asFollower: false }
-  #highWatermark = -1
+  #highWatermark: number
 
   constructor(log: PartitionLog, topicId: Uuid) {
     this.topic = log.topic
     this.topicId = topicId
     this.index = log.partition
     this.log = log
+    this.#highWatermark = log.highWatermark
   }
 
   get name(): string {
     return `${this.topic}-${this.index}`
   }
 
-  /** False when its log cannot be used: the log dir failed, or the log was closed. One that is being loaded is not hurried by the question. */
+  /** False when the log was closed or its log dir has failed. */
   get isUsable(): boolean {
-    if (this.log.isLoading) return true
-    try {
-      return this.log.logEnd >= 0
-    } catch (error) {
-      if (error instanceof LogError) return false
-      throw error
-    }
+    return this.log.isUsable
   }
 
   /** Exclusive end of what is known to be committed: consumers see no further. Begins as the checkpoint has it. */
   get highWatermark(): number {
-    if (this.#highWatermark < 0) this.#highWatermark = this.log.highWatermark
     return this.#highWatermark
   }
 
@@ -73,11 +67,6 @@ export class LocalReplica {
     return log.truncateTo(log.logEnd).catch((error: unknown) => {
       if (!(error instanceof LogError)) throw error
     })
-  }
-
-  /** It can be looked at without waiting: for metrics, of which nobody expects that they load a log. */
-  get isAtHand(): boolean {
-    return this.log.loaded && this.isUsable
   }
 
   /** Nobody may be told any more that anything is committed, or go on waiting. */

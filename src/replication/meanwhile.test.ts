@@ -136,7 +136,7 @@ test('a log that is recovered off the loop is not hurried by those who only look
   await world.settle(three.start())
   // In between leaders and followers are looked after.
   await pass(40_000)
-  expect(three.logs?.get('t', 0)?.loaded).toBe(false)
+  expect(three.logs?.get('t', 0)?.opened).toBeNull()
 })
 
 test('DeleteRecords is answered when a new leader would not show the records again', async () => {

@@ -54,7 +54,8 @@ async function makePartition(
     rmSync(dir, { recursive: true, force: true })
   })
   const topicId = randomUuid((size) => io.entropy.randomBytes(size))
-  const partition = new Partition(logs.create('t', 0, topicId, policy.log), topicId, policy)
+  const log = await logs.openOrCreate('t', 0, topicId, policy.log)
+  const partition = new Partition(log, topicId, policy)
   partition.lead({ ...alone, ...overrides }, policy, env)
   return partition
 }
@@ -161,7 +162,7 @@ describe('Partition', () => {
     partition.lead({ ...assignment, leaderEpoch: 4 }, partition.policy, env)
     expect(codes).toEqual([])
     const { telemetry } = io
-    const options = { leaderId: 2, leaderEpoch: 5, flushBeforeAck: false, telemetry }
+    const options = { leaderId: 2, leaderEpoch: 5, telemetry }
     partition.follow(options, partition.policy, () => {})
     await waiting
     expect(codes).toEqual([errorCodes.NOT_LEADER_OR_FOLLOWER])
@@ -189,7 +190,7 @@ describe('Partition', () => {
     partition.lead({ ...alone, leaderEpoch: 4 }, partition.policy, env)
     expect(partition.log.latestEpoch).toBe(4)
     const { telemetry } = io
-    const options = { leaderId: 2, leaderEpoch: 5, flushBeforeAck: false, telemetry }
+    const options = { leaderId: 2, leaderEpoch: 5, telemetry }
     partition.follow(options, partition.policy, () => {})
     await partition.follower?.busy
     expect(partition.log.latestEpoch).toBe(3)
@@ -197,16 +198,16 @@ describe('Partition', () => {
 
   test('nobody leads with a log that a full disk has left half cut', async () => {
     let isFull = false
-    const writeFile: typeof io.disk.writeFile = (path, data) => {
+    const openLater: typeof io.disk.openLater = async (path, mode) => {
       if (isFull && path.includes('leader-epoch')) throw new DiskError('NO_SPACE', 'write', path)
-      io.disk.writeFile(path, data)
+      return io.disk.openLater(path, mode)
     }
-    const partition = await makePartition(false, {}, { ...io.disk, writeFile })
+    const partition = await makePartition(false, {}, { ...io.disk, openLater })
     for (const value of ['a', 'b', 'c']) partition.append(batchOf(value), -1)
     expect(partition.highWatermark).toBe(3)
     const { policy } = partition
     const { telemetry } = io
-    const options = { leaderId: 2, leaderEpoch: 4, flushBeforeAck: false, telemetry }
+    const options = { leaderId: 2, leaderEpoch: 4, telemetry }
     partition.follow(options, policy, () => {})
     await partition.follower?.busy
     isFull = true

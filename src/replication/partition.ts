@@ -81,11 +81,6 @@ export class Partition {
     return this.replica.isUsable
   }
 
-  /** As of {@link LocalReplica.isAtHand}. */
-  get isAtHand(): boolean {
-    return this.replica.isAtHand
-  }
-
   /** Of the leadership that this node knows of, its own or another's. */
   get leaderEpoch(): number {
     return this.#leaderEpoch
@@ -139,11 +134,11 @@ export class Partition {
     onFollower: (follower: Follower) => void,
   ): void {
     this.#policy = policy
-    const { leaderEpoch, flushBeforeAck } = options
+    const { leaderEpoch } = options
     if (leaderEpoch < this.#leaderEpoch) return
-    const { isFailed = true, flushBeforeAck: isFlushing } = this.#follower ?? {}
-    const isSame = leaderEpoch === this.#leaderEpoch && isFlushing === flushBeforeAck && !isFailed
-    if (isSame) return
+    const follower = leaderEpoch === this.#leaderEpoch ? this.#follower : null
+    if (follower?.isFailed === false && follower.flushBeforeAck === this.log.config.flushBeforeAck)
+      return
     this.#become(leaderEpoch, () => {
       this.#follower = new Follower(this.replica, options)
       onFollower(this.#follower)

@@ -99,7 +99,7 @@ function batchOf(value: string): CheckedBatch {
 
 test('metadata goes on where a log dir does not: a change and a deletion after its failure', async () => {
   const { disk, image, topic, partitions, logs } = await setup()
-  const partition = partitions.get(topic, topic.partitions[0]!)
+  const partition = await partitions.get(topic, topic.partitions[0]!)
   partition.append(batchOf('a'), -1)
   disk.isBroken = true
   partitions.apply(deltaOf(image, [topic]))
@@ -110,7 +110,7 @@ test('metadata goes on where a log dir does not: a change and a deletion after i
 test('one partition that cannot begin does not keep the others from their metadata', async () => {
   const { image, topic, partitions } = await setup()
   const [first] = topic.partitions
-  const partition = partitions.get(topic, first!)
+  const partition = await partitions.get(topic, first!)
   vi.spyOn(partition, 'lead').mockImplementation(() => {
     throw new LogError('TOO_MANY_FILES', 'injected')
   })
@@ -126,36 +126,32 @@ test('nobody is followed before this process is known to the cluster', async () 
   vi.useFakeTimers()
   const { image, logs, partitions } = await setup({ leader: 2, others: [2] })
   await vi.advanceTimersByTimeAsync(100_000)
+  await logs.idle()
   expect([...logs.list()]).toEqual([])
   partitions.start(image)
-  await vi.advanceTimersByTimeAsync(1000)
-  expect([...logs.list()]).toHaveLength(1)
+  await vi.waitFor(() => expect([...partitions.active()]).toHaveLength(1), 30_000)
 })
 
 test('the controller hears where a replica lies also if the partition has no leader: it may be the one to be', async () => {
   const { image, topic, logs, partitions, assignReplicasToDirs } = await setup({ leader: -1 })
-  logs.create('t', 0, topic.id, LOG_CONFIG_DEFAULTS)
+  await logs.openOrCreate('t', 0, topic.id, LOG_CONFIG_DEFAULTS)
   partitions.start(image)
   await vi.waitFor(() => expect(assignReplicasToDirs).toHaveBeenCalled())
 })
 
 test('a partition whose log dir has failed is left as it is', async () => {
   const { disk, image, topic, partitions, logs } = await setup()
-  const partition = partitions.get(topic, topic.partitions[0]!)
+  const partition = await partitions.get(topic, topic.partitions[0]!)
   partition.append(batchOf('a'), -1)
-  const other = logs.create(
+  const other = await logs.openOrCreate(
     'other',
     0,
     randomUuid((size) => io.entropy.randomBytes(size)),
     LOG_CONFIG_DEFAULTS,
   )
   disk.isBroken = true
-  try {
-    logs.delete(other.topic, 0)
-  } catch (error) {
-    expect(error).toBeInstanceOf(LogError)
-  }
-  await vi.waitFor(() => expect(partition.isUsable).toBe(false))
+  await expect(logs.delete(other.topic, 0)).rejects.toThrow(LogError)
+  expect(partition.isUsable).toBe(false)
   partitions.apply(deltaOf(image, []))
   expect(partition.leaderEpoch).toBe(0)
 })
@@ -167,7 +163,7 @@ test.each([
   ['another broker', { type: 4, name: '2' }, false],
 ])('a changed configuration of %s holds at once: %j, %s', async (_of, resource, isOurs) => {
   const { image, topic, logs, partitions, policy } = await setup()
-  partitions.get(topic, topic.partitions[0]!)
+  await partitions.get(topic, topic.partitions[0]!)
   policy.now = policyWith({ retentionMs: 77 }, 1)
   partitions.apply({ ...deltaOf(image, []), configs: [resource] })
   expect(logs.get('t', 0)?.config.retentionMs === 77).toBe(isOurs)

@@ -1,6 +1,7 @@
 /**
- * The partitions that this node has replicas of, following the metadata image. A partition that it leads comes to life at first use, so that ten
- * thousand idle ones cost next to nothing; one that it follows at once.
+ * The partitions that this node has replicas of, following the metadata image. A replicated partition
+ * opens as soon as it has a leader. One without other replicas opens at its first use, so that ten
+ * thousand idle ones cost next to nothing.
  */
 import { ZERO_UUID } from '../base/index.ts'
 import type { Uuid } from '../base/index.ts'
@@ -63,10 +64,10 @@ export class Partitions {
   readonly #directories: DirectoryAssignments
   readonly #repairs: Repairs
   readonly #leaderEnv: LeaderEnv
-  /** Where directories are made and renamed away: a topic may have thousands. */
+  /** Passes opens and deletions on to the logs in their order, a few per turn of the loop. */
   readonly #slices: Slices
-  /** Replicas that this node has given up, and whose logs are still to be deleted. One that comes back meanwhile begins anew after that. */
-  readonly #leaving = new Set<string>()
+  /** Partitions whose log is being opened, by topic id and index. */
+  readonly #opening = new Map<string, Promise<Partition>>()
   #timer: Timer | null = null
   #isClosed = false
 
@@ -119,16 +120,12 @@ export class Partitions {
     return this.#repairs.counts
   }
 
-  /** The partition, of which this node must have a replica according to the image. Throws LogError when its log dir is offline. */
-  get(topic: TopicImage, image: PartitionImage): Partition {
+  /**
+   * The partition, of which the image must give this node a replica. Returns a promise while its log
+   * is not open yet; that rejects with LogError, CLOSED if the replica has left meanwhile.
+   */
+  get(topic: TopicImage, image: PartitionImage): Partition | Promise<Partition> {
     return this.#byTopic.get(topic.id)?.get(image.index) ?? this.#open(topic, image)
-  }
-
-  /** Makes the log of a replica that nobody has used yet, so that it has its place. Throws LogError. */
-  place(topic: TopicImage, image: PartitionImage): void {
-    const { logs } = this.#options
-    if (this.#isLeaving(topic, image) || logs.get(topic.name, image.index) !== null) return
-    logs.create(topic.name, image.index, topic.id, this.#options.policyOf(topic.name, image).log)
   }
 
   /** The partition, if this node follows its leader right now. By the topic's id, or by its name when the id is the zero one. */
@@ -158,16 +155,7 @@ export class Partitions {
     const { logs, nodeId } = this.#options
     for (const log of logs.list()) {
       const image = topics.byName(log.topic)?.partitions[log.partition]
-      if (image?.replicas.includes(nodeId) !== true) this.#leaveAlone(log)
-    }
-  }
-
-  #leaveAlone(log: PartitionLog): void {
-    try {
-      this.#options.logs.leaveAlone(log)
-    } catch (error) {
-      // Its directory could not be renamed; whoever makes a partition of its name tries again.
-      if (!(error instanceof LogError)) throw error
+      if (image?.replicas.includes(nodeId) !== true) logs.leaveAlone(log).catch(ignoreLogError)
     }
   }
 
@@ -193,6 +181,7 @@ export class Partitions {
   /** Stops fetching and asking, and gives up leadership. Resolves when nothing is under way any more. */
   async close(): Promise<void> {
     this.#isClosed = true
+    this.#opening.clear()
     this.#timer?.cancel()
     this.#isrChanges.close()
     this.#directories.close()
@@ -235,19 +224,10 @@ export class Partitions {
     }
   }
 
-  /** What could not be opened may be by now; and who follows a leader that nobody has used yet is watched like others. */
+  /** Retries the replicated partitions whose log could not be opened. */
   #openMissing(): void {
     for (const topic of this.#options.image().topics) {
-      const known = this.#byTopic.get(topic.id)
-      for (const image of topic.partitions) {
-        const isOthers = image.replicas.length > 1 && image.replicas.includes(this.#options.nodeId)
-        const isOpen = known?.has(image.index) === true
-        if (!isOthers || image.leader < 0 || isOpen || this.#isLeaving(topic, image)) continue
-        const log = this.#options.logs.get(topic.name, image.index)
-        // Off the loop; the next time it is there.
-        if (log?.loaded === false) log.load().catch(() => {})
-        else this.#tryOpen(topic, image)
-      }
+      for (const image of topic.partitions) this.#openIfReplicated(topic, image)
     }
   }
 
@@ -271,91 +251,101 @@ export class Partitions {
     const { nodeId } = this.#options
     const partition = this.#byTopic.get(topic.id)?.get(image.index)
     if (!image.replicas.includes(nodeId)) {
-      if (partition !== undefined || before?.replicas.includes(nodeId) === true) {
-        this.#leave(topic, image.index)
-      }
+      const isKnown = partition !== undefined || this.#opening.has(keyOf(topic, image.index))
+      if (isKnown || before?.replicas.includes(nodeId) === true) this.#leave(topic, image.index)
       return
     }
     if (partition === undefined) {
-      this.#options.logs.makeWayFor(topic.name, image.index, topic.id)
-      const log = this.#options.logs.get(topic.name, image.index)
-      // It may be here that the only replica lies that can lead, on a disk of which the controller has not heard.
-      if (image.leader < 0 && log !== null) this.#noteDirectory(topic.id, log, image)
-      const isOthers = image.leader !== nodeId && image.leader >= 0
-      if (isOthers) this.#slices.do(() => this.#openNewest(topic.id, image.index))
+      const { logs } = this.#options
+      logs.makeWayFor(topic.name, image.index, topic.id).catch(ignoreLogError)
+      // The only replica that can lead may lie here, on a disk that the controller has not heard of.
+      const stored = image.leader < 0 ? logs.get(topic.name, image.index) : null
+      if (stored !== null)
+        this.#noteDirectory(topic.id, stored.logDir, image, () => stored.belongsTo(topic.id))
+      this.#openIfReplicated(topic, image)
       return
     }
     if (!partition.isUsable) return
     const policy = this.#options.policyOf(topic.name, image)
-    partition.log.configure(policy.log)
     this.#assign(partition, image, policy)
   }
 
-  /** Opens what this node is still to follow, now that its turn has come. */
-  #openNewest(topicId: Uuid, index: number): void {
-    const { nodeId } = this.#options
-    const topic = this.#options.image().topics.byId(topicId)
-    const image = topic?.partitions[index]
-    if (this.#isClosed || topic === undefined || image === undefined) return
-    const isFollower = image.replicas.includes(nodeId) && image.leader >= 0
-    if (!isFollower || image.leader === nodeId || this.#isLeaving(topic, image)) return
-    if (this.#byTopic.get(topicId)?.has(index) !== true) this.#tryOpen(topic, image)
-  }
-
-  #tryOpen(topic: TopicImage, image: PartitionImage): void {
-    try {
-      this.#open(topic, image)
-    } catch (error) {
+  #openIfReplicated(topic: TopicImage, image: PartitionImage): void {
+    const { nodeId, telemetry } = this.#options
+    const { index, leader, replicas } = image
+    if (leader < 0 || replicas.length < 2 || !replicas.includes(nodeId)) return
+    if (this.#byTopic.get(topic.id)?.has(index) || this.#opening.has(keyOf(topic, index))) return
+    this.#open(topic, image).catch((error: unknown) => {
       if (!(error instanceof LogError)) throw error
-      const name = `${topic.name}-${image.index}`
+      if (error.code === 'CLOSED') return
+      const name = `${topic.name}-${index}`
       const message = `Cannot open ${name}: ${error.message}`
-      this.#options.telemetry.log('error', 'replica.open.failed', message, { partition: name })
-    }
+      telemetry.log('error', 'replica.open.failed', message, { partition: name })
+    })
   }
 
-  #open(topic: TopicImage, image: PartitionImage): Partition {
-    const { logs } = this.#options
-    if (this.#isLeaving(topic, image)) {
-      throw new LogError('CLOSED', `Log ${topic.name}-${image.index} is being deleted`)
-    }
-    const policy = this.#options.policyOf(topic.name, image)
-    let log = logs.get(topic.name, image.index)
-    if (log !== null && !log.claim(topic.id)) {
-      // Of a topic that had this name before, and whose deletion has not got so far (KIP-516)? Else it is somebody's.
-      if (this.#leaving.has(`${log.topicId}/${image.index}`)) logs.delete(topic.name, image.index)
-      else logs.leaveAlone(log)
-      log = null
-    }
-    log ??= logs.create(topic.name, image.index, topic.id, policy.log)
-    log.configure(policy.log)
-    const partition = new Partition(log, topic.id, policy)
+  #open(topic: TopicImage, image: PartitionImage): Promise<Partition> {
+    const key = keyOf(topic, image.index)
+    const known = this.#opening.get(key)
+    if (known !== undefined) return known
+    const { logs, nodeId } = this.#options
+    if (this.#isClosed || !image.replicas.includes(nodeId))
+      return Promise.reject(gone(topic, image))
+    const config = this.#options.policyOf(topic.name, image).log
+    // #leave and close() withdraw an open by removing its entry.
+    const finish = (): boolean => this.#opening.get(key) === opening && this.#opening.delete(key)
+    const opening: Promise<Partition> = new Promise<PartitionLog>((resolve) => {
+      this.#slices.do(() => resolve(logs.openOrCreate(topic.name, image.index, topic.id, config)))
+    }).then(
+      (log) => {
+        const newest = this.#options.image().topics.byId(topic.id)?.partitions[image.index]
+        if (!finish() || newest === undefined) throw gone(topic, image)
+        return this.#add(log, topic.id, newest)
+      },
+      (error: unknown) => {
+        finish()
+        throw error
+      },
+    )
+    this.#opening.set(key, opening)
+    return opening
+  }
+
+  #add(log: PartitionLog, topicId: Uuid, image: PartitionImage): Partition {
+    const policy = this.#options.policyOf(log.topic, image)
+    const partition = new Partition(log, topicId, policy)
     this.#assign(partition, image, policy)
-    const partitions = this.#byTopic.get(topic.id) ?? new Map<number, Partition>()
-    this.#byTopic.set(topic.id, partitions)
-    partitions.set(image.index, partition)
+    const partitions = this.#byTopic.get(topicId) ?? new Map<number, Partition>()
+    this.#byTopic.set(topicId, partitions.set(image.index, partition))
     return partition
   }
 
   #assign(partition: Partition, image: PartitionImage, policy: TopicPolicy): void {
     const { nodeId, telemetry } = this.#options
     const { leader, leaderEpoch } = image
+    partition.log.configure(policy.log)
     this.#setThrottles(partition)
-    this.#noteDirectory(partition.topicId, partition.log, image)
+    this.#noteDirectory(partition.topicId, partition.log.logDir, image)
     if (leader === nodeId) partition.lead(image, policy, this.#leaderEnv)
     else if (leader < 0) partition.stand(leaderEpoch)
     else {
-      const { flushBeforeAck } = policy.log
-      const options = { leaderId: leader, leaderEpoch, flushBeforeAck, telemetry }
+      const options = { leaderId: leader, leaderEpoch, telemetry }
       partition.follow(options, policy, (follower) => this.#fetchers.add(follower))
     }
   }
 
-  #noteDirectory(topicId: Uuid, log: PartitionLog, image: PartitionImage): void {
+  /** Tells the controller the replica's log dir if it differs. `isOurs` may read a file, so it is last. */
+  #noteDirectory(
+    topicId: Uuid,
+    logDir: string,
+    image: PartitionImage,
+    isOurs = (): boolean => true,
+  ): void {
     const { nodeId, logs } = this.#options
-    const dir = logs.dirs.find(({ path }) => path === log.logDir)
+    const dir = logs.dirs.find(({ path }) => path === logDir)
     const recorded = image.directories[image.replicas.indexOf(nodeId)]
     const directoryId = dir?.failure === null ? dir.directoryId : null
-    if (directoryId === null || directoryId === recorded || !log.belongsTo(topicId)) return
+    if (directoryId === null || directoryId === recorded || !isOurs()) return
     this.#directories.note(topicId, image.index, directoryId)
   }
 
@@ -375,35 +365,23 @@ export class Partitions {
 
   /** This node has no replica of the partition any more. */
   #leave(topic: TopicImage, index: number): void {
-    const key = keyOf(topic, index)
-    if (this.#leaving.has(key)) return
-    this.#leaving.add(key)
+    const { logs } = this.#options
     const partitions = this.#byTopic.get(topic.id)
     const partition = partitions?.get(index)
     partitions?.delete(index)
-    const closing = partition?.close() ?? null
-    const end = (): void => {
-      this.#deleteLog(topic, index)
-      this.#leaving.delete(key)
-      this.#openNewest(topic.id, index)
-    }
-    if (closing === null) this.#slices.do(end)
-    else void closing.then(() => this.#slices.do(end))
+    this.#opening.delete(keyOf(topic, index))
+    void partition?.close()
+    this.#slices.do(() => void logs.delete(topic.name, index, topic.id).catch(ignoreLogError))
   }
+}
 
-  #isLeaving(topic: TopicImage, { index }: PartitionImage): boolean {
-    return this.#leaving.size > 0 && this.#leaving.has(keyOf(topic, index))
-  }
+/** A directory that could not be renamed stays. The next partition with its name sets it aside. */
+function ignoreLogError(error: unknown): void {
+  if (!(error instanceof LogError)) throw error
+}
 
-  #deleteLog({ name, id }: TopicImage, index: number): void {
-    const { logs } = this.#options
-    try {
-      if (logs.get(name, index)?.belongsTo(id) === true) logs.delete(name, index)
-    } catch (error) {
-      // The log dir has failed, and has said so. What lies there is a stray for the next start.
-      if (!(error instanceof LogError)) throw error
-    }
-  }
+function gone({ name }: TopicImage, { index }: PartitionImage): LogError {
+  return new LogError('CLOSED', `This node no longer serves a replica of ${name}-${index}`)
 }
 
 function keyOf({ id }: TopicImage, index: number): string {

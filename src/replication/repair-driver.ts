@@ -58,7 +58,7 @@ export class Repairs {
     this.#env = env
     this.#pacer = new Pacer(env.clock, () => env.settings().get('log.scrub.bytes.per.second'))
     env.logs.onDamage = (log) => this.#note(log)
-    for (const log of env.logs.list()) if (log.damage.length > 0) this.#note(log)
+    for (const log of env.logs.opened()) if (log.damage.length > 0) this.#note(log)
   }
 
   /** Resolves when nothing of it touches a log any more. */
@@ -101,15 +101,10 @@ export class Repairs {
     for (const damage of log.damage) {
       if (!this.#isClosed) await this.#repair(patient, damage)
     }
-    if (!this.#isOurs(log) || log.damage.length === 0) this.#patients.delete(log)
+    if (!log.isUsable || log.damage.length === 0) this.#patients.delete(log)
     // Unless there is new damage by now.
     const nextMs = clock.monotonicMs() + backoff.next(BACKOFF_MS_MAX)
     patient.dueMs = Math.min(patient.dueMs, nextMs)
-  }
-
-  /** False when the log was deleted, or its dir has failed. */
-  #isOurs(log: PartitionLog): boolean {
-    return this.#env.logs.get(log.topic, log.partition) === log
   }
 
   async #repair(patient: Patient, damage: LogDamage): Promise<void> {
@@ -117,11 +112,13 @@ export class Repairs {
     const { cluster, topics } = this.#env.image()
     const topic = topics.byName(log.topic)
     const partition = topic?.partitions[log.partition]
-    if (topic === undefined || partition === undefined || !log.belongsTo(topic.id)) return
+    if (topic === undefined || partition === undefined) return
+    const stored = this.#env.logs.get(log.topic, log.partition)
+    if (stored?.opened !== log || !stored.belongsTo(topic.id)) return
     const problems: string[] = []
     for (const source of repairSources(partition, this.#env.nodeId, (id) => cluster.isAlive(id))) {
       const problem = await this.#repairFrom(source, topic.id, patient, damage)
-      if (problem === null || this.#isClosed || !this.#isOurs(log)) return
+      if (problem === null || this.#isClosed || !log.isUsable) return
       problems.push(`broker ${source}: ${problem}`)
     }
     if (problems.length > 0) this.#failed(patient, damage, problems.join('; '))

@@ -53,7 +53,7 @@ class History {
     const { leader } = this.cluster.controller.partition()
     // Also to who only believes to lead.
     const target = this.#prng.int(0, 9) === 0 ? this.#anyBroker() : this.#brokerOrNull(leader)
-    if (target === null || !target.isUp || target.image.topics.size === 0) return
+    if (target === null || !target.hasOpened()) return
     for (let i = this.#prng.int(0, 3); i > 0; i--) {
       const value = `v${this.#produced++}`
       void this.cluster.produce(target, value).then((code) => {
@@ -129,6 +129,7 @@ class History {
   }
 
   #isLevel(): boolean {
+    if (!this.cluster.brokers.every((broker) => broker.hasOpened())) return false
     const ends = this.cluster.brokers.map((broker) => broker.partition())
     return ends.every(
       ({ highWatermark, log }) =>
@@ -139,7 +140,7 @@ class History {
   /** What a node says is committed never goes back while it leads. */
   #checkHighWatermarks(): void {
     for (const broker of this.cluster.brokers) {
-      if (!broker.isUp || broker.image.topics.size === 0) continue
+      if (!broker.hasOpened()) continue
       const { leader, highWatermark } = broker.partition()
       if (leader === null) continue
       const key = `${broker.id}/${leader.epoch}`

@@ -150,7 +150,7 @@ function* byPartition(
 }
 
 function* usable(broker: Broker): Iterable<Partition> {
-  for (const partition of broker.partitions.active()) if (partition.isAtHand) yield partition
+  for (const partition of broker.partitions.active()) if (partition.isUsable) yield partition
 }
 
 function* sumByTopic(broker: Broker, figure: PartitionFigure): Iterable<Sample> {

@@ -62,7 +62,7 @@ export function registerDamageMetrics(broker: Broker): void {
 }
 
 function* damaged(broker: Broker, value: (damage: readonly Damage[]) => number): Iterable<Sample> {
-  for (const { topic, partition, damage } of broker.logs.list()) {
+  for (const { topic, partition, damage } of broker.logs.opened()) {
     if (damage.length === 0) continue
     yield { labels: { topic, partition: String(partition) }, value: value(damage) }
   }

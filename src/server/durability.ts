@@ -11,7 +11,7 @@ export function* replicaDurability(
 ): Generator<ReplicaDurability> {
   for (const partition of broker.partitions.active()) {
     if (topics !== null && !topics.has(partition.topic)) continue
-    if (partition.isAtHand) yield durabilityOf(partition)
+    if (partition.isUsable) yield durabilityOf(partition)
   }
 }
 

@@ -8,7 +8,7 @@ import type { Decoded } from '../wire/index.ts'
 import type { RequestContext } from './handler.ts'
 import type { Broker } from './services.ts'
 import { findPartition } from './topic-lookup.ts'
-import type { TopicRef } from './topic-lookup.ts'
+import type { FoundPartition, TopicRef } from './topic-lookup.ts'
 import { Pace } from './turns.ts'
 
 type Request = Decoded<typeof FetchRequest>
@@ -158,7 +158,17 @@ export class Reading {
 
   #readNext(): Read | Promise<Read> {
     const target = this.#targets[this.#reads.length] as FetchTarget
-    const found = this.#find(target)
+    const ref = topicRefOf(target, this.#context.apiVersion)
+    const led = findPartition(this.#broker, ref, target.partition)
+    if (!(led instanceof Promise)) return this.#readFrom(target, led)
+    // A follower asks again. If it waited here, acks=all would wait on all its other partitions.
+    if (this.#replica !== null) return notRead(target, errorCodes.NOT_LEADER_OR_FOLLOWER)
+    this.#askedBytes = this.#bytesFor(target)
+    return led.then((opened) => this.#readFrom(target, opened))
+  }
+
+  #readFrom(target: FetchTarget, led: FoundPartition): Read | Promise<Read> {
+    const found = this.#orFollower(target, led)
     if (typeof found === 'number') return notRead(target, found)
     try {
       const seenEnd = this.#endOf(found)
@@ -177,10 +187,8 @@ export class Reading {
   }
 
   /** The leader's replica, or for consumers of newer versions a follower's. */
-  #find(target: FetchTarget): Partition | number {
+  #orFollower(target: FetchTarget, found: FoundPartition): FoundPartition {
     const { apiVersion } = this.#context
-    const ref = topicRefOf(target, apiVersion)
-    const found = findPartition(this.#broker, ref, target.partition)
     const isForeign = found === errorCodes.NOT_LEADER_OR_FOLLOWER
     if (!isForeign || this.#replica !== null || apiVersion < ANY_REPLICA_SINCE) return found
     return this.#broker.partitions.followed(target.topicId, target.topic, target.partition) ?? found

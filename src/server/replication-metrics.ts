@@ -119,7 +119,7 @@ function* led(broker: Broker): Generator<Surveyed> {
 }
 
 function* usable(broker: Broker): Generator<Partition> {
-  for (const partition of broker.partitions.active()) if (partition.isAtHand) yield partition
+  for (const partition of broker.partitions.active()) if (partition.isUsable) yield partition
 }
 
 function* followerLags(broker: Broker): Generator<number> {

@@ -21,8 +21,15 @@ export function isInternalTopic(name: string): boolean {
 /** A topic as a request names it; which of the two counts is a matter of the version. */
 export type TopicRef = { readonly name: string } | { readonly topicId: Uuid }
 
-/** The partition that a request names, if this node leads it; else the error code that says why not. */
-export function findPartition(broker: Broker, topic: TopicRef, index: number): Partition | number {
+/** A partition that this node leads, or the error code that says why it does not. */
+export type FoundPartition = Partition | number
+
+/** Looks up the partition that a request names. Returns a promise only while its log is opened. */
+export function findPartition(
+  broker: Broker,
+  topic: TopicRef,
+  index: number,
+): FoundPartition | Promise<FoundPartition> {
   const { topics } = broker.image()
   const image = 'topicId' in topic ? topics.byId(topic.topicId) : topics.byName(topic.name)
   if (image === undefined) {
@@ -31,13 +38,30 @@ export function findPartition(broker: Broker, topic: TopicRef, index: number): P
   const partition = image.partitions[index]
   if (partition === undefined) return errorCodes.UNKNOWN_TOPIC_OR_PARTITION
   if (partition.leader !== broker.nodeId) return errorCodes.NOT_LEADER_OR_FOLLOWER
-  try {
-    const found = broker.partitions.get(image, partition)
-    if (!found.isUsable) return errorCodes.KAFKA_STORAGE_ERROR
-    // It will, but its log is still being cut or loaded as a follower's: what it knows may be old.
-    return found.leader === null ? errorCodes.NOT_LEADER_OR_FOLLOWER : found
-  } catch (error) {
-    if (error instanceof LogError) return errorCodes.KAFKA_STORAGE_ERROR
-    throw error
-  }
+  const found = broker.partitions.get(image, partition)
+  return found instanceof Promise ? found.then(asLeader, errorOfOpen) : asLeader(found)
+}
+
+/** Calls `use` with the result of {@link findPartition}: at once, or when the log is open. */
+export function withPartition<T>(
+  broker: Broker,
+  topic: TopicRef,
+  index: number,
+  use: (found: FoundPartition) => T | Promise<T>,
+): T | Promise<T> {
+  const found = findPartition(broker, topic, index)
+  return found instanceof Promise ? found.then(use) : use(found)
+}
+
+function asLeader(partition: Partition): FoundPartition {
+  if (!partition.isUsable) return errorCodes.KAFKA_STORAGE_ERROR
+  // A former follower leads only after its last truncation has ended.
+  return partition.leader === null ? errorCodes.NOT_LEADER_OR_FOLLOWER : partition
+}
+
+function errorOfOpen(error: unknown): number {
+  if (!(error instanceof LogError)) throw error
+  return error.code === 'CLOSED'
+    ? errorCodes.NOT_LEADER_OR_FOLLOWER
+    : errorCodes.KAFKA_STORAGE_ERROR
 }

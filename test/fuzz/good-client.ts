@@ -21,9 +21,9 @@ const TIMEOUT_MS = 30_000
 const RECORDS_PER_BATCH = 3
 
 /** Connects to the node as a client of this project does. */
-export function connectTo(port: number): Promise<NodeConnection> {
+export function connectTo(port: number, timeoutMs = TIMEOUT_MS): Promise<NodeConnection> {
   const { network, clock } = nodeIo()
-  const to = { host: '127.0.0.1', port, clientId: 'good', timeoutMs: TIMEOUT_MS }
+  const to = { host: '127.0.0.1', port, clientId: 'good', timeoutMs }
   return NodeConnection.connect({ network, clock, ...to })
 }
 

@@ -51,8 +51,8 @@ export async function bitFlips(options: {
   try {
     const written = await fill(dir, random)
     const manager = await open(dir)
-    const log = manager.get('t', 0)
-    if (log === null) throw new Error('Cannot flip bits: the log is not there')
+    const log = await manager.get('t', 0)?.open()
+    if (log === undefined) throw new Error('Cannot flip bits: the log is not there')
     const segments = segmentsIn(log.dir)
     while (totals.flips < options.flips) {
       if (performance.now() > endMs) {
@@ -139,7 +139,7 @@ const atOnce = (): Promise<void> => Promise.resolve()
 
 async function fill(dir: string, random: () => number): Promise<Written[]> {
   const manager = await open(dir)
-  const log = manager.create('t', 0, 'AAAAAAAAAAAAAAAAAAAAAQ', CONFIG)
+  const log = await manager.openOrCreate('t', 0, 'AAAAAAAAAAAAAAAAAAAAAQ', CONFIG)
   for (let i = 0; i < BATCHES; i++) {
     const count = 1 + Math.floor(random() * 8)
     const records = Array.from({ length: count }, (_, record) => ({

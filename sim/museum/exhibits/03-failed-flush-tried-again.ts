@@ -8,9 +8,9 @@ export const failedFlushTriedAgain: Exhibit = {
   seeds: 200,
   patches: [
     {
-      file: 'src/log/sync-segments.ts',
-      find: '...segments.map((segment) => segment.syncLog())',
-      replace: '...segments.map((segment) => segment.syncLog().catch(() => segment.log.sync()))',
+      file: 'src/log/log-flush.ts',
+      find: 'segment.syncAppends()',
+      replace: 'segment.syncAppends().catch(() => segment.log.sync())',
     },
   ],
 }

@@ -8,8 +8,8 @@ export const directoryNotFlushed: Exhibit = {
   seeds: 40,
   patches: [
     {
-      file: 'src/log/log-flush.ts',
-      find: 'if (entries || birth) await env.files.disk.syncDirectory(log.path)',
+      file: 'src/log/directory-sync.ts',
+      find: 'await parent.writer.syncDirectory(this.#path)',
       replace: '',
     },
   ],

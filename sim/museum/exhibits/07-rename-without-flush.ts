@@ -8,10 +8,9 @@ export const renameWithoutFlush: Exhibit = {
   seeds: 60,
   patches: [
     {
-      file: 'src/log/checkpoint-file.ts',
-      find: `    await file.sync()
-`,
-      replace: '',
+      file: 'src/io/awaited-disk.ts',
+      find: '{ sync: true }',
+      replace: '{ sync: false }',
     },
   ],
 }

@@ -9,10 +9,8 @@ export const logStartForgotten: Exhibit = {
   patches: [
     {
       file: 'src/log/drop-front.ts',
-      find: `  if (log.logStart > 0) log.startWasAsked = true
-  await log.env.logStartMoved()`,
-      replace: `  if (log.logStart > 0) log.startWasAsked = true
-  void log.env.logStartMoved().catch(() => undefined)`,
+      find: "if (!(await commitStart(log))) await log.env.checkpoints.write('logStart')",
+      replace: 'void commitStart(log).catch(() => undefined)',
     },
   ],
 }

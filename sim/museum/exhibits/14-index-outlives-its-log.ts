@@ -9,13 +9,8 @@ export const indexOutlivesItsLog: Exhibit = {
   patches: [
     {
       file: 'src/log/recovery.ts',
-      find: `      segment.offsetIndex.file.reset()
-      segment.timeIndex.reset()
-      segment.txnIndex.file.reset()
-      yield* segment.rewind(segment.baseOffset, COLD)
-`,
-      replace: `      yield* segment.rewind(Number.MAX_SAFE_INTEGER, COLD)
-`,
+      find: 'segment.indexes.reset()\n      yield* segment.rewind(segment.baseOffset, COLD)',
+      replace: 'yield* segment.rewind(Number.MAX_SAFE_INTEGER, COLD)',
     },
   ],
 }

@@ -8,15 +8,9 @@ export const failedDirGoesOn: Exhibit = {
   seeds: 100,
   patches: [
     {
-      file: 'src/log/log-dir.ts',
-      find: `    return this.#fail(error)
-  }
-
-  syncFailed`,
-      replace: `    return new LogError('TOO_MANY_FILES', error.message, error)
-  }
-
-  syncFailed`,
+      file: 'src/log/dir-health.ts',
+      find: '\n    return this.fail(error)',
+      replace: "\n    return new LogError('TOO_MANY_FILES', error.message, error)",
     },
   ],
 }

@@ -9,16 +9,9 @@ export const namesakeInheritsCheckpoint: Exhibit = {
   seeds: 20,
   patches: [
     {
-      file: 'src/log/log-manager.ts',
-      find: `      dir.makeRoomFor(name)
-`,
-      replace: '',
-    },
-    {
-      file: 'src/log/log-manager.ts',
-      find: `    dir.forget(name)
-`,
-      replace: '',
+      file: 'src/log/checkpoints.ts',
+      find: 'async remove(name: string): Promise<void> {',
+      replace: "async remove(name: string): Promise<void> {\n    if (name !== '') return",
     },
   ],
 }

@@ -10,10 +10,8 @@ export const followerSpeaksBeforeItsDisk: Exhibit = {
   patches: [
     {
       file: 'src/replication/follower.ts',
-      find: `return (this.flushBeforeAck ? log.durableEnd : log.writtenEnd) < log.logEnd
-`,
-      replace: `return log.writtenEnd < log.logEnd
-`,
+      find: 'return log.ackEnd < log.logEnd',
+      replace: 'return !this.flushBeforeAck && log.ackEnd < log.logEnd',
     },
   ],
 }

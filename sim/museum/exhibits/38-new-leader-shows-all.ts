@@ -9,11 +9,9 @@ export const newLeaderShowsAll: Exhibit = {
   patches: [
     {
       file: 'src/replication/leader.ts',
-      find: `    this.#advance()
-    // What an unclean stop`,
-      replace: `    if (log.logEnd > replica.highWatermark) replica.raiseHighWatermark(log.logEnd, 0)
-    this.#advance()
-    // What an unclean stop`,
+      find: '    this.#advance()\n    if (replica.highWatermark >=',
+      replace:
+        '    if (log.logEnd > replica.highWatermark) replica.raiseHighWatermark(log.logEnd, 0)\n    this.#advance()\n    if (replica.highWatermark >=',
     },
   ],
 }

@@ -9,8 +9,7 @@ export const producersKeptAfterACut: Exhibit = {
   patches: [
     {
       file: 'src/log/truncate.ts',
-      find: `      await runLater(reloadProducers(log, log.logEnd))
-`,
+      find: 'await runLater(reloadProducers(log, logEnd))',
       replace: '',
     },
   ],

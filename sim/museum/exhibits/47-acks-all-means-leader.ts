@@ -9,8 +9,8 @@ export const acksAllMeansLeader: Exhibit = {
   patches: [
     {
       file: 'src/replication/leader.ts',
-      find: 'if (acks === -1) return this.replica.highWatermark',
-      replace: 'if (acks === -1) return this.replica.log.logEnd',
+      find: 'acks === -1 ? replica.highWatermark :',
+      replace: 'acks === -1 ? replica.log.logEnd :',
     },
   ],
 }

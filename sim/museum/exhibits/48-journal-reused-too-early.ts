@@ -9,7 +9,7 @@ export const journalReusedTooEarly: Exhibit = {
   patches: [
     {
       file: 'src/log/journal-tenants.ts',
-      find: 'return segment.retired || segment.syncedBytes >= end',
+      find: 'return segment.retired || segment.durability.syncedBytes >= end',
       replace: 'return segment.retired || segment.sizeBytes >= end',
     },
   ],

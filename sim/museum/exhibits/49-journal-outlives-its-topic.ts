@@ -9,8 +9,8 @@ export const journalOutlivesItsTopic: Exhibit = {
   seeds: 60,
   patches: [
     {
-      file: 'src/log/log-dir.ts',
-      find: 'this.journal?.makeRoomFor(name)',
+      file: 'src/log/catalog.ts',
+      find: 'await dir.journal?.invalidate(name)',
       replace: '',
     },
     {

@@ -168,7 +168,7 @@ describe('dumpJournal', () => {
       journalBytes: 64 * 1024,
     })
     const topicId = 'AAAAAAAAAAAAAAAAAAAACQ'
-    const log = logs.create('t', 0, topicId, LOG_CONFIG_DEFAULTS)
+    const log = await logs.openOrCreate('t', 0, topicId, LOG_CONFIG_DEFAULTS)
     const commit = async (): Promise<void> => {
       const buffer = batch(0, 'a')
       log.append({ buffer, header: readBatchHeader(buffer, 0) }, { leaderEpoch: 0 })

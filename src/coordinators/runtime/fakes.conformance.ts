@@ -73,6 +73,7 @@ export function fakeTelemetry(lines: LogLine[] = []): Telemetry {
 
 export class FakeLog implements ShardLog {
   currentEpoch = 1
+  open = (): Promise<void> => Promise.resolve()
   batchBytesMax = 1_000_000
   logStart = 0
   logEnd = 0

@@ -111,6 +111,7 @@ export class Shard<State, Event, FollowUp, Response> {
     const state = this.#machine.blank()
     const startMs = clock.monotonicMs()
     try {
+      await this.#log.open()
       const loaded = await replayLog(this.#log, this.#foldInto(state), {
         clock,
         mustStop: () => incarnation !== this.#incarnation,

@@ -8,6 +8,8 @@ import { errorCodes, errorName } from '../../protocol/index.ts'
  *         |----- committed ------|---- appended -----|
  */
 export interface ShardLog {
+  /** Must resolve before any other member is used. Rejects with {@link ShardLogError}. */
+  open(): Promise<void>
   /** The epoch in which this node leads the partition right now; -1 when it does not lead it. */
   readonly currentEpoch: number
   /** First offset that can be read (inclusive). */

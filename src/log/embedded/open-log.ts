@@ -71,15 +71,13 @@ async function openIn({ manager, path, io, options, watchers }: Opening): Promis
   const config = configOf(options)
   const topicId = randomUuid((size) => io.entropy.randomBytes(size))
   const found = manager.get(TOPIC, PARTITION)
-  const partition = found ?? manager.create(TOPIC, PARTITION, topicId, config)
-  const clean = partition.recovered
-  const { verifiedBytes, cut, rebuilt } = await partition.load()
+  const clean = found?.isRecovered ?? true
+  const partition = await (found?.open() ?? manager.openOrCreate(TOPIC, PARTITION, topicId, config))
+  const { verifiedBytes, cut, rebuilt } = partition.recovery
   // A killed process leaves records that only the page cache has, and cuts that only it knows of. Whoever acts on what is found here must find the same after a power cut.
   if (!clean) await partition.confirmEnd()
   await partition.flush()
-  // Cutting a torn end is made durable off the loop: until that is done appends would queue behind it, and a kill take them.
-  await partition.whenWritten()
-  const snapshots = new SnapshotStore(manager.diskOf(path), path)
+  const snapshots = new SnapshotStore(io.disk, path)
   snapshots.open()
   // A crash in the middle of truncateFrom leaves snapshots of records that are gone: the log must not grow past them.
   await snapshots.dropAbove(partition.logEnd)

@@ -22,12 +22,12 @@ beforeEach(async () => {
   path = temporaryDirectory()
   const { manager } = await openManager(path)
   const config = { ...SMALL, segmentBytes: 1500 }
-  const log = manager.create('t', 0, freshUuid(), config)
+  const log = await manager.openOrCreate('t', 0, freshUuid(), config)
   for (let i = 0; i < 40; i++) {
     log.append(numbered(7, i, { transactional: true, timestampMs: 1_700_000_000_000 + i }), EPOCH)
     if (i % 10 === 9) log.append(marker(7, i % 20 === 9), BY_COORDINATOR)
   }
-  manager.create('u', 0, freshUuid(), SMALL).append(batch(), EPOCH)
+  ;(await manager.openOrCreate('u', 0, freshUuid(), SMALL)).append(batch(), EPOCH)
   await manager.close()
 })
 

@@ -22,7 +22,7 @@ import { asksForLeader, LeaderHints } from '../leader-hints.ts'
 import type { RequestContext } from '../handler.ts'
 import { Pace } from '../turns.ts'
 import { findPartition, isInternalTopic } from '../topic-lookup.ts'
-import type { TopicRef } from '../topic-lookup.ts'
+import type { FoundPartition, TopicRef } from '../topic-lookup.ts'
 
 type Request = Decoded<typeof ProduceRequest>
 type Response = Draft<typeof ProduceResponse>
@@ -90,6 +90,8 @@ class Producing {
   #topicIndex = 0
   #turnBytes = 0
   #isGone = false
+  /** Resolves when the partition whose log is being opened has its result. */
+  #opening: Promise<unknown> | null = null
   /** Somebody else leads one of the partitions. */
   #isMisled = false
 
@@ -114,9 +116,14 @@ class Producing {
       while (results.length < topic.partitionData.length) {
         if (this.#turnBytes >= TURN_BYTES || !this.#pace.mayGoOn()) return false
         const data = topic.partitionData[results.length] as PartitionData
-        const result = this.#produceTo(topic, data)
-        if (result.errorCode !== 0) this.#rememberRefused(topic, data)
-        results.push(result)
+        const found = isAcks(this.#request.acks)
+          ? findPartition(this.#broker, this.#refOf(topic), data.index)
+          : errorCodes.INVALID_REQUIRED_ACKS
+        if (found instanceof Promise) {
+          this.#opening = found.then((opened) => results.push(this.#resultOf(topic, data, opened)))
+          return false
+        }
+        results.push(this.#resultOf(topic, data, found))
       }
     }
     return true
@@ -125,8 +132,10 @@ class Producing {
   /** Appends the rest, a turn at a time. Stops when the client is gone, unless it would not have waited for an answer. */
   async finish(): Promise<void> {
     const stay = this.#context.onceGone(() => (this.#isGone = true))
-    do await this.#pace.rest()
-    while (!this.#isAbandoned && !this.advance())
+    do {
+      await (this.#opening ?? this.#pace.rest())
+      this.#opening = null
+    } while (!this.#isAbandoned && !this.advance())
     stay()
   }
 
@@ -186,8 +195,14 @@ class Producing {
       : errorCodes.INVALID_PRODUCER_ID_MAPPING
   }
 
-  #produceTo(topic: TopicData, data: PartitionData): PartitionResult {
-    const { acks } = this.#request
+  #resultOf(topic: TopicData, data: PartitionData, found: FoundPartition): PartitionResult {
+    const result = this.#produceTo(topic, data, found)
+    if (result.errorCode !== 0) this.#rememberRefused(topic, data)
+    return result
+  }
+
+  #produceTo(topic: TopicData, data: PartitionData, found: FoundPartition): PartitionResult {
+    const acks = this.#request.acks as Acks
     const result: PartitionResult = {
       index: data.index,
       errorCode: 0,
@@ -197,8 +212,6 @@ class Producing {
       recordErrors: [],
       errorMessage: null,
     }
-    if (!isAcks(acks)) return this.#refuse(result, errorCodes.INVALID_REQUIRED_ACKS)
-    const found = findPartition(this.#broker, this.#refOf(topic), data.index)
     if (typeof found === 'number') return this.#refuse(result, found)
     if (isInternalTopic(found.topic) && this.#context.clientId !== ADMIN_CLIENT_ID) {
       return this.#refuse(result, errorCodes.INVALID_TOPIC_EXCEPTION)

@@ -8,7 +8,8 @@ import type { Decoded, Draft } from '../../wire/index.ts'
 import type { Broker } from '../services.ts'
 import { defineHandler } from '../handler.ts'
 import { Pace } from '../turns.ts'
-import { findPartition } from '../topic-lookup.ts'
+import { withPartition } from '../topic-lookup.ts'
+import type { FoundPartition } from '../topic-lookup.ts'
 
 type Request = Decoded<typeof ListOffsetsRequest>
 type Asked = Request['topics'][number]['partitions'][number]
@@ -68,11 +69,23 @@ function answerFor(
   if (timestamp < 0 && apiVersion < (SPECIAL_SINCE.get(timestamp) ?? Infinity)) {
     return { partitionIndex, errorCode: errorCodes.UNSUPPORTED_VERSION }
   }
-  const found = findPartition(broker, { name }, partitionIndex)
+  const retry = (): Answer | Promise<Answer> => answerFor(broker, request, apiVersion, name, asked)
+  return withPartition(broker, { name }, partitionIndex, (found) =>
+    answerFrom(found, viewOf(request), apiVersion, asked, retry),
+  )
+}
+
+function answerFrom(
+  found: FoundPartition,
+  view: View,
+  apiVersion: number,
+  asked: Asked,
+  retry: () => Answer | Promise<Answer>,
+): Answer | Promise<Answer> {
+  const { partitionIndex, timestamp } = asked
   if (typeof found === 'number') return { partitionIndex, errorCode: found }
   const fenced = found.checkEpoch(asked.currentLeaderEpoch)
   if (fenced !== 0) return { partitionIndex, errorCode: fenced }
-  const view = viewOf(request)
   if (view !== 'replica' && timestamp !== EARLIEST && timestamp !== EARLIEST_LOCAL) {
     const { recovering } = found
     if (recovering !== null) {
@@ -82,7 +95,7 @@ function answerFor(
       const errorCode =
         apiVersion < NOT_AVAILABLE_SINCE ? LEADER_NOT_AVAILABLE : OFFSET_NOT_AVAILABLE
       if (!isAlone) return { partitionIndex, errorCode }
-      return recovering.then(() => answerFor(broker, request, apiVersion, name, asked))
+      return recovering.then(retry)
     }
   }
   const failed = (error: unknown): Answer => {

@@ -72,18 +72,18 @@ function offsetsByTopic({ topics }: Request): Map<string, Map<number, number>> {
   return byTopic
 }
 
-function deleteUpTo(
+async function deleteUpTo(
   broker: Broker,
   name: string,
   partitionIndex: number,
   offset: number,
-): Moved | Promise<Moved> {
+): Promise<Moved> {
   const refuse = (errorCode: number): Moved => ({
     answer: { partitionIndex, lowWatermark: -1, errorCode },
     partition: null,
   })
   if (isInternalTopic(name)) return refuse(errorCodes.INVALID_TOPIC_EXCEPTION)
-  const found = findPartition(broker, { name }, partitionIndex)
+  const found = await findPartition(broker, { name }, partitionIndex)
   if (typeof found === 'number') return refuse(found)
   const { cleanupCompact, cleanupDelete } = found.log.config
   if (cleanupCompact && !cleanupDelete) return refuse(errorCodes.POLICY_VIOLATION)

@@ -10,8 +10,8 @@ import {
 } from '../../protocol/index.ts'
 import type { Decoded, Draft } from '../../wire/index.ts'
 import { defineHandler } from '../handler.ts'
-import type { Broker } from '../services.ts'
-import { findPartition } from '../topic-lookup.ts'
+import { withPartition } from '../topic-lookup.ts'
+import type { FoundPartition } from '../topic-lookup.ts'
 import { Pace } from '../turns.ts'
 
 type Asked = Decoded<typeof OffsetForLeaderEpochRequest>['topics'][number]['partitions'][number]
@@ -25,7 +25,11 @@ export const offsetForLeaderEpoch = defineHandler(
       const pace = new Pace(turns)
       const topics: Draft<typeof OffsetForLeaderEpochResponse>['topics'][number][] = []
       for (const { topic, partitions } of request.topics) {
-        const answers = await pace.map(partitions, (asked) => answerFor(broker, topic, asked))
+        const answers = await pace.map(partitions, (asked) =>
+          withPartition(broker, { name: topic }, asked.partition, (found) =>
+            answerFor(found, asked),
+          ),
+        )
         topics.push({ topic, partitions: answers })
       }
       return { topics }
@@ -34,11 +38,9 @@ export const offsetForLeaderEpoch = defineHandler(
 )
 
 function answerFor(
-  broker: Broker,
-  topic: string,
+  found: FoundPartition,
   { partition, currentLeaderEpoch, leaderEpoch }: Asked,
 ): Answer {
-  const found = findPartition(broker, { name: topic }, partition)
   const errorCode = typeof found === 'number' ? found : found.checkEpoch(currentLeaderEpoch)
   if (typeof found === 'number' || errorCode !== 0) return { partition, errorCode }
   try {

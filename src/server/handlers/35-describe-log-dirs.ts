@@ -9,7 +9,7 @@ import {
 import type { Uuid } from '../../base/index.ts'
 import { DiskError } from '../../io/index.ts'
 import { LogError } from '../../log/index.ts'
-import type { LogDirStatus, PartitionLog } from '../../log/index.ts'
+import type { LogDirStatus, StoredLog } from '../../log/index.ts'
 import type { Draft } from '../../wire/index.ts'
 import type { Broker } from '../services.ts'
 import { defineHandler } from '../handler.ts'
@@ -23,10 +23,10 @@ export const describeLogDirs = defineHandler(DescribeLogDirsRequest, DescribeLog
     const asked: Asked =
       topics === null ? null : new Map(topics.map((t) => [t.topic, new Set(t.partitions)]))
     await placeAll(broker, asked)
-    const byDir = new Map<string, Map<string, PartitionLog[]>>()
+    const byDir = new Map<string, Map<string, StoredLog[]>>()
     for (const log of broker.logs.list()) {
       if (asked !== null && asked.get(log.topic)?.has(log.partition) !== true) continue
-      const dir = byDir.get(log.logDir) ?? new Map<string, PartitionLog[]>()
+      const dir = byDir.get(log.logDir) ?? new Map<string, StoredLog[]>()
       byDir.set(log.logDir, dir)
       const ofTopic = dir.get(log.topic) ?? []
       dir.set(log.topic, ofTopic)
@@ -44,31 +44,25 @@ export const describeLogDirs = defineHandler(DescribeLogDirsRequest, DescribeLog
 /** By topic; null: all. */
 type Asked = ReadonlyMap<string, ReadonlySet<number>> | null
 
-const PLACED_AT_ONCE = 50
-
 /** Apache Kafka has a directory for each replica from its beginning; here it comes with the first use, and that is now. */
 async function placeAll(broker: Broker, asked: Asked): Promise<void> {
-  let count = 0
   for (const { id, name, partitions } of broker.image().topics) {
     const ofTopic = asked?.get(name)
     if (asked !== null && ofTopic === undefined) continue
     for (const { index } of partitions) {
       if (ofTopic?.has(index) === false || broker.logs.get(name, index) !== null) continue
-      place(broker, id, index)
-      count += 1
-      if (count % PLACED_AT_ONCE > 0) continue
-      await new Promise<void>((resolve) => broker.io.clock.soon(resolve))
+      await place(broker, id, index)
     }
   }
 }
 
 /** As the metadata has it by now: nobody would delete the log of a replica that has gone. */
-function place(broker: Broker, topicId: Uuid, index: number): void {
+async function place(broker: Broker, topicId: Uuid, index: number): Promise<void> {
   const topic = broker.image().topics.byId(topicId)
   const partition = topic?.partitions[index]
   if (topic === undefined || partition?.replicas.includes(broker.nodeId) !== true) return
   try {
-    broker.partitions.place(topic, partition)
+    await broker.partitions.get(topic, partition)
   } catch (error) {
     // What has no place is in no directory.
     if (!(error instanceof LogError)) throw error
@@ -78,7 +72,7 @@ function place(broker: Broker, topicId: Uuid, index: number): void {
 async function describe(
   broker: Broker,
   dir: LogDirStatus,
-  logs: ReadonlyMap<string, PartitionLog[]>,
+  logs: ReadonlyMap<string, StoredLog[]>,
 ): Promise<DirAnswer> {
   const topics: Array<DirAnswer['topics'][number]> = []
   for (const [name, partitions] of logs) {
@@ -96,10 +90,9 @@ async function describe(
 }
 
 /** Null: the log was deleted meanwhile, or its dir has failed. One that was never used is loaded, off the loop. */
-async function sizeOf(log: PartitionLog): Promise<number | null> {
+async function sizeOf(log: StoredLog): Promise<number | null> {
   try {
-    if (!log.loaded) await log.load()
-    return log.sizeBytes
+    return (await log.open()).sizeBytes
   } catch (error) {
     if (error instanceof LogError) return null
     throw error

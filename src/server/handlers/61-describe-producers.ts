@@ -8,10 +8,10 @@ import {
   errorMessage,
 } from '../../protocol/index.ts'
 import type { Draft } from '../../wire/index.ts'
-import type { Broker } from '../services.ts'
 import { defineHandler } from '../handler.ts'
 import { Pace } from '../turns.ts'
-import { findPartition } from '../topic-lookup.ts'
+import { withPartition } from '../topic-lookup.ts'
+import type { FoundPartition } from '../topic-lookup.ts'
 
 type TopicAnswer = Draft<typeof DescribeProducersResponse>['topics'][number]
 type Answer = TopicAnswer['partitions'][number]
@@ -30,7 +30,7 @@ export const describeProducers = defineHandler(
           // A partition may know a hundred thousand producers: they are told once.
           if (answered.has(key)) return refusal(index, errorCodes.INVALID_REQUEST)
           answered.add(key)
-          return answerFor(broker, name, index)
+          return withPartition(broker, { name }, index, (found) => answerFor(found, index))
         })
         topics.push({ name, partitions })
       }
@@ -48,8 +48,7 @@ function refusal(partitionIndex: number, errorCode: number): Answer {
   }
 }
 
-function answerFor(broker: Broker, name: string, partitionIndex: number): Answer {
-  const found = findPartition(broker, { name }, partitionIndex)
+function answerFor(found: FoundPartition, partitionIndex: number): Answer {
   if (typeof found === 'number') return refusal(partitionIndex, found)
   const activeProducers = found.log
     .activeProducers()

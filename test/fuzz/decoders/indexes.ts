@@ -1,7 +1,9 @@
 /** The files of a segment beside its batches, and walks over the batches themselves. Indexes are hints: a damaged one may answer anything that is an answer. */
 import { writeInt64 } from '../../../src/base/index.ts'
 import type { Prng } from '../../../src/base/index.ts'
-import { FileCache, PooledFile } from '../../../src/log/file-cache.ts'
+import { nodeClock } from '../../../src/io/index.ts'
+import { DirWriter } from '../../../src/log/disk/dir-writer.ts'
+import { LogFile } from '../../../src/log/disk/log-file.ts'
 import type { EntryFile } from '../../../src/log/entry-file.ts'
 import { OffsetIndex } from '../../../src/log/offset-index.ts'
 import { findNextBatch } from '../../../src/log/resync.ts'
@@ -20,8 +22,16 @@ const BASE_OFFSET = 1000
 const QUESTIONS = [-1, 0, BASE_OFFSET, BASE_OFFSET + 7, BASE_OFFSET + 10_000, 2 ** 40, 2 ** 63]
 const HOT = true
 
-function filesWith(bytes: Buffer): FileCache {
-  return new FileCache(new MemoryDisk({ [PATH]: Buffer.from(bytes) }), 4)
+function filesWith(bytes: Buffer): DirWriter {
+  const disk = new MemoryDisk({ [PATH]: Buffer.from(bytes) })
+  return new DirWriter({
+    disk,
+    clock: nodeClock,
+    path: '/',
+    openFilesMax: 4,
+    writesNow: true,
+    onFailure: () => {},
+  })
 }
 
 /** Every question has an answer, and cutting makes it no longer. */
@@ -185,7 +195,7 @@ const segment: Target = {
   seal: sealBatches,
   memoryMax: (sizeBytes) => 8 * 1024 * 1024 + sizeBytes * 512,
   read(input) {
-    const file = new PooledFile(filesWith(input), PATH)
+    const file = new LogFile(filesWith(input), PATH)
     const range = { file, from: 0, end: input.length, baseOffset: BASE_OFFSET }
     for (const verify of [false, true]) {
       let next = BASE_OFFSET

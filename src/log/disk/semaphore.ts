@@ -1,13 +1,14 @@
-/** Lets so many in at a time, in the order in which they came. */
-export class Turnstile {
+/** Limits how many calls run at the same time. Waiting calls start in the order of their arrival. */
+export class Semaphore {
   #free: number
   readonly #waiting: (() => void)[] = []
 
-  constructor(places: number) {
-    this.#free = places
+  constructor(permits: number) {
+    this.#free = permits
   }
 
-  async pass<T>(call: () => Promise<T>): Promise<T> {
+  /** Starts `call` synchronously if a permit is free. */
+  async run<T>(call: () => Promise<T>): Promise<T> {
     if (this.#free > 0) this.#free -= 1
     else await new Promise<void>((resolve) => this.#waiting.push(resolve))
     try {

@@ -1,0 +1,77 @@
+/**
+ * Decides whether the event loop may write to the device of a log dir right now.
+ *
+ * Even a write into the page cache can block. It updates the file's modification time, and while
+ * the file system commits its journal, that update waits for the device (ext4:
+ * `do_get_write_access`). If the device stops at that moment, the loop stops with it. So the loop
+ * writes nothing while one of our syncs is under way. We cannot foresee the commits that the file
+ * system starts by itself or for other processes.
+ */
+import type { Clock } from '../../io/index.ts'
+import { Semaphore } from './semaphore.ts'
+
+/** An in-place sync makes the device busy only after it has run this long. */
+const LATE_MS = 8
+/** A sync that runs this long means that the device has stalled. */
+const STALLED_MS = 500
+/** A page cache write that takes this long means that the kernel throttles writers. */
+const THROTTLED_WRITE_MS = 40
+/** After a throttled write, the loop does not write for this long. */
+const THROTTLED_FOR_MS = 1000
+
+/**
+ * `inPlace`: the file kept its size and its blocks, so the file system needs no journal commit.
+ * `full`: every other sync.
+ */
+export type SyncKind = 'full' | 'inPlace'
+
+interface RunningSync {
+  readonly startedMs: number
+  readonly busyFromMs: number
+}
+
+export class Device {
+  // Each waiting call holds a pool thread. These limits leave threads for the other devices.
+  readonly reads = new Semaphore(4)
+  readonly changes = new Semaphore(2)
+  readonly #syncs = new Semaphore(4)
+  readonly #clock: Clock
+  /** Oldest first. */
+  readonly #running: RunningSync[] = []
+  #throttledUntilMs = -Infinity
+
+  constructor(clock: Clock) {
+    this.#clock = clock
+  }
+
+  /** True when a write on the loop might block. `nowMs` is monotonic. */
+  isBusy(nowMs: number): boolean {
+    for (const { busyFromMs } of this.#running) if (busyFromMs <= nowMs) return true
+    return nowMs < this.#throttledUntilMs
+  }
+
+  /** True when the device has stopped answering. `nowMs` is monotonic. */
+  isStalled(nowMs: number): boolean {
+    return nowMs - (this.#running[0]?.startedMs ?? nowMs) > STALLED_MS
+  }
+
+  /** Records that a write on the loop, begun at `startedMs`, has just returned. */
+  noteWrite(startedMs: number): void {
+    const nowMs = this.#clock.monotonicMs()
+    if (nowMs - startedMs > THROTTLED_WRITE_MS) this.#throttledUntilMs = nowMs + THROTTLED_FOR_MS
+  }
+
+  /** Runs an fsync or fdatasync. Every sync in the log dir must pass through here. */
+  sync(call: () => Promise<void>, kind: SyncKind = 'full'): Promise<void> {
+    return this.#syncs.run(async () => {
+      const startedMs = this.#clock.monotonicMs()
+      const sync = { startedMs, busyFromMs: kind === 'full' ? startedMs : startedMs + LATE_MS }
+      this.#running.push(sync)
+      try {
+        await call()
+      } finally {
+        this.#running.splice(this.#running.indexOf(sync), 1)
+      }
+    })
+  }
+}

@@ -1,0 +1,148 @@
+/**
+ * The one writer of a log dir, for the changes that an open log makes without waiting: appends,
+ * rolls, index entries.
+ *
+ * While the device is idle, a change happens at once, on the loop. Otherwise it joins a queue, and
+ * so do all changes after it. A killed process therefore leaves what it would have left a moment
+ * earlier.
+ *
+ * The file system does not show a queued change. Read segment files through `LogFile`, which
+ * serves queued bytes from memory. Await {@link DirWriter.written} before you look at names.
+ */
+import { BufferPool } from '../../base/index.ts'
+import { DiskError, writeWholeFile } from '../../io/index.ts'
+import type { Clock, Disk } from '../../io/index.ts'
+import { Device } from './device.ts'
+import { FileCache } from './file-cache.ts'
+import { WriteBudget } from './write-budget.ts'
+import { WriteQueue } from './write-queue.ts'
+
+export interface DirWriterOptions {
+  readonly disk: Disk
+  readonly clock: Clock
+  /** Path of the log dir. */
+  readonly path: string
+  readonly openFilesMax: number
+  /** Never queue: every change has reached the page cache on return, even if the loop blocks. */
+  readonly writesNow?: boolean | undefined
+  /** Memory for queued bytes. By default it is not reused. */
+  readonly buffers?: BufferPool | undefined
+  /** A queued change failed for good. The files no longer match what the logs believe. */
+  readonly onFailure: (error: DiskError) => void
+}
+
+/** One change in its two forms. Either must be safe to repeat after a failure. */
+export interface Change {
+  readonly onLoop: () => unknown
+  readonly offLoop: () => Promise<unknown>
+  /** Set when the change creates this path, so that the writer checks for room first. */
+  readonly creates?: string
+}
+
+export class DirWriter {
+  readonly device: Device
+  readonly queue: WriteQueue
+  readonly budget: WriteBudget
+  readonly files: FileCache
+  readonly buffers: BufferPool
+  readonly clock: Clock
+  readonly #disk: Disk
+  readonly #writesNow: boolean
+
+  constructor(options: DirWriterOptions) {
+    const { disk, clock } = options
+    this.device = new Device(clock)
+    this.queue = new WriteQueue(clock, options.onFailure)
+    this.budget = new WriteBudget(disk, clock, options.path)
+    this.files = new FileCache(disk, options.openFilesMax)
+    this.buffers = options.buffers ?? new BufferPool(0)
+    this.clock = clock
+    this.#disk = disk
+    this.#writesNow = options.writesNow ?? false
+  }
+
+  /** True when a change must join the queue instead of happening now. */
+  mustQueue(nowMs = this.clock.monotonicMs()): boolean {
+    return !this.#writesNow && (!this.queue.isEmpty || this.device.isBusy(nowMs))
+  }
+
+  /** Queues a change. `onDone` runs after it has reached the page cache. Throws DiskError. */
+  enqueue({ onLoop, offLoop, creates }: Change, onDone?: () => void): void {
+    const { queue, device, clock } = this
+    if (creates !== undefined) this.budget.checkNewFile(creates, queue.added - queue.done)
+    queue.add(async () => {
+      // Back on the loop as soon as possible: under load, the slower thread pool never catches up.
+      const nowMs = clock.monotonicMs()
+      if (device.isBusy(nowMs)) await offLoop()
+      else {
+        onLoop()
+        device.noteWrite(nowMs)
+      }
+      onDone?.()
+    })
+  }
+
+  /** Resolves when all earlier changes are in the page cache. Rejects with DiskError. */
+  written(): Promise<void> {
+    return this.queue.drained()
+  }
+
+  makeDirectory(path: string): void {
+    this.#apply({
+      creates: path,
+      onLoop: () => this.#disk.makeDirectory(path),
+      offLoop: () => this.#disk.makeDirectoryLater(path),
+    })
+  }
+
+  /** Creates or overwrites a small file. The caller must leave `content` unchanged. */
+  writeFile(path: string, content: Uint8Array): void {
+    this.#apply({
+      creates: path,
+      onLoop: () => this.#disk.writeFile(path, content),
+      offLoop: () => writeWholeFile(this.#disk, path, content),
+    })
+  }
+
+  /** Renames a file if it exists. */
+  rename(from: string, to: string): void {
+    const disk = this.#disk
+    this.#apply({
+      onLoop: () => disk.exists(from) && disk.rename(from, to),
+      offLoop: () => disk.renameLater(from, to).catch(ignoreMissing),
+    })
+  }
+
+  /** Removes a file if it exists. */
+  remove(path: string): void {
+    this.#apply({
+      onLoop: () => this.#disk.removeFile(path),
+      offLoop: () => this.#disk.removeLater(path),
+    })
+  }
+
+  /** Makes all earlier changes to the names in a directory durable. Rejects with DiskError. */
+  async syncDirectory(path: string): Promise<void> {
+    await this.written()
+    await this.device.sync(() => this.#disk.syncDirectory(path))
+  }
+
+  /** Makes an earlier {@link writeFile} durable, unless the file is gone. Rejects with DiskError. */
+  async syncFile(path: string): Promise<void> {
+    await this.written()
+    const sync = async (): Promise<void> => {
+      const file = this.#disk.open(path, 'write')
+      await file.sync().finally(() => file.close())
+    }
+    await this.device.sync(sync).catch(ignoreMissing)
+  }
+
+  #apply(change: Change): void {
+    if (this.mustQueue()) this.enqueue(change)
+    else change.onLoop()
+  }
+}
+
+function ignoreMissing(error: unknown): void {
+  if (!(error instanceof DiskError) || error.code !== 'NOT_FOUND') throw error
+}

@@ -1,0 +1,75 @@
+/**
+ * A bounded set of open files. Ten thousand partitions have tens of thousands of files, and a
+ * process often gets only a few thousand descriptors. So a file opens when it is used, and the
+ * cache closes files that were not used lately.
+ */
+import { DiskError } from '../../io/index.ts'
+import type { Disk, DiskFile } from '../../io/index.ts'
+
+/** How many files the cache closes when the process has run out of descriptors. */
+const EMERGENCY_EVICTIONS = 64
+
+/** A file that is open only while the cache has room for it. */
+export interface CachedFile {
+  readonly path: string
+  open: DiskFile | null
+  /** The file was used since the cache last looked for one to close. */
+  isRecent: boolean
+  /** Number of unfinished calls that need the file to stay open. */
+  pins: number
+}
+
+export class FileCache {
+  readonly disk: Disk
+  readonly #openMax: number
+  /** The next candidate for eviction comes first. */
+  readonly #open = new Set<CachedFile>()
+
+  constructor(disk: Disk, openMax: number) {
+    this.disk = disk
+    this.#openMax = openMax
+  }
+
+  get openCount(): number {
+    return this.#open.size
+  }
+
+  /** Returns the open file. It may be closed again by the next call, unless it is pinned. */
+  use(cached: CachedFile, mode: 'write' | 'create' = 'write'): DiskFile {
+    cached.isRecent = true
+    if (cached.open !== null) return cached.open
+    while (this.#open.size >= this.#openMax && this.#evictOne());
+    try {
+      cached.open = this.disk.open(cached.path, mode)
+    } catch (error) {
+      // Sockets use descriptors too: give some back and try once more.
+      if (!(error instanceof DiskError) || error.code !== 'TOO_MANY_FILES') throw error
+      for (let i = 0; i < EMERGENCY_EVICTIONS && this.#evictOne(); i++);
+      cached.open = this.disk.open(cached.path, mode)
+    }
+    this.#open.add(cached)
+    return cached.open
+  }
+
+  close(cached: CachedFile): void {
+    cached.open?.close()
+    cached.open = null
+    this.#open.delete(cached)
+  }
+
+  /** Second-chance eviction: a recently used file moves to the back once. */
+  #evictOne(): boolean {
+    for (let passes = this.#open.size * 2; passes > 0; passes--) {
+      const oldest = this.#open.values().next().value
+      if (oldest === undefined) return false
+      if (oldest.pins === 0 && !oldest.isRecent) {
+        this.close(oldest)
+        return true
+      }
+      oldest.isRecent = false
+      this.#open.delete(oldest)
+      this.#open.add(oldest)
+    }
+    return false
+  }
+}

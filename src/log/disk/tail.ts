@@ -1,0 +1,58 @@
+interface Piece {
+  readonly position: number
+  readonly bytes: Buffer
+}
+
+/**
+ * The end of a file while changes to it are queued. The file's content is what the page cache has
+ * in front of the first piece, followed by the pieces held here.
+ */
+export class Tail {
+  /** Where the content ends. */
+  end: number
+  /** Ascending. A piece is valid up to the next one's position, the last one up to {@link end}. */
+  readonly #pieces: Piece[] = []
+
+  constructor(end: number) {
+    this.end = end
+  }
+
+  /** Holds on to `bytes` until {@link release}. */
+  append(bytes: Buffer, position: number): void {
+    this.truncate(position)
+    this.#pieces.push({ position, bytes })
+    this.end = position + bytes.length
+  }
+
+  truncate(sizeBytes: number): void {
+    while ((this.#pieces.at(-1)?.position ?? -1) >= sizeBytes) this.#pieces.pop()
+    this.end = sizeBytes
+  }
+
+  /** The oldest appends have reached the page cache. A truncation may have dropped some already. */
+  release(written: readonly Buffer[]): void {
+    let count = 0
+    for (const bytes of written) if (this.#pieces[count]?.bytes === bytes) count += 1
+    this.#pieces.splice(0, count)
+  }
+
+  /**
+   * Copies the tail's share of a read at `position` to its place in `target`.
+   *
+   * @returns the front of `target` that the file must fill, and the length of the whole read
+   */
+  read(target: Uint8Array, position: number): { front: Uint8Array; sizeBytes: number } {
+    const readEnd = Math.min(position + target.length, this.end)
+    // Backwards, because most readers want the newest bytes.
+    let end = readEnd
+    for (let index = this.#pieces.length - 1; index >= 0 && end > position; index--) {
+      const piece = this.#pieces[index] as Piece
+      if (piece.position >= end) continue
+      const from = Math.max(piece.position, position)
+      piece.bytes.copy(target, from - position, from - piece.position, end - piece.position)
+      end = from
+    }
+    const front = target.subarray(0, Math.max(0, end - position))
+    return { front, sizeBytes: Math.max(0, readEnd - position) }
+  }
+}

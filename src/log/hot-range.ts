@@ -1,0 +1,37 @@
+/** The range keeps at least this much of the newest data, by size and age, and at most double. */
+const HOT_BYTES = 8 * 1024 * 1024
+const HOT_MS = 1000
+
+/**
+ * The newest offsets of a log. This process wrote them so recently that they are still in the page
+ * cache, so the loop may read them directly and without verifying them. Times are monotonic.
+ */
+export class HotRange {
+  #start = 0
+  /** The range will start here after the next {@link HOT_BYTES} or {@link HOT_MS}. */
+  #nextStart = 0
+  #nextSinceMs = 0
+  #nextBytes = 0
+  #appendedAtMs = 0
+
+  includes(offset: number, nowMs: number): boolean {
+    return offset >= this.#start && nowMs - this.#appendedAtMs < HOT_MS
+  }
+
+  appended(baseOffset: number, offsetEnd: number, sizeBytes: number, nowMs: number): void {
+    this.#appendedAtMs = nowMs
+    this.#nextBytes += sizeBytes
+    const ageMs = nowMs - this.#nextSinceMs
+    if (this.#nextBytes < HOT_BYTES && ageMs < HOT_MS) return
+    this.#start = ageMs < 2 * HOT_MS ? this.#nextStart : baseOffset
+    this.#nextStart = offsetEnd
+    this.#nextSinceMs = nowMs
+    this.#nextBytes = 0
+  }
+
+  /** Empties the range. */
+  resetTo(logEnd: number): void {
+    this.#start = logEnd
+    this.#nextStart = logEnd
+  }
+}

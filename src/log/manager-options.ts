@@ -1,0 +1,72 @@
+/** What a LogManager takes, and what it tells about its log dirs. */
+import type { BufferPool, Uuid } from '../base/index.ts'
+import type { Clock, Disk, Entropy, Telemetry } from '../io/index.ts'
+import type { LogConfig } from './config.ts'
+import type { LogError } from './errors.ts'
+import type { FlushFigures } from './flush-times.ts'
+import type { JournalFigures } from './journal.ts'
+
+export interface LogDeps {
+  readonly disk: Disk
+  readonly clock: Clock
+  readonly entropy: Entropy
+  readonly telemetry: Telemetry
+}
+
+export interface LogManagerOptions {
+  /** `log.dirs` */
+  readonly dirs: readonly string[]
+  /** `metadata.log.dir`. Unless it is one of `dirs`, it gets no new partitions. */
+  readonly metadataDir?: string
+  readonly clusterId: string
+  readonly nodeId: number
+  /** Write a missing `meta.properties` instead of refusing with NOT_FORMATTED. */
+  readonly format: boolean
+  /** The configuration of a log found on disk. Asked when the log opens, and before retention. */
+  readonly configOf: (topic: string) => LogConfig
+  /** Background recovery, retention and scrub wait for this, because they need `configOf`. */
+  readonly configsKnown?: Promise<void>
+  /**
+   * The topic's id if this node has a replica of the partition, else null. Other directories are
+   * not opened, because recovery would change them. By default every directory is a replica.
+   */
+  readonly topicIdOf?: (topic: string, partition: number) => Uuid | null
+  /** `log.retention.check.interval.ms`; default five minutes. */
+  readonly retentionCheckIntervalMs?: number
+  /** `replica.high.watermark.checkpoint.interval.ms`; default five seconds. */
+  readonly highWatermarkIntervalMs?: number
+  /** `producer.id.expiration.ms`, which may change while the node runs; default one day. */
+  readonly producerExpirationMs?: () => number
+  /** `log.flush.journal.bytes`: maximum size of each log dir's commit journal; 0 (default) disables it. */
+  readonly journalBytes?: number
+  /** `log.scrub.interval.ms`; -1 (default) disables the scrub. */
+  readonly scrubIntervalMs?: number
+  /** `log.scrub.bytes.per.second`; default 8 MiB. */
+  readonly scrubBytesPerSecond?: number
+  /** Each append reaches the page cache before it returns, even if the loop blocks. Default false. */
+  readonly writesNow?: boolean
+  /** Memory for queued writes. By default it is not reused. */
+  readonly buffers?: BufferPool
+  /** Maximum number of open files. Default 500, or fewer if the process has a low limit. */
+  readonly openFilesMax?: number
+  /** Partition directories that the manager does not list. Default `__cluster_metadata-0`. */
+  readonly unlisted?: readonly string[]
+  /** Called once for each log dir that fails. Its logs are no longer listed, and throw FAILED. */
+  readonly onDirFailure?: (dir: LogDirStatus, error: LogError) => void
+}
+
+export interface LogDirStatus {
+  readonly path: string
+  /** `directory.id`; null when `meta.properties` could not be read. */
+  readonly directoryId: Uuid | null
+  /** False for a log dir that holds only the metadata log. */
+  readonly holdsPartitions: boolean
+  /** The failure that took the log dir offline; null while it works. */
+  readonly failure: LogError | null
+  /** How long flushes of records took since the start. */
+  readonly flushTimes: FlushFigures
+  /** Null when the commit journal is disabled. */
+  readonly journalFigures: JournalFigures | null
+  /** Names of directories that look like partitions but are no replicas of this node. */
+  readonly strays: readonly string[]
+}
