@@ -1,10 +1,15 @@
 /** Every file of a log dir, byte by byte as Apache Kafka 4.x writes and reads it. */
 import { afterAll, describe, expect, test } from 'vitest'
 import { crc32c } from '../base/index.ts'
-import { decodeEpochs, decodeOffsets, encodeCheckpoint, encodeEpochs } from './checkpoint-text.ts'
-import { readCleanShutdown } from './clean-shutdown.ts'
+import {
+  decodeEpochs,
+  decodeOffsets,
+  encodeCheckpoint,
+  encodeEpochs,
+} from './dirs/checkpoint-text.ts'
+import { readCleanShutdown } from './dirs/clean-shutdown.ts'
 import { LogError } from './errors.ts'
-import { addDirectoryId, readMetaProperties, writeMetaProperties } from './meta-properties.ts'
+import { addDirectoryId, readMetaProperties, writeMetaProperties } from './dirs/meta-properties.ts'
 import {
   movedDirName,
   offsetFileName,
@@ -12,11 +17,11 @@ import {
   parseMovedDirName,
   parsePartitionDirName,
 } from './names.ts'
-import { OffsetIndex } from './offset-index.ts'
-import { readPartitionMetadata, writePartitionMetadata } from './partition-metadata.ts'
-import { newProducerEntry } from './producer-entry.ts'
-import { decodeSnapshot, encodeSnapshot } from './producer-snapshot.ts'
-import { runNow } from './steps.ts'
+import { OffsetIndex } from './segments/offset-index.ts'
+import { readPartitionMetadata, writePartitionMetadata } from './dirs/partition-metadata.ts'
+import { newProducerEntry } from './producers/producer-entry.ts'
+import { decodeSnapshot, encodeSnapshot } from './producers/producer-snapshot.ts'
+import { runNow } from './disk/steps.ts'
 import {
   BY_COORDINATOR,
   batch,
@@ -29,8 +34,8 @@ import {
   temporaryDirectory,
   writerOn,
 } from './test-support.ts'
-import { TimeIndex } from './time-index.ts'
-import { TxnIndex } from './txn-index.ts'
+import { TimeIndex } from './segments/time-index.ts'
+import { TxnIndex } from './segments/txn-index.ts'
 
 /** 0x18bcfe56800 */
 const T0 = 1_700_000_000_000

@@ -1,7 +1,7 @@
 /** What is done for all logs from time to time: recovery of those that nobody uses, retention, expiry of producers. */
 import type { Clock, Telemetry, Timer } from '../io/index.ts'
 import { LogError, PASSED_OVER } from './errors.ts'
-import type { StoredLog } from './stored-log.ts'
+import type { StoredLog } from './dirs/stored-log.ts'
 
 /** After an unclean stop the logs in use are recovered at once; the others follow when the start is over. */
 const RECOVERY_DELAY_MS = 2000

@@ -1,19 +1,19 @@
 /** The entry to all logs of a node: opens and closes the log dirs, and runs the background work. */
 import type { Uuid } from '../base/index.ts'
 import type { AwaitedDisk } from '../io/index.ts'
-import { Catalog } from './catalog.ts'
+import { Catalog } from './dirs/catalog.ts'
 import type { LogConfig } from './config.ts'
-import { Semaphore } from './disk/semaphore.ts'
+import { Semaphore } from './tasks/semaphore.ts'
 import { LogError } from './errors.ts'
 import { Housekeeping } from './housekeeping.ts'
-import { LogDir } from './log-dir.ts'
-import type { LogDirOptions } from './log-dir.ts'
+import { LogDir } from './dirs/log-dir.ts'
+import type { LogDirOptions } from './dirs/log-dir.ts'
 import type { LogDeps, LogDirStatus, LogManagerOptions } from './manager-options.ts'
 import { partitionDirName } from './names.ts'
 import type { PartitionLog } from './partition-log.ts'
-import { Scrubber } from './scrubber.ts'
-import type { ScrubStatus } from './scrubber.ts'
-import { StoredLog } from './stored-log.ts'
+import { Scrubber } from './damage/scrubber.ts'
+import type { ScrubStatus } from './damage/scrubber.ts'
+import { StoredLog } from './dirs/stored-log.ts'
 
 const FILES_PER_DIR_MIN = 2
 const FILES_MAX = 500

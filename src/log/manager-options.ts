@@ -3,8 +3,8 @@ import type { BufferPool, Uuid } from '../base/index.ts'
 import type { Clock, Disk, Entropy, Telemetry } from '../io/index.ts'
 import type { LogConfig } from './config.ts'
 import type { LogError } from './errors.ts'
-import type { FlushFigures } from './flush-times.ts'
-import type { JournalFigures } from './journal.ts'
+import type { FlushFigures } from './flush/flush-times.ts'
+import type { JournalFigures } from './journal/journal.ts'
 
 export interface LogDeps {
   readonly disk: Disk

@@ -1,22 +1,22 @@
 import type { CheckedBatch } from '../records/index.ts'
 import { RecordsError } from '../records/index.ts'
-import { ackEndOf, advanceAckEnd } from './ack-end.ts'
-import { appendFollower, appendLeader, appendTogether } from './append.ts'
-import type { AppendOptions } from './append.ts'
+import { ackEndOf, advanceAckEnd } from './flush/ack-end.ts'
+import { appendFollower, appendLeader, appendTogether } from './write/append.ts'
+import type { AppendOptions } from './write/append.ts'
 import type { LogConfig } from './config.ts'
-import { deleteBefore } from './drop-front.ts'
+import { deleteBefore } from './write/drop-front.ts'
 import { LogError } from './errors.ts'
-import { scrubLog } from './examine.ts'
-import type { LoadedLog } from './loader.ts'
-import { seal } from './log-flush.ts'
+import { scrubLog } from './damage/examine.ts'
+import type { LoadedLog } from './recovery/loader.ts'
+import { seal } from './flush/log-flush.ts'
 import { activeSegment, closedError, dirtyBytesOf, sizeOf } from './log-state.ts'
 import type { LogState } from './log-state.ts'
-import { lookAgain, mustLookAgain } from './look-again.ts'
+import { rescanProducers, needsRescan } from './damage/rescan-producers.ts'
 import type { TopicPartition } from './names.ts'
-import { lastSequence } from './producer-entry.ts'
-import { readBatches } from './read.ts'
-import { repairDamage } from './repair.ts'
-import type { FetchBatches, RepairOutcome } from './repair.ts'
+import { lastSequence } from './producers/producer-entry.ts'
+import { readBatches } from './read/read.ts'
+import { repairDamage } from './damage/repair.ts'
+import type { FetchBatches, RepairOutcome } from './damage/repair.ts'
 import type {
   ActiveProducer,
   AppendResult,
@@ -28,12 +28,12 @@ import type {
   RecoveryOutcome,
   TimestampedOffset,
 } from './results.ts'
-import { retain } from './retain.ts'
-import { rollTo } from './roll.ts'
-import { run, runLater } from './steps.ts'
-import type { Steps } from './steps.ts'
-import { findMaxTimestamp, findTimestamp } from './timestamps.ts'
-import { restartAt, syncEnd, truncateEnd } from './truncate.ts'
+import { retain } from './write/retain.ts'
+import { rollTo } from './write/roll.ts'
+import { run, runLater } from './disk/steps.ts'
+import type { Steps } from './disk/steps.ts'
+import { findMaxTimestamp, findTimestamp } from './read/timestamps.ts'
+import { restartAt, syncEnd, truncateEnd } from './write/truncate.ts'
 
 /**
  * The open log of one partition. It is recovered before anybody gets it, so reading its offsets
@@ -57,7 +57,7 @@ export class PartitionLog {
     this.recovery = outcome
     this.#state = log
     this.#configOf = configOf
-    if (mustLookAgain(log)) void this.#rescan()
+    if (needsRescan(log)) void this.#rescan()
   }
 
   /** The path of the partition's directory. */
@@ -355,7 +355,7 @@ export class PartitionLog {
   async #rescan(): Promise<void> {
     this.#isRescanning = true
     try {
-      await runLater(lookAgain(this.#state))
+      await runLater(rescanProducers(this.#state))
     } catch (error) {
       // Nobody waits for the result. A failing log dir reports itself.
       this.#state.env.health.failed(error)

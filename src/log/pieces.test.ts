@@ -2,10 +2,10 @@
 import { afterAll, describe, expect, test } from 'vitest'
 import { LOG_CONFIG_DEFAULTS } from './config.ts'
 import { LogFile } from './disk/log-file.ts'
-import { countExpired } from './retention.ts'
-import { SharedTask } from './shared-task.ts'
-import { run, runLater, runNow } from './steps.ts'
-import type { Steps } from './steps.ts'
+import { countExpired } from './write/retention.ts'
+import { SharedTask } from './tasks/shared-task.ts'
+import { run, runLater, runNow } from './disk/steps.ts'
+import type { Steps } from './disk/steps.ts'
 import { FaultyDisk, realDisk, temporaryDirectory, writerOn } from './test-support.ts'
 
 const dir = temporaryDirectory()

@@ -136,8 +136,8 @@ export class Cluster {
     const changes: LeaderChange[] = []
     const failures: string[] = []
     const { isDynamic, overrides } = this.#options
-    const steady = { ...io, disk: logs.diskOf(LOG_DIR) }
-    const quorum = await Quorum.start(steady, await openMetadataLog(logs, LOG_DIR), listener, {
+    const deps = { ...io, disk: logs.diskOf(LOG_DIR) }
+    const quorum = await Quorum.start(deps, await openMetadataLog(logs, LOG_DIR), listener, {
       nodeId,
       directoryId,
       clusterId: FORMAT.clusterId,

@@ -4,7 +4,7 @@
  */
 import { describe, expect, test } from 'vitest'
 import { Prng } from '../base/index.ts'
-import { LeaderEpochs } from '../log/leader-epochs.ts'
+import { LeaderEpochs } from '../log/epochs/leader-epochs.ts'
 import { errorCodes } from '../protocol/index.ts'
 import type { FollowerFetch } from './follower-progress.ts'
 import { repairFor, truncationOffset } from './follower-rules.ts'

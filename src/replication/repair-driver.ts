@@ -1,6 +1,6 @@
 /**
  * Repairs damaged logs of this node with what other replicas have: one range at a time, at the rate of the scrub, which finds most of them. What the bytes must be
- * like is the log's business (log/repair.ts).
+ * like is the log's business (log/damage/repair.ts).
  */
 import { NetworkError } from '../io/index.ts'
 import type { Clock, Telemetry, Timer } from '../io/index.ts'

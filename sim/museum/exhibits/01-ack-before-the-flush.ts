@@ -8,7 +8,7 @@ export const ackBeforeTheFlush: Exhibit = {
   seeds: 20,
   patches: [
     {
-      file: 'src/log/log-flush.ts',
+      file: 'src/log/flush/log-flush.ts',
       find: 'await syncSegments(log)',
       replace: 'void syncSegments(log).catch(() => undefined)',
     },

@@ -9,7 +9,7 @@ export const flushCoversWhatCameLater: Exhibit = {
   seeds: 60,
   patches: [
     {
-      file: 'src/log/log-flush.ts',
+      file: 'src/log/flush/log-flush.ts',
       find: 'log.durableEnd = Math.max(log.durableEnd, target)',
       replace: 'log.durableEnd = Math.max(log.durableEnd, log.logEnd)',
     },

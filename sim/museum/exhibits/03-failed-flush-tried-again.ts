@@ -8,7 +8,7 @@ export const failedFlushTriedAgain: Exhibit = {
   seeds: 200,
   patches: [
     {
-      file: 'src/log/log-flush.ts',
+      file: 'src/log/flush/log-flush.ts',
       find: 'segment.syncAppends()',
       replace: 'segment.syncAppends().catch(() => segment.log.sync())',
     },

@@ -8,7 +8,7 @@ export const directoryNotFlushed: Exhibit = {
   seeds: 40,
   patches: [
     {
-      file: 'src/log/directory-sync.ts',
+      file: 'src/log/flush/directory-sync.ts',
       find: 'await parent.writer.syncDirectory(this.#path)',
       replace: '',
     },

@@ -8,7 +8,7 @@ export const tornTailServed: Exhibit = {
   seeds: 250,
   patches: [
     {
-      file: 'src/log/recovery.ts',
+      file: 'src/log/recovery/recovery.ts',
       find: '{ verify: true, hot: COLD }',
       replace: '{ verify: false, hot: COLD }',
     },

@@ -8,7 +8,7 @@ export const producersForgotten: Exhibit = {
   seeds: 20,
   patches: [
     {
-      file: 'src/log/recovery.ts',
+      file: 'src/log/recovery/recovery.ts',
       find: 'const txn = log.producers.enter(header, baseOffset, buffer, log.env.clock.monotonicMs())',
       replace: 'const txn = null as ReturnType<typeof log.producers.enter>',
     },

@@ -8,7 +8,7 @@ export const logStartForgotten: Exhibit = {
   seeds: 100,
   patches: [
     {
-      file: 'src/log/drop-front.ts',
+      file: 'src/log/write/drop-front.ts',
       find: "if (!(await commitStart(log))) await log.env.checkpoints.write('logStart')",
       replace: 'void commitStart(log).catch(() => undefined)',
     },

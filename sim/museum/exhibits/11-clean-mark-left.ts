@@ -8,7 +8,7 @@ export const cleanMarkLeft: Exhibit = {
   seeds: 300,
   patches: [
     {
-      file: 'src/log/log-dir.ts',
+      file: 'src/log/dirs/log-dir.ts',
       find: 'await removeCleanShutdown(disk, this.path)',
       replace: '',
     },

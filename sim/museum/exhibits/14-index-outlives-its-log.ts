@@ -8,7 +8,7 @@ export const indexOutlivesItsLog: Exhibit = {
   seeds: 240,
   patches: [
     {
-      file: 'src/log/recovery.ts',
+      file: 'src/log/recovery/recovery.ts',
       find: 'segment.indexes.reset()\n      yield* segment.rewind(segment.baseOffset, COLD)',
       replace: 'yield* segment.rewind(Number.MAX_SAFE_INTEGER, COLD)',
     },

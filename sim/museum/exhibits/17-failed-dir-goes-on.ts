@@ -8,7 +8,7 @@ export const failedDirGoesOn: Exhibit = {
   seeds: 100,
   patches: [
     {
-      file: 'src/log/dir-health.ts',
+      file: 'src/log/dirs/dir-health.ts',
       find: '\n    return this.fail(error)',
       replace: "\n    return new LogError('TOO_MANY_FILES', error.message, error)",
     },

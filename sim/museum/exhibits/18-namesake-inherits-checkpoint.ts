@@ -9,7 +9,7 @@ export const namesakeInheritsCheckpoint: Exhibit = {
   seeds: 20,
   patches: [
     {
-      file: 'src/log/checkpoints.ts',
+      file: 'src/log/dirs/checkpoints.ts',
       find: 'async remove(name: string): Promise<void> {',
       replace: "async remove(name: string): Promise<void> {\n    if (name !== '') return",
     },

@@ -8,7 +8,7 @@ export const producersKeptAfterACut: Exhibit = {
   seeds: 200,
   patches: [
     {
-      file: 'src/log/truncate.ts',
+      file: 'src/log/write/truncate.ts',
       find: 'await runLater(reloadProducers(log, logEnd))',
       replace: '',
     },

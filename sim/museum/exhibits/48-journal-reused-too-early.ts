@@ -8,7 +8,7 @@ export const journalReusedTooEarly: Exhibit = {
   seeds: 60,
   patches: [
     {
-      file: 'src/log/journal-tenants.ts',
+      file: 'src/log/journal/journaled-segments.ts',
       find: 'return segment.retired || segment.durability.syncedBytes >= end',
       replace: 'return segment.retired || segment.sizeBytes >= end',
     },

@@ -9,12 +9,12 @@ export const journalOutlivesItsTopic: Exhibit = {
   seeds: 60,
   patches: [
     {
-      file: 'src/log/catalog.ts',
+      file: 'src/log/dirs/catalog.ts',
       find: 'await dir.journal?.invalidate(name)',
       replace: '',
     },
     {
-      file: 'src/log/journal-replay.ts',
+      file: 'src/log/journal/replay.ts',
       find: '(entry) => topicId === null || entry.topicId === ZERO_UUID || entry.topicId === topicId',
       replace: '() => true',
     },

@@ -8,7 +8,7 @@
  * system starts by itself or for other processes.
  */
 import type { Clock } from '../../io/index.ts'
-import { Semaphore } from './semaphore.ts'
+import { Semaphore } from '../tasks/semaphore.ts'
 
 /** An in-place sync makes the device busy only after it has run this long. */
 const LATE_MS = 8

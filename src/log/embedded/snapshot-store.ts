@@ -83,10 +83,10 @@ export class SnapshotStore {
 
   /** Removes those of a state that is no more. Resolves when that survives a power cut. Rejects with LogError. */
   async dropAbove(offset: number): Promise<void> {
-    const doomed = this.#offsets.filter((each) => each > offset)
-    if (doomed.length === 0) return
+    const obsolete = this.#offsets.filter((each) => each > offset)
+    if (obsolete.length === 0) return
     try {
-      for (const each of doomed) {
+      for (const each of obsolete) {
         this.#disk.removeFile(this.#file(each))
         this.#offsets = this.#offsets.filter((other) => other !== each)
       }

@@ -3,9 +3,9 @@
  * run while a node uses the dir, and then what is being appended shows as a tail that was never flushed.
  */
 import type { Disk } from '../../io/index.ts'
-import { decodeOffsets } from '../checkpoint-text.ts'
+import { decodeOffsets } from '../dirs/checkpoint-text.ts'
 import { LogError } from '../errors.ts'
-import { readMetaProperties } from '../meta-properties.ts'
+import { readMetaProperties } from '../dirs/meta-properties.ts'
 import {
   CLEAN_SHUTDOWN,
   HIGH_WATERMARKS,

@@ -1,7 +1,7 @@
 /** The directory of one partition, read only. */
 import type { Disk } from '../../io/index.ts'
-import { decodeEpochs } from '../checkpoint-text.ts'
-import { LeaderEpochs } from '../leader-epochs.ts'
+import { decodeEpochs } from '../dirs/checkpoint-text.ts'
+import { LeaderEpochs } from '../epochs/leader-epochs.ts'
 import {
   LEADER_EPOCHS,
   LOG_SUFFIX,
@@ -10,9 +10,9 @@ import {
   PARTITION_METADATA,
   SNAPSHOT_SUFFIX,
 } from '../names.ts'
-import { readPartitionMetadata } from '../partition-metadata.ts'
-import type { ProducerEntry } from '../producer-entry.ts'
-import { decodeSnapshot } from '../producer-snapshot.ts'
+import { readPartitionMetadata } from '../dirs/partition-metadata.ts'
+import type { ProducerEntry } from '../producers/producer-entry.ts'
+import { decodeSnapshot } from '../producers/producer-snapshot.ts'
 import type { Finding, VerifyTotals } from './finding.ts'
 import { verifySegment } from './verify-segment.ts'
 

@@ -1,7 +1,7 @@
 /** One segment and the three indexes beside it, read only. */
 import type { Disk, DiskFile } from '../../io/index.ts'
-import { IndexCheck } from '../index-check.ts'
-import type { LeaderEpochs } from '../leader-epochs.ts'
+import { IndexCheck } from '../damage/index-check.ts'
+import type { LeaderEpochs } from '../epochs/leader-epochs.ts'
 import {
   INDEX_SUFFIX,
   LOG_SUFFIX,
@@ -9,13 +9,13 @@ import {
   TIME_INDEX_SUFFIX,
   TXN_INDEX_SUFFIX,
 } from '../names.ts'
-import { offsetEntries } from '../offset-index.ts'
-import type { ProducerEntry } from '../producer-entry.ts'
-import { runLater } from '../steps.ts'
-import { survey } from '../survey.ts'
-import { timeEntries } from '../time-index.ts'
-import { TxnCheck } from '../txn-check.ts'
-import { abortedTxns } from '../txn-index.ts'
+import { offsetEntries } from '../segments/offset-index.ts'
+import type { ProducerEntry } from '../producers/producer-entry.ts'
+import { runLater } from '../disk/steps.ts'
+import { survey } from '../damage/survey.ts'
+import { timeEntries } from '../segments/time-index.ts'
+import { TxnCheck } from '../damage/txn-check.ts'
+import { abortedTxns } from '../segments/txn-index.ts'
 import type { Finding, VerifyTotals } from './finding.ts'
 
 export interface SegmentToVerify {

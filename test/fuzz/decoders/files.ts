@@ -6,11 +6,11 @@ import {
   decodeOffsets,
   encodeCheckpoint,
   encodeEpochs,
-} from '../../../src/log/checkpoint-text.ts'
-import { readCleanShutdown } from '../../../src/log/clean-shutdown.ts'
+} from '../../../src/log/dirs/checkpoint-text.ts'
+import { readCleanShutdown } from '../../../src/log/dirs/clean-shutdown.ts'
 import { SnapshotStore } from '../../../src/log/embedded/snapshot-store.ts'
 import { encodeMetaProperties, LogError } from '../../../src/log/index.ts'
-import { readMetaProperties } from '../../../src/log/meta-properties.ts'
+import { readMetaProperties } from '../../../src/log/dirs/meta-properties.ts'
 import {
   CLEAN_SHUTDOWN,
   META_PROPERTIES,
@@ -23,9 +23,9 @@ import {
 import {
   readPartitionMetadata,
   writePartitionMetadata,
-} from '../../../src/log/partition-metadata.ts'
-import { newProducerEntry } from '../../../src/log/producer-entry.ts'
-import { decodeSnapshot, encodeSnapshot } from '../../../src/log/producer-snapshot.ts'
+} from '../../../src/log/dirs/partition-metadata.ts'
+import { newProducerEntry } from '../../../src/log/producers/producer-entry.ts'
+import { decodeSnapshot, encodeSnapshot } from '../../../src/log/producers/producer-snapshot.ts'
 import { MemoryDisk } from './memory-disk.ts'
 import { must, REFUSED, refusing, roundTrip, same } from './target.ts'
 import type { Target } from './target.ts'

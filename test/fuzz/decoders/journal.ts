@@ -11,18 +11,18 @@ import {
   frameBytes,
   PAGE_BYTES,
   positionOf,
-} from '../../../src/log/journal-format.ts'
+} from '../../../src/log/journal/format.ts'
 import type {
   Frame,
   JournalHeader,
   VoidEntry,
   WrittenDraft,
   WrittenEntry,
-} from '../../../src/log/journal-format.ts'
-import { replayJournal } from '../../../src/log/journal-replay.ts'
-import { JournalRing } from '../../../src/log/journal-ring.ts'
+} from '../../../src/log/journal/format.ts'
+import { replayJournal } from '../../../src/log/journal/replay.ts'
+import { JournalRing } from '../../../src/log/journal/ring.ts'
 import { JOURNAL, LOG_SUFFIX, offsetFileName } from '../../../src/log/names.ts'
-import { writePartitionMetadata } from '../../../src/log/partition-metadata.ts'
+import { writePartitionMetadata } from '../../../src/log/dirs/partition-metadata.ts'
 import { buildBatch } from '../../../src/records/index.ts'
 import { MemoryDisk } from './memory-disk.ts'
 import { must, same } from './target.ts'

@@ -1,0 +1,216 @@
+/** Bits that rot in what was flushed: each is found when somebody reads there, nothing wrong is served, and nothing else is lost. */
+import { basename } from 'node:path'
+import { afterEach, beforeEach, expect, test } from 'vitest'
+import { readBatchHeader, wholeBatches } from '../../records/index.ts'
+import type { LogManager } from '../log-manager.ts'
+import { offsetEntries } from '../segments/offset-index.ts'
+import type { PartitionLog } from '../partition-log.ts'
+import type { Opened } from '../test-support.ts'
+import {
+  batch,
+  freshUuid,
+  MovableClock,
+  openManager,
+  readAll,
+  realDisk,
+  SMALL,
+  temporaryDirectory,
+} from '../test-support.ts'
+
+const CONFIG = { ...SMALL, segmentBytes: 1000, indexIntervalBytes: 300 }
+const BATCHES = 15
+
+let path = ''
+let manager: LogManager
+let telemetry: Opened['telemetry']
+let batches: Buffer[] = []
+
+beforeEach(async () => {
+  path = temporaryDirectory()
+  await reopen()
+  const log = await manager.openOrCreate('t', 0, freshUuid(), CONFIG)
+  for (let i = 0; i < BATCHES; i++) {
+    const records = 1 + (i % 3)
+    log.append(batch({ records, valueBytes: 60, mark: i }), { leaderEpoch: i < 8 ? 3 : 4 })
+  }
+  batches = await readAll(log, 1)
+  await manager.close()
+})
+
+afterEach(async () => {
+  await manager.close()
+  realDisk.removeTree(path)
+})
+
+async function reopen(): Promise<PartitionLog | null> {
+  const opened = await openManager(path, { config: CONFIG })
+  manager = opened.manager
+  telemetry = opened.telemetry
+  return manager.get('t', 0)?.open() ?? null
+}
+
+function flip(file: string, at: number, bit: number): void {
+  const bytes = realDisk.readFile(file)
+  bytes[at] = (bytes[at] ?? 0) ^ (1 << bit)
+  realDisk.writeFile(file, bytes)
+}
+
+/** Reads every offset by itself; returns the offsets that were refused. What is served must be what was written. */
+async function refused(log: PartitionLog): Promise<number[]> {
+  const offsets: number[] = []
+  for (let offset = 0; offset < log.logEnd; offset++) {
+    const result = await log.read(offset, {
+      maxBytes: 400,
+      offsetEndMax: log.logEnd,
+      minOneBatch: true,
+    })
+    if (result.kind === 'corrupt') {
+      offsets.push(offset)
+      continue
+    }
+    if (result.kind !== 'batches') throw new Error(result.kind)
+    const first = batches.findIndex((bytes) => covers(bytes, offset))
+    const expected = Buffer.concat(batches.slice(first)).subarray(0, result.buffer.length)
+    expect(result.buffer.length, `offset ${offset}`).toBeGreaterThan(0)
+    expect(result.buffer.equals(expected), `what is served at offset ${offset}`).toBe(true)
+  }
+  return offsets
+}
+
+function covers(bytes: Buffer, offset: number): boolean {
+  const { baseOffset, lastOffsetDelta } = readBatchHeader(bytes, 0)
+  return baseOffset <= offset && offset <= baseOffset + lastOffsetDelta
+}
+
+/** The file of the middle segment, and its batches. */
+function middle(): { file: string; inside: Buffer[] } {
+  const names = realDisk.list(`${path}/t-0`).map(({ name }) => name)
+  const name = names.filter((one) => one.endsWith('.log')).toSorted()[1] ?? ''
+  const file = `${path}/t-0/${name}`
+  const first = batches.findIndex((bytes) => covers(bytes, Number.parseInt(name, 10)))
+  const inside: Buffer[] = []
+  let sizeBytes = realDisk.stat(file)?.sizeBytes ?? 0
+  for (const bytes of batches.slice(first)) {
+    if (sizeBytes <= 0) break
+    inside.push(bytes)
+    sizeBytes -= bytes.length
+  }
+  return { file, inside }
+}
+
+const AT_ONCE = (): Promise<void> => Promise.resolve()
+
+test('a flipped bit anywhere in flushed data is found by who reads there: that batch is refused, all others are served', async () => {
+  const log = await opened()
+  const { file, inside } = middle()
+  expect(inside.length).toBeGreaterThan(3)
+  let position = 0
+  for (const [index, bytes] of inside.entries()) {
+    const { baseOffset, lastOffsetDelta } = readBatchHeader(bytes, 0)
+    const offsets = Array.from({ length: lastOffsetDelta + 1 }, (_, delta) => baseOffset + delta)
+    for (let at = index % 3; at < bytes.length; at += at < 61 ? 3 : 40) {
+      const bit = (at * 5 + index) % 8
+      flip(file, position + at, bit)
+      telemetry.lines.length = 0
+      expect(await refused(log), `byte ${at} bit ${bit} of batch ${index}`).toEqual(offsets)
+      const reported = telemetry.lines.filter(({ event }) => event === 'log.damaged')
+      expect(reported).toMatchObject([
+        { fields: { partition: 't-0', offset: baseOffset, file, position } },
+      ])
+      expect(log.damage).toMatchObject([
+        { offset: baseOffset, offsetEnd: offsets.length + baseOffset },
+      ])
+      flip(file, position + at, bit)
+      await log.scrub(AT_ONCE)
+      expect(log.damage).toEqual([])
+    }
+    position += bytes.length
+  }
+})
+
+test('a read from anywhere to anywhere stops in front of damage, and appends go on', async () => {
+  const { file, inside } = middle()
+  const second = readBatchHeader(inside[1] as Buffer, 0)
+  flip(file, (inside[0] as Buffer).length + 70, 3)
+  const log = await opened()
+  for (let offset = 0; offset < log.logEnd; offset++) {
+    for (const maxBytes of [1, 300, 700, 100_000]) {
+      const options = { maxBytes, offsetEndMax: log.logEnd, minOneBatch: true }
+      const result = await log.read(offset, options)
+      const isDamaged = covers(inside[1] as Buffer, offset)
+      expect(result.kind, `offset ${offset}`).toBe(isDamaged ? 'corrupt' : 'batches')
+      if (result.kind !== 'batches' || offset > second.baseOffset) continue
+      expect(result.offsetEnd).toBeLessThanOrEqual(second.baseOffset)
+    }
+  }
+  expect(log.append(batch(), { leaderEpoch: 4 })).toMatchObject({ kind: 'appended' })
+  await log.flush()
+})
+
+test('a scrub finds what nobody reads: damage, and indexes that are not true, which it makes anew', async () => {
+  const { file } = middle()
+  const index = file.replace('.log', '.index')
+  const times = file.replace('.log', '.timeindex')
+  const [rightIndex, rightTimes] = [realDisk.readFile(index), realDisk.readFile(times)]
+  expect(rightIndex.length).toBeGreaterThan(8)
+  const log = await opened()
+  for (const [path, right] of [
+    [index, rightIndex],
+    [times, rightTimes],
+  ] as const) {
+    for (let at = 0; at < right.length; at++) {
+      flip(path, at, at % 8)
+      await log.scrub(AT_ONCE)
+      expect(realDisk.readFile(path), `byte ${at} of ${path}`).toEqual(right)
+    }
+    realDisk.writeFile(path, Buffer.alloc(0))
+  }
+  expect(log.damage).toEqual([])
+  flip(file, 100, 1)
+  await log.scrub(AT_ONCE)
+  expect(log.damage).toMatchObject([{ position: 0, file }])
+})
+
+test('a scrub makes an index anew that tells the end of a later batch: a flipped bit looks like batches that were appended together', async () => {
+  const { file } = middle()
+  const index = file.replace('.log', '.index')
+  const right = realDisk.readFile(index)
+  const baseOffset = Number.parseInt(basename(file), 10)
+  const entries = offsetEntries(right, baseOffset)
+  const headers = [...wholeBatches(realDisk.readFile(file))]
+  // The first batch without an entry behind one that has one.
+  const found = headers.findIndex(
+    ({ position }, at) =>
+      entries.some((entry) => entry.position === headers[at - 1]?.position) &&
+      !entries.some((entry) => entry.position === position),
+  )
+  const [told, later] = [headers[found - 1], headers[found]]
+  if (told === undefined || later === undefined) throw new Error('every batch has an entry')
+  const wrong = Buffer.from(right)
+  const at = entries.findIndex(({ position }) => position === told.position) * 8
+  wrong.writeInt32BE(later.baseOffset + later.lastOffsetDelta - baseOffset, at)
+  realDisk.writeFile(index, wrong)
+  const log = await opened()
+  expect(await log.scrub(AT_ONCE)).toEqual([])
+  expect(realDisk.readFile(index)).toEqual(right)
+})
+
+test('a scrub is paced, begins by itself, and ends with the node', async () => {
+  const clock = new MovableClock()
+  flip(middle().file, 100, 1)
+  const options = { clock, config: CONFIG, scrubIntervalMs: 1000, scrubBytesPerSecond: 1000 }
+  const opened = await openManager(path, options)
+  manager = opened.manager
+  await clock.advance(1000)
+  expect(manager.scrub).toMatchObject({ passes: 0 })
+  for (let i = 0; i < 60 && manager.scrub.passes === 0; i++) await clock.advance(500)
+  expect(manager.scrub.passes).toBeGreaterThan(0)
+  expect(manager.scrub.bytes).toBeGreaterThan(2500)
+  expect(opened.telemetry.lines.some(({ event }) => event === 'log.damaged')).toBe(true)
+})
+
+async function opened(): Promise<PartitionLog> {
+  const log = await reopen()
+  if (log === null) throw new Error('no log')
+  return log
+}

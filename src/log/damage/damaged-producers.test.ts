@@ -1,0 +1,165 @@
+/** Producers whose batches rotted: what a log still knows of them after a crash, and what it knows once the damage is repaired. */
+import { afterEach, beforeEach, expect, test } from 'vitest'
+import { readBatchHeader } from '../../records/index.ts'
+import type { LogManager } from '../log-manager.ts'
+import type { PartitionLog } from '../partition-log.ts'
+import {
+  batch,
+  crashCopy,
+  EPOCH,
+  freshUuid,
+  numbered,
+  logOf,
+  openManager,
+  readAll,
+  realDisk,
+  SMALL,
+  temporaryDirectory,
+} from '../test-support.ts'
+
+const LOG = 't-0/00000000000000000000.log'
+const REFUSED = { kind: 'refused', reason: 'outOfOrderSequence' }
+
+let path = ''
+let manager: LogManager
+let log: PartitionLog
+/** By offset, for each holds one record. */
+let batches: Buffer[] = []
+
+/** A process was killed that had flushed: two batches of producer 1, two of producer 2, one of nobody. */
+beforeEach(async () => {
+  const home = temporaryDirectory()
+  const first = (await openManager(home, { config: SMALL })).manager
+  const written = await first.openOrCreate('t', 0, freshUuid(), SMALL)
+  for (const [producerId, sequence] of [
+    [1, 0],
+    [1, 1],
+    [2, 0],
+    [2, 1],
+  ] as const) {
+    written.append(numbered(producerId, sequence), EPOCH)
+  }
+  written.append(batch(), EPOCH)
+  batches = await readAll(written, 1)
+  path = crashCopy(home)
+  realDisk.writeFile(`${path}/recovery-point-offset-checkpoint`, Buffer.from('0\n1\nt 0 5\n'))
+  realDisk.writeFile(`${path}/t-0/leader-epoch-checkpoint`, Buffer.from('0\n1\n0 0\n'))
+  await first.close()
+  realDisk.removeTree(home)
+})
+
+afterEach(async () => {
+  await manager.close()
+  realDisk.removeTree(path)
+})
+
+async function start(): Promise<void> {
+  manager = (await openManager(path, { config: SMALL })).manager
+  log = await logOf(manager, 't', 0)
+}
+
+async function restart(): Promise<void> {
+  await manager.close()
+  await start()
+}
+
+/** Changes the last byte of each batch. */
+function spoil(...offsets: number[]): void {
+  const bytes = realDisk.readFile(`${path}/${LOG}`)
+  for (const offset of offsets) {
+    const end = Buffer.concat(batches.slice(0, offset + 1)).length
+    bytes[end - 1] = (bytes[end - 1] ?? 0) ^ 1
+  }
+  realDisk.writeFile(`${path}/${LOG}`, bytes)
+}
+
+/** What the start has found is known without a scrub. */
+async function repair(): Promise<void> {
+  for (const damage of log.damage) {
+    const outcome = await log.repair(damage, (offset) => {
+      const from = batches.findIndex((bytes) => readBatchHeader(bytes, 0).baseOffset === offset)
+      return Promise.resolve(batches[from] ?? { problem: 'not there' })
+    })
+    expect(outcome).toMatchObject({ kind: 'ended', problem: null })
+  }
+}
+
+test.each([[[3]], [[2, 3]]])(
+  'a producer goes on after damage to its batches %j, also when a clean stop came in between',
+  async (offsets) => {
+    spoil(...offsets)
+    await start()
+    await restart()
+    expect(log.append(numbered(2, 2), EPOCH)).toMatchObject({ kind: 'appended', baseOffset: 5 })
+    expect(log.append(numbered(2, 4), EPOCH)).toMatchObject(REFUSED)
+    expect(log.append(numbered(1, 1), EPOCH)).toMatchObject({ kind: 'duplicate', baseOffset: 1 })
+    // Nobody can tell whose the damaged batches were.
+    expect(log.append(numbered(1, 3), EPOCH)).toMatchObject({ kind: 'appended', baseOffset: 6 })
+  },
+)
+
+test.each([[[3]], [[2, 3]], [[1, 3]], [[2]], [[0, 1, 2, 3]]])(
+  'once the batches %j are repaired, they are known when they are sent again, and what follows has to follow',
+  async (offsets) => {
+    spoil(...offsets)
+    await start()
+    // A sound header tells enough about a batch, unless it is its producer's last.
+    expect(log.hasHiddenBatches).toBe(offsets.includes(3))
+    await repair()
+    expect(log.hasHiddenBatches).toBe(false)
+    for (const [producerId, offset] of [
+      [1, 0],
+      [1, 1],
+      [2, 2],
+      [2, 3],
+    ] as const) {
+      const again = log.append(numbered(producerId, offset % 2), EPOCH)
+      expect(again, `offset ${offset}`).toMatchObject({ kind: 'duplicate', baseOffset: offset })
+    }
+    expect(log.append(numbered(2, 3), EPOCH)).toMatchObject(REFUSED)
+    expect(log.append(numbered(2, 2), EPOCH)).toMatchObject({ kind: 'appended', baseOffset: 5 })
+  },
+)
+
+test('a follower that cuts its damaged log knows the producers behind the damage, and lets the others go on', async () => {
+  spoil(1)
+  await start()
+  await log.truncateTo(4)
+  expect(log.append(numbered(2, 1), EPOCH)).toMatchObject({ kind: 'duplicate', baseOffset: 3 })
+  expect(log.append(numbered(2, 3), EPOCH)).toMatchObject(REFUSED)
+  expect(log.append(numbered(1, 2), EPOCH)).toMatchObject({ kind: 'appended', baseOffset: 4 })
+})
+
+test('damage that an earlier process knew of is looked for after a clean stop, and until then nothing is taken that may be in it', async () => {
+  spoil(3)
+  await start()
+  const { damage } = log
+  await restart()
+  expect(log.hasHiddenBatches).toBe(true)
+  await expect.poll(() => log.damage).toEqual(damage)
+  expect(log.hasHiddenBatches).toBe(true)
+  await repair()
+  expect(log.append(numbered(2, 1), EPOCH)).toMatchObject({ kind: 'duplicate', baseOffset: 3 })
+})
+
+test('a batch that was repaired is known to the next process, although a snapshot from before the repair misses it', async () => {
+  spoil(3)
+  await start()
+  log.roll()
+  await repair()
+  await restart()
+  await expect.poll(() => log.hasHiddenBatches).toBe(false)
+  expect(log.append(numbered(2, 1), EPOCH)).toMatchObject({ kind: 'duplicate', baseOffset: 3 })
+  expect(log.append(numbered(2, 3), EPOCH)).toMatchObject(REFUSED)
+})
+
+test('an older batch of a producer may be there too, where a header cannot be read', async () => {
+  const bytes = realDisk.readFile(`${path}/${LOG}`)
+  const magicAt = Buffer.concat(batches.slice(0, 2)).length + 16
+  bytes[magicAt] = 7
+  realDisk.writeFile(`${path}/${LOG}`, bytes)
+  await start()
+  expect(log.hasHiddenBatches).toBe(true)
+  await repair()
+  expect(log.append(numbered(2, 0), EPOCH)).toMatchObject({ kind: 'duplicate', baseOffset: 2 })
+})

@@ -1,0 +1,150 @@
+/** Checking all of a segment: for whoever found something in it that cannot be right, and for the scrubber. */
+import type { BatchHeader } from '../../records/index.ts'
+import { replaceDamage } from './damage.ts'
+import { IndexBuilder } from '../segments/index-builder.ts'
+import { IndexCheck } from './index-check.ts'
+import { activeSegment, offsetEndOfSegment } from '../log-state.ts'
+import type { LogState } from '../log-state.ts'
+import type { ProducerEntry } from '../producers/producer-entry.ts'
+import { scanBatches } from '../segments/scan.ts'
+import type { Segment } from '../segments/segment.ts'
+import { runPaced } from '../disk/steps.ts'
+import type { Steps } from '../disk/steps.ts'
+import { survey } from './survey.ts'
+import type { VisitSound } from './survey.ts'
+import { TxnCheck } from './txn-check.ts'
+
+/**
+ * Afterwards the segment knows its damage, and its indexes lead past it to what is sound.
+ *
+ * @param visit called for each sound batch in order
+ * @returns false when the segment was cut, mended or removed meanwhile: nothing was learnt
+ */
+export function* examine(
+  log: LogState,
+  segment: Segment,
+  visit: (header: BatchHeader) => void = () => {},
+): Steps<boolean> {
+  const end = segment.sizeBytes
+  const builder = new IndexBuilder(segment.baseOffset, log.config.indexIntervalBytes)
+  const isSame = yield* learnDamage(log, segment, (header, position) => {
+    builder.note(header, position)
+    visit(header)
+  })
+  // Also where nothing is damaged: then it was the index that led astray, as it may at any time.
+  if (isSame) yield* reindex(log, segment, builder, end)
+  return isSame
+}
+
+/** Scrubs all segments as fast as `mayRead` allows. Returns what was wrong with their indexes. */
+export async function scrubLog(
+  log: LogState,
+  mayRead: (sizeBytes: number) => Promise<void>,
+): Promise<string[]> {
+  const problems: string[] = []
+  for (const segment of log.segments) {
+    const isUnused = segment.sizeBytes === 0 && segment === activeSegment(log)
+    if (segment.retired || isUnused) continue
+    try {
+      const found = await runPaced(scrubSegment(log, segment), mayRead)
+      for (const problem of found) problems.push(`segment ${segment.baseOffset}: ${problem}`)
+    } catch (error) {
+      if (!segment.retired) throw log.env.health.failed(error)
+    }
+  }
+  return problems
+}
+
+/**
+ * Like {@link examine}, and the indexes of a segment that is written no more are held against it; what is not true is made anew.
+ *
+ * @returns what was wrong with its indexes
+ */
+function* scrubSegment(log: LogState, segment: Segment): Steps<string[]> {
+  if (segment === activeSegment(log)) {
+    yield* learnDamage(log, segment, () => {})
+    return []
+  }
+  const end = segment.sizeBytes
+  const builder = new IndexBuilder(segment.baseOffset, log.config.indexIntervalBytes)
+  const offsets = yield* segment.indexes.offsets.entries(false)
+  const check = new IndexCheck(offsets, yield* segment.indexes.times.entries(false))
+  const producers = producersAt(log, segment.baseOffset)
+  const txns = producers === null ? null : new TxnCheck(producers)
+  const isSame = yield* learnDamage(log, segment, (header, position, control) => {
+    builder.note(header, position)
+    check.note(header, position)
+    txns?.note(header, control)
+  })
+  if (!isSame) return []
+  const { truncations } = log
+  if (segment.damage.length > 0) {
+    yield* reindex(log, segment, builder, end)
+    return []
+  }
+  const { offsetIndex, timeIndex } = check.problems(true)
+  const problems: string[] = []
+  if (offsetIndex !== null) problems.push(`offset index: ${offsetIndex}`)
+  if (timeIndex !== null) problems.push(`time index: ${timeIndex}`)
+  // Without a word where it may be true as well.
+  if (problems.length > 0 || check.mayBeFlipped) yield* reindex(log, segment, builder, end)
+  const txnIndex = txns?.problem(yield* segment.indexes.txns.entries(false)) ?? null
+  if (txnIndex === null || txns === null) return problems
+  // What was cut off meanwhile is missing there with good reason.
+  if (segment.retired || log.truncations !== truncations) return problems
+  segment.indexes.txns.file.reset()
+  for (const txn of txns.aborted) segment.indexes.txns.add(txn)
+  segment.indexes.spill()
+  return [...problems, `transaction index: ${txnIndex}`]
+}
+
+/** The producers as they were where the segment begins; null when no snapshot tells. */
+function producersAt(log: LogState, baseOffset: number): readonly ProducerEntry[] | null {
+  return baseOffset === 0 ? [] : log.snapshots.readAt(baseOffset, 0)
+}
+
+/** False when the segment was cut, mended or removed meanwhile. */
+function* learnDamage(log: LogState, segment: Segment, visit: VisitSound): Steps<boolean> {
+  const { truncations } = log
+  const { mends } = segment
+  const range = {
+    file: segment.log,
+    end: segment.sizeBytes,
+    baseOffset: segment.baseOffset,
+    offsetEnd: offsetEndOfSegment(log, segment),
+    mayHaveGaps: log.config.cleanupCompact,
+    epochs: log.epochs,
+  }
+  const damage = yield* survey(range, visit)
+  if (log.truncations !== truncations || segment.mends !== mends) return false
+  if (segment.retired || log.phase !== 'open') return false
+  segment.surveyed = true
+  replaceDamage(log, segment, damage)
+  return true
+}
+
+/** Batches may be appended while this waits for the disk: it goes on until nothing is left, then changes over at once. */
+function* reindex(
+  log: LogState,
+  segment: Segment,
+  builder: IndexBuilder,
+  from: number,
+): Steps<void> {
+  const { baseOffset, log: file } = segment
+  const { truncations } = log
+  const note = (header: BatchHeader, position: number): boolean => {
+    builder.note(header, position)
+    return true
+  }
+  while (from < segment.sizeBytes) {
+    const end = segment.sizeBytes
+    const scan = yield* scanBatches({ file, from, end, baseOffset }, HEADERS, note)
+    // Cut meanwhile: the indexes were cut with it, and the builder knows what is gone.
+    if (scan.problem !== null || log.truncations !== truncations) return
+    from = scan.position
+  }
+  segment.indexes.replace(builder.contents())
+  segment.indexes.offsetsTrusted = true
+}
+
+const HEADERS = { verify: false, hot: false } as const

@@ -1,0 +1,66 @@
+/** Decides whether batches from another replica may replace damaged ones. */
+import { BatchWalker, readBatchHeader } from '../../records/index.ts'
+
+export interface Gap {
+  /** Offsets that the batches must fill, without a gap. */
+  readonly offset: number
+  readonly offsetEnd: number
+  /** Bytes that there are for them. */
+  readonly roomBytes: number
+  /** Sound batches follow: the room has to be filled to its last byte. */
+  readonly isExact: boolean
+}
+
+export type Judgement =
+  | {
+      readonly kind: 'fits'
+      /** Of the whole batches at the beginning of the bytes that belong into the gap. */
+      readonly sizeBytes: number
+      readonly offsetEnd: number
+    }
+  | { readonly kind: 'refused'; readonly message: string }
+
+/**
+ * Judges fetched bytes, which may hold less or more than the gap needs. A repair overwrites data, so
+ * sound batches are not enough: they must have consecutive offsets and epochs that this log knows.
+ * Offset and epoch identify a record on all replicas, so such a batch is the one that was here.
+ *
+ * @param epochAt leader epoch of the record at an offset; -1 when unknown
+ */
+export function judgeReplacement(
+  bytes: Buffer,
+  gap: Gap,
+  epochAt: (offset: number) => number,
+): Judgement {
+  const walker = new BatchWalker({ offsetMin: gap.offset })
+  while (walker.sizeBytes < bytes.length && walker.offsetEnd < gap.offsetEnd) {
+    const { sizeBytes: at, offsetEnd: due } = walker
+    const problem = walker.verify(bytes, at)
+    // Apache Kafka cuts off the last batch when the response is full.
+    if (problem?.kind === 'partial' && at > 0) break
+    if (problem !== null) return refused(problem.message)
+    const { baseOffset, leaderEpoch } = readBatchHeader(bytes, at)
+    if (baseOffset !== due || walker.offsetEnd > gap.offsetEnd) {
+      const found = `${baseOffset} to ${walker.offsetEnd - 1}`
+      return refused(`a batch of the offsets ${found} where ${due} to ${gap.offsetEnd - 1} are due`)
+    }
+    const epoch = epochAt(due)
+    if (epoch < 0 || leaderEpoch !== epoch) {
+      return refused(`leader epoch ${leaderEpoch} at offset ${due} where ${epoch} is due`)
+    }
+  }
+  const { sizeBytes: position, offsetEnd: offset } = walker
+  if (position === 0) return refused(`no records at offset ${offset}`)
+  const isFull = position === gap.roomBytes
+  const isMisfit = gap.isExact && (offset === gap.offsetEnd) !== isFull
+  if (position > gap.roomBytes || isMisfit) {
+    return refused(
+      `${position} bytes for the offsets ${gap.offset} to ${offset - 1} where there are ${gap.roomBytes} for all up to ${gap.offsetEnd - 1}`,
+    )
+  }
+  return { kind: 'fits', sizeBytes: position, offsetEnd: offset }
+}
+
+function refused(message: string): Judgement {
+  return { kind: 'refused', message }
+}

@@ -1,0 +1,111 @@
+/**
+ * The background scrub (`log.scrub.*`): reads all that is stored, slowly, one log after the other, so that bits that rot where nobody reads are found while
+ * another replica still has them.
+ */
+import type { Clock, Telemetry, Timer } from '../../io/index.ts'
+import { LogError, PASSED_OVER } from '../errors.ts'
+import { Pacer } from '../tasks/pacer.ts'
+import type { StoredLog } from '../dirs/stored-log.ts'
+
+/** The first pass begins so long after a start, or after the interval if that is shorter: a node that starts has more urgent things to read. */
+const FIRST_PASS_MS = 10 * 60 * 1000
+
+export interface ScrubOptions {
+  readonly logs: () => Iterable<StoredLog>
+  /** `log.scrub.interval.ms`: from the beginning of one pass to that of the next; -1: none. */
+  readonly intervalMs: number
+  /** `log.scrub.bytes.per.second` */
+  readonly bytesPerSecond: number
+}
+
+/** Figures of this process. */
+export interface ScrubStatus {
+  readonly bytes: number
+  /** Indexes that were not true, and were made anew. */
+  readonly indexesRebuilt: number
+  readonly passes: number
+  /** Wall clock of the end of the last pass; null before that. */
+  readonly lastPassMs: number | null
+}
+
+export class Scrubber {
+  readonly #clock: Clock
+  readonly #telemetry: Telemetry
+  readonly #options: ScrubOptions
+  readonly #pacer: Pacer
+  #status: ScrubStatus = { bytes: 0, indexesRebuilt: 0, passes: 0, lastPassMs: null }
+  #timer: Timer | null = null
+  #work: Promise<void> = Promise.resolve()
+  #stopped = false
+
+  constructor(
+    deps: { readonly clock: Clock; readonly telemetry: Telemetry },
+    options: ScrubOptions,
+  ) {
+    this.#clock = deps.clock
+    this.#telemetry = deps.telemetry
+    this.#options = options
+    this.#pacer = new Pacer(deps.clock, () => options.bytesPerSecond)
+  }
+
+  get status(): ScrubStatus {
+    return this.#status
+  }
+
+  start(): void {
+    const { intervalMs } = this.#options
+    if (intervalMs > 0) this.#after(Math.min(FIRST_PASS_MS, intervalMs))
+  }
+
+  /** Resolves when nothing is under way any more. */
+  async stop(): Promise<void> {
+    this.#stopped = true
+    this.#timer?.cancel()
+    this.#pacer.stop()
+    await this.#work
+  }
+
+  #after(delayMs: number): void {
+    if (this.#stopped) return
+    this.#timer = this.#clock.after(delayMs, () => {
+      this.#work = this.#pass()
+    })
+  }
+
+  async #pass(): Promise<void> {
+    const beganMs = this.#clock.monotonicMs()
+    for (const log of this.#options.logs()) {
+      if (this.#stopped) return
+      await this.#scrub(log)
+    }
+    const { passes } = this.#status
+    this.#status = { ...this.#status, passes: passes + 1, lastPassMs: this.#clock.wallMs() }
+    const tookMs = this.#clock.monotonicMs() - beganMs
+    this.#after(Math.max(0, this.#options.intervalMs - tookMs))
+  }
+
+  async #scrub(stored: StoredLog): Promise<void> {
+    try {
+      const log = await stored.open()
+      const problems = await log.scrub((sizeBytes) => this.#mayRead(sizeBytes))
+      for (const problem of problems) {
+        this.#telemetry.log('warn', 'log.rebuilt', `${log.topic}-${log.partition}: ${problem}`)
+      }
+      const { indexesRebuilt } = this.#status
+      this.#status = { ...this.#status, indexesRebuilt: indexesRebuilt + problems.length }
+    } catch (error) {
+      if (!(error instanceof LogError)) throw error
+      // A deleted log needs no scrub; a failed dir has been reported.
+      if (PASSED_OVER.has(error.code)) return
+      this.#telemetry.log('warn', 'log.scrub.failed', error.message, { code: error.code })
+    }
+  }
+
+  /** Resolves when so much may be read. Throws LogError CLOSED when the scrub is to end. */
+  async #mayRead(sizeBytes: number): Promise<void> {
+    if (!(await this.#pacer.next(sizeBytes))) {
+      throw new LogError('CLOSED', 'The scrub ends: the logs are being closed')
+    }
+    this.#status = { ...this.#status, bytes: this.#status.bytes + sizeBytes }
+  }
+}

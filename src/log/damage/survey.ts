@@ -1,0 +1,97 @@
+/** Finds all damage in a segment. A scan stops at the first bad batch; a survey continues after it. */
+import {
+  baseOffsetAt,
+  BATCH_HEADER_SIZE,
+  isControl,
+  offsetEndOf,
+  readBatchHeader,
+  verifyBatch,
+} from '../../records/index.ts'
+import type { BatchHeader, KnownEpochs } from '../../records/index.ts'
+import type { Damage } from '../results.ts'
+import type { FileWindow } from '../disk/file-window.ts'
+import { findNextBatch } from '../segments/resync.ts'
+import { scanBatches, windowOn } from '../segments/scan.ts'
+import type { ScanRange, Visit } from '../segments/scan.ts'
+import type { ReadableFile, Steps } from '../disk/steps.ts'
+
+const VERIFY = { verify: true, hot: false } as const
+
+/** The positions `[0, end)` of a segment file. */
+export interface SurveyRange {
+  readonly file: ReadableFile
+  readonly end: number
+  readonly baseOffset: number
+  /** The offset after the last record that the range should hold. */
+  readonly offsetEnd: number
+  /** The log is compacted: offsets may be missing between batches and at the end. */
+  readonly mayHaveGaps: boolean
+  /** If absent, the survey does not compare leader epochs. */
+  readonly epochs?: KnownEpochs
+}
+
+/** Called for each sound batch, in order. `control` holds the bytes of a control batch, else null. */
+export type VisitSound = (header: BatchHeader, position: number, control: Buffer | null) => void
+
+/** Reads and checks the whole range. Returns the damaged parts in file order. */
+export function* survey(range: SurveyRange, visit: VisitSound): Steps<Damage[]> {
+  const whole = { ...range, from: 0, nextOffset: range.offsetEnd }
+  const window = windowOn(whole, VERIFY)
+  const damage: Damage[] = []
+  /** The offset after the last sound batch. */
+  let offset = range.baseOffset
+  /** Damage that has begun. The next sound batch ends it. */
+  let open: Pick<Damage, 'position' | 'problem'> | null = null
+
+  const endDamage = (positionEnd: number, offsetEnd: number): void => {
+    if (open !== null) damage.push({ ...open, positionEnd, offset, offsetEnd })
+    open = null
+  }
+  const accept: Visit = (header, position, buffer) => {
+    const { position: at, sizeBytes } = header
+    endDamage(position, header.baseOffset)
+    offset = offsetEndOf(header)
+    const control = isControl(header) ? Buffer.from(buffer.subarray(at, at + sizeBytes)) : null
+    visit(header, position, control)
+    return true
+  }
+
+  for (let rest: ScanRange = whole; ;) {
+    const { position, problem } = yield* scanBatches(rest, VERIFY, accept, window)
+    if (problem === null) break
+    open ??= { position, problem }
+    rest = yield* skipBadBatch({ ...whole, from: position, offsetMin: offset }, window)
+  }
+  if (offset < range.offsetEnd && !range.mayHaveGaps) {
+    open ??= { position: range.end, problem: 'records are missing at the end' }
+  }
+  endDamage(range.end, Math.max(range.offsetEnd, offset))
+  return damage
+}
+
+/** Returns the part of the range that follows the bad batch at its start. */
+function* skipBadBatch(
+  range: ScanRange & { readonly offsetMin: number },
+  window: FileWindow,
+): Steps<ScanRange> {
+  const { from, end, offsetMin } = range
+  if (!window.has(from, BATCH_HEADER_SIZE) || end - from < BATCH_HEADER_SIZE) {
+    return { ...range, from: end }
+  }
+  const header = readBatchHeader(window.bytes, from - window.start)
+  const next = from + header.sizeBytes
+  if (header.sizeBytes >= BATCH_HEADER_SIZE && next <= end) {
+    const withNextHeader = header.sizeBytes + BATCH_HEADER_SIZE
+    if (!window.has(from, withNextHeader)) yield* window.load(from, withNextHeader)
+    const { bytes, start } = window
+    // The batch's length is right if its CRC matches, or if the next header continues its offsets.
+    if (verifyBatch(bytes, from - start, bytes.length) === null) return { ...range, from: next }
+    const offsetEnd = offsetEndOf(header)
+    if (offsetEnd >= offsetMin && baseOffsetAt(bytes, next - start) === offsetEnd) {
+      return { ...range, from: next, offsetMin: offsetEnd }
+    }
+  }
+  // A search can also find a batch that a user stored as the value of a record.
+  const found = yield* findNextBatch({ ...range, from: from + 1 })
+  return { ...range, from: found ?? end, isStartUnproven: true }
+}

@@ -1,0 +1,49 @@
+import { readBatchHeader } from '../../records/index.ts'
+import type { BatchHeader } from '../../records/index.ts'
+import type { ProducerEntry } from '../producers/producer-entry.ts'
+import { Producers } from '../producers/producers.ts'
+import type { AbortedTxn } from '../segments/txn-index.ts'
+
+/** What the transaction index of a segment should hold: the producers as they were at its beginning, and its batches one after the other. */
+export class TxnCheck {
+  readonly #producers = new Producers()
+  readonly aborted: AbortedTxn[] = []
+
+  constructor(producers: readonly ProducerEntry[]) {
+    this.#producers.load(producers)
+  }
+
+  /** The next sound batch; `control` as in survey.ts. */
+  note(header: BatchHeader, control: Buffer | null): void {
+    if (header.producerId < 0) return
+    const { baseOffset } = header
+    const txn =
+      control === null
+        ? this.#producers.enter(header, baseOffset, NO_BYTES, 0)
+        : this.#producers.enter(readBatchHeader(control, 0), baseOffset, control, 0)
+    if (txn === null) return
+    if (txn.aborted) this.aborted.push(txn)
+    this.#producers.complete(txn)
+  }
+
+  /** What is wrong with the entries; null when nothing is. Their last stable offsets are hints, and not compared. */
+  problem(entries: readonly AbortedTxn[]): string | null {
+    const { aborted } = this
+    for (let index = 0; index < Math.max(entries.length, aborted.length); index++) {
+      const [found, wanted] = [entries[index], aborted[index]]
+      const isSame =
+        found?.producerId === wanted?.producerId &&
+        found?.firstOffset === wanted?.firstOffset &&
+        found?.lastOffset === wanted?.lastOffset
+      if (!isSame) return `found ${tell(found)}, the log has ${tell(wanted)}`
+    }
+    return null
+  }
+}
+
+const NO_BYTES = Buffer.alloc(0)
+
+function tell(txn: AbortedTxn | undefined): string {
+  if (txn === undefined) return 'no more'
+  return `the transaction of producer ${txn.producerId} from offset ${txn.firstOffset} to ${txn.lastOffset}`
+}

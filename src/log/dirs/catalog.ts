@@ -1,0 +1,297 @@
+/**
+ * Knows which log dir holds which partition, and creates, deletes and sets aside their directories.
+ *
+ * Operations on one name run one after another, each to its end. So a new log never meets the files,
+ * checkpoint lines or unfinished work of an older log with the same name. The commit point of a
+ * deletion is the rename to `…-delete`: a start removes the directories that it finds with that name.
+ *
+ * All promises reject with LogError.
+ */
+import type { Uuid } from '../../base/index.ts'
+import { DiskError } from '../../io/index.ts'
+import type { LogConfig } from '../config.ts'
+import { LogError } from '../errors.ts'
+import { KeyedQueue } from '../tasks/keyed-queue.ts'
+import type { LogDir } from './log-dir.ts'
+import type { LogManagerOptions } from '../manager-options.ts'
+import { moveDir } from './move-dir.ts'
+import {
+  isTopicName,
+  METADATA_PARTITION,
+  parseMovedDirName,
+  parsePartitionDirName,
+  partitionDirName,
+} from '../names.ts'
+import type { TopicPartition } from '../names.ts'
+import type { PartitionLog } from '../partition-log.ts'
+import { writePartitionMetadata } from './partition-metadata.ts'
+import { StoredLog } from './stored-log.ts'
+
+export class Catalog {
+  readonly #options: LogManagerOptions
+  readonly #operations = new KeyedQueue()
+  /** The replicas of this node, by directory name. */
+  readonly #logs = new Map<string, StoredLog>()
+  /** Directories that are no replicas of this node but still have a partition's name. */
+  readonly #strays = new Map<string, StoredLog>()
+  /**
+   * The names that each log dir has, is about to get, or could get back after a power cut. A name
+   * here is never created in another log dir, which would give its offsets to other records.
+   */
+  readonly #names = new Map<LogDir, Set<string>>()
+  /** A failed log dir could not be listed, so it may hold any partition. */
+  #hasUnknownDir = false
+  #isClosed = false
+
+  constructor(options: LogManagerOptions) {
+    this.#options = options
+  }
+
+  get(name: string): StoredLog | null {
+    return this.#logs.get(name) ?? null
+  }
+
+  list(): Iterable<StoredLog> {
+    return this.#logs.values()
+  }
+
+  /** Lists the partitions of a log dir at the start, and finishes interrupted deletions. */
+  async addDir(dir: LogDir): Promise<void> {
+    const names = new Set<string>()
+    this.#names.set(dir, names)
+    const { unlisted = [METADATA_PARTITION] } = this.#options
+    const deleted: string[] = []
+    for (const name of this.#directoriesIn(dir)) {
+      const fate = parseMovedDirName(name)?.fate
+      if (fate === 'delete') deleted.push(`${dir.path}/${name}`)
+      else if (fate !== undefined) dir.noteStray(name)
+      const which = parsePartitionDirName(name)
+      if (which === null || !isTopicName(which.topic) || unlisted.includes(name)) continue
+      names.add(name)
+      if (dir.failure === null) this.#addFound(new StoredLog(dir, which, 'found', this.#options))
+    }
+    if (deleted.length === 0 || dir.failure !== null) return
+    await dir.syncEntries().then(
+      () => dir.trash.add(deleted, 0),
+      (error: unknown) => dir.health.syncFailed(error),
+    )
+  }
+
+  /** Unlists the logs of a failed log dir and refuses those who wait for them. */
+  dropDir(dir: LogDir, error: LogError): void {
+    for (const stored of this.#logs.values()) {
+      if (stored.home !== dir) continue
+      this.#logs.delete(stored.name)
+      stored.opened?.refuse(error)
+    }
+  }
+
+  /** Opens the topic's log, or creates it. Anything else with its name is renamed and kept. */
+  openOrCreate(which: TopicPartition, topicId: Uuid, config: LogConfig): Promise<PartitionLog> {
+    return this.#run(which, async (name) => {
+      let stored = this.#logs.get(name)
+      if (stored !== undefined && !stored.belongsTo(topicId)) {
+        await this.#markStray(stored)
+        stored = undefined
+      }
+      stored ??= this.#takeBack(name, topicId) ?? (await this.#create(which, name, topicId))
+      return stored.openAs(topicId, config)
+    })
+  }
+
+  /** Deletes the log if it exists and, where `topicId` is given, belongs to that topic. */
+  delete(which: TopicPartition, topicId?: Uuid): Promise<void> {
+    return this.#run(which, async (name) => {
+      const stored = this.#logs.get(name)
+      if (stored === undefined || (topicId !== undefined && !stored.belongsTo(topicId))) return
+      const { home, config } = stored
+      this.#logs.delete(name)
+      await stored.abandon()
+      const moved = await moveDir(home, which, 'delete')
+      // Files go only after this. If the old name came back without them, the log would have holes.
+      await this.#release(home, name)
+      home.trash.add([`${home.path}/${moved}`], config.fileDeleteDelayMs)
+      await home.checkpoints.remove(name)
+    })
+  }
+
+  /** Unlists a log that is no replica of this node, and keeps its files. */
+  leaveAlone(stored: StoredLog): Promise<void> {
+    return this.#run(stored, async (name) => {
+      if (this.#logs.get(name) === stored) await this.#markStray(stored)
+    })
+  }
+
+  /** Renames a stray now if it has the name of this topic's partition but is not its log. */
+  async makeWayFor(which: TopicPartition, topicId: Uuid): Promise<void> {
+    if (!this.#strays.has(partitionDirName(which.topic, which.partition))) return
+    await this.#run(which, async (name) => {
+      const stray = this.#strays.get(name)
+      if (stray?.home.failure === null && this.#reread(stray).topicId !== topicId) {
+        await this.#clearTheWay(which, name)
+      }
+    })
+  }
+
+  /** Resolves when no operation is running. Never rejects. */
+  idle(): Promise<void> {
+    return this.#operations.idle()
+  }
+
+  /** Refuses further opens and creations and waits for the running operations. Never rejects. */
+  close(): Promise<void> {
+    this.#isClosed = true
+    for (const stored of this.#logs.values()) stored.cancelOpening()
+    return this.idle()
+  }
+
+  #run<T>(which: TopicPartition, work: (name: string) => Promise<T>): Promise<T> {
+    const name = partitionDirName(which.topic, which.partition)
+    if (this.#isClosed) return Promise.reject(closedError(name))
+    return this.#operations.run(name, () => {
+      const home = this.#homeOf(name)
+      return home === undefined ? work(name) : home.health.guard(() => work(name))
+    })
+  }
+
+  #directoriesIn(dir: LogDir): string[] {
+    try {
+      return dir.disk.list(dir.path).flatMap(({ name, kind }) => (kind === 'directory' ? name : []))
+    } catch (error) {
+      if (!(error instanceof DiskError) || dir.failure === null) throw error
+      this.#hasUnknownDir = true
+      return []
+    }
+  }
+
+  #addFound(stored: StoredLog): void {
+    const { home, name } = stored
+    const other = this.#logs.get(name)
+    if (other !== undefined) {
+      const message = `Cannot use log dir ${home.path}: it has a copy of ${name}, as has ${other.logDir}. Move the one that is out of date out of the log dir`
+      throw new LogError('UNREADABLE', message)
+    }
+    this.#logs.set(name, stored)
+    home.checkpoints.keep(name)
+    // The metadata log dir may have been one of `log.dirs` earlier. Its partitions are still served.
+    home.holdsPartitions = true
+  }
+
+  async #create(which: TopicPartition, name: string, topicId: Uuid): Promise<StoredLog> {
+    const failedDirs = [...this.#names].filter(([dir]) => dir.failure !== null)
+    if (this.#hasUnknownDir || failedDirs.some(([, names]) => names.has(name))) {
+      throw new LogError('FAILED', `Cannot create ${name}: it may be in a log dir that has failed`)
+    }
+    await this.#clearTheWay(which, name)
+    const dir = this.#homeOf(name) ?? this.#emptiestDir()
+    this.#names.get(dir)?.add(name)
+    await dir.checkpoints.remove(name)
+    await dir.journal?.invalidate(name)
+    const stored = new StoredLog(dir, which, 'created', this.#options)
+    await dir.partitionWork.run(() => dir.health.guard(() => this.#makeDirectory(stored, topicId)))
+    dir.health.check()
+    this.#logs.set(name, stored)
+    return stored
+  }
+
+  /** Syncs nothing: the log's first flush does. */
+  async #makeDirectory({ home, name, dir: path }: StoredLog, topicId: Uuid): Promise<void> {
+    home.health.check()
+    if (this.#isClosed) throw closedError(name)
+    try {
+      await home.disk.makeDirectoryLater(path)
+      await writePartitionMetadata(home.disk, path, topicId)
+    } catch (error) {
+      const failure = home.health.failed(error)
+      if (home.failure === null) {
+        await home.disk.removeLater(path)
+        await this.#release(home, name)
+      }
+      throw failure
+    }
+  }
+
+  async #markStray(stored: StoredLog): Promise<void> {
+    const { home, name } = stored
+    const isAnonymous = stored.topicId === null && stored.content === 'log'
+    this.#logs.delete(name)
+    this.#strays.set(name, stored)
+    home.noteStray(name)
+    await stored.abandon()
+    // After the next start, a log without an id would pass for a new partition with its name.
+    if (isAnonymous) await this.#setAside(home, stored, name)
+  }
+
+  /** A stray can turn out to be ours: the metadata may have been behind when it was left alone. */
+  #takeBack(name: string, topicId: Uuid): StoredLog | null {
+    const stray = this.#strays.get(name)
+    const stored = stray?.home.failure === null ? this.#reread(stray) : null
+    if (stored?.topicId !== topicId) return null
+    this.#strays.delete(name)
+    stored.home.forgetStray(name)
+    this.#logs.set(name, stored)
+    return stored
+  }
+
+  /** An operator may have moved or replaced the stray's directory since the start. */
+  #reread(stray: StoredLog): StoredLog {
+    return new StoredLog(stray.home, stray, 'found', this.#options)
+  }
+
+  /** Sets aside everything with this name, including what somebody copied here since the start. */
+  async #clearTheWay(which: TopicPartition, name: string): Promise<void> {
+    for (const dir of this.#names.keys()) {
+      const path = `${dir.path}/${name}`
+      if (dir.failure !== null || !dir.disk.exists(path)) continue
+      const entries = await dir.health.guard(async () => dir.disk.list(dir.path))
+      if (!entries.some((entry) => entry.name === name)) {
+        const message = `Cannot create ${path}: the file system takes it for another one, whose name differs in upper and lower case`
+        throw new LogError('INVALID', message)
+      }
+      const moved = await this.#setAside(dir, which, name)
+      const message = `Renamed ${path} to ${moved}: it was in the way of a new partition, and is no replica of this node`
+      dir.telemetry.log('warn', 'log.stray', message)
+    }
+    this.#strays.get(name)?.home.forgetStray(name)
+    this.#strays.delete(name)
+  }
+
+  /** Renames a directory to `…-stray`, as Apache Kafka does (LogManager.scala). Returns that name. */
+  async #setAside(dir: LogDir, which: TopicPartition, name: string): Promise<string> {
+    this.#names.get(dir)?.add(name)
+    const moved = await moveDir(dir, which, 'stray')
+    this.#strays.delete(name)
+    dir.forgetStray(name)
+    dir.noteStray(moved)
+    await this.#release(dir, name)
+    await dir.checkpoints.remove(name)
+    return moved
+  }
+
+  /** Makes it durable that the name has left the log dir. */
+  async #release(dir: LogDir, name: string): Promise<void> {
+    await dir.health.synced(dir.syncEntries())
+    this.#names.get(dir)?.delete(name)
+  }
+
+  #homeOf(name: string): LogDir | undefined {
+    return [...this.#names].find(([, names]) => names.has(name))?.[0]
+  }
+
+  /** The working log dir with the fewest partitions. A stalled one is the last choice. */
+  #emptiestDir(): LogDir {
+    const load = (dir: LogDir): number =>
+      dir.writer.device.isStalled(dir.clock.monotonicMs())
+        ? Number.MAX_SAFE_INTEGER
+        : (this.#names.get(dir)?.size ?? 0)
+    const [best] = [...this.#names.keys()]
+      .filter(({ failure, path }) => failure === null && this.#options.dirs.includes(path))
+      .sort((a, b) => load(a) - load(b))
+    if (best !== undefined) return best
+    throw new LogError('FAILED', 'Cannot create a partition: every log dir has failed')
+  }
+}
+
+function closedError(name: string): LogError {
+  return new LogError('CLOSED', `Cannot change ${name}: the logs are closed`)
+}

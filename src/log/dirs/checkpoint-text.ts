@@ -1,0 +1,67 @@
+/**
+ * The text format of Apache Kafka's checkpoint files (org.apache.kafka.server.common.CheckpointFile): a version, a count, one entry a line. Read strictly:
+ * a file that is not exactly so is no checkpoint.
+ */
+import { INT32_MAX } from '../../base/index.ts'
+import type { EpochEntry } from '../epochs/leader-epochs.ts'
+
+const VERSION = '0'
+
+export function encodeCheckpoint(lines: readonly string[]): string {
+  return `${VERSION}\n${lines.length}\n${lines.map((line) => `${line}\n`).join('')}`
+}
+
+/** The words of each entry; null when the text is not a whole checkpoint with `words` words to a line. */
+export function decodeCheckpoint(text: string, words: number): string[][] | null {
+  const lines = text.split('\n')
+  const count = Number(lines[1])
+  if (lines[0]?.trim() !== VERSION || !/^\d+$/.test(lines[1]?.trim() ?? '')) return null
+  const rows = lines.slice(2, 2 + count)
+  if (rows.length !== count || lines.slice(2 + count).some((line) => line.trim() !== ''))
+    return null
+  const entries = rows.map((row) => row.trim().split(/\s+/))
+  return entries.every((entry) => entry.length === words) ? entries : null
+}
+
+/** `leader-epoch-checkpoint`: an epoch and its first offset a line; both ascend. */
+export function decodeEpochs(text: string): EpochEntry[] | null {
+  const rows = decodeCheckpoint(text, 2)
+  if (rows === null) return null
+  const entries: EpochEntry[] = []
+  for (const row of rows) {
+    const epoch = countIn(row[0], INT32_MAX)
+    const startOffset = countIn(row[1])
+    if (epoch === null || startOffset === null) return null
+    const before = entries.at(-1)
+    const ascends =
+      before === undefined || (epoch > before.epoch && startOffset > before.startOffset)
+    if (!ascends) return null
+    entries.push({ epoch, startOffset })
+  }
+  return entries
+}
+
+export function encodeEpochs(entries: readonly EpochEntry[]): string {
+  return encodeCheckpoint(entries.map(({ epoch, startOffset }) => `${epoch} ${startOffset}`))
+}
+
+/** An offset checkpoint: topic, partition and offset a line. Keys are names of partition directories. */
+export function decodeOffsets(text: string): Map<string, number> | null {
+  const rows = decodeCheckpoint(text, 3)
+  if (rows === null) return null
+  const offsets = new Map<string, number>()
+  for (const row of rows) {
+    const partition = countIn(row[1], INT32_MAX)
+    const offset = countIn(row[2])
+    if (partition === null || offset === null) return null
+    offsets.set(`${row[0]}-${partition}`, offset)
+  }
+  return offsets
+}
+
+/** The number that a word of digits is; null when it is none, or beyond `max`. */
+function countIn(word: string | undefined, max: number = Number.MAX_SAFE_INTEGER): number | null {
+  if (word === undefined || !/^\d+$/.test(word)) return null
+  const value = Number(word)
+  return value <= max ? value : null
+}

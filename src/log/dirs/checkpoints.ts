@@ -1,0 +1,184 @@
+/**
+ * The three offset checkpoints of a log dir, in Apache Kafka's format.
+ *
+ * They are the log dir's commit point: a change that spans several files first writes its intent
+ * here, and opening the log after a crash acts on what it finds. Each file is replaced atomically,
+ * and callers that ask at the same time share one write.
+ */
+import { writeDurably } from '../../io/index.ts'
+import type { AwaitedDisk, Clock, Telemetry, Timer } from '../../io/index.ts'
+import { decodeOffsets, encodeCheckpoint } from './checkpoint-text.ts'
+import type { DirHealth } from './dir-health.ts'
+import { HIGH_WATERMARKS, LOG_STARTS, RECOVERY_POINTS } from '../names.ts'
+import { SharedTask } from '../tasks/shared-task.ts'
+
+const FILE_NAMES = {
+  recoveryPoint: RECOVERY_POINTS,
+  logStart: LOG_STARTS,
+  highWatermark: HIGH_WATERMARKS,
+} as const
+export type CheckpointKind = keyof typeof FILE_NAMES
+const KINDS = Object.keys(FILE_NAMES) as CheckpointKind[]
+
+/** Minimum time between two background writes of the recovery points. */
+const RECOVERY_POINT_INTERVAL_MS = 1000
+
+/** The offsets of an open log that the checkpoints record. */
+export interface CheckpointedLog {
+  readonly name: string
+  readonly recoveryPoint: number
+  readonly checkpointStart: number | null
+  readonly highWatermark: number
+}
+
+export interface CheckpointsHost {
+  readonly path: string
+  readonly disk: AwaitedDisk
+  readonly clock: Clock
+  readonly telemetry: Telemetry
+  readonly health: DirHealth
+}
+
+interface CheckpointFile {
+  /** What the file held at the start, by partition name. Null: it was missing or malformed. */
+  found: Map<string, number> | null
+  /** What the last write made durable. Null while a write runs, and after a failed one. */
+  written: ReadonlyMap<string, number> | null
+  timer: Timer | null
+  readonly task: SharedTask
+}
+
+export class Checkpoints {
+  readonly #host: CheckpointsHost
+  readonly #highWatermarkIntervalMs: number
+  readonly #files: Record<CheckpointKind, CheckpointFile>
+  /** The partitions that have a directory here; null for those that nobody has opened. */
+  readonly #logs = new Map<string, CheckpointedLog | null>()
+  /** Removed partitions that a file on disk may still name. */
+  readonly #removed = new Set<string>()
+  #recoveryPointsDueMs = -Infinity
+  #isStopped = false
+
+  constructor(host: CheckpointsHost, highWatermarkIntervalMs: number) {
+    this.#host = host
+    this.#highWatermarkIntervalMs = highWatermarkIntervalMs
+    const file = (kind: CheckpointKind): CheckpointFile => {
+      const task = new SharedTask(() => host.health.guard(() => this.#write(kind)))
+      return { found: null, written: null, timer: null, task }
+    }
+    this.#files = {
+      recoveryPoint: file('recoveryPoint'),
+      logStart: file('logStart'),
+      highWatermark: file('highWatermark'),
+    }
+  }
+
+  /** When true, a partition without a recovery point was never settled. */
+  get hasRecoveryPoints(): boolean {
+    return this.#files.recoveryPoint.found !== null
+  }
+
+  /** Reads the files. A malformed one is ignored, as in Kafka. Throws DiskError. */
+  load(): void {
+    const { disk, telemetry } = this.#host
+    for (const kind of KINDS) {
+      const path = `${this.#host.path}/${FILE_NAMES[kind]}`
+      if (!disk.exists(path)) continue
+      const found = decodeOffsets(disk.readFile(path).toString('utf8'))
+      this.#files[kind].found = found
+      if (found !== null) continue
+      const message = `Cannot read ${path}: it is not a checkpoint; going on without it`
+      telemetry.log('warn', 'log.checkpoint.unreadable', message)
+    }
+  }
+
+  /** The offset that the next write records for a partition; null when it gets no line. */
+  offsetOf(name: string, kind: CheckpointKind): number | null {
+    const log = this.#logs.get(name) ?? null
+    if (log === null) return this.#files[kind].found?.get(name) ?? null
+    return kind === 'logStart' ? log.checkpointStart : log[kind]
+  }
+
+  /** True when exactly this log start is known to be durable. */
+  hasLogStart(name: string, offset: number | null): boolean {
+    const { written } = this.#files.logStart
+    return written !== null && (written.get(name) ?? null) === offset
+  }
+
+  /** Keeps the lines of a partition unchanged until its log is opened. */
+  keep(name: string): void {
+    this.#logs.set(name, null)
+  }
+
+  /** Takes the partition's offsets from its open log from now on. */
+  track(log: CheckpointedLog): void {
+    this.#logs.set(log.name, log)
+  }
+
+  /**
+   * Removes a partition's lines, durably, so that a new log with this name inherits nothing. Writes
+   * nothing if it has none. Rejects with LogError; the next call then tries again.
+   */
+  async remove(name: string): Promise<void> {
+    if (this.#logs.delete(name)) this.#removed.add(name)
+    for (const kind of KINDS) if (this.#files[kind].found?.delete(name)) this.#removed.add(name)
+    if (!this.#removed.has(name)) return
+    await Promise.all(KINDS.map((kind) => this.write(kind)))
+    this.#removed.delete(name)
+  }
+
+  /** Resolves when the current offsets survive a power cut. Rejects with LogError. */
+  write(kind: CheckpointKind): Promise<void> {
+    return this.#files[kind].task.request()
+  }
+
+  async writeAll(): Promise<void> {
+    for (const kind of KINDS) await this.write(kind)
+  }
+
+  /** Schedules a background write, unless one is scheduled already. */
+  writeSoon(kind: 'recoveryPoint' | 'highWatermark'): void {
+    const file = this.#files[kind]
+    if (file.timer !== null || this.#isStopped) return
+    const { clock, health, telemetry } = this.#host
+    let delayMs = this.#highWatermarkIntervalMs
+    if (kind === 'recoveryPoint') {
+      const nowMs = clock.monotonicMs()
+      delayMs = Math.max(0, this.#recoveryPointsDueMs - nowMs)
+      this.#recoveryPointsDueMs = nowMs + delayMs + RECOVERY_POINT_INTERVAL_MS
+    }
+    file.timer = clock.after(delayMs, () => {
+      file.timer = null
+      this.write(kind).catch((error: unknown) => {
+        const { code, message } = health.failed(error)
+        if (code !== 'FAILED') telemetry.log('warn', 'log.checkpoint.failed', message, { code })
+      })
+    })
+  }
+
+  /** Ends background writes and waits for those that have begun. */
+  async stop(): Promise<void> {
+    this.#isStopped = true
+    const files = Object.values(this.#files)
+    for (const { timer } of files) timer?.cancel()
+    for (const { task } of files) await task.idle()
+  }
+
+  async #write(kind: CheckpointKind): Promise<void> {
+    const { disk, path, health } = this.#host
+    health.check()
+    const offsets = new Map<string, number>()
+    const lines: string[] = []
+    for (const name of this.#logs.keys()) {
+      const offset = this.offsetOf(name, kind)
+      if (offset === null) continue
+      const dash = name.lastIndexOf('-')
+      lines.push(`${name.slice(0, dash)} ${name.slice(dash + 1)} ${offset}`)
+      offsets.set(name, offset)
+    }
+    const file = this.#files[kind]
+    file.written = null
+    await writeDurably(disk, path, FILE_NAMES[kind], encodeCheckpoint(lines))
+    file.written = offsets
+  }
+}

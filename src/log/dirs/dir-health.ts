@@ -1,0 +1,70 @@
+import { DiskError } from '../../io/index.ts'
+import { DamagedLog, LogError } from '../errors.ts'
+
+/**
+ * Decides what a disk error means for a log dir. A failed write or sync fails the log dir for good,
+ * because the page cache may then show data that the device does not have ("fsyncgate").
+ */
+export class DirHealth {
+  /** The first failure; null while the log dir works. */
+  failure: LogError | null = null
+  readonly #path: string
+  readonly #onFailure: (error: LogError) => void
+
+  constructor(path: string, onFailure: (error: LogError) => void) {
+    this.#path = path
+    this.#onFailure = onFailure
+  }
+
+  /** Throws LogError FAILED if the log dir has failed. */
+  check(): void {
+    if (this.failure !== null) throw this.failure
+  }
+
+  /** Returns the LogError to throw for a caught error. Rethrows bugs. */
+  failed(error: unknown): LogError {
+    if (error instanceof LogError) return error
+    if (error instanceof DamagedLog) return new LogError('UNREADABLE', error.message, error)
+    if (!(error instanceof DiskError)) throw error
+    if (this.failure !== null) return this.failure
+    if (error.code === 'NO_SPACE' || error.code === 'TOO_MANY_FILES') {
+      return new LogError(error.code, error.message, error)
+    }
+    if (error.code === 'NAME_TOO_LONG') return new LogError('INVALID', error.message, error)
+    return this.fail(error)
+  }
+
+  /** Like {@link failed}, for a sync: one that runs out of space has lost data too. */
+  syncFailed(error: unknown): LogError {
+    if (error instanceof DiskError && error.code === 'NO_SPACE') return this.fail(error)
+    return this.failed(error)
+  }
+
+  /** Awaits a sync. Rejects with LogError, also if another file failed the log dir meanwhile. */
+  async synced(sync: Promise<unknown>): Promise<void> {
+    try {
+      await sync
+    } catch (error) {
+      throw this.syncFailed(error)
+    }
+    this.check()
+  }
+
+  /** Runs `work` and turns its disk errors into LogErrors. */
+  async guard<T>(work: () => Promise<T>): Promise<T> {
+    try {
+      return await work()
+    } catch (error) {
+      throw this.failed(error)
+    }
+  }
+
+  /** Takes the log dir offline until the next start. */
+  fail(cause: DiskError): LogError {
+    if (this.failure !== null) return this.failure
+    const message = `Log dir ${this.#path} has failed: ${cause.message}`
+    this.failure = new LogError('FAILED', message, cause)
+    this.#onFailure(this.failure)
+    return this.failure
+  }
+}

@@ -1,0 +1,239 @@
+/** One of `log.dirs`: its lock and identity, and the services that its logs share. */
+import { randomUuid } from '../../base/index.ts'
+import type { Uuid } from '../../base/index.ts'
+import { DiskError } from '../../io/index.ts'
+import type { AwaitedDisk, Clock, Disk, Entropy, Telemetry } from '../../io/index.ts'
+import { syncAncestors } from './ancestors.ts'
+import { Checkpoints } from './checkpoints.ts'
+import { readCleanShutdown, removeCleanShutdown, writeCleanShutdown } from './clean-shutdown.ts'
+import type { CleanShutdown } from './clean-shutdown.ts'
+import { DirHealth } from './dir-health.ts'
+import { DirWriter } from '../disk/dir-writer.ts'
+import { Semaphore } from '../tasks/semaphore.ts'
+import { watchedDisk } from '../disk/watched-disk.ts'
+import { LogError } from '../errors.ts'
+import { FlushTimes } from '../flush/flush-times.ts'
+import { Flusher } from '../flush/flusher.ts'
+import { Journal } from '../journal/journal.ts'
+import type { JournalFigures } from '../journal/journal.ts'
+import { discardJournal, replayJournal } from '../journal/replay.ts'
+import type { LogEnv, LogState } from '../log-state.ts'
+import type { LogDeps, LogDirStatus, LogManagerOptions } from '../manager-options.ts'
+import {
+  addDirectoryId,
+  checkIdentity,
+  readMetaProperties,
+  writeMetaProperties,
+} from './meta-properties.ts'
+import { LOCK, METADATA_PARTITION, parsePartitionDirName, RECOVERY_POINTS } from '../names.ts'
+import { SharedTask } from '../tasks/shared-task.ts'
+import { Trash } from './trash.ts'
+
+/** How many partitions are created, opened or renamed at the same time. */
+const PARTITIONS_AT_ONCE = 8
+
+export interface LogDirOptions extends LogManagerOptions {
+  /** This log dir's share of the open files. */
+  readonly openFilesMax: number
+  readonly onDamage: (name: string) => void
+  readonly onFailure: (dir: LogDir, error: LogError) => void
+}
+
+export class LogDir implements LogEnv, LogDirStatus {
+  readonly path: string
+  readonly writer: DirWriter
+  readonly disk: AwaitedDisk
+  readonly clock: Clock
+  readonly entropy: Entropy
+  readonly telemetry: Telemetry
+  readonly health: DirHealth
+  readonly checkpoints: Checkpoints
+  readonly trash: Trash
+  readonly journal: Journal | null
+  readonly flushTimes = new FlushTimes()
+  /** Keeps thousands of new partitions from crowding out the rest of the node's disk work. */
+  readonly partitionWork = new Semaphore(PARTITIONS_AT_ONCE)
+  directoryId: Uuid | null = null
+  holdsPartitions: boolean
+  /** How the previous process left the log dir. */
+  lastStop: CleanShutdown = { clean: false, brokerEpoch: null }
+  readonly #options: LogDirOptions
+  readonly #rawDisk: Disk
+  readonly #flusher: Flusher
+  readonly #entries = new SharedTask(() => this.disk.syncDirectory(this.path))
+  readonly #strays = new Set<string>()
+  #unlock: (() => void) | null = null
+
+  constructor({ disk, clock, entropy, telemetry }: LogDeps, options: LogDirOptions, path: string) {
+    const { journalBytes = 0, highWatermarkIntervalMs = 5_000 } = options
+    this.path = path
+    this.clock = clock
+    this.entropy = entropy
+    this.telemetry = telemetry
+    this.holdsPartitions = options.dirs.includes(path)
+    this.#options = options
+    this.#rawDisk = disk
+    this.#flusher = new Flusher(clock)
+    this.health = new DirHealth(path, (error) => {
+      this.#flusher.close()
+      telemetry.log('error', 'log.dir.failed', error.message, { dir: path })
+      options.onFailure(this, error)
+    })
+    const onFailure = (error: DiskError): void => void this.health.fail(error)
+    this.writer = new DirWriter({ ...options, disk, clock, path, onFailure })
+    this.disk = watchedDisk(disk, this.writer.device)
+    this.checkpoints = new Checkpoints(this, highWatermarkIntervalMs)
+    this.trash = new Trash(this)
+    this.journal = journalBytes > 0 ? new Journal(this, journalBytes) : null
+  }
+
+  /**
+   * Locks the log dir, checks its identity, replays the journal and reads the checkpoints. The
+   * clean-shutdown marker is durably gone afterwards. Rejects with LogError LOCKED, NOT_FORMATTED,
+   * WRONG_IDENTITY or UNREADABLE. A failing disk sets {@link failure} instead.
+   */
+  async open(): Promise<void> {
+    const { disk } = this
+    try {
+      this.#rawDisk.makeDirectory(this.path)
+      this.#unlock = this.#rawDisk.lock(`${this.path}/${LOCK}`)
+      this.directoryId = await this.#identify()
+      const lastStop = readCleanShutdown(disk, this.path)
+      if (lastStop.clean) {
+        await discardJournal(disk, this.path, this.telemetry)
+        await removeCleanShutdown(disk, this.path)
+      } else {
+        await replayJournal(disk, this.path, this.telemetry)
+      }
+      if (this.#isUnused()) await this.checkpoints.write('recoveryPoint')
+      this.checkpoints.load()
+      this.lastStop = lastStop
+    } catch (error) {
+      if (error instanceof DiskError && error.code === 'LOCKED') {
+        throw new LogError('LOCKED', `Cannot use log dir ${this.path}: another process does`, error)
+      }
+      const failure = this.health.failed(error)
+      if (failure.code === 'FAILED') return
+      this.#unlock?.()
+      throw failure
+    }
+  }
+
+  get failure(): LogError | null {
+    return this.health.failure
+  }
+
+  get journalFigures(): JournalFigures | null {
+    return this.journal?.figures ?? null
+  }
+
+  /** Only the strays that still exist: operators move them away while the node runs. */
+  get strays(): readonly string[] {
+    if (this.failure !== null) return []
+    return [...this.#strays].filter((name) => this.disk.exists(`${this.path}/${name}`)).sort()
+  }
+
+  hasStray(name: string): boolean {
+    return this.#strays.has(name)
+  }
+
+  noteStray(name: string, message?: string): void {
+    if (message !== undefined && !this.#strays.has(name)) {
+      this.telemetry.log('warn', 'log.stray', message)
+    }
+    this.#strays.add(name)
+  }
+
+  forgetStray(name: string): void {
+    this.#strays.delete(name)
+  }
+
+  wantsSettling(log: LogState): void {
+    this.#flusher.wants(log)
+  }
+
+  flushed(startedMs: number): number {
+    const atMs = this.clock.wallMs()
+    this.flushTimes.note(this.clock.monotonicMs() - startedMs, atMs)
+    return atMs
+  }
+
+  damaged(name: string): void {
+    this.#options.onDamage(name)
+  }
+
+  syncEntries(): Promise<void> {
+    return this.#entries.request()
+  }
+
+  /** Stops all background work and waits for what has begun. */
+  async quiesce(): Promise<void> {
+    this.#flusher.close()
+    await Promise.all([this.checkpoints.stop(), this.journal?.quiesce(), this.#entries.idle()])
+  }
+
+  /** Writes the checkpoints and, if `isClean`, the clean-shutdown marker. Then unlocks. */
+  close(isClean: boolean, brokerEpoch: number): Promise<void> {
+    return this.#unlockAfter(async () => {
+      await this.trash.empty()
+      await this.writer.written()
+      await this.checkpoints.writeAll()
+      const isJournalGone = (await this.journal?.remove()) ?? true
+      if (isClean && isJournalGone) await writeCleanShutdown(this.disk, this.path, brokerEpoch)
+    })
+  }
+
+  /** Undoes {@link open} after a refused start. The checkpoints stay as they were found. */
+  giveBack(): Promise<void> {
+    const { clean, brokerEpoch } = this.lastStop
+    return this.#unlockAfter(async () => {
+      if (clean) await writeCleanShutdown(this.disk, this.path, brokerEpoch ?? -1)
+    })
+  }
+
+  async #unlockAfter(lastWrites: () => Promise<void>): Promise<void> {
+    try {
+      if (this.failure === null) await lastWrites()
+    } catch (error) {
+      this.health.failed(error)
+    } finally {
+      await this.writer.written().catch(() => undefined)
+      this.journal?.close()
+      this.trash.close()
+      this.#unlock?.()
+      this.#unlock = null
+    }
+  }
+
+  /** Checks or writes `meta.properties`. Returns the directory id. */
+  async #identify(): Promise<Uuid> {
+    const { disk, path, entropy } = this
+    const { clusterId, nodeId, format } = this.#options
+    const meta = readMetaProperties(disk, path)
+    if (meta !== null) {
+      checkIdentity(path, meta, { clusterId, nodeId })
+      if (meta.directoryId !== null) return meta.directoryId
+    } else if (format) {
+      await this.checkpoints.write('recoveryPoint')
+    } else {
+      throw new LogError('NOT_FORMATTED', `Cannot use log dir ${path}: it has no meta.properties`)
+    }
+    await syncAncestors(disk, path)
+    const directoryId = randomUuid((size) => entropy.randomBytes(size))
+    if (meta === null) await writeMetaProperties(disk, path, { clusterId, nodeId, directoryId })
+    else await addDirectoryId(disk, path, directoryId)
+    return directoryId
+  }
+
+  /**
+   * An unused log dir gets an empty checkpoint before its first partition. Recovery then knows that
+   * a partition without a line was never settled, and that a gap in it is no result of compaction.
+   */
+  #isUnused(): boolean {
+    const { disk, path } = this
+    if (disk.exists(`${path}/${RECOVERY_POINTS}`)) return false
+    return disk
+      .list(path)
+      .every(({ name }) => name === METADATA_PARTITION || parsePartitionDirName(name) === null)
+  }
+}

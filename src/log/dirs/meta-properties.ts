@@ -1,0 +1,95 @@
+/** `meta.properties`: whose log dir it is (org.apache.kafka.metadata.properties.MetaProperties). */
+import { getProperties } from 'properties-file'
+import { escapeValue } from 'properties-file/escape'
+import { INT32_MAX, isUuid } from '../../base/index.ts'
+import type { Uuid } from '../../base/index.ts'
+import type { AwaitedDisk } from '../../io/index.ts'
+import { writeDurably } from '../../io/index.ts'
+import { LogError } from '../errors.ts'
+import { META_PROPERTIES } from '../names.ts'
+
+export interface MetaProperties {
+  /** 0: written by a broker that had its metadata in ZooKeeper. A cluster that has moved to KRaft since keeps it. */
+  readonly version: number
+  /** Any text, as in Apache Kafka; those that are made for a cluster are UUIDs. */
+  readonly clusterId: string
+  readonly nodeId: number
+  /** Null in files that Kafka wrote before 3.7. */
+  readonly directoryId: Uuid | null
+}
+
+/** Null when the dir was never formatted. Throws LogError UNREADABLE. */
+export function readMetaProperties(disk: AwaitedDisk, dirPath: string): MetaProperties | null {
+  const path = `${dirPath}/${META_PROPERTIES}`
+  if (!disk.exists(path)) return null
+  const meta = parseMetaProperties(disk.readFile(path).toString('utf8'))
+  if (typeof meta !== 'string') return meta
+  throw new LogError('UNREADABLE', `Cannot read ${path}: found ${meta}`)
+}
+
+/** What the text of the file says; a string tells what is wrong with it. */
+export function parseMetaProperties(text: string): MetaProperties | string {
+  let properties: Readonly<Record<string, string>>
+  try {
+    properties = getProperties(text)
+  } catch (error) {
+    return (error as Error).message
+  }
+  const clusterId = properties['cluster.id']
+  const nodeId = properties['node.id'] ?? properties['broker.id']
+  const directoryId = properties['directory.id'] ?? null
+  const version = (properties['version'] ?? '').trim()
+  if (version !== '0' && version !== '1') return `version '${version}', need 1`
+  if (clusterId === undefined || clusterId === '') {
+    return version === '0' ? `no cluster.id; ${OF_ZOOKEEPER}` : 'no cluster.id'
+  }
+  if (nodeId === undefined || !/^\d+$/.test(nodeId) || Number(nodeId) > INT32_MAX) {
+    return `node.id ${String(nodeId)}, need a number up to ${INT32_MAX}`
+  }
+  if (directoryId !== null && !isUuid(directoryId)) {
+    return `directory.id ${directoryId}, need 22 characters of base64`
+  }
+  return { version: Number(version), clusterId, nodeId: Number(nodeId), directoryId }
+}
+
+/** What to say of a version 0 without a metadata log. */
+export const OF_ZOOKEEPER =
+  'it is of a broker of Apache Kafka with ZooKeeper, whose topics only ZooKeeper knows. Migrate that cluster to KRaft with Apache Kafka 3.9 first, or copy its records into a new one'
+
+/** Adds the id that a directory from before Apache Kafka 3.7 lacks; all else in the file stays (KafkaRaftServer.scala, `initializeLogDirs`). */
+export async function addDirectoryId(disk: AwaitedDisk, dirPath: string, id: Uuid): Promise<void> {
+  const text = disk.readFile(`${dirPath}/${META_PROPERTIES}`).toString('latin1')
+  const before = text === '' || /[\r\n]$/.test(text) ? text : `${text}\n`
+  const added = Buffer.from(`${before}directory.id=${id}\n`, 'latin1')
+  await writeDurably(disk, dirPath, META_PROPERTIES, added)
+}
+
+type FullMetaProperties = Omit<MetaProperties, 'version'> & { readonly directoryId: Uuid }
+
+export function encodeMetaProperties(meta: FullMetaProperties): string {
+  const { clusterId, nodeId, directoryId } = meta
+  return `#\nversion=1\ncluster.id=${escapeValue(clusterId, true)}\nnode.id=${nodeId}\ndirectory.id=${directoryId}\n`
+}
+
+export async function writeMetaProperties(
+  disk: AwaitedDisk,
+  dirPath: string,
+  meta: FullMetaProperties,
+): Promise<void> {
+  await writeDurably(disk, dirPath, META_PROPERTIES, encodeMetaProperties(meta))
+}
+
+/** Throws LogError WRONG_IDENTITY when the dir belongs to another node or cluster. */
+export function checkIdentity(
+  dirPath: string,
+  found: MetaProperties,
+  wanted: { readonly clusterId: string; readonly nodeId: number },
+): void {
+  for (const key of ['clusterId', 'nodeId'] as const) {
+    if (found[key] === wanted[key]) continue
+    throw new LogError(
+      'WRONG_IDENTITY',
+      `Cannot use log dir ${dirPath}: its ${META_PROPERTIES} has ${key} ${found[key]}, this node has ${wanted[key]}`,
+    )
+  }
+}

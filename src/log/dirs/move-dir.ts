@@ -1,0 +1,21 @@
+import { DiskError } from '../../io/index.ts'
+import type { LogDir } from './log-dir.ts'
+import { movedDirName, partitionDirName, SHORT_NAME_LENGTH_MAX } from '../names.ts'
+import type { Fate, TopicPartition } from '../names.ts'
+
+/** Renames a partition's directory, without a sync. Returns the new name. Rejects with LogError. */
+export function moveDir(dir: LogDir, which: TopicPartition, fate: Fate): Promise<string> {
+  const from = `${dir.path}/${partitionDirName(which.topic, which.partition)}`
+  const id = dir.entropy.randomBytes(16).toString('hex')
+  const renameTo = async (name: string): Promise<string> => {
+    dir.health.check()
+    await dir.disk.renameLater(from, `${dir.path}/${name}`)
+    return name
+  }
+  const move = (): Promise<string> =>
+    renameTo(movedDirName(which, id, fate)).catch((error: unknown) => {
+      if (!(error instanceof DiskError) || error.code !== 'NAME_TOO_LONG') throw error
+      return renameTo(movedDirName(which, id, fate, SHORT_NAME_LENGTH_MAX))
+    })
+  return dir.partitionWork.run(() => dir.health.guard(move))
+}

@@ -1,0 +1,46 @@
+/**
+ * `partition.metadata` names the topic that a directory belongs to
+ * (org.apache.kafka.storage.internals.log.PartitionMetadata). All functions fail with DiskError.
+ */
+import { isUuid } from '../../base/index.ts'
+import type { Uuid } from '../../base/index.ts'
+import { writeWholeFile } from '../../io/index.ts'
+import type { AwaitedDisk } from '../../io/index.ts'
+import type { DirWriter } from '../disk/dir-writer.ts'
+import { PARTITION_METADATA } from '../names.ts'
+
+/** Writes the file without syncing it. */
+export function writePartitionMetadata(
+  disk: AwaitedDisk,
+  dirPath: string,
+  topicId: Uuid,
+): Promise<void> {
+  const text = `version: 0\ntopic_id: ${topicId}`
+  return writeWholeFile(disk, `${dirPath}/${PARTITION_METADATA}`, Buffer.from(text))
+}
+
+/** Makes the file's content durable, if the file exists. */
+export async function syncPartitionMetadata(writer: DirWriter, dirPath: string): Promise<void> {
+  const path = `${dirPath}/${PARTITION_METADATA}`
+  const { disk } = writer.files
+  await writer.device.sync(async () => {
+    if (!disk.exists(path)) return
+    const file = disk.open(path, 'write')
+    try {
+      // If an earlier process failed to sync the page, the kernel calls it clean. Dirty it again.
+      await file.writeLater([disk.readFile(path)], 0)
+      await file.sync()
+    } finally {
+      file.close()
+    }
+  })
+}
+
+/** Returns null when the file is missing or torn. */
+export function readPartitionMetadata(disk: AwaitedDisk, dirPath: string): Uuid | null {
+  const path = `${dirPath}/${PARTITION_METADATA}`
+  if (!disk.exists(path)) return null
+  const match = /^version: 0\ntopic_id: (\S+)\s*$/.exec(disk.readFile(path).toString('utf8'))
+  const topicId = match?.[1]
+  return topicId !== undefined && isUuid(topicId) ? topicId : null
+}

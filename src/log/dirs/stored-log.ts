@@ -1,0 +1,199 @@
+import { randomUuid } from '../../base/index.ts'
+import type { Uuid } from '../../base/index.ts'
+import type { LogConfig } from '../config.ts'
+import { LogError } from '../errors.ts'
+import { loadLog } from '../recovery/loader.ts'
+import type { LogDir } from './log-dir.ts'
+import { closedError } from '../log-state.ts'
+import type { LogManagerOptions } from '../manager-options.ts'
+import { partitionDirName } from '../names.ts'
+import type { TopicPartition } from '../names.ts'
+import { contentOf } from '../recovery/partition-dir.ts'
+import type { DirContent } from '../recovery/partition-dir.ts'
+import { PartitionLog } from '../partition-log.ts'
+import {
+  readPartitionMetadata,
+  syncPartitionMetadata,
+  writePartitionMetadata,
+} from './partition-metadata.ts'
+
+/** `found` on disk, `created` by this process, or `unlisted`: the metadata log. */
+export type Origin = 'found' | 'created' | 'unlisted'
+
+/**
+ * A partition's directory. It has a name and a topic id, but no offsets: those belong to the
+ * PartitionLog that {@link StoredLog.open} returns. So a start can list ten thousand cheaply.
+ */
+export class StoredLog {
+  readonly topic: string
+  readonly partition: number
+  /** `topic-partition` */
+  readonly name: string
+  /** The log dir that holds the directory. */
+  readonly home: LogDir
+  /** The log, once it is open. */
+  opened: PartitionLog | null = null
+  readonly #options: LogManagerOptions
+  readonly #origin: Origin
+  #topicId: Uuid | null = null
+  #opening: Promise<PartitionLog> | null = null
+  #isClosed = false
+
+  constructor(home: LogDir, which: TopicPartition, origin: Origin, options: LogManagerOptions) {
+    this.topic = which.topic
+    this.partition = which.partition
+    this.name = partitionDirName(which.topic, which.partition)
+    this.home = home
+    this.#origin = origin
+    this.#options = options
+  }
+
+  /** The path of the partition's directory. */
+  get dir(): string {
+    return `${this.home.path}/${this.name}`
+  }
+
+  get logDir(): string {
+    return this.home.path
+  }
+
+  /** From `partition.metadata`; null when that file is missing or torn. Throws DiskError. */
+  get topicId(): Uuid | null {
+    return (this.#topicId ??= readPartitionMetadata(this.home.disk, this.dir))
+  }
+
+  get content(): DirContent {
+    return contentOf(this.home.disk, this.dir)
+  }
+
+  get config(): LogConfig {
+    return this.opened?.config ?? this.#options.configOf(this.topic)
+  }
+
+  /** False while a crash may have left something to recover. */
+  get isRecovered(): boolean {
+    return this.opened !== null || this.#isClean || this.home.hasStray(this.name)
+  }
+
+  /**
+   * True when this is the log of that topic. A log without an id counts only if it was settled once.
+   * Otherwise it may be what a power cut left of an older topic with the same name.
+   */
+  belongsTo(topicId: Uuid): boolean {
+    if (this.topicId !== null) return this.topicId === topicId
+    return this.#wasSettled && this.content !== 'other'
+  }
+
+  /**
+   * Opens and recovers the log off the loop, if the cluster's metadata gives it to this node. All
+   * callers get the same log. Rejects with LogError; a later call tries again.
+   */
+  open(): Promise<PartitionLog> {
+    if (this.#isClosed) return Promise.reject(closedError(this.name))
+    return this.home.health.guard(() => this.#opening ?? this.#open(this.#owner()))
+  }
+
+  /** Like {@link open}, for a caller who knows that the log belongs to this topic. */
+  async openAs(topicId: Uuid, config: LogConfig): Promise<PartitionLog> {
+    const log = await (this.#opening ?? this.#open(topicId, config))
+    log.configure(config)
+    return log
+  }
+
+  /** Refuses an open that still waits for its turn, so that a stop need not wait for it. */
+  cancelOpening(): void {
+    this.#isClosed = true
+  }
+
+  /** Flushes and closes the log if it is open. Rejects with LogError. */
+  close(): Promise<void> {
+    return this.#closeBy((log) => log.close())
+  }
+
+  /** Closes without flushing. Resolves when nothing touches the directory any more. */
+  abandon(): Promise<void> {
+    return this.#closeBy((log) => log.abandon())
+  }
+
+  async #closeBy(close: (log: PartitionLog) => Promise<void>): Promise<void> {
+    this.cancelOpening()
+    if (this.opened === null) await this.#opening?.catch(() => undefined)
+    if (this.opened !== null) await close(this.opened)
+  }
+
+  get #isClean(): boolean {
+    return this.#origin === 'created' || this.home.lastStop.clean
+  }
+
+  /** The checkpoint also lists logs at offset 0, which may never have been flushed. */
+  get #wasFlushed(): boolean {
+    return (this.home.checkpoints.offsetOf(this.name, 'recoveryPoint') ?? 0) > 0
+  }
+
+  get #wasSettled(): boolean {
+    return this.home.lastStop.clean || this.#wasFlushed
+  }
+
+  /** The id that the directory should carry; null when unknown. Throws if it is not ours to open. */
+  #owner(): Uuid | null {
+    const { topicIdOf } = this.#options
+    if (topicIdOf === undefined) {
+      if (this.topicId !== null || this.#wasSettled) return this.topicId
+      // Once settled, a log without an id would pass for the next topic with its name.
+      return randomUuid((size) => this.home.entropy.randomBytes(size))
+    }
+    const topicId = topicIdOf(this.topic, this.partition)
+    if (topicId === null) throw closedError(this.name)
+    if (this.belongsTo(topicId)) return topicId
+    const message = `Cannot open ${this.dir}: its topic id is ${this.topicId ?? 'not readable'}, that of ${this.topic} is ${topicId}`
+    this.home.noteStray(this.name, message)
+    throw new LogError('WRONG_IDENTITY', message)
+  }
+
+  #open(topicId: Uuid | null, config?: LogConfig): Promise<PartitionLog> {
+    const { health, partitionWork } = this.home
+    this.#opening = partitionWork
+      .run(() => this.#load(topicId, config))
+      .catch((error: unknown) => {
+        this.#opening = null
+        throw health.failed(error)
+      })
+    return this.#opening
+  }
+
+  async #load(topicId: Uuid | null, config?: LogConfig): Promise<PartitionLog> {
+    const { home, name, dir: path } = this
+    // An empty log opens without waiting for the disk. Thousands in a row must not hold the loop.
+    await new Promise<void>((resolve) => home.clock.soon(resolve))
+    this.#checkUsable()
+    if (topicId !== null && this.topicId === null) await this.#restoreId(topicId)
+    const configOf = (): LogConfig => config ?? this.#options.configOf(this.topic)
+    const loaded = await loadLog({
+      env: home,
+      path,
+      name,
+      config: configOf(),
+      listed: this.#origin !== 'unlisted',
+      isClean: this.#isClean,
+      isNewDirectory: !this.#wasFlushed,
+    })
+    this.opened = new PartitionLog(this, loaded, configOf)
+    this.#checkUsable()
+    if (this.opened.damage.length > 0) home.damaged(name)
+    return this.opened
+  }
+
+  /** Writes a missing id. The first flush of a log syncs it; an older log needs that sync now. */
+  async #restoreId(topicId: Uuid): Promise<void> {
+    const { disk, writer, health } = this.home
+    await writePartitionMetadata(disk, this.dir, topicId)
+    if (!this.#wasFlushed) return
+    await health.synced(syncPartitionMetadata(writer, this.dir))
+    await health.synced(disk.syncDirectory(this.dir))
+  }
+
+  #checkUsable(): void {
+    this.home.health.check()
+    if (this.#isClosed) throw closedError(this.name)
+  }
+}

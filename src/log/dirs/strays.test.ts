@@ -1,0 +1,172 @@
+/** Directories in a log dir that are no replicas of the node: they stay as they are, and are renamed where they are in the way. */
+import { afterEach, beforeEach, expect, test, vi } from 'vitest'
+import { DiskError } from '../../io/index.ts'
+import type { Disk } from '../../io/index.ts'
+import type { LogManager } from '../log-manager.ts'
+import {
+  batch,
+  EPOCH,
+  FaultyDisk,
+  freshUuid,
+  openManager,
+  realDisk,
+  settleDown,
+  SMALL,
+  temporaryDirectory,
+} from '../test-support.ts'
+import type { OpenOptions } from '../test-support.ts'
+
+const SEGMENT = '00000000000000000000.log'
+let path = ''
+let manager: LogManager
+const topicId = freshUuid()
+
+beforeEach(async () => {
+  path = temporaryDirectory()
+  await reopen()
+  ;(await manager.openOrCreate('t', 0, topicId, SMALL)).append(batch(), EPOCH)
+  await manager.close()
+})
+
+afterEach(async () => {
+  await manager.close()
+  realDisk.removeTree(path)
+})
+
+async function reopen(options: OpenOptions = {}): Promise<void> {
+  manager = (await openManager(path, options)).manager
+}
+
+/** Opens the dir and leaves all alone that is in it. */
+async function reopenAsStranger(options: OpenOptions = {}): Promise<void> {
+  await reopen(options)
+  for (const log of manager.list()) await manager.leaveAlone(log)
+}
+
+const names = (): string[] =>
+  realDisk
+    .list(path)
+    .filter(({ name }) => name.startsWith('t'))
+    .map(({ name }) => name)
+    .sort()
+const bytesOf = (name: string): Buffer => realDisk.readFile(`${path}/${name}/${SEGMENT}`)
+const STRAY = /^t-0\.[0-9a-f]{32}-stray$/
+
+test('a log that is left alone is served no more, stays as it is, and is the log again when its topic comes back', async () => {
+  const before = bytesOf('t-0')
+  await reopenAsStranger()
+  expect([manager.get('t', 0), names(), manager.dirs[0]?.strays]).toEqual([null, ['t-0'], ['t-0']])
+  await manager.makeWayFor('t', 0, topicId)
+  expect(names()).toEqual(['t-0'])
+  await manager.close()
+  // Its place in the checkpoints stays, too.
+  await reopenAsStranger()
+  expect((await manager.openOrCreate('t', 0, topicId, SMALL)).logEnd).toBe(1)
+  expect([bytesOf('t-0'), manager.dirs[0]?.strays]).toEqual([before, []])
+})
+
+test('a log with the id of another topic is renamed when that one comes, and kept for good', async () => {
+  const before = bytesOf('t-0')
+  await reopenAsStranger()
+  expect((await manager.openOrCreate('t', 0, freshUuid(), SMALL)).logEnd).toBe(0)
+  // The new one is made when the new name of the old one is on the device.
+  await vi.waitFor(() => expect(names()).toEqual(['t-0', expect.stringMatching(STRAY)]))
+  const [, stray = ''] = names()
+  await manager.delete('t', 0)
+  await manager.close()
+  await reopen()
+  expect([manager.get('t', 0), manager.dirs[0]?.strays]).toEqual([null, [stray]])
+  expect(bytesOf(stray)).toEqual(before)
+  realDisk.removeTree(`${path}/${stray}`)
+  expect(manager.dirs[0]?.strays).toEqual([])
+})
+
+test('a log without an id, whose topic nobody knows, is renamed at once: later it would pass for that of a new one', async () => {
+  realDisk.removeFile(`${path}/t-0/partition.metadata`)
+  await reopenAsStranger()
+  expect(names()).toEqual([expect.stringMatching(STRAY)])
+})
+
+test('but not a directory that only has the name of a partition', async () => {
+  realDisk.makeDirectory(`${path}/test-16`)
+  realDisk.writeFile(`${path}/test-16/PG_VERSION`, Buffer.from('16'))
+  await reopenAsStranger()
+  expect(names()).toEqual(['t-0', 'test-16'])
+  await manager.close()
+  await reopen()
+  expect(manager.get('test', 16)?.belongsTo(freshUuid())).toBe(false)
+})
+
+test('what was copied in since the start is renamed as well, be it a file', async () => {
+  await reopen()
+  realDisk.makeDirectory(`${path}/t-1`)
+  realDisk.writeFile(`${path}/t-1/${SEGMENT}`, Buffer.from('saved'))
+  realDisk.writeFile(`${path}/t-2`, Buffer.from('saved'))
+  expect((await manager.openOrCreate('t', 1, freshUuid(), SMALL)).logEnd).toBe(0)
+  expect((await manager.openOrCreate('t', 2, freshUuid(), SMALL)).logEnd).toBe(0)
+  const [directory = '', file = ''] = names().filter((name) => name.endsWith('-stray'))
+  expect(bytesOf(directory).toString()).toBe('saved')
+  expect(realDisk.readFile(`${path}/${file}`).toString()).toBe('saved')
+})
+
+test('a log with the id of another topic is not even recovered, and told once', async () => {
+  realDisk.writeFile(`${path}/t-0/${SEGMENT}`, Buffer.from('torn'))
+  realDisk.removeFile(`${path}/.kafka_cleanshutdown`)
+  const { manager: opened, telemetry } = await openManager(path, { topicIdOf: () => freshUuid() })
+  manager = opened
+  for (let i = 0; i < 2; i++) {
+    await expect(manager.get('t', 0)?.open()).rejects.toMatchObject({ code: 'WRONG_IDENTITY' })
+  }
+  expect(telemetry.lines.filter(({ event }) => event === 'log.stray')).toHaveLength(1)
+  expect(bytesOf('t-0').toString()).toBe('torn')
+  await manager.close()
+  expect(realDisk.exists(`${path}/.kafka_cleanshutdown`)).toBe(true)
+})
+
+/** As eCryptfs: its names are shorter than those of other file systems. */
+function shortNames(lengthMax: number): Disk {
+  const { disk } = new FaultyDisk()
+  const check = (name: string): void => {
+    const { length } = name.slice(name.lastIndexOf('/') + 1)
+    if (length > lengthMax) throw new DiskError('NAME_TOO_LONG', 'name', name)
+  }
+  return {
+    ...disk,
+    renameLater: async (from, to) => {
+      check(to)
+      disk.rename(from, to)
+    },
+    makeDirectoryLater: async (name) => {
+      check(name)
+      disk.makeDirectory(name)
+    },
+  }
+}
+
+test('a name that is too long for the file system is cut, and one that cannot be is refused; the log dir goes on', async () => {
+  const topic = 't'.repeat(120)
+  await reopen({ disk: shortNames(143) })
+  await manager.openOrCreate(topic, 0, freshUuid(), SMALL)
+  await manager.close()
+  await reopenAsStranger({ disk: shortNames(143) })
+  await manager.openOrCreate(topic, 0, freshUuid(), SMALL)
+  const stray = names().find((name) => name.endsWith('-stray'))
+  expect(stray).toMatch(/^t{102}-0\.[0-9a-f]{32}-stray$/)
+  await manager.delete(topic, 0)
+  await expect(manager.openOrCreate('t'.repeat(200), 0, freshUuid(), SMALL)).rejects.toThrow(
+    'NAME_TOO_LONG',
+  )
+  await settleDown()
+  expect(manager.dirs[0]?.failure).toBeNull()
+})
+
+test('where names that differ in case are one, no log takes the place of another', async () => {
+  const { disk } = new FaultyDisk()
+  const exists = (name: string): boolean =>
+    disk.exists(name) || disk.exists(name.replace(/T-0$/, 't-0'))
+  await reopen({ disk: { ...disk, exists } })
+  await expect(manager.openOrCreate('T', 0, freshUuid(), SMALL)).rejects.toThrow(
+    'upper and lower case',
+  )
+  expect((await manager.get('t', 0)?.open())?.logEnd).toBe(1)
+})

@@ -1,0 +1,73 @@
+import type { AwaitedDisk, Clock, Telemetry, Timer } from '../../io/index.ts'
+
+export interface TrashHost {
+  readonly disk: AwaitedDisk
+  readonly writer: { written(): Promise<void> }
+  readonly clock: Clock
+  readonly telemetry: Telemetry
+}
+
+interface Item {
+  readonly paths: readonly string[]
+  readonly dueMs: number
+  /** Resolves when the rename to these paths has left the write queue. */
+  readonly renamed: Promise<void>
+}
+
+/** Removes renamed files and directories after `file.delete.delay.ms`, one at a time. */
+export class Trash {
+  readonly #host: TrashHost
+  /** Ordered by due time. */
+  readonly #items: Item[] = []
+  #timer: Timer | null = null
+  #removing: Promise<void> | null = null
+
+  constructor(host: TrashHost) {
+    this.#host = host
+  }
+
+  add(paths: readonly string[], delayMs: number): void {
+    const dueMs = this.#host.clock.monotonicMs() + delayMs
+    const renamed = this.#host.writer.written().catch(() => undefined)
+    const index = this.#items.findLastIndex((other) => other.dueMs <= dueMs) + 1
+    this.#items.splice(index, 0, { paths, dueMs, renamed })
+    if (index === 0) this.#schedule()
+  }
+
+  /** Removes everything without further delay. */
+  async empty(): Promise<void> {
+    for (const item of this.#items.splice(0)) await this.#remove(item)
+    await this.#removing
+  }
+
+  /** Leaves the rest to the next start. */
+  close(): void {
+    this.#timer?.cancel()
+    this.#items.length = 0
+  }
+
+  #schedule(): void {
+    this.#timer?.cancel()
+    const [first] = this.#items
+    if (first === undefined || this.#removing !== null) return
+    const { clock } = this.#host
+    this.#timer = clock.after(Math.max(0, first.dueMs - clock.monotonicMs()), () => {
+      const due = this.#items.shift()
+      if (due === undefined) return
+      this.#removing = this.#remove(due).then(() => {
+        this.#removing = null
+        this.#schedule()
+      })
+    })
+  }
+
+  async #remove({ paths, renamed }: Item): Promise<void> {
+    const { disk, telemetry } = this.#host
+    await renamed
+    for (const path of paths) {
+      await disk.removeLater(path).catch((error: unknown) => {
+        telemetry.log('warn', 'log.remove.failed', `Cannot remove ${path}: ${String(error)}`)
+      })
+    }
+  }
+}

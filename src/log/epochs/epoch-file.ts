@@ -1,0 +1,63 @@
+import { replaceAtomically } from '../../io/index.ts'
+import type { AwaitedDisk } from '../../io/index.ts'
+import { decodeEpochs, encodeEpochs } from '../dirs/checkpoint-text.ts'
+import type { EpochEntry, LeaderEpochs } from './leader-epochs.ts'
+import { LEADER_EPOCHS } from '../names.ts'
+
+/**
+ * A partition's `leader-epoch-checkpoint`. The file may lag behind the log, because recovery reads
+ * newer epochs from the batches. It must not be ahead of the log when a follower appends.
+ */
+export class EpochFile {
+  readonly #disk: AwaitedDisk
+  readonly #dirPath: string
+  readonly #epochs: LeaderEpochs
+  /** The entries in the file; null when unsure. LeaderEpochs makes a new array for each change. */
+  #saved: readonly EpochEntry[] | null
+  /** The highest epoch that the file has, or will have after a running save. */
+  #savedEpochMax = -1
+
+  constructor(disk: AwaitedDisk, dirPath: string, epochs: LeaderEpochs) {
+    this.#disk = disk
+    this.#dirPath = dirPath
+    this.#epochs = epochs
+    this.#saved = epochs.entries
+  }
+
+  get isStale(): boolean {
+    return this.#saved !== this.#epochs.entries
+  }
+
+  /** The file names a truncated epoch. Older epochs' records would look damaged behind it. */
+  get isAhead(): boolean {
+    return this.#savedEpochMax > this.#epochs.latest
+  }
+
+  /** Reads the file into the epochs. Returns false when it is missing or malformed. */
+  load(): boolean {
+    if (!this.#disk.exists(this.#path)) return false
+    const entries = decodeEpochs(this.#disk.readFile(this.#path).toString('utf8'))
+    if (entries === null) return false
+    for (const { epoch, startOffset } of entries) this.#epochs.assign(epoch, startOffset)
+    this.#saved = this.#epochs.entries
+    this.#savedEpochMax = this.#epochs.latest
+    return true
+  }
+
+  markStale(): void {
+    this.#saved = null
+  }
+
+  /** Replaces the file; the caller syncs the directory. One at a time. Rejects with DiskError. */
+  async save(): Promise<void> {
+    const { entries, latest } = this.#epochs
+    this.#savedEpochMax = Math.max(this.#savedEpochMax, latest)
+    await replaceAtomically(this.#disk, this.#path, Buffer.from(encodeEpochs(entries)))
+    this.#saved = entries
+    this.#savedEpochMax = latest
+  }
+
+  get #path(): string {
+    return `${this.#dirPath}/${LEADER_EPOCHS}`
+  }
+}

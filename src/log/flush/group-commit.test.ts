@@ -1,0 +1,44 @@
+import { expect, test } from 'vitest'
+import { GroupCommit } from './group-commit.ts'
+import { MovableClock } from '../test-support.ts'
+
+const WRITERS = 64
+
+/** How many records each commit took, of writers that append again as soon as the last record is durable. All times are made up. */
+async function groups(appendMs: number, commitMs: number): Promise<number[]> {
+  let nowMs = 0
+  const clock = new MovableClock()
+  clock.monotonicMs = () => nowMs
+  const log = { logEnd: 0, durableEnd: 0, env: { clock, journal: null } }
+  const taken: number[] = []
+  const group = new GroupCommit({
+    log: () => log,
+    commit: async () => {
+      const target = log.logEnd
+      const doneMs = nowMs + commitMs
+      taken.push(target - log.durableEnd)
+      await new Promise<void>((resolve) => clock.soon(resolve))
+      nowMs = Math.max(nowMs, doneMs)
+      log.durableEnd = target
+    },
+  })
+  const write = async (): Promise<void> => {
+    while (taken.length < 100) {
+      nowMs += appendMs
+      log.logEnd += 1
+      await group.whenDurable(log.logEnd)
+    }
+  }
+  await Promise.all(Array.from({ length: WRITERS }, write))
+  return taken.slice(0, 100)
+}
+
+test('a slow disk is given all that come at once', async () => {
+  expect(await groups(0.01, 5)).toEqual(Array.from({ length: 100 }, () => WRITERS))
+})
+
+test('a disk that is faster than the writers is given the one half while they append the other', async () => {
+  const [first, ...others] = await groups(0.01, 0.3)
+  expect(first).toBe(WRITERS)
+  expect(others.every((count) => Math.abs(count - WRITERS / 2) <= 1)).toBe(true)
+})

@@ -1,0 +1,101 @@
+/**
+ * Makes a log durable, in one of three depths. All functions reject with LogError.
+ *
+ * - *commit* syncs the records, through the journal if it takes them, and moves the durable end.
+ *   Acknowledgements wait for it.
+ * - *settle* also syncs what is derived from the records (indexes, epochs, producer snapshots) and
+ *   moves the recovery point, which keeps recovery short. It runs in the background.
+ * - *seal* also leaves the files as Apache Kafka leaves them at a clean stop.
+ */
+import { activeSegment, checkUsable } from '../log-state.ts'
+import type { LogState } from '../log-state.ts'
+
+/** Settling writes a producer snapshot when this much was appended since the last one. */
+const UNSNAPSHOTTED_BYTES_MAX = 32 * 1024 * 1024
+
+export function commit(log: LogState): Promise<void> {
+  return log.lock.run('flush', async () => {
+    checkUsable(log)
+    const { journal } = log.env
+    if (journal === null || !(await journal.commit(log))) await syncRecords(log)
+  })
+}
+
+/** The caller must not settle the same log twice at a time. */
+export function settle(log: LogState): Promise<void> {
+  return log.lock.run('flush', () => log.env.health.guard(() => syncEverything(log)))
+}
+
+/** The caller holds the log's lock in mode `end`. */
+export async function seal(log: LogState): Promise<void> {
+  const { backlog, env } = log
+  if (!backlog.needsSealing) return
+  await env.health.guard(async () => {
+    const isFlushed = backlog.unsettledBytes === 0 && log.durableEnd === log.logEnd
+    if (!isFlushed || log.epochFile.isStale || !log.directory.isDurable) await syncEverything(log)
+    // Recovery may have rebuilt the indexes of older segments.
+    for (const { indexes } of log.segments) indexes.spill()
+    const active = activeSegment(log)
+    active.seal()
+    if (active.onDisk) log.snapshots.write(log.logEnd, log.producers)
+    await syncIndexes(log)
+    log.recoveryPoint = log.logEnd
+  })
+}
+
+/** Syncs the unsynced bytes of all segments, but not their names. */
+export function syncSegments({ segments, env }: LogState): Promise<void> {
+  return env.health.synced(Promise.all(segments.map((segment) => segment.syncAppends())))
+}
+
+/** Rewrites the epoch file if it is stale. The next sync of the directory makes that durable. */
+export async function saveEpochs({ env, epochFile, directory }: LogState): Promise<void> {
+  if (!epochFile.isStale) return
+  await env.health.guard(() => epochFile.save())
+  directory.changed()
+}
+
+/** Removes the producer snapshots that are neither the newest nor at the start of a segment. */
+export function removeOldSnapshots({ snapshots, segments }: LogState): void {
+  const { latest } = snapshots
+  const bases = new Set(segments.map(({ baseOffset }) => baseOffset))
+  snapshots.remove((offset) => offset < latest && !bases.has(offset))
+}
+
+async function syncRecords(log: LogState): Promise<void> {
+  const { env, directory } = log
+  // A sync proves nothing about records that are appended while it runs.
+  const target = log.logEnd
+  const startedMs = env.clock.monotonicMs()
+  const hasNewNames = !directory.isDurable
+  await syncSegments(log)
+  if (hasNewNames) await env.health.synced(directory.sync())
+  if (target > log.durableEnd) log.backlog.flushedAtMs = env.flushed(startedMs)
+  log.durableEnd = Math.max(log.durableEnd, target)
+}
+
+async function syncEverything(log: LogState): Promise<void> {
+  checkUsable(log)
+  const { env, backlog, logEnd } = log
+  const { unsettledBytes } = backlog
+  if (backlog.unsnapshottedBytes >= UNSNAPSHOTTED_BYTES_MAX) {
+    log.snapshots.write(logEnd, log.producers)
+    log.directory.changed()
+    backlog.unsnapshottedBytes = 0
+  }
+  for (const { indexes } of log.segments) indexes.spill()
+  await saveEpochs(log)
+  await syncRecords(log)
+  await syncIndexes(log)
+  await env.health.synced(log.snapshots.sync())
+
+  log.recoveryPoint = Math.max(log.recoveryPoint, logEnd)
+  backlog.unsettledBytes -= unsettledBytes
+  backlog.sinceMs = backlog.unsettledBytes > 0 ? env.clock.monotonicMs() : null
+  env.checkpoints.writeSoon('recoveryPoint')
+  removeOldSnapshots(log)
+}
+
+function syncIndexes({ segments, env }: LogState): Promise<void> {
+  return env.health.synced(Promise.all(segments.map((segment) => segment.syncIndexes())))
+}

@@ -1,0 +1,33 @@
+import { decodeHeader, mayHaveFrames, planReplay, readFrames } from './format.ts'
+import type { Frame, JournalHeader } from './format.ts'
+
+export interface JournalFrame extends Frame {
+  /** A start after a crash would read it. */
+  readonly isNeeded: boolean
+}
+
+/** What is in the bytes of a commit journal, for people who look at it: nothing is changed. `problem`: what is wrong with it; null when nothing is. */
+export function readJournal(file: Buffer): {
+  readonly header: JournalHeader | null
+  readonly frames: readonly JournalFrame[]
+  readonly problem: string | null
+} {
+  const reading = decodeHeader(file)
+  if (reading.kind !== 'header') {
+    const isOther = reading.kind === 'version'
+    const problem = isOther
+      ? `found version ${reading.version}, known is 1`
+      : mayHaveFrames(file)
+        ? 'its first page is damaged'
+        : null
+    return { header: null, frames: [], problem }
+  }
+  const frames = readFrames(file, reading.header)
+  const { missing } = planReplay(frames)
+  const oldest = frames.reduce((max, frame) => Math.max(max, frame.oldest), 0)
+  return {
+    header: reading.header,
+    frames: frames.map((frame) => ({ ...frame, isNeeded: frame.number >= oldest })),
+    problem: missing === 0 ? null : `${missing} frames that were flushed are damaged`,
+  }
+}

@@ -1,0 +1,231 @@
+import fc from 'fast-check'
+import { describe, expect, test } from 'vitest'
+import { crc32c, randomUuid, uuidToBytes, ZERO_UUID } from '../../base/index.ts'
+import {
+  decodeHeader,
+  encodeFrame,
+  encodeHeader,
+  entryBytes,
+  frameBytes,
+  PAGE_BYTES,
+  planReplay,
+  positionOf,
+  readFrames,
+} from './format.ts'
+import type { VoidEntry, WrittenDraft } from './format.ts'
+import { JournalRing } from './ring.ts'
+import { realIo } from '../test-support.ts'
+
+const id = randomUuid((size) => realIo.entropy.randomBytes(size))
+
+function written(name: string, bytes: Buffer, position = 0): WrittenDraft {
+  const place = {
+    topicId: uuidToBytes(ZERO_UUID),
+    segmentBaseOffset: 0,
+    position,
+    sizeBytes: bytes.length,
+  }
+  const fill = (target: Buffer): boolean => bytes.copy(target) === bytes.length
+  return { kind: 'written', name, ...place, fill }
+}
+
+const voided = (name: string): VoidEntry => ({ kind: 'void', name })
+
+/** A journal as its owner writes it. */
+class Twin {
+  readonly ring: JournalRing
+  readonly file: Buffer
+
+  constructor(pages: number) {
+    this.ring = new JournalRing(pages * PAGE_BYTES)
+    this.file = Buffer.alloc((pages + 1) * PAGE_BYTES)
+    encodeHeader({ id, ringBytes: this.ring.ringBytes }).copy(this.file)
+  }
+
+  /** Number of the frame; null when there is no room. */
+  write(entries: readonly (WrittenDraft | VoidEntry)[], oldest: number | null): number | null {
+    const size = frameBytes(entries.reduce((sum, entry) => sum + entryBytes(entry), 0))
+    const place = this.ring.place(size, oldest, false)
+    if (place === null) return null
+    const frame = encodeFrame(id, place, entries) as Buffer
+    frame.copy(this.file, positionOf(place.number, this.ring.ringBytes))
+    this.ring.wrote(place, size)
+    this.ring.committed(place)
+    return place.number
+  }
+
+  get frames(): ReturnType<typeof readFrames> {
+    return readFrames(this.file, { id, ringBytes: this.ring.ringBytes })
+  }
+}
+
+describe('the first page', () => {
+  test('says what the journal is', () => {
+    const header = { id, ringBytes: 8 * PAGE_BYTES }
+    expect(decodeHeader(encodeHeader(header))).toEqual({ kind: 'header', header })
+  })
+
+  test('is not believed with any bit changed', () => {
+    for (let bit = 0; bit < 38 * 8; bit++) {
+      const page = encodeHeader({ id, ringBytes: PAGE_BYTES })
+      page[bit >> 3] = (page[bit >> 3] as number) ^ (1 << (bit & 7))
+      expect(decodeHeader(page).kind).not.toBe('header')
+    }
+    expect(decodeHeader(Buffer.alloc(10)).kind).toBe('none')
+  })
+})
+
+describe('frames', () => {
+  test('are read as they were written', () => {
+    const twin = new Twin(16)
+    const bytes = Buffer.from('batches')
+    twin.write([written('a-0', bytes, 7), voided('b-1')], null)
+    twin.write([written('ü-2', Buffer.alloc(9000, 5))], 0)
+    const [first, second] = twin.frames
+    const entry = { kind: 'written', topicId: ZERO_UUID, segmentBaseOffset: 0 }
+    expect(first).toEqual({
+      number: 0,
+      previous: -1,
+      oldest: 0,
+      entries: [
+        { ...entry, name: 'a-0', position: 7, bytes },
+        { kind: 'void', name: 'b-1' },
+      ],
+    })
+    expect(second).toMatchObject({ number: PAGE_BYTES, previous: 0, oldest: 0 })
+    expect(second?.entries[0]).toEqual({
+      ...entry,
+      name: 'ü-2',
+      position: 0,
+      bytes: Buffer.alloc(9000, 5),
+    })
+  })
+
+  test('that no node writes are none, though their CRC is right', () => {
+    const sound = written('a-0', Buffer.from('x'))
+    for (const name of ['', 'a', 'a-', '../a-0', '/a-0', 'a\\b-0', 'a\0-0', '\ufffd-0']) {
+      const twin = new Twin(2)
+      twin.write([{ ...sound, name }], null)
+      expect(twin.frames, name).toEqual([])
+    }
+    // Kind, length of the name, bytes of the segment, entries.
+    const fields = [
+      { at: 56, value: 3, sizeBytes: 1 },
+      { at: 57, value: 0xffff, sizeBytes: 2 },
+      { at: 90, value: 0xffff_ffff, sizeBytes: 4 },
+      { at: 90, value: 0, sizeBytes: 4 },
+      { at: 52, value: 0, sizeBytes: 4 },
+      { at: 52, value: 2, sizeBytes: 4 },
+    ]
+    for (const { at, value, sizeBytes } of fields) {
+      const twin = new Twin(2)
+      twin.write([sound], null)
+      expect(twin.frames).toHaveLength(1)
+      twin.file.writeUIntBE(value, PAGE_BYTES + at, sizeBytes)
+      const end = PAGE_BYTES + twin.file.readUInt32BE(PAGE_BYTES + 8)
+      twin.file.writeUInt32BE(crc32c(twin.file, PAGE_BYTES + 8, end), PAGE_BYTES + 4)
+      expect(twin.frames, `${value} at ${at}`).toEqual([])
+    }
+  })
+
+  test('with any bit changed are none, and neither are those of another journal or another place', () => {
+    const twin = new Twin(4)
+    twin.write([written('a-0', Buffer.from('x'))], null)
+    const size = twin.file.readUInt32BE(PAGE_BYTES + 8)
+    for (let bit = 0; bit < size * 8; bit++) {
+      const at = PAGE_BYTES + (bit >> 3)
+      const byte = twin.file.readUInt8(at)
+      twin.file[at] = byte ^ (1 << (bit & 7))
+      expect(twin.frames).toEqual([])
+      twin.file[at] = byte
+    }
+    const other = randomUuid((bytes) => realIo.entropy.randomBytes(bytes))
+    expect(readFrames(twin.file, { id: other, ringBytes: 4 * PAGE_BYTES })).toEqual([])
+    twin.file.copy(twin.file, 2 * PAGE_BYTES, PAGE_BYTES, 2 * PAGE_BYTES)
+    twin.file.fill(0, PAGE_BYTES, 2 * PAGE_BYTES)
+    expect(twin.frames).toEqual([])
+  })
+
+  test('a frame that could not be filled is not made', () => {
+    const entry = { ...written('a-0', Buffer.from('x')), fill: () => false }
+    expect(encodeFrame(id, { number: 0, previous: -1, oldest: 0 }, [entry])).toBeNull()
+  })
+})
+
+describe('a ring', () => {
+  /** Whatever is written and freed: what is needed is there, in order, and nothing of it was written over. */
+  test('never writes over what is needed, and says what that is', () => {
+    const step = fc.record({ bytes: fc.integer({ min: 1, max: 9000 }), freed: fc.nat(6) })
+    fc.assert(
+      fc.property(
+        fc.integer({ min: 4, max: 20 }),
+        fc.array(step, { maxLength: 60 }),
+        (pages, steps) => {
+          const twin = new Twin(pages)
+          let needed: { number: number; mark: number }[] = []
+          let mark = 0
+          for (const { bytes, freed } of steps) {
+            needed = needed.slice(freed)
+            mark = (mark + 1) % 250
+            const number = twin.write(
+              [written('a-0', Buffer.alloc(bytes, mark))],
+              needed[0]?.number ?? null,
+            )
+            if (number === null) continue
+            needed.push({ number, mark })
+            const { writes, missing } = planReplay(twin.frames)
+            expect(missing).toBe(0)
+            expect(writes.get('a-0')?.map((entry) => entry.bytes[0])).toEqual(
+              needed.map((frame) => frame.mark),
+            )
+          }
+        },
+      ),
+      { numRuns: 200 },
+    )
+  })
+
+  test('keeps a part for frames that make room', () => {
+    const ring = new JournalRing(8 * PAGE_BYTES)
+    for (let page = 0; page < 7; page++) {
+      const place = ring.place(PAGE_BYTES, 0, false)
+      if (place === null) throw new Error('no room')
+      ring.wrote(place, PAGE_BYTES)
+      ring.committed(place)
+    }
+    expect(ring.place(PAGE_BYTES, 0, false)).toBeNull()
+    const place = ring.place(PAGE_BYTES, null, true)
+    if (place === null) throw new Error('no room')
+    ring.wrote(place, PAGE_BYTES)
+    expect(ring.usedBytes).toBe(8 * PAGE_BYTES)
+    ring.committed(place)
+    expect(ring.usedBytes).toBe(PAGE_BYTES)
+  })
+})
+
+describe('what is to be replayed', () => {
+  test('is what no later frame voids', () => {
+    const twin = new Twin(16)
+    twin.write([written('a-0', Buffer.from('1')), written('b-0', Buffer.from('2'))], null)
+    twin.write([voided('a-0')], 0)
+    twin.write([written('a-0', Buffer.from('3'))], 0)
+    const { writes } = planReplay(twin.frames)
+    expect(writes.get('a-0')?.map(({ bytes }) => bytes.toString())).toEqual(['3'])
+    expect(writes.get('b-0')?.map(({ bytes }) => bytes.toString())).toEqual(['2'])
+  })
+
+  test('is nothing older than the newest frame says; what is missing between is told', () => {
+    const twin = new Twin(16)
+    const numbers = [1, 2, 3, 4].map((mark) =>
+      twin.write([written('a-0', Buffer.from([mark]))], mark < 4 ? 0 : PAGE_BYTES),
+    )
+    expect(numbers).toEqual([0, 1, 2, 3].map((page) => page * PAGE_BYTES))
+    const marks = (): (number | undefined)[] | undefined =>
+      planReplay(twin.frames)
+        .writes.get('a-0')
+        ?.map(({ bytes }) => bytes[0])
+    expect(marks()).toEqual([2, 3, 4])
+    twin.file.fill(0, 3 * PAGE_BYTES, 4 * PAGE_BYTES)
+    expect([marks(), planReplay(twin.frames).missing]).toEqual([[2, 4], 1])
+  })
+})

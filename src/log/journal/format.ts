@@ -1,0 +1,289 @@
+/**
+ * The bytes of a commit journal. Pure.
+ *
+ * A journal is one file of fixed size: a page that says what it is, and behind it a ring of *frames*, each at a multiple of {@link PAGE_BYTES}, so that
+ * writing one touches no page of another. What one flush made durable is one frame. A frame's number is the byte of an endless file at which it would
+ * begin; where it lies in the ring follows from that. All integers are big-endian.
+ *
+ * | the first page | |
+ * |---|---|
+ * | 8 | `HWJOURNL` |
+ * | 4 | CRC-32C of the rest of these fields |
+ * | 2 | version: {@link JOURNAL_VERSION} |
+ * | 16 | id of this journal, drawn when it is made: no other bytes can pass for its frames |
+ * | 8 | bytes of the ring |
+ *
+ * | frame | |
+ * |---|---|
+ * | 4 | magic |
+ * | 4 | CRC-32C of all that follows |
+ * | 4 | bytes of the frame, without what fills up its last page |
+ * | 16 | id of the journal |
+ * | 8 | number |
+ * | 8 | number of the frame before |
+ * | 8 | number of the oldest frame that is needed; what is older says nothing any more |
+ * | 4 | entries |
+ *
+ * | entry | |
+ * |---|---|
+ * | 1 | 1: bytes of a segment. 2: nothing that older frames say of this partition counts any more |
+ * | 2 | length of the name of the partition's directory, and the name |
+ * | 16 | of 1: topic id; zeros where it is not known |
+ * | 8 | of 1: base offset of the segment |
+ * | 4 | of 1: position of the bytes in its file |
+ * | 4 | of 1: how many bytes, and the bytes |
+ */
+import { crc32c, readInt64, uuidFromBytes, uuidToBytes, writeInt64 } from '../../base/index.ts'
+import type { Uuid } from '../../base/index.ts'
+import { parsePartitionDirName } from '../names.ts'
+
+/** What a device or a page cache tears at the most: a torn frame takes no part of another with it. */
+export const PAGE_BYTES = 4096
+export const JOURNAL_VERSION = 1
+
+const FILE_MAGIC = Buffer.from('HWJOURNL')
+const FILE_CRC_AT = 8
+const FILE_VERSION_AT = 12
+const FILE_ID_AT = 14
+const FILE_RING_AT = 30
+const FILE_FIELDS_END = 38
+
+const FRAME_MAGIC = 0x4857_4a46
+const CRC_AT = 4
+const SIZE_AT = 8
+const ID_AT = 12
+const NUMBER_AT = 28
+const PREVIOUS_AT = 36
+const OLDEST_AT = 44
+const COUNT_AT = 52
+const FRAME_HEADER_BYTES = 56
+
+const WRITTEN = 1
+const VOID = 2
+const KIND_AND_LENGTH_BYTES = 3
+const WRITTEN_FIELDS_BYTES = 32
+
+export interface JournalHeader {
+  readonly id: Uuid
+  readonly ringBytes: number
+}
+
+export interface VoidEntry {
+  readonly kind: 'void'
+  /** Directory of the partition. */
+  readonly name: string
+}
+
+interface Written {
+  readonly kind: 'written'
+  readonly name: string
+  readonly segmentBaseOffset: number
+  /** Of the bytes, in the segment's file. */
+  readonly position: number
+}
+
+export interface WrittenDraft extends Written {
+  /** The 16 bytes of it: they are the same each time. */
+  readonly topicId: Buffer
+  readonly sizeBytes: number
+  /** Copies the bytes into the frame; false when it cannot: the frame is then not made. */
+  readonly fill: (target: Buffer) => boolean
+}
+
+export interface WrittenEntry extends Written {
+  readonly topicId: Uuid
+  readonly bytes: Buffer
+}
+
+export interface FramePlace {
+  readonly number: number
+  readonly previous: number
+  readonly oldest: number
+}
+
+export interface Frame extends FramePlace {
+  readonly entries: readonly (WrittenEntry | VoidEntry)[]
+}
+
+/** The first page of a journal. */
+export function encodeHeader({ id, ringBytes }: JournalHeader): Buffer {
+  const page = Buffer.alloc(PAGE_BYTES)
+  FILE_MAGIC.copy(page)
+  page.writeUInt16BE(JOURNAL_VERSION, FILE_VERSION_AT)
+  uuidToBytes(id).copy(page, FILE_ID_AT)
+  writeInt64(page, ringBytes, FILE_RING_AT)
+  page.writeUInt32BE(crc32c(page, FILE_VERSION_AT, FILE_FIELDS_END), FILE_CRC_AT)
+  return page
+}
+
+/** none: these bytes do not begin a journal. version: one of another version. */
+export type HeaderReading =
+  | { readonly kind: 'header'; readonly header: JournalHeader }
+  | { readonly kind: 'version'; readonly version: number }
+  | { readonly kind: 'none' }
+
+export function decodeHeader(file: Buffer): HeaderReading {
+  const isOne =
+    file.length >= FILE_FIELDS_END && file.subarray(0, FILE_MAGIC.length).equals(FILE_MAGIC)
+  if (!isOne) return { kind: 'none' }
+  const version = file.readUInt16BE(FILE_VERSION_AT)
+  if (version !== JOURNAL_VERSION) return { kind: 'version', version }
+  if (file.readUInt32BE(FILE_CRC_AT) !== crc32c(file, FILE_VERSION_AT, FILE_FIELDS_END)) {
+    return { kind: 'none' }
+  }
+  const ringBytes = readInt64(file, FILE_RING_AT)
+  return { kind: 'header', header: { id: uuidFromBytes(file, FILE_ID_AT), ringBytes } }
+}
+
+/** True when there are frames, of whatever journal: bytes that nobody may throw away because their first page is damaged. */
+export function mayHaveFrames(file: Buffer): boolean {
+  for (let at = PAGE_BYTES; at + FRAME_HEADER_BYTES <= file.length; at += PAGE_BYTES) {
+    if (file.readUInt32BE(at) === FRAME_MAGIC) return true
+  }
+  return false
+}
+
+/** Bytes in the ring of a frame with these entries. */
+export function frameBytes(entriesBytes: number): number {
+  return Math.ceil((FRAME_HEADER_BYTES + entriesBytes) / PAGE_BYTES) * PAGE_BYTES
+}
+
+export function entryBytes(entry: WrittenDraft | VoidEntry): number {
+  const head = KIND_AND_LENGTH_BYTES + Buffer.byteLength(entry.name)
+  return entry.kind === 'void' ? head : head + WRITTEN_FIELDS_BYTES + entry.sizeBytes
+}
+
+/** The bytes of a frame; null when an entry could not be filled. */
+export function encodeFrame(
+  id: Uuid,
+  place: FramePlace,
+  entries: readonly (WrittenDraft | VoidEntry)[],
+): Buffer | null {
+  let sizeBytes = FRAME_HEADER_BYTES
+  for (const entry of entries) sizeBytes += entryBytes(entry)
+  const frame = Buffer.allocUnsafe(sizeBytes)
+  let at = FRAME_HEADER_BYTES
+  for (const entry of entries) {
+    frame[at] = entry.kind === 'void' ? VOID : WRITTEN
+    const length = frame.write(entry.name, at + KIND_AND_LENGTH_BYTES)
+    frame.writeUInt16BE(length, at + 1)
+    at += KIND_AND_LENGTH_BYTES + length
+    if (entry.kind === 'void') continue
+    entry.topicId.copy(frame, at)
+    writeInt64(frame, entry.segmentBaseOffset, at + 16)
+    frame.writeUInt32BE(entry.position, at + 24)
+    frame.writeUInt32BE(entry.sizeBytes, at + 28)
+    at += WRITTEN_FIELDS_BYTES
+    if (!entry.fill(frame.subarray(at, at + entry.sizeBytes))) return null
+    at += entry.sizeBytes
+  }
+  frame.writeUInt32BE(FRAME_MAGIC, 0)
+  frame.writeUInt32BE(sizeBytes, SIZE_AT)
+  uuidToBytes(id).copy(frame, ID_AT)
+  writeInt64(frame, place.number, NUMBER_AT)
+  writeInt64(frame, place.previous, PREVIOUS_AT)
+  writeInt64(frame, place.oldest, OLDEST_AT)
+  frame.writeUInt32BE(entries.length, COUNT_AT)
+  frame.writeUInt32BE(crc32c(frame, SIZE_AT), CRC_AT)
+  return frame
+}
+
+/** Where in the file a frame of this number begins. */
+export function positionOf(number: number, ringBytes: number): number {
+  return PAGE_BYTES + (number % ringBytes)
+}
+
+/** All whole frames that lie in a journal, by number: also those that are not needed any more. Bytes that are none are passed over. */
+export function readFrames(file: Buffer, { id, ringBytes }: JournalHeader): Frame[] {
+  const frames: Frame[] = []
+  const idBytes = uuidToBytes(id)
+  for (let position = PAGE_BYTES; position < file.length;) {
+    const frame = readFrame(file, position, idBytes)
+    if (frame === null || positionOf(frame.number, ringBytes) !== position) {
+      position += PAGE_BYTES
+      continue
+    }
+    frames.push(frame)
+    position += frameBytes(file.readUInt32BE(position + SIZE_AT) - FRAME_HEADER_BYTES)
+  }
+  return frames.sort((a, b) => a.number - b.number)
+}
+
+/** Null when no whole frame begins here. */
+function readFrame(file: Buffer, position: number, id: Buffer): Frame | null {
+  if (position + FRAME_HEADER_BYTES > file.length) return null
+  if (file.readUInt32BE(position) !== FRAME_MAGIC) return null
+  const sizeBytes = file.readUInt32BE(position + SIZE_AT)
+  if (sizeBytes < FRAME_HEADER_BYTES || position + sizeBytes > file.length) return null
+  const frame = file.subarray(position, position + sizeBytes)
+  if (!frame.subarray(ID_AT, ID_AT + 16).equals(id)) return null
+  if (frame.readUInt32BE(CRC_AT) !== crc32c(frame, SIZE_AT)) return null
+  const entries = readEntries(frame)
+  if (entries === null) return null
+  return {
+    number: readInt64(frame, NUMBER_AT),
+    previous: readInt64(frame, PREVIOUS_AT),
+    oldest: readInt64(frame, OLDEST_AT),
+    entries,
+  }
+}
+
+/** Null when no node writes such entries. A CRC finds what went wrong, not what somebody made, and the names become paths. */
+function readEntries(frame: Buffer): (WrittenEntry | VoidEntry)[] | null {
+  const entries: (WrittenEntry | VoidEntry)[] = []
+  let at = FRAME_HEADER_BYTES
+  for (let left = frame.readUInt32BE(COUNT_AT); left > 0; left--) {
+    const nameFrom = at + KIND_AND_LENGTH_BYTES
+    if (nameFrom > frame.length) return null
+    const kind = frame[at]
+    const nameEnd = nameFrom + frame.readUInt16BE(at + 1)
+    const bytesFrom = kind === VOID ? nameEnd : nameEnd + WRITTEN_FIELDS_BYTES
+    if (bytesFrom > frame.length || (kind !== VOID && kind !== WRITTEN)) return null
+    const name = frame.toString('utf8', nameFrom, nameEnd)
+    if (parsePartitionDirName(name) === null || /[/\\\0\ufffd]/.test(name)) return null
+    if (kind === VOID) {
+      entries.push({ kind: 'void', name })
+      at = nameEnd
+      continue
+    }
+    at = bytesFrom + frame.readUInt32BE(nameEnd + 28)
+    if (at > frame.length) return null
+    entries.push({
+      kind: 'written',
+      name,
+      topicId: uuidFromBytes(frame, nameEnd),
+      segmentBaseOffset: readInt64(frame, nameEnd + 16),
+      position: frame.readUInt32BE(nameEnd + 24),
+      bytes: frame.subarray(bytesFrom, at),
+    })
+  }
+  return at === frame.length ? entries : null
+}
+
+/** What a crash left to do. */
+export interface ReplayPlan {
+  /** By name of the partition's directory: what has to be written into its segments, in order. */
+  readonly writes: ReadonlyMap<string, readonly WrittenEntry[]>
+  /** Frames that were durable, and are whole no more. */
+  readonly missing: number
+}
+
+/** @param frames by number */
+export function planReplay(frames: readonly Frame[]): ReplayPlan {
+  let oldest = 0
+  for (const frame of frames) oldest = Math.max(oldest, frame.oldest)
+  const needed = frames.filter(({ number }) => number >= oldest)
+  const known = new Set(needed.map(({ number }) => number))
+  // A frame was written only when the one before was durable.
+  const missing = needed.filter(({ previous }) => previous >= oldest && !known.has(previous)).length
+  const writes = new Map<string, WrittenEntry[]>()
+  for (const { entries } of needed) {
+    for (const entry of entries) {
+      const earlier = writes.get(entry.name)
+      if (entry.kind === 'void') writes.delete(entry.name)
+      else if (earlier === undefined) writes.set(entry.name, [entry])
+      else earlier.push(entry)
+    }
+  }
+  return { writes, missing }
+}

@@ -1,0 +1,111 @@
+/** A journal goes to make room for a larger one. Until that is durable a power cut brings it back, with all that it says. */
+import { afterEach, expect, test, vi } from 'vitest'
+import type { Disk } from '../../io/index.ts'
+import { journalPath } from './file.ts'
+import type { LogManager } from '../log-manager.ts'
+import type { PartitionLog } from '../partition-log.ts'
+import {
+  batch,
+  EPOCH,
+  FaultyDisk,
+  freshUuid,
+  openManager,
+  PatientDisk,
+  realDisk,
+  settleDown,
+  SMALL,
+  temporaryDirectory,
+} from '../test-support.ts'
+
+const FIRST_BYTES = 4 * 1024 * 1024
+const CONFIG = { ...SMALL, segmentBytes: 1024 * 1024 * 1024 }
+
+let path = ''
+let manager: LogManager
+
+afterEach(async () => {
+  await manager.close()
+  realDisk.removeTree(path)
+})
+
+const sizeBytes = (): number => manager.dirs[0]?.journalFigures?.sizeBytes ?? 0
+
+async function commit(log: PartitionLog): Promise<void> {
+  log.append(batch({ valueBytes: 60_000 }), EPOCH)
+  await log.flush()
+}
+
+/** Logs with a journal that is as small as it begins. */
+async function begin(disk: Disk): Promise<PartitionLog[]> {
+  const opened = await openManager(path, { disk, config: CONFIG, journalBytes: FIRST_BYTES * 4 })
+  manager = opened.manager
+  const logs = await Promise.all(
+    [0, 1, 2, 3].map((index) => manager.openOrCreate('t', index, freshUuid(), CONFIG)),
+  )
+  for (const log of [...logs, ...logs]) await commit(log)
+  await expect.poll(sizeBytes).toBe(FIRST_BYTES)
+  return logs
+}
+
+/** Commits until `isGoing`. Returns what is under way then, and logs of which the journal has something. */
+async function outgrow(
+  logs: readonly PartitionLog[],
+  isGoing: () => boolean,
+): Promise<{ readonly last: Promise<void>; readonly others: readonly PartitionLog[] }> {
+  const going = vi.waitUntil(isGoing, { timeout: 20_000, interval: 1 })
+  for (let turn = 0; ; turn++) {
+    const last = commit(logs[turn % logs.length] as PartitionLog)
+    last.catch(() => undefined)
+    await Promise.race([last.catch(() => undefined), going])
+    if (isGoing()) return { last, others: logs.filter((_, index) => index !== turn % logs.length) }
+  }
+}
+
+test('what is cut waits until the journal cannot come back', async () => {
+  path = temporaryDirectory()
+  const names = new PatientDisk(path, 'syncDirectory')
+  const logs = await begin(names.disk)
+  const held: (() => void)[] = []
+  names.held = held
+  const { last, others } = await outgrow(logs, () => held.length > 0)
+  expect(realDisk.exists(journalPath(path))).toBe(false)
+  let isCut = false
+  const cut = others[0]?.truncateTo(1).then(() => (isCut = true))
+  await settleDown()
+  const isCutEarly = isCut
+  names.release()
+  await Promise.all([last, cut])
+  expect(isCutEarly).toBe(false)
+})
+
+test('also when there were no descriptors to make that sure at first', async () => {
+  path = temporaryDirectory()
+  const faulty = new FaultyDisk()
+  const logs = await begin(faulty.disk)
+  const answers: string[] = []
+  faulty.fault = (action, at) => {
+    if (action !== 'syncDirectory' || at !== path) return null
+    answers.push(answers.length === 0 ? 'refused' : 'synced')
+    return answers.length === 1 ? 'TOO_MANY_FILES' : null
+  }
+  const { last, others } = await outgrow(logs, () => answers.length > 0)
+  await expect(last).rejects.toMatchObject({ code: 'TOO_MANY_FILES' })
+  await others[0]?.truncateTo(1)
+  expect(answers).toEqual(['refused', 'synced'])
+})
+
+test('however much is committed meanwhile, the next one is larger', async () => {
+  path = temporaryDirectory()
+  const names = new PatientDisk(path, 'syncDirectory')
+  const logs = await begin(names.disk)
+  const held: (() => void)[] = []
+  names.held = held
+  const { last, others } = await outgrow(logs, () => held.length > 0)
+  const more = (async () => {
+    for (let i = 0; i < 10; i++) await commit(others[0] as PartitionLog)
+  })()
+  await settleDown()
+  names.release()
+  await Promise.all([last, more])
+  await expect.poll(sizeBytes).toBe(FIRST_BYTES * 4)
+})

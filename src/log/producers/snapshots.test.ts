@@ -1,0 +1,54 @@
+import { afterEach, beforeEach, expect, test } from 'vitest'
+import { offsetFileName, SNAPSHOT_SUFFIX } from '../names.ts'
+import { Producers } from './producers.ts'
+import { Snapshots } from './snapshots.ts'
+import {
+  FaultyDisk,
+  PatientDisk,
+  realDisk,
+  settleDown,
+  temporaryDirectory,
+  writerOn,
+} from '../test-support.ts'
+
+const producers = new Producers()
+let path = ''
+
+beforeEach(() => void (path = temporaryDirectory()))
+afterEach(() => realDisk.removeTree(path))
+
+test('what could not be synced is synced by the next call, unless it was removed', async () => {
+  const faulty = new FaultyDisk()
+  const snapshots = new Snapshots(writerOn(faulty.disk), path, [])
+  for (const offset of [5, 7, 9]) snapshots.write(offset, producers)
+  const synced: string[] = []
+  faulty.fault = (action, at) => {
+    if (action === 'sync') synced.push(at.slice(path.length + 1))
+    return synced.length === 1 ? 'TOO_MANY_FILES' : null
+  }
+  await expect(snapshots.sync()).rejects.toMatchObject({ code: 'TOO_MANY_FILES' })
+  snapshots.remove((offset) => offset === 7)
+  await snapshots.sync()
+  await snapshots.sync()
+  const names = [5, 5, 9].map((offset) => offsetFileName(offset, SNAPSHOT_SUFFIX))
+  expect(synced).toEqual(names)
+})
+
+test('whoever asks while others are at it waits as long, and for what was written since', async () => {
+  const syncs = new PatientDisk('.snapshot')
+  const snapshots = new Snapshots(writerOn(syncs.disk), path, [])
+  syncs.held = []
+  snapshots.write(5, producers)
+  const done: string[] = []
+  const first = snapshots.sync().then(() => done.push('first'))
+  const second = snapshots.sync().then(() => done.push('second'))
+  snapshots.write(9, producers)
+  const third = snapshots.sync().then(() => done.push('third'))
+  await settleDown()
+  expect([done, syncs.held.length]).toEqual([[], 1])
+  syncs.held.shift()?.()
+  await settleDown()
+  expect([done, syncs.held.length]).toEqual([['first'], 1])
+  syncs.release()
+  await Promise.all([first, second, third])
+})

@@ -1,0 +1,104 @@
+/**
+ * The producer snapshots of one log. One lies at the start of each segment, and one where the log
+ * was last settled or closed. All methods fail with DiskError.
+ */
+import { DiskError } from '../../io/index.ts'
+import type { DirWriter } from '../disk/dir-writer.ts'
+import { offsetFileName, SNAPSHOT_SUFFIX } from '../names.ts'
+import type { ProducerEntry } from './producer-entry.ts'
+import { decodeSnapshot, encodeSnapshot } from './producer-snapshot.ts'
+import type { Producers } from './producers.ts'
+import { SharedTask } from '../tasks/shared-task.ts'
+
+interface SnapshotFile {
+  readonly offset: number
+  isSynced: boolean
+  /** The content, while it may still wait in the write queue. */
+  queuedBytes: Buffer | null
+}
+
+export class Snapshots {
+  readonly #writer: DirWriter
+  readonly #dirPath: string
+  /** Ascending by offset. */
+  #files: readonly SnapshotFile[]
+  #syncing: SharedTask | null = null
+
+  /** @param offsets of the existing snapshots, ascending */
+  constructor(writer: DirWriter, dirPath: string, offsets: readonly number[]) {
+    this.#writer = writer
+    this.#dirPath = dirPath
+    // The previous process may have ended before it synced the newest one.
+    const newest = offsets.at(-1)
+    this.#files = offsets.map((offset) => ({
+      offset,
+      isSynced: offset !== newest,
+      queuedBytes: null,
+    }))
+  }
+
+  /** The offset of the newest snapshot; -1 when there is none. */
+  get latest(): number {
+    return this.#files.at(-1)?.offset ?? -1
+  }
+
+  /** Writes the producer state at the log end `offset`, unless that snapshot exists. No sync. */
+  write(offset: number, producers: Producers): void {
+    if (this.latest === offset) return
+    const bytes = encodeSnapshot(producers.forSnapshot())
+    this.#writer.writeFile(this.#path(offset), bytes)
+    const file = { offset, isSynced: false, queuedBytes: this.#writer.queue.isEmpty ? null : bytes }
+    this.#files = [...this.#files, file].sort((a, b) => a.offset - b.offset)
+  }
+
+  /** Makes the content of all snapshots written so far durable. */
+  async sync(): Promise<void> {
+    if (this.#files.every(({ isSynced }) => isSynced)) return
+    this.#syncing ??= new SharedTask(() => this.#syncAll())
+    await this.#syncing.request()
+  }
+
+  /** The newest undamaged snapshot at or below `offsetMax`. Removes damaged ones on the way. */
+  read(offsetMax: number, seenMs: number): { offset: number; entries: ProducerEntry[] } | null {
+    for (const { offset } of this.#files.toReversed()) {
+      if (offset > offsetMax) continue
+      const entries = this.readAt(offset, seenMs)
+      if (entries !== null) return { offset, entries }
+      this.remove((other) => other === offset)
+    }
+    return null
+  }
+
+  /** The snapshot at exactly `offset`; null when it is missing or damaged. */
+  readAt(offset: number, seenMs: number): ProducerEntry[] | null {
+    const file = this.#files.find((one) => one.offset === offset)
+    if (file === undefined) return null
+    try {
+      const bytes = file.queuedBytes ?? this.#writer.files.disk.readFile(this.#path(offset))
+      return decodeSnapshot(bytes, seenMs)
+    } catch (error) {
+      if (error instanceof DiskError) return null
+      throw error
+    }
+  }
+
+  remove(matches: (offset: number) => boolean): void {
+    for (const { offset } of this.#files) {
+      if (matches(offset)) this.#writer.remove(this.#path(offset))
+    }
+    this.#files = this.#files.filter(({ offset }) => !matches(offset))
+  }
+
+  async #syncAll(): Promise<void> {
+    for (const file of this.#files) {
+      if (file.isSynced) continue
+      await this.#writer.syncFile(this.#path(file.offset))
+      file.isSynced = true
+      file.queuedBytes = null
+    }
+  }
+
+  #path(offset: number): string {
+    return `${this.#dirPath}/${offsetFileName(offset, SNAPSHOT_SUFFIX)}`
+  }
+}

@@ -1,0 +1,137 @@
+/**
+ * Finding the batch that holds an offset. The index is a hint: what it says is held against the batch it points to, and where it is wrong or too
+ * sparse it is made anew from the log.
+ */
+import { BATCH_HEADER_SIZE } from '../../records/index.ts'
+import type { BatchHeader } from '../../records/index.ts'
+import { damageAt, damageFrom } from '../damage/damage.ts'
+import { DamagedLog } from '../errors.ts'
+import { examine } from '../damage/examine.ts'
+import { IndexBuilder } from '../segments/index-builder.ts'
+import type { LogState } from '../log-state.ts'
+import { findNextBatch } from '../segments/resync.ts'
+import { scanBatches } from '../segments/scan.ts'
+import type { Segment } from '../segments/segment.ts'
+import type { Steps } from '../disk/steps.ts'
+
+/** Batches between two index entries are mostly found in one read of this size. */
+const SEARCH_BYTES = 8 * 1024
+/** A search that walks further has too sparse an index. Kafka's followers index once per fetch, so that some megabytes are in order. */
+const WALK_BYTES_MAX = 16 * 1024 * 1024
+
+/** A batch in a segment file. */
+export interface Located {
+  readonly position: number
+  readonly sizeBytes: number
+  readonly baseOffset: number
+  readonly lastOffset: number
+  readonly maxTimestamp: number
+  /** Where the batch in front of it ends; -1 when the search has not seen it. */
+  readonly previousEnd: number
+}
+
+/**
+ * The first batch that ends after `offset`; null when the segment ends before.
+ *
+ * @throws DamagedLog where the log itself is damaged
+ */
+export function* locate(
+  log: LogState,
+  segment: Segment,
+  offset: number,
+  hot: boolean,
+): Steps<Located | null> {
+  let walk = yield* walkFromIndex(segment, offset, hot)
+  if (walk.problem !== null && !segment.indexes.offsetsTrusted) {
+    yield* rebuildIndexes(segment, log.config.indexIntervalBytes, hot)
+    segment.indexes.offsetsTrusted = true
+    walk = yield* walkFromIndex(segment, offset, hot)
+  }
+  if (walk.problem !== null && log.phase !== 'recovering' && (yield* examine(log, segment))) {
+    walk = yield* walkFromIndex(segment, offset, hot)
+  }
+  if (walk.problem === null) return walk.found
+  throw new DamagedLog(offset, walk.position, walk.problem)
+}
+
+function* walkFromIndex(segment: Segment, offset: number, hot: boolean): Steps<Walk> {
+  const damage = damageAt(segment, offset)
+  if (damage !== null) throw new DamagedLog(offset, damage.position, damage.problem)
+  return yield* walkTo(segment, yield* startFor(segment, offset, hot), offset, hot)
+}
+
+/** Where the index says to begin; 0 without an entry that could be right. */
+function* startFor(segment: Segment, offset: number, hot: boolean): Steps<number> {
+  const entry = yield* segment.indexes.offsets.floor(offset, hot)
+  const position = entry?.position ?? 0
+  return position > 0 && position + BATCH_HEADER_SIZE <= segment.sizeBytes ? position : 0
+}
+
+interface Walk {
+  readonly found: Located | null
+  readonly position: number
+  /** The index was wrong, or the log is damaged. */
+  readonly problem: string | null
+}
+
+/** Passes over damage that is known. */
+function* walkTo(segment: Segment, from: number, offset: number, hot: boolean): Steps<Walk> {
+  let found: Located | null = null
+  let problem: string | null = null
+  let start = from
+  let previousEnd = from === 0 ? segment.baseOffset : -1
+  const visit = (header: BatchHeader, position: number): boolean => {
+    const { baseOffset, sizeBytes, maxTimestamp } = header
+    const lastOffset = baseOffset + header.lastOffsetDelta
+    if (position === from && from > 0 && baseOffset > offset) {
+      problem = `the index points to offset ${baseOffset}`
+    } else if (lastOffset >= offset) {
+      found = { position, sizeBytes, baseOffset, lastOffset, maxTimestamp, previousEnd }
+    } else if (position - from > WALK_BYTES_MAX && !segment.indexes.offsetsTrusted) {
+      problem = 'the index has no entry near'
+    } else {
+      previousEnd = lastOffset + 1
+      return true
+    }
+    return false
+  }
+  for (;;) {
+    const damage = damageFrom(segment, start)
+    const end = damage === null ? segment.sizeBytes : Math.max(start, damage.position)
+    const range = { file: segment.log, from: start, end, baseOffset: segment.baseOffset }
+    const options = { verify: false, hot, chunkBytes: SEARCH_BYTES }
+    const scan = yield* scanBatches(range, options, visit)
+    problem ??= scan.problem
+    if (damage === null || found !== null || problem !== null) {
+      return { found, position: scan.position, problem }
+    }
+    start = damage.positionEnd
+    previousEnd = damage.offsetEnd
+  }
+}
+
+/** Makes offset and time index anew from the headers in the log, past damage in it. */
+export function* rebuildIndexes(
+  segment: Segment,
+  indexIntervalBytes: number,
+  hot: boolean,
+): Steps<void> {
+  const { baseOffset, log: file } = segment
+  const builder = new IndexBuilder(baseOffset, indexIntervalBytes)
+  const note = (header: BatchHeader, position: number): boolean => {
+    builder.note(header, position)
+    return true
+  }
+  let from = 0
+  let offsetMin = baseOffset
+  // Batches may be appended while this waits for the disk: go on until nothing is left, then change over at once.
+  while (from < segment.sizeBytes) {
+    const range = { file, from, end: segment.sizeBytes, baseOffset, offsetMin }
+    const end = yield* scanBatches(range, { verify: false, hot }, note)
+    from = end.position
+    offsetMin = end.offsetEnd
+    if (end.problem === null) continue
+    from = (yield* findNextBatch({ ...range, from: from + 1, offsetMin })) ?? range.end
+  }
+  segment.indexes.replace(builder.contents())
+}

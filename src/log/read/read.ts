@@ -1,0 +1,285 @@
+/** Reading whole batches from a log by offset. */
+import {
+  baseOffsetAt,
+  BATCH_HEADER_SIZE,
+  BATCH_PREFIX_SIZE,
+  BatchWalker,
+} from '../../records/index.ts'
+import { damageFrom } from '../damage/damage.ts'
+import { DamagedLog, LogError } from '../errors.ts'
+import { examine } from '../damage/examine.ts'
+import { locate } from './locate.ts'
+import type { Located } from './locate.ts'
+import { activeSegment, offsetEndOfSegment, segmentAfter, segmentAt } from '../log-state.ts'
+import type { LogState } from '../log-state.ts'
+import type { AbortedTransaction, ReadOptions, ReadResult } from '../results.ts'
+import type { Segment } from '../segments/segment.ts'
+import type { Steps } from '../disk/steps.ts'
+
+const NO_BYTES = Buffer.alloc(0)
+
+/** Reads as the options say; `outOfRange` and `corrupt` are values. */
+export function* readBatches(
+  log: LogState,
+  offset: number,
+  options: ReadOptions,
+): Steps<ReadResult> {
+  const { logStart, logEnd } = log
+  if (offset < logStart || offset > logEnd) return { kind: 'outOfRange', logStart, logEnd }
+  const offsetEndMax = Math.min(options.offsetEndMax, logEnd)
+  if (offset >= offsetEndMax) {
+    if (offset === logEnd) noteEnd(log)
+    return nothing(offset, options)
+  }
+  const hot = isHot(log, offset)
+  try {
+    const found = yield* readRun(log, offset, { ...options, offsetEndMax }, hot)
+    if (found === null) return { kind: 'outOfRange', logStart: log.logStart, logEnd: log.logEnd }
+    const { buffer, offsetEnd } = found
+    if (options.abortedTransactions !== true) {
+      return { kind: 'batches', buffer, offsetEnd, abortedTransactions: null }
+    }
+    const abortedTransactions = yield* readAborted(log, offset, offsetEnd, hot)
+    return { kind: 'batches', buffer, offsetEnd, abortedTransactions }
+  } catch (error) {
+    return asResult(log, offset, error)
+  }
+}
+
+/** True when what begins at `offset` was written by this process a short while ago. */
+export function isHot(log: LogState, offset: number): boolean {
+  const nowMs = log.env.clock.monotonicMs()
+  // The kernel may have dropped a page after all. On a stalled device that would block the loop.
+  return log.hot.includes(offset, nowMs) && !log.env.writer.device.isStalled(nowMs)
+}
+
+interface Run {
+  readonly buffer: Buffer
+  readonly offsetEnd: number
+}
+
+/** The batches from `offset` on that one segment holds. Null when the segment was removed meanwhile. */
+function* readRun(
+  log: LogState,
+  offset: number,
+  options: ReadOptions,
+  hot: boolean,
+): Steps<Run | null> {
+  const { truncations } = log
+  for (let isSecond = false; ; isSecond = true) {
+    const place = yield* placeOf(log, offset, hot)
+    if (place === null) return { buffer: NO_BYTES, offsetEnd: offset }
+    const { segment, position } = place
+    if (segment.retired) return null
+
+    const run = yield* readAt(log, place, offset, options, hot)
+    if (segment.retired) return null
+    const { buffer, offsetEnd, problem } = run
+    if (problem !== null && !isSecond) {
+      // What is damaged and what is not is found out once, for all readers.
+      yield* examine(log, segment)
+      continue
+    }
+    if (problem !== null && buffer.length === 0) throw new DamagedLog(offset, position, problem)
+    // Behind a cut that came meanwhile the offset will lie elsewhere.
+    if (log.truncations === truncations) {
+      log.hints.note({ offset: offsetEnd, segment, position: position + buffer.length })
+    }
+    return run
+  }
+}
+
+interface Place {
+  readonly segment: Segment
+  readonly position: number
+  /** Where the batch in front of it ends; -1 when nobody knows. */
+  readonly previousEnd: number
+  /** Of the batch there; 0 when its header was not read. */
+  readonly sizeBytes: number
+}
+
+/** Where to read `offset`; null when there is nothing from it on. */
+function* placeOf(log: LogState, offset: number, hot: boolean): Steps<Place | null> {
+  const hint = log.hints.find(offset)
+  if (hint !== null && hint.position < hint.segment.sizeBytes) {
+    const damage = damageFrom(hint.segment, hint.position)
+    if (damage === null || damage.position > hint.position) {
+      return { segment: hint.segment, position: hint.position, previousEnd: offset, sizeBytes: 0 }
+    }
+  }
+  for (;;) {
+    const first = segmentAt(log, offset)
+    let segment = first
+    let found: Located | null = null
+    while (segment !== null) {
+      found = yield* locate(log, segment, offset, hot)
+      if (found !== null) break
+      // Compaction leaves gaps at the end of a segment.
+      segment = segmentAfter(log, segment)
+    }
+    if (segment === null || found === null) return null
+    const isGap = found.baseOffset > offset
+    // A gap is believed of segments that were checked.
+    const unsure = isGap && !hot ? [first, segment].find((one) => one?.surveyed === false) : null
+    if (!unsure || unsure.retired || !(yield* examine(log, unsure))) {
+      const { position, previousEnd, sizeBytes } = found
+      return { segment, position, previousEnd, sizeBytes }
+    }
+  }
+}
+
+/** The whole batches there that fit and are sound. */
+function* readAt(
+  log: LogState,
+  place: Place,
+  offset: number,
+  options: ReadOptions,
+  hot: boolean,
+): Steps<Run & { readonly problem: string | null }> {
+  const { segment, position } = place
+  const { maxBytes, minOneBatch, offsetEndMax, buffers } = options
+  const file = segment.log
+  const damage = damageFrom(segment, position)
+  const available = (damage?.position ?? segment.sizeBytes) - position
+  const nothingFits = { buffer: NO_BYTES, offsetEnd: offset, problem: null }
+  let wanted = maxBytes
+  if (minOneBatch) wanted = Math.max(wanted, place.sizeBytes, BATCH_HEADER_SIZE)
+  if (wanted < BATCH_HEADER_SIZE) return nothingFits
+
+  let bytes = yield { file, position, sizeBytes: Math.min(wanted, available), hot, buffers }
+  const firstBytes = sizeOfFirst(bytes)
+  if (firstBytes > available) {
+    const problem = `a batch claims ${firstBytes} bytes where only ${available} follow`
+    return { ...nothingFits, problem }
+  }
+  if (firstBytes > bytes.length) {
+    if (!minOneBatch) return nothingFits
+    bytes = yield { file, position, sizeBytes: firstBytes, hot, buffers }
+  }
+  const run = trim(bytes, segment, offset, offsetEndMax)
+  const { sizeBytes, offsetEnd } = run
+  const found = { buffer: bytes.subarray(0, sizeBytes), offsetEnd, problem: run.problem }
+  // Recent appends were checked on their way in and are still in the page cache.
+  if (hot || (sizeBytes === 0 && run.problem !== null)) return found
+  // A first batch that claims to lie beyond the bound has to prove that too.
+  const checked = sizeBytes > 0 ? sizeBytes : firstBytes
+  const nextOffset = yield* nextOffsetOf(log, place, bytes, checked)
+  const problem = verifyRun(log, place, bytes.subarray(0, checked), nextOffset)
+  return problem === null ? found : { ...nothingFits, problem }
+}
+
+/** Checks batches that may have come from the device. Returns the first problem, or null. */
+function verifyRun(log: LogState, place: Place, run: Buffer, nextOffset: number): string | null {
+  const { baseOffset, surveyed } = place.segment
+  const offsetMin = previousEndOf(place)
+  const mayHaveGaps = log.config.cleanupCompact
+  const walker = new BatchWalker({
+    offsetMin,
+    baseOffset,
+    nextOffset,
+    mayHaveGaps,
+    isStartUnproven: offsetMin === -1 && !surveyed && !mayHaveGaps,
+    epochs: log.epochs,
+  })
+  while (walker.sizeBytes < run.length) {
+    const problem = walker.verify(run, walker.sizeBytes)
+    if (problem !== null) return problem.message
+  }
+  return null
+}
+
+/** Where the batch in front of the place ends; -1 when nobody knows. */
+function previousEndOf({ segment, position, previousEnd }: Place): number {
+  if (position === 0) return segment.baseOffset
+  const before = segment.damage.find(({ positionEnd }) => positionEnd === position)
+  return before?.offsetEnd ?? previousEnd
+}
+
+/** The base offset of whatever follows the first `sizeBytes` of `bytes`; -1 if unknown. */
+function* nextOffsetOf(
+  log: LogState,
+  place: Place,
+  bytes: Buffer,
+  sizeBytes: number,
+): Steps<number> {
+  const { segment } = place
+  const next = place.position + sizeBytes
+  const damage = damageFrom(segment, next)
+  if (damage?.position === next) return damage.offset
+  if (next >= segment.sizeBytes) return offsetEndOfSegment(log, segment)
+  if (bytes.length >= sizeBytes + BATCH_HEADER_SIZE) return baseOffsetAt(bytes, sizeBytes)
+  const file = segment.log
+  return baseOffsetAt(yield { file, position: next, sizeBytes: BATCH_HEADER_SIZE, hot: false }, 0)
+}
+
+function sizeOfFirst(bytes: Buffer): number {
+  if (bytes.length < BATCH_HEADER_SIZE) return 0
+  return bytes.readInt32BE(8) + BATCH_PREFIX_SIZE
+}
+
+interface Trimmed {
+  readonly sizeBytes: number
+  readonly offsetEnd: number
+  /** Set when the next batch cannot be right. */
+  readonly problem: string | null
+}
+
+/** Measures the whole batches that end at or below `offsetEndMax`. The first must end after `offset`. */
+function trim(bytes: Buffer, segment: Segment, offset: number, offsetEndMax: number): Trimmed {
+  const { baseOffset } = segment
+  const walker = new BatchWalker({ offsetMin: baseOffset, baseOffset })
+  let sizeBytes = 0
+  let offsetEnd = offset
+  while (sizeBytes < bytes.length) {
+    const found = walker.skip(bytes, sizeBytes)
+    if (found?.kind === 'partial') break
+    if (found !== null) return { sizeBytes, offsetEnd, problem: found.message }
+    if (walker.offsetEnd <= offset) {
+      return { sizeBytes, offsetEnd, problem: `the batch here ends before offset ${offset}` }
+    }
+    if (walker.offsetEnd > offsetEndMax) break
+    sizeBytes = walker.sizeBytes
+    offsetEnd = walker.offsetEnd
+  }
+  return { sizeBytes, offsetEnd, problem: null }
+}
+
+/** The aborted transactions that overlap `[offset, offsetEnd)`: from this segment on, until one says that there are no more. */
+function* readAborted(
+  log: LogState,
+  offset: number,
+  offsetEnd: number,
+  hot: boolean,
+): Steps<AbortedTransaction[]> {
+  const found: AbortedTransaction[] = []
+  let segment = offsetEnd > offset ? segmentAt(log, offset) : null
+  while (segment !== null) {
+    if (yield* segment.indexes.txns.collect(offset, offsetEnd, found, hot)) break
+    segment = segmentAfter(log, segment)
+  }
+  return found
+}
+
+/** Whoever reads at the end will come back for what is appended there. */
+function noteEnd(log: LogState): void {
+  const segment = activeSegment(log)
+  const { logEnd } = log
+  if (log.hints.find(logEnd) !== null) return
+  log.hints.note({ offset: logEnd, segment, position: segment.sizeBytes })
+}
+
+function nothing(offset: number, options: ReadOptions): ReadResult {
+  const abortedTransactions = options.abortedTransactions === true ? [] : null
+  return { kind: 'batches', buffer: NO_BYTES, offsetEnd: offset, abortedTransactions }
+}
+
+/** What a failure while reading means to the reader. */
+function asResult(log: LogState, offset: number, error: unknown): ReadResult {
+  const { logStart, logEnd } = log
+  // Its segment was removed while it was read.
+  if (offset < logStart || offset > logEnd) return { kind: 'outOfRange', logStart, logEnd }
+  const isDamage =
+    error instanceof DamagedLog || (error instanceof LogError && error.code === 'UNREADABLE')
+  if (!isDamage) throw log.env.health.failed(error)
+  return { kind: 'corrupt', offset, message: `${log.name}: ${error.message}` }
+}

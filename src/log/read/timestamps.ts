@@ -1,0 +1,178 @@
+/** Finding records by time (org.apache.kafka.storage.internals.log.LogSegment#findOffsetByTimestamp; KIP-79, KIP-734). */
+import { findRecord, readBatchHeader, readRecords } from '../../records/index.ts'
+import type { BatchHeader } from '../../records/index.ts'
+import { DamagedLog } from '../errors.ts'
+import { locate, rebuildIndexes } from './locate.ts'
+import type { Located } from './locate.ts'
+import { offsetEndOfSegment } from '../log-state.ts'
+import type { LogState } from '../log-state.ts'
+import { scanBatches } from '../segments/scan.ts'
+import type { Segment } from '../segments/segment.ts'
+import type { Steps } from '../disk/steps.ts'
+import type { TimestampedOffset } from '../results.ts'
+import type { TimestampOffset } from '../segments/time-index.ts'
+
+/** Lookups by time are rare and go anywhere: all of them read off the loop. */
+const COLD = false
+
+/** The first record with at least this timestamp; null when there is none. */
+export function* findTimestamp(
+  log: LogState,
+  timestampMs: number,
+): Steps<TimestampedOffset | null> {
+  for (const segment of log.segments) {
+    yield* checkTimeIndex(log, segment)
+    const largest = yield* segment.indexes.readLargest(COLD)
+    if (largest === null || largest.timestampMs < timestampMs) continue
+    const found = yield* searchSegment(log, segment, timestampMs)
+    if (found !== null) return found
+  }
+  return null
+}
+
+/** The record with the largest timestamp, the first one if several have it; null when no record has a timestamp. */
+export function* findMaxTimestamp(log: LogState): Steps<TimestampedOffset | null> {
+  let best: { segment: Segment; timestampMs: number } | null = null
+  for (const segment of log.segments) {
+    yield* checkTimeIndex(log, segment)
+    const timestampMs =
+      segment.baseOffset < log.logStart
+        ? yield* largestFromStart(log, segment)
+        : ((yield* segment.indexes.readLargest(COLD))?.timestampMs ?? -1)
+    if (timestampMs > (best?.timestampMs ?? -1)) best = { segment, timestampMs }
+  }
+  return best === null ? null : yield* searchSegment(log, best.segment, best.timestampMs)
+}
+
+/** Of the segment in which the log begins: what it knows itself may be of records that were deleted. -1 when none has a timestamp. */
+function* largestFromStart(log: LogState, segment: Segment): Steps<number> {
+  const { logStart } = log
+  const first = yield* locate(log, segment, logStart, COLD)
+  if (first === null) return -1
+  const { log: file, sizeBytes: end, baseOffset } = segment
+  let largestMs = -1
+  const range = { file, from: first.position, end, baseOffset }
+  yield* scanBatches(range, { verify: false, hot: COLD }, (header) => {
+    if (header.baseOffset >= logStart) largestMs = Math.max(largestMs, header.maxTimestamp)
+    return true
+  })
+  if (first.baseOffset >= logStart) return largestMs
+  const { position, sizeBytes } = first
+  const batch = yield { file, position, sizeBytes, hot: COLD }
+  for (const { offset, timestampMs } of readRecords(batch)) {
+    if (offset >= logStart) largestMs = Math.max(largestMs, timestampMs)
+  }
+  return largestMs
+}
+
+/** Largest timestamp of a segment, for retention; null when it has none. */
+export function* segmentTimestamp(log: LogState, segment: Segment): Steps<number | null> {
+  yield* checkTimeIndex(log, segment)
+  const largest = yield* segment.indexes.readLargest(COLD)
+  return largest === null || largest.timestampMs < 0 ? null : largest.timestampMs
+}
+
+function* searchSegment(
+  log: LogState,
+  segment: Segment,
+  timestampMs: number,
+): Steps<TimestampedOffset | null> {
+  const from = yield* startFor(log, segment, timestampMs)
+  if (from === null) return null
+  // What is appended while this waits for the disk is searched as well.
+  for (let position = from; position < segment.sizeBytes;) {
+    const { log: file, sizeBytes: end, baseOffset } = segment
+    let candidate: BatchHeader | null = null
+    const scan = yield* scanBatches(
+      { file, from: position, end, baseOffset },
+      { verify: false, hot: COLD },
+      (header) => {
+        if (header.maxTimestamp < timestampMs) return true
+        candidate = header
+        return false
+      },
+    )
+    if (scan.problem !== null) throw new DamagedLog(scan.offsetEnd, scan.position, scan.problem)
+    position = scan.position
+    if (candidate === null) continue
+    const { sizeBytes } = candidate as BatchHeader
+    const batch = yield { file, position, sizeBytes, hot: COLD }
+    const found = searchBatch(batch, timestampMs, log.logStart)
+    if (found !== null) return found
+    // Its header claims a larger time than any of its records has, or those lie below the log start.
+    position += sizeBytes
+  }
+  return null
+}
+
+function searchBatch(
+  batch: Buffer,
+  timestampMs: number,
+  offsetMin: number,
+): TimestampedOffset | null {
+  const header = readBatchHeader(batch, 0)
+  const found = findRecord(batch, header, timestampMs, offsetMin)
+  return found === null ? null : { ...found, leaderEpoch: header.leaderEpoch }
+}
+
+/** Position of the batch where the search begins, as the time index tells; null when the segment has nothing from there on. */
+function* startFor(log: LogState, segment: Segment, timestampMs: number): Steps<number | null> {
+  const { indexIntervalBytes } = log.config
+  let entry = yield* segment.indexes.times.floor(timestampMs, COLD)
+  if (entry !== null && !(yield* isGenuine(log, segment, entry))) {
+    yield* rebuildIndexes(segment, indexIntervalBytes, COLD)
+    entry = yield* segment.indexes.times.floor(timestampMs, COLD)
+  }
+  const offset = Math.max(entry?.offset ?? segment.baseOffset, log.logStart)
+  return (yield* locate(log, segment, offset, COLD))?.position ?? null
+}
+
+/** True when the batch that ends at the entry's offset has its timestamp. */
+function* isGenuine(log: LogState, segment: Segment, entry: TimestampOffset): Steps<boolean> {
+  return (yield* batchOf(log, segment, entry)) !== null
+}
+
+/** The batch an entry of the time index is about; null when there is no such batch. */
+function* batchOf(
+  log: LogState,
+  segment: Segment,
+  { timestampMs, offset }: TimestampOffset,
+): Steps<Located | null> {
+  if (offset < segment.baseOffset || offset >= offsetEndOfSegment(log, segment)) return null
+  const batch = yield* locate(log, segment, offset, COLD)
+  const isIt = batch !== null && batch.lastOffset === offset && batch.maxTimestamp === timestampMs
+  return isIt ? batch : null
+}
+
+/**
+ * Once per segment and process: is the last entry of the time index true, and the largest of the segment? Otherwise lookups would pass over the
+ * segment and retention would remove it too early; it is made anew.
+ */
+function* checkTimeIndex(log: LogState, segment: Segment): Steps<void> {
+  if (segment.indexes.timesTrusted || segment.sizeBytes === 0) return
+  const last = yield* segment.indexes.times.last(COLD)
+  // The active segment keeps its largest timestamp in memory, and its index may be behind.
+  const isActive = segment === log.segments.at(-1)
+  const isTrue = last === null ? isActive : yield* isLargest(log, segment, last, isActive)
+  if (!isTrue) yield* rebuildIndexes(segment, log.config.indexIntervalBytes, COLD)
+  segment.indexes.timesTrusted = true
+}
+
+/** Reads the headers from the entry's batch to the end of the segment: not many, where time goes forward. */
+function* isLargest(
+  log: LogState,
+  segment: Segment,
+  entry: TimestampOffset,
+  isActive: boolean,
+): Steps<boolean> {
+  const batch = yield* batchOf(log, segment, entry)
+  if (batch === null || isActive) return batch !== null
+  const { baseOffset, log: file, sizeBytes: end } = segment
+  const range = { file, from: batch.position, end, baseOffset }
+  const scan = yield* scanBatches(
+    range,
+    { verify: false, hot: COLD },
+    ({ maxTimestamp }) => maxTimestamp <= entry.timestampMs,
+  )
+  return scan.problem === null && scan.position === end
+}

@@ -1,0 +1,70 @@
+/**
+ * Keeps records that recovery takes out of a log which somebody may have restored from a backup.
+ * Nobody ordered their deletion, so they go into a `…-stray` directory beside the partition's.
+ */
+import { BATCH_HEADER_SIZE, baseOffsetAt } from '../../records/index.ts'
+import type { LogState } from '../log-state.ts'
+import { LOG_SUFFIX, movedDirName, offsetFileName, parsePartitionDirName } from '../names.ts'
+import { findNextBatch } from '../segments/resync.ts'
+import type { Segment } from '../segments/segment.ts'
+import { runLater } from '../disk/steps.ts'
+
+const COPY_BYTES = 1024 * 1024
+
+export class KeptAside {
+  readonly #log: LogState
+  /** The stray directory; null until there is something to keep. */
+  #path: string | null = null
+
+  constructor(log: LogState) {
+    this.#log = log
+  }
+
+  /** Moves the segment's files. Throws DiskError. */
+  keepSegment(segment: Segment): void {
+    segment.moveTo((this.#path ??= this.#createDirectory()))
+  }
+
+  /**
+   * Durably copies the bytes that are about to be cut off a segment whose file ends at `end`, from
+   * the first batch with a matching CRC on. A torn tail has no such batch. Rejects with DiskError.
+   */
+  async keepTail({ log: file, baseOffset, sizeBytes: from }: Segment, end: number): Promise<void> {
+    const position = await runLater(findNextBatch({ file, from, end, baseOffset }))
+    if (position === null) return
+    const { disk, writer, path: logDir } = this.#log.env
+    const buffer = Buffer.allocUnsafe(COPY_BYTES)
+    await file.readLater(buffer.subarray(0, BATCH_HEADER_SIZE), position)
+    const name = offsetFileName(baseOffsetAt(buffer, 0), LOG_SUFFIX)
+    let directory = (this.#path ??= this.#createDirectory())
+    await writer.written()
+    // A segment that was moved aside may have the same name.
+    if (disk.exists(`${directory}/${name}`)) {
+      directory = this.#createDirectory()
+      await writer.written()
+    }
+    const copy = await disk.openLater(`${directory}/${name}`, 'exclusive')
+    try {
+      for (let at = position; at < end; at += COPY_BYTES) {
+        const count = await file.readLater(buffer, at)
+        await copy.writeLater([buffer.subarray(0, count)], at - position)
+      }
+      await copy.sync()
+    } finally {
+      copy.close()
+    }
+    await disk.syncDirectory(directory)
+    await disk.syncDirectory(logDir)
+  }
+
+  #createDirectory(): string {
+    const { env, name } = this.#log
+    const which = parsePartitionDirName(name) ?? { topic: name, partition: 0 }
+    const stray = movedDirName(which, env.entropy.randomBytes(16).toString('hex'), 'stray')
+    const path = `${env.path}/${stray}`
+    env.writer.makeDirectory(path)
+    const message = `${name}: kept in ${path} what its log cannot hold: records that nobody has deleted`
+    env.noteStray(stray, message)
+    return path
+  }
+}

@@ -1,0 +1,219 @@
+/** Opens a log: from a partition's directory to a {@link LogState}. */
+import { Backlog } from '../flush/backlog.ts'
+import type { LogConfig } from '../config.ts'
+import { DirectorySync } from '../flush/directory-sync.ts'
+import { EpochFile } from '../epochs/epoch-file.ts'
+import { examine } from '../damage/examine.ts'
+import { GroupCommit } from '../flush/group-commit.ts'
+import { HotRange } from '../read/hot-range.ts'
+import { KeptAside } from './keep-aside.ts'
+import { LeaderEpochs } from '../epochs/leader-epochs.ts'
+import { commit, removeOldSnapshots } from '../flush/log-flush.ts'
+import { LogLock } from '../write/log-lock.ts'
+import { activeSegment, unsyncedBytesOf } from '../log-state.ts'
+import type { LogEnv, LogState } from '../log-state.ts'
+import { readPartitionDir } from './partition-dir.ts'
+import type { PartitionFiles } from './partition-dir.ts'
+import { loadSnapshot, reloadProducers } from '../producers/producer-replay.ts'
+import { Producers } from '../producers/producers.ts'
+import { ReadHints } from '../read/read-hints.ts'
+import { reportRecovery } from './recovery-report.ts'
+import { recover } from './recovery.ts'
+import type { Recovered } from './recovery.ts'
+import type { RecoveryOutcome } from '../results.ts'
+import { deleteSegments, newSegment, segmentsBelow } from '../write/roll.ts'
+import { Segment } from '../segments/segment.ts'
+import { Snapshots } from '../producers/snapshots.ts'
+import { runLater, runPaced } from '../disk/steps.ts'
+import { syncEnd } from '../write/truncate.ts'
+import { WrittenEnd } from '../flush/written-end.ts'
+
+const NOTHING_RECOVERED: Recovered = {
+  outcome: { verifiedBytes: 0, cut: null, rebuilt: [] },
+  damaged: new Set(),
+  torn: null,
+}
+
+export interface LoadRequest extends Pick<LogState, 'path' | 'name' | 'listed'> {
+  readonly env: LogEnv
+  readonly config: LogConfig
+  /** No crash can have touched the directory: it is new, or its log dir was stopped cleanly. */
+  readonly isClean: boolean
+  /** No flush is known to have synced the directory's own name. */
+  readonly isNewDirectory: boolean
+}
+
+export interface LoadedLog {
+  readonly log: LogState
+  readonly outcome: RecoveryOutcome
+}
+
+/** Reads and recovers a partition's directory off the loop. Rejects with DiskError or LogError. */
+export async function loadLog(request: LoadRequest): Promise<LoadedLog> {
+  const { env, path } = request
+  const log = initialState(request, await readPartitionDir(env, path))
+  try {
+    const { outcome, damaged } = await recoverRecords(log, request)
+    await deriveState(log, request, outcome)
+    log.phase = 'open'
+    // Damage must be known before the first append, which may be a retry of a batch hidden in it.
+    for (const segment of damaged) if (!segment.retired) await runLater(examine(log, segment))
+    reportRecovery(log, outcome)
+    await joinLogDir(log)
+    return { log, outcome }
+  } catch (error) {
+    for (const segment of log.segments) segment.close()
+    // The next attempt must find the directory as this one left it.
+    await env.writer.written()
+    throw error
+  }
+}
+
+function initialState(request: LoadRequest, files: PartitionFiles): LogState {
+  const { env, path, name, config, listed } = request
+  const checkpointStart = env.checkpoints.offsetOf(name, 'logStart')
+  const epochs = new LeaderEpochs()
+  const log: LogState = {
+    env,
+    path,
+    name,
+    listed,
+    config,
+    phase: 'recovering',
+    segments: files.baseOffsets.map((baseOffset) => existingSegment(request, baseOffset)),
+    logStart: Math.max(checkpointStart ?? 0, files.baseOffsets[0] ?? 0),
+    checkpointStart,
+    recoveryPoint: 0,
+    durableEnd: 0,
+    highWatermark: 0,
+    logEnd: 0,
+    truncations: 0,
+    writtenEnd: new WrittenEnd(env.writer.queue),
+    producers: new Producers(),
+    snapshots: new Snapshots(env.writer, path, files.snapshots),
+    epochs,
+    epochFile: new EpochFile(env.disk, path, epochs),
+    directory: new DirectorySync(env, path, request.isNewDirectory),
+    backlog: new Backlog(),
+    commits: new GroupCommit({ log: () => log, commit: () => commit(log) }),
+    lock: new LogLock(),
+    hot: new HotRange(),
+    hints: new ReadHints(),
+  }
+  return log
+}
+
+function existingSegment({ env, path }: LoadRequest, baseOffset: number): Segment {
+  const segment = new Segment(env.writer, path, baseOffset)
+  segment.onDisk = true
+  segment.sizeBytes = segment.log.size() ?? 0
+  return segment
+}
+
+/** Finds the log's segments, ends, epochs and producers. */
+async function recoverRecords(log: LogState, request: LoadRequest): Promise<Recovered> {
+  const { env, listed, name, isClean } = request
+  const fileSizes = new Map(log.segments.map((segment) => [segment, segment.sizeBytes]))
+  const isEmpty = fileSizes.size === 0
+  if (isEmpty) startEmpty(log)
+  const hasEpochs = log.epochFile.load()
+  if (!hasEpochs && !isEmpty) log.epochFile.markStale()
+
+  const checkpointed = listed ? env.checkpoints.offsetOf(name, 'recoveryPoint') : 0
+  const recoveryPoint = checkpointed ?? (isClean ? Infinity : 0)
+  // Only a snapshot knows the producers of deleted segments, so that one counts even if unflushed.
+  const snapshotMax = Math.max(recoveryPoint, log.segments[0]?.baseOffset ?? 0)
+  const producersFrom = await runLater(loadSnapshot(log, snapshotMax))
+  // Somebody may have copied in a log that this node never settled. Its cut-off records are kept.
+  const aside = checkpointed === null && !isClean ? new KeptAside(log) : null
+  const findings = {
+    fileSizes,
+    recoveryPoint,
+    hasCheckpoint: !listed || env.checkpoints.hasRecoveryPoints,
+    aside,
+    mayBeLost: !isClean,
+    producersFrom,
+    hasEpochs,
+    replayFrom: hasEpochs ? producersFrom : 0,
+  }
+  // Recovery rewrites what it verifies. It must not read faster than the writer can follow.
+  const recovered = isEmpty
+    ? NOTHING_RECOVERED
+    : await runPaced(recover(log, findings), () => env.writer.written())
+  const { torn } = recovered
+  if (torn !== null) {
+    await aside?.keepTail(torn, fileSizes.get(torn) ?? 0)
+    torn.cut()
+  }
+  finishFrontDeletion(log)
+  if (producersFrom > log.logEnd) await runLater(reloadProducers(log, log.logEnd))
+  // Otherwise a power cut could bring the cut records back, behind or in place of new ones.
+  if (recovered.outcome.cut !== null) await syncEnd(log)
+  log.recoveryPoint = log.durableEnd = Math.min(recoveryPoint, log.logEnd)
+  return recovered
+}
+
+function startEmpty(log: LogState): void {
+  log.segments = [newSegment(log, log.logStart)]
+  log.logEnd = log.logStart
+}
+
+/** Takes out the segments below the log start, which a crash left or a power cut brought back. */
+function finishFrontDeletion(log: LogState): void {
+  if (log.logEnd >= log.logStart) return deleteSegments(log, segmentsBelow(log, log.logStart))
+  // The log ends before it starts: somebody removed files or restored an older copy. Keep the data.
+  const aside = new KeptAside(log)
+  for (const segment of log.segments.toReversed()) {
+    if (segment.onDisk && segment.sizeBytes > 0) aside.keepSegment(segment)
+    else segment.discard()
+  }
+  log.snapshots.remove(() => true)
+  log.producers.clear()
+  startEmpty(log)
+}
+
+/** Fits epochs, snapshots, high watermark and backlog to the recovered start and end. */
+async function deriveState(
+  log: LogState,
+  request: LoadRequest,
+  outcome: RecoveryOutcome,
+): Promise<void> {
+  const { env, name, logStart, logEnd, backlog } = log
+  const active = activeSegment(log)
+  if (active.onDisk) await runLater(active.prepare(false))
+  log.epochs.truncateFromEnd(logEnd)
+  log.epochs.truncateFromStart(logStart)
+  if (!request.isClean) {
+    log.directory.changed()
+    // The last process may have failed to sync the file. Only a new file can be trusted then.
+    if (log.epochs.latest >= 0) log.epochFile.markStale()
+  }
+  log.snapshots.remove((offset) => offset > logEnd)
+  removeOldSnapshots(log)
+
+  const highWatermark = env.checkpoints.offsetOf(name, 'highWatermark') ?? 0
+  log.highWatermark = Math.min(Math.max(highWatermark, logStart), logEnd)
+  log.producers.onHighWatermark(log.highWatermark)
+  log.hot.resetTo(logEnd)
+
+  backlog.unsettledBytes = unsyncedBytesOf(log)
+  backlog.unsnapshottedBytes =
+    log.snapshots.latest >= active.baseOffset ? backlog.unsettledBytes : active.sizeBytes
+  const isRepaired = outcome.cut !== null || outcome.rebuilt.length > 0
+  backlog.needsSealing = isRepaired || !request.isClean || !log.listed
+}
+
+/** Hands the log to the checkpoints and the background flusher of its log dir. */
+async function joinLogDir(log: LogState): Promise<void> {
+  const { env, backlog } = log
+  const checkpointed = env.checkpoints.offsetOf(log.name, 'recoveryPoint') ?? 0
+  if (log.listed) env.checkpoints.track(log)
+  // The log has lost its end, perhaps to an older copy. New records there must not pass for flushed.
+  if (checkpointed > log.recoveryPoint) await env.checkpoints.write('recoveryPoint')
+  if (log.recoveryPoint === log.logEnd && backlog.unsettledBytes === 0 && !log.epochFile.isStale)
+    return
+  // Overdue from the start, so that a process in a crash loop does not verify more each time.
+  backlog.sinceMs = Number.MIN_SAFE_INTEGER
+  backlog.needsSealing = true
+  env.wantsSettling(log)
+}

@@ -1,0 +1,134 @@
+/**
+ * What lies in a partition's directory, and the tidying up that a start begins with: files that wait for removal, and what an interrupted compaction of
+ * Apache Kafka left behind (org.apache.kafka.storage.internals.log.LogLoader).
+ */
+import type { AwaitedDisk } from '../../io/index.ts'
+import { LogFile } from '../disk/log-file.ts'
+import type { LogEnv } from '../log-state.ts'
+import {
+  CLEANED_SUFFIX,
+  DELETED_SUFFIX,
+  LEADER_EPOCHS,
+  LOG_SUFFIX,
+  offsetFileName,
+  offsetOfFileName,
+  PARTITION_METADATA,
+  SEGMENT_SUFFIXES,
+  SNAPSHOT_SUFFIX,
+  SWAP_SUFFIX,
+} from '../names.ts'
+import { scanBatches } from '../segments/scan.ts'
+import { runLater } from '../disk/steps.ts'
+
+/** `partition.metadata.tmp` is Apache Kafka's alone. */
+const TEMPORARY = new Set([LEADER_EPOCHS, PARTITION_METADATA].map((name) => `${name}.tmp`))
+
+export interface PartitionFiles {
+  /** Base offsets of the segments, ascending. */
+  readonly baseOffsets: readonly number[]
+  /** Offsets of the producer snapshots. */
+  readonly snapshots: readonly number[]
+}
+
+/** `other`: files, and none that a log has: a directory such as `backup-2026`, which only has the name of a partition. */
+export type DirContent = 'log' | 'empty' | 'other'
+
+/** What a directory with the name of a partition holds. Reads the names alone. */
+export function contentOf(disk: AwaitedDisk, path: string): DirContent {
+  const entries = disk.exists(path) ? disk.list(path) : []
+  if (entries.length === 0) return 'empty'
+  const isOfLog = (name: string): boolean =>
+    name === PARTITION_METADATA || name === LEADER_EPOCHS || /^\d{20}\./.test(name)
+  return entries.some(({ name }) => isOfLog(name)) ? 'log' : 'other'
+}
+
+/** Tidies the directory up and tells what is in it. */
+export async function readPartitionDir(env: LogEnv, path: string): Promise<PartitionFiles> {
+  const { disk } = env
+  let names = namesIn(disk, path)
+  if (names.some(isLeftover)) {
+    await clearLeftovers(env, path, names)
+    names = namesIn(disk, path)
+  }
+  const baseOffsets = offsetsOf(names, LOG_SUFFIX)
+  const known = new Set(baseOffsets)
+  for (const suffix of SEGMENT_SUFFIXES.slice(1)) {
+    for (const offset of offsetsOf(names, suffix)) {
+      if (!known.has(offset)) await disk.removeLater(`${path}/${offsetFileName(offset, suffix)}`)
+    }
+  }
+  return { baseOffsets, snapshots: offsetsOf(names, SNAPSHOT_SUFFIX) }
+}
+
+function namesIn(disk: AwaitedDisk, path: string): string[] {
+  return disk
+    .list(path)
+    .filter(({ kind }) => kind === 'file')
+    .map(({ name }) => name)
+}
+
+function offsetsOf(names: readonly string[], suffix: string): number[] {
+  const offsets = names.map((name) => offsetOfFileName(name, suffix))
+  return offsets.filter((offset) => offset !== null).sort((a, b) => a - b)
+}
+
+/** Only what a log has left: `notes.tmp` is somebody's. */
+function isLeftover(name: string): boolean {
+  const isOfLog = /^\d{20}[.-]/.test(name)
+  const isPassing = [DELETED_SUFFIX, CLEANED_SUFFIX, SWAP_SUFFIX].some((suffix) =>
+    name.endsWith(suffix),
+  )
+  return (isOfLog && isPassing) || TEMPORARY.has(name)
+}
+
+/**
+ * Unfinished output of a compaction goes. Finished output (`.swap`) takes the place of the segments it was made from, unless unfinished output at or
+ * below its offset shows that it belongs to a split that did not finish (KAFKA-6264).
+ */
+async function clearLeftovers(env: LogEnv, path: string, names: readonly string[]): Promise<void> {
+  const { disk } = env
+  const cleanedOffsets = names
+    .filter((name) => name.endsWith(CLEANED_SUFFIX))
+    .map((name) => Number.parseInt(name, 10))
+  const cleanedMin = Math.min(Infinity, ...cleanedOffsets)
+  const swaps: string[] = []
+  for (const name of names.filter(isLeftover)) {
+    const finished = name.endsWith(SWAP_SUFFIX) && Number.parseInt(name, 10) < cleanedMin
+    if (finished) swaps.push(name)
+    else await disk.removeLater(`${path}/${name}`)
+  }
+  await removeReplaced(env, path, names, swaps)
+  for (const name of swaps) {
+    await disk.renameLater(`${path}/${name}`, `${path}/${name.slice(0, -SWAP_SUFFIX.length)}`)
+  }
+}
+
+/** Removes the files of the segments whose offsets the finished output covers. */
+async function removeReplaced(
+  env: LogEnv,
+  path: string,
+  names: readonly string[],
+  swaps: readonly string[],
+): Promise<void> {
+  let [from, end] = [Infinity, -Infinity]
+  for (const name of swaps) {
+    const baseOffset = offsetOfFileName(name, LOG_SUFFIX + SWAP_SUFFIX)
+    if (baseOffset === null) continue
+    from = Math.min(from, baseOffset)
+    end = Math.max(end, await offsetEndOf(env, `${path}/${name}`, baseOffset))
+  }
+  for (const suffix of SEGMENT_SUFFIXES) {
+    for (const offset of offsetsOf(names, suffix)) {
+      if (offset >= from && offset < end) {
+        await env.disk.removeLater(`${path}/${offsetFileName(offset, suffix)}`)
+      }
+    }
+  }
+}
+
+async function offsetEndOf({ writer }: LogEnv, path: string, baseOffset: number): Promise<number> {
+  const file = new LogFile(writer, path)
+  const range = { file, from: 0, end: file.size() ?? 0, baseOffset }
+  const scan = runLater(scanBatches(range, { verify: false, hot: false }, () => true))
+  return (await scan.finally(() => file.close())).offsetEnd
+}

@@ -1,0 +1,145 @@
+/**
+ * Reading what was flushed before a crash, for what follows from it: headers alone, as long as each one goes on where the last one ends, and the last batch of
+ * each producer, which decides what it may write next, is sound. Otherwise something has rotted, and a header that lies must not take along what lies behind it:
+ * then the segment is surveyed as for a reader.
+ */
+import { readInt64 } from '../../base/index.ts'
+import { offsetEndOf, readBatchHeader, verifyBatch } from '../../records/index.ts'
+import type { BatchHeader } from '../../records/index.ts'
+import type { Damage } from '../results.ts'
+import { findNextBatch } from '../segments/resync.ts'
+import { scanBatches } from '../segments/scan.ts'
+import type { ReadableFile, Steps } from '../disk/steps.ts'
+import { survey } from '../damage/survey.ts'
+
+export interface FlushedRange {
+  readonly file: ReadableFile
+  /** Where a batch begins, in front of `offsetEnd`. */
+  readonly from: number
+  /** Of the file: behind the flushed records there may be others. */
+  readonly end: number
+  /** Of the segment. */
+  readonly baseOffset: number
+  /** All below was flushed, and a batch begins there; Infinity: nobody knows. */
+  readonly offsetEnd: number
+  readonly mayHaveGaps: boolean
+}
+
+export interface FlushedEnd {
+  /** Where the batch at `offsetEnd` begins, or would. */
+  readonly position: number
+  /** Of the flushed records, or of what is left of them. */
+  readonly offsetEnd: number
+  /** In front of `position`, as far as it concerns flushed records. */
+  readonly damage: readonly Damage[]
+  /** What lies behind `position` cannot be told from damage: flushed records are missing at the end. */
+  readonly isLost: boolean
+}
+
+interface BatchPlace {
+  readonly position: number
+  readonly sizeBytes: number
+}
+
+/** Called for each sound batch in order. Of a control batch all bytes are in `buffer`, at `header.position`. */
+export type VisitFlushed = (header: BatchHeader, position: number, buffer: Buffer) => void
+
+export function* readFlushed(range: FlushedRange, visit: VisitFlushed): Steps<FlushedEnd> {
+  const { from, baseOffset } = range
+  if (range.offsetEnd <= baseOffset) {
+    return { position: from, offsetEnd: baseOffset, damage: [], isLost: false }
+  }
+  if (!(yield* isSound(range))) return yield* readAround(range, visit)
+  const { position, offsetEnd } = yield* scanBatches(range, HEADERS, (header, at, buffer) => {
+    if (header.baseOffset >= range.offsetEnd) return false
+    visit(header, at, buffer)
+    return true
+  })
+  return { position, offsetEnd, damage: [], isLost: false }
+}
+
+const HEADERS = { verify: false, hot: false } as const
+const NO_BYTES = Buffer.alloc(0)
+
+function* isSound(range: FlushedRange): Steps<boolean> {
+  const lastBatches = new Map<number, BatchPlace>()
+  if (!(yield* isInOrder(range, lastBatches))) return false
+  for (const place of lastBatches.values()) {
+    if (!(yield* isBatchSound(range.file, place))) return false
+  }
+  return true
+}
+
+function* isBatchSound(file: ReadableFile, place: BatchPlace): Steps<boolean> {
+  const bytes = yield { file, ...place, hot: false }
+  return verifyBatch(bytes, 0, bytes.length) === null
+}
+
+/** Enters into `lastBatches`, by producer id, where the last batch of each producer lies. */
+function* isInOrder(range: FlushedRange, lastBatches: Map<number, BatchPlace>): Steps<boolean> {
+  const { file, baseOffset, offsetEnd, mayHaveGaps } = range
+  /** Where the next batch has to begin; -1: anywhere in front of the end. */
+  let expected = range.from === 0 ? baseOffset : -1
+  let isMisfit = false
+  let last = { position: 0, sizeBytes: 0 }
+  const { problem } = yield* scanBatches(range, HEADERS, (header, position) => {
+    const isBehind = header.baseOffset >= offsetEnd
+    const follows = expected === -1 ? !isBehind : header.baseOffset === expected || mayHaveGaps
+    isMisfit = !follows && expected !== offsetEnd
+    if (isMisfit || isBehind) return false
+    expected = offsetEndOf(header)
+    last = { position, sizeBytes: header.sizeBytes }
+    if (header.producerId >= 0) lastBatches.set(header.producerId, last)
+    return true
+  })
+  if (isMisfit) return false
+  if (expected === offsetEnd) {
+    if (problem === null || last.sizeBytes === 0) return true
+    // A torn tail, or the last flushed batch does not end where it says.
+    return yield* isBatchSound(file, last)
+  }
+  const mayEndHere = expected === -1 || offsetEnd === Infinity || mayHaveGaps
+  return problem === null && mayEndHere && expected < offsetEnd
+}
+
+function* readAround(range: FlushedRange, visit: VisitFlushed): Steps<FlushedEnd> {
+  const { file, from, end, baseOffset, offsetEnd, mayHaveGaps } = range
+  let position = 0
+  let lastEnd = baseOffset
+  const whole = {
+    ...range,
+    offsetEnd: mayHaveGaps ? Infinity : offsetEnd,
+  }
+  const found = yield* survey(whole, (header, at, control) => {
+    if (offsetEndOf(header) > offsetEnd) return
+    position = at + header.sizeBytes
+    lastEnd = offsetEndOf(header)
+    if (at < from) return
+    if (control === null) visit(header, at, NO_BYTES)
+    else visit(readBatchHeader(control, 0), at, control)
+  })
+  const damage = found.filter((one) => one.offset < offsetEnd && one.position < end)
+  if (lastEnd === offsetEnd || position === end) {
+    return { position, offsetEnd: lastEnd, damage, isLost: false }
+  }
+  const isGap = mayHaveGaps && damage.length === 0
+  const next = yield* findFrom({ file, from: position, end, baseOffset }, offsetEnd, isGap)
+  if (next === null) return { position, offsetEnd: lastEnd, damage, isLost: true }
+  return { position: next, offsetEnd, damage, isLost: false }
+}
+
+/** The batch that begins at `offset`, or behind a gap there. One that lies about its offset may come before it. */
+function* findFrom(
+  range: Pick<FlushedRange, 'file' | 'from' | 'end' | 'baseOffset'>,
+  offset: number,
+  isGap: boolean,
+): Steps<number | null> {
+  for (let { from } = range; ;) {
+    const position = yield* findNextBatch({ ...range, from, offsetMin: offset })
+    if (position === null || isGap) return position
+    const header = yield { file: range.file, position, sizeBytes: 8, hot: false }
+    // Bytes are missing in front of it: else it is the damaged batch itself, of which a bit says that it is the next.
+    if (position > range.from && readInt64(header, 0) === offset) return position
+    from = position + 1
+  }
+}

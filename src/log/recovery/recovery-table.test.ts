@@ -1,0 +1,26 @@
+/** docs/recovery.md says what recovery does, and which test holds it to that: the tests must be there. */
+import { expect, test } from 'vitest'
+import { realDisk } from '../test-support.ts'
+
+const room = `${import.meta.dirname}/..`
+const table = realDisk.readFile(`${room}/../../docs/recovery.md`).toString('utf8')
+
+/** File and name of the test in the last column of each row. */
+const rows = table
+  .split('\n')
+  .map((line) => /^\| (.+) \| .+ \| `([\w./-]+)`: (.+) \|$/.exec(line))
+  .filter((match) => match !== null)
+  .map(([, found = '', file = '', name = '']) => ({ found, file, name }))
+
+test('the table has its rows', () => {
+  expect(rows.length).toBeGreaterThanOrEqual(25)
+  // A row that names no test would not match the pattern, and so escape the check below.
+  const body = table.split('|---|---|---|\n')[1]?.split('\n\n')[0]
+  expect(body?.split('\n')).toHaveLength(rows.length)
+})
+
+test.each(rows)('$found: has its test', ({ file, name }) => {
+  const source = realDisk.readFile(`${room}/${file}`).toString('utf8')
+  // A name in quotes of its own, or the beginning of one that counts its cases.
+  expect(source.includes(`'${name}'`) || source.includes(`'${name} (`)).toBe(true)
+})

@@ -1,0 +1,401 @@
+/**
+ * Recovery: from what the files hold and the last recovery point to a log that can be appended to (the rules of
+ * org.apache.kafka.storage.internals.log.LogLoader, with two of our own).
+ *
+ * - What lies above the recovery point was never flushed for sure: every batch is verified, and the first bad one ends the log. Index entries for
+ *   it are made anew.
+ * - What lies below is trusted, and only the headers that are needed are read. Damage there is never cut off: the log goes on behind it, and
+ *   reading it answers `corrupt`. (Kafka would delete everything behind it.)
+ * - The cost depends on what was not flushed, not on the size of the log: reading begins at the last index entry below the recovery point, even
+ *   in the middle of a segment. (Kafka reads the whole segment.)
+ */
+import { baseOffsetAt, BATCH_HEADER_SIZE, BatchWalker, offsetEndOf } from '../../records/index.ts'
+import type { BatchHeader } from '../../records/index.ts'
+import type { Damage } from '../results.ts'
+import { readFlushed } from './read-flushed.ts'
+import type { FlushedRange } from './read-flushed.ts'
+import type { KeptAside } from './keep-aside.ts'
+import type { EpochEntry } from '../epochs/leader-epochs.ts'
+import { segmentAfter } from '../log-state.ts'
+import type { LogState } from '../log-state.ts'
+import { loadSnapshot, positionIn } from '../producers/producer-replay.ts'
+import type { CutTail, RecoveryOutcome } from '../results.ts'
+import { deleteSegments, newSegment } from '../write/roll.ts'
+import { scanBatches } from '../segments/scan.ts'
+import type { ScanEnd } from '../segments/scan.ts'
+import type { Segment } from '../segments/segment.ts'
+import type { Steps } from '../disk/steps.ts'
+
+/** Recovery always reads off the loop. */
+const COLD = false
+
+export interface Findings {
+  /** Base offset and file size of each segment, before recovery changes them. */
+  readonly fileSizes: ReadonlyMap<Segment, number>
+  /** All below was flushed; Infinity after a clean stop that left no checkpoint. */
+  readonly recoveryPoint: number
+  /** There is a checkpoint, so that the recovery point is no guess. */
+  readonly hasCheckpoint: boolean
+  /** Set when segments that recovery takes out must be kept instead of deleted. */
+  readonly aside: KeptAside | null
+  /** Batches below are in the producer state already. */
+  readonly producersFrom: number
+  /**
+   * A sync may have failed before the process ended. The kernel then shows pages, as clean, that are not on the device and that no later sync writes
+   * ("fsyncgate"): what is kept has to be written again.
+   */
+  readonly mayBeLost: boolean
+  /** There is a checkpoint of leader epochs, which names all of flushed records. */
+  readonly hasEpochs: boolean
+  /** Headers from here on have to be read, for producers and leader epochs. */
+  readonly replayFrom: number
+}
+
+export interface Recovered {
+  readonly outcome: RecoveryOutcome
+  /** Segments with damage in flushed records, which are to be examined. */
+  readonly damaged: ReadonlySet<Segment>
+  /** The segment whose file goes on behind its last sound batch. The caller truncates it. */
+  readonly torn: Segment | null
+}
+
+/** Brings segments, indexes, epochs, producers and log end of `log` in line with what is whole on disk. */
+export function* recover(log: LogState, findings: Findings): Steps<Recovered> {
+  const recovery = new Recovery(log, findings)
+  const outcome = yield* recovery.run()
+  return { outcome, damaged: recovery.damaged, torn: recovery.torn }
+}
+
+class Recovery {
+  readonly damaged = new Set<Segment>()
+  torn: Segment | null = null
+  readonly #log: LogState
+  readonly #findings: Findings
+  readonly #notes: string[] = []
+  #verifiedBytes = 0
+  #cut: CutTail | null = null
+  /** Flushed records are missing at the end of the last segment: the log goes on in a new one, behind them. */
+  #goOnAt: number | null = null
+  /** Of the batch before, in what was never flushed. */
+  #epochMin = -1
+  /** An unflushed batch followed a confirmed gap: the log was compacted, whatever its policy is today. */
+  #hasGaps = false
+  /** Of the last flushed batch: see {@link Recovery.#learnEpoch}. */
+  #doubtfulEpoch: EpochEntry | null = null
+
+  constructor(log: LogState, findings: Findings) {
+    this.#log = log
+    this.#findings = findings
+  }
+
+  *run(): Steps<RecoveryOutcome> {
+    const log = this.#log
+    let first = this.#firstToVerify()
+    yield* this.#replayOlderSegments(first)
+    let offsetEnd = log.segments[first]?.baseOffset ?? log.logStart
+    for (let index = first; index < log.segments.length; index++) {
+      const segment = log.segments[index] as Segment
+      if (index > first && (this.#cut !== null || !this.#follows(segment, offsetEnd))) {
+        if (segment.baseOffset > log.logStart) {
+          const problem = `it does not begin at ${offsetEnd}, where the one before ends`
+          this.#dropFrom(index, offsetEnd, this.#cut === null ? problem : 'the one before was cut')
+          break
+        }
+        yield* this.#dropBefore(index)
+        index = 0
+        first = 0
+        offsetEnd = segment.baseOffset
+      }
+      this.#goOnAt = null
+      offsetEnd = yield* this.#recoverSegment(segment)
+    }
+    const { hasEpochs } = this.#findings
+    if (this.#doubtfulEpoch !== null && !hasEpochs) this.#assignEpoch(this.#doubtfulEpoch)
+    if (this.#goOnAt !== null) log.segments = [...log.segments, newSegment(log, this.#goOnAt)]
+    log.logEnd = Math.max(offsetEnd, log.segments.at(-1)?.baseOffset ?? 0)
+    for (const segment of log.segments.slice(first, -1)) segment.indexes.addTimeEntry()
+    return { verifiedBytes: this.#verifiedBytes, cut: this.#cut, rebuilt: this.#notes }
+  }
+
+  /** Index of the segment that holds the last flushed record: its indexes may have been closed after that. */
+  #firstToVerify(): number {
+    const { recoveryPoint } = this.#findings
+    const after = this.#log.segments.findIndex(({ baseOffset }) => baseOffset >= recoveryPoint)
+    if (after === -1) return this.#log.segments.length - 1
+    return Math.max(0, after - 1)
+  }
+
+  /**
+   * Segments end where the next begins, but for compaction. A gap above the recovery point is a tail that the disk lost: what lies behind it goes too,
+   * rather than leaving a hole. Without a checkpoint a gap may be as old as the log, from a time when the topic was compacted.
+   */
+  #follows(segment: Segment, offsetEnd: number): boolean {
+    if (segment.baseOffset === offsetEnd) return true
+    const mayHaveGaps = this.#log.config.cleanupCompact || !this.#findings.hasCheckpoint
+    return segment.baseOffset > offsetEnd && mayHaveGaps
+  }
+
+  #dropFrom(index: number, offsetEnd: number, reason: string): void {
+    const log = this.#log
+    const dropped = log.segments.slice(index)
+    const first = dropped[0]
+    if (first === undefined) return
+    log.segments = log.segments.slice(0, index)
+    const { aside, fileSizes } = this.#findings
+    const sizeBytes = dropped.reduce((sum, segment) => sum + (fileSizes.get(segment) ?? 0), 0)
+    // The last one goes first, so that a crash in between leaves no gap.
+    if (aside === null) deleteSegments(log, dropped.toReversed())
+    else for (const segment of dropped.toReversed()) aside.keepSegment(segment)
+    this.#cut ??= {
+      offset: offsetEnd,
+      segmentBaseOffset: first.baseOffset,
+      position: 0,
+      sizeBytes: 0,
+      reason,
+    }
+    this.#cut = { ...this.#cut, sizeBytes: this.#cut.sizeBytes + sizeBytes }
+  }
+
+  /** Segments that retention removed, and of which a power cut brought back some: nothing in them is part of the log. */
+  *#dropBefore(index: number): Steps<void> {
+    const log = this.#log
+    this.#cut = null
+    this.torn = null
+    deleteSegments(log, log.segments.slice(0, index))
+    yield* loadSnapshot(log, log.segments[0]?.baseOffset ?? 0)
+  }
+
+  /** Producers and epochs from segments that need no verification, where no snapshot saves the work. */
+  *#replayOlderSegments(first: number): Steps<void> {
+    const { fileSizes, replayFrom } = this.#findings
+    const log = this.#log
+    for (let index = 0; index < first; index++) {
+      const segment = log.segments[index] as Segment
+      const end = fileSizes.get(segment) ?? 0
+      segment.sizeBytes = end
+      segment.durability.syncedBytes = end
+      const next = log.segments[index + 1]
+      if (next === undefined || next.baseOffset <= replayFrom) continue
+      const from = yield* positionIn(log, segment, replayFrom)
+      const range = this.#flushedRange(segment, from, end, next.baseOffset)
+      const { damage } = yield* readFlushed(range, (header, _, buffer) => {
+        this.#enter(header, buffer)
+      })
+      this.#reportDamage(segment, damage)
+    }
+  }
+
+  /** Returns the offset after the last batch of the segment. */
+  *#recoverSegment(segment: Segment): Steps<number> {
+    const { fileSizes, recoveryPoint, replayFrom } = this.#findings
+    const end = fileSizes.get(segment) ?? 0
+    segment.sizeBytes = end
+    let from = 0
+    if (recoveryPoint > segment.baseOffset) {
+      const replayed = yield* positionIn(this.#log, segment, replayFrom)
+      const noted = yield* this.#rewind(segment, end)
+      from = Math.min(replayed, noted)
+    } else {
+      segment.indexes.reset()
+      yield* segment.rewind(segment.baseOffset, COLD)
+    }
+    yield* segment.prepare(COLD)
+
+    let scan = yield* this.#readFlushed(segment, from, end)
+    segment.durability.syncedBytes = scan.position
+    if (scan.position < end && scan.problem === null) {
+      scan = yield* this.#verify(segment, scan.position, end, scan.offsetEnd)
+    }
+    if (segment.sizeBytes < end) this.#noteTornTail(segment, end, scan)
+    return scan.offsetEnd
+  }
+
+  /** Takes the indexes back to the recovery point; where they do not fit the log they are made anew from the segment's beginning. */
+  *#rewind(segment: Segment, end: number): Steps<number> {
+    const offset = Math.min(this.#findings.recoveryPoint, Number.MAX_SAFE_INTEGER)
+    const position = yield* segment.rewind(offset, COLD)
+    const ascends = yield* this.#indexesAscend(segment)
+    if (ascends && position === 0) return 0
+    if (ascends && position > 0 && position + BATCH_HEADER_SIZE <= end) {
+      const bytes = yield { file: segment.log, position, sizeBytes: BATCH_HEADER_SIZE, hot: COLD }
+      const walker = new BatchWalker({ offsetMin: segment.baseOffset })
+      const problem = walker.peek(bytes, 0, end - position)
+      if (problem === null && baseOffsetAt(bytes, 0) <= offset) return position
+    }
+    this.#notes.push(`the index of segment ${segment.baseOffset} did not fit its log`)
+    segment.indexes.offsets.file.reset()
+    segment.indexes.times.reset()
+    return yield* segment.rewind(offset, COLD)
+  }
+
+  /** What was written to an index and not flushed may have left zeros, or anything else, when the power went. */
+  *#indexesAscend({ indexes }: Segment): Steps<boolean> {
+    const { offsets: offsetIndex, times: timeIndex } = indexes
+    const offsets = yield* offsetIndex.entries(COLD)
+    const times = yield* timeIndex.entries(COLD)
+    return (
+      offsets.length === offsetIndex.file.count &&
+      times.length === timeIndex.file.count &&
+      ascend(offsets, ({ offset }) => offset) &&
+      ascend(offsets, ({ position }) => position) &&
+      ascend(times, ({ timestampMs }) => timestampMs) &&
+      ascend(times, ({ offset }) => offset)
+    )
+  }
+
+  /** Reads headers up to the recovery point. Passes over damage. */
+  *#readFlushed(segment: Segment, from: number, end: number): Steps<ScanEnd> {
+    const { recoveryPoint } = this.#findings
+    const notedFrom = segment.sizeBytes
+    const range = this.#flushedRange(segment, from, end, recoveryPoint)
+    const found = yield* readFlushed(range, (header, position, buffer) => {
+      this.#enter(header, buffer)
+      if (position >= notedFrom) this.#note(segment, header, position)
+    })
+    this.#reportDamage(segment, found.damage)
+    const { position, offsetEnd } = found
+    // Without a checkpoint nobody says that there was more.
+    if (!found.isLost || recoveryPoint === Infinity) return { position, offsetEnd, problem: null }
+    // Flushed records are missing at the end: nothing may take their offsets, and whoever asks for them is told.
+    segment.sizeBytes = end
+    this.damaged.add(segment)
+    this.#log.producers.mayBeMissing({ offset: offsetEnd, offsetEnd: recoveryPoint })
+    this.#goOnAt = recoveryPoint
+    return { position: end, offsetEnd: recoveryPoint, problem: null }
+  }
+
+  #flushedRange(segment: Segment, from: number, end: number, offsetEnd: number): FlushedRange {
+    const { config } = this.#log
+    const { hasCheckpoint } = this.#findings
+    return {
+      file: segment.log,
+      from,
+      end,
+      baseOffset: segment.baseOffset,
+      offsetEnd,
+      mayHaveGaps: config.cleanupCompact || !hasCheckpoint,
+    }
+  }
+
+  *#verify(segment: Segment, from: number, end: number, offsetMin: number): Steps<ScanEnd> {
+    const { log: file, baseOffset } = segment
+    const nextOffset = segmentAfter(this.#log, segment)?.baseOffset ?? -1
+    const mayHaveGaps = this.#log.config.cleanupCompact || this.#hasGaps
+    const range = { file, from, end, baseOffset, offsetMin, nextOffset, mayHaveGaps }
+    let previousEnd = offsetMin
+    let stale: string | null = null
+    const scan = yield* scanBatches(
+      range,
+      { verify: true, hot: COLD },
+      (header, position, buffer) => {
+        stale = this.#staleness(header)
+        if (stale !== null) return false
+        if (header.baseOffset > previousEnd) this.#hasGaps = true
+        previousEnd = offsetEndOf(header)
+        this.#note(segment, header, position)
+        const aborted = this.#enter(header, buffer)
+        if (aborted !== null) segment.indexes.txns.add(aborted)
+        if (this.#findings.mayBeLost) {
+          const { position: at, sizeBytes } = header
+          segment.log.overwrite(buffer.subarray(at, at + sizeBytes), position)
+        }
+        return true
+      },
+    )
+    this.#verifiedBytes += scan.position - from
+    if (scan.problem !== null && this.#hasGaps && !mayHaveGaps) {
+      // The scan has shown that the log is compacted. Judge the refused batch again, knowing that.
+      return yield* this.#verify(segment, scan.position, end, scan.offsetEnd)
+    }
+    return { ...scan, problem: stale ?? scan.problem }
+  }
+
+  /**
+   * Why an unflushed batch is left over from a time before the log was cut; null when it is not. Leader epochs never fall. Where one began right at the recovery point
+   * the log ended then: two checkpoints say so, and whatever of an earlier epoch lies behind was cut off, came back with a power cut, and is not part of the log.
+   */
+  #staleness({ leaderEpoch, baseOffset }: BatchHeader): string | null {
+    const { recoveryPoint } = this.#findings
+    const begun = this.#log.epochs.entries.find((entry) => entry.startOffset === recoveryPoint)
+    const epochMin = Math.max(this.#epochMin, begun?.epoch ?? -1)
+    if (leaderEpoch >= 0 && leaderEpoch < epochMin) {
+      return `leader epoch ${leaderEpoch} at offset ${baseOffset}, behind epoch ${epochMin}`
+    }
+    this.#epochMin = leaderEpoch
+    return null
+  }
+
+  #noteTornTail(segment: Segment, end: number, scan: ScanEnd): void {
+    this.#cut = {
+      offset: scan.offsetEnd,
+      segmentBaseOffset: segment.baseOffset,
+      position: segment.sizeBytes,
+      sizeBytes: end - segment.sizeBytes,
+      reason: scan.problem ?? 'bytes behind the last batch',
+    }
+    this.torn = segment
+  }
+
+  #note(segment: Segment, header: BatchHeader, position: number): void {
+    const { sizeBytes, maxTimestamp } = header
+    const lastOffset = header.baseOffset + header.lastOffsetDelta
+    segment.note(
+      { position, sizeBytes, lastOffset, maxTimestamp },
+      this.#log.config.indexIntervalBytes,
+    )
+  }
+
+  /** Enters a batch into epochs and producers; returns the transaction it aborted. */
+  #enter(header: BatchHeader, buffer: Buffer): ReturnType<LogState['producers']['enter']> {
+    const log = this.#log
+    const { baseOffset, leaderEpoch } = header
+    this.#learnEpoch(leaderEpoch, baseOffset)
+    if (header.producerId < 0 || baseOffset < this.#findings.producersFrom) return null
+    const txn = log.producers.enter(header, baseOffset, buffer, log.env.clock.monotonicMs())
+    if (txn !== null) log.producers.complete(txn)
+    return txn?.aborted === true ? txn : null
+  }
+
+  /**
+   * A bit of a flushed header may say an epoch that never was, and what follows would look wrong. So one that the checkpoint does not name is believed when the next
+   * batch has it, too; without a checkpoint also when that has a later one, and when there is none.
+   */
+  #learnEpoch(epoch: number, startOffset: number): void {
+    const { epochs } = this.#log
+    const { recoveryPoint, hasEpochs } = this.#findings
+    // One bit may lie, of the header or of the checkpoint: what both say is true.
+    if (startOffset < recoveryPoint && hasEpochs) {
+      this.#epochMin = Math.min(epoch, epochs.epochAt(startOffset))
+    }
+    const doubtful = this.#doubtfulEpoch
+    this.#doubtfulEpoch = null
+    const isConfirmed = doubtful !== null && epoch >= doubtful.epoch
+    if (isConfirmed && (!hasEpochs || epoch === doubtful.epoch)) this.#assignEpoch(doubtful)
+    if (epoch <= epochs.latest) return
+    if (startOffset >= recoveryPoint) this.#assignEpoch({ epoch, startOffset })
+    else this.#doubtfulEpoch = { epoch, startOffset }
+  }
+
+  #assignEpoch({ epoch, startOffset }: EpochEntry): void {
+    this.#log.epochs.assign(epoch, startOffset)
+  }
+
+  #reportDamage(segment: Segment, damage: readonly Damage[]): void {
+    const { name, producers } = this.#log
+    const { producersFrom } = this.#findings
+    for (const { position, offset, offsetEnd, problem } of damage) {
+      const isUnknown = offsetEnd > producersFrom
+      if (isUnknown) producers.mayBeMissing({ offset: Math.max(offset, producersFrom), offsetEnd })
+      const message = `${name}: flushed records are damaged in segment ${segment.baseOffset} at byte ${position}, from offset ${offset} on: ${problem}`
+      this.#notes.push(message)
+      this.damaged.add(segment)
+    }
+  }
+}
+
+function ascend<T>(entries: readonly T[], keyOf: (entry: T) => number): boolean {
+  return entries.every((entry, index) => {
+    const before = entries[index - 1]
+    return before === undefined || keyOf(before) < keyOf(entry)
+  })
+}

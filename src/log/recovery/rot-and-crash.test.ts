@@ -1,0 +1,108 @@
+/** Bits that rotted in what was flushed, found by a start after a crash: one batch is lost, and nothing that follows it. */
+import { afterAll, beforeAll, expect, test } from 'vitest'
+import { BATCH_HEADER_SIZE } from '../../records/index.ts'
+import {
+  batch,
+  crashCopy,
+  freshUuid,
+  MovableClock,
+  numbered,
+  openManager,
+  realDisk,
+  SMALL,
+  temporaryDirectory,
+} from '../test-support.ts'
+
+const BATCHES = 9
+const RECORDS = 3
+const LOG = 't-0/00000000000000000000.log'
+const CHECKPOINT = 't-0/leader-epoch-checkpoint'
+const EPOCHS = [0, 2]
+
+let path = ''
+let bytes: Buffer
+
+/** The log of a process that was killed; of several epochs, and with a producer. */
+beforeAll(async () => {
+  const home = temporaryDirectory()
+  const { manager } = await openManager(home, { config: SMALL })
+  const log = await manager.openOrCreate('t', 0, freshUuid(), SMALL)
+  for (let i = 0; i < BATCHES; i++) {
+    const draft = { records: RECORDS, valueBytes: 10, mark: i }
+    const next = i % 3 === 0 ? numbered(7, i, draft) : batch(draft)
+    log.append(next, { leaderEpoch: EPOCHS[i < 4 ? 0 : 1] ?? 0 })
+  }
+  path = crashCopy(home)
+  // As the log was settled once, whatever the recovery point says.
+  realDisk.writeFile(`${path}/${CHECKPOINT}`, Buffer.from('0\n2\n0 0\n2 12\n'))
+  bytes = realDisk.readFile(`${path}/${LOG}`)
+  await manager.close()
+  realDisk.removeTree(home)
+})
+
+afterAll(() => realDisk.removeTree(path))
+
+const ENDS = [BATCHES, BATCHES - 1, BATCHES - 4]
+
+test.each(ENDS)('any bit of any header below a recovery point behind batch %i', async (flushed) => {
+  const size = bytes.length / BATCHES
+  const recoveryPoint = flushed * RECORDS
+  const checkpoint = Buffer.from(`0\n1\nt 0 ${recoveryPoint}\n`)
+  for (const index of [0, flushed - 2, flushed - 1]) {
+    // The last one decides where the log goes on.
+    for (let at = 0; at < BATCH_HEADER_SIZE; at += index === flushed - 1 ? 1 : 3) {
+      const copy = crashCopy(path)
+      const rotten = Buffer.from(bytes)
+      const bit = (at * 3 + index) % 8
+      rotten[index * size + at] = (rotten[index * size + at] ?? 0) ^ (1 << bit)
+      realDisk.writeFile(`${copy}/${LOG}`, rotten)
+      realDisk.writeFile(`${copy}/recovery-point-offset-checkpoint`, checkpoint)
+      const { manager } = await openManager(copy, { config: SMALL })
+      const log = await manager.get('t', 0)?.open()
+      const outcome = log?.recovery
+      const what = `byte ${at} bit ${bit} of batch ${index}`
+      expect(outcome?.cut, what).toBeNull()
+      expect(log?.logEnd, what).toBe(BATCHES * RECORDS)
+      expect(log?.epochEndOffset(0), what).toEqual({ leaderEpoch: 0, endOffset: 4 * RECORDS })
+      expect(log?.latestEpoch, what).toBe(2)
+      await log?.scrub(() => Promise.resolve())
+      const offset = index * RECORDS
+      expect(log?.damage, what).toMatchObject([{ offset, offsetEnd: offset + RECORDS }])
+      // Its producer does not know, and goes on.
+      const next = log?.append(numbered(7, BATCHES, { records: 1 }), { leaderEpoch: 2 })
+      expect(next, what).toMatchObject({ kind: 'appended', baseOffset: BATCHES * RECORDS })
+      await manager.close()
+      realDisk.removeTree(copy)
+    }
+  }
+})
+
+test('two headers that each say another epoch that never was are not believed', async () => {
+  const copy = crashCopy(path)
+  const rotten = Buffer.from(bytes)
+  const size = bytes.length / BATCHES
+  rotten.writeInt32BE(2 + 8, 5 * size + 12)
+  rotten.writeInt32BE(2 + 1024, 6 * size + 12)
+  realDisk.writeFile(`${copy}/${LOG}`, rotten)
+  realDisk.writeFile(`${copy}/recovery-point-offset-checkpoint`, Buffer.from('0\n1\nt 0 27\n'))
+  const { manager } = await openManager(copy, { config: SMALL })
+  const log = await manager.get('t', 0)?.open()
+  expect([log?.latestEpoch, log?.epochAt(26)]).toEqual([2, 2])
+  await manager.close()
+  realDisk.removeTree(copy)
+})
+
+test('epochs that only unflushed records tell are written down with the settling that makes them part of what was flushed', async () => {
+  const copy = crashCopy(path)
+  const epochs = `${copy}/${CHECKPOINT}`
+  const expected = realDisk.readFile(epochs).toString()
+  realDisk.writeFile(epochs, Buffer.from('0\n1\n0 0\n'))
+  realDisk.writeFile(`${copy}/recovery-point-offset-checkpoint`, Buffer.from('0\n1\nt 0 6\n'))
+  const clock = new MovableClock()
+  const { manager } = await openManager(copy, { config: SMALL, clock })
+  await manager.get('t', 0)?.open()
+  await clock.advance(1000)
+  expect(realDisk.readFile(epochs).toString()).toBe(expected)
+  await manager.close()
+  realDisk.removeTree(copy)
+})

@@ -1,0 +1,49 @@
+import { describe, expect, it } from 'vitest'
+import { World } from '../../../sim/index.ts'
+import { EntryFile } from './entry-file.ts'
+import { runNow } from '../disk/steps.ts'
+import { writerOn } from '../test-support.ts'
+
+const PATH = '/d/index'
+const ENTRY_BYTES = 8
+
+/** A machine with an index of two entries on its disk, and what opens it in a new process. */
+function machineWithIndex() {
+  const world = new World({ seed: 1 })
+  const machine = world.machine('a')
+  machine.process('setup').io.disk.makeDirectory('/d')
+  let lives = 0
+  const open = (): EntryFile => {
+    const { disk, clock } = machine.process(`life ${lives++}`).io
+    const file = new EntryFile(writerOn(disk, { clock }), PATH, ENTRY_BYTES)
+    runNow(file.open(true))
+    return file
+  }
+  const first = open()
+  first.add().fill(1)
+  first.add().fill(2)
+  first.spill()
+  const sync = (file: EntryFile): Promise<void> => world.settle(file.sync())
+  const storedEntries = (): number => machine.volume.durableBytes(PATH).length / ENTRY_BYTES
+  return { open, first, sync, storedEntries }
+}
+
+describe('what a process cut off and did not sync', () => {
+  it.each([
+    ['all of it', 0, (file: EntryFile) => file.reset()],
+    ['the last entry', 1, (file: EntryFile) => file.cut(1)],
+  ])(
+    'is gone for good when the next one has done the same and synced: %s',
+    async (_, left, cut) => {
+      const { open, first, sync, storedEntries } = machineWithIndex()
+      await sync(first)
+      cut(open())
+      expect(storedEntries()).toBe(2)
+      const next = open()
+      expect(next.count).toBe(left)
+      cut(next)
+      await sync(next)
+      expect(storedEntries()).toBe(left)
+    },
+  )
+})

@@ -1,0 +1,231 @@
+/**
+ * An append-only file of entries of one size: what the three indexes of a segment have in common.
+ *
+ * New entries stay in memory until {@link EntryFile.spill}, so that an append costs one write and not three. Losing them costs nothing: recovery
+ * makes again whatever belongs to data above the recovery point, and the recovery point moves only after a spill and a sync.
+ */
+import type { DirWriter } from '../disk/dir-writer.ts'
+import { LogFile } from '../disk/log-file.ts'
+import type { ReadStep, Steps } from '../disk/steps.ts'
+
+/** Entries are searched in the file one by one until the rest fits into one read of about a page. */
+const BLOCK_BYTES = 4096
+/** With this many entries waiting, {@link EntryFile.isCrowded} asks for a spill. */
+const PENDING_MAX = 256
+const PENDING_MIN = 8
+const UNKNOWN = -1
+
+export class EntryFile {
+  readonly #file: LogFile
+  readonly #entryBytes: number
+  /** Entries in the file; {@link UNKNOWN} until somebody asks. */
+  #stored = UNKNOWN
+  #pending: Buffer | null = null
+  #pendingCount = 0
+  #unsynced = false
+  #isOnDisk = false
+  /** Zeros follow the last entry. */
+  #hasTail = false
+
+  constructor(writer: DirWriter, path: string, entryBytes: number) {
+    this.#file = new LogFile(writer, path)
+    this.#entryBytes = entryBytes
+  }
+
+  /** Call {@link open} before anything that depends on what is in the file. */
+  get count(): number {
+    return this.#stored + this.#pendingCount
+  }
+
+  get isOpen(): boolean {
+    return this.#stored !== UNKNOWN
+  }
+
+  /** Time to {@link spill}. */
+  get isCrowded(): boolean {
+    return this.#pendingCount >= PENDING_MAX
+  }
+
+  /**
+   * Finds out how many entries the file has. Apache Kafka preallocates the indexes of the active segment: after an unclean stop a tail of zeros
+   * follows the last entry. No true entry is all zeros.
+   */
+  *open(hot: boolean): Steps<void> {
+    if (this.isOpen) return
+    const sizeBytes = this.#file.size()
+    const wholeEntries = Math.floor((sizeBytes ?? 0) / this.#entryBytes)
+    let [low, high] = [0, wholeEntries]
+    if (wholeEntries > 0 && isZero(yield* this.#stored1(wholeEntries - 1, hot))) {
+      while (low < high) {
+        const middle = (low + high) >>> 1
+        if (isZero(yield* this.#stored1(middle, hot))) high = middle
+        else low = middle + 1
+      }
+    }
+    // Somebody else may have asked at the same time.
+    if (this.isOpen) return
+    this.#stored = high
+    this.#isOnDisk = sizeBytes !== null
+    this.#hasTail = high < wholeEntries
+  }
+
+  /** For a new segment: the index has no file yet, and nobody needs to look for one. */
+  assumeMissing(): void {
+    this.#stored = 0
+  }
+
+  /** Removes all entries. */
+  reset(): void {
+    if (!this.isOpen) this.#isOnDisk = this.#file.size() !== null
+    if (this.#isOnDisk) this.#file.create()
+    this.#pending = null
+    this.#pendingCount = 0
+    this.#stored = 0
+    this.#hasTail = false
+    this.#noteCut()
+  }
+
+  /**
+   * What is cut off must be so on the disk as well when the recovery point passes it, or a power cut brings it back. That there is nothing to cut off says
+   * little: a process that was killed may have done it, and not come as far as to sync.
+   */
+  #noteCut(): void {
+    this.#unsynced ||= this.#isOnDisk
+  }
+
+  /** Room for one more entry: the buffer, and through `slotPosition` where in it. The caller fills it at once. */
+  add(): Buffer {
+    const needed = (this.#pendingCount + 1) * this.#entryBytes
+    if (this.#pending === null || this.#pending.length < needed) {
+      const larger = Buffer.alloc(Math.max(needed * 2, PENDING_MIN * this.#entryBytes))
+      this.#pending?.copy(larger)
+      this.#pending = larger
+    }
+    const start = this.#pendingCount * this.#entryBytes
+    this.#pendingCount += 1
+    return this.#pending.subarray(start, start + this.#entryBytes)
+  }
+
+  /** Writes what waits in memory to the file. Throws DiskError and then holds what it held. */
+  spill(): void {
+    if (this.#pending === null || this.#pendingCount === 0) return
+    const bytes = this.#pending.subarray(0, this.#pendingCount * this.#entryBytes)
+    this.#createIfMissing()
+    this.#file.append(bytes, this.#stored * this.#entryBytes)
+    this.#stored += this.#pendingCount
+    this.#pending = null
+    this.#pendingCount = 0
+    this.#unsynced = true
+  }
+
+  /** Spills, cuts off a preallocated tail, and makes the file if it is missing: as Kafka leaves it at a roll and a clean stop. */
+  seal(): void {
+    this.spill()
+    this.#createIfMissing()
+    this.#file.truncate(this.#stored * this.#entryBytes)
+    this.#unsynced ||= this.#hasTail
+    this.#hasTail = false
+  }
+
+  /** fdatasync of the entries in the file, where they changed. */
+  async sync(): Promise<void> {
+    if (!this.#unsynced) return
+    this.#unsynced = false
+    try {
+      await this.#file.sync()
+    } catch (error) {
+      this.#unsynced = true
+      throw error
+    }
+  }
+
+  /** Keeps the first `count` entries, and no zeros behind them. */
+  cut(count: number): void {
+    this.#pendingCount = Math.min(this.#pendingCount, Math.max(0, count - this.#stored))
+    this.#noteCut()
+    if (count >= this.#stored && !this.#hasTail) return
+    this.#stored = Math.min(count, this.#stored)
+    this.#file.truncate(this.#stored * this.#entryBytes)
+    this.#hasTail = false
+  }
+
+  /** The bytes of all entries in the file; those that wait in memory are not among them. */
+  *all(hot: boolean): Steps<Buffer> {
+    yield* this.open(hot)
+    if (this.#stored === 0) return Buffer.alloc(0)
+    const bytes = yield this.#read(0, this.#stored, hot)
+    return bytes.subarray(0, bytes.length - (bytes.length % this.#entryBytes))
+  }
+
+  /** The bytes of one entry; `index` is within the count. */
+  *entry(index: number, hot: boolean): Steps<Buffer> {
+    if (index < this.#stored) return yield* this.#stored1(index, hot)
+    const start = (index - this.#stored) * this.#entryBytes
+    return (this.#pending as Buffer).subarray(start, start + this.#entryBytes)
+  }
+
+  /**
+   * How many entries have a key of at most `target`, when keys ascend. `keyAt` reads the key of the entry at a position in a buffer. Where they do
+   * not ascend (a damaged index) the answer is any count: callers verify what they find.
+   */
+  *countUpTo(
+    target: number,
+    keyAt: (buffer: Buffer, position: number) => number,
+    hot: boolean,
+  ): Steps<number> {
+    yield* this.open(hot)
+    const size = this.#entryBytes
+    if (this.#pending !== null && this.#pendingCount > 0 && keyAt(this.#pending, 0) <= target) {
+      return this.#stored + countUpTo(this.#pending, this.#pendingCount, size, target, keyAt)
+    }
+    let [low, high] = [0, this.#stored]
+    while ((high - low) * size > BLOCK_BYTES) {
+      const middle = (low + high) >>> 1
+      if (keyAt(yield* this.#stored1(middle, hot), 0) <= target) low = middle + 1
+      else high = middle
+    }
+    if (low === high) return low
+    const block = yield this.#read(low, high - low, hot)
+    return low + countUpTo(block, Math.floor(block.length / size), size, target, keyAt)
+  }
+
+  close(): void {
+    this.#file.close()
+  }
+
+  #createIfMissing(): void {
+    if (!this.#isOnDisk) this.#file.create()
+    this.#isOnDisk = true
+  }
+
+  *#stored1(index: number, hot: boolean): Steps<Buffer> {
+    const bytes = yield this.#read(index, 1, hot)
+    // A file that was cut by somebody else reads as zeros: no entry, found out when it is verified.
+    return bytes.length === this.#entryBytes ? bytes : Buffer.alloc(this.#entryBytes)
+  }
+
+  #read(index: number, count: number, hot: boolean): ReadStep {
+    const position = index * this.#entryBytes
+    return { file: this.#file, position, sizeBytes: count * this.#entryBytes, hot }
+  }
+}
+
+function countUpTo(
+  entries: Buffer,
+  count: number,
+  size: number,
+  target: number,
+  keyAt: (buffer: Buffer, position: number) => number,
+): number {
+  let [low, high] = [0, count]
+  while (low < high) {
+    const middle = (low + high) >>> 1
+    if (keyAt(entries, middle * size) <= target) low = middle + 1
+    else high = middle
+  }
+  return low
+}
+
+function isZero(bytes: Buffer): boolean {
+  return bytes.every((byte) => byte === 0)
+}

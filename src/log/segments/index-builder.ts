@@ -1,0 +1,52 @@
+/** What the offset and time index of a segment should hold, found out batch by batch. */
+import type { BatchHeader } from '../../records/index.ts'
+import type { OffsetPosition } from './offset-index.ts'
+import type { TimestampOffset } from './time-index.ts'
+
+export interface IndexContents {
+  readonly offsets: OffsetPosition[]
+  readonly times: TimestampOffset[]
+  /** Where the batch of the last entry in `offsets` begins. */
+  readonly indexedPosition: number
+}
+
+export class IndexBuilder {
+  readonly #intervalBytes: number
+  readonly #offsets: OffsetPosition[] = []
+  readonly #times: TimestampOffset[] = []
+  #indexedPosition = 0
+  #positionEnd = 0
+  #largest: TimestampOffset
+
+  /** @param intervalBytes `index.interval.bytes` */
+  constructor(baseOffset: number, intervalBytes: number) {
+    this.#intervalBytes = intervalBytes
+    this.#largest = { timestampMs: -1, offset: baseOffset }
+  }
+
+  /** Enters the next batch. Behind bytes that were passed over it gets an entry for sure: only an entry leads past damage. */
+  note(header: BatchHeader, position: number): void {
+    const offset = header.baseOffset + header.lastOffsetDelta
+    const timestampMs = header.maxTimestamp
+    if (timestampMs > this.#largest.timestampMs) this.#largest = { timestampMs, offset }
+    const isBehindHole = position > this.#positionEnd
+    if (isBehindHole || position - this.#indexedPosition > this.#intervalBytes) {
+      this.#offsets.push({ offset, position })
+      this.#noteLargest()
+      this.#indexedPosition = position
+    }
+    this.#positionEnd = position + header.sizeBytes
+  }
+
+  /** With the entry that closes the segment. Call once. */
+  contents(): IndexContents {
+    this.#noteLargest()
+    return { offsets: this.#offsets, times: this.#times, indexedPosition: this.#indexedPosition }
+  }
+
+  #noteLargest(): void {
+    if (this.#largest.timestampMs > (this.#times.at(-1)?.timestampMs ?? -1)) {
+      this.#times.push(this.#largest)
+    }
+  }
+}

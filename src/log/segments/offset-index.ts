@@ -1,0 +1,91 @@
+/**
+ * `N.index`: where in the segment an offset is to be found. Entries of 8 bytes: offset relative to N, position in the `.log` file, both int32
+ * (org.apache.kafka.storage.internals.log.OffsetIndex). The offset is the last one of a batch, the position where that batch begins.
+ */
+import { EntryFile } from './entry-file.ts'
+import type { DirWriter } from '../disk/dir-writer.ts'
+import type { Steps } from '../disk/steps.ts'
+
+const ENTRY_BYTES = 8
+
+export interface OffsetPosition {
+  readonly offset: number
+  readonly position: number
+}
+
+export class OffsetIndex {
+  readonly file: EntryFile
+  readonly #baseOffset: number
+
+  constructor(writer: DirWriter, path: string, baseOffset: number) {
+    this.file = new EntryFile(writer, path, ENTRY_BYTES)
+    this.#baseOffset = baseOffset
+  }
+
+  isFull(sizeMaxBytes: number): boolean {
+    return this.file.count >= Math.floor(sizeMaxBytes / ENTRY_BYTES)
+  }
+
+  add(offset: number, position: number): void {
+    const entry = this.file.add()
+    entry.writeInt32BE(offset - this.#baseOffset, 0)
+    entry.writeInt32BE(position, 4)
+  }
+
+  /** Those in the file. */
+  *entries(hot: boolean): Steps<OffsetPosition[]> {
+    return offsetEntries(yield* this.file.all(hot), this.#baseOffset)
+  }
+
+  /** The entry with the largest offset at or below `offset`; null when there is none. */
+  *floor(offset: number, hot: boolean): Steps<OffsetPosition | null> {
+    const count = yield* this.file.countUpTo(offset - this.#baseOffset, relativeOffsetAt, hot)
+    if (count === 0) return null
+    const entry = yield* this.file.entry(count - 1, hot)
+    return { offset: this.#baseOffset + relativeOffsetAt(entry, 0), position: entry.readInt32BE(4) }
+  }
+
+  /** The entry with the smallest offset at or above `offset`; null when there is none. */
+  *ceiling(offset: number, hot: boolean): Steps<OffsetPosition | null> {
+    const target = offset - 1 - this.#baseOffset
+    const below = yield* this.file.countUpTo(target, relativeOffsetAt, hot)
+    return below === this.file.count ? null : yield* this.#entry(below, hot)
+  }
+
+  /** The largest indexed position at or below `position`; 0 when there is none. */
+  *positionBelow(position: number, hot: boolean): Steps<number> {
+    const count = yield* this.file.countUpTo(position, positionAt, hot)
+    return count === 0 ? 0 : positionAt(yield* this.file.entry(count - 1, hot), 0)
+  }
+
+  /** Removes the entries at and above `offset`. */
+  *truncateTo(offset: number, hot: boolean): Steps<void> {
+    this.file.cut(yield* this.file.countUpTo(offset - 1 - this.#baseOffset, relativeOffsetAt, hot))
+  }
+
+  *#entry(index: number, hot: boolean): Steps<OffsetPosition> {
+    const entry = yield* this.file.entry(index, hot)
+    const offset = this.#baseOffset + relativeOffsetAt(entry, 0)
+    return { offset, position: positionAt(entry, 0) }
+  }
+}
+
+/** The entries in the bytes of an index file, up to the zeros of preallocation. */
+export function offsetEntries(bytes: Buffer, baseOffset: number): OffsetPosition[] {
+  const entries: OffsetPosition[] = []
+  for (let at = 0; at + ENTRY_BYTES <= bytes.length; at += ENTRY_BYTES) {
+    const relative = relativeOffsetAt(bytes, at)
+    const position = positionAt(bytes, at)
+    if (relative === 0 && position === 0) break
+    entries.push({ offset: baseOffset + relative, position })
+  }
+  return entries
+}
+
+function relativeOffsetAt(buffer: Buffer, position: number): number {
+  return buffer.readInt32BE(position)
+}
+
+function positionAt(buffer: Buffer, position: number): number {
+  return buffer.readInt32BE(position + 4)
+}

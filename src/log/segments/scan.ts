@@ -1,0 +1,84 @@
+/** Reads the batches of a segment file in order, and checks each with a {@link BatchWalker}. */
+import { BATCH_HEADER_SIZE, BatchWalker, isControl, readBatchHeader } from '../../records/index.ts'
+import type { BatchHeader, WalkContext } from '../../records/index.ts'
+import { FileWindow } from '../disk/file-window.ts'
+import type { ReadableFile, Steps } from '../disk/steps.ts'
+
+const VERIFY_CHUNK_BYTES = 1024 * 1024
+/** Large enough for dozens of typical batches, and small enough to skip most of a large one. */
+const HEADERS_CHUNK_BYTES = 128 * 1024
+
+/** The positions `[from, end)` of a file. A batch begins at `from`. */
+export interface ScanRange extends Partial<WalkContext> {
+  readonly file: ReadableFile
+  readonly from: number
+  readonly end: number
+  /** Base offset of the segment, and the default of `offsetMin`. */
+  readonly baseOffset: number
+}
+
+export interface ScanOptions {
+  /** True applies the walker's whole rule. False checks only headers, and skips large bodies. */
+  readonly verify: boolean
+  readonly hot: boolean
+  /** Size of one read. A short search sets a small one. */
+  readonly chunkBytes?: number
+}
+
+/**
+ * Called for each batch. It begins at `position` in the file and at `header.position` in `buffer`.
+ * `buffer` holds all of a verified batch or a control batch. Return false to stop before this batch.
+ */
+export type Visit = (header: BatchHeader, position: number, buffer: Buffer) => boolean
+
+export interface ScanEnd {
+  /** The position after the last accepted batch. */
+  readonly position: number
+  /** The offset after the last accepted batch; `offsetMin` if there is none. */
+  readonly offsetEnd: number
+  /** What is wrong at `position`; null if the range ended or the visitor stopped the scan. */
+  readonly problem: string | null
+}
+
+/** Scans until the range ends, a batch fails its check, or the visitor returns false. */
+export function* scanBatches(
+  range: ScanRange,
+  options: ScanOptions,
+  visit: Visit,
+  window = windowOn(range, options),
+): Steps<ScanEnd> {
+  const { verify } = options
+  const walker = new BatchWalker({ ...range, offsetMin: range.offsetMin ?? range.baseOffset })
+  for (;;) {
+    const { offsetEnd } = walker
+    const position = range.from + walker.sizeBytes
+    const available = range.end - position
+    if (available <= 0) return { position, offsetEnd, problem: null }
+
+    if (!window.has(position, BATCH_HEADER_SIZE)) yield* window.load(position, BATCH_HEADER_SIZE)
+    const at = position - window.start
+    let found = verify
+      ? walker.peek(window.bytes, at, available)
+      : walker.skip(window.bytes, at, available)
+    if (found !== null) return { position, offsetEnd, problem: found.message }
+
+    let header = readBatchHeader(window.bytes, at)
+    const withNextHeader = header.sizeBytes + BATCH_HEADER_SIZE
+    if ((verify || isControl(header)) && !window.has(position, withNextHeader)) {
+      yield* window.load(position, withNextHeader)
+      if (window.bytes.length < header.sizeBytes) {
+        return { position, offsetEnd, problem: `only ${window.bytes.length} bytes of a batch` }
+      }
+      header = readBatchHeader(window.bytes, 0)
+    }
+    if (verify) found = walker.verify(window.bytes, header.position, available)
+    if (found !== null) return { position, offsetEnd, problem: found.message }
+    if (!visit(header, position, window.bytes)) return { position, offsetEnd, problem: null }
+  }
+}
+
+/** Several scans within one range can share a window, so that they do not read the same bytes again. */
+export function windowOn({ file, from, end }: ScanRange, options: ScanOptions): FileWindow {
+  const { verify, hot, chunkBytes = verify ? VERIFY_CHUNK_BYTES : HEADERS_CHUNK_BYTES } = options
+  return new FileWindow(file, end, Math.min(chunkBytes, Math.max(end - from, 0)), hot)
+}

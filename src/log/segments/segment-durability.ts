@@ -1,0 +1,57 @@
+import type { LogFile } from '../disk/log-file.ts'
+import { SharedTask } from '../tasks/shared-task.ts'
+
+interface SegmentFile {
+  readonly log: LogFile
+  readonly sizeBytes: number
+}
+
+/** Tracks how much of a segment's `.log` file survives a power cut, and syncs the file. */
+export class SegmentDurability {
+  /** A completed sync covers the file up to here. */
+  syncedBytes = 0
+  /** The commit journal holds the unsynced bytes up to here. */
+  journaledBytes = 0
+  /**
+   * The file was synced since it was created, opened or truncated. Until then a power cut can bring
+   * back old batches behind the ones that the journal replays, so the journal declines the segment.
+   */
+  isEndSynced = false
+  readonly #segment: SegmentFile
+  #syncs: SharedTask | null = null
+  #truncations = 0
+
+  constructor(segment: SegmentFile) {
+    this.#segment = segment
+  }
+
+  get durableBytes(): number {
+    return Math.max(this.syncedBytes, this.journaledBytes)
+  }
+
+  /**
+   * Runs fdatasync, one at a time. The kernel reports a failed write to only one caller (fsync(2)),
+   * so a concurrent second sync could succeed and be believed. Rejects with DiskError.
+   */
+  sync(): Promise<void> {
+    this.#syncs ??= new SharedTask(() => this.#sync())
+    return this.#syncs.request()
+  }
+
+  truncated(sizeBytes: number): void {
+    this.syncedBytes = Math.min(this.syncedBytes, sizeBytes)
+    this.journaledBytes = Math.min(this.journaledBytes, sizeBytes)
+    this.isEndSynced = false
+    this.#truncations += 1
+  }
+
+  async #sync(): Promise<void> {
+    const { log, sizeBytes } = this.#segment
+    const truncations = this.#truncations
+    await log.sync()
+    // After a truncation, the same positions hold other bytes.
+    if (this.#truncations !== truncations) return
+    this.isEndSynced = true
+    this.syncedBytes = Math.max(this.syncedBytes, sizeBytes)
+  }
+}

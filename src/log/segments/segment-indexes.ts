@@ -1,0 +1,157 @@
+import type { DirWriter } from '../disk/dir-writer.ts'
+import type { EntryFile } from './entry-file.ts'
+import type { IndexContents } from './index-builder.ts'
+import { INDEX_SUFFIX, TIME_INDEX_SUFFIX, TXN_INDEX_SUFFIX } from '../names.ts'
+import { OffsetIndex } from './offset-index.ts'
+import type { Steps } from '../disk/steps.ts'
+import { TimeIndex } from './time-index.ts'
+import type { TimestampOffset } from './time-index.ts'
+import { TxnIndex } from './txn-index.ts'
+
+/** A batch as the indexes see it. */
+export interface PlacedBatch {
+  readonly position: number
+  readonly sizeBytes: number
+  readonly lastOffset: number
+  readonly maxTimestamp: number
+}
+
+/** The three indexes of one segment. Each is set up at its first use, so old segments stay small. */
+export class SegmentIndexes {
+  /** This process built or checked the offset index. If it disagrees with the log, the log is damaged. */
+  offsetsTrusted = false
+  /** This process checked the last entry of the time index. */
+  timesTrusted = false
+  /** The largest timestamp and the last offset of its batch; null while empty or not yet read. */
+  largest: TimestampOffset | null = null
+  readonly #writer: DirWriter
+  readonly #stem: string
+  readonly #baseOffset: number
+  #offsets: OffsetIndex | null = null
+  #times: TimeIndex | null = null
+  #txns: TxnIndex | null = null
+  /** The position in the last entry of the offset index. */
+  #indexedPosition = 0
+
+  /** @param stem the path of the segment's files without their suffix */
+  constructor(writer: DirWriter, stem: string, baseOffset: number) {
+    this.#writer = writer
+    this.#stem = stem
+    this.#baseOffset = baseOffset
+  }
+
+  get offsets(): OffsetIndex {
+    this.#offsets ??= new OffsetIndex(this.#writer, this.#stem + INDEX_SUFFIX, this.#baseOffset)
+    return this.#offsets
+  }
+
+  get times(): TimeIndex {
+    this.#times ??= new TimeIndex(this.#writer, this.#stem + TIME_INDEX_SUFFIX, this.#baseOffset)
+    return this.#times
+  }
+
+  get txns(): TxnIndex {
+    this.#txns ??= new TxnIndex(this.#writer, this.#stem + TXN_INDEX_SUFFIX)
+    return this.#txns
+  }
+
+  /** Starts the empty indexes of a new segment, without looking at the disk. */
+  create(): void {
+    for (const { file } of [this.offsets, this.times, this.txns]) file.assumeMissing()
+    this.reset()
+  }
+
+  /** Empties all three indexes. */
+  reset(): void {
+    this.offsets.file.reset()
+    this.times.reset()
+    this.txns.file.reset()
+  }
+
+  /** Reads what {@link note} needs to continue existing indexes. */
+  *open(hot: boolean): Steps<void> {
+    yield* this.offsets.file.open(hot)
+    yield* this.times.open(hot)
+    yield* this.readLargest(hot)
+  }
+
+  /** Returns {@link largest}, from the time index if necessary. */
+  *readLargest(hot: boolean): Steps<TimestampOffset | null> {
+    this.largest ??= yield* this.times.last(hot)
+    return this.largest
+  }
+
+  /** Indexes the segment's next batch. */
+  note({ position, lastOffset, maxTimestamp }: PlacedBatch, intervalBytes: number): void {
+    if (this.largest === null || maxTimestamp > this.largest.timestampMs) {
+      this.largest = { timestampMs: maxTimestamp, offset: lastOffset }
+    }
+    if (position - this.#indexedPosition <= intervalBytes) return
+    this.offsets.add(lastOffset, position)
+    this.addTimeEntry()
+    this.#indexedPosition = position
+  }
+
+  /** Enters the largest timestamp so far. A sealed time index must end with such an entry. */
+  addTimeEntry(): void {
+    const { largest } = this
+    if (largest !== null && largest.timestampMs >= 0)
+      this.times.add(largest.timestampMs, largest.offset)
+  }
+
+  isFull(sizeMaxBytes: number): boolean {
+    return this.offsets.isFull(sizeMaxBytes) || this.times.isFull(sizeMaxBytes)
+  }
+
+  /** Removes the entries from `offset` on. Returns the position from which to note batches again. */
+  *truncateTo(offset: number, hot: boolean): Steps<number> {
+    yield* this.offsets.truncateTo(offset, hot)
+    yield* this.times.truncateTo(offset, hot)
+    yield* this.txns.truncateTo(offset, hot)
+    const entry = yield* this.offsets.floor(offset, hot)
+    this.largest = yield* this.times.last(hot)
+    this.#indexedPosition = entry?.position ?? 0
+    return this.#indexedPosition
+  }
+
+  /** Replaces the contents of the offset and time indexes. */
+  replace(contents: IndexContents): void {
+    this.offsets.file.reset()
+    for (const { offset, position } of contents.offsets) this.offsets.add(offset, position)
+    this.times.reset()
+    for (const { timestampMs, offset } of contents.times) this.times.add(timestampMs, offset)
+    this.spill()
+    this.#indexedPosition = contents.indexedPosition
+    this.largest = contents.times.at(-1) ?? this.largest
+  }
+
+  /** Writes the entries that wait in memory to their files. */
+  spill(): void {
+    for (const file of this.#usedFiles()) file.spill()
+  }
+
+  spillIfCrowded(): void {
+    if (this.#offsets?.file.isCrowded === true) this.spill()
+  }
+
+  /** Adds the final time entry and brings each file to its true size. */
+  seal(): void {
+    this.addTimeEntry()
+    this.offsets.file.seal()
+    this.times.file.seal()
+    this.#txns?.file.spill()
+  }
+
+  /** Syncs the files that changed. Call {@link spill} first. */
+  async sync(): Promise<void> {
+    await Promise.all(this.#usedFiles().map((file) => file.sync()))
+  }
+
+  close(): void {
+    for (const { file } of [this.offsets, this.times, this.txns]) file.close()
+  }
+
+  #usedFiles(): EntryFile[] {
+    return [this.#offsets, this.#times, this.#txns].flatMap((index) => index?.file ?? [])
+  }
+}

@@ -1,0 +1,213 @@
+/**
+ * One segment: a `.log` file of batches and its three indexes
+ * (org.apache.kafka.storage.internals.log.LogSegment). It knows nothing about other segments.
+ */
+import { INT32_MAX } from '../../base/index.ts'
+import { DiskError } from '../../io/index.ts'
+import { BATCH_HEADER_SIZE, readBatchHeader } from '../../records/index.ts'
+import type { LogConfig } from '../config.ts'
+import type { DirWriter } from '../disk/dir-writer.ts'
+import { LogFile } from '../disk/log-file.ts'
+import { LogError } from '../errors.ts'
+import { DELETED_SUFFIX, LOG_SUFFIX, offsetFileName, SEGMENT_SUFFIXES } from '../names.ts'
+import { RecentBytes } from './recent-bytes.ts'
+import type { Damage } from '../results.ts'
+import { SegmentDurability } from './segment-durability.ts'
+import { SegmentIndexes } from './segment-indexes.ts'
+import type { PlacedBatch } from './segment-indexes.ts'
+import type { Steps } from '../disk/steps.ts'
+
+/** The batch that is about to be appended, for {@link Segment.mustRoll}. */
+export interface RollQuestion {
+  readonly sizeBytes: number
+  readonly maxTimestamp: number
+  readonly lastOffset: number
+  readonly nowMs: number
+}
+
+export class Segment {
+  readonly baseOffset: number
+  readonly log: LogFile
+  readonly indexes: SegmentIndexes
+  readonly durability: SegmentDurability = new SegmentDurability(this)
+  /** Bytes of whole batches. Readers see no more than these. */
+  sizeBytes = 0
+  /** False until the `.log` file is created, which happens at the first append. */
+  onDisk = false
+  /** The segment was removed from its log. A reader that still holds it is out of range. */
+  retired = false
+  /** This process has checked the whole segment once; everything outside {@link damage} was sound. */
+  surveyed = false
+  /** Known damaged ranges, ascending. */
+  damage: readonly Damage[] = []
+  /** Counts the steps of repairs, so that a survey can tell that the bytes changed under it. */
+  mends = 0
+
+  readonly #writer: DirWriter
+  /** The path of the files without their suffix. */
+  readonly #stem: string
+  readonly #createdMs: number
+  #jitterMs = 0
+  /** The max timestamp of the first batch, from which the segment ages; null while unknown. */
+  #firstTimestamp: number | null = null
+  #recent: RecentBytes | null = null
+
+  constructor(writer: DirWriter, dirPath: string, baseOffset: number) {
+    this.baseOffset = baseOffset
+    this.#writer = writer
+    this.#stem = `${dirPath}/${offsetFileName(baseOffset, '')}`
+    this.#createdMs = writer.clock.wallMs()
+    this.log = new LogFile(writer, this.#stem + LOG_SUFFIX)
+    this.indexes = new SegmentIndexes(writer, this.#stem, baseOffset)
+  }
+
+  /** Creates the `.log` file. `random` in [0, 1) picks this segment's `segment.jitter.ms`. */
+  create(config: LogConfig, random: number): void {
+    this.log.create()
+    this.indexes.create()
+    if (config.preallocate) this.log.preallocate(config.segmentBytes)
+    this.onDisk = true
+    this.#jitterMs = random * Math.min(config.segmentJitterMs, config.segmentMs)
+  }
+
+  /** Reads what {@link note} and {@link mustRoll} need to continue an existing segment. */
+  *prepare(hot: boolean): Steps<void> {
+    yield* this.indexes.open(hot)
+    if (this.#firstTimestamp !== null || this.sizeBytes < BATCH_HEADER_SIZE) return
+    const first = yield { file: this.log, position: 0, sizeBytes: BATCH_HEADER_SIZE, hot }
+    if (first.length === BATCH_HEADER_SIZE) {
+      this.#firstTimestamp = readBatchHeader(first, 0).maxTimestamp
+    }
+  }
+
+  /** Writes batches; {@link note} makes them visible. `isForJournal` keeps a copy for the journal. */
+  append(bytes: Buffer, isForJournal: boolean): void {
+    this.log.append(bytes, this.sizeBytes)
+    if (isForJournal) (this.#recent ??= new RecentBytes()).add(bytes, this.sizeBytes)
+  }
+
+  /** Hands over the copy of the bytes from `start` to the end; null when there is none. */
+  takeRecent(start: number): readonly Buffer[] | null {
+    return this.#recent?.take(start, this.sizeBytes) ?? null
+  }
+
+  /** Makes the next batch in the `.log` file part of the segment. */
+  note(batch: PlacedBatch, indexIntervalBytes: number): void {
+    if (batch.position === 0) this.#firstTimestamp = batch.maxTimestamp
+    this.indexes.note(batch, indexIntervalBytes)
+    this.sizeBytes = batch.position + batch.sizeBytes
+  }
+
+  /** True when the batch must go into a new segment. */
+  mustRoll(question: RollQuestion, config: LogConfig): boolean {
+    const { sizeBytes, maxTimestamp, lastOffset, nowMs } = question
+    if (lastOffset - this.baseOffset > INT32_MAX) return true
+    if (this.sizeBytes === 0) return false
+    const first = this.#firstTimestamp
+    const ageMs = first !== null && first >= 0 ? maxTimestamp - first : nowMs - this.#createdMs
+    return (
+      this.sizeBytes + sizeBytes > config.segmentBytes ||
+      ageMs > config.segmentMs - this.#jitterMs ||
+      this.indexes.isFull(config.indexSizeMaxBytes)
+    )
+  }
+
+  /** When the file was last written. Retention uses this for segments without timestamps. */
+  modifiedMs(): number {
+    return this.#writer.files.disk.stat(this.log.path)?.modifiedMs ?? this.#createdMs
+  }
+
+  /** Leaves the files as Kafka does when it stops appending to a segment. */
+  seal(): void {
+    if (!this.onDisk) return
+    this.indexes.seal()
+    this.log.truncate(this.sizeBytes)
+  }
+
+  /**
+   * Forgets all batches from the last index entry before `offset` on, but leaves them in the file.
+   * Returns the position from which the caller notes them again.
+   */
+  *rewind(offset: number, hot: boolean): Steps<number> {
+    this.sizeBytes = yield* this.indexes.truncateTo(offset, hot)
+    return this.sizeBytes
+  }
+
+  /** Truncates the `.log` file to the noted batches. */
+  cut(): void {
+    const { sizeBytes } = this
+    this.log.truncate(sizeBytes)
+    this.durability.truncated(sizeBytes)
+    this.#recent = null
+    if (sizeBytes === 0) this.#firstTimestamp = null
+    this.damage = this.damage.filter(({ positionEnd }) => positionEnd <= sizeBytes)
+  }
+
+  /** Writes over damaged bytes. A sealed segment whose end was lost grows again. */
+  mend(bytes: Buffer, position: number): void {
+    this.mends += 1
+    this.log.overwrite(bytes, position)
+    this.sizeBytes = Math.max(this.sizeBytes, position + bytes.length)
+  }
+
+  /** Syncs the `.log` file if it has unsynced appends. */
+  async syncAppends(): Promise<void> {
+    if (this.durability.syncedBytes < this.sizeBytes) await this.sync()
+  }
+
+  /** Syncs the `.log` file in any case, as a truncation or a repair needs. */
+  sync(): Promise<void> {
+    return this.#unlessRetired(this.durability.sync())
+  }
+
+  syncIndexes(): Promise<void> {
+    return this.#unlessRetired(this.indexes.sync())
+  }
+
+  /** Retires the segment and removes its files. */
+  discard(): void {
+    this.#retire()
+    for (const suffix of SEGMENT_SUFFIXES) this.#writer.remove(this.#stem + suffix)
+  }
+
+  /** Retires the segment and moves its files into another directory. */
+  moveTo(directory: string): void {
+    this.#retire()
+    for (const suffix of SEGMENT_SUFFIXES) {
+      const target = `${directory}/${offsetFileName(this.baseOffset, suffix)}`
+      this.#writer.rename(this.#stem + suffix, target)
+    }
+  }
+
+  /** Retires the segment and renames its files to `*.deleted`. Returns the paths to remove later. */
+  markDeleted(): string[] {
+    this.#retire()
+    const paths = SEGMENT_SUFFIXES.map((suffix) => this.#stem + suffix)
+    try {
+      for (const path of paths) this.#writer.rename(path, path + DELETED_SUFFIX)
+    } catch (error) {
+      // A longer name may need space. A removal does not.
+      if (!(error instanceof DiskError) || error.code !== 'NO_SPACE') throw error
+      this.discard()
+    }
+    return paths.map((path) => path + DELETED_SUFFIX)
+  }
+
+  /** Closes the files for good. Readers that still use them get LogError CLOSED. */
+  close(): void {
+    this.log.close()
+    this.indexes.close()
+  }
+
+  #retire(): void {
+    this.retired = true
+    this.close()
+  }
+
+  /** Retention may close the files while a sync waits for its turn. Nobody needs them then. */
+  #unlessRetired(sync: Promise<void>): Promise<void> {
+    return sync.catch((error: unknown) => {
+      if (!this.retired || !(error instanceof LogError)) throw error
+    })
+  }
+}

@@ -1,0 +1,243 @@
+/** Appending to a log: by its leader, who gives batches their offsets, and by a follower, who keeps them. */
+import { assert } from '../../base/index.ts'
+import { BatchWalker, readBatchHeader, stampBatch } from '../../records/index.ts'
+import type { BatchHeader, CheckedBatch } from '../../records/index.ts'
+import { activeSegment } from '../log-state.ts'
+import type { LogState } from '../log-state.ts'
+import type {
+  AppendResult,
+  DuplicateAppend,
+  FollowerAppendResult,
+  RefusedAppend,
+} from '../results.ts'
+import { createSegment, rollTo } from './roll.ts'
+import type { Segment } from '../segments/segment.ts'
+
+/** With so much unsettled the log is settled without delay, so that recovery stays short. */
+const UNSETTLED_BYTES_MAX = 64 * 1024 * 1024
+
+export interface AppendOptions {
+  readonly leaderEpoch: number
+  /** `coordinator`: group and transaction coordinators write for producers without sequence numbers, and markers. Default `client`. */
+  readonly origin?: 'client' | 'coordinator'
+}
+
+/**
+ * Stamps the batch in place and writes it to the page cache. Order of effects: producer check, roll, epoch, data, indexes, producer state; a
+ * refusal or a full disk leaves all as it was.
+ */
+export function appendLeader(
+  log: LogState,
+  batch: CheckedBatch,
+  options: AppendOptions,
+): AppendResult {
+  const { buffer, header } = batch
+  assert(buffer.length === header.sizeBytes, 'a checked batch is exactly one batch')
+  if (header.producerId >= 0) {
+    const verdict = checkProducer(log, batch, options.origin ?? 'client')
+    if (verdict !== null) return verdict
+  }
+  const baseOffset = log.logEnd
+  const lastOffset = baseOffset + header.lastOffsetDelta
+  stampBatch(buffer, 0, baseOffset, options.leaderEpoch)
+
+  const segment = prepare(log, {
+    baseOffset,
+    lastOffset,
+    sizeBytes: buffer.length,
+    maxTimestamp: header.maxTimestamp,
+    leaderEpoch: options.leaderEpoch,
+  })
+  writeBatches(log, segment, buffer)
+  enterBatch(log, segment, header, baseOffset, buffer)
+  noteDirty(log, baseOffset, buffer.length)
+  return { kind: 'appended', baseOffset, lastOffset }
+}
+
+/** The batch is there already, or must not come now; null when it may be appended. */
+function checkProducer(
+  log: LogState,
+  batch: CheckedBatch,
+  origin: 'client' | 'coordinator',
+): DuplicateAppend | RefusedAppend | null {
+  const { header, buffer } = batch
+  const mark = origin === 'client' ? log.producers.findDuplicate(header) : null
+  if (mark === null) return log.producers.check(header, buffer, origin)
+  const { lastOffset, offsetDelta, timestampMs } = mark
+  const baseOffset = lastOffset - offsetDelta
+  return { kind: 'duplicate', baseOffset, lastOffset, timestampMs }
+}
+
+/**
+ * Appends, with one write, as many of the batches as go into one segment, at least the first; returns how many. For those who write without sequence
+ * numbers. Otherwise as {@link appendLeader}.
+ */
+export function appendTogether(
+  log: LogState,
+  batches: readonly Buffer[],
+  { leaderEpoch }: AppendOptions,
+): number {
+  const buffer = batches.length === 1 ? (batches[0] as Buffer) : Buffer.concat(batches)
+  const headers: BatchHeader[] = []
+  let offset = log.logEnd
+  for (let position = 0; position < buffer.length;) {
+    stampBatch(buffer, position, offset, leaderEpoch)
+    const header = readBatchHeader(buffer, position)
+    assert(header.producerId === -1, 'an idempotent producer is checked batch by batch')
+    headers.push(header)
+    offset += header.lastOffsetDelta + 1
+    position += header.sizeBytes
+  }
+  return appendRun(log, headers, 0, buffer)
+}
+
+/**
+ * Writes batches as a leader sent them. All are checked before the first is written. Behind a whole one the last may be cut off, as leaders of Apache Kafka do
+ * where an answer is full (LogSegment.read): it is left out, and fetched from its beginning the next time.
+ */
+export function appendFollower(log: LogState, buffer: Buffer): FollowerAppendResult {
+  const headers = checkFetched(buffer, log.logEnd)
+  if (!Array.isArray(headers)) return headers
+  const baseOffset = headers[0]?.baseOffset ?? log.logEnd
+  for (let index = 0; index < headers.length;) index = appendRun(log, headers, index, buffer)
+  return { kind: 'appended', baseOffset, lastOffset: log.logEnd - 1 }
+}
+
+/** Appends batches from `first` on with one write, as many as go into one segment and one epoch; returns the index of the next. */
+function appendRun(
+  log: LogState,
+  headers: readonly BatchHeader[],
+  first: number,
+  buffer: Buffer,
+): number {
+  const start = headers[first] as BatchHeader
+  const segment = prepare(log, {
+    baseOffset: start.baseOffset,
+    lastOffset: start.baseOffset + start.lastOffsetDelta,
+    sizeBytes: start.sizeBytes,
+    maxTimestamp: start.maxTimestamp,
+    leaderEpoch: start.leaderEpoch,
+  })
+  const nowMs = log.env.clock.wallMs()
+  let next = first + 1
+  let sizeBytes = start.sizeBytes
+  for (; next < headers.length; next++) {
+    const header = headers[next] as BatchHeader
+    const question = {
+      sizeBytes: sizeBytes + header.sizeBytes,
+      maxTimestamp: header.maxTimestamp,
+      lastOffset: header.baseOffset + header.lastOffsetDelta,
+      nowMs,
+    }
+    if (header.leaderEpoch !== start.leaderEpoch) break
+    // Of an empty segment the question is only whether it can hold the first batch, which is never too large.
+    if (segment.sizeBytes + question.sizeBytes > log.config.segmentBytes) break
+    if (segment.mustRoll(question, log.config)) break
+    sizeBytes = question.sizeBytes
+  }
+  writeBatches(log, segment, buffer.subarray(start.position, start.position + sizeBytes))
+  for (const header of headers.slice(first, next)) {
+    enterBatch(log, segment, header, header.baseOffset, buffer)
+  }
+  noteDirty(log, start.baseOffset, sizeBytes)
+  return next
+}
+
+interface Incoming {
+  readonly baseOffset: number
+  readonly lastOffset: number
+  readonly sizeBytes: number
+  readonly maxTimestamp: number
+  readonly leaderEpoch: number
+}
+
+/** The segment for what comes, on disk, with room in its indexes; the epoch is noted. */
+function prepare(log: LogState, incoming: Incoming): Segment {
+  const { env, config } = log
+  try {
+    let segment = activeSegment(log)
+    const question = { ...incoming, nowMs: env.clock.wallMs() }
+    if (segment.mustRoll(question, config)) segment = rollTo(log, incoming.baseOffset)
+    if (!segment.onDisk) createSegment(log, segment)
+    // Before the batch is written, so that a full disk refuses the whole append.
+    segment.indexes.spillIfCrowded()
+    const { leaderEpoch, baseOffset } = incoming
+    if (leaderEpoch > log.epochs.latest) log.epochs.assign(leaderEpoch, baseOffset)
+    return segment
+  } catch (error) {
+    throw env.health.failed(error)
+  }
+}
+
+/** Writes at the end of the segment, or leaves it as it was: half a batch must not stay in front of the next one. */
+function writeBatches(log: LogState, segment: Segment, bytes: Buffer): void {
+  const { env } = log
+  try {
+    segment.append(bytes, log.config.flushBeforeAck && env.journal?.isReady === true)
+  } catch (error) {
+    const failure = env.health.failed(error)
+    if (failure.code === 'NO_SPACE') {
+      try {
+        segment.cut()
+      } catch (second) {
+        throw env.health.failed(second)
+      }
+    }
+    throw failure
+  }
+}
+
+/** Enters a batch that was just written at the end of the segment into everything that follows from it. */
+function enterBatch(
+  log: LogState,
+  segment: Segment,
+  header: BatchHeader,
+  baseOffset: number,
+  buffer: Buffer,
+): void {
+  const lastOffset = baseOffset + header.lastOffsetDelta
+  const { sizeBytes, maxTimestamp } = header
+  const position = segment.sizeBytes
+  segment.note({ position, sizeBytes, lastOffset, maxTimestamp }, log.config.indexIntervalBytes)
+  if (header.producerId >= 0) {
+    const txn = log.producers.enter(header, baseOffset, buffer, log.env.clock.monotonicMs())
+    if (txn !== null) {
+      if (txn.aborted) segment.indexes.txns.add(txn)
+      log.producers.complete(txn)
+    }
+  }
+  log.writtenEnd.appended(log.logEnd)
+  log.logEnd = lastOffset + 1
+}
+
+/** So many bytes were appended from `baseOffset` on. */
+function noteDirty(log: LogState, baseOffset: number, sizeBytes: number): void {
+  const { env, backlog } = log
+  const nowMs = env.clock.monotonicMs()
+  log.hot.appended(baseOffset, log.logEnd, sizeBytes, nowMs)
+  backlog.needsSealing = true
+  backlog.unsettledBytes += sizeBytes
+  backlog.unsnapshottedBytes += sizeBytes
+  const wasSettled = backlog.sinceMs === null
+  backlog.sinceMs ??= nowMs
+  if (wasSettled || backlog.unsettledBytes >= UNSETTLED_BYTES_MAX) env.wantsSettling(log)
+}
+
+/** The headers of the whole batches that were fetched, or why they may not be appended. */
+function checkFetched(buffer: Buffer, logEnd: number): BatchHeader[] | FollowerAppendResult {
+  const headers: BatchHeader[] = []
+  // The leader's log may have been compacted, whatever the topic's policy is today.
+  const walker = new BatchWalker({ offsetMin: logEnd, mayHaveGaps: true })
+  while (walker.sizeBytes < buffer.length) {
+    const position = walker.sizeBytes
+    const problem = walker.verify(buffer, position)
+    if (problem?.kind === 'partial' && position > 0) break
+    if (problem !== null) {
+      const message = `Cannot append fetched batches: at byte ${position} ${problem.message}`
+      const reason = problem.kind === 'offset' ? 'unexpectedOffset' : 'corrupt'
+      return { kind: 'refused', reason, message }
+    }
+    headers.push(readBatchHeader(buffer, position))
+  }
+  return headers
+}

@@ -1,0 +1,91 @@
+/**
+ * Deletes records from the front of a log, for retention and DeleteRecords.
+ *
+ * The commit point is the log start in the checkpoint. Files go only after it is durable, and
+ * opening the log deletes the segments that a crash left below it.
+ */
+import { LogError } from '../errors.ts'
+import { checkUsable } from '../log-state.ts'
+import type { LogState } from '../log-state.ts'
+import { deleteSegments, rollTo, segmentsBelow } from './roll.ts'
+
+/**
+ * Moves the log start up to `offset` at once. Resolves with the log start when it survives a crash.
+ * Rejects with LogError.
+ */
+export async function deleteBefore(log: LogState, offset: number): Promise<number> {
+  moveStart(log, offset)
+  const { logStart } = log
+  if (!(await commitStart(log))) await log.env.checkpoints.write('logStart')
+  return logStart
+}
+
+/** Deletes the first `count` segments, which may be all. Rejects with LogError. */
+export async function dropSegments(log: LogState, count: number): Promise<void> {
+  if (count === 0) return
+  try {
+    if (count === log.segments.length) rollTo(log, log.logEnd)
+  } catch (error) {
+    // A full disk has no room for a new segment. Deleting the others makes room for the next time.
+    const failure = log.env.health.failed(error)
+    if (failure.code !== 'NO_SPACE' || count === 1) throw failure
+    count -= 1
+  }
+  moveStart(log, log.segments[count]?.baseOffset ?? 0)
+  await commitStart(log)
+}
+
+/** Writes `offset` to the checkpoint as the log's start. Rejects with LogError. */
+export function checkpointStart(log: LogState, offset: number): Promise<void> {
+  log.checkpointStart = offset > 0 ? offset : null
+  const { checkpoints } = log.env
+  const isWritten = checkpoints.hasLogStart(log.name, log.checkpointStart)
+  return isWritten ? Promise.resolve() : checkpoints.write('logStart')
+}
+
+function moveStart(log: LogState, offset: number): void {
+  if (offset <= log.logStart) return
+  log.logStart = offset
+  log.backlog.needsSealing = true
+  // The epoch file can follow later: opening the log drops the epochs below its start.
+  log.epochs.truncateFromStart(offset)
+}
+
+/** Makes the log start durable and deletes the segments below it. False: no room for the checkpoint. */
+function commitStart(log: LogState): Promise<boolean> {
+  const { health, writer } = log.env
+  const work = async (): Promise<boolean> => {
+    checkUsable(log)
+    const { logStart } = log
+    const expired = segmentsBelow(log, logStart)
+    await writer.written()
+    if (expired.length > 0) {
+      // The new first segment and its producer snapshot must outlive the old segments.
+      await health.synced(log.snapshots.sync())
+      await health.synced(log.directory.sync())
+    }
+    let isCommitted = await unlessDiskFull(checkpointStart(log, logStart))
+    // On a full disk, free one segment at a time, each durably, so that a power cut leaves no gap.
+    while (!isCommitted && expired.length > 0) {
+      expired.shift()?.discard()
+      log.segments = log.segments.slice(1)
+      await health.synced(writer.syncDirectory(log.path))
+      isCommitted = await unlessDiskFull(checkpointStart(log, logStart))
+    }
+    deleteSegments(log, expired)
+    const firstOffset = log.segments[0]?.baseOffset ?? 0
+    log.snapshots.remove((offset) => offset < firstOffset)
+    return isCommitted
+  }
+  return log.lock.run('start', () => health.guard(work))
+}
+
+async function unlessDiskFull(write: Promise<void>): Promise<boolean> {
+  try {
+    await write
+    return true
+  } catch (error) {
+    if (error instanceof LogError && error.code === 'NO_SPACE') return false
+    throw error
+  }
+}

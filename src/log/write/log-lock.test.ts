@@ -1,0 +1,40 @@
+import { expect, test } from 'vitest'
+import { LogLock } from './log-lock.ts'
+import { HeldWork } from '../test-support.ts'
+
+test.each([
+  ['flush', 'beside', 'flush'],
+  ['flush', 'beside', 'start'],
+  ['flush', 'after', 'end'],
+  ['start', 'beside', 'flush'],
+  ['start', 'after', 'start'],
+  ['start', 'after', 'end'],
+  ['end', 'after', 'flush'],
+  ['end', 'after', 'start'],
+  ['end', 'after', 'end'],
+] as const)('%s runs %s an earlier %s', async (second, order, first) => {
+  const [lock, work] = [new LogLock(), new HeldWork()]
+  void lock.run(first, work.named('first'))
+  void lock.run(second, work.named('second'))
+  expect(work.running).toEqual(order === 'beside' ? ['first', 'second'] : ['first'])
+  expect(await work.finish('first')).toEqual(['second'])
+})
+
+test('a truncation waits for all earlier flushes, and later ones do not overtake it', async () => {
+  const [lock, work] = [new LogLock(), new HeldWork()]
+  void lock.run('flush', work.named('a'))
+  void lock.run('flush', work.named('b'))
+  void lock.run('end', work.named('truncation'))
+  void lock.run('flush', work.named('c'))
+  expect(await work.finish('a')).toEqual(['b'])
+  expect(await work.finish('b')).toEqual(['truncation'])
+  expect(await work.finish('truncation')).toEqual(['c'])
+})
+
+test('work that fails releases the lock', async () => {
+  const lock = new LogLock()
+  const failed = lock.run('end', () => Promise.reject(new Error('no')))
+  const next = lock.run('end', () => Promise.resolve(7))
+  await expect(failed).rejects.toThrow('no')
+  expect(await next).toBe(7)
+})

@@ -1,0 +1,56 @@
+import { afterEach, expect, test } from 'vitest'
+import type { LogManager } from '../log-manager.ts'
+import {
+  batch,
+  EPOCH,
+  freshUuid,
+  MovableClock,
+  openManager,
+  realDisk,
+  SMALL,
+  temporaryDirectory,
+} from '../test-support.ts'
+
+const managers: LogManager[] = []
+const paths: string[] = []
+afterEach(async () => {
+  for (const manager of managers.splice(0)) await manager.close()
+  for (const path of paths.splice(0)) realDisk.removeTree(path)
+})
+
+const DAY_MS = 86_400_000
+
+/** What retention says of a log whose records are so far ahead of the clock, each in a segment of its own. */
+async function warningsFor(aheadMs: readonly number[], config = {}): Promise<string[]> {
+  const clock = new MovableClock()
+  const path = temporaryDirectory()
+  paths.push(path)
+  const { manager, telemetry } = await openManager(path, { clock })
+  managers.push(manager)
+  const log = await manager.openOrCreate('t', 0, freshUuid(), {
+    ...SMALL,
+    retentionMs: 1000,
+    ...config,
+  })
+  for (const ms of aheadMs) {
+    log.roll()
+    log.append(batch({ timestampMs: clock.wallMs() + ms }), EPOCH)
+  }
+  log.highWatermark = log.logEnd
+  for (let pass = 0; pass < 3; pass++) await log.retain(clock.wallMs())
+  return telemetry.lines
+    .filter(({ event }) => event === 'log.retention.future')
+    .map(({ level, message }) => `${level} ${/offset \d+/.exec(message)?.[0]}`)
+}
+
+test('a record from the future that keeps its segment from retention is told, once', async () => {
+  expect(await warningsFor([-DAY_MS, -DAY_MS, 2 * DAY_MS, -DAY_MS])).toEqual(['warn offset 2'])
+  // Nanoseconds, read as milliseconds: no calendar has such a day.
+  expect(await warningsFor([1.7e15 * 8])).toEqual(['warn offset 0'])
+})
+
+test('nothing is told of clocks that differ a little, or where records do not age', async () => {
+  expect(await warningsFor([500, 30_000])).toEqual([])
+  expect(await warningsFor([DAY_MS], { retentionMs: -1 })).toEqual([])
+  expect(await warningsFor([DAY_MS], { cleanupDelete: false, cleanupCompact: true })).toEqual([])
+})

@@ -1,0 +1,63 @@
+import { dropSegments } from './drop-front.ts'
+import { DamagedLog, LogError } from '../errors.ts'
+import { offsetEndOfSegment } from '../log-state.ts'
+import type { LogState } from '../log-state.ts'
+import { countExpired } from './retention.ts'
+import type { SegmentFacts } from './retention.ts'
+import type { Segment } from '../segments/segment.ts'
+import { runLater } from '../disk/steps.ts'
+import { segmentTimestamp } from '../read/timestamps.ts'
+
+/** Removes what retention lets go; returns how many segments went. Rejects with LogError. */
+export async function retain(log: LogState, nowMs: number): Promise<number> {
+  for (const segment of log.segments) await learnTimestamp(log, segment)
+  if (log.phase !== 'open') return 0
+  const { logStart, highWatermark, config } = log
+  const facts = log.segments.map((segment) => factsOf(log, segment))
+  const count = countExpired(facts, { logStart, highWatermark, nowMs }, config)
+  const next = log.segments[count]
+  const nextFacts = facts[count]
+  if (next !== undefined && nextFacts !== undefined) warnOfFuture(log, next, nextFacts.timestampMs)
+  await dropSegments(log, count)
+  return count
+}
+
+/** Clocks differ: by so much a timestamp may be ahead of the one here. */
+const AHEAD_MS_MAX = 60_000
+const warnedOfFuture = new WeakSet<Segment>()
+
+/**
+ * Retention by time stops at a segment with a record from the future, and the log grows: Kafka warns as well (`UnifiedLog.deleteRetentionMsBreachedSegments`),
+ * each time that it looks. Here it is said once for each segment. `next` is the first one that stays.
+ */
+function warnOfFuture({ env, name, config }: LogState, next: Segment, timestampMs: number): void {
+  const { cleanupDelete, retentionMs } = config
+  if (warnedOfFuture.has(next) || !cleanupDelete || retentionMs < 0) return
+  // Not the time by which retention goes: that may be behind on purpose.
+  if (timestampMs <= env.clock.wallMs() + AHEAD_MS_MAX) return
+  warnedOfFuture.add(next)
+  const date = new Date(timestampMs)
+  const time = Number.isNaN(date.getTime()) ? `${timestampMs} ms` : date.toISOString()
+  const message = `${name}: retention.ms keeps the segment at offset ${next.baseOffset}, and all behind it: it holds a record from the future (${time})`
+  env.telemetry.log('warn', 'log.retention.future', message)
+}
+
+/** Afterwards the segment knows its largest timestamp, unless it cannot be read. */
+async function learnTimestamp(log: LogState, segment: Segment): Promise<void> {
+  try {
+    await runLater(segmentTimestamp(log, segment))
+  } catch (error) {
+    // Cut off meanwhile.
+    if (segment.retired) return
+    const failure = error instanceof DamagedLog ? error : log.env.health.failed(error)
+    if (failure instanceof LogError && failure.code !== 'UNREADABLE') throw failure
+  }
+}
+
+/** A segment without timestamps, or with unreadable ones, has the time of its file. */
+function factsOf(log: LogState, segment: Segment): SegmentFacts {
+  const { sizeBytes, indexes } = segment
+  const known = indexes.largest?.timestampMs ?? -1
+  const timestampMs = known >= 0 ? known : segment.modifiedMs()
+  return { sizeBytes, offsetEnd: offsetEndOfSegment(log, segment), timestampMs }
+}

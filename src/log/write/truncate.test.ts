@@ -1,0 +1,475 @@
+/** What has to be on disk once records or epochs were cut off, for whatever happens next. */
+import { afterEach, expect, test } from 'vitest'
+import { World } from '../../../sim/index.ts'
+import { readBatchHeader, stampBatch } from '../../records/index.ts'
+import { LogManager } from '../log-manager.ts'
+import type { LogError } from '../errors.ts'
+import type { PartitionLog } from '../partition-log.ts'
+import {
+  batch,
+  BY_COORDINATOR,
+  crashCopy,
+  EPOCH,
+  FaultyDisk,
+  freshUuid,
+  marker,
+  MovableClock,
+  numbered,
+  logOf,
+  openManager,
+  PatientDisk,
+  readAll,
+  realDisk,
+  settleDown,
+  SMALL,
+  temporaryDirectory,
+} from '../test-support.ts'
+import { WrittenEnd } from '../flush/written-end.ts'
+
+const LOG = 't-0/00000000000000000000.log'
+const EPOCHS = 't-0/leader-epoch-checkpoint'
+
+const directories: string[] = []
+const managers: LogManager[] = []
+
+afterEach(async () => {
+  for (const manager of managers.splice(0)) await manager.close()
+  for (const path of directories.splice(0)) realDisk.removeTree(path)
+})
+
+function directory(path = temporaryDirectory()): string {
+  directories.push(path)
+  return path
+}
+
+async function create(path: string): Promise<PartitionLog> {
+  const { manager } = await openManager(path)
+  managers.push(manager)
+  return await manager.openOrCreate('t', 0, freshUuid(), SMALL)
+}
+
+/** One machine with a log dir, whose power can be cut. */
+function simulated(
+  seed: number,
+  journalBytes = 0,
+): {
+  readonly world: World
+  readonly machine: ReturnType<World['machine']>
+  readonly openOn: (process: string) => Promise<LogManager>
+} {
+  const world = new World({ seed })
+  const machine = world.machine('a')
+  machine.process('setup').io.disk.makeDirectory('/d')
+  const openOn = (process: string): Promise<LogManager> => {
+    const options = { dirs: ['/d/log'], clusterId: 'c', nodeId: 1, format: true, journalBytes }
+    return LogManager.open(machine.process(process).io, { ...options, configOf: () => SMALL })
+  }
+  return { world, machine, openOn }
+}
+
+function fetched(offset: number, epoch: number): Buffer {
+  const { buffer } = batch()
+  stampBatch(buffer, 0, offset, epoch)
+  return buffer
+}
+
+async function open(path: string): Promise<PartitionLog> {
+  const { manager } = await openManager(path)
+  managers.push(manager)
+  return logOf(manager, 't', 0)
+}
+
+test('an epoch that a start has cut off does not come back behind records of an earlier one', async () => {
+  const home = directory()
+  const written = await create(home)
+  for (let i = 0; i < 3; i++) written.append(batch(), { leaderEpoch: 6 })
+  // What a power cut leaves in the middle of a settling: the epochs are there, the first records of epoch 7 are not.
+  const path = directory(crashCopy(home))
+  realDisk.writeFile(`${path}/${EPOCHS}`, Buffer.from('0\n2\n6 0\n7 3\n'))
+  const log = await open(path)
+  await log.truncateTo(log.logEnd)
+  const more = Buffer.concat([fetched(3, 6), fetched(4, 6)])
+  expect(log.appendFollower(more)).toMatchObject({ kind: 'appended' })
+  await log.flush()
+  const found = await open(directory(crashCopy(path)))
+  expect(found.damage).toEqual([])
+  expect(Buffer.concat(await readAll(found, 1000))).toEqual(Buffer.concat(await readAll(log, 1000)))
+})
+
+test('nor does one that a follower has cut off, when the power goes', async () => {
+  for (let seed = 1; seed <= 40; seed++) {
+    const { world, machine, openOn } = simulated(seed)
+    const manager = await world.settle(openOn('before'))
+    const log = await world.settle(manager.openOrCreate('t', 0, freshUuid(), SMALL))
+    for (let i = 0; i < 3; i++) log.append(batch(), { leaderEpoch: 6 })
+    log.assignEpoch(7)
+    await world.run({ forMs: 8000 })
+    await world.settle(log.truncateTo(log.logEnd))
+    log.appendFollower(Buffer.concat([fetched(3, 6), fetched(4, 6)]))
+    await world.run({ forMs: 5 })
+    machine.powerCut()
+    machine.powerOn()
+    const again = await world.settle(openOn('after'))
+    const found = await world.settle(logOf(again, 't', 0))
+    if (found.logEnd === 3) continue
+    const options = { maxBytes: 1000, offsetEndMax: found.logEnd, minOneBatch: true }
+    const result = await world.settle(Promise.resolve(found.read(3, options)))
+    expect(result.kind, `seed ${seed}`).toBe('batches')
+  }
+})
+
+test('nor does anything by a journal whose removal a kill has interrupted', async () => {
+  for (let seed = 1; seed <= 20; seed++) {
+    const { world, machine, openOn } = simulated(seed, 128 * 1024)
+    const manager = await world.settle(openOn('before'))
+    const log = await world.settle(manager.openOrCreate('t', 0, freshUuid(), SMALL))
+    for (let i = 0; i < 20; i++) {
+      log.append(batch(), EPOCH)
+      await world.settle(log.flush())
+      await world.run({ forMs: 5 })
+    }
+    expect(manager.dirs[0]?.journalFigures?.flushes).toBeGreaterThan(0)
+    for (const process of machine.processes) process.kill()
+    const effect = { kind: 'kill', when: 'after' } as const
+    machine.volume.inject({ operations: ['remove'], path: /journal$/, effect })
+    openOn('interrupted').catch(() => {})
+    await new Promise((resolve) => setImmediate(resolve))
+    await world.run({ until: () => machine.processes.size === 0 })
+    const found = await world.settle(logOf(await world.settle(openOn('cutting')), 't', 0))
+    await world.settle(found.truncateTo(15))
+    machine.powerCut()
+    machine.powerOn()
+    const again = await world.settle(logOf(await world.settle(openOn('after')), 't', 0))
+    expect(again.logEnd, `seed ${seed}`).toBe(15)
+  }
+})
+
+test('what is cut within a batch ends at its beginning, and a torn end there is none of flushed records', async () => {
+  const home = directory()
+  const written = await create(home)
+  for (let i = 0; i < 2; i++) written.append(batch({ records: 10 }), EPOCH)
+  await managers.pop()?.close()
+  const log = await open(home)
+  await log.truncateTo(15)
+  expect(log.logEnd).toBe(10)
+  log.append(batch({ records: 10 }), EPOCH)
+  const path = directory(crashCopy(home))
+  const bytes = realDisk.readFile(`${path}/${LOG}`)
+  realDisk.writeFile(`${path}/${LOG}`, bytes.subarray(0, bytes.length - 30))
+  const found = await open(path)
+  expect([found.logEnd, found.damage]).toEqual([10, []])
+})
+
+test('a log that has lost its last segments lowers its recovery point before it takes records', async () => {
+  const path = directory()
+  const written = await create(path)
+  for (let i = 0; i < 5; i++) written.append(batch(), EPOCH)
+  written.roll()
+  written.append(batch(), EPOCH)
+  await managers.pop()?.close()
+  realDisk.removeFile(`${path}/t-0/00000000000000000005.log`)
+  const log = await open(path)
+  const checkpoint = realDisk.readFile(`${path}/recovery-point-offset-checkpoint`).toString()
+  expect([log.logEnd, checkpoint]).toEqual([5, '0\n1\nt 0 5\n'])
+})
+
+test('a log that begins anew while older segments are still being removed keeps its file', async () => {
+  const path = directory()
+  const starts = new PatientDisk('log-start-offset-checkpoint.tmp')
+  const clock = new MovableClock()
+  const { manager } = await openManager(path, { clock, disk: starts.disk })
+  managers.push(manager)
+  const log = await manager.openOrCreate('t', 0, freshUuid(), SMALL)
+  for (let i = 0; i < 200; i++) log.append(batch({ valueBytes: 100 }), EPOCH)
+  await log.flush()
+  log.highWatermark = log.logEnd
+  starts.held = []
+  const removed = log.deleteRecordsBefore(150)
+  await settleDown()
+  const cut = log.truncateTo(0)
+  await settleDown()
+  starts.release()
+  await Promise.all([removed, cut])
+  for (let i = 0; i < 5; i++) log.append(batch(), { leaderEpoch: 1 })
+  await log.flush()
+  await clock.advance(60_000)
+  const found = await open(directory(crashCopy(path)))
+  expect([found.logStart, found.logEnd]).toEqual([0, 5])
+})
+
+test.each([20, 120])(
+  'a read that a cut overtakes does not lead the next reader astray (values of %i bytes)',
+  async (valueBytes) => {
+    const reads = new PatientDisk('.log', 'readLater')
+    const clock = new MovableClock()
+    const config = { ...SMALL, segmentBytes: 100_000 }
+    const { manager } = await openManager(directory(), { clock, config, disk: reads.disk })
+    managers.push(manager)
+    const log = await manager.openOrCreate('t', 0, freshUuid(), config)
+    for (let i = 0; i < 10; i++) log.append(batch({ valueBytes: 60 }), EPOCH)
+    await log.flush()
+    // Not from the page cache for sure.
+    await clock.advance(3000)
+    // Whoever reads on from here finds the way without the index.
+    await log.read(0, { maxBytes: 10_000, offsetEndMax: 5, minOneBatch: true })
+    reads.held = []
+    const reading = log.read(5, { maxBytes: 10_000, offsetEndMax: 10, minOneBatch: true })
+    await expect.poll(() => reads.held).toHaveLength(1)
+    const held = reads.held ?? []
+    reads.held = null
+    await log.truncateTo(7)
+    held[0]?.()
+    await reading
+    for (let i = 7; i < 30; i++) log.append(batch({ valueBytes }), { leaderEpoch: 1 })
+    const found = await log.read(10, { maxBytes: 10_000, offsetEndMax: 30, minOneBatch: true })
+    if (found.kind !== 'batches') throw new Error(`found it ${found.kind}`)
+    expect(readBatchHeader(found.buffer, 0).baseOffset).toBe(10)
+  },
+)
+
+test('a settling and a cut that begin at the same moment come one after the other', async () => {
+  const path = directory()
+  const clock = new MovableClock()
+  const epochFiles = new PatientDisk('leader-epoch-checkpoint.tmp')
+  const { manager, telemetry } = await openManager(path, { clock, disk: epochFiles.disk })
+  managers.push(manager)
+  const log = await manager.openOrCreate('t', 0, freshUuid(), SMALL)
+  for (const leaderEpoch of [3, 4, 5]) log.append(batch(), { leaderEpoch })
+  epochFiles.held = []
+  const settled = clock.advance(6000)
+  const cut = log.truncateTo(1)
+  await settled
+  epochFiles.release()
+  await cut
+  expect(telemetry.lines.map(({ event }) => event)).not.toContain('log.dir.failed')
+  expect(realDisk.readFile(`${path}/${EPOCHS}`).toString()).toBe('0\n1\n3 0\n')
+})
+
+test('what is written late behind a cut is not in the page cache because what was cut off is', () => {
+  const queue = { added: 5, done: 0 }
+  const end = new WrittenEnd(queue)
+  end.appended(90)
+  end.truncated(50)
+  expect(end.of(50)).toBe(50)
+  queue.done = 5
+  queue.added = 9
+  end.appended(50)
+  expect(end.of(60)).toBe(50)
+  queue.done = 9
+  expect(end.of(60)).toBe(60)
+})
+
+test('whatever cannot be read while a log is cut, the next attempt knows its producers', async () => {
+  const config = { ...SMALL, segmentBytes: 1000 }
+  for (let failing = 1, isFailing = true; isFailing; failing++) {
+    const faulty = new FaultyDisk()
+    const { manager } = await openManager(directory(), { disk: faulty.disk, config })
+    managers.push(manager)
+    const log = await manager.openOrCreate('t', 0, freshUuid(), config)
+    for (let i = 0; i < 30; i++) log.append(numbered(i % 3, Math.floor(i / 3)), EPOCH)
+    await log.flush()
+    let reads = 0
+    faulty.fault = (action) => (action === 'read' && ++reads === failing ? 'TOO_MANY_FILES' : null)
+    const cut = await log.truncateTo(15).then(
+      () => 'done',
+      (error: LogError) => error.code,
+    )
+    isFailing = cut !== 'done'
+    await log.truncateTo(15)
+    for (const producerId of [0, 1, 2]) {
+      const again = log.append(numbered(producerId, 4), EPOCH)
+      const what = `producer ${producerId}, read ${failing} has failed`
+      expect(again, what).toMatchObject({ kind: 'duplicate', baseOffset: 12 + producerId })
+    }
+  }
+})
+
+test('after a cut consumers see as far as before it what is committed', async () => {
+  const log = await create(directory())
+  log.append(numbered(7, 0, { transactional: true }), EPOCH)
+  log.append(marker(7, true), BY_COORDINATOR)
+  log.highWatermark = 2
+  expect(log.lastStableOffset).toBe(2)
+  log.append(batch(), EPOCH)
+  await log.truncateTo(2)
+  expect(log.lastStableOffset).toBe(2)
+})
+
+test('a full disk gets room from what retention lets go, and nothing is left behind', async () => {
+  const path = directory()
+  const faulty = new FaultyDisk()
+  const { manager } = await openManager(path, { disk: faulty.disk })
+  managers.push(manager)
+  const log = await manager.openOrCreate('t', 0, freshUuid(), SMALL)
+  for (let i = 0; i < 200; i++) log.append(batch({ valueBytes: 100 }), EPOCH)
+  await log.flush()
+  log.highWatermark = log.logEnd
+  const segments = (): string[] =>
+    realDisk.list(`${path}/t-0`).flatMap(({ name }) => (name.endsWith('.log') ? [name] : []))
+  const before = segments()
+  // There is none, not even for a checkpoint, before the first segment is gone.
+  const isFull = (): boolean => realDisk.exists(`${path}/t-0/${before[0]}`)
+  faulty.fault = (action, name) =>
+    action === 'write' && name.includes('checkpoint') && isFull() ? 'NO_SPACE' : null
+  expect(await log.deleteRecordsBefore(150)).toBe(150)
+  await settleDown()
+  expect(segments()).toHaveLength(log.segmentCount)
+  expect(log.segmentCount).toBeLessThan(before.length)
+})
+
+test('a cut that a full disk refused lowers the recovery point on the disk when it is tried again', async () => {
+  const path = directory()
+  const faulty = new FaultyDisk()
+  const { manager } = await openManager(path, { disk: faulty.disk })
+  managers.push(manager)
+  const log = await manager.openOrCreate('t', 0, freshUuid(), SMALL)
+  for (let i = 0; i < 10; i++) log.append(batch(), EPOCH)
+  await log.flush()
+  await manager.close()
+  const again = (await openManager(path, { disk: faulty.disk })).manager
+  managers.push(again)
+  const found = await logOf(again, 't', 0)
+  let refusals = 1
+  faulty.fault = (action, name) =>
+    action === 'write' && name.includes('recovery-point') && refusals-- > 0 ? 'NO_SPACE' : null
+  await expect(found.truncateTo(5)).rejects.toMatchObject({ code: 'NO_SPACE' })
+  await found.truncateTo(5)
+  const checkpoint = realDisk.readFile(`${path}/recovery-point-offset-checkpoint`).toString()
+  expect(checkpoint).toBe('0\n1\nt 0 5\n')
+})
+
+test('retention in the middle of a cut leaves a log that can be written and read', async () => {
+  for (let reads = 0; reads < 12; reads++) {
+    const slowly = new PatientDisk('.log', 'readLater')
+    const path = directory()
+    const { manager } = await openManager(path, { disk: slowly.disk })
+    managers.push(manager)
+    const log = await manager.openOrCreate('t', 0, freshUuid(), { ...SMALL, retentionMs: 1000 })
+    const timestampMs = 1_000_000
+    for (let i = 0; i < 200; i++) log.append(batch({ valueBytes: 100, timestampMs }), EPOCH)
+    await log.flush()
+    log.highWatermark = log.logEnd
+    slowly.held = []
+    const cut = log.truncateTo(150)
+    for (let i = 0; i < reads; i++) {
+      await new Promise((resolve) => setImmediate(resolve))
+      slowly.held?.shift()?.()
+    }
+    const retained = log.retain(timestampMs + 60_000)
+    slowly.release()
+    await Promise.all([cut, retained])
+    const { logEnd } = log
+    expect(log.append(batch({ mark: 7 }), EPOCH)).toMatchObject({ baseOffset: logEnd })
+    await log.flush()
+    const found = await open(directory(crashCopy(path)))
+    expect([found.logEnd, (await readAll(found)).length > 0]).toEqual([logEnd + 1, true])
+  }
+})
+
+test('what is durable stays behind segments that are on their way out when the power goes', async () => {
+  for (let seed = 1; seed <= 40; seed++) {
+    const { world, machine, openOn } = simulated(seed)
+    const manager = await world.settle(openOn('before'))
+    const log = await world.settle(manager.openOrCreate('t', 0, freshUuid(), SMALL))
+    await world.settle(log.flush())
+    for (let i = 0; i < 100; i++) log.append(batch({ valueBytes: 100 }), EPOCH)
+    log.highWatermark = log.logEnd
+    log.deleteRecordsBefore(50).catch(() => {})
+    log.append(batch({ mark: 7 }), EPOCH)
+    const { logEnd } = log
+    let isDurable = false
+    log.whenDurable(logEnd).then(
+      () => (isDurable = true),
+      () => {},
+    )
+    await world.run({ until: () => isDurable })
+    machine.powerCut()
+    machine.powerOn()
+    const found = await world.settle(logOf(await world.settle(openOn('after')), 't', 0))
+    expect(found.logEnd, `seed ${seed}`).toBe(logEnd)
+  }
+})
+
+test('a full disk gets room also when all has expired', async () => {
+  const path = directory()
+  const faulty = new FaultyDisk()
+  const { manager } = await openManager(path, { disk: faulty.disk })
+  managers.push(manager)
+  const log = await manager.openOrCreate('t', 0, freshUuid(), { ...SMALL, retentionMs: 1000 })
+  for (let i = 0; i < 200; i++) log.append(batch({ valueBytes: 100, timestampMs: 1 }), EPOCH)
+  await log.flush()
+  log.highWatermark = log.logEnd
+  faulty.fault = (action) => (action === 'create' || action === 'write' ? 'NO_SPACE' : null)
+  await log.retain(1_000_000)
+  expect(log.segmentCount).toBe(1)
+  faulty.fault = () => null
+  await log.retain(1_000_000)
+  expect([log.logStart, log.sizeBytes]).toEqual([200, 0])
+})
+
+test('a cut that a full disk has interrupted is durable when the next attempt says so', async () => {
+  const faulty = new FaultyDisk()
+  const { manager } = await openManager(directory(), { disk: faulty.disk })
+  managers.push(manager)
+  const log = await manager.openOrCreate('t', 0, freshUuid(), SMALL)
+  for (let i = 0; i < 10; i++) log.append(batch(), EPOCH)
+  await log.flush()
+  faulty.fault = (_, name) => (name.includes('leader-epoch') ? 'NO_SPACE' : null)
+  await expect(log.truncateTo(5)).rejects.toMatchObject({ code: 'NO_SPACE' })
+  expect([log.logEnd, log.isHalfCut]).toEqual([5, true])
+  const synced: string[] = []
+  faulty.fault = (action, name) => {
+    if (action.startsWith('sync')) synced.push(name.slice(name.indexOf('t-0')))
+    return null
+  }
+  await log.truncateTo(5)
+  expect(synced).toEqual(expect.arrayContaining(['t-0', LOG]))
+  expect(log.isHalfCut).toBe(false)
+})
+
+test('a follower that a start has left with too many epochs waits until the file has lost them', async () => {
+  const home = directory()
+  const written = await create(home)
+  for (let i = 0; i < 3; i++) written.append(batch(), { leaderEpoch: 6 })
+  const path = directory(crashCopy(home))
+  realDisk.writeFile(`${path}/${EPOCHS}`, Buffer.from('0\n2\n6 0\n7 3\n'))
+  const clock = new MovableClock()
+  const epochFiles = new PatientDisk('leader-epoch-checkpoint.tmp')
+  const { manager } = await openManager(path, { clock, disk: epochFiles.disk })
+  managers.push(manager)
+  epochFiles.held = []
+  const log = await logOf(manager, 't', 0)
+  // It is settled without delay: the file is being written.
+  await expect.poll(() => clock.advance(1000).then(() => epochFiles.held)).toHaveLength(1)
+  const cut = log.truncateTo(log.logEnd).then(() => realDisk.readFile(`${path}/${EPOCHS}`))
+  await settleDown()
+  epochFiles.release()
+  expect((await cut).toString()).toBe('0\n1\n6 0\n')
+})
+
+test('a scrub that a cut overtakes does not bring back aborted transactions', async () => {
+  const config = { ...SMALL, segmentBytes: 100_000 }
+  for (let at = 1, reads = at; reads >= at; at++) {
+    const { manager } = await openManager(directory(), { config })
+    managers.push(manager)
+    const log = await manager.openOrCreate('t', 0, freshUuid(), config)
+    log.append(batch(), EPOCH)
+    log.append(numbered(7, 0, { transactional: true }), EPOCH)
+    log.append(marker(7, false), BY_COORDINATOR)
+    log.roll()
+    log.append(batch(), EPOCH)
+    await log.flush()
+    reads = 0
+    await log.scrub(async () => {
+      if (++reads === at) await log.truncateTo(1)
+    })
+    if (log.logEnd > 1) await log.truncateTo(1)
+    log.append(numbered(7, 0, { transactional: true }), { leaderEpoch: 1 })
+    log.append(marker(7, true), BY_COORDINATOR)
+    log.highWatermark = log.logEnd
+    const options = { maxBytes: 1000, offsetEndMax: log.logEnd, minOneBatch: true }
+    const found = await log.read(0, { ...options, abortedTransactions: true })
+    const aborted = found.kind === 'batches' ? found.abortedTransactions : found
+    expect(aborted, `cut before read ${at}`).toEqual([])
+  }
+})

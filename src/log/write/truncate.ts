@@ -1,0 +1,195 @@
+/**
+ * Removes records from the end of a log, or all of them. Nothing may be appended meanwhile. All
+ * exported functions reject with LogError.
+ *
+ * The commit point is the recovery point in the checkpoint. It is lowered first, so recovery verifies
+ * whatever a crash leaves above it and keeps a valid prefix of the old log.
+ */
+import type { BatchHeader } from '../../records/index.ts'
+import { checkpointStart } from './drop-front.ts'
+import { LogError } from '../errors.ts'
+import { locate } from '../read/locate.ts'
+import { saveEpochs } from '../flush/log-flush.ts'
+import { activeSegment, checkUsable, unsyncedBytesOf } from '../log-state.ts'
+import type { LogState } from '../log-state.ts'
+import { reloadProducers } from '../producers/producer-replay.ts'
+import { createSegment, deleteSegments, newSegment } from './roll.ts'
+import { scanBatches } from '../segments/scan.ts'
+import type { Segment } from '../segments/segment.ts'
+import { runLater, runNow } from '../disk/steps.ts'
+import type { Steps } from '../disk/steps.ts'
+
+/** Removes all batches that reach `offset` or beyond, and epochs that have no batch. */
+export async function truncateEnd(log: LogState, offset: number): Promise<void> {
+  if (offset >= log.logEnd && !log.backlog.isHalfCut) {
+    // This node may have led an epoch without a record. The next leader's records are not in it.
+    log.epochs.truncateFromEnd(log.logEnd)
+    if (!log.epochFile.isAhead) return
+    return exclusively(log, async () => {
+      log.backlog.isHalfCut = true
+      await syncEpochs(log)
+      log.backlog.isHalfCut = false
+    })
+  }
+  await exclusively(log, async () => {
+    const end = await runLater(findEnd(log, offset))
+    await changeEnd(log, end, () => {
+      // Decided this late because retention may have moved the log start meanwhile.
+      const keepsRecords = end >= log.logStart && activeSegment(log).onDisk
+      if (keepsRecords) cutAt(log, offset)
+      else emptyAt(log, Math.min(offset, log.logStart))
+    })
+  })
+}
+
+/** Removes everything. The log starts again at `offset`, which may lie beyond its old end. */
+export function restartAt(log: LogState, offset: number): Promise<void> {
+  // A crash may leave any part of the old log, so the recovery point must vouch for none of it.
+  return exclusively(log, () => changeEnd(log, 0, () => emptyAt(log, offset)))
+}
+
+/** Makes the log's end durable, so that a power cut cannot bring truncated records back. */
+export async function syncEnd(log: LogState): Promise<void> {
+  const { health, writer } = log.env
+  const active = activeSegment(log)
+  if (active.onDisk) await health.synced(active.sync())
+  await health.synced(writer.syncDirectory(log.path))
+}
+
+/** Runs `work` while nothing flushes, then refuses those who wait for records that are gone. */
+function exclusively(log: LogState, work: () => Promise<void>): Promise<void> {
+  return log.lock.run('end', async () => {
+    checkUsable(log)
+    try {
+      await log.env.health.guard(work)
+    } finally {
+      const message = `Cannot wait for records of ${log.name}: they were truncated`
+      log.commits.refuseFrom(log.logEnd, new LogError('TRUNCATED', message))
+    }
+    checkUsable(log)
+  })
+}
+
+/** The steps of every truncation. `apply` runs in one turn, so no reader sees half of it. */
+async function changeEnd(log: LogState, end: number, apply: () => void): Promise<void> {
+  const { backlog, env } = log
+  backlog.needsSealing = true
+  await lowerRecoveryPoint(log, end)
+  await env.journal?.release(log)
+  checkUsable(log)
+
+  backlog.isHalfCut = true
+  apply()
+  const { logStart, logEnd } = log
+  const isEmpty = log.segments[0]?.baseOffset === logEnd
+  await runLater(reloadProducers(log, logEnd))
+  log.producers.onHighWatermark(log.highWatermark)
+
+  await syncEnd(log)
+  await syncEpochs(log)
+  if (isEmpty) {
+    // Only now: old segments that a power cut brought back would not be flushed up to here.
+    log.recoveryPoint = log.durableEnd = logEnd
+    await checkpointStart(log, logStart)
+  }
+  backlog.isHalfCut = false
+}
+
+async function syncEpochs(log: LogState): Promise<void> {
+  await saveEpochs(log)
+  await log.env.health.synced(log.directory.sync())
+}
+
+async function lowerRecoveryPoint(log: LogState, offset: number): Promise<void> {
+  const { recoveryPoint } = log
+  if (recoveryPoint <= offset) return
+  log.recoveryPoint = offset
+  try {
+    await log.env.checkpoints.write('recoveryPoint')
+  } catch (error) {
+    // The disk still has the higher value, so the next attempt must write again.
+    log.recoveryPoint = recoveryPoint
+    throw error
+  }
+}
+
+/**
+ * Returns the base offset of the batch that holds `offset`: the log will end there. Also pulls
+ * everything that {@link cutSegment} reads into the page cache, because that runs on the loop.
+ */
+function* findEnd(log: LogState, offset: number): Steps<number> {
+  const segment = log.segments.findLast(({ baseOffset }) => baseOffset < offset)
+  if (segment === undefined) return offset
+  const { log: file, baseOffset, sizeBytes, indexes } = segment
+  const found = yield* locate(log, segment, offset, false)
+  const entry = yield* indexes.offsets.floor(offset, false)
+  yield* indexes.times.entries(false)
+  yield* indexes.txns.entries(false)
+  const range = { file, from: entry?.position ?? 0, end: found?.position ?? sizeBytes, baseOffset }
+  yield* scanBatches(range, { verify: false, hot: false }, () => true)
+  return Math.min(found?.baseOffset ?? offset, offset)
+}
+
+function emptyAt(log: LogState, offset: number): void {
+  deleteSegments(log, log.segments.toReversed())
+  log.segments = [newSegment(log, offset)]
+  log.logStart = offset
+  log.producers.clear()
+  setEnd(log, offset)
+  log.snapshots.remove(() => true)
+  createSegment(log, activeSegment(log))
+}
+
+function cutAt(log: LogState, offset: number): void {
+  // The segment with the log start stays even if it becomes empty. Without it, later segments that
+  // a power cut brings back would look like the start of the log.
+  const removed = log.segments.filter(
+    ({ baseOffset }) => baseOffset >= offset && baseOffset > log.logStart,
+  )
+  deleteSegments(log, removed.toReversed())
+  if (removed.length > 0) log.directory.changed()
+  const segment = activeSegment(log)
+  const { sizeBytes } = segment
+  let offsetEnd: number
+  try {
+    offsetEnd = runNow(cutSegment(log, segment, offset))
+  } catch (error) {
+    // Rewinding has shortened the segment in memory. The next attempt must see all of it.
+    segment.sizeBytes = sizeBytes
+    throw error
+  }
+  setEnd(log, offsetEnd)
+}
+
+/** Returns the offset where the segment ends afterwards. */
+function* cutSegment(log: LogState, segment: Segment, offset: number): Steps<number> {
+  const { indexIntervalBytes } = log.config
+  const found = yield* locate(log, segment, offset, true)
+  const end = found?.position ?? segment.sizeBytes
+  const from = yield* segment.rewind(offset, true)
+  yield* segment.prepare(true)
+  const range = { file: segment.log, from, end, baseOffset: segment.baseOffset }
+  const note = (header: BatchHeader, position: number): boolean => {
+    const { sizeBytes, maxTimestamp } = header
+    const lastOffset = header.baseOffset + header.lastOffsetDelta
+    segment.note({ position, sizeBytes, lastOffset, maxTimestamp }, indexIntervalBytes)
+    return true
+  }
+  const { offsetEnd } = yield* scanBatches(range, { verify: false, hot: true }, note)
+  segment.cut()
+  return offsetEnd
+}
+
+function setEnd(log: LogState, offset: number): void {
+  log.truncations += 1
+  log.logEnd = offset
+  log.durableEnd = Math.min(log.durableEnd, offset)
+  log.recoveryPoint = Math.min(log.recoveryPoint, offset)
+  log.highWatermark = Math.min(Math.max(log.highWatermark, log.logStart), offset)
+  log.backlog.unsettledBytes = unsyncedBytesOf(log)
+  log.hot.resetTo(offset)
+  log.hints.clear()
+  log.writtenEnd.truncated(offset)
+  log.epochs.truncateFromEnd(offset)
+  log.snapshots.remove((snapshot) => snapshot > offset)
+}
