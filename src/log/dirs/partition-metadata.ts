@@ -9,14 +9,17 @@ import type { AwaitedDisk } from '../../io/index.ts'
 import type { DirWriter } from '../disk/dir-writer.ts'
 import { PARTITION_METADATA } from '../names.ts'
 
+export function encodePartitionMetadata(topicId: Uuid): Buffer {
+  return Buffer.from(`version: 0\ntopic_id: ${topicId}`)
+}
+
 /** Writes the file without syncing it. */
 export function writePartitionMetadata(
   disk: AwaitedDisk,
   dirPath: string,
   topicId: Uuid,
 ): Promise<void> {
-  const text = `version: 0\ntopic_id: ${topicId}`
-  return writeWholeFile(disk, `${dirPath}/${PARTITION_METADATA}`, Buffer.from(text))
+  return writeWholeFile(disk, `${dirPath}/${PARTITION_METADATA}`, encodePartitionMetadata(topicId))
 }
 
 /** Makes the file's content durable, if the file exists. */

@@ -22,7 +22,7 @@ import {
 } from '../../../src/log/names.ts'
 import {
   readPartitionMetadata,
-  writePartitionMetadata,
+  encodePartitionMetadata,
 } from '../../../src/log/dirs/partition-metadata.ts'
 import { newProducerEntry } from '../../../src/log/producers/producer-entry.ts'
 import { decodeSnapshot, encodeSnapshot } from '../../../src/log/producers/producer-snapshot.ts'
@@ -161,7 +161,7 @@ const partitionMetadata: Target = {
     const topicId = readPartitionMetadata(diskWith(PARTITION_METADATA, input), DIR)
     if (topicId === null) return 'refused'
     const again = new MemoryDisk()
-    writePartitionMetadata(again, DIR, topicId)
+    again.writeFile(`${DIR}/partition.metadata`, encodePartitionMetadata(topicId))
     same('what was written again', readPartitionMetadata(again, DIR), topicId)
     return 'read'
   },

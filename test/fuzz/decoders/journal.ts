@@ -22,7 +22,7 @@ import type {
 import { replayJournal } from '../../../src/log/journal/replay.ts'
 import { JournalRing } from '../../../src/log/journal/ring.ts'
 import { JOURNAL, LOG_SUFFIX, offsetFileName } from '../../../src/log/names.ts'
-import { writePartitionMetadata } from '../../../src/log/dirs/partition-metadata.ts'
+import { encodePartitionMetadata } from '../../../src/log/dirs/partition-metadata.ts'
 import { buildBatch } from '../../../src/records/index.ts'
 import { MemoryDisk } from './memory-disk.ts'
 import { must, same } from './target.ts'
@@ -133,7 +133,7 @@ const QUIET: Telemetry = { log: () => undefined, metrics: new MetricRegistry() }
 function crashed(file: Buffer): MemoryDisk {
   const disk = new MemoryDisk({ [`${DIR}/${JOURNAL}`]: file })
   for (const name of PARTITIONS) {
-    writePartitionMetadata(disk, `${DIR}/${name}`, TOPIC_ID)
+    disk.writeFile(`${DIR}/${name}/partition.metadata`, encodePartitionMetadata(TOPIC_ID))
     disk.writeFile(`${DIR}/${name}/${offsetFileName(0, LOG_SUFFIX)}`, SEGMENT)
   }
   return disk
