@@ -1,5 +1,5 @@
 /** What must hold at every moment, whatever happens to the replicas. */
-import type { QuorumState, VoteRequestCore } from '../../src/quorum/state.ts'
+import type { QuorumState, VoteRequestCore } from '../../src/quorum/core/state.ts'
 import { Violation } from '../violation.ts'
 import type { Entry, Node } from './node.ts'
 

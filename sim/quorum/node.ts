@@ -1,20 +1,20 @@
 /** One replica of the message soup: a real core over a disk that is a few fields. */
 import { assert } from '../../src/base/index.ts'
-import { afterSnapshot, emptyLog, startingAt, withBatch } from '../../src/quorum/log-shape.ts'
-import type { LogShape } from '../../src/quorum/log-shape.ts'
-import { noFacts } from '../../src/quorum/metadata-batch.ts'
-import type { QuorumFacts } from '../../src/quorum/metadata-batch.ts'
-import { initialState, nextTickMs, step } from '../../src/quorum/quorum.ts'
-import type { Election } from '../../src/quorum/quorum-state.ts'
-import type { SnapshotId } from '../../src/quorum/snapshot-file.ts'
+import { afterSnapshot, emptyLog, startingAt, withBatch } from '../../src/quorum/core/log-shape.ts'
+import type { LogShape } from '../../src/quorum/core/log-shape.ts'
+import { noFacts } from '../../src/quorum/storage/metadata-batch.ts'
+import type { QuorumFacts } from '../../src/quorum/storage/metadata-batch.ts'
+import { initialState, nextTickMs, step } from '../../src/quorum/core/quorum.ts'
+import type { Election } from '../../src/quorum/storage/quorum-state.ts'
+import type { SnapshotId } from '../../src/quorum/snapshots/snapshot-file.ts'
 import type {
   FactsAt,
   QuorumEffect,
   QuorumEvent,
   QuorumState,
   QuorumTimings,
-} from '../../src/quorum/state.ts'
-import type { VoterSet } from '../../src/quorum/voters.ts'
+} from '../../src/quorum/core/state.ts'
+import type { VoterSet } from '../../src/quorum/core/voters.ts'
 
 /** A record; no two are the same. */
 export interface Entry {

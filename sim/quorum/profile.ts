@@ -1,7 +1,7 @@
 /** What one seed makes of a world. */
 import { Prng, randomUuid } from '../../src/base/index.ts'
-import type { QuorumTimings } from '../../src/quorum/state.ts'
-import type { Voter } from '../../src/quorum/voters.ts'
+import type { QuorumTimings } from '../../src/quorum/core/state.ts'
+import type { Voter } from '../../src/quorum/core/voters.ts'
 import type { ProfileBounds } from '../seeds.ts'
 import type { NodeSetup } from './node.ts'
 

@@ -1,5 +1,5 @@
 /** One seed: a time of faults, then a time of peace in which the quorum must find itself again. */
-import { replicaName } from '../../src/quorum/transitions.ts'
+import { replicaName } from '../../src/quorum/core/transitions.ts'
 import type { Outcome } from '../seeds.ts'
 import { Violation } from '../violation.ts'
 import { emptyDisk } from './node.ts'

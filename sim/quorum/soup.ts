@@ -4,8 +4,8 @@
  */
 import { MinHeap } from 'mnemonist'
 import { Prng } from '../../src/base/index.ts'
-import { replicaName } from '../../src/quorum/transitions.ts'
-import { lastEpochOf } from '../../src/quorum/log-shape.ts'
+import { replicaName } from '../../src/quorum/core/transitions.ts'
+import { lastEpochOf } from '../../src/quorum/core/log-shape.ts'
 import type {
   Address,
   EpochNews,
@@ -15,8 +15,8 @@ import type {
   QuorumEvent,
   QuorumState,
   Reply,
-} from '../../src/quorum/state.ts'
-import { upgradedVoters } from '../../src/quorum/version-upgrade.ts'
+} from '../../src/quorum/core/state.ts'
+import { upgradedVoters } from '../../src/quorum/core/version-upgrade.ts'
 import { Trace } from '../trace.ts'
 import { Violation } from '../violation.ts'
 import { Checks } from './checks.ts'

@@ -16,9 +16,9 @@ import type { BrokerSettings, MetadataImage, MetadataRecord } from '../metadata/
 import { errorCodes, errorMessage } from '../protocol/index.ts'
 import { QuorumError } from '../quorum/index.ts'
 import type { Quorum } from '../quorum/index.ts'
-import { activationRecords } from './activation.ts'
+import { activationRecords } from './cluster/activation.ts'
 import type { ApiError, ControllerContext, Decision } from './decision.ts'
-import { Liveness } from './liveness.ts'
+import { Liveness } from './brokers/liveness.ts'
 
 export interface ControllerOptions {
   readonly clusterId: string

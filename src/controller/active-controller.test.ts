@@ -4,12 +4,12 @@ import { BrokerSettings, metadataRecord, snapshotRecords } from '../metadata/ind
 import { ActiveController } from './active-controller-driver.ts'
 import type { Operation } from './active-controller-driver.ts'
 import type { Decision } from './decision.ts'
-import { fence, unfence } from './fencing.ts'
-import { createTopics } from './create-topics.ts'
+import { fence, unfence } from './brokers/fencing.ts'
+import { createTopics } from './topics/create-topics.ts'
 import { FakeQuorum } from './fake-quorum.conformance.ts'
 import { CLUSTER_ID, directoryOf, ManualClock } from './harness.conformance.ts'
-import { alterPartitionReassignments } from './reassignments.ts'
-import { registerBroker } from './register-broker.ts'
+import { alterPartitionReassignments } from './partitions/reassignments.ts'
+import { registerBroker } from './brokers/register-broker.ts'
 
 function activeAt(metadataVersion: number): {
   readonly active: ActiveController

@@ -14,16 +14,16 @@ import type {
   DecisionLog,
   Operation,
 } from './active-controller-driver.ts'
-import { brokerEpochError } from './broker-epoch.ts'
+import { brokerEpochError } from './brokers/broker-epoch.ts'
 import type { ClusterController } from './cluster-controller.ts'
 import type { Decision, RequestInfo, RequestOf, ResponseOf } from './decision.ts'
-import { heartbeat, refuseHeartbeat } from './heartbeat.ts'
-import type { HeartbeatDecision } from './heartbeat.ts'
+import { heartbeat, refuseHeartbeat } from './brokers/heartbeat.ts'
+import type { HeartbeatDecision } from './brokers/heartbeat.ts'
 import { Housekeeping } from './housekeeping-driver.ts'
-import { ensureTopicRequest } from './internal-topics.ts'
-import { missesLastLeader } from './leaderships.ts'
-import type { BrokerProcess } from './liveness.ts'
-import { holdsDirectories, registerBroker } from './register-broker.ts'
+import { ensureTopicRequest } from './topics/internal-topics.ts'
+import { missesLastLeader } from './brokers/leaderships.ts'
+import type { BrokerProcess } from './brokers/liveness.ts'
+import { holdsDirectories, registerBroker } from './brokers/register-broker.ts'
 import { controllerRequests } from './requests.ts'
 import type { ControllerRequest } from './requests.ts'
 

@@ -9,9 +9,13 @@ import type {
 } from '../metadata/index.ts'
 import type { ActiveController, Operation } from './active-controller-driver.ts'
 import type { Decision } from './decision.ts'
-import { electMissingLeaders, electPreferredLeaders, electUncleanLeaders } from './elect-leaders.ts'
-import { fenceTogether } from './fencing.ts'
-import type { BrokerProcess, Deaths } from './liveness.ts'
+import {
+  electMissingLeaders,
+  electPreferredLeaders,
+  electUncleanLeaders,
+} from './partitions/elect-leaders.ts'
+import { fenceTogether } from './brokers/fencing.ts'
+import type { BrokerProcess, Deaths } from './brokers/liveness.ts'
 
 type RecordsFor = (
   image: MetadataImage,

@@ -12,20 +12,24 @@ import type {
   PartitionImage,
   TopicImage,
 } from '../metadata/index.ts'
-import { alterPartition } from './alter-partition.ts'
-import { assignReplicasToDirs } from './assign-directories.ts'
-import { incrementalAlterConfigs } from './configs.ts'
-import { createTopics } from './create-topics.ts'
+import { alterPartition } from './partitions/alter-partition.ts'
+import { assignReplicasToDirs } from './brokers/assign-directories.ts'
+import { incrementalAlterConfigs } from './cluster/configs.ts'
+import { createTopics } from './topics/create-topics.ts'
 import type { ControllerContext } from './decision.ts'
-import { electLeaders, electPreferredLeaders, electUncleanLeaders } from './elect-leaders.ts'
-import { isDirectoryOnline } from './elections.ts'
-import { fence, fenceTogether } from './fencing.ts'
+import {
+  electLeaders,
+  electPreferredLeaders,
+  electUncleanLeaders,
+} from './partitions/elect-leaders.ts'
+import { isDirectoryOnline } from './partitions/elections.ts'
+import { fence, fenceTogether } from './brokers/fencing.ts'
 import { CLUSTER_ID, clusterOf, contextOf, directoryOf, withElr } from './harness.conformance.ts'
-import { heartbeat } from './heartbeat.ts'
-import { isReassigning } from './reassignment-progress.ts'
-import { alterPartitionReassignments } from './reassignments.ts'
-import { registerBroker } from './register-broker.ts'
-import { unregisterBroker } from './unregister-broker.ts'
+import { heartbeat } from './brokers/heartbeat.ts'
+import { isReassigning } from './partitions/reassignment-progress.ts'
+import { alterPartitionReassignments } from './partitions/reassignments.ts'
+import { registerBroker } from './brokers/register-broker.ts'
+import { unregisterBroker } from './brokers/unregister-broker.ts'
 
 const BROKERS = 5
 /** Never unregistered, so that no broker is ever alone. */

@@ -34,24 +34,24 @@ import {
   UpdateFeaturesResponse,
 } from '../protocol/index.ts'
 import type { Message } from '../wire/index.ts'
-import { alterPartition, refuseAlterPartition } from './alter-partition.ts'
-import { assignReplicasToDirs, refuseAssignReplicas } from './assign-directories.ts'
-import { alterConfigs, incrementalAlterConfigs, refuseAlterConfigs } from './configs.ts'
-import { createPartitions, refuseCreatePartitions } from './create-partitions.ts'
-import { createTopics, refuseCreateTopics } from './create-topics.ts'
+import { alterPartition, refuseAlterPartition } from './partitions/alter-partition.ts'
+import { assignReplicasToDirs, refuseAssignReplicas } from './brokers/assign-directories.ts'
+import { alterConfigs, incrementalAlterConfigs, refuseAlterConfigs } from './cluster/configs.ts'
+import { createPartitions, refuseCreatePartitions } from './topics/create-partitions.ts'
+import { createTopics, refuseCreateTopics } from './topics/create-topics.ts'
 import type { ApiError, ControllerContext, Decision, RequestInfo } from './decision.ts'
-import { deleteTopics, refuseDeleteTopics } from './delete-topics.ts'
-import { electLeaders, refuseElectLeaders } from './elect-leaders.ts'
-import { allocateProducerIds, refuseProducerIds } from './producer-ids.ts'
+import { deleteTopics, refuseDeleteTopics } from './topics/delete-topics.ts'
+import { electLeaders, refuseElectLeaders } from './partitions/elect-leaders.ts'
+import { allocateProducerIds, refuseProducerIds } from './cluster/producer-ids.ts'
 import {
   alterPartitionReassignments,
   listPartitionReassignments,
   refuseAlterReassignments,
   refuseListReassignments,
-} from './reassignments.ts'
-import { refuseRegisterController, registerController } from './register-controller.ts'
-import { refuseUnregisterBroker, unregisterBroker } from './unregister-broker.ts'
-import { refuseUpdateFeatures, updateFeatures } from './update-features.ts'
+} from './partitions/reassignments.ts'
+import { refuseRegisterController, registerController } from './cluster/register-controller.ts'
+import { refuseUnregisterBroker, unregisterBroker } from './brokers/unregister-broker.ts'
+import { refuseUpdateFeatures, updateFeatures } from './cluster/update-features.ts'
 
 /** A client asks by way of any broker; a broker and a controller ask for themselves. */
 export type Asker = 'client' | 'broker' | 'controller'

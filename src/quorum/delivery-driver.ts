@@ -9,9 +9,9 @@ import type {
   Provenance,
 } from '../metadata/index.ts'
 import type { QuorumError } from './error.ts'
-import { committedBatches, readChunk } from './log-driver.ts'
-import type { MetadataLog } from './log-driver.ts'
-import type { FoundSnapshot } from './snapshots-driver.ts'
+import { committedBatches, readChunk } from './storage/log-driver.ts'
+import type { MetadataLog } from './storage/log-driver.ts'
+import type { FoundSnapshot } from './snapshots/snapshots-driver.ts'
 
 /** Who folds the committed log; {@link MetadataLoader} is one. An exception from it stops the node. */
 export interface MetadataListener {

@@ -5,7 +5,7 @@
 import type { LogError, PartitionLog } from '../log/index.ts'
 import { offsetEndOf, readBatchHeader, stampBatch, wholeBatches } from '../records/index.ts'
 import type { BatchHeader } from '../records/index.ts'
-import type { MetadataLog } from './log-driver.ts'
+import type { MetadataLog } from './storage/log-driver.ts'
 
 interface Stored {
   readonly buffer: Buffer

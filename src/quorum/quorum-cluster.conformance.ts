@@ -8,14 +8,14 @@ import { apis, ApiVersionsRequest, decodeRequest, encodeResponse } from '../prot
 import type { FetchResponse } from '../protocol/index.ts'
 import { FrameReader } from '../rpc/index.ts'
 import type { Draft } from '../wire/index.ts'
-import { formatDirectories } from './format-driver.ts'
-import type { FormatOptions } from './format-driver.ts'
-import { openMetadataLog } from './log-driver.ts'
+import { formatDirectories } from './format/format-driver.ts'
+import type { FormatOptions } from './format/format-driver.ts'
+import { openMetadataLog } from './storage/log-driver.ts'
 import type { LeaderChange, QuorumOptions } from './quorum-options.ts'
 import { Quorum } from './quorum-driver.ts'
 import { FORMAT, LOG_DIR, marked, RecordingListener } from './quorum-harness.conformance.ts'
-import { RETENTION_DEFAULTS } from './snapshot-keeper-driver.ts'
-import type { Voter } from './voters.ts'
+import { RETENTION_DEFAULTS } from './snapshots/snapshot-keeper-driver.ts'
+import type { Voter } from './core/voters.ts'
 
 const PORT = 9093
 

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest'
 import type { Machine, SimProcess } from '../../sim/index.ts'
 import { Prng } from '../base/index.ts'
 import { LogManager } from '../log/index.ts'
-import { openMetadataLog } from './log-driver.ts'
+import { openMetadataLog } from './storage/log-driver.ts'
 import { FORMAT, formatted, LOG_DIR, marked, marksOf, start } from './quorum-harness.conformance.ts'
 import type { Node } from './quorum-harness.conformance.ts'
 

@@ -1,12 +1,12 @@
 /** What a node says to its quorum when it starts it, and what it is told of who leads. */
 import type { Uuid } from '../base/index.ts'
 import type { QuorumError } from './error.ts'
-import type { Found } from './open-driver.ts'
-import { initialState } from './quorum.ts'
-import type { RetentionOptions } from './snapshot-keeper-driver.ts'
-import { TIMING_DEFAULTS } from './state.ts'
-import type { HostPort, QuorumState, QuorumTimings } from './state.ts'
-import type { VoterEndpoint, VoterSet } from './voters.ts'
+import type { Found } from './storage/open-driver.ts'
+import { initialState } from './core/quorum.ts'
+import type { RetentionOptions } from './snapshots/snapshot-keeper-driver.ts'
+import { TIMING_DEFAULTS } from './core/state.ts'
+import type { HostPort, QuorumState, QuorumTimings } from './core/state.ts'
+import type { VoterEndpoint, VoterSet } from './core/voters.ts'
 
 /**
  * Who leads from now on. `isSelf` is told only when the first record of the epoch is committed and the listener has everything before it. That this node

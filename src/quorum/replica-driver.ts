@@ -10,17 +10,17 @@ import { errorCodes } from '../protocol/index.ts'
 import { offsetEndOf, readBatchHeader, wholeBatches } from '../records/index.ts'
 import type { BatchHeader } from '../records/index.ts'
 import type { Delivery } from './delivery-driver.ts'
-import { DiskRoom } from './disk-room-driver.ts'
-import { isFullDisk, writeElection } from './files-driver.ts'
-import type { MetadataLog } from './log-driver.ts'
-import { lastEpochOf } from './log-shape.ts'
-import { buildEpochStart, buildVotersBatch, foldFacts, noFacts } from './metadata-batch.ts'
-import { knownEndpoint } from './peers.ts'
-import { Peers } from './peers-driver.ts'
-import type { PeersOptions } from './peers-driver.ts'
-import { nextTickMs, step } from './quorum.ts'
-import { SnapshotFetcher } from './snapshot-exchange-driver.ts'
-import type { SnapshotDeps } from './snapshots-driver.ts'
+import { DiskRoom } from './storage/disk-room-driver.ts'
+import { isFullDisk, writeElection } from './storage/files-driver.ts'
+import type { MetadataLog } from './storage/log-driver.ts'
+import { lastEpochOf } from './core/log-shape.ts'
+import { buildEpochStart, buildVotersBatch, foldFacts, noFacts } from './storage/metadata-batch.ts'
+import { knownEndpoint } from './network/peers.ts'
+import { Peers } from './network/peers-driver.ts'
+import type { PeersOptions } from './network/peers-driver.ts'
+import { nextTickMs, step } from './core/quorum.ts'
+import { SnapshotFetcher } from './snapshots/snapshot-exchange-driver.ts'
+import type { SnapshotDeps } from './snapshots/snapshots-driver.ts'
 import type {
   AppendedBatch,
   EpochNews,
@@ -28,8 +28,8 @@ import type {
   QuorumEvent,
   QuorumState,
   Reply,
-} from './state.ts'
-import type { VoterSet } from './voters.ts'
+} from './core/state.ts'
+import type { VoterSet } from './core/voters.ts'
 
 /** Everything that a quorum touches. */
 export interface QuorumDeps extends SnapshotDeps {

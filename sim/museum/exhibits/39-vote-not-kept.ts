@@ -9,7 +9,7 @@ export const voteNotKept: Exhibit = {
   seeds: 400,
   patches: [
     {
-      file: 'src/quorum/election.ts',
+      file: 'src/quorum/core/election.ts',
       find: `    turn.set({ votedFor: request.candidate })
     turn.persist()`,
       replace: '    turn.set({ votedFor: request.candidate })',

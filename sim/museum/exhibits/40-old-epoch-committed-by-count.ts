@@ -8,7 +8,7 @@ export const oldEpochCommittedByCount: Exhibit = {
   seeds: 100,
   patches: [
     {
-      file: 'src/quorum/leader.ts',
+      file: 'src/quorum/core/leader.ts',
       find: 'if (reached <= role.epochStart || reached <= known) return',
       replace: 'if (reached <= known) return',
     },

@@ -8,7 +8,7 @@ export const committedOnOneDisk: Exhibit = {
   seeds: 10,
   patches: [
     {
-      file: 'src/quorum/leader.ts',
+      file: 'src/quorum/core/leader.ts',
       find: 'Math.min(majorityEnd(ends), state.log.end)',
       replace: 'Math.min(Math.max(...ends), state.log.end)',
     },

@@ -9,18 +9,18 @@ export const voterSpeaksBeforeItsDisk: Exhibit = {
   seeds: 100,
   patches: [
     {
-      file: 'src/quorum/follower.ts',
+      file: 'src/quorum/core/follower.ts',
       find: '  if (canVote && log.durableEnd < log.end) {',
       replace: '  if (canVote && log.durableEnd < 0) {',
     },
     {
-      file: 'src/quorum/follower.ts',
+      file: 'src/quorum/core/follower.ts',
       find: `  if (canVote && log.durableEnd < log.end) return
 `,
       replace: '',
     },
     {
-      file: 'src/quorum/follower.ts',
+      file: 'src/quorum/core/follower.ts',
       find: `  learnHighWatermark(turn)
   if (canVote) turn.do({ kind: 'sync', logEnd: log.end })
   else goOn(turn)`,

@@ -8,7 +8,7 @@ export const anyReplicaMayLead: Exhibit = {
   seeds: 100,
   patches: [
     {
-      file: 'src/controller/elections.ts',
+      file: 'src/controller/partitions/elections.ts',
       find: `const any = election === 'unclean' ? replicas.find(canLead) : undefined`,
       replace: 'const any = replicas.find(canLead)',
     },

@@ -8,7 +8,7 @@ export const voteForAShorterLog: Exhibit = {
   seeds: 60,
   patches: [
     {
-      file: 'src/quorum/election.ts',
+      file: 'src/quorum/core/election.ts',
       find: 'return leader === null && isUpToDate',
       replace: 'return leader === null',
     },

@@ -8,7 +8,7 @@ export const secondVote: Exhibit = {
   seeds: 60,
   patches: [
     {
-      file: 'src/quorum/election.ts',
+      file: 'src/quorum/core/election.ts',
       find: 'if (votedFor !== null) return votedFor.id === candidate.id && sameDirectory(votedFor, candidate)',
       replace: 'if (votedFor !== null && votedFor.id === candidate.id) return true',
     },

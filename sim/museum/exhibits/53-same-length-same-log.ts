@@ -8,7 +8,7 @@ export const sameLengthSameLog: Exhibit = {
   seeds: 60,
   patches: [
     {
-      file: 'src/quorum/log-shape.ts',
+      file: 'src/quorum/core/log-shape.ts',
       find: 'if (end.epoch === lastEpoch && offset <= end.endOffset)',
       replace: 'if (offset <= log.end)',
     },

@@ -8,7 +8,7 @@ export const twoChangesAtATime: Exhibit = {
   seeds: 600,
   patches: [
     {
-      file: 'src/quorum/voter-changes.ts',
+      file: 'src/quorum/core/voter-changes.ts',
       find: '  if (!isPending) return null',
       replace: '  if (!isPending || isPending) return null',
     },

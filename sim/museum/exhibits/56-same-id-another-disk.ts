@@ -8,12 +8,12 @@ export const sameIdAnotherDisk: Exhibit = {
   seeds: 100,
   patches: [
     {
-      file: 'src/quorum/election.ts',
+      file: 'src/quorum/core/election.ts',
       find: 'voter === null || (voter.id === self.id && sameDirectory(voter, self))',
       replace: 'voter === null || voter.id === self.id',
     },
     {
-      file: 'src/quorum/leader.ts',
+      file: 'src/quorum/core/leader.ts',
       find: 'voter !== undefined && isVoter([voter], key) ? replicaName(voter)',
       replace: 'voter !== undefined ? replicaName(voter)',
     },

@@ -9,7 +9,7 @@ export const firstOneBackLeads: Exhibit = {
   seeds: 10,
   patches: [
     {
-      file: 'src/controller/leaderships.ts',
+      file: 'src/controller/brokers/leaderships.ts',
       find: 'lastLeader: isBack(partition, returned) ? leader : null,',
       replace: 'lastLeader: null,',
     },

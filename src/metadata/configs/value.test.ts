@@ -115,7 +115,7 @@ describe('formatConfig', () => {
 })
 
 it('reads a choice that extends a boolean in any letter case, and other choices exactly', () => {
-  const flag = choice('auto', ['auto', 'true', 'false'], { doc: '' })
+  const flag = choice('auto', ['auto', 'true', 'false'], { doc: '' }) as ConfigDefinition
   expect(parseConfig('k', flag, 'True')).toEqual({ ok: true, value: 'true' })
   expect(normalizeText(flag, ' AUTO')).toBe('auto')
   expect(parseConfig('k', choice('gzip', ['gzip'], { doc: '' }), 'GZIP').ok).toBe(false)

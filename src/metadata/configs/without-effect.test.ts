@@ -2,7 +2,7 @@ import { globSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, it } from 'vitest'
 import { brokerConfigs } from './broker/broker-configs.ts'
-import { checkBrokerConfigs } from './broker-check.ts'
+import { checkBrokerConfigs } from './checks/broker-check.ts'
 import { synonymsOfTopicKey } from './synonyms.ts'
 import { topicConfigNames, topicConfigs } from './topic/topic-configs.ts'
 import { isWithoutEffect } from './without-effect.ts'
@@ -10,7 +10,7 @@ import { isWithoutEffect } from './without-effect.ts'
 const src = join(import.meta.dirname, '..', '..')
 /** Where keys are declared, checked and passed on: no use of them. */
 const DECLARATIONS =
-  /configs\/(broker|topic)\/|configs\/(broker-relations|synonyms|topic-settings|topic-check|without-effect)\.ts$|\.test\.ts$|test-support/
+  /configs\/(broker|topic)\/|configs\/(checks\/)?(broker-relations|synonyms|topic-settings|topic-check|without-effect)\.ts$|\.test\.ts$|test-support/
 const code = globSync(`${src}/**/*.ts`)
   .filter((path) => !DECLARATIONS.test(path.replaceAll('\\', '/')))
   .map((path) => readFileSync(path, 'utf8'))

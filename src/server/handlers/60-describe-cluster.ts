@@ -55,7 +55,7 @@ export const describeControllers = defineHandler(DescribeClusterRequest, Describ
       if (endpoint === undefined) return []
       return [{ brokerId: node.id, host: endpoint.host, port: endpoint.port, rack: null }]
     })
-    // A new voter trusts the leader's list to be complete (quorum/new-voter.ts).
+    // A new voter trusts the leader's list to be complete (quorum/format/new-voter.ts).
     const { isLoading, leaderId } = services.quorum
     return answer(services, request, controllers, isLoading ? UNKNOWN : (leaderId ?? UNKNOWN))
   },

@@ -19,10 +19,10 @@ import {
   SnapshotFooterRecord,
   SnapshotHeaderRecord,
   VotersRecord,
-} from '../../../src/quorum/control-records.ts'
+} from '../../../src/quorum/storage/control-records.ts'
 import { QuorumError } from '../../../src/quorum/index.ts'
-import { decodeQuorumState, encodeQuorumState } from '../../../src/quorum/quorum-state.ts'
-import { decodeSnapshot, encodeSnapshot } from '../../../src/quorum/snapshot-file.ts'
+import { decodeQuorumState, encodeQuorumState } from '../../../src/quorum/storage/quorum-state.ts'
+import { decodeSnapshot, encodeSnapshot } from '../../../src/quorum/snapshots/snapshot-file.ts'
 import { RecordsError } from '../../../src/records/index.ts'
 import type { Message } from '../../../src/wire/index.ts'
 import { Reader, WireError } from '../../../src/wire/index.ts'

@@ -1,0 +1,103 @@
+import { brokerConfig } from '../broker/broker-configs.ts'
+import { checkBrokerRelations, checkLogTimes, warnOfContradictions } from './broker-relations.ts'
+import { BrokerSettings } from '../broker-settings.ts'
+import type { ConfigDefinition } from '../definition.ts'
+import { foreignKey } from './foreign-keys.ts'
+import { planListeners } from '../listeners.ts'
+import { checkOtherKeys, mistypedDurabilityKey } from './other-keys.ts'
+import { parseConfig } from '../value.ts'
+import type { ConfigProblem } from '../value.ts'
+import { nameVariables, NO_VARIABLES } from './variables.ts'
+import type { Variables } from './variables.ts'
+
+/** The outcome of reading a node's configuration. */
+export interface CheckedBrokerConfigs {
+  /** Usable if there are no errors. */
+  readonly settings: BrokerSettings
+  /** The node must not start with any of them. */
+  readonly errors: readonly ConfigProblem[]
+  /** A new node must not start with any of them. Earlier versions did: one that has data goes on, and is told. */
+  readonly refusals: readonly ConfigProblem[]
+  /** To be told, once each; the node runs without these keys. */
+  readonly warnings: readonly ConfigProblem[]
+}
+
+const LISTENER_PREFIX = /^listener\.name\.[^.]+\.(?:(?:[\w-]+)\.(?=sasl\.))?(.+)$/
+
+/**
+ * Checks a node's own configuration: every value, what belongs together, and keys that are not Highwater's.
+ *
+ * @param variables for values from the environment, so that messages name what their reader has written
+ */
+export function checkBrokerConfigs(
+  properties: ReadonlyMap<string, string>,
+  variables: Variables = NO_VARIABLES,
+): CheckedBrokerConfigs {
+  const errors: ConfigProblem[] = []
+  for (const [key, text] of properties) {
+    const definition = definitionOf(key)
+    const parsed = definition === undefined ? null : parseConfig(key, definition, text)
+    if (parsed?.ok === false) errors.push(parsed.problem)
+  }
+  const settings = new BrokerSettings(properties)
+  if (errors.length === 0) {
+    errors.push(...checkBrokerRelations(settings), ...planListeners(settings).problems)
+  }
+  const isOwn = (key: string): boolean => definitionOf(key) !== undefined
+  const others = checkOtherKeys(properties, isOwn, variables)
+  const warnings = warnOfContradictions(settings)
+  const tell = (problem: ConfigProblem): ConfigProblem => {
+    return { ...problem, message: nameVariables(problem.message, variables) }
+  }
+  return {
+    settings,
+    errors: [...others.errors, ...errors.map(tell)],
+    refusals: others.refusals,
+    warnings: [...others.warnings, ...warnings.map(tell)],
+  }
+}
+
+/** The declaration behind a key, with or without a listener's prefix. */
+function definitionOf(key: string): ConfigDefinition | undefined {
+  return brokerConfig(key) ?? brokerConfig(LISTENER_PREFIX.exec(key)?.[1] ?? '')
+}
+
+/**
+ * Checks values that are to be set through the cluster. Keys that nobody knows are taken, as in Apache Kafka, unless they look like a
+ * mistyped durability key.
+ *
+ * @param scope `broker`: for one broker; `default`: for all brokers
+ */
+export function checkDynamicBrokerConfigs(
+  overrides: ReadonlyMap<string, string>,
+  scope: 'broker' | 'default',
+): ConfigProblem[] {
+  const problems: ConfigProblem[] = []
+  for (const [key, text] of overrides) {
+    const definition = definitionOf(key)
+    const refusal = definition === undefined ? refuseUnknown(key) : refuseUpdate(definition, scope)
+    if (refusal !== null) {
+      problems.push({ key, value: text, message: `Cannot set ${key}: ${refusal}` })
+    } else if (definition !== undefined) {
+      const parsed = parseConfig(key, definition, text)
+      if (!parsed.ok) problems.push(parsed.problem)
+    }
+  }
+  return problems.length > 0 ? problems : checkLogTimes(new BrokerSettings(overrides))
+}
+
+function refuseUnknown(key: string): string | null {
+  const foreign = foreignKey(key)
+  if (foreign !== undefined) return foreign.treatment === 'refuse' ? foreign.reason : null
+  const meant = mistypedDurabilityKey(key)
+  return meant === undefined ? null : `no such broker configuration, did you mean ${meant}?`
+}
+
+function refuseUpdate({ update }: ConfigDefinition, scope: 'broker' | 'default'): string | null {
+  if (update === 'read-only')
+    return 'it can only be changed in the configuration file, by a restart'
+  if (update === 'per-broker' && scope === 'default') {
+    return 'it belongs to a single broker and has no default for all of them'
+  }
+  return null
+}

@@ -1,0 +1,231 @@
+import { describe, expect, it } from 'vitest'
+import { brokerConfigNames } from '../broker/broker-configs.ts'
+import { checkBrokerConfigs, checkDynamicBrokerConfigs } from './broker-check.ts'
+
+/** The other names in KafkaConfig.configNames of Apache Kafka 4.3.1. */
+const APACHE = `add.partitions.to.txn.retry.backoff.max.ms add.partitions.to.txn.retry.backoff.ms
+  alter.config.policy.class.name client.quota.callback.class config.providers
+  controller.performance.always.log.threshold.ms controller.performance.sample.period.ms
+  create.topic.policy.class.name delegation.token.expiry.check.interval.ms
+  delegation.token.expiry.time.ms delegation.token.max.lifetime.ms delegation.token.secret.key
+  follower.fetch.last.tiered.offset.enable group.consumer.assignment.interval.ms
+  group.consumer.max.assignment.interval.ms group.consumer.min.assignment.interval.ms
+  group.consumer.regex.refresh.interval.ms group.share.assignment.interval.ms
+  group.share.assignors group.share.delivery.count.limit group.share.heartbeat.interval.ms
+  group.share.initialize.retry.interval.ms group.share.max.assignment.interval.ms
+  group.share.max.delivery.count.limit group.share.max.heartbeat.interval.ms
+  group.share.max.partition.max.record.locks group.share.max.record.lock.duration.ms
+  group.share.max.session.timeout.ms group.share.max.share.sessions group.share.max.size
+  group.share.min.assignment.interval.ms group.share.min.delivery.count.limit
+  group.share.min.heartbeat.interval.ms group.share.min.partition.max.record.locks
+  group.share.min.record.lock.duration.ms group.share.min.session.timeout.ms
+  group.share.partition.max.record.locks group.share.persister.class.name
+  group.share.record.lock.duration.ms group.share.session.timeout.ms
+  group.streams.assignment.interval.ms group.streams.heartbeat.interval.ms
+  group.streams.initial.rebalance.delay.ms group.streams.max.assignment.interval.ms
+  group.streams.max.heartbeat.interval.ms group.streams.max.session.timeout.ms
+  group.streams.max.size group.streams.max.standby.replicas
+  group.streams.min.assignment.interval.ms group.streams.min.heartbeat.interval.ms
+  group.streams.min.session.timeout.ms group.streams.num.standby.replicas
+  group.streams.session.timeout.ms internal.metadata.delete.delay.millis
+  internal.metadata.log.segment.bytes internal.metadata.max.batch.size.in.bytes
+  kafka.metrics.polling.interval.secs kafka.metrics.reporters log.initial.task.delay.ms
+  metric.reporters metrics.num.samples metrics.recording.level metrics.sample.window.ms
+  remote.fetch.max.wait.ms remote.list.offsets.request.timeout.ms
+  remote.log.index.file.cache.total.size.bytes remote.log.index.file.cache.ttl.ms
+  remote.log.manager.copier.thread.pool.size remote.log.manager.copy.max.bytes.per.second
+  remote.log.manager.copy.quota.window.num remote.log.manager.copy.quota.window.size.seconds
+  remote.log.manager.expiration.thread.pool.size remote.log.manager.fetch.max.bytes.per.second
+  remote.log.manager.fetch.quota.window.num remote.log.manager.fetch.quota.window.size.seconds
+  remote.log.manager.follower.thread.pool.size remote.log.manager.task.interval.ms
+  remote.log.manager.task.retry.backoff.max.ms remote.log.manager.task.retry.backoff.ms
+  remote.log.manager.task.retry.jitter remote.log.manager.thread.pool.size
+  remote.log.metadata.custom.metadata.max.bytes remote.log.metadata.manager.class.name
+  remote.log.metadata.manager.class.path remote.log.metadata.manager.impl.prefix
+  remote.log.metadata.manager.listener.name remote.log.reader.max.pending.tasks
+  remote.log.reader.threads remote.log.storage.manager.class.name
+  remote.log.storage.manager.class.path remote.log.storage.manager.impl.prefix
+  remote.log.storage.system.enable sasl.kerberos.kinit.cmd sasl.kerberos.min.time.before.relogin
+  sasl.kerberos.principal.to.local.rules sasl.kerberos.service.name
+  sasl.kerberos.ticket.renew.jitter sasl.kerberos.ticket.renew.window.factor
+  sasl.login.connect.timeout.ms sasl.login.read.timeout.ms sasl.login.refresh.window.factor
+  sasl.login.refresh.window.jitter sasl.login.retry.backoff.max.ms sasl.login.retry.backoff.ms
+  sasl.oauthbearer.assertion.algorithm sasl.oauthbearer.assertion.claim.aud
+  sasl.oauthbearer.assertion.claim.exp.seconds sasl.oauthbearer.assertion.claim.iss
+  sasl.oauthbearer.assertion.claim.jti.include sasl.oauthbearer.assertion.claim.nbf.seconds
+  sasl.oauthbearer.assertion.claim.sub sasl.oauthbearer.assertion.file
+  sasl.oauthbearer.assertion.private.key.file sasl.oauthbearer.assertion.private.key.passphrase
+  sasl.oauthbearer.assertion.template.file sasl.oauthbearer.client.credentials.client.id
+  sasl.oauthbearer.client.credentials.client.secret sasl.oauthbearer.clock.skew.seconds
+  sasl.oauthbearer.expected.audience sasl.oauthbearer.expected.issuer
+  sasl.oauthbearer.jwks.endpoint.refresh.ms sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms
+  sasl.oauthbearer.jwks.endpoint.retry.backoff.ms sasl.oauthbearer.jwks.endpoint.url
+  sasl.oauthbearer.jwt.retriever.class sasl.oauthbearer.jwt.validator.class
+  sasl.oauthbearer.scope sasl.oauthbearer.scope.claim.name sasl.oauthbearer.sub.claim.name
+  sasl.oauthbearer.token.endpoint.url security.providers share.coordinator.append.linger.ms
+  share.coordinator.cached.buffer.max.bytes
+  share.coordinator.cold.partition.snapshot.interval.ms share.coordinator.load.buffer.size
+  share.coordinator.snapshot.update.records.per.snapshot
+  share.coordinator.state.topic.compression.codec share.coordinator.state.topic.min.isr
+  share.coordinator.state.topic.num.partitions share.coordinator.state.topic.prune.interval.ms
+  share.coordinator.state.topic.replication.factor share.coordinator.state.topic.segment.bytes
+  share.coordinator.threads share.coordinator.write.timeout.ms
+  share.fetch.purgatory.purge.interval.requests ssl.engine.factory.class telemetry.max.bytes
+  unstable.api.versions.enable unstable.feature.versions.enable`
+
+/** What KafkaConfig of 0.10.2, 1.1, 2.8 or 3.9 has and that of 4.3.1 has not. */
+const REMOVED = `advertised.host.name advertised.port auto.include.jmx.reporter broker.id.generation.enable
+  control.plane.listener.name controlled.shutdown.max.retries
+  controlled.shutdown.retry.backoff.ms delegation.token.master.key
+  eligible.leader.replicas.enable group.coordinator.new.enable group.share.enable
+  group.share.max.groups host.name inter.broker.protocol.version
+  leader.imbalance.per.broker.percentage log.message.downconversion.enable
+  log.message.format.version log.message.timestamp.difference.max.ms
+  metadata.log.segment.min.bytes offsets.commit.required.acks password.encoder.cipher.algorithm
+  password.encoder.iterations password.encoder.key.length password.encoder.keyfactory.algorithm
+  password.encoder.old.secret password.encoder.secret port quota.consumer.default
+  quota.producer.default reserved.broker.max.id zookeeper.clientCnxnSocket zookeeper.connect
+  zookeeper.connection.timeout.ms zookeeper.max.in.flight.requests
+  zookeeper.metadata.migration.enable zookeeper.metadata.migration.min.batch.size
+  zookeeper.session.timeout.ms zookeeper.set.acl zookeeper.ssl.cipher.suites
+  zookeeper.ssl.client.enable zookeeper.ssl.crl.enable zookeeper.ssl.enabled.protocols
+  zookeeper.ssl.endpoint.identification.algorithm zookeeper.ssl.keystore.location
+  zookeeper.ssl.keystore.password zookeeper.ssl.keystore.type zookeeper.ssl.ocsp.enable
+  zookeeper.ssl.protocol zookeeper.ssl.truststore.location zookeeper.ssl.truststore.password
+  zookeeper.ssl.truststore.type zookeeper.sync.time.ms`
+
+const REFUSED = [
+  'alter.config.policy.class.name',
+  'client.quota.callback.class',
+  'create.topic.policy.class.name',
+]
+
+const words = (text: string): string[] => text.split(/\s+/)
+
+function check(
+  properties: Readonly<Record<string, string>>,
+  variables: Readonly<Record<string, string>> = {},
+): { errors: string[]; refusals: string[]; warnings: string[] } {
+  const found = checkBrokerConfigs(
+    new Map(Object.entries(properties)),
+    new Map(Object.entries(variables)),
+  )
+  const messages = (problems: typeof found.errors): string[] => problems.map((one) => one.message)
+  return {
+    errors: messages(found.errors),
+    refusals: messages(found.refusals),
+    warnings: messages(found.warnings),
+  }
+}
+
+describe('keys that Highwater does not have', () => {
+  it('of any version of Apache Kafka are told in one line, and none of them stops a start', () => {
+    const names = [...words(APACHE), ...words(REMOVED)].filter((name) => !REFUSED.includes(name))
+    const all = Object.fromEntries(names.map((name) => [name, '1']))
+    const { errors, refusals, warnings } = check({ ...all, 'process.roles': 'broker,controller' })
+    expect([errors, refusals]).toEqual([[], []])
+    expect(warnings).toEqual([`Without effect in this version: ${names.join(', ')}`])
+  })
+
+  it.each([
+    'offsets.commit.required.acks',
+    'config.storage.replication.factor',
+    'offset.storage.replication.factor',
+    'status.storage.replication.factor',
+    'confluent.license.topic.replication.factor',
+    'confluent.metrics.reporter.topic.replicas',
+    'replication.factor',
+    'acks',
+    'producer.acks',
+    'flush.ms',
+    'flush.interval.ms',
+    'test.replication.factor',
+    'topic.replication.factor',
+    'min.isr',
+  ])('%s of another program does not stop a start, though it sounds like durability', (key) => {
+    const { errors, refusals, warnings } = check({ [key]: '1' })
+    expect([errors, refusals, warnings.length]).toEqual([[], [], 1])
+  })
+
+  it('that nobody knows share a line, without their values', () => {
+    const variables = { topic: 'KAFKA_TOPIC', 'sasl.user.pass': 'KAFKA_SASL_USER_PASS' }
+    const given = { topic: 'orders', brokers: 'kafka:9092', 'group.id': 'hunter2' }
+    expect(check(given, variables).warnings).toEqual([
+      'Ignoring topic (KAFKA_TOPIC), brokers, group.id: no such keys',
+    ])
+  })
+
+  it.each(REFUSED)('%s protects somebody: a new node does not start without it', (key) => {
+    const { errors, refusals, warnings } = check({ [key]: 'com.example.Rule' })
+    expect([errors, warnings]).toEqual([[], []])
+    expect(refusals).toEqual([
+      expect.stringContaining(`Cannot set ${key}: Highwater runs no Java classes, and would`),
+    ])
+    expect(check({ [key]: '' }).refusals).toEqual([])
+    expect(check({ [key]: '' }).warnings).toEqual([])
+    const dynamic = new Map([[key, 'com.example.Rule']])
+    expect(checkDynamicBrokerConfigs(dynamic, 'default')).toHaveLength(1)
+  })
+
+  it('and that are near a key which durability hangs on stop a start, under the name that their reader has written', () => {
+    const variables = { 'min.insync.replica': 'KAFKA_MIN_INSYNC_REPLICA' }
+    expect(check({ 'min.insync.replica': '2' }, variables).errors).toEqual([
+      'Cannot set min.insync.replica (KAFKA_MIN_INSYNC_REPLICA): no such key, and durability may hang on it; did you mean min.insync.replicas?',
+    ])
+  })
+})
+
+describe('values that a config provider of Apache Kafka fills in', () => {
+  const PROVIDERS = { 'config.providers': 'env, file' }
+
+  it('are not taken as they stand there', () => {
+    const { errors, refusals } = check({ ...PROVIDERS, 'broker.rack': '${env:RACK}' })
+    expect(errors).toEqual([])
+    expect(refusals).toEqual([expect.stringContaining("broker.rack: found '${env:RACK}'")])
+  })
+
+  it.each([
+    { 'broker.rack': '${env:RACK}' },
+    { ...PROVIDERS, 'broker.rack': '${dir:/a:b}' },
+    { ...PROVIDERS, 'ssl.keystore.password': '${file:/run/secret:password}' },
+  ])(
+    'and where nobody would fill them in, or nothing hangs on them, are left alone: %j',
+    (given) => {
+      expect(check(given).refusals).toEqual([])
+    },
+  )
+})
+
+describe('the configuration of a broker with ZooKeeper', () => {
+  const OLD = { 'broker.id': '1', 'zookeeper.connect': 'zoo-1:2181,zoo-2:2181/kafka' }
+
+  it('does not become a new cluster, and the message says what to do instead', () => {
+    const { errors, refusals, warnings } = check(OLD)
+    expect([errors, warnings]).toEqual([[], []])
+    expect(refusals).toEqual([expect.stringContaining('migrate it to KRaft')])
+  })
+
+  it('is that of a node with KRaft as soon as it has process.roles', () => {
+    expect(check({ ...OLD, 'process.roles': 'broker' }).refusals).toEqual([])
+  })
+})
+
+describe('messages about values from the environment', () => {
+  it('name the variable of every key, once', () => {
+    const given = brokerConfigNames.map((key) => [key, '\0'] as const)
+    const variableOf = (key: string): string => `KAFKA_${key.toUpperCase().replaceAll('.', '_')}`
+    const variables = new Map(given.map(([key]) => [key, variableOf(key)]))
+    const { errors } = checkBrokerConfigs(new Map(given), variables)
+    expect(errors.length).toBeGreaterThan(100)
+    for (const { key, message } of errors) {
+      expect(message.split(` ${key} (${variableOf(key)})`)).toHaveLength(2)
+    }
+  })
+
+  it('also where the value contradicts one from elsewhere', () => {
+    const given = { 'node.id': '1', 'broker.id': '2' }
+    expect(check(given, { 'node.id': 'KAFKA_NODE_ID' }).errors).toEqual([
+      "Cannot set broker.id: found '2', wanted the value of node.id (KAFKA_NODE_ID), which is 1",
+    ])
+  })
+})

@@ -1,0 +1,125 @@
+import { brokerConfigNames } from '../broker/broker-configs.ts'
+import type { BrokerConfigName } from '../broker/broker-configs.ts'
+import { foreignKey } from './foreign-keys.ts'
+import { closestKey } from './suggest.ts'
+import type { ConfigProblem } from '../value.ts'
+import { named } from './variables.ts'
+import type { Variables } from './variables.ts'
+import { isWithoutEffect } from '../without-effect.ts'
+
+/** Keys that decide whether acknowledged records survive: of the unknown keys only a mistyped one of these stops a start. */
+const DURABILITY_KEYS: readonly BrokerConfigName[] = [
+  'default.replication.factor',
+  'log.flush.before.ack',
+  'log.flush.interval.messages',
+  'log.flush.interval.ms',
+  'min.insync.replicas',
+  'offsets.topic.replication.factor',
+  'transaction.state.log.min.isr',
+  'transaction.state.log.replication.factor',
+  'unclean.leader.election.enable',
+]
+/** With more wrong letters it is another word: `offset.storage.replication.factor` is a key of Kafka Connect. */
+const WRONG_LETTERS_MAX = 2
+
+/** The durability key that was meant; undefined: the key is no typing mistake of one. */
+export function mistypedDurabilityKey(key: string): string | undefined {
+  // Only topics of Highwater have it: whoever gives it to a node means the node's.
+  if (key === 'flush.before.ack') return 'log.flush.before.ack'
+  return closestKey(key, DURABILITY_KEYS, WRONG_LETTERS_MAX)
+}
+
+export interface OtherKeys {
+  readonly errors: readonly ConfigProblem[]
+  /** See `CheckedBrokerConfigs`. */
+  readonly refusals: readonly ConfigProblem[]
+  readonly warnings: readonly ConfigProblem[]
+}
+
+/**
+ * Checks the keys that change nothing, or should not be there. What deserves no line of its own shares one: most of it comes with every
+ * configuration, or belongs to applications that share their environment with the node.
+ *
+ * @param isOwn whether Highwater has the key
+ */
+export function checkOtherKeys(
+  properties: ReadonlyMap<string, string>,
+  isOwn: (key: string) => boolean,
+  variables: Variables,
+): OtherKeys {
+  const errors: ConfigProblem[] = []
+  const refusals: ConfigProblem[] = []
+  const warnings: ConfigProblem[] = []
+  const withoutEffect: string[] = []
+  const unknown: string[] = []
+  for (const [key, text] of properties) {
+    const name = named(key, variables)
+    const reason = isOwn(key) ? refuseProvided(key, text, properties) : refuseForeign(key, text)
+    if (key === 'zookeeper.connect' && isOfZooKeeper(properties)) {
+      refusals.push(problem(key, refuseZooKeeper(name, text)))
+    } else if (reason !== null) {
+      refusals.push(problem(key, `Cannot set ${name}: ${reason}`))
+    } else if (isOwn(key) ? isWithoutEffect(key) : foreignKey(key) !== undefined) {
+      // A template that left a foreign key empty asks for nothing.
+      if (isOwn(key) || text.trim() !== '') withoutEffect.push(name)
+    } else if (!isOwn(key)) {
+      const meant = mistypedDurabilityKey(key)
+      const near = meant ?? closestKey(key, brokerConfigNames)
+      if (meant !== undefined) {
+        const why = `no such key, and durability may hang on it; did you mean ${meant}?`
+        errors.push(problem(key, `Cannot set ${name}: ${why}`))
+      } else if (near !== undefined) {
+        warnings.push(problem(key, `Ignoring ${name}: no such key, did you mean ${near}?`))
+      } else unknown.push(name)
+    }
+  }
+  if (unknown.length > 0) {
+    const what = unknown.length === 1 ? 'no such key' : 'no such keys'
+    warnings.push(problem(unknown.join(), `Ignoring ${unknown.join(', ')}: ${what}`))
+  }
+  if (withoutEffect.length > 0) {
+    const names = withoutEffect.join(', ')
+    warnings.push(problem(withoutEffect.join(), `Without effect in this version: ${names}`))
+  }
+  return { errors, refusals, warnings }
+}
+
+function refuseForeign(key: string, text: string): string | null {
+  const foreign = foreignKey(key)
+  return foreign?.treatment === 'refuse' && text.trim() !== '' ? foreign.reason : null
+}
+
+/** `${file:/run/secrets/kafka:rack}`: Apache Kafka asks its provider `file` for such a value (ConfigTransformer); here the text itself would be taken for it. */
+function refuseProvided(
+  key: string,
+  text: string,
+  properties: ReadonlyMap<string, string>,
+): string | null {
+  if (isWithoutEffect(key)) return null
+  const providers = (properties.get('config.providers') ?? '').split(',').map((one) => one.trim())
+  const asked = [...text.matchAll(/\$\{([^}:]*):[^}]*\}/g)].find(([, one = '']) => {
+    return one !== '' && providers.includes(one)
+  })
+  if (asked === undefined) return null
+  return `found '${asked[0]}', wanted the value itself: Highwater runs no Java classes, and has no config.providers`
+}
+
+/** Without the value: that of a key which nobody knows may be a secret. */
+function problem(key: string, message: string): ConfigProblem {
+  return { key, value: null, message }
+}
+
+/** A broker of Apache Kafka before 4.0 in a cluster that ZooKeeper keeps. */
+function isOfZooKeeper(properties: ReadonlyMap<string, string>): boolean {
+  return properties.get('zookeeper.connect')?.trim() !== '' && !properties.has('process.roles')
+}
+
+/** Taken as they are, three such brokers would become three empty clusters at the old addresses. */
+function refuseZooKeeper(name: string, value: string): string {
+  return (
+    `Cannot start with ${name} and without process.roles: found the configuration of a broker whose cluster is kept by ZooKeeper (${value}). ` +
+    'Highwater, like Apache Kafka since 4.0, keeps the metadata itself, and would begin a new, empty cluster here. ' +
+    'To keep the old cluster, migrate it to KRaft with Apache Kafka 3.9 first. ' +
+    'For a new cluster remove zookeeper.connect; one of several nodes also needs process.roles, node.id and controller.quorum.bootstrap.servers'
+  )
+}

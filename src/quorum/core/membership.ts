@@ -1,0 +1,54 @@
+/** What a replica tells the leader of itself: that it moved, that it would vote, that its old disk is gone (KIP-853). */
+import { leaderAddress } from '../network/peers.ts'
+import type { Outgoing, QuorumState } from './state.ts'
+import { isVoterNow } from './transitions.ts'
+import type { Turn } from './turn.ts'
+import { isVoter, KRAFT_VERSION_MAX, KRAFT_VERSION_MIN, sameEndpoints } from './voters.ts'
+import type { Voter } from './voters.ts'
+
+/** Once a fetch timeout, for as long as there is something to tell. */
+export function sendMembership(turn: Turn): void {
+  const { state, nowMs } = turn
+  const role = turn.role('follower')
+  if (role === null || !role.hasFetched || nowMs < role.membershipAtMs) return
+  turn.setRole('follower', { membershipAtMs: nowMs + state.timings.fetchTimeoutMs })
+  const to = leaderAddress(state, turn.random)
+  const request = wanted(state, role.hasAnnounced)
+  if (to !== null && request !== null) turn.do({ kind: 'send', to, request })
+}
+
+/** This replica as it should stand in the voter set. */
+export function ownVoter({ self, selfEndpoints }: QuorumState): Voter {
+  const range = { kraftVersionMin: KRAFT_VERSION_MIN, kraftVersionMax: KRAFT_VERSION_MAX }
+  return { ...self, endpoints: selfEndpoints, ...range }
+}
+
+function wanted(state: QuorumState, hasAnnounced: boolean): Outgoing | null {
+  const { self, selfEndpoints, canVote, kraftVersion, epoch, voters } = state
+  if (!canVote || selfEndpoints.length === 0) return null
+  const voter = ownVoter(state)
+  if (kraftVersion === 0) {
+    // Each leader must hear this once, or it cannot raise kraft.version (version-upgrade.ts).
+    return isVoterNow(state) && !hasAnnounced ? { kind: 'updateVoter', epoch, voter } : null
+  }
+  const known = voters.find(({ id }) => id === self.id)
+  if (known !== undefined && isVoter([known], self)) {
+    return isVoterNow(state) && isOutdated(known, voter)
+      ? { kind: 'updateVoter', epoch, voter }
+      : null
+  }
+  if (!state.autoJoin || !isCaughtUp(state)) return null
+  return known === undefined ? { kind: 'addVoter', voter } : { kind: 'removeVoter', voter: known }
+}
+
+function isOutdated(known: Voter, voter: Voter): boolean {
+  const isRangeSame =
+    known.kraftVersionMin === voter.kraftVersionMin &&
+    known.kraftVersionMax === voter.kraftVersionMax
+  return !isRangeSame || !sameEndpoints(known.endpoints, voter.endpoints)
+}
+
+function isCaughtUp({ role, log }: QuorumState): boolean {
+  if (role.name !== 'follower' || role.leaderHighWatermark === null) return false
+  return log.end >= role.leaderHighWatermark
+}

@@ -1,0 +1,51 @@
+/** What the files of the metadata log say, before the core begins. */
+import type { MetadataLog } from './log-driver.ts'
+import { readQuorumFacts, shapeOf } from './log-driver.ts'
+import type { LogShape } from '../core/log-shape.ts'
+import { noFacts } from './metadata-batch.ts'
+import { isBootstrap } from '../snapshots/snapshot-file.ts'
+import { Snapshots } from '../snapshots/snapshots-driver.ts'
+import type { FoundSnapshot, SnapshotDeps } from '../snapshots/snapshots-driver.ts'
+import type { FactsAt } from '../core/state.ts'
+
+export interface Found {
+  readonly snapshot: FoundSnapshot | null
+  readonly log: LogShape
+  readonly history: readonly FactsAt[]
+}
+
+/**
+ * Reads what the files say; a log that ends before the newest snapshot, or has something else where that ends, begins anew after it: the node stopped while it
+ * put the snapshot in the log's place. Throws QuorumError `DAMAGED`, LogError, DiskError.
+ */
+export async function examine(deps: SnapshotDeps, log: MetadataLog): Promise<Found> {
+  const snapshots = new Snapshots(deps, log.dir)
+  const snapshot = snapshots.newest(log.logStart)
+  if (snapshot !== null && !goesOnFrom(log, snapshot)) {
+    await log.truncateFully(snapshot.id.offsetEnd)
+  }
+  const from = snapshot?.id.offsetEnd ?? log.logStart
+  const first = firstFacts(snapshots, snapshot, from)
+  const [, ...later] = await readQuorumFacts(log, from, first.facts)
+  const ids = snapshots.list().filter((id) => !isBootstrap(id) && id.offsetEnd <= log.logEnd)
+  return { snapshot, log: shapeOf(log, ids), history: [first, ...later] }
+}
+
+/** What holds before the log says anything, and again when that is cut off. */
+function firstFacts(
+  snapshots: Snapshots,
+  newest: FoundSnapshot | null,
+  offsetEnd: number,
+): FactsAt {
+  const facts = newest?.snapshot.facts ?? noFacts
+  const bootstrap = snapshots.bootstrap()?.facts ?? noFacts
+  if (facts.voters !== null || bootstrap.voters === null) return { offsetEnd, facts }
+  return { offsetEnd, facts: bootstrap, isBootstrap: true }
+}
+
+function goesOnFrom(log: MetadataLog, { id }: FoundSnapshot): boolean {
+  if (id.offsetEnd > log.logEnd) return false
+  if (id.offsetEnd <= log.logStart) return true
+  const epoch = log.epochAt(id.offsetEnd - 1)
+  return epoch < 0 || epoch === id.epoch
+}
