@@ -1,7 +1,8 @@
 /**
- * The controller while it leads: runs decisions. Each is made on an image that has all earlier ones, committed or not, its records are
- * appended in the same step of the loop, and its answer waits until they, and everything that the decision saw, are committed and visible
- * to the broker. When leadership is lost this object is dropped, with all that was not committed.
+ * Runs decisions while this node is the active controller. Each decision sees all earlier ones,
+ * committed or not, and its records are appended in the same turn of the event loop. The response
+ * waits until those records and all earlier ones are committed and visible to the broker. Losing
+ * leadership drops this object and its uncommitted state.
  */
 import { randomUuid } from '../base/index.ts'
 import type { Clock, Entropy, Telemetry } from '../io/index.ts'
@@ -25,14 +26,14 @@ export interface ControllerOptions {
   readonly nodeId: number
   /** This node's configuration file, checked. */
   readonly broker: BrokerSettings
-  /** What an empty metadata log begins with: `readBootstrapRecords` of the quorum room. */
+  /** The first records of an empty metadata log, from `readBootstrapRecords`. */
   readonly bootstrap: readonly MetadataRecord[]
 }
 
 /** The committed metadata as this node has folded it; `MetadataLoader` is one. */
 export interface CommittedMetadata {
   readonly image: MetadataImage
-  /** Of the last record taken in; beyond the image's while a metadata transaction is open. */
+  /** Offset of the last loaded record. It is ahead of the image during a metadata transaction. */
   readonly offsetLast: number
 }
 
@@ -55,11 +56,11 @@ export type DecisionLog = Pick<
 >
 
 export interface Operation<T, D extends Decision<T> = Decision<T>> {
-  /** For the log; null: not worth a line. */
+  /** Names the operation in the node's log; null logs nothing. */
   readonly name: string | null
   readonly principal: string
   readonly decide: (image: MetadataImage, context: ControllerContext) => D
-  /** The answer when the records cannot be written for a reason that passes or lies with the request. */
+  /** Builds the response when the append fails: lost leadership, full disk or too many records. */
   readonly refuse: (error: ApiError) => T
   /** Called as soon as the records are in the log, committed or not. */
   readonly appended?: (decision: D, offsetLast: number) => void
@@ -81,9 +82,9 @@ export class ActiveController {
   readonly #quorum: DecisionLog
   readonly #options: ControllerOptions
   readonly #onLost: () => void
-  /** With everything appended so far. Nobody else writes metadata records while this node leads. */
+  /** Includes uncommitted records. Only the leader writes, so this image is always current. */
   #image: MetadataImage
-  /** {@link ControllerOptions.broker} with the dynamic values that it was last made for. */
+  /** Cache of {@link ControllerOptions.broker} combined with the values in `#dynamic`. */
   #broker: BrokerSettings
   #dynamic: readonly [own: ReadonlyMap<string, string>, ofAll: ReadonlyMap<string, string>] | null =
     null
@@ -144,7 +145,7 @@ export class ActiveController {
       for (let i = 0; i < records.length; i += step) this.#write(records.slice(i, i + step))
       if (decision.upgradesQuorum === true) this.#upgradeQuorum(operation.principal)
       operation.appended?.(decision, this.#quorum.nextOffset - 1)
-      // Also without records: the answer may rest on what others appended just now.
+      // Wait even without records: the response may depend on earlier, uncommitted decisions.
       await this.#quorum.whenCommitted()
     } catch (error) {
       return operation.refuse(this.#refusalOf(error))
@@ -161,12 +162,12 @@ export class ActiveController {
     this.#deps.telemetry.log('info', 'controller.wrote', message, { principal })
   }
 
-  /** Appends one batch. Applied first: what the image cannot take must never reach the log. */
+  /** Appends one batch. It is applied first, so that an invalid record never reaches the log. */
   #write(records: readonly MetadataRecord[]): void {
     let image = applyRecords(this.#image, records)
     const { metadataVersion } = image.features
     const values = records.map((record) => encodeRecord(record, metadataVersion))
-    // Older versions of the records say less, and the image must be what everybody else reads from the log.
+    // Older record versions drop fields. Apply exactly what other nodes will read from the log.
     if (metadataVersion < METADATA_VERSION_LATEST) {
       image = applyRecords(this.#image, values.map(decodeRecord))
     }
@@ -190,7 +191,7 @@ export class ActiveController {
     }
   }
 
-  /** Throws what makes the quorum, and with it this controller, of no more use. */
+  /** Turns a recoverable quorum error into an API error, and rethrows all others. */
   #refusalOf(error: unknown): ApiError {
     if (!(error instanceof QuorumError)) throw error
     switch (error.code) {

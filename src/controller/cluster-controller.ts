@@ -1,7 +1,7 @@
 /**
- * What brokers and admin clients ask of the cluster's controller. {@link Controller} implements it on the node that leads the metadata
- * quorum; elsewhere a stand-in asks that node over the network. A node that does not lead answers NOT_CONTROLLER (41), in the way that
- * each response has for it.
+ * The controller's interface for brokers and admin clients. {@link Controller} implements it
+ * locally; on other nodes a proxy sends the requests to the quorum leader. An inactive controller
+ * answers NOT_CONTROLLER (41).
  */
 import type {
   BrokerHeartbeatRequest,
@@ -15,7 +15,7 @@ import type { ControllerRequest } from './requests.ts'
 export interface ClusterController {
   /**
    * @param what one of `controllerRequests`
-   * @param info of the client that asks; by default this node does, for itself
+   * @param info describes the client's request; omit it for this node's own requests
    */
   ask<Request, Response>(
     what: ControllerRequest<Request, Response>,
@@ -23,7 +23,7 @@ export interface ClusterController {
     info?: RequestInfo,
   ): Promise<Response>
 
-  // What also changes who counts as alive, which no record tells.
+  // Registration and heartbeats have their own methods, because they also update liveness.
 
   registerBroker(
     request: RequestOf<typeof BrokerRegistrationRequest>,
@@ -34,8 +34,8 @@ export interface ClusterController {
   ): Promise<ResponseOf<typeof BrokerHeartbeatResponse>>
 
   /**
-   * Makes sure that a topic exists: one of the cluster's own, or one that a client named where it may be created by itself. Resolves with
-   * an error code; 0 also when it was there already.
+   * Creates an internal or auto-created topic if it is missing. Resolves with an error code, which
+   * is 0 if the topic already existed.
    */
   ensureTopic(name: string): Promise<number>
 }

@@ -1,6 +1,6 @@
 /**
- * The cluster's controller as one of its nodes has it: active while the node leads the metadata quorum, otherwise it answers
- * NOT_CONTROLLER. One method for each request; what they decide is in one file per subject.
+ * One node's controller. It is active while the node leads the metadata quorum, and otherwise
+ * answers NOT_CONTROLLER. The decisions themselves are in the sub-folders.
  */
 import type { Timer } from '../io/index.ts'
 import { errorCodes } from '../protocol/index.ts'
@@ -27,20 +27,23 @@ import { holdsDirectories, registerBroker } from './brokers/register-broker.ts'
 import { controllerRequests } from './requests.ts'
 import type { ControllerRequest } from './requests.ts'
 
-/** Who acts when it is no client. */
+/** The principal logged for requests that come from no client. */
 const BROKER = 'broker'
 
-/** Between two attempts to begin a leadership on a full disk. */
+/** Delay between attempts to become active while the disk is full. */
 const RETRY_MS = 1_000
 
 const ITSELF: RequestInfo = { apiVersion: 7, principal: BROKER }
 
-/** What there is only while this node leads. */
+/** State that exists only while this node leads. */
 interface Leadership {
   readonly epoch: number
   readonly active: ActiveController
   readonly housekeeping: Housekeeping
-  /** Offset of the newest registration of a broker that this leader has written; earlier ones are at the broker's epoch. */
+  /**
+   * Offset of each broker's newest registration record in this leadership. For earlier
+   * registrations the broker epoch is the offset.
+   */
   readonly registeredOffsets: Map<number, number>
 }
 
@@ -51,13 +54,15 @@ export class Controller implements ClusterController {
   readonly #options: ControllerOptions
   /** Where the metadata ended when this process began. */
   readonly #bornAtOffset: number
-  /** When this process first heard of a controller that works, be it itself. */
+  /** When this process first saw an active controller, which may be itself. */
   #hasControllerSinceMs = Infinity
   #leadership: Leadership | null = null
   /** Set while the first records of a leadership wait for room on the disk. */
   #again: Timer | null = null
 
-  /** @param metadata what the quorum's listener has folded so far; read anew with each leadership */
+  /**
+   * @param metadata what the quorum's listener has folded so far; read anew with each leadership
+   */
   constructor(
     deps: ControllerDeps,
     quorum: DecisionLog,
@@ -81,8 +86,9 @@ export class Controller implements ClusterController {
   }
 
   /**
-   * This node leads the quorum, and its metadata is complete up to the beginning of the epoch. Every broker that is not fenced has a full
-   * session from now on. While a full disk keeps the first records from being written nobody is served.
+   * Activates the controller. Call it when this node leads the quorum, and its metadata is complete
+   * up to the beginning of the epoch. Every broker that is not fenced has a full session from now
+   * on. If the disk is full, the controller stays inactive and retries.
    *
    * @throws QuorumError other than `NOT_LEADER` and `NO_SPACE`
    */
@@ -118,7 +124,10 @@ export class Controller implements ClusterController {
     }
   }
 
-  /** This node does not lead any more. Who waits for an answer gets NOT_CONTROLLER, because the quorum rejects what it had appended. */
+  /**
+   * Deactivates the controller. The quorum rejects pending commits, so waiting requests get
+   * NOT_CONTROLLER.
+   */
   resign(): void {
     const { telemetry } = this.#deps
     this.#again?.cancel()
@@ -135,7 +144,8 @@ export class Controller implements ClusterController {
   }
 
   /**
-   * The port of the broker refuses connections. Where that means that its process is dead, its partitions get other leaders at once.
+   * The port of the broker refuses connections. Where that means that its process is dead, its
+   * partitions get other leaders at once.
    *
    * @param hasWorked a connection to this process was seen to work before
    */
@@ -145,8 +155,9 @@ export class Controller implements ClusterController {
   }
 
   /**
-   * The broker of this node was registered by an earlier process: the others may have died with it. A node without a broker goes by whether the cluster has had a
-   * controller since this process began, for long enough to have called the roll itself.
+   * True if the whole cluster may have been down. With a local broker, that is so if its
+   * registration is older than this process. A controller-only node checks whether it has seen an
+   * active controller for a full session, which is enough for that one to finish a roll call.
    */
   #mayAllHaveDied({ image, liveness }: ActiveController): boolean {
     if (image.cluster.brokers.size <= 1) return false
@@ -188,7 +199,10 @@ export class Controller implements ClusterController {
     })
   }
 
-  /** A process that registers with the directories of another shows that the other is dead. It waits until that is known of all. */
+  /**
+   * During a roll call, a registration with the old process's directories proves that process dead.
+   * The registration then waits for the roll call to end.
+   */
   async #answerRoll(request: RequestOf<typeof BrokerRegistrationRequest>): Promise<void> {
     const { active, housekeeping } = this.#leadership ?? {}
     const known = active?.image.cluster.broker(request.brokerId)
@@ -206,7 +220,7 @@ export class Controller implements ClusterController {
     }
     const { active, housekeeping, registeredOffsets } = leadership
     const { liveness, image } = active
-    // Whatever becomes of the decision: the broker was heard of.
+    // The heartbeat renews the session even if the decision below fails.
     if (brokerEpochError(image.cluster, brokerId, brokerEpoch) === errorCodes.NONE) {
       const process = { id: brokerId, epoch: brokerEpoch }
       const nowMs = this.#deps.clock.monotonicMs()

@@ -1,23 +1,26 @@
 /**
- * What all subjects of the controller share. A decision is a pure function of the metadata image, a request and a
- * {@link ControllerContext}: which records to write, and what to answer once they are committed.
+ * What all subjects of the controller share. A decision is a pure function of the metadata image, a
+ * request and a {@link ControllerContext}: which records to write, and what to answer once they are
+ * committed.
  */
 import type { Uuid } from '../base/index.ts'
 import type { BrokerSettings, MetadataRecord } from '../metadata/index.ts'
 import { errorCodes } from '../protocol/index.ts'
 
-/** What decoding a request of this schema gives. */
+/** The decoded request type of a schema. */
 export type RequestOf<M extends { decode(...args: never[]): unknown }> = ReturnType<M['decode']>
-/** What encoding a response of this schema takes. */
+/** The response draft type of a schema. */
 export type ResponseOf<M extends { toBuffer(version: number, draft: never): unknown }> = Parameters<
   M['toBuffer']
 >[1]
 
 export interface Decision<T> {
-  /** Written as one batch, all of them or none, unless {@link divisible}. Empty: nothing changes. */
+  /**
+   * Written as one batch, all of them or none, unless {@link divisible}. Empty: nothing changes.
+   */
   readonly records: readonly MetadataRecord[]
   readonly response: T
-  /** Each record stands for itself, so that many of them may be written as several batches. Default: false. */
+  /** The records are independent and may be split into several batches. Default: false. */
   readonly divisible?: boolean
   /** After the records, the quorum raises kraft.version from 0 to 1. Default: false. */
   readonly upgradesQuorum?: boolean
@@ -31,10 +34,10 @@ export interface ApiError {
 
 export const noError: ApiError = { code: errorCodes.NONE, message: null }
 
-/** Messages may name what the client has sent, of any length; a string of the protocol has 32,767 bytes at most. */
+/** Messages may quote client input of any length, but a protocol string holds only 32,767 bytes. */
 const MESSAGE_LENGTH_MAX = 1000
 
-/** An error as responses tell it. */
+/** The error fields of a response. A long message is shortened. */
 export function errorFields({ code, message }: ApiError): {
   readonly errorCode: number
   readonly errorMessage: string | null
@@ -44,17 +47,17 @@ export function errorFields({ code, message }: ApiError): {
   return { errorCode: code, errorMessage }
 }
 
-/** What a decision may know besides image and request. */
+/** The inputs of a decision besides the image and the request. */
 export interface ControllerContext {
   readonly clusterId: string
-  /** Of the node that decides. */
+  /** Id of the active controller. */
   readonly nodeId: number
   /** The controllers that vote. */
   readonly voterIds: readonly number[]
   readonly kraftVersion: number
   /** Why the quorum cannot raise kraft.version now; null: it can. */
   readonly quorumUpgradeProblem: () => string | null
-  /** This node's configuration, with what the image says has been set through the cluster. */
+  /** This node's configuration, including dynamic values from the image. */
   readonly broker: BrokerSettings
   /** Offset that the first record of the decision will have in the metadata log. */
   readonly nextOffset: number
@@ -63,14 +66,17 @@ export interface ControllerContext {
   readonly newUuid: () => Uuid
 }
 
-/** What a decision may know of a request besides its body. */
+/** Facts about a request that are not in its body. */
 export interface RequestInfo {
   readonly apiVersion: number
   /** Who asks, for the log: `User:ANONYMOUS`. */
   readonly principal: string
 }
 
-/** Items whose key occurs once, and of those whose key occurs again the first; both in the order of the request. */
+/**
+ * Splits items by whether their key is unique, keeping their order. `repeated` has the first item
+ * of each repeated key.
+ */
 export function splitRepeated<T>(
   items: readonly T[],
   keyOf: (item: T) => string,

@@ -1,4 +1,7 @@
-/** A metadata quorum for the controller's tests: it commits when it is told to, and loses its leadership. */
+/**
+ * A metadata quorum for the controller's tests: it commits when it is told to, and loses its
+ * leadership.
+ */
 import { decodeRecord, MetadataLoader } from '../metadata/index.ts'
 import { QuorumError } from '../quorum/index.ts'
 import type { Voter, VoterSet } from '../quorum/index.ts'

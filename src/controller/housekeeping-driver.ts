@@ -1,4 +1,7 @@
-/** What the active controller does by itself, on timers: ended sessions, elections, a sign of life (PeriodicTaskControlManager in Apache Kafka). */
+/**
+ * Periodic tasks of the active controller: session expiry, elections and no-op records
+ * (PeriodicTaskControlManager in Apache Kafka).
+ */
 import type { Clock, Timer } from '../io/index.ts'
 import { metadataRecord } from '../metadata/index.ts'
 import type {
@@ -32,7 +35,7 @@ export class Housekeeping {
   readonly #active: ActiveController
   readonly #hasOthers: () => boolean
   readonly #timers = new Set<Timer>()
-  /** Resolves when no roll is being called any more: it is known who is alive. */
+  /** Resolves when the roll call, if there is one, has ended. */
   readonly rollOver: Promise<void>
   readonly #endRoll: () => void
   #isStopped = false
@@ -62,7 +65,10 @@ export class Housekeeping {
     this.#every(uncleanMs, () => this.#elect('unclean elections', electUncleanLeaders))
   }
 
-  /** The first records of the leadership are written. When it is known who is alive, elections that were cut short are finished, then and from time to time. */
+  /**
+   * Call after activation. Once the roll call has ended, interrupted elections are completed
+   * periodically.
+   */
   begin(): void {
     this.fence(null)
     void this.rollOver.then(() => this.#electMissing())
@@ -81,7 +87,7 @@ export class Housekeeping {
     this.#endRoll()
   }
 
-  /** Does what {@link Liveness} has found: others take over from the dead at once. Nothing happens to those that are fenced already or gone. */
+  /** Fences the brokers that {@link Liveness} found dead, unless already fenced or unregistered. */
   fence(deaths: Deaths | null): void {
     if (deaths !== null) {
       const { dead, why, returned } = deaths
@@ -93,7 +99,10 @@ export class Housekeeping {
     if (!this.#active.liveness.isCallingRoll) this.#endRoll()
   }
 
-  /** Again after a while when the disk is full: the dead do not ask for it. Who was heard of meanwhile is not dead. */
+  /**
+   * Retries while the disk is full, because nothing else would trigger the fencing again. Skips
+   * brokers that have sent a heartbeat meanwhile.
+   */
   #fence(name: string, dead: readonly BrokerProcess[], recordsFor: RecordsFor): void {
     const { liveness } = this.#active
     this.#run({
@@ -112,7 +121,10 @@ export class Housekeeping {
     })
   }
 
-  /** A log that grows shows followers and observers that they keep up. A controller without others has nobody to show it to. */
+  /**
+   * Appends a no-op record when idle, so that followers and observers can see that they keep up. A
+   * single voter skips this.
+   */
   #showLife(idleMs: number): void {
     const isIdle = this.#clock.monotonicMs() - this.#active.lastWriteMs >= idleMs
     if (!isIdle || !this.#hasOthers()) return
@@ -127,7 +139,7 @@ export class Housekeeping {
     this.#run({
       name,
       decide,
-      // What was refused waits for the next time.
+      // The next interval retries.
       refuse: () => false,
       appended: ({ response: mayBeMore }) => {
         if (mayBeMore) this.#after(0, () => this.#elect(name, decide))
@@ -137,7 +149,7 @@ export class Housekeeping {
 
   #run<T>(operation: Omit<Operation<T>, 'principal'>): void {
     const done = this.#active.run({ ...operation, principal: CONTROLLER })
-    // What fails here fails the quorum, which says so itself.
+    // An error here comes from a failed quorum, which reports it itself.
     done.catch(() => {})
   }
 

@@ -1,6 +1,6 @@
 /**
- * What is asked of the cluster's controller, declared once: the messages, who asks, what is decided, and how it is refused. The controller itself, its stand-in on
- * other nodes and the handlers of the server follow from this table.
+ * Declares each controller API once: its messages, sender, decision and error response. The
+ * controller, its proxy on other nodes and the server's handlers all derive from this table.
  */
 import type { MetadataImage } from '../metadata/index.ts'
 import {
@@ -53,7 +53,7 @@ import { refuseRegisterController, registerController } from './cluster/register
 import { refuseUnregisterBroker, unregisterBroker } from './brokers/unregister-broker.ts'
 import { refuseUpdateFeatures, updateFeatures } from './cluster/update-features.ts'
 
-/** A client asks by way of any broker; a broker and a controller ask for themselves. */
+/** Who sends the request. Clients go through any broker; brokers and controllers send directly. */
 export type Asker = 'client' | 'broker' | 'controller'
 
 export interface ControllerRequest<Request, Response> {
@@ -67,11 +67,11 @@ export interface ControllerRequest<Request, Response> {
     context: ControllerContext,
     info: RequestInfo,
   ): Decision<Response>
-  /** The answer when nothing can be decided or written: by a node that does not lead, for one. */
+  /** Builds the response when the whole request fails, for example on an inactive controller. */
   refuse(request: Request, error: ApiError): Response
 }
 
-/** @param request and `response` give the types of the other two */
+/** Builds a table entry. The two schemas determine the types of `decide` and `refuse`. */
 function asked<Request, RequestDraft, Decoded, Response>(
   asker: Asker,
   request: Message<Request, RequestDraft>,
@@ -81,7 +81,7 @@ function asked<Request, RequestDraft, Decoded, Response>(
 ): ControllerRequest<Request, Response> {
   return {
     asker,
-    // What was decoded can be encoded again; a draft may leave out what has a default.
+    // The casts hold because a decoded message is also a valid draft.
     request: request as unknown as Message<Request, Request>,
     response: response as unknown as Message<Response, Response>,
     decide,

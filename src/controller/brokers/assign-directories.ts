@@ -1,4 +1,7 @@
-/** AssignReplicasToDirs (ReplicationControlManager in Apache Kafka, KIP-858): a broker says in which of its directories replicas lie. */
+/**
+ * AssignReplicasToDirs (ReplicationControlManager in Apache Kafka, KIP-858): a broker reports which
+ * log dir holds each of its replicas.
+ */
 import { LOG_DIRECTORIES_SINCE } from '../../metadata/index.ts'
 import type { MetadataImage, MetadataRecord } from '../../metadata/index.ts'
 import type { Uuid } from '../../base/index.ts'
@@ -57,7 +60,7 @@ export function refuseAssignReplicas(errorCode: number): Response {
   return { errorCode, directories: [] }
 }
 
-/** A directory that a broker says replicas lie in. */
+/** A log dir to which a broker assigns replicas. */
 interface Assigned {
   readonly brokerId: number
   readonly id: Uuid
@@ -65,7 +68,10 @@ interface Assigned {
   readonly rulesOf: ReturnType<typeof rulesByTopic>
 }
 
-/** The record, null if nothing changes; or the error code. A replica in a directory that is offline is out of sync and cannot lead. */
+/**
+ * Returns the record, an error code, or null if nothing changes. A replica in an offline directory
+ * leaves the ISR and cannot lead.
+ */
 function assignOne(
   image: MetadataImage,
   { brokerId, id, isOnline, rulesOf }: Assigned,

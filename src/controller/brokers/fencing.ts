@@ -1,6 +1,7 @@
 /**
- * A broker drops out, comes back or is about to leave (ReplicationControlManager in Apache Kafka). The partitions change first and the
- * broker after them where it goes, the other way round where it comes: no image in between shows a leader that is fenced.
+ * Fencing, unfencing and controlled shutdown (ReplicationControlManager in Apache Kafka). Fencing
+ * changes the partitions before the broker, and unfencing does the reverse, so no image in between
+ * shows a fenced leader.
  */
 import { metadataRecord } from '../../metadata/index.ts'
 import type {
@@ -12,7 +13,7 @@ import type {
 import { changesWithout, isAlone, partitionChanges } from './leaderships.ts'
 import type { Returned } from './leaderships.ts'
 
-/** The broker is dead, or wants to be treated so: it leads nothing and stands in no ISR where anybody else does. */
+/** Fences the broker. It loses its leaderships and leaves every ISR that has another member. */
 export function* fence(
   image: MetadataImage,
   settings: BrokerSettings,
@@ -23,8 +24,10 @@ export function* fence(
 }
 
 /**
- * Brokers that died, nobody knows in which order. Where all who were in sync did, the partition waits for its last leader: what is on its disk is what
- * it has reported (exposure). But only if that one is back already: else it may never be, and whoever of them comes first may lead.
+ * Fences brokers that died in unknown order. A partition that lost its whole ISR waits for its last
+ * leader, because that broker's disk matches the exposure that it reported. This applies only if
+ * the leader has already restarted. Otherwise it may never return, so the first ISR member to
+ * return may lead.
  */
 export function* fenceTogether(
   image: MetadataImage,
@@ -44,7 +47,7 @@ export function* fenceTogether(
   }
 }
 
-/** The broker takes part: it may lead, and gets the partitions that wait for it. */
+/** Unfences the broker and elects it for leaderless partitions where possible. */
 export function* unfence(
   image: MetadataImage,
   settings: BrokerSettings,
@@ -54,7 +57,7 @@ export function* unfence(
   yield* partitionChanges(image, settings, id, 'joined')
 }
 
-/** The broker is about to leave: nothing new is placed on it, and others take over what it leads. */
+/** Starts a controlled shutdown: the broker gets no new replicas and hands over its leaderships. */
 export function* beginShutdown(
   image: MetadataImage,
   settings: BrokerSettings,

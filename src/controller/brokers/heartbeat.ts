@@ -1,4 +1,7 @@
-/** BrokerHeartbeat (BrokerHeartbeatManager and ReplicationControlManager in Apache Kafka, KIP-631): fenced, alive, leaving, gone. */
+/**
+ * BrokerHeartbeat (BrokerHeartbeatManager and ReplicationControlManager in Apache Kafka, KIP-631):
+ * fenced, alive, leaving, gone.
+ */
 import { applyRecords, metadataRecord } from '../../metadata/index.ts'
 import type { BrokerImage, MetadataImage, MetadataRecord } from '../../metadata/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
@@ -15,14 +18,17 @@ type Response = ResponseOf<typeof BrokerHeartbeatResponse>
 export type BrokerState = 'fenced' | 'alive' | 'leaving' | 'gone'
 
 export interface HeartbeatDecision extends Decision<Response> {
-  /** What the broker is after this; null: it is not registered with this epoch. */
+  /** The broker's new state; null if it is not registered with this epoch. */
   readonly state: BrokerState | null
 }
 
-/** From here on brokers tell which directories take no new replicas. */
+/** The first metadata.version with cordoned directories, which take no new replicas. */
 const CORDONED_SINCE = 30
 
-/** @param registeredOffset of the broker's newest registration: it is caught up when it has applied that */
+/**
+ * @param registeredOffset offset of the broker's newest registration record. The broker is caught
+ *   up once it has applied that record.
+ */
 export function heartbeat(
   image: MetadataImage,
   request: Heartbeat,
@@ -37,7 +43,7 @@ export function heartbeat(
     return { records: [], response: refuseHeartbeat(errorCode), state: null }
   }
   const ofDirectories = [...directoryRecords(image, broker, request, context)]
-  // What the directories take away must be seen by the elections that follow.
+  // The elections below must see the replicas that failed directories took offline.
   const seen = ofDirectories.length === 0 ? image : applyRecords(image, ofDirectories)
   const isCaughtUp = currentMetadataOffset >= registeredOffset
   const state = nextState(seen, broker, request, isCaughtUp, liveness)
@@ -63,7 +69,7 @@ function nextState(
   liveness: LivenessView,
 ): BrokerState {
   const shutdownOffset = liveness.shutdownOffset(id)
-  // Leaderships of a broker that is alone stay with it.
+  // The only broker of a cluster keeps its leaderships.
   const hasMore = (): boolean => !isAlone(image, id) && leadsAnything(image, id)
   if (fenced) {
     if (wantShutDown) return 'gone'
@@ -93,7 +99,7 @@ function stateRecords(
   return broker.fenced ? [] : fence(image, settings, broker)
 }
 
-/** Directories that failed take their replicas out of ISRs; which of them are cordoned is only noted. */
+/** Removes the replicas in failed directories from their ISRs, and records cordoned directories. */
 function* directoryRecords(
   image: MetadataImage,
   { id, epoch, directories, cordonedDirectories }: BrokerImage,
@@ -108,7 +114,7 @@ function* directoryRecords(
     })
     const logDirs = directories.filter((directory) => !offline.has(directory))
     const change = { brokerId: id, brokerEpoch: epoch, logDirs }
-    // The record cannot say "none": a broker without directories stops.
+    // The record cannot express an empty list. A broker without directories stops anyway.
     if (logDirs.length > 0) yield metadataRecord('brokerRegistrationChange', change)
   }
   const isNoted = cordonedLogDirs === null || sameSet(cordonedLogDirs, cordonedDirectories)

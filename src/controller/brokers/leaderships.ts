@@ -1,6 +1,6 @@
 /**
- * What a change of one broker does to the partitions (ReplicationControlManager.generateLeaderAndIsrUpdates in Apache Kafka): it leaves
- * the ISRs, others are elected in its place, partitions without a leader may get it.
+ * Updates leaders and ISRs when a broker leaves or joins
+ * (ReplicationControlManager.generateLeaderAndIsrUpdates in Apache Kafka).
  */
 import type { Uuid } from '../../base/index.ts'
 import type {
@@ -12,10 +12,14 @@ import type {
 import { changePartition } from '../partitions/partition-change.ts'
 import { hasElr, rulesByTopic } from '../partitions/topic-rules.ts'
 
-/** `left`: it is out of every ISR and leads nothing. `stopped uncleanly`: nor is it eligible. `joined`: it may lead. */
+/**
+ * - `left`: the broker loses its ISR memberships and leaderships.
+ * - `stopped uncleanly`: it also stops being an eligible leader replica.
+ * - `joined`: it may lead again.
+ */
 export type BrokerChangeKind = 'left' | 'stopped uncleanly' | 'joined'
 
-/** Those of the dead who are back: a new process of theirs has registered, with these log directories. */
+/** Dead brokers that have restarted: the log dirs of the new process, by broker id. */
 export type Returned = ReadonlyMap<number, readonly Uuid[]>
 
 /** One record for each partition that changes. The image still shows the broker as it was. */
@@ -43,7 +47,10 @@ export function* partitionChanges(
   }
 }
 
-/** One record for each partition that changes when all these brokers are gone at once: see `fenceTogether`. */
+/**
+ * One record for each partition that changes when all these brokers are gone at once: see
+ * `fenceTogether`.
+ */
 export function* changesWithout(
   image: MetadataImage,
   settings: BrokerSettings,
@@ -66,13 +73,13 @@ export function* changesWithout(
   }
 }
 
-/** The last leader is there again, and so is the disk that it had the partition on. */
+/** True if the last leader has restarted with the directory that held this partition. */
 function isBack({ leader, replicas, directories }: PartitionImage, returned: Returned): boolean {
   const directory = directories[replicas.indexOf(leader)]
   return directory !== undefined && returned.get(leader)?.includes(directory) === true
 }
 
-/** A partition has lost all who were in sync, and it matters whether its last leader comes back: see `fenceTogether`. */
+/** True if a partition lost its whole ISR and its last leader is not back. See `fenceTogether`. */
 export function missesLastLeader(
   image: MetadataImage,
   gone: ReadonlySet<number>,
@@ -104,8 +111,9 @@ export function leadsAnything({ topics }: MetadataImage, brokerId: number): bool
 }
 
 /**
- * No other broker is registered: there is nobody to hand partitions to, nor anybody who asks who leads, so the broker keeps what it leads
- * while it is away, and a restart with 10,000 partitions writes a handful of records.
+ * True for the only registered broker. No other broker could take over its partitions, so it keeps
+ * its leaderships while it is down. A restart with 10,000 partitions then writes only a few
+ * records.
  */
 export function isAlone({ cluster }: MetadataImage, brokerId: number): boolean {
   return cluster.brokers.size === 1 && cluster.broker(brokerId) !== undefined

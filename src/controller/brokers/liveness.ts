@@ -1,14 +1,16 @@
 /**
- * Who of the brokers is alive: all the rules by which the active controller decides that, and nothing else (BrokerHeartbeatTracker and BrokerHeartbeatManager in Apache
- * Kafka, which have the first rule alone).
+ * How the active controller decides which brokers are alive. Apache Kafka has only the first rule
+ * (BrokerHeartbeatTracker, BrokerHeartbeatManager).
  *
- * 1. Heartbeats decide. Whoever is not heard of for a session (`broker.session.timeout.ms`) is dead.
- * 2. A port that refuses, after a connection to the same process had worked, belongs to no process any more: the session ends at once. When a heartbeat follows all
- *    the same, only the way from here to that port is closed, and for this process refusals do not count again.
- * 3. After an outage of the whole cluster the roll is called: see {@link Liveness.callRoll}.
+ * 1. A broker that sends no heartbeat for `broker.session.timeout.ms` is dead.
+ * 2. If its port refuses a connection after an earlier one to the same process worked, the session
+ *    ends at once. If a heartbeat still follows, only the network path is blocked, so further
+ *    refusals of that process are ignored.
+ * 3. After an outage of the whole cluster, the controller checks all brokers before it fences any:
+ *    see {@link Liveness.callRoll}.
  *
- * Soft state: nothing of it is in the log, and a new controller begins with a full session for everybody. Times are those of the monotonic clock, given by the caller,
- * who also fences those whom the answers name.
+ * This state is not in the log: a new controller gives every broker a full session. The caller
+ * passes monotonic times and fences the brokers that the methods return.
  */
 import { INT64_MAX } from '../../base/index.ts'
 import type { Uuid } from '../../base/index.ts'
@@ -21,7 +23,7 @@ export interface BrokerProcess {
   readonly epoch: number
 }
 
-/** They are to be fenced together: they died at the same moment, as far as anybody knows. */
+/** Brokers to fence together, because the order of their deaths is unknown. */
 export interface Deaths {
   readonly dead: readonly BrokerProcess[]
   /** For the log, after "fencing broker 1,". */
@@ -32,13 +34,13 @@ export interface Deaths {
 interface Session {
   readonly epoch: number
   lastContactMs: number
-  /** The last metadata record that the broker has applied; -1: it has not said. */
+  /** Offset of the last metadata record that the broker has applied; -1 if unknown. */
   metadataOffset: number
-  /** The record after which the others know that it is going; null: it is not going. */
+  /** Offset of the last record of its controlled shutdown; null if it is not shutting down. */
   shutdownOffset: number | null
 }
 
-/** What decisions may ask. */
+/** The read-only part of {@link Liveness}, for decisions. */
 export interface LivenessView {
   isInSession(brokerId: number, brokerEpoch: number): boolean
   /** See {@link Liveness.beginShutdown}. */
@@ -65,14 +67,20 @@ export class Liveness implements LivenessView {
   }
 
   /**
-   * To be called by the first controller after an outage of the whole cluster, before anything else. Its metadata says that all brokers are alive, as they were when the power
-   * went. Found dead one by one, each would hand its partitions to another that is just as dead, and the last one found would keep them all, whatever it has lost. So it is first
-   * asked of every broker whether it is alive (a heartbeat), back (a new process registers with its directories), or dead (its port refuses, or it is silent for a session).
+   * Starts a roll call. The first controller after an outage of the whole cluster must do this
+   * first, because its metadata still shows all brokers as alive. If it fenced them one by one,
+   * partitions would move from one dead broker to the next, and the last would keep them all,
+   * whatever data it has lost.
+   *
+   * The roll call waits until each broker is known to be alive (heartbeat), restarted (a new
+   * process registers with its directories) or dead (its port refuses, or its session expires).
    * Then the dead are fenced together.
    *
-   * A port that refuses does not say whether a process will come. The roll waits for it, for a session at most, where that is worth it.
+   * A broker whose port refuses may still restart. The roll call can wait up to one session for
+   * that.
    *
-   * @param isWorthWaiting a partition could use what only one of the dead has who is not back
+   * @param isWorthWaiting true if a partition would benefit from the data of a dead broker that has
+   *   not restarted yet
    */
   callRoll(isWorthWaiting: Roll['isWorthWaiting']): void {
     const silent = new Map([...this.#sessions].map(([id, { epoch }]) => [id, epoch]))
@@ -84,7 +92,7 @@ export class Liveness implements LivenessView {
     return this.#roll !== null
   }
 
-  /** The roll has this process, and is not over. */
+  /** True if a running roll call includes this process. */
   isAsked({ id, epoch }: BrokerProcess): boolean {
     return this.#roll?.silent.get(id) === epoch || this.#roll?.dead.get(id) === epoch
   }
@@ -94,7 +102,7 @@ export class Liveness implements LivenessView {
     return this.timeoutMs / 8
   }
 
-  /** A heartbeat has come. What the broker was taken for before was wrong. */
+  /** Records a heartbeat. It overrides any earlier conclusion that the broker is dead. */
   heard(process: BrokerProcess, metadataOffset: number, nowMs: number): Deaths | null {
     this.#touch(process, metadataOffset, nowMs)
     if (this.#roll === null || !this.isAsked(process)) return null
@@ -104,7 +112,7 @@ export class Liveness implements LivenessView {
   }
 
   /**
-   * The broker's port refuses connections. This is told again and again while the metadata has it alive.
+   * The broker's port refuses connections. Called repeatedly until the broker is fenced.
    *
    * @param hasWorked a connection to this process was seen to work before
    */
@@ -122,7 +130,7 @@ export class Liveness implements LivenessView {
     return { dead: [process], why: 'whose process is gone', returned: new Map() }
   }
 
-  /** A new process of the broker is there, with these log directories, which only one process at a time can hold. */
+  /** A new process holds the broker's log dirs. They are locked, so the old process is dead. */
   replaced(process: BrokerProcess, logDirs: readonly Uuid[]): Deaths | null {
     if (this.#roll === null || !this.isAsked(process)) return null
     this.#roll.returned.set(process.id, logDirs)
@@ -130,10 +138,10 @@ export class Liveness implements LivenessView {
   }
 
   /**
-   * Ends the sessions whose time is over.
+   * Ends expired sessions.
    *
-   * A controller that did not run for a while (a stopped process, a blocked loop) heard nobody in that time and must not take it for their
-   * silence: what it missed is given to all.
+   * A paused controller (stopped process, blocked event loop) cannot receive heartbeats, so all
+   * sessions are extended by the length of the pause.
    */
   check(nowMs: number): Deaths | null {
     const missedMs = nowMs - this.#lastCheckMs - 2 * this.checkIntervalMs
@@ -143,19 +151,22 @@ export class Liveness implements LivenessView {
       if (missedMs > 0) session.lastContactMs = Math.min(nowMs, session.lastContactMs + missedMs)
       if (nowMs - session.lastContactMs > this.timeoutMs) dead.push({ id, epoch: session.epoch })
     }
-    // All whom the roll asks have been silent for equally long.
+    // All sessions in a roll call began together, so they expire together.
     if (dead.some((process) => this.isAsked(process))) return this.#endRoll(dead)
     for (const { id } of dead) this.end(id)
     if (dead.length === 0) return null
     return { dead, why: 'whose session has ended', returned: new Map() }
   }
 
-  /** The broker was told to go. */
+  /** Ends the broker's session. */
   end(brokerId: number): void {
     this.#sessions.delete(brokerId)
   }
 
-  /** Others hand over from the broker up to `offset`: it may go when they all know. Only the first call counts. */
+  /**
+   * Records that the broker's handover ends at `offset`. It may stop once all active brokers have
+   * applied that offset. Only the first call counts.
+   */
   beginShutdown(brokerId: number, brokerEpoch: number, offset: number): void {
     const session = this.#of(brokerId, brokerEpoch)
     if (session !== undefined) session.shutdownOffset ??= offset
@@ -187,7 +198,7 @@ export class Liveness implements LivenessView {
     return session?.epoch === brokerEpoch ? session : undefined
   }
 
-  /** One whom the roll asks. Its session goes on, and with it the time that the roll has. */
+  /** Marks a broker as dead in the roll call. Its session stays, as the roll call's time limit. */
   #isDead({ id, epoch }: BrokerProcess): Deaths | null {
     this.#roll?.silent.delete(id)
     this.#roll?.dead.set(id, epoch)
@@ -201,7 +212,7 @@ export class Liveness implements LivenessView {
     return this.#endRoll([])
   }
 
-  /** @param expired are dead as well */
+  /** @param expired brokers whose session has expired; they count as dead too */
   #endRoll(expired: readonly BrokerProcess[]): Deaths | null {
     const { dead: known = new Map<number, number>(), returned = new Map() } = this.#roll ?? {}
     this.#roll = null
@@ -212,11 +223,11 @@ export class Liveness implements LivenessView {
   }
 }
 
-/** What is known of the brokers that the metadata had alive: epochs by id. */
+/** State of a roll call. `silent` and `dead` map broker ids to broker epochs. */
 interface Roll {
   readonly silent: Map<number, number>
   readonly dead: Map<number, number>
-  /** Those of the dead who have a successor. */
+  /** Log dirs of the dead brokers that have restarted. */
   readonly returned: Map<number, readonly Uuid[]>
   readonly isWorthWaiting: (dead: ReadonlySet<number>, returned: Returned) => boolean
 }

@@ -1,6 +1,6 @@
 /**
- * Brokers joining (ClusterControlManager in Apache Kafka). A process registers with each start, under a new incarnation and fenced; it is
- * unfenced when it has caught up with the metadata log.
+ * Brokers joining (ClusterControlManager in Apache Kafka). A process registers with each start,
+ * under a new incarnation and fenced; it is unfenced when it has caught up with the metadata log.
  */
 import { uuidToBytes } from '../../base/index.ts'
 import type { Uuid } from '../../base/index.ts'
@@ -23,13 +23,14 @@ type Registration = RequestOf<typeof BrokerRegistrationRequest>
 type RegistrationAnswer = ResponseOf<typeof BrokerRegistrationResponse>
 
 /**
- * Registers a broker process. Its epoch is the offset of the record, so that it grows with every incarnation; a repeated request of the
- * same incarnation keeps epoch and fencing (KAFKA-16952).
+ * Registers a broker process. Its epoch is the offset of the record, so that it grows with every
+ * incarnation; a repeated request of the same incarnation keeps epoch and fencing (KAFKA-16952).
  *
- * A new incarnation begins where its predecessor's death ends: it is in no ISR that has anybody else. After an unclean stop (its previous
- * epoch is not the one that the log has) it may have lost the end of its logs, so it is not eligible either (KIP-966).
+ * A new incarnation is removed from every ISR that has another member, as if the old one had been
+ * fenced. After an unclean stop (its previous epoch is not the one that the log has) it may have
+ * lost the end of its logs, so it is not eligible either (KIP-966).
  *
- * @param isInSession the incarnation with this epoch has been heard of lately
+ * @param isInSession true if the incarnation with this epoch has a live session
  */
 export function registerBroker(
   image: MetadataImage,
@@ -57,7 +58,7 @@ export function registerBroker(
   }
 }
 
-/** The broker that would be replaced is alive, and not known to be going. */
+/** True if the registered broker is alive and not shutting down. */
 function isServing(
   { id, epoch, fenced, inControlledShutdown }: BrokerImage,
   isInSession: (brokerId: number, brokerEpoch: number) => boolean,
@@ -66,8 +67,9 @@ function isServing(
 }
 
 /**
- * The new process has the log directories of the old one, which only one process at a time can hold: the old one is dead, whatever its
- * session says. Apache Kafka waits for the end of the session all the same; here a node that was killed is back at once.
+ * True if the new process has a log dir of the old one. Only one process can lock a log dir, so the
+ * old one is dead and a killed node can rejoin at once. Apache Kafka waits for the session to
+ * expire.
  */
 export function holdsDirectories({ directories }: BrokerImage, { logDirs }: Registration): boolean {
   return directories.some((id) => logDirs.includes(id))
@@ -90,7 +92,7 @@ function* endOfIncarnation(
   yield* partitionChanges(image, settings, id, kind)
 }
 
-/** The disk that the replica was on is not there any more: whoever led with it must not go on with nothing. */
+/** True if the replica's directory is gone. The broker must not keep leading with an empty log. */
 function missesDirectory(
   { replicas, directories }: PartitionImage,
   brokerId: number,
@@ -101,8 +103,9 @@ function missesDirectory(
 }
 
 /**
- * A broker that is alone goes on leading after an unclean stop, because nobody has more than it, but in a new leader epoch: what it appends
- * now must not pass for the records that were lost at the same offsets (KIP-101, KIP-320). Naming a leader raises the leader epoch.
+ * After an unclean stop, the only broker keeps leading, but in a new leader epoch. Clients can then
+ * tell new records from lost ones at the same offsets (KIP-101, KIP-320). Naming a leader in the
+ * record raises the epoch.
  */
 function* leaderEpochBumps(
   image: MetadataImage,
@@ -153,7 +156,10 @@ function registrationError(
   return featuresError(image, request)
 }
 
-/** Some, none twice, none reserved, none that another broker has: a copied disk must not pass for two (KAFKA-16234). */
+/**
+ * Requires at least one directory. No id may be repeated, reserved or used by another broker, as
+ * that of a copied disk would be (KAFKA-16234).
+ */
 function areDirectoriesValid(cluster: ClusterImage, { brokerId, logDirs }: Registration): boolean {
   if (logDirs.length === 0 || new Set(logDirs).size !== logDirs.length) return false
   if (logDirs.some(isReserved)) return false
@@ -164,7 +170,7 @@ function areDirectoriesValid(cluster: ClusterImage, { brokerId, logDirs }: Regis
   return true
 }
 
-/** One of the first 100 ids, which have or may get a meaning. */
+/** Kafka reserves the first 100 directory ids for special meanings. */
 function isReserved(directoryId: Uuid): boolean {
   const bytes = uuidToBytes(directoryId)
   return bytes.readUInt32BE(12) < 100 && bytes.subarray(0, 12).every((byte) => byte === 0)

@@ -9,7 +9,10 @@ import { partitionChanges } from './leaderships.ts'
 
 type Response = ResponseOf<typeof UnregisterBrokerResponse>
 
-/** A broker that still runs is unregistered all the same, as in Apache Kafka: its next heartbeat makes it register anew. */
+/**
+ * A broker that still runs is unregistered all the same, as in Apache Kafka: its next heartbeat
+ * makes it register anew.
+ */
 export function unregisterBroker(
   image: MetadataImage,
   { brokerId }: RequestOf<typeof UnregisterBrokerRequest>,
@@ -22,7 +25,7 @@ export function unregisterBroker(
     return { records: [], response: refuseUnregisterBroker({ code, message }) }
   }
   const records = [
-    // Nobody may wait for it: it is not eligible any more.
+    // This also removes it from the eligible leader replicas, so no partition waits for it.
     ...partitionChanges(image, settings, brokerId, 'stopped uncleanly'),
     metadataRecord('unregisterBroker', { brokerId, brokerEpoch: broker.epoch }),
   ]

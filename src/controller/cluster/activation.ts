@@ -6,9 +6,10 @@ export const ELR_FEATURE = 'eligible.leader.replicas.version'
 export const MIN_IN_SYNC_REPLICAS = 'min.insync.replicas'
 
 /**
- * Ends what a predecessor left unfinished and, in an empty log, writes the first records as one metadata transaction.
+ * Aborts the previous controller's open transaction and, in an empty log, writes the first records
+ * as one metadata transaction.
  *
- * @param isTransactionOpen the log has a metadata transaction without end: whoever wrote it is gone
+ * @param isTransactionOpen the log ends inside a metadata transaction
  * @param bootstrap the records that formatting left for this moment
  * @param broker this node's configuration
  */
@@ -37,8 +38,8 @@ export function activationRecords(
 }
 
 /**
- * With eligible leader replicas, min.insync.replicas must be one number for the whole cluster and not that of each broker's file
- * (KIP-966), so it is written down, and what was set for single brokers goes.
+ * Eligible leader replicas need one min.insync.replicas for the whole cluster (KIP-966). These
+ * records set the cluster-wide value and remove per-broker overrides.
  */
 export function elrSafetyRecords(
   { configs }: MetadataImage,

@@ -1,4 +1,4 @@
-/** What the operations of IncrementalAlterConfigs make of the values that are set. */
+/** Applies the operations of IncrementalAlterConfigs to the current values. */
 import {
   brokerConfig,
   configResourceTypes,

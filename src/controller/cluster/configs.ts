@@ -1,6 +1,6 @@
 /**
- * AlterConfigs and IncrementalAlterConfigs for topics and brokers (ConfigurationControlManager in Apache Kafka). Each resource stands
- * alone: one refusal does not keep the others.
+ * AlterConfigs and IncrementalAlterConfigs for topics and brokers (ConfigurationControlManager in
+ * Apache Kafka). Each resource succeeds or fails on its own.
  */
 import { INT16_MAX } from '../../base/index.ts'
 import {
@@ -30,7 +30,7 @@ type IncrementalRequest = RequestOf<typeof IncrementalAlterConfigsRequest>
 type Response = ResponseOf<typeof AlterConfigsResponse>
 type Values = ReadonlyMap<string, string>
 
-/** More does not fit in a string of the protocol, nor of a record. Lists can grow to it by appending. */
+/** The limit of a string in the protocol and in a record. Repeated APPENDs can reach it. */
 const VALUE_SIZE_MAX = INT16_MAX
 
 /** Changes single keys of a resource. */
@@ -44,7 +44,7 @@ export function incrementalAlterConfigs(
   )
 }
 
-/** Replaces all keys of a resource: what the request does not name is taken away. */
+/** Replaces the whole configuration of a resource. Keys missing from the request are removed. */
 export function alterConfigs(
   image: MetadataImage,
   request: LegacyRequest,
@@ -184,7 +184,10 @@ function brokerError(image: MetadataImage, name: string, changes: ConfigChanges)
   return problems.length === 0 ? null : invalidRequest(messagesOf(problems))
 }
 
-/** With eligible leader replicas there is one value for the whole cluster (KIP-966): it is always set, and brokers have none. */
+/**
+ * With eligible leader replicas there is one value for the whole cluster (KIP-966): it is always
+ * set, and brokers have none.
+ */
 function minInSyncReplicasError(
   image: MetadataImage,
   name: string,
@@ -217,7 +220,10 @@ function messagesOf(problems: readonly Problem[]): string {
   return problems.map(({ message }) => message).join('; ')
 }
 
-/** Brokers get a record even where the value stays: it makes them read files anew that the value names (KAFKA-14136). */
+/**
+ * An unchanged broker value still gets a record, so that brokers reload the file that it names
+ * (KAFKA-14136).
+ */
 function* changeRecords(
   image: MetadataImage,
   { type, name }: ConfigResource,

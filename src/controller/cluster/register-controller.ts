@@ -1,4 +1,7 @@
-/** ControllerRegistration (ClusterControlManager in Apache Kafka, KIP-919): a controller says where it listens and what it can work with. */
+/**
+ * ControllerRegistration (ClusterControlManager in Apache Kafka, KIP-919): a controller reports its
+ * listeners and supported features.
+ */
 import { metadataRecord } from '../../metadata/index.ts'
 import type { MetadataImage } from '../../metadata/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
@@ -11,7 +14,7 @@ import type { ApiError, Decision, RequestOf, ResponseOf } from '../decision.ts'
 
 type Response = ResponseOf<typeof ControllerRegistrationResponse>
 
-/** From here on there is a record for it. */
+/** The first metadata.version with RegisterControllerRecord. */
 const REGISTRATION_SINCE = 15
 
 export function registerController(

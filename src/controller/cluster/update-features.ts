@@ -1,4 +1,7 @@
-/** UpdateFeatures (FeatureControlManager in Apache Kafka; KIP-584, KIP-778): raises and lowers finalized levels. All of them or none. */
+/**
+ * UpdateFeatures (FeatureControlManager in Apache Kafka; KIP-584, KIP-778): raises and lowers
+ * finalized levels. All of them or none.
+ */
 import {
   KRAFT_VERSION,
   KRAFT_VERSION_1_SINCE,
@@ -30,11 +33,14 @@ type Update = Request['featureUpdates'][number]
 
 const kinds = { UPGRADE: 1, SAFE_DOWNGRADE: 2, UNSAFE_DOWNGRADE: 3 } as const
 const NOTHING: FeatureRange = { min: 0, max: 0 }
-/** Controllers say what they support from here on. */
+/** The first metadata.version in which controllers register their supported features. */
 const CONTROLLERS_REGISTER_SINCE = 15
 /** In version 0 a downgrade is a flag. */
 const KINDS_SINCE = 1
-/** Levels of metadata.version that brought new forms of records: going below one of them would lose something. */
+/**
+ * Levels of metadata.version that brought new forms of records: going below one of them would lose
+ * something.
+ */
 const LEVELS_WITH_NEW_RECORDS = [8, 11, 13, 14, 15, 17, 23, 30]
 
 export function updateFeatures(
@@ -79,7 +85,7 @@ export function refuseUpdateFeatures(error: ApiError): Response {
   return { ...errorFields(error), results: [] }
 }
 
-/** Up to version 1 each feature has a result besides. */
+/** Response versions 0 and 1 also have a result for each feature. */
 function success(features: readonly string[]): Response {
   const { code: errorCode, message: errorMessage } = noError
   const results = features.map((feature) => ({ feature, errorCode, errorMessage }))
@@ -141,7 +147,7 @@ function metadataVersionProblem(current: number, level: number): string | null {
   return `Records of ${metadataVersionName(lost)} would be lost: such a downgrade is not supported.`
 }
 
-/** Every broker and every controller must be able to work at the level; one that has not said what it can is taken not to be. */
+/** Every broker and controller must support the level. An unregistered voter blocks the update. */
 function unsupportedBy(
   { cluster, features }: MetadataImage,
   { feature, maxVersionLevel: level }: Update,

@@ -1,4 +1,7 @@
-/** AlterPartition (ReplicationControlManager in Apache Kafka; KIP-497, KIP-841, KIP-903): a leader asks for another ISR. */
+/**
+ * AlterPartition (ReplicationControlManager in Apache Kafka; KIP-497, KIP-841, KIP-903): a leader
+ * asks for another ISR.
+ */
 import { present } from '../../base/index.ts'
 import { applyRecords } from '../../metadata/index.ts'
 import type { MetadataImage, MetadataRecord, PartitionImage } from '../../metadata/index.ts'
@@ -14,7 +17,7 @@ type Response = ResponseOf<typeof AlterPartitionResponse>
 type Asked = Request['topics'][number]['partitions'][number]
 type Answer = Response['topics'][number]['partitions'][number]
 
-/** A replica that the leader takes for in sync; epoch -1: whichever incarnation. */
+/** A member of the proposed ISR. Broker epoch -1 matches any incarnation. */
 interface Member {
   readonly brokerId: number
   readonly brokerEpoch: number
@@ -59,7 +62,7 @@ export function refuseAlterPartition(errorCode: number): Response {
   return { errorCode, topics: [] }
 }
 
-/** The record, null if nothing changes; or the error code. */
+/** Returns the record, an error code, or null if nothing changes. */
 function alterOne(
   image: MetadataImage,
   brokerId: number,
@@ -96,7 +99,7 @@ function alterationError(
   { leaderEpoch, partitionEpoch, leaderRecoveryState }: Asked,
   members: readonly Member[],
 ): number {
-  // Who knows more than this controller has heard from another one, which is the active one.
+  // A newer epoch can only come from a newer controller, so this one is no longer active.
   if (leaderEpoch > before.leaderEpoch) return errorCodes.NOT_CONTROLLER
   if (partitionEpoch > before.partitionEpoch) return errorCodes.NOT_CONTROLLER
   if (leaderEpoch < before.leaderEpoch) return errorCodes.FENCED_LEADER_EPOCH
@@ -115,7 +118,7 @@ function alterationError(
 }
 
 function answerOf(partition: PartitionImage, askedBy: number): Answer {
-  // The change has completed a reassignment that takes the leadership from the one who asked.
+  // The change completed a reassignment that moved leadership away from the sender.
   if (partition.leader !== askedBy) {
     return refusal(partition.index, errorCodes.NEW_LEADER_ELECTED)
   }

@@ -2,10 +2,11 @@ import { metadataRecord } from '../../metadata/index.ts'
 import type { MetadataImage, MetadataRecord } from '../../metadata/index.ts'
 
 /**
- * The rule has changed by which replicas are eligible to lead (KIP-966): those that there are do not count any more. Where nobody is in sync nothing was committed
- * without them, so they are in sync from now on, or nobody could ever lead again; nor is the last leader forgotten there.
+ * Clears the eligible leader replicas after the rule for them has changed (KIP-966). If a
+ * partition's ISR is empty, they become its ISR: they have all committed records, and no other
+ * replica could lead. Such a partition also keeps its last known leader.
  *
- * @param topicName empty: of all topics
+ * @param topicName empty for all topics
  */
 export function* clearEligible(
   { topics }: MetadataImage,

@@ -1,4 +1,7 @@
-/** ElectLeaders, and the elections that the controller holds from time to time (ReplicationControlManager in Apache Kafka, KIP-460). */
+/**
+ * ElectLeaders, and the elections that the controller holds from time to time
+ * (ReplicationControlManager in Apache Kafka, KIP-460).
+ */
 import type { Uuid } from '../../base/index.ts'
 import { topicSettings } from '../../metadata/index.ts'
 import type {
@@ -22,7 +25,7 @@ type Request = RequestOf<typeof ElectLeadersRequest>
 type Response = ResponseOf<typeof ElectLeadersResponse>
 type Kind = 'preferred' | 'unclean'
 
-/** Elections of one round of {@link electPreferredLeaders} and the like, at most. */
+/** Maximum number of elections in one periodic round. */
 export const ELECTIONS_PER_ROUND = 1000
 
 const kinds: ReadonlyMap<number, Kind> = new Map([
@@ -49,7 +52,7 @@ export function electLeaders(
       const elected = electOne(image, topic, name, partitionId, kind, rulesOf)
       if ('type' in elected) records.push(elected)
       const error = 'type' in elected ? noError : elected
-      // Whoever asks for all hears only of those where something is to do.
+      // A request for all partitions gets results only for those that needed an election.
       const isSilent = topicPartitions === null && error.code === errorCodes.ELECTION_NOT_NEEDED
       return isSilent ? [] : [{ partitionId, ...errorFields(error) }]
     })
@@ -59,7 +62,7 @@ export function electLeaders(
   return { records, response, divisible: true }
 }
 
-/** Before version 1 there is no code for the whole, so each partition gets it. */
+/** Version 0 has no top-level error code, so each partition gets the code too. */
 export function refuseElectLeaders(request: Request, errorCode: number): Response {
   const replicaElectionResults = (request.topicPartitions ?? []).map(({ topic, partitions }) => ({
     topic,
@@ -109,8 +112,9 @@ function electOne(
 }
 
 /**
- * Those who were in sync are back without the disk that the partition was on: nobody has its records any more. It begins anew, empty, but only for who asks by
- * hand: until then it has no leader, and does not look as if nothing had ever been written to it.
+ * Restarts a partition empty when all its in-sync and eligible replicas have returned without their
+ * disks. Only an explicit unclean election does this. Until then the partition has no leader, so
+ * the loss stays visible.
  */
 function beginAnew(
   { cluster }: MetadataImage,
@@ -131,7 +135,10 @@ function apiError(code: number): ApiError {
   return { code, message: errorMessage(code) }
 }
 
-/** Gives leadership back to preferred replicas that are in sync (`auto.leader.rebalance.enable`). The response: there may be more. */
+/**
+ * Gives leadership back to preferred replicas that are in sync (`auto.leader.rebalance.enable`).
+ * The response is true if another round is needed.
+ */
 export function electPreferredLeaders(
   image: MetadataImage,
   { broker }: ControllerContext,
@@ -140,8 +147,9 @@ export function electPreferredLeaders(
 }
 
 /**
- * Gives a leader to partitions without one though a replica that may lead is there: the records that were to name it were cut short, by a full disk or the end of a
- * controllership. The response: there may be more.
+ * Elects leaders for leaderless partitions that have a valid candidate. Such partitions remain when
+ * a full disk or a controller failover interrupts a decision. The response is true if another round
+ * is needed.
  */
 export function electMissingLeaders(
   image: MetadataImage,
@@ -154,7 +162,10 @@ export function electMissingLeaders(
   })
 }
 
-/** Gives a leader to partitions without one whose topic allows that records are lost by it. The response: there may be more. */
+/**
+ * Elects leaders for leaderless partitions whose topic allows unclean elections. The response is
+ * true if another round is needed.
+ */
 export function electUncleanLeaders(
   image: MetadataImage,
   { broker }: ControllerContext,

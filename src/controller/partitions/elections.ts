@@ -1,15 +1,20 @@
 /**
- * Which replica leads a partition (PartitionChangeBuilder in Apache Kafka, KIP-966). A replica is *valid* if it can lead and is in sync,
- * or, where nobody is in sync, eligible. If there is none, the last leader that is remembered may do, and last, where it is allowed, any
- * replica that can lead: both are unclean, because records may be lost.
+ * Chooses a partition's leader (PartitionChangeBuilder in Apache Kafka, KIP-966). Among the
+ * replicas that can lead, it tries:
+ *
+ * 1. a *valid* replica: one in the ISR or, if the ISR is empty, an eligible leader replica;
+ * 2. the last known leader;
+ * 3. any replica, if unclean elections are allowed.
+ *
+ * The last two are unclean, because records may be lost.
  */
 import type { Uuid } from '../../base/index.ts'
 import { directoryIds } from '../../metadata/index.ts'
 import type { ClusterImage, PartitionImage } from '../../metadata/index.ts'
 
 /**
- * `preferred`: the first replica if it is valid. `online`: the present leader as long as it is valid. `unclean`: like `online`, and the
- * partition gets a leader even if records are lost.
+ * `preferred`: the first replica if it is valid. `online`: the present leader as long as it is
+ * valid. `unclean`: like `online`, and the partition gets a leader even if records are lost.
  */
 export type ElectionKind = 'preferred' | 'online' | 'unclean'
 
@@ -44,7 +49,7 @@ export function electLeader(
     replicas.find(isValid)
   if (clean !== undefined) return { leader: clean, unclean: false }
   const [lastLeader, ...others] = partition.lastKnownElr
-  // Also where the feature was turned off since: nobody else could ever lead there.
+  // This applies even if ELR has been turned off since, or the partition would stay leaderless.
   const isRemembered = isr.length + elr.length === 0 && others.length === 0
   const remembered = isRemembered ? replicas.find((id) => id === lastLeader) : undefined
   if (remembered !== undefined && canLead(remembered)) return { leader: remembered, unclean: true }
@@ -64,7 +69,10 @@ export function isDirectoryOnline(
   return hasDirectory(cluster, brokerId, directory)
 }
 
-/** Who registered before metadata.version 17 has named no directories: all count as online until it registers again (KAFKA-16162). */
+/**
+ * A broker that registered before metadata.version 17 lists no directories. All count as online
+ * until it registers again (KAFKA-16162).
+ */
 export function hasDirectory(cluster: ClusterImage, brokerId: number, directory: Uuid): boolean {
   const directories = cluster.broker(brokerId)?.directories
   return directories?.length === 0 || directories?.includes(directory) === true

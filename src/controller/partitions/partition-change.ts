@@ -1,6 +1,7 @@
 /**
- * One partition's next state, as the record that leads to it (PartitionChangeBuilder in Apache Kafka; KIP-455, KIP-858, KIP-966): what the
- * caller wants changed, what follows from it for the reassignment, the eligible leader replicas, the leader and both epochs.
+ * Builds the record that changes one partition (PartitionChangeBuilder in Apache Kafka; KIP-455,
+ * KIP-858, KIP-966). From the requested change it derives the reassignment, the eligible leader
+ * replicas (ELR), the leader and both epochs.
  */
 import type { Uuid } from '../../base/index.ts'
 import { LOG_DIRECTORIES_SINCE, metadataRecord } from '../../metadata/index.ts'
@@ -9,7 +10,7 @@ import { electLeader } from './elections.ts'
 import type { ElectionKind } from './elections.ts'
 import { completedReassignment } from './reassignment-progress.ts'
 
-/** What the caller wants; what is left out stays. */
+/** The requested change. Omitted fields keep their value. */
 export interface PartitionTarget {
   readonly isr?: readonly number[]
   readonly replicas?: readonly number[]
@@ -18,13 +19,13 @@ export interface PartitionTarget {
   readonly leaderRecovering?: boolean
   /** Log directory by broker, where it differs from what is recorded. */
   readonly directories?: ReadonlyMap<number, Uuid>
-  /** Where nobody is left to lead, and no replica is eligible: the only one of the last ISR that may lead again. */
+  /** If the partition becomes leaderless and ELR is off, only this broker stays in the ISR. */
   readonly lastLeader?: number | null
   /** A broker that stopped uncleanly: it may lack records, so it is not eligible. */
   readonly uncleanShutdown?: number
 }
 
-/** What holds for all partitions of a topic, and for the cluster as it is now. */
+/** The topic settings and cluster state that a partition change depends on. */
 export interface PartitionRules {
   readonly metadataVersion: number
   /** `eligible.leader.replicas.version` is finalized. */
@@ -34,7 +35,7 @@ export interface PartitionRules {
   readonly election: ElectionKind
   /** The broker is active and the replica's directory is online. */
   readonly canLead: (partition: PartitionImage, brokerId: number) => boolean
-  /** Where a new replica goes when nobody has chosen. */
+  /** The directory for a new replica that has none assigned. */
   readonly defaultDirectory: (brokerId: number) => Uuid
 }
 
@@ -79,14 +80,17 @@ export function changePartition(
   return metadataRecord('partitionChange', { topicId, partitionId: before.index, ...change })
 }
 
-/** Where its replicas lie after the change: the election goes by that. Replicas to come have nothing to lead with. */
+/** Applies the new directories for the election. New replicas have no data and are left out. */
 function withDirectories(before: PartitionImage, { directories }: PartitionTarget): PartitionImage {
   if (directories === undefined) return before
   const moved = before.replicas.map((id, i) => directories.get(id) ?? before.directories[i] ?? '')
   return { ...before, directories: moved }
 }
 
-/** Where nobody led, members of the ISR may be away still: they do not hold up whoever of them leads now. */
+/**
+ * Once an ISR member of a leaderless partition can lead, drops the members that are still down, so
+ * that they do not delay commits.
+ */
 function presentIsr(
   before: PartitionImage,
   { isr = before.isr }: PartitionTarget,
@@ -98,8 +102,8 @@ function presentIsr(
 }
 
 /**
- * The ISR of a partition that nobody leads, without eligible replicas: nothing is committed any more, so all who were in sync last stay so, and whoever
- * of them comes back first may lead; or only the last leader, where it is known to come back.
+ * The ISR of a leaderless partition when ELR is off. Nothing more is committed, so the last members
+ * stay, and the first to return may lead. If `lastLeader` is given, only it stays.
  */
 function lastIsr(
   { isr: last }: PartitionImage,
@@ -126,8 +130,9 @@ function withReassignment(before: PartitionImage, target: PartitionTarget): Want
 }
 
 /**
- * While fewer than min.insync.replicas are in sync, those who leave the ISR stay eligible: nothing can be committed without them
- * (KIP-966). One that stopped uncleanly is not. Where the feature was turned off, those who are eligible stay so as long as nobody is in sync.
+ * While the ISR is below min.insync.replicas nothing is committed, so replicas that leave it stay
+ * eligible (KIP-966), unless they stopped uncleanly. After ELR is turned off, they stay eligible
+ * only while the ISR is empty.
  */
 function nextElr(
   before: PartitionImage,
@@ -135,7 +140,7 @@ function nextElr(
   { uncleanShutdown }: PartitionTarget,
   { hasElr, minInSyncReplicas }: PartitionRules,
 ): readonly number[] {
-  // Who is in sync may have committed without them since.
+  // With ELR off, a non-empty ISR may have committed records that the eligible replicas lack.
   const areCurrent = hasElr || before.isr.length === 0
   if (!areCurrent || isr.length >= (hasElr ? minInSyncReplicas : 1)) return []
   const candidates = new Set([...before.elr, ...(hasElr ? before.isr : [])])
@@ -144,7 +149,7 @@ function nextElr(
   )
 }
 
-/** A leader from outside the ISR is alone in sync; after an unclean election nobody is eligible any more. */
+/** A leader from outside the ISR becomes its only member. An unclean election clears the ELR. */
 function afterElection(
   { leader, unclean }: { readonly leader: number; readonly unclean: boolean },
   isr: readonly number[],
@@ -153,14 +158,15 @@ function afterElection(
 ): { readonly isr: readonly number[]; readonly elr: readonly number[] } {
   if (unclean) return { isr: [leader], elr: [] }
   if (!elr.includes(leader)) return { isr, elr }
-  // One that commits alone leaves the others behind.
+  // If the leader can commit alone, the other replicas fall behind and stop being eligible.
   const staysEligible = hasElr && minInSyncReplicas > 1
   return { isr: [leader], elr: staysEligible ? elr.filter((id) => id !== leader) : [] }
 }
 
 /**
- * The last leader is remembered when nobody leads any more, and forgotten when there is a leader again: also where the feature was turned off, or it
- * would be elected with old data when it is on again.
+ * Records the last leader when the partition becomes leaderless, and clears it at the next
+ * election. It is cleared even with ELR off: otherwise it could be elected with stale data once ELR
+ * is on again.
  */
 function lastLeaderChange(
   before: PartitionImage,

@@ -1,6 +1,7 @@
 /**
- * How far a reassignment is (PartitionReassignmentReplicas and PartitionReassignmentRevert in Apache Kafka, KIP-455). While it runs,
- * `replicas` are the targets in their order, then those that will go.
+ * How far a reassignment is (PartitionReassignmentReplicas and PartitionReassignmentRevert in
+ * Apache Kafka, KIP-455). While it runs, `replicas` are the targets in their order, then those that
+ * will go.
  */
 
 /** The part of a partition that a reassignment concerns. */
@@ -18,7 +19,10 @@ export function isReassigning({
   return addingReplicas.length > 0 || removingReplicas.length > 0
 }
 
-/** The replicas that the partition has when its reassignment is completed, or has now if there is none. */
+/**
+ * The replicas that the partition has when its reassignment is completed, or has now if there is
+ * none.
+ */
 export function targetReplicas({
   replicas,
   removingReplicas,
@@ -27,8 +31,9 @@ export function targetReplicas({
 }
 
 /**
- * What the partition becomes when its reassignment can be completed now, else null. All added replicas must be in sync, and where the
- * replication factor shrinks every target must be, so that the partition does not lose safety by it (KAFKA-15665, KAFKA-19975).
+ * What the partition becomes when its reassignment can be completed now, else null. All added
+ * replicas must be in sync, and where the replication factor shrinks every target must be, so that
+ * the partition does not lose safety by it (KAFKA-15665, KAFKA-19975).
  */
 export function completedReassignment(
   partition: Assignment,
@@ -44,9 +49,11 @@ export function completedReassignment(
 }
 
 /**
- * What a move to `target` begins with. One that is under way is superseded: what it has added already and the target wants still counts as added, so that
- * completing waits for it and cancelling takes it away. What it was only adding and nobody wants any more leaves at once, or if nobody else is in sync,
- * when others are.
+ * The first state of a reassignment to `target`. It replaces any running reassignment. A replica
+ * that the old one was adding:
+ * - still counts as being added if `target` has it, so completion waits for it and cancellation
+ *   removes it;
+ * - is otherwise removed at once, or later if only such replicas are in sync.
  */
 export function beginReassignment(
   { replicas, isr, addingReplicas: added }: Assignment,
@@ -65,11 +72,11 @@ export function beginReassignment(
   }
 }
 
-/** What a partition goes back to when its reassignment is given up. */
+/** A partition's state after its reassignment is cancelled. */
 export interface Reverted {
   readonly replicas: readonly number[]
   readonly isr: readonly number[]
-  /** Only added replicas were in sync: the first of the others is taken for in sync although it is not. */
+  /** Only added replicas were in sync, so the first original replica is forced into the ISR. */
   readonly unclean: boolean
 }
 

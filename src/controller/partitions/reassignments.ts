@@ -1,4 +1,7 @@
-/** AlterPartitionReassignments and ListPartitionReassignments (ReplicationControlManager in Apache Kafka; KIP-455, KIP-860). */
+/**
+ * AlterPartitionReassignments and ListPartitionReassignments (ReplicationControlManager in Apache
+ * Kafka; KIP-455, KIP-860).
+ */
 import type {
   MetadataImage,
   MetadataRecord,
@@ -24,7 +27,7 @@ type Response = ResponseOf<typeof AlterPartitionReassignmentsResponse>
 type ListRequest = RequestOf<typeof ListPartitionReassignmentsRequest>
 type ListResponse = ResponseOf<typeof ListPartitionReassignmentsResponse>
 
-/** Begins and cancels moves. Each partition stands alone: one refusal does not keep the others. */
+/** Starts and cancels reassignments. Each partition succeeds or fails on its own. */
 export function alterPartitionReassignments(
   image: MetadataImage,
   request: Request,
@@ -116,7 +119,7 @@ function cancel(
   return { error: noError, record: changePartition(topic.id, partition, target, rules) }
 }
 
-/** The moves under way, of all topics or of those partitions that are named. */
+/** Lists the running reassignments of the named partitions, or of all. */
 export function listPartitionReassignments(
   { topics }: MetadataImage,
   request: ListRequest,

@@ -1,4 +1,4 @@
-/** What rules the partitions of a topic: from its configuration, the finalized features and the brokers as they are. */
+/** Derives a topic's `PartitionRules` from its configuration, the features and the brokers. */
 import type { Uuid } from '../../base/index.ts'
 import { directoryIds, topicSettings } from '../../metadata/index.ts'
 import type {

@@ -10,7 +10,7 @@ import { targetReplicas } from '../partitions/reassignment-progress.ts'
 type Request = RequestOf<typeof CreatePartitionsRequest>
 type Response = ResponseOf<typeof CreatePartitionsResponse>
 
-/** Adds partitions to topics. Each topic stands alone. */
+/** Adds partitions to topics. Each topic succeeds or fails on its own. */
 export function createPartitions(
   image: MetadataImage,
   request: Request,

@@ -1,4 +1,7 @@
-/** CreateTopics (ReplicationControlManager in Apache Kafka). Each topic stands alone: one refusal does not keep the others. */
+/**
+ * CreateTopics (ReplicationControlManager in Apache Kafka). Each topic succeeds or fails on its
+ * own.
+ */
 import type { Uuid } from '../../base/index.ts'
 import {
   checkTopicConfigs,
@@ -21,10 +24,13 @@ type Creatable = Request['topics'][number]
 type Answer = Response['topics'][number]
 type Configs = ReadonlyMap<string, string>
 
-/** So that the records of one request fit in one batch (ReplicationControlManager.MAX_PARTITIONS_PER_BATCH). */
+/**
+ * Keeps the records of one request in one batch
+ * (ReplicationControlManager.MAX_PARTITIONS_PER_BATCH).
+ */
 export const PARTITIONS_PER_REQUEST_MAX = 10_000
 
-/** In the request: the default of the broker. */
+/** In a request, this value selects the broker's default. */
 const DEFAULT = -1
 
 /** A topic that may be created. */

@@ -24,10 +24,10 @@ interface Wanted {
   readonly topicId: Uuid
 }
 
-/** From here on there is an error code for deletion being switched off. */
+/** The first API version with TOPIC_DELETION_DISABLED. */
 const DELETION_DISABLED_SINCE = 3
 
-/** Deletes topics. Each stands alone: one refusal does not keep the others. */
+/** Deletes topics. Each succeeds or fails on its own. */
 export function deleteTopics(
   image: MetadataImage,
   request: Request,

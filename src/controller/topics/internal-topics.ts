@@ -2,7 +2,7 @@ import type { BrokerSettings } from '../../metadata/index.ts'
 import type { CreateTopicsRequest } from '../../protocol/index.ts'
 import type { RequestOf } from '../decision.ts'
 
-/** A topic that the cluster makes for itself or for a client that only named it. */
+/** An internal or auto-created topic. */
 export interface TopicSpec {
   readonly name: string
   /** -1: the default of the node. */
@@ -14,7 +14,10 @@ export interface TopicSpec {
 
 const OFFSETS_TOPIC = '__consumer_offsets'
 
-/** How a topic is created when somebody needs it (AutoTopicCreationManager in Apache Kafka): the offsets topic has its own shape. */
+/**
+ * Settings of an auto-created topic (AutoTopicCreationManager in Apache Kafka). The offsets topic
+ * has its own.
+ */
 export function topicSpec(name: string, broker: BrokerSettings): TopicSpec {
   if (name !== OFFSETS_TOPIC) {
     return { name, partitionCount: -1, replicationFactor: -1, configs: new Map() }
@@ -29,7 +32,7 @@ export function topicSpec(name: string, broker: BrokerSettings): TopicSpec {
   return { name, partitionCount, replicationFactor, configs }
 }
 
-/** What is asked of the controller so that the topic exists. */
+/** The CreateTopics request for an internal or auto-created topic. */
 export function ensureTopicRequest(
   name: string,
   broker: BrokerSettings,

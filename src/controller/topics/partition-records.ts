@@ -1,4 +1,6 @@
-/** Replicas of new partitions: explicit assignments, placement, and the records that create them. */
+/**
+ * Replicas of new partitions: explicit assignments, placement, and the records that create them.
+ */
 import type { Uuid } from '../../base/index.ts'
 import { partitionRecord } from '../../metadata/index.ts'
 import type { BrokerImage, ClusterImage, MetadataRecord } from '../../metadata/index.ts'
@@ -17,7 +19,7 @@ function refuse(code: number, message: string): Assignments {
   return { ok: false, error: { code, message } }
 }
 
-/** Lets the placement choose. Refused with INVALID_REPLICATION_FACTOR where it cannot. */
+/** Places replicas automatically, or refuses with INVALID_REPLICATION_FACTOR. */
 export function placeAssignments(
   cluster: ClusterImage,
   partitionCount: number,
@@ -35,7 +37,10 @@ export function placeAssignments(
   )
 }
 
-/** Not while it hands over, nor when all its directories are cordoned. One that is fenced may come back. */
+/**
+ * False during a controlled shutdown or if all directories are cordoned. A fenced broker takes
+ * replicas, because it may return.
+ */
 function takesReplicas({
   fenced,
   inControlledShutdown,
@@ -48,10 +53,11 @@ function takesReplicas({
 }
 
 /**
- * Checks an assignment that the client chose: known brokers, none twice, one length for all, an active broker in each.
+ * Checks an assignment that the client chose: known brokers, none twice, one length for all, an
+ * active broker in each.
  *
  * @param firstIndex number of the first partition, for the message
- * @param replicationFactor that the topic has already; undefined: that of the first list
+ * @param replicationFactor the topic's current factor; defaults to the length of the first list
  */
 export function checkAssignments(
   cluster: ClusterImage,
@@ -71,7 +77,9 @@ export function checkAssignments(
   return { ok: true, assignments }
 }
 
-/** What is wrong with a list of replicas, or null. Its brokers must be registered, but may be down. */
+/**
+ * What is wrong with a list of replicas, or null. Its brokers must be registered, but may be down.
+ */
 export function replicasProblem(
   cluster: ClusterImage,
   brokerIds: readonly number[],

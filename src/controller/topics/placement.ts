@@ -1,8 +1,10 @@
 /**
- * Where the replicas of new partitions go. The rules are those of Apache Kafka's StripedReplicaPlacer: as many racks as possible,
- * racks in turn, brokers of a rack in turn, each broker at most once in a partition, the leader never a fenced broker, other replicas
- * on unfenced brokers of their rack first. The start is random, so that small topics do not all begin at the same broker; the order is
- * shuffled anew after each round, so that the replicas of one broker do not always lie on the same other one.
+ * Where the replicas of new partitions go. The rules are those of Apache Kafka's
+ * StripedReplicaPlacer: as many racks as possible, racks in turn, brokers of a rack in turn, each
+ * broker at most once in a partition, the leader never a fenced broker, other replicas on unfenced
+ * brokers of their rack first. The start is random, so that small topics do not all begin at the
+ * same broker; the order is shuffled anew after each round, so that the replicas of one broker do
+ * not always lie on the same other one.
  */
 import { present } from '../../base/index.ts'
 
@@ -51,7 +53,7 @@ export function placeReplicas(
   return { ok: true, assignments }
 }
 
-/** Leading has a turn of its own, so that it is spread evenly whatever the other replicas do. */
+/** Leaders have their own rotation, so they spread evenly wherever the followers go. */
 interface Rack {
   readonly leading: Turn
   readonly unfenced: Turn
@@ -94,7 +96,10 @@ function makeTurn(brokers: readonly UsableBroker[], random: () => number): Turn 
   return { length: ids.length, ids, next: 0 }
 }
 
-/** One partition: the leader from `first`, the others from the following racks, one per rack and round. */
+/**
+ * One partition: the leader from `first`, the others from the following racks, one per rack and
+ * round.
+ */
 function placeOne(
   racks: readonly Rack[],
   first: Rack,
@@ -117,7 +122,7 @@ function take(turn: Turn, taken: readonly number[], random: () => number): numbe
     const at = (turn.next + i) % turn.length
     const id = turn.ids[at] as number
     if (taken.includes(id)) continue
-    // The taken one changes places with the skipped one, which stays next in turn.
+    // Swap the chosen broker with the skipped one, so that the skipped one keeps a turn.
     turn.ids[at] = turn.ids[turn.next] as number
     turn.ids[turn.next] = id
     turn.next += 1

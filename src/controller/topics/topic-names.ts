@@ -18,8 +18,8 @@ export function topicNameProblem(name: string): string | null {
 }
 
 /**
- * An existing topic whose name differs from `name` only by '.' for '_' or '_' for '.', or null. Kafka refuses such pairs, because names of
- * metrics do not tell the two characters apart.
+ * An existing topic whose name differs from `name` only by '.' for '_' or '_' for '.', or null.
+ * Kafka refuses such pairs, because names of metrics do not tell the two characters apart.
  */
 export function collidingTopic(topics: TopicsImage, name: string): string | null {
   if (!name.includes('.') && !name.includes('_')) return null
