@@ -32,7 +32,7 @@ if (!isBuilt && !fs.existsSync(source)) {
       '. It was installed from git without its scripts: allow them, or install a released version.',
   )
 }
-// Older versions of Node create the thread pool while they load the first ES module: see src/io/node/threads.ts.
+// Older versions of Node create the thread pool while they load the first ES module: see src/io/node/process/threads.ts.
 if (process.argv[2] === 'start' && process.env.UV_THREADPOOL_SIZE === undefined) {
   process.env.UV_THREADPOOL_SIZE = '16'
 }

@@ -1,12 +1,12 @@
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { clockConformance } from '../clock.conformance.ts'
-import { diskConformance } from '../disk.conformance.ts'
-import { entropyConformance } from '../entropy.conformance.ts'
-import type { Harness } from '../harness.conformance.ts'
-import { networkConformance } from '../network.conformance.ts'
-import { telemetryConformance } from '../telemetry.conformance.ts'
+import { clockConformance } from '../conformance/clock.conformance.ts'
+import { diskConformance } from '../conformance/disk.conformance.ts'
+import { entropyConformance } from '../conformance/entropy.conformance.ts'
+import type { Harness } from '../conformance/harness.conformance.ts'
+import { networkConformance } from '../conformance/network.conformance.ts'
+import { telemetryConformance } from '../conformance/telemetry.conformance.ts'
 import { nodeIo } from './index.ts'
 
 function make(): Harness {

@@ -1,0 +1,235 @@
+import {
+  close,
+  existsSync,
+  constants,
+  fsync,
+  lstatSync,
+  mkdir,
+  mkdirSync,
+  open,
+  openSync,
+  readdirSync,
+  readFileSync,
+  rename,
+  renameSync,
+  rm,
+  rmdirSync,
+  statfsSync,
+  statSync,
+  unlinkSync,
+  writeFileSync,
+} from 'node:fs'
+import type { Dirent, StatsFs, Stats } from 'node:fs'
+import { dirname, join } from 'node:path'
+import { DiskError } from '../../disk.ts'
+import type { DirectoryEntry, Disk, DiskFile, FileStat, OpenMode } from '../../disk.ts'
+import { NodeDiskFile } from './disk-file.ts'
+import { diskError } from '../errors.ts'
+import { logFilesMax } from '../process/limits.ts'
+import { lockFile } from './lock.ts'
+
+const FLAGS: Readonly<Record<OpenMode, number>> = {
+  read: constants.O_RDONLY,
+  write: constants.O_RDWR,
+  create: constants.O_RDWR | constants.O_CREAT,
+  exclusive: constants.O_RDWR | constants.O_CREAT | constants.O_EXCL,
+}
+
+/** The file system of the machine. */
+export const nodeDisk: Disk = {
+  open: (path, mode): DiskFile =>
+    attempt('open', path, () => new NodeDiskFile(path, openSync(path, FLAGS[mode], 0o644))),
+  openLater: async (path, mode) => {
+    const fd = await later<number>('open', path, (done) => open(path, FLAGS[mode], 0o644, done))
+    return new NodeDiskFile(path, fd)
+  },
+  readFile: (path) => attempt('read', path, () => readFileSync(path)),
+  writeFile: (path, data) => attempt('write', path, () => writeFileSync(path, data)),
+  exists: (path) => existsSync(path),
+  stat: (path) => attempt('stat', path, () => fileStat(path)),
+  list: (path) =>
+    attempt('list', path, () =>
+      readdirSync(path, { withFileTypes: true }).map((entry) => directoryEntry(path, entry)),
+    ),
+  makeDirectory: (path) => {
+    attempt('create directory', path, () => makeDirectories(path))
+  },
+  makeDirectoryLater: (path) => makeDirectoriesLater(path),
+  rename: (from, to) => attempt('rename', from, () => renameChecked(from, to)),
+  renameLater: async (from, to) => {
+    attempt('rename', from, () => checkRename(from, to))
+    await later('rename', from, (done) => rename(from, to, (error) => done(error, undefined)))
+  },
+  removeFile: (path) => attempt('remove', path, () => removeFileIfThere(path)),
+  removeTree: (path) => attempt('remove', path, () => removeTree(path)),
+  removeLater,
+  syncDirectory,
+  lock: (path) => lockFile(path),
+  space: (path) =>
+    attempt('measure', path, () => {
+      const figures = statfsSync(path)
+      const blockBytes = blockSize(figures)
+      return {
+        freeBytes: figures.bavail * blockBytes,
+        totalBytes: figures.blocks * blockBytes,
+        // btrfs and others make inodes as they need them, and say 0 of 0.
+        ...(figures.files > 0 && { freeFiles: figures.ffree }),
+      }
+    }),
+  get filesMax() {
+    return logFilesMax()
+  },
+}
+
+function attempt<T>(action: string, path: string, call: () => T): T {
+  try {
+    return call()
+  } catch (error) {
+    throw diskError(action, path, error)
+  }
+}
+
+/** The same of a call off the loop. */
+function later<T>(
+  action: string,
+  path: string,
+  call: (done: (error: Error | null, result: T) => void) => void,
+): Promise<T> {
+  return new Promise<T>((resolve, reject) => {
+    call((error, result) => {
+      if (error === null) resolve(result)
+      else reject(diskError(action, path, error))
+    })
+  })
+}
+
+function fileStat(path: string): FileStat | null {
+  const stats = statSync(path, { throwIfNoEntry: false })
+  if (stats === undefined) return null
+  return { kind: kindOf(stats), sizeBytes: stats.size, modifiedMs: stats.mtimeMs }
+}
+
+function directoryEntry(path: string, entry: Dirent): DirectoryEntry {
+  if (!entry.isSymbolicLink()) return { name: entry.name, kind: kindOf(entry) }
+  return { name: entry.name, kind: fileStat(join(path, entry.name))?.kind ?? 'other' }
+}
+
+function kindOf(entry: Stats | Dirent): FileStat['kind'] {
+  if (entry.isFile()) return 'file'
+  return entry.isDirectory() ? 'directory' : 'other'
+}
+
+/** With all above it. Not by Node's `recursive`, which tries for ever where a directory exists in which none can be made (`/proc`). */
+function makeDirectories(path: string): void {
+  try {
+    mkdirSync(path)
+  } catch (error) {
+    if (statSync(path, { throwIfNoEntry: false })?.isDirectory() === true) return
+    const parent = dirname(path)
+    const isMissing = (error as NodeJS.ErrnoException).code === 'ENOENT' && !existsSync(parent)
+    if (!isMissing || parent === path) throw error
+    makeDirectories(parent)
+    makeDirectories(path)
+  }
+}
+
+async function makeDirectoriesLater(path: string): Promise<void> {
+  const parent = dirname(path)
+  if (parent !== path && !existsSync(parent)) await makeDirectoriesLater(parent)
+  await later('create directory', path, (done) =>
+    mkdir(path, (error) => {
+      const isThere = error?.code === 'EEXIST' && fileStat(path)?.kind === 'directory'
+      done(isThere ? null : error, undefined)
+    }),
+  )
+}
+
+function renameChecked(from: string, to: string): void {
+  checkRename(from, to)
+  renameSync(from, to)
+}
+
+/** POSIX lets a directory replace an empty one; the seam does not. */
+function checkRename(from: string, to: string): void {
+  if (fileStat(from)?.kind === 'directory' && existsSync(to)) {
+    throw new DiskError('EXISTS', 'rename', from, new Error(`${to} exists`))
+  }
+}
+
+function removeFileIfThere(path: string): void {
+  try {
+    unlinkSync(path)
+  } catch (error) {
+    if (!isMissing(error)) throw error
+  }
+}
+
+/** Not by Node's `rmSync`, whose errors have no code: running out of descriptors would look like a broken disk. */
+function removeTree(path: string): void {
+  if (!isOwnDirectory(path)) {
+    removeFileIfThere(path)
+    return
+  }
+  for (const name of readdirSync(path)) removeTree(join(path, name))
+  rmdirSync(path)
+}
+
+/** Not a link to one. */
+function isOwnDirectory(path: string): boolean {
+  try {
+    return lstatSync(path).isDirectory()
+  } catch (error) {
+    if (isMissing(error)) return false
+    throw error
+  }
+}
+
+function isMissing(error: unknown): boolean {
+  const { code } = error as NodeJS.ErrnoException
+  return code === 'ENOENT' || code === 'ENOTDIR'
+}
+
+/** `StatsFs.type` of a file system in user space (FUSE, virtiofs). */
+const FUSE = 0x65735546
+const FUSE_BLOCK_BYTES = 4096
+
+/**
+ * The unit of `blocks` and `bavail`. That is `frsize`, which Node.js has told since 24.15; elsewhere it is the same as `bsize`, but not on FUSE, where that is the
+ * size of a transfer, a megabyte often.
+ */
+export function blockSize(figures: Pick<StatsFs, 'type' | 'bsize'> & Partial<StatsFs>): number {
+  const { type, bsize, frsize } = figures
+  if (frsize !== undefined && frsize > 0) return frsize
+  return type === FUSE ? Math.min(bsize, FUSE_BLOCK_BYTES) : bsize
+}
+
+function removeLater(path: string): Promise<void> {
+  return new Promise((resolve, reject) => {
+    rm(path, { recursive: true, force: true }, (error) => {
+      const failure = error === null ? null : diskError('remove', path, error)
+      // Below a file there is nothing either.
+      if (failure === null || failure.code === 'NOT_FOUND') resolve()
+      else reject(failure)
+    })
+  })
+}
+
+function syncDirectory(path: string): Promise<void> {
+  // Windows opens no directories; its file system journals names by itself.
+  if (process.platform === 'win32') return Promise.resolve()
+  return new Promise((resolve, reject) => {
+    open(path, constants.O_RDONLY, (openError, fd) => {
+      if (openError !== null) {
+        reject(diskError('sync directory', path, openError))
+        return
+      }
+      fsync(fd, (syncError) => {
+        close(fd, () => {
+          // EINVAL: a file system without such a call (squashfs, 9p, folders shared by a virtual machine). It keeps names as it does, and nobody can ask for more.
+          if (syncError === null || syncError.code === 'EINVAL') resolve()
+          else reject(diskError('sync directory', path, syncError))
+        })
+      })
+    })
+  })
+}
