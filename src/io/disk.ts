@@ -1,13 +1,13 @@
 /**
- * Files and directories. Paths are absolute or relative to the process, with '/'.
+ * Files and directories. Paths use '/' and are absolute or relative to the working directory.
  *
- * What is written goes to the page cache and survives a crash of the process. It survives a power cut only
- * after a successful {@link DiskFile.sync} of the file, and, for a name that was created, renamed or removed,
- * {@link Disk.syncDirectory} of its directory. After a failed sync nothing may be assumed about what was written since the last
- * good one, not even if a later sync succeeds (the kernel marks the pages clean: "fsyncgate").
+ * Writes go to the page cache and survive a crash of the process. They survive a power cut only
+ * after a successful {@link DiskFile.sync}. Creating, renaming or removing a name also needs
+ * {@link Disk.syncDirectory}. After a failed sync, all writes since the last good one may be lost,
+ * even if a later sync succeeds: the kernel marks the pages clean ("fsyncgate").
  *
- * Synchronous calls work on the page cache and metadata and are meant to take microseconds; calls that
- * wait for a device return a promise. Every failure is a {@link DiskError}.
+ * Synchronous calls use the page cache and metadata, and should take microseconds. Calls that wait
+ * for a device return a promise. Every failure is a {@link DiskError}.
  */
 export interface Disk {
   /**
@@ -15,7 +15,7 @@ export interface Disk {
    * 'exclusive': must not exist, read and write.
    */
   open(path: string, mode: OpenMode): DiskFile
-  /** The same off the loop, for a device that makes whoever changes a directory wait. */
+  /** {@link open} off the event loop, because a busy device can block directory changes. */
   openLater(path: string, mode: OpenMode): Promise<DiskFile>
   /** The whole file. Throws NOT_FOUND when it is missing. */
   readFile(path: string): Buffer
@@ -28,11 +28,11 @@ export interface Disk {
   list(path: string): DirectoryEntry[]
   /** Creates the directory and its missing parents. */
   makeDirectory(path: string): void
-  /** The same off the loop. */
+  /** {@link makeDirectory} off the event loop. */
   makeDirectoryLater(path: string): Promise<void>
   /** Replaces `to` if it exists (files). Directories: `to` must not exist. */
   rename(from: string, to: string): void
-  /** The same off the loop. */
+  /** {@link rename} off the event loop. */
   renameLater(from: string, to: string): Promise<void>
   /** Removes a file. Missing is not an error. */
   removeFile(path: string): void
@@ -40,7 +40,10 @@ export interface Disk {
   removeTree(path: string): void
   /** Removes a file or a directory with all that is in it, off the loop: freeing a large file takes a while. Missing is not an error. */
   removeLater(path: string): Promise<void>
-  /** fsync of a directory: its entries survive a power cut once this resolves, unless the file system knows no such call. */
+  /**
+   * fsync of a directory: its entries survive a power cut once this resolves, unless the file
+   * system does not support the call.
+   */
   syncDirectory(path: string): Promise<void>
   /**
    * Takes the lock on the file `path`, which is made if it is missing and stays empty, or throws LOCKED. Released by the returned function or
@@ -48,16 +51,16 @@ export interface Disk {
    */
   lock(path: string): () => void
   space(path: string): DiskSpace
-  /** How many files may be held open all the time; missing: nothing is known of a limit. */
+  /** How many files may stay open permanently. Absent if no limit is known. */
   readonly filesMax?: number
 }
 
-/** Of one file system. */
+/** The capacity of one file system. */
 export interface DiskSpace {
-  /** For this process. */
+  /** Bytes available to this process. */
   readonly freeBytes: number
   readonly totalBytes: number
-  /** How many more files can be made (free inodes), however many bytes are free; missing: the file system sets no limit. */
+  /** The number of free inodes. Absent if the file system sets no limit. */
   readonly freeFiles?: number
 }
 
@@ -72,19 +75,19 @@ export interface DiskFile {
    * any part of it. Returns the bytes written.
    */
   write(buffers: readonly Uint8Array[], position: number): number
-  /** The same off the loop, for a device that makes writers wait. */
+  /** {@link write} off the event loop, because a busy device can block writes. */
   writeLater(buffers: readonly Uint8Array[], position: number): Promise<number>
   /** Fills `target` from `position`; returns the bytes read, fewer only at the end of the file. */
   read(target: Uint8Array, position: number): number
-  /** The same off the loop, for data that may not be in the page cache. */
+  /** {@link read} off the event loop, for data that may not be in the page cache. */
   readLater(target: Uint8Array, position: number): Promise<number>
   /** fdatasync: all that was written before this call is on the device when it resolves. */
   sync(): Promise<void>
-  /** The same, waiting on the loop: for start, stop and tools only. */
+  /** A {@link sync} that blocks the event loop. Only for start, stop and tools. */
   syncNow(): void
   /** Cuts or zero-extends the file. */
   truncate(sizeBytes: number): void
-  /** The same off the loop. */
+  /** {@link truncate} off the event loop. */
   truncateLater(sizeBytes: number): Promise<void>
   /** Closing does not sync. Harmless when closed; any other call after it throws. */
   close(): void
@@ -112,7 +115,7 @@ export type DiskErrorCode =
   | 'NAME_TOO_LONG'
   | 'OTHER'
 
-/** Every failure of the Disk seam. `NO_SPACE` may pass; `IO` does not. */
+/** Every failure of the Disk seam. `NO_SPACE` may be temporary; `IO` is permanent. */
 export class DiskError extends Error {
   override readonly name = 'DiskError'
   readonly code: DiskErrorCode

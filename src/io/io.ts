@@ -4,13 +4,13 @@ import type { Entropy } from './entropy.ts'
 import type { Network } from './network.ts'
 import type { Telemetry } from './telemetry.ts'
 
-/** The five seams: all that a node knows of the world. */
+/** The five seams: a node's only access to the outside world. */
 export interface Io {
   readonly clock: Clock
   readonly disk: Disk
   readonly network: Network
   readonly entropy: Entropy
   readonly telemetry: Telemetry
-  /** Memory that this process may use: a container's limit, or what the machine has. Missing: nothing is known of a limit. */
+  /** The container's memory limit, or the machine's memory. Absent if unknown. */
   readonly memoryBytesMax?: number
 }

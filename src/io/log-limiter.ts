@@ -1,7 +1,10 @@
 import type { Clock } from './clock.ts'
 import type { LogFields, LogLevel, Telemetry } from './telemetry.ts'
 
-/** Keys told apart at one time. Beyond it they share one window, so that an attacker with many addresses cannot fill the memory or the log. */
+/**
+ * Maximum number of tracked keys. Further keys share one window, so that an attacker with many
+ * addresses cannot fill the memory or the log.
+ */
 const KEYS_MAX = 1_000
 const OVERFLOW_KEY = ''
 
@@ -11,8 +14,8 @@ interface Window {
 }
 
 /**
- * Log lines about what a peer can repeat at will: one line per key and window. When a window ends in which lines were kept back, the last
- * of them is written with the number of all of them in the field `suppressed`.
+ * Rate-limits log lines that a peer can trigger at will: one line per key and time window. At the
+ * end of a window it writes the last suppressed line, with their count in the field `suppressed`.
  */
 export class LogLimiter {
   readonly #telemetry: Telemetry

@@ -25,7 +25,7 @@ export interface Listener {
   readonly port: number
   /** Only processes of this machine can connect. */
   readonly isLocal: boolean
-  /** Stops accepting; open connections live on. */
+  /** Stops accepting. Existing connections stay open. */
   close(): Promise<void>
 }
 
@@ -37,15 +37,16 @@ export interface Connection {
   readonly remoteHost: string
   readonly remotePort: number
   readonly localPort: number
-  /** The chunk belongs to the receiver only during the call: its memory is used again afterwards. Copy what must stay. */
+  /** The chunk is valid only during the call, because its memory is reused. Copy what you keep. */
   onData(handler: (chunk: Buffer) => void): void
   /** `error` is null when the peer ended the stream in order, and after one's own {@link end} or {@link destroy}. */
   onClose(handler: (error: NetworkError | null) => void): void
   /** Called when {@link bufferedBytes} falls to zero after {@link write} returned false. */
   onDrain(handler: () => void): void
   /**
-   * Queues the buffers, in order; they must not change until `onSent` is called, which happens when the kernel has taken all of them, and never
-   * when the connection closes before. False: the peer is slow, wait for drain if you can.
+   * Queues the buffers in order. Do not change them until `onSent` reports that the kernel has
+   * taken them all. `onSent` never runs if the connection closes first. Returns false if the peer
+   * is slow: wait for drain if you can.
    */
   write(buffers: readonly Buffer[], onSent?: () => void): boolean
   /** Bytes queued and not yet handed to the kernel. */
@@ -53,7 +54,10 @@ export interface Connection {
   /** Stops and restarts the delivery of data: back-pressure towards the peer. */
   pause(): void
   resume(): void
-  /** Sends what is queued, then closes in order; no more data is delivered. Given up when no byte moves for some seconds. */
+  /**
+   * Sends the queued bytes, then closes gracefully. Delivers no more data. Drops the connection if
+   * sending makes no progress for a few seconds.
+   */
   end(): void
   /** Drops what is queued and closes now. */
   destroy(): void

@@ -1,15 +1,16 @@
 import type { Clock } from './clock.ts'
 
-/** A turn of the loop is used for so long; then everything else gets one. */
+/** Time budget per turn of the event loop. */
 const SLICE_MS = 5
 
 /**
- * Works off many small things, in the order they came, without holding up the loop: what there is no time for in this turn is done in later ones.
- * For consequences of a change that nobody waits for one by one: a topic may have thousands of partitions.
+ * Runs many small tasks in order, spread over several turns so that they do not block the event
+ * loop. Use it when nobody awaits the single tasks, such as updates to the thousands of partitions
+ * of a topic.
  */
 export class Slices {
   readonly #clock: Clock
-  /** What is left begins at {@link #done}. */
+  /** The pending tasks begin at index {@link #done}. */
   #queue: Array<() => void> = []
   #done = 0
   #endMs = 0
@@ -26,7 +27,7 @@ export class Slices {
     else this.#queue.push(work)
   }
 
-  /** Does at once all that is left. */
+  /** Runs all pending tasks now. */
   finish(): void {
     while (this.#queue.length > 0) this.#doNext()
   }
@@ -42,7 +43,7 @@ export class Slices {
       this.#isOpen = false
       if (this.#queue.length === 0) return
       this.#open()
-      // At least one: a clock that leaps must not stop the work.
+      // Run at least one task, so that a jumping clock cannot stop all progress.
       do this.#doNext()
       while (this.#queue.length > 0 && this.#mayGoOn())
     })

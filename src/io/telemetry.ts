@@ -1,10 +1,10 @@
-/** What a node says about itself: log lines now, metrics when asked. */
+/** A node's log lines and metrics. */
 export interface Telemetry {
   /**
    * One log line. `event` is a short stable name (`listener.started`), `fields` its data, `message` the sentence for people.
    */
   log(level: LogLevel, event: string, message: string, fields?: LogFields): void
-  /** The least level that is written; missing: every line is. */
+  /** The lowest level that is written. If absent, every line is written. */
   readonly level?: LogLevel
   readonly metrics: Metrics
 }
@@ -12,7 +12,7 @@ export interface Telemetry {
 export type LogLevel = 'debug' | 'info' | 'warn' | 'error'
 export type LogFields = Readonly<Record<string, string | number | boolean | null | undefined>>
 
-/** A registry of sources. Rooms keep plain numbers; they are read only when somebody looks. */
+/** A registry of metrics. Rooms keep plain numbers, which are read only on demand. */
 export interface Metrics {
   /** Registers a metric whose samples are collected on demand. Names are Prometheus names. Returns a function that removes it. */
   register(metric: Metric): () => void

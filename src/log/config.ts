@@ -1,6 +1,7 @@
 /**
- * The configuration of one log: Kafka's topic configs, resolved to numbers. -1 or Infinity means "no limit" where Kafka says so.
- * A log takes a new one at any time; it holds from the next operation on.
+ * The configuration of one log: Kafka's topic configs, resolved to numbers. -1 or Infinity means
+ * "no limit" where Kafka says so. It can be replaced at any time, and applies from the next
+ * operation on.
  */
 export interface LogConfig {
   /** `segment.bytes`: a segment never grows beyond this. */

@@ -1,15 +1,26 @@
 /**
- * FAILED: a write or flush of the log dir failed; nothing in it can be written until restart.
- * NO_SPACE: the disk is full; the log is as before the call, and a later call may succeed.
- * TOO_MANY_FILES: the process has no file descriptor left; may pass.
- * CLOSED: the log was closed or deleted. TRUNCATED: the records waited for were cut off.
- * LOCKED: another process uses the log dir. NOT_FORMATTED, WRONG_IDENTITY: its `meta.properties` is missing, or
- * names another cluster or node; of a partition: its directory belongs to another topic. UNREADABLE: a file that must be right is not.
- * EXISTS, NOT_FOUND: of the partition. INVALID: the file system does not take its name.
+ * - FAILED: a write or flush failed. The log dir takes no writes until a restart.
+ * - NO_SPACE: the disk is full. The log is unchanged, and a later call may succeed.
+ * - TOO_MANY_FILES: the process has no file descriptor left. A later call may succeed.
+ * - CLOSED: the log was closed or deleted.
+ * - TRUNCATED: the awaited records were truncated.
+ * - LOCKED: another process uses the log dir.
+ * - NOT_FORMATTED: `meta.properties` is missing.
+ * - WRONG_IDENTITY: the log dir belongs to another cluster or node, or a partition's directory to
+ *   another topic.
+ * - UNREADABLE: an essential file is damaged.
+ * - EXISTS, NOT_FOUND: the partition exists already, or does not exist.
+ * - INVALID: the file system rejects the partition's name.
  *
- * Of the embedded log alone: INVALID: also an option or argument that cannot be meant. TOO_LARGE: more than may be appended at once. OUT_OF_RANGE: an
- * offset that the log does not have. CORRUPT: records that are not what was written. INSIDE_BATCH: records that were appended together cannot be
- * parted. BUSY: not while the log is being truncated. SNAPSHOT_FAILED: a snapshot could not be stored; the log is as before.
+ * Only in the embedded log:
+ *
+ * - INVALID: also an invalid option or argument.
+ * - TOO_LARGE: the data exceeds the limit for one append.
+ * - OUT_OF_RANGE: the offset is outside the log.
+ * - CORRUPT: stored records are damaged.
+ * - INSIDE_BATCH: the offset would split records that were appended together.
+ * - BUSY: the log is being truncated.
+ * - SNAPSHOT_FAILED: a snapshot could not be stored. The log is unchanged.
  */
 export type LogErrorCode =
   | 'FAILED'
@@ -31,7 +42,10 @@ export type LogErrorCode =
   | 'BUSY'
   | 'SNAPSHOT_FAILED'
 
-/** Whoever works on all logs passes over such a one without a word: it was deleted, or what is the matter was told where it was found. */
+/**
+ * Background work silently skips a log that fails with one of these codes: the log was deleted, or
+ * the problem has been reported already.
+ */
 export const PASSED_OVER: ReadonlySet<LogErrorCode> = new Set([
   'CLOSED',
   'FAILED',
@@ -49,7 +63,7 @@ export class LogError extends Error {
   }
 }
 
-/** Bytes of the log that cannot be what was written: found while reading, told to the reader as a value. */
+/** Thrown when a read finds damaged bytes. The caller of the read gets it as a result value. */
 export class DamagedLog extends Error {
   override readonly name = 'DamagedLog'
 

@@ -1,4 +1,4 @@
-/** What is done for all logs from time to time: recovery of those that nobody uses, retention, expiry of producers. */
+/** Background work on all logs: recovery of unused logs, retention and expiry of producers. */
 import type { Clock, Telemetry, Timer } from '../io/index.ts'
 import { LogError, PASSED_OVER } from './errors.ts'
 import type { StoredLog } from './dirs/stored-log.ts'
@@ -43,7 +43,7 @@ export class Housekeeping {
     this.#after(Math.min(FIRST_RETENTION_MS, retentionCheckIntervalMs), () => this.#retainAll())
   }
 
-  /** Resolves when nothing is under way any more. */
+  /** Resolves when the running work has ended. */
   async stop(): Promise<void> {
     this.#stopped = true
     for (const timer of this.#timers) timer.cancel()
@@ -51,7 +51,8 @@ export class Housekeeping {
   }
 
   /**
-   * Wall clock as far as it is believed: a jump forward must not delete what is young. It may be behind, and then deletion is late.
+   * The wall time for retention. Forward jumps are capped, so that they cannot delete young
+   * records. If it lags, deletion is only late.
    */
   nowMs(): number {
     const expected = this.#startWallMs + (this.#clock.monotonicMs() - this.#startMonotonicMs)
@@ -72,7 +73,7 @@ export class Housekeeping {
     this.#after(retentionCheckIntervalMs, () => this.#retainAll())
   }
 
-  /** One after another, with a turn of the loop for others in between. */
+  /** Works on one log at a time, and yields to the event loop in between. */
   async #eachLog(work: (log: StoredLog) => Promise<unknown>): Promise<void> {
     for (const log of this.#options.logs()) {
       if (this.#stopped) return

@@ -26,7 +26,10 @@ export const CLEAN_SHUTDOWN = '.kafka_cleanshutdown'
 export const RECOVERY_POINTS = 'recovery-point-offset-checkpoint'
 export const LOG_STARTS = 'log-start-offset-checkpoint'
 export const HIGH_WATERMARKS = 'replication-offset-checkpoint'
-/** Ours, in a log dir that is in use or was not stopped in order. Apache Kafka looks at folders only (`LogManager.loadLogs`). */
+/**
+ * Highwater's own file, present while the node runs and after a crash. Apache Kafka ignores it,
+ * because it loads only folders (`LogManager.loadLogs`).
+ */
 export const JOURNAL = 'highwater.journal'
 
 /** The longest file name that common file systems take, and the one that encrypted directories of eCryptfs take. */
@@ -56,8 +59,9 @@ export function partitionDirName(topic: string, partition: number): string {
 }
 
 /**
- * `delete`: was ordered to go, and is removed soon. `stray`: is no replica of this node, was in the way of one, and is kept. `future`: a copy with which Apache Kafka was
- * moving a replica from one log dir to another.
+ * - `delete`: the partition was deleted, and its files are removed soon.
+ * - `stray`: not a replica of this node. It was renamed to make way for one, and is kept.
+ * - `future`: Apache Kafka's copy of a replica that it was moving between log dirs.
  */
 export type Fate = 'delete' | 'stray' | 'future'
 
@@ -94,7 +98,10 @@ export function parsePartitionDirName(name: string): TopicPartition | null {
   return partition <= INT32_MAX ? { topic: name.slice(0, dash), partition } : null
 }
 
-/** False for a name that no topic can have (org.apache.kafka.common.internals.Topic): a directory that has it is nobody's log. */
+/**
+ * False for a name that no topic can have (org.apache.kafka.common.internals.Topic): a directory
+ * with such a name is not a log.
+ */
 export function isTopicName(topic: string): boolean {
   return /^[a-zA-Z0-9._-]{1,249}$/.test(topic)
 }

@@ -49,7 +49,7 @@ export interface ReadOptions {
   readonly minOneBatch: boolean
   /** Also collect the aborted transactions of the range (read_committed). */
   readonly abortedTransactions?: boolean
-  /** Where the memory for the batches comes from: to be given back there by whoever is done with them. */
+  /** The pool for the result's buffer. The caller returns the buffer to it after use. */
   readonly buffers?: BufferPool | undefined
 }
 
@@ -115,7 +115,7 @@ export interface RecoveryOutcome {
   readonly verifiedBytes: number
   /** What was cut off at the end; null when nothing was. */
   readonly cut: CutTail | null
-  /** Derived files that had to be made anew, with the reason. */
+  /** Derived files that had to be rebuilt, with the reason. */
   readonly rebuilt: readonly string[]
 }
 
@@ -128,7 +128,7 @@ export interface CutTail {
   readonly reason: string
 }
 
-/** A stretch of a `.log` file that is not what was written. */
+/** A damaged range of a `.log` file. */
 export interface Damage {
   /** First byte, where a sound batch ends. */
   readonly position: number
@@ -136,7 +136,7 @@ export interface Damage {
   readonly positionEnd: number
   /** The first offset that cannot be read. */
   readonly offset: number
-  /** The first one behind it that can (exclusive). */
+  /** The next readable offset. */
   readonly offsetEnd: number
   readonly problem: string
 }

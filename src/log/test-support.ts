@@ -25,7 +25,7 @@ export const realDisk = realIo.disk
 
 let directories = 0
 
-/** A fresh directory, and a function that removes it. */
+/** Creates a fresh directory and returns its path. */
 export function temporaryDirectory(): string {
   directories += 1
   const path = `${tmpdir()}/highwater-log-${process.pid}-${directories}`
@@ -51,7 +51,7 @@ export function recordingTelemetry(): Telemetry & { readonly lines: LoggedLine[]
   }
 }
 
-/** The real clock with hands that can be moved: `advance` lets time pass, `jumpWall` only shows another time of day. */
+/** The real clock with an offset. `advance` lets time pass; `jumpWall` moves only the wall time. */
 export class MovableClock implements Clock {
   #advancedMs = 0
   #jumpedMs = 0
@@ -93,14 +93,14 @@ export class MovableClock implements Clock {
   }
 }
 
-/** A while for work that is under way with the disk. */
+/** Gives pending disk work a moment to finish. */
 export async function settleDown(): Promise<void> {
   for (let i = 0; i < 5; i++) {
     await new Promise<void>((resolve) => void realIo.clock.after(3, resolve))
   }
 }
 
-/** In place of a sync: as late as one, but no device has to work for it. No test here cuts the power. */
+/** Replaces a sync: asynchronous too, but without device work. No test here cuts the power. */
 function quickly(): Promise<void> {
   return new Promise((resolve) => realIo.clock.soon(resolve))
 }
@@ -183,12 +183,12 @@ export class FaultyDisk {
 /** A disk on which the syncs of some files or directories, or reads off the loop, end when the test says so. */
 export class PatientDisk {
   readonly disk: Disk
-  /** They are held back while there is a list. */
+  /** While this is a list, calls wait in it. */
   held: (() => void)[] | null = null
   readonly #suffix: string
   readonly #call: 'sync' | 'readLater' | 'syncDirectory'
 
-  /** `suffix`: of the paths. */
+  /** @param suffix selects the paths whose calls are held */
   constructor(suffix: string, call: 'sync' | 'readLater' | 'syncDirectory' = 'sync') {
     const { disk } = new FaultyDisk()
     this.#suffix = suffix
@@ -264,7 +264,8 @@ export async function openManager(
       nodeId: 1,
       format: true,
       configOf: () => config,
-      // What was appended is in the files at once, however slow this machine is: a copy of them shows it.
+      // Appends reach the files at once, so that a copy of the files has them even on a slow
+      // machine.
       writesNow: true,
       ...rest,
     },
@@ -315,7 +316,7 @@ function copyTree(from: string, to: string): void {
 export interface BatchDraft extends BatchOptions {
   /** Default 1. */
   readonly records?: number
-  /** Of each value. Default 20. */
+  /** The size of each value. Default 20. */
   readonly valueBytes?: number
   /** Fills the values. */
   readonly mark?: number

@@ -174,7 +174,7 @@ function files(make: MakeHarness): void {
     const written = file.writeLater([bytes('under way')], 0)
     const synced = file.sync()
     file.close()
-    // Where descriptors are numbers, this one would take the place of the other.
+    // This file would reuse the descriptor if the first one had released it too early.
     const next = disk.open(`${root}/b`, 'create')
     expect(await written).toBe(9)
     await synced

@@ -16,7 +16,7 @@ export function networkConformance(name: string, make: MakeHarness): void {
   })
 }
 
-/** One end, with what came to it. */
+/** One end of a connection. Records all that it receives. */
 class Peer {
   readonly connection: Connection
   readonly received: Buffer[] = []
@@ -178,7 +178,7 @@ function streaming(make: MakeHarness): void {
     server.connection.pause()
     const chunk = Buffer.alloc(256 * 1024, 'x')
     let total = 0
-    // More than what kernels hold of one connection.
+    // More than a kernel buffers for one connection.
     while (total < 32 * 1024 * 1024) {
       total += chunk.length
       client.connection.write([chunk])
@@ -210,7 +210,7 @@ function streaming(make: MakeHarness): void {
       await sleep(harness.io.clock, 1)
     }
     await sleep(harness.io.clock, 50)
-    // Kernels do not hold so much of one connection.
+    // No kernel buffers this much for one connection.
     expect(sent.length).toBeLessThan(buffers.length)
     server.connection.resume()
     await until(harness, () => sent.length === buffers.length)

@@ -1,4 +1,4 @@
-/** From what the kernel says to what the seams promise. */
+/** Translates system errors into the error codes of the seams. */
 import { DiskError } from '../disk.ts'
 import type { DiskErrorCode } from '../disk.ts'
 import { NetworkError } from '../network.ts'

@@ -25,7 +25,7 @@ export interface NodeIoOptions {
   readonly telemetry?: NodeTelemetryOptions
 }
 
-/** The real seams. Cheap: what costs time to load is loaded when it is first used. */
+/** The real seams. Cheap to call: slow modules load at their first use. */
 export function nodeIo(options: NodeIoOptions = {}): Io {
   const telemetry = nodeTelemetry(options.telemetry)
   const limiter = new LogLimiter(telemetry, nodeClock)

@@ -33,7 +33,9 @@ function fieldText(value: string | number | boolean | null): string {
   return /^[\w.:/@+-]+$/.test(value) ? value : JSON.stringify(value)
 }
 
-/** What a peer sent may be part of a message: it must not start a line of its own or steer the terminal. */
+/**
+ * Escapes control characters, so that a peer's text cannot forge a line or control the terminal.
+ */
 function oneLine(text: string): string {
   // oxlint-disable-next-line no-control-regex -- control characters are what is looked for
   return text.replace(/[\u0000-\u001f\u007f-\u009f]/g, (char) => JSON.stringify(char).slice(1, -1))

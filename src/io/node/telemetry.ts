@@ -34,14 +34,14 @@ type Log = (level: LogLevel, event: string, message: string, fields: LogFields) 
 
 function prettyLog(write?: (line: string) => void): Log {
   const colour = write === undefined && isatty(2) && !process.env['NO_COLOR']
-  // Whoever read our stderr may go away (`2>&1 | head`): no reason to stop. Pino sees to this by itself.
+  // The reader of stderr may exit (`2>&1 | head`). Ignore that, as Pino does.
   if (write === undefined) process.stderr.on('error', () => {})
   const out = write ?? ((line: string) => process.stderr.write(line))
   return (level, event, message, fields) =>
     out(prettyLine(new Date(), level, event, message, fields, colour))
 }
 
-/** Pino is loaded with the first line: a start that says nothing does not pay for it. */
+/** Loads Pino at the first line, so that a silent start does not pay for it. */
 function jsonLog(write?: (line: string) => void): Log {
   let logger: Pino.Logger | null = null
   return (level, event, message, fields) => {
@@ -52,7 +52,8 @@ function jsonLog(write?: (line: string) => void): Log {
 
 function createLogger(write?: (line: string) => void): Pino.Logger {
   const { pino } = createRequire(import.meta.url)('pino') as typeof Pino
-  // Not synchronous: a reader of stderr that stands still must not stop the loop. Pino writes the rest when the process exits.
+  // Asynchronous, so that a stalled reader of stderr cannot block the event loop. Pino flushes when
+  // the process exits.
   const destination = write === undefined ? pino.destination({ dest: 2, sync: false }) : { write }
   const options = {
     level: 'debug',

@@ -1,6 +1,7 @@
 /**
- * What is known of damaged bytes in a segment: which they are, and which offsets cannot be read for them. Nothing here is kept on disk: a read or a scrub
- * finds it again, because whatever may have left the page cache is checked before it is served (log/read/read.ts).
+ * The known damage of a segment: which bytes are bad, and which offsets they hide. This is kept
+ * only in memory. After a restart a read or a scrub finds the damage again, because bytes that may
+ * have left the page cache are checked before they are served (log/read/read.ts).
  */
 import type { LogState } from '../log-state.ts'
 import type { Damage } from '../results.ts'
@@ -14,17 +15,17 @@ export function damageAt(segment: Segment, offset: number): Damage | null {
   return null
 }
 
-/** The first damage that ends behind `position`; null when there is none known. */
+/** The first known damage that ends after `position`, or null. */
 export function damageFrom(segment: Segment, position: number): Damage | null {
   for (const damage of segment.damage) if (damage.positionEnd > position) return damage
   return null
 }
 
-/** What a survey found takes the place of what was known of the segment. What is new is told to people. */
+/** Replaces the segment's known damage with a survey's result, and reports the new ranges. */
 export function replaceDamage(log: LogState, segment: Segment, found: readonly Damage[]): void {
   const before = segment.damage
   segment.damage = found
-  // What is left of a range that was repaired in part is no news.
+  // The rest of a partly repaired range is not new damage.
   const news = found.filter(
     ({ position, positionEnd }) =>
       !before.some((known) => known.position <= position && positionEnd <= known.positionEnd),

@@ -1,4 +1,4 @@
-/** Checking all of a segment: for whoever found something in it that cannot be right, and for the scrubber. */
+/** Checks a whole segment, after a read found a problem in it or as part of the scrub. */
 import type { BatchHeader } from '../../records/index.ts'
 import { replaceDamage } from './damage.ts'
 import { IndexBuilder } from '../segments/index-builder.ts'
@@ -15,10 +15,11 @@ import type { VisitSound } from './survey.ts'
 import { TxnCheck } from './txn-check.ts'
 
 /**
- * Afterwards the segment knows its damage, and its indexes lead past it to what is sound.
+ * Records the segment's damage and rebuilds its indexes so that they lead past it.
  *
  * @param visit called for each sound batch in order
- * @returns false when the segment was cut, mended or removed meanwhile: nothing was learnt
+ * @returns false if the segment was truncated, repaired or removed meanwhile, which voids the
+ *   result
  */
 export function* examine(
   log: LogState,
@@ -31,7 +32,7 @@ export function* examine(
     builder.note(header, position)
     visit(header)
   })
-  // Also where nothing is damaged: then it was the index that led astray, as it may at any time.
+  // Reindex even without damage: in that case a wrong index caused the problem.
   if (isSame) yield* reindex(log, segment, builder, end)
   return isSame
 }
@@ -56,9 +57,10 @@ export async function scrubLog(
 }
 
 /**
- * Like {@link examine}, and the indexes of a segment that is written no more are held against it; what is not true is made anew.
+ * Like {@link examine}, but also compares a sealed segment's indexes with its batches and rebuilds
+ * the wrong ones.
  *
- * @returns what was wrong with its indexes
+ * @returns what was wrong with the indexes
  */
 function* scrubSegment(log: LogState, segment: Segment): Steps<string[]> {
   if (segment === activeSegment(log)) {
@@ -86,11 +88,11 @@ function* scrubSegment(log: LogState, segment: Segment): Steps<string[]> {
   const problems: string[] = []
   if (offsetIndex !== null) problems.push(`offset index: ${offsetIndex}`)
   if (timeIndex !== null) problems.push(`time index: ${timeIndex}`)
-  // Without a word where it may be true as well.
+  // An index that is only suspect is rebuilt without a report.
   if (problems.length > 0 || check.mayBeFlipped) yield* reindex(log, segment, builder, end)
   const txnIndex = txns?.problem(yield* segment.indexes.txns.entries(false)) ?? null
   if (txnIndex === null || txns === null) return problems
-  // What was cut off meanwhile is missing there with good reason.
+  // After a concurrent truncation, the index is right to lack entries.
   if (segment.retired || log.truncations !== truncations) return problems
   segment.indexes.txns.file.reset()
   for (const txn of txns.aborted) segment.indexes.txns.add(txn)
@@ -98,12 +100,12 @@ function* scrubSegment(log: LogState, segment: Segment): Steps<string[]> {
   return [...problems, `transaction index: ${txnIndex}`]
 }
 
-/** The producers as they were where the segment begins; null when no snapshot tells. */
+/** The producer state at the start of the segment; null if there is no snapshot for it. */
 function producersAt(log: LogState, baseOffset: number): readonly ProducerEntry[] | null {
   return baseOffset === 0 ? [] : log.snapshots.readAt(baseOffset, 0)
 }
 
-/** False when the segment was cut, mended or removed meanwhile. */
+/** Returns false if the segment was truncated, repaired or removed meanwhile. */
 function* learnDamage(log: LogState, segment: Segment, visit: VisitSound): Steps<boolean> {
   const { truncations } = log
   const { mends } = segment
@@ -123,7 +125,9 @@ function* learnDamage(log: LogState, segment: Segment, visit: VisitSound): Steps
   return true
 }
 
-/** Batches may be appended while this waits for the disk: it goes on until nothing is left, then changes over at once. */
+/**
+ * Catches up with batches that are appended during the reads, then swaps the indexes in one step.
+ */
 function* reindex(
   log: LogState,
   segment: Segment,
@@ -139,7 +143,8 @@ function* reindex(
   while (from < segment.sizeBytes) {
     const end = segment.sizeBytes
     const scan = yield* scanBatches({ file, from, end, baseOffset }, HEADERS, note)
-    // Cut meanwhile: the indexes were cut with it, and the builder knows what is gone.
+    // A concurrent truncation has cut the indexes too, but the builder still has the removed
+    // batches.
     if (scan.problem !== null || log.truncations !== truncations) return
     from = scan.position
   }

@@ -1,9 +1,9 @@
-/** Are the indexes of a segment true? Held against its sound batches, one after the other. */
+/** Compares a segment's indexes with its sound batches, one batch at a time. */
 import type { BatchHeader } from '../../records/index.ts'
 import type { OffsetPosition } from '../segments/offset-index.ts'
 import type { TimestampOffset } from '../segments/time-index.ts'
 
-/** More bytes than this without an entry: reads would take too sparse an index for a damaged one. */
+/** The largest allowed distance between entries. Reads treat a sparser index as damaged. */
 const SPARSE_BYTES = 16 * 1024 * 1024
 
 export interface IndexProblems {
@@ -14,10 +14,10 @@ export interface IndexProblems {
 export class IndexCheck {
   readonly #offsets: readonly OffsetPosition[]
   readonly #times: readonly TimestampOffset[]
-  /** Entries of each kind that were met. */
+  /** How many entries of each index have been matched. */
   #offsetsMet = 0
   #timesMet = 0
-  /** The batch that the last offset entry points to was met; the offset it tells was not yet. */
+  /** The entry whose position has been reached, but whose offset has not. */
   #awaited: OffsetPosition | null = null
   #indexedPosition = 0
   #mayBeFlipped = false
@@ -37,9 +37,9 @@ export class IndexCheck {
   }
 
   /**
-   * Call once, behind the last batch of a segment without damage.
+   * Call once, after the last batch of an undamaged segment.
    *
-   * @param isSealed nothing is appended any more: the time index has its last entry
+   * @param isSealed the segment takes no more appends, so the time index must have its final entry
    */
   problems(isSealed: boolean): IndexProblems {
     const left = this.#awaited ?? this.#offsets[this.#offsetsMet]
@@ -57,14 +57,18 @@ export class IndexCheck {
   }
 
   /**
-   * An entry tells the end of a later batch than the one that it points to. That is right where both were appended together, and looks the same where a
-   * bit of it was flipped. Nobody who reads is led astray by it.
+   * True if an entry has the last offset of a later batch than the one it points to. That is
+   * correct if both were appended together, but a flipped bit looks the same. Reads work in both
+   * cases.
    */
   get mayBeFlipped(): boolean {
     return this.#mayBeFlipped
   }
 
-  /** An entry tells the position of the first batch of an append, and the last offset of the append: its own broker appends one batch at a time. */
+  /**
+   * An entry holds the first position and the last offset of one append, which may span several
+   * batches. A leader appends one batch at a time.
+   */
   #noteOffset(lastOffset: number, position: number): void {
     const next = this.#offsets[this.#offsetsMet]
     if (next?.position === position) {

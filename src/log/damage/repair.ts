@@ -1,6 +1,7 @@
 /**
- * Repair of damaged bytes with what another replica has. They are written over in place. Until the segment has been checked again the range stays known as
- * damaged and is not served; a crash at any moment leaves bytes that their CRC tells apart, and the next reader finds what is still wrong.
+ * Overwrites damaged bytes in place with those of another replica. The range is not served until
+ * the segment has been checked again. If a crash interrupts the repair, the CRCs show the next
+ * reader which batches are still bad.
  */
 import { INT32_MAX } from '../../base/index.ts'
 import { readBatchHeader } from '../../records/index.ts'
@@ -14,10 +15,12 @@ import { runLater } from '../disk/steps.ts'
 
 const PIECE_BYTES = 1024 * 1024
 
-/** Whole batches from the one that begins at `offset` on, of another replica; the first one is there whatever its size. */
+/**
+ * Fetches whole batches from another replica, from `offset` on. The first may exceed `maxBytes`.
+ */
 export type FetchBatches = (offset: number, maxBytes: number) => Promise<Buffer | Unfetched>
 
-/** Why there are none. */
+/** Why the fetch returned no batches. */
 export interface Unfetched {
   readonly problem: string
 }
@@ -25,13 +28,13 @@ export interface Unfetched {
 export type RepairOutcome =
   | {
       readonly kind: 'ended'
-      /** All of the range in front of it is repaired. */
+      /** The range is repaired below this offset. */
       readonly offsetEnd: number
       readonly sizeBytes: number
-      /** Why not all of it; null: it is. */
+      /** Why the repair is incomplete; null if it is complete. */
       readonly problem: string | null
     }
-  /** The range is no part of the log any more, or was sound when it was looked at again. */
+  /** The range is no longer in the log, or a second check found it sound. */
   | { readonly kind: 'gone' }
 
 /** Rejects with LogError. */
@@ -58,7 +61,7 @@ class Repair {
   readonly #segment: Segment
   readonly #damage: LogDamage
   readonly #truncations: number
-  /** Nothing lies behind the range in a file that is written no more: only there may the repaired bytes be more, or fewer. */
+  /** The range is at the end of a sealed segment. Only there may the replacement differ in size. */
   readonly #isEnd: boolean
   #position: number
 
@@ -82,21 +85,21 @@ class Repair {
     return this.#position - this.#damage.position
   }
 
-  /** What is still wrong within the range. */
+  /** The damage that remains in the range. */
   get left(): Damage | null {
     const { offset, offsetEnd } = this.#damage
     const { damage } = this.#segment
     return damage.find((one) => one.offset < offsetEnd && offset < one.offsetEnd) ?? null
   }
 
-  /** Writes piece by piece, each of which is proven. Returns why it could not go on; null when it is done. */
+  /** Fetches, verifies and writes piece by piece. Returns why it stopped early, or null. */
   async fill(fetch: FetchBatches): Promise<string | null> {
     const { positionEnd, offsetEnd } = this.#damage
     let { offset } = this.#damage
     while (offset < offsetEnd) {
       const roomBytes = (this.#isEnd ? INT32_MAX : positionEnd) - this.#position
       const bytes = await fetch(offset, Math.min(PIECE_BYTES, roomBytes))
-      // From here to the write nothing is waited for.
+      // There must be no `await` between this check and the write.
       if (!this.isWanted) return null
       if ('problem' in bytes) return bytes.problem
       const gap = { offset, offsetEnd, roomBytes, isExact: !this.#isEnd }
@@ -112,7 +115,7 @@ class Repair {
     return null
   }
 
-  /** Makes durable what was written, and finds out what the segment is like now. */
+  /** Syncs the written bytes and examines the segment again. */
   async settle(): Promise<void> {
     if (this.sizeBytes === 0 || !this.isWanted) return
     const { health } = this.#log.env
@@ -133,7 +136,10 @@ class Repair {
     this.#position += bytes.length
   }
 
-  /** Who sends one of these batches again must be answered with its offset: nobody could tell since the start that found the damage. */
+  /**
+   * Adds the batches to the producer state, which has lacked them since recovery found the damage.
+   * A producer that retries one then gets its original offset.
+   */
   #tellProducers(batches: Buffer): void {
     const { producers, env } = this.#log
     for (let at = 0; at < batches.length;) {

@@ -5,7 +5,7 @@ export interface Gap {
   /** Offsets that the batches must fill, without a gap. */
   readonly offset: number
   readonly offsetEnd: number
-  /** Bytes that there are for them. */
+  /** The space that the file has for them. */
   readonly roomBytes: number
   /** Sound batches follow: the room has to be filled to its last byte. */
   readonly isExact: boolean
@@ -14,7 +14,7 @@ export interface Gap {
 export type Judgement =
   | {
       readonly kind: 'fits'
-      /** Of the whole batches at the beginning of the bytes that belong into the gap. */
+      /** The size of the leading whole batches that belong in the gap. */
       readonly sizeBytes: number
       readonly offsetEnd: number
     }

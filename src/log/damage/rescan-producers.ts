@@ -1,6 +1,7 @@
 /**
- * What an earlier process could not read, and therefore did not know of producers, may have been repaired since; if not, the damage is to be known, so that it will be.
- * A segment is read for that, so it is done off the loop, once the log is in use.
+ * Rereads the ranges that the producer state lacks because an earlier process could not read them.
+ * If they were repaired since, this restores the state. If not, it reports the damage, which starts
+ * a repair. It reads whole segments, so it runs in the background after the log has opened.
  */
 import type { BatchHeader } from '../../records/index.ts'
 import { examine } from './examine.ts'
@@ -10,10 +11,10 @@ import type { OffsetRange } from '../producers/producers.ts'
 import type { Segment } from '../segments/segment.ts'
 import type { Steps } from '../disk/steps.ts'
 
-/** Who appends or repairs meanwhile makes another look necessary. */
+/** A concurrent append or repair forces another attempt. */
 const TRIES = 3
 
-/** Whether there is anything to look at. */
+/** True if the producer state lacks a range that is still in the log. */
 export function needsRescan(log: LogState): boolean {
   return log.segments.some((segment) => missingIn(log, segment).length > 0)
 }
@@ -26,14 +27,14 @@ export function* rescanProducers(log: LogState): Steps<void> {
   }
 }
 
-/** False when the segment was changed meanwhile: nothing was learnt. */
+/** Returns false if the segment changed meanwhile, which voids the result. */
 function* lookInto(log: LogState, segment: Segment): Steps<boolean> {
   const { producers, truncations } = log
   const missing = missingIn(log, segment)
   const restore = (header: BatchHeader): void => {
     const { baseOffset } = header
     const isMissing = missing.some((range) => isWithin(baseOffset, range))
-    // After a cut the state is made anew without what was cut off.
+    // A truncation rebuilds the producer state. Do not add removed batches to it.
     if (isMissing && log.truncations === truncations) {
       producers.restore(header, log.env.clock.monotonicMs())
     }

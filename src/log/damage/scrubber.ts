@@ -1,13 +1,15 @@
 /**
- * The background scrub (`log.scrub.*`): reads all that is stored, slowly, one log after the other, so that bits that rot where nobody reads are found while
- * another replica still has them.
+ * The background scrub (`log.scrub.*`). It slowly reads every log, to find bit rot in rarely read
+ * data while another replica still has a good copy.
  */
 import type { Clock, Telemetry, Timer } from '../../io/index.ts'
 import { LogError, PASSED_OVER } from '../errors.ts'
 import { Pacer } from '../tasks/pacer.ts'
 import type { StoredLog } from '../dirs/stored-log.ts'
 
-/** The first pass begins so long after a start, or after the interval if that is shorter: a node that starts has more urgent things to read. */
+/**
+ * Delay of the first pass, unless the interval is shorter. A starting node has more urgent reads.
+ */
 const FIRST_PASS_MS = 10 * 60 * 1000
 
 export interface ScrubOptions {
@@ -18,10 +20,10 @@ export interface ScrubOptions {
   readonly bytesPerSecond: number
 }
 
-/** Figures of this process. */
+/** Totals since the process started. */
 export interface ScrubStatus {
   readonly bytes: number
-  /** Indexes that were not true, and were made anew. */
+  /** How many wrong indexes were rebuilt. */
   readonly indexesRebuilt: number
   readonly passes: number
   /** Wall clock of the end of the last pass; null before that. */
@@ -57,7 +59,7 @@ export class Scrubber {
     if (intervalMs > 0) this.#after(Math.min(FIRST_PASS_MS, intervalMs))
   }
 
-  /** Resolves when nothing is under way any more. */
+  /** Resolves when the running pass has stopped. */
   async stop(): Promise<void> {
     this.#stopped = true
     this.#timer?.cancel()
@@ -101,7 +103,7 @@ export class Scrubber {
     }
   }
 
-  /** Resolves when so much may be read. Throws LogError CLOSED when the scrub is to end. */
+  /** Waits until the rate limit allows the read. Rejects with LogError CLOSED after a stop. */
   async #mayRead(sizeBytes: number): Promise<void> {
     if (!(await this.#pacer.next(sizeBytes))) {
       throw new LogError('CLOSED', 'The scrub ends: the logs are being closed')

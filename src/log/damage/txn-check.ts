@@ -4,7 +4,10 @@ import type { ProducerEntry } from '../producers/producer-entry.ts'
 import { Producers } from '../producers/producers.ts'
 import type { AbortedTxn } from '../segments/txn-index.ts'
 
-/** What the transaction index of a segment should hold: the producers as they were at its beginning, and its batches one after the other. */
+/**
+ * Computes the expected transaction index of a segment, by replaying its batches on the producer
+ * state at its start.
+ */
 export class TxnCheck {
   readonly #producers = new Producers()
   readonly aborted: AbortedTxn[] = []

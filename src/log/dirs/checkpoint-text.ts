@@ -59,7 +59,7 @@ export function decodeOffsets(text: string): Map<string, number> | null {
   return offsets
 }
 
-/** The number that a word of digits is; null when it is none, or beyond `max`. */
+/** Parses a decimal number. Returns null if it is malformed or above `max`. */
 function countIn(word: string | undefined, max: number = Number.MAX_SAFE_INTEGER): number | null {
   if (word === undefined || !/^\d+$/.test(word)) return null
   const value = Number(word)

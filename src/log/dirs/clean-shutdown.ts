@@ -1,11 +1,14 @@
-/** `.kafka_cleanshutdown`: the log dir was closed in order (org.apache.kafka.storage.internals.log.CleanShutdownFileHandler). Its existence is what counts. */
+/**
+ * `.kafka_cleanshutdown`: the log dir was closed cleanly
+ * (org.apache.kafka.storage.internals.log.CleanShutdownFileHandler). Its existence is what counts.
+ */
 import type { AwaitedDisk } from '../../io/index.ts'
 import { writeDurably } from '../../io/index.ts'
 import { CLEAN_SHUTDOWN } from '../names.ts'
 
 export interface CleanShutdown {
   readonly clean: boolean
-  /** Of the broker that stopped; null when it did not say. */
+  /** The epoch of the broker that stopped; null if the file has none. */
   readonly brokerEpoch: number | null
 }
 

@@ -1,4 +1,7 @@
-/** `meta.properties`: whose log dir it is (org.apache.kafka.metadata.properties.MetaProperties). */
+/**
+ * `meta.properties` names the cluster and node that own a log dir
+ * (org.apache.kafka.metadata.properties.MetaProperties).
+ */
 import { getProperties } from 'properties-file'
 import { escapeValue } from 'properties-file/escape'
 import { INT32_MAX, isUuid } from '../../base/index.ts'
@@ -11,7 +14,7 @@ import { META_PROPERTIES } from '../names.ts'
 export interface MetaProperties {
   /** 0: written by a broker that had its metadata in ZooKeeper. A cluster that has moved to KRaft since keeps it. */
   readonly version: number
-  /** Any text, as in Apache Kafka; those that are made for a cluster are UUIDs. */
+  /** Any text, as in Apache Kafka. Generated ids are UUIDs. */
   readonly clusterId: string
   readonly nodeId: number
   /** Null in files that Kafka wrote before 3.7. */
@@ -27,7 +30,7 @@ export function readMetaProperties(disk: AwaitedDisk, dirPath: string): MetaProp
   throw new LogError('UNREADABLE', `Cannot read ${path}: found ${meta}`)
 }
 
-/** What the text of the file says; a string tells what is wrong with it. */
+/** Parses the file's text. Returns a string with the problem if it is malformed. */
 export function parseMetaProperties(text: string): MetaProperties | string {
   let properties: Readonly<Record<string, string>>
   try {
@@ -52,7 +55,7 @@ export function parseMetaProperties(text: string): MetaProperties | string {
   return { version: Number(version), clusterId, nodeId: Number(nodeId), directoryId }
 }
 
-/** What to say of a version 0 without a metadata log. */
+/** The reason for refusing a log dir that has version 0 and no metadata log. */
 export const OF_ZOOKEEPER =
   'it is of a broker of Apache Kafka with ZooKeeper, whose topics only ZooKeeper knows. Migrate that cluster to KRaft with Apache Kafka 3.9 first, or copy its records into a new one'
 

@@ -3,7 +3,7 @@ import type { PartitionLog } from '../partition-log.ts'
 import type { Appended } from './contracts.ts'
 import type { Cuts } from './cuts.ts'
 
-/** What an append gives back. A flush is asked for by whoever looks at `durable`, and by nobody else. */
+/** The result of an append. Only reading `durable` requests a flush. */
 export class AppendedRecords implements Appended {
   readonly offset: number
   readonly offsetEnd: number

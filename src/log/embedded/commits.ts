@@ -1,6 +1,6 @@
 import type { PartitionLog } from '../partition-log.ts'
 
-/** What is written together is copied first, which pays for small batches alone. */
+/** Limit for one combined write. Combining copies the batches, which pays only for small ones. */
 const BYTES_MAX = 256 * 1024
 
 interface Commit {
@@ -11,15 +11,18 @@ interface Commit {
 }
 
 /**
- * What is to be appended and made durable in one go. Nobody relies on it before that, so that all who come in one turn of the loop share one write, as they share one
- * flush: of a small record the write alone costs more than all else that is done for it.
+ * Collects the commits of one event-loop turn, so that they share one write as well as one flush.
+ * The delay is safe because a commit promises nothing until it resolves. For a small record, the
+ * write costs more than all other work.
  */
 export class Commits {
   readonly #partition: PartitionLog
   readonly #append: (batches: readonly Buffer[]) => number
   #waiting: Commit[] = []
 
-  /** `append`: of these as many as one write can take, at least one; returns how many. */
+  /**
+   * @param append writes as many batches as fit one write (at least one) and returns their count
+   */
   constructor(partition: PartitionLog, append: (batches: readonly Buffer[]) => number) {
     this.#partition = partition
     this.#append = append
@@ -27,14 +30,14 @@ export class Commits {
 
   /** Resolves with the offset of the first record, when all of them survive a power cut. Rejects with LogError. */
   add(batch: Buffer, records: number): Promise<number> {
-    // After all that is ready to run now: writers whom the last flush has served come back one after the other.
+    // Write after the pending microtasks, in which the callers of the last flush commit again.
     if (this.#waiting.length === 0) void Promise.resolve().then(() => this.write())
     return new Promise((resolve, reject) => {
       this.#waiting.push({ batch, records, resolve, reject })
     })
   }
 
-  /** Writes what waits, in the order in which it came. Whoever is about to do something to the log itself calls it first. */
+  /** Writes the waiting commits in order. Call it before any other operation on the log. */
   write(): void {
     let rest = this.#waiting
     if (rest.length === 0) return

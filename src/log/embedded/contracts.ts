@@ -33,12 +33,17 @@ export interface Log extends AsyncDisposable {
   /** Appends records that belong together: after a crash all of them are there or none. At least one. Throws as {@link append}. */
   appendAll(records: readonly RecordInput[]): Appended
   /**
-   * Appends one record and makes it durable: resolves with its offset when it survives a power cut. With many at once this is faster than {@link append}, as
-   * those of one turn of the event loop are written together; until it resolves, nothing is promised. Offsets follow the order of the calls, among those
-   * of {@link append} too, and commits resolve in the order of their offsets. Rejects with LogError: as {@link append} throws, and TRUNCATED.
+   * Appends one record and resolves with its offset once it survives a power cut. Nothing is
+   * promised before that. Many concurrent commits are faster than {@link append}, because those of
+   * one event-loop turn share a write. Offsets follow the order of the calls, including calls of
+   * {@link append}, and commits resolve in offset order. Rejects with the errors of {@link append},
+   * and TRUNCATED.
    */
   commit(record: RecordInput): Promise<number>
-  /** The same for records that belong together. Resolves with the offset of the first; the others follow without gaps. */
+  /**
+   * Like {@link commit}, for records that belong together. Resolves with the offset of the first;
+   * the others follow without gaps.
+   */
   commitAll(records: readonly RecordInput[]): Promise<number>
   /** Makes all that was appended before the call survive a power cut. Rejects with LogError FAILED, TRUNCATED, CLOSED. */
   flush(): Promise<void>
@@ -48,14 +53,15 @@ export interface Log extends AsyncDisposable {
    */
   read(offset: number, options?: ReadOptions): Promise<LogRecord[]>
   /**
-   * The records from `offset` (default: the start) to the end as it is now. Reads on only when they are taken. Throws as {@link read}, and OUT_OF_RANGE as
-   * {@link tail}.
+   * The records from `offset` (default: the start) to the end as it is now. Reads on demand. Throws
+   * as {@link read}, and OUT_OF_RANGE as {@link tail}.
    */
   iterate(offset?: number, options?: IterateOptions): AsyncGenerator<LogRecord, void, undefined>
   /**
-   * The records from `offset` (default: the end) on, and then each as it is appended, until the signal fires or the log is closed. Throws as
-   * {@link read}: OUT_OF_RANGE when the front was truncated past the reader, or the end in front of it, also if the log has grown again. Where the end
-   * was truncated behind the reader, it gets what was appended since.
+   * Yields the records from `offset` (default: the end), then each new one, until the signal fires
+   * or the log closes. Throws like {@link read}. Throws OUT_OF_RANGE if a truncation of either end
+   * passed the reader's position, even if the log has grown again. If the end was truncated above
+   * that position, the reader gets the new records.
    */
   tail(offset?: number, options?: TailOptions): AsyncGenerator<LogRecord, void, undefined>
   /**
@@ -64,10 +70,12 @@ export interface Log extends AsyncDisposable {
    */
   truncateBefore(offset: number): Promise<number>
   /**
-   * Removes the records from `offset` on; their offsets are given anew. Nothing can be appended, no snapshot saved and nothing else truncated until it
-   * resolves, which is when it survives a power cut. A snapshot that is being written is waited for: if that removes the records up to `offset` and
-   * beyond, OUT_OF_RANGE. Records that were appended together go together: INSIDE_BATCH otherwise. Rejects with LogError OUT_OF_RANGE, BUSY, FAILED,
-   * CLOSED.
+   * Removes the records from `offset` on; later appends reuse their offsets. Resolves when that
+   * survives a power cut. Until then, appends, snapshots and other truncations are refused.
+   *
+   * First waits for a snapshot in progress, and rejects with LogError OUT_OF_RANGE if that moves
+   * the start past `offset`. Rejects with INSIDE_BATCH if `offset` would split records that were
+   * appended together. Other errors: BUSY, FAILED, CLOSED.
    */
   truncateFrom(offset: number): Promise<void>
   /**
@@ -75,18 +83,23 @@ export interface Log extends AsyncDisposable {
    * {@link truncateFrom}), FAILED, CLOSED.
    */
   roll(): void
-  /** Applies `retentionMs` and `retentionBytes` now; returns how many segments went. Happens by itself every `retentionCheckMs`. */
+  /**
+   * Applies `retentionMs` and `retentionBytes` now, and returns the number of deleted segments.
+   * Also runs automatically every `retentionCheckMs`.
+   */
   retain(): Promise<number>
   /**
-   * Stores the program's state, so that the next start replays only what comes behind it. Flushes the log up to there first: a snapshot is never
-   * ahead of its log. The data is copied at once. With `truncate` the records that it covers are removed once it is safe. Rejects with LogError INVALID,
-   * TOO_LARGE (2 GiB), OUT_OF_RANGE, BUSY (during {@link truncateFrom}, also when it began while this waited for another snapshot), SNAPSHOT_FAILED (the
-   * log is as before), NO_SPACE, FAILED, CLOSED.
+   * Stores the program's state, so that the next start replays only later records. Flushes the log
+   * up to there first: a snapshot is never ahead of its log. The data is copied at once. With
+   * `truncate` the records that it covers are removed once it is safe. Rejects with LogError
+   * INVALID, TOO_LARGE (2 GiB), OUT_OF_RANGE, BUSY (during {@link truncateFrom}, also when it began
+   * while this waited for another snapshot), SNAPSHOT_FAILED (the log is as before), NO_SPACE,
+   * FAILED, CLOSED.
    */
   saveSnapshot(state: StateAt, options?: { readonly truncate?: boolean }): Promise<void>
   /**
-   * The newest snapshot that is whole and that the log continues; null when there is none, and the whole log is the state. Throws LogError CORRUPT
-   * when the records that would be needed are gone: truncated, with no sound snapshot to cover them.
+   * The newest undamaged snapshot from which the log continues. Null if there is none: replay the
+   * whole log. Throws LogError CORRUPT if records were truncated and no sound snapshot covers them.
    */
   loadSnapshot(): StateAt | null
   /** Figures for people and dashboards. Throws LogError CLOSED. */
@@ -102,25 +115,26 @@ export interface Log extends AsyncDisposable {
 
 /** What opening the log found and did. */
 export interface Recovery {
-  /** The log was closed in order, or is new: there was nothing to recover. */
+  /** The log was closed cleanly or is new, so there was nothing to recover. */
   readonly clean: boolean
   /** Bytes whose checksums were verified: all that lay above the last flush that was known. */
   readonly verifiedBytes: number
   /** What was cut off at the end, with the reason; null when nothing was. None of it was ever reported durable. */
   readonly cut: CutTail | null
-  /** Indexes that had to be made anew, and damage that was found, in words. */
+  /** Messages about rebuilt indexes and damage. */
   readonly notes: readonly string[]
 }
 
 /** Records that were appended together. They are recovered together as well: all of them or none. */
 export interface Appended {
-  /** Of the first record. The others follow without gaps. */
+  /** The offset of the first record. The others follow without gaps. */
   readonly offset: number
-  /** Behind the last record (exclusive). */
+  /** The offset after the last record. */
   readonly offsetEnd: number
   /**
-   * Resolves when the records survive a power cut. Reading this property asks for the flush: whoever does not read it pays for none. All
-   * who ask while one flush runs share the next. Rejects with LogError FAILED, TRUNCATED, CLOSED.
+   * Resolves when the records survive a power cut. Reading this property requests the flush, so it
+   * costs nothing if unused. Requests during a flush share the next one. Rejects with LogError
+   * FAILED, TRUNCATED, CLOSED.
    */
   readonly durable: Promise<void>
 }
@@ -131,18 +145,21 @@ export interface ReadOptions {
 }
 
 export interface IterateOptions extends ReadOptions {
-  /** Stop in front of this offset. Default: the end of the log at the time of the call. */
+  /** Stop before this offset. Default: the end of the log at the time of the call. */
   readonly offsetEnd?: number
-  /** Told of records that cannot be read, which are then passed over. Without it the iteration throws LogError CORRUPT. */
+  /**
+   * Called for unreadable records, which are then skipped. Without it the iteration throws LogError
+   * CORRUPT.
+   */
   readonly onDamage?: (range: DamagedRange) => void
 }
 
 export interface TailOptions extends ReadOptions {
-  /** Give out a record only when it survives a power cut. Asks for the flushes itself. Default false. */
+  /** Yield only records that survive a power cut, and flush as needed. Default false. */
   readonly durable?: boolean
   /** Ends the tail. */
   readonly signal?: AbortSignal
-  /** As of {@link IterateOptions.onDamage}. */
+  /** See {@link IterateOptions.onDamage}. */
   readonly onDamage?: (range: DamagedRange) => void
 }
 

@@ -1,13 +1,16 @@
-/** Where the end of a log was cut, in the order in which it was. From there on offsets were given anew: whoever remembers one has to ask. */
+/**
+ * The history of truncations of the log's end. Truncated offsets are reused, so code that remembers
+ * an offset checks here whether it still means the same record.
+ */
 export class Cuts {
   readonly #offsets: number[] = []
 
-  /** So many there were until now. */
+  /** The number of truncations so far. */
   get count(): number {
     return this.#offsets.length
   }
 
-  /** Returns what takes it back, should nothing be cut after all. */
+  /** Records a truncation. Returns an undo function, for the case that it removes nothing. */
   add(offset: number): () => void {
     const index = this.#offsets.push(offset) - 1
     return () => {
@@ -15,7 +18,7 @@ export class Cuts {
     }
   }
 
-  /** True when records below `offsetEnd` were cut off since there were `count`. */
+  /** True if a truncation after the first `count` removed records below `offsetEnd`. */
   tookBelow(offsetEnd: number, count: number): boolean {
     return this.#offsets.length > count && this.#offsets.slice(count).some((cut) => cut < offsetEnd)
   }

@@ -1,4 +1,4 @@
-/** From what a program appends to a record batch. */
+/** Encodes a program's records as a record batch. */
 import { buildBatch, RecordsError } from '../../records/index.ts'
 import type { Codec, RecordDraft } from '../../records/index.ts'
 import { LogError } from '../errors.ts'
@@ -15,7 +15,7 @@ export interface RecordParts {
   readonly timestampMs?: number
 }
 
-/** A value alone, or a record with more than that. */
+/** A plain value, or a record with key, headers or timestamp. */
 export type RecordInput = Bytes | RecordParts
 
 export interface EncodeOptions {
@@ -24,7 +24,7 @@ export interface EncodeOptions {
   readonly bytesMax: number
 }
 
-/** One batch of the records, as if it were the first in the log. Throws LogError INVALID, TOO_LARGE. */
+/** Builds one batch with base offset 0. Throws LogError INVALID, TOO_LARGE. */
 export function encodeRecords(records: readonly RecordInput[], options: EncodeOptions): Buffer {
   const { nowMs, codec, bytesMax } = options
   if (records.length === 0) throw new LogError('INVALID', 'Cannot append: no record was given')

@@ -1,4 +1,4 @@
-/** `highwater/log`: a write-ahead log for a program of its own. docs/embedded-wal.md is the way in. */
+/** `highwater/log`: a write-ahead log to embed in a program. See docs/embedded-wal.md. */
 export type { Clock, Disk, DiskFile, Entropy } from '../../io/index.ts'
 export { LogError } from '../errors.ts'
 export type { LogErrorCode } from '../errors.ts'

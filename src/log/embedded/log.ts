@@ -1,4 +1,4 @@
-/** The log that a program holds: {@link Log} says what each member does. */
+/** Implements {@link Log}, where the members are documented. */
 import type { Clock } from '../../io/index.ts'
 import { readBatchHeader } from '../../records/index.ts'
 import { LogError } from '../errors.ts'
@@ -73,7 +73,7 @@ export class OpenedLog implements Log {
     this.#partition.highWatermark = this.#partition.logEnd
   }
 
-  /** With all in it that was committed until now. */
+  /** The partition, after the waiting commits have been written to it. */
   get #written(): PartitionLog {
     this.#commits.write()
     return this.#partition
@@ -116,7 +116,7 @@ export class OpenedLog implements Log {
     }
   }
 
-  /** One batch of them, unless nothing can be appended now. */
+  /** Encodes the records as one batch. Throws if the log takes no appends now. */
   #encode(records: readonly RecordInput[]): Buffer {
     this.#refuseWhileTruncating('append to')
     return encodeRecords(records, {
@@ -135,7 +135,7 @@ export class OpenedLog implements Log {
     return count
   }
 
-  /** All from `offset` to the end is new. */
+  /** Does the bookkeeping for the new records from `offset` to the end. */
   #appended(offset: number, sizeBytes: number): void {
     const { logEnd } = this.#partition
     this.#partition.highWatermark = logEnd
@@ -216,7 +216,7 @@ export class OpenedLog implements Log {
     this.#refuseWhileTruncating('truncate')
     this.#truncating = true
     try {
-      // One that is under way may remove records. No other begins.
+      // A snapshot in progress may remove records. No new one can begin now.
       await this.#snapshotting
       this.#checkOffset(offset, this.start)
       await this.#checkBoundary(offset)
@@ -225,7 +225,7 @@ export class OpenedLog implements Log {
         await this.#partition.truncateTo(offset)
       } catch (error) {
         if (this.failure !== null) throw error
-        // Refused before anything was cut, or in the middle.
+        // If the records are still there, the truncation was refused or failed halfway.
         if (this.end > offset) takeBack()
         else await this.#snapshots.dropAbove(offset)
         throw error
@@ -251,7 +251,7 @@ export class OpenedLog implements Log {
       throw new LogError('CLOSED', `Cannot save a snapshot of ${this.path}: the log is closed`)
     }
     const { offset } = state
-    // Before anything is waited for: meanwhile the program goes on, perhaps in the same memory.
+    // Copy before the first `await`, because the program may then change its buffer.
     const bytes = encodeSnapshot(state)
     while (this.#snapshotting !== null) await this.#snapshotting
     this.#refuseWhileTruncating('save a snapshot of')
@@ -260,7 +260,7 @@ export class OpenedLog implements Log {
     const done = (): void => {
       this.#snapshotting = null
     }
-    // Whoever waits for its turn is not concerned with how this one ends.
+    // The next snapshot waits for this one, but does not share its failure.
     this.#snapshotting = work.then(done, done)
     return work
   }
@@ -305,26 +305,26 @@ export class OpenedLog implements Log {
 
   async #close(): Promise<void> {
     this.#watchers.wake()
-    // Also for those that wait for their turn: the directory may be somebody else's afterwards.
+    // Wait for queued snapshots too: after the close, another process may own the directory.
     while (this.#snapshotting !== null) await this.#snapshotting
     try {
       await this.#written.flush()
     } catch (error) {
-      // By a truncation that is under way. What is left of the log is flushed below.
+      // A running truncation may reject the flush. The remaining records are flushed below.
       if (!(error instanceof LogError && error.code === 'TRUNCATED')) throw error
     } finally {
       await this.#manager.close()
     }
   }
 
-  /** Throws LogError OUT_OF_RANGE for what is no offset, and what the log does not reach. */
+  /** Throws LogError OUT_OF_RANGE if `offset` is invalid or outside the log. */
   #checkOffset(offset: number, offsetMin = -Infinity): void {
     const { start, end } = this
     if (Number.isSafeInteger(offset) && offset >= offsetMin && offset <= end) return
     throw outOfRange(offset, start, end)
   }
 
-  /** What adds or removes records must not meet a truncation of the end. Throws LogError BUSY. */
+  /** Throws LogError BUSY while the end is being truncated: no records may be added or removed. */
   #refuseWhileTruncating(action: string): void {
     if (!this.#truncating) return
     throw new LogError('BUSY', `Cannot ${action} ${this.path}: its end is being truncated`)
@@ -343,7 +343,7 @@ export class OpenedLog implements Log {
     }
   }
 
-  /** The close ends a tail wherever it is, without an error. */
+  /** Reads the next records. If the log closes meanwhile, the tail ends without an error. */
   async #readOrClosed(reader: Reader, end: number): Promise<readonly LogRecord[]> {
     try {
       return await reader.read(end)
@@ -399,7 +399,7 @@ export class OpenedLog implements Log {
       await this.saveSnapshot(state, { truncate: true })
     } catch (error) {
       if (error instanceof LogError && error.code === 'BUSY') {
-        // With the next append the program is asked again.
+        // Ask the program again at the next append.
         this.#unsnapshottedBytes = everyBytes
         return
       }

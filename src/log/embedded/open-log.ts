@@ -10,10 +10,13 @@ import type { LogEvent, LogIo, OpenLogOptions } from './options.ts'
 import { SnapshotStore } from './snapshot-store.ts'
 import { Watchers } from './watchers.ts'
 
-/** The one partition of the directory: its files lie in `<path>/log-0`, as Apache Kafka would lay them. */
+/** The directory holds one partition, `<path>/log-0`, in Apache Kafka's layout. */
 const TOPIC = 'log'
 const PARTITION = 0
-/** A log that a program embeds belongs to no cluster: a broker's directory is refused by these names, and a broker refuses this one. */
+/**
+ * An embedded log belongs to no cluster. With these ids, it and a broker refuse each other's
+ * directories.
+ */
 const CLUSTER_ID = 'embedded'
 const NODE_ID = 0
 
@@ -74,7 +77,8 @@ async function openIn({ manager, path, io, options, watchers }: Opening): Promis
   const clean = found?.isRecovered ?? true
   const partition = await (found?.open() ?? manager.openOrCreate(TOPIC, PARTITION, topicId, config))
   const { verifiedBytes, cut, rebuilt } = partition.recovery
-  // A killed process leaves records that only the page cache has, and cuts that only it knows of. Whoever acts on what is found here must find the same after a power cut.
+  // A killed process may leave appends and truncations in the page cache only. Make them durable,
+  // so that the state on which the program acts survives a power cut.
   if (!clean) await partition.confirmEnd()
   await partition.flush()
   const snapshots = new SnapshotStore(io.disk, path)
@@ -93,7 +97,7 @@ async function openIn({ manager, path, io, options, watchers }: Opening): Promis
   })
 }
 
-/** What the engine says, for whoever listens. There are no metrics: {@link Log.stats} has the figures. */
+/** Passes the engine's log lines to the listener. Has no metrics: see {@link Log.stats}. */
 function eventsOnly(listener: ((event: LogEvent) => void) | undefined): Telemetry {
   return {
     log: (level, event, message) => listener?.({ level, event, message }),

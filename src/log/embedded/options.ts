@@ -1,11 +1,11 @@
-/** What a program may say when it opens a log, and what that means to the engine. */
+/** The options of `openLog`, and their translation into the engine's configuration. */
 import type { Clock, Disk, Entropy, LogLevel } from '../../io/index.ts'
 import type { Codec } from '../../records/index.ts'
 import { LOG_CONFIG_DEFAULTS } from '../config.ts'
 import type { LogConfig } from '../config.ts'
 import { LogError } from '../errors.ts'
 
-/** The world as a log sees it. In production the machine's; in a test whatever stands for it. */
+/** The log's access to the outside world. Tests can pass their own. */
 export interface LogIo {
   readonly disk: Disk
   readonly clock: Clock
@@ -20,13 +20,16 @@ export interface StateAt {
 }
 
 export interface SnapshotHook {
-  /** A snapshot is taken when so many bytes were appended since the last one. */
+  /** A snapshot is taken when this many bytes were appended since the last one. */
   readonly everyBytes: number
-  /** Called in a turn of its own, never during `truncateFrom`; answers at once with the state and the offset that it has reached. */
+  /**
+   * Returns the state and its offset synchronously. Called in a separate event-loop turn, never
+   * during `truncateFrom`.
+   */
   readonly take: () => StateAt
 }
 
-/** Something that the log wants a person to know. */
+/** An event for the operator. */
 export interface LogEvent {
   readonly level: LogLevel
   /** A short stable name: `log.cut`, `log.damaged`, `log.dir.failed`, `log.snapshot.failed` ... */
@@ -39,21 +42,21 @@ export interface OpenLogOptions {
   readonly segmentBytes?: number
   /** A new segment begins when the records of one are this far apart. Default: never for that reason. */
   readonly segmentMs?: number
-  /** Whole segments at the front go when their newest record is older. Default: never. */
+  /** Delete the oldest segments once their newest record is older than this. Default: never. */
   readonly retentionMs?: number
-  /** Whole segments at the front go when the log is larger. Default: never. */
+  /** Delete the oldest segments while the log is larger than this. Default: never. */
   readonly retentionBytes?: number
-  /** How often retention is looked at. Default one minute. */
+  /** How often retention runs. Default one minute. */
   readonly retentionCheckMs?: number
-  /** What is appended together may be as large as this, with its records' overhead. Default 8 MiB. */
+  /** Maximum size of one append, including the records' overhead. Default 8 MiB. */
   readonly batchBytesMax?: number
   /** Nothing stays unflushed for longer, whether anybody waits for it or not. Default 5000. */
   readonly flushMs?: number
   /** Default 'uncompressed'. Reading needs no setting: each batch says how it was written. */
   readonly compression?: Codec
-  /** Snapshots of the program's state that the log asks for by itself; what they cover is removed from the front of the log. */
+  /** Takes snapshots of the program's state automatically, and deletes the records they cover. */
   readonly snapshot?: SnapshotHook
-  /** Hears what an operator should know. Default: nobody does. */
+  /** Receives events for the operator. By default they are dropped. */
   readonly onEvent?: (event: LogEvent) => void
   /** Default: the machine's file system, clock and randomness. */
   readonly io?: LogIo
@@ -61,10 +64,9 @@ export interface OpenLogOptions {
 
 const MIB = 1024 * 1024
 const SEGMENT_BYTES_MAX = 2 ** 31 - 1
-/** The engine settles by age at this time in any case. */
+/** The engine settles a log of this age anyway. */
 const FLUSH_MS_DEFAULT = 5000
 
-/** What options say when they say nothing. */
 export const DEFAULTS = {
   segmentBytes: 64 * MIB,
   batchBytesMax: 8 * MIB,
@@ -111,7 +113,7 @@ function within(
   throw invalid(name, value, `a number of at least ${min}`)
 }
 
-/** Kafka's -1 is this API's Infinity or nothing. */
+/** Translates Infinity or an absent option into Kafka's -1. */
 function unlimited(options: OpenLogOptions, name: 'retentionMs' | 'retentionBytes'): number {
   const value = within(options, name, Infinity, 0)
   return value === Infinity ? -1 : value

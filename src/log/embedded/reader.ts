@@ -10,19 +10,19 @@ export interface ReaderOptions {
   readonly partition: PartitionLog
   readonly cuts: Cuts
   readonly maxBytes: number
-  /** Without it damage is thrown. */
+  /** If undefined, damage throws an error. */
   readonly onDamage: ((range: DamagedRange) => void) | undefined
 }
 
 /**
- * A place in the log, from which it is read on. While nobody reads, the end of the log may be cut and grow again: no record is handed out that is
- * gone, and none is passed over.
+ * A cursor in the log. Between reads the log may be truncated and grow again. The reader never
+ * returns a removed record and never skips one.
  */
 export class Reader {
   /** The offset that is read next. */
   next: number
   readonly #options: ReaderOptions
-  /** So many there were when `next` was known to be right. */
+  /** The number of truncations when `next` was last known to be valid. */
   #cutsSeen: number
 
   constructor(offset: number, options: ReaderOptions) {
@@ -31,7 +31,10 @@ export class Reader {
     this.#cutsSeen = options.cuts.count
   }
 
-  /** To be called before each {@link read}. Throws LogError OUT_OF_RANGE when the log was cut in front of this place, however long it is now. */
+  /**
+   * Call before each {@link read}. Throws LogError OUT_OF_RANGE if the log was truncated below the
+   * cursor, even if it has grown again.
+   */
   check(): void {
     const { cuts, path } = this.#options
     if (cuts.tookBelow(this.next, this.#cutsSeen)) {
@@ -52,7 +55,7 @@ export class Reader {
         if (!this.#wasCut) throw error
       },
     )
-    // Then what was found may be neither whole nor there any more.
+    // After a truncation, the chunk may be incomplete or hold removed records.
     if (chunk === undefined || this.#wasCut) return []
     if (chunk.kind === 'damaged') {
       if (onDamage === undefined) throw corrupt(path, chunk.range)
@@ -65,7 +68,9 @@ export class Reader {
     return chunk.records
   }
 
-  /** To be asked before a record that was read is handed out. False: the log was cut since; read again from there. */
+  /**
+   * Call before returning each record. False: the log was truncated since the read, so read again.
+   */
   mayHandOut({ offset }: LogRecord): boolean {
     if (this.#wasCut) this.next = offset
     return !this.#wasCut

@@ -1,4 +1,4 @@
-/** From a partition's batches to the records of a program: every batch is checked against its CRC before a record of it is handed out. */
+/** Decodes batches into a program's records. Checks each batch's CRC first. */
 import {
   offsetEndOf,
   readBatchHeader,
@@ -14,11 +14,11 @@ import type { PartitionLog } from '../partition-log.ts'
 /** One record. `key`, `value` and header values are views on memory of the read; copy what is kept for long. */
 export type LogRecord = RecordView
 
-/** Records that cannot be read: what is stored is not what was written. What lies before and behind is fine. */
+/** Records whose stored bytes are damaged. The records before and after them are fine. */
 export interface DamagedRange {
   /** The first offset that cannot be read. */
   readonly offset: number
-  /** The first one behind it that can, or the end of the log (exclusive). */
+  /** The next readable offset, or the end of the log. */
   readonly offsetEnd: number
   readonly reason: string
 }
@@ -27,7 +27,10 @@ export type Chunk =
   | { readonly kind: 'records'; readonly records: LogRecord[]; readonly offsetEnd: number }
   | { readonly kind: 'damaged'; readonly range: DamagedRange }
 
-/** Offsets that are tried one by one behind damage that does not say where it ends: about as many records as lie between two index entries. */
+/**
+ * How many offsets to probe for the unknown end of a damaged range: about the number of records
+ * between two index entries.
+ */
 const PROBES_MAX = 10_000
 
 /** The records from `offset` up to `offsetEnd` (exclusive), as many as are in about `maxBytes`, at least one. Throws LogError OUT_OF_RANGE. */
@@ -49,7 +52,7 @@ export async function readChunk(
     const problem = verifyBatch(result.buffer, header.position, result.buffer.length)
     const batch = problem === null ? open(result.buffer, header) : problem.message
     if (typeof batch === 'string') {
-      // What was read in front of it comes first; the next call begins at the damage.
+      // Return the records before the damage first. The next call begins at the damage.
       if (reached > offset) break
       return damage(log, offset, offsetEndOf(header), batch)
     }

@@ -1,8 +1,10 @@
 /**
- * Snapshots of a program's state, beside its log: `<path>/snapshot-<offset>`. Each is written whole under another name, synced, and then renamed, so
- * that after a crash at any moment it is there or not. A checksum tells a damaged one, and the one before it is kept for that case.
+ * Snapshots of a program's state, beside its log: `<path>/snapshot-<offset>`. Each is written whole
+ * under another name, synced, and then renamed, so that after a crash at any moment it is complete
+ * or absent. A checksum detects damage, and the previous snapshot is kept for that case.
  *
- * The file: magic (8 bytes), CRC-32C of all that follows (4), offset (8), size of the data (8), the data.
+ * The file: magic (8 bytes), CRC-32C of all that follows (4), offset (8), size of the data (8), the
+ * data.
  */
 import { crc32c, readInt64, writeInt64 } from '../../base/index.ts'
 import { DiskError } from '../../io/index.ts'
@@ -33,7 +35,7 @@ export class SnapshotStore {
     this.#path = path
   }
 
-  /** Finds out what is there; removes what a crash left half written. Throws LogError. */
+  /** Lists the snapshots and removes those that a crash left half written. Throws LogError. */
   open(): void {
     attempt(() => {
       const names = this.#disk.list(this.#path).map(({ name }) => name)
@@ -70,7 +72,7 @@ export class SnapshotStore {
     try {
       await this.#write(bytes, offset)
     } catch (error) {
-      // What was written of it takes room that others need. The next start removes what is left.
+      // Free the space of the partial file. If that fails, the next start removes it.
       attempt(() => this.#disk.removeFile(`${this.#file(offset)}.tmp`))
       throw asLogError(error)
     }
@@ -81,7 +83,7 @@ export class SnapshotStore {
     })
   }
 
-  /** Removes those of a state that is no more. Resolves when that survives a power cut. Rejects with LogError. */
+  /** Durably removes the snapshots above `offset`, after a truncation. Rejects with LogError. */
   async dropAbove(offset: number): Promise<void> {
     const obsolete = this.#offsets.filter((each) => each > offset)
     if (obsolete.length === 0) return
@@ -127,7 +129,7 @@ export class SnapshotStore {
   }
 }
 
-/** The file of a snapshot: a copy, which the program cannot change any more. Throws LogError INVALID, TOO_LARGE. */
+/** Copies the state into the bytes of a snapshot file. Throws LogError INVALID, TOO_LARGE. */
 export function encodeSnapshot({ offset, data }: StateAt): Buffer {
   if (!(data instanceof Uint8Array)) {
     const message = `Cannot save a snapshot: its data is ${typeof data}, need a Uint8Array`
@@ -147,7 +149,7 @@ export function encodeSnapshot({ offset, data }: StateAt): Buffer {
   return whole
 }
 
-/** Null when it is not, whole and undamaged, the snapshot of this offset. */
+/** Returns null if the bytes are incomplete, damaged or belong to another offset. */
 function decode(bytes: Buffer, offset: number): StateAt | null {
   if (bytes.length < HEADER_BYTES || !bytes.subarray(0, CRC_AT).equals(MAGIC)) return null
   if (bytes.readUInt32BE(CRC_AT) !== crc32c(bytes, OFFSET_AT)) return null

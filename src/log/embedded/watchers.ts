@@ -1,4 +1,4 @@
-/** Those who wait for something to happen to a log: an append, a truncation, its end. */
+/** Lets callers wait for the next append, truncation or close of a log. */
 export class Watchers {
   readonly #waiting = new Set<() => void>()
 

@@ -10,7 +10,7 @@ export interface FlushFigures {
   readonly sumMs: number
   /** By bucket of {@link FLUSH_BUCKETS_MS}, and one for all above; not cumulative. */
   readonly buckets: readonly number[]
-  /** When the last one ended, in milliseconds since 1970; null: there was none. */
+  /** Wall time at the end of the last flush; null if there was none. */
   readonly lastAtMs: number | null
 }
 
@@ -20,7 +20,7 @@ export class FlushTimes implements FlushFigures {
   readonly buckets: number[] = Array.from({ length: FLUSH_BUCKETS_MS.length + 1 }, () => 0)
   lastAtMs: number | null = null
 
-  /** One has succeeded. */
+  /** Records a successful flush. */
   note(durationMs: number, atMs: number): void {
     let index = 0
     while (durationMs > (FLUSH_BUCKETS_MS[index] ?? Infinity)) index += 1

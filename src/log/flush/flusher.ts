@@ -1,6 +1,11 @@
 /**
- * Settles the logs of one log dir in the background, so that little is left to verify after a crash whatever the logs' sizes: a log with much unsettled at once, the
- * largest when all together have much, each after a while, and each in time for its `flush.ms`.
+ * Settles the logs of one log dir in the background, so that recovery has little to verify however
+ * large they are. It settles a log when:
+ *
+ * - the log has many unsettled bytes,
+ * - the log dir has many, and this log has the most,
+ * - the log has been unsettled for a while, or
+ * - its `flush.ms` is about to run out.
  */
 import type { Clock, Timer } from '../../io/index.ts'
 import { settle } from './log-flush.ts'
@@ -11,14 +16,17 @@ const LOG_BYTES_MAX = 64 * 1024 * 1024
 const DIR_BYTES_MAX = 256 * 1024 * 1024
 const AGE_MS_MAX = 5000
 const TICK_MS = 250
-/** So many logs are settled a tick because of their age: ten thousand that are written once must not take the disk for themselves. */
+/**
+ * How many logs one tick settles for their age. Ten thousand logs with one write each must not
+ * monopolize the disk.
+ */
 const AGED_PER_TICK = 4
-/** After a failed attempt (a full disk) the log waits for its turn by age again. */
+/** How many logs are settled at the same time. */
 const WORKERS = 2
 
 export class Flusher {
   readonly #clock: Clock
-  /** Logs with something to settle, in the order in which they came. */
+  /** The unsettled logs, oldest first. */
   readonly #dirty = new Set<LogState>()
   readonly #urgent = new Set<LogState>()
   readonly #settling = new Set<LogState>()
@@ -37,7 +45,7 @@ export class Flusher {
     if (log.backlog.unsettledBytes >= LOG_BYTES_MAX) this.#hurry(log)
   }
 
-  /** Nothing is begun any more. */
+  /** Starts no further work. */
   close(): void {
     this.#closed = true
     this.#timer?.cancel()
@@ -88,7 +96,8 @@ export class Flusher {
       try {
         await settle(log)
       } catch {
-        // A failed dir has said so to everybody. A full disk leaves the log dirty: its next turn comes by age.
+        // A failed log dir reports itself. On a full disk the log stays dirty and is retried by
+        // age.
         log.backlog.sinceMs = this.#clock.monotonicMs()
       }
       this.#settling.delete(log)
@@ -99,8 +108,9 @@ export class Flusher {
 }
 
 /**
- * Some file systems (ext4 with data=writeback) show what a block held before when the power went soon after it was given to a file: that may be what the log had cut off there.
- * Once the first records of a new epoch are settled, recovery knows that nothing older belongs behind them.
+ * A new epoch is settled early. After a power cut, some file systems (ext4 with data=writeback)
+ * show the old content of a newly allocated block, which may be truncated batches. Once the epoch's
+ * first records are settled, recovery knows that no older epoch can follow them.
  */
 function hasNewEpoch({ epochFile, epochs }: LogState): boolean {
   return epochFile.isStale && epochs.entries.length > 1

@@ -2,7 +2,7 @@ import { assert } from '../../base/index.ts'
 import type { Clock } from '../../io/index.ts'
 import type { LogError } from '../errors.ts'
 
-/** What makes a log durable for those who wait. */
+/** The log that a {@link GroupCommit} flushes. */
 export interface Committer {
   log(): {
     readonly logEnd: number
@@ -23,19 +23,21 @@ interface Waiting {
 }
 
 /**
- * Those who wait for a log to be durable share its commits. Who was served comes back with the next record, one after the other, and the commit that begins when
- * all are back serves the most at once. Where that takes longer than a commit, though, the disk would stand still meanwhile: there one half appends while the other is made
- * durable.
+ * Lets all callers that wait for a log's durability share commits.
+ *
+ * After a commit, its callers typically return one by one with their next records. Waiting for all
+ * of them gives the largest group, but leaves the disk idle. So if gathering would take longer than
+ * a commit, the commit starts with half of them, while the other half appends.
  */
 export class GroupCommit {
   readonly #committer: Committer
   #waiting: Waiting[] = []
   #stage: 'idle' | 'gathering' | 'committing' = 'idle'
-  /** How many waited at the same time, when last a commit ended. */
+  /** The number of waiting callers when the last commit ended. */
   #company = 0
   /** How long the last commit took. */
   #commitMs = Infinity
-  /** When the gathering began, and how many were there already. */
+  /** When gathering began, and how many callers were waiting by then. */
   #sinceMs = 0
   #before = 0
 
@@ -61,7 +63,7 @@ export class GroupCommit {
     for (const { reject } of refused) reject(error)
   }
 
-  /** What is ready at this moment shares the next commit. A journal sees to that for all its logs together. */
+  /** Lets the callers of this turn join the next commit. A journal does this for all its logs. */
   #gather(): void {
     const { clock, journal } = this.#committer.log().env
     if (journal?.isReady === true) {
@@ -78,7 +80,7 @@ export class GroupCommit {
     })
   }
 
-  /** Half of those who waited last time are here, and all would take longer than a commit. */
+  /** True if half of the last group is back, and the whole would take longer than a commit. */
   #isEnough(): boolean {
     const { length } = this.#waiting
     if (length * 2 < this.#company || length >= this.#company) return false
@@ -108,7 +110,7 @@ export class GroupCommit {
     for (const { resolve } of served) resolve()
   }
 
-  /** Takes those out of the list who fit. */
+  /** Removes and returns the matching waiters. */
   #take(isMeant: (waiting: Waiting) => boolean): Waiting[] {
     const meant: Waiting[] = []
     const others: Waiting[] = []

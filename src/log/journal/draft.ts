@@ -1,4 +1,4 @@
-/** What goes into the next frame of a journal. */
+/** Collects the entries for the journal's next frame. */
 import { uuidToBytes, ZERO_UUID } from '../../base/index.ts'
 import { DiskError } from '../../io/index.ts'
 import { entryBytes } from './format.ts'
@@ -8,21 +8,21 @@ import type { LogState } from '../log-state.ts'
 import { readPartitionMetadata } from '../dirs/partition-metadata.ts'
 import type { Segment } from '../segments/segment.ts'
 
-/** What is larger costs less where it belongs than twice. */
+/** Above this size, syncing the segment is cheaper than writing the bytes twice. */
 const LARGE_BYTES = 64 * 1024
-/** A larger frame would make everybody wait for one. Not less than the largest entry. */
+/** Limits how long one frame delays all commits. The largest entry must fit. */
 const FRAME_BYTES_MAX = 1024 * 1024
 
-/** A log that is durable as it is now when the frame is. */
+/** A log whose current records become durable with this frame. */
 export interface Member {
   readonly log: LogState
   readonly segment: Segment
-  /** How much of the segment the frames hold then. */
+  /** With this frame, the journal covers the segment up to this position. */
   readonly end: number
   readonly target: number
 }
 
-/** taken: with the frame. later: there is room for it in the next one. declined: it must flush its segments. */
+/** `taken`: in this frame. `later`: in the next. `declined`: the log must flush its segments. */
 export type Choice = 'taken' | 'later' | 'declined'
 
 export class JournalDraft {
@@ -66,7 +66,9 @@ export class JournalDraft {
   }
 }
 
-/** True when a crash finds the file that the bytes belong into as they expect it, and the bytes are few. */
+/**
+ * True if the unflushed bytes are few, and a replay would find their segment file as it expects.
+ */
 function isJournalable(log: LogState): boolean {
   if (log.phase !== 'open' || !log.directory.isDurable) return false
   const active = activeSegment(log)
@@ -89,7 +91,7 @@ function read(segment: Segment, position: number, target: Buffer): boolean {
   try {
     return segment.log.read(target, position) === target.length
   } catch (error) {
-    // Its own flush will find out what is the matter.
+    // The log's own flush will meet the error and handle it.
     if (error instanceof DiskError) return false
     throw error
   }

@@ -6,7 +6,7 @@ export interface JournalFrame extends Frame {
   readonly isNeeded: boolean
 }
 
-/** What is in the bytes of a commit journal, for people who look at it: nothing is changed. `problem`: what is wrong with it; null when nothing is. */
+/** Decodes a commit journal for display. `problem` says what is wrong with it, or is null. */
 export function readJournal(file: Buffer): {
   readonly header: JournalHeader | null
   readonly frames: readonly JournalFrame[]

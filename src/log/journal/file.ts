@@ -1,4 +1,4 @@
-/** The file of a commit journal: made, and taken away. */
+/** Creates and removes the file of a commit journal. */
 import type { Uuid } from '../../base/index.ts'
 import type { AwaitedDisk } from '../../io/index.ts'
 import { encodeHeader, PAGE_BYTES } from './format.ts'
@@ -11,8 +11,8 @@ export function journalPath(dirPath: string): string {
 }
 
 /**
- * Makes a journal with a ring of `ringBytes`, all of it on the device, so that later writes change nothing but data. Off the loop. Rejects with
- * DiskError; what there is of it by then is no journal.
+ * Creates a journal off the loop. Writes and syncs the whole ring, so that later writes change no
+ * file metadata. Rejects with DiskError, and the partial file is then not a valid journal.
  */
 export async function makeJournal(
   disk: AwaitedDisk,
@@ -33,7 +33,7 @@ export async function makeJournal(
   }
 }
 
-/** Takes the journal away, durably, if there is one. Rejects with DiskError. */
+/** Durably removes the journal, if there is one. Rejects with DiskError. */
 export async function removeJournal(disk: AwaitedDisk, dirPath: string): Promise<void> {
   if (!disk.exists(journalPath(dirPath))) return
   await disk.removeLater(journalPath(dirPath))

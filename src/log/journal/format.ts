@@ -1,32 +1,33 @@
 /**
  * The bytes of a commit journal. Pure.
  *
- * A journal is one file of fixed size: a page that says what it is, and behind it a ring of *frames*, each at a multiple of {@link PAGE_BYTES}, so that
- * writing one touches no page of another. What one flush made durable is one frame. A frame's number is the byte of an endless file at which it would
- * begin; where it lies in the ring follows from that. All integers are big-endian.
+ * A journal is one file of fixed size: a header page, then a ring of *frames*, each at a multiple
+ * of {@link PAGE_BYTES}, so that writing one touches no page of another. Each flush writes one
+ * frame. A frame's number is the byte of an endless file at which it would begin; where it lies in
+ * the ring follows from that. All integers are big-endian.
  *
  * | the first page | |
  * |---|---|
  * | 8 | `HWJOURNL` |
  * | 4 | CRC-32C of the rest of these fields |
  * | 2 | version: {@link JOURNAL_VERSION} |
- * | 16 | id of this journal, drawn when it is made: no other bytes can pass for its frames |
+ * | 16 | id of this journal, chosen at random: no other bytes can pass for its frames |
  * | 8 | bytes of the ring |
  *
  * | frame | |
  * |---|---|
  * | 4 | magic |
  * | 4 | CRC-32C of all that follows |
- * | 4 | bytes of the frame, without what fills up its last page |
+ * | 4 | bytes of the frame, without the padding of its last page |
  * | 16 | id of the journal |
  * | 8 | number |
  * | 8 | number of the frame before |
- * | 8 | number of the oldest frame that is needed; what is older says nothing any more |
+ * | 8 | number of the oldest frame that is needed; a replay ignores older frames |
  * | 4 | entries |
  *
  * | entry | |
  * |---|---|
- * | 1 | 1: bytes of a segment. 2: nothing that older frames say of this partition counts any more |
+ * | 1 | 1: bytes of a segment. 2: a *void*, which cancels the partition's older entries |
  * | 2 | length of the name of the partition's directory, and the name |
  * | 16 | of 1: topic id; zeros where it is not known |
  * | 8 | of 1: base offset of the segment |
@@ -37,7 +38,7 @@ import { crc32c, readInt64, uuidFromBytes, uuidToBytes, writeInt64 } from '../..
 import type { Uuid } from '../../base/index.ts'
 import { parsePartitionDirName } from '../names.ts'
 
-/** What a device or a page cache tears at the most: a torn frame takes no part of another with it. */
+/** The largest unit of a torn write. Frames share no page, so a torn one cannot harm another. */
 export const PAGE_BYTES = 4096
 export const JOURNAL_VERSION = 1
 
@@ -78,15 +79,15 @@ interface Written {
   readonly kind: 'written'
   readonly name: string
   readonly segmentBaseOffset: number
-  /** Of the bytes, in the segment's file. */
+  /** The position of the bytes in the segment file. */
   readonly position: number
 }
 
 export interface WrittenDraft extends Written {
-  /** The 16 bytes of it: they are the same each time. */
+  /** Already encoded as 16 bytes, because every entry of the log repeats it. */
   readonly topicId: Buffer
   readonly sizeBytes: number
-  /** Copies the bytes into the frame; false when it cannot: the frame is then not made. */
+  /** Copies the bytes into the frame. Returns false on failure, which cancels the frame. */
   readonly fill: (target: Buffer) => boolean
 }
 
@@ -116,7 +117,7 @@ export function encodeHeader({ id, ringBytes }: JournalHeader): Buffer {
   return page
 }
 
-/** none: these bytes do not begin a journal. version: one of another version. */
+/** `none`: the bytes are not a journal header. `version`: the journal has another version. */
 export type HeaderReading =
   | { readonly kind: 'header'; readonly header: JournalHeader }
   | { readonly kind: 'version'; readonly version: number }
@@ -135,7 +136,7 @@ export function decodeHeader(file: Buffer): HeaderReading {
   return { kind: 'header', header: { id: uuidFromBytes(file, FILE_ID_AT), ringBytes } }
 }
 
-/** True when there are frames, of whatever journal: bytes that nobody may throw away because their first page is damaged. */
+/** True if the file has frames of any journal. It must then be kept, even with a damaged header. */
 export function mayHaveFrames(file: Buffer): boolean {
   for (let at = PAGE_BYTES; at + FRAME_HEADER_BYTES <= file.length; at += PAGE_BYTES) {
     if (file.readUInt32BE(at) === FRAME_MAGIC) return true
@@ -193,7 +194,7 @@ export function positionOf(number: number, ringBytes: number): number {
   return PAGE_BYTES + (number % ringBytes)
 }
 
-/** All whole frames that lie in a journal, by number: also those that are not needed any more. Bytes that are none are passed over. */
+/** All intact frames, sorted by number, including obsolete ones. Skips all other bytes. */
 export function readFrames(file: Buffer, { id, ringBytes }: JournalHeader): Frame[] {
   const frames: Frame[] = []
   const idBytes = uuidToBytes(id)
@@ -228,7 +229,10 @@ function readFrame(file: Buffer, position: number, id: Buffer): Frame | null {
   }
 }
 
-/** Null when no node writes such entries. A CRC finds what went wrong, not what somebody made, and the names become paths. */
+/**
+ * Returns null for entries that no node would write. The names become paths, and a CRC does not
+ * protect against a crafted file.
+ */
 function readEntries(frame: Buffer): (WrittenEntry | VoidEntry)[] | null {
   const entries: (WrittenEntry | VoidEntry)[] = []
   let at = FRAME_HEADER_BYTES
@@ -260,15 +264,15 @@ function readEntries(frame: Buffer): (WrittenEntry | VoidEntry)[] | null {
   return at === frame.length ? entries : null
 }
 
-/** What a crash left to do. */
+/** The writes that a replay must perform. */
 export interface ReplayPlan {
   /** By name of the partition's directory: what has to be written into its segments, in order. */
   readonly writes: ReadonlyMap<string, readonly WrittenEntry[]>
-  /** Frames that were durable, and are whole no more. */
+  /** How many needed frames were durable but are now damaged. */
   readonly missing: number
 }
 
-/** @param frames by number */
+/** @param frames sorted by number */
 export function planReplay(frames: readonly Frame[]): ReplayPlan {
   let oldest = 0
   for (const frame of frames) oldest = Math.max(oldest, frame.oldest)

@@ -1,17 +1,19 @@
 /**
- * The commit journal of a log dir. What many partitions appended is made durable by one write and one fdatasync, of a file that was written
- * before: that costs half of what a file costs that grows, and is shared by all. Their segments have the same bytes in the page cache, and are flushed later.
+ * The commit journal of a log dir. It makes the appends of many partitions durable with one write
+ * and one fdatasync. The file is written in advance, so a sync costs half as much as that of a
+ * growing file. The segments have the same bytes in the page cache, and are flushed later.
  *
- * Whatever the journal cannot take (a file that is new, a large batch, no room, no journal yet) is *declined*: the log then flushes its segments, as it
- * would without a journal.
+ * The journal *declines* a commit that it cannot take (new segment file, large batch, no room, no
+ * journal yet). The log then flushes its own segments.
  *
- * What must hold:
+ * Invariants:
  *
- * - All below a log's durable end lies in its segments by a completed sync, or in a frame that is needed.
- * - A needed frame says of a log nothing but what is true: before records are taken off its end, or another log gets its name, a frame says that the
- *   older ones count no more.
- * - Behind what was synced of a segment there is only what this process appended: what lies behind the bytes of a frame would look as if it
- *   followed them (`SegmentDurability.isEndSynced`).
+ * - Every record below a log's durable end is in a synced segment, or in a *needed* frame: one that
+ *   a replay would read.
+ * - A replay never writes stale bytes. Before a log is truncated or its name is reused, a *void*
+ *   entry cancels its older entries.
+ * - After its synced part, a segment holds only this process's appends. Older bytes there would
+ *   seem to continue the replayed ones (`SegmentDurability.isEndSynced`).
  */
 import { randomUuid } from '../../base/index.ts'
 import type { Uuid } from '../../base/index.ts'
@@ -26,27 +28,27 @@ import { JournaledSegments } from './journaled-segments.ts'
 import { syncSegments } from '../flush/log-flush.ts'
 import type { CommitJournal, LogEnv, LogState } from '../log-state.ts'
 
-/** A journal is made for a log dir that flushes more than a few times. */
+/** The journal file is created only after this many commits. */
 const COMMITS_BEFORE = 8
-/** A disk must have room for so many journals before it gets one. */
+/** Creating a journal needs this many times its size in free space. */
 const FREE_JOURNALS_MIN = 4
 const FLUSHED_AT_ONCE = 4
-/** A journal begins small, and grows by this factor when segments have to be flushed too often on its account. */
+/** The ring starts small. It grows by {@link GROWTH} when it forces segment flushes too often. */
 const RING_BYTES_FIRST = 4 * 1024 * 1024
 const GROWTH = 4
-/** More flushes of segments for so many of the journal are too many. */
+/** With fewer frames than this per forced segment flush, the ring is too small. */
 const FRAMES_PER_FLUSH_MIN = 20
 
-/** Of the journal of one log dir, since the process began. */
+/** Statistics of one log dir's journal since the process started. */
 export interface JournalFigures {
   /** Size of the ring; 0 while there is none. */
   readonly sizeBytes: number
-  /** Of these, what a crash now would have to read. */
+  /** The part of the ring that a replay would need now. */
   readonly usedBytes: number
   /** Flushes of the journal, and how long they took together. */
   readonly flushes: number
   readonly flushMs: number
-  /** Commits of single partitions that these flushes stood for. */
+  /** How many commits of single partitions these flushes served. */
   readonly commits: number
 }
 
@@ -66,7 +68,7 @@ interface Ready {
   readonly file: LogFile
   readonly id: Uuid
   readonly ring: JournalRing
-  /** Its name is gone, though perhaps not for good: nothing is committed into it any more. */
+  /** The file is unlinked, though perhaps not durably yet. It takes no more commits. */
   isUnlinked: boolean
 }
 
@@ -74,17 +76,17 @@ export class Journal implements CommitJournal {
   readonly #host: LogEnv
   readonly #ringBytesMax: number
   readonly #segments = new JournaledSegments()
-  /** By directory of a partition: the last frame with bytes of it. */
+  /** For each partition name, the last frame that holds its bytes. */
   readonly #frameOf = new Map<string, number>()
   readonly #topicIds = new WeakMap<LogState, Buffer>()
-  /** Of the next one that is made. */
+  /** The ring size for the next journal file. */
   #ringBytes: number
   #ready: Ready | null = null
   #isTooSmall = false
   readonly #requests: Request[] = []
   readonly #releases: Release[] = []
   #isRunning = false
-  /** Making the file, or flushing segments; one at a time. */
+  /** The running background task: creating the file or flushing segments. */
   #chore: Promise<void> | null = null
   /** Takes no commits any more: closed, or the disk has no room for a journal. */
   #isOver = false
@@ -92,7 +94,7 @@ export class Journal implements CommitJournal {
   #flushesAtDrain = 0
   readonly #counts = { flushes: 0, flushMs: 0, commits: 0 }
 
-  /** `sizeBytesMax`: of the ring; it may be much smaller. Nothing is written before it is worth it. */
+  /** @param sizeBytesMax limit of the ring, which is created on demand and may stay much smaller */
   constructor(host: LogEnv, sizeBytesMax: number) {
     this.#host = host
     this.#ringBytesMax = Math.ceil(sizeBytesMax / PAGE_BYTES) * PAGE_BYTES
@@ -108,14 +110,14 @@ export class Journal implements CommitJournal {
     }
   }
 
-  /** It takes commits. */
+  /** True while the journal takes commits. */
   get isReady(): boolean {
     return this.#ready !== null && !this.#isOver
   }
 
   /**
-   * Makes all that the log holds durable, together with others, and moves its durable end. False: nothing was done, flush the segments. Rejects with
-   * the LogError with which the dir failed.
+   * Makes the log durable in a shared frame and moves its durable end. Returns false if it
+   * declines: flush the segments then. Rejects with LogError if the log dir fails.
    */
   commit(log: LogState): Promise<boolean> {
     if (this.#isOver || !log.listed) return Promise.resolve(false)
@@ -150,7 +152,7 @@ export class Journal implements CommitJournal {
     })
   }
 
-  /** Takes no commits any more; what was begun is finished. */
+  /** Stops taking commits and waits for the running work. */
   async quiesce(): Promise<void> {
     this.#isOver = true
     while (this.#isRunning || this.#chore !== null) {
@@ -159,7 +161,10 @@ export class Journal implements CommitJournal {
     }
   }
 
-  /** After {@link quiesce}. The file goes if the segments have all that it holds; false: the next start has to replay it. Rejects with DiskError. */
+  /**
+   * Call after {@link quiesce}. Removes the file if the segments have synced all its bytes. Returns
+   * false if the next start must replay it. Rejects with DiskError.
+   */
   async remove(): Promise<boolean> {
     if (this.#ready === null) return true
     if (this.#segments.oldest() !== null) return false
@@ -185,7 +190,7 @@ export class Journal implements CommitJournal {
   }
 
   async #run(): Promise<void> {
-    // What is ready at this moment shares the first flush as well.
+    // Wait one turn, so that the other commits of this turn share the first flush.
     await new Promise<void>((resolve) => this.#host.clock.soon(resolve))
     while (this.#requests.length > 0 || this.#releases.length > 0) {
       const requests = this.#requests.splice(0)
@@ -209,7 +214,7 @@ export class Journal implements CommitJournal {
     const draft = new JournalDraft(voids, (log) => this.#topicIdOf(log))
     const choices = requests.map(({ log }) => (this.isReady ? draft.add(log) : 'declined'))
     const isDurable = await this.#flush(draft, voids)
-    // The dir may have failed meanwhile, by another file: then nothing that a sync said may be believed.
+    // If another file has failed the log dir meanwhile, the sync cannot be trusted.
     this.#host.health.check()
     for (const { entry, resolve } of releases) {
       this.#frameOf.delete(entry.name)
@@ -226,19 +231,23 @@ export class Journal implements CommitJournal {
     this.#lookAhead()
   }
 
-  /** True when the frame is durable. Else its voids are all the same, or the journal is gone. */
+  /**
+   * Returns true if the draft is durable. In any case the voids are durable, or the journal is
+   * gone.
+   */
   async #flush(draft: JournalDraft, voids: readonly VoidEntry[]): Promise<boolean> {
     const ready = this.#ready
     if (ready === null) return false
     if (draft.entries.length === 0) return true
     try {
       if (await this.#commitFrame(ready, draft.entries, draft.members)) return true
-      // There is no room, or a log cannot be read. What makes room and what must be said goes all the same.
+      // The ring is full or a log is unreadable. Still write a frame if it has voids or frees
+      // space.
       const isStuck = this.#segments.oldest() === ready.ring.oldestDurable
       if (voids.length === 0 && isStuck) return false
       if (await this.#commitFrame(ready, voids, [])) return false
     } catch (error) {
-      // Where a file system takes new room for what is written anew.
+      // On a copy-on-write file system, even overwriting can run out of space.
       if (this.#host.health.failed(error).code !== 'NO_SPACE') throw error
       this.#isOver = true
     }
@@ -271,7 +280,10 @@ export class Journal implements CommitJournal {
     return true
   }
 
-  /** Into the page cache. Null when there is no room, or an entry could not be filled. Throws DiskError; then nothing was written that counts. */
+  /**
+   * Writes a frame to the page cache. Returns null if there is no room or an entry could not be
+   * filled. Throws DiskError, which leaves no valid frame.
+   */
   #write(
     { file, id, ring }: Ready,
     entries: readonly (WrittenDraft | VoidEntry)[],
@@ -288,14 +300,14 @@ export class Journal implements CommitJournal {
     return place
   }
 
-  /** Flushes segments in time, the one first whose frames are oldest. */
+  /** Flushes segments before the ring fills up, starting with those of the oldest frames. */
   #lookAhead(): void {
     const ring = this.#ready?.ring
     if (ring === undefined || ring.usedBytes * 2 < ring.ringBytes) return
     this.#beginChore(() => this.#drain(ring))
   }
 
-  /** Until what is needed takes less than a quarter of the ring. */
+  /** Flushes segments until the needed frames take less than a quarter of the ring. */
   async #drain(ring: JournalRing): Promise<void> {
     const isEnough = (): boolean => {
       const oldest = this.#segments.oldest()
@@ -333,7 +345,7 @@ export class Journal implements CommitJournal {
     if (this.#isOver || this.#chore !== null) return
     this.#chore = work()
       .catch((error: unknown) => {
-        // A dir that failed has said so to everybody; another time there may be room.
+        // A failed log dir reports itself. After other errors a later attempt may succeed.
         this.#host.health.syncFailed(error)
       })
       .finally(() => {
@@ -371,8 +383,9 @@ export class Journal implements CommitJournal {
   }
 
   /**
-   * The segments get all that the journal has, and it goes. Only when that is durable it counts as gone: what is cut or made anew until then must be void in a file that
-   * a power cut may bring back. Rejects with LogError, DiskError; whatever is left to do is done by the next round.
+   * Flushes all journaled segments and removes the file. A power cut may bring the file back until
+   * the removal is durable, so truncated and recreated logs need their voids until then. Rejects
+   * with LogError or DiskError; the next round then finishes the work.
    */
   async #retire(ready: Ready): Promise<void> {
     await this.#chore

@@ -1,11 +1,11 @@
-/** The segments of which a journal holds what they may not have by themselves yet, and how they come to have it. */
+/** Tracks and flushes the segments that have bytes which are durable only in the journal. */
 import type { LogState } from '../log-state.ts'
 import type { Segment } from '../segments/segment.ts'
 
 interface JournaledSegment {
   readonly log: LogState
   readonly segment: Segment
-  /** Number of the first frame with bytes that only the journal has for sure. */
+  /** The number of the first frame with bytes that the segment has not synced. */
   readonly first: number
   /** The frames hold the segment's bytes up to here. */
   end: number
@@ -14,7 +14,7 @@ interface JournaledSegment {
 export class JournaledSegments {
   /** In the order of their first frames. */
   #segments = new Map<Segment, JournaledSegment>()
-  /** Taken out of the map while their segments are flushed: what comes meanwhile begins anew. */
+  /** Entries leave the map during their flush, so that new frames start a new entry. */
   readonly #flushing = new Set<JournaledSegment>()
 
   /** Frame `number` holds the segment's bytes up to `end`. */
@@ -51,7 +51,7 @@ export class JournaledSegments {
     try {
       await next.segment.syncAppends()
     } catch (error) {
-      // Deleted meanwhile: nobody needs it.
+      // The error does not matter if the segment was deleted meanwhile.
       if (!next.segment.retired && this.#flushing.has(next)) {
         this.#putBack(next)
         throw error
@@ -62,7 +62,7 @@ export class JournaledSegments {
     return true
   }
 
-  /** To the front: its frames are still needed. */
+  /** Puts the entry back at the front, because its frames are still needed. */
   #putBack(entry: JournaledSegment): void {
     const { segment } = entry
     const end = this.#segments.get(segment)?.end ?? entry.end
@@ -77,7 +77,7 @@ export class JournaledSegments {
   }
 }
 
-/** The segment has all by itself, or is part of no log any more. */
+/** True if the segment has synced all its journaled bytes, or was removed from its log. */
 function isFree({ segment, end }: JournaledSegment): boolean {
   return segment.retired || segment.durability.syncedBytes >= end
 }

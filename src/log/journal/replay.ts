@@ -1,4 +1,4 @@
-/** What a crash left in a journal is put where it belongs, before any log of the dir is opened. */
+/** Replays the journal after a crash, before any log of the log dir is opened. */
 import { ZERO_UUID } from '../../base/index.ts'
 import { DiskError } from '../../io/index.ts'
 import type { AwaitedDisk, AwaitedFile, Telemetry } from '../../io/index.ts'
@@ -16,8 +16,9 @@ import { LOG_SUFFIX, offsetFileName } from '../names.ts'
 import { readPartitionMetadata } from '../dirs/partition-metadata.ts'
 
 /**
- * Writes what the journal of a log dir holds into the segments and syncs them; then the journal goes. Doing it twice, or being interrupted, changes
- * nothing: the segments get the bytes that they were given before. Rejects with DiskError; LogError UNREADABLE for a journal that this version does not know.
+ * Writes the journal's bytes into the segments, syncs them and removes the journal. It is safe to
+ * interrupt and repeat, because it always writes the same bytes to the same positions. Rejects with
+ * DiskError, or LogError UNREADABLE for an unknown version.
  */
 export async function replayJournal(
   disk: AwaitedDisk,
@@ -26,7 +27,8 @@ export async function replayJournal(
 ): Promise<void> {
   const path = journalPath(dirPath)
   if (!disk.exists(path)) {
-    // Whoever removed the last one may have been killed before that was durable: what is cut from now on would come back with it.
+    // The last process may have died before its removal of the journal was durable. A power cut
+    // would then bring the journal back, and its replay would undo later truncations.
     await disk.syncDirectory(dirPath)
     return
   }
@@ -47,8 +49,8 @@ export async function replayJournal(
 }
 
 /**
- * After a clean stop there is none. One that is there was left by a process that crashed before another, which knows no journals, opened the dir and
- * stopped in order: what it says is out of date. Rejects with DiskError.
+ * Removes a journal found beside a clean-shutdown marker. Such a journal is stale: after a crash, a
+ * broker that ignores journals has used the log dir and stopped cleanly. Rejects with DiskError.
  */
 export async function discardJournal(
   disk: AwaitedDisk,
@@ -75,7 +77,10 @@ function planOf(path: string, file: Buffer): ReturnType<typeof planReplay> {
   throw new LogError('UNREADABLE', message)
 }
 
-/** Bytes written. A segment that is not there was removed: names are synced before a journal takes what is in the file. */
+/**
+ * Returns the number of bytes written. A missing segment was deleted on purpose, because the
+ * journal takes only segments whose names are durable.
+ */
 async function replayPartition(
   disk: AwaitedDisk,
   path: string,
@@ -118,7 +123,8 @@ async function replaySegment(
         telemetry.log('error', 'log.journal.foreign', message)
         break
       }
-      // Also what is there already: a process whose sync failed may have left pages that only look as if they were on the device.
+      // Write even bytes that are there already: after a failed sync they may be in the page cache
+      // only.
       await file.writeLater([bytes], position)
       sizeBytes = Math.max(sizeBytes, position + bytes.length)
       written += bytes.length
@@ -136,8 +142,9 @@ async function replaySegment(
 }
 
 /**
- * Position of the first whole batch that somebody has written in the place of one that the journal has; null when there is none. What a power cut leaves there is a
- * part of what was written, or nothing, or what the block held before: a batch of another place in some log, or one that was cut off here by a later leader.
+ * The position of the first intact batch that another broker wrote in place of a journaled one, or
+ * null. Leftovers of a power cut do not count: a partial write, or a block's old content, such as a
+ * batch from elsewhere or one that a later leader truncated.
  */
 function foreignBatch(file: AwaitedFile, position: number, bytes: Buffer): number | null {
   for (const batch of wholeBatches(bytes)) {

@@ -1,21 +1,26 @@
-/** Where the next frame goes. Pure: numbers alone. */
+/** Computes where the next frame goes. Does no I/O. */
 import type { FramePlace } from './format.ts'
 
-/** This part of the ring is kept for frames that make room: without them a full ring would stay full. */
+/**
+ * One eighth of the ring is reserved for frames that free space, or a full ring would stay full.
+ */
 const RESERVED_SHARE = 8
 
 export class JournalRing {
   readonly ringBytes: number
   #head = 0
   #previous = -1
-  /** The oldest frame that a crash now would ask for. It moves when a frame that says so is durable, and never beyond that frame. */
+  /**
+   * The oldest frame that a replay would need now. It advances when a frame with the new value is
+   * durable, and never past that frame.
+   */
   #oldestDurable = 0
 
   constructor(ringBytes: number) {
     this.ringBytes = ringBytes
   }
 
-  /** The number of the next frame, or less than that. */
+  /** A lower bound for the number of the next frame. */
   get head(): number {
     return this.#head
   }
@@ -29,8 +34,11 @@ export class JournalRing {
   }
 
   /**
-   * A place for a frame of `bytes` in the ring (whole pages) that names `oldest`; null when there is none. `reserved`: it may have the last part of the ring.
-   * Nothing is taken until {@link wrote}.
+   * Finds room for a frame of `bytes` (whole pages), or returns null. Only {@link wrote} takes the
+   * room.
+   *
+   * @param oldest the oldest needed frame, to be recorded in the new one
+   * @param reserved the frame may use the reserved part of the ring
    */
   place(bytes: number, oldest: number | null, reserved: boolean): FramePlace | null {
     const left = this.ringBytes - (this.#head % this.ringBytes)

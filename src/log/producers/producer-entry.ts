@@ -1,6 +1,7 @@
 /**
- * What a log knows of one producer id, and what follows for the producer's next batch (org.apache.kafka.storage.internals.log.ProducerStateEntry,
- * ProducerAppendInfo; KIP-98, KIP-360). Pure.
+ * The state of one producer id, and the rules for its next batch
+ * (org.apache.kafka.storage.internals.log.ProducerStateEntry, ProducerAppendInfo; KIP-98, KIP-360).
+ * Pure.
  */
 import { INT32_MAX } from '../../base/index.ts'
 import {
@@ -13,7 +14,7 @@ import {
 import type { BatchHeader } from '../../records/index.ts'
 import type { RefusedAppend } from '../results.ts'
 
-/** So many of a producer's last batches are remembered: as many requests as a client may have in flight. */
+/** Batches remembered per producer: as many as a client may have requests in flight. */
 export const BATCHES_REMEMBERED = 5
 const NONE = -1
 
@@ -29,14 +30,14 @@ export interface BatchMark {
 export interface ProducerEntry {
   readonly producerId: number
   epoch: number
-  /** Of the last transaction marker; -1 when there was none. */
+  /** From the last transaction marker; -1 if there was none. */
   coordinatorEpoch: number
   lastTimestampMs: number
   /** Where the open transaction begins; -1 when none is open. */
   txnFirstOffset: number
   /** Oldest first, at most {@link BATCHES_REMEMBERED}, all of {@link epoch}. */
   readonly batches: BatchMark[]
-  /** Monotonic clock when it was last heard of by this process: what expiry goes by. */
+  /** When this process last saw the producer (monotonic). Expiry uses this time. */
   seenMs: number
 }
 
@@ -61,12 +62,14 @@ export function lastSequence(entry: ProducerEntry): number {
   return entry.batches.at(-1)?.lastSequence ?? NONE
 }
 
-/** Of the newest batch that is known; -1 when none is. */
+/** The last offset of the newest known batch; -1 if there is none. */
 export function lastOffset(entry: ProducerEntry): number {
   return entry.batches.at(-1)?.lastOffset ?? NONE
 }
 
-/** The batch that comes again: one of the remembered with exactly these sequence numbers and this epoch. */
+/**
+ * Finds the remembered batch with the same epoch and sequence numbers, which makes this a retry.
+ */
 export function findDuplicate(entry: ProducerEntry, header: BatchHeader): BatchMark | null {
   if (header.producerEpoch !== entry.epoch) return null
   const last = lastSequenceOf(header)
@@ -79,7 +82,7 @@ export function findDuplicate(entry: ProducerEntry, header: BatchHeader): BatchM
 export interface SequenceRules {
   /** The coordinators write without sequence numbers. */
   readonly checkSequence: boolean
-  /** The producer may have written more than is known, in records that cannot be read: its next batch may have any later number. */
+  /** Unreadable records may hide batches of this producer, so accept any later sequence number. */
   readonly mayHaveMore: boolean
 }
 
@@ -173,7 +176,10 @@ export function enterMarker(
   entry.txnFirstOffset = NONE
 }
 
-/** Enters a batch from before a snapshot, which knows only the last one: for duplicates that come after a restart. */
+/**
+ * Adds a batch from before the snapshot, to detect retries after a restart. The snapshot itself
+ * holds only the last batch.
+ */
 export function recallBatch(entry: ProducerEntry, header: BatchHeader): void {
   if (offsetEndOf(header) <= lastOffset(entry)) insertBatch(entry, header)
 }

@@ -1,4 +1,4 @@
-/** Producer state from the newest snapshot and the batches behind it. */
+/** Rebuilds the producer state from the newest snapshot and the batches after it. */
 import { LogError } from '../errors.ts'
 import { readFlushed } from '../recovery/read-flushed.ts'
 import { locate } from '../read/locate.ts'
@@ -8,7 +8,10 @@ import { scanBatches } from '../segments/scan.ts'
 import type { Segment } from '../segments/segment.ts'
 import type { Steps } from '../disk/steps.ts'
 
-/** A snapshot knows one batch of each producer, and a client may have five in flight: those in front of it are found in so many bytes. */
+/**
+ * How far to search before a snapshot. It holds one batch per producer, but a client may retry
+ * five.
+ */
 const RECALL_BYTES = 4 * 1024 * 1024
 
 /** Replaces the producer state by what it was at `offsetEnd`. */
@@ -35,7 +38,8 @@ export function* reloadProducers(log: LogState, offsetEnd: number): Steps<void> 
 }
 
 /**
- * Loads the newest snapshot at or below `offsetMax`, and the batches right in front of it that a client may send again.
+ * Loads the newest snapshot at or below `offsetMax`, and the batches just before it that a client
+ * may send again.
  *
  * @returns the offset from which batches have to be entered
  */
@@ -43,7 +47,7 @@ export function* loadSnapshot(log: LogState, offsetMax: number): Steps<number> {
   const { env, producers, snapshots } = log
   const snapshot = snapshots.read(offsetMax, env.clock.monotonicMs())
   producers.load(snapshot?.entries ?? [])
-  // Also what lies before the log start, as long as its segment is there: the live state has seen it too.
+  // Include batches below the log start while their segment exists, as the live state did.
   if (snapshot === null) return log.segments[0]?.baseOffset ?? log.logStart
   if (snapshot.entries.length > 0) {
     try {
@@ -53,7 +57,8 @@ export function* loadSnapshot(log: LogState, offsetMax: number): Steps<number> {
       if (!(error instanceof LogError)) throw error
     }
   }
-  // The one at the beginning of the first segment is damaged or was lost, and what lay in between is deleted.
+  // The first segment's snapshot is damaged or lost, and the batches since this older one are
+  // deleted.
   const first = log.segments[0]?.baseOffset ?? log.logStart
   if (snapshot.offset < first) {
     producers.mayBeMissing({ offset: snapshot.offset, offsetEnd: first })
@@ -61,7 +66,10 @@ export function* loadSnapshot(log: LogState, offsetMax: number): Steps<number> {
   return snapshot.offset
 }
 
-/** Best effort: where the way is damaged, Kafka's memory of one batch has to do. */
+/**
+ * Reads the batches just before a snapshot. If they are damaged, only the snapshot's one batch per
+ * producer is known, as in Kafka.
+ */
 function* recall(log: LogState, offset: number): Steps<void> {
   const segment = segmentAt(log, offset)
   if (segment === null) return
@@ -84,7 +92,10 @@ function* recallFrom(log: LogState, segment: Segment, wanted: number, end: numbe
   })
 }
 
-/** Where the batch with `offset` lies in the segment: its end when all are smaller, 0 when all are larger or the way there is damaged. */
+/**
+ * The position of the batch with `offset`. Returns the segment's size if all its offsets are lower,
+ * and 0 if all are higher or the search meets damage.
+ */
 export function* positionIn(log: LogState, segment: Segment, offset: number): Steps<number> {
   if (offset <= segment.baseOffset) return 0
   try {

@@ -1,6 +1,7 @@
 /**
- * `N.snapshot`: what is known of the producers from the batches below N (org.apache.kafka.storage.internals.log.ProducerStateManager). Version 1
- * (int16), CRC-32C of the rest (uint32), count (int32), entries of 46 bytes. An accelerator only: the log says the same.
+ * `N.snapshot`: what is known of the producers from the batches below N
+ * (org.apache.kafka.storage.internals.log.ProducerStateManager). Version 1 (int16), CRC-32C of the
+ * rest (uint32), count (int32), entries of 46 bytes. It saves replaying those batches.
  */
 import { crc32c, readInt64, writeInt64 } from '../../base/index.ts'
 import { newProducerEntry } from './producer-entry.ts'

@@ -32,10 +32,10 @@ import type { RefusedAppend } from '../results.ts'
 export interface CompletedTxn {
   readonly producerId: number
   readonly firstOffset: number
-  /** Of the marker. */
+  /** The offset of the marker. */
   readonly lastOffset: number
   readonly aborted: boolean
-  /** What the last stable offset is once it is replicated. */
+  /** The last stable offset once the marker is replicated. */
   readonly lastStableOffset: number
 }
 
@@ -55,20 +55,20 @@ const NO_TXNS: Map<number, number> = new Map()
 const NO_RANGES: readonly OffsetRange[] = []
 
 /**
- * No producer has this id. In a snapshot its "last batch" is a range that could not be read, so that who loads it does not take for complete what is not.
- * Kafka takes the entry for that of a producer which has expired.
+ * A snapshot stores each unreadable range as the "last batch" of this unused producer id, so that
+ * the next start knows that the state is incomplete. Kafka treats the entry as an expired producer.
  */
 const NOBODY = -1
 
 export class Producers {
-  // Most logs of a node have no producers that number their batches, and fewer have transactions: no maps before they are needed.
+  // The maps are allocated on demand: most logs have no idempotent producers or transactions.
   #entries: Map<number, ProducerEntry> = NO_ENTRIES
   /** First offset -> producer id; in ascending order, because transactions open at the log's end. */
   #openTxns: Map<number, number> = NO_TXNS
   /** Ended, but the marker is not below the high watermark: first offset -> offset of the marker. */
   #unreplicatedTxns: Map<number, number> = NO_TXNS
   #firstUnstable: number | null = null
-  /** Where batches were never entered, because they cannot be read, or are gone with their segment. */
+  /** Ranges whose batches the state lacks, because they are unreadable or were deleted. */
   #missing = NO_RANGES
 
   /** See {@link mayBeMissing}. */
@@ -89,13 +89,13 @@ export class Producers {
     return this.#firstUnstable
   }
 
-  /** The batch as it was appended before, if it is one of its producer's last. */
+  /** If the batch is a retry of one of its producer's last batches, returns the original. */
   findDuplicate(header: BatchHeader): BatchMark | null {
     const entry = this.#entries.get(header.producerId)
     return entry === undefined ? null : findDuplicate(entry, header)
   }
 
-  /** What keeps a leader from appending the batch; null when nothing does. */
+  /** Returns why a leader must refuse the batch, or null. */
   check(
     header: BatchHeader,
     buffer: Buffer,
@@ -113,9 +113,11 @@ export class Producers {
   }
 
   /**
-   * Enters a batch of a producer that was written at `baseOffset`. `buffer` holds it at `header.position` if it is a control batch.
+   * Enters a batch of a producer that was written at `baseOffset`. `buffer` holds it at
+   * `header.position` if it is a control batch.
    *
-   * @returns the transaction it ended, to be told to {@link complete} once it is in the transaction index
+   * @returns the transaction it ended, to be passed to {@link complete} once it is in the
+   *   transaction index
    */
   enter(
     header: BatchHeader,
@@ -165,17 +167,17 @@ export class Producers {
     if (entry !== undefined) recallBatch(entry, header)
   }
 
-  /** Batches of the range cannot be read, or are gone with their segment, and were never entered. */
+  /** Records that the state lacks the batches of this range, which are unreadable or deleted. */
   mayBeMissing(range: OffsetRange): void {
     this.#missing = [...this.#missing, range]
   }
 
-  /** A batch that {@link mayBeMissing} was told of has been found. Say {@link isFound} of its range. */
+  /** Adds a batch from a missing range. Afterwards call {@link isFound} with the range. */
   restore(header: BatchHeader, nowMs: number): void {
     if (header.producerId >= 0) restoreBatch(this.#entryOf(header.producerId, nowMs), header)
   }
 
-  /** Nothing is missing any more between the two. */
+  /** Records that this range is no longer missing. */
   isFound({ offset, offsetEnd }: OffsetRange): void {
     if (this.#missing.length === 0) return
     const left = this.#missing.flatMap((range) => [
@@ -214,7 +216,7 @@ export class Producers {
     this.#updateFirstUnstable()
   }
 
-  /** Takes over what a snapshot says, in place of all that is known. */
+  /** Replaces the whole state with a snapshot's entries. */
   load(found: readonly ProducerEntry[]): void {
     this.clear()
     if (found.length === 0) return
@@ -227,7 +229,7 @@ export class Producers {
     this.#updateFirstUnstable()
   }
 
-  /** What {@link load} takes. */
+  /** The entries for a snapshot; the inverse of {@link load}. */
   forSnapshot(): ProducerEntry[] {
     return [...this.#missing.map(entryOf), ...this.#entries.values()]
   }

@@ -1,6 +1,6 @@
 /**
- * Finding the batch that holds an offset. The index is a hint: what it says is held against the batch it points to, and where it is wrong or too
- * sparse it is made anew from the log.
+ * Finds the batch that holds an offset. The index is only a hint: the search checks each entry that
+ * it uses against the log, and rebuilds an index that is wrong or too sparse.
  */
 import { BATCH_HEADER_SIZE } from '../../records/index.ts'
 import type { BatchHeader } from '../../records/index.ts'
@@ -16,7 +16,10 @@ import type { Steps } from '../disk/steps.ts'
 
 /** Batches between two index entries are mostly found in one read of this size. */
 const SEARCH_BYTES = 8 * 1024
-/** A search that walks further has too sparse an index. Kafka's followers index once per fetch, so that some megabytes are in order. */
+/**
+ * A longer walk means that the index is too sparse. A few megabytes are normal, because Kafka's
+ * followers add one entry per fetch.
+ */
 const WALK_BYTES_MAX = 16 * 1024 * 1024
 
 /** A batch in a segment file. */
@@ -26,7 +29,7 @@ export interface Located {
   readonly baseOffset: number
   readonly lastOffset: number
   readonly maxTimestamp: number
-  /** Where the batch in front of it ends; -1 when the search has not seen it. */
+  /** The offset where the previous batch ends; -1 if the search has not seen it. */
   readonly previousEnd: number
 }
 
@@ -74,7 +77,7 @@ interface Walk {
   readonly problem: string | null
 }
 
-/** Passes over damage that is known. */
+/** Skips known damage. */
 function* walkTo(segment: Segment, from: number, offset: number, hot: boolean): Steps<Walk> {
   let found: Located | null = null
   let problem: string | null = null
@@ -110,7 +113,7 @@ function* walkTo(segment: Segment, from: number, offset: number, hot: boolean): 
   }
 }
 
-/** Makes offset and time index anew from the headers in the log, past damage in it. */
+/** Rebuilds the offset and time indexes from the batch headers, skipping damage. */
 export function* rebuildIndexes(
   segment: Segment,
   indexIntervalBytes: number,
@@ -124,7 +127,7 @@ export function* rebuildIndexes(
   }
   let from = 0
   let offsetMin = baseOffset
-  // Batches may be appended while this waits for the disk: go on until nothing is left, then change over at once.
+  // Catch up with batches that are appended during the reads, then swap the indexes in one step.
   while (from < segment.sizeBytes) {
     const range = { file, from, end: segment.sizeBytes, baseOffset, offsetMin }
     const end = yield* scanBatches(range, { verify: false, hot }, note)

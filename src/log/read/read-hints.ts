@@ -1,6 +1,6 @@
 import type { Segment } from '../segments/segment.ts'
 
-/** So many consumers of one partition find their place without the index. */
+/** This many consumers of one partition can continue without an index lookup. */
 const HINTS_MAX = 8
 
 export interface ReadHint {

@@ -46,7 +46,7 @@ export function* readBatches(
   }
 }
 
-/** True when what begins at `offset` was written by this process a short while ago. */
+/** True if this process wrote the records from `offset` on a short while ago. */
 export function isHot(log: LogState, offset: number): boolean {
   const nowMs = log.env.clock.monotonicMs()
   // The kernel may have dropped a page after all. On a stalled device that would block the loop.
@@ -76,12 +76,12 @@ function* readRun(
     if (segment.retired) return null
     const { buffer, offsetEnd, problem } = run
     if (problem !== null && !isSecond) {
-      // What is damaged and what is not is found out once, for all readers.
+      // Examine the segment once, so that all readers know its damaged ranges.
       yield* examine(log, segment)
       continue
     }
     if (problem !== null && buffer.length === 0) throw new DamagedLog(offset, position, problem)
-    // Behind a cut that came meanwhile the offset will lie elsewhere.
+    // After a concurrent truncation the hint could point to the wrong position.
     if (log.truncations === truncations) {
       log.hints.note({ offset: offsetEnd, segment, position: position + buffer.length })
     }
@@ -92,9 +92,9 @@ function* readRun(
 interface Place {
   readonly segment: Segment
   readonly position: number
-  /** Where the batch in front of it ends; -1 when nobody knows. */
+  /** The offset where the previous batch ends; -1 if unknown. */
   readonly previousEnd: number
-  /** Of the batch there; 0 when its header was not read. */
+  /** The size of the batch; 0 if its header was not read. */
   readonly sizeBytes: number
 }
 
@@ -119,7 +119,7 @@ function* placeOf(log: LogState, offset: number, hot: boolean): Steps<Place | nu
     }
     if (segment === null || found === null) return null
     const isGap = found.baseOffset > offset
-    // A gap is believed of segments that were checked.
+    // Accept a gap in the offsets only after the segments around it were surveyed.
     const unsure = isGap && !hot ? [first, segment].find((one) => one?.surveyed === false) : null
     if (!unsure || unsure.retired || !(yield* examine(log, unsure))) {
       const { position, previousEnd, sizeBytes } = found
@@ -161,7 +161,7 @@ function* readAt(
   const found = { buffer: bytes.subarray(0, sizeBytes), offsetEnd, problem: run.problem }
   // Recent appends were checked on their way in and are still in the page cache.
   if (hot || (sizeBytes === 0 && run.problem !== null)) return found
-  // A first batch that claims to lie beyond the bound has to prove that too.
+  // Verify the first batch even if it seems to lie beyond the bound: its header may be damaged.
   const checked = sizeBytes > 0 ? sizeBytes : firstBytes
   const nextOffset = yield* nextOffsetOf(log, place, bytes, checked)
   const problem = verifyRun(log, place, bytes.subarray(0, checked), nextOffset)
@@ -188,7 +188,7 @@ function verifyRun(log: LogState, place: Place, run: Buffer, nextOffset: number)
   return null
 }
 
-/** Where the batch in front of the place ends; -1 when nobody knows. */
+/** The offset where the previous batch ends; -1 if unknown. */
 function previousEndOf({ segment, position, previousEnd }: Place): number {
   if (position === 0) return segment.baseOffset
   const before = segment.damage.find(({ positionEnd }) => positionEnd === position)
@@ -260,7 +260,7 @@ function* readAborted(
   return found
 }
 
-/** Whoever reads at the end will come back for what is appended there. */
+/** Leaves a hint at the log end, because the reader will come back for the next append. */
 function noteEnd(log: LogState): void {
   const segment = activeSegment(log)
   const { logEnd } = log
@@ -273,7 +273,7 @@ function nothing(offset: number, options: ReadOptions): ReadResult {
   return { kind: 'batches', buffer: NO_BYTES, offsetEnd: offset, abortedTransactions }
 }
 
-/** What a failure while reading means to the reader. */
+/** Turns a read error into a result, or throws if it is neither damage nor a removed segment. */
 function asResult(log: LogState, offset: number, error: unknown): ReadResult {
   const { logStart, logEnd } = log
   // Its segment was removed while it was read.

@@ -44,7 +44,10 @@ export function* findMaxTimestamp(log: LogState): Steps<TimestampedOffset | null
   return best === null ? null : yield* searchSegment(log, best.segment, best.timestampMs)
 }
 
-/** Of the segment in which the log begins: what it knows itself may be of records that were deleted. -1 when none has a timestamp. */
+/**
+ * The segment's largest timestamp from the log start on, or -1. Its indexed maximum may belong to a
+ * deleted record.
+ */
 function* largestFromStart(log: LogState, segment: Segment): Steps<number> {
   const { logStart } = log
   const first = yield* locate(log, segment, logStart, COLD)
@@ -79,7 +82,7 @@ function* searchSegment(
 ): Steps<TimestampedOffset | null> {
   const from = yield* startFor(log, segment, timestampMs)
   if (from === null) return null
-  // What is appended while this waits for the disk is searched as well.
+  // Also search the batches that are appended during the reads.
   for (let position = from; position < segment.sizeBytes;) {
     const { log: file, sizeBytes: end, baseOffset } = segment
     let candidate: BatchHeader | null = null
@@ -145,8 +148,9 @@ function* batchOf(
 }
 
 /**
- * Once per segment and process: is the last entry of the time index true, and the largest of the segment? Otherwise lookups would pass over the
- * segment and retention would remove it too early; it is made anew.
+ * Checks, once per segment and process, that the time index ends with the segment's largest
+ * timestamp, and rebuilds it if not. A wrong entry would make lookups skip the segment and
+ * retention delete it too early.
  */
 function* checkTimeIndex(log: LogState, segment: Segment): Steps<void> {
   if (segment.indexes.timesTrusted || segment.sizeBytes === 0) return
@@ -158,7 +162,7 @@ function* checkTimeIndex(log: LogState, segment: Segment): Steps<void> {
   segment.indexes.timesTrusted = true
 }
 
-/** Reads the headers from the entry's batch to the end of the segment: not many, where time goes forward. */
+/** Reads the headers from the entry's batch to the segment's end: few, if timestamps ascend. */
 function* isLargest(
   log: LogState,
   segment: Segment,

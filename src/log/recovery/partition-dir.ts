@@ -1,6 +1,7 @@
 /**
- * What lies in a partition's directory, and the tidying up that a start begins with: files that wait for removal, and what an interrupted compaction of
- * Apache Kafka left behind (org.apache.kafka.storage.internals.log.LogLoader).
+ * Lists a partition's directory when its log opens. First cleans up files that wait for removal,
+ * and leftovers of an interrupted compaction by Apache Kafka
+ * (org.apache.kafka.storage.internals.log.LogLoader).
  */
 import type { AwaitedDisk } from '../../io/index.ts'
 import { LogFile } from '../disk/log-file.ts'
@@ -20,7 +21,7 @@ import {
 import { scanBatches } from '../segments/scan.ts'
 import { runLater } from '../disk/steps.ts'
 
-/** `partition.metadata.tmp` is Apache Kafka's alone. */
+/** Only Apache Kafka writes `partition.metadata.tmp`. */
 const TEMPORARY = new Set([LEADER_EPOCHS, PARTITION_METADATA].map((name) => `${name}.tmp`))
 
 export interface PartitionFiles {
@@ -30,7 +31,9 @@ export interface PartitionFiles {
   readonly snapshots: readonly number[]
 }
 
-/** `other`: files, and none that a log has: a directory such as `backup-2026`, which only has the name of a partition. */
+/**
+ * `other`: it has files, but none of a log. For example, `backup-2026` only looks like a partition.
+ */
 export type DirContent = 'log' | 'empty' | 'other'
 
 /** What a directory with the name of a partition holds. Reads the names alone. */
@@ -42,7 +45,7 @@ export function contentOf(disk: AwaitedDisk, path: string): DirContent {
   return entries.some(({ name }) => isOfLog(name)) ? 'log' : 'other'
 }
 
-/** Tidies the directory up and tells what is in it. */
+/** Cleans up the directory and lists its segments and snapshots. */
 export async function readPartitionDir(env: LogEnv, path: string): Promise<PartitionFiles> {
   const { disk } = env
   let names = namesIn(disk, path)
@@ -72,7 +75,7 @@ function offsetsOf(names: readonly string[], suffix: string): number[] {
   return offsets.filter((offset) => offset !== null).sort((a, b) => a - b)
 }
 
-/** Only what a log has left: `notes.tmp` is somebody's. */
+/** Matches only a log's own files, and not a user's `notes.tmp`. */
 function isLeftover(name: string): boolean {
   const isOfLog = /^\d{20}[.-]/.test(name)
   const isPassing = [DELETED_SUFFIX, CLEANED_SUFFIX, SWAP_SUFFIX].some((suffix) =>
@@ -82,8 +85,9 @@ function isLeftover(name: string): boolean {
 }
 
 /**
- * Unfinished output of a compaction goes. Finished output (`.swap`) takes the place of the segments it was made from, unless unfinished output at or
- * below its offset shows that it belongs to a split that did not finish (KAFKA-6264).
+ * Removes unfinished output of a compaction. Finished output (`.swap`) takes the place of the
+ * segments it was made from, unless unfinished output at or below its offset shows that it belongs
+ * to a split that did not finish (KAFKA-6264).
  */
 async function clearLeftovers(env: LogEnv, path: string, names: readonly string[]): Promise<void> {
   const { disk } = env

@@ -1,7 +1,9 @@
 /**
- * Reading what was flushed before a crash, for what follows from it: headers alone, as long as each one goes on where the last one ends, and the last batch of
- * each producer, which decides what it may write next, is sound. Otherwise something has rotted, and a header that lies must not take along what lies behind it:
- * then the segment is surveyed as for a reader.
+ * Reads flushed batches during recovery, to rebuild the state that derives from them.
+ *
+ * Headers are enough if each batch continues the previous one and each producer's last batch, which
+ * decides its next sequence number, is sound. Otherwise the segment is damaged. It is then surveyed
+ * in full, so that one bad header does not hide the batches after it.
  */
 import { readInt64 } from '../../base/index.ts'
 import { offsetEndOf, readBatchHeader, verifyBatch } from '../../records/index.ts'
@@ -14,13 +16,13 @@ import { survey } from '../damage/survey.ts'
 
 export interface FlushedRange {
   readonly file: ReadableFile
-  /** Where a batch begins, in front of `offsetEnd`. */
+  /** The position of a batch below `offsetEnd`. */
   readonly from: number
-  /** Of the file: behind the flushed records there may be others. */
+  /** The size of the file, which may hold unflushed records after the flushed ones. */
   readonly end: number
-  /** Of the segment. */
+  /** The segment's base offset. */
   readonly baseOffset: number
-  /** All below was flushed, and a batch begins there; Infinity: nobody knows. */
+  /** All records below were flushed, and a batch begins here. Infinity if unknown. */
   readonly offsetEnd: number
   readonly mayHaveGaps: boolean
 }
@@ -28,11 +30,11 @@ export interface FlushedRange {
 export interface FlushedEnd {
   /** Where the batch at `offsetEnd` begins, or would. */
   readonly position: number
-  /** Of the flushed records, or of what is left of them. */
+  /** The offset after the last flushed record that is still there. */
   readonly offsetEnd: number
-  /** In front of `position`, as far as it concerns flushed records. */
+  /** The damage in flushed records before `position`. */
   readonly damage: readonly Damage[]
-  /** What lies behind `position` cannot be told from damage: flushed records are missing at the end. */
+  /** Flushed records are missing at the end, so the bytes after `position` count as damage. */
   readonly isLost: boolean
 }
 
@@ -41,7 +43,10 @@ interface BatchPlace {
   readonly sizeBytes: number
 }
 
-/** Called for each sound batch in order. Of a control batch all bytes are in `buffer`, at `header.position`. */
+/**
+ * Called for each sound batch in order. A control batch is complete in `buffer`, at
+ * `header.position`.
+ */
 export type VisitFlushed = (header: BatchHeader, position: number, buffer: Buffer) => void
 
 export function* readFlushed(range: FlushedRange, visit: VisitFlushed): Steps<FlushedEnd> {
@@ -78,7 +83,7 @@ function* isBatchSound(file: ReadableFile, place: BatchPlace): Steps<boolean> {
 /** Enters into `lastBatches`, by producer id, where the last batch of each producer lies. */
 function* isInOrder(range: FlushedRange, lastBatches: Map<number, BatchPlace>): Steps<boolean> {
   const { file, baseOffset, offsetEnd, mayHaveGaps } = range
-  /** Where the next batch has to begin; -1: anywhere in front of the end. */
+  /** The offset where the next batch must begin; -1 allows any below the end. */
   let expected = range.from === 0 ? baseOffset : -1
   let isMisfit = false
   let last = { position: 0, sizeBytes: 0 }
@@ -128,7 +133,10 @@ function* readAround(range: FlushedRange, visit: VisitFlushed): Steps<FlushedEnd
   return { position: next, offsetEnd, damage, isLost: false }
 }
 
-/** The batch that begins at `offset`, or behind a gap there. One that lies about its offset may come before it. */
+/**
+ * Finds the batch that begins at `offset`, or after a gap there. A batch with a damaged base offset
+ * may come before it.
+ */
 function* findFrom(
   range: Pick<FlushedRange, 'file' | 'from' | 'end' | 'baseOffset'>,
   offset: number,
@@ -138,7 +146,7 @@ function* findFrom(
     const position = yield* findNextBatch({ ...range, from, offsetMin: offset })
     if (position === null || isGap) return position
     const header = yield { file: range.file, position, sizeBytes: 8, hot: false }
-    // Bytes are missing in front of it: else it is the damaged batch itself, of which a bit says that it is the next.
+    // A match right at the start is the damaged batch itself, with a flipped bit in its offset.
     if (position > range.from && readInt64(header, 0) === offset) return position
     from = position + 1
   }

@@ -1,7 +1,7 @@
 import type { LogState } from '../log-state.ts'
 import type { RecoveryOutcome } from '../results.ts'
 
-/** Tells people what recovery did, if it did anything that they should know. */
+/** Logs what recovery did, if an operator should know about it. */
 export function reportRecovery(log: LogState, outcome: RecoveryOutcome): void {
   const { cut, rebuilt, verifiedBytes } = outcome
   for (const what of rebuilt) log.env.telemetry.log('warn', 'log.rebuilt', `${log.name}: ${what}`)

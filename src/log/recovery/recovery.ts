@@ -1,13 +1,14 @@
 /**
- * Recovery: from what the files hold and the last recovery point to a log that can be appended to (the rules of
- * org.apache.kafka.storage.internals.log.LogLoader, with two of our own).
+ * Recovers a log from its files and its recovery point. Follows
+ * org.apache.kafka.storage.internals.log.LogLoader, with two differences.
  *
- * - What lies above the recovery point was never flushed for sure: every batch is verified, and the first bad one ends the log. Index entries for
- *   it are made anew.
- * - What lies below is trusted, and only the headers that are needed are read. Damage there is never cut off: the log goes on behind it, and
- *   reading it answers `corrupt`. (Kafka would delete everything behind it.)
- * - The cost depends on what was not flushed, not on the size of the log: reading begins at the last index entry below the recovery point, even
- *   in the middle of a segment. (Kafka reads the whole segment.)
+ * - Batches above the recovery point may be unflushed. Recovery verifies and reindexes each, and
+ *   cuts the log at the first bad one.
+ * - Batches below it are trusted, and only the necessary headers are read. Damage there is never
+ *   cut off: the log continues after it, and reading it returns `corrupt`. (Kafka deletes
+ *   everything after it.)
+ * - The cost depends on the unflushed bytes, not on the log's size. Reading begins at the last
+ *   index entry below the recovery point. (Kafka reads the whole segment.)
  */
 import { baseOffsetAt, BATCH_HEADER_SIZE, BatchWalker, offsetEndOf } from '../../records/index.ts'
 import type { BatchHeader } from '../../records/index.ts'
@@ -30,7 +31,7 @@ import type { Steps } from '../disk/steps.ts'
 const COLD = false
 
 export interface Findings {
-  /** Base offset and file size of each segment, before recovery changes them. */
+  /** The file size of each segment, before recovery changes it. */
   readonly fileSizes: ReadonlyMap<Segment, number>
   /** All below was flushed; Infinity after a clean stop that left no checkpoint. */
   readonly recoveryPoint: number
@@ -41,11 +42,11 @@ export interface Findings {
   /** Batches below are in the producer state already. */
   readonly producersFrom: number
   /**
-   * A sync may have failed before the process ended. The kernel then shows pages, as clean, that are not on the device and that no later sync writes
-   * ("fsyncgate"): what is kept has to be written again.
+   * A sync may have failed in the last process. The kernel then marks unwritten pages as clean, and
+   * no later sync writes them ("fsyncgate"). So recovery must rewrite the batches that it keeps.
    */
   readonly mayBeLost: boolean
-  /** There is a checkpoint of leader epochs, which names all of flushed records. */
+  /** The leader epoch checkpoint exists. It lists the epochs of all flushed records. */
   readonly hasEpochs: boolean
   /** Headers from here on have to be read, for producers and leader epochs. */
   readonly replayFrom: number
@@ -55,7 +56,7 @@ export interface Recovered {
   readonly outcome: RecoveryOutcome
   /** Segments with damage in flushed records, which are to be examined. */
   readonly damaged: ReadonlySet<Segment>
-  /** The segment whose file goes on behind its last sound batch. The caller truncates it. */
+  /** The segment whose file continues after its last sound batch. The caller truncates it. */
   readonly torn: Segment | null
 }
 
@@ -74,13 +75,15 @@ class Recovery {
   readonly #notes: string[] = []
   #verifiedBytes = 0
   #cut: CutTail | null = null
-  /** Flushed records are missing at the end of the last segment: the log goes on in a new one, behind them. */
+  /**
+   * If the last segment has lost flushed records, a new segment starts at this offset, after them.
+   */
   #goOnAt: number | null = null
-  /** Of the batch before, in what was never flushed. */
+  /** The lowest leader epoch that the next unflushed batch may have. */
   #epochMin = -1
   /** An unflushed batch followed a confirmed gap: the log was compacted, whatever its policy is today. */
   #hasGaps = false
-  /** Of the last flushed batch: see {@link Recovery.#learnEpoch}. */
+  /** The unconfirmed epoch of the last flushed batch: see {@link Recovery.#learnEpoch}. */
   #doubtfulEpoch: EpochEntry | null = null
 
   constructor(log: LogState, findings: Findings) {
@@ -126,8 +129,9 @@ class Recovery {
   }
 
   /**
-   * Segments end where the next begins, but for compaction. A gap above the recovery point is a tail that the disk lost: what lies behind it goes too,
-   * rather than leaving a hole. Without a checkpoint a gap may be as old as the log, from a time when the topic was compacted.
+   * True if the segment continues the previous one. Unless the log is compacted, a gap above the
+   * recovery point means a lost tail, and recovery drops the later segments to avoid a hole.
+   * Without a checkpoint a gap is accepted: the topic may have been compacted in the past.
    */
   #follows(segment: Segment, offsetEnd: number): boolean {
     if (segment.baseOffset === offsetEnd) return true
@@ -156,7 +160,7 @@ class Recovery {
     this.#cut = { ...this.#cut, sizeBytes: this.#cut.sizeBytes + sizeBytes }
   }
 
-  /** Segments that retention removed, and of which a power cut brought back some: nothing in them is part of the log. */
+  /** Deletes segments that retention had removed and a power cut brought back. */
   *#dropBefore(index: number): Steps<void> {
     const log = this.#log
     this.#cut = null
@@ -165,7 +169,7 @@ class Recovery {
     yield* loadSnapshot(log, log.segments[0]?.baseOffset ?? 0)
   }
 
-  /** Producers and epochs from segments that need no verification, where no snapshot saves the work. */
+  /** Replays producers and epochs from flushed segments, as far as no snapshot covers them. */
   *#replayOlderSegments(first: number): Steps<void> {
     const { fileSizes, replayFrom } = this.#findings
     const log = this.#log
@@ -210,7 +214,10 @@ class Recovery {
     return scan.offsetEnd
   }
 
-  /** Takes the indexes back to the recovery point; where they do not fit the log they are made anew from the segment's beginning. */
+  /**
+   * Truncates the indexes to the recovery point. If they do not match the log, empties them for a
+   * rebuild.
+   */
   *#rewind(segment: Segment, end: number): Steps<number> {
     const offset = Math.min(this.#findings.recoveryPoint, Number.MAX_SAFE_INTEGER)
     const position = yield* segment.rewind(offset, COLD)
@@ -228,7 +235,7 @@ class Recovery {
     return yield* segment.rewind(offset, COLD)
   }
 
-  /** What was written to an index and not flushed may have left zeros, or anything else, when the power went. */
+  /** A power cut may leave zeros or garbage in the unflushed part of an index. */
   *#indexesAscend({ indexes }: Segment): Steps<boolean> {
     const { offsets: offsetIndex, times: timeIndex } = indexes
     const offsets = yield* offsetIndex.entries(COLD)
@@ -254,9 +261,9 @@ class Recovery {
     })
     this.#reportDamage(segment, found.damage)
     const { position, offsetEnd } = found
-    // Without a checkpoint nobody says that there was more.
+    // Without a checkpoint there is no evidence that records are missing.
     if (!found.isLost || recoveryPoint === Infinity) return { position, offsetEnd, problem: null }
-    // Flushed records are missing at the end: nothing may take their offsets, and whoever asks for them is told.
+    // Flushed records are missing at the end. Keep their offsets taken and report them as damage.
     segment.sizeBytes = end
     this.damaged.add(segment)
     this.#log.producers.mayBeMissing({ offset: offsetEnd, offsetEnd: recoveryPoint })
@@ -311,8 +318,9 @@ class Recovery {
   }
 
   /**
-   * Why an unflushed batch is left over from a time before the log was cut; null when it is not. Leader epochs never fall. Where one began right at the recovery point
-   * the log ended then: two checkpoints say so, and whatever of an earlier epoch lies behind was cut off, came back with a power cut, and is not part of the log.
+   * Detects a truncated batch that a power cut brought back. Returns the reason, or null. Leader
+   * epochs never fall, so a batch is stale if its epoch is below that of the previous batch, or
+   * below an epoch that the checkpoint starts exactly at the recovery point.
    */
   #staleness({ leaderEpoch, baseOffset }: BatchHeader): string | null {
     const { recoveryPoint } = this.#findings
@@ -357,13 +365,14 @@ class Recovery {
   }
 
   /**
-   * A bit of a flushed header may say an epoch that never was, and what follows would look wrong. So one that the checkpoint does not name is believed when the next
-   * batch has it, too; without a checkpoint also when that has a later one, and when there is none.
+   * A flipped bit in a flushed header can invent an epoch, which would make later batches look
+   * wrong. So an epoch that the checkpoint lacks counts only if the next batch has it too. Without
+   * a checkpoint it also counts if the next batch has a higher epoch, or if no batch follows.
    */
   #learnEpoch(epoch: number, startOffset: number): void {
     const { epochs } = this.#log
     const { recoveryPoint, hasEpochs } = this.#findings
-    // One bit may lie, of the header or of the checkpoint: what both say is true.
+    // The header or the checkpoint may have a flipped bit, so take the lower epoch.
     if (startOffset < recoveryPoint && hasEpochs) {
       this.#epochMin = Math.min(epoch, epochs.epochAt(startOffset))
     }

@@ -1,8 +1,9 @@
 /**
  * An append-only file of entries of one size: what the three indexes of a segment have in common.
  *
- * New entries stay in memory until {@link EntryFile.spill}, so that an append costs one write and not three. Losing them costs nothing: recovery
- * makes again whatever belongs to data above the recovery point, and the recovery point moves only after a spill and a sync.
+ * New entries stay in memory until {@link EntryFile.spill}, so that an append costs one write and
+ * not three. Losing them costs nothing: recovery rebuilds the entries above the recovery point, and
+ * the recovery point moves only after a spill and a sync.
  */
 import type { DirWriter } from '../disk/dir-writer.ts'
 import { LogFile } from '../disk/log-file.ts'
@@ -86,14 +87,15 @@ export class EntryFile {
   }
 
   /**
-   * What is cut off must be so on the disk as well when the recovery point passes it, or a power cut brings it back. That there is nothing to cut off says
-   * little: a process that was killed may have done it, and not come as far as to sync.
+   * Marks the file for a sync, or a power cut could bring removed entries back below the recovery
+   * point. This is needed even if there was nothing to remove: a killed process may have truncated
+   * the file without syncing it.
    */
   #noteCut(): void {
     this.#unsynced ||= this.#isOnDisk
   }
 
-  /** Room for one more entry: the buffer, and through `slotPosition` where in it. The caller fills it at once. */
+  /** Reserves an entry at `slotPosition` in the returned buffer. The caller fills it at once. */
   add(): Buffer {
     const needed = (this.#pendingCount + 1) * this.#entryBytes
     if (this.#pending === null || this.#pending.length < needed) {
@@ -106,7 +108,7 @@ export class EntryFile {
     return this.#pending.subarray(start, start + this.#entryBytes)
   }
 
-  /** Writes what waits in memory to the file. Throws DiskError and then holds what it held. */
+  /** Writes the pending entries to the file. After a DiskError they are still pending. */
   spill(): void {
     if (this.#pending === null || this.#pendingCount === 0) return
     const bytes = this.#pending.subarray(0, this.#pendingCount * this.#entryBytes)
@@ -200,7 +202,7 @@ export class EntryFile {
 
   *#stored1(index: number, hot: boolean): Steps<Buffer> {
     const bytes = yield this.#read(index, 1, hot)
-    // A file that was cut by somebody else reads as zeros: no entry, found out when it is verified.
+    // If another program has shortened the file, return zeros. The caller's check rejects them.
     return bytes.length === this.#entryBytes ? bytes : Buffer.alloc(this.#entryBytes)
   }
 

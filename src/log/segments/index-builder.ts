@@ -1,4 +1,4 @@
-/** What the offset and time index of a segment should hold, found out batch by batch. */
+/** Builds the contents of a segment's offset and time indexes, batch by batch. */
 import type { BatchHeader } from '../../records/index.ts'
 import type { OffsetPosition } from './offset-index.ts'
 import type { TimestampOffset } from './time-index.ts'
@@ -24,7 +24,10 @@ export class IndexBuilder {
     this.#largest = { timestampMs: -1, offset: baseOffset }
   }
 
-  /** Enters the next batch. Behind bytes that were passed over it gets an entry for sure: only an entry leads past damage. */
+  /**
+   * Adds the next batch. One that follows skipped bytes always gets an entry, because reads need it
+   * to get past the damage.
+   */
   note(header: BatchHeader, position: number): void {
     const offset = header.baseOffset + header.lastOffsetDelta
     const timestampMs = header.maxTimestamp
@@ -38,7 +41,7 @@ export class IndexBuilder {
     this.#positionEnd = position + header.sizeBytes
   }
 
-  /** With the entry that closes the segment. Call once. */
+  /** Adds the final time entry and returns the result. Call once. */
   contents(): IndexContents {
     this.#noteLargest()
     return { offsets: this.#offsets, times: this.#times, indexedPosition: this.#indexedPosition }

@@ -32,7 +32,7 @@ export class OffsetIndex {
     entry.writeInt32BE(position, 4)
   }
 
-  /** Those in the file. */
+  /** The entries in the file, without those pending in memory. */
   *entries(hot: boolean): Steps<OffsetPosition[]> {
     return offsetEntries(yield* this.file.all(hot), this.#baseOffset)
   }

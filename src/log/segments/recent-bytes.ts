@@ -1,7 +1,7 @@
-/** So much is copied at the most: one read of more costs less than its copies. */
+/** Above this size, reading the bytes back is cheaper than copying them. */
 const RECENT_BYTES_MAX = 2 * 1024
 
-/** What was appended to a segment last, in memory as well, so that the journal need not read it back. */
+/** A copy of a segment's latest appends, so that the journal need not read them back. */
 export class RecentBytes {
   #parts: Buffer[] = []
   #position = 0
@@ -19,7 +19,7 @@ export class RecentBytes {
     else this.#parts.length = 0
   }
 
-  /** The bytes from `start` to `end`, in pieces, if they are all that there is here; null otherwise. Nothing is kept. */
+  /** Empties the copy. Returns its parts if they cover exactly `start` to `end`, else null. */
   take(start: number, end: number): readonly Buffer[] | null {
     const parts = this.#parts
     const isAll = start === this.#position && end === start + this.#sizeBytes

@@ -17,7 +17,10 @@ export interface TimestampOffset {
 export class TimeIndex {
   readonly file: EntryFile
   readonly #baseOffset: number
-  /** Of the last entry; -1 when there is none, null before {@link open}. Others who look into the file open it as well, and do not know this. */
+  /**
+   * The last entry's timestamp: -1 if there is none, null before {@link open}. Lookups open the
+   * file without setting it.
+   */
   #lastTimestamp: number | null = null
 
   constructor(writer: DirWriter, path: string, baseOffset: number) {
@@ -52,7 +55,7 @@ export class TimeIndex {
     this.#lastTimestamp = timestampMs
   }
 
-  /** Those in the file. */
+  /** The entries in the file, without those pending in memory. */
   *entries(hot: boolean): Steps<TimestampOffset[]> {
     return timeEntries(yield* this.file.all(hot), this.#baseOffset)
   }

@@ -34,7 +34,7 @@ export class TxnIndex {
     writeInt64(entry, txn.lastStableOffset, 26)
   }
 
-  /** Those in the file. */
+  /** The entries in the file, without those pending in memory. */
   *entries(hot: boolean): Steps<AbortedTxn[]> {
     return abortedTxns(yield* this.file.all(hot))
   }

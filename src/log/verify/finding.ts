@@ -1,14 +1,15 @@
-/** Something about a log dir that people should know. */
+/** One result of verifying a log dir. */
 export interface Finding {
   /**
-   * `damage`: records or a file that must be right are not. `derived`: an index, a snapshot or a checkpoint is not true, and is made anew by whoever opens the
-   * log. `note`: nothing is wrong, or nothing that was ever flushed for sure.
+   * - `damage`: records or an essential file are damaged.
+   * - `derived`: an index, snapshot or checkpoint is wrong. Opening the log rebuilds it.
+   * - `note`: nothing is wrong, or only data that may never have been flushed.
    */
   readonly severity: 'damage' | 'derived' | 'note'
   /** Path of the file or directory. */
   readonly file: string
   readonly message: string
-  /** Where in the file, of damaged records. */
+  /** The position of the damaged records in the file. */
   readonly position?: number
   readonly positionEnd?: number
   /** The offsets that are lost with them (the end is exclusive). */
@@ -16,7 +17,7 @@ export interface Finding {
   readonly offsetEnd?: number
 }
 
-/** What was read to find it. */
+/** How much the verification has read. */
 export interface VerifyTotals {
   partitions: number
   segments: number

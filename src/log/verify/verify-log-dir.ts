@@ -1,6 +1,7 @@
 /**
- * Checks all that lies in a log dir, or in the directory of one partition, of Highwater or of Apache Kafka. Nothing is locked and nothing written: it may
- * run while a node uses the dir, and then what is being appended shows as a tail that was never flushed.
+ * Verifies a log dir or one partition's directory, written by Highwater or Apache Kafka. It neither
+ * locks nor writes, so it can run beside a node. An append in progress then shows as an unflushed
+ * tail.
  */
 import type { Disk } from '../../io/index.ts'
 import { decodeOffsets } from '../dirs/checkpoint-text.ts'

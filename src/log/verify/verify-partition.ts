@@ -1,4 +1,4 @@
-/** The directory of one partition, read only. */
+/** Verifies one partition's directory without changing it. */
 import type { Disk } from '../../io/index.ts'
 import { decodeEpochs } from '../dirs/checkpoint-text.ts'
 import { LeaderEpochs } from '../epochs/leader-epochs.ts'
@@ -21,7 +21,7 @@ export interface PartitionOffsets {
   readonly recoveryPoint: number | null
   readonly logStart: number | null
   readonly highWatermark: number | null
-  /** The log dir was closed in order: all of it was flushed. */
+  /** The log dir was closed cleanly, so everything was flushed. */
   readonly clean: boolean
 }
 
@@ -92,7 +92,7 @@ function* bounds(
   }
 }
 
-/** Null for a file that is no checkpoint; none at all when it is missing. */
+/** Returns null for a malformed file, and empty epochs for a missing one. */
 function readEpochs(disk: Disk, dir: string): LeaderEpochs | null {
   const path = `${dir}/${LEADER_EPOCHS}`
   if (!disk.exists(path)) return new LeaderEpochs()

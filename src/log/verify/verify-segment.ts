@@ -1,4 +1,4 @@
-/** One segment and the three indexes beside it, read only. */
+/** Verifies one segment and its three indexes without changing them. */
 import type { Disk, DiskFile } from '../../io/index.ts'
 import { IndexCheck } from '../damage/index-check.ts'
 import type { LeaderEpochs } from '../epochs/leader-epochs.ts'
@@ -29,13 +29,13 @@ export interface SegmentToVerify {
   /** All below was flushed for sure. */
   readonly recoveryPoint: number
   readonly epochs: LeaderEpochs
-  /** Producers where the segment begins; null when nobody knows. */
+  /** The producer state at the start of the segment; null if unknown. */
   readonly producers: readonly ProducerEntry[] | null
 }
 
 export interface VerifiedSegment {
   readonly findings: Finding[]
-  /** Behind its last sound batch. */
+  /** The offset after the last sound batch. */
   readonly offsetEnd: number
 }
 
@@ -45,7 +45,7 @@ export async function verifySegment(
 ): Promise<VerifiedSegment> {
   const { disk, dir, baseOffset, nextOffset, epochs } = segment
   const path = (suffix: string): string => `${dir}/${offsetFileName(baseOffset, suffix)}`
-  // Indexes first: where a node is running they then tell of no batch that the log does not have yet.
+  // Read the indexes first, so that they cannot be ahead of the log while a node appends.
   const read = (suffix: string): Buffer | null =>
     disk.exists(path(suffix)) ? disk.readFile(path(suffix)) : null
   const [index, times, txns] = [read(INDEX_SUFFIX), read(TIME_INDEX_SUFFIX), read(TXN_INDEX_SUFFIX)]

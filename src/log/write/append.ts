@@ -13,7 +13,7 @@ import type {
 import { createSegment, rollTo } from './roll.ts'
 import type { Segment } from '../segments/segment.ts'
 
-/** With so much unsettled the log is settled without delay, so that recovery stays short. */
+/** With this many unsettled bytes the log is settled at once, so that recovery stays short. */
 const UNSETTLED_BYTES_MAX = 64 * 1024 * 1024
 
 export interface AppendOptions {
@@ -54,7 +54,7 @@ export function appendLeader(
   return { kind: 'appended', baseOffset, lastOffset }
 }
 
-/** The batch is there already, or must not come now; null when it may be appended. */
+/** Returns the result for a duplicate or refused batch; null if it may be appended. */
 function checkProducer(
   log: LogState,
   batch: CheckedBatch,
@@ -69,8 +69,8 @@ function checkProducer(
 }
 
 /**
- * Appends, with one write, as many of the batches as go into one segment, at least the first; returns how many. For those who write without sequence
- * numbers. Otherwise as {@link appendLeader}.
+ * Like {@link appendLeader}, for several batches without sequence numbers. Appends as many as fit
+ * one segment (at least one) with one write, and returns their count.
  */
 export function appendTogether(
   log: LogState,
@@ -92,8 +92,9 @@ export function appendTogether(
 }
 
 /**
- * Writes batches as a leader sent them. All are checked before the first is written. Behind a whole one the last may be cut off, as leaders of Apache Kafka do
- * where an answer is full (LogSegment.read): it is left out, and fetched from its beginning the next time.
+ * Checks all fetched batches, then writes them unchanged. Apache Kafka cuts off the last batch of a
+ * full response (LogSegment.read). If a whole batch precedes it, such a partial batch is dropped
+ * and fetched again.
  */
 export function appendFollower(log: LogState, buffer: Buffer): FollowerAppendResult {
   const headers = checkFetched(buffer, log.logEnd)
@@ -130,7 +131,7 @@ function appendRun(
       nowMs,
     }
     if (header.leaderEpoch !== start.leaderEpoch) break
-    // Of an empty segment the question is only whether it can hold the first batch, which is never too large.
+    // `mustRoll` lets an empty segment take any size, so check the size of the run here.
     if (segment.sizeBytes + question.sizeBytes > log.config.segmentBytes) break
     if (segment.mustRoll(question, log.config)) break
     sizeBytes = question.sizeBytes
@@ -151,7 +152,10 @@ interface Incoming {
   readonly leaderEpoch: number
 }
 
-/** The segment for what comes, on disk, with room in its indexes; the epoch is noted. */
+/**
+ * Returns the segment for the append, with its file created and room in its indexes. Records the
+ * epoch.
+ */
 function prepare(log: LogState, incoming: Incoming): Segment {
   const { env, config } = log
   try {
@@ -169,7 +173,9 @@ function prepare(log: LogState, incoming: Incoming): Segment {
   }
 }
 
-/** Writes at the end of the segment, or leaves it as it was: half a batch must not stay in front of the next one. */
+/**
+ * Writes all bytes at the end of the segment, or none: no partial batch may precede the next one.
+ */
 function writeBatches(log: LogState, segment: Segment, bytes: Buffer): void {
   const { env } = log
   try {
@@ -187,7 +193,7 @@ function writeBatches(log: LogState, segment: Segment, bytes: Buffer): void {
   }
 }
 
-/** Enters a batch that was just written at the end of the segment into everything that follows from it. */
+/** Updates the indexes, producers and other derived state for a batch that was just written. */
 function enterBatch(
   log: LogState,
   segment: Segment,
@@ -210,7 +216,7 @@ function enterBatch(
   log.logEnd = lastOffset + 1
 }
 
-/** So many bytes were appended from `baseOffset` on. */
+/** Records that `sizeBytes` were appended from `baseOffset` on and need a flush. */
 function noteDirty(log: LogState, baseOffset: number, sizeBytes: number): void {
   const { env, backlog } = log
   const nowMs = env.clock.monotonicMs()

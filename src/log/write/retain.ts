@@ -8,7 +8,7 @@ import type { Segment } from '../segments/segment.ts'
 import { runLater } from '../disk/steps.ts'
 import { segmentTimestamp } from '../read/timestamps.ts'
 
-/** Removes what retention lets go; returns how many segments went. Rejects with LogError. */
+/** Deletes the expired segments and returns their count. Rejects with LogError. */
 export async function retain(log: LogState, nowMs: number): Promise<number> {
   for (const segment of log.segments) await learnTimestamp(log, segment)
   if (log.phase !== 'open') return 0
@@ -22,18 +22,19 @@ export async function retain(log: LogState, nowMs: number): Promise<number> {
   return count
 }
 
-/** Clocks differ: by so much a timestamp may be ahead of the one here. */
+/** Allowed clock skew: a timestamp may be this far ahead of the local clock. */
 const AHEAD_MS_MAX = 60_000
 const warnedOfFuture = new WeakSet<Segment>()
 
 /**
- * Retention by time stops at a segment with a record from the future, and the log grows: Kafka warns as well (`UnifiedLog.deleteRetentionMsBreachedSegments`),
- * each time that it looks. Here it is said once for each segment. `next` is the first one that stays.
+ * Warns once per segment that a future timestamp blocks retention by time, so that the log grows.
+ * Kafka warns at every check (`UnifiedLog.deleteRetentionMsBreachedSegments`). `next` is the first
+ * segment that stays.
  */
 function warnOfFuture({ env, name, config }: LogState, next: Segment, timestampMs: number): void {
   const { cleanupDelete, retentionMs } = config
   if (warnedOfFuture.has(next) || !cleanupDelete || retentionMs < 0) return
-  // Not the time by which retention goes: that may be behind on purpose.
+  // Use the real wall clock. The time that retention uses may lag on purpose.
   if (timestampMs <= env.clock.wallMs() + AHEAD_MS_MAX) return
   warnedOfFuture.add(next)
   const date = new Date(timestampMs)
@@ -42,12 +43,12 @@ function warnOfFuture({ env, name, config }: LogState, next: Segment, timestampM
   env.telemetry.log('warn', 'log.retention.future', message)
 }
 
-/** Afterwards the segment knows its largest timestamp, unless it cannot be read. */
+/** Loads the segment's largest timestamp, if it is readable. */
 async function learnTimestamp(log: LogState, segment: Segment): Promise<void> {
   try {
     await runLater(segmentTimestamp(log, segment))
   } catch (error) {
-    // Cut off meanwhile.
+    // The segment was removed meanwhile.
     if (segment.retired) return
     const failure = error instanceof DamagedLog ? error : log.env.health.failed(error)
     if (failure instanceof LogError && failure.code !== 'UNREADABLE') throw failure

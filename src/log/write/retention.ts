@@ -1,4 +1,4 @@
-/** Which segments retention lets go (`retention.ms`, `retention.bytes`, the log start). Pure. */
+/** Decides which segments have expired (`retention.ms`, `retention.bytes`, the log start). Pure. */
 import type { LogConfig } from '../config.ts'
 
 export interface SegmentFacts {
@@ -16,7 +16,8 @@ export interface LogFacts {
 }
 
 /**
- * How many segments at the beginning of the log go. Nothing at or above the high watermark does, and an empty last segment stays. `segments` in ascending order.
+ * Counts the expired segments at the front of `segments` (ascending). Keeps records at or above the
+ * high watermark, and an empty last segment.
  */
 export function countExpired(
   segments: readonly SegmentFacts[],

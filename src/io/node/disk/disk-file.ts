@@ -126,7 +126,7 @@ export class NodeDiskFile implements DiskFile {
       this.#underWay += 1
       call(this.#fd, (error, result) => {
         this.#underWay -= 1
-        // The number may be another file's as soon as it is closed, so it was kept open until now.
+        // Close only now: the kernel may give a closed descriptor to another file at once.
         if (this.#isClosed && this.#underWay === 0) closeSync(this.#fd)
         if (error === null) resolve(result)
         else reject(diskError(action, this.path, error))
@@ -165,7 +165,7 @@ export function remaining(buffers: readonly Uint8Array[], written: number): read
   return rest
 }
 
-/** A device that takes nothing and reports nothing would keep the loop above going for ever. */
+/** Without this check, a device that accepts 0 bytes would make the write loop spin for ever. */
 function checkProgress(written: number, path: string): number {
   if (written > 0) return written
   throw new DiskError('IO', 'write to', path, new Error('the device took no bytes'))

@@ -72,7 +72,7 @@ export const nodeDisk: Disk = {
       return {
         freeBytes: figures.bavail * blockBytes,
         totalBytes: figures.blocks * blockBytes,
-        // btrfs and others make inodes as they need them, and say 0 of 0.
+        // btrfs and others allocate inodes on demand, and report 0 free of 0.
         ...(figures.files > 0 && { freeFiles: figures.ffree }),
       }
     }),
@@ -89,7 +89,7 @@ function attempt<T>(action: string, path: string, call: () => T): T {
   }
 }
 
-/** The same of a call off the loop. */
+/** Runs an asynchronous `node:fs` call and turns its error into a DiskError. */
 function later<T>(
   action: string,
   path: string,
@@ -119,7 +119,10 @@ function kindOf(entry: Stats | Dirent): FileStat['kind'] {
   return entry.isDirectory() ? 'directory' : 'other'
 }
 
-/** With all above it. Not by Node's `recursive`, which tries for ever where a directory exists in which none can be made (`/proc`). */
+/**
+ * Also creates missing parents. Node's `recursive` option loops for ever under a directory that
+ * allows no new entries, such as `/proc`.
+ */
 function makeDirectories(path: string): void {
   try {
     mkdirSync(path)
@@ -164,7 +167,10 @@ function removeFileIfThere(path: string): void {
   }
 }
 
-/** Not by Node's `rmSync`, whose errors have no code: running out of descriptors would look like a broken disk. */
+/**
+ * Avoids Node's `rmSync`, whose errors have no code: running out of descriptors would look like a
+ * broken disk.
+ */
 function removeTree(path: string): void {
   if (!isOwnDirectory(path)) {
     removeFileIfThere(path)
@@ -174,7 +180,7 @@ function removeTree(path: string): void {
   rmdirSync(path)
 }
 
-/** Not a link to one. */
+/** True for a directory, false for a symbolic link to one. */
 function isOwnDirectory(path: string): boolean {
   try {
     return lstatSync(path).isDirectory()
@@ -194,8 +200,9 @@ const FUSE = 0x65735546
 const FUSE_BLOCK_BYTES = 4096
 
 /**
- * The unit of `blocks` and `bavail`. That is `frsize`, which Node.js has told since 24.15; elsewhere it is the same as `bsize`, but not on FUSE, where that is the
- * size of a transfer, a megabyte often.
+ * The unit of `blocks` and `bavail`. This is `frsize`, which Node.js reports since 24.15. Older
+ * versions fall back on `bsize`, except on FUSE, where `bsize` is the transfer size (often a
+ * megabyte).
  */
 export function blockSize(figures: Pick<StatsFs, 'type' | 'bsize'> & Partial<StatsFs>): number {
   const { type, bsize, frsize } = figures
@@ -207,7 +214,7 @@ function removeLater(path: string): Promise<void> {
   return new Promise((resolve, reject) => {
     rm(path, { recursive: true, force: true }, (error) => {
       const failure = error === null ? null : diskError('remove', path, error)
-      // Below a file there is nothing either.
+      // A path that leads through a regular file counts as missing too.
       if (failure === null || failure.code === 'NOT_FOUND') resolve()
       else reject(failure)
     })
@@ -215,7 +222,7 @@ function removeLater(path: string): Promise<void> {
 }
 
 function syncDirectory(path: string): Promise<void> {
-  // Windows opens no directories; its file system journals names by itself.
+  // Windows cannot open a directory. Its file system journals names by itself.
   if (process.platform === 'win32') return Promise.resolve()
   return new Promise((resolve, reject) => {
     open(path, constants.O_RDONLY, (openError, fd) => {
@@ -225,7 +232,8 @@ function syncDirectory(path: string): Promise<void> {
       }
       fsync(fd, (syncError) => {
         close(fd, () => {
-          // EINVAL: a file system without such a call (squashfs, 9p, folders shared by a virtual machine). It keeps names as it does, and nobody can ask for more.
+          // EINVAL: the file system cannot sync directories (squashfs, 9p, shared folders of a
+          // virtual machine). There is nothing more that we can do.
           if (syncError === null || syncError.code === 'EINVAL') resolve()
           else reject(diskError('sync directory', path, syncError))
         })

@@ -1,11 +1,12 @@
 /**
  * The lock of `lock.ts` for a Node without SQLite.
  *
- * On Linux the addon takes a lock of the open file description (fcntl's F_OFD_SETLK) on the whole file. It conflicts with the process's
- * locks that Java and SQLite take, and stays when another descriptor of the file is closed. On macOS it is flock, which conflicts with
- * fcntl's locks there; on Windows LockFileEx, as for all.
+ * On Linux the addon takes a lock of the open file description (fcntl's F_OFD_SETLK) on the whole
+ * file. It conflicts with the process's locks that Java and SQLite take, and stays when another
+ * descriptor of the file is closed. On macOS it is flock, which conflicts with fcntl's locks there;
+ * on Windows all use LockFileEx.
  *
- * Its version 1.6.0 ends Node 20 with a segmentation fault.
+ * Version 1.6.0 of the addon crashes Node 20 with a segmentation fault.
  */
 import { closeSync, openSync } from 'node:fs'
 import { createRequire } from 'node:module'

@@ -20,7 +20,10 @@ import { lockByAddon } from './lock-addon.ts'
 const SQLITE_BUSY = 5
 const SQLITE_CANTOPEN = 14
 
-/** A database that nobody refers to is closed by the garbage collector, and its lock with it: a lock stays although its owner drops the release. */
+/**
+ * Keeps the databases reachable. Otherwise the garbage collector would close one, and release its
+ * lock, when the owner drops the release function.
+ */
 const held = new Set<Sqlite.DatabaseSync>()
 
 /** Takes the lock at `path`, creating the file if it is missing, or throws LOCKED. Returns what releases it. */
@@ -55,7 +58,7 @@ function createIfMissing(path: string): void {
   }
 }
 
-/** null where this Node has none. */
+/** Returns null if this Node has no SQLite. */
 function loadSqlite(): typeof Sqlite | null {
   // oxlint-disable-next-line unbound-method -- it is only put back
   const { emitWarning } = process

@@ -18,16 +18,16 @@ export interface Bound {
   readonly servers: readonly Server[]
 }
 
-/** A port that is free at one address may be taken at another: so often another one is tried. */
+/** How many ports to try: one that is free at one address may be taken at another. */
 const ATTEMPTS_MAX = 20
 /** The hosts file names the address, but this machine does not have it: IPv6 is switched off. */
 const NOT_HERE = new Set(['EADDRNOTAVAIL', 'EAFNOSUPPORT'])
 
 /**
- * Rejects with what the kernel or the name service says, with nothing left open.
+ * Rejects with the error of the kernel or the resolver, and then leaves nothing open.
  *
- * @param port 0: any that is free at all addresses
- * @param find tells the addresses of a host
+ * @param port 0 picks a port that is free at all addresses
+ * @param find resolves a host to its addresses
  */
 export async function bindAll(
   host: string,

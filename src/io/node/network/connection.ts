@@ -3,9 +3,9 @@ import type { Connection, NetworkError } from '../../network.ts'
 import { networkError } from '../errors.ts'
 import type { ByteSink } from './receive.ts'
 
-/** From here on {@link NodeConnection.write} returns false. */
+/** With this many bytes queued, {@link NodeConnection.write} returns false. */
 const HIGH_WATER_BYTES = 256 * 1024
-/** What one turn of the loop gathered is copied into one piece up to this size: cheaper than a list of pieces for the kernel. */
+/** Up to this size, one turn's writes are copied into one buffer, which is cheaper than writev. */
 const COPY_BYTES_MAX = 16 * 1024
 /** A closing connection that moves no byte for this long is dropped. */
 const LINGER_MS = 5_000
@@ -19,10 +19,10 @@ export class NodeConnection implements Connection {
   /** Written in this turn of the loop and not yet given to the socket. */
   #gathered: Buffer[] = []
   #gatheredBytes = 0
-  /** Who wants to know when what is gathered has been sent. */
+  /** The callbacks to run when the gathered buffers have been sent. */
   #onSent: Array<() => void> = []
   #wantsDrain = false
-  /** 'ending': nothing more is taken from or given to the owner, except the close. */
+  /** While 'ending', writes are ignored and the owner gets only the close event. */
   #state: 'open' | 'ending' | 'closed' = 'open'
   #error: NetworkError | null = null
   #linger: NodeJS.Timeout | null = null
@@ -145,8 +145,9 @@ export class NodeConnection implements Connection {
   }
 
   /**
-   * The peer has ended the stream. With nothing left to send that is known at once, not only when the handle is closed: what else arrived in this
-   * round of the loop is worked on before that, and may depend on it.
+   * Handles the peer's end of stream. If nothing is left to send, reports the close at once. The
+   * handle's own close event comes after the other input of this turn, whose handling may depend on
+   * it.
    */
   #ended(): void {
     if (this.#state !== 'open' || this.bufferedBytes > 0) return this.end()

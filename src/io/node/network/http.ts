@@ -54,7 +54,7 @@ export async function serveHttp(
 
 export type HttpHandler = (request: Request) => Response | Promise<Response>
 
-/** @param busy holds the sockets of requests under way */
+/** @param busy collects the sockets that have a request in progress */
 async function httpServer(fetch: HttpHandler, busy: Set<Socket>): Promise<Server> {
   const { createAdaptorServer } = await import('@hono/node-server')
   // Without further options the adaptor makes a plain HTTP/1.1 server. It never listens: connections are handed to it.

@@ -11,7 +11,7 @@ import { refuseForWantOfFiles } from './refuse.ts'
 import { canShareBuffer, receiveAccepted, receiveByEvents, receiveOptions } from './receive.ts'
 import type { ByteSink } from './receive.ts'
 
-/** Idle time after which the kernel asks whether the peer is still there (then every second, ten times). */
+/** Idle time before the kernel sends keep-alive probes (ten, one per second). */
 const KEEP_ALIVE_AFTER_MS = 60_000
 
 const SOCKET_OPTIONS = {
@@ -21,7 +21,10 @@ const SOCKET_OPTIONS = {
   keepAliveInitialDelay: KEEP_ALIVE_AFTER_MS,
 } as const
 
-/** TCP of the machine. `onAcceptError` hears of connections that could not be taken, for want of file descriptors above all. */
+/**
+ * Real TCP. Calls `onAcceptError` when it cannot accept a connection, usually because file
+ * descriptors have run out.
+ */
 export function nodeNetwork(onAcceptError: (error: NetworkError) => void): Network {
   return {
     listen: (options, accept) => listen(options, accept, onAcceptError),
@@ -62,7 +65,7 @@ function listenerOf({ host, port, isLocal, servers }: Bound): Listener {
     port,
     isLocal,
     close: () => {
-      // The port is free at once; a server's own callback would wait for connections that live on.
+      // The port is free at once. The callback of `close` would also wait for open connections.
       for (const server of servers) server.close()
       return new Promise((resolve) => setImmediate(resolve))
     },

@@ -5,8 +5,10 @@ import { networkError } from '../errors.ts'
 type NameService = Pick<typeof dns, 'lookup' | 'lookupService'>
 
 /**
- * The name under which others find this machine: the first one of its address, or that address where it has no name that leads back to it
- * (`InetAddress.getLocalHost().getCanonicalHostName()` in Java, which Apache Kafka's ListenerInfo uses).
+ * The name under which others find this machine: the reverse lookup of its address, or the address
+ * itself if that name does not resolve back to it
+ * (`InetAddress.getLocalHost().getCanonicalHostName()` in Java, which Apache Kafka's ListenerInfo
+ * uses).
  *
  * Rejects with {@link NetworkError} when the machine's own name has no address.
  */

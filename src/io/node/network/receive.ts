@@ -1,13 +1,15 @@
 /**
- * How bytes leave a socket: into one buffer that is used again for every read of every connection, which halves the CPU per byte of
- * Node's 'data' events (a fresh 64 KiB slab for every read). `net.Socket` offers this (`onread`) for connections that it opens; an
- * accepted one has to be taken over from the socket object that the server made for it. All that relies on Node's inside is in this file; where it is
- * not there, plain 'data' events do the work.
+ * Reads all sockets into one shared buffer. This halves the CPU per byte compared with Node's
+ * 'data' events, which allocate 64 KiB for every read.
+ *
+ * `net.Socket` offers this (`onread`) only for outgoing connections. For an accepted connection,
+ * this file moves the handle to a new socket, using Node's internals. If those are missing, it
+ * falls back on 'data' events.
  */
 import { Socket } from 'node:net'
 import type { SocketConstructorOpts } from 'node:net'
 
-/** Takes what one read brought. The bytes are overwritten after the call. */
+/** Receives the bytes of one read. They are overwritten after the call. */
 export interface ByteSink {
   deliver: (chunk: Buffer) => void
 }

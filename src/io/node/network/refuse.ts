@@ -8,8 +8,9 @@ interface SocketInside {
 }
 
 /**
- * Closes an accepted connection that would take a descriptor which the logs need, and returns why; null: it may stay. Without this a crowd of idle clients
- * would leave no descriptor for the next segment or checkpoint.
+ * Closes an accepted connection if it uses a descriptor that is reserved for files. Returns the
+ * reason, or null if it may stay. Otherwise many idle clients could leave no descriptor for the
+ * next segment or checkpoint.
  */
 export function refuseForWantOfFiles(accepted: Socket): NetworkError | null {
   const descriptor = (accepted as unknown as SocketInside)._handle?.fd ?? -1

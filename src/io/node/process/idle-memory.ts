@@ -1,36 +1,43 @@
 /**
- * Gives memory back after a burst. V8 does so by itself some seconds after a full collection, but a process that has become idle has none: what ten
- * thousand new partitions or a loud minute took would stay with it. So the first idle moment after a burst gets one.
+ * Returns memory to the system after a burst of work. V8 does that a few seconds after a full
+ * garbage collection, but an idle process never runs one. So this file triggers one at the first
+ * idle moment after a burst.
  */
 import { performance } from 'node:perf_hooks'
 import { getHeapStatistics, setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
 
 const CHECK_MS = 1_000
-/** Share of the time in which the loop had something to do. */
+/** The process counts as idle up to this event-loop utilization. */
 const IDLE_MAX = 0.05
-/** A second in which it had so much to do was part of a burst. So long after one the pools have let go of what they do not need. */
+/**
+ * A second with this utilization counts as a burst. {@link AFTER_BURST_MS} later, the buffer pools
+ * have released their spare memory.
+ */
 const BURST_MIN = 0.25
 const AFTER_BURST_MS = 5_000
-/** V8 takes its time to give back; a process that is only used now and then must not collect every time. */
+/**
+ * Time between collections without a burst. V8 releases memory slowly, and light use must not
+ * trigger a collection each time.
+ */
 const PAUSE_MS = 30_000
-/** Heap that is taken and not used: from here on, and from this share of what is used on, it is worth a collection. */
+/** A collection pays off when the unused heap reaches this size and this share of the used heap. */
 const SLACK_BYTES_MIN = 6 * 1024 * 1024
 const SLACK_SHARE_MIN = 0.25
-/** A collection of more would hold up the loop for too long. */
+/** Collecting a larger heap would block the event loop for too long. */
 const USED_BYTES_MAX = 48 * 1024 * 1024
 
 export interface MemorySeen {
   readonly nowMs: number
-  /** When the last burst ended that was not followed by a collection; null: there was none. */
+  /** When the last burst ended; null if there was none since the last collection. */
   readonly burstMs: number | null
-  /** Between 0 and 1, since the last look. */
+  /** Event-loop utilization since the last check, from 0 to 1. */
   readonly utilization: number
   readonly heapTotal: number
   readonly heapUsed: number
 }
 
-/** Whether this is a moment to collect; `collectedMs` is when that was done last. */
+/** Decides whether to collect now. `collectedMs` is the time of the last collection. */
 export function mustCollect(seen: MemorySeen, collectedMs: number): boolean {
   const { nowMs, burstMs, utilization, heapTotal, heapUsed } = seen
   const isDue =
@@ -41,7 +48,7 @@ export function mustCollect(seen: MemorySeen, collectedMs: number): boolean {
   return isLoose && heapUsed < USED_BYTES_MAX
 }
 
-/** Collects all garbage, of which Node offers no call unless it was started for it. */
+/** Runs a full collection. Node offers `gc` only with a flag, so this sets the flag briefly. */
 export function collectGarbage(): void {
   setFlagsFromString('--expose-gc')
   const collect = runInNewContext('gc') as () => void
@@ -49,7 +56,7 @@ export function collectGarbage(): void {
   collect()
 }
 
-/** Watches this process until it ends, and keeps it from nothing. */
+/** Starts the periodic check, which does not keep the process alive. */
 export function returnMemoryWhenIdle(): void {
   let collectedMs = -Infinity
   let burstMs: number | null = null

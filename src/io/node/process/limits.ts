@@ -2,10 +2,13 @@
 import { readFileSync } from 'node:fs'
 import { totalmem } from 'node:os'
 
-/** Nobody needs more descriptors than this for files; a process that may open few keeps a quarter of them. */
+/** A quarter of the descriptors is reserved for files, up to this number. */
 const RESERVED_MAX = 700
 const RESERVED_SHARE = 1 / 4
-/** Of the reserved ones: the rest is for what is open only for a moment (checkpoints, directories that are synced, what Node.js opens for itself). */
+/**
+ * The logs' share of the reserved descriptors. The rest is for brief uses: checkpoints, directory
+ * syncs and Node's own files.
+ */
 const LOG_FILES_SHARE = 3 / 4
 
 let known: number | null | undefined
@@ -31,8 +34,9 @@ export function logFilesMax(limit = openFilesMax()): number {
 }
 
 /**
- * Whether a connection with this descriptor takes one of those that are reserved for files. The kernel gives each new one the lowest number that is free
- * (POSIX, "File Descriptor Allocation"), so a high number says that nearly all of them are taken, whoever has them.
+ * True if this descriptor lies in the range reserved for files. The kernel always assigns the
+ * lowest free number (POSIX, "File Descriptor Allocation"), so a high number means that nearly all
+ * are in use.
  */
 export function isReservedForFiles(descriptor: number, limit = openFilesMax()): boolean {
   return limit !== null && descriptor >= limit - reserved(limit)
@@ -44,6 +48,6 @@ function reserved(limit: number): number {
 
 /** Memory that this process may use: the limit of its container (cgroup), or all that the machine has. */
 export function memoryBytesMax(): number {
-  // 0 where nothing is known, and more than the machine has where there is no limit.
+  // `constrainedMemory` is 0 if unknown, and above the machine's memory if there is no limit.
   return Math.min(process.constrainedMemory() || Infinity, totalmem())
 }
