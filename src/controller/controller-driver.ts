@@ -53,7 +53,7 @@ export class Controller implements ClusterController {
   readonly #metadata: CommittedMetadata
   readonly #options: ControllerOptions
   /** Where the metadata ended when this process began. */
-  readonly #bornAtOffset: number
+  readonly #offsetAtStartup: number
   /** When this process first saw an active controller, which may be itself. */
   #hasControllerSinceMs = Infinity
   #leadership: Leadership | null = null
@@ -73,7 +73,7 @@ export class Controller implements ClusterController {
     this.#quorum = quorum
     this.#metadata = metadata
     this.#options = options
-    this.#bornAtOffset = quorum.nextOffset
+    this.#offsetAtStartup = quorum.nextOffset
     const onController = (): void => {
       this.#hasControllerSinceMs = deps.clock.monotonicMs()
     }
@@ -162,7 +162,7 @@ export class Controller implements ClusterController {
   #mayAllHaveDied({ image, liveness }: ActiveController): boolean {
     if (image.cluster.brokers.size <= 1) return false
     const own = image.cluster.broker(this.#options.nodeId)
-    if (own !== undefined) return own.epoch < this.#bornAtOffset
+    if (own !== undefined) return own.epoch < this.#offsetAtStartup
     return this.#deps.clock.monotonicMs() - this.#hasControllerSinceMs < liveness.timeoutMs
   }
 

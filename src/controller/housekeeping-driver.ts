@@ -56,7 +56,7 @@ export class Housekeeping {
     const { liveness } = active
     this.#every(liveness.checkIntervalMs, () => this.fence(liveness.check(clock.monotonicMs())))
     const idleMs = settings.get('metadata.max.idle.interval.ms')
-    if (idleMs > 0) this.#every(idleMs, () => this.#showLife(idleMs))
+    if (idleMs > 0) this.#every(idleMs, () => this.#appendNoOpIfIdle(idleMs))
     if (settings.get('auto.leader.rebalance.enable')) {
       const intervalMs = settings.get('leader.imbalance.check.interval.seconds') * 1000
       this.#every(intervalMs, () => this.#elect('preferred elections', electPreferredLeaders))
@@ -125,7 +125,7 @@ export class Housekeeping {
    * Appends a no-op record when idle, so that followers and observers can see that they keep up. A
    * single voter skips this.
    */
-  #showLife(idleMs: number): void {
+  #appendNoOpIfIdle(idleMs: number): void {
     const isIdle = this.#clock.monotonicMs() - this.#active.lastWriteMs >= idleMs
     if (!isIdle || !this.#hasOthers()) return
     const decision = { records: [metadataRecord('noOp', {})], response: undefined }

@@ -1,6 +1,6 @@
 /**
- * Hands the committed log to the listener, by reading it up to the high watermark: the same way for what was just proposed, for what was fetched and for what
- * a restart finds.
+ * Reads the log up to the high watermark and passes the batches to the listener. Proposed, fetched
+ * and recovered records all take this path.
  */
 import type {
   CommittedBatch,
@@ -13,13 +13,15 @@ import { committedBatches, readChunk } from './storage/log-driver.ts'
 import type { MetadataLog } from './storage/log-driver.ts'
 import type { FoundSnapshot } from './snapshots/snapshots-driver.ts'
 
-/** Who folds the committed log; {@link MetadataLoader} is one. An exception from it stops the node. */
+/**
+ * Consumes the committed log; {@link MetadataLoader} is one. An exception from it stops the node.
+ */
 export interface MetadataListener {
-  /** The newest image that may be seen, for snapshots. */
+  /** The newest published image, from which snapshots are written. */
   readonly image: MetadataImage
   /** Committed batches in the order of the log. */
   load(batches: readonly CommittedBatch[]): unknown
-  /** Begin anew with a snapshot: first of all where there is one, or when this node was so far behind that the leader had only that for it. */
+  /** Replaces all state with a snapshot: at startup, or after fetching one from the leader. */
   loadSnapshot(records: Iterable<MetadataRecord>, provenance: Provenance): unknown
 }
 
@@ -30,7 +32,7 @@ interface Waiter {
 }
 
 export interface DeliveryEvents {
-  /** The listener has more. */
+  /** Called after the listener has received batches or a snapshot. */
   onDelivered(sizeBytes: number): void
   onFailure(error: unknown): void
 }
@@ -52,18 +54,18 @@ export class Delivery {
     this.#offset = log.logStart
   }
 
-  /** The listener has everything below. */
+  /** The listener has received all records below this offset. */
   get offset(): number {
     return this.#offset
   }
 
-  /** Hands out everything below, in a while. */
+  /** Delivers all records below `highWatermark` asynchronously. */
   upTo(highWatermark: number): void {
     this.#highWatermark = Math.max(this.#highWatermark, highWatermark)
     this.#start()
   }
 
-  /** What the listener begins with, or begins anew with. Waits for what is being handed out. */
+  /** Waits for the running delivery, then gives the snapshot to the listener. */
   async loadSnapshot({ id, snapshot }: FoundSnapshot): Promise<void> {
     await this.idle()
     if (this.#isStopped) return
@@ -77,13 +79,16 @@ export class Delivery {
     this.#events.onDelivered(0)
   }
 
-  /** Resolves when the listener has everything below `offsetEnd`; rejects with what {@link refuse} or {@link stop} is told before. */
+  /**
+   * Resolves when the listener has everything below `offsetEnd`; rejects with the error passed to
+   * {@link refuse} or {@link stop}.
+   */
   whenDelivered(offsetEnd: number): Promise<void> {
     if (offsetEnd <= this.#offset) return Promise.resolve()
     return new Promise((resolve, reject) => this.#waiters.push({ offsetEnd, resolve, reject }))
   }
 
-  /** Ends all waiting. */
+  /** Rejects all pending {@link whenDelivered} calls. */
   refuse(error: QuorumError): void {
     for (const waiter of this.#waiters.splice(0)) waiter.reject(error)
   }
@@ -105,7 +110,7 @@ export class Delivery {
       .catch((error: unknown) => this.#events.onFailure(error))
       .finally(() => {
         this.#running = null
-        // A commit between the last look and now found this delivery still running.
+        // The high watermark may have moved after the loop ended but before this callback.
         this.#start()
       })
   }

@@ -1,13 +1,16 @@
 /**
- * `LOG_DIR_FAILED`: a write or flush of the metadata log dir failed; the node cannot go on.
- * `DAMAGED`: quorum-state, a snapshot or the log cannot be read as what it must be.
- * `NO_VOTERS`: neither log nor configuration says who the controllers are.
- * `NOT_VOTER`: the only voter is this node with another directory id, and there is nobody else to ask.
- * `ALREADY_FORMATTED`, `NOT_EMPTY`, `WRONG_IDENTITY`: a directory that cannot be formatted: it is formatted, it holds a metadata log
- * without being formatted, it belongs to another cluster or node.
- * `TOO_LARGE`: more records than fit in one batch. `NO_SPACE`: the disk is full; nothing was written. Both refuse one proposal only.
- * `NOT_LEADER`: this node does not lead the quorum, or stopped leading before the record was committed: then whether it counts is unknown.
- * `CLOSED`: the quorum was closed meanwhile.
+ * - `LOG_DIR_FAILED`: a write or flush in the metadata log dir failed; the node must stop.
+ * - `DAMAGED`: quorum-state, a snapshot or the log is invalid.
+ * - `NO_VOTERS`: neither the log nor the configuration names any controller.
+ * - `NOT_VOTER`: the only voter is this node with another directory id, and no peer is known.
+ * - `ALREADY_FORMATTED`: the directory to format is formatted.
+ * - `NOT_EMPTY`: it is not formatted, but holds a metadata log.
+ * - `WRONG_IDENTITY`: it belongs to another cluster or node.
+ * - `TOO_LARGE`: the records do not fit in one batch. Only this proposal fails.
+ * - `NO_SPACE`: the disk is full and nothing was written. Only this proposal fails.
+ * - `NOT_LEADER`: this node does not lead. If it lost leadership after the append, the record may
+ *   or may not be committed.
+ * - `CLOSED`: the quorum was closed.
  */
 export type QuorumErrorCode =
   | 'LOG_DIR_FAILED'

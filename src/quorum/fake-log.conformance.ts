@@ -1,6 +1,6 @@
 /**
- * A metadata log in memory whose flushes happen when a test says so. What was not flushed when it crashes is lost, or kept, as the
- * test chooses.
+ * A metadata log in memory whose flushes happen when a test says so. What was not flushed when it
+ * crashes is lost, or kept, as the test chooses.
  */
 import type { LogError, PartitionLog } from '../log/index.ts'
 import { offsetEndOf, readBatchHeader, stampBatch, wholeBatches } from '../records/index.ts'

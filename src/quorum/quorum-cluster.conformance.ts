@@ -1,4 +1,6 @@
-/** Several quorums on simulated machines, each behind a small server, for the tests of this room. */
+/**
+ * Several quorums on simulated machines, each behind a small server, for the tests of this room.
+ */
 import { World } from '../../sim/index.ts'
 import type { Machine, SimNetworkOptions, SimProcess } from '../../sim/index.ts'
 import { INT32_MAX, ZERO_UUID } from '../base/index.ts'
@@ -221,7 +223,10 @@ export function endpointOf(id: number): { name: string; host: string; port: numb
   return { name: 'CONTROLLER', host: `m${id}`, port: PORT }
 }
 
-/** A server of what a controller's listener serves of the quorum. Requests of one connection are answered in order. */
+/**
+ * A server of what a controller's listener serves of the quorum. Requests of one connection are
+ * answered in order.
+ */
 function serve(connection: Connection, served: Served): void {
   const reader = new FrameReader(INT32_MAX)
   let last: Promise<unknown> = Promise.resolve()

@@ -1,5 +1,6 @@
 /**
- * The metadata quorum as the rest of a node sees it: a log that is appended to by who leads, handed out when it is committed, and asked about by other nodes.
+ * The quorum's interface for the rest of the node. The leader appends records, a listener receives
+ * the committed ones, and the server passes in the requests of other nodes.
  */
 import { assert } from '../base/index.ts'
 import { DiskError } from '../io/index.ts'
@@ -34,7 +35,7 @@ import { upgradedVoters } from './core/version-upgrade.ts'
 import { isVoter } from './core/voters.ts'
 import type { VoterSet } from './core/voters.ts'
 
-/** Where a batch stands. */
+/** The offsets and epoch of an appended batch. */
 export interface Appended {
   readonly baseOffset: number
   /** Exclusive. */
@@ -48,8 +49,8 @@ interface Waiter {
 }
 
 const BYTES_MAX = 1024 * 1024
-/** How long a leader that stops waits for the others to hear of it. */
-const FAREWELL_MS = 500
+/** How long a stopping leader waits for the responses to EndQuorumEpoch. */
+const RESIGN_WAIT_MS = 500
 
 export class Quorum {
   readonly #deps: QuorumDeps
@@ -115,11 +116,13 @@ export class Quorum {
   }
 
   /**
-   * Loads snapshot and log. A quorum of one takes the leadership of a new epoch, and this resolves when the listener has everything that is committed; else
-   * it resolves when the files are read: see {@link whenCaughtUp}.
+   * Loads snapshot and log. A quorum of one takes the leadership of a new epoch, and this resolves
+   * when the listener has everything that is committed; else it resolves when the files are read:
+   * see {@link whenCaughtUp}.
    *
    * @param log as {@link openMetadataLog} gives it
-   * @throws QuorumError `LOG_DIR_FAILED`, `DAMAGED`, `NO_VOTERS`, `NOT_VOTER`, `NO_SPACE`; MetadataError
+   * @throws QuorumError `LOG_DIR_FAILED`, `DAMAGED`, `NO_VOTERS`, `NOT_VOTER`, `NO_SPACE`;
+   *   MetadataError
    */
   static async start(
     deps: QuorumDeps,
@@ -169,21 +172,25 @@ export class Quorum {
       role.name === 'follower' ? role.leaderHighWatermark : leaderHighWatermark(this.#state)
     return known !== null && this.#delivery.offset >= known
   }
-  /** True until this process has caught up for the first time: the listener may have only a part of the log. */
+  /**
+   * True until this process has caught up for the first time: the listener may have only a part of
+   * the log.
+   */
   get isLoading(): boolean {
     return this.#isLoading
   }
-  /** Why nothing works any more; null while all is well. */
+  /** The error that stopped the quorum; null while it runs. */
   get failure(): QuorumError | null {
     return this.#failure
   }
 
   /**
-   * Appends framed metadata records as one batch, before it returns: the first gets offset {@link nextOffset}. They count once
-   * {@link whenCommitted} says so.
+   * Appends framed metadata records as one batch, before it returns: the first gets offset
+   * {@link nextOffset}. They count once {@link whenCommitted} says so.
    *
-   * @throws QuorumError `NOT_LEADER`; `TOO_LARGE` and `NO_SPACE` refuse this batch only, nothing was written; `LOG_DIR_FAILED`, `DAMAGED` and `CLOSED`
-   *   are final. A leader that finds no room for long gives up its epoch, where the others can go on without it
+   * @throws QuorumError `NOT_LEADER`; `TOO_LARGE` and `NO_SPACE` refuse this batch only, nothing
+   *   was written; `LOG_DIR_FAILED`, `DAMAGED` and `CLOSED` are final. A leader that keeps finding
+   *   its disk full resigns if the other voters form a majority.
    */
   append(values: readonly Buffer[]): Appended {
     assert(values.length > 0, 'A batch has at least one record')
@@ -207,7 +214,10 @@ export class Quorum {
     return typeof voters === 'string' ? voters : null
   }
 
-  /** Raises kraft.version from 0 to 1. The batch is committed, and errors are thrown, as with {@link append}. */
+  /**
+   * Raises kraft.version from 0 to 1. The batch is committed, and errors are thrown, as with
+   * {@link append}.
+   */
   upgrade(): void {
     this.#checkMayAppend()
     const voters = upgradedVoters(this.#state)
@@ -226,16 +236,18 @@ export class Quorum {
     } catch (error) {
       const failure = failureOf(error)
       if (failure.code !== 'NO_SPACE') this.#fail(failure)
-      // Who appends hears of the refusal first, and of a lost leadership only later.
+      // Deferred, so that the caller sees NO_SPACE before any loss of leadership.
       else this.#deps.clock.soon(() => this.#replica.feed({ kind: 'ownRefused' }))
       throw failure
     }
   }
 
   /**
-   * Resolves when everything below `offsetEnd` is committed and the listener has it; by default everything appended so far.
+   * Resolves when everything below `offsetEnd` is committed and the listener has it; by default
+   * everything appended so far.
    *
-   * @throws QuorumError by rejection: `NOT_LEADER` (whether it counts is unknown then), `LOG_DIR_FAILED`, `DAMAGED`, `CLOSED`
+   * @throws QuorumError by rejection: `NOT_LEADER` (the records may or may not be committed),
+   *   `LOG_DIR_FAILED`, `DAMAGED`, `CLOSED`
    */
   whenCommitted(offsetEnd: number = this.nextOffset): Promise<void> {
     if (this.#failure !== null) return Promise.reject(this.#failure)
@@ -244,7 +256,10 @@ export class Quorum {
     return this.#delivery.whenDelivered(offsetEnd)
   }
 
-  /** Resolves when a high watermark is known and the listener has everything below it. Rejects with QuorumError. */
+  /**
+   * Resolves when a high watermark is known and the listener has everything below it. Rejects with
+   * QuorumError.
+   */
   whenCaughtUp(): Promise<void> {
     if (this.#failure !== null) return Promise.reject(this.#failure)
     if (this.isCaughtUp) return Promise.resolve()
@@ -266,7 +281,7 @@ export class Quorum {
   readonly endQuorumEpoch: QuorumRequests['endEpoch'] = (request) =>
     this.#requests.endEpoch(request)
 
-  /** Answers when there is something to tell, at the latest after the request's `maxWaitMs`. */
+  /** Waits up to the request's `maxWaitMs` for new records or a higher high watermark. */
   readonly fetch: QuorumRequests['fetch'] = (request) => this.#requests.fetch(request)
 
   readonly fetchSnapshot: QuorumRequests['fetchSnapshot'] = (request) =>
@@ -284,11 +299,11 @@ export class Quorum {
     this.#requests.updateVoter(request)
 
   /**
-   * A leader gives up its epoch, so that another need not wait for a time-out. Ends waiting proposals with `CLOSED` and resolves when no work is left. The
-   * log stays open: it is its manager's.
+   * Stops the quorum. A leader resigns first, so that its successor need not wait for a timeout.
+   * Waiting proposals fail with `CLOSED`. The log stays open, because its manager owns it.
    */
   async close(): Promise<void> {
-    await this.#sayFarewell()
+    await this.#resignBeforeClose()
     this.#end(new QuorumError('CLOSED', 'The metadata quorum was closed'))
     await this.#replica.idle()
     await this.#delivery.idle()
@@ -311,7 +326,7 @@ export class Quorum {
     this.#started = true
   }
 
-  /** Nobody to vote for, and nobody to ask. */
+  /** Throws if this node is not a voter and knows no peer to ask. */
   #checkVoters(): void {
     const { voters, self, bootstrapServers } = this.#state
     if (bootstrapServers.length > 0) return
@@ -325,24 +340,26 @@ export class Quorum {
     throw new QuorumError('NOT_VOTER', message)
   }
 
-  async #sayFarewell(): Promise<void> {
+  async #resignBeforeClose(): Promise<void> {
     const { role } = this.#state
     if (this.#failure !== null || role.name !== 'leader') return
     if (otherVoters(this.#state).length === 0) return
     this.#replica.feed({ kind: 'resign' })
-    // Before it resigns it may wait for its disk, and that may be full.
+    // The node may still be leader here: a full disk can delay the `resign` event.
     const isHeard = (): boolean => {
       const { role: now } = this.#state
       return now.name === 'resigned' ? now.askAtMs.size === 0 : now.name !== 'leader'
     }
     const { clock } = this.#deps
-    const endMs = clock.monotonicMs() + FAREWELL_MS
+    const endMs = clock.monotonicMs() + RESIGN_WAIT_MS
     while (!isHeard() && clock.monotonicMs() < endMs) {
       await new Promise<void>((resolve) => clock.after(10, resolve))
     }
   }
 
-  /** The core has decided, and nothing is done yet: whoever relied on the leadership hears of its end first. */
+  /**
+   * Runs before a step's effects, so that a loss of leadership is reported before anything else.
+   */
   #onStep(before: QuorumState): void {
     const { role, leader, epoch } = this.#state
     const isNewRole = before.role.name !== role.name || before.epoch !== epoch
@@ -357,7 +374,7 @@ export class Quorum {
     this.#wakeCaughtUp()
   }
 
-  /** For people: each leader once, all else only for who looks closely. */
+  /** Logs each new leader once at info level, and other role changes at debug level. */
   #logRole(): void {
     const { role, leader, epoch, log } = this.#state
     const name = `${epoch}/${leader?.id ?? ''}/${role.name}`
@@ -380,7 +397,7 @@ export class Quorum {
     this.#options.onLeaderChange?.(change)
   }
 
-  /** The image is complete up to this node's epoch: now it may be acted on. */
+  /** Reports this node as leader once the listener has the first record of its epoch. */
   #tellLeadership(): void {
     const { role, self, epoch } = this.#state
     if (role.name !== 'leader' || this.#delivery.offset <= role.epochStart) return

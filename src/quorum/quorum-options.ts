@@ -1,4 +1,4 @@
-/** What a node says to its quorum when it starts it, and what it is told of who leads. */
+/** The options for starting a quorum, and its notifications about the leader. */
 import type { Uuid } from '../base/index.ts'
 import type { QuorumError } from './error.ts'
 import type { Found } from './storage/open-driver.ts'
@@ -9,8 +9,9 @@ import type { HostPort, QuorumState, QuorumTimings } from './core/state.ts'
 import type { VoterEndpoint, VoterSet } from './core/voters.ts'
 
 /**
- * Who leads from now on. `isSelf` is told only when the first record of the epoch is committed and the listener has everything before it. That this node
- * leads no longer (`isSelf` false) is told at once, before anything of the next leader is handed out.
+ * A change of leader. `isSelf` becomes true only when the listener has the epoch's first record,
+ * which is then committed. It becomes false at once, before any record of the next leader is
+ * delivered.
  */
 export interface LeaderChange {
   /** Null: not known. */
@@ -23,7 +24,7 @@ export interface LeaderChange {
 export interface KnownLeader {
   readonly id: number | null
   readonly epoch: number
-  /** Of its controller listener. */
+  /** The address of its controller listener. */
   readonly endpoint: HostPort | null
 }
 
@@ -33,20 +34,29 @@ export interface QuorumOptions {
   readonly directoryId: Uuid
   /** `controller.quorum.voters`; counts only while neither snapshot nor log has a voter set. */
   readonly staticVoters: VoterSet
-  /** This node's controller listeners, as other nodes would reach them; empty: what the voter set says stays. */
+  /** This node's advertised controller listeners. If empty, its voter entry stays unchanged. */
   readonly endpoints: readonly VoterEndpoint[]
   readonly retention: RetentionOptions
-  /** Requests that name another cluster are refused. Default: none is. */
+  /** Requests that name another cluster are refused. Default: no check. */
   readonly clusterId?: string
-  /** A node with the role controller: it may vote, and lead. Default true. False: it only ever observes (broker only). */
+  /**
+   * A node with the role controller: it may vote, and lead. Default true. False: it only ever
+   * observes (broker only).
+   */
   readonly canVote?: boolean
-  /** `controller.quorum.auto.join.enable`: a controller that does not vote yet asks to. Default false. */
+  /**
+   * `controller.quorum.auto.join.enable`: a controller that does not vote yet asks to. Default
+   * false.
+   */
   readonly autoJoin?: boolean
-  /** `controller.quorum.bootstrap.servers`: who is asked while no voter is known, or none answers. */
+  /** `controller.quorum.bootstrap.servers`: nodes to ask for the leader, besides the voters. */
   readonly bootstrapServers?: readonly HostPort[]
-  /** First of `controller.listener.names`: which of a voter's endpoints is used. Default: the voter's first. */
+  /**
+   * First of `controller.listener.names`: which of a voter's endpoints is used. Default: the
+   * voter's first.
+   */
   readonly listenerName?: string
-  /** As far as they differ from Apache Kafka's defaults. */
+  /** Overrides of Apache Kafka's defaults. */
   readonly timings?: Partial<QuorumTimings>
   /** `controller.quorum.fetch.max.bytes`. Default 1 MiB. */
   readonly fetchBytesMax?: number

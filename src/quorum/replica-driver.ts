@@ -1,8 +1,11 @@
 /**
- * Performs what the core decides, one event after the other: the effects of one are done, those that wait for the disk too, before the next is looked at. So the
- * election is on disk before an answer leaves, and nothing is appended while the log is being cut. Only a leader's own appends come in between, which wait for
- * nothing. While a full disk keeps the election or the first record of an epoch from being written, the node is to others as if it stood still: they go on
- * without it.
+ * Feeds events to the core and performs its effects. All effects of one event finish, including
+ * disk waits, before the next event is taken. So a vote is on disk before its response is sent, and
+ * nothing is appended during a truncation. Only the leader's own appends, which are synchronous,
+ * bypass the queue.
+ *
+ * If a full disk blocks the election state or an epoch's first record, the queue stalls and the
+ * other nodes continue without this one.
  */
 import { assert, unreachable } from '../base/index.ts'
 import type { Clock, Entropy, Network, Telemetry, Timer } from '../io/index.ts'
@@ -40,14 +43,14 @@ export interface QuorumDeps extends SnapshotDeps {
 }
 
 export interface ReplicaEvents {
-  /** The core has decided; nothing is done yet. */
+  /** Called after the state has changed and before the effects run. */
   onStep(before: QuorumState): void
   onFailure(error: unknown): void
-  /** False: a full disk is a failure, because somebody waits for the start. */
+  /** False during startup, when a full disk is an error and not a reason to wait. */
   mayWait(): boolean
 }
 
-/** What the core answered, and what it knew of the epoch then. */
+/** The core's reply, with the epoch and leader at that moment. */
 export interface Answer<R extends Reply = Reply> {
   readonly reply: R
   readonly news: EpochNews
@@ -101,12 +104,12 @@ export class Replica {
     return this.#state
   }
 
-  /** It leads, and its epoch's first record is in the log: others may follow. */
+  /** True if this node leads and has appended the first record of its epoch. */
   get mayAppend(): boolean {
     return this.#state.role.name === 'leader' && this.#begunEpoch === this.#state.epoch
   }
 
-  /** The core takes the event when it is its turn. */
+  /** Queues an event for the core. */
   feed(event: QuorumEvent): void {
     if (this.#isStopped) return
     this.#queue.push(event)
@@ -120,7 +123,7 @@ export class Replica {
     while (this.#isWorking) await this.#working
   }
 
-  /** Puts a question of another node to the core. */
+  /** Passes another node's request to the core and resolves with the reply. */
   ask(event: (token: number) => QuorumEvent): Promise<Answer> {
     if (this.#isStopped) return Promise.resolve(this.#refusal())
     return new Promise((resolve) => {
@@ -130,7 +133,7 @@ export class Replica {
     })
   }
 
-  /** Nothing is decided or promised any more. Whoever waits for an answer gets a refusal. */
+  /** Stops processing events and refuses all waiting requests. */
   stop(): void {
     if (this.#isStopped) return
     this.#isStopped = true
@@ -155,7 +158,7 @@ export class Replica {
     this.#takeNow({ kind: 'appended', batches: [own] })
   }
 
-  /** What everybody is told of the epoch. */
+  /** The epoch and leader to put into a response. */
   news(errorCode: number): EpochNews {
     const { epoch, leader, role } = this.#state
     const isKnown = leader !== null && role.name !== 'resigned' && role.name !== 'failed'
@@ -196,7 +199,7 @@ export class Replica {
   #step(event: QuorumEvent): readonly QuorumEffect[] {
     if (this.#isStopped) return []
     const before = this.#state
-    // Meanwhile the log may have been cut: it knows best what is on disk.
+    // The log may have been truncated while the event was queued, so read its durable end anew.
     const now: QuorumEvent =
       event.kind === 'synced'
         ? { kind: 'synced', durableEnd: Math.min(this.#log.durableEnd, before.log.end) }
@@ -207,7 +210,7 @@ export class Replica {
     return effects
   }
 
-  /** A step in the middle of another's effects, or between two: of an event whose effects wait for nothing. */
+  /** Processes an event at once, bypassing the queue. All its effects must be synchronous. */
   #takeNow(event: QuorumEvent): void {
     for (const effect of this.#step(event)) {
       const pending = this.#perform(effect)

@@ -23,10 +23,10 @@ export const voterSpeaksBeforeItsDisk: Exhibit = {
       file: 'src/quorum/core/follower.ts',
       find: `  learnHighWatermark(turn)
   if (canVote) turn.do({ kind: 'sync', logEnd: log.end })
-  else goOn(turn)`,
+  else resumeFetching(turn)`,
       replace: `  learnHighWatermark(turn)
   if (canVote) turn.do({ kind: 'sync', logEnd: log.end })
-  goOn(turn)`,
+  resumeFetching(turn)`,
     },
   ],
 }

@@ -102,7 +102,7 @@ function electOne(
   const rules = rulesOf(topic)
   const record =
     changePartition(topic.id, before, {}, rules) ??
-    (kind === 'unclean' ? beginAnew(image, topic.id, before, rules) : null)
+    (kind === 'unclean' ? restartEmpty(image, topic.id, before, rules) : null)
   if (record !== null) return record
   return apiError(
     kind === 'preferred'
@@ -116,7 +116,7 @@ function electOne(
  * disks. Only an explicit unclean election does this. Until then the partition has no leader, so
  * the loss stays visible.
  */
-function beginAnew(
+function restartEmpty(
   { cluster }: MetadataImage,
   topicId: Uuid,
   before: PartitionImage,

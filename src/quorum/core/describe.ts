@@ -14,7 +14,10 @@ type ReplicaRow = Response['topics'][number]['partitions'][number]['currentVoter
 
 const UNKNOWN = -1
 
-/** @param nowMs monotonic, like the times of the state; `wallMs` the same moment for people */
+/**
+ * @param nowMs monotonic, like the times in the state
+ * @param wallMs the same moment on the wall clock
+ */
 export function describeQuorum(
   state: QuorumState,
   request: Decoded<typeof DescribeQuorumRequest>,

@@ -1,4 +1,4 @@
-/** Votes, and who tells whom that an epoch began or ends. */
+/** Elections: the Vote, BeginQuorumEpoch and EndQuorumEpoch requests and their timers. */
 import { ZERO_UUID } from '../../base/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
 import { lastEpochOf } from './log-shape.ts'
@@ -25,9 +25,9 @@ import type { Turn } from './turn.ts'
 import { isMajority } from './voters.ts'
 import type { ReplicaKey } from './voters.ts'
 
-/** The least part of the election timeout that one who could not win waits. */
+/** Minimum backoff after a lost election, as a fraction of the election timeout. */
 const BACKOFF_SHARE = 0.05
-/** How long, as a part of the election timeout, each of those who lost their leader gives the one before it. */
+/** Delay between successive candidates after a leader is lost, as a fraction of the same. */
 const SUCCESSION_SHARE = 0.1
 
 export function onVoteAsked(turn: Turn, token: number, request: VoteRequestCore): void {
@@ -56,7 +56,7 @@ function voteProblem(state: QuorumState, request: VoteRequestCore): number {
   return isAddressedTo(state, voter) ? errorCodes.NONE : errorCodes.INVALID_VOTER_KEY
 }
 
-/** A node that lost its disk has another directory id: requests for who it was are not for it (KIP-853). */
+/** A node that lost its disk has a new directory id, and refuses requests for the old (KIP-853). */
 function isAddressedTo({ self }: QuorumState, voter: ReplicaKey | null): boolean {
   return voter === null || (voter.id === self.id && sameDirectory(voter, self))
 }
@@ -108,11 +108,11 @@ export function onVoteAnswered(
     else becomeLeader(turn)
   } else if (isMajority(voters.length - ballot.rejected.length, voters)) {
     return
-  } else if (preVote) loseProspects(turn)
+  } else if (preVote) losePreVote(turn)
   else waitAfterLoss(turn)
 }
 
-/** A voter that knows no pre-vote (before KIP-996): the election begins without it. */
+/** A voter does not support pre-votes (KIP-996), so the real election starts at once. */
 export function onPreVoteUnsupported(turn: Turn): void {
   if (turn.role('prospective') !== null) becomeCandidate(turn)
 }
@@ -125,8 +125,8 @@ function backoffMs(turn: Turn): number {
   return leastMs + turn.random * mostMs
 }
 
-/** Back to the leader it knows, which others still follow, or to looking for one. */
-export function loseProspects(turn: Turn): void {
+/** After a failed pre-vote, follows the known leader again or becomes unattached. */
+export function losePreVote(turn: Turn): void {
   const { leader, epoch, role, timings } = turn.state
   if (role.name !== 'prospective') return
   const waitMs = backoffMs(turn)
@@ -157,7 +157,7 @@ export function onBeginEpochAsked(turn: Turn, token: number, request: BeginEpoch
   turn.answer(token, { kind: 'plain', errorCode: errorCodes.NONE })
 }
 
-/** The leader steps down: the best successor stands at once, the others give it time. */
+/** The leader resigns. Its preferred successor stands for election at once, the others later. */
 export function onEndEpochAsked(turn: Turn, token: number, request: EndEpochCore): void {
   const { state } = turn
   const { epoch, leaderId, candidates, endpoints } = request
@@ -172,7 +172,7 @@ export function onEndEpochAsked(turn: Turn, token: number, request: EndEpochCore
   turn.answer(token, { kind: 'plain', errorCode: errorCodes.NONE })
 }
 
-/** Nothing listens where the leader did. The voter next to it in the order of ids stands first. */
+/** The leader's port refuses connections. The voter with the next id stands for election first. */
 export function onLeaderGone(turn: Turn): void {
   const { voters, self, leader } = turn.state
   const ids = voters.map(({ id }) => id).toSorted((a, b) => a - b)
@@ -193,7 +193,7 @@ function losesLeader(turn: Turn, rank: number): void {
   })
 }
 
-/** What the passing of time means for who has no leader. */
+/** Runs the timers of the roles that have no leader. */
 export function tickElection(turn: Turn): void {
   const { state, nowMs } = turn
   const { role } = state
@@ -205,7 +205,7 @@ export function tickElection(turn: Turn): void {
       }
       return
     case 'prospective':
-      if (nowMs >= role.endsAtMs) loseProspects(turn)
+      if (nowMs >= role.endsAtMs) losePreVote(turn)
       else askForVotes(turn)
       return
     case 'candidate':

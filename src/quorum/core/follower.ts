@@ -1,4 +1,6 @@
-/** What everybody does who does not lead: one fetch after the other, each when what the last one brought is on disk. */
+/**
+ * The fetch loop of followers and observers. A voter flushes each response before it fetches again.
+ */
 import { errorCodes } from '../../protocol/index.ts'
 import { onLeaderGone } from './election.ts'
 import { afterSnapshot, lastEpochOf, truncated, truncationFor } from './log-shape.ts'
@@ -14,7 +16,7 @@ import {
 } from './transitions.ts'
 import type { Turn } from './turn.ts'
 
-/** How long a fetch may wait at the leader (KafkaRaftClient), but never so long that it takes the leader for dead. */
+/** Maximum wait of a fetch at the leader (KafkaRaftClient). Short fetch timeouts lower it. */
 const FETCH_MAX_WAIT_MS = 500
 
 export function tickFollower(turn: Turn): void {
@@ -28,14 +30,14 @@ export function tickFollower(turn: Turn): void {
   sendMembership(turn)
 }
 
-/** Asks the leader for what comes next, or anybody who the leader is. */
+/** Fetches from the leader. If the leader is unknown, the fetch goes to any peer to discover it. */
 export function sendFetch(turn: Turn): void {
   const { state, nowMs } = turn
   const { role, fetching, log, canVote } = state
   const isFollower = role.name === 'follower'
   if (!isFollower && role.name !== 'unattached' && role.name !== 'resigned') return
   if (fetching.kind !== 'idle' || fetching.atMs > nowMs) return
-  // Whoever it asks may be the leader, and take the fetch for an acknowledgement.
+  // Flush first: any peer may be the leader, which counts the fetch as an acknowledgement.
   if (canVote && log.durableEnd < log.end) {
     turn.set({ fetching: { kind: 'applying' } })
     return turn.do({ kind: 'sync', logEnd: log.end })
@@ -70,7 +72,7 @@ export function onFetchAnswered(turn: Turn, id: number, answer: FetchAnswer): vo
   if (isAwaited) fetchAgainIn(turn, 0)
   observe(turn, answer)
   const role = turn.role('follower')
-  // Whatever came with news is asked for again, in the new epoch.
+  // Drop a stale response or one that changed the epoch. The next fetch gets the data again.
   if (!isAwaited || turn.state.epoch !== epoch) return
   if (role === null) return fetchAgainIn(turn, DISCOVERY_EVERY_MS)
   if (before === null) return
@@ -95,7 +97,7 @@ function onFetched(turn: Turn, answer: FetchAnswer): void {
   turn.do({ kind: 'append', epoch: turn.state.epoch, payload })
 }
 
-/** The leader lives, and this replica follows it. */
+/** Restarts the fetch timeout after a response from the leader. */
 function heardLeader(turn: Turn): void {
   const { timings } = turn.state
   turn.set({ retries: 0 })
@@ -119,7 +121,7 @@ function truncate(turn: Turn, end: NonNullable<FetchAnswer['diverging']>): void 
   turn.do({ kind: 'truncate', offset })
 }
 
-/** Voters and version as the latest record has them. */
+/** Takes the voter set and kraft.version from the latest control record. */
 export function takeFacts(turn: Turn): void {
   const { history, staticVoters } = turn.state
   const facts = history.at(-1)?.facts
@@ -132,7 +134,7 @@ export function takeFacts(turn: Turn): void {
 function fetchSnapshot(turn: Turn, id: NonNullable<FetchAnswer['snapshot']>): void {
   const { highWatermark, epoch, timings } = turn.state
   const from = leaderAddress(turn.state, turn.random)
-  // What is committed here is never replaced by an older state.
+  // Never replace committed records with an older snapshot.
   if (from === null || id.offsetEnd < (highWatermark ?? 0)) {
     return fetchAgainIn(turn, timings.retryBackoffMs)
   }
@@ -173,22 +175,22 @@ function installed(
   sendFetch(turn)
 }
 
-/** What was fetched is in the log; who may vote fetches again when it is on disk. */
+/** The fetched records are appended. A replica that can vote flushes them before the next fetch. */
 export function onFollowerAppended(turn: Turn): void {
   const { log, canVote } = turn.state
   learnHighWatermark(turn)
   if (canVote) turn.do({ kind: 'sync', logEnd: log.end })
-  else goOn(turn)
+  else resumeFetching(turn)
 }
 
 export function onTruncated(turn: Turn): void {
   const { log, canVote } = turn.state
   if (canVote && log.durableEnd < log.end) turn.do({ kind: 'sync', logEnd: log.end })
-  else goOn(turn)
+  else resumeFetching(turn)
 }
 
-/** The log is as the last answer wanted it. */
-export function goOn(turn: Turn): void {
+/** Fetches again once the last response is applied and, on a voter, flushed. */
+export function resumeFetching(turn: Turn): void {
   const { fetching, log, canVote } = turn.state
   if (fetching.kind !== 'applying') return
   if (canVote && log.durableEnd < log.end) return
@@ -200,14 +202,14 @@ export function onAppendRefused(turn: Turn): void {
   if (turn.state.fetching.kind === 'applying') fetchAgainIn(turn, turn.state.timings.retryBackoffMs)
 }
 
-/** There may be room soon. The leader need not send the same all the time until then. */
+/** Pauses fetching, so that the leader does not keep resending data that cannot be written. */
 export function onDiskFull(turn: Turn): void {
   const { fetching, timings } = turn.state
   const isWriting = fetching.kind === 'applying' || fetching.kind === 'snapshot'
   if (isWriting) fetchAgainIn(turn, timings.fetchTimeoutMs / 4)
 }
 
-/** Committed is what the leader says is, as far as this log goes. It never falls. */
+/** Adopts the leader's high watermark, capped at the local log end. It never falls. */
 function learnHighWatermark(turn: Turn): void {
   const { log, highWatermark } = turn.state
   const theirs = turn.role('follower')?.leaderHighWatermark ?? null
@@ -223,7 +225,7 @@ export function onFetchFailed(turn: Turn, id: number, reason: FailureReason, to:
   if (fetching.kind !== 'sent' || fetching.id !== id) return
   const isFollower = turn.role('follower') !== null
   if (!isFollower) return fetchAgainIn(turn, DISCOVERY_EVERY_MS)
-  // A connection that broke says little; that nobody listens any more says that the process is gone.
+  // A broken connection proves nothing, but a refused one means that the process is gone.
   if (reason === 'refused' && to.id === leader?.id) onLeaderGone(turn)
   fetchAgainIn(turn, reason === 'lost' ? 0 : timings.retryBackoffMs * (1 + turn.random))
   sendFetch(turn)

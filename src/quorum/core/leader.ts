@@ -1,4 +1,4 @@
-/** What a leader does: learns from fetches how far the others are, commits, and steps down when it hears of too few. */
+/** The leader tracks replicas by their fetches, commits, and resigns if it loses the majority. */
 import { errorCodes } from '../../protocol/index.ts'
 import { leaderHighWatermark, leaderProblem } from './leadership.ts'
 import { compareLogs } from './log-shape.ts'
@@ -10,16 +10,16 @@ import { isMajority, isVoter, majorityEnd } from './voters.ts'
 import type { ReplicaKey } from './voters.ts'
 import { onChangeCommitted } from './voter-changes.ts'
 
-/** A leader that a majority has not asked for so many fetch timeouts is cut off (KAFKA-15489). */
+/** A leader resigns after this many fetch timeouts without a majority fetching (KAFKA-15489). */
 const CHECK_QUORUM_TIMEOUTS = 1.5
-/** Refusals that are further apart, in fetch timeouts, are of different times of a full disk. */
+/** After this many fetch timeouts without a refused append, the full-disk timer starts anew. */
 const FULL_DISK_PAUSE_TIMEOUTS = 3
 /** Observers that were silent for so long are forgotten. */
 const OBSERVER_FORGOTTEN_MS = 5 * 60 * 1000
 
 type LeaderRole = RoleOf<'leader'>
 
-/** The fetch is the acknowledgement: who asks for an offset has all below it on its disk. */
+/** A fetch is also an acknowledgement: the voter has flushed everything below the fetch offset. */
 export function onFetchAsked(turn: Turn, token: number, request: FetchCore): void {
   const { replica, epoch, offset, lastEpoch, maxWaitMs } = request
   const refuse = (errorCode: number): void =>
@@ -41,10 +41,10 @@ export function onFetchAsked(turn: Turn, token: number, request: FetchCore): voi
   noteFetch(turn, replica, offset)
   commit(turn)
   const role = turn.role('leader')
-  // It may have been told by its own fetch that it is no voter any more.
+  // This fetch may have committed the leader's own removal from the voter set.
   if (role === null) return refuse(errorCodes.NOT_LEADER_OR_FOLLOWER)
   const parked = { token, ...request, deadlineMs: turn.nowMs + maxWaitMs }
-  if (mustTell(turn, parked)) turn.answer(token, fetchReply(turn.state, offset))
+  if (isFetchDue(turn, parked)) turn.answer(token, fetchReply(turn.state, offset))
   else turn.setRole('leader', { parked: [...role.parked, parked] })
 }
 
@@ -58,7 +58,7 @@ function fetchReply(state: QuorumState, offset: number): FetchReply & { readonly
   }
 }
 
-function mustTell(
+function isFetchDue(
   { state, nowMs }: Turn,
   { offset, highWatermark, deadlineMs }: LeaderRole['parked'][number],
 ): boolean {
@@ -66,17 +66,17 @@ function mustTell(
   return offset < state.log.end || known > highWatermark || deadlineMs <= nowMs
 }
 
-/** Answers the waiting fetches that have something to be told. */
+/** Answers waiting fetches that have new records or a higher high watermark, or have timed out. */
 export function wakeFetches(turn: Turn): void {
   const role = turn.role('leader')
   if (role === null || role.parked.length === 0) return
-  const due = role.parked.filter((parked) => mustTell(turn, parked))
+  const due = role.parked.filter((parked) => isFetchDue(turn, parked))
   if (due.length === 0) return
   turn.setRole('leader', { parked: role.parked.filter((parked) => !due.includes(parked)) })
   for (const { token, offset } of due) turn.answer(token, fetchReply(turn.state, offset))
 }
 
-/** A replica asked for something. `offset` null: its log is not the leader's yet. */
+/** Records a replica's progress. `offset` is null if its log diverges or it needs a snapshot. */
 export function noteFetch(turn: Turn, key: ReplicaKey, offset: number | null): void {
   const { state, nowMs } = turn
   const role = turn.role('leader')
@@ -102,15 +102,16 @@ export function noteFetch(turn: Turn, key: ReplicaKey, offset: number | null): v
   turn.setRole('leader', { replicas: new Map([...role.replicas, [name, replica]]) })
 }
 
-/** Where the voters' directories are not known (kraft.version 0), a voter is its id. */
+/** With kraft.version 0 the voter set has no directory ids, so the node id identifies a voter. */
 function replicaNameIn({ voters }: QuorumState, key: ReplicaKey): string {
   const voter = voters.find(({ id }) => id === key.id)
   return voter !== undefined && isVoter([voter], key) ? replicaName(voter) : replicaName(key)
 }
 
 /**
- * Advances the high watermark to what a majority has on disk, but only beyond the epoch's first record: what older epochs left
- * behind is committed by a record of this one (KAFKA-12619, Raft 5.4.2). It never falls.
+ * Advances the high watermark to what a majority has on disk, but only beyond the epoch's first
+ * record: what older epochs left behind is committed by a record of this one (KAFKA-12619, Raft
+ * 5.4.2). It never falls.
  */
 export function commit(turn: Turn): void {
   const { state } = turn
@@ -132,14 +133,14 @@ export function commit(turn: Turn): void {
   if (isCommitted && !isVoter(turn.state.voters, state.self)) resign(turn)
 }
 
-/** When the leader must have given up unless more voters ask; Infinity for who needs nobody else. */
+/** When the leader must resign unless more voters fetch; Infinity for a single voter. */
 export function checkQuorumAtMs({ voters, self, timings }: QuorumState, role: LeaderRole): number {
   const seen = voters.map((voter) =>
     voter.id === self.id && isVoter([voter], self)
       ? Infinity
       : (role.replicas.get(replicaName(voter))?.lastFetchMs ?? role.sinceMs),
   )
-  // The time since when a majority has been heard of.
+  // A majority has fetched at or after `majorityEnd(seen)`.
   return majorityEnd(seen) + CHECK_QUORUM_TIMEOUTS * timings.fetchTimeoutMs
 }
 
@@ -154,8 +155,9 @@ export function tickLeader(turn: Turn): void {
 }
 
 /**
- * The disk had no room for a batch. A leader that cannot write keeps the whole cluster from failing over, and check-quorum does not see it: so after a fetch
- * timeout it leaves the epoch to the others, if they can go on without its vote. Small batches that still find room in between prove nothing.
+ * The leader's disk was too full for a batch. Such a leader blocks all failovers in the cluster,
+ * and check-quorum does not notice. So it resigns after one fetch timeout, if the other voters form
+ * a majority. Small batches that still fit do not reset this timer.
  */
 export function onOwnRefused(turn: Turn): void {
   const { state, nowMs } = turn
@@ -169,12 +171,13 @@ export function onOwnRefused(turn: Turn): void {
   if (nowMs - fullDisk.sinceMs >= fetchTimeoutMs && isDispensable(state, role, nowMs)) resign(turn)
 }
 
-/** The others are a majority by themselves, and keep up: their disks had room until now. */
+/** True if a majority without the leader is caught up, which shows that their disks have space. */
 function isDispensable(state: QuorumState, role: LeaderRole, nowMs: number): boolean {
   const { voters, timings } = state
   const ready = otherVoters(state).filter((voter) => {
     const caughtUpMs = role.replicas.get(replicaName(voter))?.lastCaughtUpMs ?? -Infinity
-    // Live followers fetch four times per timeout. A whole timeout would count one that died just as the disk filled up.
+    // Live followers fetch four times per timeout. A whole timeout would count one that died just
+    // as the disk filled up.
     return nowMs - caughtUpMs <= timings.fetchTimeoutMs / 2
   })
   return isMajority(ready.length, voters)
@@ -190,7 +193,7 @@ function forgetObservers(turn: Turn): void {
   turn.setRole('leader', { replicas })
 }
 
-/** Tells the voters of the epoch, again and again those who do not fetch (KAFKA-16926). */
+/** Sends BeginQuorumEpoch to the voters, and repeats it for those not fetching (KAFKA-16926). */
 function sendBeginEpoch(turn: Turn): void {
   const { state, nowMs } = turn
   const role = turn.role('leader')

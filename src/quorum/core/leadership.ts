@@ -1,14 +1,14 @@
-/** What a replica may say as the leader. */
+/** Checks for requests that only the leader may answer. */
 import { errorCodes } from '../../protocol/index.ts'
 import type { QuorumState } from './state.ts'
 
-/** What the leader may tell of its high watermark: nothing before the first record of its epoch is committed (KAFKA-12619). */
+/** The high watermark to report; null until the epoch's first record is committed (KAFKA-12619). */
 export function leaderHighWatermark({ role, highWatermark }: QuorumState): number | null {
   if (role.name !== 'leader' || highWatermark === null) return null
   return highWatermark > role.epochStart ? highWatermark : null
 }
 
-/** Why who is asked cannot answer as the leader of `epoch`; NONE when it can. */
+/** NONE if this replica leads the epoch `asked`, otherwise the error code. */
 export function leaderProblem({ role, epoch }: QuorumState, asked: number): number {
   if (role.name === 'resigned') return errorCodes.NOT_LEADER_OR_FOLLOWER
   if (asked < epoch) return errorCodes.FENCED_LEADER_EPOCH

@@ -1,6 +1,6 @@
 /**
- * What the core knows of its log: where it begins and ends, which epoch wrote which part. Enough to compare two logs without looking at a record (KIP-101,
- * KIP-595, KIP-630).
+ * What the core knows of its log: where it begins and ends, which epoch wrote which part. Enough to
+ * compare two logs without looking at a record (KIP-101, KIP-595, KIP-630).
  */
 import { assert } from '../../base/index.ts'
 import type { SnapshotId } from '../snapshots/snapshot-file.ts'
@@ -11,15 +11,15 @@ export interface EpochStart {
 }
 
 export interface LogShape {
-  /** What lies before the log's first record: its start, and the epoch of the record in front of it. 0 and 0 for a log that begins at the beginning. */
+  /** The log start, and the epoch of the record before it. Both are 0 if nothing was deleted. */
   readonly base: SnapshotId
   /** Epochs of the log's records, ascending, each with its first offset at or after the base. */
   readonly epochs: readonly EpochStart[]
   /** One past the last record. */
   readonly end: number
-  /** All below is on this node's disk. */
+  /** All records below this offset are on this node's disk. */
   readonly durableEnd: number
-  /** The newest snapshot besides that of formatting; null: none. */
+  /** The newest snapshot, not counting the bootstrap snapshot; null if there is none. */
   readonly snapshot: SnapshotId | null
 }
 
@@ -31,7 +31,7 @@ export const emptyLog: LogShape = {
   snapshot: null,
 }
 
-/** Epoch of the last record; of the snapshot that the log goes on from when it has none; 0 at the very beginning. */
+/** Epoch of the last record. For an empty log it is that of the preceding snapshot, or 0. */
 export function lastEpochOf({ base, epochs }: LogShape): number {
   return epochs.at(-1)?.epoch ?? base.epoch
 }
@@ -66,7 +66,7 @@ export function startingAt(log: LogShape, base: SnapshotId): LogShape {
   return { ...log, base, epochs: [...first, ...rest] }
 }
 
-/** The log once there is a snapshot of its own. One of the leader's may have taken the log's place while that was written: the newest counts. */
+/** Records a locally written snapshot, unless a newer one came from the leader meanwhile. */
 export function withSnapshot(log: LogShape, id: SnapshotId): LogShape {
   return id.offsetEnd > (log.snapshot?.offsetEnd ?? -1) ? { ...log, snapshot: id } : log
 }
@@ -91,18 +91,18 @@ export function endOfEpoch(log: LogShape, epoch: number): EpochEnd | null {
   return log.base.epoch <= epoch ? { epoch: log.base.epoch, endOffset } : null
 }
 
-/** How the log of one who fetches relates to the leader's. */
+/** How a fetching replica's log relates to the leader's. */
 export type Position =
-  /** The same up to its end. */
+  /** It is a prefix of the leader's log. */
   | { readonly kind: 'valid' }
-  /** Not the same: the sender shall go back to where this epoch ends. */
+  /** It diverges, and the replica must truncate to the end of this epoch. */
   | { readonly kind: 'diverging'; readonly end: EpochEnd }
-  /** The leader no longer has the records: a snapshot stands for them. */
+  /** The replica must fetch this snapshot first. */
   | { readonly kind: 'snapshot'; readonly id: SnapshotId }
 
 /**
- * Compares the log of a sender, which ends at `offset` with a record of `lastEpoch`, with the leader's. An empty log gets the
- * newest snapshot where there is one: shorter than the whole log.
+ * Compares the log of a sender, which ends at `offset` with a record of `lastEpoch`, with the
+ * leader's. An empty log gets the newest snapshot where there is one: shorter than the whole log.
  */
 export function compareLogs(log: LogShape, offset: number, lastEpoch: number): Position {
   const { base, snapshot } = log
@@ -118,7 +118,7 @@ export function compareLogs(log: LogShape, offset: number, lastEpoch: number): P
   return { kind: 'diverging', end }
 }
 
-/** Where a follower must cut its log, when the leader says that the logs part at `theirs`; null: below what the log still has. */
+/** The offset to truncate to when the leader reports a divergence; null if below the log start. */
 export function truncationFor(log: LogShape, theirs: EpochEnd): number | null {
   const own = endOfEpoch(log, theirs.epoch)
   if (own === null) return null

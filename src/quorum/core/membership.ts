@@ -1,4 +1,7 @@
-/** What a replica tells the leader of itself: that it moved, that it would vote, that its old disk is gone (KIP-853). */
+/**
+ * A replica asks the leader to update its endpoints, add it as a voter, or remove the voter entry
+ * of its lost disk (KIP-853).
+ */
 import { leaderAddress } from '../network/peers.ts'
 import type { Outgoing, QuorumState } from './state.ts'
 import { isVoterNow } from './transitions.ts'
@@ -6,7 +9,7 @@ import type { Turn } from './turn.ts'
 import { isVoter, KRAFT_VERSION_MAX, KRAFT_VERSION_MIN, sameEndpoints } from './voters.ts'
 import type { Voter } from './voters.ts'
 
-/** Once a fetch timeout, for as long as there is something to tell. */
+/** Sends at most one request per fetch timeout, until the voter set is correct. */
 export function sendMembership(turn: Turn): void {
   const { state, nowMs } = turn
   const role = turn.role('follower')

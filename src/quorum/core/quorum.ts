@@ -1,13 +1,17 @@
 /**
- * The core of the metadata quorum: KRaft's rules as a pure step function. It sees offsets, epochs and ids, never bytes; the
- * driver performs the effects in the order given and reports back by events.
+ * The core of the metadata quorum: KRaft's rules as a pure step function. It sees offsets, epochs
+ * and ids, never bytes; the driver performs the effects in the order given and reports back by
+ * events.
  *
- * A single node is a quorum of one by the same rules as a large one: it stands as candidate in a new epoch, its own vote is a
- * majority, it leads, and a record is committed when a majority, itself, has it on its disk.
+ * A single node is a quorum of one by the same rules as a large one: it stands as candidate in a
+ * new epoch, its own vote is a majority, it leads, and a record is committed when a majority,
+ * itself, has it on its disk.
  *
- * Differences to Apache Kafka, on purpose: the leader's own end counts only once it is durable (Apache's single voter may commit
- * before its fsync); the vote is kept in the file when the voter becomes leader (KAFKA-18389 loses it); a follower whose leader's port refuses
- * connections stands for election early and grants others their pre-vote, one voter after the other in the order of ids.
+ * Differences to Apache Kafka, on purpose: the leader's own end counts only once it is durable
+ * (Apache's single voter may commit before its fsync); the vote is kept in the file when the voter
+ * becomes leader (KAFKA-18389 loses it); a follower whose leader's port refuses connections stands
+ * for election early and grants others their pre-vote, one voter after the other in the order of
+ * ids.
  */
 import { assert, unreachable } from '../../base/index.ts'
 import {
@@ -20,7 +24,7 @@ import {
   tickElection,
 } from './election.ts'
 import {
-  goOn,
+  resumeFetching,
   onAppendRefused,
   onDiskFull,
   onFetchAnswered,
@@ -98,7 +102,7 @@ export function initialState(
   }
 }
 
-/** The next state and what to do to the world, in this order. */
+/** Returns the next state and the effects, which the driver must perform in order. */
 export function step(state: QuorumState, event: QuorumEvent, moment: Moment): Step {
   if (state.role.name === 'failed') return { state, effects: [] }
   const turn = new Turn(state, moment)
@@ -175,8 +179,8 @@ function take(turn: Turn, event: QuorumEvent): void {
 }
 
 /**
- * A replica that led before must not lead again in that epoch (KAFKA-10527): records of the old leadership that its disk
- * lost would be written a second time with other content. One that voted remembers it.
+ * A restarted leader must not lead the same epoch again (KAFKA-10527). It may have lost records,
+ * and would write different ones with the same offsets and epoch. The stored vote is restored.
  */
 function start(turn: Turn, election: Election | null): void {
   const { state, nowMs, random } = turn
@@ -238,10 +242,10 @@ function synced(turn: Turn, durableEnd: number): void {
   if (durableEnd > log.durableEnd) turn.set({ log: { ...log, durableEnd } })
   commit(turn)
   trimHistory(turn)
-  goOn(turn)
+  resumeFetching(turn)
 }
 
-/** Nothing below the high watermark is ever truncated. */
+/** Drops superseded facts that no truncation can restore, because committed records stay. */
 function trimHistory(turn: Turn): void {
   const { history, highWatermark } = turn.state
   const index = history.findLastIndex(({ offsetEnd }) => offsetEnd <= (highWatermark ?? 0))

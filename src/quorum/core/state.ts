@@ -1,4 +1,4 @@
-/** The core's words: what a replica knows, what may happen to it, what it wants done. */
+/** The types of the core: a replica's state, the events it receives and the effects it requests. */
 import type { Election } from '../storage/quorum-state.ts'
 import type { EpochEnd, LogShape } from './log-shape.ts'
 import type { QuorumFacts } from '../storage/metadata-batch.ts'
@@ -10,7 +10,7 @@ export interface HostPort {
   readonly port: number
 }
 
-/** `controller.quorum.*`, each named beside it. */
+/** The `controller.quorum.*` timing keys. */
 export interface QuorumTimings {
   /** `election.timeout.ms` */
   readonly electionTimeoutMs: number
@@ -33,41 +33,41 @@ export const TIMING_DEFAULTS: QuorumTimings = {
   retryBackoffMs: 20,
 }
 
-/** Who leads an epoch, and where it listens; null: not known yet. */
+/** The leader of an epoch. Its endpoint is null while unknown. */
 export interface Leader {
   readonly id: number
   readonly endpoint: HostPort | null
 }
 
-/** Votes asked for. */
+/** The progress of a vote or pre-vote. */
 export interface Ballot {
   readonly granted: readonly number[]
   readonly rejected: readonly number[]
-  /** When to ask again, by id of who has not answered. */
+  /** When to resend the request, for each voter that has not answered. */
   readonly askAtMs: ReadonlyMap<number, number>
 }
 
-/** How far a replica that fetches from this leader is known to be. */
+/** The leader's view of a replica's progress. */
 export interface Replica {
   readonly key: ReplicaKey
-  /** What it has, on its disk where it votes; null: nothing heard in this epoch. */
+  /** Its log end, which is durable for a voter; null if unknown in this epoch. */
   readonly end: number | null
   readonly lastFetchMs: number | null
   readonly lastCaughtUpMs: number | null
-  /** The leader's log end at its last fetch. */
+  /** The leader's log end when this replica last fetched. */
   readonly leaderEndThen: number
 }
 
-/** A fetch that waits for something to tell. */
+/** A fetch that waits for new records or a higher high watermark. */
 export interface ParkedFetch {
   readonly token: number
   readonly offset: number
-  /** Answered when the leader's is higher. */
+  /** The high watermark that the replica knows. */
   readonly highWatermark: number
   readonly deadlineMs: number
 }
 
-/** Time in which a leader found no room for batches of its own. */
+/** A period in which the leader's appends failed on a full disk. */
 export interface FullDisk {
   readonly sinceMs: number
   readonly lastMs: number
@@ -77,7 +77,7 @@ export interface FullDisk {
 export interface VoterChange {
   /** Null: nobody waits for the answer any more. */
   readonly token: number | null
-  /** The voter set was appended up to here. */
+  /** End offset of the record with the new voter set. */
   readonly offsetEnd: number
   /** False: the answer goes out as soon as the voter set is in the leader's log. */
   readonly ackWhenCommitted: boolean
@@ -88,7 +88,7 @@ export type Role =
   | { readonly name: 'unattached'; readonly electionAtMs: number }
   /** Asks whether it could win an election, without beginning one (KIP-996). */
   | { readonly name: 'prospective'; readonly ballot: Ballot; readonly endsAtMs: number }
-  /** Asks for votes. `isLost`: a majority refused, and it waits for the end of its time. */
+  /** Asks for votes. With `isLost`, it cannot win any more and waits until `endsAtMs`. */
   | {
       readonly name: 'candidate'
       readonly ballot: Ballot
@@ -101,27 +101,27 @@ export type Role =
       readonly epochStart: number
       readonly sinceMs: number
       readonly granted: readonly number[]
-      /** By replica, voters and observers. */
+      /** Voters and observers, keyed by `replicaName`. */
       readonly replicas: ReadonlyMap<string, Replica>
       readonly parked: readonly ParkedFetch[]
-      /** When to tell a voter of this epoch again. */
+      /** When to send BeginQuorumEpoch again, by voter id. */
       readonly beginAtMs: ReadonlyMap<number, number>
       readonly change: VoterChange | null
-      /** With kraft.version 0: what the other voters have said of themselves, by id. */
+      /** With kraft.version 0: the other voters' UpdateRaftVoter data, by id. */
       readonly announced: ReadonlyMap<number, Voter>
-      /** Null: there was always room. */
+      /** Null if the disk has not been full in this epoch. */
       readonly fullDisk: FullDisk | null
     }
   | {
       readonly name: 'follower'
-      /** Without a successful fetch until then the leader is given up. */
+      /** The follower gives up on the leader if no fetch succeeds by this time. */
       readonly fetchTimeoutAtMs: number
       readonly hasFetched: boolean
-      /** The leader ended its epoch, or nothing listens where it did: others may have this node's pre-vote at once. */
+      /** The leader resigned or is unreachable, so this node grants pre-votes at once. */
       readonly isLost: boolean
-      /** As the leader said last; null: it does not know. */
+      /** From the last fetch response; null if the leader does not know it yet. */
       readonly leaderHighWatermark: number | null
-      /** When to tell the leader what it should know of this replica. */
+      /** When `sendMembership` runs next. */
       readonly membershipAtMs: number
       /** This leader has accepted an UpdateRaftVoter of this replica. */
       readonly hasAnnounced: boolean
@@ -134,16 +134,16 @@ export type Role =
       /** Best successors first. */
       readonly candidates: readonly ReplicaKey[]
     }
-  /** The metadata log dir failed: nothing may be promised any more. */
+  /** The metadata log dir failed. The replica no longer votes or acknowledges. */
   | { readonly name: 'failed' }
 
 export type RoleName = Role['name']
 
-/** The one fetch of an observer, a follower, or one who looks for the leader. */
+/** State of the fetch loop. At most one fetch is in flight. */
 export type Fetching =
   | { readonly kind: 'idle'; readonly atMs: number }
   | { readonly kind: 'sent'; readonly id: number }
-  /** What came is being appended or truncated; the next fetch follows when it is on disk. */
+  /** The response is being applied to the log. The next fetch waits for that. */
   | { readonly kind: 'applying' }
   | { readonly kind: 'snapshot'; readonly id: SnapshotId }
 
@@ -151,45 +151,51 @@ export type Fetching =
 export interface FactsAt {
   readonly offsetEnd: number
   readonly facts: QuorumFacts
-  /** They stand only in the bootstrap snapshot (0-0) and must be repeated in the log, which is what followers get. Default: no. */
+  /**
+   * The facts come from the bootstrap snapshot (0-0). Followers never fetch that, so the leader
+   * must copy them into the log. Default: false.
+   */
   readonly isBootstrap?: boolean
 }
 
 export interface QuorumState {
   readonly self: ReplicaKey
-  /** What this node's controller listeners are today; its entry in the voter set follows. */
+  /** This node's current controller listeners. Its voter entry is updated to match. */
   readonly selfEndpoints: readonly VoterEndpoint[]
-  /** It has the role controller: it may vote, and what it fetches is on disk before it says so. */
+  /** The node has the controller role: it may vote, and it flushes before it acknowledges. */
   readonly canVote: boolean
   /** `controller.quorum.auto.join.enable`: as an observer it asks to be made a voter. */
   readonly autoJoin: boolean
   readonly timings: QuorumTimings
   readonly bootstrapServers: readonly HostPort[]
-  /** Which of a voter's endpoints counts; null: the first. */
+  /** The listener to use among a voter's endpoints; null selects the first. */
   readonly listenerName: string | null
   /** The voters while neither log nor snapshot has any. */
   readonly staticVoters: VoterSet
   readonly epoch: number
-  /** In this epoch. */
+  /** The vote cast in this epoch. */
   readonly votedFor: ReplicaKey | null
-  /** Of this epoch; once known it never changes. */
+  /** The leader of this epoch. Once known, it never changes. */
   readonly leader: Leader | null
   readonly role: Role
   /** Elections in a row that this node could not win. */
   readonly retries: number
   readonly fetching: Fetching
   readonly fetchId: number
-  /** The latest voter set in log or snapshot, committed or not (KIP-853); the static voters when there is none. */
+  /**
+   * The latest voter set in log or snapshot, committed or not (KIP-853); the static voters when
+   * there is none.
+   */
   readonly voters: VoterSet
   readonly kraftVersion: number
-  /** Facts that a truncation may bring back, oldest first; the last is what counts. */
+  /** Facts that a truncation may restore, oldest first. The last entry is current. */
   readonly history: readonly FactsAt[]
   readonly log: LogShape
   /** One past the last record that is known to be committed; null: nothing is known. */
   readonly highWatermark: number | null
 }
 
-/** When and with which chance something happens. */
+/** The time and the random number that accompany an event. */
 export interface Moment {
   /** Monotonic. */
   readonly nowMs: number
@@ -197,7 +203,7 @@ export interface Moment {
   readonly random: number
 }
 
-/** What an answer says of the epoch. */
+/** The epoch and leader reported in a response. */
 export interface EpochNews {
   readonly errorCode: number
   readonly epoch: number
@@ -208,7 +214,7 @@ export interface EpochNews {
 export interface VoteRequestCore {
   readonly epoch: number
   readonly candidate: ReplicaKey
-  /** Who is asked; null: not said. */
+  /** The addressed voter; null if the request names none. */
   readonly voter: ReplicaKey | null
   readonly lastEpoch: number
   readonly lastOffset: number
@@ -234,7 +240,7 @@ export interface FetchCore {
   readonly epoch: number
   readonly offset: number
   readonly lastEpoch: number
-  /** That the sender knows; -1: none; INT64_MAX: it does not want to be told of a higher one early. */
+  /** The sender's high watermark: -1 if unknown, INT64_MAX to get no early answer when it rises. */
   readonly highWatermark: number
   readonly maxWaitMs: number
 }
@@ -244,7 +250,7 @@ export interface UpdateVoterCore {
   readonly voter: Voter
 }
 
-/** What is sent to other replicas. */
+/** A request to another replica. */
 export type Outgoing =
   | ({ readonly kind: 'vote' } & VoteRequestCore)
   | ({ readonly kind: 'beginEpoch' } & BeginEpochCore)
@@ -255,7 +261,7 @@ export type Outgoing =
   | { readonly kind: 'addVoter'; readonly voter: Voter }
   | { readonly kind: 'removeVoter'; readonly voter: ReplicaKey }
 
-/** Where to. The id is not known of a bootstrap server. */
+/** The destination of a request. The id is null for a bootstrap server. */
 export interface Address extends HostPort {
   readonly id: number | null
 }
@@ -265,7 +271,7 @@ export interface FetchAnswer extends EpochNews {
   readonly highWatermark: number | null
   readonly diverging: EpochEnd | null
   readonly snapshot: SnapshotId | null
-  /** Whatever the driver can append; null: nothing came. */
+  /** The fetched records, opaque to the core; null if there are none. */
   readonly payload: unknown
 }
 
@@ -274,11 +280,14 @@ export interface AppendedBatch {
   readonly epoch: number
   /** Exclusive. */
   readonly offsetEnd: number
-  /** What the quorum is after a control batch that says so; null: as before. */
+  /** The new voter set and kraft.version if this batch changes them, otherwise null. */
   readonly facts: QuorumFacts | null
 }
 
-/** Why a request got no answer. `refused`: nothing listens there. `unsupported`: the node does not know such a request. */
+/**
+ * Why a request got no answer. `refused`: nothing listens there. `unsupported`: the node does not
+ * know such a request.
+ */
 export type FailureReason = 'refused' | 'lost' | 'timedOut' | 'unsupported'
 
 export type QuorumEvent =
@@ -290,22 +299,22 @@ export type QuorumEvent =
   | { readonly kind: 'synced'; readonly durableEnd: number }
   /** The effect `truncate` is done. */
   | { readonly kind: 'truncated' }
-  /** What was fetched could not be appended. */
+  /** The fetched records could not be appended. */
   | { readonly kind: 'appendRefused' }
-  /** The disk has no room for what was fetched, records or a snapshot. */
+  /** The disk is too full for the fetched records or snapshot. */
   | { readonly kind: 'diskFull' }
-  /** Nor for the voters that the leader wanted to append. */
+  /** The leader's disk is too full for a new voter set. */
   | { readonly kind: 'votersRefused' }
-  /** Nor for a batch of the leader's. */
+  /** The leader's disk is too full for a proposed batch. */
   | { readonly kind: 'ownRefused' }
   /** A snapshot of this node's own image. */
   | { readonly kind: 'snapshotWritten'; readonly id: SnapshotId }
   | { readonly kind: 'logStartMoved'; readonly base: SnapshotId }
-  /** Of the snapshot that is being fetched: more of it is here, all of it, or it cannot be had. */
+  /** Another chunk of the snapshot has arrived. */
   | { readonly kind: 'snapshotProgress' }
   | { readonly kind: 'snapshotFetched'; readonly id: SnapshotId }
   | { readonly kind: 'snapshotFailed'; readonly news: EpochNews | null }
-  /** The log begins anew after it. */
+  /** The fetched snapshot has replaced the log. */
   | {
       readonly kind: 'snapshotInstalled'
       readonly id: SnapshotId
@@ -315,7 +324,7 @@ export type QuorumEvent =
   | { readonly kind: 'beginEpochAsked'; readonly token: number; readonly request: BeginEpochCore }
   | { readonly kind: 'endEpochAsked'; readonly token: number; readonly request: EndEpochCore }
   | { readonly kind: 'fetchAsked'; readonly token: number; readonly request: FetchCore }
-  /** A replica fetches a snapshot: it lives. */
+  /** A replica fetched a snapshot chunk, which shows that it is alive. */
   | { readonly kind: 'snapshotAsked'; readonly replica: ReplicaKey }
   | {
       readonly kind: 'addVoterAsked'
@@ -337,7 +346,7 @@ export type QuorumEvent =
   | { readonly kind: 'beginEpochAnswered'; readonly from: number; readonly news: EpochNews }
   | { readonly kind: 'endEpochAnswered'; readonly from: number; readonly news: EpochNews }
   | { readonly kind: 'fetchAnswered'; readonly id: number; readonly answer: FetchAnswer }
-  /** To updateVoter, addVoter or removeVoter. */
+  /** The response to updateVoter, addVoter or removeVoter. */
   | { readonly kind: 'membershipAnswered'; readonly news: EpochNews }
   | {
       readonly kind: 'requestFailed'
@@ -345,11 +354,11 @@ export type QuorumEvent =
       readonly request: Outgoing
       readonly reason: FailureReason
     }
-  /** Give up the leadership, for a stop. */
+  /** The node is stopping and gives up leadership. */
   | { readonly kind: 'resign' }
   | { readonly kind: 'failed' }
 
-/** What the leader tells who fetches; what `read` names is to be read from the log, as much as the request allows. */
+/** The leader's reply to a fetch. The driver reads the range `read`, up to the size limit. */
 export interface FetchReply {
   readonly errorCode: number
   /** Null: not known. */
@@ -360,7 +369,7 @@ export interface FetchReply {
   readonly read: { readonly offset: number; readonly offsetEnd: number } | null
 }
 
-/** The answer to a request, beside epoch and leader, which are always those of the state. */
+/** The reply to a request. The driver adds the current epoch and leader. */
 export type Reply =
   | { readonly kind: 'vote'; readonly errorCode: number; readonly isGranted: boolean }
   | { readonly kind: 'plain'; readonly errorCode: number; readonly message?: string }
@@ -369,7 +378,10 @@ export type Reply =
 export type QuorumEffect =
   /** Write and fsync quorum-state before performing the next effect. */
   | { readonly kind: 'persistElection'; readonly election: Election }
-  /** Append the epoch's first batch: LeaderChange, then, if `voters` is set, KRaftVersion and Voters. */
+  /**
+   * Append the epoch's first batch: LeaderChange, then, if `voters` is set, KRaftVersion and
+   * Voters.
+   */
   | {
       readonly kind: 'appendEpochStart'
       readonly epoch: number
@@ -378,7 +390,10 @@ export type QuorumEffect =
     }
   /** Append a control batch with the voters. */
   | { readonly kind: 'appendVoters'; readonly epoch: number; readonly voters: VoterSet }
-  /** Append what was fetched, and report `appended` or `appendRefused`. No batch may be of a later epoch than this. */
+  /**
+   * Append what was fetched, and report `appended` or `appendRefused`. No batch may be of a later
+   * epoch than this.
+   */
   | { readonly kind: 'append'; readonly epoch: number; readonly payload: unknown }
   /** Cut the log, and report `truncated`. */
   | { readonly kind: 'truncate'; readonly offset: number }
@@ -397,5 +412,5 @@ export type QuorumEffect =
     }
   /** Put the fetched snapshot in place of the log, and report `snapshotInstalled`. */
   | { readonly kind: 'installSnapshot'; readonly id: SnapshotId }
-  /** Another node breaks the rules: stop before more is harmed. */
+  /** Another node has violated the protocol: stop to prevent further damage. */
   | { readonly kind: 'fail'; readonly message: string }

@@ -1,6 +1,7 @@
 /**
- * From role to role. Only a prospective replica may become candidate, only a candidate leader; any higher epoch makes everybody unattached, or a follower where
- * the leader is named (KIP-595, KIP-996).
+ * Role transitions. Only a prospective replica may become candidate, only a candidate leader; any
+ * higher epoch makes everybody unattached, or a follower where the leader is named (KIP-595,
+ * KIP-996).
  */
 import { assert } from '../../base/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
@@ -11,12 +12,13 @@ import type { Turn } from './turn.ts'
 import { isMajority, isVoter, sameEndpoints } from './voters.ts'
 import type { ReplicaKey, VoterSet } from './voters.ts'
 
-/** One who looks for the leader waits so long between two questions. */
+/** Delay between fetches while a replica looks for the leader. */
 export const DISCOVERY_EVERY_MS = 100
 
 /**
- * True when this replica may stand for election. One that is being removed may, until that is committed: it may be the only one that has all the others need
- * (Ongaro, thesis 4.2.2). It then counts votes as the newest set wants them, without its own.
+ * True if this replica may stand for election. A removed voter may do so until its removal is
+ * committed, because it may be the only one with a complete log (Ongaro, thesis 4.2.2). It then
+ * needs a majority of the new voter set, and its own vote does not count.
  */
 export function isVoterNow(state: QuorumState): boolean {
   const { canVote, voters, self, history, highWatermark } = state
@@ -35,7 +37,7 @@ function electionTimeoutMs({ state, random }: Turn): number {
   return state.timings.electionTimeoutMs * (1 + random)
 }
 
-/** Without a leader, in `epoch` or the one it is in. A voter's time until it stands for election goes on where it runs already. */
+/** Enters the unattached role in `epoch`. By default, a running election timer keeps running. */
 export function becomeUnattached(turn: Turn, epoch: number, electionAtMs?: number): void {
   const { state } = turn
   const { role } = state
@@ -87,7 +89,7 @@ export function becomeFollower(
   leaveLeadership(turn, state.role)
 }
 
-/** A leader that stops leading owes answers. */
+/** Refuses the requests that still wait at a former leader. */
 function leaveLeadership(turn: Turn, role: QuorumState['role']): void {
   if (role.name !== 'leader') return
   const errorCode = errorCodes.NOT_LEADER_OR_FOLLOWER
@@ -132,7 +134,10 @@ export function becomeProspective(turn: Turn): void {
   else askForVotes(turn)
 }
 
-/** Votes for itself in the next epoch. Vote and, if that is a majority already, leadership are persisted at once. */
+/**
+ * Votes for itself in the next epoch. Vote and, if that is a majority already, leadership are
+ * persisted at once.
+ */
 export function becomeCandidate(turn: Turn): void {
   const { state } = turn
   assert(turn.role('prospective') !== null, 'Only a prospective replica becomes candidate')
@@ -149,7 +154,7 @@ export function becomeCandidate(turn: Turn): void {
   askForVotes(turn)
 }
 
-/** Asks whoever has not answered, where it is time to. */
+/** Sends a vote request to each voter that has not answered and whose retry time has come. */
 export function askForVotes(turn: Turn): void {
   const { state, nowMs } = turn
   const { role, self, epoch, log, timings } = state
@@ -202,7 +207,9 @@ export function becomeLeader(turn: Turn): void {
   turn.do({ kind: 'appendEpochStart', epoch, grantingVoters: granted, voters })
 }
 
-/** The voter set that a new leader must write into the log, or null when the log has the right one. */
+/**
+ * The voter set that a new leader must write into the log, or null when the log has the right one.
+ */
 function votersToRepeat(state: QuorumState): VoterSet | null {
   if (state.kraftVersion === 0) return null
   const own = state.voters.find(({ id }) => id === state.self.id)
@@ -216,7 +223,7 @@ function votersToRepeat(state: QuorumState): VoterSet | null {
   )
 }
 
-/** Leads no longer in this epoch, and tells the voters who had better follow: who has most of the log first. */
+/** Gives up leadership and ranks the other voters as successors, longest log first. */
 export function resign(turn: Turn): void {
   const { state } = turn
   const role = turn.role('leader')
@@ -239,12 +246,12 @@ export function resign(turn: Turn): void {
   leaveLeadership(turn, role)
 }
 
-/** Takes in what somebody says of the epoch: a higher one, or the leader of this one. */
+/** Adopts a higher epoch, or the leader of the current one, that another node reports. */
 export function observe(turn: Turn, news: Omit<EpochNews, 'errorCode'>): void {
   const { state } = turn
   const { epoch, leaderEndpoint } = news
   if (epoch < state.epoch) return
-  // Of itself a replica knows better: what it led before a restart, it does not lead any more.
+  // Ignore reports that this node leads. They may refer to a leadership before a restart.
   const leaderId = news.leaderId === state.self.id ? null : news.leaderId
   if (leaderId === null) {
     if (epoch > state.epoch) becomeUnattached(turn, epoch)
@@ -259,7 +266,7 @@ export function observe(turn: Turn, news: Omit<EpochNews, 'errorCode'>): void {
   }
   if (state.role.name === 'unattached') {
     becomeFollower(turn, epoch, leaderId, leaderEndpoint)
-    // It gave this leader up just now: others know no better yet.
+    // This node just gave up on that leader, and the peers know no other yet. Pause briefly.
     return turn.set({ fetching: { kind: 'idle', atMs: turn.nowMs + DISCOVERY_EVERY_MS } })
   }
   if (leaderEndpoint !== null && state.leader.endpoint === null) {

@@ -1,4 +1,4 @@
-/** One step under way: the state so far, the effects so far. Lives only within a call of `step`. */
+/** Collects the new state and the effects during one call of `step`. */
 import type { Moment, QuorumEffect, QuorumState, Reply, Role, RoleName } from './state.ts'
 
 export type RoleOf<Name extends RoleName> = Extract<Role, { name: Name }>
@@ -27,19 +27,19 @@ export class Turn {
     this.do({ kind: 'answer', token, reply })
   }
 
-  /** The role, when it is this one. */
+  /** The current role if it has this name, otherwise null. */
   role<Name extends RoleName>(name: Name): RoleOf<Name> | null {
     const { role } = this.state
     return role.name === name ? (role as RoleOf<Name>) : null
   }
 
-  /** Changes fields of the role, which must be this one. */
+  /** Changes fields of the current role. Does nothing if the role has another name. */
   setRole<Name extends RoleName>(name: Name, changes: Partial<Omit<RoleOf<Name>, 'name'>>): void {
     const role = this.role(name)
     if (role !== null) this.set({ role: { ...role, ...changes } })
   }
 
-  /** Remembers the election before anything that follows. */
+  /** Makes the election state durable before any later effect runs. */
   persist(): void {
     const { epoch, leader, votedFor } = this.state
     this.do({

@@ -1,6 +1,8 @@
 /**
- * Raising kraft.version from 0 to 1 (KIP-853; LeaderState in Apache Kafka). The voters move from each node's configuration into the log, where each
- * needs a directory id. So every voter announces itself to each new leader with UpdateRaftVoter, and the leader keeps that in memory until it is asked to upgrade.
+ * Raising kraft.version from 0 to 1 (KIP-853; LeaderState in Apache Kafka). The voters move from
+ * each node's configuration into the log, where each needs a directory id. So every voter announces
+ * itself to each new leader with UpdateRaftVoter, and the leader keeps that in memory until it is
+ * asked to upgrade.
  */
 import { ZERO_UUID } from '../../base/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
@@ -10,7 +12,9 @@ import { replicaName } from './transitions.ts'
 import type { Turn } from './turn.ts'
 import type { Voter, VoterSet } from './voters.ts'
 
-/** The leader notes what a configured voter says of itself. Returns the error code of the answer. */
+/**
+ * The leader notes what a configured voter says of itself. Returns the error code of the answer.
+ */
 export function noteAnnouncement(turn: Turn, voter: Voter): number {
   const role = turn.role('leader')
   if (role === null) return errorCodes.NOT_LEADER_OR_FOLLOWER
@@ -21,7 +25,9 @@ export function noteAnnouncement(turn: Turn, voter: Voter): number {
   return errorCodes.NONE
 }
 
-/** The voter set that a leader at kraft.version 0 writes to upgrade, or, as text, why it cannot now. */
+/**
+ * The voter set that a leader at kraft.version 0 writes to upgrade, or, as text, why it cannot now.
+ */
 export function upgradedVoters(state: QuorumState): VoterSet | string {
   const { role, self } = state
   if (role.name !== 'leader') return 'This node does not lead the quorum.'
@@ -41,8 +47,9 @@ export function upgradedVoters(state: QuorumState): VoterSet | string {
 }
 
 /**
- * The leader has appended the upgrade. It knew each voter's progress by node id alone, and now looks it up by node id and directory id. Without this step
- * it would think that no voter has ever fetched, and resign.
+ * The leader has appended the upgrade. It knew each voter's progress by node id alone, and now
+ * looks it up by node id and directory id. Without this step it would think that no voter has ever
+ * fetched, and resign.
  */
 export function onUpgradeAppended(turn: Turn): void {
   const known = [...(turn.role('leader')?.replicas.values() ?? [])]

@@ -1,4 +1,7 @@
-/** One voter more, one less, or one that moved (KIP-853): one change at a time, by a leader that has committed in its epoch. */
+/**
+ * Adds, removes and updates voters (KIP-853). Only one change runs at a time, and the leader must
+ * first have committed a record in its epoch.
+ */
 import { errorCodes } from '../../protocol/index.ts'
 import { leaderHighWatermark, leaderProblem } from './leadership.ts'
 import type { QuorumState, UpdateVoterCore } from './state.ts'
@@ -8,7 +11,7 @@ import { noteAnnouncement } from './version-upgrade.ts'
 import { isVoter, sameEndpoints } from './voters.ts'
 import type { ReplicaKey, Voter, VoterSet } from './voters.ts'
 
-/** A new voter must have been caught up so lately. */
+/** A new voter must have been caught up within this time. */
 const CAUGHT_UP_WITHIN_MS = 60 * 60 * 1000
 
 interface Problem {
@@ -110,7 +113,7 @@ export function onUpdateVoterAsked(turn: Turn, token: number, request: UpdateVot
   )
 }
 
-/** The set counts as soon as it is appended, and is committed by a majority of the new one. */
+/** The new voter set takes effect when it is appended. A majority of the new set commits it. */
 function change(turn: Turn, voters: VoterSet, token: number, ackWhenCommitted = true): void {
   const offsetEnd = turn.state.log.end + 1
   turn.setRole('leader', { change: { token, offsetEnd, ackWhenCommitted } })
@@ -126,7 +129,7 @@ export function onVotersRefused(turn: Turn): void {
   turn.answer(token, { kind: 'plain', errorCode: errorCodes.KAFKA_STORAGE_ERROR, message })
 }
 
-/** The leader's log has grown: enough for who does not wait for the commit. */
+/** After an append, answers a request that does not wait for the commit. */
 export function onChangeAppended(turn: Turn): void {
   const pending = turn.role('leader')?.change ?? null
   if (pending === null || pending.ackWhenCommitted || pending.token === null) return
@@ -135,7 +138,7 @@ export function onChangeAppended(turn: Turn): void {
   turn.answer(pending.token, { kind: 'plain', errorCode: errorCodes.NONE })
 }
 
-/** The high watermark moved: is the change under way committed? */
+/** Completes the pending change if the high watermark has passed it. */
 export function onChangeCommitted(turn: Turn): void {
   const pending = turn.role('leader')?.change ?? null
   if (pending === null || pending.offsetEnd > (turn.state.highWatermark ?? 0)) return

@@ -9,7 +9,9 @@ export interface VoterEndpoint {
   readonly port: number
 }
 
-/** One member of the quorum. With kraft.version 0 directory ids are not known: {@link ZERO_UUID}. */
+/**
+ * One member of the quorum. With kraft.version 0 directory ids are not known: {@link ZERO_UUID}.
+ */
 export interface Voter {
   readonly id: number
   readonly directoryId: Uuid
@@ -20,7 +22,10 @@ export interface Voter {
 
 export type VoterSet = readonly Voter[]
 
-/** Who somebody is to the quorum: id and directory id, because a node with a fresh disk is another replica (KIP-853). */
+/**
+ * A replica's identity: id and directory id, because a node with a fresh disk is another replica
+ * (KIP-853).
+ */
 export interface ReplicaKey {
   readonly id: number
   readonly directoryId: Uuid
@@ -64,7 +69,7 @@ export function isVoter(voters: VoterSet, key: ReplicaKey): boolean {
 }
 
 /**
- * The highest end that a majority of `ends` has reached: every element of the result's prefix is on more than half of the voters.
+ * The highest end that a majority of `ends` has reached.
  *
  * @param ends one exclusive end offset per voter, in any order; at least one
  */

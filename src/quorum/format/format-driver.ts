@@ -34,15 +34,21 @@ export interface FormatOptions {
   readonly dirs: readonly string[]
   /** `metadata.log.dir`, by default the first of `log.dirs`. */
   readonly metadataLogDir: string
-  /** `--standalone`: this node's controller listener, and with it the only voter. Null: voters come from elsewhere. */
+  /**
+   * `--standalone`: this node's controller listener, and with it the only voter. Null: voters come
+   * from elsewhere.
+   */
   readonly standalone: VoterEndpoint | null
-  /** `--initial-controllers`: the first voters, this node with {@link directoryId} among them or not. Default: none. */
+  /** `--initial-controllers`: the first voters, which need not include this node. Default: none. */
   readonly initialVoters?: VoterSet | null
   /** Id of the metadata log dir, where the first voters name it. Default: a new one. */
   readonly directoryId?: Uuid
-  /** Default: what this version serves. */
+  /** Default: the levels of a new cluster. */
   readonly features?: FeatureLevels
-  /** `--ignore-formatted`: directories that are formatted stay as they are, and only the others are done. */
+  /**
+   * `--ignore-formatted`: directories that are formatted stay as they are, and only the others are
+   * done.
+   */
   readonly ignoreFormatted: boolean
 }
 
@@ -55,7 +61,8 @@ export interface FormattedDirectory {
 }
 
 /**
- * Makes log dirs ready for their first start. `meta.properties` is written last: a directory has it only when all else is there.
+ * Makes log dirs ready for their first start. `meta.properties` is written last: a directory has it
+ * only when all else is there.
  *
  * @throws QuorumError `ALREADY_FORMATTED`, `NOT_EMPTY`, `WRONG_IDENTITY`, `DAMAGED`; DiskError
  */
@@ -80,7 +87,10 @@ export async function formatDirectories(
   return formatted
 }
 
-/** Null: the directory is not formatted. Throws QuorumError `DAMAGED` when its `meta.properties` cannot be understood. */
+/**
+ * Null: the directory is not formatted. Throws QuorumError `DAMAGED` when its `meta.properties`
+ * cannot be understood.
+ */
 export function readIdentity(disk: Disk, dir: string): DirectoryIdentity | null {
   const path = `${dir}/${META_PROPERTIES}`
   if (!disk.exists(path)) return null
@@ -106,7 +116,10 @@ function checkFormattable(
   }
 }
 
-/** A voter that lost its identity but not its log must not come back as a new one. A format that was cut off left neither log nor vote. */
+/**
+ * A voter that lost `meta.properties` but kept its log must not return as a new voter. An
+ * interrupted format passes this check, because it leaves no log and no vote.
+ */
 function checkNoMetadata(disk: Disk, path: string): void {
   const dir = `${path}/${METADATA_LOG_DIRECTORY}`
   if (!disk.exists(dir)) return
@@ -146,8 +159,8 @@ async function formatDirectory(
 }
 
 /**
- * The records that the first leader writes into an empty log: from the snapshot 0-0 (Kafka 4.4 puts them there), else from
- * `bootstrap.checkpoint`, else the levels of a new cluster.
+ * The records that the first leader writes into an empty log: from the snapshot 0-0 (Kafka 4.4 puts
+ * them there), else from `bootstrap.checkpoint`, else the levels of a new cluster.
  *
  * @throws QuorumError `DAMAGED`; MetadataError
  */

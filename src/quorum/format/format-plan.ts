@@ -1,4 +1,7 @@
-/** What kafka-storage's flags ask for, checked against the node's configuration (KIP-853; StorageTool in Apache Kafka). Pure. */
+/**
+ * Checks the flags of kafka-storage against the node's configuration (KIP-853; StorageTool in
+ * Apache Kafka). Pure.
+ */
 import { isUuid } from '../../base/index.ts'
 import {
   defaultFeatureLevels,
@@ -40,7 +43,7 @@ export interface FormatFlags {
   readonly features: readonly string[]
 }
 
-/** How to format, or, as text, what is wrong with what was asked. */
+/** Returns the format options, or an error message. */
 export function planFormat(node: FormatNode, flags: FormatFlags): FormatOptions | string {
   const { clusterId, ignoreFormatted } = flags
   if (clusterId.trim() === '')

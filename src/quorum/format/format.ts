@@ -1,4 +1,7 @@
-/** What formatting writes, as bytes: identity of a log dir, first voters, feature levels (kafka-storage; Formatter in Apache Kafka). */
+/**
+ * What formatting writes, as bytes: identity of a log dir, first voters, feature levels
+ * (kafka-storage; Formatter in Apache Kafka).
+ */
 import type { Uuid } from '../../base/index.ts'
 import type { MetaProperties } from '../../log/index.ts'
 import {
@@ -23,12 +26,15 @@ export type DirectoryIdentity = MetaProperties
 /** Level by feature name. */
 export type FeatureLevels = ReadonlyMap<string, number>
 
-/** What a new cluster gets, besides kraft.version, which is no feature record: what this version serves. */
+/** Feature levels of a new cluster. kraft.version is left out: it is stored in a control record. */
 export const NEW_CLUSTER_LEVELS: FeatureLevels = new Map(
   [...defaultFeatureLevels(METADATA_VERSION_LATEST)].filter(([name]) => name !== KRAFT_VERSION),
 )
 
-/** The records that an empty metadata log begins with: metadata.version first, because it says how to read the rest. */
+/**
+ * The records that an empty metadata log begins with: metadata.version first, because it says how
+ * to read the rest.
+ */
 export function featureRecords(levels: FeatureLevels): MetadataRecord[] {
   return [...levels]
     .filter(([, level]) => level > 0)

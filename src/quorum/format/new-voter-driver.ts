@@ -1,4 +1,7 @@
-/** Both sides of the question in `new-voter.ts`: how a voter that is not formatted asks its peers, and how it answers them. */
+/**
+ * Both sides of the question in `new-voter.ts`: how a voter that is not formatted asks its peers,
+ * and how it answers them.
+ */
 import { ZERO_UUID } from '../../base/index.ts'
 import { NetworkError } from '../../io/index.ts'
 import type { Connection } from '../../io/index.ts'
@@ -84,8 +87,9 @@ async function readReport(
 }
 
 /**
- * Tells {@link askPeer} of other nodes that this one is not formatted: it answers ApiVersions with no APIs. Everybody else is disconnected. A running
- * voter would take that answer for an old node without pre-votes, and begin elections.
+ * Tells {@link askPeer} of other nodes that this one is not formatted: it answers ApiVersions with
+ * no APIs. Everybody else is disconnected. A running voter would take that answer for an old node
+ * without pre-votes, and begin elections.
  *
  * @returns a function that frees the port
  * @throws NetworkError

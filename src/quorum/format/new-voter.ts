@@ -1,6 +1,8 @@
 /**
- * May a configured voter with an empty disk format itself? With kraft.version 0 the quorum knows a voter by its node id alone. A voter that lost its
- * disk would vote as if it had acknowledged nothing, and could elect a leader that lacks committed records. Only its peers can tell a new node from such a one.
+ * May a configured voter with an empty disk format itself? With kraft.version 0 the quorum knows a
+ * voter by its node id alone. A voter that lost its disk would vote as if it had acknowledged
+ * nothing, and could elect a leader that lacks committed records. Only its peers can tell a new
+ * node from such a one.
  */
 
 /** What another voter says. */
@@ -17,7 +19,10 @@ export type PeerReport =
   | 'wasMember'
   | 'otherCluster'
 
-/** So long a majority of empty voters waits for the silent ones, which may hold the last copy of the log. */
+/**
+ * How long a majority of empty voters waits for the silent ones, which may hold the last copy of
+ * the log.
+ */
 const PATIENCE_MS = 5_000
 
 /** @param reports one for each of the other voters */

@@ -1,4 +1,6 @@
-/** Sends requests to other replicas and reports what comes of them, as events of the core. Connections are kept open. */
+/**
+ * Sends requests to other replicas over persistent connections, and reports the results as events.
+ */
 import { unreachable } from '../../base/index.ts'
 import { NetworkError } from '../../io/index.ts'
 import type { Clock, Network } from '../../io/index.ts'
@@ -44,14 +46,14 @@ export interface PeersDeps {
 
 export interface PeersOptions {
   readonly nodeId: number
-  /** Null: not said. */
+  /** Null leaves the cluster id out of requests. */
   readonly clusterId: string | null
   readonly requestTimeoutMs: number
-  /** Of one fetch. */
+  /** Size limit of one fetch response. */
   readonly fetchBytesMax: number
 }
 
-/** A long poll must not hold up a vote: answers of one connection come in order. */
+/** Responses on a connection come in order, so separate ones keep a fetch from delaying a vote. */
 type Lane = 'fetch' | 'snapshot' | 'other'
 
 /** The first version that knows pre-votes. */
@@ -70,7 +72,7 @@ export class Peers {
     this.#report = report
   }
 
-  /** The answer, or the failure, is reported. */
+  /** Sends the request, and later reports its response or failure. */
   send(to: Address, request: Outgoing): void {
     this.#ask(to, request).then(
       (event) => this.#tell(event),
@@ -80,7 +82,7 @@ export class Peers {
     )
   }
 
-  /** A connection of its own kind to the node; made when there is none. Rejects with RpcError or NetworkError. */
+  /** Returns the lane's connection, opening it if needed. Rejects with RpcError or NetworkError. */
   connect(to: HostPort, lane: Lane): Promise<NodeConnection> {
     const key = `${to.host}:${to.port} ${lane}`
     const known = this.#connections.get(key)
@@ -106,11 +108,14 @@ export class Peers {
     return made
   }
 
-  /** Which levels of kraft.version the node supports; 0 and 0 when it says nothing. Rejects as {@link connect}. */
+  /**
+   * Which levels of kraft.version the node supports; 0 and 0 when it says nothing. Rejects as
+   * {@link connect}.
+   */
   async kraftVersionsOf(to: HostPort): Promise<{ readonly min: number; readonly max: number }> {
     const connection = await this.connect(to, 'other')
     const draft = { clientSoftwareName: 'highwater', clientSoftwareVersion: '0.1.0' }
-    // Before version 4 a feature that begins at level 0 is kept secret (KAFKA-17011).
+    // Versions before 4 omit features whose minimum level is 0 (KAFKA-17011).
     const { supportedFeatures } = await connection.send(
       ApiVersionsRequest,
       ApiVersionsResponse,
@@ -198,7 +203,7 @@ export class Peers {
   }
 }
 
-/** What a failure says of the other node. */
+/** Classifies a network or RPC error for the core, and rethrows any other. */
 export function reasonOf(error: unknown): FailureReason {
   if (error instanceof NetworkError) {
     if (error.code === 'REFUSED') return 'refused'

@@ -1,4 +1,4 @@
-/** Where other replicas are. */
+/** Looks up the addresses of other replicas. */
 import type { Address, HostPort, QuorumState } from '../core/state.ts'
 import type { Voter, VoterEndpoint } from '../core/voters.ts'
 
@@ -22,7 +22,7 @@ export function addressOf({ listenerName }: QuorumState, { id, endpoints }: Vote
   return endpoint === null ? null : { id, ...endpoint }
 }
 
-/** As the voter set has it; this node's own as its configuration has it. */
+/** A node's endpoint from the voter set. For this node, the configuration takes precedence. */
 export function knownEndpoint(state: QuorumState, id: number): HostPort | null {
   const { self, selfEndpoints, listenerName, voters } = state
   const own = id === self.id ? chooseEndpoint(selfEndpoints, listenerName) : null
@@ -30,7 +30,7 @@ export function knownEndpoint(state: QuorumState, id: number): HostPort | null {
   return own ?? chooseEndpoint(voter?.endpoints ?? [], listenerName)
 }
 
-/** Somebody who may know the leader: another voter, or a bootstrap server. Null: nobody is known. */
+/** A random other voter or bootstrap server to ask for the leader; null if there is none. */
 export function someAddress(state: QuorumState, random: number): Address | null {
   const voters = otherVoters(state)
     .map((voter) => addressOf(state, voter))
@@ -44,7 +44,7 @@ export function someAddress(state: QuorumState, random: number): Address | null 
   return all[Math.floor(random * all.length)] ?? null
 }
 
-/** The leader; somebody who may know it, where its address is not known. */
+/** The leader's address or, if that is unknown, a peer that may know it. */
 export function leaderAddress(state: QuorumState, random: number): Address | null {
   const { leader } = state
   if (leader === null || leader.endpoint === null) return someAddress(state, random)

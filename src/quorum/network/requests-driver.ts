@@ -47,7 +47,7 @@ import {
 } from './wire-requests.ts'
 
 const NO_RECORDS = Buffer.alloc(0)
-/** More is never read at once, whatever is asked for: the loop has other work. */
+/** Caps one read regardless of the request, so that it does not block the event loop. */
 const READ_BYTES_MAX = 8 * 1024 * 1024
 
 export interface RequestsOptions {
@@ -118,7 +118,7 @@ export class QuorumRequests {
     const maxBytes = Math.min(Math.max(problem.maxBytes, 1), READ_BYTES_MAX)
     const options = { maxBytes, offsetEndMax: read.offsetEnd, minOneBatch: true }
     const result = await this.#log.read(read.offset, options)
-    // What is read belongs to this leadership only while it lasts.
+    // If leadership was lost during the read, the records may no longer be valid.
     if (leaderProblem(this.#replica.state, problem.epoch) !== errorCodes.NONE) {
       const late = this.#replica.news(errorCodes.NOT_LEADER_OR_FOLLOWER)
       return writeFetchAnswer({ ...late, ...nothing }, logStart, NO_RECORDS)
@@ -178,7 +178,7 @@ export class QuorumRequests {
     if (this.#isOtherCluster(clusterId)) return refusal(errorCodes.INCONSISTENT_CLUSTER_ID)
     const to = chooseEndpoint(listeners, this.#options.listenerName ?? null)
     if (to === null) return refusal(errorCodes.INVALID_REQUEST, 'The voter has no listener')
-    // Before the new voter is asked anything: what it supports does not matter yet.
+    // Run the local checks before contacting the new voter. Assume for now that its versions fit.
     const { state } = this.#replica
     const { kraftVersion } = state
     const first = readAddVoter(request, { min: kraftVersion, max: kraftVersion })
@@ -251,7 +251,7 @@ export class QuorumRequests {
     return clusterId !== null && own !== null && clusterId !== own
   }
 
-  /** What was read of a request, or the error of all of it. */
+  /** Returns the parsed request, or a top-level error code. */
   #problem<T>(clusterId: string | null, request: T | null): T | number {
     if (this.#isOtherCluster(clusterId)) return errorCodes.INCONSISTENT_CLUSTER_ID
     return request ?? errorCodes.INVALID_REQUEST
@@ -278,7 +278,7 @@ export class QuorumRequests {
   }
 }
 
-/** A change of the voters without a time of its own. */
+/** Timeout of RemoveRaftVoter, whose request carries none. */
 const CHANGE_TIMEOUT_MS = 30_000
 
 function refusal(

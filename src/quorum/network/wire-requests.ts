@@ -1,4 +1,4 @@
-/** Between the core's words and Kafka's messages, for all that replicas of the metadata log ask each other. Pure. */
+/** Converts between the core's types and Kafka's quorum messages. Pure. */
 import { INT64_MAX, METADATA_TOPIC_ID } from '../../base/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
 import type {
@@ -32,7 +32,7 @@ const PARTITION = 0
 const NOBODY = -1
 const UNKNOWN = -1
 
-/** The part of a request that is about the metadata log, which must be all of it; null: it is about something else. */
+/** The message's only partition; null unless it has exactly one, of the metadata topic. */
 function only<P>(
   topics: readonly { readonly topicName: string; readonly partitions: readonly P[] }[],
 ): P | null {
@@ -48,7 +48,7 @@ function topicsOf<P extends object>(
   return [{ topicName: METADATA_TOPIC, partitions: [{ ...partition, partitionIndex: PARTITION }] }]
 }
 
-/** Null: not said, as by versions before KIP-853. */
+/** Null if the request names no voter, as in versions before KIP-853. */
 function voterKey(id: number, directoryId: string): ReplicaKey | null {
   return id < 0 ? null : { id, directoryId }
 }
@@ -61,7 +61,7 @@ export function endpointIn(
   return node === undefined ? null : { host: node.host, port: node.port }
 }
 
-/** Where the leader listens, as answers have it. */
+/** The leader's endpoint in the form used by responses. */
 export function nodeEndpoints({
   leaderId,
   leaderEndpoint,
@@ -344,7 +344,7 @@ export function writeAddVoter(
     voterId: id,
     voterDirectoryId: directoryId,
     listeners: [...endpoints],
-    // Until it votes itself, the new set may have no majority to commit it.
+    // The new voter set may need this replica to commit the change, so do not wait for that.
     ackWhenCommitted: false,
   }
 }

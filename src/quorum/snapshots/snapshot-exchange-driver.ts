@@ -1,4 +1,4 @@
-/** Snapshots between nodes, piece by piece (KIP-630): the one who asks, and the one who is asked. */
+/** Fetches a snapshot from the leader, chunk by chunk (KIP-630). */
 import type { AwaitedFile } from '../../io/index.ts'
 import { errorCodes, FetchSnapshotRequest, FetchSnapshotResponse } from '../../protocol/index.ts'
 import type { Decoded } from '../../wire/index.ts'
@@ -14,11 +14,11 @@ export interface SnapshotFetchOptions {
   readonly nodeId: number
   readonly directoryId: string
   readonly clusterId: string | null
-  /** Of one piece. */
+  /** Size limit of one chunk. */
   readonly bytesMax: number
 }
 
-/** The leader no longer is, or has it no more: ask again what to fetch. */
+/** The peer no longer leads or no longer has the snapshot. A new Fetch tells what to get. */
 class SnapshotGone extends Error {
   override readonly name = 'SnapshotGone'
   readonly news: EpochNews
@@ -54,7 +54,9 @@ export class SnapshotFetcher {
     this.#report = report
   }
 
-  /** Begins; progress and outcome are reported. A fetch that is under way ends unheard. */
+  /**
+   * Starts a fetch and reports its progress and outcome. An earlier fetch is silently abandoned.
+   */
   start(from: Address, epoch: number, id: SnapshotId): void {
     this.#fetched = null
     const turn = ++this.#turn
@@ -82,7 +84,7 @@ export class SnapshotFetcher {
     this.#turn += 1
   }
 
-  /** What was fetched last, under its final name and on disk; null: nothing. Throws DiskError. */
+  /** Durably gives the fetched snapshot its final name; null if there is none. Throws DiskError. */
   async install(): Promise<FoundSnapshot | null> {
     const fetched = this.#fetched
     this.#fetched = null
@@ -129,7 +131,9 @@ export class SnapshotFetcher {
     return snapshot
   }
 
-  /** One at a time, so that an abandoned fetch never removes the file of the one that replaced it. */
+  /**
+   * One at a time, so that an abandoned fetch never removes the file of the one that replaced it.
+   */
   #createPart(path: string, isWanted: () => boolean): Promise<AwaitedFile | null> {
     const { disk } = this.#deps
     const created = this.#creating.then(async () => {

@@ -1,8 +1,9 @@
 /**
- * Snapshots of the metadata log (KIP-630): the name `<end offset, 20 digits>-<epoch, 10 digits>.checkpoint` and the content. Batches
- * are those of the log, with offsets counted from 0: a control batch with header (and, from kraft.version 1 on, kraft.version and
- * voters), data batches, a control batch with the footer. There is no checksum over the file: each batch has its own, and a file
- * without footer is not whole.
+ * Snapshots of the metadata log (KIP-630): the name `<end offset, 20 digits>-<epoch, 10
+ * digits>.checkpoint` and the content. Batches are those of the log, with offsets counted from 0: a
+ * control batch with header (and, from kraft.version 1 on, kraft.version and voters), data batches,
+ * a control batch with the footer. There is no checksum over the file: each batch has its own, and
+ * a file without footer is not whole.
  */
 import type { MetadataRecord } from '../../metadata/index.ts'
 import {
@@ -37,10 +38,13 @@ export interface SnapshotId {
   readonly epoch: number
 }
 
-/** Written by formatting: it holds the first voters, and never stands for records of the log. */
+/** Written by formatting: it holds the first voters, and covers no records of the log. */
 export const BOOTSTRAP_SNAPSHOT: SnapshotId = { offsetEnd: 0, epoch: 0 }
 
-/** The feature levels that the first leader writes into an empty log; lies in the metadata log dir itself. */
+/**
+ * The feature levels that the first leader writes into an empty log; lies in the metadata log dir
+ * itself.
+ */
 export const BOOTSTRAP_FILE = 'bootstrap.checkpoint'
 
 const SUFFIX = '.checkpoint'
@@ -63,7 +67,7 @@ export function isBootstrap({ offsetEnd, epoch }: SnapshotId): boolean {
 export interface SnapshotDraft {
   /** Epoch that the file's batches bear. */
   readonly epoch: number
-  /** Time of the last batch of the log that the snapshot stands for. */
+  /** Timestamp of the last log batch that the snapshot covers. */
   readonly lastContainedLogTimestampMs: number
   readonly nowMs: number
   readonly facts: QuorumFacts
@@ -109,11 +113,14 @@ export function* encodeSnapshot(draft: SnapshotDraft): Generator<Buffer> {
 export interface Snapshot {
   readonly lastContainedLogTimestampMs: number
   readonly facts: QuorumFacts
-  /** The metadata records, decoded as they are taken. Throws MetadataError. */
+  /** Decodes the metadata records lazily. Throws MetadataError. */
   records(): Generator<MetadataRecord>
 }
 
-/** Checks the whole file: every batch, offsets without gaps, header first, footer last. A string says what is wrong. */
+/**
+ * Checks the whole file: every batch, offsets without gaps, header first, footer last. A string
+ * says what is wrong.
+ */
 export function decodeSnapshot(buffer: Buffer): Snapshot | string {
   const headers: BatchHeader[] = []
   let offset = 0

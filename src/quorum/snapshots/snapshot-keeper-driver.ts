@@ -9,11 +9,16 @@ import type { SnapshotId } from './snapshot-file.ts'
 import type { SnapshotDeps, Snapshots } from './snapshots-driver.ts'
 
 export interface RetentionOptions {
-  /** `metadata.log.max.record.bytes.between.snapshots`: the most log that may lie behind the newest snapshot. */
+  /**
+   * `metadata.log.max.record.bytes.between.snapshots`: a snapshot is due at the latest after this
+   * many new bytes.
+   */
   readonly snapshotAfterBytes: number
-  /** A snapshot that is due is written so much later, so that it does not fall into a start or a burst. Default: five seconds. */
+  /** Delays a due snapshot, to keep it out of a startup or a burst. Default: five seconds. */
   readonly snapshotDelayMs?: number
-  /** `metadata.max.retention.bytes`: above this, the log is cut to what the newest snapshots need. */
+  /**
+   * `metadata.max.retention.bytes`: above this, the log is cut to what the newest snapshots need.
+   */
   readonly retainedBytes: number
 }
 
@@ -24,12 +29,15 @@ export const RETENTION_DEFAULTS: RetentionOptions = {
 }
 
 const SNAPSHOT_DELAY_MS = 5000
-/** Less log than this is never worth a snapshot before {@link RetentionOptions.snapshotAfterBytes} asks for one. */
+/** Minimum log growth between snapshots, unless `snapshotAfterBytes` is lower. */
 const LOG_SIZE_MIN = 1024 * 1024
-/** A log so many times as large as the newest snapshot takes longer to replay than the snapshot to load. */
+/**
+ * A snapshot is due when the new log is this many times larger than the last snapshot. Replaying it
+ * would then be slower than loading a snapshot.
+ */
 const LOG_TO_SNAPSHOT = 2
 
-/** What a snapshot is made of, taken when it is written. */
+/** Returns the current state to write into a snapshot. */
 export type SnapshotSource = () => {
   readonly image: MetadataImage
   readonly facts: QuorumFacts
@@ -49,7 +57,7 @@ export class SnapshotKeeper {
   readonly #options: RetentionOptions
   readonly #source: SnapshotSource
   readonly #events: KeeperEvents
-  /** Bytes of the log that no snapshot stands for yet. */
+  /** Committed bytes that no snapshot covers yet. */
   #logBytes = 0
   #dueAtBytes: number
   #timer: Timer | null = null
@@ -73,7 +81,7 @@ export class SnapshotKeeper {
     this.#dueAtBytes = this.#threshold()
   }
 
-  /** More of the log is committed and in the image. Writes a snapshot, after a while, when there is enough of it. */
+  /** Counts newly delivered bytes, and schedules a snapshot when one is due. */
   count(sizeBytes: number): void {
     this.#logBytes += sizeBytes
     if (this.#logBytes < this.#dueAtBytes || this.#timer !== null || this.#writing !== null) return
@@ -89,7 +97,7 @@ export class SnapshotKeeper {
     })
   }
 
-  /** Begins nothing more, and resolves when nothing is being written. */
+  /** Cancels a scheduled snapshot and waits for a running one. */
   async close(): Promise<void> {
     this.#isClosed = true
     this.#timer?.cancel()
@@ -107,7 +115,7 @@ export class SnapshotKeeper {
     this.#logBytes = 0
     const { image, facts } = this.#source()
     try {
-      // From here on a new segment, so that the old one ends near the snapshot and can go with the next one.
+      // Roll, so that the old segment ends near this snapshot and can later be deleted whole.
       this.#log.roll()
       this.#events.onWritten(await this.#snapshots.write(image, facts))
       await this.#retire()
@@ -121,8 +129,9 @@ export class SnapshotKeeper {
   }
 
   /**
-   * Removes the oldest snapshot and what the next one stands for, until the rest fits or only one snapshot is left. The log's start moves
-   * first, as in Apache Kafka, so that there is a snapshot at or before it at any moment.
+   * Removes the oldest snapshot and the log below the next one, until the rest fits or one snapshot
+   * is left. As in Apache Kafka, the log start moves first, so a snapshot at or before it always
+   * exists.
    */
   async #retire(): Promise<void> {
     const ids = this.#snapshots.list()

@@ -44,10 +44,10 @@ export class Snapshots {
   }
 
   /**
-   * The newest snapshot that is whole and from which the log goes on, or null when there is none and the log needs none.
+   * The newest intact snapshot that reaches the log start; null if there is none and the log starts
+   * at 0.
    *
-   * @param logStart first offset that the log still has
-   * @throws QuorumError `DAMAGED`: the log's beginning is gone and no snapshot stands for it
+   * @throws QuorumError `DAMAGED` if no snapshot covers the deleted part of the log
    */
   newest(logStart: number): FoundSnapshot | null {
     const { disk, telemetry } = this.#deps
@@ -71,7 +71,7 @@ export class Snapshots {
     return id === undefined ? null : readSnapshotFile(this.#deps.disk, this.#path(id))
   }
 
-  /** Writes a snapshot of `image`; the loop runs on between its batches. Throws DiskError. */
+  /** Writes a snapshot of `image`, yielding to the event loop between batches. Throws DiskError. */
   async write(image: MetadataImage, facts: QuorumFacts): Promise<SnapshotId> {
     const { disk, clock, telemetry } = this.#deps
     const { offsetLast, epoch, timestampMs } = image.provenance

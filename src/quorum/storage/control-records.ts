@@ -14,8 +14,9 @@ import type { Decoded } from '../../wire/index.ts'
 import { ZERO_UUID } from '../../base/index.ts'
 
 /**
- * Control records of the metadata log and its snapshots (ControlRecordType and the message schemas of Apache Kafka's clients
- * module). Each value begins with its own version, which is also the version of its encoding.
+ * Control records of the metadata log and its snapshots (ControlRecordType and the message schemas
+ * of Apache Kafka's clients module). Each value begins with its own version, which is also the
+ * version of its encoding.
  */
 export const controlTypes = {
   leaderChange: 2,

@@ -1,27 +1,27 @@
-/** What to do while the disk of the metadata log is full: wait for room, and say so. Nothing is broken, so nothing is given up. */
+/** Retries writes while the metadata log's disk is full. A full disk damages nothing. */
 import type { Clock, Telemetry } from '../../io/index.ts'
 import { messageOf } from '../error.ts'
 import { isFullDisk } from './files-driver.ts'
 
-/** Between two attempts. */
+/** Delay between attempts. */
 const RETRY_MS = 500
 
 export class DiskRoom {
   readonly #clock: Clock
   readonly #telemetry: Telemetry
   readonly #mayWait: () => boolean
-  /** It was full the last time. */
+  /** The last write found the disk full. */
   #isFull = false
   #isStopped = false
 
-  /** @param mayWait false: a full disk is a failure like any other, because somebody waits for the start */
+  /** @param mayWait returns false during startup, when a full disk is an error */
   constructor(clock: Clock, telemetry: Telemetry, mayWait: () => boolean) {
     this.#clock = clock
     this.#telemetry = telemetry
     this.#mayWait = mayWait
   }
 
-  /** Calls `write` until there was room for it. Rejects with any other error of it. */
+  /** Retries `write` while the disk is full. Rejects with any other error. */
   async until(write: () => void | Promise<void>): Promise<void> {
     while (!this.#isStopped) {
       try {
@@ -35,7 +35,7 @@ export class DiskRoom {
     }
   }
 
-  /** Nobody waits any longer. */
+  /** Ends all retries. */
   stop(): void {
     this.#isStopped = true
   }
@@ -44,7 +44,7 @@ export class DiskRoom {
     this.#isFull = false
   }
 
-  /** Says it once, until there was room again. */
+  /** Logs the full disk, once until a write succeeds again. */
   missing(error: unknown): void {
     if (this.#isFull) return
     this.#isFull = true

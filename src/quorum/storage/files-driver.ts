@@ -1,4 +1,6 @@
-/** The small files beside the metadata log: replaced whole, durable before anybody relies on them. */
+/**
+ * The small files beside the metadata log: replaced whole, durable before anybody relies on them.
+ */
 import { DiskError } from '../../io/index.ts'
 import type { AwaitedDisk } from '../../io/index.ts'
 import { LogError } from '../../log/index.ts'
@@ -8,8 +10,8 @@ import type { Election } from './quorum-state.ts'
 import type { VoterSet } from '../core/voters.ts'
 
 /**
- * Replaces `dir/name` by `content` such that after a crash there is the old file or the new one, whole. `content` is taken piece by
- * piece, with `pause` awaited between two of them.
+ * Replaces `dir/name` by `content` such that after a crash there is the old file or the new one,
+ * whole. `content` is taken piece by piece, with `pause` awaited between two of them.
  *
  * @throws DiskError
  */
@@ -42,9 +44,9 @@ export async function replaceFile(
 }
 
 /**
- * The election that this replica remembers; null: it never took part in one.
+ * Reads the stored election state; null if the replica has never taken part in an election.
  *
- * @throws QuorumError `DAMAGED`: without its memory it might vote twice in an epoch
+ * @throws QuorumError `DAMAGED`, because without this state it might vote twice in an epoch
  */
 export function readElection(disk: AwaitedDisk, dir: string): Election | null {
   const path = `${dir}/${QUORUM_STATE_FILE}`

@@ -1,4 +1,6 @@
-/** Reading the metadata log: whole batches in order, as the listener and the voter set need them. */
+/**
+ * Reading the metadata log: whole batches in order, as the listener and the voter set need them.
+ */
 import { METADATA_TOPIC_ID } from '../../base/index.ts'
 import { LOG_CONFIG_DEFAULTS } from '../../log/index.ts'
 import type { LogConfig, LogManager, PartitionLog } from '../../log/index.ts'
@@ -41,7 +43,8 @@ export const METADATA_LOG_DIRECTORY = `${METADATA_LOG.topic}-${METADATA_LOG.part
 /**
  * Opens `__cluster_metadata-0` in the metadata log dir; it is made if it is missing.
  *
- * @param options `metadata.log.segment.bytes` and `metadata.log.segment.ms`, as far as they differ from Kafka's defaults
+ * @param options `metadata.log.segment.bytes` and `metadata.log.segment.ms`, as far as they differ
+ *   from Kafka's defaults
  */
 export function openMetadataLog(
   logs: LogManager,
@@ -52,7 +55,7 @@ export function openMetadataLog(
     ...LOG_CONFIG_DEFAULTS,
     ...options,
     maxMessageBytes: METADATA_BATCH_SIZE_MAX,
-    // Old segments go when a snapshot stands for them, never by age or size.
+    // Segments are deleted only when a snapshot covers them, never by normal retention.
     cleanupDelete: false,
     retentionMs: -1,
   }
@@ -78,7 +81,7 @@ export async function readChunk(
   throw new QuorumError('DAMAGED', `Cannot read the metadata log at offset ${offset}: ${found}`)
 }
 
-/** How the facts about the quorum changed from `offset` to the log's end, after `first`: only control batches are looked into. */
+/** Returns `first`, followed by each change that control batches make from `offset` on. */
 export async function readQuorumFacts(
   log: MetadataLog,
   offset: number,
@@ -100,9 +103,9 @@ export async function readQuorumFacts(
 }
 
 /**
- * The log as the core knows it. It begins where the epochs of its records are known from.
+ * Builds the core's view of the log. It starts at the first offset whose epoch is known.
  *
- * @param snapshots besides that of formatting, oldest first
+ * @param snapshots oldest first, without the bootstrap snapshot
  */
 export function shapeOf(log: MetadataLog, snapshots: readonly SnapshotId[]): LogShape {
   const { logEnd, durableEnd } = log
@@ -117,7 +120,8 @@ export function shapeOf(log: MetadataLog, snapshots: readonly SnapshotId[]): Log
   }
   const newest = snapshots.at(-1) ?? null
   const told = snapshots.find(({ offsetEnd }) => offsetEnd === start)?.epoch
-  // A record in front of the first one that bears the same epoch can only be the same leader's.
+  // Without a snapshot at the start, assume the first record's epoch. This is safe, because an
+  // earlier record with that epoch can only come from the same leader.
   const inFront = told ?? (start === 0 ? 0 : (epochs[0]?.epoch ?? newest?.epoch ?? 0))
   return {
     base: { offsetEnd: start, epoch: inFront },
@@ -128,11 +132,14 @@ export function shapeOf(log: MetadataLog, snapshots: readonly SnapshotId[]): Log
   }
 }
 
-/** The epochs may say less than the log still has: they were cut when its beginning was let go, and the files were not. */
+/**
+ * The first offset with a known epoch. It can be above the log start: deleting from the front trims
+ * the epochs exactly, but segments only as whole files.
+ */
 function firstKnown(log: MetadataLog): number {
   const { logStart, logEnd } = log
   if (logStart >= logEnd || log.epochAt(logStart) >= 0) return logStart
-  // No leader ever had epoch 0: it ends where the first one begins.
+  // No leader has epoch 0, so its end offset is the start of the first known epoch.
   return Math.max(logStart, log.epochEndOffset(0).endOffset)
 }
 

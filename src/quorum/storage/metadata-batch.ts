@@ -1,6 +1,7 @@
 /**
- * Batches of the metadata log: data batches of framed metadata records, and control batches. A batch has either, never both; keys
- * are null, headers empty, all records bear the batch's time, nothing is compressed (RecordsIterator in Apache Kafka's raft module).
+ * Batches of the metadata log: data batches of framed metadata records, and control batches. A
+ * batch has either, never both; keys are null, headers empty, all records bear the batch's time,
+ * nothing is compressed (RecordsIterator in Apache Kafka's raft module).
  */
 import { decodeRecord } from '../../metadata/index.ts'
 import type { MetadataRecord } from '../../metadata/index.ts'
@@ -23,13 +24,15 @@ import { QuorumError } from '../error.ts'
 import { votersFromRecord, votersToRecord } from '../core/voters.ts'
 import type { VoterSet } from '../core/voters.ts'
 
-/** Apache Kafka takes no larger batch into its metadata log (KafkaRaftClient.MAX_BATCH_SIZE_BYTES). */
+/**
+ * Apache Kafka takes no larger batch into its metadata log (KafkaRaftClient.MAX_BATCH_SIZE_BYTES).
+ */
 export const METADATA_BATCH_SIZE_MAX = 8 * 1024 * 1024
 
 export interface BatchPlace {
-  /** Default 0: to be stamped. */
+  /** Default 0; the log assigns it on append. */
   readonly baseOffset?: number
-  /** Default -1: to be stamped. */
+  /** Default -1; the log assigns it on append. */
   readonly leaderEpoch?: number
   readonly timestampMs: number
 }
@@ -42,7 +45,9 @@ export function buildMetadataBatch(values: readonly Buffer[], place: BatchPlace)
   )
 }
 
-/** The first batch of an epoch: LeaderChange, and the voter set where the log does not have it yet. */
+/**
+ * The first batch of an epoch: LeaderChange, and the voter set where the log does not have it yet.
+ */
 export function buildEpochStart(
   start: {
     readonly leaderId: number
@@ -78,7 +83,7 @@ export function buildUpgradeBatch(voters: VoterSet, timestampMs: number): Buffer
   return buildControlBatch(quorumDrafts(1, voters), { timestampMs })
 }
 
-/** kraft.version and voter set, as log and snapshot have them. */
+/** The control records for kraft.version and the voter set. */
 export function quorumDrafts(kraftVersion: number, voters: VoterSet): ControlDraft[] {
   return [
     {

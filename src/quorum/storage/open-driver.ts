@@ -1,4 +1,4 @@
-/** What the files of the metadata log say, before the core begins. */
+/** Reads the snapshot and the log from which the core starts. */
 import type { MetadataLog } from './log-driver.ts'
 import { readQuorumFacts, shapeOf } from './log-driver.ts'
 import type { LogShape } from '../core/log-shape.ts'
@@ -15,8 +15,9 @@ export interface Found {
 }
 
 /**
- * Reads what the files say; a log that ends before the newest snapshot, or has something else where that ends, begins anew after it: the node stopped while it
- * put the snapshot in the log's place. Throws QuorumError `DAMAGED`, LogError, DiskError.
+ * If the log ends before the newest snapshot or diverges from it, the node stopped while installing
+ * that snapshot. The log is then emptied and restarts at the snapshot's end. Throws QuorumError
+ * `DAMAGED`, LogError, DiskError.
  */
 export async function examine(deps: SnapshotDeps, log: MetadataLog): Promise<Found> {
   const snapshots = new Snapshots(deps, log.dir)
@@ -31,7 +32,7 @@ export async function examine(deps: SnapshotDeps, log: MetadataLog): Promise<Fou
   return { snapshot, log: shapeOf(log, ids), history: [first, ...later] }
 }
 
-/** What holds before the log says anything, and again when that is cut off. */
+/** The facts that apply while the log has no control record that changes them. */
 function firstFacts(
   snapshots: Snapshots,
   newest: FoundSnapshot | null,

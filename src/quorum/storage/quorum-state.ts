@@ -1,7 +1,10 @@
 import { isUuid, ZERO_UUID } from '../../base/index.ts'
 import type { ReplicaKey } from '../core/voters.ts'
 
-/** What a replica must remember of elections across restarts: the epoch, who leads it, whom it voted for. */
+/**
+ * What a replica must remember of elections across restarts: the epoch, who leads it, whom it voted
+ * for.
+ */
 export interface Election {
   readonly epoch: number
   /** null: not known. */
@@ -15,9 +18,11 @@ export const QUORUM_STATE_FILE = 'quorum-state'
 const NOBODY = -1
 
 /**
- * The text of the `quorum-state` file: one line of JSON (FileQuorumStateStore, QuorumStateData.json).
+ * The text of the `quorum-state` file: one line of JSON (FileQuorumStateStore,
+ * QuorumStateData.json).
  *
- * @param kraftVersion 0 writes data version 0 with the static voters' ids, 1 writes data version 1 with directory ids
+ * @param kraftVersion 0 writes data version 0 with the static voters' ids, 1 writes data version 1
+ *   with directory ids
  */
 export function encodeQuorumState(
   election: Election,
@@ -46,7 +51,10 @@ export function encodeQuorumState(
   })
 }
 
-/** Reads either data version. null: the text is not a quorum state, and the caller must not start without one. */
+/**
+ * Reads either data version. null: the text is not a quorum state, and the caller must not start
+ * without one.
+ */
 export function decodeQuorumState(text: string): Election | null {
   let json: unknown
   try {
