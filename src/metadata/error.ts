@@ -4,12 +4,12 @@ export type MetadataErrorCode =
   | 'UNSUPPORTED_RECORD'
   /** The bytes of a record do not have the form that their type and version say. */
   | 'MALFORMED_RECORD'
-  /** A record speaks of something that is not there, or contradicts what is. */
+  /** A record refers to something that does not exist, or contradicts the image. */
   | 'INCONSISTENT_RECORD'
 
 /**
- * The metadata log cannot be followed any further. A node that goes on would act on wrong metadata, so
- * the caller stops it (Apache Kafka does the same).
+ * The metadata log cannot be followed any further. A node that goes on would act on wrong metadata,
+ * so the caller stops it (Apache Kafka does the same).
  */
 export class MetadataError extends Error {
   override readonly name = 'MetadataError'

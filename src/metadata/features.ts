@@ -5,10 +5,13 @@ export const METADATA_VERSION_MIN = 7
 /** 4.3-IV0, what new clusters get. */
 export const METADATA_VERSION_LATEST = 30
 
-/** The level of metadata.version from which on brokers name their log directories, and partitions those of their replicas (KIP-858). */
+/** The first metadata.version that records the log dirs of brokers and replicas (KIP-858). */
 export const LOG_DIRECTORIES_SINCE = 17
 
-/** The quorum keeps the level of this feature in control records of its own, not in a feature record. */
+/**
+ * The quorum keeps the level of this feature in control records of its own, not in a feature
+ * record.
+ */
 export const KRAFT_VERSION = 'kraft.version'
 /** The metadata.version that kraft.version 1 needs. */
 export const KRAFT_VERSION_1_SINCE = 21
@@ -54,21 +57,22 @@ function feature(name: string, max: number, ...defaults: Feature['defaults'][num
 }
 
 /**
- * Every feature of 4.3 but metadata.version itself. A level may be claimed only once everything that it
- * promises to clients and other nodes is served, so most stand at 0.
+ * Every feature of 4.3 but metadata.version itself. A level may be claimed only once everything
+ * that it promises to clients and other nodes is served, so most stand at 0.
  */
 export const features: readonly Feature[] = [
   feature(KRAFT_VERSION, 1, { level: 1, since: KRAFT_VERSION_1_SINCE }),
   feature('transaction.version', 0, { level: 2, since: 24 }),
   feature('group.version', 0, { level: 1, since: 22 }),
-  // Apache Kafka gives it to new clusters from 26 on, here it is for those who ask for it. Once all nodes have lost power at a time, only the
-  // last leader may lead with it, although with flush.before.ack every in-sync replica has everything.
+  // Opt-in here, while Apache Kafka enables it for new clusters from level 26. With it, only the
+  // last leader may lead after a power cut of all nodes, although with flush.before.ack every
+  // in-sync replica has all committed records.
   feature('eligible.leader.replicas.version', 1),
   feature('share.version', 0, { level: 1, since: 28 }),
   feature('streams.version', 0, { level: 1, since: 29 }),
 ]
 
-/** What a node tells others of the levels that it can work with. */
+/** The feature ranges that a node advertises. */
 export const supportedFeatures: ReadonlyMap<string, FeatureRange> = new Map([
   [METADATA_VERSION, { min: METADATA_VERSION_MIN, max: METADATA_VERSION_LATEST }],
   ...features.map(({ name, supported }) => [name, supported] as const),

@@ -4,7 +4,10 @@ import { emptyImage, ImageEditor } from './image/image.ts'
 import type { MetadataDelta, MetadataImage, Provenance } from './image/image.ts'
 import type { MetadataRecord } from './records/record.ts'
 
-/** One committed batch of the metadata log. A control batch comes with no records: only its offsets count. */
+/**
+ * One committed batch of the metadata log. A control batch comes with no records: only its offsets
+ * count.
+ */
 export interface CommittedBatch {
   /** Offset of the batch's last record, inclusive. */
   readonly offsetLast: number
@@ -16,13 +19,13 @@ export interface CommittedBatch {
 }
 
 /**
- * Turns the committed metadata log into images. Records of a metadata transaction (KIP-868) are held
- * back until its end and dropped at its abort, however many batches it spans; everybody sees all of it
- * or nothing.
+ * Turns the committed metadata log into images. Records of a metadata transaction (KIP-868) are
+ * held back until its end and dropped at its abort, however many batches it spans; everybody sees
+ * all of it or nothing.
  */
 export class MetadataLoader {
   #image: MetadataImage = emptyImage
-  /** What was folded since the image. Lives on while nothing of it may be seen. */
+  /** Holds the changes since the last published image. */
   #editor = new ImageEditor(emptyImage)
   /** The records of the open transaction; null: none is open. */
   #pending: MetadataRecord[] | null = null
@@ -33,19 +36,16 @@ export class MetadataLoader {
     return this.#image
   }
 
-  /**
-   * Offset of the last record taken in, inclusive; -1: none. Beyond the image's while a transaction is
-   * open.
-   */
+  /** Offset of the last loaded record, or -1. It is ahead of the image during a transaction. */
   get offsetLast(): number {
     return this.#offsetLast
   }
 
   /**
-   * Takes in batches in the order of the log; many at once are cheaper than one by one.
+   * Loads batches in the order of the log; many at once are cheaper than one by one.
    *
    * @returns what changed, or null when nothing may be seen yet because a transaction is open
-   * @throws MetadataError; the loader then stays at the last image and is of no more use
+   * @throws MetadataError; the loader then stays at the last image and is unusable
    */
   load(batches: readonly CommittedBatch[]): MetadataDelta | null {
     let visible: Provenance | null = null

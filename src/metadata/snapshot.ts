@@ -8,8 +8,8 @@ import { metadataRecord } from './records/record.ts'
 import type { MetadataRecord } from './records/record.ts'
 
 /**
- * The records that make an empty image equal to `image`, in the order in which Apache Kafka writes them
- * (MetadataImage.write). Within a kind they are sorted, so equal images give equal records.
+ * The records that make an empty image equal to `image`, in the order in which Apache Kafka writes
+ * them (MetadataImage.write). Within a kind they are sorted, so equal images give equal records.
  * `metadata.version` comes first: it says how to read the rest.
  */
 export function* snapshotRecords(image: MetadataImage): Generator<MetadataRecord> {

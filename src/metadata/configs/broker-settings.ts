@@ -5,7 +5,7 @@ import { configSources } from './source.ts'
 import type { ConfigSource } from './source.ts'
 import { formatConfig, parseConfig } from './value.ts'
 
-/** A value that some level of configuration has for a key. */
+/** A key's value at one configuration level. */
 export interface SourcedValue {
   readonly key: BrokerConfigName
   readonly text: string
@@ -17,9 +17,9 @@ type Properties = ReadonlyMap<string, string>
 const NOTHING: Properties = new Map()
 
 /**
- * The configuration of one node. What was set through the cluster for this broker comes first, then what
- * was set for all brokers, then the configuration file, then the defaults. Never changes;
- * {@link withDynamic} makes another one.
+ * A node's configuration. In order of precedence: dynamic values for this broker, dynamic defaults
+ * for all brokers, the configuration file, built-in defaults. Immutable: {@link withDynamic}
+ * returns a copy.
  */
 export class BrokerSettings {
   readonly #levels: ReadonlyArray<readonly [ConfigSource, Properties]>
@@ -40,12 +40,12 @@ export class BrokerSettings {
     ]
   }
 
-  /** The settings after a change through the cluster. */
+  /** A copy with new dynamic values. */
   withDynamic(dynamic: Properties, dynamicDefault: Properties): BrokerSettings {
     return new BrokerSettings(this.#fixed, dynamic, dynamicDefault)
   }
 
-  /** The node's own configuration with its id under both of Kafka's names, wherever the id came from. */
+  /** A copy of the static configuration with both `node.id` and `broker.id` set. */
   withNodeId(nodeId: number): BrokerSettings {
     const id = String(nodeId)
     return new BrokerSettings(new Map(this.#fixed).set('node.id', id).set('broker.id', id))
@@ -56,18 +56,20 @@ export class BrokerSettings {
     return this.#cached(key, [key]) as BrokerConfigValue<K>
   }
 
-  /** As {@link get}, but `listener.name.<name>.<key>` comes first. Listener names are in capitals. */
+  /**
+   * As {@link get}, but `listener.name.<name>.<key>` comes first. Listener names are in capitals.
+   */
   getForListener<K extends BrokerConfigName>(listenerName: string, key: K): BrokerConfigValue<K> {
     const own = `listener.name.${listenerName.toLowerCase()}.${key}`
     return this.#cached(key, [own, key]) as BrokerConfigValue<K>
   }
 
-  /** True if the key has a value other than by default. */
+  /** True if the key is set explicitly at any level. */
   isSet(key: BrokerConfigName): boolean {
     return this.#levels.some(([, properties]) => properties.has(key))
   }
 
-  /** Every value that the levels have for some keys: by level, and within one in the order of the keys. */
+  /** All valid values of these keys, ordered by level and then by key. Defaults come last. */
   candidates(keys: readonly BrokerConfigName[]): SourcedValue[] {
     const found: SourcedValue[] = []
     for (const [source, properties] of this.#levels) {
@@ -99,7 +101,7 @@ export class BrokerSettings {
       for (const [, properties] of this.#levels) {
         const text = properties.get(name)
         if (text === undefined) continue
-        // A value that the cluster took when it ran other software may not be valid here.
+        // Skip invalid values: the cluster may have stored them while it ran other software.
         const parsed = parseConfig(name, definition, text)
         if (parsed.ok) return parsed.value
       }

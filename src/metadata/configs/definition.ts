@@ -26,12 +26,12 @@ export interface ConfigDefinition<T = unknown> {
   readonly defaultValue: T
   /** What a value must be, to complete "wanted …". */
   readonly wanted: string
-  /** Holds a value of the right type against the range or list that is allowed. */
+  /** Checks a parsed value against the allowed range or list. */
   readonly allows: (value: NonNullable<T>) => boolean
   readonly importance: Importance
   readonly documentation: string
   readonly update: UpdateMode
-  /** Never shown: for tests of Kafka's own and ours. */
+  /** Hidden from DescribeConfigs; meant for tests. */
   readonly internal: boolean
   /** The text is turned into lower case before it is checked. */
   readonly isLowerCased?: boolean
@@ -65,7 +65,7 @@ interface TextOptions extends Options {
   readonly oneOf?: readonly string[]
   /** `oneOf` does not care about upper and lower case. */
   readonly ignoreCase?: true
-  /** What the text must look like, with the words for it. */
+  /** The text must match this pattern. `wanted` describes it in error messages. */
   readonly pattern?: RegExp
   readonly wanted?: string
 }
@@ -73,7 +73,7 @@ interface TextOptions extends Options {
 interface ListOptions extends Options {
   readonly each?: readonly string[]
   readonly nonEmpty?: true
-  /** A rule of its own, with the words for it. */
+  /** A custom check and its description for error messages. */
   readonly rule?: {
     readonly wanted: string
     readonly allows: (items: readonly string[]) => boolean
@@ -162,7 +162,10 @@ export function text<D extends string | null>(
   })
 }
 
-/** A text that must be one of a few, typed as such. If `true` is among them, letter case does not matter, as for booleans. */
+/**
+ * A text that must be one of a few, typed as such. If `true` is among them, letter case does not
+ * matter, as for booleans.
+ */
 export function choice<const C extends string>(
   defaultValue: NoInfer<C>,
   oneOf: readonly C[],

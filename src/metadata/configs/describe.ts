@@ -24,7 +24,7 @@ const TYPE_NUMBERS: Readonly<Record<ConfigType, number>> = {
   PASSWORD: 9,
 }
 
-/** A value that would count if the ones before it were taken away. */
+/** One candidate value of a key. It applies if those before it are removed. */
 export interface ConfigSynonym {
   readonly name: string
   /** null: secret. */
@@ -40,7 +40,7 @@ export interface ConfigRow {
   readonly readOnly: boolean
   readonly source: ConfigSource
   readonly sensitive: boolean
-  /** Strongest first; the first one is where `value` comes from. */
+  /** In order of precedence; `value` comes from the first. */
   readonly synonyms: readonly ConfigSynonym[]
   /** Kafka's number of the type. */
   readonly type: number
@@ -72,7 +72,7 @@ function topicRow(
   const definition = topicConfigs[name] as ConfigDefinition
   const inherited = inheritedTopicValues(name, broker)
   const main = synonymsOfTopicKey(name)[0]?.key
-  // As Kafka (ConfigHelper): what is stronger than the broker's main key, or all without it, is left out.
+  // As in Kafka (ConfigHelper), the list starts at the main broker key, or is empty without it.
   const from = inherited.findIndex(({ key }) => key === main)
   const synonyms = (from < 0 ? [] : inherited.slice(from)).map((value) => {
     return asSynonym(definition, value)
@@ -88,7 +88,9 @@ function topicRow(
   return { ...row(name, definition, value, synonyms, false), source }
 }
 
-/** The configuration of the broker with these settings. `names` as in {@link describeTopicConfigs}. */
+/**
+ * The configuration of the broker with these settings. `names` as in {@link describeTopicConfigs}.
+ */
 export function describeBrokerConfigs(
   broker: BrokerSettings,
   names: readonly string[] | null = null,
@@ -99,7 +101,7 @@ export function describeBrokerConfigs(
     .map((name) => brokerRow(name, broker.candidates(synonymsOfBrokerKey(name))))
 }
 
-/** What is set for all brokers: only keys that are, without what single brokers make of it. */
+/** The dynamic defaults for all brokers. Lists only keys that are set, and no per-broker values. */
 export function describeDefaultBrokerConfigs(
   dynamicDefault: ReadonlyMap<string, string>,
   names: readonly string[] | null = null,
@@ -131,7 +133,7 @@ export function describeLoggers(level: string, names: readonly string[] | null):
 function brokerRow(name: BrokerConfigName, candidates: readonly SourcedValue[]): ConfigRow {
   const definition = brokerConfigs[name] as ConfigDefinition
   const synonyms = candidates.map((value) => asSynonym(definition, value))
-  // Stronger values of other keys say nothing about this one.
+  // Skip values of other keys that rank before this key's first value.
   const own = synonyms.findIndex((synonym) => synonym.name === name)
   const from = own < 0 ? [] : synonyms.slice(own)
   return row(name, definition, from[0]?.value ?? null, from, definition.update === 'read-only')

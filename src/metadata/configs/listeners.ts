@@ -21,23 +21,28 @@ export interface Listener {
   readonly securityProtocol: SecurityProtocol
 }
 
-/** Where a node listens, what it tells others, and which listener is for whom. */
+/** A node's bound and advertised listeners, and their roles. */
 export interface ListenerPlan {
   readonly listeners: readonly Listener[]
-  /** What clients are told; those of controllers are not among them. An empty host stands for the name of this machine. */
+  /**
+   * Addresses for clients, without controller listeners. An empty host means this machine's name.
+   */
   readonly advertised: readonly Listener[]
-  /** The node's own listeners for controllers, as other nodes reach them; an empty host as in `advertised`. */
+  /**
+   * The node's own listeners for controllers, as other nodes reach them; an empty host as in
+   * `advertised`.
+   */
   readonly controllers: readonly Listener[]
-  /** Between brokers. */
+  /** The listener for traffic between brokers. */
   readonly interBrokerName: string
-  /** Of controllers; the first is the one that brokers use. */
+  /** The controller listeners; brokers use the first. */
   readonly controllerNames: readonly string[]
 }
 
 const LISTENER = /^([\w.-]+):\/\/(\[[^\]]*\]|[^:]*):(-?\d+)$/
 const PORT_MAX = 65_535
 
-/** Works out the listeners of a node. With problems the plan is what could be understood of it. */
+/** Works out a node's listeners. If there are problems, the plan holds only the valid parts. */
 export function planListeners(settings: BrokerSettings): {
   plan: ListenerPlan
   problems: ConfigProblem[]
@@ -73,7 +78,7 @@ class Planner {
       this.#settings.get('inter.broker.listener.name') ??
         this.#settings.get('security.inter.broker.protocol'),
     )
-    // What could not be read would show up here once more.
+    // After a parse error, these checks would only report it again.
     if (this.problems.length === 0) {
       this.#checkAdvertised(listeners, advertised)
       this.#checkInterBroker(interBrokerName, advertised)
@@ -103,7 +108,7 @@ class Planner {
         }
       }
     }
-    // As in Kafka: a map that nobody wrote gives controllers plain text.
+    // As in Kafka, controller listeners default to PLAINTEXT if the map is not configured.
     if (!this.#settings.isSet(key)) {
       for (const name of this.#controllerNames) if (!map.has(name)) map.set(name, 'PLAINTEXT')
     }
@@ -175,7 +180,7 @@ class Planner {
   }
 }
 
-/** An address to listen on, not one to connect to. */
+/** A wildcard address, which a node can bind but a client cannot connect to. */
 function isEverywhere({ host }: Listener): boolean {
   return host === '0.0.0.0' || host === '::'
 }

@@ -4,7 +4,7 @@ import type { TopicConfigName } from './topic/topic-configs.ts'
 /** A broker key that gives a topic key its value where the topic has none. */
 export interface BrokerSynonym {
   readonly key: BrokerConfigName
-  /** What one unit of the broker key is in units of the topic key. */
+  /** Converts the broker key's unit to the topic key's. */
   readonly factor: number
 }
 
@@ -15,7 +15,10 @@ function synonym(key: BrokerConfigName, factor = 1): BrokerSynonym {
   return { key, factor }
 }
 
-/** For each topic key its broker keys; the first that is set counts (ServerTopicConfigSynonyms in Apache Kafka). */
+/**
+ * For each topic key its broker keys; the first that is set counts (ServerTopicConfigSynonyms in
+ * Apache Kafka).
+ */
 const topicSynonyms: Readonly<Partial<Record<TopicConfigName, readonly BrokerSynonym[]>>> = {
   'segment.bytes': [synonym('log.segment.bytes')],
   'segment.ms': [synonym('log.roll.ms'), synonym('log.roll.hours', HOUR_MS)],
@@ -62,13 +65,13 @@ for (const synonyms of Object.values(topicSynonyms)) {
   for (const key of keys) chains.set(key, keys)
 }
 
-/** A broker key and those that stand in for it, strongest first: `log.roll.ms`, `log.roll.hours`. */
+/** A broker key and its fallbacks, in order of precedence: `log.roll.ms`, `log.roll.hours`. */
 export function synonymsOfBrokerKey(name: BrokerConfigName): readonly BrokerConfigName[] {
   const chain = chains.get(name)
   return chain === undefined ? [name] : chain.slice(chain.indexOf(name))
 }
 
-/** The text for the topic key. A negative time means "for ever" in every unit, milliseconds of retention among them. */
+/** Converts a broker value to the topic key's unit. Any negative retention becomes -1 (forever). */
 export function convertSynonym({ key, factor }: BrokerSynonym, text: string): string {
   if (factor === 1 && key !== 'log.retention.ms') return text
   const value = Number(text)

@@ -8,7 +8,7 @@ import { parseConfig } from './value.ts'
 /** Kafka's `compression.type`. */
 export type TopicCompressionType = TopicConfigValue<'compression.type'>
 
-/** What a topic's configuration comes down to. "No limit" is -1 for retention and `INT64_MAX` elsewhere. */
+/** A topic's effective configuration. "No limit" is -1 for retention and `INT64_MAX` elsewhere. */
 export interface TopicSettings {
   readonly segmentBytes: number
   readonly segmentMs: number
@@ -34,7 +34,7 @@ export interface TopicSettings {
   readonly minCleanableDirtyRatio: number
   readonly maxMessageBytes: number
   readonly compressionType: TopicCompressionType
-  /** Effort of that codec; left out: the codec's own default. */
+  /** Undefined selects the codec's default level. */
   readonly compressionLevel?: number
   readonly timestampType: 'CreateTime' | 'LogAppendTime'
   readonly timestampBeforeMaxMs: number
@@ -57,8 +57,8 @@ const inheritedByBroker = new WeakMap<BrokerSettings, Inherited>()
 const NO_OVERRIDES: ReadonlyMap<string, string> = new Map()
 
 /**
- * The settings of a topic: its own values (`overrides`, from the image) over those of the broker. All
- * topics without a value of their own share one object.
+ * The settings of a topic: its own values (`overrides`, from the image) over those of the broker.
+ * All topics without a value of their own share one object.
  */
 export function topicSettings(
   overrides: ReadonlyMap<string, string>,
@@ -69,8 +69,9 @@ export function topicSettings(
 }
 
 /**
- * Whether records of a partition are flushed before they are acknowledged. `auto` means: where replicas
- * cannot heal each other after a power cut, because there is only one or all stand in one named rack.
+ * Whether records of a partition are flushed before they are acknowledged. `auto` means: where
+ * replicas cannot heal each other after a power cut, because there is only one or all stand in one
+ * named rack.
  *
  * @param racks the rack of each replica, null where it has none
  */
@@ -92,7 +93,7 @@ export function resolveTopicConfig<K extends TopicConfigName>(
   return (ownValue(key, overrides) ?? inheritedFrom(broker).values.get(key)) as TopicConfigValue<K>
 }
 
-/** undefined: the topic has none. A value that the cluster took when it ran other software may be invalid here. */
+/** The topic's override; undefined if it is missing or invalid (stored by other software). */
 function ownValue(key: TopicConfigName, overrides: ReadonlyMap<string, string>): unknown {
   const text = overrides.get(key)
   if (text === undefined) return undefined

@@ -7,7 +7,7 @@ export interface ConfigProblem {
   readonly key: string
   /** As it was given; null: not given, or secret. */
   readonly value: string | null
-  /** The whole story: key, value and what is allowed. */
+  /** Names the key, the value and what is allowed. */
   readonly message: string
 }
 
@@ -23,7 +23,10 @@ export function shown(definition: ConfigDefinition, text: string): string {
   return text.length > SHOWN_LENGTH_MAX ? `'${text.slice(0, SHOWN_LENGTH_MAX)}…'` : `'${text}'`
 }
 
-/** The value of a key from its text, as Kafka reads it (ConfigDef.parseType), and within what is allowed. */
+/**
+ * The value of a key from its text, as Kafka reads it (ConfigDef.parseType), and within what is
+ * allowed.
+ */
 export function parseConfig<T>(
   key: string,
   definition: ConfigDefinition<T>,
@@ -70,7 +73,9 @@ function parseInteger(text: string, bits: bigint): number | undefined {
   return value >= -end && value < end ? Number(value) : undefined
 }
 
-/** The text of a value as DescribeConfigs shows it (ConfigDef.convertToString); null for no value. */
+/**
+ * The text of a value as DescribeConfigs shows it (ConfigDef.convertToString); null for no value.
+ */
 export function formatConfig({ type }: ConfigDefinition, value: unknown): string | null {
   if (value === null || value === undefined) return null
   if (Array.isArray(value)) return value.join(',')
@@ -87,9 +92,9 @@ function javaDouble(text: string): string {
   return exponent === undefined ? whole : `${whole}E${exponent}`
 }
 
-/** A valid text in the one form that equal values share: `TRUE` becomes `true`, `a , b` becomes `a,b`. */
+/** The canonical form of a valid value: `TRUE` becomes `true`, `a , b` becomes `a,b`. */
 export function normalizeText(definition: ConfigDefinition, text: string): string {
-  // By its digits: beyond 2^53 the number would not be exact.
+  // Use BigInt, because a number is not exact beyond 2^53.
   if (definition.type === 'LONG') return BigInt(text.trim().replace('+', '')).toString()
   return formatConfig(definition, parseType(definition, text)) ?? text
 }

@@ -1,8 +1,8 @@
 import type { BrokerConfigName } from './broker/broker-configs.ts'
 
 /**
- * Keys that are read and checked as all others are, but on which nothing acts in this version: a node says so when one of them is set. Each leaves the
- * list with the work that gives it a meaning; a test holds the list against the code.
+ * Keys that are parsed and checked but have no effect in this version. A node warns when one is
+ * set. Remove a key when you implement it; a test compares this list with the code.
  */
 const withoutEffect: ReadonlySet<string> = new Set<BrokerConfigName>([
   // One event loop does the work of all of Kafka's threads and purgatories.
@@ -25,7 +25,7 @@ const withoutEffect: ReadonlySet<string> = new Set<BrokerConfigName>([
   'socket.receive.buffer.bytes',
   'socket.listen.backlog.size',
   'replica.socket.receive.buffer.bytes',
-  // What they ask for is done at once, or within a second.
+  // Checkpoints are written at once or within a second.
   'log.flush.offset.checkpoint.interval.ms',
   'log.flush.start.offset.checkpoint.interval.ms',
   // Compaction.
@@ -131,7 +131,7 @@ const withoutEffect: ReadonlySet<string> = new Set<BrokerConfigName>([
   'log.local.retention.bytes',
 ])
 
-/** Nothing is configured for one listener alone: what could be is security and limits. */
+/** Per-listener overrides (security and limits) are not implemented. */
 const OF_A_LISTENER = 'listener.name.'
 
 /** True for a key that can be set, but changes nothing. */

@@ -65,12 +65,12 @@ export class ClusterImage {
     return this.brokers.get(id)
   }
 
-  /** Registered and not fenced: what Metadata responses list. */
+  /** Registered and not fenced. Metadata responses list these brokers. */
   isAlive(id: number): boolean {
     return this.brokers.get(id)?.fenced === false
   }
 
-  /** Alive and not about to leave: what may become leader or join an ISR. */
+  /** Alive and not shutting down. Only such a broker may become leader or join an ISR. */
   isActive(id: number): boolean {
     const broker = this.brokers.get(id)
     return broker !== undefined && !broker.fenced && !broker.inControlledShutdown

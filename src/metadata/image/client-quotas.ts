@@ -1,7 +1,10 @@
 import type { RecordValue } from '../records/record.ts'
 import { PersistentMap } from './persistent-map.ts'
 
-/** Whom a quota counts for: `user`, `client-id` or `ip` with a name, or null for the default of that type. */
+/**
+ * The subject of a quota: `user`, `client-id` or `ip` with a name, or null for the default of that
+ * type.
+ */
 export type ClientQuotaEntity = ReadonlyArray<{
   readonly entityType: string
   readonly entityName: string | null
@@ -32,7 +35,7 @@ export class ClientQuotasImage implements Iterable<ClientQuota> {
   }
 }
 
-/** The same for two lists of the same parts, whatever their order. */
+/** A map key that does not depend on the order of the entity's parts. */
 function entityKey(entity: ClientQuotaEntity): string {
   return JSON.stringify(
     entity

@@ -19,7 +19,7 @@ export interface ConfigResource {
 
 const NOTHING: ReadonlyMap<string, string> = new Map()
 
-/** The configuration that was set through the cluster, per resource, as text. */
+/** The dynamic configuration of each resource, as text. */
 export class ConfigsImage {
   static readonly empty = new ConfigsImage(PersistentMap.empty())
 
@@ -81,7 +81,7 @@ export class ConfigsEditor {
     this.#put(key, resource, values)
   }
 
-  /** A deleted topic takes its configuration along, without records of their own. */
+  /** Deleting a topic also deletes its configuration, without separate records. */
   removeTopic(topicName: string): void {
     const key = resourceKey(configResourceTypes.TOPIC, topicName)
     if (this.#byKey.get(key) === undefined) return

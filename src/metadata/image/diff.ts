@@ -6,8 +6,8 @@ import type { PersistentMap } from './persistent-map.ts'
 import type { PartitionDelta, TopicImage, TopicsDelta, TopicsImage } from './topics.ts'
 
 /**
- * What differs between two images of which none was made from the other: after a snapshot. Looks at
- * everything; for ordinary batches the editor knows what it touched.
+ * Compares two images in full, as needed after loading a snapshot. For ordinary batches the editor
+ * tracks the changes.
  */
 export function diffImages(before: MetadataImage, image: MetadataImage): MetadataDelta {
   return {

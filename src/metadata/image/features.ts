@@ -6,7 +6,9 @@ import { PersistentMap } from './persistent-map.ts'
 export class FeaturesImage {
   static readonly empty = new FeaturesImage(PersistentMap.empty())
 
-  /** Level by name, `metadata.version` among them once the cluster has one. Level 0 is not listed. */
+  /**
+   * Level by name, `metadata.version` among them once the cluster has one. Level 0 is not listed.
+   */
   readonly levels: PersistentMap<string, number>
 
   constructor(levels: PersistentMap<string, number>) {

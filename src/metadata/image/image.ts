@@ -27,8 +27,9 @@ export interface Provenance {
 }
 
 /**
- * Everything the cluster has agreed on, as of one offset of the metadata log. Never changes: each batch
- * of committed records gives a new image that shares with the old one what the batch did not touch.
+ * Everything the cluster has agreed on, as of one offset of the metadata log. Never changes: each
+ * batch of committed records gives a new image that shares with the old one what the batch did not
+ * touch.
  */
 export interface MetadataImage {
   readonly provenance: Provenance
@@ -67,8 +68,7 @@ export interface MetadataDelta {
 }
 
 /**
- * The image after `records`. For one or a few records at a time; who has many folds them with one
- * {@link ImageEditor}.
+ * The image after `records`. To apply many batches, use a single {@link ImageEditor}.
  *
  * @throws MetadataError `INCONSISTENT_RECORD`; `image` stays as it was
  */
@@ -86,8 +86,8 @@ export function applyRecords(
  * Folds records into an image that nobody sees before {@link finish}. Within one editor nothing is
  * copied twice, so the cost of a batch is the size of what it touches, not of the image.
  *
- * Records that begin, end or abort a transaction change nothing here: the loader decides which records
- * count.
+ * Records that begin, end or abort a transaction change nothing here: the loader decides which
+ * records count.
  */
 export class ImageEditor {
   readonly #base: MetadataImage
@@ -114,7 +114,7 @@ export class ImageEditor {
     this.#delegationTokens = new DelegationTokensEditor(base.delegationTokens)
   }
 
-  /** @throws MetadataError `INCONSISTENT_RECORD`; the editor is of no more use then */
+  /** @throws MetadataError `INCONSISTENT_RECORD`; the editor is unusable afterwards */
   apply(record: MetadataRecord): void {
     const { type, value } = record
     switch (type) {

@@ -40,7 +40,7 @@ export const directoryIds = {
 
 const NO_LEADER_CHANGE = -2
 
-/** Shared by all partitions that have none of something, which is nearly all of them. */
+/** One shared empty list, because most of these lists are empty. */
 const NONE: readonly number[] = []
 
 function orNone(ids: readonly number[] | null): readonly number[] {
@@ -51,7 +51,7 @@ function changed(to: readonly number[] | null, from: readonly number[]): readonl
   return to === null ? from : orNone(to)
 }
 
-/** A copy without spare room: lists grown by decoding keep place for many more elements than they have. */
+/** Copies a list to drop the spare capacity that it gained during decoding. */
 function compact<T>(items: readonly T[]): readonly T[] {
   return items.slice()
 }

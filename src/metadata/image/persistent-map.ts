@@ -3,8 +3,8 @@
  *
  * Entries lie in shards chosen by the hash of the key; a shard is an ordinary `Map` that is never
  * changed once a map holds it. Editing copies the list of shards once and each touched shard once,
- * however many entries change: one change among 10,000 entries copies about 20 of them, and a batch of
- * 10,000 changes copies each at most once. Lookups cost a hash and a `Map.get`.
+ * however many entries change: one change among 10,000 entries copies about 20 of them, and a batch
+ * of 10,000 changes copies each at most once. Lookups cost a hash and a `Map.get`.
  *
  * Iteration follows the shards, not the order of insertion.
  */
@@ -92,7 +92,10 @@ export class PersistentMapEditor<K extends string | number, V> {
     this.#size -= 1
   }
 
-  /** The changed map, or the one it began with if nothing was changed. The editor is done afterwards. */
+  /**
+   * The changed map, or the one it began with if nothing was changed. The editor is done
+   * afterwards.
+   */
   finish(): PersistentMap<K, V> {
     return this.#changed ? this.#make(this.#shards, this.#size) : this.#base
   }
@@ -127,7 +130,9 @@ function shardOf(key: string | number, count: number): number {
   return (typeof key === 'number' ? key : hashOf(key)) & (count - 1)
 }
 
-/** FNV-1a over the UTF-16 units, with the high bits folded into the low ones that choose the shard. */
+/**
+ * FNV-1a over the UTF-16 units, with the high bits folded into the low ones that choose the shard.
+ */
 function hashOf(key: string): number {
   let hash = 0x811c_9dc5
   for (let i = 0; i < key.length; i++) {

@@ -1,6 +1,6 @@
 import type { RecordValue } from '../records/record.ts'
 
-/** How far producer ids were given away. */
+/** The state of producer id allocation. */
 export interface ProducerIdsImage {
   /** The first id that belongs to no block yet. */
   readonly next: number

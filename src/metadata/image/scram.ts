@@ -38,7 +38,7 @@ export class ScramEditor {
   }
 
   set(credential: RecordValue<'userScramCredential'>): void {
-    // Decoded bytes are views on their batch: copies let go of it.
+    // Decoded bytes are views on their batch. Copy them, so that the batch can be freed.
     this.#byKey.set(credentialKey(credential.mechanism, credential.name), {
       ...credential,
       salt: Buffer.from(credential.salt),

@@ -16,7 +16,7 @@ export interface TopicImage {
 export class TopicsImage implements Iterable<TopicImage> {
   static readonly empty = new TopicsImage(PersistentMap.empty(), PersistentMap.empty(), 0)
 
-  /** Of all topics together. */
+  /** Total over all topics. */
   readonly partitionCount: number
   /** For {@link TopicsEditor}. */
   readonly maps: {
@@ -67,16 +67,25 @@ export interface PartitionDelta {
 export interface TopicsDelta {
   /** Topics of the new image that were not there. */
   readonly created: readonly TopicImage[]
-  /** Topics that are gone, as they last were. A topic made anew under its old name stands in both lists. */
+  /**
+   * Topics that are gone, as they last were. A topic made anew under its old name stands in both
+   * lists.
+   */
   readonly removed: readonly TopicImage[]
   /** Partitions of the new image that are new or differ, those of created topics among them. */
   readonly partitions: readonly PartitionDelta[]
 }
 
-/** Partitions may come in any order, but all must come: so far ahead of the others nobody writes one, and the gap would have to be walked over. */
+/**
+ * Partition records may come in any order. An index this far ahead must be corrupt, and would
+ * create a huge sparse array.
+ */
 const PARTITIONS_AHEAD_MAX = 100_000
 
-/** A topic that the editor has touched. Its list of partitions is the editor's own until it is finished. */
+/**
+ * A topic that the editor has touched. Its list of partitions is the editor's own until it is
+ * finished.
+ */
 interface WorkingTopic {
   readonly name: string
   readonly id: Uuid
@@ -214,7 +223,7 @@ function finishedTopic({ name, id, partitions }: WorkingTopic): TopicImage {
       throw inconsistent(`finish topic '${name}'`, `partition ${index} is missing`)
     }
   }
-  return { name, id, partitions: partitions.slice() } // without spare room
+  return { name, id, partitions: partitions.slice() } // drops spare capacity
 }
 
 function collectChanges(working: WorkingTopic, topic: TopicImage, into: PartitionDelta[]): void {

@@ -13,9 +13,10 @@ import {
 } from '../../wire/index.ts'
 
 /**
- * A broker process joined the cluster. The record's offset is the broker's epoch, and until the broker
- * is caught up it stands fenced. Version 1 (metadata.version 7) adds the controlled shutdown, 2 the
- * ZooKeeper migration flag (never set since 4.0), 3 the log directories, 4 which of them are cordoned.
+ * A broker process joined the cluster. The record's offset is the broker's epoch, and until the
+ * broker is caught up it stands fenced. Version 1 (metadata.version 7) adds the controlled
+ * shutdown, 2 the ZooKeeper migration flag (never set since 4.0), 3 the log directories, 4 which of
+ * them are cordoned.
  */
 export const RegisterBrokerRecord = message(
   { name: 'RegisterBrokerRecord', key: 0, versions: [0, 4], flexibleSince: 0 },

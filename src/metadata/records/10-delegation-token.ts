@@ -1,6 +1,9 @@
 import { array, int64, message, string } from '../../wire/index.ts'
 
-/** A delegation token was created or renewed (metadata.version 14). Its secret is derived, not stored. */
+/**
+ * A delegation token was created or renewed (metadata.version 14). Its secret is derived, not
+ * stored.
+ */
 export const DelegationTokenRecord = message(
   { name: 'DelegationTokenRecord', key: 10, versions: [0, 0], flexibleSince: 0 },
   {

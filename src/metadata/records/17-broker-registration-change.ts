@@ -1,8 +1,8 @@
 import { array, field, int32, int64, int8, message, nullable, uuid } from '../../wire/index.ts'
 
 /**
- * What changed in a broker's registration. Written at the lowest version that can say it: 0 for fencing,
- * 1 for controlled shutdown, 2 for log directories, 3 for cordoned ones.
+ * What changed in a broker's registration. Written at the lowest version that can say it: 0 for
+ * fencing, 1 for controlled shutdown, 2 for log directories, 3 for cordoned ones.
  */
 export const BrokerRegistrationChangeRecord = message(
   { name: 'BrokerRegistrationChangeRecord', key: 17, versions: [0, 3], flexibleSince: 0 },

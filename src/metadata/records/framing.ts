@@ -7,9 +7,9 @@ import { recordSchemas } from './record.ts'
 import { recordVersion } from './version.ts'
 
 /**
- * The value of a record in the metadata log: frame version, record type and record version as unsigned
- * varints, then the message (AbstractApiMessageSerde in Apache Kafka). Frame version 0 was the preview
- * of 2.8.
+ * The value of a record in the metadata log: frame version, record type and record version as
+ * unsigned varints, then the message (AbstractApiMessageSerde in Apache Kafka). Frame version 0 was
+ * the preview of 2.8.
  */
 const FRAME_VERSION = 1
 

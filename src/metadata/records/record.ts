@@ -27,7 +27,10 @@ import { RemoveDelegationTokenRecord } from './26-remove-delegation-token.ts'
 import { RegisterControllerRecord } from './27-register-controller.ts'
 import { ClearElrRecord } from './28-clear-elr.ts'
 
-/** Every record of the metadata log of Kafka 4.3, by the name we use in code. Numbers 6, 13 and 16 are not in use. */
+/**
+ * Every record of the metadata log of Kafka 4.3, by the name we use in code. Numbers 6, 13 and 16
+ * are not in use.
+ */
 export const recordSchemas = {
   registerBroker: RegisterBrokerRecord,
   unregisterBroker: UnregisterBrokerRecord,

@@ -1,8 +1,8 @@
 import type { MetadataRecord, RecordValue } from './record.ts'
 
 /**
- * The record version to write at a given level of `metadata.version` (MetadataVersion in Apache Kafka):
- * every node that may run at that level can read it.
+ * The record version to write at a given level of `metadata.version` (MetadataVersion in Apache
+ * Kafka): every node that may run at that level can read it.
  */
 export function recordVersion(record: MetadataRecord, metadataVersion: number): number {
   switch (record.type) {
@@ -31,7 +31,7 @@ function partitionVersion(metadataVersion: number): number {
   return 0
 }
 
-/** Chosen by content, not by level: the lowest version that can say it, as Apache's controllers do. */
+/** The lowest version that has all the fields in use, as Apache Kafka's controllers choose it. */
 function registrationChangeVersion(value: RecordValue<'brokerRegistrationChange'>): number {
   if (value.cordonedLogDirs !== null) return 3
   if (value.logDirs.length > 0) return 2

@@ -13,7 +13,10 @@ import { sslConfigs } from './ssl.ts'
 import { topicDefaultConfigs } from './topics.ts'
 import { transactionConfigs } from './transactions.ts'
 
-/** Every key that a node can be given. Names, types and, where not said otherwise, defaults are Apache Kafka's of 4.3. */
+/**
+ * Every key that a node can be given. Names, types and, where not said otherwise, defaults are
+ * Apache Kafka's of 4.3.
+ */
 export const brokerConfigs = {
   ...nodeConfigs,
   ...networkConfigs,

@@ -6,20 +6,20 @@ const CLUSTER = 'cluster-wide'
 /** Compaction. */
 export const cleanerConfigs = {
   'log.cleaner.enable': bool(true, {
-    doc: 'Compacts topics that ask for it. Off, topics with the policy compact grow without end, the offsets of consumers among them.',
+    doc: 'Enables log compaction. Without it, compacted topics, including the offsets topic, grow without limit.',
   }),
   'log.cleaner.threads': int(1, {
     min: 0,
     update: CLUSTER,
-    doc: 'Logs that are compacted at the same time.',
+    doc: 'Number of logs that are compacted at the same time.',
   }),
   'log.cleaner.io.max.bytes.per.second': double(Number.MAX_VALUE, {
     update: CLUSTER,
-    doc: 'Bytes that compaction reads and writes per second.',
+    doc: 'Maximum bytes per second that compaction reads and writes.',
   }),
   'log.cleaner.dedupe.buffer.size': long(134_217_728, {
     update: CLUSTER,
-    doc: 'Memory for the keys that one round of compaction takes in.',
+    doc: 'Bytes of memory for the key map of one compaction round.',
   }),
   'log.cleaner.io.buffer.size': int(524_288, {
     min: 0,
@@ -28,12 +28,12 @@ export const cleanerConfigs = {
   }),
   'log.cleaner.io.buffer.load.factor': double(0.9, {
     update: CLUSTER,
-    doc: 'How full the memory for keys may get.',
+    doc: 'Maximum load factor of the key map that compaction uses.',
   }),
   'log.cleaner.backoff.ms': long(15_000, {
     min: 0,
     update: CLUSTER,
-    doc: 'Wait after a search that found no log worth compacting.',
+    doc: 'How long to wait when no log needs compaction.',
   }),
   'log.cleaner.min.cleanable.ratio': double(0.5, {
     min: 0,
@@ -44,7 +44,7 @@ export const cleanerConfigs = {
   'log.cleaner.delete.retention.ms': long(86_400_000, {
     min: 0,
     update: CLUSTER,
-    doc: 'How long a compacted topic keeps the markers of deleted keys.',
+    doc: 'How long a compacted topic keeps tombstones.',
   }),
   'log.cleaner.min.compaction.lag.ms': long(0, {
     min: 0,
@@ -54,6 +54,6 @@ export const cleanerConfigs = {
   'log.cleaner.max.compaction.lag.ms': long(INT64_MAX, {
     min: 1,
     update: CLUSTER,
-    doc: 'Time after which a record must come up for compaction.',
+    doc: 'Time after which a record becomes due for compaction.',
   }),
 }

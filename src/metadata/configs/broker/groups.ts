@@ -14,7 +14,7 @@ export const groupConfigs = {
   }),
   'group.max.size': int(INT32_MAX, {
     min: 1,
-    doc: 'Members of a classic group.',
+    doc: 'Maximum number of members in a classic group.',
   }),
   'group.coordinator.rebalance.protocols': list(['classic', 'consumer', 'streams'], {
     each: ['consumer', 'classic', 'share', 'streams'],
@@ -23,12 +23,12 @@ export const groupConfigs = {
   'group.coordinator.threads': int(4, {
     min: 1,
     importance: 'HIGH',
-    doc: 'Accepted for the sake of existing configurations: groups are served by the event loop.',
+    doc: 'Accepted only for compatibility: groups are served by the event loop.',
   }),
   'group.coordinator.background.threads': int(2, {
     min: 1,
     importance: 'HIGH',
-    doc: 'Accepted for the sake of existing configurations: groups are served by the event loop.',
+    doc: 'Accepted only for compatibility: groups are served by the event loop.',
   }),
   'group.coordinator.append.linger.ms': int(-1, {
     min: -1,
@@ -41,7 +41,7 @@ export const groupConfigs = {
   }),
   'group.consumer.session.timeout.ms': int(45_000, {
     min: 1,
-    doc: 'Time without a heartbeat after which a member of a consumer group is out (KIP-848).',
+    doc: 'Time without a heartbeat after which a member is removed from its consumer group (KIP-848).',
   }),
   'group.consumer.min.session.timeout.ms': int(45_000, {
     min: 1,
@@ -53,7 +53,7 @@ export const groupConfigs = {
   }),
   'group.consumer.heartbeat.interval.ms': int(5000, {
     min: 1,
-    doc: 'Time between two heartbeats that members of consumer groups are told.',
+    doc: 'Heartbeat interval given to the members of consumer groups.',
   }),
   'group.consumer.min.heartbeat.interval.ms': int(5000, {
     min: 1,
@@ -65,7 +65,7 @@ export const groupConfigs = {
   }),
   'group.consumer.max.size': int(INT32_MAX, {
     min: 1,
-    doc: 'Members of a consumer group.',
+    doc: 'Maximum number of members in a consumer group.',
   }),
   'group.consumer.assignors': list(['uniform', 'range'], {
     doc: 'Ways of assigning partitions to members of consumer groups; the first is the default.',

@@ -1,7 +1,10 @@
 import { INT32_MAX } from '../../../base/index.ts'
 import { int, list, long, text } from '../definition.ts'
 
-/** Listeners, connections, and what they may use. Unlike Apache Kafka's, listeners are opened at the start alone: what the cluster set would never come true. */
+/**
+ * Listeners, connections and their limits. Unlike in Apache Kafka, listeners open only at startup,
+ * so their keys cannot be changed dynamically.
+ */
 export const networkConfigs = {
   listeners: list(['PLAINTEXT://127.0.0.1:9092'], {
     nonEmpty: true,
@@ -34,19 +37,19 @@ export const networkConfigs = {
     min: 1,
     importance: 'HIGH',
     update: 'cluster-wide',
-    doc: 'Accepted for the sake of existing configurations: connections are served by the event loop, whatever the number.',
+    doc: 'Accepted only for compatibility: connections are served by the event loop.',
   }),
   'num.io.threads': int(8, {
     min: 1,
     importance: 'HIGH',
     update: 'cluster-wide',
-    doc: 'Accepted for the sake of existing configurations: requests are served by the event loop, whatever the number.',
+    doc: 'Accepted only for compatibility: requests are served by the event loop.',
   }),
   'background.threads': int(10, {
     min: 1,
     importance: 'HIGH',
     update: 'cluster-wide',
-    doc: 'Accepted for the sake of existing configurations: background work runs on the event loop, whatever the number.',
+    doc: 'Accepted only for compatibility: background work runs on the event loop.',
   }),
   'socket.request.max.bytes': int(104_857_600, {
     min: 1,
@@ -63,40 +66,40 @@ export const networkConfigs = {
   }),
   'socket.listen.backlog.size': int(50, {
     min: 1,
-    doc: 'Connections that may wait to be accepted.',
+    doc: 'Maximum number of connections that wait to be accepted.',
   }),
   'socket.connection.setup.timeout.ms': long(10_000, {
-    doc: 'How long a connection to another node may take to be made, the first time.',
+    doc: 'Timeout of the first attempt to connect to another node.',
   }),
   'socket.connection.setup.timeout.max.ms': long(30_000, {
-    doc: 'How long a connection to another node may take to be made after repeated failures.',
+    doc: 'Maximum timeout for connecting to another node after repeated failures.',
   }),
   'max.connections': int(INT32_MAX, {
     min: 0,
     update: 'cluster-wide',
-    doc: 'Connections that the broker keeps at a time. Unless this is set, each listener accepts one for every 32 KiB of memory that the process may use.',
+    doc: 'Maximum number of connections to the broker. Unless this is set, each listener accepts one forevery 32 KiB of memory that the process may use.',
   }),
   'max.connections.per.ip': int(INT32_MAX, {
     min: 0,
     update: 'cluster-wide',
-    doc: 'Connections that the broker keeps at a time from one address.',
+    doc: 'Maximum number of connections to the broker from one address.',
   }),
   'max.connections.per.ip.overrides': text('', {
     update: 'cluster-wide',
     pattern: /^$|^[^,]+:\d+\s*(,[^,]+:\d+\s*)*,?$/,
     wanted: 'address:number pairs',
-    doc: 'Other limits for some addresses, as address:number pairs. Names of hosts are not looked up.',
+    doc: 'Overrides of max.connections.per.ip, as address:number pairs. Host names are not resolved.',
   }),
   'max.connection.creation.rate': int(INT32_MAX, {
     min: 0,
     update: 'cluster-wide',
-    doc: 'New connections per second.',
+    doc: 'Maximum number of new connections per second.',
   }),
   'connections.max.idle.ms': long(600_000, {
-    doc: 'Time without a request after which a connection is closed; -1 closes none.',
+    doc: 'Time without a request after which a connection is closed; -1 keeps idle connections open.',
   }),
   'connections.max.reauth.ms': long(0, {
-    doc: 'Time after which a client must authenticate anew or lose its connection; 0 never asks.',
+    doc: 'Time after which a client must authenticate again or be disconnected; 0 disables this.',
   }),
   'connection.failed.authentication.delay.ms': int(100, {
     min: 0,
@@ -106,10 +109,10 @@ export const networkConfigs = {
   'queued.max.requests': int(500, {
     min: 1,
     importance: 'HIGH',
-    doc: 'Requests that may wait to be served before no more are read.',
+    doc: 'Number of queued requests at which the node stops reading new ones.',
   }),
   'queued.max.request.bytes': long(268_435_456, {
-    doc: 'Bytes of requests in memory before no more are read; -1 is no limit, which is the default of Apache Kafka.',
+    doc: 'Bytes of requests in memory at which the node stops reading new ones; -1 means no limit, the default in Apache Kafka.',
   }),
   'request.timeout.ms': int(30_000, {
     importance: 'HIGH',
@@ -117,23 +120,23 @@ export const networkConfigs = {
   }),
   'fetch.max.bytes': int(57_671_680, {
     min: 1024,
-    doc: 'Size of the largest answer to a fetch, whatever the client asks for.',
+    doc: 'Maximum size of a fetch response, even if the client asks for more.',
   }),
   'max.incremental.fetch.session.cache.slots': int(1000, {
     min: 0,
-    doc: 'Fetch sessions that the broker keeps at a time.',
+    doc: 'Maximum number of fetch sessions on the broker.',
   }),
   'max.request.partition.size.limit': int(2000, {
     min: 1,
-    doc: 'Partitions in one answer to DescribeTopicPartitions.',
+    doc: 'Maximum number of partitions in one DescribeTopicPartitions response.',
   }),
   'fetch.purgatory.purge.interval.requests': int(1000, {
-    doc: 'Accepted for the sake of existing configurations: fetches that were answered are forgotten at once.',
+    doc: 'Accepted only for compatibility: fetches that were answered are forgotten at once.',
   }),
   'producer.purgatory.purge.interval.requests': int(1000, {
-    doc: 'Accepted for the sake of existing configurations: produce requests that were answered are forgotten at once.',
+    doc: 'Accepted only for compatibility: produce requests that were answered are forgotten at once.',
   }),
   'delete.records.purgatory.purge.interval.requests': int(1, {
-    doc: 'Accepted for the sake of existing configurations: requests that were answered are forgotten at once.',
+    doc: 'Accepted only for compatibility: requests that were answered are forgotten at once.',
   }),
 }

@@ -5,23 +5,23 @@ export const offsetConfigs = {
   'offsets.topic.num.partitions': int(50, {
     min: 1,
     importance: 'HIGH',
-    doc: 'Partitions of the topic of committed offsets. Must not change once the topic exists.',
+    doc: 'Number of partitions of the offsets topic. Must not change once the topic exists.',
   }),
   'offsets.topic.replication.factor': short(3, {
     min: 1,
     importance: 'HIGH',
-    doc: 'Replicas of the topic of committed offsets. The topic is not created before there are as many brokers.',
+    doc: 'Replication factor of the offsets topic. The topic is created only when that many brokers exist.',
   }),
   'offsets.topic.segment.bytes': int(104_857_600, {
     min: 1,
     importance: 'HIGH',
-    doc: 'Segment size of the topic of committed offsets, small to keep compaction and loading quick.',
+    doc: 'Segment size of the offsets topic, small to keep compaction and loading quick.',
   }),
   'offsets.topic.compression.codec': int(0, {
     min: 0,
     max: 4,
     importance: 'HIGH',
-    doc: 'Codec of the topic of committed offsets: 0 none, 1 gzip, 2 snappy, 3 lz4, 4 zstd.',
+    doc: 'Codec of the offsets topic: 0 none, 1 gzip, 2 snappy, 3 lz4, 4 zstd.',
   }),
   'offsets.load.buffer.size': int(5_242_880, {
     min: 1,
@@ -41,10 +41,10 @@ export const offsetConfigs = {
   'offsets.retention.check.interval.ms': long(600_000, {
     min: 1,
     importance: 'HIGH',
-    doc: 'How often expired offsets are searched.',
+    doc: 'How often to check for expired offsets.',
   }),
   'offset.metadata.max.bytes': int(4096, {
     importance: 'HIGH',
-    doc: 'Size of the text that a client may store with an offset.',
+    doc: 'Maximum size of the metadata that a client may commit with an offset.',
   }),
 }

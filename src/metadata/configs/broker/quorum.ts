@@ -4,7 +4,7 @@ import { bool, int, list } from '../definition.ts'
 export const quorumConfigs = {
   'controller.quorum.voters': list([], {
     importance: 'HIGH',
-    doc: 'The controllers of a quorum that never changes, as id@host:port. Left out where the voters are kept in the metadata log itself.',
+    doc: 'The voters of a static quorum, as id@host:port. Leave it unset if the voters are stored in the metadata log.',
   }),
   'controller.quorum.bootstrap.servers': list([], {
     importance: 'HIGH',
@@ -22,7 +22,7 @@ export const quorumConfigs = {
   'controller.quorum.fetch.timeout.ms': int(2000, {
     min: 0,
     importance: 'HIGH',
-    doc: 'Time without a successful fetch after which a voter gives its leader up, and a leader its followers.',
+    doc: 'Time without a successful fetch after which a voter stands for election. A leader resigns if no majority has fetched for 1.5 times as long.',
   }),
   'controller.quorum.election.backoff.max.ms': int(1000, {
     min: 0,
@@ -45,12 +45,12 @@ export const quorumConfigs = {
   'controller.quorum.fetch.max.bytes': int(1_048_576, {
     min: 1,
     importance: 'LOW',
-    doc: 'Bytes of the metadata log in one answer to a follower.',
+    doc: 'Maximum bytes of the metadata log in one response to a follower.',
   }),
   'controller.quorum.fetch.snapshot.max.bytes': int(1_048_576, {
     min: 1,
     importance: 'LOW',
-    doc: 'Bytes of a metadata snapshot in one answer to a follower.',
+    doc: 'Maximum bytes of a metadata snapshot in one response to a follower.',
   }),
   'controller.quorum.auto.join.enable': bool(false, {
     importance: 'LOW',

@@ -9,7 +9,7 @@ export const brokerReplicationConfigs = {
     min: 1,
     importance: 'HIGH',
     update: CLUSTER,
-    doc: 'Connections over which this broker fetches from each leader.',
+    doc: 'Number of connections over which this broker fetches from each leader.',
   }),
   'num.replica.alter.log.dirs.threads': int(null, {
     importance: 'HIGH',
@@ -29,11 +29,11 @@ export const brokerReplicationConfigs = {
   }),
   'replica.fetch.max.bytes': int(1_048_576, {
     min: 0,
-    doc: 'Bytes of one partition in one fetch of a follower. A larger batch comes through alone.',
+    doc: 'Maximum bytes per partition in one fetch of a follower. A single larger batch is still returned.',
   }),
   'replica.fetch.response.max.bytes': int(10_485_760, {
     min: 0,
-    doc: 'Bytes in one fetch of a follower. A larger batch comes through alone.',
+    doc: 'Maximum bytes in one fetch of a follower. A single larger batch is still returned.',
   }),
   'replica.fetch.backoff.ms': int(1000, {
     min: 0,
@@ -49,10 +49,10 @@ export const brokerReplicationConfigs = {
   }),
   'replica.high.watermark.checkpoint.interval.ms': long(5000, {
     importance: 'HIGH',
-    doc: 'How often the high watermarks are written down.',
+    doc: 'How often the high watermarks are checkpointed.',
   }),
   'replica.selector.class': text(null, {
-    doc: 'Chooses the replica that a consumer reads from. The name that ends in RackAwareReplicaSelector picks one in the rack of the consumer; left out, it is the leader.',
+    doc: 'Chooses the replica that a consumer reads from. A name ending in RackAwareReplicaSelector picks one in the same rack as the consumer. If unset, consumers read from the leader.',
   }),
   'auto.leader.rebalance.enable': bool(true, {
     importance: 'HIGH',
@@ -66,16 +66,16 @@ export const brokerReplicationConfigs = {
   'leader.replication.throttled.rate': long(INT64_MAX, {
     min: 0,
     update: CLUSTER,
-    doc: 'Bytes per second that leaders send to throttled replicas.',
+    doc: 'Maximum bytes per second that leaders send to throttled replicas.',
   }),
   'follower.replication.throttled.rate': long(INT64_MAX, {
     min: 0,
     update: CLUSTER,
-    doc: 'Bytes per second that throttled replicas fetch.',
+    doc: 'Maximum bytes per second that throttled replicas fetch.',
   }),
   'replica.alter.log.dirs.io.max.bytes.per.second': long(INT64_MAX, {
     min: 0,
     update: CLUSTER,
-    doc: 'Bytes per second that replicas moving between log directories may copy.',
+    doc: 'Maximum bytes per second that replicas moving between log directories may copy.',
   }),
 }

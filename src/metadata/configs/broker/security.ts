@@ -12,7 +12,7 @@ export const securityConfigs = {
     doc: 'Principals that may do everything, as type:name, separated by semicolons.',
   }),
   'allow.everyone.if.no.acl.found': bool(false, {
-    doc: 'Allows everything on resources that no rule speaks of.',
+    doc: 'Allows all access to resources that have no ACL.',
   }),
   'principal.builder.class': className(
     'org.apache.kafka.common.security.authenticator.DefaultKafkaPrincipalBuilder',

@@ -10,11 +10,11 @@ export const sslConfigs = {
   }),
   'ssl.keystore.type': text('JKS', {
     update: BROKER,
-    doc: 'Format of that file, e.g. PEM, PKCS12 or JKS.',
+    doc: 'Format of the key store, e.g. PEM, PKCS12 or JKS.',
   }),
   'ssl.keystore.password': password({
     update: BROKER,
-    doc: 'Password of that file.',
+    doc: 'Password of the key store.',
   }),
   'ssl.keystore.key': password({
     update: BROKER,
@@ -34,11 +34,11 @@ export const sslConfigs = {
   }),
   'ssl.truststore.type': text('JKS', {
     update: BROKER,
-    doc: 'Format of that file, e.g. PEM, PKCS12 or JKS.',
+    doc: 'Format of the trust store, e.g. PEM, PKCS12 or JKS.',
   }),
   'ssl.truststore.password': password({
     update: BROKER,
-    doc: 'Password of that file.',
+    doc: 'Password of the trust store.',
   }),
   'ssl.truststore.certificates': password({
     update: BROKER,
@@ -47,7 +47,7 @@ export const sslConfigs = {
   'ssl.client.auth': text('none', {
     oneOf: ['required', 'requested', 'none'],
     update: BROKER,
-    doc: 'Whether clients must show a certificate, may, or are not asked.',
+    doc: 'Whether client certificates are required, optional (requested) or not used (none).',
   }),
   'ssl.enabled.protocols': list(['TLSv1.2', 'TLSv1.3'], {
     update: BROKER,
@@ -64,7 +64,7 @@ export const sslConfigs = {
   'ssl.endpoint.identification.algorithm': text('https', {
     importance: 'LOW',
     update: BROKER,
-    doc: 'How the name in the certificate of a server is held against its address; empty does not.',
+    doc: 'How the host name of a server is verified against its certificate; empty disables the check.',
   }),
   'ssl.principal.mapping.rules': text('DEFAULT', {
     importance: 'LOW',
@@ -72,20 +72,20 @@ export const sslConfigs = {
   }),
   'ssl.provider': text(null, {
     update: BROKER,
-    doc: 'Accepted for the sake of existing configurations: TLS is that of Node.js.',
+    doc: 'Accepted only for compatibility: this is a setting of the Java TLS library.',
   }),
   'ssl.keymanager.algorithm': text('SunX509', {
     update: BROKER,
-    doc: 'Accepted for the sake of existing configurations: TLS is that of Node.js.',
+    doc: 'Accepted only for compatibility: this is a setting of the Java TLS library.',
   }),
   'ssl.trustmanager.algorithm': text('PKIX', {
     update: BROKER,
-    doc: 'Accepted for the sake of existing configurations: TLS is that of Node.js.',
+    doc: 'Accepted only for compatibility: this is a setting of the Java TLS library.',
   }),
   'ssl.secure.random.implementation': text(null, {
     importance: 'LOW',
     update: BROKER,
-    doc: 'Accepted for the sake of existing configurations: randomness is that of Node.js.',
+    doc: 'Accepted only for compatibility: Node.js supplies the random numbers.',
   }),
   'ssl.allow.dn.changes': bool(false, {
     importance: 'LOW',

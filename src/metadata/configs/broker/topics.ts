@@ -3,7 +3,7 @@ import { bool, choice, int, long } from '../definition.ts'
 const CLUSTER = 'cluster-wide'
 const TYPES = ['uncompressed', 'zstd', 'lz4', 'snappy', 'gzip', 'producer'] as const
 
-/** How topics come and go, and what their messages look like. */
+/** Topic creation and deletion, and defaults for replication, batch size and compression. */
 export const topicDefaultConfigs = {
   'auto.create.topics.enable': bool(true, {
     importance: 'HIGH',
@@ -15,16 +15,16 @@ export const topicDefaultConfigs = {
   }),
   'num.partitions': int(1, {
     min: 1,
-    doc: 'Partitions of a topic whose creator names no number.',
+    doc: 'Default number of partitions of a new topic.',
   }),
   'default.replication.factor': int(1, {
-    doc: 'Replicas of a topic whose creator names no number.',
+    doc: 'Default replication factor of a new topic.',
   }),
   'min.insync.replicas': int(1, {
     min: 1,
     importance: 'HIGH',
     update: CLUSTER,
-    doc: 'Number of in-sync replicas without which a partition takes no writes with acks=all.',
+    doc: 'Minimum number of in-sync replicas for writes with acks=all.',
   }),
   'unclean.leader.election.enable': bool(false, {
     importance: 'HIGH',
@@ -40,7 +40,7 @@ export const topicDefaultConfigs = {
     min: 0,
     importance: 'HIGH',
     update: CLUSTER,
-    doc: 'Size of the largest record batch that a topic takes, after compression.',
+    doc: 'Maximum size of a record batch, after compression.',
   }),
   'compression.type': choice('producer', TYPES, {
     importance: 'HIGH',
@@ -52,18 +52,18 @@ export const topicDefaultConfigs = {
     max: 9,
     or: -1,
     update: CLUSTER,
-    doc: 'Effort of gzip where compression.type is gzip; -1 is the default of the codec.',
+    doc: 'Compression level of gzip where compression.type is gzip; -1 is the default of the codec.',
   }),
   'compression.lz4.level': int(9, {
     min: 1,
     max: 17,
     update: CLUSTER,
-    doc: 'Effort of lz4 where compression.type is lz4.',
+    doc: 'Compression level of lz4 where compression.type is lz4.',
   }),
   'compression.zstd.level': int(3, {
     min: -131_072,
     max: 22,
     update: CLUSTER,
-    doc: 'Effort of zstd where compression.type is zstd.',
+    doc: 'Compression level of zstd where compression.type is zstd.',
   }),
 }

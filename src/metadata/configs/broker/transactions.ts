@@ -12,7 +12,7 @@ export const transactionConfigs = {
     min: 1,
     importance: 'LOW',
     internal: true,
-    doc: 'How often forgotten producers are searched.',
+    doc: 'How often to check for expired producer ids.',
   }),
   'transaction.max.timeout.ms': int(900_000, {
     min: 1,
@@ -27,22 +27,22 @@ export const transactionConfigs = {
   'transaction.state.log.replication.factor': short(3, {
     min: 1,
     importance: 'HIGH',
-    doc: 'Replicas of the topic of transactions. The topic is not created before there are as many brokers.',
+    doc: 'Replication factor of the transaction state topic. The topic is created only when that many brokers exist.',
   }),
   'transaction.state.log.min.isr': int(2, {
     min: 1,
     importance: 'HIGH',
-    doc: 'Value of min.insync.replicas for the topic of transactions.',
+    doc: 'Value of min.insync.replicas for the transaction state topic.',
   }),
   'transaction.state.log.num.partitions': int(50, {
     min: 1,
     importance: 'HIGH',
-    doc: 'Partitions of the topic of transactions. Must not change once the topic exists.',
+    doc: 'Number of partitions of the transaction state topic. Must not change once the topic exists.',
   }),
   'transaction.state.log.segment.bytes': int(104_857_600, {
     min: 1,
     importance: 'HIGH',
-    doc: 'Segment size of the topic of transactions, small to keep compaction and loading quick.',
+    doc: 'Segment size of the transaction state topic, small to keep compaction and loading quick.',
   }),
   'transaction.state.log.load.buffer.size': int(5_242_880, {
     min: 1,
@@ -52,12 +52,12 @@ export const transactionConfigs = {
   'transaction.abort.timed.out.transaction.cleanup.interval.ms': int(10_000, {
     min: 1,
     importance: 'LOW',
-    doc: 'How often transactions that took too long are searched and aborted.',
+    doc: 'How often to abort transactions that have timed out.',
   }),
   'transaction.remove.expired.transaction.cleanup.interval.ms': int(3_600_000, {
     min: 1,
     importance: 'LOW',
-    doc: 'How often expired transactional ids are searched and forgotten.',
+    doc: 'How often to remove expired transactional ids.',
   }),
   'transaction.partition.verification.enable': bool(true, {
     importance: 'LOW',

@@ -16,18 +16,18 @@ export interface CheckedBrokerConfigs {
   readonly settings: BrokerSettings
   /** The node must not start with any of them. */
   readonly errors: readonly ConfigProblem[]
-  /** A new node must not start with any of them. Earlier versions did: one that has data goes on, and is told. */
+  /** These stop a new node. A node with data only warns, because earlier versions accepted them. */
   readonly refusals: readonly ConfigProblem[]
-  /** To be told, once each; the node runs without these keys. */
+  /** Logged once each; the node still starts. */
   readonly warnings: readonly ConfigProblem[]
 }
 
 const LISTENER_PREFIX = /^listener\.name\.[^.]+\.(?:(?:[\w-]+)\.(?=sasl\.))?(.+)$/
 
 /**
- * Checks a node's own configuration: every value, what belongs together, and keys that are not Highwater's.
+ * Checks a node's static configuration: single values, their relations, and unknown keys.
  *
- * @param variables for values from the environment, so that messages name what their reader has written
+ * @param variables lets messages name the environment variable that set a key
  */
 export function checkBrokerConfigs(
   properties: ReadonlyMap<string, string>,
@@ -63,7 +63,7 @@ function definitionOf(key: string): ConfigDefinition | undefined {
 }
 
 /**
- * Checks values that are to be set through the cluster. Keys that nobody knows are taken, as in Apache Kafka, unless they look like a
+ * Checks new dynamic values. Unknown keys are accepted, as in Apache Kafka, unless they look like a
  * mistyped durability key.
  *
  * @param scope `broker`: for one broker; `default`: for all brokers

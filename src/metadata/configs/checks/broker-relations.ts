@@ -2,7 +2,7 @@ import type { BrokerConfigName } from '../broker/broker-configs.ts'
 import type { BrokerSettings } from '../broker-settings.ts'
 import type { ConfigProblem } from '../value.ts'
 
-/** Values of a node's configuration that are fine by themselves and contradict each other. */
+/** Finds values that are valid on their own but contradict each other. */
 export function checkBrokerRelations(settings: BrokerSettings): ConfigProblem[] {
   return [...checkIdentity(settings), ...checkTimes(settings), ...checkLimits(settings)]
 }
@@ -29,7 +29,7 @@ function checkIdentity(settings: BrokerSettings): ConfigProblem[] {
   return [problem('broker.id', brokerId, `the value of node.id, which is ${nodeId}`)]
 }
 
-/** Times of logs that are not allowed by themselves, also where they are set through the cluster. */
+/** Checks the ranges of retention and roll times, for static and dynamic values. */
 export function checkLogTimes(settings: BrokerSettings): ConfigProblem[] {
   const problems: ConfigProblem[] = []
   for (const key of ['log.retention.ms', 'log.retention.minutes', 'log.retention.hours'] as const) {
@@ -88,11 +88,11 @@ const CONTRADICTIONS = [
   ['group.min.session.timeout.ms', 'group.max.session.timeout.ms', 'no consumer can join a group'],
 ] as const
 
-/** What is told at the start. */
+/** Startup warnings for {@link CONTRADICTIONS}. */
 export function warnOfContradictions(settings: BrokerSettings): ConfigProblem[] {
   return CONTRADICTIONS.flatMap(([low, high, outcome]) => {
     const [a, b] = [settings.get(low), settings.get(high)]
-    // Whoever says nothing of the default creates topics with a number.
+    // Without an explicit default, assume that topics get an explicit replication factor.
     const isMeant = high !== 'default.replication.factor' || settings.isSet(high)
     if (a <= b || !isMeant) return []
     const message = `Starting though ${low} is ${a}, which is more than ${high}, ${b}: ${outcome}`

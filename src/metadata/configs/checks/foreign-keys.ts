@@ -1,14 +1,21 @@
 /**
- * Keys that real configurations contain and Highwater does not have, and what a node does about each. Keys that are neither here nor Highwater's
- * are ignored, as in Apache Kafka, unless they look like a mistyped key that durability hangs on (`other-keys.ts`).
+ * Keys that real configurations contain and Highwater does not have, and what a node does about
+ * each. Keys that are neither here nor Highwater's are ignored, as in Apache Kafka, unless they
+ * look like a mistyped durability key (`other-keys.ts`).
  */
 export type ForeignKey =
-  /** What it sets does not exist here, or no longer in Apache Kafka either. */
+  /** The feature does not exist here, or was removed from Apache Kafka. */
   | { readonly treatment: 'ignore' }
-  /** It protects somebody, or decides who the node is. The reason completes "Cannot set …:". */
+  /**
+   * Ignoring it would drop a protection or change the node's identity. The reason completes "Cannot
+   * set …:".
+   */
   | { readonly treatment: 'refuse'; readonly reason: string }
 
-/** Of Apache Kafka 4.3: tiered storage, share groups, groups of Kafka Streams, Java's metrics, delegation tokens, and what SASL and TLS need. */
+/**
+ * Keys of Apache Kafka 4.3: tiered storage, share groups, groups of Kafka Streams, Java's metrics,
+ * delegation tokens, and what SASL and TLS need.
+ */
 const OTHER_FEATURES = `
   remote. rlmm.config. rsm.config. follower.fetch.last.tiered.offset.enable share.
   group.share. group.streams. group.consumer. metric.reporters metrics. kafka.metrics.
@@ -16,7 +23,7 @@ const OTHER_FEATURES = `
   add.partitions.to.txn. config.providers config.providers. log.initial.task.delay.ms
   controller.performance. internal. unstable.`
 
-/** Of Apache Kafka before 4.0: the names in KafkaConfig from 0.10 to 3.9. */
+/** Keys of Apache Kafka before 4.0: the names in KafkaConfig from 0.10 to 3.9. */
 const REMOVED = `
   zookeeper. inter.broker.protocol.version control.plane.listener.name host.name port
   advertised.host.name advertised.port broker.id.generation.enable reserved.broker.max.id
@@ -27,11 +34,14 @@ const REMOVED = `
   eligible.leader.replicas.enable offsets.commit.required.acks group.coordinator.new.enable
   password.encoder. quota.producer.default quota.consumer.default`
 
-/** Of Kafka Connect and Confluent Platform, whose settings often share a file or an environment with the broker's. */
+/**
+ * Keys of Kafka Connect and Confluent Platform, whose settings often share a file or an environment
+ * with the broker's.
+ */
 const OTHER_PROGRAMS = `
   config.storage. offset.storage. status.storage. confluent. kafka.rest.`
 
-/** Names, and beginnings of names, which end in a dot. */
+/** Exact keys, and prefixes (those that end in a dot). */
 const ignored = `${OTHER_FEATURES} ${REMOVED} ${OTHER_PROGRAMS}`.trim().split(/\s+/)
 
 const NO_JAVA = 'Highwater runs no Java classes, and'
@@ -58,7 +68,7 @@ for (const [key, reason] of Object.entries(refused)) {
   treatments.set(key, { treatment: 'refuse', reason })
 }
 
-/** The entry of the longest beginning of the key; undefined: nothing is known of it. */
+/** The entry for the key or its longest prefix; undefined if there is none. */
 export function foreignKey(key: string): ForeignKey | undefined {
   const exact = treatments.get(key)
   if (exact !== undefined) return exact

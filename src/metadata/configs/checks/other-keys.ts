@@ -7,7 +7,7 @@ import { named } from './variables.ts'
 import type { Variables } from './variables.ts'
 import { isWithoutEffect } from '../without-effect.ts'
 
-/** Keys that decide whether acknowledged records survive: of the unknown keys only a mistyped one of these stops a start. */
+/** Keys that decide whether acknowledged records survive. A typo in one of them stops the start. */
 const DURABILITY_KEYS: readonly BrokerConfigName[] = [
   'default.replication.factor',
   'log.flush.before.ack',
@@ -19,12 +19,12 @@ const DURABILITY_KEYS: readonly BrokerConfigName[] = [
   'transaction.state.log.replication.factor',
   'unclean.leader.election.enable',
 ]
-/** With more wrong letters it is another word: `offset.storage.replication.factor` is a key of Kafka Connect. */
+/** A larger limit would match real keys, such as Connect's `offset.storage.replication.factor`. */
 const WRONG_LETTERS_MAX = 2
 
 /** The durability key that was meant; undefined: the key is no typing mistake of one. */
 export function mistypedDurabilityKey(key: string): string | undefined {
-  // Only topics of Highwater have it: whoever gives it to a node means the node's.
+  // This is a topic key, so the user must mean the broker key.
   if (key === 'flush.before.ack') return 'log.flush.before.ack'
   return closestKey(key, DURABILITY_KEYS, WRONG_LETTERS_MAX)
 }
@@ -37,8 +37,8 @@ export interface OtherKeys {
 }
 
 /**
- * Checks the keys that change nothing, or should not be there. What deserves no line of its own shares one: most of it comes with every
- * configuration, or belongs to applications that share their environment with the node.
+ * Checks unknown, refused and ineffective keys. Harmless ones share one warning, because most are
+ * in every configuration or belong to applications that share their environment with the node.
  *
  * @param isOwn whether Highwater has the key
  */
@@ -89,7 +89,10 @@ function refuseForeign(key: string, text: string): string | null {
   return foreign?.treatment === 'refuse' && text.trim() !== '' ? foreign.reason : null
 }
 
-/** `${file:/run/secrets/kafka:rack}`: Apache Kafka asks its provider `file` for such a value (ConfigTransformer); here the text itself would be taken for it. */
+/**
+ * Refuses a placeholder such as `${file:/run/secrets/kafka:rack}`. Apache Kafka resolves it through
+ * a provider (ConfigTransformer); Highwater would use the literal text.
+ */
 function refuseProvided(
   key: string,
   text: string,
@@ -104,17 +107,17 @@ function refuseProvided(
   return `found '${asked[0]}', wanted the value itself: Highwater runs no Java classes, and has no config.providers`
 }
 
-/** Without the value: that of a key which nobody knows may be a secret. */
+/** Leaves out the value, because an unknown key may hold a secret. */
 function problem(key: string, message: string): ConfigProblem {
   return { key, value: null, message }
 }
 
-/** A broker of Apache Kafka before 4.0 in a cluster that ZooKeeper keeps. */
+/** True for the configuration of a broker in ZooKeeper mode (before Apache Kafka 4.0). */
 function isOfZooKeeper(properties: ReadonlyMap<string, string>): boolean {
   return properties.get('zookeeper.connect')?.trim() !== '' && !properties.has('process.roles')
 }
 
-/** Taken as they are, three such brokers would become three empty clusters at the old addresses. */
+/** Without this refusal, each such broker would start an empty cluster at its old address. */
 function refuseZooKeeper(name: string, value: string): string {
   return (
     `Cannot start with ${name} and without process.roles: found the configuration of a broker whose cluster is kept by ZooKeeper (${value}). ` +

@@ -1,4 +1,4 @@
-/** Known keys further away than this share of their length are no typing mistakes. */
+/** The largest edit distance that counts as a typo, as a fraction of the key's length. */
 const DISTANCE_MAX_SHARE = 0.25
 
 /**
@@ -24,7 +24,10 @@ export function closestKey(
   return best
 }
 
-/** Levenshtein's distance: insertions, deletions and replacements from `a` to `b`. Gives up at `limit`. */
+/**
+ * Levenshtein's distance: insertions, deletions and replacements from `a` to `b`. Gives up at
+ * `limit`.
+ */
 function editDistance(a: string, b: string, limit: number): number {
   let previous = Array.from({ length: b.length + 1 }, (_, i) => i)
   for (let i = 1; i <= a.length; i++) {

@@ -6,8 +6,8 @@ import { parseConfig } from '../value.ts'
 import type { ConfigProblem } from '../value.ts'
 
 /**
- * Checks all values that a topic has or is to have: each by itself, then together and with those of the
- * broker. Empty: they can be used. The controller refuses the request with INVALID_CONFIG otherwise.
+ * Checks a topic's values: each on its own, then together with the broker's. If there is a problem,
+ * the controller answers INVALID_CONFIG.
  */
 export function checkTopicConfigs(
   overrides: ReadonlyMap<string, string>,

@@ -5,13 +5,13 @@ export type Variables = ReadonlyMap<string, string>
 
 export const NO_VARIABLES: Variables = new Map()
 
-/** The key as a message shows it: people look for what they have written. */
+/** The key and, if there is one, the variable that set it, so that users can find it. */
 export function named(key: string, variables: Variables): string {
   const variable = variables.get(key)
   return variable === undefined ? key : `${key} (${variable})`
 }
 
-/** Writes behind each of Highwater's keys in a message the variable that has set it, once. */
+/** Adds the variable's name after the first mention of each known key in a message. */
 export function nameVariables(message: string, variables: Variables): string {
   let told = message
   for (const key of variables.keys()) {

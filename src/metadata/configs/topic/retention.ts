@@ -9,14 +9,14 @@ export const retentionConfigs = {
   }),
   'retention.ms': long(604_800_000, {
     min: -1,
-    doc: 'Age at which segments are dropped under the policy delete; -1 keeps them for ever.',
+    doc: 'Age at which segments are deleted under the policy delete; -1 keeps them forever.',
   }),
   'retention.bytes': long(-1, {
-    doc: 'Size of a partition beyond which its oldest segments are dropped under the policy delete; -1 is no limit. It counts for each partition, not for the topic.',
+    doc: 'Size of a partition beyond which its oldest segments are deleted under the policy delete; -1 is no limit. It counts for each partition, not for the topic.',
   }),
   'delete.retention.ms': long(86_400_000, {
     min: 0,
-    doc: 'How long a compacted topic keeps the markers of deleted keys. A reader that starts from the beginning must get through within this time to see every deletion. Without effect in this version, which does not compact.',
+    doc: 'How long a compacted topic keeps tombstones. A reader that starts from the beginning must get through within this time to see every deletion. Without effect in this version, which does not compact.',
   }),
   'min.compaction.lag.ms': long(0, {
     min: 0,
@@ -24,7 +24,7 @@ export const retentionConfigs = {
   }),
   'max.compaction.lag.ms': long(INT64_MAX, {
     min: 1,
-    doc: 'Time after which a record of a compacted topic must come up for compaction, however few others do. Without effect in this version, which does not compact.',
+    doc: 'Time after which a record of a compacted topic becomes due for compaction, regardless of the dirty ratio. Without effect in this version, which does not compact.',
   }),
   'min.cleanable.dirty.ratio': double(0.5, {
     min: 0,
@@ -38,14 +38,14 @@ export const retentionConfigs = {
     doc: 'Stops moving segments to remote storage. Without effect while remote.storage.enable is false.',
   }),
   'remote.log.delete.on.disable': bool(false, {
-    doc: 'Whether switching remote storage off deletes what lies there. Without effect while remote.storage.enable is false.',
+    doc: 'Whether switching remote storage off deletes the remote data. Without effect while remote.storage.enable is false.',
   }),
   'local.retention.ms': long(-2, {
     min: -2,
-    doc: 'Age at which segments that are in remote storage are dropped locally; -2 is the value of retention.ms. Without effect while remote.storage.enable is false.',
+    doc: 'Age at which segments that are in remote storage are deleted locally; -2 is the value of retention.ms. Without effect while remote.storage.enable is false.',
   }),
   'local.retention.bytes': long(-2, {
     min: -2,
-    doc: 'Size of a partition beyond which segments that are in remote storage are dropped locally; -2 is the value of retention.bytes. Without effect while remote.storage.enable is false.',
+    doc: 'Size of a partition beyond which segments that are in remote storage are deleted locally; -2 is the value of retention.bytes. Without effect while remote.storage.enable is false.',
   }),
 }
