@@ -33,7 +33,11 @@ export default defineConfig([
   {
     ...common,
     plugins: [asciiOnly],
-    entry: { 'cli/main': 'src/cli/main.ts', 'protocol/index': 'src/protocol/index.ts' },
+    entry: {
+      'cli/main': 'src/cli/main.ts',
+      'console/worker': 'src/console/worker/main.ts',
+      'protocol/index': 'src/protocol/index.ts',
+    },
     format: 'esm',
     clean: true,
   },

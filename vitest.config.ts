@@ -4,6 +4,7 @@ export default defineConfig({
   test: {
     include: [
       'src/**/*.test.ts',
+      'console/**/*.test.ts',
       'test/unit/**/*.test.ts',
       'test/process/**/*.test.ts',
       'sim/**/*.test.ts',

@@ -23,6 +23,7 @@ const MAY_IMPORT: ReadonlyArray<readonly [room: string, may: readonly string[] |
   ['coordinators', ['base', 'io', 'wire', 'records', 'metadata', 'protocol', 'replication', 'log']],
   ['client', ['base', 'io', 'wire', 'records', 'protocol', 'rpc', 'metadata']],
   ['durability', ['base', 'replication', 'client']],
+  ['console', ['io', 'records', 'log', 'protocol', 'metadata', 'client', 'durability']],
   ['server', '*'],
   ['node', '*'],
   ['cli', '*'],
@@ -43,8 +44,8 @@ const WORLD: ReadonlyArray<readonly [RegExp, string]> = [
     'a seam of src/io',
   ],
 ]
-/** Command line tools run in the user's terminal, never in the simulator: they may read files and the clock. */
-const OUTSIDE_THE_SIMULATOR = ['src/io/node/', 'src/cli/', 'src/testing/']
+/** The command line and the web console never run in the simulator: they may read files and the clock. */
+const OUTSIDE_THE_SIMULATOR = ['src/io/node/', 'src/cli/', 'src/console/', 'src/testing/']
 
 const root = normalize(join(import.meta.dirname, '..'))
 const rooms = MAY_IMPORT.map(([room]) => room)

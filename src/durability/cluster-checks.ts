@@ -1,4 +1,4 @@
-/** What is risky about the brokers together: controllers, racks, clocks, configuration. Pure. */
+/** Checks on the cluster as a whole: controllers, racks, clocks and configuration. Pure. */
 import type { BrokerFacts, ClusterFacts } from './cluster-facts.ts'
 import { findingOf } from './finding.ts'
 import type { Finding } from './finding.ts'
@@ -85,7 +85,7 @@ function racks({ brokers }: ClusterFacts): Finding[] {
   })
 }
 
-/** Retention and timestamps go by these clocks. */
+/** Retention and timestamps depend on the brokers' clocks. */
 const CLOCKS_APART_MS_MAX = 2_000
 
 function agreement({ brokers }: ClusterFacts): Finding[] {
@@ -122,7 +122,7 @@ function agreement({ brokers }: ClusterFacts): Finding[] {
   ]
 }
 
-/** What a topic inherits from whichever broker leads it. */
+/** Settings that a topic inherits from the broker that leads it. They should be equal on all brokers. */
 export const SHARED_KEYS: readonly string[] = [
   'min.insync.replicas',
   'unclean.leader.election.enable',

@@ -1,32 +1,35 @@
 import type { Broker, GroupLag, Health, LogDir, Settings } from '../client/admin/index.ts'
 import type { HttpNode } from '../client/http/index.ts'
+import type { PartitionExposure } from './exposure.ts'
 import type { Racks, TopicFacts } from './topic-facts.ts'
 
 export interface BrokerFacts extends Broker {
-  /** Null: it cannot be asked. */
+  /** Null if the broker did not answer. */
   readonly settings: Settings | null
-  /** Null: as above. */
+  /** Null if the broker did not answer. The replicas in them are not listed. */
   readonly logDirs: readonly LogDir[] | null
   /** Null: its HTTP port cannot be asked, or it is not a node of Highwater. */
   readonly http: HttpNode | null
 }
 
-/** All that the doctor looks at. */
+/** The input of the doctor's checks. */
 export interface ClusterFacts {
   readonly health: Health
-  /** Null: the cluster does not tell. */
+  /** The controllers' ids; null if the cluster does not report them. */
   readonly voters: readonly number[] | null
   readonly brokers: readonly BrokerFacts[]
   readonly topics: readonly TopicFacts[]
+  /** Of the partitions whose leader answered over HTTP. */
+  readonly exposure: readonly PartitionExposure[]
   readonly groups: readonly GroupLag[]
-  /** The greatest timestamps, in milliseconds, by `topic-partition`; those that the doctor has no use for are missing. */
+  /** The greatest timestamp in each `topic-partition`. Only topics with time-based retention are listed. */
   readonly newestMs: ReadonlyMap<string, number>
-  /** The time of day here. */
+  /** The wall clock of the machine that runs the checks. */
   readonly nowMs: number
   /** What could not be looked at, and why. */
   readonly unknown: readonly string[]
 }
 
-export function racksOf({ brokers }: Pick<ClusterFacts, 'brokers'>): Racks {
+export function racksOf({ brokers }: { readonly brokers: readonly Broker[] }): Racks {
   return new Map(brokers.map(({ id, rack }) => [id, rack]))
 }

@@ -3,7 +3,7 @@ import { healthOf, compareWithLog } from '../client/admin/index.ts'
 import type { HttpNode } from '../client/http/index.ts'
 import type { BrokerFacts, ClusterFacts } from './cluster-facts.ts'
 import { diagnose } from './diagnose.ts'
-import { setting, topicOf } from './test-support.ts'
+import { exposureSketch, setting, topicOf } from './test-support.ts'
 
 const GOOD_TOPIC = topicOf({ on: [1, 2, 3], min: 2 })
 
@@ -44,6 +44,7 @@ const GOOD: ClusterFacts = {
   voters: [1, 2, 3],
   brokers: [broker(1), broker(2), broker(3)],
   topics: [GOOD_TOPIC],
+  exposure: [],
   groups: [],
   newestMs: new Map([['t-0', 1_000_000]]),
   nowMs: 1_000_000,
@@ -81,6 +82,9 @@ const withGroup = (state: string, committed: number): Pick<ClusterFacts, 'groups
 }
 const withNewest = (aheadMs: number): Pick<ClusterFacts, 'newestMs'> => ({
   newestMs: new Map([['t-0', GOOD.nowMs + aheadMs]]),
+})
+const withOnNoDisk = (onNoDisk: number): Pick<ClusterFacts, 'exposure'> => ({
+  exposure: [{ ...exposureSketch(), onNoDisk }],
 })
 const withHealth = (more: Partial<ClusterFacts['health']>): Pick<ClusterFacts, 'health'> => ({
   health: { ...GOOD.health, ...more },
@@ -189,6 +193,8 @@ describe('diagnose', () => {
     ['warning records-from-the-future', withNewest(86_400_000)],
     ['note records-from-the-future', withNewest(1_800_000)],
     ['', withNewest(30_000)],
+    ['note records-on-no-disk', withOnNoDisk(200)],
+    ['', withOnNoDisk(0)],
   ])('%s', (wanted, change) => {
     const found = diagnose({ ...GOOD, ...change })
     expect(found.map(({ check, severity }) => `${severity} ${check}`).join(', ')).toBe(wanted)

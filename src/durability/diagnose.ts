@@ -6,7 +6,7 @@ import { bySeverity } from './finding.ts'
 import type { Finding } from './finding.ts'
 import { checkTopics } from './topic-checks.ts'
 
-/** What is risky about a cluster, the worst first. Pure. */
+/** Runs all checks, and returns the findings with the worst first. Pure. */
 export function diagnose(facts: ClusterFacts): Finding[] {
   return [
     ...checkCluster(facts),

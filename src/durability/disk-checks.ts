@@ -1,4 +1,4 @@
-/** What is risky about what each node stands on: its disks and its limits. Pure. */
+/** Checks on each node's disks and operating system limits. Pure. */
 import { formatSize } from '../base/index.ts'
 import type { BrokerFacts, ClusterFacts } from './cluster-facts.ts'
 import { findingOf } from './finding.ts'
@@ -10,7 +10,7 @@ export function checkDisks({ brokers }: ClusterFacts): Finding[] {
 
 function failed(brokers: readonly BrokerFacts[]): Finding[] {
   const evidence = brokers.flatMap(({ id, logDirs, http }) => {
-    // Both may tell of the same: the node itself says why.
+    // Kafka's protocol and HTTP may report the same directory. HTTP wins, because it gives the cause.
     const told = new Map<string, string>()
     for (const { path, error } of logDirs ?? []) if (error !== null) told.set(path, error)
     for (const { path, failure } of http?.report.logDirs ?? []) {
@@ -26,7 +26,7 @@ function failed(brokers: readonly BrokerFacts[]): Finding[] {
   })
 }
 
-/** Shares of the volume that are left. */
+/** Free space, as a fraction of the volume. */
 const FULL = 0.05
 const NEARLY_FULL = 0.15
 
@@ -59,7 +59,7 @@ function space(brokers: readonly BrokerFacts[]): Finding[] {
 
 const OPEN_FILES_MIN = 4_096
 const SLOW_FLUSH_MS = 100
-/** Fewer say nothing. */
+/** The average of fewer flushes is not meaningful. */
 const FLUSHES_MIN = 10
 
 function limits(brokers: readonly BrokerFacts[]): Finding[] {
@@ -101,7 +101,7 @@ function limits(brokers: readonly BrokerFacts[]): Finding[] {
 function strays(brokers: readonly BrokerFacts[]): Finding[] {
   const evidence = brokers.flatMap(({ id, http }) =>
     (http?.report.logDirs ?? []).flatMap(({ path, strays: names }) =>
-      // Older nodes do not tell.
+      // Older nodes do not send this field.
       (names ?? []).map((name) => `broker ${id}, ${path}/${name}`),
     ),
   )

@@ -1,4 +1,4 @@
-/** What survives which failure, for a topic and an acks level, each with the values that make it true. Pure. */
+/** Explains which failures an acknowledged record survives, and which settings decide that. Pure. */
 import type { Setting } from '../client/admin/index.ts'
 import { survival } from './survival.ts'
 import type { Acks, FailureKind, Ground, Guard, Survival } from './survival.ts'
@@ -22,11 +22,11 @@ export type FailureName =
 export interface Statement {
   readonly failure: FailureName
   readonly title: string
-  /** `unknown`: it depends on where brokers stand that name no rack. */
+  /** `unknown`: the answer depends on the location of brokers that have no `broker.rack`. */
   readonly verdict: Survival['verdict'] | 'unknown'
   readonly sentence: string
   readonly because: readonly Setting[]
-  /** The one that the statement is about: none of the topic is worse off. */
+  /** The partition with the worst verdict. The statement describes this one. */
   readonly partition: number
 }
 
@@ -42,7 +42,7 @@ interface Failure {
   readonly name: FailureName
   readonly title: string
   readonly kind: FailureKind
-  /** How many replicas it hits, at least and at most as far as is known. */
+  /** The least and the most replicas that the failure can hit. They differ if racks are unknown. */
   hits(partition: PartitionFacts, racks: Racks): readonly [number, number]
 }
 
@@ -69,7 +69,7 @@ const FAILURES: readonly Failure[] = [
   { name: 'diskOfOneNode', title: 'loss of one disk', kind: 'disk', hits: one },
 ]
 
-/** The worse of two stands further back. */
+/** From the best verdict to the worst. */
 const ORDER: readonly Statement['verdict'][] = ['kept', 'unknown', 'may lose', 'lost']
 
 /** @param topic with at least one partition */
@@ -173,7 +173,7 @@ function settingsOf(
   }
 }
 
-/** Said where it counts: fewer are in sync than any acknowledgement needs. */
+/** Mentions the in-sync set only if it is smaller than `min.insync.replicas`. */
 function inSyncOf(topic: TopicFacts, partition: PartitionFacts): Setting[] {
   const { inSync, replicas } = partition
   if (inSync.length >= effectiveMinIsr(topic, partition)) return []
@@ -225,7 +225,7 @@ function notesOn(topic: TopicFacts, racks: Racks, acks: Acks): string[] {
   return notes
 }
 
-/** Kafka's Long.MAX_VALUE, as near as a number comes. */
+/** Values above this stand for Kafka's Long.MAX_VALUE, which means "no limit". */
 const UNLIMITED = 2 ** 62
 
 function howLongUnflushed({ flushBeforeAck, flushMs, flushMessages }: TopicFacts): string {

@@ -1,4 +1,4 @@
-/** What a loss of power would cost now, put together from what all nodes say of their replicas. Pure. */
+/** Calculates what a power cut would lose now, from the nodes' reports on their replicas. Pure. */
 import type { NodeReplicas, ReplicaDurability } from '../client/http/index.ts'
 import { recordsLost, recordsOnFewerDisks } from '../replication/index.ts'
 import type { Racks } from './topic-facts.ts'
@@ -7,7 +7,7 @@ import type { Racks } from './topic-facts.ts'
 export interface Loss {
   /** If the copy that has the most on its disk leads afterwards. */
   readonly records: number
-  /** If the one that has the least does: all in sync may be elected. */
+  /** If the copy that has the least leads afterwards. Any in-sync replica may be elected. */
   readonly atWorst: number
 }
 
@@ -15,10 +15,11 @@ export interface PartitionExposure {
   readonly topic: string
   readonly partition: number
   readonly leader: number
+  readonly logStart: number
   readonly highWatermark: number
   readonly isr: readonly number[]
   readonly onNoDisk: number
-  /** On fewer than {@link disks}. */
+  /** Committed records that are on fewer than {@link disks} disks. */
   readonly onFewerDisks: number
   readonly disks: number
   /** By domain: a rack, `(no rack)` for all brokers that name none, `(all)`. */
@@ -29,10 +30,10 @@ export const NO_RACK = '(no rack)'
 export const EVERYTHING = '(all)'
 
 /**
- * Partitions whose leader has answered, in order of names and numbers.
+ * The exposure of each partition whose leader has answered, sorted by topic and partition.
  *
- * @param leaders what all nodes said first
- * @param disks what all nodes said after that: so what was committed then may be on disks by now, but not the other way round
+ * @param leaders a first reading of all nodes, which gives the high watermarks
+ * @param disks a later reading, which gives the durable ends. In this order, a record that was flushed before its commit never looks exposed.
  * @param diskCount how many disks are wanted; null: `min.insync.replicas`
  */
 export function exposureOf(
@@ -49,7 +50,7 @@ export function exposureOf(
       if (leader === null) return []
       const ends = leader.isr.map((id) => ({
         nodeId: id,
-        // Whoever is in sync has all that is committed, even if it said less a moment ago.
+        // An in-sync replica has every committed record, even if its own report is older.
         ackedEnd: highWatermark,
         durableEnd: durable.get(keyOf(id, replica)) ?? -1,
       }))
@@ -67,6 +68,7 @@ export function exposureOf(
           topic,
           partition,
           leader: nodeId,
+          logStart,
           highWatermark,
           isr: leader.isr,
           onNoDisk: onFewer(1),
@@ -90,7 +92,7 @@ function durableEnds(nodes: readonly NodeReplicas[]): Map<string, number> {
   return ends
 }
 
-/** Of a replica: in one leader epoch alone its offsets mean the same as the leader's. */
+/** The key includes the leader epoch, because offsets of different epochs cannot be compared. */
 function keyOf(nodeId: number, { topic, partition, leaderEpoch }: ReplicaDurability): string {
   return `${nodeId} ${topic} ${partition} ${leaderEpoch}`
 }
@@ -102,7 +104,7 @@ export interface ClusterExposure {
   readonly lostWith: ReadonlyMap<string, Loss>
 }
 
-/** Added up. */
+/** Adds up the exposure of several partitions. */
 export function sumOf(partitions: readonly PartitionExposure[]): ClusterExposure {
   const lostWith = new Map<string, Loss>()
   let onNoDisk = 0

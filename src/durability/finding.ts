@@ -7,9 +7,9 @@ export interface Finding {
   /** A short stable name: `one-replica`. */
   readonly check: string
   readonly severity: Severity
-  /** What is the matter, in a sentence. */
+  /** The problem, in one sentence. */
   readonly problem: string
-  /** The topics, partitions, brokers that it is about, each with the value that shows it. */
+  /** The affected topics, partitions or brokers, each with the value that shows the problem. */
   readonly evidence: readonly string[]
   readonly advice: string
 }

@@ -1,4 +1,4 @@
-/** Looks at everything that the doctor judges, in any Kafka cluster. What cannot be asked is told, and hides nothing else. */
+/** Collects the doctor's input from any Kafka cluster. A request that fails is listed in `unknown`, and the others go on. */
 import {
   brokerSettings,
   describeLogDirs,
@@ -7,22 +7,44 @@ import {
   lookAtCluster,
 } from '../client/admin/index.ts'
 import type { Broker } from '../client/admin/index.ts'
-import { findHttpNodes } from '../client/http/index.ts'
+import { findHttpNodes, readReplicasOfAll } from '../client/http/index.ts'
 import type { HttpNode } from '../client/http/index.ts'
 import { KafkaError, mayPass } from '../client/index.ts'
 import type { Address, ClusterClient } from '../client/index.ts'
 import { newestTimestamps } from '../client/offsets/index.ts'
 import { SHARED_KEYS } from './cluster-checks.ts'
+import { racksOf } from './cluster-facts.ts'
 import type { BrokerFacts, ClusterFacts } from './cluster-facts.ts'
+import { exposureOf } from './exposure.ts'
 import { gatherTopics } from './gather-topics.ts'
 import { agesOut } from './topic-facts.ts'
 import type { TopicFacts } from './topic-facts.ts'
 
 /**
+ * Everything that the doctor checks. This makes the brokers open every log.
+ *
  * @param http where to ask nodes over HTTP; null: where their configuration says
  * @throws UnreachableError when no broker answers at all
  */
 export async function gatherCluster(
+  client: ClusterClient,
+  http: readonly Address[] | null,
+): Promise<ClusterFacts> {
+  const setup = await gatherSetup(client, http)
+  const unknown = [...setup.unknown]
+  const groups = await attempt('Offsets of groups', unknown, () => lagOfAll(client))
+  const newestMs = await attempt('Times of records', unknown, () => newestOf(client, setup.topics))
+  const nodes = new Map(setup.brokers.flatMap((it) => (it.http === null ? [] : [[it.id, it.http]])))
+  const missing = new Map<number, string>()
+  const first = await readReplicasOfAll(client, nodes, null, missing)
+  const second = await readReplicasOfAll(client, nodes, null, missing)
+  for (const [id, why] of missing) unknown.push(`What is on the disk of broker ${id}: ${why}`)
+  const exposure = exposureOf(first, second, racksOf(setup), null)
+  return { ...setup, groups: groups ?? [], newestMs: newestMs ?? new Map(), exposure, unknown }
+}
+
+/** The cheap part of {@link gatherCluster}: nodes, topics and settings, but nothing about records or groups. */
+export async function gatherSetup(
   client: ClusterClient,
   http: readonly Address[] | null,
 ): Promise<ClusterFacts> {
@@ -35,8 +57,6 @@ export async function gatherCluster(
   }
   if (quorum === undefined) unknown.push("The controllers' quorum: the cluster does not tell of it")
   const topics = (await attempt('Topics', unknown, () => gatherTopics(client, null))) ?? []
-  const groups = await attempt('Offsets of groups', unknown, () => lagOfAll(client))
-  const newestMs = await attempt('Times of records', unknown, () => newestOf(client, topics))
   return {
     health: healthOf(view),
     voters: quorum?.voters.map(({ id }) => id) ?? null,
@@ -44,20 +64,21 @@ export async function gatherCluster(
       brokers.map((broker) => brokerFacts(client, broker, nodes.found.get(broker.id), unknown)),
     ),
     topics,
-    groups: groups ?? [],
-    newestMs: newestMs ?? new Map(),
+    exposure: [],
+    groups: [],
+    newestMs: new Map(),
     nowMs: client.io.clock.wallMs(),
     unknown,
   }
 }
 
-/** Of what retention removes by its age. */
+/** The greatest timestamps of the partitions that have time-based retention. */
 async function newestOf(
   client: ClusterClient,
   topics: readonly TopicFacts[],
 ): Promise<Map<string, number> | null> {
   const led = topics.filter(agesOut).flatMap(({ topic, partitions }) =>
-    // Those without a leader would be waited for.
+    // Skip partitions without a leader: the request would wait for them.
     partitions.filter(({ leader }) => leader >= 0).map(({ partition }) => ({ topic, partition })),
   )
   return newestTimestamps(client, led)
@@ -77,12 +98,12 @@ async function brokerFacts(
     settings: await ask('Configuration', async () =>
       brokerSettings(await client.node(id), id, SHARED_KEYS),
     ),
-    logDirs: await ask('Log directories', () => describeLogDirs(client, id)),
+    logDirs: await ask('Log directories', () => describeLogDirs(client, id, [])),
     http: http ?? null,
   }
 }
 
-/** Null when it may not be asked, or cannot. */
+/** If the cluster refuses the request or does not answer, notes why and returns null. */
 async function attempt<T>(
   what: string,
   unknown: string[],

@@ -1,4 +1,4 @@
-/** Asks all nodes how far their disks are. */
+/** Asks all nodes how much of each replica is on disk. */
 import { listBrokers } from '../client/admin/index.ts'
 import { findHttpNodes, readReplicasOfAll } from '../client/http/index.ts'
 import type { Address, ClusterClient } from '../client/index.ts'
@@ -7,7 +7,7 @@ import type { PartitionExposure } from './exposure.ts'
 
 export interface GatheredExposure {
   readonly partitions: readonly PartitionExposure[]
-  /** Partitions of which nobody knows: there is no leader, or it could not be asked. */
+  /** Partitions that no leader reported on. */
   readonly unknown: readonly string[]
   /** Why a node could not be asked, by its id. What it has on its disk does not count. */
   readonly missing: ReadonlyMap<number, string>

@@ -1,4 +1,4 @@
-/** Reads what the promises of topics depend on, from any Kafka cluster. */
+/** Reads the replicas and the durability settings of topics, from any Kafka cluster. */
 import { describeTopics, topicSettings } from '../client/admin/index.ts'
 import type { Setting, Settings, TopicState } from '../client/admin/index.ts'
 import type { ClusterClient } from '../client/index.ts'
@@ -21,6 +21,9 @@ const KEYS = [
   RETENTION_MS,
 ]
 
+/** A broker encodes each response in one turn of its event loop, so responses should be small. */
+const TOPICS_PER_REQUEST = 50
+
 /** Long.MAX_VALUE: never. */
 const NEVER = '9223372036854775807'
 
@@ -34,11 +37,11 @@ export async function gatherTopics(
 ): Promise<TopicFacts[]> {
   const topics = await describeTopics(client, names)
   const node = await client.any()
-  const settings = await topicSettings(
-    node,
-    topics.map(({ name }) => name),
-    KEYS,
-  )
+  const settings: Settings[] = []
+  for (let first = 0; first < topics.length; first += TOPICS_PER_REQUEST) {
+    const some = topics.slice(first, first + TOPICS_PER_REQUEST).map(({ name }) => name)
+    settings.push(...(await topicSettings(node, some, KEYS)))
+  }
   return topics.map((topic, index) => factsOf(topic, settings[index] ?? new Map()))
 }
 

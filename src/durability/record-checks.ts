@@ -1,14 +1,35 @@
-/** What is risky about the records that are there: those that groups cannot read, and those that never grow old. Pure. */
+/** Checks on stored records: unflushed ones, ones that groups have missed, and ones with future timestamps. Pure. */
 import { isoTime } from '../base/index.ts'
 import { outOfRangeText } from '../client/admin/index.ts'
 import type { OutOfRange } from '../client/admin/index.ts'
 import { partitionName } from '../client/index.ts'
 import type { ClusterFacts } from './cluster-facts.ts'
+import { sumOf } from './exposure.ts'
 import { findingOf } from './finding.ts'
 import type { Finding } from './finding.ts'
 
 export function checkRecords(facts: ClusterFacts): Finding[] {
-  return [...lostPlaces(facts), ...fromTheFuture(facts)]
+  return [...onNoDisk(facts), ...lostPlaces(facts), ...fromTheFuture(facts)]
+}
+
+/** Only a note: every busy cluster with Kafka's defaults has such records. */
+function onNoDisk({ exposure }: ClusterFacts): Finding[] {
+  const exposed = exposure.filter((it) => it.onNoDisk > 0)
+  const total = sumOf(exposed).onNoDisk
+  return findingOf(
+    total === 0
+      ? []
+      : [
+          `${total} records in ${exposed.length} partitions; 'highwater cluster exposure' lists them`,
+        ],
+    {
+      check: 'records-on-no-disk',
+      severity: 'note',
+      problem:
+        'Committed records are on no disk yet: a power cut of all their replicas would lose them',
+      advice: "Flush them now with 'highwater cluster flush'; flush.before.ack=true prevents it",
+    },
+  )
 }
 
 function lostPlaces({ groups }: ClusterFacts): Finding[] {
@@ -34,14 +55,14 @@ function lostPlaces({ groups }: ClusterFacts): Finding[] {
       advice: "Choose where they go on: 'highwater group reset-offsets <group> --to <offset>'",
     }),
     ...findingOf(evidence('below-start', false), { ...behind, severity: 'warning' }),
-    // Perhaps nobody reads with these any more.
+    // A group without members may no longer be in use.
     ...findingOf(evidence('below-start', true), { ...behind, severity: 'note' }),
   ]
 }
 
-/** Clocks differ: by so much a timestamp may be ahead. */
+/** A timestamp may be this far ahead, because clocks differ. */
 const AHEAD_MS_MAX = 60_000
-/** What `message.timestamp.after.max.ms` lets in by default delays retention by no more than that. */
+/** The default of `message.timestamp.after.max.ms`. Up to this, retention is delayed only a little. */
 const AHEAD_MS_USUAL = 3_600_000
 
 function fromTheFuture({ newestMs, nowMs }: ClusterFacts): Finding[] {

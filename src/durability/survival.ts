@@ -1,11 +1,11 @@
 /**
  * Whether an acknowledged record survives a failure, from what its topic promises. Pure.
  *
- * The statement holds for every history that the promise allows: with `min.insync.replicas=1` the in-sync set may have shrunk to the leader just before the
- * record was acknowledged, so that is what counts, whatever it is now. One failure at a time: whoever it does not hit is up and in sync.
+ * The verdict assumes the worst case that the settings allow. With `min.insync.replicas=1`, for example, the leader may have been the only
+ * in-sync replica when it acknowledged the record. There is one failure at a time: all other replicas are up and in sync.
  */
 
-/** As producers say it. */
+/** The producer's `acks` setting. */
 export type Acks = 'all' | '1' | '0'
 
 /**
@@ -13,11 +13,11 @@ export type Acks = 'all' | '1' | '0'
  */
 export type FailureKind = 'process' | 'power' | 'disk'
 
-/** What stands behind an acknowledgement of one partition. */
+/** The guarantees behind an acknowledgement in one partition. */
 export interface Guard {
   readonly acks: Acks
   readonly replicas: number
-  /** So many replicas have the record at least when acks=all is answered, and are in sync. From 1 to `replicas`. */
+  /** The least number of in-sync replicas that have the record when acks=all is answered. From 1 to `replicas`. */
   readonly copies: number
   /** Who has it on disk before the acknowledgement. `leader`: the others may have it in the page cache alone. */
   readonly flushedBy: 'all' | 'leader' | 'nobody'
@@ -27,7 +27,7 @@ export interface Guard {
 
 export type Verdict = 'kept' | 'may lose' | 'lost'
 
-/** What decides the verdict; with all of these unchanged nothing else changes it, for the same acks and number of replicas. */
+/** A reason for a verdict. For the same acks and number of replicas, only the listed reasons can change the verdict. */
 export type Ground = 'acks' | 'replicas' | 'copies' | 'placement' | 'flush' | 'unclean'
 
 export interface Survival {
@@ -35,7 +35,7 @@ export interface Survival {
   readonly grounds: readonly Ground[]
 }
 
-/** @param hit so many replicas of the partition the failure hits, from 1 on */
+/** @param hit how many of the partition's replicas fail; at least 1 */
 export function survival(guard: Guard, kind: FailureKind, hit: number): Survival {
   const { acks, replicas } = guard
   if (kind === 'disk' && hit >= replicas) return is('lost', 'replicas', 'placement')
@@ -54,7 +54,7 @@ function ofOnlyCopy({ flushedBy }: Guard, kind: FailureKind): Survival {
 
 function ofCopies(guard: Guard, kind: FailureKind, hit: number): Survival {
   const { replicas, copies, flushedBy, isUncleanAllowed } = guard
-  // One of those that have it lives on, is in sync, and leads.
+  // An in-sync replica with the record survives, and becomes the leader.
   if (hit < copies) return is('kept', 'copies', 'placement')
   if (kind === 'disk') return is('may lose', 'copies', 'placement')
   if (isUncleanAllowed && copies < replicas) {
@@ -63,7 +63,7 @@ function ofCopies(guard: Guard, kind: FailureKind, hit: number): Survival {
   const election: Ground = isUncleanAllowed ? 'copies' : 'unclean'
   if (kind === 'process') return is('kept', election)
   if (flushedBy === 'all') return is('kept', 'flush', election)
-  // All in sync went dark. If the leader was the only one, it leads again, with what it flushed.
+  // All in-sync replicas lost power. If the leader was the only one, it leads again with what it flushed.
   if (flushedBy === 'leader' && hit === 1) return is('kept', 'flush', 'placement', election)
   return is('may lose', 'flush', 'copies', 'placement')
 }

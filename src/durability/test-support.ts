@@ -1,5 +1,7 @@
 /** Facts for tests. */
 import type { Setting } from '../client/admin/index.ts'
+import { EVERYTHING } from './exposure.ts'
+import type { PartitionExposure } from './exposure.ts'
 import type { PartitionFacts, TopicFacts } from './topic-facts.ts'
 
 const NO_LIMIT = '9223372036854775807'
@@ -50,4 +52,11 @@ export function topicOf(sketch: Sketch): TopicFacts {
     cleanupPolicy: fromTopic('cleanup.policy', cleanup, 'delete'),
     retentionMs: fromTopic('retention.ms', undefined, '604800000'),
   }
+}
+
+/** Partition t-0 with 90 committed records: 10 are on no disk, and the worst disk lacks 60. */
+export function exposureSketch(): PartitionExposure {
+  const lostWith = new Map([[EVERYTHING, { records: 10, atWorst: 60 }]])
+  const counts = { logStart: 10, highWatermark: 100, onNoDisk: 10, onFewerDisks: 40, disks: 2 }
+  return { topic: 't', partition: 0, leader: 1, isr: [1, 2, 3], ...counts, lostWith }
 }

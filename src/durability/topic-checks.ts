@@ -1,4 +1,4 @@
-/** What is risky about topics. Pure. */
+/** Checks on the replicas and settings of topics. Pure. */
 import { racksOf } from './cluster-facts.ts'
 import type { ClusterFacts } from './cluster-facts.ts'
 import { findingOf } from './finding.ts'
@@ -161,7 +161,7 @@ function flushing(facts: ClusterFacts): Finding[] {
   ]
 }
 
-/** Whether replicas that no two racks are known to hold may lose acknowledged records to one power cut. */
+/** Whether one power cut can lose acknowledged records: they are not flushed, and the replicas are not known to span two racks. */
 function isLostWithOneDomain(topic: TopicFacts, partition: PartitionFacts, racks: Racks): boolean {
   const { replicas: ids } = partition
   const { flushedBy } = guardOf(topic, partition, 'all', racks)

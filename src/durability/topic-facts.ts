@@ -1,4 +1,4 @@
-/** What the promise of a topic depends on, and what of it can be derived. Pure. */
+/** The facts that decide a topic's durability, and values derived from them. Pure. */
 import type { Setting } from '../client/admin/index.ts'
 import type { Acks, Guard } from './survival.ts'
 
@@ -24,10 +24,10 @@ export interface TopicFacts {
   readonly retentionMs: Setting
 }
 
-/** By broker; null: it names none. Brokers that are not registered are missing. */
+/** The rack of each registered broker; null if it has no `broker.rack`. */
 export type Racks = ReadonlyMap<number, string | null>
 
-/** `min.insync.replicas`, but no partition needs more than it has. */
+/** `min.insync.replicas`, capped at the partition's number of replicas. */
 export function effectiveMinIsr(
   { minInsyncReplicas }: TopicFacts,
   { replicas }: PartitionFacts,
@@ -35,12 +35,12 @@ export function effectiveMinIsr(
   return Math.max(1, Math.min(Number(minInsyncReplicas.value), replicas.length))
 }
 
-/** Whether records go when they are old enough. */
+/** Whether the topic has time-based retention. */
 export function agesOut({ cleanupPolicy, retentionMs }: TopicFacts): boolean {
   return cleanupPolicy.value.includes('delete') && Number(retentionMs.value) >= 0
 }
 
-/** The promise of one partition. */
+/** The guarantees of one partition. */
 export function guardOf(
   topic: TopicFacts,
   partition: PartitionFacts,
@@ -48,7 +48,7 @@ export function guardOf(
   racks: Racks,
 ): Guard {
   const replicas = partition.replicas.length
-  // Those who are in sync now have everything; those who have left may be passed over when a leader is elected.
+  // Only the replicas that are in sync now are sure to have every record and to be electable.
   const copies = Math.min(effectiveMinIsr(topic, partition), partition.inSync.length || 1)
   const isUncleanAllowed = topic.uncleanElection.value === 'true'
   return { acks, replicas, copies, isUncleanAllowed, flushedBy: flushedBy(topic, partition, racks) }
@@ -72,16 +72,16 @@ export function isFlushedBeforeAck(
   return partition.replicas.length <= 1 || commonRack(partition, racks) !== null
 }
 
-/** The rack that all replicas stand in; null: there are several, or some is not named. */
+/** The rack that holds all replicas; null if they span racks, or if a rack is unknown. */
 export function commonRack({ replicas }: PartitionFacts, racks: Racks): string | null {
   const [first = null] = replicas.map((id) => racks.get(id) ?? null)
   return replicas.every((id) => (racks.get(id) ?? null) === first) ? first : null
 }
 
 /**
- * The most replicas that one rack can take with it.
+ * The most replicas that fail together when one rack fails.
  *
- * @returns `known` if every broker without a rack stands alone, `possible` if they may all stand in that rack
+ * @returns `known` assumes that brokers without a rack fail alone; `possible` assumes that they all share the fullest rack
  */
 export function replicasInOneRack(
   { replicas }: PartitionFacts,

@@ -1,5 +1,9 @@
 /**
- * Sends an HTTP GET and parses the response as JSON. Rejects with an Error whose message gives the
+ * Sends an HTTP request without a body and parses the response as JSON. Rejects with an Error whose message gives the
  * reason: no connection, a timeout, a status other than 2xx, or a body that is not JSON.
  */
-export type FetchJson = (url: string, timeoutMs: number) => Promise<unknown>
+export type FetchJson = (
+  url: string,
+  timeoutMs: number,
+  method?: 'GET' | 'POST',
+) => Promise<unknown>

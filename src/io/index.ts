@@ -31,4 +31,4 @@ export {
   returnMemoryWhenIdle,
   serveHttp,
 } from './node/index.ts'
-export type { HttpServer, NodeIoOptions, NodeTelemetryOptions } from './node/index.ts'
+export type { HttpHandler, HttpServer, NodeIoOptions, NodeTelemetryOptions } from './node/index.ts'

@@ -251,6 +251,13 @@ describe('BrokerLifecycle', () => {
     expect(heartbeats.length).toBe(1)
   })
 
+  test('does not warn when no other broker is left to take over', async () => {
+    const { world, lifecycle, answers, warnings } = await joined()
+    answers.isSilent = true
+    await world.settle(lifecycle.leave(() => false))
+    expect(warnings()).toEqual([])
+  })
+
   test('does not wait for controllers that are gone as well', async () => {
     const { world, lifecycle, answers, warnings } = await joined()
     answers.isSilent = true

@@ -105,7 +105,7 @@ export class BrokerLifecycle {
   }
 
   /** Controlled shutdown: resolves when other brokers lead what this one led, or when nobody answers any more. */
-  async leave(): Promise<void> {
+  async leave(hasLivePeer: () => boolean = () => true): Promise<void> {
     if (this.#epoch < 0) return this.close()
     const { clock, telemetry } = this.#options
     await new Promise<void>((resolve) => {
@@ -115,7 +115,12 @@ export class BrokerLifecycle {
         resolve()
       }
       const giveUp = (): void => {
-        telemetry.log('warn', 'broker.shutdown', 'Stops without the consent of the controller')
+        // When a whole cluster stops, the last broker finds no quorum. That is normal.
+        if (hasLivePeer()) {
+          telemetry.log('warn', 'broker.shutdown', 'Stops without the consent of the controller')
+        } else {
+          telemetry.log('info', 'broker.shutdown', 'Stops: no other broker is left to take over')
+        }
         end()
       }
       const limit = clock.after(LEAVING_MS_MAX, giveUp)

@@ -88,6 +88,11 @@ export class BrokerWatch {
     return this.#watches.get(brokerId)?.isLost ?? false
   }
 
+  /** Whether another broker serves, is not shutting down, and can be reached. */
+  get hasLivePeer(): boolean {
+    return [...this.#watches.values()].some(({ isLost }) => !isLost)
+  }
+
   /** True for a broker that was fenced a moment ago: clients may still hear of it. */
   hasJustLeft(brokerId: number): boolean {
     const leftMs = this.#leftMs.get(brokerId) ?? -Infinity

@@ -10,6 +10,8 @@ export interface RunningNode {
   }>
   /** Null: switched off. */
   readonly http: { readonly host: string; readonly port: number } | null
+  /** Where a browser on this machine finds the web console; null if this node serves none. */
+  readonly consoleUrl: string | null
   readonly logDirs: readonly string[]
   /** Milliseconds from the call of `startNode` until clients are served. */
   readonly startedInMs: number

@@ -34,6 +34,7 @@ export async function startBroker(
 ): Promise<ListenerAddress[]> {
   const { io, config, identity, logs, metadata, quorum, server, membership, teardown } = core
   const { controller, voters } = access
+  reportUncleanStart(core)
   const ports = new Map<string, number>()
   const incarnationId = randomUuid((size) => io.entropy.randomBytes(size))
   const lifecycle = new BrokerLifecycle({
@@ -84,9 +85,20 @@ export async function startBroker(
   return addresses.map(({ name, host, port }) => ({ name, host, port: ports.get(name) ?? port }))
 }
 
-async function leave({ config, quorum }: NodeCore, lifecycle: BrokerLifecycle): Promise<void> {
+/** A new node has no clean-shutdown marker either, but it has no logs. */
+function reportUncleanStart({ io, logs, identity }: NodeCore): void {
+  const [anyLog] = logs.list()
+  if (anyLog === undefined || logs.previousBrokerEpoch !== null) return
+  const message = `Broker ${identity.nodeId} starts after an unclean stop`
+  io.telemetry.log('info', 'broker.unclean', message)
+}
+
+async function leave(
+  { config, quorum, watch }: NodeCore,
+  lifecycle: BrokerLifecycle,
+): Promise<void> {
   const canAsk = quorum.failure === null && config.settings.get('controlled.shutdown.enable')
-  if (canAsk) await lifecycle.leave()
+  if (canAsk) await lifecycle.leave(() => watch.hasLivePeer)
   else lifecycle.close()
 }
 

@@ -7,6 +7,7 @@
  * A node has the role of a controller, of a broker, or both. A single node is a quorum of one and a cluster of one, on the code path of a larger one.
  */
 import { randomUuid } from '../base/index.ts'
+import { WebConsole } from '../console/index.ts'
 import { Controller } from '../controller/index.ts'
 import type { Io } from '../io/index.ts'
 import { serveHttp } from '../io/index.ts'
@@ -18,6 +19,7 @@ import { withOwnName } from './addresses.ts'
 import { BrokerWatch } from './broker-watch.ts'
 import { openClusterAccess } from './cluster-access.ts'
 import type { ClusterAccess } from './cluster-access.ts'
+import { consoleHost, consoleUrl } from './console-host.ts'
 import { ControllerRegistration } from './controller-registration.ts'
 import { EventLog } from './event-log.ts'
 import { formatNewNode } from './first-start.ts'
@@ -104,13 +106,13 @@ async function assemble(
     const isSound = quorum.failure === null && logs.dirs.some(({ failure }) => failure === null)
     return phase === 'serving' && isSound ? null : 'stopping, or its log directories failed'
   }
+  let kafka: RunningNode['kafka'] = []
   // HTTP opens before the node waits for its peers, so that an orchestrator does not kill it meanwhile.
-  const http = await openHttp(core, events, whyNotReady)
-  teardown.push(() => http?.close())
+  const http = await openHttp(core, events, whyNotReady, () => kafka)
 
   const started = config.isBroker ? startBroker(core, access) : quorum.whenCaughtUp().then(() => [])
   const settled = unlessFailed(started, Promise.race([failed.promise, refusal]))
-  const kafka = await reportWhileWaiting(io, () => waitingReason(core), settled)
+  kafka = await reportWhileWaiting(io, () => waitingReason(core), settled)
   core.server.serve()
   phase = 'serving'
   const startedInMs = io.clock.monotonicMs() - startedMs
@@ -118,6 +120,7 @@ async function assemble(
     ...identity,
     kafka,
     http,
+    consoleUrl: consoleUrl(core, http),
     logDirs: config.logDirs,
     startedInMs,
     failed: failed.promise,
@@ -274,6 +277,7 @@ async function openHttp(
   core: NodeCore,
   events: EventLog,
   whyNotReady: () => string | null,
+  kafka: () => RunningNode['kafka'],
 ): Promise<HttpServer | null> {
   const { io, config } = core
   const address = httpAddress(config.settings)
@@ -282,10 +286,11 @@ async function openHttp(
     const reason = whyNotReady()
     return { isReady: reason === null, reason }
   }
-  return serveHttp(address, async () => {
+  const webConsole = new WebConsole(() => consoleHost(core, http, () => whyNotReady() ?? kafka()))
+  const http: HttpServer = await serveHttp(address, async () => {
     const { adminHttp } = await loadAdminHttp()
     const { clock, telemetry } = io
-    return adminHttp({
+    const admin = adminHttp({
       clock,
       metrics: telemetry.metrics,
       health,
@@ -293,5 +298,8 @@ async function openHttp(
       replicas: (topics) => replicasOf(core, topics),
       events: (after) => events.since(after),
     })
+    return webConsole.inFrontOf(admin)
   })
+  core.teardown.push(() => webConsole.close().then(() => http.close()))
+  return http
 }

@@ -2,7 +2,7 @@
 import { readdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { beforeAll, describe, expect, it } from 'vitest'
-import { projectRoot, runOk, temporaryFolder } from '../harness/processes.ts'
+import { Child, freePorts, projectRoot, runOk, temporaryFolder } from '../harness/processes.ts'
 
 const EXAMPLES = ['kv', 'pages', 'cache', 'outbox']
 const MINUTES = 60_000
@@ -170,5 +170,33 @@ describe('the command', () => {
     const file = 'dumped/log-0/00000000000000000000.log'
     const { stdout } = await runOk('npx', ['highwater', 'dump', file, '-r'], { cwd: project })
     expect(stdout).toContain('hello')
+  })
+})
+
+describe('the web console', () => {
+  it('is in the package, with its page and its worker thread', async () => {
+    const [kafka, http] = await freePorts(2)
+    const settings = [`listeners=PLAINTEXT://127.0.0.1:${kafka}`, `http.listener=127.0.0.1:${http}`]
+    const args = [
+      'node_modules/highwater/bin/highwater.cjs',
+      'start',
+      ...settings.flatMap((it) => ['--set', it]),
+    ]
+    const child = new Child(process.execPath, args, { cwd: project })
+    try {
+      await child.waitForOutput(/^Console: /m, MINUTES)
+      const origin = `http://127.0.0.1:${http}`
+      const script = /src="(.*?)"/.exec(await (await fetch(origin)).text())?.[1]
+      expect(await (await fetch(`${origin}/${script}`)).text()).toContain('The walk of a record')
+      const headers = { origin, 'content-type': 'application/json' }
+      const answer = await fetch(`${origin}/console/ask/doctor`, {
+        method: 'POST',
+        headers,
+        body: '{}',
+      })
+      expect(await answer.json()).toMatchObject({ downNodes: [], unknown: [] })
+    } finally {
+      await child.stop()
+    }
   })
 })

@@ -82,7 +82,8 @@ async function start(options: StartOptions): Promise<void> {
   try {
     const node = await startNode(io, sourcesOf(options), stopped)
     returnMemoryWhenIdle()
-    process.stdout.write(`${readyLine(node)}\n`)
+    const consoleLine = node.consoleUrl === null ? '' : `Console: ${node.consoleUrl}\n`
+    process.stdout.write(`${readyLine(node)}\n${consoleLine}`)
     const failure = await Promise.race([stopped, node.failed])
     await node.stop()
     if (failure !== null) throw failure
@@ -109,7 +110,8 @@ async function startLocalCluster(nodes: string, options: StartOptions): Promise<
     controllerPort: readPort('--controller-port', options.controllerPort ?? '9192'),
   })
   await prepareLocalCluster(dataDir, plan)
-  process.exitCode = await superviseLocalCluster(plan, set)
+  const logFormat = options.logFormat ?? (process.stderr.isTTY ? 'text' : 'json')
+  process.exitCode = await superviseLocalCluster(plan, set, logFormat)
 }
 
 function readPort(option: string, text: string): number {

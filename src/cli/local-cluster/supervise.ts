@@ -4,6 +4,8 @@ import { createInterface } from 'node:readline'
 import { bootstrapOf } from './plan.ts'
 import type { LocalNode } from './plan.ts'
 
+type LogFormat = 'json' | 'text'
+
 interface NodeProcess {
   readonly node: LocalNode
   readonly child: ChildProcess
@@ -21,12 +23,17 @@ interface NodeProcess {
 export async function superviseLocalCluster(
   nodes: readonly LocalNode[],
   extra: readonly string[],
+  logFormat: LogFormat,
 ): Promise<number> {
   let isStopping = false
   let isReady = false
   const others = (): boolean =>
     isReady && !isStopping && processes.some(({ child }) => isRunning(child))
-  const processes = nodes.map((node) => startNode(node, extra, others))
+  const processes = nodes.map((node) => startNode(node, extra, logFormat, others))
+  for (const { node, child } of processes) {
+    const where = `Kafka port ${node.kafkaPort}, HTTP port ${node.httpPort}`
+    process.stdout.write(`Starting node ${node.id}: ${where}, process ${child.pid}\n`)
+  }
   const stop = (): void => {
     // A second signal would end a node in the middle of its stop.
     if (isStopping) return
@@ -62,10 +69,12 @@ function firstToFail(processes: readonly NodeProcess[]): Promise<LocalNode | nul
 function startNode(
   node: LocalNode,
   extra: readonly string[],
+  logFormat: LogFormat,
   othersGoOn: () => boolean,
 ): NodeProcess {
   const settings = [...node.properties].map(([key, value]) => `${key}=${value}`)
   const args = [...settings, ...extra].flatMap((setting) => ['--set', setting])
+  args.push('--log-format', logFormat)
   const entry = process.argv[1] as string
   const child = spawn(process.execPath, [...process.execArgv, entry, 'start', ...args], {
     stdio: ['ignore', 'pipe', 'pipe'],
@@ -79,13 +88,20 @@ function startNode(
       resolve()
     })
   })
+  let isReady = false
   const ready = new Promise<boolean>((resolve) => {
-    prefixLines(child.stdout, name, process.stdout, (line) => {
-      if (line.includes('is ready')) resolve(true)
+    onLines(child.stdout, (line) => {
+      process.stdout.write(`[${name}] ${line}\n`)
+      isReady ||= line.includes('is ready')
+      if (isReady) resolve(true)
     })
     void gone.then(() => resolve(false))
   })
-  prefixLines(child.stderr, name, process.stderr, () => {})
+  onLines(child.stderr, (line) => {
+    // A person at a terminal wants the addresses, not the first election. The console's events still show it.
+    const isStartupDetail = !isReady && /^\S+ INFO /.test(line)
+    if (!isStartupDetail) process.stderr.write(`[${name}] ${line}\n`)
+  })
   return { node, child, ready, gone }
 }
 
@@ -93,15 +109,6 @@ function isRunning({ exitCode, signalCode }: ChildProcess): boolean {
   return exitCode === null && signalCode === null
 }
 
-function prefixLines(
-  from: NodeJS.ReadableStream | null,
-  name: string,
-  to: NodeJS.WritableStream,
-  onLine: (line: string) => void,
-): void {
-  if (from === null) return
-  createInterface({ input: from }).on('line', (line) => {
-    to.write(`[${name}] ${line}\n`)
-    onLine(line)
-  })
+function onLines(input: NodeJS.ReadableStream | null, onLine: (line: string) => void): void {
+  if (input !== null) createInterface({ input }).on('line', onLine)
 }

@@ -2,6 +2,7 @@ export { brokersWith, listBrokers } from './brokers.ts'
 export type { Broker } from './brokers.ts'
 export {
   alterConfigs,
+  alterTopicConfigs,
   configTarget,
   describeConfigs,
   describeTopicConfigs,
@@ -22,11 +23,11 @@ export { askCoordinator, committedOffsets, describeGroup, listGroups } from './g
 export type { GroupDescription, GroupSummary } from './groups.ts'
 export { healthOf, isUnderMinIsr, lookAtCluster, problemsOf } from './health.ts'
 export type { ClusterView, Health } from './health.ts'
-export { groupLag, lagOfAll, outOfRangeText, compareWithLog, totalLag } from './lag.ts'
+export { groupLag, lagOfAll, lagOfGroups, outOfRangeText, compareWithLog, totalLag } from './lag.ts'
 export type { GroupLag, OutOfRange, PartitionLag } from './lag.ts'
 export { describeLogDirs } from './log-dirs.ts'
 export type { LogDir } from './log-dirs.ts'
-export { describeQuorum } from './quorum.ts'
+export { describeQuorum, tryQuorum } from './quorum.ts'
 export type { QuorumEndpoint, QuorumReplica, QuorumState } from './quorum.ts'
 export { alterReassignments, listReassignments } from './reassignments.ts'
 export type { Reassignment, ReassignmentAnswer } from './reassignments.ts'

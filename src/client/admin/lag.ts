@@ -111,7 +111,14 @@ export interface GroupLag extends GroupSummary {
 
 /** Returns the lag of all groups, sorted by name. Does not look up the partitions' owners. */
 export async function lagOfAll(client: ClusterClient): Promise<GroupLag[]> {
-  const groups = await listGroups(client)
+  return lagOfGroups(client, await listGroups(client))
+}
+
+/** The same as {@link lagOfAll}, for some of the groups. */
+export async function lagOfGroups(
+  client: ClusterClient,
+  groups: readonly GroupSummary[],
+): Promise<GroupLag[]> {
   const committed = await Promise.all(groups.map((group) => offsetsOf(client, group)))
   const ends = await knownEnds(client, committed.flat())
   return groups.map((group, index) => ({

@@ -1,6 +1,6 @@
 import type { Command } from 'commander'
 import type { ClusterClient } from '../../../client/index.ts'
-import { gatherExposure, sumOf } from '../../../durability/index.ts'
+import { EVERYTHING, gatherExposure, sumOf } from '../../../durability/index.ts'
 import type { ClusterExposure, Loss, PartitionExposure } from '../../../durability/index.ts'
 import { collect } from '../../collect.ts'
 import {
@@ -85,13 +85,10 @@ async function show(client: ClusterClient, options: ExposureOptions): Promise<vo
       { title: 'in sync', cell: ({ isr }) => isr.join(',') },
       { title: 'high watermark', align: 'right', cell: ({ highWatermark }) => highWatermark },
       { title: 'on no disk', align: 'right', cell: ({ onNoDisk }) => onNoDisk },
-      {
-        title: 'on fewer than',
-        align: 'right',
-        cell: ({ onFewerDisks, disks: count }) => `${onFewerDisks} (${count})`,
-      },
+      { title: 'disks wanted', align: 'right', cell: ({ disks: count }) => count },
+      { title: 'on too few disks', align: 'right', cell: ({ onFewerDisks }) => onFewerDisks },
       ...domains.map((domain) => ({
-        title: `lost with ${domain}`,
+        title: `lost with ${domainText(domain)}`,
         align: 'right' as const,
         cell: ({ lostWith }: PartitionExposure) => lossText(lostWith.get(domain)),
       })),
@@ -101,17 +98,29 @@ async function show(client: ClusterClient, options: ExposureOptions): Promise<vo
 }
 
 function summaryOf({ partitions, onNoDisk, onFewerDisks, lostWith }: ClusterExposure): string {
-  const losses = Array.from(lostWith, ([domain, loss]) => `${domain} ${lossText(loss)}`)
+  const losses = Array.from(
+    lostWith,
+    ([domain, loss]) => `${domainText(domain)}: ${lossText(loss)}`,
+  )
+  const isRange = [...lostWith.values()].some(({ records, atWorst }) => records !== atWorst)
   return [
     `Committed records of ${partitions} partitions on no disk: ${onNoDisk}; on too few disks: ${onFewerDisks}`,
-    `Lost if it loses power now: ${losses.join(', ') || 'nothing'}`,
+    `Records lost by a power cut now: ${losses.join(', ') || 'none'}`,
+    ...(isRange
+      ? ['Where two numbers are given, the loss depends on which replica leads afterwards.']
+      : []),
+    ...(onFewerDisks > 0 ? ["'highwater cluster flush' puts them on disk now."] : []),
   ].join('\n')
+}
+
+function domainText(domain: string): string {
+  return domain === EVERYTHING ? 'all nodes' : domain
 }
 
 function lossText(loss: Loss | undefined): string {
   if (loss === undefined) return '0'
   const { records, atWorst } = loss
-  return records === atWorst ? String(records) : `${records}..${atWorst}`
+  return records === atWorst ? String(records) : `${records} to ${atWorst}`
 }
 
 const SHOWN_MAX = 5

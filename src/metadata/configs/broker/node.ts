@@ -60,6 +60,14 @@ export const nodeConfigs = {
     importance: 'HIGH',
     doc: 'Address and port of health, metrics and administration over HTTP; empty switches it off. A key of Highwater.',
   }),
+  'console.access': choice('full', ['full', 'read', 'off'], {
+    doc: 'What the web console may do: everything, only show, or nothing. Beyond loopback it never shows messages or changes anything. A key of Highwater.',
+  }),
+  'console.schema.registry.url': text('', {
+    pattern: /^(https?:\/\/[^\s@?#]+)?$/,
+    wanted: 'an http or https URL without credentials, or nothing',
+    doc: 'The schema registry from which the web console fetches Avro and Protobuf schemas. A key of Highwater.',
+  }),
   'log.flush.before.ack': choice('auto', ['auto', 'true', 'false'], {
     importance: 'HIGH',
     update: 'cluster-wide',

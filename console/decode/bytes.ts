@@ -1,0 +1,71 @@
+/** Bytes as text, JSON and hex. Pure. */
+
+const INDENT_MAX = 40
+
+export function fromBase64(base64: string): Uint8Array<ArrayBuffer> {
+  const binary = atob(base64)
+  const bytes = new Uint8Array(binary.length)
+  for (let index = 0; index < bytes.length; index++) bytes[index] = binary.charCodeAt(index)
+  return bytes
+}
+
+export function toBase64(bytes: Uint8Array): string {
+  return btoa(Array.from(bytes, (byte) => String.fromCharCode(byte)).join(''))
+}
+
+export function toHex(bytes: Uint8Array, separator = ' '): string {
+  return Array.from(bytes, (byte) => byte.toString(16).padStart(2, '0')).join(separator)
+}
+
+export function fromHex(text: string): Uint8Array {
+  const digits = text.replaceAll(/\s/g, '')
+  if (/[^\da-f]/i.test(digits) || digits.length % 2 === 1) {
+    throw new Error('Cannot read hex: wanted pairs of the digits 0 to 9 and a to f')
+  }
+  return Uint8Array.from(digits.match(/../g) ?? [], (pair) => Number.parseInt(pair, 16))
+}
+
+/** Null unless the bytes are UTF-8. If they were cut, the last character may be incomplete. */
+export function toText(bytes: Uint8Array, isCut = false): string | null {
+  try {
+    return new TextDecoder('utf-8', { fatal: true, ignoreBOM: true }).decode(bytes, {
+      stream: isCut,
+    })
+  } catch {
+    return null
+  }
+}
+
+export function isJson(text: string): boolean {
+  try {
+    JSON.parse(text)
+    return true
+  } catch {
+    return false
+  }
+}
+
+/** Indents valid JSON and changes only white space. So numbers keep every digit, and keys their order. */
+export function indentJson(json: string): string {
+  let depth = 0
+  const newline = (): string => `\n${'  '.repeat(Math.min(depth, INDENT_MAX))}`
+  return json.replaceAll(/"[^"\\]*(?:\\.[^"\\]*)*"|\{\s*\}|\[\s*\]|[{}[\],:]|\s+/g, (token) => {
+    if (token === '{' || token === '[') {
+      depth += 1
+      return token + newline()
+    }
+    if (token === '}' || token === ']') {
+      depth -= 1
+      return newline() + token
+    }
+    if (token === ',') return token + newline()
+    return token === ':' ? ': ' : token.trim()
+  })
+}
+
+/** A JSON number. An integer that is too large for a JavaScript number stays text. */
+export function exactNumber(literal: string): number | string {
+  return /^-?\d+$/.test(literal) && !Number.isSafeInteger(Number(literal))
+    ? literal
+    : Number(literal)
+}

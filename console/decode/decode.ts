@@ -1,0 +1,93 @@
+/** Chooses how to show a key or value. The automatic order is: registry frame, JSON, text, hex. */
+import { read } from '../state/calls.ts'
+import type { Bytes, Schema } from '../state/contract.ts'
+import { session } from '../state/live.ts'
+import { fromBase64, isJson, toHex, toText } from './bytes.ts'
+import { readFrame, writeFrame } from './frame.ts'
+import { runJob } from './worker-client.ts'
+
+export interface Decoding {
+  /** Empty for automatic, `text`, `hex`, or `AVRO` and `PROTOBUF` with a pasted schema. */
+  readonly format: string
+  readonly schemaText: string
+}
+
+export interface Decoded {
+  readonly format: string
+  readonly text: string
+  readonly isJson?: boolean
+  /** Why the bytes are not shown by their schema. */
+  readonly problem?: string
+}
+
+export const AUTOMATIC: Decoding = { format: '', schemaText: '' }
+
+const NAMES = { AVRO: 'Avro', PROTOBUF: 'Protobuf', JSON: 'JSON' }
+const RETRY_MS = 10_000
+const schemas = new Map<number | string, Promise<Schema>>()
+
+function schemaById(id: number | string): Promise<Schema> {
+  if (!session.value?.hasRegistry) {
+    return Promise.reject(
+      new Error(`schema ${id} is needed, but console.schema.registry.url is not set`),
+    )
+  }
+  let schema = schemas.get(id)
+  if (schema === undefined) {
+    schema = read('schema', { id })
+    schemas.set(id, schema)
+    schema.catch(() => setTimeout(() => schemas.delete(id), RETRY_MS))
+  }
+  return schema
+}
+
+/** Decodes without a schema. */
+export function decodePlain(field: Bytes, format = ''): Decoded {
+  const bytes = fromBase64(field.base64)
+  if (format === 'text') return { format, text: new TextDecoder().decode(bytes) }
+  const text = format === 'hex' || bytes[0] === 0 ? null : toText(bytes, bytes.length < field.size)
+  if (text === null) return { format: 'hex', text: toHex(bytes) }
+  return isJson(text) ? { format: 'JSON', text, isJson: true } : { format: 'text', text }
+}
+
+/** Null if no schema applies. Never rejects. */
+export async function decodeBySchema(
+  field: Bytes,
+  idHeader: Bytes | null,
+  { format, schemaText }: Decoding,
+): Promise<Decoded | null> {
+  const bytes = fromBase64(field.base64)
+  const frame = readFrame(bytes, idHeader && fromBase64(idHeader.base64))
+  const decode = async (schema: Schema, payload: Uint8Array): Promise<Decoded> => {
+    if (bytes.length < field.size) throw new Error('only the beginning is loaded')
+    const text =
+      schema.type === 'JSON'
+        ? new TextDecoder().decode(payload)
+        : ((await runJob({ schema, bytes: payload, isFramed: payload !== bytes })) as string)
+    return { format: NAMES[schema.type], text, isJson: isJson(text) }
+  }
+  try {
+    if (format === 'AVRO' || format === 'PROTOBUF') {
+      const schema: Schema = { type: format, text: schemaText, references: [] }
+      // Plain Avro can begin with a zero too, so what looks like a frame may be none.
+      const framed = frame && (await decode(schema, frame.payload).catch(() => null))
+      return framed ?? (await decode(schema, bytes))
+    }
+    return format === '' && frame ? await decode(await schemaById(frame.id), frame.payload) : null
+  } catch (error) {
+    return { ...decodePlain(field), problem: `Not decoded: ${(error as Error).message}` }
+  }
+}
+
+/** JSON text as a registry frame. With a JSON Schema, only the syntax is checked. */
+export async function encodeBySchema(id: number, json: string): Promise<Uint8Array> {
+  try {
+    if (!isJson(json)) throw new Error('the text is not JSON')
+    const schema = await schemaById(id)
+    const payload =
+      schema.type === 'JSON' ? new TextEncoder().encode(json) : await runJob({ schema, json })
+    return writeFrame(id, payload as Uint8Array)
+  } catch (cause) {
+    throw new Error(`Cannot encode with schema ${id}: ${(cause as Error).message}`, { cause })
+  }
+}

@@ -1,0 +1,32 @@
+/** How Confluent's serializers say which schema a key or value has. Pure. */
+import { toHex } from './bytes.ts'
+
+export interface Frame {
+  /** A number, or a GUID. */
+  readonly id: number | string
+  /** For Protobuf, it begins with the indexes of the message type. */
+  readonly payload: Uint8Array
+}
+
+/**
+ * The data begins with byte 0 and a 4-byte id. Or a header holds byte 1 and a GUID.
+ *
+ * @param header the value of `__key_schema_id` or `__value_schema_id`
+ */
+export function readFrame(bytes: Uint8Array, header: Uint8Array | null): Frame | null {
+  if (header?.[0] === 1 && header.length >= 17) {
+    const id = toHex(header.subarray(1, 17), '').replace(/(.{8})(.{4})(.{4})(.{4})/, '$1-$2-$3-$4-')
+    return { id, payload: Uint8Array.from([...header.subarray(17), ...bytes]) }
+  }
+  if (bytes[0] !== 0 || bytes.length < 5) return null
+  const id = new DataView(bytes.buffer, bytes.byteOffset).getUint32(1)
+  // No schema has id 0, but small 64-bit integers begin with five zeros.
+  return id === 0 ? null : { id, payload: bytes.subarray(5) }
+}
+
+export function writeFrame(id: number, payload: Uint8Array): Uint8Array {
+  const bytes = new Uint8Array(5 + payload.length)
+  new DataView(bytes.buffer).setUint32(1, id)
+  bytes.set(payload, 5)
+  return bytes
+}

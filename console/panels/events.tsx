@@ -1,0 +1,48 @@
+import { Search } from '../parts/controls.tsx'
+import { More, Table } from '../parts/table.tsx'
+import { Lead, Loaded, Mark, Time, Unknown } from '../parts/text.tsx'
+import type { Tone } from '../parts/text.tsx'
+import { count, visible } from '../state/format.ts'
+import { useLive } from '../state/live.ts'
+import { useListQuery } from '../state/route.ts'
+
+const TONES: Readonly<Record<string, Tone>> = { warn: 'warn', error: 'bad' }
+
+export function Events() {
+  const live = useLive('events', useListQuery())
+  return (
+    <>
+      <Lead
+        title={live.value ? `${count(live.value.total, 'event')}, the newest first.` : 'Events'}
+      >
+        <p class="soft">
+          Elections, changes of in-sync sets, unclean starts, truncations, repairs, and changes made
+          in this console. Each node remembers its last 1,000 until it stops.
+        </p>
+      </Lead>
+      <div class="controls">
+        <Search label="Search events" />
+      </div>
+      <Loaded live={live}>
+        {({ rows, total, unknown }) => (
+          <>
+            <Unknown reasons={unknown} />
+            <Table
+              label="Events"
+              rows={rows}
+              empty="No event found."
+              columns={[
+                ['Time', (it) => <Time ms={it.atMs} />],
+                ['Level', (it) => <Mark tone={TONES[it.level] ?? 'calm'}>{it.level}</Mark>, 'word'],
+                ['What happened', (it) => visible(it.message)],
+                ['Kind', (it) => <code>{it.event}</code>],
+                ['Reported by node', (it) => it.nodes.join(', '), 'number'],
+              ]}
+            />
+            <More total={total} />
+          </>
+        )}
+      </Loaded>
+    </>
+  )
+}

@@ -1,0 +1,119 @@
+/** Committed records that are on no disk, or on too few. */
+import { FlushButton } from '../parts/actions.tsx'
+import { Chart } from '../parts/chart.tsx'
+import { ParamInput, Search } from '../parts/controls.tsx'
+import { More, Table } from '../parts/table.tsx'
+import { Lead, Loaded, Unknown } from '../parts/text.tsx'
+import { TopicLink } from '../parts/topic-frame.tsx'
+import type { Exposure } from '../state/contract.ts'
+import { count, domainName, loss, number } from '../state/format.ts'
+import { useHistory, useSteady } from '../state/history.ts'
+import { useLive } from '../state/live.ts'
+import { href, useListQuery, useNumberParam } from '../state/route.ts'
+
+export function ExposurePanel() {
+  const live = useLive('exposure', { ...useListQuery(), disks: useNumberParam('disks') || null })
+  const sentence = useExposureSentence(live.value)
+  return (
+    <Loaded live={live} title="Exposure">
+      {(exposure) => (
+        <>
+          <Lead title={sentence}>
+            <ExposureMeaning />
+            <Unknown reasons={exposure.unknown.map((it) => `${it}. Its disk is not counted`)} />
+            <FlushButton />
+          </Lead>
+          <div class="columns">
+            <ExposureChart exposure={exposure} />
+            <ByRack {...exposure} />
+          </div>
+          <ByPartition {...exposure} />
+        </>
+      )}
+    </Loaded>
+  )
+}
+
+export function useExposureSentence(exposure: Exposure | undefined): string {
+  const onNoDisk = useSteady(exposure?.onNoDisk ?? 0)
+  if (exposure === undefined) return ''
+  const { uncounted } = exposure
+  const scope =
+    uncounted === 0
+      ? ''
+      : `, not counting ${count(uncounted, 'partition')} whose leader cannot be asked`
+  if (onNoDisk === 0) return `Every committed record is on a disk${scope}.`
+  return `${count(onNoDisk, 'committed record is', 'committed records are')} only in memory${scope}.`
+}
+
+export function ExposureMeaning() {
+  return (
+    <p>
+      A record is committed when every copy (replica) that is in sync has it. It may still be only
+      in memory: until a flush puts it on disk, usually within seconds, a power cut of all its nodes
+      loses it.
+    </p>
+  )
+}
+
+export function ExposureChart({ exposure }: { exposure: Exposure }) {
+  return <Chart title="Committed records on no disk" samples={useHistory(exposure.onNoDisk)} />
+}
+
+function ByRack({ lostWith, uncounted }: Exposure) {
+  return (
+    <section>
+      <h2>If the power failed now</h2>
+      <Table
+        label="Loss by rack"
+        rows={lostWith}
+        columns={[
+          [
+            'Power cut of',
+            (it) => <a href={href('plug', { nodes: it.nodes.join() })}>{domainName(it.domain)}</a>,
+          ],
+          [
+            'Committed records lost',
+            (it) => (uncounted > 0 && it.atWorst === 0 ? 'unknown' : loss(it)),
+            'number',
+          ],
+        ]}
+      />
+      <p class="soft">
+        A rack is a group of nodes that lose power together. Two figures mean that the loss depends
+        on which replica leads afterwards.
+      </p>
+    </section>
+  )
+}
+
+function ByPartition({ partitions, onFewerDisks }: Exposure) {
+  return (
+    <>
+      <h2>On too few disks: {count(onFewerDisks, 'record')}</h2>
+      <div class="controls">
+        <Search label="Search topics" />
+        <ParamInput
+          name="disks"
+          type="number"
+          label="Disks wanted (default: min.insync.replicas)"
+        />
+      </div>
+      <Table
+        label="Exposed partitions"
+        rows={partitions.rows}
+        keyOf={(it) => `${it.topic} ${it.partition}`}
+        empty="No partition found with records on too few disks."
+        columns={[
+          ['Topic', (it) => <TopicLink topic={it.topic} />],
+          ['Partition', (it) => it.partition, 'number'],
+          ['High watermark', (it) => number(it.highWatermark), 'number'],
+          ['On no disk', (it) => number(it.onNoDisk), 'number'],
+          ['Disks wanted', (it) => it.disks, 'number'],
+          ['On too few disks', (it) => number(it.onFewerDisks), 'number'],
+        ]}
+      />
+      <More total={partitions.total} />
+    </>
+  )
+}

@@ -1,0 +1,85 @@
+import { Table } from '../parts/table.tsx'
+import { Lead, Loaded, Mark, Time } from '../parts/text.tsx'
+import type { NodeRow } from '../state/contract.ts'
+import { count, duration, number, size } from '../state/format.ts'
+import { useLive } from '../state/live.ts'
+
+const TONES = { up: 'calm', unknown: 'warn', down: 'bad' } as const
+
+export function Nodes() {
+  return (
+    <Loaded live={useLive('nodes', {})} title="Nodes">
+      {(rows) => {
+        const up = rows.filter(({ state }) => state === 'up').length
+        return (
+          <>
+            <Lead
+              title={`${up} of ${count(rows.length, 'node is', 'nodes are')} up.`}
+              tone={up < rows.length ? 'bad' : 'calm'}
+            >
+              <p class="soft">
+                Brokers store records. Controllers decide which broker leads each partition.
+              </p>
+            </Lead>
+            <NodeTable rows={rows} />
+            <h2>Log directories</h2>
+            <Table
+              label="Log directories"
+              rows={rows.flatMap(({ id, logDirs }) => logDirs.map((dir) => ({ id, ...dir })))}
+              columns={[
+                ['Node', (it) => it.id],
+                ['Path', (it) => it.path, 'code'],
+                [
+                  'State',
+                  (it) => <Mark tone={it.failure ? 'bad' : 'calm'}>{it.failure ?? 'works'}</Mark>,
+                ],
+                ['Free', (it) => size(it.freeBytes), 'number'],
+                ['Flushes', (it) => number(it.flushes), 'number'],
+                ['Mean flush', (it) => meanFlush([it]), 'number'],
+                ['Last flush', (it) => <Time ms={it.flushedAtMs ?? -1} />, 'number'],
+              ]}
+            />
+          </>
+        )
+      }}
+    </Loaded>
+  )
+}
+
+export function NodeTable({
+  rows,
+  isBrief = false,
+}: {
+  rows: readonly NodeRow[]
+  isBrief?: boolean
+}) {
+  return (
+    <Table
+      label="Nodes"
+      rows={rows}
+      columns={[
+        ['Node', (it) => it.id],
+        ['Rack', (it) => it.rack ?? '–', 'word'],
+        ['State', (it) => <Mark tone={TONES[it.state]}>{it.state}</Mark>, 'word'],
+        !isBrief && ['Roles', (it) => it.roles.join(', ')],
+        !isBrief && ['Kafka address', (it) => it.address ?? '–', 'code'],
+        !isBrief && ['Version', (it) => it.version ?? 'unknown'],
+        !isBrief && [
+          'Clock ahead',
+          (it) => (it.clockAheadMs === null ? 'unknown' : duration(it.clockAheadMs)),
+          'number',
+        ],
+        ['Partitions led', (it) => number(it.leads), 'number'],
+        isBrief && ['Mean flush', (it) => meanFlush(it.logDirs), 'number'],
+      ]}
+    />
+  )
+}
+
+function meanFlush(dirs: NodeRow['logDirs']): string {
+  if (dirs.length === 0) return 'unknown'
+  const flushes = dirs.reduce((sum, dir) => sum + dir.flushes, 0)
+  return flushes === 0
+    ? '–'
+    : duration(dirs.reduce((sum, dir) => sum + dir.flushSumMs, 0) / flushes)
+}

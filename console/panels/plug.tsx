@@ -1,0 +1,194 @@
+/** What a failure of the ticked nodes would cost. It only calculates. */
+import { IfAllowed, Outcome as TaskOutcome } from '../parts/actions.tsx'
+import { Choice, Tick } from '../parts/controls.tsx'
+import { Table } from '../parts/table.tsx'
+import { Lead, Loaded, Mark, Unknown } from '../parts/text.tsx'
+import { TopicLink } from '../parts/topic-frame.tsx'
+import { change, useTask } from '../state/calls.ts'
+import type { Done, NodeRow, Outcome, Plug } from '../state/contract.ts'
+import { count, domainName, loss, number } from '../state/format.ts'
+import { useLive } from '../state/live.ts'
+import { setParams, useChoiceParam, useParam } from '../state/route.ts'
+
+const MEANINGS = {
+  power: 'A power cut empties memory. What is on disk stays.',
+  process:
+    'A killed process loses nothing: the page cache belongs to the operating system, which keeps running.',
+  disk: 'The nodes lose everything that they had.',
+}
+
+export function PlugPanel() {
+  return (
+    <>
+      <Lead title="Pull the plug">
+        <p class="soft">
+          Tick what fails. Nothing is touched: the result is calculated from where each record is
+          now.
+        </p>
+      </Lead>
+      <Loaded live={useLive('nodes', {})}>{(nodes) => <Experiment nodes={nodes} />}</Loaded>
+    </>
+  )
+}
+
+function Experiment({ nodes }: { nodes: readonly NodeRow[] }) {
+  const kind = useChoiceParam('kind', ['power', 'process', 'disk'])
+  const named = useParam('nodes')
+  const ticked = nodes
+    .map(({ id }) => id)
+    .filter((id) => named === '' || named.split(',').includes(String(id)))
+  const live = useLive('plug', { nodes: ticked, kind })
+  return (
+    <div class="columns wide-right">
+      <section>
+        <Choice
+          label="Failure"
+          value={kind}
+          onChange={(next) => setParams({ kind: next })}
+          options={[
+            ['power', 'power cut'],
+            ['process', 'kill -9'],
+            ['disk', 'disks lost'],
+          ]}
+        />
+        <p class="soft">{MEANINGS[kind]}</p>
+        <NodeTicks nodes={nodes} ticked={ticked} />
+        <h2>The same failure elsewhere</h2>
+        <Table
+          label="Other failures"
+          rows={live.value?.scenarios ?? []}
+          columns={[
+            [
+              'Failure of',
+              (it) => (
+                <button class="link" onClick={() => tick(it.nodes)}>
+                  {domainName(it.domain)}
+                </button>
+              ),
+            ],
+            ['Records lost', lossText, 'number'],
+            ['Partitions stopped', (it) => number(it.offline + it.readOnly), 'number'],
+          ]}
+        />
+      </section>
+      <section>
+        <Loaded live={live}>{(plug) => <Result {...plug} />}</Loaded>
+      </section>
+    </div>
+  )
+}
+
+function tick(nodes: readonly number[]): void {
+  setParams({ nodes: nodes.join() || 'none' })
+}
+
+function NodeTicks({ nodes, ticked }: { nodes: readonly NodeRow[]; ticked: readonly number[] }) {
+  const box = (label: string, members: readonly NodeRow[]) => {
+    const ids = members.map(({ id }) => id)
+    const others = ticked.filter((id) => !ids.includes(id))
+    return (
+      <Tick
+        label={label}
+        value={ids.every((id) => ticked.includes(id))}
+        onChange={(isOn) => tick(isOn ? [...others, ...ids] : others)}
+      />
+    )
+  }
+  return (
+    <fieldset>
+      <legend>What fails</legend>
+      {Array.from(
+        Map.groupBy(nodes, ({ rack }) => rack),
+        ([rack, members]) => (
+          <div>
+            {rack !== null && <strong>{box(rack, members)}</strong>}
+            {members.map((node) =>
+              box(`node ${node.id}${node.state === 'down' ? ' (down)' : ''}`, [node]),
+            )}
+          </div>
+        ),
+      )}
+    </fieldset>
+  )
+}
+
+function lossText(outcome: Outcome): string {
+  if (outcome.uncounted === 0) return loss(outcome)
+  return outcome.records === 0 ? 'unknown' : `${number(outcome.records)} or more`
+}
+
+function Result({ total, hasQuorum, topics, cure, unknown }: Plug) {
+  const { atWorst, offline, readOnly, uncounted } = total
+  const mayLose = atWorst + uncounted > 0
+  const counted =
+    atWorst > 0 ? `Up to ${count(atWorst, 'committed record')}` : 'No committed record'
+  return (
+    <>
+      <h2 class="large">
+        <Mark tone={mayLose ? 'bad' : offline + readOnly > 0 ? 'warn' : 'calm'}>
+          {uncounted > 0
+            ? `Records could be lost. They cannot be counted in ${count(uncounted, 'partition')}.`
+            : `${counted} would be lost right now.`}
+        </Mark>
+      </h2>
+      <p>
+        {!mayLose &&
+          Boolean(cure?.flushTopics.length) &&
+          'That holds only because nothing was written since the last flush: each new record is at risk for some seconds. '}
+        {offline > 0 && `${count(offline, 'partition')} would be offline until nodes return. `}
+        {readOnly > 0 && `${count(readOnly, 'partition')} would refuse writes with acks=all. `}
+        {offline + readOnly === 0 && 'No partition would stop. '}
+        {hasQuorum === false &&
+          'No majority of the controllers would be left to elect new leaders.'}
+        {hasQuorum === null &&
+          'The controllers do not answer now, so this assumes that no leader can be elected.'}
+      </p>
+      <Cure cure={cure} />
+      <Table
+        label="Affected topics"
+        rows={topics.rows}
+        keyOf={(it) => it.topic}
+        columns={[
+          ['Topic', (it) => <TopicLink topic={it.topic} />],
+          ['Records lost', lossText, 'number'],
+          ['Partitions offline', (it) => number(it.offline), 'number'],
+          ['Refusing writes', (it) => number(it.readOnly), 'number'],
+        ]}
+      />
+      {topics.total > topics.rows.length && (
+        <p class="soft">These are the worst of {number(topics.total)} topics.</p>
+      )}
+      {atWorst > total.records && (
+        <p class="soft">
+          The first figure holds if the most complete replica leads afterwards, the second if the
+          least complete one does.
+        </p>
+      )}
+      <Unknown reasons={unknown} />
+    </>
+  )
+}
+
+function Cure({ cure }: Pick<Plug, 'cure'>) {
+  const task = useTask<Done>()
+  const topics = [...(cure?.flushTopics ?? [])]
+  const apply = (): void =>
+    task.run(() => change('configure', { topics, key: 'flush.before.ack', value: 'true' }))
+  return (
+    <>
+      {cure && (
+        <p>
+          <strong>Cheapest cure:</strong> {cure.text}
+        </p>
+      )}
+      {topics.length > 0 && (
+        <IfAllowed>
+          <p>
+            <button onClick={apply}>Set flush.before.ack on {count(topics.length, 'topic')}</button>
+          </p>
+        </IfAllowed>
+      )}
+      <TaskOutcome task={task} />
+    </>
+  )
+}

@@ -1,0 +1,157 @@
+/** The files of one replica, and how much of each is in the page cache. */
+import { ParamInput, Select } from '../parts/controls.tsx'
+import { More, Table } from '../parts/table.tsx'
+import { Lead, Loaded, Mark, Problem, Time } from '../parts/text.tsx'
+import type { OfTopic } from '../parts/topic-frame.tsx'
+import type { LogFiles, Segment } from '../state/contract.ts'
+import { count, number, size } from '../state/format.ts'
+import { useLive } from '../state/live.ts'
+import { setParams, useListQuery, useNumberParam } from '../state/route.ts'
+
+export function SegmentsPanel({ topic }: OfTopic) {
+  const partition = useNumberParam('partition') ?? 0
+  const node = useNumberParam('node')
+  const segment = useNumberParam('open')
+  const live = useLive('segments', { topic, partition, node, segment, limit: useListQuery().limit })
+  const value = live.error ? undefined : live.value
+  const files = count(value?.log?.segments.total ?? 0, 'segment file')
+  const nodes = new Set([...(value?.replicas ?? []), ...(node === null ? [] : [node])])
+  return (
+    <>
+      <Lead
+        title={value ? `Node ${value.node} keeps partition ${partition} in ${files}.` : 'Segments'}
+      >
+        <p class="soft">
+          Records are appended to the newest segment. The page cache is the operating system's copy
+          of a file in memory. Bytes stay there after a flush, and are read without the disk.
+        </p>
+      </Lead>
+      <div class="controls">
+        <ParamInput name="partition" type="number" label="Partition" placeholder="0" />
+        <Select
+          label="Replica"
+          value={String(node ?? '')}
+          onChange={(next) => setParams({ node: next })}
+          options={[
+            ['', 'the leader'],
+            ...Array.from(nodes, (id) => [String(id), `node ${id}`] as const),
+          ]}
+        />
+      </div>
+      <Loaded live={live}>
+        {({ log }) =>
+          log ? (
+            <>
+              <Files log={log} open={segment} />
+              <Contents {...log} />
+            </>
+          ) : (
+            <p class="soft">The files are created when the partition is first used.</p>
+          )
+        }
+      </Loaded>
+    </>
+  )
+}
+
+function Files({ log, open }: { log: LogFiles; open: number | null }) {
+  const { dir, segments, durableEnd, damage } = log
+  const hasCache = segments.rows.some(({ cachedBytes }) => cachedBytes !== null)
+  const isDamaged = (it: Segment): boolean =>
+    damage.some(({ offset }) => offset >= it.baseOffset && offset < it.offsetEnd)
+  return (
+    <>
+      <p class="mono soft">{dir}</p>
+      {damage.map((it) => (
+        <Problem
+          text={`Offsets ${number(it.offset)} to ${number(it.offsetEnd - 1)} are damaged: ${it.problem}`}
+        />
+      ))}
+      <Table
+        label="Segments"
+        rows={segments.rows}
+        keyOf={(it) => it.baseOffset}
+        classOf={(it) => (it.baseOffset === open ? 'chosen' : '')}
+        columns={[
+          [
+            'File',
+            (it) => (
+              <button class="link mono" onClick={() => setParams({ open: it.baseOffset })}>
+                {String(it.baseOffset).padStart(20, '0')}.log
+              </button>
+            ),
+          ],
+          ['Known damage', (it) => (isDamaged(it) ? <Mark tone="bad">damaged</Mark> : 'none')],
+          ['Records', (it) => number(it.offsetEnd - it.baseOffset), 'number'],
+          [
+            'Not flushed',
+            (it) => number(Math.max(0, it.offsetEnd - Math.max(durableEnd, it.baseOffset))),
+            'number',
+          ],
+          ['Offset index', (it) => size(it.indexBytes), 'number'],
+          ['Time index', (it) => size(it.timeIndexBytes), 'number'],
+          ['Size', (it) => size(it.sizeBytes), 'number'],
+          hasCache && ['In the page cache', (it) => <Cached {...it} />, 'picture'],
+        ]}
+      />
+      <More total={segments.total} />
+      {!hasCache && (
+        <p class="soft">
+          To see how much is in the page cache, the node needs Linux and <code>fincore</code>{' '}
+          (Debian package util-linux-extra).
+        </p>
+      )}
+    </>
+  )
+}
+
+function Cached({ cachedBytes, sizeBytes }: Segment) {
+  if (cachedBytes === null || sizeBytes === 0) return <>–</>
+  const percent = Math.round((100 * cachedBytes) / sizeBytes)
+  return (
+    <div class="trend">
+      <div class="bar missing">
+        <div class="resident" style={{ width: `${percent}%` }} />
+      </div>
+      <span class="mono">
+        {percent}%, {size(cachedBytes)}
+      </span>
+    </div>
+  )
+}
+
+function Contents({ batches, epochs }: LogFiles) {
+  return (
+    <div class="columns wide-left">
+      <section>
+        <h2>First batches of the chosen file</h2>
+        <Table
+          label="Batches"
+          rows={batches}
+          empty="Choose a file that has records."
+          columns={[
+            ['Time', (it) => <Time ms={it.maxTimestamp} />],
+            ['Compression', (it) => it.codec],
+            ['At byte', (it) => number(it.position), 'number'],
+            ['First offset', (it) => number(it.baseOffset), 'number'],
+            ['Records', (it) => number(it.recordCount), 'number'],
+            ['Size', (it) => size(it.sizeBytes), 'number'],
+            ['Epoch', (it) => it.leaderEpoch, 'number'],
+          ]}
+        />
+      </section>
+      <section>
+        <h2>Leader epochs</h2>
+        <Table
+          label="Leader epochs"
+          rows={epochs}
+          empty="No leader has written a record yet."
+          columns={[
+            ['Epoch', (it) => it.epoch],
+            ['First offset', (it) => number(it.startOffset), 'number'],
+          ]}
+        />
+      </section>
+    </div>
+  )
+}

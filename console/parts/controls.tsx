@@ -1,0 +1,157 @@
+/** Form controls. All are native elements, so the keyboard and screen readers work by themselves. */
+import { useEffect, useId, useLayoutEffect, useRef, useState } from 'preact/hooks'
+import { setParams, useParam } from '../state/route.ts'
+import type { Parent } from './text.tsx'
+
+const TYPING_PAUSE_MS = 250
+
+interface Control<T> {
+  label: string
+  value: T
+  onChange: (value: T) => void
+}
+
+type Options<T> = ReadonlyArray<readonly [value: T, text: string]>
+type InputType = 'text' | 'search' | 'number' | 'datetime-local' | 'password'
+
+export function Field({ label, children }: Parent & { label: string }) {
+  return (
+    <label class="field">
+      <span>{label}</span>
+      {children}
+    </label>
+  )
+}
+
+export function Input({
+  label,
+  value,
+  onChange,
+  type = 'text',
+  placeholder = '',
+}: Control<string> & { type?: InputType; placeholder?: string }) {
+  const kind = { type, min: type === 'number' ? 0 : undefined } as { type: 'text' }
+  return (
+    <Field label={label}>
+      <input
+        {...kind}
+        value={value}
+        placeholder={placeholder}
+        spellcheck={false}
+        onInput={(event) => onChange(event.currentTarget.value)}
+      />
+    </Field>
+  )
+}
+
+/** An input that writes to the address bar when the user pauses. */
+export function ParamInput({
+  name,
+  ...rest
+}: {
+  name: string
+  label: string
+  type: InputType
+  placeholder?: string
+}) {
+  const value = useParam(name)
+  const [draft, setDraft] = useState<string | null>(null)
+  useEffect(() => {
+    if (draft === null) return undefined
+    const timer = setTimeout(() => {
+      setParams({ [name]: draft })
+      setDraft((newest) => (newest === draft ? null : newest))
+    }, TYPING_PAUSE_MS)
+    return () => clearTimeout(timer)
+  }, [name, draft])
+  return <Input {...rest} value={draft ?? value} onChange={setDraft} />
+}
+
+export function Search({ label }: { label: string }) {
+  return <ParamInput name="q" type="search" label={label} />
+}
+
+export function Select<T extends string>({
+  label,
+  value,
+  options,
+  onChange,
+}: Control<T> & { options: Options<T> }) {
+  return (
+    <Field label={label}>
+      <select
+        aria-label={label}
+        value={value}
+        onChange={(event) => onChange(event.currentTarget.value as T)}
+      >
+        {options.map(([option, text]) => (
+          <option key={option} value={option}>
+            {text}
+          </option>
+        ))}
+      </select>
+    </Field>
+  )
+}
+
+/** Radio buttons in a row. */
+export function Choice<T>({
+  label,
+  value,
+  options,
+  onChange,
+}: Control<T> & { options: Options<T> }) {
+  const name = useId()
+  return (
+    <fieldset class="choice">
+      <legend>{label}</legend>
+      {options.map(([option, text]) => (
+        <label key={text}>
+          <input
+            type="radio"
+            name={name}
+            checked={option === value}
+            onChange={() => onChange(option)}
+          />
+          {text}
+        </label>
+      ))}
+    </fieldset>
+  )
+}
+
+export function Tick({ label, value, onChange }: Control<boolean>) {
+  return (
+    <label class="tick">
+      <input type="checkbox" checked={value} onChange={() => onChange(!value)} />
+      {label}
+    </label>
+  )
+}
+
+export function Form({ onSubmit, children }: Parent & { onSubmit: () => void }) {
+  const submit = (event: Event): void => {
+    event.preventDefault()
+    onSubmit()
+  }
+  return <form onSubmit={submit}>{children}</form>
+}
+
+/** Open for as long as it is rendered. */
+export function Dialog({
+  title,
+  onClose,
+  children,
+}: Parent & { title: string; onClose: () => void }) {
+  const dialog = useRef<HTMLDialogElement>(null)
+  useLayoutEffect(() => dialog.current?.showModal(), [])
+  return (
+    <dialog ref={dialog} aria-label={title} onClose={onClose}>
+      <h2 class="large">{title}</h2>
+      {children}
+      <p>
+        <button onClick={() => dialog.current?.close()}>Close</button>
+      </p>
+    </dialog>
+  )
+}

@@ -1,0 +1,55 @@
+/** Choosing a place in a log. The parameters `from` and `at` of the address hold it. */
+import type { Position } from '../state/contract.ts'
+import { setParams, useChoiceParam, useNumberParam } from '../state/route.ts'
+import { Field, ParamInput, Select } from './controls.tsx'
+
+const KINDS = ['end', 'start', 'offset', 'time'] as const
+const NAMES = { end: 'the newest', start: 'the oldest', offset: 'an offset', time: 'a time' }
+const HOUR_MS = 3_600_000
+
+export function usePosition(): Position {
+  const kind = useChoiceParam('from', KINDS)
+  const at = useNumberParam('at') ?? 0
+  if (kind === 'offset') return { kind, offset: at }
+  return kind === 'time' ? { kind, timestampMs: at } : { kind }
+}
+
+export function PositionInput({ label }: { label: string }) {
+  const position = usePosition()
+  const choose = (from: string): void => {
+    const anHourAgo = new Date(Date.now() - HOUR_MS).setSeconds(0, 0)
+    setParams({ from, at: from === 'time' ? anHourAgo : null })
+  }
+  return (
+    <>
+      <Select
+        label={label}
+        value={position.kind}
+        options={KINDS.map((kind) => [kind, NAMES[kind]])}
+        onChange={choose}
+      />
+      {position.kind === 'offset' && (
+        <ParamInput name="at" type="number" label="Offset" placeholder="0" />
+      )}
+      {position.kind === 'time' && <TimeInput ms={position.timestampMs} />}
+    </>
+  )
+}
+
+/** The address holds milliseconds since 1970, so a link means the same in every time zone. */
+function TimeInput({ ms }: { ms: number }) {
+  const take = (text: string): void => {
+    const at = new Date(text).getTime()
+    if (at >= 0) setParams({ at })
+  }
+  return (
+    <Field label="Local time">
+      <input
+        type="datetime-local"
+        step={1}
+        defaultValue={new Date(ms).toLocaleString('sv').replace(' ', 'T')}
+        onChange={(event) => take(event.currentTarget.value)}
+      />
+    </Field>
+  )
+}

@@ -1,0 +1,88 @@
+/** Headings, marks and messages that every panel uses. */
+import type { ComponentChildren, VNode } from 'preact'
+import type { Live } from '../state/live.ts'
+
+export type Tone = 'calm' | 'warn' | 'bad'
+
+export interface Parent {
+  children?: ComponentChildren
+}
+
+/** The sentence that opens a panel. */
+export function Lead({ title, tone = 'calm', children }: Parent & { title: string; tone?: Tone }) {
+  return (
+    <div class={`lead ${tone}`}>
+      <h1>{title}</h1>
+      {children}
+    </div>
+  )
+}
+
+export function Mark({ tone, children }: Parent & { tone: Tone }) {
+  return <span class={`mark ${tone}`}>{children}</span>
+}
+
+export function Problem({ text }: { text: string | null | undefined }) {
+  return text ? (
+    <p role="alert">
+      <Mark tone="bad">{text}</Mark>
+    </p>
+  ) : null
+}
+
+/** What could not be found out. */
+export function Unknown({ reasons }: { reasons: readonly string[] }) {
+  return (
+    <>
+      {reasons.map((reason) => (
+        <p key={reason} class="soft">
+          {reason}.
+        </p>
+      ))}
+    </>
+  )
+}
+
+/** Renders a live view once it has arrived. Until then, `title` is the panel's heading. */
+export function Loaded<T>({
+  live,
+  title,
+  children,
+}: {
+  live: Live<T>
+  title?: string
+  children: (value: T) => VNode
+}) {
+  const { value, error } = live
+  if (value !== undefined) {
+    return (
+      <>
+        <Problem text={error && `${error}. The figures below are old.`} />
+        {children(value)}
+      </>
+    )
+  }
+  const state = error ? (
+    <Problem text={error} />
+  ) : (
+    <p class="soft" aria-busy="true">
+      Asking the cluster…
+    </p>
+  )
+  return title ? <Lead title={title}>{state}</Lead> : state
+}
+
+/** Local time, with the date unless it is today, and UTC on hover. */
+export function Time({ ms }: { ms: number }) {
+  const date = new Date(ms)
+  if (ms < 0 || Number.isNaN(date.getTime())) return <>{ms === -1 ? '–' : ms}</>
+  const isToday = date.toDateString() === new Date().toDateString()
+  // The Swedish locale writes dates in the ISO order.
+  const day = isToday ? '' : `${date.toLocaleDateString('sv')} `
+  return (
+    <time class="mono" dateTime={date.toISOString()} title={date.toISOString()}>
+      {day}
+      {date.toTimeString().slice(0, 8)}
+    </time>
+  )
+}

@@ -1,0 +1,102 @@
+/** The frame around every panel. */
+import { useLayoutEffect, useRef } from 'preact/hooks'
+import { Lead, Mark, Time } from '../parts/text.tsx'
+import { count, downText } from '../state/format.ts'
+import { outage, session, useLive } from '../state/live.ts'
+import { href, usePage, useParam } from '../state/route.ts'
+import { useRemembered, useStore } from '../state/store.ts'
+import { PAGES } from './pages.ts'
+import { Shortcuts } from './shortcuts.tsx'
+
+export function App() {
+  const name = usePage()
+  const subject = useParam('topic') + useParam('group')
+  const page = PAGES.find((it) => it.name === name)
+  const section = page?.key ? name : page?.parent
+  const main = useRef<HTMLElement>(null)
+  useLayoutEffect(() => {
+    document.title = [subject, page?.title, 'Highwater'].filter(Boolean).join(' · ')
+    main.current?.focus({ preventScroll: true })
+    scrollTo(0, 0)
+  }, [page, subject])
+  return (
+    <>
+      <header>
+        <strong>Highwater</strong>
+        <nav aria-label="Pages">
+          {PAGES.filter(({ key }) => key).map((it) => (
+            <a href={href(it.name)} aria-current={it.name === section ? 'page' : undefined}>
+              {it.title}
+            </a>
+          ))}
+        </nav>
+        <span role="status">
+          <Trouble />
+        </span>
+      </header>
+      <main ref={main} tabIndex={-1} aria-label={page?.title}>
+        <Outage />
+        {page ? <page.Panel key={subject} /> : <Lead title="There is no such page." />}
+      </main>
+      <footer>
+        <ServedBy />
+        <SchemeSwitch />
+        <Shortcuts page={page} />
+      </footer>
+    </>
+  )
+}
+
+/** Empty while all is well. */
+function Trouble() {
+  const { findings = [], downNodes = [] } = useLive('findings', {}).value ?? {}
+  const serious = findings.filter(({ severity }) => severity !== 'note')
+  if (serious.length === 0) return null
+  return (
+    <Mark tone={serious[0]?.severity === 'critical' ? 'bad' : 'warn'}>
+      <a href={href('overview')}>
+        {downNodes.length > 0 ? downText(downNodes) : count(serious.length, 'problem')}
+      </a>
+    </Mark>
+  )
+}
+
+function Outage() {
+  const broken = useStore(outage)
+  return (
+    broken && (
+      <div class="lead bad" role="alert">
+        <Mark tone="bad">
+          <strong>
+            No new figures since <Time ms={broken.sinceMs} />.
+          </strong>{' '}
+          {broken.reason}. This page keeps trying.
+        </Mark>
+      </div>
+    )
+  )
+}
+
+function ServedBy() {
+  const { value } = useLive('session', {})
+  useLayoutEffect(() => session.set(value), [value])
+  return (
+    <span>
+      {value && `Served by node ${value.nodeId}.`}{' '}
+      {value?.noChanges && `Read only: ${value.noChanges}.`}
+    </span>
+  )
+}
+
+function SchemeSwitch() {
+  const [scheme, remember] = useRemembered('scheme')
+  useLayoutEffect(() => {
+    document.documentElement.style.colorScheme = scheme
+  }, [scheme])
+  const isDark = scheme ? scheme === 'dark' : matchMedia('(prefers-color-scheme: dark)').matches
+  return (
+    <button class="link" onClick={() => remember(isDark ? 'light' : 'dark')}>
+      {isDark ? 'Light' : 'Dark'} colours
+    </button>
+  )
+}

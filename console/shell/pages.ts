@@ -1,0 +1,43 @@
+/** Every page of the console. Those with a key are in the header, and `g` followed by the key opens them. */
+import type { ComponentType } from 'preact'
+import { Messages } from '../messages/messages.tsx'
+import { Produce } from '../messages/produce.tsx'
+import { Events } from '../panels/events.tsx'
+import { ExposurePanel } from '../panels/exposure.tsx'
+import { GroupPanel } from '../panels/group.tsx'
+import { Groups } from '../panels/groups.tsx'
+import { Nodes } from '../panels/nodes.tsx'
+import { Overview } from '../panels/overview.tsx'
+import { PlugPanel } from '../panels/plug.tsx'
+import { Replicas } from '../panels/replicas.tsx'
+import { SegmentsPanel } from '../panels/segments.tsx'
+import { SettingsPanel } from '../panels/settings.tsx'
+import { Topics } from '../panels/topics.tsx'
+import { withTopic } from '../parts/topic-frame.tsx'
+import { WalkPanel } from '../walk/walk.tsx'
+
+export interface Page {
+  readonly name: string
+  readonly title: string
+  readonly Panel: ComponentType
+  readonly key?: string
+  /** The page that Escape leads to. */
+  readonly parent?: string
+}
+
+export const PAGES: readonly Page[] = [
+  { name: 'overview', title: 'Overview', key: 'o', Panel: Overview },
+  { name: 'walk', title: 'Walk of a record', key: 'w', Panel: WalkPanel },
+  { name: 'exposure', title: 'Exposure', key: 'x', Panel: ExposurePanel },
+  { name: 'plug', title: 'Pull the plug', key: 'p', Panel: PlugPanel },
+  { name: 'topics', title: 'Topics', key: 't', Panel: Topics },
+  { name: 'messages', title: 'Messages', key: 'm', parent: 'topics', Panel: withTopic(Messages) },
+  { name: 'groups', title: 'Groups', key: 'c', Panel: Groups },
+  { name: 'nodes', title: 'Nodes', key: 'n', Panel: Nodes },
+  { name: 'settings', title: 'Settings', key: 's', Panel: SettingsPanel },
+  { name: 'events', title: 'Events', key: 'e', Panel: Events },
+  { name: 'replicas', title: 'Replicas', parent: 'topics', Panel: withTopic(Replicas) },
+  { name: 'produce', title: 'Produce', parent: 'topics', Panel: withTopic(Produce) },
+  { name: 'segments', title: 'Segments', parent: 'topics', Panel: withTopic(SegmentsPanel) },
+  { name: 'group', title: 'Group', parent: 'groups', Panel: GroupPanel },
+]

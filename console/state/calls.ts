@@ -1,0 +1,56 @@
+/** Calls to the back end that are made once. Each rejects with a message for the user. */
+import { useState } from 'preact/hooks'
+import type { Changes, MessageCalls, Questions } from './contract.ts'
+
+type Caller<Table extends Record<keyof Table, { query: unknown; value: unknown }>> = <
+  Name extends keyof Table & string,
+>(
+  name: Name,
+  query: Table[Name]['query'],
+  signal?: AbortSignal,
+) => Promise<Table[Name]['value']>
+
+export const ask: Caller<Questions> = (name, query) => post(`ask/${name}`, query)
+export const change: Caller<Changes> = (name, query) => post(`change/${name}`, query)
+export const read: Caller<MessageCalls> = (name, query, signal) =>
+  post(`messages/${name}`, query, signal)
+
+async function post<T>(
+  path: string,
+  query: unknown,
+  signal: AbortSignal | null = null,
+): Promise<T> {
+  const request = {
+    method: 'POST',
+    headers: { 'Content-Type': 'application/json' },
+    body: JSON.stringify(query),
+    signal,
+  }
+  const response = await fetch(`console/${path}`, request).catch((cause: unknown) => {
+    throw new Error('The node that serves this page did not answer', { cause })
+  })
+  const body: unknown = await response.json()
+  if (!response.ok) throw new Error((body as { error: string }).error)
+  return body as T
+}
+
+export interface Task<T> {
+  readonly isBusy?: boolean
+  readonly result?: T
+  readonly error?: string
+  /** Does nothing while the last run is busy, so a double click acts once. */
+  readonly run: (work: () => Promise<T>) => void
+}
+
+export function useTask<T>(): Task<T> {
+  const [state, setState] = useState<Omit<Task<T>, 'run'>>({})
+  const run = (work: () => Promise<T>): void => {
+    if (state.isBusy) return
+    setState({ isBusy: true })
+    work().then(
+      (result) => setState({ result }),
+      (error: Error) => setState({ error: error.message }),
+    )
+  }
+  return { ...state, run }
+}

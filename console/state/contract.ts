@@ -1,0 +1,1 @@
+export type * from '../../src/console/contract/index.ts'

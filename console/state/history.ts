@@ -1,0 +1,55 @@
+/** Figures over time. The browser samples them while it shows them; the broker keeps no history. */
+import { useEffect, useRef, useState } from 'preact/hooks'
+import { outage } from './live.ts'
+
+export interface Sample {
+  readonly atMs: number
+  /** Null: unknown at that time. */
+  readonly value: number | null
+}
+
+const SAMPLES_MAX = 300
+const RATE_SAMPLES = 15
+const STEADY_MS = 5_000
+
+/** One sample a second, for five minutes. */
+export function useHistory(value: number | null): readonly Sample[] {
+  const latest = useRef(value)
+  latest.current = value
+  const [samples, setSamples] = useState<Sample[]>([{ atMs: Date.now(), value }])
+  useEffect(() => {
+    const timer = setInterval(() => {
+      const isLive = !document.hidden && outage.value === null
+      const sample = { atMs: Date.now(), value: isLive ? latest.current : null }
+      setSamples((old) => [...old.slice(1 - SAMPLES_MAX), sample])
+    }, 1_000)
+    return () => clearInterval(timer)
+  }, [])
+  return samples
+}
+
+/** The recent change per second; null while there are too few samples without a gap. */
+export function rateOf(samples: readonly Sample[]): number | null {
+  const recent = samples.slice(-RATE_SAMPLES)
+  const [first, last] = [recent[0], recent.at(-1)]
+  if (!first || !last || recent.length < 4 || recent.some(({ value }) => value === null))
+    return null
+  return (((last.value ?? 0) - (first.value ?? 0)) * 1_000) / (last.atMs - first.atMs)
+}
+
+/** A count for a sentence. It stands still long enough to be read, but changes to and from zero at once. */
+export function useSteady(value: number): number {
+  const latest = useRef(value)
+  const shown = useRef(value)
+  const [, setTick] = useState(0)
+  latest.current = value
+  if (value === 0 || shown.current === 0) shown.current = value
+  useEffect(() => {
+    const timer = setInterval(() => {
+      shown.current = latest.current
+      setTick(Date.now())
+    }, STEADY_MS)
+    return () => clearInterval(timer)
+  }, [])
+  return shown.current
+}

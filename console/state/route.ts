@@ -1,0 +1,55 @@
+/** The address bar holds the whole view: `#/page?name=value`. */
+import type { ListQuery } from './contract.ts'
+import { Store, useStore } from './store.ts'
+
+type Params = Record<string, string | number | null>
+
+export const PAGE_ROWS = 50
+export const ROWS_MAX = 1_000
+
+const hash = new Store(location.hash)
+addEventListener('hashchange', () => hash.set(location.hash))
+
+function parse(text: string): { page: string; params: URLSearchParams } {
+  const [, page, query] = /^#?\/?([^?]*)(.*)$/.exec(text) ?? []
+  return { page: page || 'overview', params: new URLSearchParams(query) }
+}
+
+export function href(page: string, params: Params = {}): string {
+  const query = new URLSearchParams()
+  for (const [name, value] of Object.entries(params)) {
+    if (value !== null && value !== '') query.set(name, String(value))
+  }
+  return query.size === 0 ? `#/${page}` : `#/${page}?${query}`
+}
+
+/** Changes the view without a new entry in the browser's history. Null removes a parameter. */
+export function setParams(changes: Params): void {
+  const { page, params } = parse(location.hash)
+  history.replaceState(null, '', href(page, { ...Object.fromEntries(params), ...changes }))
+  hash.set(location.hash)
+}
+
+export function usePage(): string {
+  return parse(useStore(hash)).page
+}
+
+export function useParam(name: string): string {
+  return parse(useStore(hash)).params.get(name) ?? ''
+}
+
+/** Null unless the parameter is a whole number. */
+export function useNumberParam(name: string): number | null {
+  const text = useParam(name)
+  return /^\d+$/.test(text) ? Number(text) : null
+}
+
+/** The first option is the default. */
+export function useChoiceParam<T extends string>(name: string, options: readonly [T, ...T[]]): T {
+  const text = useParam(name)
+  return options.find((option) => option === text) ?? options[0]
+}
+
+export function useListQuery(): ListQuery {
+  return { search: useParam('q'), limit: useNumberParam('rows') ?? PAGE_ROWS }
+}

@@ -1,0 +1,73 @@
+/** Creating a topic, changing a setting, flushing. */
+import * as v from 'valibot'
+import { checkError } from '../../client/index.ts'
+import { alterConfigs, alterTopicConfigs } from '../../client/admin/index.ts'
+import type { ClusterClient } from '../../client/index.ts'
+import { flushNodes } from '../../durability/index.ts'
+import { CreateTopicsRequest, CreateTopicsResponse } from '../../protocol/index.ts'
+import type { Changes } from '../contract/index.ts'
+import { missingTexts } from '../core/cluster.ts'
+import { int32, topicName } from '../core/endpoint.ts'
+import type { Endpoint } from '../core/endpoint.ts'
+
+const FLUSH_TIMEOUT_MS = 60_000
+
+export const createTopic: Endpoint<Changes['createTopic']> = {
+  query: v.object({ topic: topicName, partitions: int32 }),
+  async run({ cluster, client }, { topic, partitions }) {
+    await create(client, topic, { partitions })
+    cluster.topics.forget()
+    return { done: `Created topic ${topic}` }
+  },
+}
+
+/** Creates a topic with the default replication factor, or with one partition on the given nodes. Throws KafkaError. */
+export async function create(
+  client: ClusterClient,
+  name: string,
+  layout: { readonly partitions: number } | { readonly nodes: number[] },
+): Promise<void> {
+  const numPartitions = 'partitions' in layout ? layout.partitions : -1
+  const assignments = 'nodes' in layout ? [{ partitionIndex: 0, brokerIds: layout.nodes }] : []
+  const { topics } = await client.send(CreateTopicsRequest, CreateTopicsResponse, {
+    topics: [{ name, numPartitions, replicationFactor: -1, assignments, configs: [] }],
+    timeoutMs: client.timeoutMs,
+    validateOnly: false,
+  })
+  checkError(topics[0]?.errorCode ?? -1, `create topic '${name}'`, topics[0]?.errorMessage)
+}
+
+export const configure: Endpoint<Changes['configure']> = {
+  query: v.object({ topics: v.array(topicName), key: v.string(), value: v.nullable(v.string()) }),
+  async run({ cluster, client }, { topics, key, value }) {
+    const changes = [{ name: key, value }]
+    if (topics.length === 0) {
+      await alterConfigs(client, { kind: 'broker', name: '' }, changes, false)
+      // The sentence goes into the log, and a broker's setting can be a secret.
+      return { done: `${value === null ? 'Reset' : 'Set'} ${key} on all brokers` }
+    }
+    await alterTopicConfigs(
+      client,
+      topics.map((name) => ({ target: { kind: 'topic', name }, changes })),
+    )
+    cluster.topics.forget()
+    const where = topics.length > 3 ? `${topics.length} topics` : topics.join(', ')
+    return { done: `${value === null ? `Reset ${key}` : `Set ${key}=${value}`} on ${where}` }
+  },
+}
+
+export const flush: Endpoint<Changes['flush']> = {
+  query: v.object({ topic: v.nullable(topicName) }),
+  async run({ cluster, client }, { topic }) {
+    const nodes = await cluster.nodes.get()
+    const { flushed, missing } = await flushNodes(
+      client.io,
+      nodes,
+      topic === null ? null : [topic],
+      FLUSH_TIMEOUT_MS,
+    )
+    cluster.readings.forget()
+    const done = `Flushed ${topic ?? 'all topics'} on ${flushed.size} of ${nodes.brokers.length} nodes`
+    return { done: [done, ...missingTexts(missing)].join('. ') }
+  },
+}

@@ -1,0 +1,74 @@
+/** Producing one record. It is sent once and never retried, so a click cannot write it twice. */
+import * as v from 'valibot'
+import { checkError } from '../../client/index.ts'
+import { partitionOfKey, sendBatches } from '../../client/producer/index.ts'
+import type { ClusterClient, TopicMetadata } from '../../client/index.ts'
+import { explainDurability } from '../../durability/index.ts'
+import { errorCodes } from '../../protocol/index.ts'
+import { buildBatch } from '../../records/index.ts'
+import type { RecordDraft } from '../../records/index.ts'
+import type { Acks, Changes } from '../contract/index.ts'
+import { topicFacts } from '../core/cluster.ts'
+import { acksLevel, BadRequest, int32, topicName } from '../core/endpoint.ts'
+import type { Endpoint } from '../core/endpoint.ts'
+
+const ACKS_ON_WIRE = { '0': 0, '1': 1, all: -1 } as const
+const bytes = v.nullable(v.pipe(v.string(), v.regex(/^[A-Za-z\d+/]*={0,2}$/, 'wanted base64')))
+
+export const produce: Endpoint<Changes['produce']> = {
+  query: v.object({
+    topic: topicName,
+    partition: v.nullable(int32),
+    acks: acksLevel,
+    key: bytes,
+    value: bytes,
+    headers: v.array(v.object({ key: v.string(), value: bytes })),
+  }),
+  async run({ cluster, client }, query) {
+    const { topic, acks } = query
+    const metadata = await client.topic(topic)
+    const facts = await topicFacts(client, topic)
+    const { racks } = await cluster.nodes.get()
+    const key = decode(query.key)
+    const count = facts.partitions.length
+    const partition =
+      query.partition ??
+      (key === null ? Math.floor(Math.random() * count) : partitionOfKey(key, count))
+    const chosen = facts.partitions[partition]
+    if (chosen === undefined) {
+      throw new BadRequest(`Cannot produce to partition ${partition}: wanted 0 to ${count - 1}`)
+    }
+    const headers = query.headers.map((it) => ({ key: it.key, value: decode(it.value) }))
+    const record = { key, value: decode(query.value), headers }
+    const offset = await sendRecord(client, metadata, partition, record, acks)
+    const where = offset === null ? 'without waiting for an answer' : `at offset ${offset}`
+    return {
+      done: `Produced a record to ${topic}-${partition} ${where}`,
+      partition,
+      offset,
+      survival: explainDurability({ ...facts, partitions: [chosen] }, racks, acks).statements,
+    }
+  },
+}
+
+/** Returns the record's offset, or null with acks=0. Throws KafkaError. */
+export async function sendRecord(
+  client: ClusterClient,
+  topic: TopicMetadata,
+  partition: number,
+  record: RecordDraft,
+  acks: Acks,
+): Promise<number | null> {
+  const action = `produce to ${topic.name}-${partition}`
+  const leader = topic.partitions.find((it) => it.partitionIndex === partition)?.leaderId ?? -1
+  if (leader < 0) checkError(errorCodes.LEADER_NOT_AVAILABLE, action)
+  const batches = [{ partition, batch: buildBatch([record], { timestampMs: Date.now() }) }]
+  const node = await client.node(leader)
+  const [result] = await sendBatches(node, topic, batches, ACKS_ON_WIRE[acks], client.timeoutMs)
+  checkError(result?.errorCode ?? -1, action, result?.message)
+  return acks === '0' ? null : (result?.baseOffset ?? null)
+}
+
+function decode(base64: string | null): Buffer | null {
+  return base64 === null ? null : Buffer.from(base64, 'base64')
+}

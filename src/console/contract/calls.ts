@@ -1,0 +1,112 @@
+/** The calls that the page makes once, by POST. Bytes travel as base64. */
+import type { Findings, Survival } from './views.ts'
+import type { Acks, WalkSettings } from './walk.ts'
+
+/** Calls that only read, and reveal no message. */
+export interface Questions {
+  doctor: { query: object; value: Findings }
+  planOffsets: { query: { group: string; topic: string; to: Position }; value: OffsetMove[] }
+}
+
+/** Calls that reveal messages. */
+export interface MessageCalls {
+  ranges: { query: { topic: string; partition: number | null; from: Position }; value: Range[] }
+  scan: { query: ScanQuery; value: Scan }
+  record: { query: { topic: string; partition: number; offset: number }; value: Message }
+  schema: { query: { id: number | string }; value: Schema }
+}
+
+/** Calls that change the cluster. */
+export interface Changes {
+  createTopic: { query: { topic: string; partitions: number }; value: Done }
+  /** An empty list of topics means all brokers. A null value removes the override. */
+  configure: { query: { topics: string[]; key: string; value: string | null }; value: Done }
+  flush: { query: { topic: string | null }; value: Done }
+  moveOffsets: { query: { group: string; moves: OffsetMove[] }; value: Done }
+  produce: { query: NewMessage; value: Produced }
+  walk: { query: WalkSettings; value: Done }
+}
+
+export interface Done {
+  /** What changed, in one sentence. The node also logs it as an event. */
+  done: string
+}
+
+/** A place in each partition. */
+export type Position =
+  | { kind: 'start' }
+  | { kind: 'end' }
+  | { kind: 'offset'; offset: number }
+  | { kind: 'time'; timestampMs: number }
+
+export interface OffsetMove {
+  topic: string
+  partition: number
+  current: number
+  offset: number
+}
+
+/** Offsets of one partition that are still to be read. `to` is exclusive. */
+export interface Range {
+  partition: number
+  from: number
+  to: number
+}
+
+export interface ScanQuery {
+  topic: string
+  ranges: Range[]
+  direction: 'forward' | 'backward'
+  /** Text that the key, the value or a header must contain. */
+  search: string
+  limit: number
+}
+
+export interface Scan {
+  messages: Message[]
+  /** Pass these to the next scan to continue. */
+  rest: Range[]
+  /** Why some ranges could not be read. They stay in `rest`. */
+  problem: string | null
+}
+
+/** The first bytes of a key or value, and its whole size. */
+export interface Bytes {
+  base64: string
+  size: number
+}
+
+export interface Message {
+  partition: number
+  offset: number
+  timestampMs: number
+  key: Bytes | null
+  value: Bytes | null
+  headers: Array<{ key: string; value: Bytes | null }>
+  /** A preview may list fewer. */
+  headerCount: number
+}
+
+export interface NewMessage {
+  topic: string
+  /** Null: chosen by the key. */
+  partition: number | null
+  acks: Acks
+  key: string | null
+  value: string | null
+  headers: Array<{ key: string; value: string | null }>
+}
+
+export interface Produced extends Done {
+  partition: number
+  /** Null with acks=0. */
+  offset: number | null
+  survival: readonly Survival[]
+}
+
+export interface Schema {
+  type: 'AVRO' | 'PROTOBUF' | 'JSON'
+  text: string
+  /** Texts of the schemas that it refers to. Each comes after those that it needs. */
+  references: string[]
+}

@@ -1,0 +1,4 @@
+/** All that the page and the back end know of each other. Types only. */
+export type * from './calls.ts'
+export type * from './views.ts'
+export type * from './walk.ts'

@@ -1,0 +1,272 @@
+/**
+ * The live views: what the page may ask for, and what it gets. Offsets named `…End` are exclusive.
+ * A null figure means "unknown", unless its comment says something else.
+ */
+import type { Walk } from './walk.ts'
+
+export interface Views {
+  session: { query: NoQuery; value: Session }
+  findings: { query: NoQuery; value: Findings }
+  exposure: { query: ListQuery & { disks: number | null }; value: Exposure }
+  plug: { query: { nodes: number[]; kind: FailureKind }; value: Plug }
+  topicNames: { query: ListQuery; value: Listed<string> }
+  topics: { query: ListQuery; value: Listed<TopicRow> }
+  replicas: { query: ListQuery & { topic: string }; value: TopicReplicas }
+  ends: { query: { topic: string; partition: number | null }; value: readonly PartitionEnds[] }
+  groups: { query: ListQuery & { sort: 'name' | 'lag' }; value: Listed<GroupRow> }
+  group: { query: ListQuery & { group: string }; value: Group }
+  nodes: { query: NoQuery; value: readonly NodeRow[] }
+  segments: { query: SegmentsQuery; value: Segments }
+  settings: { query: { topic: string }; value: Settings }
+  events: { query: ListQuery; value: Listed<ClusterEvent> & { unknown: readonly string[] } }
+  walk: { query: NoQuery; value: Walk }
+}
+
+type NoQuery = object
+
+export interface ListQuery {
+  search: string
+  limit: number
+}
+
+/** The first rows of a list, and how many rows match in all. */
+export interface Listed<Row> {
+  rows: readonly Row[]
+  total: number
+}
+
+export interface Session {
+  nodeId: number
+  /** Why the console refuses changes; null if it allows them. */
+  noChanges: string | null
+  /** Why the console refuses to show messages; null if it shows them. */
+  noMessages: string | null
+  hasRegistry: boolean
+}
+
+export interface Findings {
+  /** The worst first. */
+  findings: ReadonlyArray<{
+    check: string
+    severity: 'critical' | 'warning' | 'note'
+    problem: string
+    advice: string
+    evidence: Listed<string>
+  }>
+  downNodes: readonly number[]
+  unknown: readonly string[]
+}
+
+/** Committed records that would be gone, if the best or the worst copy leads afterwards. */
+export interface Loss {
+  records: number
+  atWorst: number
+}
+
+export interface Exposure {
+  onNoDisk: number
+  onFewerDisks: number
+  lostWith: ReadonlyArray<Loss & { domain: string; nodes: readonly number[] }>
+  /** Partitions with exposed records, the worst first. */
+  partitions: Listed<{
+    topic: string
+    partition: number
+    highWatermark: number
+    onNoDisk: number
+    onFewerDisks: number
+    disks: number
+  }>
+  /** Partitions whose leader could not be asked. */
+  uncounted: number
+  unknown: readonly string[]
+}
+
+export type FailureKind = 'process' | 'power' | 'disk'
+
+export interface Outcome extends Loss {
+  offline: number
+  readOnly: number
+  uncounted: number
+}
+
+export interface Plug {
+  total: Outcome
+  hasQuorum: boolean | null
+  topics: Listed<Outcome & { topic: string }>
+  cure: { text: string; flushTopics: readonly string[] } | null
+  /** The same failure in each rack alone, and on all nodes. */
+  scenarios: ReadonlyArray<Outcome & { domain: string; nodes: readonly number[] }>
+  unknown: readonly string[]
+}
+
+export interface TopicRow {
+  topic: string
+  partitions: number
+  replicas: number
+  offline: number
+  underReplicated: number
+  /** Summed over the leaders. `appended` is the sum of the log ends. */
+  size: { bytes: number; records: number; appended: number } | null
+  /** `key=value` of each setting that the topic overrides. */
+  overrides: readonly string[]
+}
+
+export interface Replica {
+  node: number
+  rack: string | null
+  state: 'leader' | 'in sync' | 'out of sync' | 'down'
+  logEnd: number | null
+  durableEnd: number | null
+}
+
+export interface PartitionReplicas {
+  partition: number
+  logStart: number | null
+  highWatermark: number | null
+  onNoDisk: number | null
+  replicas: readonly Replica[]
+}
+
+/** What becomes of an acknowledged record in one kind of failure. */
+export interface Survival {
+  title: string
+  verdict: 'kept' | 'may lose' | 'lost' | 'unknown'
+  sentence: string
+}
+
+export interface TopicReplicas {
+  minInSync: number
+  flushBeforeAck: boolean
+  survival: readonly Survival[]
+  partitions: Listed<PartitionReplicas>
+}
+
+export interface PartitionEnds {
+  partition: number
+  /** -1: nobody leads. */
+  leader: number
+  highWatermark: number | null
+  uncommitted: number
+  /** One for each replica. */
+  durableEnds: ReadonlyArray<number | null>
+}
+
+export interface GroupRow {
+  group: string
+  state: string
+  type: string
+  topics: readonly string[]
+  lag: number | null
+}
+
+export interface Group {
+  state: string
+  lag: number | null
+  members: ReadonlyArray<{ memberId: string; clientId: string; host: string; partitions: number }>
+  partitions: Listed<{
+    topic: string
+    partition: number
+    /** Null: the group has committed nothing here. */
+    committed: number | null
+    end: number | null
+    lag: number | null
+    clientId: string | null
+    problem: string | null
+  }>
+}
+
+export interface NodeRow {
+  id: number
+  rack: string | null
+  /** Null on a node that is only a controller. */
+  address: string | null
+  state: 'up' | 'down' | 'unknown'
+  roles: readonly string[]
+  leads: number
+  version: string | null
+  clockAheadMs: number | null
+  logDirs: ReadonlyArray<{
+    path: string
+    failure: string | null
+    freeBytes: number | null
+    flushes: number
+    flushSumMs: number
+    flushedAtMs: number | null
+  }>
+}
+
+export interface SegmentsQuery {
+  topic: string
+  partition: number
+  /** Null: the leader. */
+  node: number | null
+  /** Base offset of the segment whose batches are wanted; null for none. */
+  segment: number | null
+  limit: number
+}
+
+/** One replica's log, as its node describes it. */
+export interface LogFacts {
+  dir: string
+  logEnd: number
+  durableEnd: number
+  epochs: ReadonlyArray<{ epoch: number; startOffset: number }>
+  damage: ReadonlyArray<{ offset: number; offsetEnd: number; problem: string }>
+}
+
+export interface Segment {
+  baseOffset: number
+  offsetEnd: number
+  sizeBytes: number
+  indexBytes: number
+  timeIndexBytes: number
+  cachedBytes: number | null
+}
+
+export interface Batch {
+  position: number
+  baseOffset: number
+  recordCount: number
+  sizeBytes: number
+  leaderEpoch: number
+  codec: string
+  maxTimestamp: number
+}
+
+export interface LogFiles extends LogFacts {
+  /** The newest first. */
+  segments: Listed<Segment>
+  batches: readonly Batch[]
+}
+
+export interface Segments {
+  node: number
+  replicas: readonly number[]
+  /** Null: the replica has no files yet. */
+  log: LogFiles | null
+}
+
+export interface Settings {
+  /** The topic, or each node that answered. */
+  owners: readonly string[]
+  rows: ReadonlyArray<{
+    key: string
+    /** One for each owner. A null value is unset or secret. */
+    values: ReadonlyArray<{ value: string | null; source: string }>
+    /** Null: it has no default. */
+    byDefault: string | null
+    isSecret: boolean
+    isReadOnly: boolean
+    doc: string
+  }>
+  unknown: readonly string[]
+}
+
+export interface ClusterEvent {
+  atMs: number
+  level: string
+  event: string
+  message: string
+  /** The nodes that reported it. */
+  nodes: number[]
+}

@@ -1,0 +1,35 @@
+/** After work that took 1 ms, the console rests 4 ms. So a large cluster is asked less often. */
+export const REST_FACTOR = 4
+/** A time-out is no sign of a large cluster, so the rest has a limit. */
+export const REST_MS_MAX = 5_000
+
+/** An answer that all open pages share while it is fresh. */
+export class Shared<T> {
+  readonly #freshMs: number
+  readonly #load: () => Promise<T>
+  #entry: { readonly answer: Promise<T>; staleAtMs: number } | null = null
+
+  constructor(freshMs: number, load: () => Promise<T>) {
+    this.#freshMs = freshMs
+    this.#load = load
+  }
+
+  get(): Promise<T> {
+    const startedMs = performance.now()
+    if (this.#entry !== null && startedMs < this.#entry.staleAtMs) return this.#entry.answer
+    const entry = { answer: this.#load(), staleAtMs: Infinity }
+    const keep = (): void => {
+      const nowMs = performance.now()
+      const restMs = Math.min(REST_FACTOR * (nowMs - startedMs), REST_MS_MAX)
+      entry.staleAtMs = nowMs + Math.max(this.#freshMs, restMs)
+    }
+    entry.answer.then(keep, () => (entry.staleAtMs = 0))
+    this.#entry = entry
+    return entry.answer
+  }
+
+  /** Makes the next caller ask again. */
+  forget(): void {
+    this.#entry = null
+  }
+}

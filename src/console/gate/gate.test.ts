@@ -1,0 +1,81 @@
+import { describe, expect, it } from 'vitest'
+import { nodeIo } from '../../io/index.ts'
+import type { AccessRules } from './access.ts'
+import { openGate } from './gate.ts'
+
+const OWN = 'http://127.0.0.1:9644'
+const JSON_POST = { origin: OWN, 'content-type': 'application/json' }
+/** The node of these tests is no broker. So a request that passes every check ends with this status. */
+const PASSED = 503
+
+/** Calls the gate as a function. No socket is opened. */
+async function statusOf(
+  rules: Partial<AccessRules>,
+  url: string,
+  init: RequestInit = {},
+): Promise<number> {
+  const gate = openGate({
+    rules: { access: 'full', boundHost: '127.0.0.1', ownNames: ['Broker-1'], ...rules },
+    telemetry: nodeIo().telemetry,
+    http: { host: '127.0.0.1', port: 9644 },
+    registryUrl: null,
+    broker: () => 'no broker',
+  })
+  return (await gate.fetch(new Request(new URL(url, OWN), init))).status
+}
+
+describe('the gate', () => {
+  it.each([
+    ['full', '127.0.0.1', PASSED, PASSED, PASSED],
+    ['full', '::1', PASSED, PASSED, PASSED],
+    ['read', '127.0.0.1', PASSED, PASSED, 403],
+    ['full', '0.0.0.0', PASSED, 403, 403],
+    ['full', '', PASSED, 403, 403],
+    ['read', '192.0.2.1', PASSED, 403, 403],
+    ['off', '127.0.0.1', 404, 404, 404],
+  ])(
+    'with access %s on %j: views %i, messages %i, changes %i',
+    async (access, boundHost, views, messages, changes) => {
+      const post = (path: string): Promise<number> =>
+        statusOf({ access, boundHost }, path, { method: 'POST', headers: JSON_POST })
+      expect(await statusOf({ access, boundHost }, '/console/live')).toBe(views)
+      expect(await post('/console/messages/scan')).toBe(messages)
+      for (const path of [
+        '/console/change/produce',
+        '/console/%63hange/produce',
+        '/api/flush',
+        '/console/node/watch/t/0',
+      ]) {
+        expect(await post(path)).toBe(changes)
+      }
+    },
+  )
+
+  it.each([
+    ['localhost:8000', '127.0.0.1', PASSED],
+    ['[::1]:9644', '::1', PASSED],
+    ['broker-1:9644', '0.0.0.0', PASSED],
+    ['192.0.2.1:9644', '0.0.0.0', PASSED],
+    ['0.0.0.0:9644', '127.0.0.1', 403],
+    ['other.example:9644', '0.0.0.0', 403],
+    ['127.0.0.1.other.example', '127.0.0.1', 403],
+  ])('answers Host %s on %s with %i', async (host, boundHost, status) => {
+    expect(await statusOf({ boundHost }, `http://${host}/console/live`)).toBe(status)
+  })
+
+  it.each([
+    { 'content-type': 'application/json' },
+    { ...JSON_POST, origin: 'null' },
+    { ...JSON_POST, origin: 'http://127.0.0.1:3000' },
+    { ...JSON_POST, 'content-type': 'text/plain; application/json' },
+    { ...JSON_POST, 'sec-fetch-site': 'same-site' },
+  ])('refuses a change with the headers %j', async (headers) => {
+    expect(await statusOf({}, '/console/change/flush', { method: 'POST', headers })).toBe(403)
+  })
+
+  it('takes no change by GET, and no huge body', async () => {
+    expect(await statusOf({}, '/api/flush')).toBe(404)
+    const huge = { method: 'POST', headers: JSON_POST, body: 'x'.repeat(5_000_000) }
+    expect(await statusOf({}, '/console/change/produce', huge)).toBe(413)
+  })
+})

@@ -1,0 +1,110 @@
+/** The only file of the console that touches this node's logs. It runs on the broker's thread, in short turns. */
+import type { Clock } from '../../io/index.ts'
+import { LogError } from '../../log/index.ts'
+import type { LogManager, PartitionLog, StoredLog } from '../../log/index.ts'
+import type { LogFacts } from '../contract/index.ts'
+
+export interface LocalNode {
+  readonly clock: Clock
+  readonly logs: LogManager
+}
+
+export interface LogSize {
+  readonly topic: string
+  readonly partition: number
+  readonly sizeBytes: number
+  readonly logStart: number
+  readonly logEnd: number
+}
+
+export type LogEnds = Pick<PartitionLog, 'logEnd' | 'highWatermark' | 'durableEnd'>
+
+const TURN_MS = 2
+const FLUSHES_AT_ONCE = 16
+const EPOCHS_MAX = 50
+
+/** Yields the logs of some topics (null: of all), and lets the event loop run in between. */
+async function* logsOf(
+  node: LocalNode,
+  topics: readonly string[] | null,
+): AsyncGenerator<StoredLog> {
+  const { clock, logs } = node
+  const wanted = topics === null ? null : new Set(topics)
+  let turnEndMs = clock.monotonicMs() + TURN_MS
+  for (const log of logs.list()) {
+    if (wanted?.has(log.topic) !== false) yield log
+    if (clock.monotonicMs() < turnEndMs) continue
+    await new Promise<void>((resolve) => clock.soon(resolve))
+    turnEndMs = clock.monotonicMs() + TURN_MS
+  }
+}
+
+/** A replica that nobody has used has no log, and is left out. */
+export async function logSizes(node: LocalNode, topics: readonly string[]): Promise<LogSize[]> {
+  const sizes: LogSize[] = []
+  for await (const log of logsOf(node, topics)) {
+    try {
+      const { topic, partition, sizeBytes, logStart, logEnd } = await log.open()
+      sizes.push({ topic, partition, sizeBytes, logStart, logEnd })
+    } catch (error) {
+      // The log was deleted meanwhile, or its directory failed and the partition is reported as offline.
+      if (!(error instanceof LogError)) throw error
+    }
+  }
+  return sizes
+}
+
+/** Puts all records that were appended before the call on disk. Returns how many were not there yet. Rejects with LogError. */
+export async function flushLogs(
+  node: LocalNode,
+  topics: readonly string[] | null,
+): Promise<number> {
+  const queue = logsOf(node, topics)
+  let records = 0
+  const work = async (): Promise<void> => {
+    for await (const stored of queue) {
+      // After a crash, a log that is not open yet may have records in the page cache.
+      const log = stored.isRecovered ? stored.opened : await stored.open()
+      if (log === null) continue
+      records += log.logEnd - log.durableEnd
+      await log.flush()
+    }
+  }
+  await Promise.all(Array.from({ length: FLUSHES_AT_ONCE }, work))
+  return records
+}
+
+/** Null if this node has no such log. Rejects with LogError. */
+export async function logFacts(
+  node: LocalNode,
+  topic: string,
+  partition: number,
+): Promise<LogFacts | null> {
+  const log = await node.logs.get(topic, partition)?.open()
+  if (log === undefined) return null
+  const { dir, logEnd, durableEnd, damage } = log
+  return { dir, logEnd, durableEnd, damage, epochs: newestEpochs(log) }
+}
+
+/** The leader epochs that have records, the newest first. Each begins where the one before it ends. */
+function newestEpochs(log: PartitionLog): LogFacts['epochs'] {
+  const epochs = []
+  for (let end = log.logEnd; end > log.logStart && epochs.length < EPOCHS_MAX;) {
+    const epoch = log.epochAt(end - 1)
+    end = Math.max(log.logStart, epoch > 0 ? log.epochEndOffset(epoch - 1).endOffset : 0)
+    epochs.push({ epoch, startOffset: end })
+  }
+  return epochs
+}
+
+/** Null if the log is not open on this node. */
+export function logEnds({ logs }: LocalNode, topic: string, partition: number): LogEnds | null {
+  const log = logs.get(topic, partition)?.opened ?? null
+  if (log === null) return null
+  try {
+    return { logEnd: log.logEnd, highWatermark: log.highWatermark, durableEnd: log.durableEnd }
+  } catch (error) {
+    if (error instanceof LogError) return null
+    throw error
+  }
+}

@@ -1,0 +1,113 @@
+/** Reading messages. The console fetches from the leaders as a consumer without a group does. */
+import * as v from 'valibot'
+import { checkError, findLeaders, partitionName } from '../../client/index.ts'
+import { batchesOf, fetchOnce, planPartitions } from '../../client/consumer/index.ts'
+import { listOffsets, partitionsOf, START } from '../../client/offsets/index.ts'
+import { errorCodes } from '../../protocol/index.ts'
+import type { RecordView } from '../../records/index.ts'
+import type { MessageCalls, Range } from '../contract/index.ts'
+import { BadRequest, int32, natural, position, rowLimit, topicName } from '../core/endpoint.ts'
+import type { Context, Endpoint } from '../core/endpoint.ts'
+import { messageOf, WHOLE } from './message.ts'
+import { scanRanges } from './scan.ts'
+import type { Chunk } from './scan.ts'
+
+/** A scan answers after about this time, so that the page can show progress. */
+const SCAN_MS = 1_000
+/** 20 MB/s. A faster search of old records would push new ones out of the page cache. */
+const BYTES_PER_MS = 20_000
+/** Compressed batches grow when they are read. A chunk ends with the batch that passes this size. */
+const CHUNK_BYTES = 16 * 1024 * 1024
+const RECORD_OVERHEAD_BYTES = 200
+
+/** The committed offsets that `from` means in each partition that has a leader. */
+export const ranges: Endpoint<MessageCalls['ranges']> = {
+  query: v.object({ topic: topicName, partition: v.nullable(int32), from: position }),
+  async run({ client }, { topic, partition: only, from: first }) {
+    const range = { from: first, to: null }
+    const all = await partitionsOf(client, [topic], only === null ? null : [only])
+    const leaders = await findLeaders(client, [topic])
+    const led = all.filter((it) => (leaders.get(partitionName(it)) ?? -1) >= 0)
+    const plans = await planPartitions(client, led, {
+      range,
+      stopsAtEnd: true,
+      isolation: 'read_uncommitted',
+      warn: () => {},
+    })
+    return plans.map(({ partition, from, to }) => ({ partition, from, to: to ?? from }))
+  },
+}
+
+export const scan: Endpoint<MessageCalls['scan']> = {
+  query: v.object({
+    topic: topicName,
+    ranges: v.array(v.object({ partition: int32, from: natural, to: natural })),
+    direction: v.picklist(['forward', 'backward']),
+    search: v.string(),
+    limit: rowLimit,
+  }),
+  async run(context, query) {
+    const read = await readerOf(context, query.topic)
+    const endMs = performance.now() + SCAN_MS
+    return scanRanges({ read, isOver: () => performance.now() > endMs }, query)
+  },
+}
+
+export const record: Endpoint<MessageCalls['record']> = {
+  query: v.object({ topic: topicName, partition: int32, offset: natural }),
+  async run(context, { topic, partition, offset }) {
+    const read = await readerOf(context, topic)
+    const [found] = (await read({ partition, from: offset, to: offset + 1 })).records
+    if (found !== undefined) return messageOf(partition, found, WHOLE)
+    throw new BadRequest(`Cannot read ${topic}-${partition}: it has no record at offset ${offset}`)
+  },
+}
+
+async function readerOf(
+  { client, signal }: Context,
+  topic: string,
+): Promise<(range: Range) => Promise<Chunk>> {
+  const leaders = await findLeaders(client, [topic])
+  let nextFetchMs = 0
+  return async ({ partition, from, to }) => {
+    if (nextFetchMs > performance.now()) await client.pause(nextFetchMs - performance.now())
+    signal.throwIfAborted()
+    const place = { topic, partition, position: from }
+    const name = partitionName(place)
+    const action = `read ${name} at offset ${from}`
+    const leader = leaders.get(name) ?? -1
+    if (leader < 0) checkError(errorCodes.LEADER_NOT_AVAILABLE, action)
+    const startedMs = performance.now()
+    const answer = await fetchOnce(await client.node(leader), [place], 'read_uncommitted')
+    const [fetched] = answer.partitions
+    nextFetchMs = startedMs + (fetched?.records?.length ?? 0) / BYTES_PER_MS
+    if (fetched?.errorCode === errorCodes.OFFSET_OUT_OF_RANGE) {
+      // Retention may have deleted the beginning of the range.
+      const start = (await listOffsets(client, [place], START)).get(name) ?? 0
+      if (start > from) return { records: [], next: Math.min(start, to) }
+    }
+    checkError(fetched?.errorCode ?? answer.errorCode, action)
+    const chunk = chunkOf(fetched ? batchesOf(fetched, from, leader) : [], to)
+    if (chunk.next <= from) throw new BadRequest(`Cannot ${action}: it is not committed yet`)
+    return chunk
+  }
+}
+
+function chunkOf(
+  batches: Iterable<{ records: readonly RecordView[]; offsetEnd: number }>,
+  to: number,
+): Chunk {
+  const records: RecordView[] = []
+  let next = -1
+  let sizeBytes = 0
+  for (const batch of batches) {
+    for (const it of batch.records) {
+      if (it.offset < to) records.push(it)
+      sizeBytes += RECORD_OVERHEAD_BYTES + (it.key?.length ?? 0) + (it.value?.length ?? 0)
+      for (const header of it.headers) sizeBytes += header.key.length + (header.value?.length ?? 0)
+    }
+    next = Math.min(batch.offsetEnd, to)
+    if (next === to || sizeBytes > CHUNK_BYTES) break
+  }
+  return { records, next }
+}

@@ -1,0 +1,32 @@
+/** Turns records into messages for the page, and searches in them. Pure. */
+import type { RecordView } from '../../records/index.ts'
+import type { Bytes, Message } from '../contract/index.ts'
+
+/** A list gets only the beginning of each record, so that a large one cannot freeze the page. */
+export const PREVIEW = { bytes: 4_096, headers: 32, headerBytes: 256 }
+export const WHOLE = { bytes: Infinity, headers: Infinity, headerBytes: Infinity }
+
+export function messageOf(partition: number, record: RecordView, limits: typeof PREVIEW): Message {
+  return {
+    partition,
+    offset: record.offset,
+    timestampMs: record.timestampMs,
+    key: bytesOf(record.key, limits.bytes),
+    value: bytesOf(record.value, limits.bytes),
+    headers: record.headers.slice(0, limits.headers).map(({ key, value }) => ({
+      key: key.length > limits.headerBytes ? `${key.slice(0, limits.headerBytes)}…` : key,
+      value: bytesOf(value, limits.headerBytes),
+    })),
+    headerCount: record.headers.length,
+  }
+}
+
+function bytesOf(buffer: Buffer | null, limit: number): Bytes | null {
+  return buffer && { base64: buffer.subarray(0, limit).toString('base64'), size: buffer.length }
+}
+
+/** Whether the key, the value or a header contains the text. Avro and Protobuf store strings as UTF-8, so it finds those too. */
+export function contains({ key, value, headers }: RecordView, text: string): boolean {
+  const has = (field: Buffer | string | null): boolean => field?.includes(text) === true
+  return text === '' || has(key) || has(value) || headers.some((it) => has(it.key) || has(it.value))
+}

@@ -1,0 +1,35 @@
+/** The events of all nodes on one time line, the newest first. */
+import * as v from 'valibot'
+import type { NodeEvent } from '../../client/http/index.ts'
+import type { ClusterEvent, Views } from '../contract/index.ts'
+import { missingTexts } from '../core/cluster.ts'
+import { firstOf, listQuery, matches } from '../core/endpoint.ts'
+import type { Endpoint } from '../core/endpoint.ts'
+
+/** Every node reports an election. Equal reports of different nodes within this time are one event. */
+const SAME_WITHIN_MS = 2_000
+
+export const events: Endpoint<Views['events']> = {
+  query: v.object(listQuery),
+  everyMs: 1_000,
+  async run({ cluster }, { search, limit }) {
+    const { answers, missing } = await cluster.askAll<{ events: NodeEvent[] }>('/api/events')
+    const reports = [...answers]
+      .flatMap(([node, answer]) => answer.events.map((event) => ({ ...event, node })))
+      .filter(({ event, message }) => matches(`${event} ${message}`, search))
+      .sort((a, b) => a.atMs - b.atMs || a.node - b.node)
+    const merged: ClusterEvent[] = []
+    const latest = new Map<string, ClusterEvent>()
+    for (const { atMs, level, event, message, node } of reports) {
+      const same = latest.get(message)
+      if (same && atMs - same.atMs < SAME_WITHIN_MS && !same.nodes.includes(node)) {
+        same.nodes = [...same.nodes, node].sort((a, b) => a - b)
+        continue
+      }
+      const first = { atMs, level, event, message, nodes: [node] }
+      latest.set(message, first)
+      merged.push(first)
+    }
+    return { ...firstOf(merged.toReversed(), limit), unknown: missingTexts(missing) }
+  },
+}

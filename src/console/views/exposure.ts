@@ -1,0 +1,78 @@
+/** What is on no disk now, and what a failure would cost. `highwater cluster exposure` uses the same arithmetic. */
+import * as v from 'valibot'
+import { EVERYTHING, exposureOf, forecast, NO_RACK, sumOf } from '../../durability/index.ts'
+import type { Racks } from '../../durability/index.ts'
+import type { Views } from '../contract/index.ts'
+import { missingTexts } from '../core/cluster.ts'
+import { firstOf, int32, listQuery, matches } from '../core/endpoint.ts'
+import type { Endpoint } from '../core/endpoint.ts'
+
+const TOPICS_SHOWN = 50
+
+export const exposure: Endpoint<Views['exposure']> = {
+  query: v.object({ ...listQuery, disks: v.nullable(v.pipe(int32, v.minValue(1))) }),
+  async run({ cluster }, { search, limit, disks }) {
+    const [{ racks }, topics, { first, second, missing }] = await Promise.all([
+      cluster.nodes.get(),
+      cluster.topics.get(),
+      cluster.readings.get(),
+    ])
+    const partitions = exposureOf(first, second, racks, disks)
+    const { onNoDisk, onFewerDisks, lostWith } = sumOf(partitions)
+    const exposed = partitions
+      .filter((it) => it.onFewerDisks > 0 && matches(it.topic, search))
+      .sort((a, b) => b.onNoDisk - a.onNoDisk)
+    const leaders = topics.flatMap((topic) => topic.partitions.map(({ leader }) => leader))
+    return {
+      onNoDisk,
+      onFewerDisks,
+      lostWith: domainsOf(racks).map((it) => ({
+        ...it,
+        records: 0,
+        atWorst: 0,
+        ...lostWith.get(it.domain),
+      })),
+      partitions: firstOf(exposed, limit),
+      uncounted: leaders.filter((leader) => leader < 0 || missing.has(leader)).length,
+      unknown: missingTexts(missing),
+    }
+  },
+}
+
+export const plug: Endpoint<Views['plug']> = {
+  query: v.object({ nodes: v.array(int32), kind: v.picklist(['process', 'power', 'disk']) }),
+  everyMs: 1_000,
+  async run({ cluster }, { nodes, kind }) {
+    const [{ racks, down }, topics, quorum] = await Promise.all([
+      cluster.nodes.get(),
+      cluster.topics.get(),
+      cluster.quorum.get(),
+    ])
+    const { first, second, missing } = await cluster.readings.get()
+    const now = {
+      topics,
+      racks,
+      down,
+      silent: new Set(missing.keys()),
+      voters: quorum?.voters.map(({ id }) => id) ?? null,
+      exposure: exposureOf(first, second, racks, null),
+    }
+    const result = forecast(now, kind, new Set(nodes))
+    return {
+      ...result,
+      topics: firstOf(result.topics, TOPICS_SHOWN),
+      scenarios: domainsOf(racks).map((it) => ({
+        ...it,
+        ...forecast(now, kind, new Set(it.nodes)).total,
+      })),
+      unknown: missingTexts(missing),
+    }
+  },
+}
+
+/** Each rack if there are several, then all nodes together. */
+function domainsOf(racks: Racks): Array<{ domain: string; nodes: number[] }> {
+  const byRack = Map.groupBy(racks.keys(), (id) => racks.get(id) ?? NO_RACK)
+  const each = byRack.size < 2 ? [] : Array.from(byRack, ([domain, nodes]) => ({ domain, nodes }))
+  return [...each, { domain: EVERYTHING, nodes: [...racks.keys()] }]
+}

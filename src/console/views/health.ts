@@ -1,0 +1,94 @@
+/** The state of the cluster and of its nodes. The findings are those of `highwater doctor`. */
+import * as v from 'valibot'
+import { formatAddress } from '../../client/index.ts'
+import { describeLogDirs } from '../../client/admin/index.ts'
+import type { ClusterClient } from '../../client/index.ts'
+import type { HttpNode } from '../../client/http/index.ts'
+import { diagnose, gatherCluster } from '../../durability/index.ts'
+import type { ClusterFacts } from '../../durability/index.ts'
+import type { Findings, NodeRow, Questions, Views } from '../contract/index.ts'
+import { firstOf } from '../core/endpoint.ts'
+import type { Endpoint } from '../core/endpoint.ts'
+
+const EVIDENCE_MAX = 4
+/** Voters fetch at least twice a second. */
+const VOTER_SILENT_MS = 10_000
+
+export const session: Endpoint<Views['session']> = {
+  query: v.object({}),
+  everyMs: 10_000,
+  run: ({ cluster }) => Promise.resolve(cluster.setup.session),
+}
+
+/** The checks that open no log. */
+export const findings: Endpoint<Views['findings']> = {
+  query: v.object({}),
+  run: async ({ cluster }) => findingsOf(await cluster.facts.get()),
+}
+
+/** All checks. They read every group and every log, so they run only on request. */
+export const doctor: Endpoint<Questions['doctor']> = {
+  query: v.object({}),
+  run: async ({ client }) => findingsOf(await gatherCluster(client, null)),
+}
+
+function findingsOf(facts: ClusterFacts): Findings {
+  return {
+    findings: diagnose(facts).map((it) => ({
+      ...it,
+      evidence: firstOf(it.evidence, EVIDENCE_MAX),
+    })),
+    downNodes: [...facts.health.fenced, ...facts.health.unreachable].sort((a, b) => a - b),
+    unknown: facts.unknown,
+  }
+}
+
+export const nodes: Endpoint<Views['nodes']> = {
+  query: v.object({}),
+  everyMs: 1_000,
+  async run({ cluster, client }) {
+    const [{ brokers, found, down }, topics, quorum] = await Promise.all([
+      cluster.nodes.get(),
+      cluster.topics.get(),
+      cluster.quorum.get(),
+    ])
+    const led = Map.groupBy(
+      topics.flatMap(({ partitions }) => partitions),
+      ({ leader }) => leader,
+    )
+    const voters = quorum?.voters ?? []
+    const rowOf = async (id: number): Promise<NodeRow> => {
+      const broker = brokers.find((it) => it.id === id)
+      const voter = voters.find((it) => it.id === id)
+      const http = found.get(id)
+      const isHeard = broker !== undefined || (voter?.silentMs ?? Infinity) < VOTER_SILENT_MS
+      const controller = quorum?.leaderId === id ? 'active controller' : 'controller'
+      return {
+        id,
+        rack: broker?.rack ?? null,
+        address: broker ? formatAddress(broker) : null,
+        state: down.has(id) ? 'down' : isHeard ? 'up' : 'unknown',
+        roles: [...(broker ? ['broker'] : []), ...(voter ? [controller] : [])],
+        leads: led.get(id)?.length ?? 0,
+        version: http ? `${http.report.version}, Node.js ${http.report.nodeVersion}` : null,
+        clockAheadMs: http ? Math.round(http.clockAheadMs) : null,
+        logDirs: http ? await logDirsOf(client, http) : [],
+      }
+    }
+    const ids = new Set([...brokers, ...voters].map(({ id }) => id))
+    return Promise.all([...ids].sort((a, b) => a - b).map(rowOf))
+  },
+}
+
+async function logDirsOf(client: ClusterClient, { report }: HttpNode): Promise<NodeRow['logDirs']> {
+  // If the node has just died, its free space is shown as unknown.
+  const volumes = await describeLogDirs(client, report.nodeId, []).catch(() => [])
+  return report.logDirs.map(({ path, failure, flushes }) => ({
+    path,
+    failure,
+    freeBytes: volumes.find((it) => it.path === path)?.usableBytes ?? null,
+    flushes: flushes.count,
+    flushSumMs: flushes.sumMs,
+    flushedAtMs: flushes.lastAtMs,
+  }))
+}

@@ -1,0 +1,125 @@
+/** Where the records of one topic are: log end, durable end and high watermark of each replica. */
+import * as v from 'valibot'
+import { mayPass, partitionName } from '../../client/index.ts'
+import { END, listOffsets } from '../../client/offsets/index.ts'
+import type { NodeReplicas, ReplicaDurability } from '../../client/http/index.ts'
+import {
+  effectiveMinIsr,
+  explainDurability,
+  exposureOf,
+  isFlushedBeforeAck,
+} from '../../durability/index.ts'
+import type { PartitionFacts } from '../../durability/index.ts'
+import type { PartitionReplicas, Replica, Views } from '../contract/index.ts'
+import { topicFacts } from '../core/cluster.ts'
+import { int32, listQuery, topicName } from '../core/endpoint.ts'
+import type { Context, Endpoint } from '../core/endpoint.ts'
+
+export const replicas: Endpoint<Views['replicas']> = {
+  query: v.object({ ...listQuery, topic: topicName }),
+  async run(context, { topic, search, limit }) {
+    const facts = await topicFacts(context.client, topic)
+    const { racks } = await context.cluster.nodes.get()
+    const lacking = (it: PartitionFacts): number => it.replicas.length - it.inSync.length
+    const all = facts.partitions
+      .filter(({ partition }) => String(partition).startsWith(search))
+      .sort((a, b) => lacking(b) - lacking(a))
+    return {
+      minInSync: facts.partitions.reduce(
+        (min, it) => Math.min(min, effectiveMinIsr(facts, it)),
+        Infinity,
+      ),
+      flushBeforeAck: facts.partitions.every((it) => isFlushedBeforeAck(facts, it, racks)),
+      survival: explainDurability(facts, racks, 'all').statements,
+      partitions: {
+        rows: await readPartitions(context, topic, all.slice(0, limit)),
+        total: all.length,
+      },
+    }
+  },
+}
+
+/** Tells the message browser when there is more to read, and which records are on disk. */
+export const ends: Endpoint<Views['ends']> = {
+  query: v.object({ topic: topicName, partition: v.nullable(int32) }),
+  async run(context, { topic, partition: only }) {
+    const { partitions } = await topicFacts(context.client, topic)
+    const wanted = partitions.filter(({ partition }) => only === null || partition === only)
+    const rows = await readPartitions(context, topic, wanted)
+    return rows.map(({ partition, highWatermark, replicas }) => {
+      const leader = replicas.find(({ state }) => state === 'leader')
+      return {
+        partition,
+        leader: leader?.node ?? -1,
+        highWatermark,
+        uncommitted: Math.max(0, (leader?.logEnd ?? 0) - (highWatermark ?? Infinity)),
+        durableEnds: replicas.map(({ durableEnd }) => durableEnd),
+      }
+    })
+  },
+}
+
+export async function readPartitions(
+  context: Context,
+  topic: string,
+  partitions: readonly PartitionFacts[],
+): Promise<PartitionReplicas[]> {
+  const { cluster, client } = context
+  const { racks, down } = await cluster.nodes.get()
+  const { first, second } = await cluster.readReplicas(client, [topic])
+  const exposure = new Map(exposureOf(first, second, racks, null).map((it) => [it.partition, it]))
+  const reports = byReplica(second)
+  const unreported = partitions.filter(
+    ({ partition, leader }) => !exposure.has(partition) && leader >= 0 && !down.has(leader),
+  )
+  const asked = await askHighWatermarks(context, topic, unreported)
+  return partitions.map((facts) => {
+    const { partition } = facts
+    const known = exposure.get(partition)
+    return {
+      partition,
+      logStart: known?.logStart ?? null,
+      highWatermark: known?.highWatermark ?? asked.get(partitionName({ topic, partition })) ?? null,
+      onNoDisk: known?.onNoDisk ?? null,
+      replicas: facts.replicas.map((node) => {
+        const { logEnd = null, durableEnd = null } = reports.get(`${node} ${partition}`) ?? {}
+        const state = down.has(node) ? 'down' : roleOf(node, facts)
+        return { node, rack: racks.get(node) ?? null, state, logEnd, durableEnd }
+      }),
+    }
+  })
+}
+
+/**
+ * For partitions that no leader reported over HTTP. Either its HTTP port is out of reach, or it
+ * has not opened the log yet. ListOffsets works in both cases, and opens the log for the next update.
+ */
+async function askHighWatermarks(
+  { client }: Context,
+  topic: string,
+  partitions: readonly PartitionFacts[],
+): Promise<Map<string, number>> {
+  try {
+    return await listOffsets(
+      client,
+      partitions.map(({ partition }) => ({ topic, partition })),
+      END,
+    )
+  } catch (error) {
+    if (mayPass(error)) return new Map()
+    throw error
+  }
+}
+
+function byReplica(nodes: readonly NodeReplicas[]): Map<string, ReplicaDurability> {
+  return new Map(
+    nodes.flatMap(({ nodeId, replicas }) =>
+      replicas.map((it) => [`${nodeId} ${it.partition}`, it] as const),
+    ),
+  )
+}
+
+function roleOf(node: number, { leader, inSync }: PartitionFacts): Replica['state'] {
+  if (node === leader) return 'leader'
+  return inSync.includes(node) ? 'in sync' : 'out of sync'
+}

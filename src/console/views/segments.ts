@@ -1,0 +1,29 @@
+/** The files of one replica. Only its own node can see them, so that node is asked. */
+import * as v from 'valibot'
+import type { LogFiles, Views } from '../contract/index.ts'
+import { askNode, topicFacts } from '../core/cluster.ts'
+import { BadRequest, int32 } from '../core/endpoint.ts'
+import type { Endpoint } from '../core/endpoint.ts'
+import { filesQuery } from './segment-files.ts'
+
+export const segments: Endpoint<Views['segments']> = {
+  query: v.object({ ...filesQuery.entries, node: v.nullable(int32) }),
+  everyMs: 5_000,
+  async run({ cluster, client }, query) {
+    const { partitions } = await topicFacts(client, query.topic)
+    const action = `Cannot show the segments of ${query.topic}-${query.partition}`
+    const facts = partitions[query.partition]
+    if (facts === undefined) {
+      throw new BadRequest(`${action}: the topic has partitions 0 to ${partitions.length - 1}`)
+    }
+    const { leader, replicas } = facts
+    const node = query.node ?? (leader >= 0 ? leader : (replicas[0] ?? -1))
+    const { found, missing } = await cluster.nodes.get()
+    const address = replicas.includes(node) ? found.get(node)?.address : undefined
+    if (address === undefined) {
+      throw new BadRequest(`${action} on node ${node}: ${missing.get(node) ?? 'it has no replica'}`)
+    }
+    const path = `/console/node/files?query=${encodeURIComponent(JSON.stringify(query))}`
+    return { node, replicas, log: await askNode<LogFiles | null>(address, path) }
+  },
+}

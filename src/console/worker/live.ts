@@ -1,0 +1,58 @@
+/** Sends the views that a page shows as server-sent events: each at once, and again whenever it has changed. */
+import type { SSEStreamingApi } from 'hono/streaming'
+import * as v from 'valibot'
+import type { Views } from '../contract/index.ts'
+import type { Cluster } from '../core/cluster.ts'
+import { bind, parseJson, validate } from '../core/endpoint.ts'
+import type { Context } from '../core/endpoint.ts'
+import { views } from './routes.ts'
+import { REST_FACTOR, REST_MS_MAX } from '../core/shared.ts'
+
+type Subscription = readonly [name: keyof Views, query: unknown]
+
+const EVERY_MS = 500
+const VIEWS_MAX = 8
+const viewName = v.picklist(Object.keys(views) as Array<keyof Views>)
+const subscriptionList = v.pipe(v.array(v.tuple([viewName, v.unknown()])), v.maxLength(VIEWS_MAX))
+
+/** Throws BadRequest. */
+export function parseSubscriptions(text: string): Subscription[] {
+  return validate(subscriptionList, parseJson(text))
+}
+
+/** An event is `{index, value}` or `{index, error}`, where `index` counts the subscriptions. Resolves when the page has left. */
+export async function streamViews(
+  cluster: Cluster,
+  subscriptions: readonly Subscription[],
+  stream: SSEStreamingApi,
+): Promise<void> {
+  const left = new AbortController()
+  const { signal } = left
+  stream.onAbort(() => left.abort())
+  const follow = (subscription: Subscription, index: number): Promise<void> =>
+    cluster.withClient(async (client) => {
+      const everyMs = views[subscription[0]].everyMs ?? EVERY_MS
+      let sent = ''
+      while (!signal.aborted) {
+        const startedMs = performance.now()
+        const result = await evaluate({ cluster, client, signal }, subscription)
+        const restMs = Math.min(REST_FACTOR * (performance.now() - startedMs), REST_MS_MAX)
+        const data = JSON.stringify({ index, ...result })
+        if (data !== sent) await stream.writeSSE({ data })
+        sent = data
+        await stream.sleep(Math.max(everyMs, restMs))
+      }
+    })
+  await Promise.all(subscriptions.map(follow))
+}
+
+async function evaluate(
+  context: Context,
+  [name, query]: Subscription,
+): Promise<{ value: unknown } | { error: string }> {
+  try {
+    return { value: await bind(views, name, query)(context) }
+  } catch (error) {
+    return { error: (error as Error).message }
+  }
+}

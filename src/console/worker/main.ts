@@ -1,0 +1,41 @@
+/** The entry of the console's worker thread. The gate has already checked access to every request that arrives here. */
+import { workerData } from 'node:worker_threads'
+import { Hono } from 'hono'
+import { streamSSE } from 'hono/streaming'
+import { answerParent } from '../gate/thread.ts'
+import { filesQuery, readLogFiles } from '../views/segment-files.ts'
+import { Cluster } from '../core/cluster.ts'
+import type { WorkerSetup } from '../core/cluster.ts'
+import { BadRequest, bind, parseJson, validate } from '../core/endpoint.ts'
+import { parseSubscriptions, streamViews } from './live.ts'
+import { changes, messageCalls, questions } from './routes.ts'
+
+const cluster = new Cluster(workerData as WorkerSetup)
+const app = new Hono()
+
+app.get('/console/live', (context) => {
+  const subscriptions = parseSubscriptions(context.req.query('views') ?? '')
+  return streamSSE(context, (stream) => streamViews(cluster, subscriptions, stream))
+})
+
+app.get('/console/node/files', async ({ req }) => {
+  const query = validate(filesQuery, parseJson(req.query('query') ?? ''))
+  return Response.json(await readLogFiles(cluster.setup.http, query))
+})
+
+const tables = { ask: questions, messages: messageCalls, change: changes }
+for (const [kind, table] of Object.entries(tables)) {
+  app.post(`/console/${kind}/:name`, async ({ req }) => {
+    const run = bind(table, req.param('name'), parseJson(await req.text()))
+    const { signal } = req.raw
+    return Response.json(await cluster.withClient((client) => run({ cluster, client, signal })))
+  })
+}
+
+app.onError((error) => {
+  const isRefusal =
+    error instanceof BadRequest || ['ArgumentError', 'KafkaError'].includes(error.name)
+  return Response.json({ error: error.message }, { status: isRefusal ? 400 : 502 })
+})
+
+answerParent((request) => app.fetch(request))

@@ -1,0 +1,48 @@
+/** Every endpoint of the contract. The table that holds a call decides what access it needs. */
+import { configure, createTopic, flush } from '../actions/admin.ts'
+import { moveOffsets, planOffsets } from '../actions/offsets.ts'
+import { produce } from '../actions/produce.ts'
+import type { Changes, MessageCalls, Questions, Views } from '../contract/index.ts'
+import { ranges, record, scan } from '../messages/calls.ts'
+import { schema } from '../messages/registry.ts'
+import { events } from '../views/events.ts'
+import { exposure, plug } from '../views/exposure.ts'
+import { group, groups } from '../views/groups.ts'
+import { doctor, findings, nodes, session } from '../views/health.ts'
+import { ends, replicas } from '../views/replicas.ts'
+import { segments } from '../views/segments.ts'
+import { settings } from '../views/settings.ts'
+import { topicNames, topics } from '../views/topics.ts'
+import { startWalk, walk } from '../walk/walk.ts'
+import type { Endpoints } from '../core/endpoint.ts'
+
+export const views: Endpoints<Views> = {
+  session,
+  findings,
+  exposure,
+  plug,
+  topicNames,
+  topics,
+  replicas,
+  ends,
+  groups,
+  group,
+  nodes,
+  segments,
+  settings,
+  events,
+  walk,
+}
+
+export const questions: Endpoints<Questions> = { doctor, planOffsets }
+
+export const messageCalls: Endpoints<MessageCalls> = { ranges, scan, record, schema }
+
+export const changes: Endpoints<Changes> = {
+  createTopic,
+  configure,
+  flush,
+  moveOffsets,
+  produce,
+  walk: startWalk,
+}

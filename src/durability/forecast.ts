@@ -1,0 +1,173 @@
+/** What a failure of some nodes would cost right now, and the cheapest cure. Pure. */
+import { partitionName } from '../client/index.ts'
+import { EVERYTHING } from './exposure.ts'
+import type { Loss, PartitionExposure } from './exposure.ts'
+import type { FailureKind } from './survival.ts'
+import { effectiveMinIsr, isFlushedBeforeAck } from './topic-facts.ts'
+import type { PartitionFacts, Racks, TopicFacts } from './topic-facts.ts'
+
+export interface ClusterNow {
+  readonly topics: readonly TopicFacts[]
+  readonly racks: Racks
+  readonly exposure: readonly PartitionExposure[]
+  /** Nodes that are down already. */
+  readonly down: ReadonlySet<number>
+  /** Nodes that did not report their replicas. */
+  readonly silent: ReadonlySet<number>
+  /** The controllers; null if the quorum does not answer. */
+  readonly voters: readonly number[] | null
+}
+
+/** Lost records, and counts of partitions. */
+export interface Outcome extends Loss {
+  /** Without a leader: no reads and no writes. */
+  readonly offline: number
+  /** With a leader, but acks=all fails. */
+  readonly readOnly: number
+  /** May lose records whose number is not known. */
+  readonly uncounted: number
+}
+
+export interface Forecast {
+  readonly total: Outcome
+  /** Whether most controllers are left. Null: the quorum does not answer even now. */
+  readonly hasQuorum: boolean | null
+  /** The affected topics, the worst first. */
+  readonly topics: ReadonlyArray<Outcome & { readonly topic: string }>
+  /** `flushTopics` are the topics that `flush.before.ack=true` would protect. */
+  readonly cure: { readonly text: string; readonly flushTopics: readonly string[] } | null
+}
+
+interface Scenario {
+  readonly now: ClusterNow
+  readonly kind: FailureKind
+  readonly hasQuorum: boolean | null
+  readonly fails: (node: number) => boolean
+  readonly survives: (node: number) => boolean
+}
+
+const NO_LOSS: Loss = { records: 0, atWorst: 0 }
+
+export function forecast(
+  now: ClusterNow,
+  kind: FailureKind,
+  failed: ReadonlySet<number>,
+): Forecast {
+  const fails = (node: number): boolean => failed.has(node)
+  const survives = (node: number): boolean => !failed.has(node) && !now.down.has(node)
+  const hasQuorum = now.voters && now.voters.filter(survives).length * 2 > now.voters.length
+  const scenario = { now, kind, hasQuorum, fails, survives }
+  const exposure = new Map(now.exposure.map((it) => [partitionName(it), it]))
+  const topics = now.topics
+    .map((facts) => {
+      const { topic } = facts
+      const outcomes = facts.partitions.map((it) => {
+        const loss = lossOf(
+          scenario,
+          facts,
+          it,
+          exposure.get(partitionName({ topic, partition: it.partition })),
+        )
+        return {
+          ...(loss ?? NO_LOSS),
+          uncounted: Number(loss === null),
+          ...outageOf(scenario, facts, it),
+        }
+      })
+      return { topic, ...sum(outcomes) }
+    })
+    .filter((it) => it.atWorst + it.offline + it.readOnly + it.uncounted > 0)
+    .sort((a, b) => b.atWorst - a.atWorst || b.offline - a.offline || b.readOnly - a.readOnly)
+  const total = sum(topics)
+  return { total, hasQuorum, topics, cure: cureOf(scenario, total) }
+}
+
+/** Without a quorum nobody elects a new leader, or takes a dead follower out of the in-sync set. */
+function outageOf(
+  { survives, hasQuorum }: Scenario,
+  topic: TopicFacts,
+  partition: PartitionFacts,
+): Pick<Outcome, 'offline' | 'readOnly'> {
+  const { leader, inSync, replicas } = partition
+  const left = inSync.filter(survives).length
+  const hasCandidate = topic.uncleanElection.value === 'true' ? replicas.some(survives) : left > 0
+  const isLed = leader >= 0 && (hasQuorum ? hasCandidate : survives(leader))
+  const needed = Math.max(effectiveMinIsr(topic, partition), hasQuorum ? 0 : inSync.length)
+  return { offline: Number(!isLed), readOnly: Number(isLed && Math.max(left, 1) < needed) }
+}
+
+/** Null if records may be lost but cannot be counted. */
+function lossOf(
+  { now, kind, fails, survives }: Scenario,
+  topic: TopicFacts,
+  { leader, inSync, replicas }: PartitionFacts,
+  exposure: PartitionExposure | undefined,
+): Loss | null {
+  if (!replicas.some(fails) || inSync.some(survives)) return NO_LOSS
+  // A replica that is out of sync takes over, and what it lacks is lost.
+  if (topic.uncleanElection.value === 'true' && replicas.some(survives)) return null
+  if (kind === 'process') return NO_LOSS
+  if (exposure === undefined) {
+    // A leader does not report a log that it has not opened, and has written nothing to it.
+    const isUnopened = leader >= 0 && !now.silent.has(leader)
+    return isUnopened && kind === 'power' ? NO_LOSS : null
+  }
+  if (kind === 'power') return exposure.lostWith.get(EVERYTHING) ?? null
+  const all = Math.max(0, exposure.highWatermark - exposure.logStart)
+  return { records: replicas.every(fails) ? all : 0, atWorst: all }
+}
+
+/** Loss comes before outage, and a setting before more hardware. */
+function cureOf(
+  { now, kind, hasQuorum, fails, survives }: Scenario,
+  total: Outcome,
+): Forecast['cure'] {
+  const topicsWith = (test: (topic: TopicFacts, partition: PartitionFacts) => boolean): string[] =>
+    now.topics
+      .filter((topic) =>
+        topic.partitions.some(
+          (it) => it.replicas.some(fails) && !it.inSync.some(survives) && test(topic, it),
+        ),
+      )
+      .map(({ topic }) => topic)
+  const advise = (text: string): Forecast['cure'] => ({ text, flushTopics: [] })
+  const unclean = topicsWith(
+    (topic, it) => topic.uncleanElection.value === 'true' && it.replicas.some(survives),
+  )
+  if (unclean.length > 0)
+    return advise(`Set unclean.leader.election.enable=false on ${some(unclean)}.`)
+  const flushTopics = topicsWith((topic, it) => !isFlushedBeforeAck(topic, it, now.racks))
+  if (kind === 'power' && flushTopics.length > 0) {
+    const text = `Set flush.before.ack=true on ${some(flushTopics)}. Each acknowledgement then waits for a flush, and a power cut loses no committed record.`
+    return { text, flushTopics }
+  }
+  if (total.offline + total.readOnly === 0 && hasQuorum) return null
+  if (now.down.size > 0) return advise(`Start node ${[...now.down].join(' and node ')}.`)
+  if (![...now.racks.keys()].some(survives)) {
+    return advise('Add nodes that do not fail together with these, and give them replicas.')
+  }
+  const stranded = topicsWith(() => true)
+  if (stranded.length > 0)
+    return advise(`Give ${some(stranded)} a replica on another node: 'highwater reassign plan'.`)
+  return advise(
+    hasQuorum
+      ? "Add replicas on other nodes, so that min.insync.replicas of them are left: 'highwater reassign plan'."
+      : "Add controllers elsewhere, so that a majority is left: 'highwater quorum add-voter'.",
+  )
+}
+
+function some(topics: readonly string[]): string {
+  const more = topics.length - 3
+  return topics.slice(0, 3).join(', ') + (more > 0 ? ` and ${more} more` : '')
+}
+
+function sum(outcomes: readonly Outcome[]): Outcome {
+  const add = (key: keyof Outcome): number => outcomes.reduce((total, it) => total + it[key], 0)
+  return {
+    records: add('records'),
+    atWorst: add('atWorst'),
+    offline: add('offline'),
+    readOnly: add('readOnly'),
+    uncounted: add('uncounted'),
+  }
+}

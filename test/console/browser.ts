@@ -1,0 +1,132 @@
+/** Headless Chromium, and a tab that notes everything a page must not do. */
+import assert from 'node:assert/strict'
+import axe from 'axe-core'
+import { chromium } from 'playwright-core'
+import type { Browser, Locator, Page } from 'playwright-core'
+import { hasProgram, run, runOk } from '../harness/processes.ts'
+
+const PROGRAMS = ['chromium-headless-shell', 'chromium', 'chromium-browser', 'google-chrome']
+const TAB_STOPS_MAX = 120
+
+async function findChromium(): Promise<string | null> {
+  for (const name of PROGRAMS) {
+    const { code, stdout } = await run('sh', ['-c', `command -v ${name}`])
+    if (code === 0) return stdout.trim()
+  }
+  return null
+}
+
+/** Installs Debian's Chromium and `fincore` if they are missing. Needs root. */
+export async function installBrowser(): Promise<void> {
+  if ((await findChromium()) !== null && (await hasProgram('fincore'))) return
+  const options = { timeoutMs: 240_000, env: { DEBIAN_FRONTEND: 'noninteractive' } }
+  const packages = ['chromium-headless-shell', 'util-linux-extra']
+  await runOk('apt-get', ['update', '-q'], options)
+  await runOk('apt-get', ['install', '-y', '-q', '--no-install-recommends', ...packages], options)
+}
+
+/** Null if there is no Chromium on the path. */
+export async function launchBrowser(): Promise<Browser | null> {
+  const executablePath = await findChromium()
+  return executablePath === null
+    ? null
+    : chromium.launch({ executablePath, args: ['--disable-gpu', '--disable-quic'] })
+}
+
+export class Tab {
+  readonly page: Page
+  readonly #origin: string
+  /** Script errors, policy violations, dialogs, and requests to other origins. */
+  readonly faults: string[] = []
+
+  private constructor(page: Page, origin: string) {
+    this.page = page
+    this.#origin = origin
+    page.on('pageerror', (error) => this.faults.push(error.message))
+    page.on('dialog', (dialog) => this.faults.push(`dialog: ${dialog.message()}`))
+    page.on('console', (message) => {
+      // The page reports refused calls itself, and some checks provoke them.
+      const isRefusal =
+        message.text().startsWith('Failed to load resource') && !message.text().includes('404')
+      if (message.type() === 'error' && !isRefusal) this.faults.push(message.text())
+    })
+    page.on('request', (request) => {
+      if (new URL(request.url()).origin !== origin) this.faults.push(`request to ${request.url()}`)
+    })
+  }
+
+  static async open(browser: Browser, origin: string): Promise<Tab> {
+    const page = await browser.newPage({
+      viewport: { width: 1280, height: 800 },
+      reducedMotion: 'reduce',
+    })
+    return new Tab(page, origin)
+  }
+
+  /** Loads a view from its address alone, and waits until its figures are there. */
+  async go(view: string): Promise<void> {
+    await this.page.goto('about:blank')
+    await this.page.goto(`${this.#origin}/#/${view}`)
+    await this.sees('Served by node')
+    await this.page.locator('[aria-busy=true]').first().waitFor({ state: 'detached' })
+  }
+
+  async sees(text: string | RegExp): Promise<void> {
+    try {
+      await this.page.getByText(text).filter({ visible: true }).first().waitFor()
+    } catch {
+      assert.fail(`wanted ${text} in: ${(await this.page.innerText('body')).slice(0, 2_500)}`)
+    }
+  }
+
+  /** The text of each cell of a table's body. */
+  async cells(table: string): Promise<string[][]> {
+    const rows = await this.page.locator(`table[aria-label="${table}"] tbody tr`).allInnerTexts()
+    return rows.map((row) => row.split('\t').map((cell) => cell.trim()))
+  }
+
+  async press(...keys: string[]): Promise<void> {
+    for (const key of keys) await this.page.keyboard.press(key)
+  }
+
+  /** Reaches a button or link with the Tab key, and presses Enter. */
+  async use(name: string, role: 'button' | 'link' = 'button'): Promise<void> {
+    await this.tabTo(this.page.getByRole(role, { name, exact: true }))
+    await this.press('Enter')
+  }
+
+  /** Reaches a field with the Tab key, and types. In a list, typing chooses an option. */
+  async type(label: string, text: string): Promise<void> {
+    await this.tabTo(this.page.getByLabel(label, { exact: true }))
+    await this.page.keyboard.type(text)
+  }
+
+  async tabTo(target: Locator): Promise<void> {
+    await target.waitFor()
+    for (let stop = 0; stop < TAB_STOPS_MAX; stop++) {
+      if ((await target.and(this.page.locator(':focus')).count()) > 0) return
+      await this.press('Tab')
+    }
+    assert.fail('the Tab key does not reach the control')
+  }
+
+  /** Runs axe in light colours on a desktop, and in dark colours at 400 px. */
+  async assertAccessible(): Promise<void> {
+    await this.page.evaluate(axe.source)
+    for (const [colorScheme, width] of [
+      ['dark', 400],
+      ['light', 1280],
+    ] as const) {
+      await this.page.emulateMedia({ colorScheme })
+      await this.page.setViewportSize({ width, height: 800 })
+      const found = await this.page.evaluate<axe.Result[]>(
+        'axe.run({ resultTypes: ["violations"] }).then((it) => it.violations)',
+      )
+      assert.deepEqual(
+        found.map(({ id, nodes }) => `${colorScheme} ${id}: ${nodes[0]?.html}`),
+        [],
+      )
+      assert.equal(await this.page.evaluate('document.documentElement.scrollWidth'), width)
+    }
+  }
+}

@@ -1,0 +1,122 @@
+/** Hostile and binary content. The Avro and Protobuf bytes are written out from the formats' specifications. */
+import assert from 'node:assert/strict'
+import { once } from 'node:events'
+import { statSync } from 'node:fs'
+import { createServer } from 'node:http'
+import type { AddressInfo } from 'node:net'
+import { soon } from './checks.ts'
+import type { Checks } from './checks.ts'
+
+const MARKUP = '<img src=x onerror=alert(1)><script>alert(2)</script>'
+const AVRO =
+  '{"type":"record","name":"A","fields":[{"name":"id","type":"long"},{"name":"item","type":["null","string"]}]}'
+const PROTO =
+  'syntax = "proto3"; package p; import "b.proto"; message A { int64 id = 1; } message Second { B b = 1; }'
+const SCHEMAS: Readonly<Record<string, object>> = {
+  '/schemas/ids/1': { schema: AVRO },
+  '/schemas/guids/11111111-1111-1111-1111-111111111111': { schema: AVRO },
+  '/schemas/ids/2': {
+    schemaType: 'PROTOBUF',
+    schema: PROTO,
+    references: [{ subject: 'b', version: 1 }],
+  },
+  '/subjects/b/versions/1': {
+    schema: 'syntax = "proto3"; package p; message B { string item = 1; }',
+  },
+}
+/** Both hold the id 2^53 + 1. */
+const AVRO_HEX = '828080808080802002046869'
+const PROTO_HEX = '088180808080808010'
+const AVRO_JSON = '{"id":9007199254740993,"item":{"string":"hi"}}'
+
+const hex = (digits: string): Buffer => Buffer.from(digits, 'hex')
+
+/** A stand-in for a schema registry. Returns its URL. */
+export async function startRegistry(): Promise<string> {
+  const server = createServer((request, response) => {
+    const schema = SCHEMAS[request.url ?? '']
+    response.writeHead(schema ? 200 : 404).end(JSON.stringify(schema ?? {}))
+  })
+  await once(server.listen(0, '127.0.0.1').unref(), 'listening')
+  return `http://127.0.0.1:${(server.address() as AddressInfo).port}`
+}
+
+export const contentChecks: Checks = {
+  async 'markup and control characters stay text, and 10 MB can be downloaded'({ site, tab }) {
+    await site.create('hostile', 1, { 'max.message.bytes': '20000000' })
+    await site.send('hostile', [
+      { key: 'a\u202eb\u001b', value: MARKUP, headers: { [MARKUP]: MARKUP } },
+    ])
+    await site.send('hostile', [{ value: 'word '.repeat(2_000_000) }])
+    await site.cli('group', 'reset-offsets', MARKUP, '-t', 'hostile', '--to', '0', '--execute')
+    const encoded = encodeURIComponent(MARKUP)
+    for (const view of [
+      'groups',
+      `group?group=${encoded}`,
+      `replicas?topic=${encoded}`,
+      'messages?topic=hostile&open=0-0&q=img',
+    ]) {
+      await tab.go(view)
+      await tab.sees(MARKUP)
+      assert.equal(await tab.page.locator('body img, body script').count(), 0)
+    }
+    await tab.sees('a\\u202eb\\u001b')
+    await soon(async () => assert.deepEqual(await tab.cells('Headers'), [[MARKUP, MARKUP]]))
+    await tab.go('messages?topic=hostile&open=0-1')
+    await tab.sees('10 MB, the first 300 KB shown')
+    const [download] = await Promise.all([
+      tab.page.waitForEvent('download'),
+      tab.use('Download value'),
+    ])
+    assert.equal(statSync(await download.path()).size, 10_000_000)
+  },
+
+  async 'Avro and Protobuf are decoded with exact 64-bit numbers'({ site, tab }) {
+    await site.create('typed')
+    await site.send('typed', [
+      { value: hex(`0000000001${AVRO_HEX}`) },
+      { value: hex(AVRO_HEX), headers: { __value_schema_id: hex(`01${'11'.repeat(16)}`) } },
+      { value: hex(`000000000200${PROTO_HEX}`) },
+      { value: hex('000000000202020a040a026869') },
+      { value: hex('0000000009ff') },
+      { value: hex(PROTO_HEX) },
+    ])
+    const values = async (): Promise<unknown[]> =>
+      (await tab.cells('Messages')).map((row) => row[4])
+    await tab.go('messages?topic=typed&from=start&open=0-4')
+    const wanted = [
+      AVRO_JSON,
+      AVRO_JSON,
+      '{"id":"9007199254740993"}',
+      '{"b":{"item":"hi"}}',
+      '00 00 00 00 09 ff',
+      '08 81 80 80 80 80 80 80 10',
+    ]
+    await soon(async () => assert.deepEqual(await values(), wanted))
+    await tab.sees('Not decoded: Cannot fetch schemas/ids/9')
+    await tab.go('messages?topic=typed&from=offset&at=5&format=PROTOBUF')
+    await tab.page.fill('textarea', 'syntax = "proto3"; message Own { int64 own = 1; }')
+    await tab.press('Tab')
+    await soon(async () => assert.deepEqual(await values(), ['{"own":"9007199254740993"}']))
+  },
+
+  async 'Avro and Protobuf are produced with exact 64-bit numbers, or refused'({ site, tab }) {
+    await site.create('encoded')
+    await tab.go('produce?topic=encoded')
+    await tab.type('Value is', 'JSON')
+    for (const [id, json, answer] of [
+      ['1', AVRO_JSON, 'at offset 0'],
+      ['1', '{"id":9223372036854775808,"item":null}', 'Cannot encode with schema 1'],
+      ['2', '{"id":9007199254740993}', 'at offset 1'],
+      ['2', '{"di":1}', 'A.di cannot hold 1'],
+    ] as const) {
+      await tab.page.getByLabel('Value', { exact: true }).fill(json)
+      await tab.page.getByLabel('Schema id').fill(id)
+      await tab.press('Enter')
+      await tab.sees(answer)
+    }
+    await tab.go('messages?topic=encoded&from=start&format=hex')
+    const stored = (await tab.cells('Messages')).map((row) => row[4]?.replaceAll(' ', ''))
+    assert.deepEqual(stored, [`0000000001${AVRO_HEX}`, `000000000200${PROTO_HEX}`])
+  },
+}

@@ -1,0 +1,79 @@
+/** The console while nodes die and return, and with less than full access. */
+import assert from 'node:assert/strict'
+import { Tab } from './browser.ts'
+import { soon } from './checks.ts'
+import type { Checks } from './checks.ts'
+import { Site } from './site.ts'
+import { walk } from './walk.ts'
+
+export const failureChecks: Checks = {
+  async 'failure: a leader killed while following loses and doubles nothing'({ site, tab }) {
+    await site.create('followed', [2, 3, 1])
+    await tab.go('messages?topic=followed&follow=1')
+    const values = Array.from({ length: 120 }, (_, index) => `record ${index}`)
+    for (const [index, value] of values.entries()) {
+      await site.send('followed', [{ value }])
+      if (index === 30) await tab.sees(value)
+      if (index === 60) await site.cluster.node(2).kill()
+    }
+    await tab.sees(/Node \d took over partition 0 from node 2/)
+    await soon(async () =>
+      assert.deepEqual(
+        (await tab.cells('Messages')).map((row) => row[4]),
+        values.toReversed(),
+      ),
+    )
+  },
+
+  async 'failure: with a node down the panels say so, and the walk goes on'({ tab }) {
+    await tab.go('overview')
+    await tab.sees('Remedy: Start node 2.')
+    await tab.assertAccessible()
+    await tab.go('replicas?topic=followed')
+    assert.deepEqual((await tab.cells('Replicas'))[0]?.slice(2, 6), [
+      'down',
+      '',
+      'unknown',
+      'unknown',
+    ])
+    await walk(tab, 'min=2', /^(?![^]*node 2)[^]*Copied[^]*Committed[^]*its ack/)
+    await walk(tab, 'min=3', /^Sent.*\nThe producer gets an error$/)
+    await tab.sees('NOT_ENOUGH_REPLICAS')
+  },
+
+  async 'failure: the return of a killed node is on the time line'({ site, tab }) {
+    await tab.go('events?q=broker')
+    site.cluster.node(2).launch()
+    await site.cluster.node(2).ready()
+    await tab.sees('Broker 2 is fenced')
+    await tab.sees('Broker 2 starts after an unclean stop')
+  },
+
+  async 'a clean stop of all nodes does not warn of a missing consent'({ site }) {
+    await site.stop()
+    for (const { child } of site.cluster.nodes) assert.doesNotMatch(child.stderr, /consent/)
+  },
+
+  async 'console.access=read hides every change, and /health takes any Origin'({ browser }) {
+    const site = await Site.start(1, () => ({ 'console.access': 'read' }))
+    const tab = await Tab.open(browser, site.origin())
+    assert.ok(site.cluster.node(1).child.stdout.includes(`Console: ${site.origin()}/\n`))
+    for (const view of ['walk', 'topics', 'exposure', 'produce?topic=t']) {
+      await tab.go(view)
+      await tab.sees('Read only: console.access is read')
+      assert.deepEqual(await tab.page.locator('main button').allInnerTexts(), [])
+    }
+    assert.match(
+      await site.cli('cluster', 'flush'),
+      /broker 1 did not flush.*console.access is read/,
+    )
+    const statusOf = async (path: string): Promise<number> =>
+      (await fetch(site.origin() + path, { headers: { Origin: 'http://other.example' } })).status
+    assert.deepEqual(
+      await Promise.all(['/', '/health/ready', '/metrics', '/api/node'].map(statusOf)),
+      [403, 200, 200, 200],
+    )
+    await tab.page.close()
+    await site.stop()
+  },
+}

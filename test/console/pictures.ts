@@ -1,0 +1,77 @@
+/**
+ * Takes pictures of the running console.
+ *
+ *     node test/console/pictures.ts                 the README's picture, docs/console.png
+ *     node test/console/pictures.ts FOLDER [NODES]  every panel: empty, under load, with a node down
+ */
+import assert from 'node:assert/strict'
+import { join } from 'node:path'
+import { endAllChildren, projectRoot } from '../harness/processes.ts'
+import { launchBrowser, Tab } from './browser.ts'
+import { orders, PANELS, Site } from './site.ts'
+
+const [folder, nodes = '3'] = process.argv.slice(2)
+const browser =
+  (await launchBrowser()) ?? assert.fail('Cannot take pictures: no Chromium on the path')
+const site = await Site.start(Number(nodes))
+const tab = await Tab.open(browser, site.origin())
+const { page } = tab
+
+/** Leaves the walk at the step at which the producer has its ack. */
+async function walk(records: number): Promise<void> {
+  await tab.go('walk')
+  for (let offset = 0; offset < records; offset++) {
+    if (offset > 0) await site.cli('cluster', 'flush')
+    await page.getByRole('button', { name: 'Send a record' }).click()
+    await tab.sees(`Record ${offset}:`)
+  }
+  await page
+    .getByText('Flushed to the disk')
+    .nth(Math.min(Number(nodes), 3) - 1)
+    .waitFor()
+  await page.getByRole('button', { name: 'The producer gets its ack' }).click()
+}
+
+async function shootAll(into: string, state: string): Promise<void> {
+  for (const [view] of PANELS) {
+    await tab.go(view)
+    // Rates and charts need a few samples.
+    if (state === 'load' && /^(overview|topics|group)/.test(view)) await page.waitForTimeout(4_000)
+    for (const [colorScheme, width] of [
+      ['light', 400],
+      ['dark', 1280],
+      ['light', 1280],
+    ] as const) {
+      await page.emulateMedia({ colorScheme })
+      await page.setViewportSize({ width, height: 900 })
+      await page.screenshot({
+        path: join(into, `${state}-${view.split('?')[0]}-${colorScheme}-${width}.png`),
+      })
+    }
+  }
+}
+
+async function shootStates(into: string): Promise<void> {
+  await shootAll(into, 'empty')
+  await site.fill()
+  await walk(1)
+  let sent = 0
+  const load = setInterval(() => void site.send('orders', orders((sent += 300), 300)), 300)
+  await shootAll(into, 'load').finally(() => clearInterval(load))
+  if (nodes === '1') return
+  await site.cluster.node(2).kill()
+  await tab.sees('Node 2 is down')
+  await shootAll(into, 'down')
+}
+
+try {
+  if (folder === undefined) {
+    await walk(4)
+    await page.screenshot({ path: join(projectRoot, 'docs', 'console.png'), fullPage: true })
+  } else await shootStates(folder)
+  assert.deepEqual(tab.faults, [])
+} finally {
+  await browser.close()
+  await site.stop()
+  await endAllChildren()
+}

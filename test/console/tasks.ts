@@ -1,0 +1,111 @@
+/** What people come to do, by keyboard alone. */
+import assert from 'node:assert/strict'
+import type { Checks } from './checks.ts'
+
+export const taskChecks: Checks = {
+  async 'keyboard: find an old message, with every digit of its id'({ tab }) {
+    await tab.go('overview')
+    await tab.press('g', 'm')
+    await tab.use('orders', 'link')
+    await tab.sees('not read yet')
+    await tab.press('/', ...'zebra'.split(''), 'Escape')
+    await tab.sees('1 found with "zebra" in 300 records')
+    await tab.press('j', 'Enter')
+    await tab.sees('"id": 9007199254740993')
+    assert.match(tab.page.url(), /#\/messages\?topic=orders&q=zebra&open=1-2$/)
+    await tab.press('?')
+    await tab.sees('Keyboard shortcuts')
+    await tab.assertAccessible()
+  },
+
+  async 'keyboard: create a topic, produce a tombstone, send it again'({ site, tab }) {
+    await tab.go('topics')
+    await tab.use('Create a topic')
+    await tab.type('Name', 'stock')
+    await tab.type('Partitions', '5\n')
+    await tab.sees('Created topic stock')
+    await tab.press('Escape')
+    await tab.use('stock', 'link')
+    await site.send('stock', [{ key: 'rope', value: '' }])
+    await tab.use('Produce', 'link')
+    await tab.type('Key', 'rope')
+    await tab.type('Value is', 'null')
+    await tab.use('Add a header')
+    await tab.type('Header 1 name', 'reason')
+    await tab.use('Produce')
+    // Offset 1: the console chose the same partition for this key as kafkajs did.
+    await tab.sees(/Produced a record to stock-\d at offset 1/)
+    await tab.use('Show it', 'link')
+    await tab.sees('a tombstone for this key')
+    await tab.use('Send again', 'link')
+    await tab.use('Produce')
+    await tab.sees('at offset 2')
+    const lines = (await site.cli('consume', 'stock', '--exit', '--format', 'json'))
+      .trim()
+      .split('\n')
+    assert.deepEqual(
+      lines.map((line) => (JSON.parse(line) as { value: unknown }).value),
+      ['', null, null],
+    )
+    assert.match(lines[2] ?? '', /"rope".*"reason"|"reason".*"rope"/)
+  },
+
+  async 'keyboard: move offsets after a preview, but not under a running consumer'({ site, tab }) {
+    const consumer = site.kafka.consumer({ groupId: 'billing', maxWaitTimeInMs: 100 })
+    await consumer.subscribe({ topic: 'orders' })
+    await consumer.run({ autoCommit: false, eachBatch: () => Promise.resolve() })
+    await tab.go('groups')
+    await tab.press('j', 'Enter')
+    await tab.type('Move to', 'the oldest')
+    await tab.use('Preview')
+    await tab.sees('would skip 0 records and read 30 records again')
+    await tab.use('Move the offsets')
+    await tab.sees('stop its members first: shop on')
+    await consumer.disconnect()
+    await tab.use('Move the offsets')
+    await tab.sees('Moved the offsets')
+    const [moved] = await site.admin.fetchOffsets({ groupId: 'billing', topics: ['orders'] })
+    assert.deepEqual(
+      moved?.partitions.map(({ offset }) => offset),
+      ['0', '0', '0'],
+    )
+  },
+
+  async 'keyboard: change a setting, compare with a file, find the change in the events'({ tab }) {
+    await tab.go('settings?topic=orders&q=retention.ms')
+    await tab.use('retention.ms')
+    await tab.type('Value for orders', '')
+    await tab.press('ControlOrMeta+a')
+    await tab.type('Value for orders', '86400000')
+    assert.ok(await tab.page.getByRole('button', { name: 'Set', exact: true }).isDisabled())
+    await tab.type('Type "orders" to confirm', 'orders')
+    await tab.use('Set')
+    await tab.sees('Set retention.ms=86400000 on orders')
+    await tab.press('Escape')
+    await tab.page.setInputFiles('[type=file]', {
+      name: 'a.properties',
+      mimeType: 'text/plain',
+      buffer: Buffer.from('retention.ms = 5\nno.such=1'),
+    })
+    await tab.sees('differs: 5')
+    await tab.sees('not known here: no.such')
+    await tab.press('g', 'e')
+    await tab.sees('console.change')
+    await tab.sees('Set retention.ms=86400000 on orders')
+  },
+
+  async 'keyboard: pull plugs, and apply the cure'({ site, tab }) {
+    await site.create('lonely', [3], { 'flush.before.ack': 'false', 'min.insync.replicas': '1' })
+    await site.send('lonely', [{ value: 'a' }, { value: 'b' }])
+    await tab.go('plug?nodes=none&kind=disk')
+    await tab.sees('No partition would stop')
+    await tab.type('rack-3', ' ')
+    await tab.sees('Up to 2 committed records would be lost')
+    await tab.sees('Give lonely a replica on another node')
+    await tab.type('disks lost', '')
+    await tab.press('ArrowRight')
+    await tab.use('Set flush.before.ack on 1 topic')
+    await tab.sees('Set flush.before.ack=true on lonely.')
+    await tab.sees('Give lonely a replica on another node')
+  },
+}
