@@ -26,13 +26,13 @@ import { offsetForLeaderEpoch } from '../server/handlers/23-offset-for-leader-ep
 import { KafkaServer } from '../server/index.ts'
 import type { Broker } from '../server/index.ts'
 import type { Decoded, Draft } from '../wire/index.ts'
-import { PendingAcks } from './acks.ts'
-import { FetchSessions } from './fetch-session.ts'
-import type { Acks } from './leader.ts'
+import { PendingAcks } from './requests/acks.ts'
+import { FetchSessions } from './requests/fetch-session.ts'
+import type { Acks } from './leader/leader.ts'
 import type { Partition } from './partition.ts'
 import { Partitions } from './partitions.ts'
 import type { TopicPolicy } from './policy.ts'
-import { RefusedBatches } from './refused-batches.ts'
+import { RefusedBatches } from './leader/refused-batches.ts'
 
 export const TOPIC_ID = 'AAAAAAAAAAAAAAAAAAAAFw'
 const PORT = 9092

@@ -1,7 +1,7 @@
 import type { Uuid } from '../base/index.ts'
 import { LogError } from '../log/index.ts'
 import type { PartitionLog } from '../log/index.ts'
-import { CommitWaiters, DataWaiters } from './waiting.ts'
+import { CommitWaiters, DataWaiters } from './requests/waiting.ts'
 
 /** This node's replica of a partition, whoever leads it: the log, how much of it is committed, and who waits for that. */
 export class LocalReplica {

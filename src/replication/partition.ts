@@ -6,15 +6,21 @@ import { LogError } from '../log/index.ts'
 import type { PartitionLog } from '../log/index.ts'
 import { errorCodes, errorMessage } from '../protocol/index.ts'
 import type { CheckedBatch } from '../records/index.ts'
-import { Follower } from './follower.ts'
-import type { FollowerOptions } from './follower.ts'
-import type { FollowerFetch } from './follower-progress.ts'
-import { Leader } from './leader.ts'
-import type { Acks, AppendOutcome, LeaderEnv } from './leader.ts'
-import type { LeaderAssignment } from './leader-state.ts'
+import { Follower } from './follower/follower.ts'
+import type { FollowerOptions } from './follower/follower.ts'
+import type { FollowerFetch } from './leader/follower-progress.ts'
+import { Leader } from './leader/leader.ts'
+import type { Acks, AppendOutcome, LeaderEnv } from './leader/leader.ts'
+import type { LeaderAssignment } from './leader/leader-state.ts'
 import { LocalReplica } from './local-replica.ts'
-import { divergence, emptyFetch, failedFetch, readReplica, storageError } from './partition-read.ts'
-import type { FetchOutcome, FetchSpec } from './partition-read.ts'
+import {
+  divergence,
+  emptyFetch,
+  failedFetch,
+  readReplica,
+  storageError,
+} from './requests/partition-read.ts'
+import type { FetchOutcome, FetchSpec } from './requests/partition-read.ts'
 import type { TopicPolicy, TopicProduceRules } from './policy.ts'
 
 export class Partition {

@@ -21,9 +21,9 @@ import type {
 } from '../metadata/index.ts'
 import type { NodeConnection } from '../rpc/index.ts'
 import { DirectoryAssignments } from './directories-driver.ts'
-import { Fetchers } from './fetchers.ts'
-import { IsrChanges } from './isr-driver.ts'
-import type { LeaderEnv } from './leader.ts'
+import { Fetchers } from './follower/fetchers.ts'
+import { IsrChanges } from './leader/isr-driver.ts'
+import type { LeaderEnv } from './leader/leader.ts'
 import type {
   AlteredPartition,
   AlterPartition,
@@ -32,8 +32,8 @@ import type {
 } from './messages.ts'
 import { Partition } from './partition.ts'
 import type { TopicPolicy } from './policy.ts'
-import { Repairs } from './repair-driver.ts'
-import type { RepairCounts } from './repair-driver.ts'
+import { Repairs } from './repair/repair-driver.ts'
+import type { RepairCounts } from './repair/repair-driver.ts'
 import { isThrottledReplica, ReplicationThrottle } from './throttle.ts'
 
 export interface PartitionsOptions {

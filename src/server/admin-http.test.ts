@@ -3,7 +3,7 @@ import { MetricRegistry } from '../io/index.ts'
 import { FLUSH_BUCKETS_MS } from '../log/index.ts'
 import { adminHttp } from './admin-http.ts'
 import type { AdminSources } from './admin-http.ts'
-import { registerLogDirMetrics } from './durability-metrics.ts'
+import { registerLogDirMetrics } from './metrics/durability-metrics.ts'
 
 /** A clock on which every look at it takes a millisecond. */
 function slowClock(): AdminSources['clock'] & { turns: number } {

@@ -5,7 +5,7 @@
 import { Hono } from 'hono'
 import type { NodeReport, ReplicaDurability } from '../client/http/index.ts'
 import type { Clock, Metrics } from '../io/index.ts'
-import { metricsLines } from './metrics-text.ts'
+import { metricsLines } from './metrics/metrics-text.ts'
 
 export interface NodeHealth {
   /** True when the node serves clients: metadata loaded, listeners open, not stopping, a log dir works. */

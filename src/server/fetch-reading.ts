@@ -9,7 +9,7 @@ import type { RequestContext } from './handler.ts'
 import type { Broker } from './services.ts'
 import { findPartition } from './topic-lookup.ts'
 import type { FoundPartition, TopicRef } from './topic-lookup.ts'
-import { Pace } from './turns.ts'
+import { Pace } from './connections/turns.ts'
 
 type Request = Decoded<typeof FetchRequest>
 

@@ -2,9 +2,9 @@ import { present } from '../base/index.ts'
 import { apis } from '../protocol/index.ts'
 import type { Api } from '../protocol/index.ts'
 import type { Message } from '../wire/index.ts'
-import type { AnswerMemory } from './answer-memory.ts'
+import type { AnswerMemory } from './connections/answer-memory.ts'
 import type { Broker, NodeServices } from './services.ts'
-import type { Turns } from './turns.ts'
+import type { Turns } from './connections/turns.ts'
 
 /** Where a request came from. */
 export interface Origin {

@@ -1,6 +1,6 @@
 import type * as AdminHttp from './admin-http.ts'
 
-export { registerBrokerMetrics } from './broker-metrics.ts'
+export { registerBrokerMetrics } from './metrics/broker-metrics.ts'
 export { logDirDurability, replicaDurability } from './durability.ts'
 export { controllerHandlers } from './handlers/controller-index.ts'
 export { handlers } from './handlers/index.ts'

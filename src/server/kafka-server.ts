@@ -1,12 +1,12 @@
-import { Dispatcher } from './dispatch.ts'
-import type { Dispatch } from './dispatch.ts'
+import { Dispatcher } from './connections/dispatch.ts'
+import type { Dispatch } from './connections/dispatch.ts'
 import type { Handler, Origin } from './handler.ts'
-import { Listener } from './listener.ts'
-import type { ListenerLimits } from './listener.ts'
-import { MemoryBudget } from './memory-budget.ts'
-import { RequestMetrics } from './request-metrics.ts'
+import { Listener } from './connections/listener.ts'
+import type { ListenerLimits } from './connections/listener.ts'
+import { MemoryBudget } from './connections/memory-budget.ts'
+import { RequestMetrics } from './metrics/request-metrics.ts'
 import type { ListenerAddress, NodeServices } from './services.ts'
-import { Turns } from './turns.ts'
+import { Turns } from './connections/turns.ts'
 
 /** Listeners that serve the same APIs to the same kind of client. */
 export interface Endpoint<Services extends NodeServices = NodeServices> {

@@ -9,7 +9,7 @@ export const followerCutsToHighWatermark: Exhibit = {
   seeds: 300,
   patches: [
     {
-      file: 'src/replication/follower.ts',
+      file: 'src/replication/follower/follower.ts',
       find: 'await log.truncateTo(log.logEnd)',
       replace: 'await log.truncateTo(Math.min(log.logEnd, log.highWatermark))',
     },

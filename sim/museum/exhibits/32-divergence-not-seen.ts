@@ -9,7 +9,7 @@ export const divergenceNotSeen: Exhibit = {
   seeds: 200,
   patches: [
     {
-      file: 'src/replication/follower.ts',
+      file: 'src/replication/follower/follower.ts',
       find: 'const lastFetchedEpoch = logEnd > logStart ? log.epochAt(logEnd - 1) : -1',
       replace: 'const lastFetchedEpoch = -1',
     },

@@ -9,7 +9,7 @@ export const followerSpeaksBeforeItsDisk: Exhibit = {
   seeds: 200,
   patches: [
     {
-      file: 'src/replication/follower.ts',
+      file: 'src/replication/follower/follower.ts',
       find: 'return log.ackEnd < log.logEnd',
       replace: 'return !this.flushBeforeAck && log.ackEnd < log.logEnd',
     },

@@ -9,7 +9,7 @@ export const laggardsLeftOutAlone: Exhibit = {
   seeds: 200,
   patches: [
     {
-      file: 'src/replication/leader-state.ts',
+      file: 'src/replication/leader/leader-state.ts',
       find: `        this.isr.isMaximalMember(follower.nodeId) ||
         (isCaughtUp`,
       replace: '        (isCaughtUp',

@@ -9,13 +9,13 @@ export const oldAcksInANewEpoch: Exhibit = {
   seeds: 100,
   patches: [
     {
-      file: 'src/replication/leader.ts',
+      file: 'src/replication/leader/leader.ts',
       find: `
     if (!isSucceeded) this.replica.failWaiters('leadershipLost')`,
       replace: '',
     },
     {
-      file: 'src/replication/follower.ts',
+      file: 'src/replication/follower/follower.ts',
       find: `    this.onStopped()
     this.replica.failWaiters('leadershipLost')`,
       replace: '    this.onStopped()',

@@ -8,7 +8,7 @@ export const newLeaderShowsAll: Exhibit = {
   seeds: 300,
   patches: [
     {
-      file: 'src/replication/leader.ts',
+      file: 'src/replication/leader/leader.ts',
       find: '    this.#advance()\n    if (replica.highWatermark >=',
       replace:
         '    if (log.logEnd > replica.highWatermark) replica.raiseHighWatermark(log.logEnd, 0)\n    this.#advance()\n    if (replica.highWatermark >=',

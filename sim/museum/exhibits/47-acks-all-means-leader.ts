@@ -8,7 +8,7 @@ export const acksAllMeansLeader: Exhibit = {
   seeds: 20,
   patches: [
     {
-      file: 'src/replication/leader.ts',
+      file: 'src/replication/leader/leader.ts',
       find: 'acks === -1 ? replica.highWatermark :',
       replace: 'acks === -1 ? replica.log.logEnd :',
     },

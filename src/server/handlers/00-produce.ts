@@ -20,7 +20,7 @@ import type { Broker } from '../services.ts'
 import { defineHandler, Staged } from '../handler.ts'
 import { asksForLeader, LeaderHints } from '../leader-hints.ts'
 import type { RequestContext } from '../handler.ts'
-import { Pace } from '../turns.ts'
+import { Pace } from '../connections/turns.ts'
 import { findPartition, isInternalTopic } from '../topic-lookup.ts'
 import type { FoundPartition, TopicRef } from '../topic-lookup.ts'
 

@@ -7,7 +7,7 @@ import { LogError } from '../../log/index.ts'
 import type { Decoded, Draft } from '../../wire/index.ts'
 import type { Broker } from '../services.ts'
 import { defineHandler } from '../handler.ts'
-import { Pace } from '../turns.ts'
+import { Pace } from '../connections/turns.ts'
 import { withPartition } from '../topic-lookup.ts'
 import type { FoundPartition } from '../topic-lookup.ts'
 

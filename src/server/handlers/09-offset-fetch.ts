@@ -2,7 +2,7 @@
 import { OffsetFetchRequest, OffsetFetchResponse } from '../../protocol/index.ts'
 import type { Draft } from '../../wire/index.ts'
 import { defineHandler } from '../handler.ts'
-import { Pace } from '../turns.ts'
+import { Pace } from '../connections/turns.ts'
 
 type GroupAnswers = NonNullable<Draft<typeof OffsetFetchResponse>['groups']>
 

@@ -12,7 +12,7 @@ import type { Draft } from '../../wire/index.ts'
 import type { Broker } from '../services.ts'
 import { defineHandler } from '../handler.ts'
 import { OFFSETS_TOPIC } from '../topic-lookup.ts'
-import { Pace } from '../turns.ts'
+import { Pace } from '../connections/turns.ts'
 
 type Coordinator = NonNullable<Draft<typeof FindCoordinatorResponse>['coordinators']>[number]
 

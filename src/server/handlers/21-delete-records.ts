@@ -9,7 +9,7 @@ import type { Partition } from '../../replication/index.ts'
 import type { Decoded, Draft } from '../../wire/index.ts'
 import type { Broker } from '../services.ts'
 import { defineHandler } from '../handler.ts'
-import { Pace } from '../turns.ts'
+import { Pace } from '../connections/turns.ts'
 import { findPartition, isInternalTopic } from '../topic-lookup.ts'
 
 type Request = Decoded<typeof DeleteRecordsRequest>

@@ -12,7 +12,7 @@ import type { Decoded, Draft } from '../../wire/index.ts'
 import { defineHandler } from '../handler.ts'
 import { withPartition } from '../topic-lookup.ts'
 import type { FoundPartition } from '../topic-lookup.ts'
-import { Pace } from '../turns.ts'
+import { Pace } from '../connections/turns.ts'
 
 type Asked = Decoded<typeof OffsetForLeaderEpochRequest>['topics'][number]['partitions'][number]
 type Answer = Draft<typeof OffsetForLeaderEpochResponse>['topics'][number]['partitions'][number]

@@ -19,7 +19,7 @@ import {
 import type { Decoded, Draft } from '../../wire/index.ts'
 import type { NodeServices } from '../services.ts'
 import { defineHandler } from '../handler.ts'
-import { Pace } from '../turns.ts'
+import { Pace } from '../connections/turns.ts'
 
 type Request = Decoded<typeof DescribeConfigsRequest>
 type Resource = Request['resources'][number]

@@ -9,7 +9,7 @@ import {
 } from '../../protocol/index.ts'
 import type { Draft } from '../../wire/index.ts'
 import { defineHandler } from '../handler.ts'
-import { Pace } from '../turns.ts'
+import { Pace } from '../connections/turns.ts'
 import { withPartition } from '../topic-lookup.ts'
 import type { FoundPartition } from '../topic-lookup.ts'
 

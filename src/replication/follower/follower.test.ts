@@ -1,0 +1,133 @@
+/** What a follower makes of answers that leaders of Apache Kafka give and our own do not. */
+import { mkdtempSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { afterEach, expect, test, vi } from 'vitest'
+import { randomUuid } from '../../base/index.ts'
+import { nodeIo } from '../../io/index.ts'
+import { LogManager } from '../../log/index.ts'
+import { errorCodes } from '../../protocol/index.ts'
+import { buildBatch, stampBatch } from '../../records/index.ts'
+import { cutOff } from '../../records/cut-off.conformance.ts'
+import { policyWith } from '../cluster.conformance.ts'
+import { Follower } from './follower.ts'
+import type { FetchVerdict } from './follower.ts'
+import { LocalReplica } from '../local-replica.ts'
+
+const io = nodeIo({ telemetry: { level: 'error' } })
+const cleanups: Array<() => Promise<void>> = []
+afterEach(async () => {
+  vi.restoreAllMocks()
+  for (const cleanup of cleanups.splice(0)) await cleanup()
+})
+
+async function makeFollower(): Promise<Follower> {
+  const dir = mkdtempSync(join(tmpdir(), 'highwater-follower-'))
+  const policy = policyWith({}, 1)
+  const logs = await LogManager.open(io, {
+    dirs: [dir],
+    clusterId: 'c',
+    nodeId: 1,
+    format: true,
+    configOf: () => policy.log,
+  })
+  cleanups.push(async () => {
+    await logs.close()
+    rmSync(dir, { recursive: true, force: true })
+  })
+  const topicId = randomUuid((size) => io.entropy.randomBytes(size))
+  const replica = new LocalReplica(await logs.openOrCreate('t', 0, topicId, policy.log), topicId)
+  const { telemetry } = io
+  const follower = new Follower(replica, { leaderId: 2, leaderEpoch: 3, telemetry })
+  await follower.busy
+  return follower
+}
+
+/** A leader's log: of each batch its first offset and its bytes. Their sizes differ, and each has three records. */
+const batches = [10, 2_000, 70, 300].map((valueBytes, index) => {
+  const baseOffset = index * 3
+  const value = Buffer.alloc(valueBytes, index)
+  const records = Array.from({ length: 3 }, () => ({ key: null, value, timestampMs: 1 }))
+  const buffer = buildBatch(records, {})
+  stampBatch(buffer, 0, baseOffset, 3)
+  return { baseOffset, buffer }
+})
+const LOG_END = 12
+
+/** The answer of a leader whose log begins at `logStart`. */
+function take(follower: Follower, records: Buffer, logStart = 0, errorCode = 0): FetchVerdict {
+  const answer = {
+    errorCode,
+    records,
+    highWatermark: LOG_END,
+    logStartOffset: logStart,
+    divergingEpoch: { epoch: -1, endOffset: -1 },
+  }
+  return follower.take(answer, follower.replica.log.logEnd)
+}
+
+function recordsFrom(offset: number): Buffer {
+  const wanted = batches.filter(({ baseOffset }) => baseOffset + 3 > offset)
+  return Buffer.concat(wanted.map(({ buffer }) => buffer))
+}
+
+test('answers that are cut off inside their last batch bring the whole log, whatever the limit', async () => {
+  const sizes = batches.map(({ buffer }) => buffer.length)
+  // In and around every boundary, from a limit that is smaller than any batch to one that holds them all.
+  const limits = new Set([1, ...sizes, sizes.reduce((sum, size) => sum + size, 0)])
+  let end = 0
+  for (const size of sizes) for (const by of [-1, 1, 5, 16, 61]) limits.add((end += size) + by)
+  for (const bytesMax of limits) {
+    const follower = await makeFollower()
+    const { log } = follower.replica
+    for (let rounds = 0; log.logEnd < LOG_END; rounds++) {
+      expect(rounds, `rounds with ${bytesMax} bytes`).toBeLessThan(batches.length)
+      expect(take(follower, cutOff(recordsFrom(log.logEnd), bytesMax))).toBe('ok')
+    }
+    const stored = await log.read(0, { maxBytes: 1e6, offsetEndMax: LOG_END, minOneBatch: true })
+    expect(stored).toMatchObject({ kind: 'batches', buffer: recordsFrom(0) })
+    expect(follower.replica.highWatermark).toBe(LOG_END)
+  }
+})
+
+test('an answer with nothing but a part of a batch changes nothing, and is asked for again later', async () => {
+  const whole = batches[0]?.buffer as Buffer
+  for (const logStart of [0, 1]) {
+    const follower = await makeFollower()
+    const { log } = follower.replica
+    if (logStart > 0) await log.truncateFully(logStart)
+    for (const sizeBytes of [1, 7, 8, 12, 17, 61, whole.length - 1]) {
+      expect(take(follower, whole.subarray(0, sizeBytes), logStart)).toBe('later')
+      expect([log.logStart, log.logEnd, follower.isReady]).toEqual([logStart, logStart, true])
+    }
+  }
+})
+
+test('a log that begins within a batch may come cut off, too', async () => {
+  const follower = await makeFollower()
+  const { log } = follower.replica
+  await log.truncateFully(4)
+  expect(take(follower, cutOff(recordsFrom(4), 6_300), 4)).toBe('busy')
+  await follower.busy
+  expect([log.logStart, log.logEnd, follower.isReady]).toEqual([4, 6, true])
+  expect(take(follower, recordsFrom(6), 4)).toBe('ok')
+  expect(log.logEnd).toBe(LOG_END)
+})
+
+test('a follower takes the offset gaps of a compacted log', async () => {
+  const follower = await makeFollower()
+  for (const index of [1, 3]) expect(take(follower, batches[index]?.buffer as Buffer)).toBe('ok')
+  expect(follower.replica.highWatermark).toBe(LOG_END)
+})
+
+test('an error that waiting does not cure is logged once, and the follower keeps asking', async () => {
+  const follower = await makeFollower()
+  const log = vi.spyOn(io.telemetry, 'log')
+  const { NOT_LEADER_OR_FOLLOWER: passing, OFFSET_MOVED_TO_TIERED_STORAGE: lasting } = errorCodes
+  for (const errorCode of [passing, lasting, lasting]) {
+    expect(take(follower, Buffer.alloc(0), 0, errorCode)).toBe('later')
+  }
+  expect(log.mock.calls.map(([level, , message]) => [level, message])).toEqual([
+    ['warn', expect.stringContaining('t-0: broker 2 answers OFFSET_MOVED_TO_TIERED_STORAGE')],
+  ])
+})

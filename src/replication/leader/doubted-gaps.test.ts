@@ -1,0 +1,62 @@
+/** When a producer is told that its leader misses what it wrote before. */
+import { beforeEach, expect, test } from 'vitest'
+import { errorCodes } from '../../protocol/index.ts'
+import { buildBatch, readBatchHeader } from '../../records/index.ts'
+import { TestCluster } from '../cluster.conformance.ts'
+import { DoubtedGaps } from './doubted-gaps.ts'
+
+const { NOT_LEADER_OR_FOLLOWER: NOT_SURE, OUT_OF_ORDER_SEQUENCE_NUMBER: GAP } = errorCodes
+/** All followers fetch at least once in it. */
+const ROUND_MS = 1_000
+
+let cluster: TestCluster
+
+function send(brokerId: number, baseSequence: number): Promise<number> {
+  const record = { key: null, value: Buffer.from('x') }
+  const buffer = buildBatch([record], { producerId: 7, producerEpoch: 0, baseSequence })
+  const batch = { buffer, header: readBatchHeader(buffer, 0) }
+  return cluster.world.settle(cluster.send(cluster.broker(brokerId), batch))
+}
+
+beforeEach(async () => {
+  cluster = new TestCluster({ seed: 1 })
+  await cluster.start()
+})
+
+test('a leader that has a successor without knowing it tells nobody that records are gone', async () => {
+  expect(await send(1, 0)).toBe(0)
+  cluster.metadataDelayMs.set(1, 60_000)
+  cluster.controller.change(0, { leader: 2, isr: [2, 3] })
+  await cluster.world.run({ forMs: 20 })
+  expect(await send(2, 1)).toBe(0)
+  for (let round = 0; round < 5; round++) {
+    expect(await send(1, 2)).toBe(NOT_SURE)
+    await cluster.world.run({ forMs: ROUND_MS })
+  }
+  expect(await send(2, 2)).toBe(0)
+})
+
+test('a leader whom all follow says so once they have fetched again', async () => {
+  expect(await send(1, 0)).toBe(0)
+  expect(await send(1, 2)).toBe(NOT_SURE)
+  await cluster.world.run({ forMs: ROUND_MS })
+  expect(await send(1, 2)).toBe(GAP)
+  // Each gap has to be made sure of anew.
+  expect(await send(1, 2)).toBe(NOT_SURE)
+  expect(await send(1, 1)).toBe(0)
+  expect(await send(1, 2)).toBe(0)
+})
+
+test('nobody has to be asked when nobody else can lead', async () => {
+  expect(await send(1, 0)).toBe(0)
+  for (const id of [2, 3]) cluster.crash(cluster.broker(id), false)
+  await cluster.world.run({ forMs: 2_000 })
+  expect(await send(1, 2)).toBe(GAP)
+})
+
+test('of any number of producers a thousand are remembered', () => {
+  const gaps = new DoubtedGaps()
+  for (let id = 0; id <= 1_000; id++) expect(gaps.isCertain(id, 10, 5)).toBe(false)
+  expect(gaps.isCertain(1_000, 30, 20)).toBe(true)
+  expect(gaps.isCertain(0, 30, 20)).toBe(false)
+})

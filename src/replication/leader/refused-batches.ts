@@ -1,0 +1,106 @@
+/**
+ * Keeps an idempotent producer's batches in order where the log cannot.
+ *
+ * A log accepts any sequence number from a producer that it does not know. Suppose that a node refuses sequence 0 because it is not the leader
+ * yet, and accepts sequence 4 a moment later. Then records 0 to 3 can never be appended, and librdkafka reports them as delivered. So the node
+ * remembers what it has just refused, and later batches wait until the producer has sent that again.
+ */
+import type { Clock } from '../../io/index.ts'
+import { LogError } from '../../log/index.ts'
+import { errorCodes } from '../../protocol/index.ts'
+import { isSequenceBehind } from '../../records/index.ts'
+import type { BatchHeader, CheckedBatch } from '../../records/index.ts'
+import type { Acks, AppendOutcome } from './leader.ts'
+import type { Partition } from '../partition.ts'
+
+/** A refused batch may never come again. After this time it no longer holds up its producer. */
+const REMEMBERED_MS = 10_000
+/** For each producer and partition: as many as a client may have in flight. */
+const BATCHES_MAX = 5
+/** Pairs of producer and partition. Clients choose both, so the number needs a limit. */
+const KEYS_MAX = 10_000
+/** No topic has a longer name. */
+const TOPIC_LENGTH_MAX = 249
+
+type Batch = Pick<BatchHeader, 'producerId' | 'producerEpoch' | 'baseSequence'>
+
+interface Refused {
+  readonly producerEpoch: number
+  readonly baseSequence: number
+  readonly untilMs: number
+}
+
+/** One for each node, because it also refuses batches for topics that it has not heard of yet. */
+export class RefusedBatches {
+  readonly #clock: Pick<Clock, 'monotonicMs'>
+  /** Both the keys and the batches are ordered by their last refusal, oldest first. */
+  readonly #refused = new Map<string, Refused[]>()
+
+  constructor(clock: Pick<Clock, 'monotonicMs'>) {
+    this.#clock = clock
+  }
+
+  /** The node has answered the batch with an error. `topic` is the name or the id, whichever the request uses. */
+  remember(topic: string, index: number, batch: Batch): void {
+    const { producerId, producerEpoch, baseSequence } = batch
+    if (producerId < 0 || topic.length > TOPIC_LENGTH_MAX) return
+    const key = keyOf(topic, index, batch)
+    const others = this.#refused.get(key)?.filter((one) => one.baseSequence !== baseSequence) ?? []
+    const untilMs = this.#clock.monotonicMs() + REMEMBERED_MS
+    this.#refused.delete(key)
+    this.#refused.set(
+      key,
+      [...others, { producerEpoch, baseSequence, untilMs }].slice(-BATCHES_MAX),
+    )
+    this.#dropOld()
+  }
+
+  /** Like {@link Partition.append}, but a batch that would overtake a refused one gets an error that clients retry. */
+  appendInOrder(partition: Partition, batch: CheckedBatch, acks: Acks): AppendOutcome {
+    const { header } = batch
+    if (this.#refused.size === 0 || header.producerId < 0) return partition.append(batch, acks)
+    this.#dropOld()
+    const { topic, topicId, index } = partition
+    const keys = [keyOf(topic, index, header), keyOf(topicId, index, header)]
+    if (checksOrder(partition, header)) {
+      // Another leader may have accepted the refused batch meanwhile. The log knows.
+      for (const key of keys) this.#refused.delete(key)
+    } else if (keys.some((key) => this.#hasEarlier(key, header))) {
+      const message = `Cannot append to ${partition.replica.name} yet: producer ${header.producerId} must first resend an earlier batch that was refused`
+      // Not OUT_OF_ORDER_SEQUENCE_NUMBER: that is fatal for librdkafka if it has no earlier batch left.
+      return { ok: false, errorCode: errorCodes.NOT_ENOUGH_REPLICAS, message }
+    }
+    return partition.append(batch, acks)
+  }
+
+  #hasEarlier(key: string, batch: Batch): boolean {
+    const nowMs = this.#clock.monotonicMs()
+    return (this.#refused.get(key) ?? []).some(
+      ({ producerEpoch, baseSequence, untilMs }) =>
+        nowMs < untilMs &&
+        producerEpoch === batch.producerEpoch &&
+        isSequenceBehind(baseSequence, batch.baseSequence),
+    )
+  }
+
+  #dropOld(): void {
+    const nowMs = this.#clock.monotonicMs()
+    for (const [key, batches] of this.#refused) {
+      if (this.#refused.size <= KEYS_MAX && batches.some(({ untilMs }) => nowMs < untilMs)) return
+      this.#refused.delete(key)
+    }
+  }
+}
+
+function keyOf(topic: string, index: number, { producerId }: Batch): string {
+  return `${producerId} ${index} ${topic}`
+}
+
+function checksOrder({ log }: Partition, { producerId }: Batch): boolean {
+  try {
+    return log.knowsNextSequence(producerId)
+  } catch (error) {
+    if (error instanceof LogError) return false
+    throw error
+  }
+}

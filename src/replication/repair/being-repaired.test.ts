@@ -1,0 +1,134 @@
+/** What a leader does with batches of idempotent producers while damage in its log may hide that it has them. */
+import { beforeEach, describe, expect, test } from 'vitest'
+import { errorCodes } from '../../protocol/index.ts'
+import { buildBatch, readBatchHeader } from '../../records/index.ts'
+import type { CheckedBatch } from '../../records/index.ts'
+import { bytesOf, TestCluster } from '../cluster.conformance.ts'
+import { RefusedBatches } from '../leader/refused-batches.ts'
+
+const SEGMENT = '/data/t-0/00000000000000000000.log'
+const PRODUCER = 77
+const RECORDS = 6
+const HELD = errorCodes.NOT_ENOUGH_REPLICAS
+/** Until it is in the log for sure, and settled. */
+const SETTLED_MS = 70_000
+
+let cluster: TestCluster
+let refused: RefusedBatches
+
+function numbered(baseSequence: number, producerId = PRODUCER): CheckedBatch {
+  const record = { key: null, value: Buffer.from(`value ${baseSequence}`.padEnd(100)) }
+  const buffer = buildBatch([record], { producerId, producerEpoch: 0, baseSequence })
+  return { buffer, header: readBatchHeader(buffer, 0) }
+}
+
+/** The base offset, or the error code. */
+function send(baseSequence: number, producerId?: number): { offset: number } | { error: number } {
+  const batch = numbered(baseSequence, producerId)
+  const outcome = refused.appendInOrder(cluster.broker(1).partition(), batch, 1)
+  if (!outcome.ok) refused.remember('t', 0, batch.header)
+  return outcome.ok ? { offset: outcome.baseOffset } : { error: outcome.errorCode }
+}
+
+function pass(forMs: number): Promise<void> {
+  return cluster.world.run({ forMs })
+}
+
+/** All nodes die; the leader comes back, and finds the header of a batch damaged. */
+async function spoil(offset: number): Promise<void> {
+  for (const id of [3, 2, 1]) cluster.crash(cluster.broker(id), false)
+  await pass(100)
+  const { machine } = cluster.broker(1)
+  const { length } = machine.volume.durableBytes(SEGMENT)
+  machine.volume.flipBit(SEGMENT, (length * offset) / RECORDS + 16, 3)
+  await cluster.world.settle(cluster.broker(1).start())
+  // The time for the repair counts from here.
+  await cluster.world.run({ forMs: 1_000, until: () => cluster.broker(1).hasOpened() })
+  expect(cluster.broker(1).partition().log.damage).toHaveLength(1)
+}
+
+async function startOthers(): Promise<void> {
+  for (const id of [2, 3]) await cluster.world.settle(cluster.broker(id).start())
+  await pass(5)
+}
+
+async function repaired(): Promise<void> {
+  const { log } = cluster.broker(1).partition()
+  for (let i = 0; i < 5000 && log.damage.length > 0; i++) await pass(1)
+  expect(log.damage).toEqual([])
+}
+
+beforeEach(async () => {
+  cluster = new TestCluster({ seed: 1, log: { retentionMs: -1 } })
+  await cluster.start()
+  refused = new RefusedBatches({ monotonicMs: () => cluster.world.nowMs })
+  for (let sequence = 0; sequence < RECORDS; sequence++) {
+    expect(send(sequence)).toEqual({ offset: sequence })
+  }
+  await pass(SETTLED_MS)
+})
+
+describe('of two batches that were sent before the repair and after it', () => {
+  test('the second one of a new producer waits for the first', async () => {
+    await spoil(2)
+    await startOthers()
+    expect(send(0, 5)).toEqual({ error: HELD })
+    await repaired()
+    expect(send(1, 5)).not.toHaveProperty('offset')
+    expect(send(0, 5)).toEqual({ offset: RECORDS })
+    expect(send(1, 5)).toEqual({ offset: RECORDS + 1 })
+  })
+
+  test('the second one waits for the first also where nobody could repair the log in time', async () => {
+    await spoil(RECORDS - 1)
+    await pass(9_990)
+    expect(send(RECORDS)).toEqual({ error: HELD })
+    await pass(10)
+    expect(send(RECORDS + 1)).toEqual({ error: HELD })
+    expect(send(RECORDS)).toEqual({ offset: RECORDS })
+    expect(send(RECORDS + 1)).toEqual({ offset: RECORDS + 1 })
+  })
+})
+
+test('a batch that is sent again waits for the repair also where a later one of its producer is known', async () => {
+  await spoil(RECORDS - 2)
+  await startOthers()
+  expect(send(RECORDS - 2)).toEqual({ error: HELD })
+  await repaired()
+  expect(send(RECORDS - 2)).toEqual({ offset: RECORDS - 2 })
+  expect(send(RECORDS - 1)).toEqual({ offset: RECORDS - 1 })
+  const text = (await bytesOf(cluster, cluster.broker(1))).toString('latin1')
+  expect(text.match(/value \d/gu)).toHaveLength(RECORDS)
+})
+
+test('every idempotent producer waits for the repair, and other producers do not', async () => {
+  await spoil(2)
+  expect(send(RECORDS)).toEqual({ error: HELD })
+  expect(send(-1, -1)).toEqual({ offset: RECORDS })
+  await pass(10_000)
+  expect(send(RECORDS)).toEqual({ offset: RECORDS + 1 })
+})
+
+describe('a refused batch', () => {
+  test('holds up later ones for ten seconds if it never comes again, and they keep their order', async () => {
+    refused.remember('t', 0, numbered(0, 5).header)
+    await pass(9_999)
+    expect(send(1, 5)).toEqual({ error: HELD })
+    await pass(2)
+    expect(send(2, 5)).toEqual({ error: HELD })
+    expect(send(1, 5)).toEqual({ offset: RECORDS })
+    expect(send(2, 5)).toEqual({ offset: RECORDS + 1 })
+  })
+
+  test('holds up nothing once the log has it', () => {
+    refused.remember('t', 0, numbered(RECORDS - 1).header)
+    expect(send(RECORDS)).toEqual({ offset: RECORDS })
+  })
+
+  test('is forgotten when 10,000 other producers were refused after it', () => {
+    const { header } = numbered(0)
+    for (let i = 0; i <= 10_000; i++) refused.remember('t', 0, { ...header, producerId: 100 + i })
+    expect(send(1, 101)).toEqual({ error: HELD })
+    expect(send(1, 100)).toEqual({ offset: RECORDS })
+  })
+})

@@ -1,0 +1,158 @@
+/** Bits that rot on the disk of a leader, of a follower, of all of them: each is repaired with what another replica has. */
+import { describe, expect, test } from 'vitest'
+import { bytesOf, TestCluster } from '../cluster.conformance.ts'
+import type { ClusterOptions, TestBroker } from '../cluster.conformance.ts'
+import { repairSources } from './repair-sources.ts'
+
+const SEGMENT = '/data/t-0/00000000000000000000.log'
+/** What was written longer ago may have left the page cache, and is checked when it is read. */
+const COLD_MS = 61_000
+const RECORDS = 10
+
+class Bench {
+  readonly cluster: TestCluster
+  #right: Buffer = Buffer.alloc(0)
+
+  constructor(options: Partial<ClusterOptions> = {}) {
+    this.cluster = new TestCluster({ seed: 1, log: { retentionMs: -1 }, ...options })
+  }
+
+  async start(): Promise<this> {
+    const { cluster } = this
+    await cluster.start()
+    for (let i = 0; i < RECORDS; i++) {
+      const produced = cluster.produce(cluster.broker(1), `record ${i} `.repeat(20))
+      expect(await cluster.world.settle(produced)).toBe(0)
+    }
+    await this.pass(COLD_MS)
+    this.#right = await bytesOf(cluster, cluster.broker(1))
+    return this
+  }
+
+  async pass(forMs: number): Promise<void> {
+    await this.cluster.world.run({ forMs })
+  }
+
+  /** In the middle of a record. */
+  positionOf(record: number): number {
+    return Math.floor((this.#right.length * (record + 0.5)) / RECORDS)
+  }
+
+  /** Flips a bit of one record, and reads there. */
+  async rot(id: number, record: number): Promise<void> {
+    const broker = this.cluster.broker(id)
+    broker.machine.volume.flipBit(SEGMENT, this.positionOf(record), record % 8)
+    expect(await this.read(broker, record)).toBe('corrupt')
+  }
+
+  async read(broker: TestBroker, offset: number): Promise<string> {
+    const { log } = broker.partition()
+    const options = { maxBytes: 1, offsetEndMax: log.logEnd, minOneBatch: true }
+    return (await this.cluster.world.settle(Promise.resolve(log.read(offset, options)))).kind
+  }
+
+  /** What was told of damage and its repair. */
+  told(id: number): string[] {
+    const { lines } = this.cluster.broker(id).process?.telemetry ?? { lines: [] }
+    return lines
+      .filter(({ event }) => event.startsWith('log.'))
+      .map(({ event, fields }) => `${event} ${fields['offset']} ${fields['from'] ?? ''}`.trim())
+  }
+
+  async expectWhole(...ids: number[]): Promise<void> {
+    for (const id of ids) {
+      const broker = this.cluster.broker(id)
+      expect(broker.partition().log.damage, `broker ${id}`).toEqual([])
+      expect((await bytesOf(this.cluster, broker)).equals(this.#right), `broker ${id}`).toBe(true)
+      const file = broker.machine.volume.durableBytes(SEGMENT)
+      expect(file.equals(this.#right), `the disk of broker ${id}`).toBe(true)
+    }
+  }
+}
+
+describe('a damaged range', () => {
+  test('of a follower is repaired from its leader, on its disk, and told', async () => {
+    const bench = await new Bench().start()
+    await bench.rot(2, 4)
+    await bench.pass(1_000)
+    await bench.expectWhole(1, 2, 3)
+    expect(bench.told(2)).toEqual(['log.damaged 4', 'log.repaired 4 1'])
+    expect(bench.cluster.broker(2).partitions?.repairCounts).toMatchObject({ ranges: 1, failed: 0 })
+  })
+
+  test('of a leader is repaired from a follower, which stays in sync', async () => {
+    const bench = await new Bench().start()
+    await bench.rot(1, 0)
+    await bench.pass(1_000)
+    await bench.expectWhole(1, 2, 3)
+    expect(bench.told(1)).toEqual(['log.damaged 0', 'log.repaired 0 2'])
+    expect(bench.cluster.controller.partition().isr).toEqual([1, 2, 3])
+  })
+
+  test('is asked of the next one where the first has damage there too', async () => {
+    const bench = await new Bench().start()
+    for (const id of [1, 2]) await bench.rot(id, 7)
+    await bench.rot(3, 2)
+    await bench.pass(30_000)
+    await bench.expectWhole(1, 2, 3)
+  })
+
+  test('is repaired in parts where no replica has all of it', async () => {
+    const bench = await new Bench().start()
+    const { cluster } = bench
+    // Bits that nobody has read yet: the first to ask finds them.
+    cluster.broker(1).machine.volume.flipBit(SEGMENT, bench.positionOf(5), 1)
+    cluster.broker(3).machine.volume.flipBit(SEGMENT, bench.positionOf(4), 1)
+    cluster.broker(2).machine.volume.flipBit(SEGMENT, bench.positionOf(4), 2)
+    await bench.rot(2, 5)
+    await bench.pass(30_000)
+    await bench.expectWhole(1, 2)
+    // The leader has asked for its own record as well, and has it by then.
+    expect(bench.told(2)).toEqual(['log.damaged 4', 'log.repaired 4 1', 'log.repaired 5 1'])
+  })
+
+  test('waits for a replica that has it', async () => {
+    const bench = await new Bench().start()
+    const { cluster } = bench
+    for (const id of [2, 3]) cluster.crash(cluster.broker(id), false)
+    await bench.pass(100)
+    await bench.rot(1, 5)
+    await bench.pass(60_000)
+    expect(await bench.read(cluster.broker(1), 5)).toBe('corrupt')
+    await cluster.world.settle(cluster.broker(3).start())
+    await bench.pass(70_000)
+    await bench.expectWhole(1, 3)
+    expect(bench.told(1)).toEqual(['log.damaged 5', 'log.repaired 5 3'])
+  })
+
+  test('below the log start is left alone: nobody sees it', async () => {
+    const bench = await new Bench().start()
+    const { world } = bench.cluster
+    await bench.rot(1, 2)
+    const { log } = bench.cluster.broker(1).partition()
+    await world.settle(log.deleteRecordsBefore(5))
+    const before = world.eventCount
+    await bench.pass(60_000)
+    expect(bench.told(1)).toEqual(['log.damaged 2'])
+    // Nor does it keep the node busy.
+    expect(world.eventCount - before).toBeLessThan(5_000)
+  })
+
+  test('that no replica has whole stays refused, alone, and is told once', async () => {
+    const bench = await new Bench().start()
+    for (const id of [1, 2, 3]) await bench.rot(id, 5)
+    await bench.pass(600_000)
+    for (const broker of bench.cluster.brokers) {
+      expect(await bench.read(broker, 5)).toBe('corrupt')
+      for (const offset of [4, 6]) expect(await bench.read(broker, offset)).toBe('batches')
+      expect(bench.told(broker.id)).toEqual(['log.damaged 5', 'log.repair.failed 5'])
+      expect(broker.partitions?.repairCounts.failed).toBeGreaterThan(10)
+    }
+  })
+})
+
+test('the leader is asked first, then those in sync, then the rest; never oneself, nor who is dead', () => {
+  const partition = { replicas: [5, 4, 3, 2, 1], isr: [1, 2, 3], leader: 2 }
+  expect(repairSources(partition, 3, () => true)).toEqual([2, 1, 5, 4])
+  expect(repairSources(partition, 2, (id) => id !== 1)).toEqual([3, 5, 4])
+})

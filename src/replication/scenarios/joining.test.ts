@@ -1,0 +1,117 @@
+/** Replicas that come, come back and go, in circumstances that make it hard. */
+import { expect, test } from 'vitest'
+import { errorCodes } from '../../protocol/index.ts'
+import { buildBatch, readBatchHeader } from '../../records/index.ts'
+import { TestCluster } from '../cluster.conformance.ts'
+import type { ClusterOptions, TestBroker } from '../cluster.conformance.ts'
+
+let cluster: TestCluster
+
+async function start(options: Partial<ClusterOptions> = {}): Promise<TestBroker[]> {
+  cluster = new TestCluster({ seed: 1, ...options })
+  await cluster.start()
+  return [...cluster.brokers]
+}
+
+function pass(forMs: number): Promise<void> {
+  return cluster.world.run({ forMs })
+}
+
+test('a new replica copies a log that begins within a batch', async () => {
+  const [one, , three] = (await start()) as [TestBroker, TestBroker, TestBroker]
+  cluster.controller.change(0, { replicas: [1, 2], isr: [1, 2] })
+  await pass(100)
+  for (let i = 0; i < 3; i++) {
+    const records = Array.from({ length: 10 }, () => ({ key: null, value: Buffer.from('x') }))
+    const buffer = buildBatch(records, {})
+    one.partition().append({ buffer, header: readBatchHeader(buffer, 0) }, 1)
+  }
+  await pass(1_000)
+  await cluster.world.settle(one.partition().log.deleteRecordsBefore(5))
+  cluster.controller.change(0, { replicas: [1, 2, 3] })
+  await pass(5_000)
+  const { logStart, logEnd } = three.partition().log
+  expect([logStart, logEnd, cluster.controller.partition().isr]).toEqual([5, 30, [1, 2, 3]])
+})
+
+test.each([2, 3])(
+  'a replica whose log found no room while it was loaded goes on when there is some, led by %i',
+  async (leader) => {
+    const [one, , three] = (await start()) as [TestBroker, TestBroker, TestBroker]
+    const { world, controller } = cluster
+    for (let i = 0; i < 20; i++) await world.settle(cluster.produce(one, 'x'.repeat(10_000)))
+    await pass(1_000)
+    cluster.crash(three, false)
+    await pass(1_000)
+    const { faults } = three.machine.volume
+    const slowly = { kind: 'delay', delayMs: 500 } as const
+    const hurry = faults.inject({ operations: ['read'], times: Infinity, effect: slowly })
+    await world.settle(three.start())
+    await pass(50)
+    expect(three.logs?.get('t', 0)?.opened).toBeNull()
+    controller.change(0, { leader, isr: [1, 2, 3] })
+    const makeRoom = faults.inject({
+      operations: ['write', 'truncate', 'writeFile'],
+      path: /t-0/u,
+      times: Infinity,
+      effect: { kind: 'fail', code: 'NO_SPACE' },
+    })
+    await pass(10_000)
+    makeRoom()
+    hurry()
+    await pass(60_000)
+    const partition = three.partition()
+    expect([partition.leader === null, partition.follower === null]).toEqual(
+      leader === 3 ? [false, true] : [true, false],
+    )
+  },
+)
+
+test('a follower that dies when it is about to join does not hold up those who wait', async () => {
+  const [one, two] = (await start({ nodeCount: 2 })) as [TestBroker, TestBroker]
+  const { world, controller } = cluster
+  cluster.crash(two, false)
+  await pass(500)
+  controller.refuseWith = errorCodes.NOT_CONTROLLER
+  await world.settle(two.start())
+  const isAsked = (): boolean => one.partition().leader?.state.isr.pending?.isr.includes(2) === true
+  for (let i = 0; i < 3_000 && !isAsked(); i++) await pass(1)
+  expect(isAsked()).toBe(true)
+  cluster.crash(two, false)
+  const startMs = world.nowMs
+  const produced = cluster.produce(one, 'a')
+  await pass(20)
+  controller.refuseWith = null
+  expect(await world.settle(produced)).toBe(0)
+  expect(world.nowMs - startMs).toBeLessThan(2_000)
+})
+
+test('a replica that was taken away while its broker was not there is served no more when that comes back, and kept', async () => {
+  const [one, , three] = (await start()) as [TestBroker, TestBroker, TestBroker]
+  await cluster.world.settle(cluster.produce(one, 'a'))
+  cluster.crash(three, false)
+  await pass(100)
+  cluster.controller.change(0, { replicas: [1, 2], isr: [1, 2] })
+  await pass(100)
+  await cluster.world.settle(three.start())
+  await pass(200)
+  expect(three.logs?.get('t', 0)).toBeNull()
+  expect(three.logs?.dirs[0]?.strays).toEqual(['t-0'])
+})
+
+test('a batch that is sent again after a flush has failed is acknowledged once it is on the disk', async () => {
+  const [one] = (await start({ nodeCount: 1, log: { flushBeforeAck: true } })) as [TestBroker]
+  const { world } = cluster
+  await world.settle(Promise.resolve(one.open()))
+  const effect = { kind: 'fail', code: 'TOO_MANY_FILES' } as const
+  one.machine.volume.faults.inject({ operations: ['syncDirectory'], effect })
+  const producer = { producerId: 7, producerEpoch: 0, baseSequence: 0 }
+  const buffer = buildBatch([{ key: null, value: Buffer.from('x') }], producer)
+  const codes: number[] = []
+  for (let tries = 0; tries < 2; tries++) {
+    const again = Buffer.from(buffer)
+    const batch = { buffer: again, header: readBatchHeader(again, 0) }
+    codes.push(await world.settle(cluster.send(one, batch)))
+  }
+  expect(codes).toEqual([errorCodes.KAFKA_STORAGE_ERROR, 0])
+})

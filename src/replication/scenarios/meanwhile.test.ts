@@ -1,0 +1,219 @@
+/** What happens while something else is under way: a request without an answer, a log that is cut or recovered, a log dir that fails. */
+import { beforeEach, describe, expect, test } from 'vitest'
+import { metadataRecord } from '../../metadata/index.ts'
+import { errorCodes } from '../../protocol/index.ts'
+import { buildBatch, readBatchHeader } from '../../records/index.ts'
+import { TestCluster } from '../cluster.conformance.ts'
+import type { ClusterOptions, TestBroker } from '../cluster.conformance.ts'
+import type { AppendOutcome } from '../leader/leader.ts'
+import { awaitLogStart } from '../requests/log-start-wait.ts'
+
+let cluster: TestCluster
+
+async function start(options: Partial<ClusterOptions> = {}): Promise<TestBroker[]> {
+  cluster = new TestCluster({ seed: 1, ...options })
+  await cluster.start()
+  return [...cluster.brokers]
+}
+
+function pass(forMs: number): Promise<void> {
+  return cluster.world.run({ forMs })
+}
+
+async function until(isSo: () => boolean): Promise<void> {
+  for (let tries = 0; tries < 60_000 && !isSo(); tries++) await pass(1)
+  expect(isSo()).toBe(true)
+}
+
+/** Between a broker and all others. */
+function cut(broker: TestBroker, isCut: boolean): void {
+  const { network } = cluster.world
+  for (const { machine } of cluster.brokers) {
+    if (machine === broker.machine) continue
+    for (const [from, to] of [
+      [machine, broker.machine],
+      [broker.machine, machine],
+    ] as const) {
+      if (isCut) network.block(from, to)
+      else network.unblock(from, to)
+    }
+  }
+}
+
+test('who has lost its end while the controller was asked to take it in is not taken in for what it had', async () => {
+  const options = { minInsyncReplicas: 1, properties: { 'replica.fetch.max.bytes': '100' } }
+  const [one, , three] = (await start(options)) as [TestBroker, TestBroker, TestBroker]
+  const { controller, world } = cluster
+  cluster.crash(three, false)
+  await pass(100)
+  controller.refuseWith = errorCodes.NOT_CONTROLLER
+  await world.settle(three.start())
+  await until(() => one.partition().leader?.state.isr.pending?.isr.includes(3) === true)
+  const values = Array.from({ length: 300 }, (_, i) => `value ${i}`)
+  const produced = values.map((value) => cluster.produce(one, value))
+  expect(new Set(await world.settle(Promise.all(produced)))).toEqual(new Set([0]))
+  cluster.crash(three, true)
+  await pass(50)
+  await world.settle(three.start())
+  controller.refuseWith = null
+  await until(() => controller.partition().isr.includes(3))
+  expect(three.partition().log.logEnd).toBeGreaterThanOrEqual(one.partition().highWatermark)
+})
+
+test('a replica that is taken away and comes back while its log is cut begins anew after that', async () => {
+  const [one, two, three] = (await start()) as [TestBroker, TestBroker, TestBroker]
+  const { controller, world } = cluster
+  await world.settle(cluster.produce(one, 'a'))
+  cut(one, true)
+  void cluster.produce(one, 'nobody else has it')
+  await pass(10)
+  controller.change(0, { leader: 2, isr: [2, 3] })
+  await pass(50)
+  await world.settle(cluster.produce(two, 'b'))
+  const effect = { kind: 'delay', delayMs: 300 } as const
+  const operations = ['sync', 'syncDirectory'] as const
+  one.machine.volume.faults.inject({ operations: [...operations], times: Infinity, effect })
+  cut(one, false)
+  await until(() => one.partition().follower?.isReady === false)
+  controller.change(0, { replicas: [2, 3] })
+  await pass(20)
+  controller.change(0, { replicas: [2, 3, 1] })
+  await until(() => controller.partition().isr.includes(1))
+  await pass(5_000)
+  expect(one.partition().isUsable).toBe(true)
+  expect(one.partition().log.logEnd).toBe(three.partition().log.logEnd)
+})
+
+describe('a log dir fails', () => {
+  let one: TestBroker
+  let three: TestBroker
+
+  beforeEach(async () => {
+    ;[one, , three] = (await start()) as [TestBroker, TestBroker, TestBroker]
+    await cluster.world.settle(cluster.produce(one, 'a'))
+    await pass(1_000)
+  })
+
+  async function fail(broker: TestBroker): Promise<void> {
+    const effect = { kind: 'fail', code: 'IO' } as const
+    broker.machine.volume.faults.inject({ operations: ['sync'], effect })
+    const flushed = broker.partition().log.flush()
+    await cluster.world.settle(flushed.catch(() => {}))
+    expect(broker.logs?.dirs[0]?.failure).not.toBeNull()
+  }
+
+  test('under a throttled follower, and its fetcher goes on', async () => {
+    const config = { resourceType: 2, resourceName: 't', value: '*' }
+    const name = 'follower.replication.throttled.replicas'
+    cluster.controller.commit(metadataRecord('config', { ...config, name }))
+    await pass(1_000)
+    expect(three.partition().replica.throttled.asFollower).toBe(true)
+    await fail(three)
+    void cluster.produce(one, 'b')
+    // An unhandled rejection would fail the test.
+    await pass(2_000)
+  })
+
+  test('under a leader, and who waits for followers is told', async () => {
+    cut(one, true)
+    const startMs = cluster.world.nowMs
+    const produced = cluster.produce(one, 'b')
+    await fail(one)
+    expect(await cluster.world.settle(produced)).toBe(errorCodes.KAFKA_STORAGE_ERROR)
+    expect(cluster.world.nowMs - startMs).toBeLessThan(1_000)
+  })
+})
+
+test('a log that is recovered off the loop is not hurried by those who only look', async () => {
+  const [one, , three] = (await start()) as [TestBroker, TestBroker, TestBroker]
+  const { world } = cluster
+  for (let i = 0; i < 20; i++) await world.settle(cluster.produce(one, 'x'.repeat(10_000)))
+  await pass(1_000)
+  cluster.crash(three, false)
+  await pass(1_000)
+  const effect = { kind: 'delay', delayMs: 100_000 } as const
+  three.machine.volume.faults.inject({ operations: ['read'], times: Infinity, effect })
+  await world.settle(three.start())
+  // In between leaders and followers are looked after.
+  await pass(40_000)
+  expect(three.logs?.get('t', 0)?.opened).toBeNull()
+})
+
+test('DeleteRecords is answered when a new leader would not show the records again', async () => {
+  const [one] = (await start()) as [TestBroker]
+  const { world, controller } = cluster
+  for (const value of ['a', 'b', 'c']) await world.settle(cluster.produce(one, value))
+  // The fetches of the followers wait for more.
+  await pass(100)
+  const partition = one.partition()
+  expect(await world.settle(partition.log.deleteRecordsBefore(3))).toBe(3)
+  const { clock } = world.machine('clerk').process('clerk').io
+  const startMs = world.nowMs
+  expect(await world.settle(awaitLogStart(partition, 3, clock, 10_000))).toBe(0)
+  expect(world.nowMs - startMs).toBeLessThan(100)
+  cluster.crash(one, false)
+  await pass(5_000)
+  expect(cluster.broker(controller.partition().leader).partition().log.logStart).toBe(3)
+})
+
+describe('who waits for DeleteRecords on followers that do not answer', () => {
+  let waiting: Promise<number>
+  let startMs = 0
+
+  beforeEach(async () => {
+    const [one] = (await start()) as [TestBroker]
+    const { world } = cluster
+    await world.settle(cluster.produce(one, 'a'))
+    await pass(100)
+    cut(one, true)
+    await world.settle(one.partition().log.deleteRecordsBefore(1))
+    const { clock } = world.machine('clerk').process('clerk').io
+    startMs = world.nowMs
+    waiting = awaitLogStart(one.partition(), 1, clock, 30_000)
+    await pass(50)
+  })
+
+  test.each([
+    ['the leadership moves', { leader: 2, isr: [1, 2] }, errorCodes.NOT_LEADER_OR_FOLLOWER],
+    ['they are replicas no more', { replicas: [1], isr: [1] }, 0],
+  ])('is answered at once when %s', async (_what, change, errorCode) => {
+    cluster.controller.change(0, change)
+    expect(await cluster.world.settle(waiting)).toBe(errorCode)
+    expect(cluster.world.nowMs - startMs).toBeLessThan(1_000)
+  })
+})
+
+test('a replica that has not seen the beginning of a log lets its producers go on when it leads', async () => {
+  const [one, , three] = (await start({ log: { retentionMs: -1 } })) as [
+    TestBroker,
+    TestBroker,
+    TestBroker,
+  ]
+  const { controller, world } = cluster
+  const send = (broker: TestBroker, baseSequence: number): AppendOutcome => {
+    const record = { key: null, value: Buffer.from('x') }
+    const buffer = buildBatch([record], { producerId: 7, producerEpoch: 0, baseSequence })
+    return broker.partition().append({ buffer, header: readBatchHeader(buffer, 0) }, 1)
+  }
+  controller.change(0, { replicas: [1, 2], isr: [1, 2] })
+  await pass(100)
+  for (let sequence = 0; sequence < 3; sequence++) expect(send(one, sequence).ok).toBe(true)
+  await pass(1_000)
+  await world.settle(one.partition().log.deleteRecordsBefore(3))
+  controller.change(0, { replicas: [1, 2, 3] })
+  await until(() => controller.partition().isr.includes(3))
+  controller.change(0, { leader: 3 })
+  await pass(200)
+  expect(send(three, 3)).toMatchObject({ ok: true, baseOffset: 3 })
+})
+
+test('what becomes visible in steps is told in steps', async () => {
+  const [one] = (await start({ properties: { 'replica.fetch.max.bytes': '100' } })) as [TestBroker]
+  await pass(100)
+  const told: number[] = []
+  one.partition().readers.add((bytes) => told.push(bytes))
+  const produced = Array.from({ length: 5 }, () => cluster.produce(one, 'x'.repeat(1_000)))
+  await cluster.world.settle(Promise.all(produced))
+  expect(told).toHaveLength(5)
+  for (const bytes of told) expect(bytes).toBeGreaterThan(1_000)
+})

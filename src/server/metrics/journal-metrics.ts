@@ -1,0 +1,51 @@
+/** Metrics of the commit journals, by log dir. Everything here runs only when somebody looks. */
+import type { Sample } from '../../io/index.ts'
+import type { JournalFigures } from '../../log/index.ts'
+import type { Broker } from '../services.ts'
+
+/**
+ * `highwater_journal_size_bytes` and `_used_bytes`: the ring, and how much of it a crash would have to read; it is full when nothing fits any more, and partitions
+ * are flushed by themselves. `highwater_journal_flush_seconds`: its flushes. `highwater_journal_commits_total`: what they stood for. Call once.
+ */
+export function registerJournalMetrics(broker: Broker): void {
+  const { metrics } = broker.io.telemetry
+  const register = (
+    kind: 'gauge' | 'counter' | 'summary',
+    name: string,
+    help: string,
+    samplesOf: (figures: JournalFigures) => readonly Sample[],
+  ): void =>
+    void metrics.register({
+      name: `highwater_journal_${name}`,
+      help,
+      kind,
+      collect: () => byDir(broker, samplesOf),
+    })
+  register('gauge', 'size_bytes', 'Size of the commit journal of a log directory', (figures) => [
+    { value: figures.sizeBytes },
+  ])
+  register('gauge', 'used_bytes', 'Bytes of it that a crash would have to read', (figures) => [
+    { value: figures.usedBytes },
+  ])
+  register('summary', 'flush_seconds', 'Flushes of the commit journal', (figures) => [
+    { suffix: '_sum', value: figures.flushMs / 1000 },
+    { suffix: '_count', value: figures.flushes },
+  ])
+  register(
+    'counter',
+    'commits_total',
+    'Commits of single partitions that flushes of the journal stood for',
+    (figures) => [{ value: figures.commits }],
+  )
+}
+
+function byDir(
+  broker: Broker,
+  samplesOf: (figures: JournalFigures) => readonly Sample[],
+): Sample[] {
+  return broker.logs.dirs.flatMap(({ path, journalFigures }) =>
+    journalFigures === null
+      ? []
+      : samplesOf(journalFigures).map((sample) => ({ ...sample, labels: { logdirectory: path } })),
+  )
+}

@@ -1,0 +1,28 @@
+import type { Metric, Metrics, Sample } from '../../io/index.ts'
+
+/** All metrics in Prometheus' text format 0.0.4, line by line: ten thousand partitions have more than one turn of the loop should make. */
+export function* metricsLines(metrics: Metrics): Generator<string> {
+  for (const metric of metrics.all()) {
+    yield `# HELP ${metric.name} ${escapeHelp(metric.help)}\n# TYPE ${metric.name} ${metric.kind}\n`
+    for (const sample of metric.collect()) yield `${sampleLine(metric, sample)}\n`
+  }
+}
+
+function sampleLine({ name }: Metric, { labels, value, suffix = '' }: Sample): string {
+  const pairs = Object.entries(labels ?? {}).map(([key, text]) => `${key}="${escapeLabel(text)}"`)
+  return `${name}${suffix}${pairs.length === 0 ? '' : `{${pairs.join(',')}}`} ${numberText(value)}`
+}
+
+function numberText(value: number): string {
+  if (Number.isNaN(value)) return 'NaN'
+  if (value === Infinity) return '+Inf'
+  return value === -Infinity ? '-Inf' : String(value)
+}
+
+function escapeHelp(text: string): string {
+  return text.replaceAll('\\', '\\\\').replaceAll('\n', '\\n')
+}
+
+function escapeLabel(text: string): string {
+  return escapeHelp(text).replaceAll('"', '\\"')
+}
