@@ -1,10 +1,10 @@
 const FIRST_MS = 20
 
-/** Longer and longer waits between attempts, up to a bound. Pure. */
+/** Exponential backoff: doubles the delay between attempts, up to a limit. Pure. */
 export class Backoff {
   #nextMs = FIRST_MS
 
-  /** @param msMax of this wait */
+  /** @param msMax the longest delay to return */
   next(msMax: number): number {
     const delayMs = Math.min(this.#nextMs, msMax)
     this.#nextMs = Math.min(this.#nextMs * 2, Math.max(msMax, FIRST_MS))

@@ -1,4 +1,4 @@
-/** Brokers on simulated machines that replicate partitions among each other, under a controller that is a few lines of test code. */
+/** A test cluster: real brokers on simulated machines, under a minimal fake controller. */
 import type { Machine, SimProcess } from '../../sim/index.ts'
 import { World } from '../../sim/index.ts'
 import type { WorldOptions } from '../../sim/index.ts'
@@ -42,7 +42,7 @@ export interface ClusterOptions extends WorldOptions {
   readonly nodeCount?: number
   readonly partitionCount?: number
   readonly minInsyncReplicas?: number
-  /** Of the brokers, in order of their ids. */
+  /** The rack of each broker, in order of broker id. */
   readonly racks?: readonly string[]
   readonly log?: Partial<LogConfig>
   readonly properties?: Readonly<Record<string, string>>
@@ -91,7 +91,7 @@ export class TestBroker {
     return this.process !== null && !this.process.isDead && this.partitions !== null
   }
 
-  /** Resolves when it serves. */
+  /** Resolves when the broker serves requests. */
   start(): Promise<void> {
     if (this.process?.isDead === false) return this.#starting
     if (!this.machine.isOn) this.machine.powerOn()
@@ -205,7 +205,7 @@ export class TestBroker {
   }
 }
 
-/** Decides at once and delivers with the network's delays; never fails, never forgets. */
+/** Decides at once and delivers metadata after a network delay. Never crashes or loses state. */
 export class TestController {
   readonly #cluster: TestCluster
   readonly #log: MetadataRecord[] = []
@@ -270,7 +270,7 @@ export class TestController {
     this.elect()
   }
 
-  /** The broker, which lives, is heard of again. */
+  /** Unfences a running broker, as if its heartbeats had resumed. */
   unfence({ id, brokerEpoch }: TestBroker): void {
     const broker = this.image.cluster.broker(id)
     if (broker?.fenced !== true || broker.epoch !== brokerEpoch) return
@@ -278,7 +278,10 @@ export class TestController {
     this.elect()
   }
 
-  /** Gives every partition a leader out of its ISR, and takes fenced brokers out of it unless they are the last. */
+  /**
+   * Elects each partition's leader from its ISR. Removes fenced brokers from the ISR, unless that
+   * would empty it.
+   */
   elect(isUnclean = false): void {
     for (const partition of this.image.topics.byId(TOPIC_ID)?.partitions ?? []) {
       const isAlive = (id: number): boolean => this.image.cluster.isActive(id)
@@ -380,7 +383,7 @@ export class TestCluster {
   readonly brokers: readonly TestBroker[]
   readonly controller = new TestController(this)
   readonly delayMs: () => number
-  /** How much later than others a broker hears of new metadata. */
+  /** Extra delay before new metadata reaches a broker, by broker id. */
   readonly metadataDelayMs = new Map<number, number>()
 
   constructor(options: ClusterOptions) {

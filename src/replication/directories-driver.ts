@@ -1,6 +1,7 @@
 /**
- * Tells the controller in which log directory each replica of this node lies (AssignReplicasToDirs, KIP-858): when a directory fails it knows what is
- * lost. One request at a time.
+ * Tells the controller which log dir holds each replica of this node (AssignReplicasToDirs,
+ * KIP-858), so that it knows which replicas are lost when a log dir fails. Sends one request at a
+ * time.
  */
 import type { Uuid } from '../base/index.ts'
 import type { Clock, Telemetry, Timer } from '../io/index.ts'
@@ -22,10 +23,10 @@ interface Placed {
   readonly directoryId: Uuid
 }
 
-/** As Kafka's brokers: more partitions make a request that is too large. */
+/** Keeps a request from growing too large. Kafka's brokers use the same limit. */
 const PARTITIONS_MAX = 2_250
 const BACKOFF_MS_MAX = 10_000
-/** What has gone meanwhile need not be told. */
+/** These errors mean that the replica no longer exists, so there is nothing to retry. */
 const GONE: ReadonlySet<number> = new Set([
   errorCodes.UNKNOWN_TOPIC_ID,
   errorCodes.UNKNOWN_TOPIC_OR_PARTITION,
@@ -34,7 +35,7 @@ const GONE: ReadonlySet<number> = new Set([
 
 export class DirectoryAssignments {
   readonly #env: DirectoriesEnv
-  /** By partition: where it lies, as the controller does not know yet. */
+  /** Assignments that the controller has not confirmed yet, by partition. */
   readonly #waiting = new Map<string, Placed>()
   readonly #backoff = new Backoff()
   #timer: Timer | null = null
@@ -45,7 +46,7 @@ export class DirectoryAssignments {
     this.#env = env
   }
 
-  /** The replica lies in another directory than the metadata says. */
+  /** Queues a report for a replica whose log dir differs from the one in the metadata. */
   note(topicId: Uuid, index: number, directoryId: Uuid): void {
     this.#waiting.set(`${topicId}/${index}`, { topicId, index, directoryId })
     this.#askIn(0)

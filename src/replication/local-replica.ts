@@ -3,25 +3,28 @@ import { LogError } from '../log/index.ts'
 import type { PartitionLog } from '../log/index.ts'
 import { CommitWaiters, DataWaiters } from './requests/waiting.ts'
 
-/** This node's replica of a partition, whoever leads it: the log, how much of it is committed, and who waits for that. */
+/** The state of a replica that outlives role changes: log, high watermark and waiting requests. */
 export class LocalReplica {
   readonly topic: string
   readonly topicId: Uuid
   readonly index: number
   readonly log: PartitionLog
-  /** Those who wait for the high watermark (acks=all). */
+  /** Requests that wait for the high watermark (acks=all). */
   readonly committed = new CommitWaiters()
-  /** Those who wait for the leader's own disk (acks=1): for its flush where that comes before the ack, else for the page cache of a slow one. */
+  /**
+   * Requests that wait for the leader's own ack end (acks=1): for a required flush, or for a queued
+   * write to reach the page cache.
+   */
   readonly durable = new CommitWaiters()
   /** Fetches of consumers, which wait for bytes below the high watermark. */
   readonly readers = new DataWaiters()
   /** Fetches of followers, which wait for bytes below the log end. */
   readonly followers = new DataWaiters()
-  /** Those who wait for followers to delete what the leader has deleted. */
+  /** DeleteRecords requests that wait for the followers to move their log start. */
   readonly starts = new DataWaiters()
-  /** Since the partition came to life on this node; for metrics. */
+  /** Totals since this node opened the partition, for metrics. */
   readonly traffic = { recordsIn: 0, bytesIn: 0, bytesOut: 0, replicatedIn: 0, replicatedOut: 0 }
-  /** Whether the topic's configuration asks for this replica to be held back, as a leader and as a follower; see throttle.ts. */
+  /** Whether the topic's configuration throttles this replica in each role; see throttle.ts. */
   readonly throttled = { asLeader: false, asFollower: false }
   #highWatermark: number
 
@@ -42,12 +45,12 @@ export class LocalReplica {
     return this.log.isUsable
   }
 
-  /** Exclusive end of what is known to be committed: consumers see no further. Begins as the checkpoint has it. */
+  /** Exclusive end of the committed records, which consumers may read. Starts at the checkpoint. */
   get highWatermark(): number {
     return this.#highWatermark
   }
 
-  /** Wakes who waits for it. `newBytes`: how much more consumers see, at least roughly. */
+  /** Also wakes waiting requests. `newBytes` estimates how much more consumers can now read. */
   raiseHighWatermark(end: number, newBytes: number): void {
     this.#highWatermark = end
     this.log.highWatermark = end
@@ -55,12 +58,15 @@ export class LocalReplica {
     this.readers.notify(Math.max(1, newBytes))
   }
 
-  /** After a truncation: what the log knows now. Throws LogError. */
+  /** Reloads the high watermark from the log after a truncation. Throws LogError. */
   resetHighWatermark(): void {
     this.#highWatermark = this.log.highWatermark
   }
 
-  /** Null when the log is whole. Else finishes what a follower could not, for want of room on the disk, if there is some now; never rejects. */
+  /**
+   * Retries a truncation that a full disk interrupted. Returns null if there is none. The promise
+   * also resolves if the disk is still full.
+   */
   finishCut(): Promise<void> | null {
     const { log } = this
     if (!log.isHalfCut) return null
@@ -69,7 +75,7 @@ export class LocalReplica {
     })
   }
 
-  /** Nobody may be told any more that anything is committed, or go on waiting. */
+  /** Fails all pending acknowledgements and wakes all other waiting requests. */
   failWaiters(outcome: 'leadershipLost' | 'storageFailed'): void {
     this.committed.fail(outcome)
     this.durable.fail(outcome)

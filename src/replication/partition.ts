@@ -1,6 +1,4 @@
-/**
- * One partition that this node has a replica of: its leader, its follower, or neither for the moment. What handlers see of it.
- */
+/** A local replica and its current role: leader, follower or neither. Handlers use this class. */
 import type { Uuid } from '../base/index.ts'
 import { LogError } from '../log/index.ts'
 import type { PartitionLog } from '../log/index.ts'
@@ -30,9 +28,9 @@ export class Partition {
   #follower: Follower | null = null
   #leaderEpoch = -1
   #isClosed = false
-  /** What to become when the log is at rest. */
+  /** Starts the next role. Set while that role waits for a truncation to finish. */
   #next: (() => void) | null = null
-  /** Resolves when it is, and the next role has begun. */
+  /** Resolves when the truncation has finished and the next role has started. */
   #resting: Promise<void> | null = null
 
   constructor(log: PartitionLog, topicId: Uuid, policy: TopicPolicy) {
@@ -82,12 +80,12 @@ export class Partition {
     return this.#follower
   }
 
-  /** As of {@link LocalReplica.isUsable}. */
+  /** See {@link LocalReplica.isUsable}. */
   get isUsable(): boolean {
     return this.replica.isUsable
   }
 
-  /** Of the leadership that this node knows of, its own or another's. */
+  /** The newest leader epoch that this node knows, whichever node leads. */
   get leaderEpoch(): number {
     return this.#leaderEpoch
   }
@@ -100,7 +98,7 @@ export class Partition {
     return this.#policy.produceRules
   }
 
-  /** Exclusive end of what is committed: consumers see no further. */
+  /** Exclusive end of the committed records, which consumers may read. */
   get highWatermark(): number {
     return this.replica.highWatermark
   }
@@ -110,12 +108,15 @@ export class Partition {
     return this.replica.log.lastStableOffset
   }
 
-  /** As of {@link Leader.recovering}; null for a follower. */
+  /** See {@link Leader.recovering}; null for a follower. */
   get recovering(): Promise<void> | null {
     return this.#leader?.recovering ?? null
   }
 
-  /** Leads from now on, or when the log is at rest. Newer metadata of an epoch that it leads already is taken over. Throws LogError. */
+  /**
+   * Becomes leader once any running truncation has finished. If this node already leads that epoch,
+   * only applies the newer metadata. Throws LogError.
+   */
   lead(assignment: LeaderAssignment, policy: TopicPolicy, env: LeaderEnv): void {
     this.#policy = policy
     if (assignment.leaderEpoch < this.#leaderEpoch) return
@@ -125,7 +126,8 @@ export class Partition {
     }
     const begin = (): void => {
       const { name, log } = this.replica
-      // Its high watermark and its producers may be those of records that are gone.
+      // After an unfinished truncation, the high watermark and the producer state may refer to
+      // removed records.
       if (log.isHalfCut) throw new LogError('NO_SPACE', `Cannot lead ${name}: its log is half cut`)
       this.replica.resetHighWatermark()
       this.#leader = new Leader(this.replica, assignment, this.#policy, env)
@@ -133,7 +135,11 @@ export class Partition {
     this.#become(assignment.leaderEpoch, begin, true)
   }
 
-  /** Follows from now on, or when the log is at rest. `onFollower` gets who is to be fetched for; not called when it follows in this epoch already, unless that has failed. */
+  /**
+   * Becomes follower once any running truncation has finished, and passes the new role to
+   * `onFollower`. Keeps an existing follower of that epoch, unless it has failed or
+   * `flush.before.ack` has changed.
+   */
   follow(
     options: FollowerOptions,
     policy: TopicPolicy,
@@ -156,7 +162,10 @@ export class Partition {
     if (leaderEpoch > this.#leaderEpoch) this.#become(leaderEpoch, () => {})
   }
 
-  /** The replica is gone from here: whoever waits is told. Resolves when nothing touches the log any more; null: nothing does. */
+  /**
+   * Ends the role for good and fails the waiting requests. Resolves when a running truncation has
+   * finished; null if none is running.
+   */
   close(): Promise<void> | null {
     this.#isClosed = true
     const busy = this.#next === null ? this.#stop(false) : this.#resting
@@ -165,7 +174,7 @@ export class Partition {
     return busy
   }
 
-  /** Ends the role, and begins the next when nothing touches the log any more. */
+  /** Ends the current role, and starts the next one once any truncation has finished. */
   #become(leaderEpoch: number, begin: () => void, isToLead = false): void {
     this.#leaderEpoch = leaderEpoch
     const busy = this.#stop(isToLead)
@@ -184,14 +193,14 @@ export class Partition {
     })
   }
 
-  /** A role that could not begin, for want of room on the disk, may be tried again. */
+  /** True if no role is active or pending, for example because a full disk prevented its start. */
   get isIdle(): boolean {
     return this.#leader === null && this.#follower === null && this.#next === null
   }
 
   #stop(isToLead: boolean): Promise<void> | null {
     const [leader, follower] = [this.#leader, this.#follower]
-    // Whoever is told looks here.
+    // Clear the roles first: the requests that are woken below read them.
     this.#leader = null
     this.#follower = null
     leader?.resign(isToLead)
@@ -215,9 +224,9 @@ export class Partition {
   }
 
   /**
-   * Reads for a follower: up to the log end. A fetch is the acknowledgement of all before its offset.
+   * Reads up to the log end for a follower. The fetch acknowledges all records before its offset.
    *
-   * @param isLate the same request reads again, after it has waited: it says nothing new of the follower
+   * @param isLate true when a request reads again after waiting; its progress is already recorded
    */
   fetchForFollower(
     spec: FetchSpec,
@@ -271,7 +280,7 @@ export class Partition {
   }
 }
 
-/** What cannot begin because its log cannot be used is tried again later: see {@link Partition.isIdle}. */
+/** Starts a role. After a LogError it is retried later: see {@link Partition.isIdle}. */
 function attempt(begin: (() => void) | null): void {
   try {
     begin?.()

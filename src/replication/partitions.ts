@@ -46,11 +46,11 @@ export interface PartitionsOptions {
   /** The newest committed metadata. */
   image(): MetadataImage
   settings(): BrokerSettings
-  /** Of this broker's registration; -1 before it. */
+  /** The epoch of this broker's registration; -1 until it has registered. */
   brokerEpoch(): number
   /** Asks the controller for a change of in-sync sets. */
   alterPartition(request: AlterPartition): Promise<AlteredPartition>
-  /** Tells the controller in which log directories replicas lie. */
+  /** Tells the controller which log dirs hold the replicas. */
   assignReplicasToDirs(request: AssignReplicas): Promise<AssignedReplicas>
   /** A new connection to another broker, which the caller keeps and closes. Rejects with NetworkError or RpcError. */
   connectTo(brokerId: number): Promise<NodeConnection>
@@ -105,30 +105,30 @@ export class Partitions {
     }
   }
 
-  /** Those that are in use, in no particular order. */
+  /** The open partitions, in no particular order. */
   *active(): Generator<Partition> {
     for (const partitions of this.#byTopic.values()) yield* partitions.values()
   }
 
-  /** Changes of in-sync sets that this node's leaders have brought about. */
+  /** Counts of the ISR changes that this node has proposed. */
   get isrCounts(): IsrChanges['counts'] {
     return this.#isrChanges.counts
   }
 
-  /** What was repaired of damaged logs. */
+  /** Counts of the repairs of damaged logs. */
   get repairCounts(): Readonly<RepairCounts> {
     return this.#repairs.counts
   }
 
   /**
-   * The partition, of which the image must give this node a replica. Returns a promise while its log
-   * is not open yet; that rejects with LogError, CLOSED if the replica has left meanwhile.
+   * Returns a partition that the image assigns to this node, or a promise while its log is opening.
+   * The promise rejects with LogError (CLOSED if the replica was removed meanwhile).
    */
   get(topic: TopicImage, image: PartitionImage): Partition | Promise<Partition> {
     return this.#byTopic.get(topic.id)?.get(image.index) ?? this.#open(topic, image)
   }
 
-  /** The partition, if this node follows its leader right now. By the topic's id, or by its name when the id is the zero one. */
+  /** Returns the partition if this node follows it now. Uses `name` if `topicId` is zero. */
   followed(topicId: Uuid, name: string, index: number): Partition | null {
     const id = topicId === ZERO_UUID ? this.#options.image().topics.byName(name)?.id : topicId
     const partition = id === undefined ? undefined : this.#byTopic.get(id)?.get(index)
@@ -136,8 +136,9 @@ export class Partitions {
   }
 
   /**
-   * Begins to follow where the image says so. Changes come by {@link apply} from now on. Not before the image has the registration of this process: its
-   * fetches would count for those of the one before, whose disks may have been others.
+   * Starts the replicas in the image; pass later changes to {@link apply}. The image must contain
+   * this process's registration. Otherwise leaders would credit our fetches to the previous
+   * process, which may have had other disks.
    */
   start(image: MetadataImage): void {
     this.#leaveOthers(image.topics)
@@ -148,8 +149,9 @@ export class Partitions {
   }
 
   /**
-   * Logs that are no replicas of this node. Also one whose topic was deleted, or moved away, while the node was not there: from a copy that somebody has brought since, to
-   * get the records back, it cannot be told. Only what the node sees ordered is deleted.
+   * Keeps, but stops managing, logs that the metadata does not assign to this node. A partition
+   * that was deleted or moved while the node was down looks the same as a copy that an operator has
+   * restored. So the node deletes a log only when it sees the metadata change itself.
    */
   #leaveOthers(topics: TopicsImage): void {
     const { logs, nodeId } = this.#options
@@ -166,19 +168,19 @@ export class Partitions {
       this.#tryRefresh(topic, partition, before)
     }
     for (const resource of delta.configs) {
-      for (const topic of this.#heirs(resource, delta.image)) this.#reconfigure(topic)
+      for (const topic of this.#affectedTopics(resource, delta.image)) this.#reconfigure(topic)
     }
     this.#fetchers.prune()
   }
 
-  /** A log dir has failed: whoever waits for one of its logs is told. */
+  /** Fails the requests that wait for a log in a failed log dir. */
   onDirFailure(): void {
     for (const { replica } of this.active()) {
       if (!replica.isUsable) replica.failWaiters('storageFailed')
     }
   }
 
-  /** Stops fetching and asking, and gives up leadership. Resolves when nothing is under way any more. */
+  /** Stops fetchers, repairs and controller requests, ends all roles, and waits for them. */
   async close(): Promise<void> {
     this.#isClosed = true
     this.#opening.clear()
@@ -202,7 +204,7 @@ export class Partitions {
     })
   }
 
-  /** Replicas that failed, or could not begin, although their log dir has not: a full disk may have room by now. */
+  /** Retries roles that failed or could not start: a full disk may have space by now. */
   #startAgain(): void {
     const { topics } = this.#options.image()
     for (const [topicId, partitions] of this.#byTopic) {
@@ -215,7 +217,7 @@ export class Partitions {
     }
   }
 
-  /** One that cannot begin now, for want of files or room, does so later: see {@link #startAgain}. */
+  /** If the role cannot start (no file handles, no space), {@link #startAgain} retries later. */
   #tryRefresh(topic: TopicImage, image: PartitionImage, before?: PartitionImage): void {
     try {
       this.#refresh(topic, image, before)
@@ -231,8 +233,11 @@ export class Partitions {
     }
   }
 
-  /** Topics whose configuration a resource's changes may touch: they inherit from this broker, and from the default of all, which has no name. */
-  #heirs({ type, name }: ConfigResource, { topics }: MetadataImage): Iterable<TopicImage> {
+  /**
+   * The topics that a configuration change may affect. Topics inherit from this broker and from the
+   * cluster-wide default, whose resource name is empty.
+   */
+  #affectedTopics({ type, name }: ConfigResource, { topics }: MetadataImage): Iterable<TopicImage> {
     if (type === configResourceTypes.BROKER) {
       return name === '' || name === String(this.#options.nodeId) ? topics : []
     }
@@ -258,7 +263,7 @@ export class Partitions {
     if (partition === undefined) {
       const { logs } = this.#options
       logs.makeWayFor(topic.name, image.index, topic.id).catch(ignoreLogError)
-      // The only replica that can lead may lie here, on a disk that the controller has not heard of.
+      // The only replica that can lead may be here, in a log dir unknown to the controller.
       const stored = image.leader < 0 ? logs.get(topic.name, image.index) : null
       if (stored !== null)
         this.#noteDirectory(topic.id, stored.logDir, image, () => stored.belongsTo(topic.id))
@@ -363,7 +368,7 @@ export class Partitions {
     this.#byTopic.delete(topic.id)
   }
 
-  /** This node has no replica of the partition any more. */
+  /** Closes and deletes a replica that is no longer assigned to this node. */
   #leave(topic: TopicImage, index: number): void {
     const { logs } = this.#options
     const partitions = this.#byTopic.get(topic.id)

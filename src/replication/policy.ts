@@ -1,10 +1,10 @@
 import type { LogConfig } from '../log/index.ts'
 import type { ProduceRules } from '../records/index.ts'
 
-/** The rules of the gateway that come from the topic's configuration alone. */
+/** The checks on produced batches that depend only on the topic's configuration. */
 export type TopicProduceRules = Omit<ProduceRules, 'nowMs' | 'zstdAllowed'>
 
-/** A topic's configuration as the rooms below need it. */
+/** A topic's configuration in the form that replication and the log use. */
 export interface TopicPolicy {
   /** Its `flushBeforeAck` is `flush.before.ack` with `auto` resolved. */
   readonly log: LogConfig

@@ -1,15 +1,18 @@
 /**
- * Limits for the bytes of replicas that are not in sync, so that a reassignment does not take the network from everybody else (KIP-73;
- * `leader.replication.throttled.*` and `follower.replication.throttled.*`). Pure: times are given.
+ * Rate limits for out-of-sync replicas, so that a reassignment does not saturate the network
+ * (KIP-73; `leader.replication.throttled.*` and `follower.replication.throttled.*`). Pure: the
+ * caller supplies the time.
  */
 
-/** A bucket that fills with the rate and holds what is allowed in one second. May be overdrawn: the next waits for it. */
+/**
+ * A token bucket for one second of traffic. A transfer may overdraw it; the next one then waits.
+ */
 export class ReplicationThrottle {
   readonly #rateOf: () => number
   #bytes = 0
   #atMs = -Infinity
 
-  /** @param rateOf bytes per second, as it is set right now */
+  /** @param rateOf returns the current limit in bytes per second */
   constructor(rateOf: () => number) {
     this.#rateOf = rateOf
   }
@@ -26,7 +29,7 @@ export class ReplicationThrottle {
 
   #fill(nowMs: number): void {
     const rate = this.#rateOf()
-    // At the beginning it is full.
+    // The first call fills the bucket, because `#atMs` starts at -Infinity.
     const elapsedMs = Math.min(nowMs - this.#atMs, 1e12)
     this.#bytes = Math.min(rate, this.#bytes + (rate * elapsedMs) / 1000)
     this.#atMs = nowMs

@@ -1,8 +1,10 @@
 /**
- * Fetches from one leader for all partitions that this node follows there: one connection, one request at a time, an incremental session.
+ * Fetches the partitions that this node follows from one leader. Uses one connection, one request
+ * at a time, and an incremental fetch session.
  *
- * Partitions with `flush.before.ack` have a fetcher of their own, which flushes what it has appended before it asks for more: the next fetch says
- * "on my disk". The others do not wait for that.
+ * Partitions with `flush.before.ack` have a separate fetcher. It flushes before it fetches again,
+ * because the next fetch tells the leader that the records are on disk. Other partitions do not
+ * wait for that flush.
  */
 import type { Clock, Telemetry, Timer } from '../../io/index.ts'
 import { NetworkError } from '../../io/index.ts'
@@ -40,11 +42,11 @@ export interface FetcherEnv {
   readonly telemetry: Telemetry
   settings(): FetcherSettings
   brokerEpoch(): number
-  /** A connection of the caller's own to another broker. Rejects with NetworkError or RpcError. */
+  /** Opens a connection that the caller must close. Rejects with NetworkError or RpcError. */
   connectTo(brokerId: number): Promise<NodeConnection>
-  /** For what throttled partitions fetch while they are not in sync. */
+  /** Limits the fetch rate of throttled partitions while they are out of sync. */
   readonly throttle: ReplicationThrottle
-  /** Called for a follower whose epoch the leader says is over, and for one whose log has failed. */
+  /** Called when the leader has fenced a follower's epoch, or the follower's log has failed. */
   onGivenUp(follower: Follower): void
 }
 
@@ -56,11 +58,11 @@ interface Followed {
   notBeforeMs: number
 }
 
-/** A fetch that is parked at the leader is called off this soon when there is more to ask for. */
-const PATIENCE_MS = 10
-/** How soon a partition that is held back by the throttle is looked at again. */
-const HOLD_MS = 100
-/** Topic ids alone name topics from here on. */
+/** When another partition becomes ready, the fetch in flight is cancelled after this delay. */
+const CANCEL_DELAY_MS = 10
+/** Delay before the fetcher checks a throttled partition again. */
+const THROTTLE_RECHECK_MS = 100
+/** The first Fetch version that identifies topics by id. */
 const FETCH_VERSION_MIN = 13
 
 export class Fetcher {
@@ -74,8 +76,8 @@ export class Fetcher {
   #isStopped = false
   #wakeUp: (() => void) | null = null
   #isWoken = false
-  #impatience: Timer | null = null
-  #wasCalledOff = false
+  #cancelTimer: Timer | null = null
+  #wasCancelled = false
   readonly #done: Promise<void>
 
   constructor(leaderId: number, env: FetcherEnv) {
@@ -98,9 +100,9 @@ export class Fetcher {
       backoff: new Backoff(),
       notBeforeMs: -Infinity,
     })
-    follower.onReady = () => this.#somethingNew()
+    follower.onReady = () => this.#onPartitionReady()
     follower.onStopped = () => this.remove(follower)
-    if (follower.isReady) this.#somethingNew()
+    if (follower.isReady) this.#onPartitionReady()
   }
 
   remove(follower: Follower): void {
@@ -109,10 +111,10 @@ export class Fetcher {
     }
   }
 
-  /** Resolves when nothing of it is under way any more. */
+  /** Resolves when the fetch loop has ended. */
   stop(): Promise<void> {
     this.#isStopped = true
-    this.#impatience?.cancel()
+    this.#cancelTimer?.cancel()
     this.#connection?.close()
     this.#wake()
     return this.#done
@@ -125,14 +127,15 @@ export class Fetcher {
     }
   }
 
-  /** One request and its answer. Returns how long to wait before the next; Infinity: until something is new. */
+  /** Runs one fetch. Returns the delay before the next one; Infinity means "until woken". */
   async #round(): Promise<number> {
     try {
       const idleMs = this.#idleMs()
       if (idleMs > 0) return idleMs
       const connection = await this.#connected()
       while (this.#needsFlush()) await this.#flush()
-      // From here to the sending of the request nothing is waited for: whatever becomes ready later is not in it, and is heard of.
+      // Do not await between here and the send. A partition that became ready in between would
+      // neither be in the request nor cancel it.
       const wanted = this.#wanted()
       if (wanted.size === 0) return 0
       await this.#ask(connection, wanted)
@@ -140,13 +143,13 @@ export class Fetcher {
       return 0
     } catch (error) {
       this.#lost(error)
-      return this.#wasCalledOff ? 0 : this.#backoff.next(this.#env.settings().backoffMs)
+      return this.#wasCancelled ? 0 : this.#backoff.next(this.#env.settings().backoffMs)
     } finally {
-      this.#wasCalledOff = false
+      this.#wasCancelled = false
     }
   }
 
-  /** 0 when there is something to ask for; else how long until there may be. */
+  /** Returns how long until a partition may be fetched; 0 if one may be fetched now. */
   #idleMs(): number {
     this.#isWoken = false
     const nowMs = this.#env.clock.monotonicMs()
@@ -155,8 +158,8 @@ export class Fetcher {
     for (const { follower, notBeforeMs } of this.#followed.values()) {
       if (follower.isFailed) this.#giveUp(follower)
       else if (follower.isReady) {
-        const isHeldBack = isExceeded && follower.isHeldBack
-        dueMs = Math.min(dueMs, isHeldBack ? Math.max(notBeforeMs, nowMs + HOLD_MS) : notBeforeMs)
+        const isThrottled = isExceeded && follower.isThrottled
+        dueMs = Math.min(dueMs, isThrottled ? Math.max(notBeforeMs, nowMs + THROTTLE_RECHECK_MS) : notBeforeMs)
       }
     }
     return Math.max(0, dueMs - nowMs)
@@ -183,7 +186,7 @@ export class Fetcher {
     const isExceeded = this.#env.throttle.isExceeded(nowMs)
     for (const [key, { follower, notBeforeMs }] of this.#followed) {
       if (!follower.isReady || notBeforeMs > nowMs) continue
-      if (isExceeded && follower.isHeldBack) continue
+      if (isExceeded && follower.isThrottled) continue
       const target = this.#targetOf(follower, partitionBytesMax)
       if (target !== null) targets.set(key, target)
     }
@@ -211,7 +214,7 @@ export class Fetcher {
     }
   }
 
-  /** Sends one request and takes its answer. */
+  /** Sends one request and applies the response. */
   async #ask(connection: NodeConnection, wanted: ReadonlyMap<string, FetchTarget>): Promise<void> {
     const request = this.#session.request(wanted)
     const { timeoutMs } = this.#env.settings()
@@ -222,8 +225,8 @@ export class Fetcher {
       await connection.sendTaking(FetchRequest, FetchResponse, draft, take, { timeoutMs })
     } finally {
       this.#isAsking = false
-      this.#impatience?.cancel()
-      this.#impatience = null
+      this.#cancelTimer?.cancel()
+      this.#cancelTimer = null
     }
   }
 
@@ -259,7 +262,7 @@ export class Fetcher {
     }
   }
 
-  /** The bytes of the answer are used again afterwards. */
+  /** The connection reuses the response's buffer after this call. */
   #answered(
     answer: Fetched,
     { sessionEpoch }: SessionRequest,
@@ -289,7 +292,7 @@ export class Fetcher {
   #takePartition(followed: Followed, target: FetchTarget, answer: PartitionAnswer): void {
     const { follower } = followed
     if (follower.leaderEpoch !== target.currentLeaderEpoch) return
-    if (follower.isHeldBack) {
+    if (follower.isThrottled) {
       this.#env.throttle.record(answer.records?.length ?? 0, this.#env.clock.monotonicMs())
     }
     const verdict = follower.take(answer, target.fetchOffset)
@@ -313,18 +316,19 @@ export class Fetcher {
     const { backoffMs, waitMsMax } = this.#env.settings()
     const delayMs = followed.backoff.next(backoffMs)
     followed.notBeforeMs = clock.monotonicMs() + delayMs
-    // A fetch of the others may be parked at the leader by then. A partition that fails again and again waits until that is back.
-    if (delayMs < waitMsMax / 2) clock.after(delayMs, () => this.#somethingNew())
+    // By then a fetch for the other partitions may be waiting at the leader, so cancel it. A
+    // partition that keeps failing has a long delay and waits for that fetch to return.
+    if (delayMs < waitMsMax / 2) clock.after(delayMs, () => this.#onPartitionReady())
   }
 
-  /** Asks the leader where its log begins and ends, beside the fetches of the other partitions. */
+  /** Asks the leader for its log start and end, while the other partitions keep fetching. */
   #repair(followed: Followed): void {
     const { follower } = followed
     const connection = this.#connection
     followed.notBeforeMs = Infinity
     const again = (): void => {
       this.#delay(followed)
-      this.#somethingNew()
+      this.#onPartitionReady()
     }
     if (connection === null) return again()
     askLogEnds(connection, this.#env.nodeId, follower, this.#env.settings().timeoutMs).then(
@@ -349,17 +353,17 @@ export class Fetcher {
     this.#connection?.close()
     this.#connection = null
     this.#session.reset()
-    if (this.#isStopped || this.#wasCalledOff) return
+    if (this.#isStopped || this.#wasCancelled) return
     const message = `Cannot fetch from broker ${this.leaderId}: ${error.message}`
     this.#env.telemetry.log('debug', 'replica.fetch.failed', message, { leader: this.leaderId })
   }
 
-  /** A partition can be fetched that the request under way does not ask for. */
-  #somethingNew(): void {
+  /** A partition has become ready: wakes the loop, or cancels the fetch in flight that lacks it. */
+  #onPartitionReady(): void {
     if (!this.#isAsking) return this.#wake()
-    this.#impatience ??= this.#env.clock.after(PATIENCE_MS, () => {
+    this.#cancelTimer ??= this.#env.clock.after(CANCEL_DELAY_MS, () => {
       if (!this.#isAsking) return
-      this.#wasCalledOff = true
+      this.#wasCancelled = true
       this.#connection?.close()
     })
   }

@@ -1,22 +1,25 @@
-/** The fetcher's side of an incremental fetch session (KIP-227): what of its wishes the leader knows already. Pure. */
+/**
+ * The follower's side of an incremental fetch session (KIP-227). Tracks what the leader already
+ * knows, so that requests carry only changes. Pure.
+ */
 import { errorCodes } from '../../protocol/index.ts'
 import type { FetchTarget } from '../requests/fetch-session.ts'
 
 export interface SessionRequest {
   readonly sessionId: number
   readonly sessionEpoch: number
-  /** Those that the leader does not know, or not so. */
+  /** Partitions that are new or have changed since the last request. */
   readonly targets: readonly FetchTarget[]
   readonly forgotten: readonly FetchTarget[]
 }
 
 export class FetcherSession {
   #id = 0
-  /** Of the next request; 0: begin anew. */
+  /** Session epoch of the next request; 0 starts a new session. */
   #epoch = 0
   #known: ReadonlyMap<string, FetchTarget> = new Map()
 
-  /** @param wanted by a key of the caller's, all that shall be fetched */
+  /** @param wanted all partitions to fetch, under keys that the caller chooses */
   request(wanted: ReadonlyMap<string, FetchTarget>): SessionRequest {
     const known = this.#epoch === 0 ? new Map<string, FetchTarget>() : this.#known
     const targets: FetchTarget[] = []
@@ -30,7 +33,7 @@ export class FetcherSession {
     return { sessionId: this.#id, sessionEpoch: this.#epoch, targets, forgotten }
   }
 
-  /** Takes the answer to the last request. False when it says nothing of the partitions: ask again. */
+  /** Handles the response. Returns false if the whole request failed and must be sent again. */
   answered(errorCode: number, sessionId: number): boolean {
     if (errorCode !== 0) {
       if (errorCode === errorCodes.FETCH_SESSION_ID_NOT_FOUND) this.#id = 0
@@ -47,7 +50,10 @@ export class FetcherSession {
     return true
   }
 
-  /** There was no answer: the leader may know more or less than is known here. The next request closes the session and begins another. */
+  /**
+   * Call this when a response was lost, which leaves the leader's session state unknown. The next
+   * request closes the session and starts a new one.
+   */
   reset(): void {
     this.#epoch = 0
   }

@@ -1,4 +1,7 @@
-/** All fetchers of a node: one for each leader, and one more for those of its partitions that flush before they acknowledge. */
+/**
+ * All fetchers of a node. Each leader has up to two: one for partitions with `flush.before.ack` and
+ * one for the others.
+ */
 import { Fetcher } from './fetcher-driver.ts'
 import type { FetcherEnv } from './fetcher-driver.ts'
 import type { Follower } from './follower.ts'
@@ -6,7 +9,7 @@ import type { Follower } from './follower.ts'
 export class Fetchers {
   readonly #env: FetcherEnv
   readonly #byLane = new Map<string, Fetcher>()
-  /** Fetchers that have nothing left to fetch, until they have ended. */
+  /** Fetchers that were told to stop and have not finished yet. */
   readonly #ending = new Set<Promise<void>>()
   #isClosed = false
 
@@ -29,7 +32,10 @@ export class Fetchers {
     fetcher.add(follower)
   }
 
-  /** Ends fetchers that have nothing to do. To be called after a change of the metadata: partitions that only change their epoch keep theirs. */
+  /**
+   * Stops fetchers without partitions. Call it after a whole metadata change, so that a partition
+   * that only changes its epoch keeps its fetcher.
+   */
   prune(): void {
     for (const [lane, fetcher] of this.#byLane) {
       if (fetcher.count > 0) continue

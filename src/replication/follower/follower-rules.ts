@@ -1,18 +1,20 @@
-/** What a follower does with its leader's word. Pure (AbstractFetcherThread in Apache Kafka). */
+/** How a follower reacts to fetch responses. Pure (AbstractFetcherThread in Apache Kafka). */
 import { errorCodes } from '../../protocol/index.ts'
 
-/** Where one's own log has an epoch end: the answer of PartitionLog.epochEndOffset. */
+/** Where an epoch ends in the follower's log, as PartitionLog.epochEndOffset returns it. */
 export interface OwnEpochEnd {
   readonly leaderEpoch: number
   readonly endOffset: number
 }
 
 /**
- * Where to cut one's log when the leader says that it leaves the leader's (KIP-101, KIP-279, KIP-595). What remains may still diverge: the next fetch
- * will say so.
+ * Returns where to truncate a log that diverges from the leader's (KIP-101, KIP-279, KIP-595). What
+ * remains may still diverge: the next fetch will say so.
  *
- * @param diverging the largest epoch that the leader has, at or below the follower's, and where it ends there
- * @param own the largest epoch that the follower has, at or below `diverging.epoch`, and where it ends
+ * @param diverging the largest epoch that the leader has, at or below the follower's, and where it
+ *   ends there
+ * @param own the largest epoch that the follower has, at or below `diverging.epoch`, and where it
+ *   ends
  */
 export function truncationOffset(
   diverging: { readonly epoch: number; readonly endOffset: number },
@@ -24,13 +26,13 @@ export function truncationOffset(
   return Math.min(own.endOffset, diverging.endOffset, logEnd)
 }
 
-/** What becomes of a partition whose fetch was answered with an error. */
+/** What the fetcher does with a partition after a fetch error. */
 export type FetchRemedy =
-  /** Ask again a little later: somebody has not heard yet who leads. */
+  /** Retry soon. Usually one of the two nodes has stale metadata. */
   | 'later'
-  /** The log begins or ends elsewhere. */
+  /** The fetch offset is outside the leader's log. */
   | 'outOfRange'
-  /** This node has not heard that the epoch is over: nothing until it has. */
+  /** This node's leader epoch is stale. Stop fetching until new metadata arrives. */
   | 'fenced'
 
 export function remedyFor(errorCode: number): FetchRemedy {
@@ -55,8 +57,9 @@ export type RangeRepair =
   | { readonly kind: 'none' }
 
 /**
- * What to do when the leader does not have the offset: an end beyond the leader's comes of an unclean election, one before the leader's start of a follower
- * that was away for longer than the leader keeps records.
+ * Decides how to recover from OFFSET_OUT_OF_RANGE. The follower's log can end after the leader's
+ * because of an unclean election. It can end before the leader's start if the follower was away for
+ * longer than the retention time.
  */
 export function repairFor(own: LogEnds, leader: LogEnds): RangeRepair {
   if (leader.logEnd < own.logEnd) return { kind: 'truncateTo', offset: leader.logEnd }

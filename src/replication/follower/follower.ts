@@ -1,6 +1,7 @@
 /**
- * A replica that follows its leader, in one leader epoch: appends what was fetched, takes over the high watermark and the log start, and cuts its log
- * where it leaves the leader's. Performs what follower-rules.ts decides; fetching itself is the fetcher's.
+ * The follower role for one leader epoch. Appends fetched records, adopts the leader's high
+ * watermark and log start, and truncates a diverging log. follower-rules.ts makes the decisions;
+ * the fetcher sends the requests.
  */
 import { readInt64 } from '../../base/index.ts'
 import type { Telemetry } from '../../io/index.ts'
@@ -11,7 +12,7 @@ import { remedyFor, repairFor, truncationOffset } from './follower-rules.ts'
 import type { FetchRemedy, LogEnds } from './follower-rules.ts'
 import type { LocalReplica } from '../local-replica.ts'
 
-/** Where a follower goes on fetching. */
+/** Where a follower's next fetch starts. */
 export interface FetchPosition {
   readonly fetchOffset: number
   /** Epoch of the last record; -1: the log is empty. */
@@ -25,7 +26,7 @@ export interface FetchedPartition {
   readonly records: Buffer | null
   readonly highWatermark: number
   readonly logStartOffset: number
-  /** An epoch below 0: the logs agree. */
+  /** The epoch is negative if the logs agree. */
   readonly divergingEpoch: { readonly epoch: number; readonly endOffset: number }
 }
 
@@ -38,7 +39,7 @@ export interface FollowerOptions {
   readonly telemetry: Telemetry
 }
 
-/** Of a batch's header: the epoch of the leader that appended it. */
+/** Byte position of the leader epoch in a batch header. */
 const LEADER_EPOCH_POSITION = 12
 
 export class Follower {
@@ -47,11 +48,11 @@ export class Follower {
   readonly leaderEpoch: number
   /** Followers that wait for their disk get a fetcher of their own, so that they delay no others. */
   readonly flushBeforeAck: boolean
-  /** Called when it is ready again after having been busy. */
+  /** Called when the follower becomes ready after a truncation. */
   onReady: () => void = () => {}
   /** Called when the epoch is over. */
   onStopped: () => void = () => {}
-  /** Of the last answer; -1 before it. */
+  /** From the last response; -1 before the first. */
   #leaderHighWatermark = -1
   readonly #telemetry: Telemetry
   #busy: Promise<void> | null = null
@@ -73,13 +74,13 @@ export class Follower {
     return this.#busy === null && !this.#isFailed && !this.#isOver
   }
 
-  /** Committed records that it does not have yet, as of the last answer. Throws LogError. */
+  /** How many committed records this replica lacks, as of the last response. Throws LogError. */
   get lag(): number {
     return Math.max(0, this.#leaderHighWatermark - this.replica.log.logEnd)
   }
 
-  /** Throttled, and not in sync as far as it can tell: its fetches are held to the rate. */
-  get isHeldBack(): boolean {
+  /** True if the rate limit applies: the replica is throttled and not known to have caught up. */
+  get isThrottled(): boolean {
     if (!this.replica.throttled.asFollower) return false
     try {
       return this.#leaderHighWatermark < 0 || this.lag > 0
@@ -93,12 +94,12 @@ export class Follower {
     return this.#isFailed
   }
 
-  /** Resolves when nothing of the follower touches the log any more; null: nothing does. */
+  /** Resolves when the running truncation has finished. Null if none is running. */
   get busy(): Promise<void> | null {
     return this.#busy
   }
 
-  /** The epoch is over: answers that still come are not heard. */
+  /** Ends the role. Responses that arrive later are ignored. */
   stop(): void {
     this.#isOver = true
     this.onStopped()
@@ -113,7 +114,10 @@ export class Follower {
     return { fetchOffset: logEnd, lastFetchedEpoch, logStart }
   }
 
-  /** It has what is not on its disk (with `flush.before.ack`) or not even in its page cache, and must not say that it has it. */
+  /**
+   * True if the next fetch would acknowledge records too early. They must first reach the page
+   * cache, or the disk with `flush.before.ack`.
+   */
   get needsFlush(): boolean {
     if (!this.isReady) return false
     const { log } = this.replica
@@ -125,12 +129,12 @@ export class Follower {
     }
   }
 
-  /** Resolves when what it has is there, or cannot get there. */
+  /** Resolves when the appended records may be acknowledged, or writing them has failed. */
   flush(): Promise<void> {
     return this.replica.log.advanceAckEnd().catch((error: unknown) => this.#failed(error))
   }
 
-  /** Takes an answer to a fetch from `fetchOffset`. Stale ones are not heard (KAFKA-18991). */
+  /** Applies the response to a fetch from `fetchOffset`. Ignores a stale one (KAFKA-18991). */
   take(answer: FetchedPartition, fetchOffset: number): FetchVerdict {
     if (this.#isOver || this.#busy !== null) return 'ok'
     if (answer.errorCode !== 0) return this.#refused(answer.errorCode)
@@ -139,14 +143,14 @@ export class Follower {
       if (answer.divergingEpoch.epoch >= 0) return this.#diverged(answer.divergingEpoch)
       return this.#append(answer)
     } catch (error) {
-      // A full disk may have room again. Nothing of the fetch was appended.
+      // Nothing was appended, and the full disk may have space again later.
       if (error instanceof LogError && error.code === 'NO_SPACE') return 'later'
       this.#failed(error)
       return 'failed'
     }
   }
 
-  /** The leader does not have the offset that was asked for. */
+  /** Handles OFFSET_OUT_OF_RANGE by moving the log end into the leader's range. */
   repair(leader: LogEnds): FetchVerdict {
     if (this.#isOver || this.#busy !== null) return 'ok'
     const { log, name } = this.replica
@@ -180,7 +184,7 @@ export class Follower {
 
   async #prepare(): Promise<void> {
     const { log } = this.replica
-    // An epoch that it led without a record is none that the leader needs to know of.
+    // Drops the epochs in which this node led but appended no record.
     await log.truncateTo(log.logEnd)
     this.replica.resetHighWatermark()
   }
@@ -213,14 +217,20 @@ export class Follower {
     return 'ok'
   }
 
-  /** The log is empty, and the leader's begins within a batch, which is here whole: nothing is cut for one that cannot be appended. */
+  /**
+   * True if our log is empty and starts inside the first fetched batch. Verifies that batch, so
+   * that we never truncate for one that cannot be appended.
+   */
   #beginsBefore(records: Buffer): boolean {
     const { logStart, logEnd } = this.replica.log
     if (logStart !== logEnd || verifyBatch(records, 0, records.length) !== null) return false
     return readInt64(records, 0) < logEnd
   }
 
-  /** Batches are whole: the file begins with this one, and the log where the leader's does. `records`: a copy, for the fetcher uses its memory again. */
+  /**
+   * Restarts the log at the first batch, because a batch cannot be split. Then moves the log start
+   * to the leader's. `records` must be a copy: the fetcher reuses its buffer.
+   */
   #beginWith(records: Buffer, highWatermark: number, logStart: number): FetchVerdict {
     const { log, name } = this.replica
     const offset = readInt64(records, 0)
@@ -242,7 +252,7 @@ export class Follower {
         return `Cannot append a batch at offset ${readInt64(records, at)}: it is of epoch ${epoch}, the leader of ${this.leaderEpoch}`
       }
       const sizeBytes = records.readInt32BE(at + 8) + BATCH_PREFIX_SIZE
-      if (sizeBytes <= BATCH_PREFIX_SIZE) return null // appendFollower says what is wrong with it
+      if (sizeBytes <= BATCH_PREFIX_SIZE) return null // appendFollower reports the bad size
       at += sizeBytes
     }
     return null
@@ -288,7 +298,7 @@ export class Follower {
 
   #failed(error: unknown): void {
     if (!(error instanceof LogError)) throw error
-    // Waiting for a flush of what a truncation has taken away is no failure.
+    // A flush that a truncation has cancelled is not a failure of the log.
     if (error.code === 'TRUNCATED' || this.#isOver) return
     this.#isFailed = true
     this.replica.failWaiters('storageFailed')

@@ -7,7 +7,8 @@ const LATEST = -1
 const EARLIEST_LOCAL = -4
 
 /**
- * Asks a leader where its log of a partition begins and ends; null when it does not say (it leads no longer, or not yet). Rejects with RpcError.
+ * Asks the leader for a partition's log start and end. Returns null if the broker answers with an
+ * error, for example because it is not the leader now. Rejects with RpcError.
  */
 export async function askLogEnds(
   connection: NodeConnection,

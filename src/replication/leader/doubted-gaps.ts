@@ -1,20 +1,23 @@
 /**
- * Sequence numbers that are missing in front of a batch, as far as this leader knows. It may have a successor of whom it has not heard, and who has taken them: a producer whose
- * metadata is as old would be told that its records are gone. So nobody is told before all who could lead instead have fetched here again.
+ * Decides when a leader may report a gap in a producer's sequence numbers.
+ *
+ * This leader may have been replaced without knowing it, and the new leader may have the missing
+ * batches. A producer with stale metadata would then be told, wrongly, that its records are lost.
+ * So the leader reports a gap only after every replica that could replace it has fetched again.
  */
 
-/** Remembered at a time: their ids come from clients. */
+/** Clients choose producer ids, so the number that we remember needs a limit. */
 const PRODUCERS_MAX = 1_000
 
-/** Of one leader epoch. */
+/** One instance per leader epoch. */
 export class DoubtedGaps {
-  /** By producer id: when it was first sent away. */
+  /** When each producer's gap was first seen, by producer id. */
   readonly #sinceMs = new Map<number, number>()
 
   /**
-   * False: the producer is to look for the leader, and to send again.
+   * Returns false if the producer should refresh its metadata and send the batch again.
    *
-   * @param undisputedMs nobody else can have led before that time; Infinity: nobody else can lead
+   * @param undisputedMs no other replica can have led before this time; Infinity if none can lead
    */
   isCertain(producerId: number, nowMs: number, undisputedMs: number): boolean {
     const sinceMs = this.#sinceMs.get(producerId) ?? nowMs
@@ -30,7 +33,7 @@ export class DoubtedGaps {
     return false
   }
 
-  /** The log has a batch of the producer: what is missing after it is another matter. */
+  /** Call this when the log accepts a batch from the producer. A later gap starts a new wait. */
   taken(producerId: number): void {
     this.#sinceMs.delete(producerId)
   }

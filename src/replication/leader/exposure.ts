@@ -1,32 +1,34 @@
 /**
- * What a loss of power would cost: records that are committed and on no disk, as far as the leader knows. Pure.
+ * Counts the committed records that a power cut would lose, as far as the leader knows. Pure.
  *
- * A leader knows its own durable end. Of a follower it knows what the follower has acknowledged: with `flush.before.ack` that is on its disk,
- * without it in its page cache, and nothing is known of its disk. What is not known counts as lost.
+ * The leader knows its own durable end, but only the acknowledged end of each follower. With
+ * `flush.before.ack` acknowledged records are on the follower's disk. Without it they may be only
+ * in its page cache, so they count as lost.
  */
 
 export interface ReplicaEnds {
   readonly nodeId: number
-  /** In its page cache, or on its disk. */
+  /** Records before this offset are in the replica's page cache or on its disk. */
   readonly ackedEnd: number
-  /** All below is on its disk. -1: unknown. */
+  /** Records before this offset are on the replica's disk; -1 if unknown. */
   readonly durableEnd: number
 }
 
 /**
- * How many committed records are gone when the nodes of `dark` lose power now, all of them at once, and the others live.
+ * Counts the committed records that are lost if the selected nodes all lose power now and the
+ * others keep running.
  *
  * @param logStart first offset that counts
  */
 export function recordsLost(
   replicas: readonly ReplicaEnds[],
-  isDark: (nodeId: number) => boolean,
+  losesPower: (nodeId: number) => boolean,
   logStart: number,
   highWatermark: number,
 ): number {
   let end = logStart
   for (const { nodeId, ackedEnd, durableEnd } of replicas) {
-    end = Math.max(end, isDark(nodeId) ? durableEnd : ackedEnd)
+    end = Math.max(end, losesPower(nodeId) ? durableEnd : ackedEnd)
   }
   return Math.max(0, highWatermark - end)
 }

@@ -4,13 +4,13 @@
 export interface FollowerProgress {
   readonly nodeId: number
   /**
-   * End of the log that the follower has acknowledged by fetching from there: in its page cache, or on its disk for a partition with
-   * `flush.before.ack`. -1: it has not fetched in this leader epoch.
+   * The offset of the follower's last fetch; -1 if it has not fetched in this leader epoch. Earlier
+   * records are in its page cache, or on its disk with `flush.before.ack`.
    */
   ackedEnd: number
   /** -1: unknown. */
   logStart: number
-  /** Of the last fetch; -1: the follower names none; null: it has not fetched in this leader epoch. */
+  /** From the last fetch; -1 if that had none, null before the first fetch in this leader epoch. */
   brokerEpoch: number | null
   lastFetchMs: number
   /** The leader's log end at the last fetch. */
@@ -18,16 +18,19 @@ export interface FollowerProgress {
   lastCaughtUpMs: number
 }
 
-/** One fetch of a follower, as far as it says how far the follower is. */
+/** The fields of a fetch that show the follower's progress. */
 export interface FollowerFetch {
   readonly nodeId: number
-  /** -1: not said. */
+  /** -1 if the request has none. */
   readonly brokerEpoch: number
   readonly fetchOffset: number
   readonly logStart: number
 }
 
-/** A follower of whom nothing is known yet. Those in sync have the benefit of the doubt, for `replica.lag.time.max.ms`. */
+/**
+ * The state of a follower that has not fetched yet. An ISR member counts as caught up now, which
+ * gives it `replica.lag.time.max.ms` to fetch.
+ */
 export function unseenFollower(nodeId: number, isInSync: boolean, nowMs: number): FollowerProgress {
   return {
     nodeId,
@@ -41,8 +44,9 @@ export function unseenFollower(nodeId: number, isInSync: boolean, nowMs: number)
 }
 
 /**
- * Notes a fetch. A follower has caught up at the time of a fetch that reaches the leader's log end, or at the time of the fetch before it if it
- * reaches the log end of then: so that one who is always a little behind a busy leader counts as in sync.
+ * Records a fetch. If it reaches the leader's log end, the follower is caught up now. If it reaches
+ * the log end as of the previous fetch, the follower was caught up then. This keeps a follower in
+ * sync that is always slightly behind a busy leader.
  */
 export function noteFetch(
   follower: FollowerProgress,

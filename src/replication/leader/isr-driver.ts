@@ -1,6 +1,6 @@
 /**
- * Asks the controller for changes of in-sync sets (AlterPartition; AlterPartitionManager in Apache Kafka): one request at a time, with what came
- * together meanwhile.
+ * Sends ISR changes to the controller (AlterPartition; AlterPartitionManager in Apache Kafka). One
+ * request is in flight at a time; proposals made meanwhile share the next one.
  */
 import type { Clock, Telemetry, Timer } from '../../io/index.ts'
 import { errorName } from '../../protocol/index.ts'
@@ -22,22 +22,22 @@ interface Asked {
   readonly proposal: IsrProposal
 }
 
-/** With ten replicas each, these are about as many as a controller reads in one request. */
+/** With ten replicas per partition, this is about the most that a controller accepts at once. */
 const PARTITIONS_MAX = 4_000
 const BACKOFF_MS_MAX = 500
 
 export class IsrChanges {
   readonly #env: IsrEnv
-  /** By partition: a leader has one proposal at a time, and a later leadership's takes the place of an earlier one's. */
+  /** Unsent proposals, one per partition. A newer leader epoch's proposal replaces an older one. */
   readonly #waiting = new Map<string, Asked>()
   readonly #backoff = new Backoff()
-  /** Changes that the controller made, and those that it did not; for metrics. */
+  /** Accepted and refused changes, for metrics. */
   readonly counts = { expands: 0, shrinks: 0, failed: 0 }
   #isAsking = false
   #isClosed = false
   #timer: Timer | null = null
-  /** After a refusal. */
-  #restUntilMs = -Infinity
+  /** End of the backoff after a failed request. */
+  #backoffUntilMs = -Infinity
 
   constructor(env: IsrEnv) {
     this.#env = env
@@ -46,9 +46,9 @@ export class IsrChanges {
   propose(leader: Leader, proposal: IsrProposal): void {
     this.#waiting.set(keyOf(leader), { leader, proposal })
     if (this.#isAsking || this.#timer !== null) return
-    // What other partitions want in this turn goes along; and a controller that has just refused is not asked at once.
+    // The timer collects all proposals of this event loop turn, and waits for the backoff.
     const { clock } = this.#env
-    this.#timer = clock.after(Math.max(0, this.#restUntilMs - clock.monotonicMs()), () => {
+    this.#timer = clock.after(Math.max(0, this.#backoffUntilMs - clock.monotonicMs()), () => {
       void this.#ask()
     })
   }
@@ -68,12 +68,12 @@ export class IsrChanges {
     if (this.#isClosed) return
     const { clock } = this.#env
     if (isAnswered) this.#backoff.reset()
-    const restMs = isAnswered ? 0 : this.#backoff.next(BACKOFF_MS_MAX)
-    this.#restUntilMs = clock.monotonicMs() + restMs
-    if (this.#waiting.size > 0) this.#timer = clock.after(restMs, () => void this.#ask())
+    const backoffMs = isAnswered ? 0 : this.#backoff.next(BACKOFF_MS_MAX)
+    this.#backoffUntilMs = clock.monotonicMs() + backoffMs
+    if (this.#waiting.size > 0) this.#timer = clock.after(backoffMs, () => void this.#ask())
   }
 
-  /** False when there was no answer, or one that says nothing of the partitions. */
+  /** Returns false if the caller should back off: the request or one of its proposals failed. */
   async #send(asked: ReadonlyMap<string, Asked>): Promise<boolean> {
     let response: AlteredPartition
     try {
@@ -127,7 +127,7 @@ export class IsrChanges {
     return { brokerId: this.#env.nodeId, brokerEpoch, topics: [...topics.values()] }
   }
 
-  /** False when it was refused, or has to be asked again. */
+  /** Returns false if the proposal was reverted or must be sent again. */
   #answered({ leader, proposal }: Asked, answer: IsrAnswer): boolean {
     const { name } = leader.replica
     const verdict = leader.answered(proposal, answer)
@@ -153,7 +153,7 @@ export class IsrChanges {
     this.#env.telemetry.log('debug', 'isr.failed', message, { partitions: asked.size })
   }
 
-  /** Unless the leader wants something else by now. */
+  /** Queues the proposal again, unless the leader has dropped or replaced it. */
   #waitAgain(one: Asked): void {
     const { leader, proposal } = one
     const key = keyOf(leader)

@@ -1,6 +1,6 @@
 /**
- * The in-sync replicas of a partition as its leader sees them: those that the controller has committed, and the one change that the leader has
- * asked for and not heard of (KIP-497). Pure.
+ * A partition's in-sync replica set (ISR) as its leader sees it: the set that the controller has
+ * committed, and at most one pending change (KIP-497). Pure.
  */
 import { errorCodes } from '../../protocol/index.ts'
 
@@ -9,7 +9,8 @@ export interface IsrProposal {
   readonly kind: 'expand' | 'shrink'
   readonly isr: readonly number[]
   /**
-   * Of the members' registrations, in their order, when the change was thought of; -1: any. Who has begun another life since may have lost what it had (KIP-903).
+   * The broker epoch of each member of `isr` when the change was proposed; -1 skips the check. A
+   * broker that has restarted since then may have lost records (KIP-903).
    */
   readonly brokerEpochs: readonly number[]
   readonly leaderEpoch: number
@@ -28,8 +29,12 @@ interface Made {
 }
 
 /**
- * `committed`: as proposed. `reverted`: refused for sure. `waits`: nobody knows until new metadata comes. `retry`: ask again. `ignored`: the answer is out
- * of date.
+ * The result of a proposal:
+ * - `committed`: the controller made the change.
+ * - `reverted`: the controller definitely refused it.
+ * - `waits`: the result is unknown until new metadata arrives.
+ * - `retry`: send the proposal again.
+ * - `ignored`: the response is stale.
  */
 export type IsrVerdict = 'committed' | 'reverted' | 'waits' | 'retry' | 'ignored'
 
@@ -68,7 +73,10 @@ export class Isr {
     return this.#partitionEpoch
   }
 
-  /** Committed, or asked for: a member that is about to be added counts at once, one that is about to be removed until that is committed. */
+  /**
+   * A joining replica counts as soon as it is proposed. A leaving replica counts until its removal
+   * is committed.
+   */
   isMaximalMember(nodeId: number): boolean {
     return (
       this.#committed.includes(nodeId) ||
@@ -80,14 +88,14 @@ export class Isr {
     return this.#pending?.kind === 'expand' ? this.#pending.isr.length : this.#committed.length
   }
 
-  /** Takes the metadata's word. False when what is known here is as new. */
+  /** Applies the ISR from the metadata. Returns false if it is not newer than ours. */
   take(isr: readonly number[], partitionEpoch: number): boolean {
     if (partitionEpoch <= this.#partitionEpoch) return false
     this.#commit(isr, partitionEpoch)
     return true
   }
 
-  /** Begins a change; the leader asks for one at a time. */
+  /** Starts a change. Returns null if another one is pending. */
   propose(change: Omit<IsrProposal, 'partitionEpoch'>): IsrProposal | null {
     if (this.#pending !== null) return null
     this.#pending = { ...change, partitionEpoch: this.#partitionEpoch }
@@ -99,7 +107,7 @@ export class Isr {
     if (this.#pending !== proposal) return isMade(proposal, answer) ? 'committed' : 'ignored'
     if (answer.errorCode === 0) {
       const { leaderEpoch, partitionEpoch, isr } = answer as Made
-      // What an older controller said: the metadata that tells is on its way.
+      // The response is stale. Wait for the metadata to show the result.
       if (leaderEpoch !== proposal.leaderEpoch || partitionEpoch < this.#partitionEpoch) {
         return 'waits'
       }
@@ -107,7 +115,7 @@ export class Isr {
       return 'committed'
     }
     if (REVERTING.has(answer.errorCode)) {
-      // Only these two say that the change has not been made and never will be.
+      // Only these errors guarantee that the change has not been made and never will be.
       this.#pending = null
       return 'reverted'
     }
@@ -121,7 +129,7 @@ export class Isr {
   }
 }
 
-/** The change of the proposal, which the metadata has told before the answer did. */
+/** True if the response confirms the proposal. Used when the metadata arrived first. */
 function isMade({ leaderEpoch, partitionEpoch }: IsrProposal, answer: IsrAnswer): boolean {
   if (answer.errorCode !== 0) return false
   const made = answer as Made

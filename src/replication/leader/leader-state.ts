@@ -1,6 +1,7 @@
 /**
- * A partition as its leader knows it in one leader epoch: how far each follower is, who is in sync, what is committed. Pure: times and the cluster's
- * word about brokers are given (Partition.scala in Apache Kafka, without its log).
+ * The leader's view of a partition in one leader epoch: follower progress, the ISR and the high
+ * watermark (Partition.scala in Apache Kafka, without the log). Pure: the caller supplies the time
+ * and the broker metadata.
  */
 import { errorCodes } from '../../protocol/index.ts'
 import { isCaughtUp, noteFetch, unseenFollower } from './follower-progress.ts'
@@ -16,18 +17,18 @@ export interface LeaderAssignment {
   readonly isr: readonly number[]
 }
 
-/** What the cluster says of a broker. */
+/** Looks up brokers in the cluster metadata. */
 export interface BrokerRegister {
   /** Epoch of the broker's registration; null: there is none. */
   epochOf(nodeId: number): number | null
-  /** Registered, not fenced, not about to leave. */
+  /** True if the broker is registered, not fenced and not shutting down. */
   isActive(nodeId: number): boolean
 }
 
 /** The leader's own log. */
 export interface LeaderEnds {
   readonly logEnd: number
-  /** What the leader itself acknowledges: the log end, or its durable end. */
+  /** How far the leader itself may acknowledge: the log's `ackEnd`. */
   readonly ackedEnd: number
   readonly highWatermark: number
 }
@@ -70,7 +71,10 @@ export class LeaderState {
     return this.isr.committed.length > this.#followers.length
   }
 
-  /** Nobody else can have led before that time: all who may be in sync have fetched since. Infinity: there is nobody else. */
+  /**
+   * No other replica can have led before this time, because every follower in the maximal ISR has
+   * fetched since. Infinity if there is no such follower.
+   */
   get undisputedMs(): number {
     const rivals = this.#followers.filter(({ nodeId }) => this.isr.isMaximalMember(nodeId))
     return Math.min(...rivals.map(({ lastFetchMs }) => lastFetchMs))
@@ -89,7 +93,10 @@ export class LeaderState {
     return this.isr.committed.length < this.minIsr
   }
 
-  /** After the append as before it, but members that are about to be added count (Partition.checkEnoughReplicasReachOffset). */
+  /**
+   * The `min.insync.replicas` check after an append. Unlike the check before it, this one counts
+   * joining replicas (Partition.checkEnoughReplicasReachOffset).
+   */
   get hasEnoughAfterAppend(): boolean {
     return this.isr.maximalCount >= this.minIsr
   }
@@ -115,10 +122,10 @@ export class LeaderState {
    */
   fetched(fetch: FollowerFetch, logEnd: number, nowMs: number): number {
     const follower = this.#follower(fetch.nodeId)
-    // As in Kafka: the metadata that makes it a replica has not come here yet, so it is to try again.
+    // Our metadata may not list the new replica yet. As in Kafka, tell it to retry.
     if (follower === null) return errorCodes.UNKNOWN_LEADER_EPOCH
     const epoch = this.#brokers.epochOf(fetch.nodeId)
-    // A request of an earlier life of the broker says nothing of what its disk has now (KIP-903).
+    // A fetch from before the broker's restart does not show what its disk holds now (KIP-903).
     if (fetch.brokerEpoch >= 0 && epoch !== null && epoch > fetch.brokerEpoch) {
       return errorCodes.NOT_LEADER_OR_FOLLOWER
     }
@@ -127,8 +134,9 @@ export class LeaderState {
   }
 
   /**
-   * The high watermark: the smallest acknowledged end over the maximal ISR, and over followers that are about to join it. It never falls in an epoch,
-   * and stands still while fewer are in sync than `min.insync.replicas` asks for.
+   * Computes the high watermark: the smallest acknowledged end in the maximal ISR and among the
+   * followers that are about to join it. It never falls within an epoch, and does not move while
+   * the ISR is smaller than `min.insync.replicas`.
    */
   highWatermark(ends: LeaderEnds, nowMs: number, lagMsMax: number): number {
     let end = ends.ackedEnd
@@ -143,18 +151,18 @@ export class LeaderState {
     return Math.max(ends.highWatermark, end)
   }
 
-  /** A follower that has caught up is to join. Null: none is, or a change is under way. */
+  /** Proposes adding the follower to the ISR. Null if it may not join or a change is pending. */
   expansion(nodeId: number, highWatermark: number): IsrProposal | null {
     if (this.isr.pending !== null || this.isr.committed.includes(nodeId)) return null
     const follower = this.#follower(nodeId)
     if (follower === null || !this.#isEligible(follower)) return null
     const { ackedEnd } = follower
-    // What lies between the high watermark and the epoch's start may have been acknowledged by the last leader.
+    // The previous leader may have acknowledged records up to the start of this epoch.
     if (ackedEnd < highWatermark || ackedEnd < this.epochStart) return null
     return this.#propose('expand', [...this.isr.committed, nodeId])
   }
 
-  /** Those who have not caught up for too long are to leave. Null: none is, or a change is under way. */
+  /** Proposes removing lagging followers from the ISR. Null if none lags or a change is pending. */
   contraction(logEnd: number, nowMs: number, lagMsMax: number): IsrProposal | null {
     if (this.isr.pending !== null) return null
     const kept = this.isr.committed.filter((id) => {
@@ -170,7 +178,10 @@ export class LeaderState {
     return this.isr.answered(proposal, answer)
   }
 
-  /** A member that has not fetched in this epoch is one already, and is not checked; nor is the leader itself. */
+  /**
+   * Uses broker epoch -1 (no check) for the leader, and for existing members that have not fetched
+   * in this leader epoch.
+   */
   #propose(kind: IsrProposal['kind'], isr: readonly number[]): IsrProposal | null {
     const brokerEpochs = isr.map((id) => this.#follower(id)?.brokerEpoch ?? -1)
     return this.isr.propose({ kind, isr, brokerEpochs, leaderEpoch: this.leaderEpoch })

@@ -1,6 +1,6 @@
 /**
- * A replica that leads its partition, in one leader epoch: appends, hears from its followers, moves the high watermark, and keeps the in-sync set. Performs
- * what {@link LeaderState} decides.
+ * The leader role for one leader epoch. Appends batches, tracks followers, moves the high watermark
+ * and maintains the ISR. {@link LeaderState} makes the decisions.
  *
  * The log says how far this replica may acknowledge (`ackEnd`). With `flush.before.ack` that is its
  * durable end, so the high watermark means "on the disks of all in-sync replicas". Without it, the
@@ -34,7 +34,7 @@ export type AppendOutcome =
       readonly offsetEnd: number
       /** -1 for CreateTime. */
       readonly logAppendTimeMs: number
-      /** True when nothing remains to be waited for. */
+      /** True if the producer can be answered at once. */
       readonly isAcked: boolean
     }
   | { readonly ok: false; readonly errorCode: number; readonly message: string }
@@ -46,9 +46,9 @@ export interface LeaderEnv {
   readonly brokers: BrokerRegister
   /** `replica.lag.time.max.ms` */
   lagMsMax(): number
-  /** For what throttled partitions send to followers that are not in sync. */
+  /** Limits the rate at which throttled partitions send to followers outside the ISR. */
   readonly throttle: ReplicationThrottle
-  /** Asks the controller for a change of the in-sync set; {@link Leader.answered} hears of it. */
+  /** Asks the controller for an ISR change. {@link Leader.answered} receives the response. */
   propose(leader: Leader, proposal: IsrProposal): void
 }
 
@@ -105,31 +105,34 @@ export class Leader {
   }
 
   /**
-   * Resolves when what was in the log at the beginning of the epoch is known to be committed, or cannot be any more; null: it is. Until then the high
-   * watermark may be lower than what the last leader has acknowledged.
+   * Resolves when the high watermark reaches the start of this epoch, or the wait fails; null after
+   * that. Until then the high watermark may be below what the previous leader acknowledged.
    */
   get recovering(): Promise<void> | null {
     return this.#recovering
   }
 
-  /** Another configuration of the topic. */
+  /** Applies a changed topic configuration. */
   configure(policy: TopicPolicy): void {
     this.#policy = policy
     this.state.minInsyncReplicas = policy.minInsyncReplicas
     this.#advance()
   }
 
-  /** Newer metadata of the same leader epoch. Nothing is committed by the new in-sync set under the old policy, or by the old one under the new policy. */
+  /**
+   * Applies newer metadata of the same leader epoch. The ISR and the policy change together, so
+   * that no record is committed under a mix of old and new.
+   */
   reassign(assignment: LeaderAssignment, policy: TopicPolicy): void {
     this.state.take(assignment, this.#env.clock.monotonicMs())
-    // Nobody waits for those who are no replicas any more.
+    // DeleteRecords must stop waiting for replicas that were removed.
     this.replica.starts.notify(0)
     this.configure(policy)
   }
 
   /**
-   * The epoch is over, and nothing that is still under way counts. Whoever waits is told, unless this node leads the next epoch as well: what was appended stays, and
-   * will be committed.
+   * Ends the role and fails the waiting requests. If this node also leads the next epoch, they keep
+   * waiting: their records stay in the log and will be committed.
    */
   resign(isSucceeded: boolean): void {
     if (this.#isOver) return
@@ -183,7 +186,7 @@ export class Leader {
   }
 
   /**
-   * A follower has everything up to where it fetches.
+   * Records a follower's fetch, which acknowledges all records before its offset.
    *
    * @returns 0, or the error code for the follower
    */
@@ -198,14 +201,17 @@ export class Leader {
     return 0
   }
 
-  /** No replica that is alive has records in front of it, as far as it is known here. Throws LogError. */
+  /** The smallest log start among live replicas, as far as the leader knows. Throws LogError. */
   get lowWatermark(): number {
     const { brokers } = this.#env
     const alive = this.state.followers.filter(({ nodeId }) => brokers.isActive(nodeId))
     return Math.min(this.replica.log.logStart, ...alive.map(({ logStart }) => logStart))
   }
 
-  /** How far each replica in sync is, as far as it is known here; for metrics. No other may be elected, so what others have does not count. Throws LogError. */
+  /**
+   * The known ends of each ISR member, for metrics. Other replicas do not count because they cannot
+   * be elected. Throws LogError.
+   */
   replicaEnds(): ReplicaEnds[] {
     const { log } = this.replica
     const { flushBeforeAck } = this.#policy.log
@@ -220,7 +226,7 @@ export class Leader {
     return [{ nodeId: this.state.nodeId, ackedEnd: ackEnd, durableEnd }, ...followers]
   }
 
-  /** The follower that a consumer in `rack` had better read from; null: here. */
+  /** The preferred read replica for a consumer in `rack`; null means the leader. */
   nearestFollower(
     rack: string,
     offset: number,
@@ -239,13 +245,13 @@ export class Leader {
     return nearestReplica(rack, offset, rackOf(nodeId), views)
   }
 
-  /** True for a follower that must wait: the partition is throttled, the follower is not in sync, and enough was sent. */
+  /** True if the partition is throttled, the follower is out of sync, and the rate is exceeded. */
   mustHoldBack(followerId: number): boolean {
     if (!this.#isThrottledFor(followerId)) return false
     return this.#env.throttle.isExceeded(this.#env.clock.monotonicMs())
   }
 
-  /** Bytes go to a follower. */
+  /** Counts bytes sent to a follower against the throttle. */
   noteSent(followerId: number, bytes: number): void {
     if (bytes > 0 && this.#isThrottledFor(followerId)) {
       this.#env.throttle.record(bytes, this.#env.clock.monotonicMs())
@@ -256,29 +262,29 @@ export class Leader {
     return this.replica.throttled.asLeader && !this.state.isr.committed.includes(followerId)
   }
 
-  /** To be called now and then: followers that have not caught up for too long leave the in-sync set. */
+  /** Proposes removing followers that have lagged for too long. Call it periodically. */
   checkIsr(): void {
     if (this.state.followers.length === 0) {
-      // What was flushed in the background nobody has told.
+      // A background flush can move the ack end without notifying the leader.
       this.#advance()
       return
     }
-    // Nor for those who are not alive.
+    // DeleteRecords must stop waiting for replicas that are no longer alive.
     this.replica.starts.notify(0)
     const nowMs = this.#env.clock.monotonicMs()
     const { logEnd } = this.replica.log
     const proposal = this.state.contraction(logEnd, nowMs, this.#env.lagMsMax())
     if (proposal !== null) this.#env.propose(this, proposal)
-    // Who was about to join, and has stopped, holds up the high watermark no longer.
+    // A follower that stalled just before joining no longer holds back the high watermark.
     this.#advance()
   }
 
-  /** What the controller says to a proposal. */
+  /** Applies the controller's response to a proposal. */
   answered(proposal: IsrProposal, answer: IsrAnswer): IsrVerdict {
-    // Of a log dir that has failed nobody may say any more what is committed.
+    // The high watermark must not move after the log dir has failed.
     if (this.#isOver || !this.replica.isUsable) return 'ignored'
     const verdict = this.state.answered(proposal, answer)
-    // Whoever was about to join held up the high watermark, also if it does not join now.
+    // A joining replica held back the high watermark, so a refusal can move it too.
     if (verdict === 'committed' || verdict === 'reverted') this.#advance()
     return verdict
   }

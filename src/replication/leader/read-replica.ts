@@ -1,20 +1,22 @@
 /**
- * Which replica a consumer had better read from (KIP-392; RackAwareReplicaSelector in Apache Kafka). Pure.
+ * Chooses a consumer's preferred read replica (KIP-392; RackAwareReplicaSelector in Apache Kafka).
+ * Pure.
  */
 
 export interface ReadReplica {
   readonly nodeId: number
   readonly rack: string | null
-  /** End of what it has. */
+  /** The replica's log end. */
   readonly end: number
   readonly logStart: number
   readonly lastCaughtUpMs: number
 }
 
 /**
- * The most advanced replica in the consumer's rack that has the offset; null: the leader, which is also the one when it is in that rack.
+ * Returns the most advanced follower in the consumer's rack that has the offset. Returns null (read
+ * from the leader) if there is none, or if the leader is in that rack.
  *
- * @param followers those in sync
+ * @param followers the followers in the ISR
  */
 export function nearestReplica(
   rack: string,

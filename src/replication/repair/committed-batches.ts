@@ -3,7 +3,7 @@ import { errorName, FetchRequest, FetchResponse } from '../../protocol/index.ts'
 import { RpcError } from '../../rpc/index.ts'
 import type { NodeConnection } from '../../rpc/index.ts'
 
-/** Topic ids alone name topics from here on; followers have answered for longer (KIP-392). */
+/** The first Fetch version with topic ids. Followers serve it too (KIP-392). */
 const FETCH_VERSION_MIN = 13
 
 export interface BatchesWanted {
@@ -14,8 +14,10 @@ export interface BatchesWanted {
 }
 
 /**
- * Whole batches from the one with `offset` on that another replica knows to be committed: as a consumer gets them, so that it need not be the leader, and does
- * not take the request for a follower's acknowledgement. Empty where it has none. Rejects with RpcError, also when it refuses.
+ * Fetches committed batches from another replica, starting with the one that contains `offset`.
+ * Fetches as a consumer, so that a follower can answer and a leader does not count the request as
+ * an acknowledgement. Returns an empty buffer if the replica has none. Rejects with RpcError, also
+ * for an error code in the response.
  */
 export async function fetchCommitted(
   connection: NodeConnection,

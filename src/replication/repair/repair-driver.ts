@@ -1,6 +1,6 @@
 /**
- * Repairs damaged logs of this node with what other replicas have: one range at a time, at the rate of the scrub, which finds most of them. What the bytes must be
- * like is the log's business (log/damage/repair.ts).
+ * Repairs this node's damaged logs from other replicas, one range at a time. Uses the rate limit of
+ * the scrub, which finds most damage. The log validates the fetched bytes (log/damage/repair.ts).
  */
 import { NetworkError } from '../../io/index.ts'
 import type { Clock, Telemetry, Timer } from '../../io/index.ts'
@@ -21,11 +21,11 @@ export interface RepairEnv {
   readonly telemetry: Telemetry
   image(): MetadataImage
   settings(): BrokerSettings
-  /** A connection of the caller's own to another broker. Rejects with NetworkError or RpcError. */
+  /** Opens a connection that the caller must close. Rejects with NetworkError or RpcError. */
   connectTo(brokerId: number): Promise<NodeConnection>
 }
 
-/** Figures of this process. */
+/** Totals since the process started. */
 export interface RepairCounts {
   ranges: number
   bytes: number
@@ -33,22 +33,22 @@ export interface RepairCounts {
   failed: number
 }
 
-interface Patient {
+interface RepairJob {
   readonly log: PartitionLog
   readonly backoff: Backoff
   dueMs: number
-  /** What was told last of a range that nobody could repair: the same is not told again. */
-  told: string
+  /** The last failure message, kept so that it is not logged twice in a row. */
+  lastWarning: string
 }
 
-/** Nobody has the range now: some replica that does may come back. */
+/** Retries never stop, because a replica that has the range may come back. */
 const BACKOFF_MS_MAX = 60_000
 
 export class Repairs {
   readonly counts: RepairCounts = { ranges: 0, bytes: 0, failed: 0 }
   readonly #env: RepairEnv
   readonly #pacer: Pacer
-  readonly #patients = new Map<PartitionLog, Patient>()
+  readonly #jobs = new Map<PartitionLog, RepairJob>()
   #timer: Timer | null = null
   #work: Promise<void> | null = null
   #connection: NodeConnection | null = null
@@ -61,7 +61,7 @@ export class Repairs {
     for (const log of env.logs.opened()) if (log.damage.length > 0) this.#note(log)
   }
 
-  /** Resolves when nothing of it touches a log any more. */
+  /** Resolves when the running repair has ended. */
   async close(): Promise<void> {
     this.#isClosed = true
     this.#timer?.cancel()
@@ -72,9 +72,9 @@ export class Repairs {
 
   #note(log: PartitionLog): void {
     const dueMs = this.#env.clock.monotonicMs()
-    const known = this.#patients.get(log)
+    const known = this.#jobs.get(log)
     if (known === undefined) {
-      this.#patients.set(log, { log, backoff: new Backoff(), dueMs, told: '' })
+      this.#jobs.set(log, { log, backoff: new Backoff(), dueMs, lastWarning: '' })
     } else known.dueMs = dueMs
     this.#schedule()
   }
@@ -83,32 +83,32 @@ export class Repairs {
     this.#timer?.cancel()
     this.#timer = null
     if (this.#isClosed || this.#work !== null) return
-    const next = [...this.#patients.values()].toSorted((a, b) => a.dueMs - b.dueMs)[0]
+    const next = [...this.#jobs.values()].toSorted((a, b) => a.dueMs - b.dueMs)[0]
     if (next === undefined) return
     const { clock } = this.#env
     this.#timer = clock.after(Math.max(0, next.dueMs - clock.monotonicMs()), () => {
-      this.#work = this.#treat(next).then(() => {
+      this.#work = this.#run(next).then(() => {
         this.#work = null
         this.#schedule()
       })
     })
   }
 
-  async #treat(patient: Patient): Promise<void> {
-    const { log, backoff } = patient
+  async #run(job: RepairJob): Promise<void> {
+    const { log, backoff } = job
     const { clock } = this.#env
-    patient.dueMs = Infinity
+    job.dueMs = Infinity
     for (const damage of log.damage) {
-      if (!this.#isClosed) await this.#repair(patient, damage)
+      if (!this.#isClosed) await this.#repair(job, damage)
     }
-    if (!log.isUsable || log.damage.length === 0) this.#patients.delete(log)
-    // Unless there is new damage by now.
+    if (!log.isUsable || log.damage.length === 0) this.#jobs.delete(log)
+    // Back off, unless new damage has set an earlier time meanwhile.
     const nextMs = clock.monotonicMs() + backoff.next(BACKOFF_MS_MAX)
-    patient.dueMs = Math.min(patient.dueMs, nextMs)
+    job.dueMs = Math.min(job.dueMs, nextMs)
   }
 
-  async #repair(patient: Patient, damage: LogDamage): Promise<void> {
-    const { log } = patient
+  async #repair(job: RepairJob, damage: LogDamage): Promise<void> {
+    const { log } = job
     const { cluster, topics } = this.#env.image()
     const topic = topics.byName(log.topic)
     const partition = topic?.partitions[log.partition]
@@ -117,18 +117,18 @@ export class Repairs {
     if (stored?.opened !== log || !stored.belongsTo(topic.id)) return
     const problems: string[] = []
     for (const source of repairSources(partition, this.#env.nodeId, (id) => cluster.isAlive(id))) {
-      const problem = await this.#repairFrom(source, topic.id, patient, damage)
+      const problem = await this.#repairFrom(source, topic.id, job, damage)
       if (problem === null || this.#isClosed || !log.isUsable) return
       problems.push(`broker ${source}: ${problem}`)
     }
-    if (problems.length > 0) this.#failed(patient, damage, problems.join('; '))
+    if (problems.length > 0) this.#failed(job, damage, problems.join('; '))
   }
 
-  /** Why it could not be repaired from there; null when there is nothing left to repair. */
+  /** Returns why the repair from `source` failed, or null if nothing is left to repair. */
   async #repairFrom(
     source: number,
     topicId: string,
-    { log, backoff }: Patient,
+    { log, backoff }: RepairJob,
     damage: LogDamage,
   ): Promise<string | null> {
     try {
@@ -175,18 +175,18 @@ export class Repairs {
     )
   }
 
-  #failed(patient: Patient, { offset, offsetEnd }: LogDamage, problems: string): void {
+  #failed(job: RepairJob, { offset, offsetEnd }: LogDamage, problems: string): void {
     this.counts.failed += 1
-    const name = nameOf(patient.log)
+    const name = nameOf(job.log)
     const message = `${name}: offsets ${offset} to ${offsetEnd - 1} are damaged and cannot be repaired now: ${problems}`
-    if (patient.told === message) return
-    patient.told = message
+    if (job.lastWarning === message) return
+    job.lastWarning = message
     const fields = { partition: name, offset, offsetEnd }
     this.#env.telemetry.log('warn', 'log.repair.failed', message, fields)
   }
 }
 
-/** Of an operating error; others are thrown. */
+/** Returns the message of an operating error. Rethrows any other error. */
 function problemOf(error: unknown): string {
   const isExpected =
     error instanceof RpcError || error instanceof NetworkError || error instanceof LogError

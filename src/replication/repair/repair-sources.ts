@@ -1,9 +1,10 @@
-/** Who may have what is damaged here. Pure. */
+/** Chooses the replicas to ask for a damaged range. Pure. */
 import type { PartitionImage } from '../../metadata/index.ts'
 
 /**
- * The other replicas of a partition that are alive, in the order in which to ask them: the leader, those in sync, the rest. These may still have what is old
- * enough; that it is the same is proven by the batches themselves, whoever sends them.
+ * Lists the other live replicas in the order to ask them: the leader, the ISR, then the rest. An
+ * out-of-sync replica may still have old records. Asking it is safe, because the log verifies the
+ * batches whoever sends them.
  */
 export function repairSources(
   { replicas, isr, leader }: Pick<PartitionImage, 'replicas' | 'isr' | 'leader'>,

@@ -4,7 +4,7 @@ import type { Acks } from '../leader/leader.ts'
 import type { Partition } from '../partition.ts'
 import type { CommitOutcome, CommitWaiter, CommitWaiters } from './waiting.ts'
 
-/** One append whose acknowledgement is due. */
+/** An append that waits for its acknowledgement. */
 export interface PendingAck {
   readonly partition: Partition
   readonly acks: Acks
@@ -14,8 +14,9 @@ export interface PendingAck {
 }
 
 /**
- * The appends of one request that are not acknowledged yet. Each waits from its append on, also while the request still appends to other partitions:
- * what comes true in between is not missed, and appends of several requests wait in the order of their offsets.
+ * The unacknowledged appends of one request. Each starts waiting at once, even while the request
+ * still appends to other partitions. That way it misses no event, and the appends of different
+ * requests wait in offset order.
  */
 export class PendingAcks {
   readonly #open = new Map<PendingAck, CommitWaiter>()

@@ -1,6 +1,7 @@
 /**
- * Incremental fetch sessions (KIP-227): a fetcher names its partitions once, later only what changes, and gets back only partitions with
- * news. Pure bookkeeping; ids and times are given.
+ * The leader's side of incremental fetch sessions (KIP-227). A fetcher lists its partitions once
+ * and then sends only changes. Responses contain only the partitions that changed. Pure: the caller
+ * supplies ids and times.
  */
 import { errorCodes } from '../../protocol/index.ts'
 import { ZERO_UUID } from '../../base/index.ts'
@@ -26,7 +27,7 @@ export interface FetchNews {
   readonly highWatermark: number
   readonly logStartOffset: number
   readonly recordBytes: number
-  /** Preferred read replica, diverging epoch or the like: always told. */
+  /** True if there is a preferred read replica, a diverging epoch or the like. Always sent. */
   readonly hasNotice: boolean
 }
 
@@ -61,20 +62,23 @@ export interface FetchSessionRequest {
   }>
 }
 
-/** What to read for a request, and what of the answers to send. */
+/** Which partitions to read for a request, and which results to send. */
 export interface FetchPlan {
   readonly sessionId: number
   readonly targets: Iterable<FetchTarget>
-  /** True when the response must hold this partition. Remembers what was told. */
+  /** Returns true if the response must include this partition. Remembers the values sent. */
   mustTell(target: FetchTarget, news: FetchNews): boolean
 }
 
 const INITIAL_EPOCH = 0
 const SESSIONLESS_EPOCH = -1
 const INT32_LAST = 0x7fff_ffff
-/** Of all sessions together: each takes some 300 bytes. */
+/** Limit for all sessions together. Each partition takes about 300 bytes. */
 const PARTITIONS_MAX = 500_000
-/** Longer ones no topic has (org.apache.kafka.common.internals.Topic), and each partition may come to keep a copy. */
+/**
+ * No topic has a longer name (org.apache.kafka.common.internals.Topic). Longer names are not
+ * cached, because each partition may keep its own copy.
+ */
 const TOPIC_NAME_LENGTH_MAX = 249
 
 function keyOf(part: {
@@ -99,7 +103,7 @@ export class FetchSessions {
 
   /**
    * @param slotsMax sessions kept (`max.incremental.fetch.session.cache.slots`)
-   * @param evictionMsMin how long a session is safe from newcomers
+   * @param evictionMsMin how long a session must be unused before any other may evict it
    * @param partitionsMax partitions that all sessions together remember
    */
   constructor(slotsMax: number, evictionMsMin = 120_000, partitionsMax = PARTITIONS_MAX) {
@@ -132,7 +136,7 @@ export class FetchSessions {
     return this.#incrementalPlan(session, request, nowMs)
   }
 
-  /** Without a session where there is no room for one: the fetcher names all its partitions each time. */
+  /** If the cache is full, no session is created and the fetcher keeps sending full requests. */
   #newSession(request: FetchSessionRequest, nowMs: number, randomId: () => number): FetchPlan {
     const { targets, isFollower } = request
     const isWorthIt = targets.length > 0 && targets.every(mayExist)
@@ -156,7 +160,10 @@ export class FetchSessions {
     return sessionPlan(session, true)
   }
 
-  /** A full cache gives way only for a session that was not used for a while, or a consumer's for a follower; and only where that is enough. */
+  /**
+   * Evicts stale sessions; a follower may also evict those of consumers. Evicts nothing and returns
+   * false if that would not free enough.
+   */
   #makeRoom(slots: number, partitions: number, forFollower: boolean, nowMs: number): boolean {
     let slotsOver = this.#sessions.size + slots - this.#slotsMax
     let partitionsOver = this.#partitionCount + partitions - this.#partitionsMax
@@ -175,7 +182,7 @@ export class FetchSessions {
     return false
   }
 
-  /** It cannot hold what its fetcher wants, who begins anew and gets along without one. */
+  /** Drops a session that cannot hold the request. The fetcher falls back to full requests. */
   #dismiss(session: Session): number {
     this.#forget(session)
     return errorCodes.FETCH_SESSION_ID_NOT_FOUND
@@ -225,7 +232,7 @@ function remember(session: Session, target: FetchTarget): void {
     })
     return
   }
-  // A fetcher that goes back, or to another leadership, may not have heard what it was told last.
+  // A fetcher that goes back or changes its leader epoch may have missed the last response.
   const { currentLeaderEpoch, fetchOffset } = known.target
   if (target.currentLeaderEpoch !== currentLeaderEpoch || target.fetchOffset < fetchOffset) {
     known.highWatermark = -1

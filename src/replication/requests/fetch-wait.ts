@@ -2,11 +2,11 @@ import type { Clock } from '../../io/index.ts'
 import type { DataWaiters } from './waiting.ts'
 
 /**
- * Resolves when `minBytes` more bytes have become visible to the waiting lists together, or `maxWaitMs` has passed. Nothing is read meanwhile.
+ * Waits until `minBytes` are available across all lists, or `maxWaitMs` has passed. Reads nothing.
  *
- * @param bytesReady what is visible already
- * @param onceGone registers what is called when nobody waits any more; returns what takes it back
- * @returns false when nobody waits any more
+ * @param bytesReady bytes that are already available
+ * @param onceGone registers a handler for the client's disconnect; returns a function to remove it
+ * @returns false if the client has disconnected
  */
 export function awaitBytes(
   clock: Clock,

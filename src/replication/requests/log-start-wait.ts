@@ -4,7 +4,8 @@ import { errorCodes } from '../../protocol/index.ts'
 import type { Partition } from '../partition.ts'
 
 /**
- * Waits until no replica that is alive has anything in front of `offset` any more: a new leader would show it again (KIP-107). Its leader must be here.
+ * Waits until every live replica has deleted the records before `offset`, so that a new leader
+ * cannot serve them again (KIP-107). This node must be the leader.
  *
  * @returns 0 or the error code
  */
@@ -27,13 +28,13 @@ export function awaitLogStart(
     }
     const timer = clock.after(timeoutMs, () => finish(errorCodes.REQUEST_TIMED_OUT))
     const stop = starts.add(look)
-    // Fetches that wait for records are answered at once, and tell where the log starts now.
+    // Wake the waiting fetches, so that the followers learn the new log start at once.
     followers.notify(Infinity)
     look()
   })
 }
 
-/** 0: they are gone; null: not yet; else the error code. */
+/** Returns 0 if all live replicas have deleted the records, null if not yet, or an error code. */
 function progress({ leader }: Partition, offset: number): number | null {
   if (leader === null) return errorCodes.NOT_LEADER_OR_FOLLOWER
   try {

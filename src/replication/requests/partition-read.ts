@@ -1,4 +1,4 @@
-/** Reading a replica's log for those who fetch: what they may see, and where their log leaves this one. */
+/** Reads a replica's log for a fetch, and detects where the fetcher's log diverges from it. */
 import type { BufferPool } from '../../base/index.ts'
 import { LogError } from '../../log/index.ts'
 import type { PartitionLog, ReadResult } from '../../log/index.ts'
@@ -21,13 +21,13 @@ export interface FetchSpec {
 export interface FetchOutcome {
   readonly errorCode: number
   readonly records: Buffer
-  /** Behind the records there are others that the byte limits have kept back. */
+  /** True if the byte limits ended the read before the last available record. */
   readonly hasMore: boolean
   readonly highWatermark: number
   readonly lastStableOffset: number
   readonly logStart: number
   readonly abortedTransactions: ReadonlyArray<{ producerId: number; firstOffset: number }> | null
-  /** Where the fetcher's log leaves this one (KIP-595); null: it does not. */
+  /** Where the fetcher's log diverges from this one (KIP-595); null if they agree. */
   readonly divergingEpoch: { readonly epoch: number; readonly endOffset: number } | null
 }
 
@@ -36,7 +36,7 @@ const EMPTY = Buffer.alloc(0)
 /**
  * Reads up to `offsetEndMax`.
  *
- * @param isConsumer aborted transactions are told if asked for, and the bytes count as read by consumers
+ * @param isConsumer count the bytes as consumer traffic, and list aborted transactions if asked
  */
 export function readReplica(
   replica: LocalReplica,
@@ -64,8 +64,8 @@ export function readReplica(
 }
 
 /**
- * Where the log of who fetches leaves this one, by the epoch of the last batch that it has; null where it does not. 'unknown': that epoch is one
- * that this log has not come to, or has forgotten.
+ * Finds where the fetcher's log diverges, from the epoch of its last batch. Returns null if the
+ * logs agree, and 'unknown' if this log has not reached that epoch or no longer has it.
  */
 export function divergence(
   log: PartitionLog,

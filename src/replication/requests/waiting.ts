@@ -4,16 +4,16 @@ export type CommitOutcome = 'committed' | 'leadershipLost' | 'storageFailed'
 
 export interface CommitWaiter {
   readonly offsetEnd: number
-  /** Null: nobody waits any more. */
+  /** Null once the waiter has been woken or removed. */
   done: ((outcome: CommitOutcome) => void) | null
 }
 
-/** So many that were taken back stay in the list at least, before it is made anew. */
+/** The list is compacted only when it holds at least this many removed waiters. */
 const GONE_MIN = 64
 
 /**
- * Produce requests that wait for an end (the high watermark, or the durable end) to pass what they appended. The waiting list is in the order of
- * offsets, so that waking up is proportional to what wakes up.
+ * Produce requests that wait for the high watermark or the ack end to pass their records. The list
+ * is sorted by offset, so an advance visits only the waiters that it wakes.
  */
 export class CommitWaiters {
   #waiters: CommitWaiter[] = []
@@ -23,17 +23,20 @@ export class CommitWaiters {
     return this.#waiters.length - this.#goneCount
   }
 
-  /** Calls `done` once: when {@link advance} reaches `offsetEnd` or {@link fail} gives up. Returns what {@link remove} takes. */
+  /**
+   * Calls `done` once, when {@link advance} reaches `offsetEnd` or {@link fail} is called. Returns
+   * a handle for {@link remove}.
+   */
   add(offsetEnd: number, done: (outcome: CommitOutcome) => void): CommitWaiter {
     const waiter = { offsetEnd, done }
-    // Nearly always the last one: only a batch that was sent again lies in front of others.
+    // Search from the end: only a resent batch belongs before other waiters.
     let at = this.#waiters.length
     while (at > 0 && (this.#waiters[at - 1]?.offsetEnd ?? 0) > offsetEnd) at -= 1
     this.#waiters.splice(at, 0, waiter)
     return waiter
   }
 
-  /** Nobody waits for it any more. */
+  /** Cancels a waiter without calling it. */
   remove(waiter: CommitWaiter): void {
     if (waiter.done === null) return
     waiter.done = null
@@ -49,7 +52,7 @@ export class CommitWaiters {
     if (count > 0) this.#wake(count, 'committed')
   }
 
-  /** What was appended may be lost, with the leadership or with the disk: nobody may be told that it is committed. */
+  /** Fails all waiters, because their records may be lost with the leadership or the disk. */
   fail(outcome: Exclude<CommitOutcome, 'committed'>): void {
     this.#wake(this.#waiters.length, outcome)
   }
@@ -57,7 +60,7 @@ export class CommitWaiters {
   #wake(count: number, outcome: CommitOutcome): void {
     for (const waiter of this.#waiters.splice(0, count)) {
       const { done } = waiter
-      // Whoever takes it back now is too late.
+      // This makes a later remove() do nothing.
       waiter.done = null
       if (done === null) this.#goneCount -= 1
       else done(outcome)
