@@ -1,6 +1,6 @@
 /**
- * The HTTP side of a node: health for orchestrators, metrics for Prometheus. Loaded by the composition root after the Kafka listeners are
- * open, so that it costs no start-up time.
+ * A node's HTTP routes: health checks, Prometheus metrics and JSON reports. The node loads this
+ * module after the Kafka listeners are open, so it adds no start-up time.
  */
 import { Hono } from 'hono'
 import type { NodeReport, ReplicaDurability } from '../client/http/index.ts'
@@ -10,19 +10,19 @@ import { metricsLines } from './metrics/metrics-text.ts'
 export interface NodeHealth {
   /** True when the node serves clients: metadata loaded, listeners open, not stopping, a log dir works. */
   readonly isReady: boolean
-  /** Why not; null when it is. */
+  /** Why the node is not ready; null if it is. */
   readonly reason: string | null
 }
 
-/** What the application shows. */
+/** The data behind the routes. */
 export interface AdminSources {
   readonly clock: Clock
   readonly metrics: Metrics
   node(): NodeReport
-  /** Of a broker; empty on a controller. Null: of all topics. */
+  /** The local replicas of `topics`, or of all topics if null. Empty on a controller. */
   replicas(topics: ReadonlySet<string> | null): Iterable<ReplicaDurability>
   health(): NodeHealth
-  /** Notable events after the one of that number, as JSON. */
+  /** Notable events with a number above `after`, as JSON values. */
   events(after: number): readonly unknown[]
 }
 
@@ -76,10 +76,10 @@ function* texts(values: Iterable<unknown>): Generator<string> {
   for (const value of values) yield JSON.stringify(value)
 }
 
-/** Longer than that nobody who looks may hold up those who work. */
+/** The longest time that an HTTP request may block the event loop. */
 const TURN_MS = 4
 
-/** Takes all items, and lets the loop come round in between. */
+/** Collects all items, and yields to the event loop every {@link TURN_MS}. */
 async function inTurns(items: Iterable<string>, clock: Clock): Promise<string[]> {
   const all: string[] = []
   let endMs = clock.monotonicMs() + TURN_MS

@@ -1,6 +1,6 @@
 /**
- * What a client may do, as answers tell it (KIP-430): bit n stands for Kafka's AclOperation of code n. There is no authorizer, so everybody may do
- * all that there is to do.
+ * The authorized operations that responses report (KIP-430). Bit n stands for Kafka's AclOperation
+ * with code n. There is no authorizer, so every operation is allowed.
  */
 
 const READ = 1 << 3

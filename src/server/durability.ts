@@ -1,10 +1,10 @@
-/** What a node knows of the durability of its replicas, for its HTTP port: Kafka's protocol has no place for it. */
+/** Durability reports for the HTTP port. Kafka's protocol has no fields for these figures. */
 import type { LogDirDurability, ReplicaDurability } from '../client/http/index.ts'
 import type { LogDirStatus } from '../log/index.ts'
 import type { Partition } from '../replication/index.ts'
 import type { Broker } from './services.ts'
 
-/** @param topics null: of all topics */
+/** @param topics the topics to report, or null for all */
 export function* replicaDurability(
   broker: Pick<Broker, 'partitions'>,
   topics: ReadonlySet<string> | null,
@@ -34,7 +34,7 @@ function durabilityOf(partition: Partition): ReplicaDurability {
   }
 }
 
-/** One of `log.dirs`, for people. */
+/** The report for one log dir. */
 export function logDirDurability(dir: LogDirStatus): LogDirDurability {
   const { path, failure, flushTimes, strays } = dir
   const { count, sumMs, lastAtMs } = flushTimes

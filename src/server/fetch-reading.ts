@@ -1,4 +1,4 @@
-/** Reading for one Fetch request: the partitions in order, until its byte limit. */
+/** Reads the partitions of one Fetch request. */
 import { errorCodes } from '../protocol/index.ts'
 import type { FetchRequest } from '../protocol/index.ts'
 import { LogError } from '../log/index.ts'
@@ -14,22 +14,22 @@ import { Pace } from './connections/turns.ts'
 type Request = Decoded<typeof FetchRequest>
 
 const READ_COMMITTED = 1
-/** From here on consumers may read from followers (KIP-392). */
+/** From this version on, consumers may read from followers (KIP-392). */
 const ANY_REPLICA_SINCE = 11
-/** From here on topics are named by id alone. */
+/** The first version that identifies topics by id. */
 const TOPIC_IDS_SINCE = 13
-/** From here on a follower names its broker epoch (KIP-903). */
+/** From this version on, a follower sends its broker epoch (KIP-903). */
 const REPLICA_STATE_SINCE = 15
-/** What is read of one partition at most: bytes that are in memory still have to be copied, which holds the loop. */
+/** Read limit per partition. Even cached bytes must be copied, which blocks the event loop. */
 const PARTITION_BYTES_MAX = 8 * 1024 * 1024
-/** An answer's bytes while memory is short; one batch is always there. */
+/** Response size limit while memory is short. The first batch is sent even if it is larger. */
 const SHORT_BYTES = 64 * 1024
 const RACK_AWARE = /(^|\.)RackAwareReplicaSelector$/
 
 /** The follower that fetches. */
 export interface FetchingReplica {
   readonly nodeId: number
-  /** -1: not said. */
+  /** -1 if the request has none. */
   readonly brokerEpoch: number
 }
 
@@ -37,13 +37,13 @@ export interface Read {
   readonly target: FetchTarget
   readonly partition: Partition | null
   readonly outcome: FetchOutcome
-  /** The end of what could be seen when it was read. */
+  /** The end offset that was visible to the fetcher at the time of the read. */
   readonly seenEnd: number
-  /** The consumer had better read from this follower; -1: here. */
+  /** The follower that the consumer should read from; -1 for this broker. */
   readonly preferredReplica: number
 }
 
-/** Null: a consumer fetches. */
+/** Returns the follower that sent the request, or null for a consumer. */
 export function fetchingReplica(request: Request, apiVersion: number): FetchingReplica | null {
   const { replicaState } = request
   const nodeId = apiVersion >= REPLICA_STATE_SINCE ? replicaState.replicaId : request.replicaId
@@ -72,9 +72,9 @@ export class Reading {
   readonly #pace: Pace
   readonly #bytesMax: number
   #readBytes = 0
-  /** Of the partition that is being read. */
+  /** The byte limit of the partition that is being read. */
   #askedBytes = 0
-  /** The client is gone: nobody wants the rest. */
+  /** The client has disconnected, so the remaining partitions are skipped. */
   #isGone = false
   /** KIP-74: the first partition that has data gives at least one batch, whatever its size. */
   #isFirst = true
@@ -112,18 +112,18 @@ export class Reading {
     return this.#reads
   }
 
-  /** Where those wait who want more of a partition. */
+  /** The list on which this request waits for more data from the partition. */
   waitersOf(partition: Partition): DataWaiters {
     return this.#replica === null ? partition.readers : partition.replica.followers
   }
 
-  /** True when more can be seen than was when it was read. */
+  /** True if more records have become visible since the read. */
   hasMore({ partition, seenEnd }: Read): boolean {
     return partition !== null && partition.isUsable && this.#endOf(partition) > seenEnd
   }
 
   async #runLater(first?: Promise<Read>): Promise<Read[]> {
-    const stay = this.#context.onceGone(() => (this.#isGone = true))
+    const stopWatching = this.#context.onceGone(() => (this.#isGone = true))
     if (first !== undefined) await this.#takeLate(first)
     while (this.#reads.length < this.#targets.length && !this.#isGone) {
       while (!this.#pace.mayGoOn()) await this.#pace.rest()
@@ -131,11 +131,11 @@ export class Reading {
       if (read instanceof Promise) await this.#takeLate(read)
       else this.#take(read)
     }
-    stay()
+    stopWatching()
     return this.#reads
   }
 
-  /** Until the bytes have come and count, those who begin to read must know of them. */
+  /** Announces a pending read to the memory budget, so that other requests allow for it. */
   async #takeLate(read: Promise<Read>): Promise<void> {
     const { memory } = this.#context
     const expectedBytes = this.#askedBytes
@@ -186,7 +186,7 @@ export class Reading {
     }
   }
 
-  /** The leader's replica, or for consumers of newer versions a follower's. */
+  /** Falls back to a local follower replica if the consumer's version allows that. */
   #orFollower(target: FetchTarget, found: FoundPartition): FoundPartition {
     const { apiVersion } = this.#context
     const isForeign = found === errorCodes.NOT_LEADER_OR_FOLLOWER
@@ -207,7 +207,7 @@ export class Reading {
     return leader.nearestFollower(this.#request.rackId, fetchOffset, rackOf) ?? -1
   }
 
-  /** Asked for each partition anew: others may have taken the memory while the last one was read. */
+  /** Computed per partition, because other requests may have used up the memory meanwhile. */
   #bytesFor({ partitionMaxBytes }: FetchTarget): number {
     let bytesMax = this.#bytesMax
     if (this.#context.memory.isShort) {

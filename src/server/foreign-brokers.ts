@@ -1,4 +1,7 @@
-/** Configuration of single brokers is taken by the broker itself, which alone can tell what it can apply (ConfigAdminManager in Apache Kafka). */
+/**
+ * A change to one broker's configuration must be sent to that broker, because only it knows what it
+ * can apply (ConfigAdminManager in Apache Kafka).
+ */
 import { configResourceTypes } from '../metadata/index.ts'
 import { errorCodes } from '../protocol/index.ts'
 
@@ -12,7 +15,9 @@ interface Refusal extends Resource {
   readonly errorMessage: string
 }
 
-/** The resources that this broker passes on, and the answers to those that belong to another broker. */
+/**
+ * Splits resources into those to forward and error responses for those that name another broker.
+ */
 export function splitForeign<R extends Resource>(
   resources: readonly R[],
   nodeId: number,

@@ -11,11 +11,11 @@ export interface Origin {
   /** Name of the listener that the request came in on: addresses in answers belong to the same listener. */
   readonly listenerName: string
   readonly clientHost: string
-  /** Calls `handler` when the connection closes: nobody waits for the answer any more. Returns a function that takes it back. */
+  /** Calls `handler` when the connection closes. Returns a function that removes the handler. */
   readonly onceGone: (handler: () => void) => () => void
-  /** For requests that take long: see Pace. */
+  /** Lets a long request yield to the event loop; see Pace. */
   readonly turns: Turns
-  /** For large buffers of the answer. */
+  /** Accounts for the response's large buffers. */
   readonly memory: AnswerMemory
 }
 
@@ -47,13 +47,13 @@ interface HandlerTraits {
   readonly overlaps?: boolean
   /** Nothing refers to the request's bytes once it is answered: the memory of its frame may be used again. */
   readonly keepsNoBytes?: boolean
-  /** The shortest request can ask for all that there is: the answer may take milliseconds to write. */
+  /** A small request can have a huge response, so the response is encoded in steps. */
   readonly answersAtLength?: boolean
 }
 
 /**
- * Answers one request. A refusal is an error code in the response. Null: no response is due (acks=0). Throwing closes the connection, so
- * only what cannot be answered throws.
+ * Answers one request; returns null if no response is due (acks=0). Report a refusal as an error
+ * code in the response. Throw only if no response is possible: that closes the connection.
  */
 type Answer<Services, Request, Response> = (
   services: Services,
@@ -66,8 +66,9 @@ interface HandlerSpec<Services, Request, Response> extends HandlerTraits {
 }
 
 /**
- * One API. The lists of handlers are the server: dispatch, ApiVersions and metrics read them, so what has no handler is not advertised.
- * One that needs nothing but {@link NodeServices} can stand in both lists, that of brokers and that of controllers.
+ * Serves one API. Dispatch, ApiVersions and metrics all use the lists of handlers, so an API
+ * without a handler is not advertised. A handler that needs only {@link NodeServices} can be listed
+ * for both brokers and controllers.
  */
 export interface Handler<in Services extends NodeServices = Broker> extends HandlerTraits {
   readonly api: Api

@@ -23,7 +23,10 @@ export interface OpenEndpoint {
   close(): Promise<void>
 }
 
-/** Of what the process may use, so much is for requests and answers, unless `queued.max.request.bytes` is set. V8's heap, copies on their way and the kernel's buffers need the rest. */
+/**
+ * The share of the process's memory for requests and responses, unless `queued.max.request.bytes`
+ * is set. V8's heap, temporary copies and kernel buffers need the rest.
+ */
 const MEMORY_SHARE = 1 / 8
 
 function requestMemoryBytesMax(node: NodeServices): number {
@@ -83,7 +86,7 @@ export class KafkaServer {
   /**
    * Binds the listeners of an endpoint. Rejects with NetworkError, with none left open.
    *
-   * @param waits until {@link serve} is called requests are not handled yet
+   * @param waits if true, requests wait until {@link serve} is called
    */
   async open<Services extends NodeServices>(
     { listeners, handlers, services }: Endpoint<Services>,
@@ -106,7 +109,7 @@ export class KafkaServer {
     return { ports: new Map(opened.map(({ name, port }) => [name, port])), local, close }
   }
 
-  /** From now on requests are handled; what came before this waited. */
+  /** Starts handling requests, including those that have been waiting. */
   serve(): void {
     this.#isServing = true
     this.#startServing()
@@ -118,7 +121,7 @@ export class KafkaServer {
         if (this.#isServing) return dispatch.start(frame, origin)
         const response = this.#serving.then(async () => {
           const { started, response: answer } = dispatch.start(frame, origin)
-          // Whichever fails closes the connection.
+          // Await both, so that a failure of either closes the connection.
           const [answered] = await Promise.all([answer, started])
           return answered
         })

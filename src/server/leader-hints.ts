@@ -15,14 +15,14 @@ interface NodeEndpoint {
   readonly rack: string | null
 }
 
-/** True for errors that say "ask somebody else": the answer tells whom (KIP-951). */
+/** True for the errors whose response should name the current leader (KIP-951). */
 export function asksForLeader(errorCode: number): boolean {
   return (
     errorCode === errorCodes.NOT_LEADER_OR_FOLLOWER || errorCode === errorCodes.FENCED_LEADER_EPOCH
   )
 }
 
-/** The leaders that one answer tells of, and where they listen: so that a client needs no Metadata request to go there. */
+/** Collects leaders and their addresses for one response, saving the client a Metadata request. */
 export class LeaderHints {
   readonly #broker: Broker
   readonly #listenerName: string

@@ -47,26 +47,26 @@ export interface ListenerAddress {
   readonly port: number
 }
 
-/** What the handlers of every node work with, whatever its roles, gathered by the composition root. */
+/** The services that handlers can use on every node, whatever its roles. */
 export interface NodeServices {
   readonly io: Io
   /** Memory for large frames and for what is read from logs. */
   readonly buffers: BufferPool
   readonly nodeId: number
   readonly clusterId: string
-  /** Kafka's keys, as they are set right now, for describing them. */
+  /** The current broker configuration, by Kafka's keys. */
   brokerSettings(): BrokerSettings
-  /** As they are set right now. */
+  /** The current values. */
   readonly settings: ServerSettings
   /** The newest committed metadata. Take it once per request. */
   image(): MetadataImage
   readonly controller: ClusterController
   readonly quorum: Quorum
-  /** The APIs that are served to whom these services are for. */
+  /** The APIs served on the listeners that use these services. */
   readonly served: readonly { readonly api: Api }[]
 }
 
-/** What administrators ask of the metadata quorum by way of a broker: passed on to its leader, wherever it is. */
+/** Admin requests for the metadata quorum, which a broker forwards to the quorum's leader. */
 export interface QuorumAdmin {
   describeQuorum(
     request: Decoded<typeof DescribeQuorumRequest>,
@@ -91,7 +91,10 @@ export interface Broker extends NodeServices {
   readonly refusedBatches: RefusedBatches
   readonly producerIds: ProducerIds
   readonly groups: GroupCoordinator
-  /** True for a broker whose connection has just broken: nobody is sent there, although the metadata may not know of it yet. */
+  /**
+   * True if our connection to the broker has just broken. Clients are not sent there, even if the
+   * metadata still lists it as alive.
+   */
   isLost(brokerId: number): boolean
   /** True for a broker that was fenced a moment ago: clients still find it among the brokers. */
   hasJustLeft(brokerId: number): boolean

@@ -18,7 +18,7 @@ export function isInternalTopic(name: string): boolean {
   return INTERNAL_TOPICS.has(name)
 }
 
-/** A topic as a request names it; which of the two counts is a matter of the version. */
+/** A topic's name or id, depending on the request's version. */
 export type TopicRef = { readonly name: string } | { readonly topicId: Uuid }
 
 /** A partition that this node leads, or the error code that says why it does not. */

@@ -159,7 +159,10 @@ export class Fetcher {
       if (follower.isFailed) this.#giveUp(follower)
       else if (follower.isReady) {
         const isThrottled = isExceeded && follower.isThrottled
-        dueMs = Math.min(dueMs, isThrottled ? Math.max(notBeforeMs, nowMs + THROTTLE_RECHECK_MS) : notBeforeMs)
+        dueMs = Math.min(
+          dueMs,
+          isThrottled ? Math.max(notBeforeMs, nowMs + THROTTLE_RECHECK_MS) : notBeforeMs,
+        )
       }
     }
     return Math.max(0, dueMs - nowMs)

@@ -2,8 +2,8 @@ import type { BufferPool } from '../../base/index.ts'
 import type { MemoryShare } from './memory-budget.ts'
 
 /**
- * Buffers that one request gathers for its answer. They count with the memory of its connection until the answer is written, or does without
- * them; what is of the pool goes back there.
+ * The buffers that one request collects for its response. They count against the connection's
+ * memory until the response is written or drops them. Pooled buffers then return to the pool.
  */
 export class AnswerMemory {
   readonly #share: MemoryShare
@@ -16,46 +16,46 @@ export class AnswerMemory {
     this.#pool = pool
   }
 
-  /** Bytes that count for the answer. */
+  /** Bytes charged to the memory budget for this response. */
   get heldBytes(): number {
     return this.#heldBytes
   }
 
-  /** True when something goes back to the pool once the answer has left. */
+  /** True if there are buffers to return to the pool after the response is sent. */
   get isReusable(): boolean {
     return this.#buffers.length > 0
   }
 
-  /** True while the connections together hold all the memory that they may, or soon will: an answer had better be small. */
+  /** True if the memory budget is used up, or soon will be. The response should then be small. */
   get isShort(): boolean {
     return this.#share.isShort
   }
 
-  /** Bytes that are being read for the answer; negative when they have come. */
+  /** Announces bytes that are being read from disk. Pass the negative amount when the read ends. */
   expect(sizeBytes: number): void {
     this.#share.expect(sizeBytes)
   }
 
-  /** The answer refers to this buffer, and nothing else does. */
+  /** Takes ownership of a buffer that only the response refers to. */
   hold(buffer: Buffer): void {
     this.#buffers.push(buffer)
     this.#heldBytes += buffer.length
     this.#share.addRequest(buffer.length)
   }
 
-  /** The answer will do without what is held. */
+  /** Releases all buffers, because the response will not use them. */
   drop(): void {
     this.reuse()
     this.#share.addRequest(-this.#heldBytes)
     this.#heldBytes = 0
   }
 
-  /** The request's own frame, which counts already: nothing refers to it once the answer has left. */
+  /** Also reuses the request's frame after the response is sent. The frame is already counted. */
   holdFrame(frame: Buffer): void {
     this.#buffers.push(frame)
   }
 
-  /** Nothing refers to the buffers any more. */
+  /** Returns the buffers to the pool. Nothing may refer to them afterwards. */
   reuse(): void {
     for (const buffer of this.#buffers) this.#pool.give(buffer)
     this.#buffers.length = 0

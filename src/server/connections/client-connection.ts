@@ -1,9 +1,10 @@
 /**
  * One client: frames in, responses out, in the order of the requests.
  *
- * Like Kafka, a connection has one request under way at a time, so a client never sees the effect of a later request before that of an
- * earlier one. The exception are Produce requests: they *start* in order and wait for replication or the disk side by side, so that a
- * pipelining producer shares one flush among its requests.
+ * Like Kafka, a connection has one request under way at a time, so a client never sees the effect
+ * of a later request before that of an earlier one. Produce requests are the exception: they
+ * *start* in order and wait for replication or the disk side by side, so that a pipelining producer
+ * shares one flush among its requests.
  */
 import { WireError } from '../../wire/index.ts'
 import type { BufferPool } from '../../base/index.ts'
@@ -14,22 +15,25 @@ import { AnswerMemory } from './answer-memory.ts'
 import type { MemoryBudget, MemoryShare } from './memory-budget.ts'
 import type { Turns } from './turns.ts'
 
-/** Requests of one connection whose waits may overlap. */
+/** How many requests of one connection may be in flight at once. */
 const OVERLAPPING_MAX = 64
-/** Responses that the client has not read: from here on its next requests are not started. */
+/** No request starts while the client has more than this many response bytes left to read. */
 const UNREAD_RESPONSE_BYTES_MAX = 1024 * 1024
-/** A frame may grow so far however short memory is: most end before, and every connection has as much in the kernel anyway. */
+/**
+ * A frame may reach this size even when memory is short. Most frames are smaller, and the kernel
+ * buffers as much for each connection anyway.
+ */
 const FRAME_BYTES_ALWAYS = 16 * 1024
 
-/** What the connection hands to the dispatcher, and what comes back. */
+/** A started request, as the dispatcher returns it to the connection. */
 export interface Exchange {
   /** True when the next request may start before this one is answered. */
   readonly overlaps: boolean
-  /** Until then the next request may not start, even if it overlaps. */
+  /** The next request waits for this promise, even if `overlaps` is true. */
   readonly started?: Promise<void>
   /** The encoded response frame, or null when none is due (acks=0). A rejection closes the connection. */
   readonly response: readonly Buffer[] | null | Promise<readonly Buffer[] | null>
-  /** Memory that the request takes until it is answered, beside its frame. */
+  /** Memory that the decoded request uses until it is answered, in addition to its frame. */
   readonly decodedBytes?: number
 }
 
@@ -48,7 +52,7 @@ export interface ClientConnectionOptions {
 }
 
 interface Slot {
-  /** Of the frame, and of what it was decoded to. */
+  /** Size of the frame plus the decoded request. */
   requestBytes: number
   /** The next request may start. */
   isOpen: boolean
@@ -71,14 +75,14 @@ export class ClientConnection {
   /** Whole frames that may not start yet. */
   readonly #queue: Buffer[] = []
   readonly #closeHandlers = new Set<() => void>()
-  /** The connection is closed for this once what came before is answered. */
+  /** Why the connection will close, once the earlier requests are answered. */
   #problem: FrameProblem | Error | null = null
   #writtenBytes = 0
-  /** The client is slow to read: a drain will follow. */
+  /** The socket's send buffer is full, and a drain event will follow. */
   #isDraining = false
   #isPaused = false
   #pausedMs = 0
-  /** Nothing is taken or sent any more; the connection may still be handing out what was written. */
+  /** No more requests or responses are handled. The socket may still be sending earlier writes. */
   #isOver = false
   #isClosed = false
   #isWaiting = false
@@ -96,12 +100,12 @@ export class ClientConnection {
     options.connection.onClose(() => this.#onClose())
   }
 
-  /** Since when (monotonic) the frame that is not complete yet is arriving; null: none is, or it may not. */
+  /** Monotonic start time of the incomplete frame. Null if there is none or reading is paused. */
   get frameStartedMs(): number | null {
     return this.#reader.isInsideFrame && !this.#isPaused ? this.#frameStartedMs : null
   }
 
-  /** Bytes of that frame that have come. */
+  /** Bytes received so far of the incomplete frame. */
   get frameBytes(): number {
     return this.#reader.frameBytes
   }
@@ -111,14 +115,17 @@ export class ClientConnection {
     return this.#reader.receivedBytes + this.#writtenBytes - this.#connection.bufferedBytes
   }
 
-  /** Memory that this connection holds until its client sends or reads more; 0 when it is not the client who is waited for. */
+  /** Memory held until the client sends or reads more; 0 if we are not waiting for the client. */
   get bytesHeldByPeer(): number {
     this.#noteUnread()
     const isWaitedFor = this.frameStartedMs !== null || this.#memory.unreadBytes > 0
     return isWaitedFor ? this.#memory.heldBytes : 0
   }
 
-  /** Calls `handler` when the connection closes, or at once if it has. Returns a function that takes it back. */
+  /**
+   * Calls `handler` when the connection closes, or at once if it has. Returns a function that
+   * removes the handler.
+   */
   onceClosed(handler: () => void): () => void {
     if (this.#isOver) handler()
     this.#closeHandlers.add(handler)
@@ -152,7 +159,7 @@ export class ClientConnection {
     this.#pump()
   }
 
-  /** Starts what may start, sends what may be sent, and tells the peer to wait or go on. */
+  /** Starts the queued requests that may run, then pauses or resumes reading from the socket. */
   #pump(): void {
     while (!this.#isOver && this.#queue.length > 0 && this.#mayStart()) {
       this.#start(this.#queue.shift() as Buffer)
@@ -162,7 +169,8 @@ export class ClientConnection {
       return this.#close(this.#problem)
     }
     const mayReceive = this.#mayReceive()
-    // A few unread bytes are no reason to keep it: where no drain is due, nobody tells when they are read.
+    // Give up the right of way even if a few bytes are unread: without a drain event we would never
+    // learn that the client has read them.
     if (!this.#isGrowing && !this.#isDraining) this.#memory.rest()
     const wantsPause = this.#queue.length > 0 || this.#problem !== null || !mayReceive
     if (wantsPause === this.#isPaused) return
@@ -172,7 +180,7 @@ export class ClientConnection {
       this.#pausedMs = nowMs
       this.#connection.pause()
     } else {
-      // The peer is not to blame for the time in which it was not listened to.
+      // Time spent paused does not count against the client's deadline for the frame.
       this.#frameStartedMs += nowMs - this.#pausedMs
       this.#connection.resume()
     }
@@ -185,12 +193,15 @@ export class ClientConnection {
     return (this.#slots.length > 0 || this.#mayGrow()) && this.#hasTurn()
   }
 
-  /** One turn of the loop can bring megabytes of each connection: what belongs to long frames waits as requests do. */
+  /**
+   * One event loop turn can deliver megabytes per connection, so a large frame waits for memory and
+   * for a turn, as requests do.
+   */
   #mayReceive(): boolean {
     return !this.#isGrowing || (this.#mayGrow() && this.#hasTurn())
   }
 
-  /** A frame is arriving that memory may be too short for. */
+  /** True while a frame is arriving that is large enough to need the memory budget's permission. */
   get #isGrowing(): boolean {
     return this.#reader.isInsideFrame && this.#reader.frameBytes > FRAME_BYTES_ALWAYS
   }
@@ -209,7 +220,7 @@ export class ClientConnection {
     })
   }
 
-  /** Pumps again when `ask`, which said no, wants to be asked again. */
+  /** Returns what `ask` returns. After a refusal, pumps again when `ask` calls `resume`. */
   #waitUnless(ask: (resume: () => void) => boolean): boolean {
     const isAllowed = ask(() => {
       this.#isWaiting = false
@@ -257,7 +268,7 @@ export class ClientConnection {
     )
   }
 
-  /** The request has no answer: those before it still get theirs, then the connection is closed. */
+  /** Handles a failed request: answers the earlier ones, then closes the connection. */
   #fail(slot: Slot, error: unknown): void {
     const index = this.#slots.indexOf(slot)
     if (index === -1) return
@@ -276,9 +287,9 @@ export class ClientConnection {
       if (slot.response === null) slot.memory.reuse()
       else this.#write(slot.response, slot.memory)
     }
-    // First: what has only changed from held to unread must not look free in between.
+    // Count the unread bytes first, so that their memory never looks free in between.
     if (this.#isDraining) this.#noteUnread()
-    // Only now: it may wake this very connection, and what that starts is answered behind these.
+    // Release last: this may start more requests here, and their responses must follow these.
     this.#memory.addRequest(-answeredBytes)
   }
 

@@ -1,6 +1,4 @@
-/**
- * From a frame to a handler and back to a frame. The list of handlers is the dispatch table.
- */
+/** Decodes a request frame, calls the handler for its API key, and encodes the response. */
 import {
   ApiVersionsRequest,
   ApiVersionsResponse,
@@ -18,11 +16,14 @@ import type { RequestMetrics } from '../metrics/request-metrics.ts'
 import type { NodeServices } from '../services.ts'
 import { Pace } from './turns.ts'
 
-/** What an element of a request takes in memory once it is decoded, about. */
+/** Approximate memory used by one decoded element of a request. */
 const ELEMENT_BYTES = 200
-/** Shorter frames are read in one go: their elements are few. */
+/** Shorter frames have few elements, so they are decoded in one step. */
 const LONG_FRAME_BYTES = 16 * 1024
-/** From so many elements on it takes milliseconds to read a request, to handle it, and to write the answer: each has turns of the loop of its own. */
+/**
+ * With this many elements, decoding, handling and encoding each take milliseconds. Each then runs
+ * in its own event loop turns.
+ */
 const LARGE_ELEMENTS = 4_000
 
 /** Starts the request in a frame; throws {@link WireError}. */
@@ -78,7 +79,7 @@ export class Dispatcher<Services extends NodeServices> implements Dispatch {
     }
     return {
       overlaps: handler.overlaps === true,
-      // While it is being read it counts for what it may come to.
+      // While decoding is unfinished, charge the largest size that the request may reach.
       decodedBytes:
         (message instanceof Promise ? body.elementCountMax : body.elementCount) * ELEMENT_BYTES,
       ...(isLarge ? inTurns(pace, message, handle, answer) : atOnce(handle(message), answer)),
@@ -100,7 +101,7 @@ function atOnce(
   return { response: response instanceof Promise ? response.then(answer) : answer(response) }
 }
 
-/** Handles in a later turn than that in which the message was read, and answers in one later still. */
+/** Runs the handler in a later turn than the decoding, and encodes in a later turn again. */
 function inTurns(
   pace: Pace,
   message: unknown,
@@ -121,8 +122,9 @@ function inTurns(
 }
 
 /**
- * ApiVersions must be answered in every version, or a client newer than us could never find out what we speak: version 0 with one
- * entry, the range of ApiVersions itself (KIP-511; protocol.md 2.1.4). For all others the connection is closed.
+ * Handles an undecodable request by closing the connection, except for ApiVersions. A newer client
+ * must be able to learn our versions, so it gets a version 0 response that lists only the range of
+ * ApiVersions itself (KIP-511).
  */
 function refuse({ header, api, message }: Refusal): Exchange {
   if (header === undefined || api === undefined || api.key !== ApiVersionsRequest.key) {

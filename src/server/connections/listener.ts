@@ -17,7 +17,10 @@ import type { Turns } from './turns.ts'
 const FRAME_MS_MAX = 30_000
 const FRAME_BYTES_PER_SECOND_MIN = 16 * 1024
 const SWEEP_MS = 1_000
-/** While memory is short, who holds more than this must move at least that many bytes from sweep to sweep. */
+/**
+ * While memory is short, a connection that holds more than this must transfer at least
+ * {@link MOVED_BYTES_MIN} between two sweeps.
+ */
 const HELD_BYTES_ALWAYS = 16 * 1024
 const MOVED_BYTES_MIN = 1024 * 1024
 
@@ -43,7 +46,7 @@ export interface ListenerOptions {
 export class Listener {
   readonly name: string
   readonly #options: ListenerOptions
-  /** The clients, each with the bytes that it had moved at the last sweep; -Infinity: it held too little to be asked. */
+  /** Each client's transferred bytes at the last sweep; -Infinity if it held little memory then. */
   readonly #clients = new Map<ClientConnection, number>()
   readonly #countByHost = new Map<string, number>()
   readonly #log: LogLimiter
@@ -126,7 +129,7 @@ export class Listener {
     const message = `${problem.message}; closing the connection from ${remoteHost}:${remotePort}`
     if (problem instanceof Error && !(problem instanceof WireError)) {
       const { stack = '' } = problem
-      // Our own fault. Another one at another place must not be hidden by it.
+      // This is our bug. Limit the log rate per source location, so one bug cannot hide another.
       const place = stack.split('\n').slice(1, 3).join()
       const fields = { listener: this.name, stack }
       this.#log.log('error', 'request.failed', message, fields, `request.failed${place}`)
@@ -162,9 +165,9 @@ export class Listener {
   }
 
   /**
-   * Why the client must go; null: it may stay.
+   * Returns why the connection must close (empty if it is just idle), or null to keep it.
    *
-   * @param stuckBytes what it holds and does not move
+   * @param stuckBytes memory that the connection holds without making progress
    */
   #overdue(client: ClientConnection, now: number, stuckBytes: number): string | null {
     const { limits, budget } = this.#options
@@ -182,7 +185,7 @@ export class Listener {
     return now - client.lastActiveMs > limits.idleMsMax ? '' : null
   }
 
-  /** Closes the connection; `reason` is empty where there is nothing to complain of. */
+  /** Closes the connection, and logs a warning unless `reason` is empty. */
   #evict(client: ClientConnection, reason: string): void {
     if (reason !== '') {
       const message = `Closing the connection from ${client.remoteHost}:${client.remotePort}: ${reason}`

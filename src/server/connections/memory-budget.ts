@@ -1,9 +1,11 @@
 /**
- * Bounds the bytes that all connections together hold: frames that are arriving, requests that are not answered, responses that are not
- * read. While it is used up nothing new is read or started, so the kernel's buffers push back on the clients.
+ * Bounds the bytes that all connections together hold: frames that are arriving, requests that are
+ * not answered, responses that are not read. While it is used up nothing new is read or started, so
+ * the kernel's buffers push back on the clients.
  *
- * What holds the memory may itself need more to come to an end (the rest of a frame, the answer to a request). Therefore one connection at a
- * time has the right of way and may exceed the budget by what it needs.
+ * A connection may need more memory before it can release any: for the rest of a frame, or for a
+ * response. To avoid a deadlock, one connection at a time has the right of way and may exceed the
+ * budget by what it needs.
  */
 export class MemoryBudget {
   readonly sizeBytesMax: number
@@ -26,19 +28,19 @@ export class MemoryBudget {
   }
 
   /**
-   * True also when what is being read from disks will use the budget up. That makes answers small, but keeps nobody waiting: a disk that has
-   * stopped holds up only those who read there.
+   * Like `isExhausted`, but also counts disk reads in progress. It makes responses smaller and
+   * blocks nothing, so a stalled disk delays only the requests that read from it.
    */
   get isShort(): boolean {
     return this.#usedBytes + this.#expectedBytes >= this.sizeBytesMax
   }
 
-  /** Bytes that are being read from a disk; negative when they have come. */
+  /** Announces bytes that are being read from disk. Pass the negative amount when the read ends. */
   expect(sizeBytes: number): void {
     this.#expectedBytes += sizeBytes
   }
 
-  /** The part of one connection; to be released when it closes. */
+  /** Creates the share of one connection, which must release it when it closes. */
   share(): MemoryShare {
     return new MemoryShare(this)
   }
@@ -53,25 +55,25 @@ export class MemoryBudget {
     for (const resume of waiting) resume()
   }
 
-  /** Whether `share` may grow. If memory is short and nobody has the right of way, it gets it. */
+  /** Whether `share` may grow. When memory is used up, the first to ask gets the right of way. */
   admits(share: MemoryShare): boolean {
     if (!this.isExhausted) return true
     this.#rightOfWay ??= share
     return this.#rightOfWay === share
   }
 
-  /** Calls `resume` when {@link admits} may say something else than before. */
+  /** Calls `resume` when the result of {@link admits} may have changed. */
   wait(resume: () => void): void {
     this.#waiting.push(resume)
   }
 
-  /** `share` needs the right of way no longer. */
+  /** If `share` has the right of way, passes it to a waiting connection. */
   passOn(share: MemoryShare): void {
     if (this.#rightOfWay !== share) return
     this.#rightOfWay = null
     if (this.#isPassingOn) return
     this.#isPassingOn = true
-    // Who does not want it any more does not take it.
+    // A woken connection may no longer need it, so continue until one takes it.
     while (this.isExhausted && this.#rightOfWay === null && this.#waiting.length > 0) {
       this.#waiting.shift()?.()
     }
@@ -91,7 +93,7 @@ export class MemoryShare {
     this.#budget = budget
   }
 
-  /** As of {@link MemoryBudget.isShort}. */
+  /** See {@link MemoryBudget.isShort}. */
   get isShort(): boolean {
     return this.#budget.isShort
   }
@@ -100,24 +102,24 @@ export class MemoryShare {
     return this.#requestBytes + this.#arrivingBytes + this.#unreadBytes
   }
 
-  /** Bytes of responses that the client has not taken. */
+  /** Response bytes that the client has not read yet. */
   get unreadBytes(): number {
     return this.#unreadBytes
   }
 
-  /** As of {@link MemoryBudget.expect}. */
+  /** See {@link MemoryBudget.expect}. */
   expect(sizeBytes: number): void {
     this.#budget.expect(sizeBytes)
   }
 
-  /** Whole requests: their frames, what they were decoded to while they wait, and what they hold for their answers. Negative when they are done. */
+  /** Counts a request's frame, decoded form or response buffers. A negative size releases them. */
   addRequest(sizeBytes: number): void {
     if (this.#isOver) return
     this.#requestBytes += sizeBytes
     this.#budget.add(sizeBytes)
   }
 
-  /** The frame that has begun and not ended; 0: none has. */
+  /** Sets the size of the incomplete frame; 0 if there is none. */
   setArriving(sizeBytes: number): void {
     const grown = sizeBytes - this.#arrivingBytes
     this.#arrivingBytes = sizeBytes
@@ -130,19 +132,19 @@ export class MemoryShare {
     if (grown !== 0) this.#budget.add(grown)
   }
 
-  /** Whether it may grow now. If not, `resume` is called when that should be asked again. */
+  /** Whether the share may grow now. If not, `resume` is called when it is time to ask again. */
   mayGrow(resume: () => void): boolean {
     if (this.#budget.admits(this)) return true
     this.#budget.wait(resume)
     return false
   }
 
-  /** It needs nothing more for now: others may have the right of way. */
+  /** Gives up the right of way, because the connection needs no more memory for now. */
   rest(): void {
     this.#budget.passOn(this)
   }
 
-  /** Nothing is taken or started any more, and what is still under way counts no longer. What the client has not read does. */
+  /** Releases the memory of all requests for good. Unread responses still count. */
   endRequests(): void {
     const held = this.#requestBytes + this.#arrivingBytes
     this.#isOver = true

@@ -1,17 +1,18 @@
 import type { Clock } from '../../io/index.ts'
 
-/** Requests are worked on for so long before everything else gets a turn: timers, disks, bytes that arrive. */
+/** How long requests may run before timers, disk callbacks and network reads get a turn. */
 const TURN_MS = 8
 
 /**
- * Shares the event loop among the requests. One read can bring hundreds of them, hundreds of connections can be ready at once, and one request can
- * name thousands of partitions: without a limit all that would be done before the loop comes round.
+ * Shares the event loop among the requests. One read can bring hundreds of them, hundreds of
+ * connections can be ready at once, and one request can name thousands of partitions: without a
+ * limit that work would block the loop.
  */
 export class Turns {
   readonly #clock: Clock
   #endMs = 0
   #isOpen = false
-  /** Those who were called and found the time used up: they come first. */
+  /** Waiters that got no time in the last turn. They go first in the next. */
   #passedOver: Array<() => void> = []
   #waiting: Array<() => void> = []
 
@@ -19,14 +20,14 @@ export class Turns {
     this.#clock = clock
   }
 
-  /** False: this turn is over; {@link wait} for another. */
+  /** Returns false if this turn's time is used up. Then {@link wait} for the next. */
   mayGoOn(): boolean {
-    // Two, because the rest of the loop's round is not a whole one.
+    // Two macrotasks, because the first only ends the current, partial event loop iteration.
     if (!this.#isOpen) this.#open(2)
     return this.#clock.monotonicMs() < this.#endMs
   }
 
-  /** Calls `resume` in a later turn, in the order of the calls; those who were passed over come first. */
+  /** Calls `resume` in a later turn, in call order. Waiters that were passed over go first. */
   wait(resume: () => void, isPassedOver = false): void {
     if (!this.#isOpen) this.#open(2)
     if (isPassedOver) this.#passedOver.push(resume)
@@ -59,7 +60,7 @@ export class Turns {
   }
 }
 
-/** Paces a request of many steps: between two of them it asks whether it may go on, and if not, rests. */
+/** Spreads a long request over several turns: between steps it yields if the time is used up. */
 export class Pace {
   readonly #turns: Turns
   #hasBegun = false
@@ -69,7 +70,10 @@ export class Pace {
     this.#turns = turns
   }
 
-  /** Whether there is time for another step. Always for the first: the request would not have been started otherwise. */
+  /**
+   * Whether there is time for another step. The first step is always allowed, because the
+   * connection checked before it started the request.
+   */
   mayGoOn(): boolean {
     const isAllowed = !this.#hasBegun || this.#turns.mayGoOn()
     this.#hasBegun = true
@@ -77,7 +81,7 @@ export class Pace {
     return isAllowed
   }
 
-  /** Resolves in a later turn. Then ask again: others who rested may have been quicker. */
+  /** Resolves in a later turn. Check again then: other requests may have used up its time. */
   rest(): Promise<void> {
     const isPassedOver = this.#isResting
     this.#isResting = true
@@ -91,7 +95,7 @@ export class Pace {
     while (!this.mayGoOn())
   }
 
-  /** Runs `steps` to their end, with a rest wherever it is due: at once where there is time for all. */
+  /** Runs all `steps`, yielding when needed. Returns no promise if they fit into this turn. */
   finish<T>(steps: Iterator<void, T>): T | Promise<T> {
     while (this.mayGoOn()) {
       const step = steps.next()
@@ -100,7 +104,7 @@ export class Pace {
     return this.rest().then(() => this.finish(steps))
   }
 
-  /** `step` on each item in order, with a rest wherever it is due. */
+  /** Calls `step` on each item in order, yielding when needed. */
   async map<T, R>(items: readonly T[], step: (item: T) => R | Promise<R>): Promise<R[]> {
     const results: R[] = []
     for (const item of items) {

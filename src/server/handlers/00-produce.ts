@@ -1,8 +1,9 @@
 /**
  * Produce (0): check each batch at the gateway, append it, answer when `acks` is satisfied.
  *
- * acks=0 gets no answer; a failure closes the connection, which is all that the client can notice. acks=1 waits for the leader, in
- * partitions with `flush.before.ack` for its disk. acks=all waits for the high watermark.
+ * acks=0 gets no answer; a failure closes the connection, which is all that the client can notice.
+ * acks=1 waits for the leader's write, and with `flush.before.ack` for its flush. acks=all waits
+ * for the high watermark.
  */
 import { errorCodes, errorMessage, ProduceRequest, ProduceResponse } from '../../protocol/index.ts'
 import {
@@ -29,7 +30,7 @@ type Response = Draft<typeof ProduceResponse>
 type TopicData = Request['topicData'][number]
 type PartitionData = TopicData['partitionData'][number]
 
-/** The answer for one partition, filled in as its fate is known. */
+/** The response for one partition, filled in as the append proceeds. */
 interface PartitionResult {
   readonly index: number
   errorCode: number
@@ -43,7 +44,7 @@ interface PartitionResult {
 
 /** zstd is refused below this version (KIP-110). */
 const ZSTD_SINCE = 7
-/** From here on topics are named by id alone. */
+/** The first version that identifies topics by id. */
 const TOPIC_IDS_SINCE = 13
 /** The one client that may write internal topics, as in Kafka. */
 const ADMIN_CLIENT_ID = '__admin_client'
@@ -58,7 +59,10 @@ const errorOfRefusal: Readonly<Record<Refusal['kind'], number>> = {
   unsupportedFormat: errorCodes.INVALID_RECORD,
 }
 
-/** Decompressed bytes after which a request lets others have a turn, however quick it was: lz4 frees memory only between turns. */
+/**
+ * A request yields after decompressing this many bytes, even if it has time left. The reason is
+ * that lz4 frees its memory only between event loop turns.
+ */
 const TURN_BYTES = 16 * 1024 * 1024
 
 export const produce = defineHandler(ProduceRequest, ProduceResponse, {
@@ -92,8 +96,8 @@ class Producing {
   #isGone = false
   /** Resolves when the partition whose log is being opened has its result. */
   #opening: Promise<unknown> | null = null
-  /** Somebody else leads one of the partitions. */
-  #isMisled = false
+  /** True if the response must tell the client the current leader of some partition. */
+  #needsLeaderHints = false
 
   constructor(broker: Broker, request: Request, context: RequestContext) {
     this.#broker = broker
@@ -129,14 +133,14 @@ class Producing {
     return true
   }
 
-  /** Appends the rest, a turn at a time. Stops when the client is gone, unless it would not have waited for an answer. */
+  /** Appends the rest, one turn at a time. Stops if the client disconnects, except with acks=0. */
   async finish(): Promise<void> {
-    const stay = this.#context.onceGone(() => (this.#isGone = true))
+    const stopWatching = this.#context.onceGone(() => (this.#isGone = true))
     do {
       await (this.#opening ?? this.#pace.rest())
       this.#opening = null
     } while (!this.#isAbandoned && !this.advance())
-    stay()
+    stopWatching()
   }
 
   get #isAbandoned(): boolean {
@@ -148,17 +152,17 @@ class Producing {
     if (this.#request.acks === 0) return closeOnError(responses)
     if (this.#pending.count === 0) return this.#response()
     const { clock } = this.#broker.io
-    const stay = this.#context.onceGone(() => this.#pending.giveUp())
+    const stopWatching = this.#context.onceGone(() => this.#pending.giveUp())
     return this.#pending.settled(clock, this.#request.timeoutMs).then(() => {
-      stay()
+      stopWatching()
       return this.#response()
     })
   }
 
-  /** With where the leaders are that this node is not. */
+  /** Builds the response, with leader hints for the partitions that this node does not lead. */
   #response(): Response {
     const responses = this.#responses
-    if (!this.#isMisled) return { responses }
+    if (!this.#needsLeaderHints) return { responses }
     const hints = new LeaderHints(this.#broker, this.#context.listenerName)
     for (const { name, topicId, partitionResponses } of responses) {
       const ref = this.#refOf({ name, topicId })
@@ -175,7 +179,7 @@ class Producing {
   }
 
   #refuse(result: PartitionResult, errorCode: number, message?: string): PartitionResult {
-    if (asksForLeader(errorCode)) this.#isMisled = true
+    if (asksForLeader(errorCode)) this.#needsLeaderHints = true
     return refuse(result, errorCode, message ?? undefined)
   }
 
@@ -186,8 +190,9 @@ class Producing {
   }
 
   /**
-   * No transactions are served: nobody could ever end one that began here, and readers of committed records would wait for that. As Kafka
-   * answers who names no transactional id, or one that the coordinator does not know.
+   * Transactional batches are refused: nothing could end the transaction, so read_committed
+   * consumers would wait forever. Kafka uses these errors for a missing or unknown transactional
+   * id.
    */
   get #transactionError(): number {
     return this.#request.transactionalId === null

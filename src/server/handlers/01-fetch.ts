@@ -1,6 +1,7 @@
 /**
- * Fetch (1): read whole batches from the log, for consumers up to the high watermark or the last stable offset, for followers up to the log end; wait
- * for bytes without polling; incremental sessions (KIP-227).
+ * Fetch (1): reads whole batches. Consumers read up to the high watermark or the last stable
+ * offset, followers up to the log end. Waits for data without polling, and supports incremental
+ * sessions (KIP-227).
  */
 import { ZERO_UUID } from '../../base/index.ts'
 import { errorCodes, FetchRequest, FetchResponse } from '../../protocol/index.ts'
@@ -17,7 +18,7 @@ import type { Broker } from '../services.ts'
 type Request = Decoded<typeof FetchRequest>
 type Response = Draft<typeof FetchResponse>
 
-/** From here on topics are named by id alone. */
+/** The first version that identifies topics by id. */
 const TOPIC_IDS_SINCE = 13
 
 export const fetch = defineHandler(FetchRequest, FetchResponse, {
@@ -32,7 +33,7 @@ function planOf(broker: Broker, request: Request, apiVersion: number): FetchPlan
   const targets: FetchTarget[] = []
   for (const { topic, topicId, partitions } of request.topics) {
     for (const part of partitions) {
-      // One by one: to spread an object costs a microsecond, and there may be tens of thousands.
+      // Copy field by field: a spread costs a microsecond, and there may be tens of thousands.
       targets.push({
         topic,
         topicId,
@@ -62,7 +63,7 @@ function planOf(broker: Broker, request: Request, apiVersion: number): FetchPlan
   )
 }
 
-/** One request under way: it reads, and when there is too little waits and reads once more. */
+/** One request in progress. If the first read finds too little, it waits and reads once more. */
 class Fetching {
   readonly #broker: Broker
   readonly #request: Request
@@ -90,7 +91,7 @@ class Fetching {
     return new Reading(this.#broker, this.#request, this.#context, this.#targets, isLate)
   }
 
-  /** Answers now when there is enough, an error or no time; else waits for bytes and reads once more. */
+  /** Answers now if there is enough data, an error or no wait time. Otherwise waits for data. */
   #answerOrWait(reading: Reading, reads: readonly Read[]): Response | Promise<Response> {
     const { minBytes, maxWaitMs } = this.#request
     let bytes = 0
@@ -98,35 +99,36 @@ class Fetching {
     let isReadable = false
     for (const { outcome, preferredReplica } of reads) {
       bytes += outcome.records.length
-      // As in Kafka, what does not exist is told with the rest: until the client has newer metadata it asks for it in each fetch.
+      // As in Kafka, an unknown partition does not end the wait: the client asks for it in every
+      // fetch until it has newer metadata.
       if (isUnknown(outcome)) continue
       isReadable = true
       if (outcome.errorCode !== 0 || outcome.divergingEpoch !== null) isUrgent = true
       if (preferredReplica >= 0) isUrgent = true
-      // More would not come by waiting, but by asking again.
+      // A byte limit ended the read, so waiting would add nothing.
       if (outcome.hasMore) isUrgent = true
     }
-    // Nor would it here.
+    // Waiting also adds nothing if a lack of memory ended the read.
     if (bytes > 0 && reading.isCutShort) isUrgent = true
     if (isUrgent || !isReadable || bytes >= minBytes) return this.#response(reads)
-    // What has come while others were read from the disk was not heard of.
+    // Records may have arrived during the disk reads, before we listened for them.
     const isLate = reads.some((read) => reading.hasMore(read))
     const lists = reads.flatMap(({ partition }) =>
       partition === null ? [] : [reading.waitersOf(partition)],
     )
-    // All is read once more: a client may wait for weeks, and must not hold the records meanwhile.
+    // Drop the records and read them again later: a request may wait for weeks.
     const { memory } = this.#context
     if (isLate) {
       memory.drop()
       return this.#readAgain()
     }
     const response = this.#wait(lists, bytes)
-    // Only now: it may wake others who append, and that must be heard of.
+    // Release memory only once we listen: it may wake producers, and we must see their appends.
     memory.drop()
     return response
   }
 
-  /** Must not know what was read: it would stay in memory. */
+  /** Does not receive the first reads, because that would keep their records in memory. */
   async #wait(lists: readonly DataWaiters[], bytes: number): Promise<Response> {
     const { clock } = this.#broker.io
     const { minBytes, maxWaitMs } = this.#request
@@ -187,7 +189,7 @@ type PartitionAnswer = Response['responses'][number]['partitions'][number] & {
   currentLeader?: { readonly leaderId: number; readonly leaderEpoch: number } | undefined
 }
 
-/** Older clients do not know the error, and would not look for another leader. */
+/** Older clients do not know KAFKA_STORAGE_ERROR and would not look for another leader. */
 const STORAGE_ERROR_SINCE = 6
 
 function partitionAnswer(

@@ -19,13 +19,13 @@ const LATEST = -1
 const EARLIEST = -2
 const MAX_TIMESTAMP = -3
 const EARLIEST_LOCAL = -4
-/** Of the remote tier, which this broker does not have: nothing is there. */
+/** These two ask about tiered storage, which Highwater lacks, so they find nothing. */
 const LATEST_TIERED = -5
 const EARLIEST_PENDING_UPLOAD = -6
 const READ_COMMITTED = 1
 const CONSUMER = -1
 
-/** OFFSET_NOT_AVAILABLE: older clients know another error that means "soon". */
+/** The first version with OFFSET_NOT_AVAILABLE. Older clients get LEADER_NOT_AVAILABLE. */
 const NOT_AVAILABLE_SINCE = 5
 
 /** The special timestamps, each with the version that brought it. */
@@ -46,7 +46,7 @@ export const listOffsets = defineHandler(ListOffsetsRequest, ListOffsetsResponse
     for (const { name, partitions } of request.topics) {
       const answers = await pace.map(partitions, (asked) => {
         const { partitionIndex } = asked
-        // A search of the log for each, so none twice: Kafka refuses those, too.
+        // Each entry costs a search of the log, so refuse duplicates, as Kafka does.
         const key = `${name}/${partitionIndex}`
         if (answered.has(key)) return { partitionIndex, errorCode: errorCodes.INVALID_REQUEST }
         answered.add(key)
@@ -89,7 +89,8 @@ function answerFrom(
   if (view !== 'replica' && timestamp !== EARLIEST && timestamp !== EARLIEST_LOCAL) {
     const { recovering } = found
     if (recovering !== null) {
-      // What the last leader has acknowledged is not known yet. Alone, this node knows soon: when what it recovered is flushed.
+      // We do not know yet what the previous leader acknowledged. A single replica knows as soon as
+      // its recovered records are flushed, so it waits instead of refusing.
       const isAlone = found.leader?.state.followers.length === 0
       const { LEADER_NOT_AVAILABLE, OFFSET_NOT_AVAILABLE } = errorCodes
       const errorCode =
@@ -114,7 +115,7 @@ function answerFrom(
   )
 }
 
-/** How far who asks can see: a consumer by its isolation level, a follower to the log end. */
+/** How far the caller may see: a consumer by its isolation level, a follower to the log end. */
 type View = 'committed' | 'uncommitted' | 'replica'
 
 function viewOf({ replicaId, isolationLevel }: Request): View {
@@ -130,7 +131,7 @@ interface Found {
 
 const NOT_FOUND: Found = { offset: -1, timestamp: -1, leaderEpoch: -1 }
 
-/** What needs no search; null: the timestamp does. */
+/** Answers the special timestamps that need no search. Returns null for all others. */
 function specialOffset(partition: Partition, timestamp: number, view: View): Found | null {
   const { log, leaderEpoch } = partition
   switch (timestamp) {

@@ -17,7 +17,7 @@ import { isInternalTopic } from '../topic-lookup.ts'
 type Request = Decoded<typeof MetadataRequest>
 type TopicAnswer = Draft<typeof MetadataResponse>['topics'][number]
 
-/** In versions 10 and 11 requests have room for topic ids that do not count yet. */
+/** Versions 10 and 11 have a field for topic ids, but clients may not use it yet. */
 const TOPIC_IDS_SINCE = 12
 
 export const metadata = defineHandler(MetadataRequest, MetadataResponse, {
@@ -53,7 +53,7 @@ export const metadata = defineHandler(MetadataRequest, MetadataResponse, {
   },
 })
 
-/** With what the client may do with each topic, if it wants to know. */
+/** Adds each topic's authorized operations if the client asked for them. */
 function authorized(request: Request, topics: TopicAnswer[]): TopicAnswer[] {
   if (!request.includeTopicAuthorizedOperations) return topics
   return topics.map((topic) => ({ ...topic, topicAuthorizedOperations: TOPIC_OPERATIONS }))
@@ -69,7 +69,7 @@ function refusedTopics({ topics }: Request): TopicAnswer[] {
   )
 }
 
-/** Names that the request would have created. Never for "all topics". */
+/** The topics to create automatically. A request for all topics creates none. */
 function missingTopics(broker: Broker, request: Request): Set<string> {
   const missing = new Set<string>()
   if (!request.allowAutoTopicCreation || !broker.settings.autoCreateTopics) return missing

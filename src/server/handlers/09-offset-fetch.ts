@@ -6,13 +6,13 @@ import { Pace } from '../connections/turns.ts'
 
 type GroupAnswers = NonNullable<Draft<typeof OffsetFetchResponse>['groups']>
 
-/** Groups that are answered before others have a turn. */
+/** How many groups are answered before the request may yield. */
 const GROUPS_AT_ONCE = 500
 
 export const offsetFetch = defineHandler(OffsetFetchRequest, OffsetFetchResponse, {
   answersAtLength: true,
   async handle(broker, request, context) {
-    // The last mention of a group counts: it may ask for all that the group has ever committed.
+    // Use only the last entry for each group, because each may ask for all of its offsets.
     const groups = [...new Map(request.groups.map((group) => [group.groupId, group])).values()]
     if (groups.length <= GROUPS_AT_ONCE) {
       return broker.groups.fetchOffsets({ ...request, groups }, context)

@@ -18,7 +18,7 @@ type Coordinator = NonNullable<Draft<typeof FindCoordinatorResponse>['coordinato
 
 const GROUP = 0
 const TRANSACTION = 1
-/** One answer per request from here on holds the keys' own errors. */
+/** From this version on, a request has many keys and each gets its own error code. */
 const BATCHED_SINCE = 4
 
 export const findCoordinator = defineHandler(FindCoordinatorRequest, FindCoordinatorResponse, {

@@ -34,12 +34,13 @@ export const apiVersions = defineHandler(ApiVersionsRequest, ApiVersionsResponse
         minVersion: api.advertised[0],
         maxVersion: api.advertised[1],
       })),
-      // Clients before version 4 cannot read a range that begins at 0 (KAFKA-17011); one that ends there says nothing.
+      // Clients before version 4 cannot read a range that starts at 0 (KAFKA-17011). A range that
+      // ends at 0 means that the feature is unsupported.
       supportedFeatures: [...supportedFeatures]
         .filter(([, range]) => range.max > 0 && (apiVersion >= 4 || range.min > 0))
         .map(([name, range]) => ({ name, minVersion: range.min, maxVersion: range.max })),
       finalizedFeaturesEpoch: provenance.offsetLast,
-      // A cluster of Apache Kafka may have finalized what is not served here: clients must not count on it.
+      // Apache Kafka may have finalized features that Highwater lacks. Hide them from clients.
       finalizedFeatures: [...levels].filter(isServed).map(([name, level]) => ({
         name,
         maxVersionLevel: level,

@@ -29,7 +29,7 @@ export const deleteRecords = defineHandler(DeleteRecordsRequest, DeleteRecordsRe
       )
       topics.push({ name, partitions })
     }
-    // On all of them at the same time.
+    // Wait for the followers of all partitions in parallel.
     return {
       topics: await Promise.all(
         topics.map(async ({ name, partitions }) => ({
@@ -43,7 +43,7 @@ export const deleteRecords = defineHandler(DeleteRecordsRequest, DeleteRecordsRe
   },
 })
 
-/** What is deleted here, and may be there on followers. */
+/** The result of the local deletion. Followers may still have the records. */
 interface Moved {
   readonly answer: Answer
   /** Null: there is nothing to wait for. */
@@ -61,7 +61,10 @@ async function awaitFollowers(
   return errorCode === 0 ? answer : { ...answer, errorCode, lowWatermark: -1 }
 }
 
-/** Topic → partition → offset. As in Kafka, the last mention of a partition counts: each is a write to the disk. */
+/**
+ * Topic → partition → offset. As in Kafka, only the last entry for a partition counts, because each
+ * costs a disk write.
+ */
 function offsetsByTopic({ topics }: Request): Map<string, Map<number, number>> {
   const byTopic = new Map<string, Map<number, number>>()
   for (const { name, partitions } of topics) {
@@ -101,7 +104,7 @@ async function deleteUpTo(
   )
 }
 
-/** A log that was closed throws at once; here everything rejects. */
+/** A closed log throws synchronously; `async` turns that into a rejection. */
 async function moveLogStart(partition: Partition, offset: number): Promise<number> {
   return partition.log.deleteRecordsBefore(offset)
 }

@@ -27,7 +27,7 @@ type Result = Draft<typeof DescribeConfigsResponse>['results'][number]
 
 export const describeConfigs = defineHandler(DescribeConfigsRequest, DescribeConfigsResponse, {
   async handle(services: NodeServices, request, { turns }) {
-    // The last mention of a resource counts: an answer is hundreds of times as large as the question.
+    // Use only the last entry for each resource: its response is hundreds of times larger.
     const resources = new Map(request.resources.map((it) => [keyOf(it), it])).values()
     const pace = new Pace(turns)
     return { results: await pace.map([...resources], (it) => describe(services, request, it)) }

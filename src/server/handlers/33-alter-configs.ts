@@ -5,7 +5,7 @@ import { splitForeign } from '../foreign-brokers.ts'
 import { defineHandler } from '../handler.ts'
 import type { NodeServices } from '../services.ts'
 
-/** Of a broker: what concerns another one is refused, the rest is passed on. */
+/** On a broker: refuses changes for other brokers and forwards the rest to the controller. */
 export const alterConfigs = defineHandler(AlterConfigsRequest, AlterConfigsResponse, {
   async handle(services: NodeServices, request, context) {
     const { own, refused } = splitForeign(request.resources, services.nodeId)

@@ -1,6 +1,4 @@
-/**
- * DescribeLogDirs (35): what lies where, and how much room is left (KIP-113, KIP-827).
- */
+/** DescribeLogDirs (35): the replicas and the free space in each log dir (KIP-113, KIP-827). */
 import {
   DescribeLogDirsRequest,
   DescribeLogDirsResponse,
@@ -41,10 +39,13 @@ export const describeLogDirs = defineHandler(DescribeLogDirsRequest, DescribeLog
   },
 })
 
-/** By topic; null: all. */
+/** The requested partitions by topic; null means all. */
 type Asked = ReadonlyMap<string, ReadonlySet<number>> | null
 
-/** Apache Kafka has a directory for each replica from its beginning; here it comes with the first use, and that is now. */
+/**
+ * Creates the requested logs that do not exist yet. Apache Kafka creates a replica's directory at
+ * once; Highwater does so at first use, and this request counts as one.
+ */
 async function placeAll(broker: Broker, asked: Asked): Promise<void> {
   for (const { id, name, partitions } of broker.image().topics) {
     const ofTopic = asked?.get(name)
@@ -56,7 +57,7 @@ async function placeAll(broker: Broker, asked: Asked): Promise<void> {
   }
 }
 
-/** As the metadata has it by now: nobody would delete the log of a replica that has gone. */
+/** Checks the newest metadata first: a log created for a removed replica would never be deleted. */
 async function place(broker: Broker, topicId: Uuid, index: number): Promise<void> {
   const topic = broker.image().topics.byId(topicId)
   const partition = topic?.partitions[index]
@@ -64,7 +65,7 @@ async function place(broker: Broker, topicId: Uuid, index: number): Promise<void
   try {
     await broker.partitions.get(topic, partition)
   } catch (error) {
-    // What has no place is in no directory.
+    // A log that cannot be created is left out of the response.
     if (!(error instanceof LogError)) throw error
   }
 }
@@ -89,7 +90,7 @@ async function describe(
   return { errorCode: 0, logDir: dir.path, topics, ...roomOf(broker, dir) }
 }
 
-/** Null: the log was deleted meanwhile, or its dir has failed. One that was never used is loaded, off the loop. */
+/** Opens the log if needed. Returns null if it was deleted meanwhile or its log dir has failed. */
 async function sizeOf(log: StoredLog): Promise<number | null> {
   try {
     return (await log.open()).sizeBytes
@@ -100,7 +101,7 @@ async function sizeOf(log: StoredLog): Promise<number | null> {
 }
 
 function partitionAnswer(partitionIndex: number, partitionSize: number): PartitionAnswer {
-  // The lag is that of a follower behind its leader; this node leads what it has.
+  // The lag is always reported as 0, also for a follower.
   return { partitionIndex, partitionSize, offsetLag: 0, isFutureKey: false }
 }
 

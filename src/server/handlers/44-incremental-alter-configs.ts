@@ -8,7 +8,7 @@ import { splitForeign } from '../foreign-brokers.ts'
 import { defineHandler } from '../handler.ts'
 import type { NodeServices } from '../services.ts'
 
-/** Of a broker: what concerns another one is refused, the rest is passed on. */
+/** On a broker: refuses changes for other brokers and forwards the rest to the controller. */
 export const incrementalAlterConfigs = defineHandler(
   IncrementalAlterConfigsRequest,
   IncrementalAlterConfigsResponse,

@@ -21,10 +21,10 @@ import type { ControllerServices } from '../services.ts'
 type Answer = Draft<typeof EnvelopeResponse>
 
 const LENGTH_SIZE = 4
-/** Of an IPv4 and an IPv6 address. */
+/** Sizes in bytes of an IPv4 and an IPv6 address. */
 const ADDRESS_SIZES = [4, 16]
 
-/** @param handlers of the requests that may be passed on */
+/** @param handlers the APIs that brokers may forward */
 export function envelope(
   handlers: readonly Handler<ControllerServices>[],
 ): Handler<ControllerServices> {
@@ -50,7 +50,7 @@ interface Opened {
   readonly clientHost: string
 }
 
-/** What the envelope holds, or the error code of what is wrong with it. */
+/** Unpacks the envelope, or returns an error code if it is invalid. */
 function open(request: Decoded<typeof EnvelopeRequest>): Opened | number {
   const { requestData, requestPrincipal, clientHostAddress } = request
   const principal = requestPrincipal === null ? null : decodePrincipal(requestPrincipal)
@@ -84,7 +84,7 @@ async function answer(
     return { errorCode: errorCodes.NONE, responseData }
   } catch (error) {
     if (!(error instanceof WireError)) throw error
-    // Our own fault, but all that the broker forwards comes on this connection: it must not be closed for one answer.
+    // This is our bug, but keep the connection open: it carries all that the broker forwards.
     const message = `Cannot answer a forwarded ${api.name}: ${error.message}`
     services.io.telemetry.log('error', 'envelope.failed', message, { api: api.name })
     return refuse(errorCodes.UNKNOWN_SERVER_ERROR)
@@ -95,7 +95,7 @@ function refuse(errorCode: number): Answer {
   return { errorCode, responseData: null }
 }
 
-/** As a text, for logs. */
+/** Formats an address for log messages. */
 function hostOf(address: Buffer): string {
   if (address.length === 4) return address.join('.')
   const groups = Array.from({ length: 8 }, (_, i) => address.readUInt16BE(2 * i).toString(16))

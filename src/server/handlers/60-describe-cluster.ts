@@ -1,6 +1,6 @@
 /**
- * DescribeCluster (60): the brokers, or the controllers, and who leads (KIP-700, KIP-919, KIP-1073). Brokers tell of brokers, controllers
- * of controllers.
+ * DescribeCluster (60): the brokers, or the controllers, and who leads (KIP-700, KIP-919,
+ * KIP-1073). A broker lists the brokers; a controller lists the controllers.
  */
 import { endpointOf } from '../../metadata/index.ts'
 import {
@@ -19,7 +19,7 @@ type Answer = Draft<typeof DescribeClusterResponse>
 
 const BROKERS = 1
 const CONTROLLERS = 2
-/** Only from here on a client can say whom it asks for. */
+/** The first version in which a client can choose the endpoint type. */
 const ENDPOINT_TYPES_SINCE = 1
 const UNKNOWN = -1
 
@@ -39,7 +39,7 @@ export const describeCluster = defineHandler(DescribeClusterRequest, DescribeClu
       const { host, port } = endpoint
       return [{ brokerId: node.id, host, port, rack: node.rack, isFenced: node.fenced }]
     })
-    // Clients may ask any broker for what the controller does: it passes the request on.
+    // Name this broker as the controller, because every broker forwards controller requests.
     return answer(services, request, brokers, services.nodeId)
   },
 })
@@ -61,7 +61,7 @@ export const describeControllers = defineHandler(DescribeClusterRequest, Describ
   },
 })
 
-/** Null: the client asks the right kind of node. */
+/** Returns an error response if the client asks the wrong kind of node, otherwise null. */
 function refusal(
   { clusterId }: NodeServices,
   { endpointType }: Request,
@@ -90,7 +90,7 @@ function answer(
     errorCode: errorCodes.NONE,
     endpointType,
     clusterId,
-    // A node whose address the client does not learn would only confuse it.
+    // Name the controller only if the response also has its address.
     controllerId: nodes.some(({ brokerId }) => brokerId === leader) ? leader : UNKNOWN,
     brokers: nodes,
     ...(includeClusterAuthorizedOperations

@@ -27,7 +27,7 @@ export const describeProducers = defineHandler(
       for (const { name, partitionIndexes } of request.topics) {
         const partitions = await pace.map(partitionIndexes, (index) => {
           const key = `${name}/${index}`
-          // A partition may know a hundred thousand producers: they are told once.
+          // Refuse duplicates, because a partition may have a hundred thousand producers.
           if (answered.has(key)) return refusal(index, errorCodes.INVALID_REQUEST)
           answered.add(key)
           return withPartition(broker, { name }, index, (found) => answerFor(found, index))

@@ -1,4 +1,7 @@
-/** Handlers of all that is handed to the cluster's controller as it is: the answer comes when its records are committed and applied here. */
+/**
+ * Handlers for the requests that go to the controller unchanged. Each answers when the resulting
+ * records are committed and applied on this node.
+ */
 import { controllerRequests } from '../../controller/index.ts'
 import type { ControllerRequest } from '../../controller/index.ts'
 import { defineHandler } from '../handler.ts'
@@ -16,6 +19,6 @@ function handlerOf<Request, Response>(
 
 const all = Object.values(controllerRequests) as ReadonlyArray<ControllerRequest<unknown, unknown>>
 
-/** Brokers take them as well, and pass them on. */
+/** Requests from clients. Brokers accept these too, and forward them. */
 export const fromClients = all.filter(({ asker }) => asker === 'client').map(handlerOf)
 export const fromNodes = all.filter(({ asker }) => asker !== 'client').map(handlerOf)

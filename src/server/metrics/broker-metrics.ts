@@ -1,6 +1,6 @@
 /**
- * The metrics of a node, under the names that Kafka dashboards already use (the JMX exporter's and kafka_exporter's). Rooms keep plain
- * numbers; everything here runs only when somebody looks.
+ * The metrics of a node, under the names that Kafka dashboards already use (the JMX exporter's and
+ * kafka_exporter's). Rooms keep plain numbers; everything here runs only during a scrape.
  */
 import type { Metric, Sample } from '../../io/index.ts'
 import type { Partition } from '../../replication/index.ts'
@@ -129,7 +129,7 @@ export function registerBrokerMetrics(broker: Broker): void {
   gauge('process_resident_memory_bytes', 'Resident memory', residentBytes)
 }
 
-/** NaN when no file can be opened to read it from: the other metrics tell why. */
+/** NaN if the process cannot open the file that holds the value; other metrics show the cause. */
 function residentBytes(): number {
   try {
     return process.memoryUsage.rss()

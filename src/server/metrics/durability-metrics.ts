@@ -1,4 +1,4 @@
-/** Metrics of what is on disk: by partition in use, and by log dir. Everything here runs only when somebody looks. */
+/** Flush and durability metrics, by open partition and by log dir. Computed during a scrape. */
 import type { Metric, Metrics, Sample } from '../../io/index.ts'
 import { FLUSH_BUCKETS_MS } from '../../log/index.ts'
 import type { LogDirStatus } from '../../log/index.ts'
@@ -36,13 +36,13 @@ export function registerDurabilityMetrics(broker: Broker, byPartition: ByPartiti
   registerLogDirMetrics(metrics, () => broker.logs.dirs)
 }
 
-/** A figure of null is left out. */
+/** Takes one sample per partition, and skips those whose figure is null. */
 type ByPartition = (
   broker: Broker,
   figure: (partition: Partition) => number | null,
 ) => Iterable<Sample>
 
-/** Of log dirs. Call once. */
+/** Registers the metrics of the log dirs. Call once. */
 export function registerLogDirMetrics(metrics: Metrics, dirs: () => readonly LogDirStatus[]): void {
   metrics.register({
     name: 'kafka_log_logmanager_logdirectoryoffline',

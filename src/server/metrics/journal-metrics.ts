@@ -1,11 +1,14 @@
-/** Metrics of the commit journals, by log dir. Everything here runs only when somebody looks. */
+/** Metrics of the commit journals, by log dir. Everything here runs only during a scrape. */
 import type { Sample } from '../../io/index.ts'
 import type { JournalFigures } from '../../log/index.ts'
 import type { Broker } from '../services.ts'
 
 /**
- * `highwater_journal_size_bytes` and `_used_bytes`: the ring, and how much of it a crash would have to read; it is full when nothing fits any more, and partitions
- * are flushed by themselves. `highwater_journal_flush_seconds`: its flushes. `highwater_journal_commits_total`: what they stood for. Call once.
+ * Registers the `highwater_journal_*` metrics. Call once.
+ * - `size_bytes`: the size of the ring. When it is full, partitions flush their own files.
+ * - `used_bytes`: how much of it recovery would read after a crash.
+ * - `flush_seconds`: the count and duration of its flushes.
+ * - `commits_total`: the partition commits that those flushes covered.
  */
 export function registerJournalMetrics(broker: Broker): void {
   const { metrics } = broker.io.telemetry

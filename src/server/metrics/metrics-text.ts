@@ -1,6 +1,9 @@
 import type { Metric, Metrics, Sample } from '../../io/index.ts'
 
-/** All metrics in Prometheus' text format 0.0.4, line by line: ten thousand partitions have more than one turn of the loop should make. */
+/**
+ * Renders all metrics in Prometheus text format 0.0.4. Yields line by line, because ten thousand
+ * partitions take too long for one event loop turn.
+ */
 export function* metricsLines(metrics: Metrics): Generator<string> {
   for (const metric of metrics.all()) {
     yield `# HELP ${metric.name} ${escapeHelp(metric.help)}\n# TYPE ${metric.name} ${metric.kind}\n`

@@ -1,4 +1,7 @@
-/** Metrics of replication, under the names of Kafka's JMX exporter where Kafka has them. Everything here runs only when somebody looks. */
+/**
+ * Metrics of replication, under the names of Kafka's JMX exporter where Kafka has them. Everything
+ * here runs only during a scrape.
+ */
 import type { Sample } from '../../io/index.ts'
 import type { PartitionImage } from '../../metadata/index.ts'
 import { topicSettings } from '../../metadata/index.ts'
@@ -156,8 +159,8 @@ function* exposureByRack(broker: Broker): Generator<Sample> {
     if (leader === null) continue
     const ends = leader.replicaEnds()
     for (const [rack, before] of lost) {
-      const isDark = (id: number): boolean => rackOf(id) === rack
-      lost.set(rack, before + recordsLost(ends, isDark, log.logStart, highWatermark))
+      const losesPower = (id: number): boolean => rackOf(id) === rack
+      lost.set(rack, before + recordsLost(ends, losesPower, log.logStart, highWatermark))
     }
   }
   for (const [rack, value] of lost) yield { labels: { rack }, value }

@@ -7,7 +7,7 @@ interface ApiFigures {
   totalMs: number
 }
 
-/** Counts and times of requests by API: plain numbers on the hot path, read when somebody looks. */
+/** Counts and times of requests by API: plain numbers on the hot path, read during a scrape. */
 export class RequestMetrics {
   readonly #figures = new Map<number, ApiFigures>()
 
