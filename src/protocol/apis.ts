@@ -1,13 +1,13 @@
 /**
  * Every API of the protocol, by key: its messages, its versions, and where Kafka serves it.
  *
- * The versions come from the messages; only two APIs say something else than what they can read (see below).
+ * The versions come from the messages; only Produce and InitProducerId override them (see below).
  */
 import { assert, present } from '../base/index.ts'
 import type { Message } from '../wire/index.ts'
 import * as m from './messages/index.ts'
 
-/** Who is asked: clients and brokers ask a broker's listener, brokers and controllers a controller's. */
+/** The kind of listener that serves an API. */
 export type Listener = 'broker' | 'controller'
 
 /** First and last version, both inclusive. */
@@ -19,9 +19,9 @@ export interface Api {
   readonly name: string
   readonly request: Message<unknown, unknown>
   readonly response: Message<unknown, unknown>
-  /** What a request may come in. */
+  /** The versions that the server accepts. */
   readonly versions: VersionRange
-  /** What ApiVersions says. */
+  /** The versions that ApiVersions reports. */
   readonly advertised: VersionRange
   readonly listeners: readonly Listener[]
 }
@@ -48,7 +48,8 @@ function api(
 }
 
 const all: readonly Api[] = [
-  // librdkafka before 2.11 compresses only when version 0 is advertised (KAFKA-18659); 0 to 2 are refused all the same.
+  // librdkafka before 2.11 compresses only when version 0 is advertised (KAFKA-18659); 0 to 2 are
+  // refused all the same.
   api(BROKER, m.ProduceRequest, m.ProduceResponse, { advertised: [0, 13] }),
   api(BOTH, m.FetchRequest, m.FetchResponse),
   api(BROKER, m.ListOffsetsRequest, m.ListOffsetsResponse),

@@ -1,9 +1,10 @@
 /**
  * What consumers of the classic protocol write into the opaque bytes of JoinGroup and SyncGroup.
  *
- * The broker passes these bytes on unread. It reads them to describe a group, to know to which topics a group is subscribed
- * (OffsetDelete, KIP-496), and when a group changes its protocol (KIP-848). Both begin with an int16 version; newer versions only
- * add fields at the end, so an unknown version is read as the newest known one.
+ * The broker passes these bytes on unread. It reads them to describe a group, to know to which
+ * topics a group is subscribed (OffsetDelete, KIP-496), and when a group changes its protocol
+ * (KIP-848). Both begin with an int16 version; newer versions only add fields at the end, so an
+ * unknown version is read as the newest known one.
  */
 import {
   array,
@@ -51,8 +52,8 @@ export const ConsumerProtocolAssignment = message(
 )
 
 /**
- * Reads one of the two messages above, with its version in front. Null when the bytes have another form. There are clients that say 1 and write
- * version 0.
+ * Reads one of the two messages above, with its version in front. Null when the bytes have another
+ * form. Some clients declare version 1 but write version 0.
  */
 export function readConsumerProtocol<T>(message: Message<T, unknown>, bytes: Buffer): T | null {
   if (bytes.length < VERSION_SIZE) return null

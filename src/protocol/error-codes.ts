@@ -1,9 +1,9 @@
 /**
- * The error codes of the protocol (org.apache.kafka.common.protocol.Errors): number, name, whether a client may simply try
- * again, and what it means in our words.
+ * The error codes of the protocol (org.apache.kafka.common.protocol.Errors): number, name, whether
+ * a client may simply try again, and what it means in our words.
  */
 
-/** `retry`: the condition passes; the same request may succeed later. `final`: it will not. */
+/** `retry`: the same request may succeed later. `final`: retrying does not help. */
 type Outlook = 'retry' | 'final'
 
 const table = [
@@ -313,7 +313,7 @@ export function isRetriable(code: number): boolean {
   return byCode.get(code)?.[2] === 'retry'
 }
 
-/** What `code` means, one sentence: the `errorMessage` of responses that have nothing more exact to say. */
+/** A one-sentence description of `code`, used as the default `errorMessage` in responses. */
 export function errorMessage(code: number): string {
   return byCode.get(code)?.[3] ?? `Unknown error code ${code}.`
 }

@@ -1,8 +1,9 @@
 /**
- * Frames: what lies between two length prefixes on a connection is one header and one body.
+ * Encodes and decodes frames. A frame is a length prefix, a header and a body.
  *
- * A request that cannot be served is a value ({@link Refusal}), never an exception: what to answer differs. An ApiVersions
- * request of an unknown version gets UNSUPPORTED_VERSION in the body of version 0 (KIP-511); everything else closes the connection.
+ * A request that cannot be served is a value ({@link Refusal}), not an exception, because the
+ * reaction depends on the cause. An ApiVersions request of an unknown version gets
+ * UNSUPPORTED_VERSION in the body of version 0 (KIP-511); everything else closes the connection.
  */
 import { present } from '../base/index.ts'
 import { Reader, WireError, Writer } from '../wire/index.ts'
@@ -17,7 +18,7 @@ import {
 } from './headers.ts'
 
 const LENGTH_SIZE = 4
-/** Elements of one request at most, in all its arrays: several times what a node has partitions to ask for. */
+/** Limit on all array elements of one request: several times the partitions that a node holds. */
 const REQUEST_ELEMENTS_MAX = 50_000
 
 /** What the header of a request says, whatever the version of the header. */
@@ -33,13 +34,13 @@ export interface RequestFrame {
   readonly header: RequestFrameHeader
   readonly api: Api
   readonly version: number
-  /** Stands at the first byte of the body; `api.request.decode(body, version)` reads it. */
+  /** Positioned at the first byte of the body; `api.request.decode(body, version)` reads it. */
   readonly body: Reader
 }
 
 export interface Refusal {
   readonly ok: false
-  /** `malformed`: not a request. `unknownApi`: a key of no API. `unsupportedVersion`: of `api`. */
+  /** `malformed`: the header is unreadable. The others: the API key or its version is unknown. */
   readonly reason: 'malformed' | 'unknownApi' | 'unsupportedVersion'
   /** For the log: what was found and what is wanted. */
   readonly message: string
@@ -50,9 +51,10 @@ export interface Refusal {
 }
 
 /**
- * Reads the header of one request. Bytes behind the body are nobody's concern, as in Kafka.
+ * Reads the header of one request. Bytes after the body are ignored, as in Kafka.
  *
- * @param frame the frame without its length prefix. The body and all byte fields in it stay views on this buffer.
+ * @param frame the frame without its length prefix. The body and all byte fields in it stay views
+ *   on this buffer.
  */
 export function decodeRequest(frame: Buffer): RequestFrame | Refusal {
   const body = new Reader(frame)
@@ -78,7 +80,9 @@ export function decodeRequest(frame: Buffer): RequestFrame | Refusal {
   }
 }
 
-/** The part that all header versions share, so that even an unknown version has a correlation id. */
+/**
+ * The part that all header versions share, so that even an unknown version has a correlation id.
+ */
 function readCommonHeader(reader: Reader): RequestFrameHeader {
   const { requestApiKey, requestApiVersion, correlationId, clientId } = RequestHeader.decode(
     reader,
@@ -93,7 +97,8 @@ export interface OutgoingRequest {
 }
 
 /**
- * One request as bytes for the socket: length, header, body. Large byte fields of the draft are passed along, not copied.
+ * One request as bytes for the socket: length, header, body. Large byte fields of the draft are
+ * passed along, not copied.
  *
  * @param request a request message with a key, e.g. `FetchRequest`
  */
@@ -115,7 +120,10 @@ export function encodeRequest<D>(
   return finishFrame(writer)
 }
 
-/** One response as bytes for the socket: length, header, body. Large byte fields of the draft are passed along, not copied. */
+/**
+ * One response as bytes for the socket: length, header, body. Large byte fields of the draft are
+ * passed along, not copied.
+ */
 export function encodeResponse<D>(
   response: Message<unknown, D>,
   version: number,
@@ -127,7 +135,7 @@ export function encodeResponse<D>(
   return finishFrame(writer)
 }
 
-/** Like {@link encodeResponse}, for long answers: with a rest after each element of an array. */
+/** Like {@link encodeResponse}, but yields after each array element. For large responses. */
 export function* encodeResponseInSteps<D>(
   response: Message<unknown, D>,
   version: number,
@@ -157,11 +165,11 @@ function finishFrame(writer: Writer): Buffer[] {
 
 export interface ResponseFrame {
   readonly correlationId: number
-  /** Stands behind the part of the header that every version has; {@link decodeResponse} reads on. */
+  /** Positioned after the correlation id; {@link decodeResponse} continues from there. */
   readonly rest: Reader
 }
 
-/** The correlation id of a response, by which its request and so its version are found. Throws WireError. */
+/** Reads the correlation id, which identifies the request and so the version. Throws WireError. */
 export function openResponse(frame: Buffer): ResponseFrame {
   const rest = new Reader(frame)
   return { correlationId: ResponseHeader.decode(rest, 0).correlationId, rest }

@@ -1,8 +1,9 @@
 /**
  * The headers before a request's and a response's body (KIP-482, KIP-511).
  *
- * Both follow the body: when the version of an API is flexible, so is its header. The one exception is the ApiVersions
- * response, whose header never has tags, because a client reads it before it knows the broker.
+ * Both follow the body: when the version of an API is flexible, so is its header. The one exception
+ * is the ApiVersions response, whose header never has tags, because a client reads it before it
+ * knows the broker.
  */
 import { field, int16, int32, message, nullable, string } from '../wire/index.ts'
 import type { Message } from '../wire/index.ts'

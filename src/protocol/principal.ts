@@ -1,6 +1,6 @@
 /**
- * Who a forwarded request comes from, as a broker tells the controller in an Envelope (KIP-590): int16 version, then the message below
- * (DefaultKafkaPrincipalBuilder in Apache Kafka).
+ * Who a forwarded request comes from, as a broker tells the controller in an Envelope (KIP-590):
+ * int16 version, then the message below (DefaultKafkaPrincipalBuilder in Apache Kafka).
  */
 import { bool, message, Reader, string, WireError, Writer } from '../wire/index.ts'
 

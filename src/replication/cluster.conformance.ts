@@ -403,7 +403,10 @@ export class TestCluster {
     return broker
   }
 
-  /** Starts all brokers, makes the topic, and waits until every partition has a leader. Broker 1 leads, all follow and are in sync. */
+  /**
+   * Starts all brokers, makes the topic, and waits until every partition has a leader. Broker 1
+   * leads, all follow and are in sync.
+   */
   async start(): Promise<void> {
     for (const broker of this.brokers) await this.world.settle(broker.start())
     const replicas = this.brokers.map(({ id }) => id)
@@ -427,7 +430,9 @@ export class TestCluster {
     await this.world.run({ forMs: 20 })
   }
 
-  /** Appends a record on the leader; resolves with 0 or the error code that its producer is told. */
+  /**
+   * Appends a record on the leader; resolves with 0 or the error code that its producer is told.
+   */
   produce(broker: TestBroker, value: string, acks: Acks = -1, index = 0): Promise<number> {
     return this.send(broker, batchOf(value), acks, index)
   }

@@ -103,7 +103,10 @@ export class Partition {
     return this.replica.highWatermark
   }
 
-  /** Exclusive end of what read_committed consumers see: where the first open transaction begins, at most the high watermark. */
+  /**
+   * Exclusive end of what read_committed consumers see: where the first open transaction begins, at
+   * most the high watermark.
+   */
   get lastStableOffset(): number {
     return this.replica.log.lastStableOffset
   }
@@ -215,7 +218,10 @@ export class Partition {
     return { ok: false, errorCode, message: errorMessage(errorCode) ?? '' }
   }
 
-  /** Reads for a consumer: up to the high watermark, or the last stable offset. Followers serve, too (KIP-392). */
+  /**
+   * Reads for a consumer: up to the high watermark, or the last stable offset. Followers serve, too
+   * (KIP-392).
+   */
   fetch(spec: FetchSpec): FetchOutcome | Promise<FetchOutcome> {
     const refusal = this.#refuse(spec)
     if (refusal !== null) return refusal

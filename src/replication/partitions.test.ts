@@ -20,7 +20,7 @@ afterEach(async () => {
   for (const cleanup of cleanups.splice(0)) await cleanup()
 })
 
-/** One topic of one partition on a disk that breaks on demand. `others`: those who have replicas, too. */
+/** One partition on a disk that fails on demand. `others` lists the other replicas. */
 async function setup({ leader = 1, others = [] as readonly number[] } = {}) {
   const path = mkdtempSync(join(tmpdir(), 'highwater-partitions-'))
   const disk = { isBroken: false }

@@ -1,7 +1,7 @@
 /**
- * The partitions that this node has replicas of, following the metadata image. A replicated partition
- * opens as soon as it has a leader. One without other replicas opens at its first use, so that ten
- * thousand idle ones cost next to nothing.
+ * The partitions that this node has replicas of, following the metadata image. A replicated
+ * partition opens as soon as it has a leader. One without other replicas opens at its first use, so
+ * that ten thousand idle ones cost next to nothing.
  */
 import { ZERO_UUID } from '../base/index.ts'
 import type { Uuid } from '../base/index.ts'
@@ -52,7 +52,10 @@ export interface PartitionsOptions {
   alterPartition(request: AlterPartition): Promise<AlteredPartition>
   /** Tells the controller which log dirs hold the replicas. */
   assignReplicasToDirs(request: AssignReplicas): Promise<AssignedReplicas>
-  /** A new connection to another broker, which the caller keeps and closes. Rejects with NetworkError or RpcError. */
+  /**
+   * A new connection to another broker, which the caller keeps and closes. Rejects with
+   * NetworkError or RpcError.
+   */
   connectTo(brokerId: number): Promise<NodeConnection>
 }
 
@@ -161,7 +164,10 @@ export class Partitions {
     }
   }
 
-  /** Follows a change of the metadata: new leaders, replicas, epochs and configurations, topics that are gone. */
+  /**
+   * Follows a change of the metadata: new leaders, replicas, epochs and configurations, topics that
+   * are gone.
+   */
   apply(delta: MetadataDelta): void {
     for (const topic of delta.topics.removed) this.#remove(topic)
     for (const { topic, partition, before } of delta.topics.partitions) {
@@ -339,7 +345,10 @@ export class Partitions {
     }
   }
 
-  /** Tells the controller the replica's log dir if it differs. `isOurs` may read a file, so it is last. */
+  /**
+   * Tells the controller the replica's log dir if it differs. `isOurs` may read a file, so it is
+   * last.
+   */
   #noteDirectory(
     topicId: Uuid,
     logDir: string,

@@ -36,7 +36,10 @@ export class ReplicationThrottle {
   }
 }
 
-/** Whether a topic's `*.replication.throttled.replicas` names the replica: `*`, or `partition:broker` among others. */
+/**
+ * Whether a topic's `*.replication.throttled.replicas` names the replica: `*`, or
+ * `partition:broker` among others.
+ */
 export function isThrottledReplica(
   list: string | undefined,
   partition: number,

@@ -5,7 +5,7 @@ import { adminHttp } from './admin-http.ts'
 import type { AdminSources } from './admin-http.ts'
 import { registerLogDirMetrics } from './metrics/durability-metrics.ts'
 
-/** A clock on which every look at it takes a millisecond. */
+/** A clock that advances one millisecond each time it is read. */
 function slowClock(): AdminSources['clock'] & { turns: number } {
   let nowMs = 0
   return {

@@ -8,7 +8,10 @@ import type { Clock, Metrics } from '../io/index.ts'
 import { metricsLines } from './metrics/metrics-text.ts'
 
 export interface NodeHealth {
-  /** True when the node serves clients: metadata loaded, listeners open, not stopping, a log dir works. */
+  /**
+   * True when the node serves clients: metadata loaded, listeners open, not stopping, a log dir
+   * works.
+   */
   readonly isReady: boolean
   /** Why the node is not ready; null if it is. */
   readonly reason: string | null

@@ -57,7 +57,10 @@ export function topicRefOf({ topic, topicId }: FetchTarget, apiVersion: number):
   return apiVersion >= TOPIC_IDS_SINCE ? { topicId } : { name: topic }
 }
 
-/** Reads in order, until the request's byte limit. Usually everything is in memory and no promise is made. */
+/**
+ * Reads in order, until the request's byte limit. Usually everything is in memory and no promise is
+ * made.
+ */
 export class Reading {
   /** Memory was short: there may be more than was read. */
   isCutShort = false

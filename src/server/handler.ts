@@ -8,7 +8,10 @@ import type { Turns } from './connections/turns.ts'
 
 /** Where a request came from. */
 export interface Origin {
-  /** Name of the listener that the request came in on: addresses in answers belong to the same listener. */
+  /**
+   * Name of the listener that the request came in on: addresses in answers belong to the same
+   * listener.
+   */
   readonly listenerName: string
   readonly clientHost: string
   /** Calls `handler` when the connection closes. Returns a function that removes the handler. */
@@ -29,8 +32,8 @@ export interface RequestContext extends Origin {
 }
 
 /**
- * The answer of a request that takes several turns of the loop to start. The next request of the connection waits for `started`, so that
- * effects keep the order of the requests.
+ * The answer of a request that takes several turns of the loop to start. The next request of the
+ * connection waits for `started`, so that effects keep the order of the requests.
  */
 export class Staged<Response> {
   readonly started: Promise<void>
@@ -45,7 +48,10 @@ export class Staged<Response> {
 interface HandlerTraits {
   /** The next request of the same connection may start before this one is answered. */
   readonly overlaps?: boolean
-  /** Nothing refers to the request's bytes once it is answered: the memory of its frame may be used again. */
+  /**
+   * Nothing refers to the request's bytes once it is answered: the memory of its frame may be used
+   * again.
+   */
   readonly keepsNoBytes?: boolean
   /** A small request can have a huge response, so the response is encoded in steps. */
   readonly answersAtLength?: boolean

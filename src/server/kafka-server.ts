@@ -35,7 +35,10 @@ function requestMemoryBytesMax(node: NodeServices): number {
   return Math.min(configured, (node.io.memoryBytesMax ?? Infinity) * MEMORY_SHARE)
 }
 
-/** What a connection may hold outside the memory budget: its own objects and the first 16 KiB of a frame. */
+/**
+ * What a connection may hold outside the memory budget: its own objects and the first 16 KiB of a
+ * frame.
+ */
 const CONNECTION_BYTES = 32 * 1024
 
 function connectionsMax(node: NodeServices): number {
@@ -44,7 +47,9 @@ function connectionsMax(node: NodeServices): number {
   return Math.min(configured, Math.floor((node.io.memoryBytesMax ?? Infinity) / CONNECTION_BYTES))
 }
 
-/** The listeners of one node and what they share: metrics, turns of the loop and the memory budget. */
+/**
+ * The listeners of one node and what they share: metrics, turns of the loop and the memory budget.
+ */
 export class KafkaServer {
   readonly #listeners: Listener[] = []
   readonly #node: NodeServices

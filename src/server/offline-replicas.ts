@@ -8,7 +8,8 @@ export function offlineReplicas({ cluster }: MetadataImage, partition: Partition
     const directory = partition.directories[i] ?? directoryIds.UNASSIGNED
     if (directory === directoryIds.LOST) return true
     if (directory === directoryIds.UNASSIGNED || directory === directoryIds.MIGRATING) return false
-    // The controller removes a failed log dir from the broker's registration. Old registrations list no log dirs at all.
+    // The controller removes a failed log dir from the broker's registration. Old registrations
+    // list no log dirs at all.
     const online = cluster.broker(id)?.directories ?? []
     return online.length > 0 && !online.includes(directory)
   })

@@ -5,8 +5,8 @@ export interface ProducerIdBlock {
 }
 
 /**
- * Gives out producer ids, each once in the life of the cluster: blocks come from the controller, which logs them before it answers, so a
- * crash only skips ids.
+ * Gives out producer ids, each once in the life of the cluster: blocks come from the controller,
+ * which logs them before it answers, so a crash only skips ids.
  */
 export class ProducerIds {
   readonly #allocate: () => Promise<ProducerIdBlock | null>

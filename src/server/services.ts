@@ -100,5 +100,8 @@ export interface Broker extends NodeServices {
   hasJustLeft(brokerId: number): boolean
 }
 
-/** For requests that come in on a controller's listeners. Its `controller` is the one of this node, active or not. */
+/**
+ * For requests that come in on a controller's listeners. Its `controller` is the one of this node,
+ * active or not.
+ */
 export type ControllerServices = NodeServices

@@ -1,4 +1,4 @@
-/** Types made of types: arrays, structs, what may be null, and the fields of structs with their versions and tags. */
+/** Composite types: arrays, structs, nullable values, and struct fields with versions and tags. */
 import { assert } from '../base/index.ts'
 import { notNull, writeLength } from './primitives.ts'
 import type { Reader } from './reader.ts'
@@ -51,14 +51,14 @@ function arrayCodec(element: Type, { version, flexible, nullable }: Context): Co
   const inner = element.codec(contextOf(element, version, flexible))
   const stepwise = inner.inSteps
 
-  /** Negative: null. */
+  /** A negative length means null. */
   function readLength(reader: Reader): number {
     const length = reader.arrayLength(flexible, inner.sizeMin)
     if (length < 0 && !nullable) notNull(null, 'array')
     return length
   }
 
-  /** Leads the elements with their number; returns them. */
+  /** Writes the array's length and returns its elements. */
   function writeHead(writer: Writer, value: unknown): readonly unknown[] {
     assert(value !== null || nullable, 'Cannot write a null array in this version')
     const values = value as readonly unknown[] | null
@@ -167,7 +167,7 @@ function structCodec(shape: Shape, context: Context): Codec {
     return value
   }
 
-  // Tagged fields take no rests: none is long.
+  // Tagged fields are short, so they are read and written in one step.
   const inSteps: StepwiseCodec = {
     *read(reader) {
       const value = blank()
@@ -208,7 +208,7 @@ function structCodec(shape: Shape, context: Context): Codec {
   return context.nullable ? nullableStruct(body, flexible) : body
 }
 
-/** A nullable struct is led by an int8: negative for null, 1 otherwise. A tagged one, too. */
+/** A nullable struct, tagged or not, starts with an int8: negative for null, 1 otherwise. */
 function nullableStruct(body: Codec, flexible: boolean): Codec {
   assert(flexible, 'A nullable struct needs a flexible version')
   return {

@@ -139,7 +139,7 @@ describe('message', () => {
     expect(Text.decode(new Reader(longest), 0).text).toHaveLength(32_767)
     const longer = Buffer.concat([hex('818002'), Buffer.alloc(32_768), hex('00')])
     expect(() => Text.decode(new Reader(longer), 0)).toThrow(/32768 bytes/)
-    // What we could not read back must not be written: a metadata record would keep the node from ever starting again.
+    // Never write what we cannot read: such a metadata record would stop the node from starting.
     expect(() => Text.toBuffer(0, { text: 'x'.repeat(32_768) })).toThrow(/32768 bytes/)
   })
 

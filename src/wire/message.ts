@@ -1,6 +1,7 @@
 /**
- * The protocol as data. A message is a tree of types with version ranges; from the one table come the
- * TypeScript types, the codec for each version, `ApiVersions` and the comparison with Apache Kafka's own schemas.
+ * The protocol as data. A message is a tree of types with version ranges; from the one table come
+ * the TypeScript types, the codec for each version, `ApiVersions` and the comparison with Apache
+ * Kafka's own schemas.
  *
  *     const Heartbeat = message({ name: 'HeartbeatRequest', versions: [0, 4], flexibleSince: 4 }, {
  *       groupId: string,
@@ -20,7 +21,7 @@ import { Writer } from './writer.ts'
 export interface MessageInfo {
   /** Kafka's name of the schema, e.g. `FetchRequest`. */
   readonly name: string
-  /** API key, or type of a record; undefined for what has none. */
+  /** The API key or record type, if the message has one. */
   readonly key?: number
   /** First and last version, both inclusive. */
   readonly versions: readonly [first: number, last: number]
@@ -32,10 +33,12 @@ export interface MessageInfo {
 export interface Message<T, D> extends MessageInfo {
   readonly shape: Shape
   isFlexible(version: number): boolean
-  /** Reads one message. Throws {@link WireError} on bad bytes; the caller has checked the version. */
+  /**
+   * Reads one message. Throws {@link WireError} on bad bytes; the caller has checked the version.
+   */
   decode(reader: Reader, version: number): T
   encode(writer: Writer, version: number, draft: D): void
-  /** Like {@link decode} and {@link encode}, with a rest after each element of an array. */
+  /** Like {@link decode} and {@link encode}, but yield after each array element. */
   decodeInSteps(reader: Reader, version: number): Steps<T>
   encodeInSteps(writer: Writer, version: number, draft: D): Steps<void>
   /** The message alone, as one buffer. */

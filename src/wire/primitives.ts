@@ -176,7 +176,7 @@ export const records: Type<Buffer | null, Uint8Array | readonly Uint8Array[] | n
   codec: bytesCodec,
 }
 
-/** Record batches that are always there, if only as zero bytes. */
+/** Record batches that may be empty but never null. */
 export const requiredRecords: Type<Buffer, Uint8Array | readonly Uint8Array[]> = {
   kind: 'records',
   initial: Buffer.alloc(0),

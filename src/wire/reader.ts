@@ -6,19 +6,21 @@ export class WireError extends Error {
   override readonly name = 'WireError'
 }
 
-/** Tagged fields of one struct at most, as Kafka 4.4. */
+/** Limit on the tagged fields of one struct, as in Kafka 4.4. */
 const TAG_COUNT_MAX = 10_000
 /**
- * Elements of all arrays of one message at most, its unknown tagged fields among them; Kafka 4.4 has this bound for each array alone. A
- * struct of three bytes takes a hundred in memory, so without the bound a frame of 100 MiB with arrays in arrays would take gigabytes.
+ * Limit on all array elements and unknown tagged fields of one message. Kafka 4.4 applies it per
+ * array. A three-byte struct takes a hundred bytes in memory, so without a total limit a 100 MiB
+ * frame of nested arrays would take gigabytes.
  */
 const ELEMENT_COUNT_MAX = 1_000_000
 /** The largest `number` below INT64_MAX. */
 const BELOW_INT64_MAX = INT64_MAX - 1024
 
 /**
- * Reads the protocol's primitive types from a buffer, front to back. Every read checks the end first, so a reader never leaves its bytes and
- * never allocates from a declared length. Byte fields are views on the buffer, not copies.
+ * Reads the protocol's primitive types from a buffer, front to back. Every read checks the end
+ * first, so a reader never leaves its bytes and never allocates from a declared length. Byte fields
+ * are views on the buffer, not copies.
  */
 export class Reader {
   readonly buffer: Buffer
@@ -43,7 +45,7 @@ export class Reader {
     return this.#end - this.position
   }
 
-  /** Elements of arrays, and unknown tagged fields, that the message being read has so far. */
+  /** Array elements and unknown tagged fields counted so far in the current message. */
   get elementCount(): number {
     return this.#elementCount
   }
@@ -81,7 +83,10 @@ export class Reader {
     return this.buffer.readUInt32BE(this.#take(4))
   }
 
-  /** Values beyond ±2^53 are rounded, but never to INT64_MAX or INT64_MIN: callers may rely on those two being exact. */
+  /**
+   * Values beyond ±2^53 are rounded, but never to INT64_MAX or INT64_MIN: callers may rely on those
+   * two being exact.
+   */
   int64(): number {
     const position = this.#take(8)
     const value = readInt64(this.buffer, position)
@@ -120,7 +125,10 @@ export class Reader {
     return this.buffer.toString('utf8', start, start + sizeBytes)
   }
 
-  /** The length of an array (-1: null), held against what could fit: each element takes `elementSizeMin` bytes or more. */
+  /**
+   * Reads an array length (-1 for null). Checks that the elements can fit into the remaining bytes,
+   * at `elementSizeMin` bytes each.
+   */
   arrayLength(flexible: boolean, elementSizeMin: number): number {
     const length = flexible ? this.uvarint() - 1 : this.int32()
     if (length < -1 || length * elementSizeMin > this.remaining) {
@@ -174,7 +182,7 @@ export class Reader {
     return count
   }
 
-  /** Passes over a whole tag section without making objects of it. */
+  /** Skips a whole tag section without decoding it. */
   skipTags(): void {
     const count = this.tagCount()
     for (let i = 0; i < count; i++) {

@@ -18,15 +18,17 @@ export type Kind =
   | 'array'
   | 'struct'
 
-/** Work that can rest: each `next()` does a little of it, about one element of an array. */
+/** Work that can be paused: each `next()` handles about one array element. */
 export type Steps<T> = Generator<void, T, void>
 
-/** Reads and writes one type in one version. Values are untyped here; a message restores the types. */
+/**
+ * Reads and writes one type in one version. Values are untyped here; a message restores the types.
+ */
 export interface Codec {
   readonly sizeMin: number
   read(reader: Reader): unknown
   write(writer: Writer, value: unknown): void
-  /** The same for long values. Missing where there is no array inside. */
+  /** A codec that can pause. Only types that contain an array have one. */
   readonly inSteps?: StepwiseCodec
 }
 
@@ -44,9 +46,9 @@ export interface Context {
 /** A type of the schema language. `T` is what decoding gives, `D` (draft) what encoding takes. */
 export interface Type<T = unknown, D = T> {
   readonly kind: Kind
-  /** Of arrays. */
+  /** The element type of an array. */
   readonly element?: Type
-  /** Of structs, in wire order. */
+  /** The fields of a struct, in wire order. */
   readonly fields?: Shape
   /** First version in which the value may be null; undefined: never. */
   readonly nullableSince?: number
@@ -62,17 +64,22 @@ export interface FieldOptions<T> {
   readonly since?: number
   /** Last version that has it. Default: the message's last. */
   readonly until?: number
-  /** What decoding gives in versions without it, and encoding writes when the draft leaves it out. */
+  /** The value decoded in versions that lack the field, and encoded if the draft omits it. */
   readonly default?: T
   /** Tagged field number, in flexible versions. */
   readonly tag?: number
-  /** First version in which the field is tagged (it may be an ordinary field before). Default: `since`. */
+  /**
+   * First version in which the field is tagged (it may be an ordinary field before). Default:
+   * `since`.
+   */
   readonly tagSince?: number
-  /** False: keeps the old encoding even in flexible versions (the client id of the request header). */
+  /**
+   * False: keeps the old encoding even in flexible versions (the client id of the request header).
+   */
   readonly flexible?: false
 }
 
-/** A field that is not simply "always there": encoding may leave it out. */
+/** A field with options. A draft may omit it. */
 export interface Field<T = unknown, D = T> {
   readonly type: Type<T, D>
   readonly options: FieldOptions<D>

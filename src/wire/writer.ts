@@ -5,8 +5,9 @@ import type { Uuid } from '../base/index.ts'
 const PASS_ALONG_FROM = 4096
 
 /**
- * Writes the protocol's primitive types, front to back, into as few buffers as possible. Large byte fields are not copied: they become
- * buffers of their own in {@link Writer.finish}, so the caller must not change them afterwards.
+ * Writes the protocol's primitive types, front to back, into as few buffers as possible. Large byte
+ * fields are not copied: they become buffers of their own in {@link Writer.finish}, so the caller
+ * must not change them afterwards.
  */
 export class Writer {
   #buffer: Buffer
@@ -106,7 +107,10 @@ export class Writer {
     for (const buffer of other.finish()) this.bytes(buffer)
   }
 
-  /** Overwrites an int32 that was written first, at position 0, before any byte field was passed along. */
+  /**
+   * Overwrites an int32 that was written first, at position 0, before any byte field was passed
+   * along.
+   */
   patchFirstInt32(value: number): void {
     const first = this.#sealed[0] ?? this.#buffer
     first.writeInt32BE(value, 0)

@@ -1,6 +1,6 @@
 /**
- * The JSON objects of a text that arrives in pieces, however it is laid out: one a line, over several lines, side by side, or as the elements of
- * a list. Only the object under way is kept in memory.
+ * Reads JSON objects from a stream in any layout: one per line, over several lines, side by side,
+ * or in an array. Keeps only the current object in memory.
  */
 import { decodeUtf8 } from '../text/decode.ts'
 import { InputError } from '../text/input-error.ts'
@@ -16,12 +16,12 @@ const BACKSLASH = 0x5c
 const LIST_END = 0x5d
 const OBJECT_BEGIN = 0x7b
 const OBJECT_END = 0x7d
-/** Between objects. The last three bytes are a byte order mark, which stands there when files were joined. */
+/** Bytes skipped between objects. The last three are a byte order mark, left by joining files. */
 const BLANK = new Set([0x20, 0x09, 0x0d, NEWLINE, COMMA, 0xef, 0xbb, 0xbf])
 
 /** Where the reader is, for messages. */
 export interface Place {
-  /** Of the line or record, from 1; 0: nothing was read yet. */
+  /** The line or record number, from 1; 0 before the first. */
   number: number
 }
 
@@ -30,19 +30,19 @@ export class JsonReader {
   readonly #place: Place
   #line = 1
   #isInList = false
-  // Of the object under way, from earlier chunks.
+  // The current object's bytes from earlier chunks.
   #parts: Buffer[] = []
   #depth = 0
   #isInText = false
   #isEscaped = false
-  /** The last byte that counts, outside texts. */
+  /** The last significant byte outside a string. */
   #last = 0
 
   constructor(place: Place) {
     this.#place = place
   }
 
-  /** The objects that end in `chunk`. Throws {@link InputError} at the first that is none. */
+  /** Yields the objects that end in `chunk`. Throws {@link InputError} at the first bad one. */
   *read(chunk: Buffer): Generator<JsonItem> {
     let newline = -1
     for (let at = 0; at < chunk.length;) {
@@ -52,7 +52,7 @@ export class JsonReader {
         this.#place.number = this.#line
         if (newline < at) {
           newline = endOfLine(chunk, at)
-          // Nearly all texts have one object a line, which needs no look at each byte.
+          // Fast path: most inputs have one object per line, which needs no byte-by-byte scan.
           const item = tryLine(chunk.subarray(at, newline))
           if (item !== null) {
             yield item
@@ -71,7 +71,7 @@ export class JsonReader {
     }
   }
 
-  /** The text is over. Throws {@link InputError} when something has not ended. */
+  /** Call at the end of input. Throws {@link InputError} if an object or array is still open. */
   end(): void {
     if (this.#depth > 0) throw new InputError('the object that begins there does not end')
     if (this.#isInList) throw new InputError("the list does not end: wanted a ']'")
@@ -94,7 +94,7 @@ export class JsonReader {
     return chunk.length
   }
 
-  /** The position behind the end of the object under way; the length of `chunk` when it goes on. */
+  /** The position after the current object, or the length of `chunk` if the object continues. */
   #findEnd(chunk: Buffer, from: number): number {
     for (let at = from; at < chunk.length; at++) {
       const byte = chunk[at] ?? 0
@@ -122,7 +122,7 @@ export class JsonReader {
     else if (byte === LIST_BEGIN) this.#depth += 1
     else if (byte === LIST_END || byte === OBJECT_END) this.#depth -= 1
     else if (byte === OBJECT_BEGIN) {
-      // Else one object that was cut short would take all that follow for parts of it.
+      // Without this check, a truncated object would swallow all that follow it.
       const isPart = this.#last === COLON || this.#last === COMMA || this.#last === LIST_BEGIN
       if (this.#depth > 0 && !isPart)
         throw new InputError('another object begins before this one ends')
@@ -137,7 +137,7 @@ function endOfLine(chunk: Buffer, from: number): number {
   return at < 0 ? chunk.length : at
 }
 
-/** Null: the line is not one whole object, or not a sound one. */
+/** Returns null unless the line is exactly one valid object. */
 function tryLine(line: Buffer): JsonItem | null {
   let end = line.length
   while (end > 0 && (line[end - 1] ?? 0) <= 0x20) end -= 1

@@ -1,4 +1,4 @@
-/** Records out of stdin or files, as the options of `produce` say. */
+/** Reads records from stdin or files, according to the options of `produce`. */
 import { createReadStream } from 'node:fs'
 import { addAbortSignal } from 'node:stream'
 import type { Readable } from 'node:stream'
@@ -17,35 +17,36 @@ import { linesOf, splitAt } from './split.ts'
 export interface InputOptions {
   /** `json`: records as objects; `rows`: objects that are the values of records. */
   readonly form: 'text' | 'json' | 'rows'
-  /** Between records; null: they are lines of text, or JSON objects in whatever layout. */
+  /** Separates records. If null, records are lines of text or JSON objects in any layout. */
   readonly delimiter: Buffer | null
   /** Every file is one record. */
   readonly isWhole: boolean
-  /** Between key and value of a text record; null: there is no key in it. */
+  /** Separates the key from the value in a text record. If null, all of it is the value. */
   readonly keyDelimiter: Buffer | null
   /** An empty key or value is null. */
   readonly emptyIsNull: boolean
-  /** For records that bring none. */
+  /** The key for records that have none. */
   readonly key: Buffer | null
-  /** Added to those of the record. */
+  /** Added to each record's own headers. */
   readonly headers: readonly RecordHeader[]
   readonly partition: number | null
   readonly timestampMs: number | null
-  /** JSON records go where they came from. */
+  /** Sends each JSON record to the partition that it names. */
   readonly keepsPartition: boolean
-  /** Of rows: its value is the key. */
+  /** The field of a row whose value becomes the key. */
   readonly keyField: string | null
-  /** Of times in JSON records; null: see {@link momentOf}. */
+  /** The unit of timestamps in JSON records; for null see {@link momentOf}. */
   readonly timeUnit: TimeUnit | null
-  /** Hears of what was read, but may have been meant otherwise. */
+  /** Called for input that is accepted but may not be what the user meant. */
   readonly warn: (message: string) => void
 }
 
 /**
- * The records of `files` one after another, or of stdin when there are none; as many together as arrived together.
+ * Reads the records of `files` in order, or of stdin if there are none. Yields them in groups, as
+ * they arrive.
  *
- * @param signal ends the input as its own end does
- * @throws InputError with the place of the bad record
+ * @param signal ends the input as if it had reached its end
+ * @throws InputError with the location of the bad record
  */
 export async function* readInput(
   files: readonly string[],
@@ -72,7 +73,7 @@ async function* readStream(
       try {
         addTo(records)
       } finally {
-        // Also those before a bad one.
+        // After an error, still deliver the records before the bad one.
         yield records
       }
     }
@@ -85,7 +86,7 @@ async function* readStream(
   }
 }
 
-/** Adds the records that arrived together to a list, up to the first bad one, for which it throws InputError. */
+/** Appends one group of records to the list. Throws InputError at the first bad record. */
 type Arrival = (records: ProducedRecord[]) => void
 
 async function* arrivals(
@@ -121,7 +122,7 @@ async function* jsonArrivals(
   reader.end()
 }
 
-/** Files that are one record each and pieces between delimiters of the user's choice keep every byte; lines are read as text. */
+/** Whole files and records with a custom delimiter keep every byte. Lines are decoded as text. */
 function piecesOf(
   chunks: AsyncIterable<Buffer>,
   { isWhole, delimiter, warn }: InputOptions,
@@ -136,7 +137,7 @@ async function* wholeOf(chunks: AsyncIterable<Buffer>): AsyncGenerator<Buffer[]>
   yield [Buffer.concat(parts)]
 }
 
-/** Null: nothing but blanks between JSON records. Throws InputError. */
+/** Returns null for a blank piece of JSON input. Throws InputError. */
 export function toRecord(piece: Buffer, options: InputOptions): ProducedRecord | null {
   if (options.form !== 'text') {
     const text = decodeText(piece)

@@ -23,7 +23,7 @@ async function split(
   return pieces
 }
 
-/** The same on the whole text at once. */
+/** A simple reference implementation that splits the whole text at once. */
 function twin(bytes: Buffer, delimiter: Buffer): string[] {
   const pieces = bytes.toString('latin1').split(delimiter.toString('latin1'))
   return pieces.at(-1) === '' ? pieces.slice(0, -1) : pieces

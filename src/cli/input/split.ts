@@ -1,14 +1,15 @@
 /** Cuts a stream of bytes at a delimiter, or into lines. */
 
 /**
- * The pieces of `chunks` between delimiters, those of one chunk together. What follows the last delimiter is a piece unless it is empty.
- * A piece may be of any size: it is put together once.
+ * Splits `chunks` at the delimiter, and yields the pieces that each chunk completes. Any bytes
+ * after the last delimiter are a piece too. A piece may have any size, because it is joined only
+ * once.
  */
 export async function* splitAt(
   chunks: AsyncIterable<Buffer>,
   delimiter: Buffer,
 ): AsyncGenerator<Buffer[]> {
-  // Of the unfinished piece. The delimiter may lie across two chunks, so its head is looked for again with the next one.
+  // The unfinished piece. Its end is searched again, since a delimiter may span two chunks.
   let pending: Buffer[] = []
   let pendingBytes = 0
   for await (const chunk of chunks) {
@@ -41,10 +42,10 @@ const NEWLINE = Buffer.from('\n')
 const CARRIAGE_RETURN = 13
 
 /**
- * The lines of a text without their ends, however it was saved: carriage returns before the newline belong to the end, and so do those at the
- * end of the text.
+ * Splits text into lines. Removes the newlines, and carriage returns before a newline or at the end
+ * of the text.
  *
- * @param warn hears of lines that may not be what was meant
+ * @param warn called for lines that may not be what the user meant
  */
 export async function* linesOf(
   chunks: AsyncIterable<Buffer>,

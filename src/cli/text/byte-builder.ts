@@ -27,7 +27,7 @@ export class ByteBuilder {
     this.#size = this.#buffer.writeInt32BE(value, this.#size)
   }
 
-  /** All that was gathered. The builder begins anew with a buffer of its own. */
+  /** Returns the collected bytes. The builder continues with a new buffer. */
   take(): Buffer {
     const taken = this.#buffer.subarray(0, this.#size)
     this.#buffer = Buffer.allocUnsafe(this.#buffer.length)

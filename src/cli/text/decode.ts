@@ -1,6 +1,7 @@
 /**
- * Text as people save it: UTF-8 with or without a byte order mark, or UTF-16, which PowerShell's `>` and "Unicode" in the Save dialogs of
- * Windows write. No letter is ever replaced: what is neither is refused.
+ * Decodes text files: UTF-8 with or without a byte order mark, and UTF-16 (written by PowerShell's
+ * `>` and by "Unicode" in Windows' Save dialogs). Refuses other encodings rather than replace
+ * characters.
  */
 import { isUtf8 } from 'node:buffer'
 import { TextDecoder } from 'node:util'
@@ -8,7 +9,7 @@ import { InputError } from './input-error.ts'
 
 interface Saved {
   readonly encoding: 'utf-8' | 'utf-16le' | 'utf-16be'
-  /** Of the byte order mark. */
+  /** The size of the byte order mark. */
   readonly markBytes: number
 }
 
@@ -23,7 +24,7 @@ const MARKS: ReadonlyArray<readonly [mark: Buffer, encoding: Saved['encoding'] |
 
 const PLAIN: Saved = { encoding: 'utf-8', markBytes: 0 }
 
-/** So much of a text is enough to recognize UTF-16 without a mark. */
+/** How many bytes are examined to recognize UTF-16 without a byte order mark. */
 const HEAD_BYTES = 4096
 
 export const SAVE_AS_UTF8 =
@@ -40,7 +41,7 @@ export function decodeText(bytes: Buffer): string {
   throw new InputError(`line ${line} holds a zero byte, so this is no text in UTF-8 or UTF-16`)
 }
 
-/** Throws {@link InputError} that names the byte. */
+/** Decodes UTF-8. Throws an {@link InputError} that names the first invalid byte. */
 export function decodeUtf8(bytes: Buffer): string {
   const text = bytes.toString()
   if (!text.includes(REPLACEMENT) || isUtf8(bytes)) return text
@@ -52,7 +53,7 @@ export function decodeUtf8(bytes: Buffer): string {
   throw new InputError(`found the byte 0x${byte}${place} after ${words}, no UTF-8: ${SAVE_AS_UTF8}`)
 }
 
-/** Where the first byte lies for which `text` has a replacement. The character U+FFFD itself may also stand in a text. */
+/** The position of the first invalid byte. Skips any U+FFFD that the input really contains. */
 function firstInvalid(bytes: Buffer, text: string): number {
   let position = 0
   let from = 0
@@ -69,8 +70,8 @@ const REPLACEMENT = '\ufffd'
 const REPLACEMENT_BYTES = Buffer.from(REPLACEMENT)
 
 /**
- * The text of a stream as UTF-8 without its mark. Bytes that are not UTF-8 pass as they are. Throws {@link InputError} for UTF-32 and for
- * UTF-16 that is cut short.
+ * The text of a stream as UTF-8 without its mark. Bytes that are not UTF-8 pass as they are. Throws
+ * {@link InputError} for UTF-32 and for UTF-16 that is cut short.
  */
 export async function* toUtf8(chunks: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
   let utf16: Utf16Decoder | null = null
@@ -88,7 +89,7 @@ export async function* toUtf8(chunks: AsyncIterable<Buffer>): AsyncGenerator<Buf
   utf16?.end()
 }
 
-/** The same bytes. A mark at their beginning comes in one piece. */
+/** Passes the bytes through, but joins the first chunks if they split a byte order mark. */
 async function* withWholeMark(chunks: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
   let head: Buffer | null = NOTHING
   for await (const chunk of chunks) {
@@ -113,7 +114,7 @@ function isPartOfMark(bytes: Buffer): boolean {
 
 function savedAs(bytes: Buffer): Saved {
   const [first = 1] = bytes
-  // Nearly all texts: no mark begins so, and UTF-16 has zero bytes.
+  // Fast path: no byte order mark starts with this byte, and UTF-16 would contain zero bytes.
   if (first !== 0 && first < 0xef && !bytes.includes(0)) return PLAIN
   for (const [mark, encoding] of MARKS) {
     if (!bytes.subarray(0, mark.length).equals(mark)) continue
@@ -127,10 +128,10 @@ function savedAs(bytes: Buffer): Saved {
 }
 
 /**
- * In UTF-16 every letter of English, digit and line end has a zero byte beside it. Lines of bytes may hold zeros too, for example between
- * key and value, but then not at every second place, and not beside their line ends.
+ * In UTF-16 every ASCII character has a zero byte. Other input may contain zeros too, for example
+ * between key and value, but not in every second position and not next to line ends.
  *
- * @param high where the zero byte of a character lies: 0 before the other, 1 behind it
+ * @param high index of the zero byte in a character: 0 for big-endian, 1 for little-endian
  */
 function looksLikeUtf16(head: Buffer, high: 0 | 1): boolean {
   const units = head.length >> 1

@@ -6,7 +6,7 @@ const UNITS: ReadonlyMap<string, number> = new Map([
   ['d', 86_400_000],
 ])
 
-/** Milliseconds of `1500`, `200ms`, `30s`, `5m`, `1h`, `7d`; null for anything else. */
+/** Parses `1500`, `200ms`, `30s`, `5m`, `1h` or `7d` into milliseconds; null if invalid. */
 export function parseDuration(text: string): number | null {
   const match = /^(\d+(?:\.\d+)?)(ms|s|m|h|d)?$/.exec(text)
   const unit = UNITS.get(match?.[2] ?? 'ms')

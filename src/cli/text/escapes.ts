@@ -1,4 +1,7 @@
-/** Escapes in format strings and delimiters: \n \t \r \0 \\ \e \a \xHH. Any other escaped character is itself. */
+/**
+ * Escapes in format strings and delimiters: \n \t \r \0 \\ \e \a \xHH. Any other escaped character
+ * is itself.
+ */
 const SINGLE: ReadonlyMap<string, number> = new Map([
   ['n', 10],
   ['t', 9],

@@ -1,10 +1,12 @@
 /**
- * Records as JSON, one a line; what `consume` writes, `produce` takes back. Names as kcat's `-J` has them:
+ * Records as JSON, one per line. `produce` can read the output of `consume`. The field names are
+ * those of kcat's `-J`:
  *
  *     {"topic":"t","partition":0,"offset":7,"tstype":"create","ts":1700000000000,"broker":1,
  *      "headers":["name","value"],"key":"k","payload":"v"}
  *
- * A key, payload or header value is a string, null, or for bytes that are not UTF-8 `{"base64":"..."}`.
+ * A key, payload or header value is a string, null, or for bytes that are not UTF-8
+ * `{"base64":"..."}`.
  */
 import { isUtf8 } from 'node:buffer'
 import type { ConsumedRecord, ProducedRecord, RecordSource } from '../../client/index.ts'
@@ -41,17 +43,19 @@ export function bytesToJson(bytes: Buffer | null): JsonBytes {
   return isUtf8(bytes) ? bytes.toString() : { base64: bytes.toString('base64') }
 }
 
-/** What a record may have. The last four say where it came from and are passed over. */
+/** The allowed fields. The last four describe the record's origin and are not produced. */
 const FIELDS: ReadonlySet<string> = new Set(
   'key payload value headers ts timestamp partition topic offset tstype broker'.split(' '),
 )
 
 /**
- * Reads what {@link toJsonLine} writes, or a record written by hand: `value` stands for `payload`, `timestamp` for `ts`, headers may be an
- * object, and all may be left out. Any other field is refused: it shows that this is a row of the user's own, not a record.
+ * Reads what {@link toJsonLine} writes, or a record written by hand: `value` stands for `payload`,
+ * `timestamp` for `ts`, headers may be an object, and all may be left out. Any other field is
+ * refused: it shows that this is a row of the user's own, not a record.
  *
  * @param parsed what JSON.parse has returned
- * @param timeUnit of `ts`; null: milliseconds, and other units are refused where they can be told
+ * @param timeUnit the unit of `ts`; null means milliseconds, and refuses values that look like
+ *   another unit
  * @throws InputError
  */
 export function recordFromJson(parsed: unknown, timeUnit: TimeUnit | null): ProducedRecord {
@@ -105,7 +109,7 @@ export function asObject(parsed: unknown): Readonly<Record<string, unknown>> {
   throw new InputError(`found ${kindOf(parsed)}, wanted a JSON object`)
 }
 
-/** UTF-8 has no bytes for half of a surrogate pair: they would become another letter. */
+/** Encodes UTF-8. Refuses half a surrogate pair, which would turn into another character. */
 export function bytesOfText(text: string, what: string): Buffer {
   if (text.isWellFormed()) return Buffer.from(text)
   throw new InputError(`${what} has half of a surrogate pair, which is no character`)
@@ -120,7 +124,7 @@ function bytesFromJson(value: unknown, what: string): Buffer | null {
   throw new InputError(`'${what}' is ${kindOf(value)}, wanted a string, null or {"base64":"..."}`)
 }
 
-/** Node's decoder skips what is no base64, which would change the record. */
+/** Validates first: Node's decoder skips invalid characters, which would change the record. */
 function decodeBase64(text: string, what: string): Buffer {
   if (!/^[A-Za-z0-9+/]*={0,2}$/.test(text)) throw new InputError(`'${what}' is not base64`)
   return Buffer.from(text, 'base64')
@@ -147,7 +151,7 @@ function headerFromJson(key: unknown, value: unknown): RecordHeader {
   return { key, value: bytesFromJson(value, `header ${key}`) }
 }
 
-/** Undefined: the record has none, which `consume` prints as -1. */
+/** Returns undefined if the record has no timestamp, which `consume` prints as -1. */
 function timeFromJson(value: unknown, unit: TimeUnit | null): number | undefined {
   if (value === null || value === undefined) return undefined
   if (typeof value !== 'number') throw new InputError(`'ts' is ${kindOf(value)}, wanted a number`)

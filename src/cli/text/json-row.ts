@@ -1,4 +1,4 @@
-/** Rows of the user's own as records: the whole object is the value, byte by byte, and one of its fields may be the key. */
+/** Turns any JSON object into a record: its exact bytes are the value; a field may be the key. */
 import type { ProducedRecord } from '../../client/index.ts'
 import { decodeText } from './decode.ts'
 import { InputError } from './input-error.ts'
@@ -11,7 +11,7 @@ export interface JsonItem {
 }
 
 /**
- * @param keyField whose text, number or boolean is the key; null: the record has none
+ * @param keyField the string, number or boolean field to use as the key; null for no key
  * @throws InputError
  */
 export function recordOfRow(row: JsonItem, keyField: string | null): ProducedRecord {
@@ -40,8 +40,9 @@ function keyOf(
 const STRING_OR_NUMBER = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g
 
 /**
- * The digits of a numeric field of valid JSON. JavaScript's numbers would change `12345678901234567890` and `1.0`, and JSON.parse of Node 20 does
- * not give a reviver the source text. So this puts all numbers in quotes and parses the row again.
+ * The digits of a numeric field of valid JSON. JavaScript's numbers would change
+ * `12345678901234567890` and `1.0`, and JSON.parse of Node 20 does not give a reviver the source
+ * text. So this puts all numbers in quotes and parses the row again.
  */
 function numberAsWritten(json: string, name: string): string {
   const quoted = json.replace(STRING_OR_NUMBER, (token) =>

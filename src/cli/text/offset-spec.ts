@@ -1,5 +1,5 @@
 /**
- * Places in a log as people write them:
+ * Parses offsets on the command line:
  *
  *     start  end  42  -10 (the last ten)  +10 (past the first ten)
  *     @<time> (the first record at or after; UTC unless it names a zone)  -1h (an hour ago)
@@ -59,7 +59,7 @@ function momentOfOffset(digits: string): number {
   }
 }
 
-/** A place, or a range of them: see the head of this file. Throws UsageError. */
+/** Parses an offset or a range; see the top of this file. Throws UsageError. */
 export function parseOffsetRange(text: string, nowMs: number): OffsetRange {
   const dots = text.indexOf('..')
   if (dots < 0) return { from: parseOffsetSpec(text, nowMs), to: null }

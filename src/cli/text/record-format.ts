@@ -1,9 +1,9 @@
 /**
  * Format strings of `consume`, as kcat has them, and a few more:
  *
- *     %t topic      %p partition   %o offset     %T timestamp (ms)   %d timestamp (ISO 8601)   %e leader epoch
- *     %k key        %K its length  %s value      %S its length       %R length of the value as big-endian int32
- *     %h headers (name=value,...)  %%            %v %V are %s %S
+ *     %t topic      %p partition   %o offset     %T timestamp (ms)   %d timestamp (ISO 8601)
+ *     %k key        %K its length  %s value      %S its length       %R its length as big-endian int32
+ *     %h headers (name=value,...)  %%            %v %V are %s %S    %e leader epoch
  *
  * A null key or value has length -1. Escapes: see escapes.ts.
  */

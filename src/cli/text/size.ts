@@ -9,7 +9,7 @@ const UNITS: ReadonlyMap<string, number> = new Map([
   ['GiB', 1024 ** 3],
 ])
 
-/** Bytes of `1500`, `10MB`, `1.5 GiB`; null for anything else. */
+/** Parses `1500`, `10MB` or `1.5 GiB` into bytes; null if invalid. */
 export function parseSize(text: string): number | null {
   const match = /^(\d+(?:\.\d+)?) ?(B|kB|MB|GB|KiB|MiB|GiB)?$/.exec(text)
   const unit = UNITS.get(match?.[2] ?? '')

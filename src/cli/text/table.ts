@@ -1,4 +1,7 @@
-/** Tables for people: columns without borders, as wide as their widest cell, in characters of any width. */
+/**
+ * Tables for people: columns without borders, as wide as their widest cell, in characters of any
+ * width.
+ */
 import Table from 'cli-table3'
 
 export type Cell = string | number | boolean | null | undefined
@@ -27,10 +30,13 @@ const NO_BORDER = {
   middle: '  ',
 } as const
 
-/** Laying out takes time that grows with the square of the rows: large tables are made of several. */
+/** Layout time is quadratic in the number of rows, so a large table is laid out in parts. */
 const ROWS_AT_ONCE = 100
 
-/** The lines of a table, its titles first, each ending in a newline. An empty cell is `-`, so that every line has as many words. */
+/**
+ * The lines of a table, its titles first, each ending in a newline. An empty cell is `-`, so that
+ * every line has as many words.
+ */
 export function formatTable<Row>(columns: readonly Column<Row>[], rows: readonly Row[]): string {
   const titles = columns.map(({ title }) => title.toUpperCase())
   const lines = [titles, ...rows.map((row) => columns.map((column) => cellText(column.cell(row))))]
@@ -47,7 +53,7 @@ export function formatTable<Row>(columns: readonly Column<Row>[], rows: readonly
   return laidOut.map(({ text }) => text).join('')
 }
 
-/** @param widths of the columns; those that are missing are as wide as their widest cell */
+/** @param widths column widths; a column without one is as wide as its widest cell */
 function layOut(
   lines: readonly string[][],
   colAligns: ('left' | 'right')[],
@@ -66,7 +72,7 @@ function layOut(
     .split('\n')
     .map((line) => `${line.trimEnd()}\n`)
     .join('')
-  // What it found while it laid out the cells.
+  // The library stores the widths that it computed in its options.
   return { text, widths: table.options.colWidths }
 }
 
@@ -74,7 +80,7 @@ function cellText(cell: Cell): string {
   return cell === null || cell === undefined || cell === '' ? '-' : singleLine(String(cell))
 }
 
-/** What would break the line or drive the terminal is shown by its code. */
+/** Escapes control characters, which would break the line or control the terminal. */
 function singleLine(text: string): string {
   // eslint-disable-next-line no-control-regex
   return text.replaceAll(/[\u0000-\u001f\u007f-\u009f]/g, (character) => {

@@ -1,8 +1,10 @@
 /**
- * Moments as people write them. A time without a zone is UTC on every machine, as in Kafka's tools (`Utils.getDateTime`).
+ * Parses timestamps. A time without a zone is UTC on every machine, as in Kafka's tools
+ * (`Utils.getDateTime`).
  *
- * Kafka counts milliseconds since 1970. Most other programs count seconds: read as milliseconds they lie in January 1970, and retention deletes
- * such a record at once. So a number is refused that makes sense only in another unit, unless its unit is named.
+ * Kafka counts milliseconds since 1970, but most programs count seconds. Seconds read as
+ * milliseconds fall in January 1970, and retention deletes such a record at once. So we refuse a
+ * number that makes sense only in another unit, unless the user names the unit.
  */
 import { isoTime } from '../../base/index.ts'
 import { InputError } from './input-error.ts'
@@ -19,10 +21,10 @@ const MICROSECONDS_MIN = 1e14
 const NANOSECONDS_MIN = 1e17
 
 /**
- * Milliseconds of a number that stands for a moment.
+ * Converts a numeric timestamp to milliseconds.
  *
- * @param unit null: nobody has named it, so it must be milliseconds
- * @throws InputError when it looks like another unit
+ * @param unit null if the user named none; the value must then be in milliseconds
+ * @throws InputError if no unit is named and the value looks like another unit
  */
 export function momentOf(value: number, unit: TimeUnit | null): number {
   if (unit !== null) return Math.round(value * IN_MS[unit])
@@ -47,7 +49,10 @@ function likelyUnit(value: number): TimeUnit {
 const ISO =
   /^(\d{4}-\d\d(?:-\d\d)?)(?:[T ](\d\d:\d\d(?::\d\d(?:\.\d+)?)?) ?(Z|[+-]\d\d(?::?\d\d)?)?)?$/i
 
-/** Milliseconds of `2026-01-31`, `2026-01-31T12:00`, `2026-01-31 12:00:00.5+01:00`; null for anything else, also before 1970, where Kafka has no times. */
+/**
+ * Parses `2026-01-31`, `2026-01-31T12:00` or `2026-01-31 12:00:00.5+01:00` into milliseconds.
+ * Returns null for other text, and for times before 1970, which Kafka does not support.
+ */
 export function parseIsoTime(text: string): number | null {
   const [, day, time = '00:00', zone = 'Z'] = ISO.exec(text) ?? []
   // Date.parse takes the 30th of February for the 2nd of March.
@@ -57,11 +62,11 @@ export function parseIsoTime(text: string): number | null {
   return timestampMs >= 0 ? timestampMs : null
 }
 
-/** What mails (RFC 5322) and the command `date` write. */
+/** The formats of email (RFC 5322) and of the `date` command. */
 const WITH_MONTH_AND_ZONE = /\b[a-z]{3} .*(GMT|UTC|[+-]\d{4})\b/i
 
 /**
- * Milliseconds of a moment that stands alone: a number, ISO 8601, or a form in which neither the month nor the zone can be mistaken.
+ * Parses a number, ISO 8601, or a date with an unambiguous month and zone into milliseconds.
  *
  * @throws InputError
  */

@@ -63,7 +63,7 @@ export const FetchRequest = message(
         currentLeaderEpoch: field(int32, { since: 9, default: -1 }),
         fetchOffset: int64,
         lastFetchedEpoch: field(int32, { since: 12, default: -1 }),
-        /** Of the follower that sends; -1 from consumers. */
+        /** The follower's log start; -1 from consumers. */
         logStartOffset: field(int64, { since: 5, default: -1 }),
         partitionMaxBytes: int32,
         replicaDirectoryId: field(uuid, { since: 17, tag: 0 }),
@@ -98,7 +98,7 @@ export const FetchResponse = message(
         highWatermark: int64,
         lastStableOffset: field(int64, { default: -1 }),
         logStartOffset: field(int64, { since: 5, default: -1 }),
-        /** Set when the log of the sender left the leader's: truncate to here. */
+        /** Set when the sender's log diverges from the leader's: truncate to here. */
         divergingEpoch: field(
           struct({
             epoch: field(int32, { default: -1 }),
@@ -123,7 +123,7 @@ export const FetchResponse = message(
         ),
         /** Null for read uncommitted. */
         abortedTransactions: nullable(array({ producerId: int64, firstOffset: int64 })),
-        /** The consumer shall go on there; -1: here. */
+        /** The replica that the consumer should fetch from next; -1 for this one. */
         preferredReadReplica: field(int32, { since: 11, default: -1 }),
         /** Whole batches; empty, not null, when there is nothing. */
         records,

@@ -57,7 +57,7 @@ export const MetadataResponse = message(
     controllerId: field(int32, { since: 1, default: -1 }),
     topics: array({
       errorCode: int16,
-      /** Null for an id that nobody knows. */
+      /** Null for an unknown topic id. */
       name: nullable(string, 12),
       topicId: field(uuid, { since: 10 }),
       isInternal: field(bool, { since: 1 }),
@@ -71,10 +71,10 @@ export const MetadataResponse = message(
         isrNodes: array(int32),
         offlineReplicas: field(array(int32), { since: 5 }),
       }),
-      /** Bits by operation; the default says that nobody asked. */
+      /** One bit per operation; the default means "not requested". */
       topicAuthorizedOperations: field(int32, { since: 8, default: INT32_MIN }),
     }),
-    /** Bits by operation; the default says that nobody asked. */
+    /** One bit per operation; the default means "not requested". */
     clusterAuthorizedOperations: field(int32, { since: 8, until: 10, default: INT32_MIN }),
     errorCode: field(int16, { since: 13 }),
   },

@@ -28,7 +28,7 @@ export const CreateTopicsRequest = message(
       name: string,
       numPartitions: int32,
       replicationFactor: int16,
-      /** By hand; then partitions and replication factor are -1. */
+      /** Manual replica assignment. If set, partitions and replication factor must be -1. */
       assignments: array({ partitionIndex: int32, brokerIds: array(int32) }),
       configs: array({ name: string, value: nullable(string) }),
     }),

@@ -1,5 +1,5 @@
 /**
- * DeleteRecords: moves the start of partitions forward, so that the records before it go.
+ * DeleteRecords: moves the start of partitions forward, which deletes the earlier records.
  *
  * - 2: flexible.
  */
@@ -28,7 +28,7 @@ export const DeleteRecordsResponse = message(
       name: string,
       partitions: array({
         partitionIndex: int32,
-        /** The least start of all live replicas. */
+        /** The smallest log start among the live replicas. */
         lowWatermark: int64,
         errorCode: int16,
       }),

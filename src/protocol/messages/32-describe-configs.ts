@@ -46,7 +46,10 @@ export const DescribeConfigsResponse = message(
         name: string,
         value: nullable(string),
         readOnly: bool,
-        /** 1: topic, 2: this broker, 3: all brokers, 4: file, 5: default, 6: broker logger, 7: client metrics, 8: group. */
+        /**
+         * 1: topic, 2: this broker, 3: all brokers, 4: file, 5: default, 6: broker logger, 7:
+         * client metrics, 8: group.
+         */
         configSource: field(int8, { default: -1 }),
         isSensitive: bool,
         synonyms: array({ name: string, value: nullable(string), source: int8 }),

@@ -1,7 +1,4 @@
-/**
- * AssignReplicasToDirs: a broker tells the controller in which of its log directories replicas
- * lie (KIP-858).
- */
+/** AssignReplicasToDirs: a broker tells the controller which log dir holds a replica (KIP-858). */
 import { array, field, int16, int32, int64, message, uuid } from '../../wire/index.ts'
 
 export const AssignReplicasToDirsRequest = message(

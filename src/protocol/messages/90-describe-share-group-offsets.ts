@@ -1,5 +1,5 @@
 /**
- * DescribeShareGroupOffsets: from where share groups go on (KIP-932).
+ * DescribeShareGroupOffsets: the start offsets of share groups (KIP-932).
  *
  * - 1: lag (KIP-1226).
  */

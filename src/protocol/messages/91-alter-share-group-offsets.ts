@@ -1,6 +1,4 @@
-/**
- * AlterShareGroupOffsets: sets from where a share group without members goes on (KIP-932).
- */
+/** AlterShareGroupOffsets: sets the start offsets of a share group without members (KIP-932). */
 import {
   array,
   field,

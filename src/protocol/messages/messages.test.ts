@@ -1,6 +1,6 @@
 /**
- * A few messages byte by byte, where a mistake in the schema would break real clients. All other facts are held against Apache Kafka's
- * own schemas and code by test/apache.
+ * A few messages byte by byte, where a mistake in the schema would break real clients. All other
+ * facts are held against Apache Kafka's own schemas and code by test/apache.
  */
 import { describe, expect, it } from 'vitest'
 import type { Message } from '../../wire/index.ts'

@@ -58,7 +58,7 @@ test('what the leader reads is what the fetcher wants, whatever is lost or forgo
           expect(offsets(plan.targets)).toEqual(offsets(map.values()))
           break
         }
-        // Of a session whose first answer was lost the fetcher does not know the id.
+        // If a session's first response is lost, the fetcher has no id to close it with.
         lost += fate === 'answerLost' ? 1 : 0
         expect(leader.count).toBeLessThanOrEqual(1 + lost)
       }

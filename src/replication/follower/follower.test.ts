@@ -1,4 +1,4 @@
-/** What a follower makes of answers that leaders of Apache Kafka give and our own do not. */
+/** Tests how a follower handles responses that only Apache Kafka leaders send. */
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -43,7 +43,7 @@ async function makeFollower(): Promise<Follower> {
   return follower
 }
 
-/** A leader's log: of each batch its first offset and its bytes. Their sizes differ, and each has three records. */
+/** A leader's log: batches of different sizes, with three records each. */
 const batches = [10, 2_000, 70, 300].map((valueBytes, index) => {
   const baseOffset = index * 3
   const value = Buffer.alloc(valueBytes, index)
@@ -73,7 +73,8 @@ function recordsFrom(offset: number): Buffer {
 
 test('answers that are cut off inside their last batch bring the whole log, whatever the limit', async () => {
   const sizes = batches.map(({ buffer }) => buffer.length)
-  // In and around every boundary, from a limit that is smaller than any batch to one that holds them all.
+  // In and around every boundary, from a limit that is smaller than any batch to one that holds
+  // them all.
   const limits = new Set([1, ...sizes, sizes.reduce((sum, size) => sum + size, 0)])
   let end = 0
   for (const size of sizes) for (const by of [-1, 1, 5, 16, 61]) limits.add((end += size) + by)

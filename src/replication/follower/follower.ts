@@ -30,7 +30,10 @@ export interface FetchedPartition {
   readonly divergingEpoch: { readonly epoch: number; readonly endOffset: number }
 }
 
-/** `ok`: go on. `busy`: go on when {@link Follower.isReady}. `failed`: the log cannot be used any more. */
+/**
+ * `ok`: go on. `busy`: go on when {@link Follower.isReady}. `failed`: the log cannot be used any
+ * more.
+ */
 export type FetchVerdict = 'ok' | 'busy' | 'failed' | FetchRemedy
 
 export interface FollowerOptions {
@@ -46,7 +49,9 @@ export class Follower {
   readonly replica: LocalReplica
   readonly leaderId: number
   readonly leaderEpoch: number
-  /** Followers that wait for their disk get a fetcher of their own, so that they delay no others. */
+  /**
+   * Followers that wait for their disk get a fetcher of their own, so that they delay no others.
+   */
   readonly flushBeforeAck: boolean
   /** Called when the follower becomes ready after a truncation. */
   onReady: () => void = () => {}
@@ -170,7 +175,10 @@ export class Follower {
     }
   }
 
-  /** Logs an error that needs an operator, such as records that an Apache Kafka leader has moved to tiered storage. */
+  /**
+   * Logs an error that needs an operator, such as records that an Apache Kafka leader has moved to
+   * tiered storage.
+   */
   #refused(errorCode: number): FetchRemedy {
     const remedy = remedyFor(errorCode)
     if (remedy === 'later' && !isRetriable(errorCode) && errorCode !== this.#loggedErrorCode) {

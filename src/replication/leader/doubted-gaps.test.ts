@@ -1,4 +1,4 @@
-/** When a producer is told that its leader misses what it wrote before. */
+/** Tests when a leader reports a gap in a producer's sequence numbers. */
 import { beforeEach, expect, test } from 'vitest'
 import { errorCodes } from '../../protocol/index.ts'
 import { buildBatch, readBatchHeader } from '../../records/index.ts'
@@ -6,7 +6,7 @@ import { TestCluster } from '../cluster.conformance.ts'
 import { DoubtedGaps } from './doubted-gaps.ts'
 
 const { NOT_LEADER_OR_FOLLOWER: NOT_SURE, OUT_OF_ORDER_SEQUENCE_NUMBER: GAP } = errorCodes
-/** All followers fetch at least once in it. */
+/** Every follower fetches at least once in this time. */
 const ROUND_MS = 1_000
 
 let cluster: TestCluster
@@ -41,7 +41,7 @@ test('a leader whom all follow says so once they have fetched again', async () =
   expect(await send(1, 2)).toBe(NOT_SURE)
   await cluster.world.run({ forMs: ROUND_MS })
   expect(await send(1, 2)).toBe(GAP)
-  // Each gap has to be made sure of anew.
+  // Each new gap needs its own confirmation.
   expect(await send(1, 2)).toBe(NOT_SURE)
   expect(await send(1, 1)).toBe(0)
   expect(await send(1, 2)).toBe(0)

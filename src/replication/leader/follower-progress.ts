@@ -1,5 +1,6 @@
 /**
- * What the leader knows of one follower (org.apache.kafka.server.replica.Replica). Times are monotonic; -Infinity: never.
+ * What the leader knows of one follower (org.apache.kafka.server.replica.Replica). Times are
+ * monotonic; -Infinity: never.
  */
 export interface FollowerProgress {
   readonly nodeId: number

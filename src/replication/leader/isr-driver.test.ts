@@ -9,7 +9,7 @@ import type { AlteredPartition, AlterPartition } from '../messages.ts'
 
 const COUNT = 20_000
 
-/** What a controller on another node reads of the request. */
+/** The request as a remote controller decodes it. */
 function received(request: AlterPartition): AlterPartition {
   const header = { correlationId: 1, clientId: null }
   const frame = Buffer.concat(encodeRequest(AlterPartitionRequest, 3, header, request))

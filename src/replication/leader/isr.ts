@@ -102,7 +102,9 @@ export class Isr {
     return this.#pending
   }
 
-  /** The controller has answered (Partition.handleAlterPartitionUpdate and -Error in Apache Kafka). */
+  /**
+   * The controller has answered (Partition.handleAlterPartitionUpdate and -Error in Apache Kafka).
+   */
   answered(proposal: IsrProposal, answer: IsrAnswer): IsrVerdict {
     if (this.#pending !== proposal) return isMade(proposal, answer) ? 'committed' : 'ignored'
     if (answer.errorCode === 0) {

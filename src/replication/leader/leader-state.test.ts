@@ -155,7 +155,7 @@ describe('leaving the in-sync set', () => {
   test('not for one that is always a little behind a busy leader', () => {
     const state = leaderOf({ isr: [1, 2], replicas: [1, 2] })
     for (let nowMs = 0, end = 0; nowMs < 10_000; nowMs += 100, end += 10) {
-      // It always reaches what the leader had at the fetch before.
+      // The follower always reaches the leader's log end as of its previous fetch.
       state.fetched(fetchOf(2, end), end + 10, nowMs)
       expect(state.contraction(end + 10, nowMs, LAG_MS)).toBeNull()
     }
@@ -199,7 +199,7 @@ describe('the answer of the controller', () => {
     const { state, proposal } = proposed()
     state.take({ ...assignment, isr: [1], partitionEpoch: 12 }, 0)
     const late = { errorCode: 0, leaderEpoch: 5, partitionEpoch: 11, isr: [1, 2, 3] } as const
-    // The change was made, and is history by now.
+    // The change was made, but a newer one has replaced it.
     expect(state.answered(proposal, late)).toBe('committed')
     expect(state.isr).toMatchObject({ committed: [1], partitionEpoch: 12 })
     const stale = { ...late, partitionEpoch: 10 }

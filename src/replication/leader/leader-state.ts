@@ -116,7 +116,8 @@ export class LeaderState {
   }
 
   /**
-   * Notes a follower's fetch, which the caller has checked against the log: its offset is one that this log has, and the logs agree up to there.
+   * Notes a follower's fetch, which the caller has checked against the log: its offset is one that
+   * this log has, and the logs agree up to there.
    *
    * @returns 0, or the error code for the follower
    */

@@ -22,7 +22,10 @@ import type { TopicPolicy } from '../policy.ts'
 import { nearestReplica } from './read-replica.ts'
 import type { ReplicationThrottle } from '../throttle.ts'
 
-/** How long after its election a leader makes idempotent producers wait for a repair. Perhaps no live replica has the damaged range. */
+/**
+ * How long after its election a leader makes idempotent producers wait for a repair. Perhaps no
+ * live replica has the damaged range.
+ */
 const REPAIR_WAIT_MS_MAX = 10_000
 
 export type Acks = -1 | 0 | 1
@@ -289,7 +292,10 @@ export class Leader {
     return verdict
   }
 
-  /** A producer may resend a batch that damage hides. If we appended it now, the log would hold it twice after the repair. Throws LogError. */
+  /**
+   * A producer may resend a batch that damage hides. If we appended it now, the log would hold it
+   * twice after the repair. Throws LogError.
+   */
   #isBeingRepaired(): boolean {
     return (
       this.state.followers.length > 0 &&

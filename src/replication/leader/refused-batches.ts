@@ -1,9 +1,11 @@
 /**
  * Keeps an idempotent producer's batches in order where the log cannot.
  *
- * A log accepts any sequence number from a producer that it does not know. Suppose that a node refuses sequence 0 because it is not the leader
- * yet, and accepts sequence 4 a moment later. Then records 0 to 3 can never be appended, and librdkafka reports them as delivered. So the node
- * remembers what it has just refused, and later batches wait until the producer has sent that again.
+ * A log accepts any sequence number from a producer that it does not know. Suppose that a node
+ * refuses sequence 0 because it is not the leader yet, and accepts sequence 4 a moment later. Then
+ * records 0 to 3 can never be appended, and librdkafka reports them as delivered. So the node
+ * remembers what it has just refused, and later batches wait until the producer has sent that
+ * again.
  */
 import type { Clock } from '../../io/index.ts'
 import { LogError } from '../../log/index.ts'
@@ -40,7 +42,10 @@ export class RefusedBatches {
     this.#clock = clock
   }
 
-  /** The node has answered the batch with an error. `topic` is the name or the id, whichever the request uses. */
+  /**
+   * The node has answered the batch with an error. `topic` is the name or the id, whichever the
+   * request uses.
+   */
   remember(topic: string, index: number, batch: Batch): void {
     const { producerId, producerEpoch, baseSequence } = batch
     if (producerId < 0 || topic.length > TOPIC_LENGTH_MAX) return
@@ -55,7 +60,10 @@ export class RefusedBatches {
     this.#dropOld()
   }
 
-  /** Like {@link Partition.append}, but a batch that would overtake a refused one gets an error that clients retry. */
+  /**
+   * Like {@link Partition.append}, but a batch that would overtake a refused one gets an error that
+   * clients retry.
+   */
   appendInOrder(partition: Partition, batch: CheckedBatch, acks: Acks): AppendOutcome {
     const { header } = batch
     if (this.#refused.size === 0 || header.producerId < 0) return partition.append(batch, acks)
@@ -67,7 +75,8 @@ export class RefusedBatches {
       for (const key of keys) this.#refused.delete(key)
     } else if (keys.some((key) => this.#hasEarlier(key, header))) {
       const message = `Cannot append to ${partition.replica.name} yet: producer ${header.producerId} must first resend an earlier batch that was refused`
-      // Not OUT_OF_ORDER_SEQUENCE_NUMBER: that is fatal for librdkafka if it has no earlier batch left.
+      // Not OUT_OF_ORDER_SEQUENCE_NUMBER: that is fatal for librdkafka if it has no earlier batch
+      // left.
       return { ok: false, errorCode: errorCodes.NOT_ENOUGH_REPLICAS, message }
     }
     return partition.append(batch, acks)

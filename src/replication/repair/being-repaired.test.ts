@@ -1,4 +1,4 @@
-/** What a leader does with batches of idempotent producers while damage in its log may hide that it has them. */
+/** Tests how a leader treats idempotent producers while damage may hide their earlier batches. */
 import { beforeEach, describe, expect, test } from 'vitest'
 import { errorCodes } from '../../protocol/index.ts'
 import { buildBatch, readBatchHeader } from '../../records/index.ts'
@@ -10,7 +10,7 @@ const SEGMENT = '/data/t-0/00000000000000000000.log'
 const PRODUCER = 77
 const RECORDS = 6
 const HELD = errorCodes.NOT_ENOUGH_REPLICAS
-/** Until it is in the log for sure, and settled. */
+/** Long enough for the log to flush a batch and move its recovery point past it. */
 const SETTLED_MS = 70_000
 
 let cluster: TestCluster

@@ -1,11 +1,11 @@
-/** Bits that rot on the disk of a leader, of a follower, of all of them: each is repaired with what another replica has. */
+/** Flips bits on a leader, a follower or all replicas, and expects repairs from the others. */
 import { describe, expect, test } from 'vitest'
 import { bytesOf, TestCluster } from '../cluster.conformance.ts'
 import type { ClusterOptions, TestBroker } from '../cluster.conformance.ts'
 import { repairSources } from './repair-sources.ts'
 
 const SEGMENT = '/data/t-0/00000000000000000000.log'
-/** What was written longer ago may have left the page cache, and is checked when it is read. */
+/** Older records may have left the page cache, so reads verify them. */
 const COLD_MS = 61_000
 const RECORDS = 10
 
@@ -51,7 +51,7 @@ class Bench {
     return (await this.cluster.world.settle(Promise.resolve(log.read(offset, options)))).kind
   }
 
-  /** What was told of damage and its repair. */
+  /** The broker's log events about damage and repair. */
   told(id: number): string[] {
     const { lines } = this.cluster.broker(id).process?.telemetry ?? { lines: [] }
     return lines
@@ -100,14 +100,14 @@ describe('a damaged range', () => {
   test('is repaired in parts where no replica has all of it', async () => {
     const bench = await new Bench().start()
     const { cluster } = bench
-    // Bits that nobody has read yet: the first to ask finds them.
+    // This damage stays unnoticed until a repair reads it.
     cluster.broker(1).machine.volume.flipBit(SEGMENT, bench.positionOf(5), 1)
     cluster.broker(3).machine.volume.flipBit(SEGMENT, bench.positionOf(4), 1)
     cluster.broker(2).machine.volume.flipBit(SEGMENT, bench.positionOf(4), 2)
     await bench.rot(2, 5)
     await bench.pass(30_000)
     await bench.expectWhole(1, 2)
-    // The leader has asked for its own record as well, and has it by then.
+    // By then the leader has repaired its own damaged record too.
     expect(bench.told(2)).toEqual(['log.damaged 4', 'log.repaired 4 1', 'log.repaired 5 1'])
   })
 
@@ -134,7 +134,7 @@ describe('a damaged range', () => {
     const before = world.eventCount
     await bench.pass(60_000)
     expect(bench.told(1)).toEqual(['log.damaged 2'])
-    // Nor does it keep the node busy.
+    // Retries must not keep the node busy.
     expect(world.eventCount - before).toBeLessThan(5_000)
   })
 

@@ -35,11 +35,13 @@ export class PendingAcks {
   }
 
   /**
-   * Resolves when every append is acknowledged, has failed, or `timeoutMs` has passed. After the time-out the records stay in the log and may
-   * still be committed: REQUEST_TIMED_OUT says "unknown".
+   * Resolves when every append is acknowledged, has failed, or `timeoutMs` has passed. After the
+   * time-out the records stay in the log and may still be committed: REQUEST_TIMED_OUT says
+   * "unknown".
    *
-   * As in Kafka, the timeout limits only the wait for other replicas. With acks=1 the answer waits for the leader's disk however long it takes:
-   * a timeout would make the client send a stored record again.
+   * As in Kafka, the timeout limits only the wait for other replicas. With acks=1 the answer waits
+   * for the leader's disk however long it takes: a timeout would make the client send a stored
+   * record again.
    */
   settled(clock: Clock, timeoutMs: number): Promise<void> {
     if (this.#open.size === 0) return Promise.resolve()

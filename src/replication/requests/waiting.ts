@@ -76,7 +76,10 @@ export class DataWaiters {
     return this.#listeners.size
   }
 
-  /** @param listener called with the bytes that have become visible. Returns a function that ends the waiting. */
+  /**
+   * @param listener called with the bytes that have become visible. Returns a function that ends
+   *   the waiting.
+   */
   add(listener: (newBytes: number) => void): () => void {
     this.#listeners.add(listener)
     return () => this.#listeners.delete(listener)

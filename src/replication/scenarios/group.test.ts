@@ -1,6 +1,7 @@
 /**
- * The pure cores of a group of replicas of one partition in a soup of messages: delayed, lost, answered out of time; metadata that comes late; brokers
- * that crash, are fenced, come back. Whatever is committed once is in the log of every later leader.
+ * Runs the pure replication rules of one partition under random faults: delayed, lost and late
+ * messages, late metadata, and brokers that crash, are fenced and return. Checks that every later
+ * leader has every committed record.
  */
 import { describe, expect, test } from 'vitest'
 import { Prng } from '../../base/index.ts'
@@ -22,7 +23,7 @@ interface Entry {
 
 interface Metadata extends LeaderAssignment {
   readonly leader: number
-  /** Broker epochs of those that are active. */
+  /** The epochs of the active brokers. */
   readonly active: ReadonlyMap<number, number>
 }
 
@@ -77,7 +78,7 @@ class Replica {
   epochs = new LeaderEpochs()
   durableEnd = 0
   highWatermark = 0
-  /** Counts starts; what an earlier process sent or asked is not heard. */
+  /** Counts restarts, so that messages of an earlier process are ignored. */
   life = 0
   /** Number of the last fetch: answers to earlier ones belong to connections that are closed. */
   request = 0
@@ -178,7 +179,7 @@ class Group {
     const { id, metadata, log, brokerEpoch, lastEpoch } = replica
     const isFollower = replica.isUp && replica.leader === null && metadata.leader > 0
     if (!isFollower || metadata.leader === id) return
-    // One request at a time, unless it has given up on one.
+    // A follower has one fetch in flight, but sometimes gives up and sends another.
     const isWaiting = this.#soup.some((one) => one.kind === 'fetch' && one.fetch.nodeId === id)
     if (isWaiting && this.#prng.int(0, 9) > 0) return
     if (this.#rules.isFlushed) replica.durableEnd = log.length
@@ -206,7 +207,10 @@ class Group {
     }
   }
 
-  /** Mostly in order; some are held up for long, as in the buffers of a connection that nobody has closed. */
+  /**
+   * Mostly in order; some are held up for long, as in the buffers of a connection that nobody has
+   * closed.
+   */
   #nextMessage(): Message | undefined {
     if (this.#held.length > 0 && this.#prng.int(0, 150) === 0) {
       return this.#held.splice(this.#prng.int(0, this.#held.length - 1), 1)[0]
@@ -311,7 +315,10 @@ class Group {
     if (this.#now.active.has(leader)) this.#decide({ leader })
   }
 
-  /** As the controller does it: out of the in-sync set, unless it is the last; its leadership goes to one that is in sync and active. */
+  /**
+   * Fences like the controller: removes the broker from the ISR unless it is the last member, and
+   * moves its leadership to an active member.
+   */
   #fence(id: number): void {
     if (!this.#now.active.has(id)) return
     const active = new Map(this.#now.active)
@@ -332,13 +339,13 @@ class Group {
 
   #restart(replica: Replica): void {
     if (replica.isUp) return
-    // Its registration fences what went before.
+    // A new registration fences the previous process.
     this.#fence(replica.id)
     replica.isUp = true
     replica.brokerEpoch = this.#nextBrokerEpoch++
     this.#known.set(replica.id, 0)
     replica.metadata = { ...this.#now, leader: -1 }
-    // With a new disk: whoever is in sync has what it had.
+    // Sometimes return with an empty disk, but only if the replica is outside the ISR.
     if (this.#now.isr.includes(replica.id) || this.#prng.int(0, 2) > 0) return
     replica.log = []
     replica.epochs = new LeaderEpochs()
@@ -353,7 +360,7 @@ class Group {
     replica.leader = null
     const { isFlushed, losesTail } = this.#rules
     if (isFlushed || losesTail) replica.cut(this.#prng.int(replica.durableEnd, replica.log.length))
-    // The checkpoint is of some time ago.
+    // The checkpoint may be stale.
     replica.highWatermark = this.#prng.int(0, replica.highWatermark)
   }
 
@@ -381,7 +388,7 @@ class Group {
   }
 
   #lead(replica: Replica, metadata: Metadata): void {
-    // Elected in an earlier life: the controller has fenced that, and says so later.
+    // The election was for an earlier process. Later metadata will show that it was fenced.
     if (metadata.active.get(replica.id) !== replica.brokerEpoch) {
       replica.leader = null
       return
@@ -411,7 +418,7 @@ class Group {
     if (replica.leader !== null) this.#advance(replica)
   }
 
-  /** Notes what is committed from now on, and that nobody has seen something else in its place. */
+  /** Records newly committed entries, and checks that none conflicts with an earlier commit. */
   #advance(replica: Replica): void {
     const { leader, log } = replica
     if (leader === null) return

@@ -1,4 +1,4 @@
-/** Replicas that come, come back and go, in circumstances that make it hard. */
+/** Tests replicas that join, rejoin and leave under difficult conditions. */
 import { expect, test } from 'vitest'
 import { errorCodes } from '../../protocol/index.ts'
 import { buildBatch, readBatchHeader } from '../../records/index.ts'

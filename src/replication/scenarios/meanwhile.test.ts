@@ -1,4 +1,4 @@
-/** What happens while something else is under way: a request without an answer, a log that is cut or recovered, a log dir that fails. */
+/** Tests events that overlap a pending request, a truncation, a recovery or a log dir failure. */
 import { beforeEach, describe, expect, test } from 'vitest'
 import { metadataRecord } from '../../metadata/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
@@ -25,7 +25,7 @@ async function until(isSo: () => boolean): Promise<void> {
   expect(isSo()).toBe(true)
 }
 
-/** Between a broker and all others. */
+/** Cuts or restores the network between one broker and all others. */
 function cut(broker: TestBroker, isCut: boolean): void {
   const { network } = cluster.world
   for (const { machine } of cluster.brokers) {
@@ -134,7 +134,7 @@ test('a log that is recovered off the loop is not hurried by those who only look
   const effect = { kind: 'delay', delayMs: 100_000 } as const
   three.machine.volume.faults.inject({ operations: ['read'], times: Infinity, effect })
   await world.settle(three.start())
-  // In between leaders and followers are looked after.
+  // The periodic check of leaders and followers runs during this time.
   await pass(40_000)
   expect(three.logs?.get('t', 0)?.opened).toBeNull()
 })

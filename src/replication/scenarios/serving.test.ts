@@ -1,4 +1,4 @@
-/** What brokers answer to those who fetch and ask, while leadership and replicas change. */
+/** Tests the brokers' responses while leaders and replicas change. */
 import { describe, expect, test } from 'vitest'
 import type { Io } from '../../io/index.ts'
 import { metadataRecord } from '../../metadata/index.ts'
@@ -168,7 +168,7 @@ describe('offsets on a new leader', () => {
     await world.run({ forMs: 20 })
     const asked = await bench.listOffset(2, -1)
     expect(asked).toMatchObject({ errorCode: errorCodes.OFFSET_NOT_AVAILABLE })
-    // Clients of then do not know that error.
+    // Clients of that version do not know OFFSET_NOT_AVAILABLE.
     const old = await bench.listOffset(2, -1, -1, 4)
     expect(old).toMatchObject({ errorCode: errorCodes.LEADER_NOT_AVAILABLE })
     expect(await bench.listOffset(2, -2)).toMatchObject({ errorCode: 0, offset: 0 })
@@ -256,7 +256,7 @@ describe('fetchers', () => {
     const bench = await new Bench({ partitionCount: 4 }).start()
     const { world, controller, brokers } = bench.cluster
     await world.run({ forMs: 2_000 })
-    // Broker 1 learns last that it leads partition 1: who fetches from it before is refused.
+    // Broker 1 is the last to learn that it leads partition 1, and refuses earlier fetches.
     bench.cluster.metadataDelayMs.set(1, 30)
     controller.change(1, { leader: 1 })
     await world.run({ forMs: 60 })
@@ -294,7 +294,7 @@ describe('fetchers', () => {
       await world.settle(brokers[2]!.start())
       const begunMs = world.nowMs
       await world.run({ forMs: 60_000, until: () => controller.partition().isr.length === 3 })
-      // All of it comes with one fetch, which overdraws the bucket; what comes next waits for that.
+      // One fetch brings all records and overdraws the throttle, so the next must wait.
       expect(controller.partition().isr).toHaveLength(3)
       for (let i = 0; i < 3; i++) {
         await world.settle(bench.cluster.produce(brokers[0]!, 'y'))

@@ -1,4 +1,7 @@
-/** Random histories of three brokers and one partition: crashes, power cuts, cut networks, elections, a controller that is slow or silent. */
+/**
+ * Random histories of three brokers and one partition: crashes, power cuts, cut networks,
+ * elections, a controller that is slow or silent.
+ */
 import { describe, expect, test } from 'vitest'
 import type { Prng } from '../../base/index.ts'
 import { readRecords, wholeBatches } from '../../records/index.ts'
@@ -12,7 +15,7 @@ interface Soup {
   readonly hasPowerCuts: boolean
 }
 
-/** One history, and what it must leave behind. */
+/** One random run and the checks on its result. */
 class History {
   readonly cluster: TestCluster
   readonly #prng: Prng
@@ -51,7 +54,7 @@ class History {
 
   #produce(): void {
     const { leader } = this.cluster.controller.partition()
-    // Also to who only believes to lead.
+    // Sometimes produce to any broker, which may wrongly believe that it leads.
     const target = this.#prng.int(0, 9) === 0 ? this.#anyBroker() : this.#brokerOrNull(leader)
     if (target === null || !target.hasOpened()) return
     for (let i = this.#prng.int(0, 3); i > 0; i--) {
@@ -99,7 +102,7 @@ class History {
     }
   }
 
-  /** Somebody else of the in-sync set leads, for no reason. */
+  /** Moves the leadership to another ISR member, without any failure. */
   #elect(): void {
     const { controller } = this.cluster
     const { isr } = controller.partition()
@@ -137,7 +140,7 @@ class History {
     )
   }
 
-  /** What a node says is committed never goes back while it leads. */
+  /** A node's high watermark must never fall while it leads. */
   #checkHighWatermarks(): void {
     for (const broker of this.cluster.brokers) {
       if (!broker.hasOpened()) continue

@@ -12,10 +12,10 @@ class FakeConnection implements Connection {
   readonly remotePort = 1
   readonly localPort = 2
   readonly written: string[] = []
-  /** What waits for the kernel to take what was written. */
+  /** Callbacks that wait for the kernel to accept the written bytes. */
   readonly onSent: Array<() => void> = []
   bufferedBytes = 0
-  /** With more than this `write` complains, and a drain follows. */
+  /** Above this size `write` returns false, and a drain event follows. */
   highWaterBytes = 0
   isPaused = false
   isDestroyed = false
@@ -82,7 +82,10 @@ function frames(...bodies: string[]): Buffer {
   )
 }
 
-/** A server whose answers come when the test says so. A request that begins with 'p' overlaps, one with '!' fails. */
+/**
+ * A server whose answers come when the test says so. A request that begins with 'p' overlaps, one
+ * with '!' fails.
+ */
 function serve(
   budget = new MemoryBudget(1000),
   turns = new Turns(clock),
@@ -225,7 +228,7 @@ describe('ClientConnection', () => {
     connection.data(frames('now', '!'))
     expect(problems).toEqual(['bad request'])
     expect([connection.isEnded, connection.isDestroyed]).toEqual([true, false])
-    // They take memory until they are read, or the connection is given up.
+    // Responses use memory until the client reads them or the connection closes.
     expect([budget.usedBytes, closed()]).toEqual([100, 0])
     connection.bufferedBytes = 40
     expect([client.bytesHeldByPeer, budget.usedBytes]).toEqual([40, 40])
@@ -255,7 +258,7 @@ describe('ClientConnection', () => {
     expect(first.connection.isPaused).toBe(true)
     nextTurn()
     nextTurn()
-    // Who waits longest comes first; after 10 ms the turn is over again.
+    // The longest waiter goes first. After 10 ms the turn is over again.
     expect([first.started, second.started]).toEqual([['slow', 'slow'], []])
     nextTurn()
     expect([first.started.length, second.started.length]).toEqual([3, 1])

@@ -31,7 +31,10 @@ export interface Exchange {
   readonly overlaps: boolean
   /** The next request waits for this promise, even if `overlaps` is true. */
   readonly started?: Promise<void>
-  /** The encoded response frame, or null when none is due (acks=0). A rejection closes the connection. */
+  /**
+   * The encoded response frame, or null when none is due (acks=0). A rejection closes the
+   * connection.
+   */
   readonly response: readonly Buffer[] | null | Promise<readonly Buffer[] | null>
   /** Memory that the decoded request uses until it is answered, in addition to its frame. */
   readonly decodedBytes?: number
@@ -44,9 +47,15 @@ export interface ClientConnectionOptions {
   readonly turns: Turns
   readonly buffers: BufferPool
   readonly frameBytesMax: number
-  /** Starts one request, which gathers its answer in `memory`. Throws when the connection must be closed. */
+  /**
+   * Starts one request, which gathers its answer in `memory`. Throws when the connection must be
+   * closed.
+   */
   start(frame: Buffer, client: ClientConnection, memory: AnswerMemory): Exchange
-  /** The stream or a request was bad, or a handler failed: logged here, then the connection is closed. */
+  /**
+   * The stream or a request was bad, or a handler failed: logged here, then the connection is
+   * closed.
+   */
   onProblem(client: ClientConnection, problem: FrameProblem | Error): void
   onClosed(client: ClientConnection): void
 }

@@ -9,7 +9,7 @@ import type { Broker } from '../services.ts'
 import { Turns } from './turns.ts'
 
 let rounds: Array<() => void> = []
-/** What time passes between two looks at the clock. */
+/** How far the clock advances each time it is read. */
 let tickMs = 0
 let nowMs = 0
 const clock: Clock = {
@@ -87,7 +87,7 @@ describe('a request', () => {
     const log = dispatch(5_000, false)
     let turns = 0
     for (; log.length === 0; turns++) await round()
-    // 8 ms each, an element every 0.01 ms.
+    // A turn lasts 8 ms, and an element takes 0.01 ms.
     expect(turns).toBeGreaterThan(5)
     expect(turns).toBeLessThan(10)
   })

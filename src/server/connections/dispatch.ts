@@ -43,8 +43,8 @@ export class Dispatcher<Services extends NodeServices> implements Dispatch {
   }
 
   /**
-   * Starts one request. Throws {@link WireError} when the bytes are bad or the API is not served: there is no answer that the client
-   * could read, so its connection is closed, as Kafka does.
+   * Starts one request. Throws {@link WireError} when the bytes are bad or the API is not served:
+   * there is no answer that the client could read, so its connection is closed, as Kafka does.
    */
   start(frame: Buffer, origin: Origin): Exchange {
     const request = decodeRequest(frame)

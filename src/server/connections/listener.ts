@@ -1,6 +1,6 @@
 /**
- * One listening address: accepts connections within the limits, hands their frames to the dispatcher, and closes those that are idle or
- * too slow to finish a frame.
+ * One listening address: accepts connections within the limits, hands their frames to the
+ * dispatcher, and closes those that are idle or too slow to finish a frame.
  */
 import type { BufferPool } from '../../base/index.ts'
 import { LogLimiter } from '../../io/index.ts'
@@ -13,7 +13,10 @@ import type { FrameProblem } from '../../rpc/index.ts'
 import type { MemoryBudget } from './memory-budget.ts'
 import type { Turns } from './turns.ts'
 
-/** A frame that has begun must end within this time, unless it comes at {@link FRAME_BYTES_PER_SECOND_MIN} or faster. */
+/**
+ * A frame that has begun must end within this time, unless it comes at
+ * {@link FRAME_BYTES_PER_SECOND_MIN} or faster.
+ */
 const FRAME_MS_MAX = 30_000
 const FRAME_BYTES_PER_SECOND_MIN = 16 * 1024
 const SWEEP_MS = 1_000

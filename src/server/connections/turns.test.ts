@@ -57,7 +57,7 @@ describe('Turns', () => {
     await loop.round()
     expect(ran).toEqual(['a', 'b'])
     await loop.round()
-    // `c` had no turn and comes before those who want another.
+    // `c` has had no turn, so it goes before requests that want a second one.
     expect(ran).toEqual(['a', 'b', 'c', "a'"])
   })
 })
@@ -78,7 +78,7 @@ describe('Pace', () => {
     expect(steps).toEqual(['a1', 'b1'])
     await loop.round()
     await loop.round()
-    // Both were told that they might go on; the time was enough for one.
+    // Both were woken, but there was time for only one.
     expect(steps).toEqual(['a1', 'b1', 'a2'])
     for (let i = 0; i < 3; i++) await loop.round()
     expect(steps).toEqual(['a1', 'b1', 'a2', 'b2', 'a3', 'b3'])

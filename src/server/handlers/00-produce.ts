@@ -79,7 +79,10 @@ export const produce = defineHandler(ProduceRequest, ProduceResponse, {
   },
 })
 
-/** One request under way: its partitions are appended in order, over several turns of the loop if they are costly to check. */
+/**
+ * One request under way: its partitions are appended in order, over several turns of the loop if
+ * they are costly to check.
+ */
 class Producing {
   readonly #broker: Broker
   readonly #request: Request

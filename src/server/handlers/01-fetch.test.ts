@@ -22,7 +22,7 @@ const clock = {
 }
 let budget: MemoryBudget
 let pool: BufferPool
-/** How much each read was allowed, in order. */
+/** The byte limit of each read, in order. */
 let allowed: number[]
 /** Ends the reads that are under way; null: reading takes no time. */
 let disk: Array<() => void> | null

@@ -1,6 +1,6 @@
 /**
- * Metadata (3): brokers, topics and who leads what, as seen on the listener that the request came in on. Creates missing topics where
- * the client allows it and `auto.create.topics.enable` is set.
+ * Metadata (3): brokers, topics and who leads what, as seen on the listener that the request came
+ * in on. Creates missing topics where the client allows it and `auto.create.topics.enable` is set.
  */
 import { ZERO_UUID } from '../../base/index.ts'
 import { topicNameProblem } from '../../controller/index.ts'

@@ -1,5 +1,6 @@
 /**
- * FindCoordinator (10): which broker serves a group. Until version 3 one key, from 4 on many, each with its own error (KIP-699).
+ * FindCoordinator (10): which broker serves a group. Until version 3 one key, from 4 on many, each
+ * with its own error (KIP-699).
  */
 import { endpointOf } from '../../metadata/index.ts'
 import {
@@ -57,8 +58,8 @@ function refuseKeyType(key: string, keyType: number, apiVersion: number): Coordi
     const message = `Highwater has coordinators only for consumer groups, not for key type ${keyType}`
     return refusal(key, errorCodes.INVALID_REQUEST, message)
   }
-  // librdkafka, which does not use the batched versions, retries everything but an authorization error (rdkafka_txnmgr.c).
-  // The Java client would hide the message of that error.
+  // librdkafka, which does not use the batched versions, retries everything but an authorization
+  // error (rdkafka_txnmgr.c). The Java client would hide the message of that error.
   const errorCode =
     apiVersion < BATCHED_SINCE
       ? errorCodes.TRANSACTIONAL_ID_AUTHORIZATION_FAILED

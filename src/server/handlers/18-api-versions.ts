@@ -1,6 +1,7 @@
 /**
- * ApiVersions (18): what is served, which is exactly the list of handlers, and the features of the cluster (KIP-35, KIP-511,
- * KIP-584). Version 5 lets a client say whom it means to reach (KIP-1242).
+ * ApiVersions (18): what is served, which is exactly the list of handlers, and the features of the
+ * cluster (KIP-35, KIP-511, KIP-584). Version 5 lets a client say whom it means to reach
+ * (KIP-1242).
  */
 import { ApiVersionsRequest, ApiVersionsResponse, errorCodes } from '../../protocol/index.ts'
 import { KRAFT_VERSION, supportedFeatures } from '../../metadata/index.ts'

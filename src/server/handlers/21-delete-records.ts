@@ -1,5 +1,6 @@
 /**
- * DeleteRecords (21): moves the log start, here and on all replicas that are alive; the space comes back when whole segments lie below it (KIP-107).
+ * DeleteRecords (21): moves the log start, here and on all replicas that are alive; the space comes
+ * back when whole segments lie below it (KIP-107).
  */
 import type { Clock } from '../../io/index.ts'
 import { LogError } from '../../log/index.ts'

@@ -6,7 +6,8 @@ import { defineHandler } from '../handler.ts'
 
 export const initProducerId = defineHandler(InitProducerIdRequest, InitProducerIdResponse, {
   async handle(broker, { transactionalId, producerId, producerEpoch }) {
-    // The transaction coordinator's APIs are not served, so no transactional id can be initialised here.
+    // The transaction coordinator's APIs are not served, so no transactional id can be initialised
+    // here.
     if (transactionalId === '') return { errorCode: errorCodes.INVALID_REQUEST, producerEpoch: -1 }
     if (transactionalId !== null) {
       // Clients would retry a coordinator error forever.

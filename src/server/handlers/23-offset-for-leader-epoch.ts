@@ -1,6 +1,6 @@
 /**
- * OffsetForLeaderEpoch (23): where an epoch ended, so that a consumer or follower finds out what of its log was truncated (KIP-101,
- * KIP-279, KIP-320).
+ * OffsetForLeaderEpoch (23): where an epoch ended, so that a consumer or follower finds out what of
+ * its log was truncated (KIP-101, KIP-279, KIP-320).
  */
 import { LogError } from '../../log/index.ts'
 import {

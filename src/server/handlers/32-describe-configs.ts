@@ -1,5 +1,6 @@
 /**
- * DescribeConfigs (32): every key with its value, where it comes from, what it would be otherwise, and what it means (KIP-226, KIP-569).
+ * DescribeConfigs (32): every key with its value, where it comes from, what it would be otherwise,
+ * and what it means (KIP-226, KIP-569).
  */
 import { topicNameProblem } from '../../controller/index.ts'
 import {

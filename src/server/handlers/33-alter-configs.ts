@@ -1,4 +1,7 @@
-/** AlterConfigs (33): replaces all dynamic configuration of a resource; the older form of IncrementalAlterConfigs. */
+/**
+ * AlterConfigs (33): replaces all dynamic configuration of a resource; the older form of
+ * IncrementalAlterConfigs.
+ */
 import { AlterConfigsRequest, AlterConfigsResponse } from '../../protocol/index.ts'
 import { controllerRequests } from '../../controller/index.ts'
 import { splitForeign } from '../foreign-brokers.ts'

@@ -1,4 +1,6 @@
-/** IncrementalAlterConfigs (44): sets, deletes, appends to or subtracts from single keys (KIP-339). */
+/**
+ * IncrementalAlterConfigs (44): sets, deletes, appends to or subtracts from single keys (KIP-339).
+ */
 import {
   IncrementalAlterConfigsRequest,
   IncrementalAlterConfigsResponse,

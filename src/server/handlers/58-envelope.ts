@@ -1,6 +1,7 @@
 /**
- * Envelope (58): a request that a broker passes on for a client, with the client's principal (KIP-590). The answer holds the whole answer to
- * the inner request, or an error of the envelope itself.
+ * Envelope (58): a request that a broker passes on for a client, with the client's principal
+ * (KIP-590). The answer holds the whole answer to the inner request, or an error of the envelope
+ * itself.
  */
 import {
   decodePrincipal,
@@ -76,7 +77,8 @@ async function answer(
   }
   const handled = handler.handle(services, decoded, context)
   const response = await (handled instanceof Staged ? handled.response : handled)
-  // Brokers try again only when the envelope itself has this error. They would show an inner one to the client.
+  // Brokers try again only when the envelope itself has this error. They would show an inner one to
+  // the client.
   if (saysNotController(response)) return refuse(errorCodes.NOT_CONTROLLER)
   try {
     const frame = encodeResponse(api.response, version, header.correlationId, response)

@@ -1,5 +1,6 @@
 /**
- * DescribeProducers (61): the idempotent and transactional producers that a partition remembers (KIP-664).
+ * DescribeProducers (61): the idempotent and transactional producers that a partition remembers
+ * (KIP-664).
  */
 import {
   DescribeProducersRequest,

@@ -1,5 +1,6 @@
 /**
- * ListConfigResources (74): what has a configuration (KIP-1142). Version 0 knew only client metrics, of which there are none here.
+ * ListConfigResources (74): what has a configuration (KIP-1142). Version 0 knew only client
+ * metrics, of which there are none here.
  */
 import { configResourceTypes } from '../../metadata/index.ts'
 import {

@@ -68,7 +68,10 @@ const own: readonly Handler[] = [
 
 const ownKeys = new Set(own.map(({ api }) => api.key))
 
-/** What is served on the listeners of a broker, by key. What is not in this list is not advertised there. */
+/**
+ * What is served on the listeners of a broker, by key. What is not in this list is not advertised
+ * there.
+ */
 export const handlers: readonly Handler[] = [
   ...own,
   ...fromClients.filter(({ api }) => !ownKeys.has(api.key)),

@@ -1,6 +1,7 @@
 /**
- * APIs of features that Highwater does not have. They are advertised and refused, as in Kafka with the feature turned off, so that clients
- * report the reason. librdkafka waits forever for a broker that advertises ConsumerGroupHeartbeat.
+ * APIs of features that Highwater does not have. They are advertised and refused, as in Kafka with
+ * the feature turned off, so that clients report the reason. librdkafka waits forever for a broker
+ * that advertises ConsumerGroupHeartbeat.
  */
 import {
   ConsumerGroupHeartbeatRequest,
