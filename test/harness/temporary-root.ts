@@ -6,5 +6,7 @@ import { join } from 'node:path'
 export default function setUp(): () => void {
   const root = mkdtempSync(join(tmpdir(), 'highwater-tests-'))
   process.env['TMPDIR'] = root
+  // Tests start hundreds of processes from the sources. A shared cache halves the cost of each start.
+  process.env['NODE_COMPILE_CACHE'] ??= join(root, 'compiled')
   return () => rmSync(root, { recursive: true, force: true })
 }

@@ -26,8 +26,6 @@ function options(more: ChildOptions): ChildOptions {
     HIGHWATER_CONTEXT: undefined,
     KAFKA_BOOTSTRAP_SERVERS: undefined,
     XDG_CONFIG_HOME: home,
-    // Two hundred starts: let the first compile for all.
-    NODE_COMPILE_CACHE: join(home, 'compiled'),
     NODE_OPTIONS: undefined,
   }
   return { timeoutMs: 30_000, cwd: home, ...more, env: { ...env, ...more.env } }

@@ -24,7 +24,6 @@ function options(more: ChildOptions = {}): ChildOptions {
     HIGHWATER_CONTEXT: undefined,
     KAFKA_BOOTSTRAP_SERVERS: undefined,
     XDG_CONFIG_HOME: home,
-    NODE_COMPILE_CACHE: join(home, 'compiled'),
     NODE_OPTIONS: undefined,
   }
   return { timeoutMs: 30_000, cwd: home, env, ...more }

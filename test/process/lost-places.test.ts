@@ -20,8 +20,6 @@ function hw(args: readonly string[], stdin = ''): Promise<Finished> {
   const env = {
     HIGHWATER_BOOTSTRAP: node.bootstrap,
     NODE_OPTIONS: undefined,
-    // The first command compiles for all.
-    NODE_COMPILE_CACHE: join(node.logDir, '..', 'compiled'),
   }
   return run(process.execPath, [main, ...args], { timeoutMs: 30_000, stdin, env })
 }
