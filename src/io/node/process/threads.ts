@@ -7,7 +7,7 @@ const THREADS = 16
 /**
  * Sets the size of the pool, unless the user has. Call it before the first asynchronous file call, which creates the pool.
  *
- * Node 20, 22.18 and 24.0 make such calls themselves to load ES modules, so there this comes too late and only the launcher can set the size.
+ * Node 20 and 24.0 make such calls themselves to load ES modules, so there this comes too late and only the launcher can set the size.
  */
 export function keepThreadsForOthers(): void {
   process.env['UV_THREADPOOL_SIZE'] ??= String(THREADS)
