@@ -185,6 +185,10 @@ describe('diagnose', () => {
         logDirs: [{ path: '/d', failure: null, flushes: { count: 20, sumMs: 9000, lastAtMs: 1 } }],
       }),
     ],
+    [
+      'note stray-partitions',
+      withReport({ logDirs: [{ ...http(3).report.logDirs[0], strays: ['orders-0'] }] }),
+    ],
     ['warning group-beyond-end', withGroup('Stable', 11)],
     ['warning group-beyond-end', withGroup('Empty', 11)],
     ['warning group-below-start', withGroup('Stable', 4)],
