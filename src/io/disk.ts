@@ -11,8 +11,8 @@
  */
 export interface Disk {
   /**
-   * Opens a file. 'read': must exist. 'write': must exist, read and write. 'create': made if it is missing, read and write.
-   * 'exclusive': must not exist, read and write.
+   * Opens a file. 'read': must exist. 'write': must exist, read and write. 'create': made if it is
+   * missing, read and write. 'exclusive': must not exist, read and write.
    */
   open(path: string, mode: OpenMode): DiskFile
   /** {@link open} off the event loop, because a busy device can block directory changes. */
@@ -38,7 +38,10 @@ export interface Disk {
   removeFile(path: string): void
   /** Removes a directory with all that is in it. Missing is not an error. */
   removeTree(path: string): void
-  /** Removes a file or a directory with all that is in it, off the loop: freeing a large file takes a while. Missing is not an error. */
+  /**
+   * Removes a file or a directory with all that is in it, off the loop: freeing a large file takes
+   * a while. Missing is not an error.
+   */
   removeLater(path: string): Promise<void>
   /**
    * fsync of a directory: its entries survive a power cut once this resolves, unless the file
@@ -46,8 +49,9 @@ export interface Disk {
    */
   syncDirectory(path: string): Promise<void>
   /**
-   * Takes the lock on the file `path`, which is made if it is missing and stays empty, or throws LOCKED. Released by the returned function or
-   * when the process ends, however it ends. Do not open the file otherwise: closing it could release the lock.
+   * Takes the lock on the file `path`, which is made if it is missing and stays empty, or throws
+   * LOCKED. Released by the returned function or when the process ends, however it ends. Do not
+   * open the file otherwise: closing it could release the lock.
    */
   lock(path: string): () => void
   space(path: string): DiskSpace
@@ -71,8 +75,8 @@ export interface DiskFile {
   /** Current length in bytes, as seen by this process. */
   size(): number
   /**
-   * Writes `buffers` one after another at `position`, through the page cache. Writes all of it or throws; after a throw the file may hold
-   * any part of it. Returns the bytes written.
+   * Writes `buffers` one after another at `position`, through the page cache. Writes all of it or
+   * throws; after a throw the file may hold any part of it. Returns the bytes written.
    */
   write(buffers: readonly Uint8Array[], position: number): number
   /** {@link write} off the event loop, because a busy device can block writes. */

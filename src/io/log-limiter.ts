@@ -29,7 +29,10 @@ export class LogLimiter {
     this.#windowMs = windowMs
   }
 
-  /** `key` says what counts as the same: by default the event; add the peer's address to have a line for each peer. */
+  /**
+   * `key` says what counts as the same: by default the event; add the peer's address to have a line
+   * for each peer.
+   */
   log(level: LogLevel, event: string, message: string, fields: LogFields = {}, key = event): void {
     const known = this.#windows.has(key) || this.#windows.size < KEYS_MAX
     const slot = known ? key : OVERFLOW_KEY

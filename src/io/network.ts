@@ -1,10 +1,16 @@
 /** Byte streams between nodes and clients. */
 export interface Network {
-  /** Resolves when the port is bound, at every address that the host has. Port 0 picks a free one. Rejects with {@link NetworkError}. */
+  /**
+   * Resolves when the port is bound, at every address that the host has. Port 0 picks a free one.
+   * Rejects with {@link NetworkError}.
+   */
   listen(options: ListenOptions, accept: (connection: Connection) => void): Promise<Listener>
   /** Resolves when connected. Rejects with {@link NetworkError} on refusal or after `timeoutMs`. */
   connect(options: ConnectOptions): Promise<Connection>
-  /** The name or address under which other machines find this one. Rejects with {@link NetworkError} when it has none. */
+  /**
+   * The name or address under which other machines find this one. Rejects with {@link NetworkError}
+   * when it has none.
+   */
   ownName(): Promise<string>
 }
 
@@ -30,8 +36,8 @@ export interface Listener {
 }
 
 /**
- * One connection. Set the handlers synchronously after getting it: data and close are delivered from the next macrotask on.
- * Exactly one `onClose` follows, after which nothing else does.
+ * One connection. Set the handlers synchronously after getting it: data and close are delivered
+ * from the next macrotask on. Exactly one `onClose` follows, after which nothing else does.
  */
 export interface Connection {
   readonly remoteHost: string
@@ -39,7 +45,10 @@ export interface Connection {
   readonly localPort: number
   /** The chunk is valid only during the call, because its memory is reused. Copy what you keep. */
   onData(handler: (chunk: Buffer) => void): void
-  /** `error` is null when the peer ended the stream in order, and after one's own {@link end} or {@link destroy}. */
+  /**
+   * `error` is null when the peer ended the stream in order, and after one's own {@link end} or
+   * {@link destroy}.
+   */
   onClose(handler: (error: NetworkError | null) => void): void
   /** Called when {@link bufferedBytes} falls to zero after {@link write} returned false. */
   onDrain(handler: () => void): void

@@ -1,7 +1,8 @@
 /** A node's log lines and metrics. */
 export interface Telemetry {
   /**
-   * One log line. `event` is a short stable name (`listener.started`), `fields` its data, `message` the sentence for people.
+   * One log line. `event` is a short stable name (`listener.started`), `fields` its data, `message`
+   * the sentence for people.
    */
   log(level: LogLevel, event: string, message: string, fields?: LogFields): void
   /** The lowest level that is written. If absent, every line is written. */
@@ -14,7 +15,10 @@ export type LogFields = Readonly<Record<string, string | number | boolean | null
 
 /** A registry of metrics. Rooms keep plain numbers, which are read only on demand. */
 export interface Metrics {
-  /** Registers a metric whose samples are collected on demand. Names are Prometheus names. Returns a function that removes it. */
+  /**
+   * Registers a metric whose samples are collected on demand. Names are Prometheus names. Returns a
+   * function that removes it.
+   */
   register(metric: Metric): () => void
   /** All registered metrics. */
   all(): Iterable<Metric>
@@ -30,6 +34,9 @@ export interface Metric {
 export interface Sample {
   readonly labels?: Readonly<Record<string, string>>
   readonly value: number
-  /** Appended to the metric's name: `_sum`, `_count`, for summaries and histograms; `_bucket`, with a label `le`, for histograms. */
+  /**
+   * Appended to the metric's name: `_sum`, `_count`, for summaries and histograms; `_bucket`, with
+   * a label `le`, for histograms.
+   */
   readonly suffix?: string
 }

@@ -18,11 +18,16 @@ export interface LogConfig {
   readonly retentionMs: number
   /** `retention.bytes`; -1: no limit. */
   readonly retentionBytes: number
-  /** `flush.messages`: the append that makes this many records unflushed is acknowledged after a flush. */
+  /**
+   * `flush.messages`: the append that makes this many records unflushed is acknowledged after a
+   * flush.
+   */
   readonly flushMessages: number
   /** `flush.ms`: nothing stays unflushed for longer. */
   readonly flushMs: number
-  /** Every append is acknowledged after a flush (`flush.before.ack`, with `auto` already resolved). */
+  /**
+   * Every append is acknowledged after a flush (`flush.before.ack`, with `auto` already resolved).
+   */
   readonly flushBeforeAck: boolean
   /** `cleanup.policy` has `delete`: retention by time and size applies. */
   readonly cleanupDelete: boolean

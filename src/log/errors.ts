@@ -46,7 +46,7 @@ export type LogErrorCode =
  * Background work silently skips a log that fails with one of these codes: the log was deleted, or
  * the problem has been reported already.
  */
-export const PASSED_OVER: ReadonlySet<LogErrorCode> = new Set([
+export const SKIPPED_SILENTLY: ReadonlySet<LogErrorCode> = new Set([
   'CLOSED',
   'FAILED',
   'WRONG_IDENTITY',

@@ -1,4 +1,4 @@
-/** Disks that are full, that fail, that lie: nothing acknowledged is lost, and whoever waits is told. */
+/** Full and failing disks: no acknowledged record is lost, and waiting callers get an error. */
 import { afterEach, describe, expect, test } from 'vitest'
 import type { LogError } from './errors.ts'
 import type { LogConfig } from './config.ts'
@@ -169,7 +169,7 @@ describe('a failed write', () => {
       expect.objectContaining({ code: 'FAILED' }) as Error,
     )
     faults.fault = () => null
-    // Not even when the device recovers.
+    // The log stays failed even when the device recovers.
     expect(() => log.append(batch(), EPOCH)).toThrow(
       expect.objectContaining({ code: 'FAILED' }) as Error,
     )

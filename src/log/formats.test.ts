@@ -225,7 +225,7 @@ describe('names and small files', () => {
     }
     const short = movedDirName({ topic: 'a-b', partition: 0 }, id, 'stray')
     expect(short).toBe(`a-b-0.${id}-stray`)
-    // What a person names like that is not taken for it.
+    // Similar names that a person might choose do not match.
     for (const name of ['topic-delete', 'orders-0.old-delete', `orders.${id}-delete`, `a-0.${id}`])
       expect(parseMovedDirName(name)).toBeNull()
   })
@@ -348,9 +348,11 @@ describe('a partition after a clean stop', () => {
       'leader-epoch-checkpoint',
       'partition.metadata',
     ])
-    // Sizes: 61 header bytes and the records. The third batch begins 88 + 270 bytes after the first.
+    // Sizes: 61 header bytes and the records. The third batch begins 88 + 270 bytes after the
+    // first.
     expect(hex(`${at}/00000000000000000000.index`)).toBe('00000002' + '00000166')
-    // With the index entry the largest so far (in the second batch); at the roll the largest of all (in the fifth).
+    // Two entries: the largest timestamp at the offset index entry (second batch), and at the roll
+    // (fifth batch).
     expect(hex(`${at}/00000000000000000000.timeindex`)).toBe(
       '0000018bcfe5681e' + '00000001' + '0000018bcfe56828' + '00000004',
     )

@@ -1,13 +1,18 @@
 /** Background work on all logs: recovery of unused logs, retention and expiry of producers. */
 import type { Clock, Telemetry, Timer } from '../io/index.ts'
-import { LogError, PASSED_OVER } from './errors.ts'
+import { LogError, SKIPPED_SILENTLY } from './errors.ts'
 import type { StoredLog } from './dirs/stored-log.ts'
 
-/** After an unclean stop the logs in use are recovered at once; the others follow when the start is over. */
+/**
+ * After an unclean stop the logs in use are recovered at once; the others follow when the start is
+ * over.
+ */
 const RECOVERY_DELAY_MS = 2000
 /** As Kafka's `log.initial.task.delay.ms`. */
 const FIRST_RETENTION_MS = 30_000
-/** How far the wall clock may run ahead of the monotonic one before retention stops believing it. */
+/**
+ * How far the wall clock may run ahead of the monotonic one before retention stops believing it.
+ */
 const CLOCK_SLACK_MS = 60_000
 
 export interface HousekeepingOptions {
@@ -81,7 +86,7 @@ export class Housekeeping {
         await work(log)
       } catch (error) {
         if (!(error instanceof LogError)) throw error
-        if (!PASSED_OVER.has(error.code)) {
+        if (!SKIPPED_SILENTLY.has(error.code)) {
           this.#telemetry.log('warn', 'log.housekeeping.failed', error.message, {
             code: error.code,
           })

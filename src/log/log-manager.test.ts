@@ -146,7 +146,7 @@ describe('partitions', () => {
     expect(log?.logEnd).toBe(1)
     expect([...again.opened()]).toEqual([log])
     await again.close()
-    // And what was not loaded keeps its place in the checkpoints.
+    // Logs that were never opened keep their checkpoint lines.
     expect(text(`${path}/recovery-point-offset-checkpoint`)).toBe('0\n3\nt 0 1\nt 1 1\nt 2 1\n')
   })
 
@@ -242,7 +242,7 @@ describe('partitions', () => {
     names.held = []
     const opening = open(path, { clock, disk: names.disk })
     let isRemovedEarly = false
-    // As long as it is not among them.
+    // Loop until the second manager has opened.
     while (managers.length === 1) {
       await clock.advance(1)
       isRemovedEarly ||= names.held.length > 0 && !realDisk.exists(rest)
@@ -302,7 +302,7 @@ test('a deleted partition is created in no log dir until its deletion is durable
     (await manager.openOrCreate('t', partition, freshUuid(), SMALL)).logDir
   for (const [partition, dir] of [one, two, one, two].entries())
     expect(await create(partition)).toBe(dir)
-  // From now on the other dir has fewer.
+  // From now on the other log dir has fewer partitions.
   await manager.delete('t', 0)
   names.held = []
   const deleted = manager.delete('t', 1)

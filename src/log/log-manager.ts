@@ -117,14 +117,18 @@ export class LogManager {
   }
 
   /**
-   * Closes the log, renames its directory, and removes that after `file.delete.delay.ms`. Does nothing
-   * if the log is missing or belongs to a topic other than `topicId`. Rejects with LogError.
+   * Closes the log, renames its directory, and removes that after `file.delete.delay.ms`. Does
+   * nothing if the log is missing or belongs to a topic other than `topicId`. Rejects with
+   * LogError.
    */
   delete(topic: string, partition: number, topicId?: Uuid): Promise<void> {
     return this.#catalog.delete({ topic, partition }, topicId)
   }
 
-  /** Unlists a log that the metadata does not give to this node. Its files stay. Rejects with LogError. */
+  /**
+   * Unlists a log that the metadata does not give to this node. Its files stay. Rejects with
+   * LogError.
+   */
   leaveAlone(log: StoredLog): Promise<void> {
     return this.#catalog.leaveAlone(log)
   }
@@ -160,7 +164,9 @@ export class LogManager {
     return stored.openAs(topicId, config)
   }
 
-  /** Flushes and closes all logs, then marks each log dir as cleanly stopped, unless it has failed. */
+  /**
+   * Flushes and closes all logs, then marks each log dir as cleanly stopped, unless it has failed.
+   */
   async close(options: { readonly brokerEpoch?: number } = {}): Promise<void> {
     if (this.#isClosed) return
     this.#isClosed = true

@@ -37,13 +37,18 @@ export interface LogManagerOptions {
   readonly highWatermarkIntervalMs?: number
   /** `producer.id.expiration.ms`, which may change while the node runs; default one day. */
   readonly producerExpirationMs?: () => number
-  /** `log.flush.journal.bytes`: maximum size of each log dir's commit journal; 0 (default) disables it. */
+  /**
+   * `log.flush.journal.bytes`: maximum size of each log dir's commit journal; 0 (default) disables
+   * it.
+   */
   readonly journalBytes?: number
   /** `log.scrub.interval.ms`; -1 (default) disables the scrub. */
   readonly scrubIntervalMs?: number
   /** `log.scrub.bytes.per.second`; default 8 MiB. */
   readonly scrubBytesPerSecond?: number
-  /** Each append reaches the page cache before it returns, even if the loop blocks. Default false. */
+  /**
+   * Each append reaches the page cache before it returns, even if the loop blocks. Default false.
+   */
   readonly writesNow?: boolean
   /** Memory for queued writes. By default it is not reused. */
   readonly buffers?: BufferPool

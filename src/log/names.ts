@@ -1,6 +1,6 @@
 /**
- * Names of files and directories, byte for byte Apache Kafka's (org.apache.kafka.storage.internals.log.LogFileUtils,
- * kafka.log.LocalLog).
+ * Names of files and directories, byte for byte Apache Kafka's
+ * (org.apache.kafka.storage.internals.log.LogFileUtils, kafka.log.LocalLog).
  */
 
 import { INT32_MAX } from '../base/index.ts'
@@ -13,7 +13,9 @@ export const SEGMENT_SUFFIXES = [LOG_SUFFIX, INDEX_SUFFIX, TIME_INDEX_SUFFIX, TX
 export const SNAPSHOT_SUFFIX = '.snapshot'
 /** Renamed out of the way, to be removed later. */
 export const DELETED_SUFFIX = '.deleted'
-/** Left by an interrupted compaction: unfinished output, and output that only waits for its rename. */
+/**
+ * Left by an interrupted compaction: unfinished output, and output that only waits for its rename.
+ */
 export const CLEANED_SUFFIX = '.cleaned'
 export const SWAP_SUFFIX = '.swap'
 
@@ -32,7 +34,10 @@ export const HIGH_WATERMARKS = 'replication-offset-checkpoint'
  */
 export const JOURNAL = 'highwater.journal'
 
-/** The longest file name that common file systems take, and the one that encrypted directories of eCryptfs take. */
+/**
+ * The longest file name that common file systems take, and the one that encrypted directories of
+ * eCryptfs take.
+ */
 const NAME_LENGTH_MAX = 255
 export const SHORT_NAME_LENGTH_MAX = 143
 
@@ -46,7 +51,9 @@ export function offsetFileName(offset: number, suffix: string): string {
   return `${String(offset).padStart(20, '0')}${suffix}`
 }
 
-/** The offset in a name made by {@link offsetFileName} with this suffix; null for any other name. */
+/**
+ * The offset in a name made by {@link offsetFileName} with this suffix; null for any other name.
+ */
 export function offsetOfFileName(name: string, suffix: string): number | null {
   if (!name.endsWith(suffix)) return null
   const digits = name.slice(0, -suffix.length)
@@ -66,8 +73,9 @@ export function partitionDirName(topic: string, partition: number): string {
 export type Fate = 'delete' | 'stray' | 'future'
 
 /**
- * What a partition's directory is renamed to when it has to leave its place: `topic-partition.id-fate`, as Apache Kafka names it (LocalLog.java,
- * `logDeleteDirName`, `logStrayDirName`); a long topic name is cut.
+ * What a partition's directory is renamed to when it has to leave its place:
+ * `topic-partition.id-fate`, as Apache Kafka names it (LocalLog.java, `logDeleteDirName`,
+ * `logStrayDirName`); a long topic name is cut.
  *
  * @param id 32 hex digits
  * @param lengthMax the longest name that the file system takes
@@ -82,7 +90,10 @@ export function movedDirName(
   return topic.slice(0, lengthMax - rest.length) + rest
 }
 
-/** Topic (the beginning of a long name), partition and fate in a name made by {@link movedDirName}; null for any other name. */
+/**
+ * Topic (the beginning of a long name), partition and fate in a name made by {@link movedDirName};
+ * null for any other name.
+ */
 export function parseMovedDirName(name: string): (TopicPartition & { readonly fate: Fate }) | null {
   const match = /^(.+)\.[0-9a-f]{32}-(delete|stray|future)$/.exec(name)
   const parsed = parsePartitionDirName(match?.[1] ?? '')

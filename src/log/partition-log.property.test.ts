@@ -1,4 +1,7 @@
-/** A log against a twin that keeps its batches in an array: whatever is done to both, both say the same, before and after every kind of restart. */
+/**
+ * Compares a log with a model that keeps its batches in an array. They must agree after any
+ * operations and any kind of restart.
+ */
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import type { LogConfig } from './config.ts'
@@ -25,7 +28,7 @@ interface TwinBatch {
   readonly bytes: Buffer
 }
 
-/** What a log is, without files. */
+/** The in-memory model of a log. */
 class Twin {
   batches: TwinBatch[] = []
   logStart = 0
@@ -203,7 +206,7 @@ class Pair {
     }
   }
 
-  /** Both say the same of themselves, and hold the same bytes. */
+  /** Checks that log and model have the same offsets and bytes. */
   async check(): Promise<void> {
     const { twin } = this
     const log = this.#log
@@ -267,7 +270,9 @@ class Pair {
     this.twin.logEnd = lastOffset + 1
   }
 
-  /** At the beginning of a batch, as followers do; in front of its start the log begins anew there. */
+  /**
+   * Truncates at a batch boundary, as followers do. Below the log start, the log restarts there.
+   */
   async #truncate(fraction: number): Promise<void> {
     const { twin } = this
     const victim = twin.visible[Math.floor(fraction * twin.visible.length)]

@@ -1,4 +1,4 @@
-/** One log in daily work: appending, reading, rolling, truncating, forgetting. */
+/** The everyday operations of one log: append, read, roll, truncate and delete. */
 import { afterEach, describe, expect, test, vi } from 'vitest'
 import { wholeBatches } from '../records/index.ts'
 import { LOG_CONFIG_DEFAULTS } from './config.ts'
@@ -191,7 +191,7 @@ describe('read', () => {
     expect(await read(3, { maxBytes: 0, minOneBatch: false })).toEqual([0, 3])
     expect(await read(3, { maxBytes: 0 })).toEqual([1, 4])
     expect(await read(0, { offsetEndMax: 6 })).toEqual([3, 6])
-    // A bound within a batch shows nothing of it.
+    // A batch that crosses the bound is left out.
     expect(await read(0, { offsetEndMax: 5 })).toEqual([2, 4])
     expect(await read(4, { offsetEndMax: 5 })).toEqual([0, 4])
     expect(await read(6, { offsetEndMax: 6 })).toEqual([0, 6])
@@ -221,7 +221,7 @@ describe('read', () => {
     late.push(log.read(29, all))
     log.append(batch(), EPOCH)
     expect(log.read(30, all)).not.toBeInstanceOf(Promise)
-    // What lies in front of it is as old as before.
+    // A new append does not make the earlier records hot.
     late.push(log.read(29, all))
     for (const result of late) {
       expect(result).toBeInstanceOf(Promise)

@@ -98,7 +98,9 @@ export class PartitionLog {
     return this.#log.durableEnd
   }
 
-  /** This replica may acknowledge the records below: they are as safe as the configuration demands. */
+  /**
+   * This replica may acknowledge the records below: they are as safe as the configuration demands.
+   */
   get ackEnd(): number {
     return ackEndOf(this.#log)
   }
@@ -149,14 +151,16 @@ export class PartitionLog {
   }
 
   /**
-   * Appends as leader: stamps offset and epoch into the batch and writes it. After LogError NO_SPACE
-   * or TOO_MANY_FILES nothing was appended, and the caller may try again.
+   * Appends as leader: stamps offset and epoch into the batch and writes it. After LogError
+   * NO_SPACE or TOO_MANY_FILES nothing was appended, and the caller may try again.
    */
   append(batch: CheckedBatch, options: AppendOptions): AppendResult {
     return appendLeader(this.#log, batch, options)
   }
 
-  /** Appends as many batches without sequence numbers as one write takes. Returns how many (≥ 1). */
+  /**
+   * Appends as many batches without sequence numbers as one write takes. Returns how many (≥ 1).
+   */
   appendTogether(batches: readonly Buffer[], options: AppendOptions): number {
     return appendTogether(this.#log, batches, options)
   }
@@ -166,7 +170,9 @@ export class PartitionLog {
     return appendFollower(this.#log, batches)
   }
 
-  /** Damage that may still be repaired hides batches, so the log cannot recognise every duplicate. */
+  /**
+   * Damage that may still be repaired hides batches, so the log cannot recognise every duplicate.
+   */
   get hasHiddenBatches(): boolean {
     const { producers, logStart } = this.#log
     const isIncomplete = producers.missing.some(({ offsetEnd }) => offsetEnd > logStart)
@@ -188,7 +194,9 @@ export class PartitionLog {
     return this.#search((log) => findTimestamp(log, timestampMs))
   }
 
-  /** The first record with the largest timestamp, or null. Rejects as {@link offsetForTimestamp}. */
+  /**
+   * The first record with the largest timestamp, or null. Rejects as {@link offsetForTimestamp}.
+   */
   offsetOfMaxTimestamp(): Promise<TimestampedOffset | null> {
     return this.#search(findMaxTimestamp)
   }
@@ -259,7 +267,9 @@ export class PartitionLog {
     return log.lock.run('flush', () => syncEnd(log))
   }
 
-  /** Moves the log start to `offset`, at most to the high watermark. Resolves when that is durable. */
+  /**
+   * Moves the log start to `offset`, at most to the high watermark. Resolves when that is durable.
+   */
   deleteRecordsBefore(offset: number): Promise<number> {
     return deleteBefore(this.#log, Math.min(offset, this.highWatermark))
   }

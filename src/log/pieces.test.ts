@@ -1,4 +1,4 @@
-/** The small pieces of the room that others stand on. */
+/** Small building blocks of the storage engine. */
 import { afterAll, describe, expect, test } from 'vitest'
 import { LOG_CONFIG_DEFAULTS } from './config.ts'
 import { LogFile } from './disk/log-file.ts'

@@ -1,4 +1,6 @@
-/** What the log answers. Refusals the protocol knows are values of these types, never exceptions. */
+/**
+ * What the log answers. Refusals the protocol knows are values of these types, never exceptions.
+ */
 import type { BufferPool } from '../base/index.ts'
 
 export type AppendResult = Appended | DuplicateAppend | RefusedAppend
@@ -10,7 +12,9 @@ export interface Appended {
   readonly lastOffset: number
 }
 
-/** The batch is one of the last five of its producer: it is in the log already, at these offsets. */
+/**
+ * The batch is one of the last five of its producer: it is in the log already, at these offsets.
+ */
 export interface DuplicateAppend {
   readonly kind: 'duplicate'
   readonly baseOffset: number
@@ -25,7 +29,10 @@ export interface RefusedAppend {
   readonly message: string
 }
 
-/** Kafka's errors OUT_OF_ORDER_SEQUENCE_NUMBER, INVALID_PRODUCER_EPOCH, INVALID_TXN_STATE, TRANSACTION_COORDINATOR_FENCED. */
+/**
+ * Kafka's errors OUT_OF_ORDER_SEQUENCE_NUMBER, INVALID_PRODUCER_EPOCH, INVALID_TXN_STATE,
+ * TRANSACTION_COORDINATOR_FENCED.
+ */
 export type AppendRefusal =
   | 'outOfOrderSequence'
   | 'invalidProducerEpoch'
@@ -57,7 +64,10 @@ export type ReadResult = ReadBatches | ReadOutOfRange | ReadCorrupt
 
 export interface ReadBatches {
   readonly kind: 'batches'
-  /** Whole batches, the first one containing the offset asked for. Empty when there is nothing up to the bound, or nothing that fits. */
+  /**
+   * Whole batches, the first one containing the offset asked for. Empty when there is nothing up to
+   * the bound, or nothing that fits.
+   */
   readonly buffer: Buffer
   /** Offset after the last batch of `buffer`; the offset asked for when it is empty. */
   readonly offsetEnd: number
@@ -71,7 +81,9 @@ export interface ReadOutOfRange {
   readonly logEnd: number
 }
 
-/** The bytes at this offset are damaged or cannot be read. What lies before and after may be fine. */
+/**
+ * The bytes at this offset are damaged or cannot be read. What lies before and after may be fine.
+ */
 export interface ReadCorrupt {
   readonly kind: 'corrupt'
   readonly offset: number
@@ -132,7 +144,10 @@ export interface CutTail {
 export interface Damage {
   /** First byte, where a sound batch ends. */
   readonly position: number
-  /** Where the next sound batch begins, or the segment ends. The same as `position` where bytes are missing at the end. */
+  /**
+   * Where the next sound batch begins, or the segment ends. The same as `position` where bytes are
+   * missing at the end.
+   */
   readonly positionEnd: number
   /** The first offset that cannot be read. */
   readonly offset: number

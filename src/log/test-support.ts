@@ -180,7 +180,10 @@ export class FaultyDisk {
   }
 }
 
-/** A disk on which the syncs of some files or directories, or reads off the loop, end when the test says so. */
+/**
+ * A disk on which the syncs of some files or directories, or reads off the loop, end when the test
+ * says so.
+ */
 export class PatientDisk {
   readonly disk: Disk
   /** While this is a list, calls wait in it. */
@@ -297,7 +300,10 @@ export function freshUuid(): string {
   return randomUuid((size) => realIo.entropy.randomBytes(size))
 }
 
-/** What a crash of the process would leave: a copy of the directory as the page cache shows it, without its lock. */
+/**
+ * What a crash of the process would leave: a copy of the directory as the page cache shows it,
+ * without its lock.
+ */
 export function crashCopy(from: string): string {
   const to = temporaryDirectory()
   copyTree(from, to)

@@ -3,7 +3,10 @@ import type { Clock, Timer } from '../clock.ts'
 /** The longest delay that `setTimeout` takes; it runs longer ones at once. */
 const DELAY_MS_MAX = 2 ** 31 - 1
 
-/** A timer that never fires early: Node's own may, by up to a millisecond, because it counts from the start of the loop's turn. */
+/**
+ * A timer that never fires early: Node's own may, by up to a millisecond, because it counts from
+ * the start of the loop's turn.
+ */
 class NodeTimer implements Timer {
   readonly #dueMs: number
   readonly #callback: () => void

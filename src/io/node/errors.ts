@@ -53,7 +53,10 @@ const NETWORK_CODES: Readonly<Record<string, NetworkErrorCode>> = {
   EAI_AGAIN: 'UNREACHABLE',
 }
 
-/** Wraps what a `node:net` call reported. `action` completes "Cannot …", as in "connect to host:port". */
+/**
+ * Wraps what a `node:net` call reported. `action` completes "Cannot …", as in "connect to
+ * host:port".
+ */
 export function networkError(action: string, cause: unknown): NetworkError {
   const { code, message } = (cause ?? {}) as NodeJS.ErrnoException
   // Several addresses were tried: the aggregate itself has no message.

@@ -3,7 +3,10 @@ import type { LogFields, LogLevel } from '../telemetry.ts'
 /** ANSI colour numbers. */
 const COLOURS: Readonly<Record<LogLevel, number>> = { debug: 90, info: 32, warn: 33, error: 31 }
 
-/** One log line for people: `12:34:56.789 INFO  The listener is ready. [listener.started] host=127.0.0.1 port=9092`. */
+/**
+ * One log line for people: `12:34:56.789 INFO The listener is ready. [listener.started]
+ * host=127.0.0.1 port=9092`.
+ */
 export function prettyLine(
   time: Date,
   level: LogLevel,

@@ -8,7 +8,10 @@ import { prettyLine } from './pretty-line.ts'
 export interface NodeTelemetryOptions {
   /** The least level that is written; 'info' by default. */
   readonly level?: LogLevel
-  /** 'json': a line of JSON for each event; 'pretty': text for people. By default 'pretty' when stderr is a terminal. */
+  /**
+   * 'json': a line of JSON for each event; 'pretty': text for people. By default 'pretty' when
+   * stderr is a terminal.
+   */
   readonly format?: 'json' | 'pretty'
   /** Takes each line, with its line feed, in place of stderr. */
   readonly write?: (line: string) => void

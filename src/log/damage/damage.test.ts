@@ -1,4 +1,6 @@
-/** Bits that rot in what was flushed: each is found when somebody reads there, nothing wrong is served, and nothing else is lost. */
+/**
+ * Bit rot in flushed data: a read finds it, no wrong bytes are served, and no other batch is lost.
+ */
 import { basename } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { readBatchHeader, wholeBatches } from '../../records/index.ts'
@@ -55,7 +57,10 @@ function flip(file: string, at: number, bit: number): void {
   realDisk.writeFile(file, bytes)
 }
 
-/** Reads every offset by itself; returns the offsets that were refused. What is served must be what was written. */
+/**
+ * Reads every offset by itself; returns the offsets that were refused. What is served must be what
+ * was written.
+ */
 async function refused(log: PartitionLog): Promise<number[]> {
   const offsets: number[] = []
   for (let offset = 0; offset < log.logEnd; offset++) {
@@ -178,7 +183,7 @@ test('a scrub makes an index anew that tells the end of a later batch: a flipped
   const baseOffset = Number.parseInt(basename(file), 10)
   const entries = offsetEntries(right, baseOffset)
   const headers = [...wholeBatches(realDisk.readFile(file))]
-  // The first batch without an entry behind one that has one.
+  // The first unindexed batch that follows an indexed one.
   const found = headers.findIndex(
     ({ position }, at) =>
       entries.some((entry) => entry.position === headers[at - 1]?.position) &&

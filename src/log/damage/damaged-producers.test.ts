@@ -1,4 +1,7 @@
-/** Producers whose batches rotted: what a log still knows of them after a crash, and what it knows once the damage is repaired. */
+/**
+ * Producers whose batches rotted: what a log still knows of them after a crash, and what it knows
+ * once the damage is repaired.
+ */
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { readBatchHeader } from '../../records/index.ts'
 import type { LogManager } from '../log-manager.ts'
@@ -23,10 +26,13 @@ const REFUSED = { kind: 'refused', reason: 'outOfOrderSequence' }
 let path = ''
 let manager: LogManager
 let log: PartitionLog
-/** By offset, for each holds one record. */
+/** Indexed by offset, because each batch holds one record. */
 let batches: Buffer[] = []
 
-/** A process was killed that had flushed: two batches of producer 1, two of producer 2, one of nobody. */
+/**
+ * A killed process has flushed two batches of producer 1, two of producer 2, and one without a
+ * producer.
+ */
 beforeEach(async () => {
   const home = temporaryDirectory()
   const first = (await openManager(home, { config: SMALL })).manager
@@ -73,7 +79,7 @@ function spoil(...offsets: number[]): void {
   realDisk.writeFile(`${path}/${LOG}`, bytes)
 }
 
-/** What the start has found is known without a scrub. */
+/** Repairs the damage that recovery found; no scrub is needed. */
 async function repair(): Promise<void> {
   for (const damage of log.damage) {
     const outcome = await log.repair(damage, (offset) => {

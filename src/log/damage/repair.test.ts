@@ -1,4 +1,4 @@
-/** Damaged ranges that are repaired with the batches of another replica: afterwards the files are what they were, and at no moment anything worse. */
+/** Repair from another replica restores the original files, and never makes the damage worse. */
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { lastOffsetOf, readBatchHeader } from '../../records/index.ts'
 import type { LogManager } from '../log-manager.ts'

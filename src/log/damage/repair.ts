@@ -108,7 +108,7 @@ class Repair {
       const mended = bytes.subarray(0, found.sizeBytes)
       this.#write(mended)
       this.#tellProducers(mended)
-      this.#log.producers.isFound({ offset, offsetEnd: found.offsetEnd })
+      this.#log.producers.markFound({ offset, offsetEnd: found.offsetEnd })
       offset = found.offsetEnd
     }
     if (this.#isEnd) this.#cutBehind()

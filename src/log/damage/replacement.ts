@@ -21,9 +21,10 @@ export type Judgement =
   | { readonly kind: 'refused'; readonly message: string }
 
 /**
- * Judges fetched bytes, which may hold less or more than the gap needs. A repair overwrites data, so
- * sound batches are not enough: they must have consecutive offsets and epochs that this log knows.
- * Offset and epoch identify a record on all replicas, so such a batch is the one that was here.
+ * Judges fetched bytes, which may hold less or more than the gap needs. A repair overwrites data,
+ * so sound batches are not enough: they must have consecutive offsets and epochs that this log
+ * knows. Offset and epoch identify a record on all replicas, so such a batch is the one that was
+ * here.
  *
  * @param epochAt leader epoch of the record at an offset; -1 when unknown
  */

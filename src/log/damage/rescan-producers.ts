@@ -41,10 +41,10 @@ function* lookInto(log: LogState, segment: Segment): Steps<boolean> {
   }
   if (!(yield* examine(log, segment, restore))) return false
   for (const range of missing) {
-    producers.isFound(range)
+    producers.markFound(range)
     for (const damage of segment.damage) {
       const left = overlap(range, damage)
-      if (left !== null) producers.mayBeMissing(left)
+      if (left !== null) producers.markMissing(left)
     }
   }
   return true

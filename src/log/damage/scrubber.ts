@@ -3,7 +3,7 @@
  * data while another replica still has a good copy.
  */
 import type { Clock, Telemetry, Timer } from '../../io/index.ts'
-import { LogError, PASSED_OVER } from '../errors.ts'
+import { LogError, SKIPPED_SILENTLY } from '../errors.ts'
 import { Pacer } from '../tasks/pacer.ts'
 import type { StoredLog } from '../dirs/stored-log.ts'
 
@@ -98,7 +98,7 @@ export class Scrubber {
     } catch (error) {
       if (!(error instanceof LogError)) throw error
       // A deleted log needs no scrub; a failed dir has been reported.
-      if (PASSED_OVER.has(error.code)) return
+      if (SKIPPED_SILENTLY.has(error.code)) return
       this.#telemetry.log('warn', 'log.scrub.failed', error.message, { code: error.code })
     }
   }

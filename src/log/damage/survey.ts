@@ -1,4 +1,6 @@
-/** Finds all damage in a segment. A scan stops at the first bad batch; a survey continues after it. */
+/**
+ * Finds all damage in a segment. A scan stops at the first bad batch; a survey continues after it.
+ */
 import {
   baseOffsetAt,
   BATCH_HEADER_SIZE,
@@ -30,7 +32,9 @@ export interface SurveyRange {
   readonly epochs?: KnownEpochs
 }
 
-/** Called for each sound batch, in order. `control` holds the bytes of a control batch, else null. */
+/**
+ * Called for each sound batch, in order. `control` holds the bytes of a control batch, else null.
+ */
 export type VisitSound = (header: BatchHeader, position: number, control: Buffer | null) => void
 
 /** Reads and checks the whole range. Returns the damaged parts in file order. */

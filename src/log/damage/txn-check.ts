@@ -29,7 +29,10 @@ export class TxnCheck {
     this.#producers.complete(txn)
   }
 
-  /** What is wrong with the entries; null when nothing is. Their last stable offsets are hints, and not compared. */
+  /**
+   * What is wrong with the entries; null when nothing is. Their last stable offsets are hints, and
+   * not compared.
+   */
   problem(entries: readonly AbortedTxn[]): string | null {
     const { aborted } = this
     for (let index = 0; index < Math.max(entries.length, aborted.length); index++) {

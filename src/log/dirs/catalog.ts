@@ -1,9 +1,10 @@
 /**
  * Knows which log dir holds which partition, and creates, deletes and sets aside their directories.
  *
- * Operations on one name run one after another, each to its end. So a new log never meets the files,
- * checkpoint lines or unfinished work of an older log with the same name. The commit point of a
- * deletion is the rename to `…-delete`: a start removes the directories that it finds with that name.
+ * Operations on one name run one after another, each to its end. So a new log never meets the
+ * files, checkpoint lines or unfinished work of an older log with the same name. The commit point
+ * of a deletion is the rename to `…-delete`: a start removes the directories that it finds with
+ * that name.
  *
  * All promises reject with LogError.
  */
@@ -173,7 +174,8 @@ export class Catalog {
     }
     this.#logs.set(name, stored)
     home.checkpoints.keep(name)
-    // The metadata log dir may have been one of `log.dirs` earlier. Its partitions are still served.
+    // The metadata log dir may have been one of `log.dirs` earlier. Its partitions are still
+    // served.
     home.holdsPartitions = true
   }
 
@@ -256,7 +258,9 @@ export class Catalog {
     this.#strays.delete(name)
   }
 
-  /** Renames a directory to `…-stray`, as Apache Kafka does (LogManager.scala). Returns that name. */
+  /**
+   * Renames a directory to `…-stray`, as Apache Kafka does (LogManager.scala). Returns that name.
+   */
   async #setAside(dir: LogDir, which: TopicPartition, name: string): Promise<string> {
     this.#names.get(dir)?.add(name)
     const moved = await moveDir(dir, which, 'stray')

@@ -1,6 +1,7 @@
 /**
- * The text format of Apache Kafka's checkpoint files (org.apache.kafka.server.common.CheckpointFile): a version, a count, one entry a line. Read strictly:
- * a file that is not exactly so is no checkpoint.
+ * The text format of Apache Kafka's checkpoint files
+ * (org.apache.kafka.server.common.CheckpointFile): a version, a count, one entry a line. Read
+ * strictly: a file that is not exactly so is no checkpoint.
  */
 import { INT32_MAX } from '../../base/index.ts'
 import type { EpochEntry } from '../epochs/leader-epochs.ts'
@@ -11,7 +12,10 @@ export function encodeCheckpoint(lines: readonly string[]): string {
   return `${VERSION}\n${lines.length}\n${lines.map((line) => `${line}\n`).join('')}`
 }
 
-/** The words of each entry; null when the text is not a whole checkpoint with `words` words to a line. */
+/**
+ * The words of each entry; null when the text is not a whole checkpoint with `words` words to a
+ * line.
+ */
 export function decodeCheckpoint(text: string, words: number): string[][] | null {
   const lines = text.split('\n')
   const count = Number(lines[1])
@@ -45,7 +49,10 @@ export function encodeEpochs(entries: readonly EpochEntry[]): string {
   return encodeCheckpoint(entries.map(({ epoch, startOffset }) => `${epoch} ${startOffset}`))
 }
 
-/** An offset checkpoint: topic, partition and offset a line. Keys are names of partition directories. */
+/**
+ * An offset checkpoint: topic, partition and offset a line. Keys are names of partition
+ * directories.
+ */
 export function decodeOffsets(text: string): Map<string, number> | null {
   const rows = decodeCheckpoint(text, 3)
   if (rows === null) return null

@@ -1,4 +1,6 @@
-/** Logs and segments that go while somebody works with them: that is told to whoever does, and is no failure of the disk. */
+/**
+ * Deleting a log or segment that is in use gives its user an error, and does not fail the log dir.
+ */
 import { afterEach, describe, expect, test } from 'vitest'
 import type { LogConfig } from '../config.ts'
 import type { LogManager } from '../log-manager.ts'

@@ -12,7 +12,10 @@ import { LogError } from '../errors.ts'
 import { META_PROPERTIES } from '../names.ts'
 
 export interface MetaProperties {
-  /** 0: written by a broker that had its metadata in ZooKeeper. A cluster that has moved to KRaft since keeps it. */
+  /**
+   * 0: written by a broker that had its metadata in ZooKeeper. A cluster that has moved to KRaft
+   * since keeps it.
+   */
   readonly version: number
   /** Any text, as in Apache Kafka. Generated ids are UUIDs. */
   readonly clusterId: string
@@ -59,7 +62,10 @@ export function parseMetaProperties(text: string): MetaProperties | string {
 export const OF_ZOOKEEPER =
   'it is of a broker of Apache Kafka with ZooKeeper, whose topics only ZooKeeper knows. Migrate that cluster to KRaft with Apache Kafka 3.9 first, or copy its records into a new one'
 
-/** Adds the id that a directory from before Apache Kafka 3.7 lacks; all else in the file stays (KafkaRaftServer.scala, `initializeLogDirs`). */
+/**
+ * Adds the id that a directory from before Apache Kafka 3.7 lacks; all else in the file stays
+ * (KafkaRaftServer.scala, `initializeLogDirs`).
+ */
 export async function addDirectoryId(disk: AwaitedDisk, dirPath: string, id: Uuid): Promise<void> {
   const text = disk.readFile(`${dirPath}/${META_PROPERTIES}`).toString('latin1')
   const before = text === '' || /[\r\n]$/.test(text) ? text : `${text}\n`

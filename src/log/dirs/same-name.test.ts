@@ -1,4 +1,7 @@
-/** A log is deleted while work on it waits for the disk, and another one of the same name is made: what was begun must not touch its files. */
+/**
+ * A log is deleted and recreated while work on it waits for the disk. That work must not touch the
+ * new log's files.
+ */
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import type { PartitionLog } from '../partition-log.ts'
 import {

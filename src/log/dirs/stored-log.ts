@@ -76,8 +76,8 @@ export class StoredLog {
   }
 
   /**
-   * True when this is the log of that topic. A log without an id counts only if it was settled once.
-   * Otherwise it may be what a power cut left of an older topic with the same name.
+   * True when this is the log of that topic. A log without an id counts only if it was settled
+   * once. Otherwise it may be what a power cut left of an older topic with the same name.
    */
   belongsTo(topicId: Uuid): boolean {
     if (this.topicId !== null) return this.topicId === topicId
@@ -134,7 +134,9 @@ export class StoredLog {
     return this.home.lastStop.clean || this.#wasFlushed
   }
 
-  /** The id that the directory should carry; null when unknown. Throws if it is not ours to open. */
+  /**
+   * The id that the directory should carry; null when unknown. Throws if it is not ours to open.
+   */
   #owner(): Uuid | null {
     const { topicIdOf } = this.#options
     if (topicIdOf === undefined) {

@@ -1,4 +1,7 @@
-/** Directories in a log dir that are no replicas of the node: they stay as they are, and are renamed where they are in the way. */
+/**
+ * Directories in a log dir that are no replicas of the node: they stay as they are, and are renamed
+ * where they are in the way.
+ */
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { DiskError } from '../../io/index.ts'
 import type { Disk } from '../../io/index.ts'
@@ -37,7 +40,7 @@ async function reopen(options: OpenOptions = {}): Promise<void> {
   manager = (await openManager(path, options)).manager
 }
 
-/** Opens the dir and leaves all alone that is in it. */
+/** Opens the log dir and treats all its partitions as strays. */
 async function reopenAsStranger(options: OpenOptions = {}): Promise<void> {
   await reopen(options)
   for (const log of manager.list()) await manager.leaveAlone(log)
@@ -69,7 +72,7 @@ test('a log with the id of another topic is renamed when that one comes, and kep
   const before = bytesOf('t-0')
   await reopenAsStranger()
   expect((await manager.openOrCreate('t', 0, freshUuid(), SMALL)).logEnd).toBe(0)
-  // The new one is made when the new name of the old one is on the device.
+  // The new directory is created once the rename of the old one is durable.
   await vi.waitFor(() => expect(names()).toEqual(['t-0', expect.stringMatching(STRAY)]))
   const [, stray = ''] = names()
   await manager.delete('t', 0)

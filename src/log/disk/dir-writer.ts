@@ -127,7 +127,9 @@ export class DirWriter {
     await this.device.sync(() => this.#disk.syncDirectory(path))
   }
 
-  /** Makes an earlier {@link writeFile} durable, unless the file is gone. Rejects with DiskError. */
+  /**
+   * Makes an earlier {@link writeFile} durable, unless the file is gone. Rejects with DiskError.
+   */
   async syncFile(path: string): Promise<void> {
     await this.written()
     const sync = async (): Promise<void> => {

@@ -24,7 +24,10 @@ export class FileWindow {
     return position >= this.start && end <= this.start + this.bytes.length
   }
 
-  /** Moves the window to `position`. It then holds at least `wantedBytes`, unless the file ends first. */
+  /**
+   * Moves the window to `position`. It then holds at least `wantedBytes`, unless the file ends
+   * first.
+   */
   *load(position: number, wantedBytes: number): Steps<void> {
     const memory = this.#memory
     const sizeBytes = Math.min(Math.max(memory.length, wantedBytes), this.#end - position)

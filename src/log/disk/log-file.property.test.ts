@@ -1,4 +1,6 @@
-/** A LogFile behaves like a plain buffer, whether its changes happen at once or wait in the queue. */
+/**
+ * A LogFile behaves like a plain buffer, whether its changes happen at once or wait in the queue.
+ */
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { World } from '../../../sim/index.ts'

@@ -108,8 +108,8 @@ export class LogFile {
   }
 
   /**
-   * Gives the path up: from now on it may be missing or belong to another file. Queued changes still
-   * happen. Later calls throw LogError CLOSED, which does not count against the disk.
+   * Gives the path up: from now on it may be missing or belong to another file. Queued changes
+   * still happen. Later calls throw LogError CLOSED, which does not count against the disk.
    */
   close(): void {
     this.#isClosed = true

@@ -1,6 +1,7 @@
 /**
- * Reading files in steps. What has to look at several places of a log (search an index, walk batches, recover) is written once, as a
- * generator that asks for bytes; whoever runs it decides whether the loop may wait for them.
+ * Reading files in steps. What has to look at several places of a log (search an index, walk
+ * batches, recover) is written once, as a generator that asks for bytes; whoever runs it decides
+ * whether the loop may wait for them.
  */
 import type { BufferPool } from '../../base/index.ts'
 import { DiskError } from '../../io/index.ts'
@@ -16,7 +17,10 @@ export interface ReadStep {
   readonly sizeBytes: number
   /** True when the bytes are surely in the page cache, so that reading them takes microseconds. */
   readonly hot: boolean
-  /** Memory of at least `sizeBytes` that may be read into: the bytes are needed only until the next step. */
+  /**
+   * Memory of at least `sizeBytes` that may be read into: the bytes are needed only until the next
+   * step.
+   */
   readonly into?: Buffer
   /** Where the memory comes from otherwise. */
   readonly buffers?: BufferPool | undefined
@@ -25,7 +29,10 @@ export interface ReadStep {
 /** Yields what it wants to read and is handed the bytes: fewer only at the end of the file. */
 export type Steps<T> = Generator<ReadStep, T, Buffer>
 
-/** Runs it on the loop for as long as the bytes are hot, and off the loop from the first that are not. */
+/**
+ * Runs it on the loop for as long as the bytes are hot, and off the loop from the first that are
+ * not.
+ */
 export function run<T>(steps: Steps<T>): T | Promise<T> {
   let turn = steps.next()
   while (turn.done !== true) {
@@ -95,7 +102,10 @@ async function readLater(step: ReadStep): Promise<Answer> {
   }
 }
 
-/** What a device cannot read is damage to what lies there. It does not make the log dir fail: nothing that was promised of writes is in doubt. */
+/**
+ * What a device cannot read is damage to what lies there. It does not make the log dir fail:
+ * nothing that was promised of writes is in doubt.
+ */
 function readError(error: unknown): unknown {
   if (!(error instanceof DiskError) || error.code !== 'IO') return error
   return new LogError('UNREADABLE', error.message, error)

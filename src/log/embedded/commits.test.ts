@@ -1,4 +1,4 @@
-/** Appending and waiting in one go. */
+/** `commit` and `commitAll`: append and wait for durability in one call. */
 import { expect, test } from 'vitest'
 import { FaultyDisk, MovableClock, realIo } from '../test-support.ts'
 import { afterCrash, codeOf, log, open, path, values, withLogs } from './test-support.ts'

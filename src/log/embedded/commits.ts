@@ -28,7 +28,10 @@ export class Commits {
     this.#append = append
   }
 
-  /** Resolves with the offset of the first record, when all of them survive a power cut. Rejects with LogError. */
+  /**
+   * Resolves with the offset of the first record, when all of them survive a power cut. Rejects
+   * with LogError.
+   */
   add(batch: Buffer, records: number): Promise<number> {
     // Write after the pending microtasks, in which the callers of the last flush commit again.
     if (this.#waiting.length === 0) void Promise.resolve().then(() => this.write())

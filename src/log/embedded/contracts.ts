@@ -8,8 +8,9 @@ import type { DamagedRange, LogRecord } from './reading.ts'
 /**
  * An append-only sequence of records with offsets 0, 1, 2 ... Made by `openLog`.
  *
- * An append goes to the page cache and survives a crash of the process (`kill -9` too) when the call returns, and a power cut when its
- * `durable` has resolved. After a failed write or flush the log is failed for good (FAILED): close it, and open it again to see what is left.
+ * An append goes to the page cache and survives a crash of the process (`kill -9` too) when the
+ * call returns, and a power cut when its `durable` has resolved. After a failed write or flush the
+ * log is failed for good (FAILED): close it, and open it again to see what is left.
  *
  * Every error is a LogError with a stable `code`.
  */
@@ -23,14 +24,20 @@ export interface Log extends AsyncDisposable {
   readonly end: number
   /** All records below survive a power cut. */
   readonly durableEnd: number
-  /** The first failure of a write or flush, after which nothing can be written; null while all is well. */
+  /**
+   * The first failure of a write or flush, after which nothing can be written; null while all is
+   * well.
+   */
   readonly failure: LogError | null
   /**
-   * Appends one record. Throws LogError INVALID, TOO_LARGE, NO_SPACE (nothing was appended; it may be tried again), BUSY (during
-   * {@link truncateFrom}), FAILED, CLOSED.
+   * Appends one record. Throws LogError INVALID, TOO_LARGE, NO_SPACE (nothing was appended; it may
+   * be tried again), BUSY (during {@link truncateFrom}), FAILED, CLOSED.
    */
   append(record: RecordInput): Appended
-  /** Appends records that belong together: after a crash all of them are there or none. At least one. Throws as {@link append}. */
+  /**
+   * Appends records that belong together: after a crash all of them are there or none. At least
+   * one. Throws as {@link append}.
+   */
   appendAll(records: readonly RecordInput[]): Appended
   /**
    * Appends one record and resolves with its offset once it survives a power cut. Nothing is
@@ -45,11 +52,14 @@ export interface Log extends AsyncDisposable {
    * the others follow without gaps.
    */
   commitAll(records: readonly RecordInput[]): Promise<number>
-  /** Makes all that was appended before the call survive a power cut. Rejects with LogError FAILED, TRUNCATED, CLOSED. */
+  /**
+   * Makes all that was appended before the call survive a power cut. Rejects with LogError FAILED,
+   * TRUNCATED, CLOSED.
+   */
   flush(): Promise<void>
   /**
-   * Records from `offset` on, a chunk of about `maxBytes`; none at the end of the log. Rejects with LogError OUT_OF_RANGE (truncated away, or
-   * beyond the end), CORRUPT, FAILED, CLOSED.
+   * Records from `offset` on, a chunk of about `maxBytes`; none at the end of the log. Rejects with
+   * LogError OUT_OF_RANGE (truncated away, or beyond the end), CORRUPT, FAILED, CLOSED.
    */
   read(offset: number, options?: ReadOptions): Promise<LogRecord[]>
   /**
@@ -65,8 +75,9 @@ export interface Log extends AsyncDisposable {
    */
   tail(offset?: number, options?: TailOptions): AsyncGenerator<LogRecord, void, undefined>
   /**
-   * Removes the records below `offset`: they are never read again, and their files go as far as whole segments allow. Resolves, with the new
-   * start, when that survives a power cut. Rejects with LogError OUT_OF_RANGE, BUSY (during {@link truncateFrom}), FAILED, CLOSED.
+   * Removes the records below `offset`: they are never read again, and their files go as far as
+   * whole segments allow. Resolves, with the new start, when that survives a power cut. Rejects
+   * with LogError OUT_OF_RANGE, BUSY (during {@link truncateFrom}), FAILED, CLOSED.
    */
   truncateBefore(offset: number): Promise<number>
   /**
@@ -79,8 +90,8 @@ export interface Log extends AsyncDisposable {
    */
   truncateFrom(offset: number): Promise<void>
   /**
-   * Begins a new segment file, so that what was appended so far can be removed or archived as whole files. Throws LogError BUSY (during
-   * {@link truncateFrom}), FAILED, CLOSED.
+   * Begins a new segment file, so that what was appended so far can be removed or archived as whole
+   * files. Throws LogError BUSY (during {@link truncateFrom}), FAILED, CLOSED.
    */
   roll(): void
   /**
@@ -105,8 +116,9 @@ export interface Log extends AsyncDisposable {
   /** Figures for people and dashboards. Throws LogError CLOSED. */
   stats(): LogStats
   /**
-   * Flushes everything and marks the stop as clean, so that the next start has nothing to recover. Ends tails. Harmless when closed. Rejects with
-   * LogError FAILED or NO_SPACE when the flush was not possible; the log is closed all the same.
+   * Flushes everything and marks the stop as clean, so that the next start has nothing to recover.
+   * Ends tails. Harmless when closed. Rejects with LogError FAILED or NO_SPACE when the flush was
+   * not possible; the log is closed all the same.
    */
   close(): Promise<void>
   /** `await using log = await openLog(...)` closes it. */
@@ -119,13 +131,18 @@ export interface Recovery {
   readonly clean: boolean
   /** Bytes whose checksums were verified: all that lay above the last flush that was known. */
   readonly verifiedBytes: number
-  /** What was cut off at the end, with the reason; null when nothing was. None of it was ever reported durable. */
+  /**
+   * What was cut off at the end, with the reason; null when nothing was. None of it was ever
+   * reported durable.
+   */
   readonly cut: CutTail | null
   /** Messages about rebuilt indexes and damage. */
   readonly notes: readonly string[]
 }
 
-/** Records that were appended together. They are recovered together as well: all of them or none. */
+/**
+ * Records that were appended together. They are recovered together as well: all of them or none.
+ */
 export interface Appended {
   /** The offset of the first record. The others follow without gaps. */
   readonly offset: number

@@ -6,7 +6,10 @@ import { openLog } from './index.ts'
 const MIB = 1024 * 1024
 
 describe('power cuts, in the simulator', () => {
-  /** Appends, waits for some, snapshots and truncates until the power goes; returns what was promised. */
+  /**
+   * Appends, waits for some, snapshots and truncates until the power goes; returns what was
+   * promised.
+   */
   async function work(machine: Machine, seed: number): Promise<{ durable: number; start: number }> {
     const promised = { durable: 0, start: 0 }
     const prng = machine.world.prng('work')

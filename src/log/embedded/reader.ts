@@ -45,8 +45,8 @@ export class Reader {
   }
 
   /**
-   * The next records, up to `offsetEnd` (exclusive); none when they are damaged, or the log was cut since the {@link check}. Not to be called at the end
-   * of the log. Rejects with LogError.
+   * The next records, up to `offsetEnd` (exclusive); none when they are damaged, or the log was cut
+   * since the {@link check}. Not to be called at the end of the log. Rejects with LogError.
    */
   async read(offsetEnd: number): Promise<readonly LogRecord[]> {
     const { path, partition, maxBytes, onDamage } = this.#options

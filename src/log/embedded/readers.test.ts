@@ -95,7 +95,8 @@ describe('reading', () => {
       expect(ranges[0]?.[0]).toBe(57)
       const lost = ranges.reduce((sum, [from, end]) => sum + end - from, 0)
       expect(offsets.length + lost).toBe(200)
-      // The index entries of a segment are about 4 KiB apart: damage to a header may hide what follows up to the next one.
+      // The index entries of a segment are about 4 KiB apart: damage to a header may hide what
+      // follows up to the next one.
       expect(lost).toBeLessThan(60)
       await log.close()
     }
@@ -215,7 +216,7 @@ describe('a reader of a log whose end is cut and grows again', () => {
     ['tail', () => log.tail(0)],
   ] as const
 
-  /** Takes so many records. */
+  /** Takes `count` records. */
   async function take(reader: AsyncGenerator<LogRecord>, count: number): Promise<string[]> {
     const found: string[] = []
     while (found.length < count) {

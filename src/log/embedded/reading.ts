@@ -11,7 +11,10 @@ import type { RecordView } from '../../records/index.ts'
 import { LogError } from '../errors.ts'
 import type { PartitionLog } from '../partition-log.ts'
 
-/** One record. `key`, `value` and header values are views on memory of the read; copy what is kept for long. */
+/**
+ * One record. `key`, `value` and header values are views on memory of the read; copy what is kept
+ * for long.
+ */
 export type LogRecord = RecordView
 
 /** Records whose stored bytes are damaged. The records before and after them are fine. */
@@ -33,7 +36,10 @@ export type Chunk =
  */
 const PROBES_MAX = 10_000
 
-/** The records from `offset` up to `offsetEnd` (exclusive), as many as are in about `maxBytes`, at least one. Throws LogError OUT_OF_RANGE. */
+/**
+ * The records from `offset` up to `offsetEnd` (exclusive), as many as are in about `maxBytes`, at
+ * least one. Throws LogError OUT_OF_RANGE.
+ */
 export async function readChunk(
   log: PartitionLog,
   offset: number,
@@ -87,7 +93,10 @@ function open(buffer: Buffer, header: ReturnType<typeof readBatchHeader>): LogRe
   }
 }
 
-/** Finds out how far the damage reaches. `claimedEnd` is where the damaged batch says that it ends; -1 when even that cannot be read. */
+/**
+ * Finds out how far the damage reaches. `claimedEnd` is where the damaged batch says that it ends;
+ * -1 when even that cannot be read.
+ */
 async function damage(
   log: PartitionLog,
   offset: number,

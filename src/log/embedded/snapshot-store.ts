@@ -55,7 +55,9 @@ export class SnapshotStore {
     return this.#offsets[0] ?? null
   }
 
-  /** The newest whole one within `[offsetMin, offsetMax]`; null when there is none. Throws LogError. */
+  /**
+   * The newest whole one within `[offsetMin, offsetMax]`; null when there is none. Throws LogError.
+   */
   read(offsetMin: number, offsetMax: number): StateAt | null {
     for (const offset of this.#offsets) {
       if (offset < offsetMin || offset > offsetMax) continue
@@ -66,7 +68,8 @@ export class SnapshotStore {
   }
 
   /**
-   * `bytes` are those of {@link encodeSnapshot}. Resolves when the snapshot survives a power cut; only the newest two stay. Rejects with LogError.
+   * `bytes` are those of {@link encodeSnapshot}. Resolves when the snapshot survives a power cut;
+   * only the newest two stay. Rejects with LogError.
    */
   async write(offset: number, bytes: Buffer): Promise<void> {
     try {

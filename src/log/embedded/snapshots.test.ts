@@ -158,7 +158,7 @@ describe('truncation', () => {
     const second = codeOf(() =>
       log.saveSnapshot({ offset: 5, data: Buffer.from('five') }, { truncate: true }),
     )
-    // The first snapshot takes the records that this would leave.
+    // The first snapshot deletes the records that this truncation would keep.
     const work = log.truncateFrom(1)
     await vi.waitFor(() => expect(snapshotFile.held).toHaveLength(1))
     snapshotFile.release()
@@ -272,7 +272,7 @@ describe('snapshots', () => {
     let isClosed = false
     const closing = log.close().then(() => (isClosed = true))
     await vi.waitFor(() => expect(secondFile.held).toHaveLength(1))
-    // Long enough for a close that does not wait.
+    // Wait long enough to catch a close that returns too early.
     for (let i = 0; i < 20; i++) await soon()
     expect(isClosed).toBe(false)
     secondFile.release()

@@ -1,5 +1,6 @@
 /**
- * Which leader wrote what: epoch -> first offset (org.apache.kafka.storage.internals.epoch.LeaderEpochFileCache; KIP-101, KIP-279). Pure; both
+ * Which leader wrote what: epoch -> first offset
+ * (org.apache.kafka.storage.internals.epoch.LeaderEpochFileCache; KIP-101, KIP-279). Pure; both
  * numbers ascend from entry to entry.
  */
 import { assert } from '../../base/index.ts'
@@ -28,7 +29,10 @@ export class LeaderEpochs {
     return this.#entries.at(-1)?.epoch ?? -1
   }
 
-  /** Notes that `epoch` begins at `startOffset`. Entries that contradict it go. True when something changed. */
+  /**
+   * Notes that `epoch` begins at `startOffset`. Entries that contradict it go. True when something
+   * changed.
+   */
   assign(epoch: number, startOffset: number): boolean {
     assert(epoch >= 0 && startOffset >= 0, `Cannot assign epoch ${epoch} to offset ${startOffset}`)
     const last = this.#entries.at(-1)
@@ -48,7 +52,10 @@ export class LeaderEpochs {
     return true
   }
 
-  /** Forgets epochs that end at or before `offset`; the one that holds it begins there from now on. True when something changed. */
+  /**
+   * Forgets epochs that end at or before `offset`; the one that holds it begins there from now on.
+   * True when something changed.
+   */
   truncateFromStart(offset: number): boolean {
     const before = this.#entries.filter((entry) => entry.startOffset <= offset)
     const first = before.at(-1)

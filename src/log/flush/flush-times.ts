@@ -1,6 +1,9 @@
 /** How long the flushes of one log dir took: a histogram, plain numbers. */
 
-/** Upper bounds of the buckets in milliseconds, inclusive; above the last one there is one more bucket. */
+/**
+ * Upper bounds of the buckets in milliseconds, inclusive; above the last one there is one more
+ * bucket.
+ */
 export const FLUSH_BUCKETS_MS: readonly number[] = [
   0.1, 0.25, 0.5, 1, 2.5, 5, 10, 25, 50, 100, 250, 500, 1000, 2500, 10_000,
 ]

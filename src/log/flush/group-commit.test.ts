@@ -4,7 +4,10 @@ import { MovableClock } from '../test-support.ts'
 
 const WRITERS = 64
 
-/** How many records each commit took, of writers that append again as soon as the last record is durable. All times are made up. */
+/**
+ * Returns the size of each commit when writers append again as soon as their last record is
+ * durable. Time is simulated.
+ */
 async function groups(appendMs: number, commitMs: number): Promise<number[]> {
   let nowMs = 0
   const clock = new MovableClock()

@@ -34,7 +34,7 @@ export class GroupCommit {
   #waiting: Waiting[] = []
   #stage: 'idle' | 'gathering' | 'committing' = 'idle'
   /** The number of waiting callers when the last commit ended. */
-  #company = 0
+  #lastGroupSize = 0
   /** How long the last commit took. */
   #commitMs = Infinity
   /** When gathering began, and how many callers were waiting by then. */
@@ -83,9 +83,9 @@ export class GroupCommit {
   /** True if half of the last group is back, and the whole would take longer than a commit. */
   #isEnough(): boolean {
     const { length } = this.#waiting
-    if (length * 2 < this.#company || length >= this.#company) return false
+    if (length * 2 < this.#lastGroupSize || length >= this.#lastGroupSize) return false
     const gatheredMs = this.#committer.log().env.clock.monotonicMs() - this.#sinceMs
-    return (gatheredMs / (length - this.#before)) * this.#company > this.#commitMs
+    return (gatheredMs / (length - this.#before)) * this.#lastGroupSize > this.#commitMs
   }
 
   async #commit(): Promise<void> {
@@ -101,7 +101,7 @@ export class GroupCommit {
       return
     }
     this.#commitMs = clock.monotonicMs() - startedMs
-    this.#company = this.#waiting.length
+    this.#lastGroupSize = this.#waiting.length
     const { durableEnd } = log
     const served = this.#take(({ offsetEnd }) => offsetEnd <= durableEnd)
     if (this.#waiting.length === 0) this.#stage = 'idle'

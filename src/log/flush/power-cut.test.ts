@@ -1,4 +1,7 @@
-/** Appends, truncations, rolls and deletions on several logs of one dir, until the process is killed or the power goes: nothing durable is lost or comes back. */
+/**
+ * Appends, truncations, rolls and deletions on several logs of one dir, until the process is killed
+ * or the power goes: nothing durable is lost or comes back.
+ */
 import { describe, expect, test } from 'vitest'
 import { World } from '../../../sim/index.ts'
 import type { Machine, SimProcess } from '../../../sim/index.ts'
@@ -26,8 +29,8 @@ describe('many logs under power cuts and kills, in the simulator', () => {
     /** By name: the values of the records that must be there, in order, from offset 0. */
     readonly durable: Map<string, number[]>
     /**
-     * By name: what deleted forerunners held. As long as no successor was flushed, a power cut may bring one back, and so may a kill while the device is slow: names are
-     * changed late then.
+     * By name: the values of deleted logs. A crash may bring one back until its successor is
+     * flushed.
      */
     readonly ghosts: Map<string, number[][]>
     /** By name: what was appended. */
@@ -118,7 +121,7 @@ describe('many logs under power cuts and kills, in the simulator', () => {
       machine.process('setup').io.disk.makeDirectory('/d')
       const said: Promised = { durable: new Map(), ghosts: new Map(), appended: new Map() }
       const prng = world.prng('deaths')
-      // None, one that is full again and again, one that never is.
+      // No journal, one that often fills up, and one that never does.
       const journalBytes = [0, 128 * 1024, 128 * 1024, 1024 * 1024][seed % 4] as number
       for (let round = 0; round < 3; round++) {
         const process = machine.process(`worker ${round}`)
@@ -165,7 +168,7 @@ describe('many logs under power cuts and kills, in the simulator', () => {
 })
 
 describe('what an earlier process left in the page cache, in the simulator', () => {
-  /** Lives of a log of one partition on one machine. */
+  /** Runs successive processes on one machine with one log. */
   function livesOn(seed: number) {
     const world = new World({ seed })
     const machine = world.machine('a')

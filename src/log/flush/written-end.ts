@@ -10,7 +10,9 @@ interface QueuedAppend {
   readonly baseOffset: number
 }
 
-/** Tracks up to which offset a log is in the page cache, and so survives the death of the process. */
+/**
+ * Tracks up to which offset a log is in the page cache, and so survives the death of the process.
+ */
 export class WrittenEnd {
   readonly #queue: QueueProgress
   /** Oldest first. */

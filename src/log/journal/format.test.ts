@@ -153,7 +153,7 @@ describe('frames', () => {
 })
 
 describe('a ring', () => {
-  /** Whatever is written and freed: what is needed is there, in order, and nothing of it was written over. */
+  /** After any sequence of writes and releases, all needed frames are intact and in order. */
   test('never writes over what is needed, and says what that is', () => {
     const step = fc.record({ bytes: fc.integer({ min: 1, max: 9000 }), freed: fc.nat(6) })
     fc.assert(

@@ -1,4 +1,7 @@
-/** A journal goes to make room for a larger one. Until that is durable a power cut brings it back, with all that it says. */
+/**
+ * A journal is removed to make way for a larger one. Until the removal is durable, a power cut can
+ * bring back all its entries.
+ */
 import { afterEach, expect, test, vi } from 'vitest'
 import type { Disk } from '../../io/index.ts'
 import { journalPath } from './file.ts'
@@ -35,7 +38,7 @@ async function commit(log: PartitionLog): Promise<void> {
   await log.flush()
 }
 
-/** Logs with a journal that is as small as it begins. */
+/** Creates logs with a journal of the initial size. */
 async function begin(disk: Disk): Promise<PartitionLog[]> {
   const opened = await openManager(path, { disk, config: CONFIG, journalBytes: FIRST_BYTES * 4 })
   manager = opened.manager
@@ -47,7 +50,9 @@ async function begin(disk: Disk): Promise<PartitionLog[]> {
   return logs
 }
 
-/** Commits until `isGoing`. Returns what is under way then, and logs of which the journal has something. */
+/**
+ * Commits until `isGoing` is true. Returns the pending commit, and logs that have journal entries.
+ */
 async function outgrow(
   logs: readonly PartitionLog[],
   isGoing: () => boolean,

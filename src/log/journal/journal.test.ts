@@ -1,4 +1,7 @@
-/** The commit journal: what it saves, what it brings back after a crash, and what it must not bring back. */
+/**
+ * The commit journal: what it saves, what it brings back after a crash, and what it must not bring
+ * back.
+ */
 import { afterEach, describe, expect, test } from 'vitest'
 import { DiskError } from '../../io/index.ts'
 import type { Disk } from '../../io/index.ts'
@@ -78,7 +81,10 @@ async function commit(log: PartitionLog, mark: number): Promise<void> {
   await log.flush()
 }
 
-/** Logs that a journal takes: their files are known, and there is one. */
+/**
+ * Creates logs whose commits go through the journal: their files are synced, and the journal
+ * exists.
+ */
 async function ready(
   path: string,
   count: number,
@@ -91,7 +97,7 @@ async function ready(
     ),
   )
   for (const log of logs) await commit(log, 0)
-  // The eighth commit is the one that makes a journal wanted.
+  // The eighth commit creates the journal.
   for (let i = count; i < 8; i++) await commit(logs[0] as PartitionLog, 0)
   for (let tries = 0; manager.dirs[0]?.journalFigures?.sizeBytes === 0 && tries < 50; tries++) {
     await settleDown()
@@ -116,7 +122,7 @@ async function marksOf(log: PartitionLog): Promise<number[]> {
 const segmentOf = (path: string, name: string): string =>
   `${path}/${name}-0/00000000000000000000.log`
 
-/** A power cut took from the segment what only the page cache had: it is `sizeBytes` long. */
+/** Shortens a segment to `sizeBytes`, as a power cut would. */
 function cutSegment(path: string, name: string, sizeBytes: number): void {
   const file = realDisk.open(segmentOf(path, name), 'write')
   file.truncate(sizeBytes)
@@ -253,7 +259,7 @@ describe('after a crash', () => {
     await commit(log, 2)
     done = []
     await log.truncateTo(log.logEnd - 1)
-    // Before the journal forgets it, the segment has it.
+    // The segment is synced before the journal voids its entries.
     const order = done.filter(([action]) => action === 'sync').map(([, at]) => at.split('/').at(-1))
     expect(order.slice(0, 2)).toEqual(['00000000000000000000.log', 'highwater.journal'])
     const copy = crashed(path)
@@ -311,7 +317,7 @@ describe('after a crash', () => {
     const { logEnd } = log
     const copy = crashed(path)
     cutSegment(copy, 't0', size)
-    // The other one finds the log without its end, and goes on in its own way.
+    // Another broker finds the shortened log and appends a different batch.
     const { buffer } = batch({ mark: 77, valueBytes: 40 })
     stampBatch(buffer, 0, logEnd - 1, 0)
     const file = realDisk.open(segmentOf(copy, 't0'), 'write')

@@ -89,7 +89,7 @@ export class Journal implements CommitJournal {
   /** The running background task: creating the file or flushing segments. */
   #chore: Promise<void> | null = null
   /** Takes no commits any more: closed, or the disk has no room for a journal. */
-  #isOver = false
+  #isStopped = false
   #asked = 0
   #flushesAtDrain = 0
   readonly #counts = { flushes: 0, flushMs: 0, commits: 0 }
@@ -112,7 +112,7 @@ export class Journal implements CommitJournal {
 
   /** True while the journal takes commits. */
   get isReady(): boolean {
-    return this.#ready !== null && !this.#isOver
+    return this.#ready !== null && !this.#isStopped
   }
 
   /**
@@ -120,7 +120,7 @@ export class Journal implements CommitJournal {
    * declines: flush the segments then. Rejects with LogError if the log dir fails.
    */
   commit(log: LogState): Promise<boolean> {
-    if (this.#isOver || !log.listed) return Promise.resolve(false)
+    if (this.#isStopped || !log.listed) return Promise.resolve(false)
     if (this.#ready === null) {
       this.#asked += 1
       if (this.#asked >= COMMITS_BEFORE) this.#beginChore(() => this.#make())
@@ -154,7 +154,7 @@ export class Journal implements CommitJournal {
 
   /** Stops taking commits and waits for the running work. */
   async quiesce(): Promise<void> {
-    this.#isOver = true
+    this.#isStopped = true
     while (this.#isRunning || this.#chore !== null) {
       await this.#chore
       await new Promise<void>((resolve) => this.#host.clock.soon(resolve))
@@ -228,7 +228,7 @@ export class Journal implements CommitJournal {
       if (choices[index] === 'later') this.#requests.push(request)
       else request.resolve(choices[index] === 'taken' && isDurable)
     }
-    this.#lookAhead()
+    this.#drainIfNeeded()
   }
 
   /**
@@ -249,7 +249,7 @@ export class Journal implements CommitJournal {
     } catch (error) {
       // On a copy-on-write file system, even overwriting can run out of space.
       if (this.#host.health.failed(error).code !== 'NO_SPACE') throw error
-      this.#isOver = true
+      this.#isStopped = true
     }
     await this.#retire(ready)
     return false
@@ -301,7 +301,7 @@ export class Journal implements CommitJournal {
   }
 
   /** Flushes segments before the ring fills up, starting with those of the oldest frames. */
-  #lookAhead(): void {
+  #drainIfNeeded(): void {
     const ring = this.#ready?.ring
     if (ring === undefined || ring.usedBytes * 2 < ring.ringBytes) return
     this.#beginChore(() => this.#drain(ring))
@@ -342,7 +342,7 @@ export class Journal implements CommitJournal {
   }
 
   #beginChore(work: () => Promise<void>): void {
-    if (this.#isOver || this.#chore !== null) return
+    if (this.#isStopped || this.#chore !== null) return
     this.#chore = work()
       .catch((error: unknown) => {
         // A failed log dir reports itself. After other errors a later attempt may succeed.
@@ -358,7 +358,7 @@ export class Journal implements CommitJournal {
     try {
       const { freeBytes } = this.#host.disk.space(path)
       if (freeBytes < this.#ringBytes * FREE_JOURNALS_MIN) {
-        this.#isOver = true
+        this.#isStopped = true
         return
       }
       const id = randomUuid((size) => entropy.randomBytes(size))
@@ -367,7 +367,7 @@ export class Journal implements CommitJournal {
       const file = new LogFile(this.#host.writer, journalPath(path))
       this.#ready = { file, id, ring: new JournalRing(ringBytes), isUnlinked: false }
     } catch (error) {
-      this.#isOver = true
+      this.#isStopped = true
       const failure = this.#host.health.failed(error)
       if (failure.code === 'FAILED') return
       telemetry.log('warn', 'log.journal.none', `${failure.message}; going on without a journal`)

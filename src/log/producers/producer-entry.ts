@@ -86,7 +86,10 @@ export interface SequenceRules {
   readonly mayHaveMore: boolean
 }
 
-/** Why the batch may not follow what the producer wrote before; null when it may. `entry` is null for an unknown producer. */
+/**
+ * Why the batch may not follow what the producer wrote before; null when it may. `entry` is null
+ * for an unknown producer.
+ */
 export function checkBatch(
   entry: ProducerEntry | null,
   header: BatchHeader,
@@ -134,7 +137,8 @@ function sequenceProblem(
   { mayHaveMore }: SequenceRules,
 ): string | null {
   const { baseSequence, producerEpoch } = header
-  // As in Kafka, an unknown producer may start at any number: its state may have expired, or the topic may have been created again.
+  // As in Kafka, an unknown producer may start at any number: its state may have expired, or the
+  // topic may have been created again.
   if (entry === null) return null
   if (producerEpoch !== entry.epoch) {
     if (baseSequence === 0 || mayHaveMore) return null
@@ -184,7 +188,10 @@ export function recallBatch(entry: ProducerEntry, header: BatchHeader): void {
   if (offsetEndOf(header) <= lastOffset(entry)) insertBatch(entry, header)
 }
 
-/** Enters a batch that could not be read before, wherever it belongs among the others. Opens no transaction. */
+/**
+ * Enters a batch that could not be read before, wherever it belongs among the others. Opens no
+ * transaction.
+ */
 export function restoreBatch(entry: ProducerEntry, header: BatchHeader): void {
   const isNewest = offsetEndOf(header) > lastOffset(entry) + 1
   if (isNewest && header.producerEpoch > entry.epoch) changeEpoch(entry, header.producerEpoch)

@@ -33,7 +33,7 @@ export function* reloadProducers(log: LogState, offsetEnd: number): Steps<void> 
       const txn = log.producers.enter(header, header.baseOffset, buffer, nowMs)
       if (txn !== null) log.producers.complete(txn)
     })
-    for (const lost of damage) if (lost.offsetEnd > from) log.producers.mayBeMissing(lost)
+    for (const lost of damage) if (lost.offsetEnd > from) log.producers.markMissing(lost)
   }
 }
 
@@ -61,7 +61,7 @@ export function* loadSnapshot(log: LogState, offsetMax: number): Steps<number> {
   // deleted.
   const first = log.segments[0]?.baseOffset ?? log.logStart
   if (snapshot.offset < first) {
-    producers.mayBeMissing({ offset: snapshot.offset, offsetEnd: first })
+    producers.markMissing({ offset: snapshot.offset, offsetEnd: first })
   }
   return snapshot.offset
 }

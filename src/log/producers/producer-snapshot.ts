@@ -33,7 +33,9 @@ export function encodeSnapshot(entries: readonly ProducerEntry[]): Buffer {
   return bytes
 }
 
-/** The entries of a snapshot, as seen at `seenMs`; null when it is damaged or of another version. */
+/**
+ * The entries of a snapshot, as seen at `seenMs`; null when it is damaged or of another version.
+ */
 export function decodeSnapshot(bytes: Buffer, seenMs: number): ProducerEntry[] | null {
   if (bytes.length < HEAD_BYTES || bytes.readInt16BE(0) !== VERSION) return null
   if (bytes.readUInt32BE(2) !== crc32c(bytes, CRC_START)) return null

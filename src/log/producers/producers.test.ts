@@ -1,4 +1,7 @@
-/** Idempotent and transactional producers: what a log takes, refuses and remembers, in memory, over restarts and over truncation. */
+/**
+ * Idempotent and transactional producers: what a log takes, refuses and remembers, in memory, over
+ * restarts and over truncation.
+ */
 import fc from 'fast-check'
 import { afterEach, describe, expect, test } from 'vitest'
 import { INT32_MAX } from '../../base/index.ts'
@@ -77,7 +80,7 @@ describe('sequence numbers', () => {
   test('they go on at 0 after 2147483647, also within a batch, and the duplicate of such a batch is found', async () => {
     const log = await open()
     const leader = { leaderEpoch: 0, origin: 'client' } as const
-    // Kafka's rule for a producer the log does not know, once the log cannot know all: any beginning.
+    // As in Kafka, an unknown producer may start at any sequence number.
     log.append(batch(), EPOCH)
     log.highWatermark = 1
     await log.deleteRecordsBefore(1)
@@ -235,7 +238,7 @@ describe('what is remembered', () => {
     let next = await reopen({ config })
     expect(next.logStart).toBe(9)
     expect(next.append(numbered(1, 1), EPOCH)).toEqual(refused('outOfOrderSequence'))
-    // Nor is that forgotten by a stop in between.
+    // This also holds after another restart.
     next = await restart({ config })
     expect(next.append(numbered(1, 9), EPOCH)).toMatchObject({ kind: 'appended', baseOffset: 9 })
     expect(next.append(numbered(1, 11), EPOCH)).toEqual(refused('outOfOrderSequence'))
@@ -317,7 +320,8 @@ describe('transactions', () => {
   test('aborted transactions are told to readers of their range, from any segment, and after restarts', async () => {
     const config = { ...SMALL, segmentBytes: 400 }
     let log = await open({ config })
-    // 0-3: producer 1 aborts. 4-7: producer 2 commits. Then 1 aborts once more, around other records.
+    // 0-3: producer 1 aborts. 4-7: producer 2 commits. Then 1 aborts once more, around other
+    // records.
     log.append(numbered(1, 0, { records: 3, transactional: true }), EPOCH)
     log.append(marker(1, false), BY_COORDINATOR)
     log.append(numbered(2, 0, { records: 3, transactional: true }), EPOCH)

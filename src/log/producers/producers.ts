@@ -1,7 +1,7 @@
 /**
  * What a log knows of its producers: who may append what next, which transactions are open
- * (org.apache.kafka.storage.internals.log.ProducerStateManager). A fold over the log: appending, following and replaying enter batches through
- * the same {@link Producers.enter}.
+ * (org.apache.kafka.storage.internals.log.ProducerStateManager). A fold over the log: appending,
+ * following and replaying enter batches through the same {@link Producers.enter}.
  */
 import { INT32_MAX } from '../../base/index.ts'
 import {
@@ -58,20 +58,24 @@ const NO_RANGES: readonly OffsetRange[] = []
  * A snapshot stores each unreadable range as the "last batch" of this unused producer id, so that
  * the next start knows that the state is incomplete. Kafka treats the entry as an expired producer.
  */
-const NOBODY = -1
+const MISSING_RANGE_ID = -1
 
 export class Producers {
   // The maps are allocated on demand: most logs have no idempotent producers or transactions.
   #entries: Map<number, ProducerEntry> = NO_ENTRIES
-  /** First offset -> producer id; in ascending order, because transactions open at the log's end. */
+  /**
+   * First offset -> producer id; in ascending order, because transactions open at the log's end.
+   */
   #openTxns: Map<number, number> = NO_TXNS
-  /** Ended, but the marker is not below the high watermark: first offset -> offset of the marker. */
+  /**
+   * Ended, but the marker is not below the high watermark: first offset -> offset of the marker.
+   */
   #unreplicatedTxns: Map<number, number> = NO_TXNS
   #firstUnstable: number | null = null
   /** Ranges whose batches the state lacks, because they are unreadable or were deleted. */
   #missing = NO_RANGES
 
-  /** See {@link mayBeMissing}. */
+  /** See {@link markMissing}. */
   get missing(): readonly OffsetRange[] {
     return this.#missing
   }
@@ -84,7 +88,10 @@ export class Producers {
     return this.#entries.values()
   }
 
-  /** First offset of a transaction that is open or not replicated to its end; null when there is none. */
+  /**
+   * First offset of a transaction that is open or not replicated to its end; null when there is
+   * none.
+   */
   get firstUnstableOffset(): number | null {
     return this.#firstUnstable
   }
@@ -168,17 +175,17 @@ export class Producers {
   }
 
   /** Records that the state lacks the batches of this range, which are unreadable or deleted. */
-  mayBeMissing(range: OffsetRange): void {
+  markMissing(range: OffsetRange): void {
     this.#missing = [...this.#missing, range]
   }
 
-  /** Adds a batch from a missing range. Afterwards call {@link isFound} with the range. */
+  /** Adds a batch from a missing range. Afterwards call {@link markFound} with the range. */
   restore(header: BatchHeader, nowMs: number): void {
     if (header.producerId >= 0) restoreBatch(this.#entryOf(header.producerId, nowMs), header)
   }
 
   /** Records that this range is no longer missing. */
-  isFound({ offset, offsetEnd }: OffsetRange): void {
+  markFound({ offset, offsetEnd }: OffsetRange): void {
     if (this.#missing.length === 0) return
     const left = this.#missing.flatMap((range) => [
       { offset: range.offset, offsetEnd: Math.min(range.offsetEnd, offset) },
@@ -187,7 +194,10 @@ export class Producers {
     this.#missing = left.filter((range) => range.offset < range.offsetEnd)
   }
 
-  /** False for an unknown producer, and for one whose last batches may be in a range that cannot be read. */
+  /**
+   * False for an unknown producer, and for one whose last batches may be in a range that cannot be
+   * read.
+   */
   knowsNextSequence(producerId: number): boolean {
     const entry = this.#entries.get(producerId)
     return entry !== undefined && !this.#mayHaveMore(entry)
@@ -220,8 +230,10 @@ export class Producers {
   load(found: readonly ProducerEntry[]): void {
     this.clear()
     if (found.length === 0) return
-    const entries = found.filter(({ producerId }) => producerId !== NOBODY)
-    this.#missing = found.flatMap((entry) => (entry.producerId === NOBODY ? rangesOf(entry) : []))
+    const entries = found.filter(({ producerId }) => producerId !== MISSING_RANGE_ID)
+    this.#missing = found.flatMap((entry) =>
+      entry.producerId === MISSING_RANGE_ID ? rangesOf(entry) : [],
+    )
     this.#entries = new Map(entries.map((entry) => [entry.producerId, entry]))
     const open = entries.filter((entry) => entry.txnFirstOffset !== -1)
     open.sort((a, b) => a.txnFirstOffset - b.txnFirstOffset)
@@ -273,7 +285,7 @@ export class Producers {
 function entryOf({ offset, offsetEnd }: OffsetRange): ProducerEntry {
   const offsetDelta = Math.min(offsetEnd - offset - 1, INT32_MAX)
   const mark = { lastSequence: -1, lastOffset: offsetEnd - 1, offsetDelta, timestampMs: -1 }
-  return { ...newProducerEntry(NOBODY, 0), batches: [mark] }
+  return { ...newProducerEntry(MISSING_RANGE_ID, 0), batches: [mark] }
 }
 
 function rangesOf({ batches }: ProducerEntry): OffsetRange[] {
@@ -283,7 +295,9 @@ function rangesOf({ batches }: ProducerEntry): OffsetRange[] {
   }))
 }
 
-/** Null for a batch that compaction emptied, and for one that is no marker whatever its header says. */
+/**
+ * Null for a batch that compaction emptied, and for one that is no marker whatever its header says.
+ */
 function readMarker(header: BatchHeader, buffer: Buffer): Marker | null {
   try {
     const record = readRecords(buffer, header)[0]

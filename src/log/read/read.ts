@@ -58,7 +58,9 @@ interface Run {
   readonly offsetEnd: number
 }
 
-/** The batches from `offset` on that one segment holds. Null when the segment was removed meanwhile. */
+/**
+ * The batches from `offset` on that one segment holds. Null when the segment was removed meanwhile.
+ */
 function* readRun(
   log: LogState,
   offset: number,
@@ -224,7 +226,10 @@ interface Trimmed {
   readonly problem: string | null
 }
 
-/** Measures the whole batches that end at or below `offsetEndMax`. The first must end after `offset`. */
+/**
+ * Measures the whole batches that end at or below `offsetEndMax`. The first must end after
+ * `offset`.
+ */
 function trim(bytes: Buffer, segment: Segment, offset: number, offsetEndMax: number): Trimmed {
   const { baseOffset } = segment
   const walker = new BatchWalker({ offsetMin: baseOffset, baseOffset })
@@ -244,7 +249,10 @@ function trim(bytes: Buffer, segment: Segment, offset: number, offsetEndMax: num
   return { sizeBytes, offsetEnd, problem: null }
 }
 
-/** The aborted transactions that overlap `[offset, offsetEnd)`: from this segment on, until one says that there are no more. */
+/**
+ * The aborted transactions that overlap `[offset, offsetEnd)`: from this segment on, until one says
+ * that there are no more.
+ */
 function* readAborted(
   log: LogState,
   offset: number,

@@ -1,4 +1,7 @@
-/** Finding records by time (org.apache.kafka.storage.internals.log.LogSegment#findOffsetByTimestamp; KIP-79, KIP-734). */
+/**
+ * Finding records by time (org.apache.kafka.storage.internals.log.LogSegment#findOffsetByTimestamp;
+ * KIP-79, KIP-734).
+ */
 import { findRecord, readBatchHeader, readRecords } from '../../records/index.ts'
 import type { BatchHeader } from '../../records/index.ts'
 import { DamagedLog } from '../errors.ts'
@@ -30,7 +33,10 @@ export function* findTimestamp(
   return null
 }
 
-/** The record with the largest timestamp, the first one if several have it; null when no record has a timestamp. */
+/**
+ * The record with the largest timestamp, the first one if several have it; null when no record has
+ * a timestamp.
+ */
 export function* findMaxTimestamp(log: LogState): Steps<TimestampedOffset | null> {
   let best: { segment: Segment; timestampMs: number } | null = null
   for (const segment of log.segments) {
@@ -102,7 +108,8 @@ function* searchSegment(
     const batch = yield { file, position, sizeBytes, hot: COLD }
     const found = searchBatch(batch, timestampMs, log.logStart)
     if (found !== null) return found
-    // Its header claims a larger time than any of its records has, or those lie below the log start.
+    // Its header claims a larger time than any of its records has, or those lie below the log
+    // start.
     position += sizeBytes
   }
   return null
@@ -118,7 +125,10 @@ function searchBatch(
   return found === null ? null : { ...found, leaderEpoch: header.leaderEpoch }
 }
 
-/** Position of the batch where the search begins, as the time index tells; null when the segment has nothing from there on. */
+/**
+ * Position of the batch where the search begins, as the time index tells; null when the segment has
+ * nothing from there on.
+ */
 function* startFor(log: LogState, segment: Segment, timestampMs: number): Steps<number | null> {
   const { indexIntervalBytes } = log.config
   let entry = yield* segment.indexes.times.floor(timestampMs, COLD)

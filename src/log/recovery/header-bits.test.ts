@@ -25,7 +25,9 @@ function batchesAt(offsets: readonly number[]): Buffer {
   return Buffer.concat(offsets.map((baseOffset) => batch({ ...draft, baseOffset }).buffer))
 }
 
-/** Writes a log dir as a crash leaves it, with one partition for each case, and recovers them all. */
+/**
+ * Writes a log dir as a crash leaves it, with one partition for each case, and recovers them all.
+ */
 async function recoverEach(
   cases: readonly Segments[],
   check: (log: PartitionLog, index: number) => Promise<void>,

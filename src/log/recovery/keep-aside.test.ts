@@ -1,4 +1,4 @@
-/** What a load takes out of a log that the node may not have written is kept. */
+/** Recovery keeps the records that it removes from a log which may have been copied in. */
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { wholeBatches } from '../../records/index.ts'
 import type { LogManager } from '../log-manager.ts'

@@ -208,7 +208,8 @@ async function joinLogDir(log: LogState): Promise<void> {
   const { env, backlog } = log
   const checkpointed = env.checkpoints.offsetOf(log.name, 'recoveryPoint') ?? 0
   if (log.listed) env.checkpoints.track(log)
-  // The log has lost its end, perhaps to an older copy. New records there must not pass for flushed.
+  // The log has lost its end, perhaps to an older copy. New records there must not pass for
+  // flushed.
   if (checkpointed > log.recoveryPoint) await env.checkpoints.write('recoveryPoint')
   if (log.recoveryPoint === log.logEnd && backlog.unsettledBytes === 0 && !log.epochFile.isStale)
     return

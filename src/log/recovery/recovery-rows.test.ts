@@ -1,4 +1,7 @@
-/** Rows of the table in docs/recovery.md that belong to nobody else: gaps, and directories of another topic. */
+/**
+ * Rows of the table in docs/recovery.md that no other test file covers: gaps, and directories of
+ * another topic.
+ */
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { readBatchHeader } from '../../records/index.ts'
 import type { LogManager } from '../log-manager.ts'

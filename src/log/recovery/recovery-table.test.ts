@@ -1,4 +1,7 @@
-/** docs/recovery.md says what recovery does, and which test holds it to that: the tests must be there. */
+/**
+ * docs/recovery.md says what recovery does, and which test holds it to that: the tests must be
+ * there.
+ */
 import { expect, test } from 'vitest'
 import { realDisk } from '../test-support.ts'
 

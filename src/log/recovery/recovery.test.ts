@@ -1,4 +1,4 @@
-/** What a start makes of what a crash, a power cut, a careless hand or rot left behind. */
+/** Recovery after a crash, a power cut, an operator's mistake or bit rot. */
 import { afterEach, describe, expect, test, vi } from 'vitest'
 import type { LogConfig } from '../config.ts'
 import type { LogManager } from '../log-manager.ts'
@@ -46,7 +46,10 @@ function copyOf(path: string): string {
   return copy
 }
 
-/** Twelve batches of three records, 125 bytes each, in one segment; the last `unflushed` are above the recovery point. */
+/**
+ * Twelve batches of three records, 125 bytes each, in one segment; the last `unflushed` are above
+ * the recovery point.
+ */
 async function crashed(
   unflushed: number,
   config: LogConfig = SMALL,
@@ -168,7 +171,7 @@ describe('above the recovery point', () => {
       reason: expect.stringContaining('CRC') as string,
     })
     expect(recovered.logEnd).toBe(12)
-    // What is kept of them comes first.
+    // The dropped segments are set aside in the background.
     const dropped = `${copy}/t-0/00000000000000000018.log`
     await vi.waitFor(() => expect(realDisk.exists(dropped)).toBe(false))
     expect(baseOffsets(await readAll(recovered))).toEqual([0, 3, 6, 9])
@@ -210,7 +213,8 @@ describe('above the recovery point', () => {
 
   test('what was cut off at the beginning of an epoch and comes back with a power cut is not part of the log', async () => {
     const { path } = await crashed(4)
-    // A later leader began where the log ended by then, at the recovery point, and what it appended is lost.
+    // A later leader began where the log ended by then, at the recovery point, and what it appended
+    // is lost.
     const checkpoint = Buffer.from('0\n2\n0 0\n2 24\n')
     realDisk.writeFile(`${path}/t-0/leader-epoch-checkpoint`, checkpoint)
     const log = await open(path)

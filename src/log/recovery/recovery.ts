@@ -60,7 +60,10 @@ export interface Recovered {
   readonly torn: Segment | null
 }
 
-/** Brings segments, indexes, epochs, producers and log end of `log` in line with what is whole on disk. */
+/**
+ * Brings segments, indexes, epochs, producers and log end of `log` in line with what is whole on
+ * disk.
+ */
 export function* recover(log: LogState, findings: Findings): Steps<Recovered> {
   const recovery = new Recovery(log, findings)
   const outcome = yield* recovery.run()
@@ -78,10 +81,13 @@ class Recovery {
   /**
    * If the last segment has lost flushed records, a new segment starts at this offset, after them.
    */
-  #goOnAt: number | null = null
+  #newSegmentAt: number | null = null
   /** The lowest leader epoch that the next unflushed batch may have. */
   #epochMin = -1
-  /** An unflushed batch followed a confirmed gap: the log was compacted, whatever its policy is today. */
+  /**
+   * An unflushed batch followed a confirmed gap: the log was compacted, whatever its policy is
+   * today.
+   */
   #hasGaps = false
   /** The unconfirmed epoch of the last flushed batch: see {@link Recovery.#learnEpoch}. */
   #doubtfulEpoch: EpochEntry | null = null
@@ -109,18 +115,22 @@ class Recovery {
         first = 0
         offsetEnd = segment.baseOffset
       }
-      this.#goOnAt = null
+      this.#newSegmentAt = null
       offsetEnd = yield* this.#recoverSegment(segment)
     }
     const { hasEpochs } = this.#findings
     if (this.#doubtfulEpoch !== null && !hasEpochs) this.#assignEpoch(this.#doubtfulEpoch)
-    if (this.#goOnAt !== null) log.segments = [...log.segments, newSegment(log, this.#goOnAt)]
+    if (this.#newSegmentAt !== null)
+      log.segments = [...log.segments, newSegment(log, this.#newSegmentAt)]
     log.logEnd = Math.max(offsetEnd, log.segments.at(-1)?.baseOffset ?? 0)
     for (const segment of log.segments.slice(first, -1)) segment.indexes.addTimeEntry()
     return { verifiedBytes: this.#verifiedBytes, cut: this.#cut, rebuilt: this.#notes }
   }
 
-  /** Index of the segment that holds the last flushed record: its indexes may have been closed after that. */
+  /**
+   * Index of the segment that holds the last flushed record: its indexes may have been closed after
+   * that.
+   */
   #firstToVerify(): number {
     const { recoveryPoint } = this.#findings
     const after = this.#log.segments.findIndex(({ baseOffset }) => baseOffset >= recoveryPoint)
@@ -266,8 +276,8 @@ class Recovery {
     // Flushed records are missing at the end. Keep their offsets taken and report them as damage.
     segment.sizeBytes = end
     this.damaged.add(segment)
-    this.#log.producers.mayBeMissing({ offset: offsetEnd, offsetEnd: recoveryPoint })
-    this.#goOnAt = recoveryPoint
+    this.#log.producers.markMissing({ offset: offsetEnd, offsetEnd: recoveryPoint })
+    this.#newSegmentAt = recoveryPoint
     return { position: end, offsetEnd: recoveryPoint, problem: null }
   }
 
@@ -394,7 +404,7 @@ class Recovery {
     const { producersFrom } = this.#findings
     for (const { position, offset, offsetEnd, problem } of damage) {
       const isUnknown = offsetEnd > producersFrom
-      if (isUnknown) producers.mayBeMissing({ offset: Math.max(offset, producersFrom), offsetEnd })
+      if (isUnknown) producers.markMissing({ offset: Math.max(offset, producersFrom), offsetEnd })
       const message = `${name}: flushed records are damaged in segment ${segment.baseOffset} at byte ${position}, from offset ${offset} on: ${problem}`
       this.#notes.push(message)
       this.damaged.add(segment)

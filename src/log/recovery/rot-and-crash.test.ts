@@ -1,4 +1,4 @@
-/** Bits that rotted in what was flushed, found by a start after a crash: one batch is lost, and nothing that follows it. */
+/** Recovery meets bit rot in flushed data. It loses that batch and none of the later ones. */
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { BATCH_HEADER_SIZE } from '../../records/index.ts'
 import {
@@ -33,7 +33,7 @@ beforeAll(async () => {
     log.append(next, { leaderEpoch: EPOCHS[i < 4 ? 0 : 1] ?? 0 })
   }
   path = crashCopy(home)
-  // As the log was settled once, whatever the recovery point says.
+  // The epoch file of an earlier settle, independent of the recovery point.
   realDisk.writeFile(`${path}/${CHECKPOINT}`, Buffer.from('0\n2\n0 0\n2 12\n'))
   bytes = realDisk.readFile(`${path}/${LOG}`)
   await manager.close()
@@ -49,7 +49,7 @@ test.each(ENDS)('any bit of any header below a recovery point behind batch %i', 
   const recoveryPoint = flushed * RECORDS
   const checkpoint = Buffer.from(`0\n1\nt 0 ${recoveryPoint}\n`)
   for (const index of [0, flushed - 2, flushed - 1]) {
-    // The last one decides where the log goes on.
+    // Try every byte of the last flushed header, because it decides where the log continues.
     for (let at = 0; at < BATCH_HEADER_SIZE; at += index === flushed - 1 ? 1 : 3) {
       const copy = crashCopy(path)
       const rotten = Buffer.from(bytes)
@@ -68,7 +68,7 @@ test.each(ENDS)('any bit of any header below a recovery point behind batch %i', 
       await log?.scrub(() => Promise.resolve())
       const offset = index * RECORDS
       expect(log?.damage, what).toMatchObject([{ offset, offsetEnd: offset + RECORDS }])
-      // Its producer does not know, and goes on.
+      // The producer knows nothing of the damage and sends its next batch.
       const next = log?.append(numbered(7, BATCHES, { records: 1 }), { leaderEpoch: 2 })
       expect(next, what).toMatchObject({ kind: 'appended', baseOffset: BATCHES * RECORDS })
       await manager.close()

@@ -7,7 +7,7 @@ import { writerOn } from '../test-support.ts'
 const PATH = '/d/index'
 const ENTRY_BYTES = 8
 
-/** A machine with an index of two entries on its disk, and what opens it in a new process. */
+/** A machine with a two-entry index on disk, and a function that opens it in a new process. */
 function machineWithIndex() {
   const world = new World({ seed: 1 })
   const machine = world.machine('a')

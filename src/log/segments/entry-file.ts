@@ -9,7 +9,9 @@ import type { DirWriter } from '../disk/dir-writer.ts'
 import { LogFile } from '../disk/log-file.ts'
 import type { ReadStep, Steps } from '../disk/steps.ts'
 
-/** Entries are searched in the file one by one until the rest fits into one read of about a page. */
+/**
+ * Entries are searched in the file one by one until the rest fits into one read of about a page.
+ */
 const BLOCK_BYTES = 4096
 /** With this many entries waiting, {@link EntryFile.isCrowded} asks for a spill. */
 const PENDING_MAX = 256
@@ -48,18 +50,19 @@ export class EntryFile {
   }
 
   /**
-   * Finds out how many entries the file has. Apache Kafka preallocates the indexes of the active segment: after an unclean stop a tail of zeros
-   * follows the last entry. No true entry is all zeros.
+   * Finds out how many entries the file has. Apache Kafka preallocates the indexes of the active
+   * segment: after an unclean stop a tail of zeros follows the last entry. No true entry is all
+   * zeros.
    */
   *open(hot: boolean): Steps<void> {
     if (this.isOpen) return
     const sizeBytes = this.#file.size()
     const wholeEntries = Math.floor((sizeBytes ?? 0) / this.#entryBytes)
     let [low, high] = [0, wholeEntries]
-    if (wholeEntries > 0 && isZero(yield* this.#stored1(wholeEntries - 1, hot))) {
+    if (wholeEntries > 0 && isZero(yield* this.#readStored(wholeEntries - 1, hot))) {
       while (low < high) {
         const middle = (low + high) >>> 1
-        if (isZero(yield* this.#stored1(middle, hot))) high = middle
+        if (isZero(yield* this.#readStored(middle, hot))) high = middle
         else low = middle + 1
       }
     }
@@ -120,7 +123,10 @@ export class EntryFile {
     this.#unsynced = true
   }
 
-  /** Spills, cuts off a preallocated tail, and makes the file if it is missing: as Kafka leaves it at a roll and a clean stop. */
+  /**
+   * Spills, cuts off a preallocated tail, and makes the file if it is missing: as Kafka leaves it
+   * at a roll and a clean stop.
+   */
   seal(): void {
     this.spill()
     this.#createIfMissing()
@@ -161,14 +167,15 @@ export class EntryFile {
 
   /** The bytes of one entry; `index` is within the count. */
   *entry(index: number, hot: boolean): Steps<Buffer> {
-    if (index < this.#stored) return yield* this.#stored1(index, hot)
+    if (index < this.#stored) return yield* this.#readStored(index, hot)
     const start = (index - this.#stored) * this.#entryBytes
     return (this.#pending as Buffer).subarray(start, start + this.#entryBytes)
   }
 
   /**
-   * How many entries have a key of at most `target`, when keys ascend. `keyAt` reads the key of the entry at a position in a buffer. Where they do
-   * not ascend (a damaged index) the answer is any count: callers verify what they find.
+   * How many entries have a key of at most `target`, when keys ascend. `keyAt` reads the key of the
+   * entry at a position in a buffer. Where they do not ascend (a damaged index) the answer is any
+   * count: callers verify what they find.
    */
   *countUpTo(
     target: number,
@@ -183,7 +190,7 @@ export class EntryFile {
     let [low, high] = [0, this.#stored]
     while ((high - low) * size > BLOCK_BYTES) {
       const middle = (low + high) >>> 1
-      if (keyAt(yield* this.#stored1(middle, hot), 0) <= target) low = middle + 1
+      if (keyAt(yield* this.#readStored(middle, hot), 0) <= target) low = middle + 1
       else high = middle
     }
     if (low === high) return low
@@ -200,7 +207,7 @@ export class EntryFile {
     this.#isOnDisk = true
   }
 
-  *#stored1(index: number, hot: boolean): Steps<Buffer> {
+  *#readStored(index: number, hot: boolean): Steps<Buffer> {
     const bytes = yield this.#read(index, 1, hot)
     // If another program has shortened the file, return zeros. The caller's check rejects them.
     return bytes.length === this.#entryBytes ? bytes : Buffer.alloc(this.#entryBytes)

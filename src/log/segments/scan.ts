@@ -27,7 +27,8 @@ export interface ScanOptions {
 
 /**
  * Called for each batch. It begins at `position` in the file and at `header.position` in `buffer`.
- * `buffer` holds all of a verified batch or a control batch. Return false to stop before this batch.
+ * `buffer` holds all of a verified batch or a control batch. Return false to stop before this
+ * batch.
  */
 export type Visit = (header: BatchHeader, position: number, buffer: Buffer) => boolean
 
@@ -77,7 +78,9 @@ export function* scanBatches(
   }
 }
 
-/** Several scans within one range can share a window, so that they do not read the same bytes again. */
+/**
+ * Several scans within one range can share a window, so that they do not read the same bytes again.
+ */
 export function windowOn({ file, from, end }: ScanRange, options: ScanOptions): FileWindow {
   const { verify, hot, chunkBytes = verify ? VERIFY_CHUNK_BYTES : HEADERS_CHUNK_BYTES } = options
   return new FileWindow(file, end, Math.min(chunkBytes, Math.max(end - from, 0)), hot)

@@ -16,9 +16,14 @@ export interface PlacedBatch {
   readonly maxTimestamp: number
 }
 
-/** The three indexes of one segment. Each is set up at its first use, so old segments stay small. */
+/**
+ * The three indexes of one segment. Each is set up at its first use, so old segments stay small.
+ */
 export class SegmentIndexes {
-  /** This process built or checked the offset index. If it disagrees with the log, the log is damaged. */
+  /**
+   * This process built or checked the offset index. If it disagrees with the log, the log is
+   * damaged.
+   */
   offsetsTrusted = false
   /** This process checked the last entry of the time index. */
   timesTrusted = false
@@ -103,7 +108,9 @@ export class SegmentIndexes {
     return this.offsets.isFull(sizeMaxBytes) || this.times.isFull(sizeMaxBytes)
   }
 
-  /** Removes the entries from `offset` on. Returns the position from which to note batches again. */
+  /**
+   * Removes the entries from `offset` on. Returns the position from which to note batches again.
+   */
   *truncateTo(offset: number, hot: boolean): Steps<number> {
     yield* this.offsets.truncateTo(offset, hot)
     yield* this.times.truncateTo(offset, hot)

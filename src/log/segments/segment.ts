@@ -36,7 +36,9 @@ export class Segment {
   onDisk = false
   /** The segment was removed from its log. A reader that still holds it is out of range. */
   retired = false
-  /** This process has checked the whole segment once; everything outside {@link damage} was sound. */
+  /**
+   * This process has checked the whole segment once; everything outside {@link damage} was sound.
+   */
   surveyed = false
   /** Known damaged ranges, ascending. */
   damage: readonly Damage[] = []
@@ -80,7 +82,9 @@ export class Segment {
     }
   }
 
-  /** Writes batches; {@link note} makes them visible. `isForJournal` keeps a copy for the journal. */
+  /**
+   * Writes batches; {@link note} makes them visible. `isForJournal` keeps a copy for the journal.
+   */
   append(bytes: Buffer, isForJournal: boolean): void {
     this.log.append(bytes, this.sizeBytes)
     if (isForJournal) (this.#recent ??= new RecentBytes()).add(bytes, this.sizeBytes)
@@ -179,7 +183,9 @@ export class Segment {
     }
   }
 
-  /** Retires the segment and renames its files to `*.deleted`. Returns the paths to remove later. */
+  /**
+   * Retires the segment and renames its files to `*.deleted`. Returns the paths to remove later.
+   */
   markDeleted(): string[] {
     this.#retire()
     const paths = SEGMENT_SUFFIXES.map((suffix) => this.#stem + suffix)

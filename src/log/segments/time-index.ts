@@ -1,6 +1,7 @@
 /**
- * `N.timeindex`: from which offset on to look for a time. Entries of 12 bytes: the largest timestamp so far (int64, ms), and relative to N the
- * last offset of the batch that has it (int32). Both ascend (org.apache.kafka.storage.internals.log.TimeIndex).
+ * `N.timeindex`: from which offset on to look for a time. Entries of 12 bytes: the largest
+ * timestamp so far (int64, ms), and relative to N the last offset of the batch that has it (int32).
+ * Both ascend (org.apache.kafka.storage.internals.log.TimeIndex).
  */
 import { assert, readInt64, writeInt64 } from '../../base/index.ts'
 import { EntryFile } from './entry-file.ts'

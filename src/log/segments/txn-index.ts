@@ -1,6 +1,7 @@
 /**
- * `N.txnindex`: the aborted transactions whose marker lies in the segment. Entries of 34 bytes: version 0 (int16), producer id, first offset, last
- * offset (the marker), last stable offset then (int64 each). Missing while there is none (org.apache.kafka.storage.internals.log.AbortedTxn).
+ * `N.txnindex`: the aborted transactions whose marker lies in the segment. Entries of 34 bytes:
+ * version 0 (int16), producer id, first offset, last offset (the marker), last stable offset then
+ * (int64 each). Missing while there is none (org.apache.kafka.storage.internals.log.AbortedTxn).
  */
 import { readInt64, writeInt64 } from '../../base/index.ts'
 import { EntryFile } from './entry-file.ts'
@@ -40,8 +41,8 @@ export class TxnIndex {
   }
 
   /**
-   * Adds to `found` the transactions that overlap `[offset, offsetEnd)`. True when no later segment can hold another: its last stable offset has
-   * passed the range.
+   * Adds to `found` the transactions that overlap `[offset, offsetEnd)`. True when no later segment
+   * can hold another: its last stable offset has passed the range.
    */
   *collect(
     offset: number,

@@ -14,7 +14,10 @@ export class Pacer {
     this.#bytesPerSecond = bytesPerSecond
   }
 
-  /** Resolves when the turn of the next piece has come; false: the work is to end. Only one may wait. */
+  /**
+   * Resolves when the turn of the next piece has come; false: the work is to end. Only one may
+   * wait.
+   */
   async next(sizeBytes: number): Promise<boolean> {
     const nowMs = this.#clock.monotonicMs()
     const waitMs = this.#dueMs - nowMs

@@ -1,4 +1,6 @@
-/** Limits how many calls run at the same time. Waiting calls start in the order of their arrival. */
+/**
+ * Limits how many calls run at the same time. Waiting calls start in the order of their arrival.
+ */
 export class Semaphore {
   #free: number
   readonly #waiting: (() => void)[] = []

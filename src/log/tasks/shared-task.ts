@@ -1,5 +1,6 @@
 /**
- * Work that many ask for and that serves all who asked before it began: whoever asks while it runs shares the next run. (Group commit, for anything.)
+ * Work that many ask for and that serves all who asked before it began: whoever asks while it runs
+ * shares the next run. (Group commit, for anything.)
  */
 export class SharedTask {
   readonly #work: () => Promise<void>

@@ -1,4 +1,7 @@
-/** Appending to a log: by its leader, who gives batches their offsets, and by a follower, who keeps them. */
+/**
+ * Appending to a log: by its leader, who gives batches their offsets, and by a follower, who keeps
+ * them.
+ */
 import { assert } from '../../base/index.ts'
 import { BatchWalker, readBatchHeader, stampBatch } from '../../records/index.ts'
 import type { BatchHeader, CheckedBatch } from '../../records/index.ts'
@@ -18,13 +21,16 @@ const UNSETTLED_BYTES_MAX = 64 * 1024 * 1024
 
 export interface AppendOptions {
   readonly leaderEpoch: number
-  /** `coordinator`: group and transaction coordinators write for producers without sequence numbers, and markers. Default `client`. */
+  /**
+   * `coordinator`: group and transaction coordinators write for producers without sequence numbers,
+   * and markers. Default `client`.
+   */
   readonly origin?: 'client' | 'coordinator'
 }
 
 /**
- * Stamps the batch in place and writes it to the page cache. Order of effects: producer check, roll, epoch, data, indexes, producer state; a
- * refusal or a full disk leaves all as it was.
+ * Stamps the batch in place and writes it to the page cache. Order of effects: producer check,
+ * roll, epoch, data, indexes, producer state; a refusal or a full disk leaves all as it was.
  */
 export function appendLeader(
   log: LogState,
@@ -104,7 +110,10 @@ export function appendFollower(log: LogState, buffer: Buffer): FollowerAppendRes
   return { kind: 'appended', baseOffset, lastOffset: log.logEnd - 1 }
 }
 
-/** Appends batches from `first` on with one write, as many as go into one segment and one epoch; returns the index of the next. */
+/**
+ * Appends batches from `first` on with one write, as many as go into one segment and one epoch;
+ * returns the index of the next.
+ */
 function appendRun(
   log: LogState,
   headers: readonly BatchHeader[],

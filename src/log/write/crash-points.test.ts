@@ -1,4 +1,6 @@
-/** Crashes each change that removes records at every one of its disk calls, and opens the log again. */
+/**
+ * Crashes each change that removes records at every one of its disk calls, and opens the log again.
+ */
 import { describe, expect, test } from 'vitest'
 import { World } from '../../../sim/index.ts'
 import type { Machine } from '../../../sim/index.ts'

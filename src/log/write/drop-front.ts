@@ -51,7 +51,9 @@ function moveStart(log: LogState, offset: number): void {
   log.epochs.truncateFromStart(offset)
 }
 
-/** Makes the log start durable and deletes the segments below it. False: no room for the checkpoint. */
+/**
+ * Makes the log start durable and deletes the segments below it. False: no room for the checkpoint.
+ */
 function commitStart(log: LogState): Promise<boolean> {
   const { health, writer } = log.env
   const work = async (): Promise<boolean> => {

@@ -1,6 +1,6 @@
 /**
- * `flush` runs beside other flushes and beside a change of the log start. `start` (deleting from the
- * front) excludes other changes. `end` (truncating, closing) excludes everything.
+ * `flush` runs beside other flushes and beside a change of the log start. `start` (deleting from
+ * the front) excludes other changes. `end` (truncating, closing) excludes everything.
  */
 export type LockMode = 'flush' | 'start' | 'end'
 

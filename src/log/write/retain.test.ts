@@ -20,7 +20,7 @@ afterEach(async () => {
 
 const DAY_MS = 86_400_000
 
-/** What retention says of a log whose records are so far ahead of the clock, each in a segment of its own. */
+/** Returns retention's warnings for records that are `aheadMs` in the future, one per segment. */
 async function warningsFor(aheadMs: readonly number[], config = {}): Promise<string[]> {
   const clock = new MovableClock()
   const path = temporaryDirectory()

@@ -1,4 +1,4 @@
-/** What has to be on disk once records or epochs were cut off, for whatever happens next. */
+/** What must be durable after records or epochs were truncated. */
 import { afterEach, expect, test } from 'vitest'
 import { World } from '../../../sim/index.ts'
 import { readBatchHeader, stampBatch } from '../../records/index.ts'
@@ -83,7 +83,7 @@ test('an epoch that a start has cut off does not come back behind records of an 
   const home = directory()
   const written = await create(home)
   for (let i = 0; i < 3; i++) written.append(batch(), { leaderEpoch: 6 })
-  // What a power cut leaves in the middle of a settling: the epochs are there, the first records of epoch 7 are not.
+  // A power cut during a settle: the epoch file has epoch 7, but the log lacks its first records.
   const path = directory(crashCopy(home))
   realDisk.writeFile(`${path}/${EPOCHS}`, Buffer.from('0\n2\n6 0\n7 3\n'))
   const log = await open(path)
@@ -208,9 +208,9 @@ test.each([20, 120])(
     const log = await manager.openOrCreate('t', 0, freshUuid(), config)
     for (let i = 0; i < 10; i++) log.append(batch({ valueBytes: 60 }), EPOCH)
     await log.flush()
-    // Not from the page cache for sure.
+    // Let the records leave the hot range, so that reads go off the loop.
     await clock.advance(3000)
-    // Whoever reads on from here finds the way without the index.
+    // Leave a read hint, so that the next read needs no index.
     await log.read(0, { maxBytes: 10_000, offsetEndMax: 5, minOneBatch: true })
     reads.held = []
     const reading = log.read(5, { maxBytes: 10_000, offsetEndMax: 10, minOneBatch: true })
@@ -307,7 +307,7 @@ test('a full disk gets room from what retention lets go, and nothing is left beh
   const segments = (): string[] =>
     realDisk.list(`${path}/t-0`).flatMap(({ name }) => (name.endsWith('.log') ? [name] : []))
   const before = segments()
-  // There is none, not even for a checkpoint, before the first segment is gone.
+  // The disk has no space, even for a checkpoint, until the first segment is gone.
   const isFull = (): boolean => realDisk.exists(`${path}/t-0/${before[0]}`)
   faulty.fault = (action, name) =>
     action === 'write' && name.includes('checkpoint') && isFull() ? 'NO_SPACE' : null

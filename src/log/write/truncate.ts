@@ -2,8 +2,8 @@
  * Removes records from the end of a log, or all of them. Nothing may be appended meanwhile. All
  * exported functions reject with LogError.
  *
- * The commit point is the recovery point in the checkpoint. It is lowered first, so recovery verifies
- * whatever a crash leaves above it and keeps a valid prefix of the old log.
+ * The commit point is the recovery point in the checkpoint. It is lowered first, so recovery
+ * verifies whatever a crash leaves above it and keeps a valid prefix of the old log.
  */
 import type { BatchHeader } from '../../records/index.ts'
 import { checkpointStart } from './drop-front.ts'

@@ -15,7 +15,10 @@ import { DiskError } from '../../disk.ts'
 import type { DiskFile } from '../../disk.ts'
 import { diskError } from '../errors.ts'
 
-/** An open file. Calls off the loop hold the descriptor until they are done, even when the file is closed meanwhile. */
+/**
+ * An open file. Calls off the loop hold the descriptor until they are done, even when the file is
+ * closed meanwhile.
+ */
 export class NodeDiskFile implements DiskFile {
   readonly path: string
   readonly #fd: number

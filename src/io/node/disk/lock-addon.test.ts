@@ -24,7 +24,8 @@ const byModule = (name: string, module: string): readonly string[] => [
 const HOLDERS: Readonly<Record<string, readonly string[]>> = {
   addon: byModule('lockByAddon', ADDON),
   sqlite: byModule('lockFile', SQLITE),
-  // What Java's FileChannel.tryLock does on Unix, and so Apache Kafka: fcntl's F_SETLK on the whole file.
+  // What Java's FileChannel.tryLock does on Unix, and so Apache Kafka: fcntl's F_SETLK on the whole
+  // file.
   fcntl: [
     'python3',
     '-c',

@@ -1,14 +1,16 @@
 /**
  * A lock on a file that the kernel drops when the process dies, however it dies.
  *
- * Node has no file locks of its own, but its SQLite takes them (fcntl on Unix, LockFileEx on Windows), and an exclusive transaction on an
- * empty database writes nothing: the file stays as empty as Apache Kafka leaves it. Kafka locks the whole of the same file in the
- * same way, so each keeps the other out, also from another container.
+ * Node has no file locks of its own, but its SQLite takes them (fcntl on Unix, LockFileEx on
+ * Windows), and an exclusive transaction on an empty database writes nothing: the file stays as
+ * empty as Apache Kafka leaves it. Kafka locks the whole of the same file in the same way, so each
+ * keeps the other out, also from another container.
  *
- * The kernel gives up a process's fcntl locks on a file when that process closes *any* descriptor of it: nothing else in the process may
- * open the lock file.
+ * The kernel gives up a process's fcntl locks on a file when that process closes *any* descriptor
+ * of it: nothing else in the process may open the lock file.
  *
- * Node 20, and any Node that was built without SQLite, takes the lock by an addon (`lock-addon.ts`); the two keep each other out.
+ * Node 20, and any Node that was built without SQLite, takes the lock by an addon
+ * (`lock-addon.ts`); the two keep each other out.
  */
 import { closeSync, existsSync, openSync } from 'node:fs'
 import { createRequire } from 'node:module'
@@ -26,7 +28,10 @@ const SQLITE_CANTOPEN = 14
  */
 const held = new Set<Sqlite.DatabaseSync>()
 
-/** Takes the lock at `path`, creating the file if it is missing, or throws LOCKED. Returns what releases it. */
+/**
+ * Takes the lock at `path`, creating the file if it is missing, or throws LOCKED. Returns what
+ * releases it.
+ */
 export function lockFile(path: string): () => void {
   createIfMissing(path)
   const sqlite = loadSqlite()

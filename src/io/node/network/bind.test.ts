@@ -36,7 +36,7 @@ test.skipIf(process.platform !== 'linux')(
   'takes another port when the first is taken at one of the addresses',
   async () => {
     const taken: Server[] = []
-    // Whoever binds the first address finds the port taken at the second, twice.
+    // In the first two attempts, the port is already taken at the second address.
     const make = (): Server => {
       const server = createServer()
       server.once('listening', () => {

@@ -1,6 +1,7 @@
 /**
- * Listens on every address that a host has. `localhost` is 127.0.0.1 and ::1 on most machines, in the order of the hosts file: clients that try only one of them
- * (Java's, ClientUtils.filterPreferredAddresses in Apache Kafka) must not meet a closed port at the other.
+ * Listens on every address that a host has. `localhost` is 127.0.0.1 and ::1 on most machines, in
+ * the order of the hosts file: clients that try only one of them (Java's,
+ * ClientUtils.filterPreferredAddresses in Apache Kafka) must not meet a closed port at the other.
  */
 import { lookup } from 'node:dns/promises'
 import { isIP } from 'node:net'

@@ -64,7 +64,8 @@ export class NodeConnection implements Connection {
   write(buffers: readonly Buffer[], onSent?: () => void): boolean {
     if (this.#state !== 'open') return false
     if (onSent !== undefined) this.#onSent.push(onSent)
-    // After the promise callbacks of this turn, so that answers that became ready together leave together.
+    // After the promise callbacks of this turn, so that answers that became ready together leave
+    // together.
     if (this.#gathered.length === 0) process.nextTick(() => this.#flush())
     for (const buffer of buffers) {
       this.#gathered.push(buffer)

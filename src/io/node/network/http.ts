@@ -3,7 +3,7 @@ import { createServer } from 'node:net'
 import type { Server as NetServer, Socket } from 'node:net'
 import { bindAll } from './bind.ts'
 import { networkError } from '../errors.ts'
-import { refuseForWantOfFiles } from './refuse.ts'
+import { refuseIfOutOfFiles } from './refuse.ts'
 
 export interface HttpServer {
   readonly host: string
@@ -17,10 +17,11 @@ export interface HttpServer {
 const CLOSE_MS = 1_000
 
 /**
- * Serves HTTP with a function from the Fetch standard's Request to Response. Port 0 picks a free one. Rejects with
- * {@link NetworkError} when the port cannot be bound.
+ * Serves HTTP with a function from the Fetch standard's Request to Response. Port 0 picks a free
+ * one. Rejects with {@link NetworkError} when the port cannot be bound.
  *
- * HTTP and the library behind it take ten megabytes, so they are loaded with the first connection: a node that nobody looks at stays small.
+ * HTTP and the library behind it take ten megabytes, so they are loaded with the first connection:
+ * a node that nobody looks at stays small.
  *
  * @param load gives the handler, once
  */
@@ -32,7 +33,7 @@ export async function serveHttp(
   const busy = new Set<Socket>()
   let http: Promise<Server> | null = null
   const accept = (socket: Socket): void => {
-    if (refuseForWantOfFiles(socket) !== null) return
+    if (refuseIfOutOfFiles(socket) !== null) return
     open.add(socket)
     socket.once('close', () => open.delete(socket))
     // Until the HTTP server has taken the socket over, a reset must not end the process.
@@ -57,7 +58,8 @@ export type HttpHandler = (request: Request) => Response | Promise<Response>
 /** @param busy collects the sockets that have a request in progress */
 async function httpServer(fetch: HttpHandler, busy: Set<Socket>): Promise<Server> {
   const { createAdaptorServer } = await import('@hono/node-server')
-  // Without further options the adaptor makes a plain HTTP/1.1 server. It never listens: connections are handed to it.
+  // Without further options the adaptor makes a plain HTTP/1.1 server. It never listens:
+  // connections are handed to it.
   const server = createAdaptorServer({ fetch, overrideGlobalObjects: false }) as Server
   server.on('request', ({ socket }, response) => {
     busy.add(socket)

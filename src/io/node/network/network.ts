@@ -7,7 +7,7 @@ import type { Bound } from './bind.ts'
 import { NodeConnection } from './connection.ts'
 import { networkError } from '../errors.ts'
 import { ownName } from './own-name.ts'
-import { refuseForWantOfFiles } from './refuse.ts'
+import { refuseIfOutOfFiles } from './refuse.ts'
 import { canShareBuffer, receiveAccepted, receiveByEvents, receiveOptions } from './receive.ts'
 import type { ByteSink } from './receive.ts'
 
@@ -40,7 +40,7 @@ async function listen(
 ): Promise<Listener> {
   const make = (): Server =>
     createServer({ ...SOCKET_OPTIONS, pauseOnConnect: true }, (accepted) => {
-      const refusal = refuseForWantOfFiles(accepted)
+      const refusal = refuseIfOutOfFiles(accepted)
       if (refusal !== null) {
         onAcceptError(refusal)
         return

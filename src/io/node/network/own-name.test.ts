@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest'
 import { ownName } from './own-name.ts'
 
-/** The name of the machine `kafka-1`, by the addresses of names and the names of addresses. */
+/** Runs `ownName` for the machine `kafka-1` with these forward and reverse DNS tables. */
 function names(
   addresses: Record<string, string[]>,
   reverse: Record<string, string>,

@@ -17,8 +17,8 @@ export interface ByteSink {
 const RECEIVE_BUFFER_BYTES = 256 * 1024
 
 /**
- * One buffer for all is safe because libuv fills it and calls back in one go. On Windows a read is posted ahead of time and would need a
- * buffer of its own.
+ * One buffer for all is safe because libuv fills it and calls back in one go. On Windows a read is
+ * posted ahead of time and would need a buffer of its own.
  */
 export const canShareBuffer = process.platform !== 'win32'
 let sharedBuffer: Buffer | null = null
@@ -54,8 +54,8 @@ interface SocketInside {
 }
 
 /**
- * Makes an accepted socket deliver to `sink`. The server must have been created with `pauseOnConnect`. Returns the socket to use from
- * now on, which may be another one.
+ * Makes an accepted socket deliver to `sink`. The server must have been created with
+ * `pauseOnConnect`. Returns the socket to use from now on, which may be another one.
  */
 export function receiveAccepted(accepted: Socket, sink: ByteSink): Socket {
   const inside = accepted as unknown as SocketInside

@@ -12,7 +12,7 @@ interface SocketInside {
  * reason, or null if it may stay. Otherwise many idle clients could leave no descriptor for the
  * next segment or checkpoint.
  */
-export function refuseForWantOfFiles(accepted: Socket): NetworkError | null {
+export function refuseIfOutOfFiles(accepted: Socket): NetworkError | null {
   const descriptor = (accepted as unknown as SocketInside)._handle?.fd ?? -1
   if (!isReservedForFiles(descriptor)) return null
   accepted.destroy()

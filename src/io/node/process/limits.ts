@@ -1,4 +1,7 @@
-/** How much this process may use of the machine, and how its descriptors are shared out between connections and files. */
+/**
+ * How much this process may use of the machine, and how its descriptors are shared out between
+ * connections and files.
+ */
 import { readFileSync } from 'node:fs'
 import { totalmem } from 'node:os'
 
@@ -13,7 +16,10 @@ const LOG_FILES_SHARE = 3 / 4
 
 let known: number | null | undefined
 
-/** How many files and sockets this process may have open; null where the system does not say (elsewhere than on Linux). */
+/**
+ * How many files and sockets this process may have open; null where the system does not say
+ * (elsewhere than on Linux).
+ */
 export function openFilesMax(): number | null {
   if (known === undefined) known = readOpenFilesMax()
   return known
@@ -46,7 +52,10 @@ function reserved(limit: number): number {
   return Math.min(RESERVED_MAX, Math.floor(limit * RESERVED_SHARE))
 }
 
-/** Memory that this process may use: the limit of its container (cgroup), or all that the machine has. */
+/**
+ * Memory that this process may use: the limit of its container (cgroup), or all that the machine
+ * has.
+ */
 export function memoryBytesMax(): number {
   // `constrainedMemory` is 0 if unknown, and above the machine's memory if there is no limit.
   return Math.min(process.constrainedMemory() || Infinity, totalmem())

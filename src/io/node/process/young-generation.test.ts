@@ -4,7 +4,10 @@ import { expect, test } from 'vitest'
 
 const MODULE = join(import.meta.dirname, 'young-generation.ts')
 
-/** Much that is new and lives for a while: a process that does this takes tens of megabytes for it. */
+/**
+ * Allocates many short-lived objects, which normally grows the young generation by tens of
+ * megabytes.
+ */
 const PROGRAM = `
   import { getHeapSpaceStatistics } from 'node:v8'
   import { keepYoungGenerationSmall } from ${JSON.stringify(MODULE)}
