@@ -11,7 +11,7 @@ import { CLUSTER_ID, directoryOf, ManualClock } from './harness.conformance.ts'
 
 const info = { apiVersion: 7, principal: 'User:ANONYMOUS' }
 
-/** One controller and the brokers of a cluster, as messages. */
+/** A real controller, with brokers that exist only as the requests they send. */
 class Cluster {
   readonly clock = new ManualClock()
   readonly quorum = new FakeQuorum()
@@ -25,13 +25,13 @@ class Cluster {
     this.controller = this.#newController()
   }
 
-  /** The active controller becomes that of another process, which begins with the metadata as they are. */
+  /** Fails over to a new controller that starts from the current metadata. */
   changeController(): void {
     this.replaceController()
     this.controller.lead(2)
   }
 
-  /** Likewise, but it does not lead yet. */
+  /** Creates the new controller without activating it. */
   replaceController(nodeId = 1): void {
     this.controller.resign()
     this.controller = this.#newController(nodeId)
@@ -114,7 +114,7 @@ class Cluster {
   }
 }
 
-/** Lets what waits go on. */
+/** Lets pending promises settle. */
 function settle(): Promise<void> {
   return new Promise((resolve) => setImmediate(resolve))
 }
@@ -210,7 +210,7 @@ describe('a cluster', () => {
     const broker = { id: 1, epoch: cluster.epochs.get(1) ?? -1 }
     cluster.controller.brokerRefuses(broker, false)
     expect(cluster.partition).toMatchObject({ leader: 1, leaderEpoch: 0 })
-    // It was open before: once this looks like a death.
+    // The port worked before, so the first refusal looks like a dead process.
     for (let report = 0; report < 5; report++) {
       cluster.controller.brokerRefuses(broker, true)
       await cluster.beat(1)

@@ -235,7 +235,7 @@ describe('Controller', () => {
 })
 
 describe('a broker that dies while the disk is full', () => {
-  /** Two brokers, of which only the first is heard of while `ms` pass. */
+  /** Advances time by `ms` while only the first of two brokers sends heartbeats. */
   async function pass(setup: Awaited<ReturnType<typeof active>>, ms: number): Promise<void> {
     for (let passedMs = 0; passedMs < ms; passedMs += 1_000) {
       setup.clock.advance(1_000)
@@ -294,7 +294,7 @@ describe('a broker that dies while the disk is full', () => {
 })
 
 describe('a broker that comes back while its many partitions wait for it', () => {
-  /** Of broker 2 alone; the records that give them to it are cut short after the first batch. */
+  /** Partitions on broker 2 only, whose election records are refused after the first batch. */
   async function cutShort(refusal: QuorumError) {
     const setup = await active({ 'broker.session.timeout.ms': '900000000' })
     const { controller, quorum } = setup

@@ -52,7 +52,7 @@ export class FakeQuorum {
     for (const { resolve } of this.#waiters.splice(0)) resolve()
   }
 
-  /** Another node leads: what is not committed is gone. */
+  /** Loses leadership and drops the uncommitted records. */
   lose(): void {
     this.refuse = new QuorumError('NOT_LEADER', 'Cannot append: this node does not lead')
     for (const values of this.batches.splice(this.#committed)) this.nextOffset -= values.length

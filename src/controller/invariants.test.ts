@@ -1,6 +1,6 @@
 /**
- * Any sequence of decisions over any cluster keeps what makes a partition safe. The twin of it all is this file's list of invariants, not
- * another implementation.
+ * Random sequences of decisions must keep every partition safe. The oracle is the list of
+ * invariants in this file.
  */
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
@@ -35,7 +35,7 @@ const BROKERS = 5
 /** Never unregistered, so that no broker is ever alone. */
 const FIXED = 2
 
-/** A broker comes with the first one, and registers with both. */
+/** A broker starts with the first directory, and later registers with both. */
 const directoriesOf = (brokerId: number): string[] => [
   directoryOf(brokerId),
   directoryOf(20 + brokerId),
@@ -297,7 +297,7 @@ function changeProblems(world: World, before: PartitionImage, after: PartitionIm
   const isAsked = !after.leaderRecovering && isReassigning(before)
   const isAllowed = world.allowsUnclean || before.lastKnownElr.includes(after.leader)
   const raised = after.leaderEpoch - before.leaderEpoch
-  // Who is eligible is forgotten in one record, and in sync with the next.
+  // One record clears the ELR, and the next moves its members into the ISR.
   const steps = after.partitionEpoch - before.partitionEpoch
   const isLost = (id: number): boolean =>
     after.replicas.includes(id) && ![...after.isr, ...after.elr].includes(id)

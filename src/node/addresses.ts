@@ -1,4 +1,4 @@
-/** Where a node listens, and what it tells others of that, as far as its configuration leaves it open. */
+/** Fills in the listener addresses that the configuration leaves out. */
 import type { Io, Telemetry } from '../io/index.ts'
 import { isLoopback, NetworkError } from '../io/index.ts'
 import type { Listener, ListenerPlan } from '../metadata/index.ts'
@@ -6,13 +6,14 @@ import type { NodeConfig } from './node-config.ts'
 import { mergeProperties } from './server-properties.ts'
 import type { PropertySource } from './server-properties.ts'
 
-/** What Apache Kafka listens on when nothing is said (SocketServerConfigs). */
+/** Apache Kafka's default for `listeners` (SocketServerConfigs). */
 const ALL_INTERFACES = 'PLAINTEXT://:9092'
 
 /**
- * The properties of all sources. Who names an address for clients and no `listeners` wants them to reach it: then the node listens on all interfaces. The ports are
- * those of the addresses where they come from the environment, as in Apache Kafka's container image (docker/resources/common-scripts/configure), else Apache
- * Kafka's own.
+ * Merges all sources. If `advertised.listeners` is set without `listeners`, the node listens on all
+ * interfaces, so that clients can reach it. With a value from the environment it uses the
+ * advertised ports, as Apache Kafka's image does (docker/resources/common-scripts/configure).
+ * Otherwise it uses Kafka's default port.
  */
 export function allProperties(sources: readonly PropertySource[]): Map<string, string> {
   const merged = mergeProperties(sources)
@@ -29,8 +30,8 @@ function withoutHosts(listeners: string): string {
 }
 
 /**
- * Others are told this machine's name where the configuration has no host for them (ListenerInfo in Apache Kafka, which does not start when that name has no
- * address; here the node is `localhost` then, and says so).
+ * Advertises this machine's name for listeners without a host (ListenerInfo in Apache Kafka). If
+ * the name does not resolve, Apache refuses to start; this node warns and uses `localhost`.
  */
 export async function withOwnName(io: Io, config: NodeConfig): Promise<NodeConfig> {
   const { listeners, controllerEndpoints } = config

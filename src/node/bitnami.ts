@@ -1,12 +1,13 @@
 /**
- * The variables of bitnami's container image, read as that image reads them (`kafka-env.sh` and `libkafka.sh` in bitnami/containers). Only there `KAFKA_CFG_LOG_DIRS` is `log.dirs`;
- * they count less than `KAFKA_…`, and not at all beside a configuration file.
+ * Reads the variables of bitnami's image as that image does (`kafka-env.sh` and `libkafka.sh` in
+ * bitnami/containers): `KAFKA_CFG_LOG_DIRS` is `log.dirs`. `KAFKA_…` variables override them, and
+ * they are ignored if there is a configuration file.
  */
 import type { Environment } from './environment.ts'
 
 const PREFIX = 'KAFKA_CFG_'
 
-/** What the image sets when nobody else does: the factors are those of Apache Kafka's own server.properties, which it begins with. */
+/** The image's defaults. The replication values come from Apache Kafka's server.properties. */
 const DEFAULTS: ReadonlyMap<string, string> = new Map([
   ['listeners', 'PLAINTEXT://:9092'],
   ['offsets.topic.replication.factor', '1'],
@@ -14,13 +15,13 @@ const DEFAULTS: ReadonlyMap<string, string> = new Map([
   ['transaction.state.log.min.isr', '1'],
 ])
 
-/** The volume of the image, and where in it the data lies. */
+/** The image's volume, which holds the data directory. */
 const VOLUME = '/bitnami/kafka'
 const DATA_DIR = `${VOLUME}/data`
-/** Where a node has its data that knows nothing of the volume. */
+/** If this file exists, the node already has data in the default directory and keeps using it. */
 const OWN_DATA = './data/meta.properties'
 
-/** Names from before `KAFKA_CFG_…`, as far as they are not `KAFKA_` and the key. */
+/** Older variables whose names do not follow from their keys. */
 const OLD_NAMES: ReadonlyMap<string, string> = new Map([
   ['KAFKA_LOGS_DIRS', 'log.dirs'],
   ['KAFKA_SEGMENT_BYTES', 'log.segment.bytes'],
@@ -31,12 +32,12 @@ export interface BitnamiSettings {
   readonly properties: ReadonlyMap<string, string>
   /** Key → variable. */
   readonly variables: ReadonlyMap<string, string>
-  /** Variables that mean nothing else. */
+  /** The variables handled here, which must not also be read as `KAFKA_…` keys. */
   readonly names: ReadonlySet<string>
   readonly warnings: readonly string[]
 }
 
-/** Nothing unless there is a variable `KAFKA_CFG_…`, or one that forbids listeners in plain text. */
+/** The result is empty unless a `KAFKA_CFG_…` variable is set or plaintext is forbidden. */
 export function readBitnami(
   environment: Environment,
   hasFile: boolean,
@@ -62,7 +63,7 @@ export function readBitnami(
   const old = [...OLD_NAMES].filter(([name]) => isSet(name))
   for (const [name, key] of old) set(key, name)
   for (const [key, value] of DEFAULTS) if (!properties.has(key)) properties.set(key, value)
-  // Weaker than log.dirs, wherever that is set.
+  // Set log.dir, so that log.dirs from any source overrides it.
   if (!properties.has('log.dir') && exists(VOLUME) && !exists(OWN_DATA)) {
     properties.set('log.dir', DATA_DIR)
   }
@@ -70,7 +71,7 @@ export function readBitnami(
   return { properties, variables, names: read, warnings: [] }
 }
 
-/** Other than in Apache Kafka's image every `_` is a dot, but for the names of two protocols. */
+/** Unlike in Apache Kafka's image, every `_` becomes a dot, except in two protocol names. */
 function keyOfVariable(name: string): string {
   return name
     .slice(PREFIX.length)

@@ -5,13 +5,16 @@ import type { NodeCore } from './node-core.ts'
 import { RemoteController } from './remote-controller.ts'
 import { RemoteQuorum } from './remote-quorum.ts'
 
-/** How this node asks the cluster. */
+/** This node's clients for the active controller and the quorum leader. */
 export interface ClusterAccess {
   readonly controller: RemoteController
   readonly voters: RemoteQuorum
 }
 
-/** The controller, wherever it is. What clients ask, what the broker asks and its heartbeats do not wait for one another. */
+/**
+ * Forwarded requests, broker requests and heartbeats use separate connections, so that they do not
+ * delay each other.
+ */
 export function openClusterAccess(core: NodeCore): ClusterAccess {
   const { io, identity, quorum, controller, metadata, membership, teardown } = core
   const channel = (): ControllerChannel => {

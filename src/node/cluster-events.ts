@@ -1,14 +1,12 @@
-/**
- * What a change of the metadata means for people: brokers that come and go, partitions that change their leader or lose it, configurations that do nothing.
- */
+/** Logs metadata changes for operators: broker states, partition leaders and ineffective keys. */
 import type { Telemetry } from '../io/index.ts'
 import { checkBrokerConfigs, configResourceTypes } from '../metadata/index.ts'
 import type { BrokerImage, MetadataDelta } from '../metadata/index.ts'
 
-/** Of more partitions than this that change at once only the number is told. */
+/** If more partitions than this change at once, only their number is logged. */
 const NAMED_MAX = 20
 
-/** Tells it to the log. For changes that happen while the node runs, not for those that it reads at its start. */
+/** Logs a live change. Not meant for the records replayed at startup. */
 export function reportChange(delta: MetadataDelta, telemetry: Telemetry): void {
   for (const id of delta.cluster.brokers) {
     const before = delta.before.cluster.broker(id)
@@ -22,7 +20,7 @@ export function reportChange(delta: MetadataDelta, telemetry: Telemetry): void {
   reportConfigs(delta, telemetry)
 }
 
-/** As at the start for the configuration file: the controller takes keys that Apache Kafka's would take. */
+/** The controller accepts unknown keys, as Apache Kafka's does, so warn about them here. */
 function reportConfigs({ configs, before, image }: MetadataDelta, telemetry: Telemetry): void {
   for (const { type, name } of configs) {
     if (type !== configResourceTypes.BROKER) continue
@@ -44,7 +42,7 @@ function changeOf(before: BrokerImage | undefined, now: BrokerImage | undefined)
 }
 
 function reportLeaders({ topics, cluster }: MetadataDelta, telemetry: Telemetry): void {
-  // A topic's own creation is no news, and neither is its end.
+  // Created and deleted partitions do not count as leader changes.
   const moved = topics.partitions.filter(
     ({ partition, before }) => before !== undefined && before.leader !== partition.leader,
   )

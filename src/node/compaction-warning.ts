@@ -1,4 +1,7 @@
-/** Highwater accepts `cleanup.policy=compact`, because many applications ask for it, but does not compact. Operators must know that. */
+/**
+ * Highwater accepts `cleanup.policy=compact`, because many applications ask for it, but does not
+ * compact. Operators must know that.
+ */
 import type { Telemetry } from '../io/index.ts'
 import { topicSettings } from '../metadata/index.ts'
 import type { BrokerSettings, MetadataImage } from '../metadata/index.ts'
@@ -11,7 +14,10 @@ interface Configuration {
   readonly settings: BrokerSettings
 }
 
-/** Logs one warning for those of `topics` that ask for compaction now and did not before. `before` is null when the broker starts. */
+/**
+ * Logs one warning for those of `topics` that ask for compaction now and did not before. `before`
+ * is null when the broker starts.
+ */
 export function warnOfCompaction(
   telemetry: Telemetry,
   topics: Iterable<{ readonly name: string }>,

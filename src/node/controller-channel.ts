@@ -1,6 +1,6 @@
 /**
- * The way from this node to the active controller: finds it by what the quorum says, keeps one connection to it, and asks again when it
- * has moved, until an answer comes or the time is up.
+ * One connection to the active controller, which the quorum names. Requests are retried, also
+ * across a failover, until they are answered or time out.
  */
 import type { Clock, Network } from '../io/index.ts'
 import { NetworkError } from '../io/index.ts'
@@ -20,11 +20,11 @@ export interface Question<D, T> {
   readonly request: Message<unknown, D>
   readonly response: Message<T, unknown>
   readonly body: D
-  /** The whole time for it, waiting for a controller included. */
+  /** Total timeout, including the wait for an active controller. */
   readonly timeoutMs: number
 }
 
-/** Between two attempts. An election takes a few of these. */
+/** Delay between attempts. An election takes a few times as long. */
 const RETRY_MS = 30
 const CONNECT_MS_MAX = 1_000
 
@@ -38,10 +38,11 @@ export class ControllerChannel {
   }
 
   /**
-   * Asks the active controller. An answer of NOT_CONTROLLER and a lost connection lead to another attempt, so the request may take effect
-   * more than once, as with Apache's brokers.
+   * Asks the active controller. An answer of NOT_CONTROLLER and a lost connection lead to another
+   * attempt, so the request may take effect more than once, as with Apache's brokers.
    *
-   * @throws RpcError by rejection: `TIMED_OUT` nobody answered in time, `UNSUPPORTED_VERSION`, `CLOSED`
+   * @throws RpcError by rejection: `TIMED_OUT` nobody answered in time, `UNSUPPORTED_VERSION`,
+   *   `CLOSED`
    */
   async ask<D, T extends { readonly errorCode: number }>(question: Question<D, T>): Promise<T> {
     const { clock } = this.#options
@@ -55,14 +56,14 @@ export class ControllerChannel {
         const answer = await this.#attempt(question, leftMs)
         if (answer !== null && answer.errorCode !== errorCodes.NOT_CONTROLLER) return answer
       } catch (error) {
-        if (!isPassing(error)) throw error
+        if (!isRetriable(error)) throw error
         reason = error.message
       }
       await new Promise<void>((resolve) => clock.after(Math.min(RETRY_MS, leftMs), resolve))
     }
   }
 
-  /** Somebody else leads now: what the old leader has not answered is asked again. */
+  /** Drops the connection to a former leader, so that its unanswered requests are retried. */
   leaderChanged(): void {
     const connection = this.#connection
     if (connection === null || connection.to === addressOf(this.#options.leader())) return
@@ -74,7 +75,7 @@ export class ControllerChannel {
     this.#drop()
   }
 
-  /** Null: nobody to ask. */
+  /** Resolves with null if there is no controller to connect to. */
   async #attempt<D, T>(
     { request, response, body }: Question<D, T>,
     timeoutMs: number,
@@ -116,7 +117,7 @@ export class ControllerChannel {
     this.#connection = null
     connection?.opened.then(
       (it) => it.close(),
-      () => {}, // Whoever waits for it was told.
+      () => {}, // The caller of #connect gets the error.
     )
   }
 }
@@ -125,8 +126,8 @@ function addressOf({ id, endpoint }: KnownLeader): string | null {
   return id === null || endpoint === null ? null : `${id}@${endpoint.host}:${endpoint.port}`
 }
 
-/** Another attempt may do better. */
-function isPassing(error: unknown): error is Error {
+/** True if another attempt may succeed. */
+function isRetriable(error: unknown): error is Error {
   if (error instanceof NetworkError) return true
   return error instanceof RpcError && error.code !== 'UNSUPPORTED_VERSION'
 }

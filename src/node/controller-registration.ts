@@ -1,4 +1,7 @@
-/** A controller tells the active one where it listens and what it can work with, once in each life (KIP-919; ControllerRegistrationManager in Apache Kafka). */
+/**
+ * Registers this controller's listeners and features with the active controller, once per process
+ * (KIP-919; ControllerRegistrationManager in Apache Kafka).
+ */
 import type { Uuid } from '../base/index.ts'
 import { controllerRequests } from '../controller/index.ts'
 import type { ClusterController } from '../controller/index.ts'
@@ -20,7 +23,7 @@ export interface ControllerRegistrationOptions {
 }
 
 const RETRY_MS = 500
-/** Of `metadata.version`: from here on there is a record for it. */
+/** The first metadata.version with RegisterControllerRecord. */
 const METADATA_VERSION_MIN = 15
 
 export class ControllerRegistration {
@@ -32,10 +35,10 @@ export class ControllerRegistration {
     this.#options = options
   }
 
-  /** Registers as soon as that can be done; nobody waits for it. */
+  /** Registers in the background, as soon as possible. */
   start(): void {
     this.#register().catch((error: unknown) => {
-      // The metadata quorum of this process has failed: the node stops, and is told so elsewhere.
+      // A failed quorum stops the node through its own failure callback.
       if (!(error instanceof QuorumError)) throw error
     })
   }

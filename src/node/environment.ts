@@ -1,6 +1,7 @@
 /**
- * A node's configuration out of environment variables, as in Apache Kafka's container image (KafkaDockerWrapper.scala, KIP-975): `KAFKA_LOG_DIRS` is
- * `log.dirs`, `__` stands for `_` and `___` for `-`. `HIGHWATER_…` means the same and wins over `KAFKA_…`.
+ * A node's configuration out of environment variables, as in Apache Kafka's container image
+ * (KafkaDockerWrapper.scala, KIP-975): `KAFKA_LOG_DIRS` is `log.dirs`, `__` stands for `_` and
+ * `___` for `-`. `HIGHWATER_…` means the same and wins over `KAFKA_…`.
  */
 import { readBitnami } from './bitnami.ts'
 import type { PropertySource } from './server-properties.ts'
@@ -10,7 +11,7 @@ export type Environment = Readonly<Record<string, string | undefined>>
 /** The first is that of Apache Kafka's and Confluent's images, the others are bitnami's. */
 const CLUSTER_ID_NAMES = ['CLUSTER_ID', 'KAFKA_CLUSTER_ID', 'KAFKA_KRAFT_CLUSTER_ID']
 
-/** Variables that are no keys: of Kafka's start scripts and images, and of clients. */
+/** Variables of start scripts, images and clients, which are not configuration keys. */
 const NOT_KEYS = new Set([
   'KAFKA_OPTS',
   'KAFKA_HEAP_OPTS',
@@ -29,7 +30,7 @@ const NOT_KEYS = new Set([
   'KAFKA_MODE',
   'KAFKA_DEBUG',
   ...CLUSTER_ID_NAMES,
-  // Of bitnami's image. It has no other mode than KRaft any more, and names a listener to its own clients.
+  // Switches of bitnami's image that need no action here.
   'KAFKA_ENABLE_KRAFT',
   'KAFKA_SKIP_KRAFT_STORAGE_INIT',
   'KAFKA_CLIENT_LISTENER_NAME',
@@ -40,7 +41,9 @@ const NOT_KEYS = new Set([
   'HIGHWATER_CONTEXT',
 ])
 
-/** What Kubernetes sets in every container for a service whose name begins with `kafka`. */
+/**
+ * Variables that Kubernetes sets in every container for a service whose name begins with `kafka`.
+ */
 const SERVICE_LINK = /_SERVICE_(HOST|PORT(_\w+)?)$|_PORT_\d+_(TCP|UDP|SCTP)(_(PROTO|PORT|ADDR))?$/
 const SERVICE_ADDRESS = /^(tcp|udp|sctp):\/\//
 

@@ -1,4 +1,7 @@
-/** With `CLUSTER_ID` in its environment, a new node of a cluster formats itself, as in Apache Kafka's image. A voter asks its peers first. */
+/**
+ * With `CLUSTER_ID` in its environment, a new node of a cluster formats itself, as in Apache
+ * Kafka's image. A voter asks its peers first.
+ */
 import { serveHttp } from '../io/index.ts'
 import type { HttpServer, Io } from '../io/index.ts'
 import {
@@ -47,7 +50,7 @@ const REMEDIES = {
 /**
  * Does nothing when one of the node's directories is formatted already.
  *
- * @param givenUp resolves with what to throw when the node is stopped meanwhile
+ * @param givenUp resolves with the error to throw when the node is stopped meanwhile
  * @throws ConfigError, QuorumError, NetworkError, DiskError
  */
 export async function formatNewNode(
@@ -69,7 +72,10 @@ export async function formatNewNode(
   io.telemetry.log('info', 'node.formatted', message)
 }
 
-/** Resolves when the other voters show that this node has never voted. Meanwhile it answers them, and health checks. */
+/**
+ * Resolves when the other voters show that this node has never voted. Meanwhile it answers them,
+ * and health checks.
+ */
 async function checkVoterIsNew(
   io: Io,
   config: NodeConfig,
@@ -115,7 +121,7 @@ async function checkVoterIsNew(
   }
 }
 
-/** A node without log directories has nothing to show but that it lives, and why it is not ready. */
+/** Serves only liveness and the reason why the unformatted node is not ready. */
 async function serveHealth(
   { settings }: NodeConfig,
   reason: () => string,

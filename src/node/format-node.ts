@@ -1,4 +1,4 @@
-/** What formatting needs to know of a node's configuration. The rest of it is checked when the node starts. */
+/** Extracts the settings that formatting needs. The rest is checked when the node starts. */
 import { checkBrokerConfigs, planListeners } from '../metadata/index.ts'
 import type { BrokerSettings } from '../metadata/index.ts'
 import type { FormatNode } from '../quorum/index.ts'
@@ -9,7 +9,8 @@ import { ConfigError, variablesOf } from './server-properties.ts'
 import type { PropertySource } from './server-properties.ts'
 
 /**
- * Without a file, roles or voters, the node is the one that `highwater start` would make: the only voter of its own cluster.
+ * Without a file, roles or voters, the node is the one that `highwater start` would make: the only
+ * voter of its own cluster.
  *
  * @throws ConfigError
  */

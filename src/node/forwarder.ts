@@ -1,4 +1,7 @@
-/** Passes a client's request on to the active controller, in an Envelope with the client's principal (KIP-590). */
+/**
+ * Passes a client's request on to the active controller, in an Envelope with the client's principal
+ * (KIP-590).
+ */
 import type { RequestInfo } from '../controller/index.ts'
 import {
   decodeResponse,
@@ -14,12 +17,12 @@ import { saysNotController } from '../server/index.ts'
 import type { Message } from '../wire/index.ts'
 import type { ControllerChannel } from './controller-channel.ts'
 
-/** A request that names no time of its own. */
+/** Timeout for requests that carry none. */
 const TIMEOUT_MS = 30_000
-/** As long as Apache's brokers try (BrokerServer), whatever the client says. */
+/** Caps the client's timeout, as Apache Kafka's brokers do (BrokerServer). */
 const TIMEOUT_MS_MAX = 60_000
 const LENGTH_SIZE = 4
-/** The client's address, which the controller would only log. */
+/** A placeholder for the client's address, which the controller would only log. */
 const NO_ADDRESS = Buffer.from([0, 0, 0, 0])
 
 export interface Forwarded<D, T, A> {
@@ -27,9 +30,9 @@ export interface Forwarded<D, T, A> {
   readonly response: Message<T, unknown>
   readonly body: D
   readonly info: RequestInfo
-  /** The whole time for it, waiting for a controller included; default 30 s, at most 60. */
+  /** Total timeout, including the wait for a controller; default 30 s, at most 60 s. */
   readonly timeoutMs?: number
-  /** The same, asked in this process: of the active controller, or of one that refuses because it is not active. */
+  /** Runs the request on the local controller, which refuses it if it is not active. */
   readonly here: () => Promise<A>
 }
 
@@ -59,7 +62,7 @@ export class Forwarder {
           requestPrincipal: encodePrincipal(info.principal),
           clientHostAddress: NO_ADDRESS,
         },
-        // Who does not want to wait for the outcome still wants it asked for.
+        // A client with timeout 0 does not want to wait, but the request must still be sent.
         timeoutMs: timeoutMs > 0 ? Math.min(timeoutMs, TIMEOUT_MS_MAX) : TIMEOUT_MS,
       })
       if (errorCode === errorCodes.NONE && responseData !== null) {

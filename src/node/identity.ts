@@ -1,4 +1,7 @@
-/** Who this node is: what its log dirs say, or, for a node that stands alone, what they are formatted with at the first start. */
+/**
+ * Reads the cluster id and node id from the log dirs. A standalone node formats them at its first
+ * start.
+ */
 import { randomUuid } from '../base/index.ts'
 import type { Disk, Io } from '../io/index.ts'
 import { OF_ZOOKEEPER } from '../log/index.ts'
@@ -13,12 +16,15 @@ export interface Identity {
   readonly nodeId: number
 }
 
-/** Of a node that stands alone and names no `node.id`. */
+/** The default `node.id` of a standalone node. */
 export const NODE_ID_ALONE = 1
-/** A node that stands alone has a controller of its own, which nobody reaches by the network. */
+/** A placeholder endpoint: the controller of a standalone node is not reached over the network. */
 export const CONTROLLER_ALONE = { name: 'CONTROLLER', host: 'localhost', port: 9093 }
 
-/** What the first formatted directory says; undefined: none is formatted. Throws ConfigError, QuorumError, DiskError. */
+/**
+ * What the first formatted directory says; undefined: none is formatted. Throws ConfigError,
+ * QuorumError, DiskError.
+ */
 export function storedIdentity(disk: Disk, config: NodeConfig): DirectoryIdentity | undefined {
   const dirs = allDirectories(config)
   for (const dir of dirs) {
@@ -32,7 +38,10 @@ function allDirectories({ logDirs, metadataLogDir }: NodeConfig): string[] {
   return [...new Set([...logDirs, metadataLogDir])]
 }
 
-/** Reads the identity, formatting what is not formatted where that is allowed. Throws ConfigError, QuorumError, DiskError. */
+/**
+ * Reads the identity, formatting what is not formatted where that is allowed. Throws ConfigError,
+ * QuorumError, DiskError.
+ */
 export async function establishIdentity(io: Io, config: NodeConfig): Promise<Identity> {
   const known = storedIdentity(io.disk, config)
   if (known !== undefined && config.clusterId !== null && config.clusterId !== known.clusterId) {
@@ -59,14 +68,17 @@ export async function establishIdentity(io: Io, config: NodeConfig): Promise<Ide
     dirs: config.logDirs,
     metadataLogDir: config.metadataLogDir,
     standalone: CONTROLLER_ALONE,
-    // Only what is served: a finalized feature is a promise to clients and to other nodes.
+    // Finalize only implemented features, because clients and other nodes rely on them.
     features: new Map([[METADATA_VERSION, METADATA_VERSION_LATEST]]),
     ignoreFormatted: true,
   })
   return { clusterId, nodeId }
 }
 
-/** `highwater start --nodes` keeps `node-1`, `node-2` … in its data directory: that would look like partitions of a topic `node`, which nobody has made. */
+/**
+ * Refuses a data directory of `highwater start --nodes`. Its folders `node-1`, `node-2` … would
+ * look like partitions of a topic named `node`.
+ */
 function checkNoCluster(disk: Disk, dir: string): void {
   const first = `${dir}/node-1`
   if (readIdentity(disk, first) === null) return
@@ -75,7 +87,7 @@ function checkNoCluster(disk: Disk, dir: string): void {
   )
 }
 
-/** The topics of a broker with ZooKeeper are in no log dir: all that lies there would belong to nobody. */
+/** Refuses a ZooKeeper-mode log dir. Without metadata, its partitions would belong to no topic. */
 function checkHasMetadata(disk: Disk, dir: string, metadataLogDir: string): void {
   if (readIdentity(disk, dir)?.version !== 0) return
   if (disk.exists(`${metadataLogDir}/${METADATA_LOG_DIRECTORY}`)) return

@@ -1,6 +1,6 @@
 import type { LeaderChange } from '../quorum/index.ts'
 
-/** Passes on who leads the metadata quorum. Who listens late is told where things stand. */
+/** Relays changes of the quorum leader. A listener that subscribes late gets the latest change. */
 export class Leadership {
   #last: LeaderChange | null = null
   #listener: (change: LeaderChange) => void = () => {}

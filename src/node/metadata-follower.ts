@@ -22,8 +22,8 @@ export interface Followers {
 }
 
 /**
- * Folds the committed metadata log and tells the rooms of the broker what changed. Until {@link follow} only the image is kept: at start the
- * whole log is read before anybody acts on it.
+ * Applies the committed metadata log and notifies partitions and groups of changes. Before
+ * {@link follow} it only updates the image, so that a starting broker does not act on old states.
  */
 export class MetadataFollower implements MetadataListener {
   readonly #loader = new MetadataLoader()
@@ -35,7 +35,7 @@ export class MetadataFollower implements MetadataListener {
   readonly #following = Promise.withResolvers<void>()
   readonly #waiting = new Set<() => void>()
 
-  /** @param settings the node's own configuration; what the cluster sets is laid over it */
+  /** @param settings the static configuration; dynamic values override it */
   constructor(nodeId: number, settings: BrokerSettings, telemetry: Telemetry) {
     this.#telemetry = telemetry
     this.#nodeId = nodeId
@@ -51,17 +51,17 @@ export class MetadataFollower implements MetadataListener {
     return this.#loader.offsetLast
   }
 
-  /** The node's configuration with what the cluster has set for it. */
+  /** The node's configuration, including dynamic values. */
   get settings(): BrokerSettings {
     return this.#settings
   }
 
-  /** Resolves when the rooms follow, which is when the node has caught up with the cluster. */
+  /** Resolves at {@link follow}, when the node has caught up with the cluster. */
   get following(): Promise<void> {
     return this.#following.promise
   }
 
-  /** Resolves when the image is as wanted. */
+  /** Resolves when the image satisfies the predicate. */
   when(isAsWanted: (image: MetadataImage) => boolean): Promise<void> {
     if (isAsWanted(this.image)) return Promise.resolve()
     return new Promise((resolve) => {
@@ -88,7 +88,7 @@ export class MetadataFollower implements MetadataListener {
     this.#apply(this.#loader.loadSnapshot(records, provenance))
   }
 
-  /** From now on the rooms are told of every change; of the coordinator's partitions at once. */
+  /** Gives the followers the current state, and from then on every change. */
   follow(followers: Followers): void {
     this.#followers = followers
     warnOfCompaction(this.#telemetry, this.image.topics, this, null)
@@ -123,7 +123,7 @@ export class MetadataFollower implements MetadataListener {
     warnOfCompaction(this.#telemetry, changed, this, before)
     const { partitions, groups } = this.#followers
     partitions.apply(delta)
-    // A namesake that came with the same change begins at epoch 0.
+    // Resign first: if the same delta recreates the topic, its leader epochs restart at 0.
     for (const topic of delta.topics.removed) {
       if (topic.name !== OFFSETS_TOPIC) continue
       for (const { index } of topic.partitions) groups.shards.onResigned(index)

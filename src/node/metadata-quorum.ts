@@ -15,7 +15,10 @@ export interface StartQuorumOptions {
   onFailure(error: Error): void
 }
 
-/** Opens the metadata log; a sole voter leads when this resolves. Rejects with QuorumError, LogError. */
+/**
+ * Opens the metadata log; a sole voter leads when this resolves. Rejects with QuorumError,
+ * LogError.
+ */
 export async function startQuorum(io: Io, options: StartQuorumOptions): Promise<Quorum> {
   const { config, identity, logs, metadata, leadership } = options
   const { settings } = config

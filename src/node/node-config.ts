@@ -1,5 +1,6 @@
 /**
- * A node's configuration, read and checked. A mistake stops the start with the key, the value and what is allowed.
+ * A node's configuration, read and checked. A mistake stops the start with the key, the value and
+ * what is allowed.
  */
 import { resolve, sep } from 'node:path'
 import { ZERO_UUID } from '../base/index.ts'
@@ -13,7 +14,7 @@ import type { PropertySource } from './server-properties.ts'
 
 export interface NodeConfig {
   readonly settings: BrokerSettings
-  /** What was set, as text. */
+  /** The configured values, as text. */
   readonly properties: ReadonlyMap<string, string>
   readonly listeners: ListenerPlan
   /** `log.dirs`, absolute. */
@@ -24,8 +25,9 @@ export interface NodeConfig {
   /** `CLUSTER_ID` of the environment; it counts only for a node that is not formatted. */
   readonly clusterId: string | null
   /**
-   * True when nothing was said of roles and voters: then the node is a cluster of its own and formats itself. A configured node must be
-   * formatted by hand or with {@link clusterId}: a controller that comes back with an empty disk must never vote as if it were new.
+   * True when neither roles nor voters are configured: then the node is a cluster of its own and
+   * formats itself. A configured node must be formatted by hand or with {@link clusterId}: a
+   * controller that comes back with an empty disk must never vote as if it were new.
    */
   readonly standsAlone: boolean
   /** `process.roles`; a node that stands alone has both. */
@@ -35,7 +37,7 @@ export interface NodeConfig {
   readonly staticVoters: VoterSet
   /** `controller.quorum.bootstrap.servers` */
   readonly bootstrapServers: readonly HostPort[]
-  /** This node's controller listeners, as other nodes reach them; without a host: by the name of this machine. */
+  /** The advertised controller listeners. An empty host means this machine's name. */
   readonly controllerEndpoints: readonly VoterEndpoint[]
   /** For the log, one line each. */
   readonly warnings: readonly string[]
@@ -49,14 +51,17 @@ const CLUSTER_KEYS = [
   'controller.quorum.bootstrap.servers',
 ]
 
-/** What a node that is a cluster of its own cannot have otherwise: one replica of everything. */
+/** Defaults of a standalone node, which can hold only one replica of each internal topic. */
 const ALONE: ReadonlyMap<string, string> = new Map([
   ['offsets.topic.replication.factor', '1'],
   ['transaction.state.log.replication.factor', '1'],
   ['transaction.state.log.min.isr', '1'],
 ])
 
-/** Throws {@link ConfigError} that names every mistake, and the variable of a value from the environment. */
+/**
+ * Throws {@link ConfigError} that names every mistake, and the variable of a value from the
+ * environment.
+ */
 export function readNodeConfig(sources: readonly PropertySource[]): NodeConfig {
   const variables = variablesOf(sources)
   try {
@@ -138,7 +143,10 @@ export function directoriesOf(
   return { logDirs, metadataLogDir }
 }
 
-/** In a log dir Apache Kafka takes every folder for a partition, and does not start with any other: the way back would be closed. */
+/**
+ * Refuses nested log dirs. Apache Kafka does not start if a log dir has a folder that is not a
+ * partition, so nesting would prevent a switch back to it.
+ */
 function checkNesting(logDirs: readonly string[], metadataLogDir: string): string[] {
   return [...new Set([...logDirs, metadataLogDir])].flatMap((dir) => {
     const outer = logDirs.find((other) => dir.startsWith(other.endsWith(sep) ? other : other + sep))
@@ -191,7 +199,7 @@ interface QuorumFacts {
   readonly plan: ListenerPlan
 }
 
-/** What a node of a cluster must say of its quorum. Throws {@link ConfigError}. */
+/** Checks the quorum settings of a cluster node. Throws {@link ConfigError}. */
 function checkQuorum(facts: QuorumFacts): void {
   const { nodeId, isController, staticVoters, bootstrapServers, plan } = facts
   if (staticVoters.length === 0 && bootstrapServers.length === 0) {
@@ -219,7 +227,7 @@ function checkQuorum(facts: QuorumFacts): void {
   )
 }
 
-/** @param ownHost where neither `advertised.listeners` nor `listeners` names one */
+/** @param ownHost used if neither `advertised.listeners` nor `listeners` names a host */
 export function controllerEndpoints(plan: ListenerPlan, ownHost: string): VoterEndpoint[] {
   return plan.controllers.map(({ name, host, port }) => ({
     name,
@@ -230,7 +238,7 @@ export function controllerEndpoints(plan: ListenerPlan, ownHost: string): VoterE
 
 const knownServerSettings = new WeakMap<BrokerSettings, ServerSettings>()
 
-/** What the server reads by itself, often: the same object for the same settings. */
+/** The server's settings. It reads them often, so they are cached per `BrokerSettings`. */
 export function serverSettings(settings: BrokerSettings): ServerSettings {
   const known = knownServerSettings.get(settings)
   if (known !== undefined) return known
@@ -253,7 +261,8 @@ export function serverSettings(settings: BrokerSettings): ServerSettings {
 }
 
 /**
- * Reads `max.connections.per.ip.overrides`: `address:number` pairs, an IPv6 address in brackets or without. Names of hosts are not looked up.
+ * Reads `max.connections.per.ip.overrides`: `address:number` pairs, an IPv6 address in brackets or
+ * without. Names of hosts are not looked up.
  */
 function connectionOverrides(settings: BrokerSettings): ReadonlyMap<string, number> {
   const pairs = settings.get('max.connections.per.ip.overrides').split(',')

@@ -14,14 +14,14 @@ import type { NodeConfig } from './node-config.ts'
 import type { Teardown } from './teardown.ts'
 import type { TopicPolicies } from './topic-policies.ts'
 
-/** What the rest of the node knows of its broker, once there is one. */
+/** Late-bound references to the broker's parts; null until the broker starts. */
 export interface Membership {
   lifecycle: BrokerLifecycle | null
   partitions: Partitions | null
   onLeaderChange: () => void
 }
 
-/** What every node has, whatever its roles. */
+/** The components that every node has, whatever its roles. */
 export interface NodeCore {
   readonly io: Io
   readonly config: NodeConfig
@@ -31,7 +31,7 @@ export interface NodeCore {
   readonly metadata: MetadataFollower
   readonly policies: TopicPolicies
   readonly quorum: Quorum
-  /** This node's own controller; never active where the node has not the role. */
+  /** The local controller. It is never active on a node without the controller role. */
   readonly controller: Controller
   readonly leadership: Leadership
   readonly membership: Membership

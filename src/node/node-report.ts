@@ -18,7 +18,7 @@ export function nodeReport({ io, identity, logs }: NodeCore): NodeReport {
   }
 }
 
-/** Of a broker; none on a controller. */
+/** The local replicas; none on a controller-only node. */
 export function replicasOf(
   { membership: { partitions } }: NodeCore,
   topics: ReadonlySet<string> | null,

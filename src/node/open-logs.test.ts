@@ -72,7 +72,7 @@ function topicRecords(name: string, topicId: string): MetadataRecord[] {
   ]
 }
 
-/** Of the topic `forever`. */
+/** Sets the retention of the topic `forever`. */
 function retention(value: string | null): MetadataRecord {
   const resource = { resourceType: 2, resourceName: 'forever' }
   return metadataRecord('config', { ...resource, name: 'retention.ms', value })
@@ -108,7 +108,7 @@ test('nothing is dropped before the node knows how long it is to be kept, nor wh
   await before.logs.close()
 
   const { metadata } = await open()
-  // Of the first segment. To ask the log would load it.
+  // Reads the start of each first segment from disk, because asking the log would load it.
   const starts = () =>
     TOPICS.map((name) => {
       const segments = readdirSync(`${path}/${name}-0`).filter((file) => file.endsWith('.log'))
@@ -124,7 +124,7 @@ test('nothing is dropped before the node knows how long it is to be kept, nor wh
   await sleep(10 * CHECK_MS)
   expect(starts()).toEqual([1, 0, 0])
 
-  // A log that nobody uses hears of changes, too.
+  // Configuration changes also reach unused logs.
   metadata.load([{ offsetLast: 10, epoch: 1, timestampMs: 1, records: [retention(null)] }])
   await expect.poll(starts).toEqual([1, 1, 0])
 })

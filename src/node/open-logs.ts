@@ -12,9 +12,9 @@ export interface OpenLogsOptions {
   readonly metadata: MetadataFollower
   readonly policies: TopicPolicies
   readonly buffers: BufferPool
-  /** One dir is offline; others go on. */
+  /** One log dir has failed, and the node continues with the others. */
   onDirFailure(): void
-  /** None is left, or the one with the metadata log is gone. */
+  /** All log dirs have failed, or the one with the metadata log. */
   onFailure(error: Error): void
 }
 
@@ -32,7 +32,7 @@ export function openLogs(io: Io, options: OpenLogsOptions): Promise<LogManager> 
     configOf: (topic) => {
       const partition = metadata.image.topics.byName(topic)?.partitions[0]
       const { log } = policies.of(metadata.image, metadata.settings, topic, partition ?? alone)
-      // What belongs to no topic is left alone.
+      // Never apply retention to the log of an unknown topic.
       return partition === undefined ? { ...log, cleanupDelete: false } : log
     },
     topicIdOf: (topic, index) => {
@@ -40,7 +40,7 @@ export function openLogs(io: Io, options: OpenLogsOptions): Promise<LogManager> 
       const isHere = known?.partitions[index]?.replicas.includes(identity.nodeId) === true
       return isHere ? known.id : null
     },
-    // Before that it may not even have heard of a topic that keeps its records for ever.
+    // Until the metadata is current, retention could delete records that a topic must keep.
     configsKnown: metadata.following,
     retentionCheckIntervalMs: config.settings.get('log.retention.check.interval.ms'),
     producerExpirationMs: () => metadata.settings.get('producer.id.expiration.ms'),

@@ -6,12 +6,12 @@ import { errorCodes } from '../protocol/index.ts'
 import { readBatchHeader } from '../records/index.ts'
 import type { CommitOutcome, Partition } from '../replication/index.ts'
 
-/** One slice of a replay. */
+/** Bytes per read while a shard replays its log. */
 const READ_BYTES = 256 * 1024
 
 /**
- * A partition of an internal topic, as its coordinator uses it while this node leads it: append, wait for the high watermark, read back. Opened at its
- * first use, so that a log dir that is offline costs the coordinator this shard and not the node its start.
+ * Adapts a partition of an internal topic for its coordinator, while this node leads it. It opens
+ * lazily, so an offline log dir fails only this shard and not the node's start.
  */
 export class PartitionShardLog implements ShardLog {
   readonly #open: () => Partition | Promise<Partition>
@@ -117,7 +117,7 @@ export class PartitionShardLog implements ShardLog {
   }
 }
 
-/** What a shard knows how to take: the log cannot be used. Anything else is a bug, and stays what it is. */
+/** Converts a LogError into an error that the shard handles. Other errors pass unchanged. */
 function storageError(error: unknown): unknown {
   if (!(error instanceof LogError)) return error
   return new ShardLogError(errorCodes.KAFKA_STORAGE_ERROR, error.message, error)

@@ -4,7 +4,7 @@ import { readNodeConfig } from './node-config.ts'
 import { refuseNewNode } from './refusals.ts'
 import { ConfigError, fromCommandLine } from './server-properties.ts'
 
-/** What the start of a node says, whose disk has these files. */
+/** The warnings at the start of a node whose disk has these files. */
 function start(settings: readonly string[], files: readonly string[]): string[] {
   const told: string[] = []
   const io = {
@@ -24,7 +24,7 @@ test.each([
   ['log.dirs', ['log.dirs=/data,/data/more'], IN_DATA],
 ])('%s: a new node is refused, one with data is told', (key, settings, log) => {
   expect(() => start(settings, [])).toThrow(ConfigError)
-  // Formatted is not used yet.
+  // A node that is only formatted still counts as new.
   expect(() => start(settings, ['/data/meta.properties', log])).toThrow(key)
   const told = start(settings, [`${log}/quorum-state`])
   expect(told).toEqual([expect.stringMatching(`${key}.*starts nevertheless`)])

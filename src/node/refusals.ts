@@ -1,12 +1,12 @@
-/** Configurations that earlier versions have started, and that must not become a new node. */
+/** Refuses, for new nodes only, configurations that earlier versions accepted. */
 import type { Io } from '../io/index.ts'
 import { METADATA_LOG, QUORUM_STATE_FILE } from '../quorum/index.ts'
 import type { NodeConfig } from './node-config.ts'
 import { ConfigError } from './server-properties.ts'
 
 /**
- * Throws {@link ConfigError} when the configuration asks for what this version does not do. A node that has run with it and holds data is not
- * kept from it: it starts, and is told.
+ * Throws {@link ConfigError} if the configuration asks for something unsupported. A node that
+ * already holds data only logs a warning.
  */
 export function refuseNewNode(
   { disk, telemetry }: Pick<Io, 'disk' | 'telemetry'>,

@@ -1,4 +1,4 @@
-/** What this process tells the controller of itself. */
+/** Builds this broker's BrokerRegistration request. */
 import type { Uuid } from '../base/index.ts'
 import type { RequestOf } from '../controller/index.ts'
 import type { LogManager } from '../log/index.ts'
@@ -38,7 +38,7 @@ export function registrationRequest(
   }
 }
 
-/** What clients are told. A listener on any free port is told with the port it got. */
+/** The advertised listeners, with port 0 replaced by the bound port. */
 function advertisedListeners({ config, ports }: Registration) {
   return config.listeners.advertised.map(({ name, host, port, securityProtocol }) => ({
     name,
@@ -49,8 +49,8 @@ function advertisedListeners({ config, ports }: Registration) {
 }
 
 /**
- * What this software can work with, and whatever the cluster has finalized besides: a directory of Apache Kafka has features finalized that
- * are not served here; its topics and groups are served all the same.
+ * The supported feature ranges, widened to include the cluster's finalized levels. Data from Apache
+ * Kafka finalizes features that Highwater lacks, but its topics and groups can still be served.
  */
 export function featureRanges(image: MetadataImage) {
   const names = new Set([...supportedFeatures.keys(), ...image.features.levels.keys()])

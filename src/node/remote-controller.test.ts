@@ -12,7 +12,10 @@ const answer = (errorCode: number) => ({
   topics: [{ name: 't', errorCode, errorMessage: null, configs: [] }],
 })
 
-/** Error codes of CreateTopics and of an automatic creation, on a node whose own controller loses its leadership during the request. */
+/**
+ * Error codes of CreateTopics and of an automatic creation, on a node whose own controller loses
+ * its leadership during the request.
+ */
 async function create(askSuccessor: () => Promise<unknown>): Promise<unknown[]> {
   const controller = new RemoteController({
     local: {

@@ -1,6 +1,7 @@
 /**
- * The cluster's controller as seen from any node: the one in this process while it is active, else over the network. What clients ask is
- * forwarded in an Envelope with their principal (KIP-590), what nodes ask for themselves goes as it is.
+ * Sends requests to the active controller: directly if it is in this process, otherwise over the
+ * network. Client requests travel in an Envelope with their principal (KIP-590); the node's own
+ * requests need none.
  */
 import { controllerRequests, ensureTopicRequest } from '../controller/index.ts'
 import type { ClusterController, ControllerRequest, RequestInfo } from '../controller/index.ts'
@@ -20,26 +21,26 @@ import type { ControllerChannel } from './controller-channel.ts'
 import type { Forwarder } from './forwarder.ts'
 
 export interface RemoteControllerOptions {
-  /** This node's own; a broker has one that is never active, and says so in each response's own way. */
+  /** The local controller. While inactive, it builds the NOT_CONTROLLER responses. */
   readonly local: ClusterController & { readonly isActive: boolean }
-  /** For what clients ask. */
+  /** For client requests. */
   readonly forwarder: Forwarder
-  /** For what this broker asks about partitions and producer ids. */
+  /** For this broker's requests about partitions and producer ids. */
   readonly asking: ControllerChannel
   /** For registration and heartbeats: nothing else may hold them up. */
   readonly lifecycle: ControllerChannel
   settings(): BrokerSettings
 }
 
-/** Of what nodes ask for themselves: they ask again. */
+/** Timeout of the node's own requests. It is short because their senders retry. */
 const ASKED_TIMEOUT_MS = 5_000
-/** Who acts when it is no client. */
+/** Used for requests that come from no client. */
 const ITSELF: RequestInfo = {
   apiVersion: CreateTopicsRequest.versions[1],
   principal: 'User:ANONYMOUS',
 }
 
-/** What a client gets in place of NOT_CONTROLLER, which it can do nothing about: it never talks to the controller. */
+/** Replaces NOT_CONTROLLER for clients, which never contact the controller directly. */
 const NO_CONTROLLER = {
   code: errorCodes.REQUEST_TIMED_OUT,
   message: 'No active controller answered in time',
@@ -50,7 +51,7 @@ interface Asked<Request, Response> {
   readonly response: Message<Response, unknown>
   readonly body: Request
   readonly through: ControllerChannel
-  /** The same, asked in this process: of the active controller, or of one that refuses because it is not active. */
+  /** Runs the request on the local controller, which refuses it if it is not active. */
   readonly here: () => Promise<Response>
 }
 
@@ -113,7 +114,7 @@ export class RemoteController implements ClusterController {
 
   async #askForItself<Request, Response>(asked: Asked<Request, Response>): Promise<Response> {
     if (this.#options.local.isActive) return asked.here()
-    // All answers to what nodes ask for themselves have one.
+    // Every response to a node's own request has a top-level error code.
     const response = asked.response as Message<Response & { readonly errorCode: number }, unknown>
     try {
       return await asked.through.ask({ ...asked, response, timeoutMs: ASKED_TIMEOUT_MS })

@@ -10,7 +10,7 @@ import type { Quorum } from '../quorum/index.ts'
 import type { QuorumAdmin } from '../server/index.ts'
 import type { Forwarder } from './forwarder.ts'
 
-/** What administrators ask of the metadata quorum, put to its leader, wherever it is. */
+/** Forwards admin requests about the metadata quorum to its leader. */
 export class RemoteQuorum implements QuorumAdmin {
   readonly #quorum: Quorum
   readonly #forwarder: Forwarder

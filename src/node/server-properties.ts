@@ -1,14 +1,17 @@
-/** Where a node's configuration comes from. Later sources win: file, environment (`environment.ts`), `--set`. */
+/**
+ * Where a node's configuration comes from. Later sources win: file, environment (`environment.ts`),
+ * `--set`.
+ */
 import { getProperties } from 'properties-file'
 
 export interface PropertySource {
   readonly origin: 'file' | 'environment' | 'command line'
   readonly properties: ReadonlyMap<string, string>
-  /** Of values from the environment: key → variable. */
+  /** For values from the environment: the variable that set each key. */
   readonly variables?: ReadonlyMap<string, string>
   /** The cluster id that a new node is formatted with. It is no configuration key. */
   readonly clusterId?: string | undefined
-  /** What was there and is not among the properties, one line each. */
+  /** Warnings about ignored input, one line each. */
   readonly warnings?: readonly string[]
 }
 
@@ -18,7 +21,10 @@ export class ConfigError extends Error {
   readonly code = 'INVALID_CONFIG'
 }
 
-/** Reads the text of a `server.properties`, with the escapes and continuations of java.util.Properties. Throws {@link ConfigError}. */
+/**
+ * Reads the text of a `server.properties`, with the escapes and continuations of
+ * java.util.Properties. Throws {@link ConfigError}.
+ */
 export function fromFile(text: string): PropertySource {
   try {
     return { origin: 'file', properties: new Map(Object.entries(getProperties(text))) }

@@ -1,15 +1,21 @@
-/** What has to be undone, last first: when the node stops, and when it cannot start. */
+/** Cleanup steps that run in reverse order when the node stops or fails to start. */
 export class Teardown {
   readonly #steps: Array<() => unknown> = []
   #isDone = false
 
-  /** Adds a step as soon as there is something to undo. Once all the rest is undone it is taken at once: a start may have gone on for a while after it was given up. */
+  /**
+   * Adds a step. After the teardown has finished, the step runs at once, because a cancelled start
+   * may still open resources.
+   */
   push(step: () => unknown): void {
     this.#steps.push(step)
     if (this.#isDone) void this.run().catch(() => {})
   }
 
-  /** Takes all steps, each once. One that fails does not keep the others: locks and sockets are let go. Rejects with the first failure. */
+  /**
+   * Runs each step once, even after a failure, so that locks and sockets are released. Rejects with
+   * the first failure.
+   */
   async run(): Promise<void> {
     const failures: unknown[] = []
     for (let step = this.#steps.pop(); step !== undefined; step = this.#steps.pop()) {

@@ -12,8 +12,8 @@ import type { TopicPolicy } from '../replication/index.ts'
 const NO_LIMIT = 2 ** 62
 
 /**
- * What the rooms below need of a topic's configuration. Topics with equal settings share one object, because ten thousand partitions
- * usually have one configuration.
+ * Converts a topic's configuration into the settings of its log and partitions. Topics with equal
+ * settings share one object, because ten thousand partitions usually have one configuration.
  */
 export class TopicPolicies {
   readonly #known = new WeakMap<TopicSettings, Map<boolean, TopicPolicy>>()

@@ -3,7 +3,10 @@ import type { Io } from '../io/index.ts'
 import type { HostPort, Voter } from '../quorum/index.ts'
 import type { NodeCore } from './node-core.ts'
 
-/** Longer than a first election takes with the default time-outs, so that a healthy start logs nothing. */
+/**
+ * Longer than a first election takes with the default time-outs, so that a healthy start logs
+ * nothing.
+ */
 const FIRST_REPORT_MS = 3_000
 const REPORT_EVERY_MS = 10_000
 

@@ -1,4 +1,4 @@
-/** A disk that is full for a while costs what cannot be written meanwhile, and never a node. */
+/** A temporarily full disk fails the writes of that time, but never stops a node. */
 import { describe, expect, it } from 'vitest'
 import { errorCodes } from '../protocol/index.ts'
 import { Cluster, endpointOf } from './quorum-cluster.conformance.ts'
@@ -7,7 +7,7 @@ import type { Member } from './quorum-cluster.conformance.ts'
 const LOG = /__cluster_metadata-0\/\d+\.log$/
 const ELECTION = /quorum-state\.part$/
 
-/** From the `nth` write on. Returns what makes room again. */
+/** Makes the disk full from the `nth` write on. Returns a function that frees it. */
 function fill(members: readonly Member[], path: RegExp, nth = 1): () => void {
   const ends = members.map(({ machine }) =>
     machine.volume.inject({
@@ -180,7 +180,8 @@ describe('a full disk', () => {
     })
     expect(quorum.voters).toHaveLength(1)
     makeRoom()
-    // The new voter cannot write either, so nothing is committed: the answer does not wait for that.
+    // The new voter cannot write either, so nothing is committed: the answer does not wait for
+    // that.
     fill([voter], LOG)
     expect(await cluster.run(quorum.addRaftVoter(request))).toMatchObject({
       errorCode: errorCodes.NONE,

@@ -1,4 +1,7 @@
-/** Three quorums over real logs on simulated disks and a bad network: what was acknowledged is never lost, and everybody gets the same. */
+/**
+ * Three quorums over real logs on simulated disks and a bad network: what was acknowledged is never
+ * lost, and everybody gets the same.
+ */
 import { expect, it } from 'vitest'
 import { Prng } from '../base/index.ts'
 import { Cluster } from './quorum-cluster.conformance.ts'
@@ -88,7 +91,8 @@ it('keeps what it acknowledged through kills, power cuts, freezes and partitions
     expect(marks).toContain(`s${seed}end`)
     for (const member of cluster.members) {
       expect(failuresOf(member)).toEqual([])
-      // Once each, whatever was sent twice on the way. (The last one is proposed again when its outcome is unknown.)
+      // Each mark appears once, even if messages were duplicated. (The last one is proposed again
+      // when its outcome is unknown.)
       const all = marksOf(member.running?.listener.records ?? [])
       const inOrder = all.filter((mark) => !mark.endsWith('end'))
       expect(inOrder).toEqual([...new Set(inOrder)])

@@ -45,7 +45,7 @@ export interface ClusterOptions {
   readonly isDynamic?: boolean
   readonly network?: SimNetworkOptions
   readonly overrides?: Partial<QuorumOptions>
-  /** What answers to fetches hold in place of these records. */
+  /** Replaces the records in fetch responses. */
   readonly alterFetched?: (records: Buffer) => Buffer
 }
 
@@ -53,7 +53,7 @@ export class Cluster {
   readonly world: World
   readonly members: Member[] = []
   readonly #options: ClusterOptions
-  /** As the machines were formatted at first. */
+  /** The identities from the initial formatting. */
   readonly #first: { readonly id: number; readonly directoryId: string }[] = []
   #lives = 0
 
@@ -180,7 +180,7 @@ export class Cluster {
     throw new Error('Nobody leads')
   }
 
-  /** Until somebody acknowledges it. */
+  /** Retries until a leader acknowledges the record. */
   async propose(name: string): Promise<void> {
     for (let tries = 0; tries < 20; tries++) {
       const { running } = await this.leader()
@@ -223,10 +223,7 @@ export function endpointOf(id: number): { name: string; host: string; port: numb
   return { name: 'CONTROLLER', host: `m${id}`, port: PORT }
 }
 
-/**
- * A server of what a controller's listener serves of the quorum. Requests of one connection are
- * answered in order.
- */
+/** Serves the quorum's APIs like a controller listener, in order per connection. */
 function serve(connection: Connection, served: Served): void {
   const reader = new FrameReader(INT32_MAX)
   let last: Promise<unknown> = Promise.resolve()

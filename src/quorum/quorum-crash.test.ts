@@ -89,7 +89,7 @@ describe.each([
         await new Promise((resolve) => setImmediate(resolve))
         await world.run({ until: () => isOver || !machine.isOn })
         disarm()
-        // Whatever a dying process runs into is no finding, but a failed check always is.
+        // Ignore the errors of a crashing process, except failed assertions.
         const isFinding = failure instanceof Error && failure.name === 'AssertionError'
         if (isFinding || (machine.isOn && failure !== null)) throw failure
         if (machine.isOn) machine.powerCut()

@@ -49,7 +49,7 @@ describe('fencing', () => {
     expect(statesOf(fenced)).toEqual([
       [2, 6, [2, 3], []],
       [2, 5, [2], []],
-      // Without eligible replicas the last one in sync stays so: only it may lead again.
+      // Without ELR, the last member stays in the ISR, and only it may lead again.
       [-1, 6, [1], []],
       [2, 5, [2], []],
     ])
@@ -126,7 +126,7 @@ describe('fencing brokers that died together', () => {
       [-1, 6, [1], []],
       [-1, 5, [3], []],
     ])
-    // Those who are away still hold up nobody.
+    // ISR members that are still down are dropped, so they do not delay commits.
     expect(statesOf(after(unfence, fenced, 2))?.slice(0, 2)).toEqual([
       [2, 7, [2], []],
       [2, 7, [2], []],

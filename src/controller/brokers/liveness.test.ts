@@ -9,7 +9,7 @@ const TIMEOUT_MS = 8000
 
 const ofBroker = (id: number, epoch = id * 10): BrokerProcess => ({ id, epoch })
 
-/** Calls `check` as often as it is to be called. */
+/** Calls `check` at its regular interval and returns the dead brokers. */
 function deadUntil(liveness: Liveness, fromMs: number, untilMs: number): number[] {
   const dead: number[] = []
   for (let nowMs = fromMs; nowMs <= untilMs; nowMs += liveness.checkIntervalMs) {
@@ -100,9 +100,9 @@ describe('a port that refuses', () => {
       expect(liveness.refused(ofBroker(1), true)).toBeNull()
     }
     expect(liveness.isInSession(1, 10)).toBe(true)
-    // Its silence does.
+    // Missing heartbeats still end its session.
     expect(deadUntil(liveness, 1000, 9000)).toContain(1)
-    // So do refusals for its successor.
+    // For the broker's next process, a refused connection counts again.
     liveness.heard(ofBroker(1, 55), 9, 10_000)
     expect(liveness.refused(ofBroker(1, 55), true)).toMatchObject({ dead: [ofBroker(1, 55)] })
   })

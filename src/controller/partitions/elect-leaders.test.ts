@@ -88,7 +88,7 @@ describe('electLeaders', () => {
   ])('begins a partition anew whose disk was replaced, only when it is asked to%s', (_, made) => {
     const directories = [directoryOf(77)]
     const lost = { leader: -1, replicas: [1], isr: [1], directories }
-    // Who is away may still have the records.
+    // A broker that is down may still have the records.
     const away = {
       ...lost,
       replicas: [1, 3],

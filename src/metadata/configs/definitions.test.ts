@@ -9,7 +9,10 @@ const topic = topicConfigs as unknown as ConfigDefinitions
 const broker = brokerConfigs as unknown as ConfigDefinitions
 const all = [...Object.entries(topic), ...Object.entries(broker)]
 
-/** What `kafka-configs --describe --all` lists for a topic of Apache Kafka 4.3.1, and the key of our own. */
+/**
+ * What `kafka-configs --describe --all` lists for a topic of Apache Kafka 4.3.1, and the key of our
+ * own.
+ */
 const APACHE_TOPIC_CONFIGS = `cleanup.policy compression.gzip.level compression.lz4.level compression.type
   compression.zstd.level delete.retention.ms file.delete.delay.ms flush.messages flush.ms
   follower.replication.throttled.replicas index.interval.bytes leader.replication.throttled.replicas

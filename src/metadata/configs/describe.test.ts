@@ -53,7 +53,7 @@ describe('describeTopicConfigs', () => {
       { name: 'log.retention.hours', value: '168', source: 5 },
     ])
     const inherited = topicRow('retention.ms', {}, settings({ 'log.retention.hours': '24' }))
-    // Kafka lists no synonyms where the main one is not set; where the value comes from is told all the same.
+    // Kafka lists no synonyms if the main broker key is unset, but still reports the source.
     expect(inherited).toMatchObject({ value: '86400000', source: 4, synonyms: [] })
   })
 

@@ -8,7 +8,7 @@ import { topicConfigNames, topicConfigs } from './topic/topic-configs.ts'
 import { isWithoutEffect } from './without-effect.ts'
 
 const src = join(import.meta.dirname, '..', '..')
-/** Where keys are declared, checked and passed on: no use of them. */
+/** Files that only declare, check or pass on keys. A mention there does not count as a use. */
 const DECLARATIONS =
   /configs\/(broker|topic)\/|configs\/(checks\/)?(broker-relations|synonyms|topic-settings|topic-check|without-effect)\.ts$|\.test\.ts$|test-support/
 const code = globSync(`${src}/**/*.ts`)

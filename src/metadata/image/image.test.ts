@@ -34,7 +34,7 @@ const newTopic = [
   partition(TOPIC_ID, 1),
 ]
 
-/** What a delta says, in a form that two deltas can be compared in. */
+/** Normalizes a delta for comparison. */
 function plainDelta({ topics, cluster, configs }: MetadataDelta): unknown {
   const name = ({ type, name }: { type: number; name: string }): string => `${type}:${name}`
   return {
@@ -84,7 +84,7 @@ describe('the fold', () => {
       expect(removed.map(({ id }) => id).sort()).toEqual(
         seen.topics.removed.map((t) => t.id).sort(),
       )
-      // A change and its opposite in one batch may be told although nothing is left of it.
+      // The delta may list a change that the same batch has undone.
       const told = new Set(partitions.map(({ topic, partition: p }) => `${topic.id}-${p.index}`))
       for (const { topic, partition: p, before } of seen.topics.partitions) {
         expect(told).toContain(`${topic.id}-${p.index}`)

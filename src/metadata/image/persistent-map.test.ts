@@ -79,7 +79,7 @@ describe('PersistentMap', () => {
       return process.cpuUsage(before).user / 2000
     }
     timed()
-    // Copying 10,000 entries takes some 500 microseconds, about 20 and a list of shards some 3.
+    // A full copy takes about 500 microseconds; one shard and the shard list take about 3.
     expect(Math.min(timed(), timed(), timed())).toBeLessThan(100)
   })
 })

@@ -1,7 +1,4 @@
-/**
- * A second, plain statement of what the metadata records mean, to hold the image against: one object of
- * ordinary lists and maps, changed in place.
- */
+/** A simple reference model of the image, made of ordinary lists and maps changed in place. */
 import type { MetadataRecord } from '../records/record.ts'
 import type { MetadataImage } from './image.ts'
 import type { ScramCredential } from './scram.ts'

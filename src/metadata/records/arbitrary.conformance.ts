@@ -4,7 +4,9 @@ import type { Field, Shape, Type } from '../../wire/index.ts'
 import { metadataRecord, recordSchemas } from './record.ts'
 import type { MetadataRecord, MetadataRecordType } from './record.ts'
 
-/** Any record that `version` of a schema can carry: fields the version lacks have their defaults. */
+/**
+ * Any record that `version` of a schema can carry: fields the version lacks have their defaults.
+ */
 export function anyRecord(type: MetadataRecordType, version: number): fc.Arbitrary<MetadataRecord> {
   return shapeOf(recordSchemas[type].shape, version).map((draft) => {
     return metadataRecord(type, draft as never)

@@ -20,7 +20,10 @@ function shapeOf(twin: Twin): LogShape {
   return twin.reduce((log, epoch, offset) => withBatch(log, epoch, offset + 1), emptyLog)
 }
 
-/** Two logs as Raft lets them be: the same up to a point, and from there on no epoch in common but perhaps the one before it. */
+/**
+ * Two logs that Raft allows: after a common prefix they share no epoch, except perhaps the prefix's
+ * last.
+ */
 const twoLogs = fc
   .record({
     common: fc.array(fc.nat(2), { maxLength: 12 }),

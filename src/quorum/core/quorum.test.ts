@@ -318,7 +318,7 @@ describe('a leader of three', () => {
 
   describe('whose disk is full', () => {
     const refused: QuorumEvent = { kind: 'ownRefused' }
-    /** Everybody keeps up, and at the times given there is no room for a batch. */
+    /** All voters are caught up, and the leader's disk refuses a batch at the given times. */
     const roleAfter = (...refusedAtMs: readonly number[]): string => {
       let state = leading()
       for (const nowMs of refusedAtMs) {
@@ -327,7 +327,7 @@ describe('a leader of three', () => {
           state = runAt(nowMs, state, fetchOf(id, directoryId, end, 1)).state
         }
         state = runAt(nowMs, state, refused).state
-        // A small one may find room all the same.
+        // A small batch may still fit.
         if (state.role.name === 'leader') state = runAt(nowMs, state, appended(1, end + 1)).state
       }
       return state.role.name

@@ -36,7 +36,8 @@ describe('planFormat', () => {
   })
 
   it('takes any cluster id, as Apache Kafka does', () => {
-    // The first one stands in every example of Confluent's, and is no UUID: its last character has bits too many.
+    // The first one stands in every example of Confluent's, and is no UUID: its last character has
+    // bits too many.
     for (const clusterId of ['MkU3OEVBNTcwNTJENDM2Qk', 'my-cluster-id']) {
       expect(plan({ standalone: true, clusterId })).toMatchObject({ clusterId })
     }

@@ -11,7 +11,10 @@ const warnings = (props: Props): string[] => {
   return checkBrokerConfigs(map(props)).warnings.map(({ message }) => message)
 }
 
-/** The keys and values of a node that is broker and controller, as one sets it up for Apache Kafka 4.3. */
+/**
+ * The keys and values of a node that is broker and controller, as one sets it up for Apache Kafka
+ * 4.3.
+ */
 const PRODUCTION: Props = {
   'process.roles': 'broker,controller',
   'node.id': '1',
@@ -46,7 +49,7 @@ describe('checkBrokerConfigs', () => {
   it('takes a configuration of Apache Kafka as it is', () => {
     const { settings, ...found } = checkBrokerConfigs(map(PRODUCTION))
     expect(found.errors).toEqual([])
-    // What such a file usually sets, and what nothing here acts on, is told in one line.
+    // The usual keys without effect share one warning.
     expect(found.warnings.map(({ message }) => message)).toEqual([
       'Without effect in this version: num.network.threads, num.io.threads, socket.send.buffer.bytes, socket.receive.buffer.bytes, num.recovery.threads.per.data.dir, listener.name.plaintext.max.connections',
     ])
