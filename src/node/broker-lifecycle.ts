@@ -1,6 +1,7 @@
 /**
- * This broker's membership of the cluster: it registers with each start, catches up with the metadata, is unfenced, says at regular times
- * that it lives, and leaves in order (KIP-631; BrokerLifecycleManager in Apache Kafka).
+ * This broker's membership of the cluster: it registers with each start, catches up with the
+ * metadata, is unfenced, sends heartbeats, and leaves by a controlled shutdown (KIP-631;
+ * BrokerLifecycleManager in Apache Kafka).
  */
 import type { Uuid } from '../base/index.ts'
 import type { ClusterController, RequestOf } from '../controller/index.ts'
@@ -19,7 +20,7 @@ export interface LifecycleOptions {
   readonly nodeId: number
   readonly controller: Pick<ClusterController, 'registerBroker' | 'brokerHeartbeat'>
   readonly metadata: MetadataFollower
-  /** Made anew for each attempt: it tells what the metadata of that moment asks for. */
+  /** Called for each attempt, because the feature ranges depend on the current metadata. */
   registration(): RequestOf<typeof BrokerRegistrationRequest>
   /** Directories that have failed since the start. */
   offlineDirs(): Uuid[]
@@ -32,13 +33,13 @@ export interface LifecycleOptions {
 type Answer = ResponseOf<typeof BrokerHeartbeatResponse>
 
 const RETRY_MS = 100
-/** When the broker leaves it asks this often whether its partitions have found other leaders. */
+/** Heartbeat interval while the broker waits for a change, such as the end of its handover. */
 const LEAVING_INTERVAL_MS = 50
-/** A controller that says nothing for so long is not waited for by a broker that leaves. */
+/** A stopping broker gives up after this long without a successful heartbeat. */
 const LEAVING_PATIENCE_MS = 2_000
 const LEAVING_MS_MAX = 60_000
 
-/** Mistakes that no waiting mends. Another broker of the same id may go away, so that is none of them. */
+/** Errors that no retry can fix. A duplicate id is retried, because the other broker may stop. */
 const FINAL: ReadonlySet<number> = new Set([
   errorCodes.INCONSISTENT_CLUSTER_ID,
   errorCodes.INVALID_REGISTRATION,
@@ -66,7 +67,10 @@ export class BrokerLifecycle {
     return this.#epoch
   }
 
-  /** Registers; resolves when this node's metadata has the registration. Rejects with ConfigError when the cluster will not have this broker. */
+  /**
+   * Registers; resolves when this node's metadata has the registration. Rejects with ConfigError
+   * when the cluster will not have this broker.
+   */
   async register(): Promise<void> {
     const { clock, controller, nodeId, metadata, registrationTimeoutMs } = this.#options
     const endMs = clock.monotonicMs() + registrationTimeoutMs
@@ -84,11 +88,13 @@ export class BrokerLifecycle {
       this.#report('Cannot register', errorCode)
       await this.#sleep(RETRY_MS)
     }
-    // A later one than this takes its place; the first heartbeat tells.
+    // A later registration may have replaced this one. The first heartbeat detects that.
     await metadata.when(({ cluster }) => (cluster.broker(nodeId)?.epoch ?? -1) >= this.#epoch)
   }
 
-  /** Begins to send heartbeats; resolves when the broker is unfenced and its own metadata says so. */
+  /**
+   * Begins to send heartbeats; resolves when the broker is unfenced and its own metadata says so.
+   */
   async join(): Promise<void> {
     const { metadata, nodeId } = this.#options
     this.#wantFence = false
@@ -96,7 +102,7 @@ export class BrokerLifecycle {
     await metadata.when(({ cluster }) => cluster.isAlive(nodeId))
   }
 
-  /** Something has changed that the controller should know at once, or the controller itself. */
+  /** Sends a heartbeat at once, for example after a log dir failure or a change of controller. */
   beat(): void {
     if (this.#epoch < 0 || this.#wantFence) return
     this.#isDue = true
@@ -104,7 +110,10 @@ export class BrokerLifecycle {
     void this.#ask()
   }
 
-  /** Controlled shutdown: resolves when other brokers lead what this one led, or when nobody answers any more. */
+  /**
+   * Controlled shutdown: resolves when other brokers lead what this one led, or when nobody answers
+   * any more.
+   */
   async leave(hasLivePeer: () => boolean = () => true): Promise<void> {
     if (this.#epoch < 0) return this.close()
     const { clock, telemetry } = this.#options
@@ -163,7 +172,7 @@ export class BrokerLifecycle {
     try {
       await this.#askOnce()
     } catch (error) {
-      // The metadata quorum of this process has failed: the node stops, and is told so elsewhere.
+      // A failed quorum stops the node through its own failure callback.
       if (!(error instanceof QuorumError)) throw error
       this.close()
     }
@@ -188,13 +197,16 @@ export class BrokerLifecycle {
     if (this.#isClosed) return
     this.#report('The controller refused a heartbeat', answer.errorCode)
     this.#onAnswer(answer)
-    // While it waits for something it asks again soon.
+    // Send heartbeats faster while stopping, while fenced and after an error.
     const isWaiting = this.#wantShutDown || answer.errorCode !== 0 || (answer.isFenced ?? true)
     const delayMs = this.#isDue ? 0 : isWaiting ? LEAVING_INTERVAL_MS : heartbeatIntervalMs
     this.#timer = this.#options.clock.after(delayMs, () => void this.#ask())
   }
 
-  /** It registered before metadata.version was raised to a level that has them: the controller could not tell a failed one. */
+  /**
+   * True if the broker registered before metadata.version supported log dirs. It must register
+   * again, or the controller cannot handle a failed one.
+   */
   #hasUnnamedDirectories(): boolean {
     const { cluster, features } = this.#options.metadata.image
     const own = cluster.broker(this.#options.nodeId)
@@ -203,8 +215,9 @@ export class BrokerLifecycle {
   }
 
   /**
-   * Another has taken this broker's place. No other process can have its log dirs, so that was the registration of one before it, which came late: the
-   * network had kept it. Until it is mended no heartbeat counts.
+   * Registers again, mainly after STALE_BROKER_EPOCH. No other process can hold these log dirs, so
+   * a delayed request of an earlier process has replaced the registration. Heartbeats fail until
+   * this succeeds.
    */
   async #registerAgain(): Promise<void> {
     const { errorCode, brokerEpoch = -1 } = await this.#options.controller.registerBroker(
@@ -214,7 +227,7 @@ export class BrokerLifecycle {
     else this.#report('Cannot register again', errorCode)
   }
 
-  /** Each kind of error once, until another comes. */
+  /** Logs an error code unless it repeats the previous one. */
   #report(what: string, errorCode: number): void {
     const isNew = errorCode !== this.#lastError
     this.#lastError = errorCode

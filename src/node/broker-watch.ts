@@ -1,11 +1,14 @@
 /**
- * Keeps a connection to each broker that is not fenced, and tells what becomes of it; who is dead is decided by the controller ({@link Liveness}). When a connection is
- * reset, as the kernel does for a process that was killed, the next one is made at once: a port that *refuses* then belongs to no process any more. Whoever is only
- * slow, paused or cut off neither resets nor refuses.
+ * Detects dead brokers early by keeping a connection to each unfenced broker. The kernel resets the
+ * connections of a killed process. The watch then reconnects at once, and reports a *refused*
+ * connection to the controller, which decides ({@link Liveness}). A slow, paused or partitioned
+ * broker neither resets nor refuses.
  *
- * Every broker tells clients no more that a broker leads whose connection broke: who is sent back to a dead leader, as the metadata has it for some milliseconds more,
- * asks again only a second later (librdkafka). Nor does the broker vanish from the list of brokers at once: a client that hears of its new leader and of the end of the
- * old one in the same breath may lose both, and a second more (librdkafka again, which then waits for what it had sent to the old one).
+ * Metadata responses use the watch to spare librdkafka two delays of one second each:
+ * - A broker whose connection broke is no longer named as leader. A client that is sent back to a
+ *   dead leader waits before it asks again.
+ * - A fenced broker stays in the broker list briefly. A client that sees the new leader and the old
+ *   one's removal together waits for its requests to the old one.
  */
 import type { Uuid } from '../base/index.ts'
 import { NetworkError } from '../io/index.ts'
@@ -17,16 +20,19 @@ export interface BrokerWatchOptions {
   readonly network: Network
   readonly clock: Clock
   readonly nodeId: number
-  /** The listener of brokers among themselves. */
+  /** The inter-broker listener. */
   readonly listenerName: string
-  /** `connections.max.idle.ms`, which the others are expected to have as well; below 0: connections may be idle for ever. */
+  /**
+   * `connections.max.idle.ms`, which the others are expected to have as well; below 0: connections
+   * may be idle for ever.
+   */
   readonly idleMsMax: number
-  /** `broker.session.timeout.ms`: after that time the controller knows better whether a broker lives. */
+  /** `broker.session.timeout.ms`. After this time, the controller's view overrides the watch. */
   readonly sessionMs: number
   /**
-   * The port of this process refuses connections; told again and again.
+   * Called repeatedly while the broker's port refuses connections.
    *
-   * @param hasWorked a connection to it has worked before: else it may only be closed to this node
+   * @param hasWorked an earlier connection worked; if not, a firewall may be the cause
    */
   onRefused(broker: { readonly id: number; readonly epoch: number }, hasWorked: boolean): void
 }
@@ -40,28 +46,29 @@ interface Watched {
 }
 
 const CONNECT_MS_MAX = 1_000
-/** So often something is said at least, so that nobody closes the connection for its silence: that would look like a death. */
-const PULSE_MS_MAX = 60_000
-const PULSE = encodeRequest(ApiVersionsRequest, 0, { correlationId: 0, clientId: 'watch' }, {})
-/** After an attempt that told nothing. */
+/** Longest time between keep-alive requests. A close for idleness would look like a crash. */
+const KEEP_ALIVE_MS_MAX = 60_000
+const KEEP_ALIVE = encodeRequest(ApiVersionsRequest, 0, { correlationId: 0, clientId: 'watch' }, {})
+/** Delay after a failed attempt. */
 const RETRY_MS = 500
 /**
- * The kernel takes a process apart piece by piece: its port may still accept, and reset at once, when its connections are gone. So a new connection must last
- * for a moment to prove something, and one that was reset is made again soon. That does not last long; who goes on like this has too many connections.
+ * The port of a dying process may still accept a connection and reset it at once. So a connection
+ * must last `PROOF_MS` to count, and a reset is retried quickly. Resets that continue beyond
+ * `DYING_MS_MAX` mean that the broker is at its connection limit.
  */
 const PROOF_MS = 30
 const DYING_RETRY_MS = 5
 const DYING_MS_MAX = 1_000
 /** Clients ask for metadata again at least every second while a leader is missing. */
-const GOODBYE_MS = 3_000
+const STILL_LISTED_MS = 3_000
 
-/** `lost`: the connection broke, and it is being found out why. */
-type Sight = 'unknown' | 'reached' | 'lost' | 'refused'
+/** `lost`: the connection broke, and the cause is not known yet. */
+type Reachability = 'unknown' | 'reached' | 'lost' | 'refused'
 
 export class BrokerWatch {
   readonly #options: BrokerWatchOptions
   readonly #watches = new Map<number, Watch>()
-  /** When each broker was fenced that had been watched. */
+  /** When each formerly watched broker was fenced. */
   readonly #leftMs = new Map<number, number>()
   #isClosed = false
 
@@ -83,7 +90,10 @@ export class BrokerWatch {
     }
   }
 
-  /** True from the moment the connection to the broker breaks until one is made again or the metadata knows better. */
+  /**
+   * True after the connection broke, until it works again, the broker is fenced or a session
+   * passes.
+   */
   isLost(brokerId: number): boolean {
     return this.#watches.get(brokerId)?.isLost ?? false
   }
@@ -93,13 +103,13 @@ export class BrokerWatch {
     return [...this.#watches.values()].some(({ isLost }) => !isLost)
   }
 
-  /** True for a broker that was fenced a moment ago: clients may still hear of it. */
+  /** True for a broker that was just fenced and should still be listed for clients. */
   hasJustLeft(brokerId: number): boolean {
     const leftMs = this.#leftMs.get(brokerId) ?? -Infinity
-    return this.#options.clock.monotonicMs() - leftMs < GOODBYE_MS
+    return this.#options.clock.monotonicMs() - leftMs < STILL_LISTED_MS
   }
 
-  /** Tells once more of the ports that refuse: to a controller that has only now become active. */
+  /** Repeats the reports of refusing ports, for a controller that has just become active. */
   tellAgain(): void {
     for (const watch of this.#watches.values()) watch.tell()
   }
@@ -131,7 +141,7 @@ export class BrokerWatch {
 /** One broker's connection. */
 class Watch {
   readonly epoch: number
-  #sight: Sight = 'unknown'
+  #reachability: Reachability = 'unknown'
   readonly #options: BrokerWatchOptions
   readonly #broker: Watched
   #connection: Connection | null = null
@@ -143,17 +153,17 @@ class Watch {
     this.#options = options
     this.#broker = broker
     this.epoch = broker.epoch
-    void this.#look()
+    void this.#connect()
   }
 
   get isLost(): boolean {
-    const isGone = this.#sight === 'lost' || this.#sight === 'refused'
+    const isGone = this.#reachability === 'lost' || this.#reachability === 'refused'
     return isGone && this.#options.clock.monotonicMs() - this.#reachedMs <= this.#options.sessionMs
   }
 
-  /** Says that the port refuses, if it does. */
+  /** Calls `onRefused` if the port currently refuses connections. */
   tell(): void {
-    if (this.#sight === 'refused')
+    if (this.#reachability === 'refused')
       this.#options.onRefused(this.#broker, this.#reachedMs > -Infinity)
   }
 
@@ -162,7 +172,7 @@ class Watch {
     this.#connection?.destroy()
   }
 
-  async #look(): Promise<void> {
+  async #connect(): Promise<void> {
     if (this.#isEnded) return
     const { network, clock } = this.#options
     const { host, port } = this.#broker
@@ -171,7 +181,7 @@ class Watch {
       if (this.#isEnded) return connection.destroy()
       this.#connection = connection
       const proof = clock.after(PROOF_MS, () => {
-        this.#sight = 'reached'
+        this.#reachability = 'reached'
       })
       const pulse = this.#keepAwake(connection)
       connection.onData(() => {})
@@ -190,9 +200,9 @@ class Watch {
 
   #keepAwake(connection: Connection): { cancel(): void } {
     const { clock, idleMsMax } = this.#options
-    const intervalMs = Math.min(PULSE_MS_MAX, idleMsMax < 0 ? Infinity : idleMsMax / 3)
+    const intervalMs = Math.min(KEEP_ALIVE_MS_MAX, idleMsMax < 0 ? Infinity : idleMsMax / 3)
     const speak = (): void => {
-      connection.write(PULSE)
+      connection.write(KEEP_ALIVE)
       timer = clock.after(intervalMs, speak)
     }
     let timer = clock.after(intervalMs, speak)
@@ -201,19 +211,19 @@ class Watch {
 
   #failed({ code }: NetworkError): void {
     if (code === 'RESET') return this.#broke()
-    this.#lookAgain(code === 'REFUSED' ? 'refused' : 'unknown', RETRY_MS)
+    this.#connectLater(code === 'REFUSED' ? 'refused' : 'unknown', RETRY_MS)
     this.tell()
   }
 
   #broke(): void {
     const nowMs = this.#options.clock.monotonicMs()
-    if (this.#sight === 'reached') this.#reachedMs = nowMs
-    if (nowMs - this.#reachedMs > DYING_MS_MAX) this.#lookAgain('unknown', RETRY_MS)
-    else this.#lookAgain('lost', this.#sight === 'reached' ? 0 : DYING_RETRY_MS)
+    if (this.#reachability === 'reached') this.#reachedMs = nowMs
+    if (nowMs - this.#reachedMs > DYING_MS_MAX) this.#connectLater('unknown', RETRY_MS)
+    else this.#connectLater('lost', this.#reachability === 'reached' ? 0 : DYING_RETRY_MS)
   }
 
-  #lookAgain(sight: Sight, delayMs: number): void {
-    this.#sight = sight
-    this.#options.clock.after(delayMs, () => void this.#look())
+  #connectLater(reachability: Reachability, delayMs: number): void {
+    this.#reachability = reachability
+    this.#options.clock.after(delayMs, () => void this.#connect())
   }
 }

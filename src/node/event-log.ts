@@ -13,14 +13,17 @@ export interface NodeEvent {
   readonly fields: LogFields
 }
 
-/** Kept in memory, the newest ones. */
+/** Number of events kept in memory. */
 const KEPT = 1_000
 
-/** Elections, changes of in-sync sets, fencing, truncations, damage and its repair, unclean starts, failed directories: whatever changes what is promised, or to whom. */
+/**
+ * Events that affect durability or availability: elections, ISR changes, fencing, truncation,
+ * damage and repair, unclean starts and failed directories.
+ */
 const NOTABLE =
   /^(broker\.|console\.|controller\.(active|resigned)$|isr\.(expand|shrink)$|log\.(cut|damaged|dir\.failed|rebuilt|repair\.failed|repaired|truncated)$|partition\.|quorum\.(leader|failed|truncated)$|disk\.)/
 
-/** The latest notable lines of a node's log, for whoever asks the node itself. */
+/** Keeps the latest notable log lines, which the node serves over HTTP. */
 export class EventLog {
   readonly #clock: Clock
   readonly #events: NodeEvent[] = []
@@ -30,7 +33,7 @@ export class EventLog {
     this.#clock = clock
   }
 
-  /** `telemetry`, with its notable lines kept here. */
+  /** Wraps `telemetry` so that its notable lines are also recorded here. */
   over(telemetry: Telemetry): Telemetry {
     return {
       level: telemetry.level ?? 'debug',
@@ -45,7 +48,7 @@ export class EventLog {
     }
   }
 
-  /** Oldest first; those after the event of that number. */
+  /** The events after the given number, oldest first. */
   since(number: number): NodeEvent[] {
     return this.#events.filter((event) => event.number > number)
   }

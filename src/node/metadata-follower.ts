@@ -65,18 +65,18 @@ export class MetadataFollower implements MetadataListener {
   when(isAsWanted: (image: MetadataImage) => boolean): Promise<void> {
     if (isAsWanted(this.image)) return Promise.resolve()
     return new Promise((resolve) => {
-      const look = (): void => {
+      const listener = (): void => {
         if (!isAsWanted(this.image)) return
-        this.#waiting.delete(look)
+        this.#waiting.delete(listener)
         resolve()
       }
-      this.#waiting.add(look)
+      this.#waiting.add(listener)
     })
   }
 
-  /** Calls `look` after every change of the image, for as long as the node runs. */
-  onChange(look: () => void): void {
-    this.#waiting.add(look)
+  /** Calls `listener` after every change of the image, for as long as the node runs. */
+  onChange(listener: () => void): void {
+    this.#waiting.add(listener)
   }
 
   load(batches: readonly CommittedBatch[]): void {
@@ -102,7 +102,7 @@ export class MetadataFollower implements MetadataListener {
 
   #apply(delta: MetadataDelta): void {
     this.#tellFollowers(delta)
-    for (const look of this.#waiting) look()
+    for (const listener of this.#waiting) listener()
   }
 
   #tellFollowers(delta: MetadataDelta): void {

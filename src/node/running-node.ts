@@ -15,7 +15,9 @@ export interface RunningNode {
   readonly logDirs: readonly string[]
   /** Milliseconds from the call of `startNode` until clients are served. */
   readonly startedInMs: number
-  /** Resolves with the reason when the node can no longer go on by itself; the caller then stops it. */
+  /**
+   * Resolves with the reason when the node can no longer go on by itself; the caller then stops it.
+   */
   readonly failed: Promise<Error>
   /** Stops serving, flushes, and leaves the log dirs as after a clean stop. */
   stop(): Promise<void>

@@ -1,4 +1,7 @@
-/** The part of a node that serves clients: partitions, groups, listeners, and its membership of the cluster. */
+/**
+ * The part of a node that serves clients: partitions, groups, listeners, and its membership of the
+ * cluster.
+ */
 import { randomUuid } from '../base/index.ts'
 import { GroupCoordinator } from '../coordinators/groups/index.ts'
 import { ShardLogError } from '../coordinators/runtime/index.ts'
@@ -27,7 +30,10 @@ import type { RemoteController } from './remote-controller.ts'
 
 const CONNECT_MS_MAX = 2_000
 
-/** Resolves with the bound addresses when the broker is registered and unfenced; requests wait until the node serves. */
+/**
+ * Resolves with the bound addresses when the broker is registered and unfenced; requests wait until
+ * the node serves.
+ */
 export async function startBroker(
   core: NodeCore,
   access: ClusterAccess,
@@ -77,7 +83,7 @@ export async function startBroker(
   void logs.idle().then(() => reportStrays(io, logs.dirs))
   await lifecycle.join()
   metadata.onChange(() => {
-    // One that leaves waits until the others have taken its leaderships over, which they tell with their heartbeats.
+    // A stopping broker waits until the others' heartbeats show that they saw its handover.
     const brokers = [...metadata.image.cluster.brokers.values()]
     if (brokers.some((broker) => broker.inControlledShutdown && !broker.fenced)) lifecycle.beat()
   })
@@ -150,7 +156,7 @@ function makeBroker(
   }
 }
 
-/** Another broker, at its address among brokers. */
+/** Connects to another broker's inter-broker listener. */
 function connectTo(
   { io, config, identity, metadata, buffers }: NodeCore,
   id: number,
@@ -223,7 +229,7 @@ function makeGroups(
   })
 }
 
-/** As the metadata has it now. Throws ShardLogError, LogError. */
+/** Opens a partition of the offsets topic. Throws ShardLogError, LogError. */
 function offsetsPartition(
   { image }: MetadataFollower,
   partitions: Partitions,

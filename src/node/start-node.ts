@@ -1,10 +1,12 @@
 /**
- * The composition root: configuration in, running node out. Everything is built here and in `start-broker.ts`, in this order, and nowhere else:
+ * The composition root: configuration in, running node out. Everything is built here and in
+ * `start-broker.ts`, in this order, and nowhere else:
  *
  *     configuration → identity → log dirs → metadata quorum → controller → controller's listener
  *       → HTTP → partitions, groups → brokers' listeners → registration → unfenced → serving
  *
- * A node has the role of a controller, of a broker, or both. A single node is a quorum of one and a cluster of one, on the code path of a larger one.
+ * A node has the role of a controller, of a broker, or both. A single node is a quorum of one and a
+ * cluster of one, on the code path of a larger one.
  */
 import { randomUuid } from '../base/index.ts'
 import { WebConsole } from '../console/index.ts'
@@ -44,8 +46,9 @@ import { reportWhileWaiting, waitingReason } from './waiting.ts'
 /**
  * Starts a node; resolves when it serves clients, or, as a controller alone, knows the metadata.
  *
- * @param givenUp resolves when nobody wants the node any more: before it serves everything is closed in order, as by `stop`
- * @throws ConfigError, LogError (`LOCKED`: another process has the log dirs), QuorumError, NetworkError, DiskError, StartGivenUp
+ * @param givenUp cancels an unfinished start when it resolves; everything is closed as by `stop`
+ * @throws ConfigError, LogError (`LOCKED`: another process has the log dirs), QuorumError,
+ *   NetworkError, DiskError, StartGivenUp
  */
 export async function startNode(
   { telemetry, ...seams }: Io,
@@ -68,7 +71,7 @@ export async function startNode(
       refusal,
     })
   } catch (error) {
-    // What keeps the node from starting is what matters, not what goes wrong after it.
+    // Report the error that stopped the start, not any later one from the cleanup.
     await teardown.run().catch(() => {})
     throw error
   }
@@ -84,7 +87,7 @@ interface StartContext {
   readonly teardown: Teardown
   readonly events: EventLog
   readonly startedMs: number
-  /** Why the start is to end. */
+  /** Resolves with the error to throw when the start is cancelled. */
   readonly refusal: Promise<Error>
 }
 
@@ -107,7 +110,8 @@ async function assemble(
     return phase === 'serving' && isSound ? null : 'stopping, or its log directories failed'
   }
   let kafka: RunningNode['kafka'] = []
-  // HTTP opens before the node waits for its peers, so that an orchestrator does not kill it meanwhile.
+  // HTTP opens before the node waits for its peers, so that an orchestrator does not kill it
+  // meanwhile.
   const http = await openHttp(core, events, whyNotReady, () => kafka)
 
   const started = config.isBroker ? startBroker(core, access) : quorum.whenCaughtUp().then(() => [])
@@ -131,7 +135,7 @@ async function assemble(
   }
 }
 
-/** What a start waits for may never come once the log dirs or the quorum have failed. */
+/** Rejects early if the log dirs or the quorum fail, because `work` may then never settle. */
 function unlessFailed<T>(work: Promise<T>, failed: Promise<Error>): Promise<T> {
   return Promise.race([
     work,
@@ -141,7 +145,7 @@ function unlessFailed<T>(work: Promise<T>, failed: Promise<Error>): Promise<T> {
   ])
 }
 
-/** What waits to be written waits for longer than a frame to be answered, so that small ones count as well. */
+/** Queued writes hold their buffers longer than requests do, so even small ones are pooled. */
 const LATE_BYTES_MIN = 4 * 1024
 
 /** Everything but the broker. */
@@ -171,7 +175,8 @@ async function startCore(
   })
   teardown.push(() => {
     const epoch = membership.lifecycle?.epoch ?? -1
-    // A start that did not get as far as the registration leaves the mark of the last clean stop as it was: the controller holds it against what it knows.
+    // If the broker never registered, keep the previous epoch in the clean-shutdown marker. The
+    // controller compares it with the last registration.
     return logs.close({ brokerEpoch: epoch >= 0 ? epoch : (logs.previousBrokerEpoch ?? -1) })
   })
   const shared = { config, identity, logs, metadata, leadership, onFailure }
@@ -222,7 +227,7 @@ async function startCore(
   return core
 }
 
-/** Nobody waits for it, and a node that stands alone need not tell anybody. */
+/** Registers in the background. A standalone node skips this. */
 function registerAsController(core: NodeCore, { controller }: ClusterAccess): void {
   const { io, config, identity, metadata, teardown } = core
   if (!config.isController || config.standsAlone) return
@@ -259,7 +264,7 @@ function watchBrokers(
   return watch
 }
 
-/** From now on other nodes can ask this one, and it may lead. */
+/** Once these listeners are open, other nodes can reach this one and it can lead. */
 async function openControllerListeners(
   { config, server, teardown }: NodeCore,
   services: NodeServices,

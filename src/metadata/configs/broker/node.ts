@@ -6,11 +6,11 @@ export const nodeConfigs = {
   'node.id': int(null, {
     min: 0,
     importance: 'HIGH',
-    doc: 'Number of this node, unique in the cluster and the same for all its roles.',
+    doc: 'Id of this node, unique in the cluster and shared by all its roles.',
   }),
   'broker.id': int(-1, {
     importance: 'HIGH',
-    doc: 'The old name of node.id; -1 means that node.id counts.',
+    doc: 'The old name of node.id; -1 means that node.id is used.',
   }),
   'process.roles': list(null, {
     each: ['broker', 'controller'],
@@ -19,17 +19,17 @@ export const nodeConfigs = {
     doc: 'What this process is: a broker, a controller, or both.',
   }),
   'broker.rack': text(null, {
-    doc: 'Name of the rack, room or zone that the broker stands in. Replicas of a partition are spread over racks.',
+    doc: 'Name of the rack, room or zone of the broker. Replicas of a partition are spread over racks.',
   }),
   'log.dir': list(['./data'], {
     nonEmpty: true,
     importance: 'HIGH',
-    doc: 'Directory for the logs, where log.dirs names none.',
+    doc: 'Directory for the logs if log.dirs is not set.',
   }),
   'log.dirs': list(null, {
     nonEmpty: true,
     importance: 'HIGH',
-    doc: 'Directories for the logs, best one for each disk. A partition lies in one of them.',
+    doc: 'Directories for the logs, ideally one per disk. Each partition is stored in one of them.',
   }),
   'metadata.log.dir': text(null, {
     importance: 'HIGH',
@@ -58,34 +58,34 @@ export const nodeConfigs = {
   }),
   'http.listener': text('127.0.0.1:9644', {
     importance: 'HIGH',
-    doc: 'Address and port of health, metrics and administration over HTTP; empty switches it off. A key of Highwater.',
+    doc: 'Address and port of health, metrics and administration over HTTP; empty switches it off. Specific to Highwater.',
   }),
   'console.access': choice('full', ['full', 'read', 'off'], {
-    doc: 'What the web console may do: everything, only show, or nothing. Beyond loopback it never shows messages or changes anything. A key of Highwater.',
+    doc: 'What the web console may do: everything, only show, or nothing. Beyond loopback it never shows messages or changes anything. Specific to Highwater.',
   }),
   'console.schema.registry.url': text('', {
     pattern: /^(https?:\/\/[^\s@?#]+)?$/,
     wanted: 'an http or https URL without credentials, or nothing',
-    doc: 'The schema registry from which the web console fetches Avro and Protobuf schemas. A key of Highwater.',
+    doc: 'The schema registry from which the web console fetches Avro and Protobuf schemas. Specific to Highwater.',
   }),
   'log.flush.before.ack': choice('auto', ['auto', 'true', 'false'], {
     importance: 'HIGH',
     update: 'cluster-wide',
-    doc: 'The value of flush.before.ack for topics without one of their own: whether records are on disk before they are acknowledged. A key of Highwater.',
+    doc: 'Default of the topic key flush.before.ack: whether records are on disk before they are acknowledged. Specific to Highwater.',
   }),
   'log.flush.journal.bytes': long(64 * 1024 * 1024, {
     min: 0,
     max: 2 ** 31,
-    doc: 'How large the commit journal of a log directory may grow, which makes the last records of all its partitions durable with one flush; 0: every partition is flushed by itself. A key of Highwater.',
+    doc: 'Maximum size of the commit journal of each log directory; 0 disables it. The journal makes new records of many partitions durable with one flush. Specific to Highwater.',
   }),
   'log.scrub.interval.ms': long(604_800_000, {
     min: -1,
     importance: 'MEDIUM',
-    doc: 'Time from the beginning of one scrub to that of the next: all that is stored is read and checked in the background; -1 switches it off. A key of Highwater.',
+    doc: 'Time between the starts of two scrubs; -1 disables them. A scrub reads and verifies all stored records in the background. Specific to Highwater.',
   }),
   'log.scrub.bytes.per.second': long(8_388_608, {
     min: 1024,
-    doc: 'How fast a scrub reads. A key of Highwater.',
+    doc: 'Maximum bytes per second that a scrub reads. Specific to Highwater.',
   }),
 }
 
@@ -99,7 +99,7 @@ export const metadataLogConfigs = {
   'metadata.log.max.snapshot.interval.ms': long(3_600_000, {
     min: 0,
     importance: 'HIGH',
-    doc: 'Longest time between two snapshots while there are new metadata records; 0 goes by size only.',
+    doc: 'Longest time between two snapshots while there are new metadata records; 0 disables this limit.',
   }),
   'metadata.log.segment.bytes': int(1_073_741_824, {
     min: 8_388_608,
@@ -112,20 +112,20 @@ export const metadataLogConfigs = {
   }),
   'metadata.max.retention.bytes': long(104_857_600, {
     importance: 'HIGH',
-    doc: 'Size of metadata log and snapshots beyond which old ones are dropped.',
+    doc: 'Size of metadata log and snapshots beyond which old ones are deleted.',
   }),
   'metadata.max.retention.ms': long(604_800_000, {
     importance: 'HIGH',
-    doc: 'Age at which old snapshots and segments of the metadata log are dropped.',
+    doc: 'Age at which old snapshots and segments of the metadata log are deleted.',
   }),
   'metadata.max.idle.interval.ms': int(500, {
     min: 0,
     importance: 'LOW',
-    doc: 'Time without new records after which the active controller writes one that changes nothing, so that progress shows; 0 writes none. One that votes alone writes none either.',
+    doc: 'Idle time after which the active controller writes a no-op record to show progress; 0 disables this. A single voter never writes one.',
   }),
   'server.max.startup.time.ms': long(INT64_MAX, {
     min: 0,
     internal: true,
-    doc: 'Time after which a start that is not done is given up.',
+    doc: 'Maximum time that the start of a node may take.',
   }),
 }
