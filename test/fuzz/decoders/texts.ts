@@ -9,8 +9,12 @@ import {
   readKey,
   readOffsetCommit,
 } from '../../../src/coordinators/groups/records.ts'
-import { readNodeConfig } from '../../../src/node/node-config.ts'
-import { ConfigError, fromFile, mergeProperties } from '../../../src/node/server-properties.ts'
+import { readNodeConfig } from '../../../src/node/config/node-config.ts'
+import {
+  ConfigError,
+  fromFile,
+  mergeProperties,
+} from '../../../src/node/config/server-properties.ts'
 import { ZERO_UUID } from '../../../src/base/index.ts'
 import { WireError } from '../../../src/wire/index.ts'
 import { must, REFUSED, refusing, same } from './target.ts'

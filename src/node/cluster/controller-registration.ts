@@ -1,0 +1,68 @@
+/**
+ * Registers this controller's listeners and features with the active controller, once per process
+ * (KIP-919; ControllerRegistrationManager in Apache Kafka).
+ */
+import type { Uuid } from '../../base/index.ts'
+import { controllerRequests } from '../../controller/index.ts'
+import type { ClusterController } from '../../controller/index.ts'
+import type { Clock, Timer } from '../../io/index.ts'
+import { securityProtocolIds } from '../../metadata/index.ts'
+import { errorCodes } from '../../protocol/index.ts'
+import { QuorumError } from '../../quorum/index.ts'
+import type { VoterEndpoint } from '../../quorum/index.ts'
+import type { MetadataFollower } from './metadata-follower.ts'
+import { featureRanges } from './registration.ts'
+
+export interface ControllerRegistrationOptions {
+  readonly clock: Clock
+  readonly nodeId: number
+  readonly incarnationId: Uuid
+  readonly endpoints: readonly VoterEndpoint[]
+  readonly controller: Pick<ClusterController, 'ask'>
+  readonly metadata: MetadataFollower
+}
+
+const RETRY_MS = 500
+/** The first metadata.version with RegisterControllerRecord. */
+const METADATA_VERSION_MIN = 15
+
+export class ControllerRegistration {
+  readonly #options: ControllerRegistrationOptions
+  #timer: Timer | null = null
+  #isClosed = false
+
+  constructor(options: ControllerRegistrationOptions) {
+    this.#options = options
+  }
+
+  /** Registers in the background, as soon as possible. */
+  start(): void {
+    this.#register().catch((error: unknown) => {
+      // A failed quorum stops the node through its own failure callback.
+      if (!(error instanceof QuorumError)) throw error
+    })
+  }
+
+  async #register(): Promise<void> {
+    const { metadata, controller, nodeId, incarnationId, endpoints, clock } = this.#options
+    await metadata.when(({ features }) => features.metadataVersion >= METADATA_VERSION_MIN)
+    if (this.#isClosed) return
+    const { errorCode } = await controller.ask(controllerRequests.registerController, {
+      controllerId: nodeId,
+      incarnationId,
+      zkMigrationReady: false,
+      listeners: endpoints.map((endpoint) => ({
+        ...endpoint,
+        securityProtocol: securityProtocolIds.PLAINTEXT,
+      })),
+      features: featureRanges(metadata.image),
+    })
+    if (errorCode === errorCodes.NONE || this.#isClosed) return
+    this.#timer = clock.after(RETRY_MS, () => this.start())
+  }
+
+  close(): void {
+    this.#isClosed = true
+    this.#timer?.cancel()
+  }
+}

@@ -1,0 +1,141 @@
+import type { GroupCoordinator } from '../../coordinators/groups/index.ts'
+import type { Telemetry } from '../../io/index.ts'
+import { configResourceTypes, MetadataLoader } from '../../metadata/index.ts'
+import type {
+  BrokerSettings,
+  CommittedBatch,
+  MetadataDelta,
+  MetadataImage,
+  MetadataRecord,
+  Provenance,
+} from '../../metadata/index.ts'
+import type { MetadataListener } from '../../quorum/index.ts'
+import type { Partitions } from '../../replication/index.ts'
+import { OFFSETS_TOPIC } from '../../server/index.ts'
+import { reportChange } from '../reports/cluster-events.ts'
+import { warnOfCompaction } from '../reports/compaction-warning.ts'
+
+/** The rooms that act on changed metadata. */
+export interface Followers {
+  readonly partitions: Partitions
+  readonly groups: GroupCoordinator
+}
+
+/**
+ * Applies the committed metadata log and notifies partitions and groups of changes. Before
+ * {@link follow} it only updates the image, so that a starting broker does not act on old states.
+ */
+export class MetadataFollower implements MetadataListener {
+  readonly #loader = new MetadataLoader()
+  readonly #nodeId: number
+  readonly #telemetry: Telemetry
+  readonly #fixed: BrokerSettings
+  #settings: BrokerSettings
+  #followers: Followers | null = null
+  readonly #following = Promise.withResolvers<void>()
+  readonly #waiting = new Set<() => void>()
+
+  /** @param settings the static configuration; dynamic values override it */
+  constructor(nodeId: number, settings: BrokerSettings, telemetry: Telemetry) {
+    this.#telemetry = telemetry
+    this.#nodeId = nodeId
+    this.#fixed = settings.withNodeId(nodeId)
+    this.#settings = this.#fixed
+  }
+
+  get image(): MetadataImage {
+    return this.#loader.image
+  }
+
+  get offsetLast(): number {
+    return this.#loader.offsetLast
+  }
+
+  /** The node's configuration, including dynamic values. */
+  get settings(): BrokerSettings {
+    return this.#settings
+  }
+
+  /** Resolves at {@link follow}, when the node has caught up with the cluster. */
+  get following(): Promise<void> {
+    return this.#following.promise
+  }
+
+  /** Resolves when the image satisfies the predicate. */
+  when(isAsWanted: (image: MetadataImage) => boolean): Promise<void> {
+    if (isAsWanted(this.image)) return Promise.resolve()
+    return new Promise((resolve) => {
+      const listener = (): void => {
+        if (!isAsWanted(this.image)) return
+        this.#waiting.delete(listener)
+        resolve()
+      }
+      this.#waiting.add(listener)
+    })
+  }
+
+  /** Calls `listener` after every change of the image, for as long as the node runs. */
+  onChange(listener: () => void): void {
+    this.#waiting.add(listener)
+  }
+
+  load(batches: readonly CommittedBatch[]): void {
+    const delta = this.#loader.load(batches)
+    if (delta !== null) this.#apply(delta)
+  }
+
+  loadSnapshot(records: Iterable<MetadataRecord>, provenance: Provenance): void {
+    this.#apply(this.#loader.loadSnapshot(records, provenance))
+  }
+
+  /** Gives the followers the current state, and from then on every change. */
+  follow(followers: Followers): void {
+    this.#followers = followers
+    warnOfCompaction(this.#telemetry, this.image.topics, this, null)
+    followers.partitions.start(this.image)
+    for (const { index, leader, leaderEpoch } of this.image.topics.byName(OFFSETS_TOPIC)
+      ?.partitions ?? []) {
+      if (leader === this.#nodeId) followers.groups.shards.onElected(index, leaderEpoch)
+    }
+    this.#following.resolve()
+  }
+
+  #apply(delta: MetadataDelta): void {
+    this.#tellFollowers(delta)
+    for (const listener of this.#waiting) listener()
+  }
+
+  #tellFollowers(delta: MetadataDelta): void {
+    const before = { image: delta.before, settings: this.#settings }
+    const touchesBrokers = delta.configs.some(({ type }) => type === configResourceTypes.BROKER)
+    if (touchesBrokers || delta.before.provenance.offsetLast < 0) {
+      const { configs } = delta.image
+      this.#settings = this.#fixed.withDynamic(
+        configs.ofBroker(this.#nodeId),
+        configs.ofDefaultBroker(),
+      )
+    }
+    if (this.#followers === null) return
+    reportChange(delta, this.#telemetry)
+    const changed = touchesBrokers
+      ? delta.image.topics
+      : [...delta.topics.created, ...delta.configs]
+    warnOfCompaction(this.#telemetry, changed, this, before)
+    const { partitions, groups } = this.#followers
+    partitions.apply(delta)
+    // Resign first: if the same delta recreates the topic, its leader epochs restart at 0.
+    for (const topic of delta.topics.removed) {
+      if (topic.name !== OFFSETS_TOPIC) continue
+      for (const { index } of topic.partitions) groups.shards.onResigned(index)
+    }
+    for (const { topic, partition } of delta.topics.partitions) {
+      if (topic.name !== OFFSETS_TOPIC) continue
+      if (partition.leader === this.#nodeId)
+        groups.shards.onElected(partition.index, partition.leaderEpoch)
+      else groups.shards.onResigned(partition.index)
+    }
+    const removed = delta.topics.removed.filter(({ name }) => name !== OFFSETS_TOPIC)
+    if (removed.length > 0)
+      groups.onTopicsDeleted(removed.map(({ name, id }) => ({ name, topicId: id })))
+  }
+}

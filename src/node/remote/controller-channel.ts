@@ -1,0 +1,140 @@
+/**
+ * One connection to the active controller, which the quorum names. Requests are retried, also
+ * across a failover, until they are answered or time out.
+ */
+import type { Clock, Network } from '../../io/index.ts'
+import { NetworkError } from '../../io/index.ts'
+import { errorCodes } from '../../protocol/index.ts'
+import type { KnownLeader } from '../../quorum/index.ts'
+import { NodeConnection, RpcError } from '../../rpc/index.ts'
+import type { Message } from '../../wire/index.ts'
+
+export interface ControllerChannelOptions {
+  readonly network: Network
+  readonly clock: Clock
+  readonly nodeId: number
+  leader(): KnownLeader
+}
+
+export interface Question<D, T> {
+  readonly request: Message<unknown, D>
+  readonly response: Message<T, unknown>
+  readonly body: D
+  /** Total timeout, including the wait for an active controller. */
+  readonly timeoutMs: number
+}
+
+/** Delay between attempts. An election takes a few times as long. */
+const RETRY_MS = 30
+const CONNECT_MS_MAX = 1_000
+
+export class ControllerChannel {
+  readonly #options: ControllerChannelOptions
+  #connection: { readonly to: string; readonly opened: Promise<NodeConnection> } | null = null
+  #isClosed = false
+
+  constructor(options: ControllerChannelOptions) {
+    this.#options = options
+  }
+
+  /**
+   * Asks the active controller. An answer of NOT_CONTROLLER and a lost connection lead to another
+   * attempt, so the request may take effect more than once, as with Apache's brokers.
+   *
+   * @throws RpcError by rejection: `TIMED_OUT` nobody answered in time, `UNSUPPORTED_VERSION`,
+   *   `CLOSED`
+   */
+  async ask<D, T extends { readonly errorCode: number }>(question: Question<D, T>): Promise<T> {
+    const { clock } = this.#options
+    const endMs = clock.monotonicMs() + question.timeoutMs
+    let reason = 'there is no active controller'
+    for (;;) {
+      const leftMs = endMs - clock.monotonicMs()
+      if (this.#isClosed) throw new RpcError('CLOSED', 'The channel to the controller was closed')
+      if (leftMs <= 0) throw timedOut(question.request.name, question.timeoutMs, reason)
+      try {
+        const answer = await this.#attempt(question, leftMs)
+        if (answer !== null && answer.errorCode !== errorCodes.NOT_CONTROLLER) return answer
+      } catch (error) {
+        if (!isRetriable(error)) throw error
+        reason = error.message
+      }
+      await new Promise<void>((resolve) => clock.after(Math.min(RETRY_MS, leftMs), resolve))
+    }
+  }
+
+  /** Drops the connection to a former leader, so that its unanswered requests are retried. */
+  leaderChanged(): void {
+    const connection = this.#connection
+    if (connection === null || connection.to === addressOf(this.#options.leader())) return
+    this.#drop()
+  }
+
+  close(): void {
+    this.#isClosed = true
+    this.#drop()
+  }
+
+  /** Resolves with null if there is no controller to connect to. */
+  async #attempt<D, T>(
+    { request, response, body }: Question<D, T>,
+    timeoutMs: number,
+  ): Promise<T | null> {
+    const connection = await this.#connect(timeoutMs)
+    return connection === null ? null : connection.send(request, response, body, { timeoutMs })
+  }
+
+  async #connect(timeoutMs: number): Promise<NodeConnection | null> {
+    const { network, clock, nodeId } = this.#options
+    const known = this.#options.leader()
+    const to = addressOf(known)
+    if (known.endpoint === null || to === null) return null
+    if (this.#connection !== null && this.#connection.to !== to) this.#drop()
+    this.#connection ??= {
+      to,
+      opened: NodeConnection.connect({
+        network,
+        clock,
+        ...known.endpoint,
+        clientId: `broker-${nodeId}`,
+        timeoutMs: Math.min(timeoutMs, CONNECT_MS_MAX),
+      }),
+    }
+    const { opened } = this.#connection
+    try {
+      const connection = await opened
+      if (!connection.isClosed) return connection
+      if (this.#connection?.opened === opened) this.#connection = null
+      return null
+    } catch (error) {
+      if (this.#connection?.opened === opened) this.#connection = null
+      throw error
+    }
+  }
+
+  #drop(): void {
+    const connection = this.#connection
+    this.#connection = null
+    connection?.opened.then(
+      (it) => it.close(),
+      () => {}, // The caller of #connect gets the error.
+    )
+  }
+}
+
+function addressOf({ id, endpoint }: KnownLeader): string | null {
+  return id === null || endpoint === null ? null : `${id}@${endpoint.host}:${endpoint.port}`
+}
+
+/** True if another attempt may succeed. */
+function isRetriable(error: unknown): error is Error {
+  if (error instanceof NetworkError) return true
+  return error instanceof RpcError && error.code !== 'UNSUPPORTED_VERSION'
+}
+
+function timedOut(name: string, timeoutMs: number, reason: string): RpcError {
+  return new RpcError(
+    'TIMED_OUT',
+    `Cannot send ${name} to the controller within ${timeoutMs} ms: ${reason}`,
+  )
+}

@@ -1,0 +1,48 @@
+import { expect, test } from 'vitest'
+import { controllerRequests } from '../../controller/index.ts'
+import { BrokerSettings } from '../../metadata/index.ts'
+import { CreateTopicsResponse, encodeResponse, errorCodes } from '../../protocol/index.ts'
+import { RpcError } from '../../rpc/index.ts'
+import type { ControllerChannel } from './controller-channel.ts'
+import { Forwarder } from './forwarder.ts'
+import { RemoteController } from './remote-controller.ts'
+import type { RemoteControllerOptions } from './remote-controller.ts'
+
+const answer = (errorCode: number) => ({
+  topics: [{ name: 't', errorCode, errorMessage: null, configs: [] }],
+})
+
+/**
+ * Error codes of CreateTopics and of an automatic creation, on a node whose own controller loses
+ * its leadership during the request.
+ */
+async function create(askSuccessor: () => Promise<unknown>): Promise<unknown[]> {
+  const controller = new RemoteController({
+    local: {
+      isActive: true,
+      ask: () => Promise.resolve(answer(errorCodes.NOT_CONTROLLER)),
+      ensureTopic: () => Promise.resolve(errorCodes.NOT_CONTROLLER),
+    },
+    forwarder: new Forwarder({ ask: askSuccessor } as unknown as ControllerChannel, () => true),
+    settings: () => new BrokerSettings(new Map()),
+  } as unknown as RemoteControllerOptions)
+  const { topics } = await controller.ask(controllerRequests.createTopics, {
+    topics: [{ name: 't', numPartitions: 1, replicationFactor: 1, assignments: [], configs: [] }],
+    timeoutMs: 1_000,
+    validateOnly: false,
+  })
+  return [topics[0]?.errorCode, await controller.ensureTopic('t')]
+}
+
+test('a request goes to the next controller when the local one loses its leadership', async () => {
+  const frame = Buffer.concat(encodeResponse(CreateTopicsResponse, 7, 0, answer(0)))
+  const envelope = { errorCode: 0, responseData: frame.subarray(4) }
+  expect(await create(() => Promise.resolve(envelope))).toEqual([0, 0])
+})
+
+test('a client never sees NOT_CONTROLLER, even when no controller answers in time', async () => {
+  expect(await create(() => Promise.reject(new RpcError('TIMED_OUT', 'No controller')))).toEqual([
+    errorCodes.REQUEST_TIMED_OUT,
+    errorCodes.LEADER_NOT_AVAILABLE,
+  ])
+})

@@ -1,0 +1,126 @@
+/**
+ * Sends requests to the active controller: directly if it is in this process, otherwise over the
+ * network. Client requests travel in an Envelope with their principal (KIP-590); the node's own
+ * requests need none.
+ */
+import { controllerRequests, ensureTopicRequest } from '../../controller/index.ts'
+import type { ClusterController, ControllerRequest, RequestInfo } from '../../controller/index.ts'
+import type { BrokerSettings } from '../../metadata/index.ts'
+import {
+  BrokerHeartbeatRequest,
+  BrokerHeartbeatResponse,
+  BrokerRegistrationRequest,
+  BrokerRegistrationResponse,
+  CreateTopicsRequest,
+  errorCodes,
+} from '../../protocol/index.ts'
+import { RpcError } from '../../rpc/index.ts'
+import { saysNotController } from '../../server/index.ts'
+import type { Message } from '../../wire/index.ts'
+import type { ControllerChannel } from './controller-channel.ts'
+import type { Forwarder } from './forwarder.ts'
+
+export interface RemoteControllerOptions {
+  /** The local controller. While inactive, it builds the NOT_CONTROLLER responses. */
+  readonly local: ClusterController & { readonly isActive: boolean }
+  /** For client requests. */
+  readonly forwarder: Forwarder
+  /** For this broker's requests about partitions and producer ids. */
+  readonly asking: ControllerChannel
+  /** For registration and heartbeats: nothing else may hold them up. */
+  readonly lifecycle: ControllerChannel
+  settings(): BrokerSettings
+}
+
+/** Timeout of the node's own requests. It is short because their senders retry. */
+const ASKED_TIMEOUT_MS = 5_000
+/** Used for requests that come from no client. */
+const ITSELF: RequestInfo = {
+  apiVersion: CreateTopicsRequest.versions[1],
+  principal: 'User:ANONYMOUS',
+}
+
+/** Replaces NOT_CONTROLLER for clients, which never contact the controller directly. */
+const NO_CONTROLLER = {
+  code: errorCodes.REQUEST_TIMED_OUT,
+  message: 'No active controller answered in time',
+}
+
+interface Asked<Request, Response> {
+  readonly request: Message<unknown, Request>
+  readonly response: Message<Response, unknown>
+  readonly body: Request
+  readonly through: ControllerChannel
+  /** Runs the request on the local controller, which refuses it if it is not active. */
+  readonly here: () => Promise<Response>
+}
+
+export class RemoteController implements ClusterController {
+  readonly #options: RemoteControllerOptions
+
+  constructor(options: RemoteControllerOptions) {
+    this.#options = options
+  }
+
+  ask<Request, Response>(
+    what: ControllerRequest<Request, Response>,
+    body: Request,
+    info = ITSELF,
+  ): Promise<Response> {
+    const { local, forwarder, asking, lifecycle } = this.#options
+    const { request, response, asker } = what
+    const here = (): Promise<Response> => local.ask(what, body, info)
+    if (asker !== 'client') {
+      const through = asker === 'broker' ? asking : lifecycle
+      return this.#askForItself({ request, response, body, through, here })
+    }
+    const { timeoutMs = 0 } = body as { readonly timeoutMs?: number }
+    return forwarder
+      .forward({ request, response, body, info, timeoutMs, here })
+      .then((answer) => (saysNotController(answer) ? what.refuse(body, NO_CONTROLLER) : answer))
+  }
+
+  registerBroker: ClusterController['registerBroker'] = (body) =>
+    this.#askForItself({
+      request: BrokerRegistrationRequest,
+      response: BrokerRegistrationResponse,
+      body,
+      through: this.#options.lifecycle,
+      here: () => this.#options.local.registerBroker(body),
+    })
+
+  brokerHeartbeat: ClusterController['brokerHeartbeat'] = (body) =>
+    this.#askForItself({
+      request: BrokerHeartbeatRequest,
+      response: BrokerHeartbeatResponse,
+      body,
+      through: this.#options.lifecycle,
+      here: () => this.#options.local.brokerHeartbeat(body),
+    })
+
+  async ensureTopic(name: string): Promise<number> {
+    const { local } = this.#options
+    if (local.isActive) {
+      const outcome = await local.ensureTopic(name)
+      if (outcome !== errorCodes.NOT_CONTROLLER) return outcome
+    }
+    const request = ensureTopicRequest(name, this.#options.settings())
+    const { topics } = await this.ask(controllerRequests.createTopics, request)
+    const errorCode = topics[0]?.errorCode ?? errorCodes.UNKNOWN_SERVER_ERROR
+    // The code goes into a Metadata response, where clients retry this one.
+    if (errorCode === errorCodes.REQUEST_TIMED_OUT) return errorCodes.LEADER_NOT_AVAILABLE
+    return errorCode === errorCodes.TOPIC_ALREADY_EXISTS ? errorCodes.NONE : errorCode
+  }
+
+  async #askForItself<Request, Response>(asked: Asked<Request, Response>): Promise<Response> {
+    if (this.#options.local.isActive) return asked.here()
+    // Every response to a node's own request has a top-level error code.
+    const response = asked.response as Message<Response & { readonly errorCode: number }, unknown>
+    try {
+      return await asked.through.ask({ ...asked, response, timeoutMs: ASKED_TIMEOUT_MS })
+    } catch (error) {
+      if (!(error instanceof RpcError)) throw error
+      return asked.here()
+    }
+  }
+}

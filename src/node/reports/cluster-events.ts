@@ -1,0 +1,67 @@
+/** Logs metadata changes for operators: broker states, partition leaders and ineffective keys. */
+import type { Telemetry } from '../../io/index.ts'
+import { checkBrokerConfigs, configResourceTypes } from '../../metadata/index.ts'
+import type { BrokerImage, MetadataDelta } from '../../metadata/index.ts'
+
+/** If more partitions than this change at once, only their number is logged. */
+const NAMED_MAX = 20
+
+/** Logs a live change. Not meant for the records replayed at startup. */
+export function reportChange(delta: MetadataDelta, telemetry: Telemetry): void {
+  for (const id of delta.cluster.brokers) {
+    const before = delta.before.cluster.broker(id)
+    const now = delta.image.cluster.broker(id)
+    const what = changeOf(before, now)
+    if (what === null) continue
+    const level = what === 'fenced' ? 'warn' : 'info'
+    telemetry.log(level, `broker.${what}`, `Broker ${id} is ${what}`, { broker: id })
+  }
+  reportLeaders(delta, telemetry)
+  reportConfigs(delta, telemetry)
+}
+
+/** The controller accepts unknown keys, as Apache Kafka's does, so warn about them here. */
+function reportConfigs({ configs, before, image }: MetadataDelta, telemetry: Telemetry): void {
+  for (const { type, name } of configs) {
+    if (type !== configResourceTypes.BROKER) continue
+    const old = before.configs.of(type, name)
+    const isNew = ([key, value]: readonly [string, string]): boolean => old.get(key) !== value
+    const changed = new Map([...image.configs.of(type, name)].filter(isNew))
+    for (const { message } of checkBrokerConfigs(changed).warnings) {
+      telemetry.log('warn', 'config.ignored', message, { broker: name === '' ? 'all' : name })
+    }
+  }
+}
+
+function changeOf(before: BrokerImage | undefined, now: BrokerImage | undefined): string | null {
+  if (now === undefined) return 'unregistered'
+  if (before?.incarnationId !== now.incarnationId) return 'registered'
+  if (before.fenced !== now.fenced) return now.fenced ? 'fenced' : 'unfenced'
+  if (!before.inControlledShutdown && now.inControlledShutdown) return 'leaving'
+  return null
+}
+
+function reportLeaders({ topics, cluster }: MetadataDelta, telemetry: Telemetry): void {
+  // Created and deleted partitions do not count as leader changes.
+  const moved = topics.partitions.filter(
+    ({ partition, before }) => before !== undefined && before.leader !== partition.leader,
+  )
+  if (moved.length > NAMED_MAX) {
+    const offline = moved.filter(({ partition }) => partition.leader < 0).length
+    const why = cluster.brokers.length === 0 ? '' : ` with broker ${cluster.brokers.join(', ')}`
+    const message = `${moved.length} partitions changed their leader${why}; ${offline} have none now`
+    const level = offline > 0 ? 'warn' : 'info'
+    telemetry.log(level, 'partition.leaders', message, { partitions: moved.length, offline })
+    return
+  }
+  for (const { topic, partition, before } of moved) {
+    const name = `${topic.name}-${partition.index}`
+    const { leader, leaderEpoch } = partition
+    const fields = { partition: name, leader, epoch: leaderEpoch, before: before?.leader ?? -1 }
+    if (leader >= 0) {
+      telemetry.log('info', 'partition.leader', `Broker ${leader} leads ${name} now`, fields)
+    } else {
+      telemetry.log('warn', 'partition.offline', `${name} has no leader any more`, fields)
+    }
+  }
+}

@@ -1,0 +1,55 @@
+import type { Clock, LogFields, LogLevel, Telemetry } from '../../io/index.ts'
+
+/** Something that people want to know after an incident. */
+export interface NodeEvent {
+  /** Counts from 1 with each start of the node. */
+  readonly number: number
+  /** Milliseconds since 1970. */
+  readonly atMs: number
+  readonly level: LogLevel
+  /** `isr.shrink`, `log.truncated` … */
+  readonly event: string
+  readonly message: string
+  readonly fields: LogFields
+}
+
+/** Number of events kept in memory. */
+const KEPT = 1_000
+
+/**
+ * Events that affect durability or availability: elections, ISR changes, fencing, truncation,
+ * damage and repair, unclean starts and failed directories.
+ */
+const NOTABLE =
+  /^(broker\.|console\.|controller\.(active|resigned)$|isr\.(expand|shrink)$|log\.(cut|damaged|dir\.failed|rebuilt|repair\.failed|repaired|truncated)$|partition\.|quorum\.(leader|failed|truncated)$|disk\.)/
+
+/** Keeps the latest notable log lines, which the node serves over HTTP. */
+export class EventLog {
+  readonly #clock: Clock
+  readonly #events: NodeEvent[] = []
+  #count = 0
+
+  constructor(clock: Clock) {
+    this.#clock = clock
+  }
+
+  /** Wraps `telemetry` so that its notable lines are also recorded here. */
+  over(telemetry: Telemetry): Telemetry {
+    return {
+      level: telemetry.level ?? 'debug',
+      metrics: telemetry.metrics,
+      log: (level, event, message, fields = {}) => {
+        telemetry.log(level, event, message, fields)
+        if (!NOTABLE.test(event)) return
+        const atMs = this.#clock.wallMs()
+        this.#events.push({ number: ++this.#count, atMs, level, event, message, fields })
+        if (this.#events.length > KEPT) this.#events.shift()
+      },
+    }
+  }
+
+  /** The events after the given number, oldest first. */
+  since(number: number): NodeEvent[] {
+    return this.#events.filter((event) => event.number > number)
+  }
+}

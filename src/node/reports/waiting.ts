@@ -1,0 +1,53 @@
+/** What a starting node waits for, in words: for its log and for `/health/ready`. */
+import type { Io } from '../../io/index.ts'
+import type { HostPort, Voter } from '../../quorum/index.ts'
+import type { NodeCore } from '../node-core.ts'
+
+/**
+ * Longer than a first election takes with the default time-outs, so that a healthy start logs
+ * nothing.
+ */
+const FIRST_REPORT_MS = 3_000
+const REPORT_EVERY_MS = 10_000
+
+/** Logs the reason at regular times until `work` has settled. */
+export async function reportWhileWaiting<T>(
+  { clock, telemetry }: Pick<Io, 'clock' | 'telemetry'>,
+  reason: () => string,
+  work: Promise<T>,
+): Promise<T> {
+  const report = (): void => {
+    telemetry.log('warn', 'node.waiting', `Not ready yet: ${reason()}`)
+    timer = clock.after(REPORT_EVERY_MS, report)
+  }
+  let timer = clock.after(FIRST_REPORT_MS, report)
+  try {
+    return await work
+  } finally {
+    timer.cancel()
+  }
+}
+
+/** Why a node that has opened its metadata log does not serve yet. */
+export function waitingReason({ quorum, config, identity, membership }: NodeCore): string {
+  const { leaderId, voters, isCaughtUp } = quorum
+  if (leaderId !== null && isCaughtUp) {
+    const step = (membership.lifecycle?.epoch ?? -1) < 0 ? 'register' : 'unfence'
+    return `waiting for the controller, node ${leaderId}, to ${step} this broker`
+  }
+  if (voters.length === 0) {
+    const servers = config.bootstrapServers.map(showAddress).join(', ')
+    return `waiting for the metadata log from the controllers at ${servers}`
+  }
+  const majority = Math.floor(voters.length / 2) + 1
+  const others = voters.filter(({ id }) => id !== identity.nodeId).map(showVoter)
+  return `waiting for the metadata log from a leader of the quorum, which needs ${majority} of its ${voters.length} voters. Asking ${others.join(', ')}`
+}
+
+export function showVoter({ id, endpoints: [endpoint] }: Voter): string {
+  return endpoint === undefined ? `node ${id}` : `node ${id} at ${showAddress(endpoint)}`
+}
+
+function showAddress({ host, port }: HostPort): string {
+  return host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`
+}

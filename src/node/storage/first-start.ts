@@ -1,0 +1,136 @@
+/**
+ * With `CLUSTER_ID` in its environment, a new node of a cluster formats itself, as in Apache
+ * Kafka's image. A voter asks its peers first.
+ */
+import { serveHttp } from '../../io/index.ts'
+import type { HttpServer, Io } from '../../io/index.ts'
+import {
+  askPeer,
+  formatDirectories,
+  judgeNewVoter,
+  listenAsUnformatted,
+  planFormat,
+} from '../../quorum/index.ts'
+import type { FormatFlags, PeerReport } from '../../quorum/index.ts'
+import { formatNodeOf } from './format-node.ts'
+import { storedIdentity } from './identity.ts'
+import type { Identity } from './identity.ts'
+import { httpAddress } from '../config/node-config.ts'
+import type { NodeConfig } from '../config/node-config.ts'
+import { ConfigError } from '../config/server-properties.ts'
+import { Teardown } from '../teardown.ts'
+import { reportWhileWaiting, showVoter } from '../reports/waiting.ts'
+
+const ASK_EVERY_MS = 200
+
+const NO_FLAGS: Omit<FormatFlags, 'clusterId'> = {
+  standalone: false,
+  noInitialControllers: false,
+  initialControllers: null,
+  ignoreFormatted: false,
+  releaseVersion: null,
+  features: [],
+}
+
+const REPORT_TEXTS: Readonly<Record<PeerReport, string>> = {
+  silent: 'does not answer',
+  empty: 'is new',
+  unsure: 'has a metadata log',
+  neverMember: 'leads',
+  wasMember: 'has this node in its metadata log',
+  otherCluster: 'has another cluster id',
+}
+
+const REMEDIES = {
+  otherCluster: 'Give all nodes the same CLUSTER_ID, and check controller.quorum.voters',
+  wasMember:
+    "This voter has lost its data, and must not vote as if it were new. If its volume is only missing, mount it. To replace the node: wait until 'highwater quorum describe' shows the other voters without lag, run 'highwater format' with this node's configuration, and start it again. With kraft.version 1, also run 'highwater quorum remove-voter' before and 'highwater quorum add-voter' after (docs/cluster.md)",
+}
+
+/**
+ * Does nothing when one of the node's directories is formatted already.
+ *
+ * @param givenUp resolves with the error to throw when the node is stopped meanwhile
+ * @throws ConfigError, QuorumError, NetworkError, DiskError
+ */
+export async function formatNewNode(
+  io: Io,
+  config: NodeConfig,
+  givenUp: Promise<Error>,
+): Promise<void> {
+  const { clusterId, standsAlone, isController, settings } = config
+  if (clusterId === null || standsAlone || storedIdentity(io.disk, config) !== undefined) return
+  const plan = planFormat(formatNodeOf(settings), { ...NO_FLAGS, clusterId })
+  if (typeof plan === 'string') {
+    throw new ConfigError(
+      `${plan}. CLUSTER_ID alone is not enough: run 'highwater format' with that flag, or set controller.quorum.voters`,
+    )
+  }
+  if (isController) await checkVoterIsNew(io, config, plan, givenUp)
+  const paths = (await formatDirectories(io, plan)).map(({ path }) => path).join(', ')
+  const message = `Formatted ${paths} for node ${plan.nodeId} of cluster ${clusterId}`
+  io.telemetry.log('info', 'node.formatted', message)
+}
+
+/**
+ * Resolves when the other voters show that this node has never voted. Meanwhile it answers them,
+ * and health checks.
+ */
+async function checkVoterIsNew(
+  io: Io,
+  config: NodeConfig,
+  identity: Identity,
+  givenUp: Promise<Error>,
+): Promise<void> {
+  const peers = config.staticVoters.filter(({ id }) => id !== identity.nodeId)
+  if (peers.length === 0) return
+  let reports: PeerReport[] = []
+  const findings = (): string =>
+    peers.map((peer, i) => `${showVoter(peer)} ${REPORT_TEXTS[reports[i] ?? 'silent']}`).join(', ')
+  const reason = (): string =>
+    `this voter is not formatted, and waits until a majority of the voters is new too, or their leader says that it was never a member: ${findings()}`
+
+  let stop: Error | null = null
+  void givenUp.then((error) => (stop = error))
+  const askUntilDecided = async (): Promise<void> => {
+    const startMs = io.clock.monotonicMs()
+    for (;;) {
+      reports = await Promise.all(peers.map((peer) => askPeer(io, peer, identity)))
+      if (stop !== null) throw stop
+      const verdict = judgeNewVoter(reports, io.clock.monotonicMs() - startMs)
+      if (verdict === 'format') return
+      if (verdict !== 'wait') {
+        const action = `Cannot format ${config.metadataLogDir} for node ${identity.nodeId}`
+        throw new ConfigError(`${action}: ${findings()}. ${REMEDIES[verdict]}`)
+      }
+      await new Promise<void>((resolve) => io.clock.after(ASK_EVERY_MS, resolve))
+    }
+  }
+
+  const { listeners, controllerNames } = config.listeners
+  const teardown = new Teardown()
+  try {
+    for (const listener of listeners.filter(({ name }) => controllerNames.includes(name))) {
+      teardown.push(await listenAsUnformatted(io, listener))
+    }
+    const http = await serveHealth(config, reason)
+    teardown.push(() => http?.close())
+    await reportWhileWaiting(io, reason, askUntilDecided())
+  } finally {
+    await teardown.run()
+  }
+}
+
+/** Serves only liveness and the reason why the unformatted node is not ready. */
+async function serveHealth(
+  { settings }: NodeConfig,
+  reason: () => string,
+): Promise<HttpServer | null> {
+  const address = httpAddress(settings)
+  if (address === null) return null
+  const handle = ({ url }: Request): Response =>
+    new URL(url).pathname === '/health/live'
+      ? Response.json({ status: 'live' })
+      : Response.json({ status: 'not ready', reason: reason() }, { status: 503 })
+  return serveHttp(address, () => Promise.resolve(handle))
+}

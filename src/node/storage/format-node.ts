@@ -1,0 +1,47 @@
+/** Extracts the settings that formatting needs. The rest is checked when the node starts. */
+import { checkBrokerConfigs, planListeners } from '../../metadata/index.ts'
+import type { BrokerSettings } from '../../metadata/index.ts'
+import type { FormatNode } from '../../quorum/index.ts'
+import { allProperties } from '../config/addresses.ts'
+import { CONTROLLER_ALONE, NODE_ID_ALONE } from './identity.ts'
+import { controllerEndpoints, directoriesOf, isAlone } from '../config/node-config.ts'
+import { ConfigError, variablesOf } from '../config/server-properties.ts'
+import type { PropertySource } from '../config/server-properties.ts'
+
+/**
+ * Without a file, roles or voters, the node is the one that `highwater start` would make: the only
+ * voter of its own cluster.
+ *
+ * @throws ConfigError
+ */
+export function readFormatNode(
+  sources: readonly PropertySource[],
+): FormatNode & { readonly standsAlone: boolean } {
+  const properties = allProperties(sources)
+  const { settings, errors } = checkBrokerConfigs(properties, variablesOf(sources))
+  if (errors.length > 0) throw new ConfigError(errors.map(({ message }) => message).join('\n'))
+  const standsAlone = isAlone(properties) && !sources.some(({ origin }) => origin === 'file')
+  if (!standsAlone) return { ...formatNodeOf(settings), standsAlone }
+  const node = formatNodeOf(settings, NODE_ID_ALONE)
+  return { ...node, isController: true, controllerEndpoint: CONTROLLER_ALONE, standsAlone }
+}
+
+/** @throws ConfigError when the node has no id */
+export function formatNodeOf(settings: BrokerSettings, defaultId?: number): FormatNode {
+  const configuredId = settings.get('node.id') ?? settings.get('broker.id')
+  const nodeId = configuredId < 0 ? defaultId : configuredId
+  if (nodeId === undefined) {
+    throw new ConfigError('Cannot format without node.id: set it to a number of at least 0')
+  }
+  const { plan } = planListeners(settings)
+  const { logDirs, metadataLogDir } = directoriesOf(settings)
+  return {
+    nodeId,
+    isController: settings.get('process.roles')?.includes('controller') ?? false,
+    hasStaticVoters: settings.get('controller.quorum.voters').length > 0,
+    controllerEndpoint: controllerEndpoints(plan, 'localhost')[0] ?? null,
+    listenerName: plan.controllerNames[0] ?? 'CONTROLLER',
+    dirs: logDirs,
+    metadataLogDir,
+  }
+}

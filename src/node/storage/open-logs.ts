@@ -1,0 +1,64 @@
+import type { BufferPool } from '../../base/index.ts'
+import type { Io } from '../../io/index.ts'
+import { LogManager } from '../../log/index.ts'
+import type { Identity } from './identity.ts'
+import type { MetadataFollower } from '../cluster/metadata-follower.ts'
+import type { NodeConfig } from '../config/node-config.ts'
+import type { TopicPolicies } from '../config/topic-policies.ts'
+
+export interface OpenLogsOptions {
+  readonly config: NodeConfig
+  readonly identity: Identity
+  readonly metadata: MetadataFollower
+  readonly policies: TopicPolicies
+  readonly buffers: BufferPool
+  /** One log dir has failed, and the node continues with the others. */
+  onDirFailure(): void
+  /** All log dirs have failed, or the one with the metadata log. */
+  onFailure(error: Error): void
+}
+
+/** Locks and reads the log dirs. Rejects with LogError. */
+export function openLogs(io: Io, options: OpenLogsOptions): Promise<LogManager> {
+  const { config, identity, metadata, policies, buffers } = options
+  const alone = { replicas: [identity.nodeId] }
+  const failed = new Set<string>()
+  return LogManager.open(io, {
+    dirs: config.logDirs,
+    metadataDir: config.metadataLogDir,
+    ...identity,
+    format: false,
+    buffers,
+    configOf: (topic) => {
+      const partition = metadata.image.topics.byName(topic)?.partitions[0]
+      const { log } = policies.of(metadata.image, metadata.settings, topic, partition ?? alone)
+      // Never apply retention to the log of an unknown topic.
+      return partition === undefined ? { ...log, cleanupDelete: false } : log
+    },
+    topicIdOf: (topic, index) => {
+      const known = metadata.image.topics.byName(topic)
+      const isHere = known?.partitions[index]?.replicas.includes(identity.nodeId) === true
+      return isHere ? known.id : null
+    },
+    // Until the metadata is current, retention could delete records that a topic must keep.
+    configsKnown: metadata.following,
+    retentionCheckIntervalMs: config.settings.get('log.retention.check.interval.ms'),
+    producerExpirationMs: () => metadata.settings.get('producer.id.expiration.ms'),
+    highWatermarkIntervalMs: config.settings.get('replica.high.watermark.checkpoint.interval.ms'),
+    journalBytes: config.settings.get('log.flush.journal.bytes'),
+    scrubIntervalMs: config.settings.get('log.scrub.interval.ms'),
+    scrubBytesPerSecond: config.settings.get('log.scrub.bytes.per.second'),
+    onDirFailure: (dir, error) => {
+      io.telemetry.log(
+        'error',
+        'log.dir.failed',
+        `Log directory ${dir.path} failed and is offline: ${error.message}`,
+      )
+      failed.add(dir.path)
+      const isEnd =
+        dir.path === config.metadataLogDir || config.logDirs.every((path) => failed.has(path))
+      if (isEnd) options.onFailure(error)
+      else options.onDirFailure()
+    },
+  })
+}

@@ -1,0 +1,22 @@
+import { expect, test } from 'vitest'
+import { ShardLogError } from '../../coordinators/runtime/index.ts'
+import { LogError } from '../../log/index.ts'
+import { errorCodes } from '../../protocol/index.ts'
+import { PartitionShardLog } from './partition-shard-log.ts'
+
+test('a partition whose log dir is offline fails its shard, and not before that is loaded', async () => {
+  const log = new PartitionShardLog(() =>
+    Promise.reject(new LogError('FAILED', 'Log dir /d has failed')),
+  )
+  await expect(log.open()).rejects.toThrow(ShardLogError)
+  const wanted = { errorCode: errorCodes.KAFKA_STORAGE_ERROR }
+  await expect(log.open()).rejects.toMatchObject(wanted)
+  expect(log.currentEpoch).toBe(-1)
+})
+
+test('what is no failure of a log stays what it is', async () => {
+  const log = new PartitionShardLog(() => {
+    throw new TypeError('a bug')
+  })
+  await expect(log.open()).rejects.toThrow(TypeError)
+})
