@@ -22,6 +22,7 @@ export function Progress({ reader, reading, ends, search }: Props) {
     <p class="soft wide" aria-busy={isBusy}>
       {search ? found : `${count(scanned, 'record')} read. `}
       {dropped > 0 && `The list keeps the last ${messages.length}. `}
+      {behind > 0 && `${number(behind)} arrived since. `}
       {left > 0 && `${number(left)} not read yet. `}
       {isBusy &&
         search &&
@@ -29,14 +30,13 @@ export function Progress({ reader, reading, ends, search }: Props) {
         `Reading all takes about ${duration(left / recordsPerMs)}. `}
       {(isBusy || left > 0 || problem) && (
         <button class="link" onClick={() => (isBusy ? reader.stop() : void reader.more())}>
-          {isBusy ? 'Stop' : action}
+          {isBusy ? 'Stop' : problem ? 'Try again' : action}
         </button>
       )}{' '}
       {!isBusy &&
         !problem &&
         scanned + left + behind === 0 &&
         'There is nothing here yet. Produce a record, or follow the topic.'}
-      {behind > 0 && `${count(behind, 'record')} arrived since. `}
       {uncommitted > 0 &&
         `${count(uncommitted, 'newer record is', 'newer records are')} not committed yet: no consumer sees them.`}
     </p>

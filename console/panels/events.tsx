@@ -34,7 +34,7 @@ export function Events() {
               columns={[
                 ['Time', (it) => <Time ms={it.atMs} />],
                 ['Level', (it) => <Mark tone={TONES[it.level] ?? 'calm'}>{it.level}</Mark>, 'word'],
-                ['What happened', (it) => visible(it.message)],
+                ['What happened', (it) => visible(it.message), 'prose'],
                 ['Kind', (it) => <code>{it.event}</code>],
                 ['Reported by node', (it) => it.nodes.join(', '), 'number'],
               ]}

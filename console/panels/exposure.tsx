@@ -7,13 +7,13 @@ import { Lead, Loaded, Unknown } from '../parts/text.tsx'
 import { TopicLink } from '../parts/topic-frame.tsx'
 import type { Exposure } from '../state/contract.ts'
 import { count, domainName, loss, number } from '../state/format.ts'
-import { useHistory, useSteady } from '../state/history.ts'
+import { useHistory } from '../state/history.ts'
 import { useLive } from '../state/live.ts'
 import { href, useListQuery, useNumberParam } from '../state/route.ts'
 
 export function ExposurePanel() {
   const live = useLive('exposure', { ...useListQuery(), disks: useNumberParam('disks') || null })
-  const sentence = useExposureSentence(live.value)
+  const sentence = exposureSentence(live.value)
   return (
     <Loaded live={live} title="Exposure">
       {(exposure) => (
@@ -34,10 +34,9 @@ export function ExposurePanel() {
   )
 }
 
-export function useExposureSentence(exposure: Exposure | undefined): string {
-  const onNoDisk = useSteady(exposure?.onNoDisk ?? 0)
+export function exposureSentence(exposure: Exposure | undefined): string {
   if (exposure === undefined) return ''
-  const { uncounted } = exposure
+  const { onNoDisk, uncounted } = exposure
   const scope =
     uncounted === 0
       ? ''

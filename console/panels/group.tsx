@@ -7,7 +7,7 @@ import { Lead, Loaded, Mark } from '../parts/text.tsx'
 import { TopicLink } from '../parts/topic-frame.tsx'
 import type { Group } from '../state/contract.ts'
 import { count, number, visible } from '../state/format.ts'
-import { useHistory, useSteady } from '../state/history.ts'
+import { useHistory } from '../state/history.ts'
 import { useLive } from '../state/live.ts'
 import { useListQuery, useParam } from '../state/route.ts'
 import { outlook } from './groups.tsx'
@@ -25,7 +25,7 @@ export function GroupPanel() {
 
 function Details({ group, state, lag, members, partitions }: Group & { group: string }) {
   const samples = useHistory(lag)
-  const behind = count(useSteady(lag ?? 0), 'record')
+  const behind = count(lag ?? 0, 'record')
   return (
     <>
       <Lead

@@ -7,7 +7,7 @@ import type { Exposure, Findings } from '../state/contract.ts'
 import { downText, number } from '../state/format.ts'
 import { useLive } from '../state/live.ts'
 import { href } from '../state/route.ts'
-import { ExposureChart, ExposureMeaning, useExposureSentence } from './exposure.tsx'
+import { ExposureChart, ExposureMeaning, exposureSentence } from './exposure.tsx'
 import { NodeTable } from './nodes.tsx'
 
 const TONES = { critical: 'bad', warning: 'warn', note: 'calm' } as const
@@ -50,7 +50,7 @@ function Headline({
   downNodes,
   exposure,
 }: Findings & { exposure: Exposure | undefined }) {
-  const sentence = useExposureSentence(exposure)
+  const sentence = exposureSentence(exposure)
   if (worst === undefined || worst.severity === 'note') {
     return (
       <Lead title={`All nodes are up. ${sentence}`}>
@@ -83,12 +83,12 @@ function FindingTable({ label, findings, unknown }: Findings & { label: string }
       <Table
         label={label}
         rows={findings}
-        empty="Nothing risky was found."
+        empty="No problem with nodes, disks, replicas or settings was found."
         columns={[
           ['Severity', (it) => <Mark tone={TONES[it.severity]}>{it.severity}</Mark>, 'word'],
-          ['What', (it) => it.problem],
+          ['What', (it) => it.problem, 'prose'],
           ['Where', evidenceText, 'code'],
-          ['Remedy', (it) => it.advice],
+          ['Remedy', (it) => it.advice, 'prose'],
         ]}
       />
       <Unknown reasons={unknown.map((reason) => `Not known: ${reason}`)} />
@@ -101,7 +101,7 @@ function Doctor() {
   return (
     <>
       <p class="soft">
-        Nodes, disks, replicas and settings are checked live.{' '}
+        These checks run live.{' '}
         <button
           class="link"
           aria-disabled={task.isBusy}

@@ -8,7 +8,7 @@ import { change, useTask } from '../state/calls.ts'
 import type { Done, NodeRow, Outcome, Plug } from '../state/contract.ts'
 import { count, domainName, loss, number } from '../state/format.ts'
 import { useLive } from '../state/live.ts'
-import { setParams, useChoiceParam, useParam } from '../state/route.ts'
+import { href, setParams, useChoiceParam, useParam } from '../state/route.ts'
 
 const MEANINGS = {
   power: 'A power cut empties memory. What is on disk stays.',
@@ -72,7 +72,18 @@ function Experiment({ nodes }: { nodes: readonly NodeRow[] }) {
         />
       </section>
       <section>
-        <Loaded live={live}>{(plug) => <Result {...plug} />}</Loaded>
+        <Loaded live={live}>
+          {(plug) =>
+            plug.hasTopics ? (
+              <Result {...plug} />
+            ) : (
+              <p>
+                The cluster has no topics yet, so there is nothing to lose.{' '}
+                <a href={href('walk')}>Send a record</a> first.
+              </p>
+            )
+          }
+        </Loaded>
       </section>
     </div>
   )

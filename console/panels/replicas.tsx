@@ -103,7 +103,7 @@ function Bars({ topic, partitions }: OfTopic & { partitions: readonly PartitionR
           ({ partition, replica: { node, rack } }) => (
             <>
               <a href={href('segments', { topic, partition, node })}>node {node}</a>{' '}
-              <span class="soft">{rack}</span>
+              <span class="soft rack">{rack}</span>
             </>
           ),
           'word',

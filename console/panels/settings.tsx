@@ -127,6 +127,7 @@ function SettingTable({
           {row.key}
         </button>
       ),
+      'code',
     ],
     ['Value', values, 'code'],
     [

@@ -6,7 +6,7 @@ import { ROWS_MAX, setParams, useListQuery } from '../state/route.ts'
 export type Column<Row> = readonly [
   title: string,
   cell: (row: Row) => ComponentChildren,
-  kind?: 'number' | 'code' | 'clip' | 'picture' | 'word',
+  kind?: 'number' | 'code' | 'clip' | 'picture' | 'word' | 'prose',
 ]
 
 interface Props<Row> {

@@ -10,9 +10,8 @@ export interface Sample {
 
 const SAMPLES_MAX = 300
 const RATE_SAMPLES = 15
-const STEADY_MS = 5_000
 
-/** One sample a second, for five minutes. */
+/** One sample a second, for five minutes, and the current value last. */
 export function useHistory(value: number | null): readonly Sample[] {
   const latest = useRef(value)
   latest.current = value
@@ -25,7 +24,7 @@ export function useHistory(value: number | null): readonly Sample[] {
     }, 1_000)
     return () => clearInterval(timer)
   }, [])
-  return samples
+  return [...samples, { atMs: Date.now(), value }]
 }
 
 /** The recent change per second; null while there are too few samples without a gap. */
@@ -35,21 +34,4 @@ export function rateOf(samples: readonly Sample[]): number | null {
   if (!first || !last || recent.length < 4 || recent.some(({ value }) => value === null))
     return null
   return (((last.value ?? 0) - (first.value ?? 0)) * 1_000) / (last.atMs - first.atMs)
-}
-
-/** A count for a sentence. It stands still long enough to be read, but changes to and from zero at once. */
-export function useSteady(value: number): number {
-  const latest = useRef(value)
-  const shown = useRef(value)
-  const [, setTick] = useState(0)
-  latest.current = value
-  if (value === 0 || shown.current === 0) shown.current = value
-  useEffect(() => {
-    const timer = setInterval(() => {
-      shown.current = latest.current
-      setTick(Date.now())
-    }, STEADY_MS)
-    return () => clearInterval(timer)
-  }, [])
-  return shown.current
 }

@@ -91,7 +91,11 @@ function Layer({
   const fromRem = current?.kind === 'copied' ? rowsToLeader * NODE_HEIGHT_REM : -2
   const cell = (offset: number) => {
     if (offset >= (end ?? 0) || offset < (partition.logStart ?? 0))
-      return <div key={offset} class="cell" />
+      return (
+        <div key={offset} class="cell soft">
+          {end === null && '?'}
+        </div>
+      )
     const classes = [
       'cell held',
       isDisk ? 'disk' : offset >= (replica.durableEnd ?? 0) && 'cache',

@@ -43,12 +43,25 @@ export async function gatherCluster(
   return { ...setup, groups: groups ?? [], newestMs: newestMs ?? new Map(), exposure, unknown }
 }
 
-/** The cheap part of {@link gatherCluster}: nodes, topics and settings, but nothing about records or groups. */
+/**
+ * The cheap part of {@link gatherCluster}: nodes, topics and settings, but nothing about records or groups.
+ *
+ * @param knownTopics all topics, if the caller has just read them. Then `health` covers only those that lack a leader or a replica.
+ */
 export async function gatherSetup(
   client: ClusterClient,
   http: readonly Address[] | null,
+  knownTopics?: readonly TopicFacts[],
 ): Promise<ClusterFacts> {
-  const view = await lookAtCluster(client)
+  const troubled = knownTopics?.filter(({ partitions }) =>
+    partitions.some(
+      ({ leader, inSync, replicas }) => leader < 0 || inSync.length < replicas.length,
+    ),
+  )
+  const view = await lookAtCluster(
+    client,
+    troubled?.map(({ topic }) => topic),
+  )
   const { brokers, quorum, metadata } = view
   const unknown: string[] = []
   const nodes = await findHttpNodes(client, metadata.clusterId, brokers, http)
@@ -56,7 +69,8 @@ export async function gatherSetup(
     unknown.push(`Clock, open files and flushes of broker ${id}, which only HTTP tells of: ${why}`)
   }
   if (quorum === undefined) unknown.push("The controllers' quorum: the cluster does not tell of it")
-  const topics = (await attempt('Topics', unknown, () => gatherTopics(client, null))) ?? []
+  const topics =
+    knownTopics ?? (await attempt('Topics', unknown, () => gatherTopics(client, null))) ?? []
   return {
     health: healthOf(view),
     voters: quorum?.voters.map(({ id }) => id) ?? null,

@@ -41,10 +41,25 @@ export const failureChecks: Checks = {
     await tab.sees('NOT_ENOUGH_REPLICAS')
   },
 
+  async 'failure: with two nodes down the last one still tells what is wrong'({ site, tab }) {
+    await tab.go('overview')
+    await site.cluster.node(3).kill()
+    try {
+      await tab.sees('Remedy: Start node 2 and node 3.')
+      await tab.sees('There is no controller')
+      await tab.press('g', 'n')
+      await tab.sees('1 of 3 nodes are up')
+      await tab.press('g', 'p')
+      await tab.sees('The controllers do not answer now')
+    } finally {
+      site.cluster.node(3).launch()
+    }
+  },
+
   async 'failure: the return of a killed node is on the time line'({ site, tab }) {
     await tab.go('events?q=broker')
     site.cluster.node(2).launch()
-    await site.cluster.node(2).ready()
+    await Promise.all(site.cluster.nodes.map((node) => node.ready()))
     await tab.sees('Broker 2 is fenced')
     await tab.sees('Broker 2 starts after an unclean stop')
   },
@@ -58,7 +73,7 @@ export const failureChecks: Checks = {
     const site = await Site.start(1, () => ({ 'console.access': 'read' }))
     const tab = await Tab.open(browser, site.origin())
     assert.ok(site.cluster.node(1).child.stdout.includes(`Console: ${site.origin()}/\n`))
-    for (const view of ['walk', 'topics', 'exposure', 'produce?topic=t']) {
+    for (const view of ['walk', 'topics', 'exposure', 'produce?topic=t', 'group?group=g']) {
       await tab.go(view)
       await tab.sees('Read only: console.access is read')
       assert.deepEqual(await tab.page.locator('main button').allInnerTexts(), [])
@@ -67,6 +82,7 @@ export const failureChecks: Checks = {
       await site.cli('cluster', 'flush'),
       /broker 1 did not flush.*console.access is read/,
     )
+    assert.deepEqual(await site.admin.listTopics(), [])
     const statusOf = async (path: string): Promise<number> =>
       (await fetch(site.origin() + path, { headers: { Origin: 'http://other.example' } })).status
     assert.deepEqual(

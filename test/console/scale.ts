@@ -69,9 +69,9 @@ try {
     const openMs = Math.round(performance.now() - startedMs)
     await tab.page.waitForTimeout(4_000)
     assert.deepEqual(await tab.page.getByRole('alert').allInnerTexts(), [])
-    const { worst, rssBytes } = await node.report()
+    const { tickCpuMsMax, rssBytes } = await node.report()
     console.log(
-      `${view ?? 'no page'}: open in ${openMs} ms, longest turn ${Math.round(worst.cpuMs)} ms of CPU, ${Math.round(rssBytes / 1e6)} MB`,
+      `${view ?? 'no page'}: open in ${openMs} ms, loop busy for at most ${Math.round(tickCpuMsMax)} ms of CPU, ${Math.round(rssBytes / 1e6)} MB`,
     )
   }
 } finally {

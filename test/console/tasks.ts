@@ -7,7 +7,7 @@ export const taskChecks: Checks = {
     await tab.go('overview')
     await tab.press('g', 'm')
     await tab.use('orders', 'link')
-    await tab.sees('not read yet')
+    await tab.sees('249 not read yet')
     await tab.press('/', ...'zebra'.split(''), 'Escape')
     await tab.sees('1 found with "zebra" in 300 records')
     await tab.press('j', 'Enter')
@@ -44,7 +44,7 @@ export const taskChecks: Checks = {
       .trim()
       .split('\n')
     assert.deepEqual(
-      lines.map((line) => (JSON.parse(line) as { value: unknown }).value),
+      lines.map((line) => (JSON.parse(line) as { payload: unknown }).payload),
       ['', null, null],
     )
     assert.match(lines[2] ?? '', /"rope".*"reason"|"reason".*"rope"/)

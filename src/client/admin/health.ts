@@ -101,8 +101,11 @@ function silentVotersOf(quorum: ClusterView['quorum']): number[] {
  * Asks for everything that {@link healthOf} needs. Throws KafkaError, UnreachableError, RpcError,
  * NetworkError.
  */
-export async function lookAtCluster(client: ClusterClient): Promise<ClusterView> {
-  const metadata = await client.metadata(null)
+export async function lookAtCluster(
+  client: ClusterClient,
+  topics: readonly string[] | null = null,
+): Promise<ClusterView> {
+  const metadata = await client.metadata(topics)
   const brokers = await listBrokers(client, metadata)
   // Only topics with an out-of-sync replica can be below `min.insync.replicas`.
   const behind = metadata.topics.filter(({ partitions }) =>

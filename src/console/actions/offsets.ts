@@ -6,10 +6,12 @@ import { commitOffsets, logEnds, outsider, resolveOffsets } from '../../client/o
 import type { Changes, Questions } from '../contract/index.ts'
 import { BadRequest, int32, natural, position, topicName } from '../core/endpoint.ts'
 import type { Endpoint } from '../core/endpoint.ts'
+import { checkGroupsExist } from '../views/groups.ts'
 
 export const planOffsets: Endpoint<Questions['planOffsets']> = {
   query: v.object({ group: v.string(), topic: v.string(), to: position }),
   async run({ client }, { group, topic: only, to }) {
+    await checkGroupsExist(client)
     const all = await committedOffsets(client, group, null)
     const committed = all.filter(({ topic }) => only === '' || topic === only)
     if (committed.length === 0) {

@@ -90,6 +90,7 @@ export interface Outcome extends Loss {
 }
 
 export interface Plug {
+  hasTopics: boolean
   total: Outcome
   hasQuorum: boolean | null
   topics: Listed<Outcome & { topic: string }>

@@ -41,7 +41,9 @@ export class Cluster {
   readonly nodes = this.#share(1_000, (client) => this.#findNodes(client))
   readonly topics = this.#share(1_000, (client) => gatherTopics(client, null))
   readonly quorum = this.#share(2_000, tryQuorum)
-  readonly facts = this.#share(2_000, (client) => gatherSetup(client, null))
+  readonly facts = this.#share(2_000, async (client) =>
+    gatherSetup(client, null, await this.topics.get()),
+  )
   readonly readings = this.#share(400, (client) => this.readReplicas(client, null))
 
   constructor(setup: WorkerSetup) {
@@ -118,8 +120,8 @@ export class Cluster {
 }
 
 /** Sends a GET to one node. Throws UnreachableError. */
-export function askNode<T>(address: Address, path: string): Promise<T> {
-  return getJson(nodeFetchJson, address, path, TIMEOUT_MS) as Promise<T>
+export function askNode<T>(address: Address, path: string, timeoutMs = TIMEOUT_MS): Promise<T> {
+  return getJson(nodeFetchJson, address, path, timeoutMs) as Promise<T>
 }
 
 /** Throws KafkaError if the topic does not exist. */

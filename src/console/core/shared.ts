@@ -1,13 +1,19 @@
+import { setTimeout as sleep } from 'node:timers/promises'
+
 /** After work that took 1 ms, the console rests 4 ms. So a large cluster is asked less often. */
 export const REST_FACTOR = 4
 /** A time-out is no sign of a large cluster, so the rest has a limit. */
 export const REST_MS_MAX = 5_000
+
+const PATIENCE_MS = 100
+const RECENT_MS = 15_000
 
 /** An answer that all open pages share while it is fresh. */
 export class Shared<T> {
   readonly #freshMs: number
   readonly #load: () => Promise<T>
   #entry: { readonly answer: Promise<T>; staleAtMs: number } | null = null
+  #last: { readonly value: T; readonly atMs: number } | null = null
 
   constructor(freshMs: number, load: () => Promise<T>) {
     this.#freshMs = freshMs
@@ -18,8 +24,9 @@ export class Shared<T> {
     const startedMs = performance.now()
     if (this.#entry !== null && startedMs < this.#entry.staleAtMs) return this.#entry.answer
     const entry = { answer: this.#load(), staleAtMs: Infinity }
-    const keep = (): void => {
+    const keep = (value: T): void => {
       const nowMs = performance.now()
+      this.#last = { value, atMs: nowMs }
       const restMs = Math.min(REST_FACTOR * (nowMs - startedMs), REST_MS_MAX)
       entry.staleAtMs = nowMs + Math.max(this.#freshMs, restMs)
     }
@@ -28,8 +35,16 @@ export class Shared<T> {
     return entry.answer
   }
 
+  /** Like {@link get}, but if a new answer takes long, the previous one will do. */
+  recent(): Promise<T> {
+    const last = this.#last
+    if (last === null || performance.now() - last.atMs > RECENT_MS) return this.get()
+    return Promise.race([this.get(), sleep(PATIENCE_MS, last.value)])
+  }
+
   /** Makes the next caller ask again. */
   forget(): void {
     this.#entry = null
+    this.#last = null
   }
 }

@@ -42,6 +42,8 @@ export class HandlerThread {
     if (this.#worker !== null) return this.#worker
     const worker = new Worker(this.#entry, {
       workerData: this.#workerData(),
+      // Modules that were preloaded for the broker, such as monitoring agents, must not run twice.
+      execArgv: [],
       resourceLimits: { maxOldGenerationSizeMb: HEAP_MB_MAX },
     })
     worker.on('error', (error: Error) => (this.#failure = error.message))

@@ -11,10 +11,11 @@ const TOPICS_SHOWN = 50
 
 export const exposure: Endpoint<Views['exposure']> = {
   query: v.object({ ...listQuery, disks: v.nullable(v.pipe(int32, v.minValue(1))) }),
+  everyMs: 1_000,
   async run({ cluster }, { search, limit, disks }) {
     const [{ racks }, topics, { first, second, missing }] = await Promise.all([
       cluster.nodes.get(),
-      cluster.topics.get(),
+      cluster.topics.recent(),
       cluster.readings.get(),
     ])
     const partitions = exposureOf(first, second, racks, disks)
@@ -45,8 +46,8 @@ export const plug: Endpoint<Views['plug']> = {
   async run({ cluster }, { nodes, kind }) {
     const [{ racks, down }, topics, quorum] = await Promise.all([
       cluster.nodes.get(),
-      cluster.topics.get(),
-      cluster.quorum.get(),
+      cluster.topics.recent(),
+      cluster.quorum.recent(),
     ])
     const { first, second, missing } = await cluster.readings.get()
     const now = {
@@ -60,6 +61,7 @@ export const plug: Endpoint<Views['plug']> = {
     const result = forecast(now, kind, new Set(nodes))
     return {
       ...result,
+      hasTopics: topics.length > 0,
       topics: firstOf(result.topics, TOPICS_SHOWN),
       scenarios: domainsOf(racks).map((it) => ({
         ...it,

@@ -9,8 +9,9 @@ import {
   outOfRangeText,
   totalLag,
 } from '../../client/admin/index.ts'
+import type { ClusterClient } from '../../client/index.ts'
 import type { Views } from '../contract/index.ts'
-import { firstOf, listQuery, matches } from '../core/endpoint.ts'
+import { BadRequest, firstOf, listQuery, matches } from '../core/endpoint.ts'
 import type { Endpoint } from '../core/endpoint.ts'
 
 export const groups: Endpoint<Views['groups']> = {
@@ -36,6 +37,7 @@ export const group: Endpoint<Views['group']> = {
   query: v.object({ ...listQuery, group: v.string() }),
   everyMs: 1_000,
   async run({ client }, { group, search, limit }) {
+    await checkGroupsExist(client)
     const { state, members } = await describeGroup(client, group)
     const lags = await groupLag(client, members, await committedOffsets(client, group, null))
     const rows = lags
@@ -48,4 +50,11 @@ export const group: Endpoint<Views['group']> = {
       partitions: firstOf(rows, limit),
     }
   },
+}
+
+/** Asking for a group's coordinator creates the offsets topic, and looking must change nothing. Throws BadRequest. */
+export async function checkGroupsExist(client: ClusterClient): Promise<void> {
+  const { topics } = await client.metadata(['__consumer_offsets'])
+  if (!topics[0]?.partitions.length)
+    throw new BadRequest('Cannot find the group: the cluster has no groups yet')
 }

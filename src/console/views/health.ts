@@ -23,7 +23,7 @@ export const session: Endpoint<Views['session']> = {
 /** The checks that open no log. */
 export const findings: Endpoint<Views['findings']> = {
   query: v.object({}),
-  run: async ({ cluster }) => findingsOf(await cluster.facts.get()),
+  run: async ({ cluster }) => findingsOf(await cluster.facts.recent()),
 }
 
 /** All checks. They read every group and every log, so they run only on request. */
@@ -49,8 +49,8 @@ export const nodes: Endpoint<Views['nodes']> = {
   async run({ cluster, client }) {
     const [{ brokers, found, down }, topics, quorum] = await Promise.all([
       cluster.nodes.get(),
-      cluster.topics.get(),
-      cluster.quorum.get(),
+      cluster.topics.recent(),
+      cluster.quorum.recent(),
     ])
     const led = Map.groupBy(
       topics.flatMap(({ partitions }) => partitions),

@@ -6,6 +6,9 @@ import { BadRequest, int32 } from '../core/endpoint.ts'
 import type { Endpoint } from '../core/endpoint.ts'
 import { filesQuery } from './segment-files.ts'
 
+/** The other node may have to start its console's thread first. */
+const FILES_TIMEOUT_MS = 30_000
+
 export const segments: Endpoint<Views['segments']> = {
   query: v.object({ ...filesQuery.entries, node: v.nullable(int32) }),
   everyMs: 5_000,
@@ -24,6 +27,6 @@ export const segments: Endpoint<Views['segments']> = {
       throw new BadRequest(`${action} on node ${node}: ${missing.get(node) ?? 'it has no replica'}`)
     }
     const path = `/console/node/files?query=${encodeURIComponent(JSON.stringify(query))}`
-    return { node, replicas, log: await askNode<LogFiles | null>(address, path) }
+    return { node, replicas, log: await askNode<LogFiles | null>(address, path, FILES_TIMEOUT_MS) }
   },
 }

@@ -36,7 +36,7 @@ export const topics: Endpoint<Views['topics']> = {
 
 /** By name, internal topics last. */
 async function matching(cluster: Cluster, search: string): Promise<TopicFacts[]> {
-  return (await cluster.topics.get())
+  return (await cluster.topics.recent())
     .filter(({ topic }) => matches(topic, search))
     .sort((a, b) => Number(a.isInternal) - Number(b.isInternal))
 }
