@@ -1,7 +1,7 @@
 /** The embedded log beside the floor and the libraries that a Node program would take, each in a process of its own. */
 import { mkdirSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
-import { runOk, temporaryFolder } from '../../test/harness/processes.ts'
+import { projectRoot, runOk, temporaryFolder } from '../../test/harness/processes.ts'
 import type { Appended } from '../lib/embedded-program.ts'
 import { median } from '../lib/figures.ts'
 import type { BenchOptions } from '../lib/options.ts'
@@ -9,7 +9,12 @@ import { installPeers } from '../lib/peers.ts'
 import { ownStores, peerStores } from '../lib/stores.ts'
 import type { Table } from '../lib/table.ts'
 
-export const EMBEDDED_PROGRAM = join(import.meta.dirname, '..', 'lib', 'embedded-program.ts')
+const OTHER_CHECKOUT = 'other checkout'
+
+/** The measured program of this checkout, or of another one that is built. */
+export function embeddedProgram(checkout: string | null = null): string {
+  return join(checkout ?? projectRoot, 'bench', 'lib', 'embedded-program.ts')
+}
 
 interface Load {
   readonly name: string
@@ -26,6 +31,7 @@ const LOADS: readonly Load[] = [
 
 export async function embeddedCase(table: Table, options: BenchOptions): Promise<void> {
   const names = Object.keys(ownStores)
+  if (options.against !== null) names.push(OTHER_CHECKOUT)
   if (options.peers) {
     const missing = await installPeers()
     if (missing === null) names.push(...Object.keys(peerStores))
@@ -41,7 +47,7 @@ async function compareStores(
   table: Table,
   names: readonly string[],
   load: Load,
-  { rounds, durationMs }: BenchOptions,
+  { rounds, durationMs, against }: BenchOptions,
 ): Promise<void> {
   const all = new Map<string, Appended[]>(names.map((name) => [name, []]))
   const missing = new Map<string, string>()
@@ -49,7 +55,8 @@ async function compareStores(
     for (const name of round % 2 === 0 ? names : names.toReversed()) {
       if (missing.has(name)) continue
       try {
-        all.get(name)?.push(await measure(name, load, durationMs))
+        const [checkout, store = ''] = name === OTHER_CHECKOUT ? [against, names[0]] : [null, name]
+        all.get(name)?.push(await measure(embeddedProgram(checkout), store, load, durationMs))
       } catch (error) {
         if (name in ownStores) throw error
         missing.set(
@@ -85,12 +92,17 @@ function rateOf({ records, seconds }: Appended): number {
   return records / seconds
 }
 
-async function measure(name: string, load: Load, durationMs: number): Promise<Appended> {
+async function measure(
+  program: string,
+  name: string,
+  load: Load,
+  durationMs: number,
+): Promise<Appended> {
   const folder = join(temporaryFolder('bench'), 'data')
   mkdirSync(folder)
   const { inFlight, together } = load
   const args = ['append', name, folder, String(inFlight), String(together), String(durationMs)]
-  const { stdout } = await runOk(process.execPath, [EMBEDDED_PROGRAM, ...args])
+  const { stdout } = await runOk(process.execPath, [program, ...args])
   rmSync(folder, { recursive: true })
   return JSON.parse(stdout.trim().split('\n').at(-1) ?? '') as Appended
 }

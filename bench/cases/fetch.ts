@@ -13,10 +13,10 @@ import type { Table } from '../lib/table.ts'
 const FILL_MS = 2000
 
 export async function fetchCase(table: Table, options: BenchOptions): Promise<void> {
-  const servers: Server[] = [
-    await startHighwater({ 'log.flush.before.ack': 'false' }),
-    await startFloor('send'),
-  ]
+  const { against } = options
+  const settings = { 'log.flush.before.ack': 'false' }
+  const servers: Server[] = [await startHighwater(settings), await startFloor('send')]
+  if (against !== null) servers.push(await startHighwater(settings, 'other checkout', against))
   if (options.apache) servers.push(await startApache())
   try {
     for (const [index, load] of LOADS.entries()) {

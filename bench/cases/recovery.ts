@@ -11,14 +11,18 @@ import type { Node } from '../lib/servers.ts'
 import type { Table } from '../lib/table.ts'
 
 const LOAD = LOADS[1] as Load
+const MODES = [
+  ['page cache', { 'log.flush.before.ack': 'false' }],
+  ['flush before ack (default)', {}],
+] as const
 
 export async function recoveryCase(table: Table, options: BenchOptions): Promise<void> {
-  await killed(
-    table,
-    await startHighwater({ 'log.flush.before.ack': 'false' }, 'Highwater, page cache'),
-    options,
-  )
-  await killed(table, await startHighwater({}, 'Highwater, flush before ack (default)'), options)
+  const { against } = options
+  for (const [mode, settings] of MODES) {
+    await killed(table, await startHighwater(settings, `Highwater, ${mode}`), options)
+    if (against === null) continue
+    await killed(table, await startHighwater(settings, `other checkout, ${mode}`, against), options)
+  }
   if (options.apache) await killed(table, await startApache(), options)
 }
 
