@@ -161,6 +161,7 @@ export class TestBroker {
       partitions,
       fetchSessions: new FetchSessions(100),
       refusedBatches: new RefusedBatches(io.clock),
+      quorum: { kraftVersion: 0 },
       served: handlers,
       brokerSettings: () => settings,
     } as unknown as Broker
