@@ -43,18 +43,14 @@ export function adminHttp(
   })
   app.get('/metrics', async (context) => {
     context.header('Content-Type', 'text/plain; version=0.0.4; charset=utf-8')
-    const lines = await inTurns(metricsLines(sources.metrics), sources.clock)
-    return context.body(lines.join(''))
+    return context.body(await inTurns(metricsLines(sources.metrics), sources.clock))
   })
   app.get('/api/node', (context) => context.json(sources.node()))
   app.get('/api/durability', async (context) => {
     const topics = context.req.queries('topic')
     const replicas = sources.replicas(topics === undefined ? null : new Set(topics))
-    const items = await inTurns(texts(replicas), sources.clock)
-    const { clusterId, nodeId } = sources.node()
     context.header('Content-Type', 'application/json')
-    const head = JSON.stringify({ clusterId, nodeId }).slice(0, -1)
-    return context.body(`${head},"replicas":[${items.join(',')}]}`)
+    return context.body(await inTurns(durabilityJson(sources.node(), replicas), sources.clock))
   })
   app.get('/api/events', (context) => {
     const after = Number(context.req.query('after') ?? 0)
@@ -75,22 +71,34 @@ export function adminHttp(
   return (request) => app.fetch(request)
 }
 
-function* texts(values: Iterable<unknown>): Generator<string> {
-  for (const value of values) yield JSON.stringify(value)
+function* durabilityJson(
+  { clusterId, nodeId }: NodeReport,
+  replicas: Iterable<ReplicaDurability>,
+): Generator<string> {
+  yield `${JSON.stringify({ clusterId, nodeId }).slice(0, -1)},"replicas":[`
+  let separator = ''
+  for (const replica of replicas) {
+    yield separator + JSON.stringify(replica)
+    separator = ','
+  }
+  yield ']}'
 }
 
 /** The longest time that an HTTP request may block the event loop. */
 const TURN_MS = 4
 
-/** Collects all items, and yields to the event loop every {@link TURN_MS}. */
-async function inTurns(items: Iterable<string>, clock: Clock): Promise<string[]> {
-  const all: string[] = []
+/** Encodes all items into one body, and yields to the event loop every {@link TURN_MS}. */
+async function inTurns(items: Iterable<string>, clock: Clock): Promise<Buffer<ArrayBuffer>> {
+  const chunks: Buffer[] = []
+  let text = ''
   let endMs = clock.monotonicMs() + TURN_MS
   for (const item of items) {
-    all.push(item)
+    text += item
     if (clock.monotonicMs() < endMs) continue
+    chunks.push(Buffer.from(text))
+    text = ''
     await new Promise<void>((resolve) => clock.soon(resolve))
     endMs = clock.monotonicMs() + TURN_MS
   }
-  return all
+  return Buffer.concat([...chunks, Buffer.from(text)])
 }
