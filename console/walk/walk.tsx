@@ -49,7 +49,7 @@ function useSettings(replicas: number): WalkSettings {
   }
 }
 
-function Controls({ topic, now: { replicas } }: Walk) {
+function Controls({ topic, record, now: { replicas } }: Walk) {
   const settings = useSettings(replicas.length)
   const task = useTask()
   return (
@@ -98,7 +98,7 @@ function Controls({ topic, now: { replicas } }: Walk) {
             onChange={(flushMs) => setParams({ flushMs })}
           />
         )}
-        <FlushButton topic={topic} />
+        {record && <FlushButton topic={topic} />}
       </div>
       <p class="wide">
         <span class="soft">Next record:</span> {promiseOf(settings)}

@@ -6,7 +6,7 @@ import type { ClusterClient } from '../../client/index.ts'
 import { flushNodes } from '../../durability/index.ts'
 import { CreateTopicsRequest, CreateTopicsResponse } from '../../protocol/index.ts'
 import type { Changes } from '../contract/index.ts'
-import { missingTexts } from '../core/cluster.ts'
+import { missingTexts, topicFacts } from '../core/cluster.ts'
 import { int32, topicName } from '../core/endpoint.ts'
 import type { Endpoint } from '../core/endpoint.ts'
 
@@ -59,6 +59,8 @@ export const configure: Endpoint<Changes['configure']> = {
 export const flush: Endpoint<Changes['flush']> = {
   query: v.object({ topic: v.nullable(topicName) }),
   async run({ cluster, client }, { topic }) {
+    // This throws for an unknown topic, which must not look flushed.
+    if (topic !== null) await topicFacts(client, topic)
     const nodes = await cluster.nodes.get()
     const { flushed, missing } = await flushNodes(
       client.io,

@@ -65,6 +65,8 @@ export class Cluster {
     const nodes = await this.nodes.get()
     const missing = new Map(nodes.missing)
     const first = await readReplicasOfAll(client, nodes.found, topics, missing)
+    // A single node reports each high watermark and durable end at the same moment.
+    if (first.length === 1) return { first, second: first, missing }
     const second = await readReplicasOfAll(client, nodes.found, topics, missing)
     return { first, second, missing }
   }

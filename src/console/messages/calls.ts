@@ -75,7 +75,8 @@ async function readerOf(
     const place = { topic, partition, position: from }
     const name = partitionName(place)
     const action = `read ${name} at offset ${from}`
-    const leader = leaders.get(name) ?? -1
+    const leader = leaders.get(name)
+    if (leader === undefined) throw new BadRequest(`Cannot ${action}: there is no such partition`)
     if (leader < 0) checkError(errorCodes.LEADER_NOT_AVAILABLE, action)
     const startedMs = performance.now()
     const answer = await fetchOnce(await client.node(leader), [place], 'read_uncommitted')

@@ -15,6 +15,8 @@ const app = new Hono()
 
 app.get('/console/live', (context) => {
   const subscriptions = parseSubscriptions(context.req.query('views') ?? '')
+  // Nobody would read or cancel the stream of a HEAD request.
+  if (context.req.method === 'HEAD') return context.body(null)
   return streamSSE(context, (stream) => streamViews(cluster, subscriptions, stream))
 })
 
