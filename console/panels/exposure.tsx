@@ -41,16 +41,20 @@ export function exposureSentence(exposure: Exposure | undefined): string {
     uncounted === 0
       ? ''
       : `, not counting ${count(uncounted, 'partition')} whose leader cannot be asked`
-  if (onNoDisk === 0) return `Every committed record is on a disk${scope}.`
+  const atRisk = Math.max(0, ...exposure.lostWith.map(({ atWorst }) => atWorst))
+  if (onNoDisk === 0 && atRisk === 0) return `Right now, every committed record is on disk${scope}.`
+  if (onNoDisk === 0) {
+    return `${count(atRisk, 'committed record is', 'committed records are')} on a disk, but not yet known to be on the disk of every replica${scope}.`
+  }
   return `${count(onNoDisk, 'committed record is', 'committed records are')} only in memory${scope}.`
 }
 
 export function ExposureMeaning() {
   return (
     <p>
-      A record is committed when every copy (replica) that is in sync has it. It may still be only
-      in memory: until a flush puts it on disk, usually within seconds, a power cut of all its nodes
-      loses it.
+      A record is committed when the leader knows that every copy (replica) that is in sync has it.
+      It may still be only in memory: until a flush puts it on disk, usually within seconds, a power
+      cut of all its nodes loses it.
     </p>
   )
 }
@@ -78,10 +82,8 @@ function ByRack({ lostWith, uncounted }: Exposure) {
           ],
         ]}
       />
-      <p class="soft">
-        A rack is a group of nodes that lose power together. Two figures mean that the loss depends
-        on which replica leads afterwards.
-      </p>
+      {lostWith.length > 1 && <RackMeaning />}
+      {lostWith.some((it) => it.atWorst > it.records) && <RangeMeaning />}
     </section>
   )
 }
@@ -114,5 +116,23 @@ function ByPartition({ partitions, onFewerDisks }: Exposure) {
       />
       <More total={partitions.total} />
     </>
+  )
+}
+
+export function RackMeaning() {
+  return (
+    <p class="soft">
+      A rack is a group of nodes that can lose power together. The racks of{' '}
+      <code>start --nodes</code> are only names: on one machine, a real power cut hits all nodes.
+    </p>
+  )
+}
+
+export function RangeMeaning() {
+  return (
+    <p class="soft">
+      Two figures mean that some replicas have the records and others do not. If one without them
+      becomes the leader, the others delete them to match it, even from their disks.
+    </p>
   )
 }

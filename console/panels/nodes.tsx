@@ -64,11 +64,12 @@ export function NodeTable({
         !isBrief && ['Roles', (it) => it.roles.join(', ')],
         !isBrief && ['Kafka address', (it) => it.address ?? '–', 'code'],
         !isBrief && ['Version', (it) => it.version ?? 'unknown'],
-        !isBrief && [
-          'Clock ahead',
-          (it) => (it.clockAheadMs === null ? 'unknown' : duration(it.clockAheadMs)),
-          'number',
-        ],
+        !isBrief &&
+          rows.length > 1 && [
+            'Clock, relative to this console',
+            (it) => (it.clockAheadMs === null ? 'unknown' : duration(it.clockAheadMs)),
+            'number',
+          ],
         ['Partitions led', (it) => number(it.leads), 'number'],
         isBrief && ['Mean flush', (it) => meanFlush(it.logDirs), 'number'],
       ]}

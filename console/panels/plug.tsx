@@ -9,9 +9,10 @@ import type { Done, NodeRow, Outcome, Plug } from '../state/contract.ts'
 import { count, domainName, loss, number } from '../state/format.ts'
 import { useLive } from '../state/live.ts'
 import { href, setParams, useChoiceParam, useParam } from '../state/route.ts'
+import { RackMeaning, RangeMeaning } from './exposure.tsx'
 
 const MEANINGS = {
-  power: 'A power cut empties memory. What is on disk stays.',
+  power: 'A power cut empties memory. Each node restarts with what is on its own disk.',
   process:
     'A killed process loses nothing: the page cache belongs to the operating system, which keeps running.',
   disk: 'The nodes lose everything that they had.',
@@ -53,6 +54,7 @@ function Experiment({ nodes }: { nodes: readonly NodeRow[] }) {
         />
         <p class="soft">{MEANINGS[kind]}</p>
         <NodeTicks nodes={nodes} ticked={ticked} />
+        {nodes.length > 1 && <RackMeaning />}
         <h2>The same failure elsewhere</h2>
         <Table
           label="Other failures"
@@ -150,7 +152,7 @@ function Result({ total, hasQuorum, topics, cure, unknown }: Plug) {
         {readOnly > 0 && `${count(readOnly, 'partition')} would refuse writes with acks=all. `}
         {offline + readOnly === 0 && 'No partition would stop. '}
         {hasQuorum === false &&
-          'No majority of the controllers would be left to elect new leaders.'}
+          'The cluster could not choose new leaders, because too many of its controllers would be down.'}
         {hasQuorum === null &&
           'The controllers do not answer now, so this assumes that no leader can be elected.'}
       </p>
@@ -162,19 +164,14 @@ function Result({ total, hasQuorum, topics, cure, unknown }: Plug) {
         columns={[
           ['Topic', (it) => <TopicLink topic={it.topic} />],
           ['Records lost', lossText, 'number'],
-          ['Partitions offline', (it) => number(it.offline), 'number'],
-          ['Refusing writes', (it) => number(it.readOnly), 'number'],
+          ['Partitions not readable', (it) => number(it.offline), 'number'],
+          ['Partitions not writable', (it) => number(it.offline + it.readOnly), 'number'],
         ]}
       />
       {topics.total > topics.rows.length && (
         <p class="soft">These are the worst of {number(topics.total)} topics.</p>
       )}
-      {atWorst > total.records && (
-        <p class="soft">
-          The first figure holds if the most complete replica leads afterwards, the second if the
-          least complete one does.
-        </p>
-      )}
+      {atWorst > total.records && <RangeMeaning />}
       <Unknown reasons={unknown} />
     </>
   )

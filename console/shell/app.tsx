@@ -5,6 +5,7 @@ import { count, downText } from '../state/format.ts'
 import { outage, session, useLive } from '../state/live.ts'
 import { href, usePage, useParam } from '../state/route.ts'
 import { useRemembered, useStore } from '../state/store.ts'
+import { Glossary } from './glossary.tsx'
 import { PAGES } from './pages.ts'
 import { Shortcuts } from './shortcuts.tsx'
 
@@ -33,6 +34,7 @@ export function App() {
         <span role="status">
           <Trouble />
         </span>
+        <Glossary />
       </header>
       <main ref={main} tabIndex={-1} aria-label={page?.title}>
         <Outage />

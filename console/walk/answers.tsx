@@ -8,8 +8,9 @@ export function Answers() {
         <h2>Does acks=all wait for the disk?</h2>
         <p>
           Not by itself. It waits until every replica in sync has the record in memory. It waits for
-          their disks only if <code>flush.before.ack</code> is on. Highwater turns that on by
-          default where there is just one replica, or one rack.
+          their disks only if <code>flush.before.ack</code> is on. That is slower, so it is on by
+          default only with one replica or one rack. Replicas in several racks rarely lose power
+          together.
         </p>
       </section>
       <section>

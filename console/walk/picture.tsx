@@ -38,7 +38,7 @@ export function Picture(props: Props) {
       ))}
       <div class="watermark-label">
         <div>
-          <span style={{ left }}>high watermark {number(highWatermark)}</span>
+          <span style={{ left }}>{highWatermark !== null && 'high watermark'}</span>
         </div>
       </div>
       <Legend />
@@ -108,7 +108,8 @@ function Layer({
       </div>
     )
   }
-  const summary = end === null ? 'unknown' : end === 0 ? 'no records' : `records up to ${end - 1}`
+  const summary =
+    end === null ? 'unknown' : end === 0 ? 'no records' : `up to record ${number(end - 1)}`
   return (
     <>
       <span class="soft">{isDisk ? 'disk' : 'page cache'}</span>
@@ -116,8 +117,8 @@ function Layer({
         {Array.from({ length: CELLS }, (_, index) => cell(first + index))}
         {highWatermark !== null && <div class="watermark" style={{ left }} />}
       </div>
-      <span class="soft end">
-        {end === null ? 'unknown' : `${isDisk ? 'durable end' : 'log end'} ${number(end)}`}
+      <span class="soft end" aria-hidden="true">
+        {summary}
       </span>
     </>
   )

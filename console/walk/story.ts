@@ -20,12 +20,12 @@ export function tell(
     case 'copied':
       return {
         title: `Copied by node ${node}`,
-        text: 'This follower fetches the record over the network and appends it to its own segment, through its own page cache.',
+        text: 'This follower fetches the record over the network and appends it to its own segment, through its own page cache. The leader learns of this only with the next fetch.',
       }
     case 'committed':
       return {
         title: 'Committed: high watermark moves',
-        text: `Every replica in sync has the record ${place}. The high watermark moves past it, and from now on consumers may read it.`,
+        text: `The leader now knows that every replica in sync has the record ${place}. The high watermark moves past it, and from now on consumers may read it.`,
       }
     case 'acked':
       return {
@@ -54,8 +54,9 @@ export function promiseOf({ acks, flushBeforeAck, minInSync }: WalkSettings): st
     : 'in memory. It does not wait for a disk'
   if (acks === '0')
     return 'The producer waits for nothing, and never learns whether the record arrived.'
-  if (acks === '1') return `The producer waits until the leader alone has the record ${place}.`
+  if (acks === '1')
+    return `The producer gets its answer (ack) when the leader alone has the record ${place}.`
   const refusal =
     minInSync > 1 ? ` With fewer than ${minInSync} in sync, the write is refused.` : ''
-  return `The producer waits until every replica in sync has the record ${place}.${refusal}`
+  return `The producer gets its answer (ack) when every replica in sync has the record ${place}.${refusal}`
 }

@@ -66,7 +66,7 @@ export const panelChecks: Checks = {
     await soon(async () => {
       await tab.page.getByRole('button', { name: 'Flush to disk now' }).click()
       await tab.sees('Flushed all topics on 3 of 3 nodes')
-      await tab.sees('Every committed record is on a disk')
+      await tab.sees('Right now, every committed record is on disk')
       await site.send(
         'fresh',
         Array.from({ length: 200 }, () => ({ value: 'x' })),

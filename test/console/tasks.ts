@@ -16,6 +16,9 @@ export const taskChecks: Checks = {
     await tab.press('?')
     await tab.sees('Keyboard shortcuts')
     await tab.assertAccessible()
+    await tab.press('Escape', 'g', 'n')
+    await tab.use('Glossary')
+    await tab.sees('durable end')
   },
 
   async 'keyboard: create a topic, produce a tombstone, send it again'({ site, tab }) {

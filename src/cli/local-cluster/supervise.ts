@@ -88,19 +88,17 @@ function startNode(
       resolve()
     })
   })
-  let isReady = false
   const ready = new Promise<boolean>((resolve) => {
     onLines(child.stdout, (line) => {
       process.stdout.write(`[${name}] ${line}\n`)
-      isReady ||= line.includes('is ready')
-      if (isReady) resolve(true)
+      if (line.includes('is ready')) resolve(true)
     })
     void gone.then(() => resolve(false))
   })
   onLines(child.stderr, (line) => {
-    // A person at a terminal wants the addresses, not the first election. The console's events still show it.
-    const isStartupDetail = !isReady && /^\S+ INFO /.test(line)
-    if (!isStartupDetail) process.stderr.write(`[${name}] ${line}\n`)
+    // While the cluster starts or stops, routine lines would bury the addresses. A JSON log keeps them all.
+    const isRoutine = !othersGoOn() && /^\S+ INFO /.test(line)
+    if (!isRoutine) process.stderr.write(`[${name}] ${line}\n`)
   })
   return { node, child, ready, gone }
 }

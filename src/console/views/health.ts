@@ -61,6 +61,7 @@ export const nodes: Endpoint<Views['nodes']> = {
       const broker = brokers.find((it) => it.id === id)
       const voter = voters.find((it) => it.id === id)
       const http = found.get(id)
+      const isOwn = id === cluster.setup.session.nodeId
       const isHeard = broker !== undefined || (voter?.silentMs ?? Infinity) < VOTER_SILENT_MS
       const controller = quorum?.leaderId === id ? 'active controller' : 'controller'
       return {
@@ -71,7 +72,7 @@ export const nodes: Endpoint<Views['nodes']> = {
         roles: [...(broker ? ['broker'] : []), ...(voter ? [controller] : [])],
         leads: led.get(id)?.length ?? 0,
         version: http ? `${http.report.version}, Node.js ${http.report.nodeVersion}` : null,
-        clockAheadMs: http ? Math.round(http.clockAheadMs) : null,
+        clockAheadMs: http ? (isOwn ? 0 : Math.round(http.clockAheadMs)) : null,
         logDirs: http ? await logDirsOf(client, http) : [],
       }
     }
