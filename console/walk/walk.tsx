@@ -92,7 +92,7 @@ function Controls({ topic, record, now: { replicas } }: Walk) {
             label="flush.ms"
             value={settings.flushMs}
             options={[
-              [null, 'default, about 5 s'],
+              [null, 'about every 5 s'],
               [1_000, '1 s'],
             ]}
             onChange={(flushMs) => setParams({ flushMs })}
