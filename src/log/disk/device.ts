@@ -14,8 +14,9 @@ import { Semaphore } from '../tasks/semaphore.ts'
 const LATE_MS = 8
 /** A sync that runs this long means that the device has stalled. */
 const STALLED_MS = 500
-/** A page cache write that takes this long means that the kernel throttles writers. */
-const THROTTLED_WRITE_MS = 40
+/** The kernel throttles writers if a page cache write takes this much longer than its copying. */
+const THROTTLED_WRITE_MS = 30
+const COPIED_BYTES_PER_MS = 100_000
 /** After a throttled write, the loop does not write for this long. */
 const THROTTLED_FOR_MS = 1000
 
@@ -56,9 +57,10 @@ export class Device {
   }
 
   /** Records that a write on the loop, begun at `startedMs`, has just returned. */
-  noteWrite(startedMs: number): void {
+  noteWrite(startedMs: number, sizeBytes: number): void {
     const nowMs = this.#clock.monotonicMs()
-    if (nowMs - startedMs > THROTTLED_WRITE_MS) this.#throttledUntilMs = nowMs + THROTTLED_FOR_MS
+    const waitedMs = nowMs - startedMs - sizeBytes / COPIED_BYTES_PER_MS
+    if (waitedMs > THROTTLED_WRITE_MS) this.#throttledUntilMs = nowMs + THROTTLED_FOR_MS
   }
 
   /** Runs an fsync or fdatasync. Every sync in the log dir must pass through here. */

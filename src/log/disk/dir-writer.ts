@@ -72,12 +72,8 @@ export class DirWriter {
     if (creates !== undefined) this.budget.checkNewFile(creates, queue.added - queue.done)
     queue.add(async () => {
       // Back on the loop as soon as possible: under load, the slower thread pool never catches up.
-      const nowMs = clock.monotonicMs()
-      if (device.isBusy(nowMs)) await offLoop()
-      else {
-        onLoop()
-        device.noteWrite(nowMs)
-      }
+      if (device.isBusy(clock.monotonicMs())) await offLoop()
+      else onLoop()
       onDone?.()
     })
   }

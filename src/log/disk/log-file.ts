@@ -126,9 +126,13 @@ export class LogFile {
     const writer = this.#writer
     const nowMs = writer.clock.monotonicMs()
     if (writer.mustQueue(nowMs)) return false
-    this.#file.write([bytes], position)
-    writer.device.noteWrite(nowMs)
+    this.#writeOnLoop([bytes], position, nowMs)
     return true
+  }
+
+  #writeOnLoop(buffers: readonly Buffer[], position: number, nowMs: number): void {
+    const sizeBytes = this.#file.write(buffers, position)
+    this.#writer.device.noteWrite(nowMs, sizeBytes)
   }
 
   /** Queues a copy of `bytes` and returns it. */
@@ -149,7 +153,7 @@ export class LogFile {
       return write.buffers
     }
     const change: Change = {
-      onLoop: () => this.#file.write(begin(), position),
+      onLoop: () => this.#writeOnLoop(begin(), position, this.#writer.clock.monotonicMs()),
       offLoop: () => this.#pinned((file) => file.writeLater(begin(), position)),
     }
     this.#enqueue(change, write.buffers)
