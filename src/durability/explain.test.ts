@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest'
 import { explainDurability } from './explain.ts'
 import type { Explanation, FailureName } from './explain.ts'
 import type { Acks } from './survival.ts'
-import type { TopicFacts } from './topic-facts.ts'
+import type { TopicFacts } from './facts/topic-facts.ts'
 import { partition, setting, topicOf } from './test-support.ts'
 import type { Sketch } from './test-support.ts'
 

@@ -8,8 +8,8 @@ import {
   guardOf,
   isFlushedBeforeAck,
   replicasInOneRack,
-} from './topic-facts.ts'
-import type { PartitionFacts, Racks, TopicFacts } from './topic-facts.ts'
+} from './facts/topic-facts.ts'
+import type { PartitionFacts, Racks, TopicFacts } from './facts/topic-facts.ts'
 
 export type FailureName =
   | 'processOfOneNode'

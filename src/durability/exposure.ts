@@ -1,7 +1,7 @@
 /** Calculates what a power cut would lose now, from the nodes' reports on their replicas. Pure. */
 import type { NodeReplicas, ReplicaDurability } from '../client/http/index.ts'
 import { recordsLost, recordsOnFewerDisks } from '../replication/index.ts'
-import type { Racks } from './topic-facts.ts'
+import type { Racks } from './facts/topic-facts.ts'
 
 /** Committed records that would be gone. */
 export interface Loss {

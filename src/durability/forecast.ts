@@ -3,8 +3,8 @@ import { partitionName } from '../client/index.ts'
 import { EVERYTHING } from './exposure.ts'
 import type { Loss, PartitionExposure } from './exposure.ts'
 import type { FailureKind } from './survival.ts'
-import { effectiveMinIsr, isFlushedBeforeAck } from './topic-facts.ts'
-import type { PartitionFacts, Racks, TopicFacts } from './topic-facts.ts'
+import { effectiveMinIsr, isFlushedBeforeAck } from './facts/topic-facts.ts'
+import type { PartitionFacts, Racks, TopicFacts } from './facts/topic-facts.ts'
 
 export interface ClusterNow {
   readonly topics: readonly TopicFacts[]

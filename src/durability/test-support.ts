@@ -2,7 +2,7 @@
 import type { Setting } from '../client/admin/index.ts'
 import { EVERYTHING } from './exposure.ts'
 import type { PartitionExposure } from './exposure.ts'
-import type { PartitionFacts, TopicFacts } from './topic-facts.ts'
+import type { PartitionFacts, TopicFacts } from './facts/topic-facts.ts'
 
 const NO_LIMIT = '9223372036854775807'
 

@@ -1,6 +1,6 @@
 /** Checks on each node's disks and operating system limits. Pure. */
-import { formatSize } from '../base/index.ts'
-import type { BrokerFacts, ClusterFacts } from './cluster-facts.ts'
+import { formatSize } from '../../base/index.ts'
+import type { BrokerFacts, ClusterFacts } from '../facts/cluster-facts.ts'
 import { findingOf } from './finding.ts'
 import type { Finding } from './finding.ts'
 

@@ -1,10 +1,10 @@
 /** Checks on stored records: unflushed ones, ones that groups have missed, and ones with future timestamps. Pure. */
-import { isoTime } from '../base/index.ts'
-import { outOfRangeText } from '../client/admin/index.ts'
-import type { OutOfRange } from '../client/admin/index.ts'
-import { partitionName } from '../client/index.ts'
-import type { ClusterFacts } from './cluster-facts.ts'
-import { sumOf } from './exposure.ts'
+import { isoTime } from '../../base/index.ts'
+import { outOfRangeText } from '../../client/admin/index.ts'
+import type { OutOfRange } from '../../client/admin/index.ts'
+import { partitionName } from '../../client/index.ts'
+import type { ClusterFacts } from '../facts/cluster-facts.ts'
+import { sumOf } from '../exposure.ts'
 import { findingOf } from './finding.ts'
 import type { Finding } from './finding.ts'
 

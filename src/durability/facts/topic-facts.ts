@@ -1,6 +1,6 @@
 /** The facts that decide a topic's durability, and values derived from them. Pure. */
-import type { Setting } from '../client/admin/index.ts'
-import type { Acks, Guard } from './survival.ts'
+import type { Setting } from '../../client/admin/index.ts'
+import type { Acks, Guard } from '../survival.ts'
 
 export interface PartitionFacts {
   readonly partition: number

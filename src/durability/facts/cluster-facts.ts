@@ -1,6 +1,6 @@
-import type { Broker, GroupLag, Health, LogDir, Settings } from '../client/admin/index.ts'
-import type { HttpNode } from '../client/http/index.ts'
-import type { PartitionExposure } from './exposure.ts'
+import type { Broker, GroupLag, Health, LogDir, Settings } from '../../client/admin/index.ts'
+import type { HttpNode } from '../../client/http/index.ts'
+import type { PartitionExposure } from '../exposure.ts'
 import type { Racks, TopicFacts } from './topic-facts.ts'
 
 export interface BrokerFacts extends Broker {

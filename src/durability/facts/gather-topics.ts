@@ -1,7 +1,7 @@
 /** Reads the replicas and the durability settings of topics, from any Kafka cluster. */
-import { describeTopics, topicSettings } from '../client/admin/index.ts'
-import type { Setting, Settings, TopicState } from '../client/admin/index.ts'
-import type { ClusterClient } from '../client/index.ts'
+import { describeTopics, topicSettings } from '../../client/admin/index.ts'
+import type { Setting, Settings, TopicState } from '../../client/admin/index.ts'
+import type { ClusterClient } from '../../client/index.ts'
 import type { TopicFacts } from './topic-facts.ts'
 
 const MIN_ISR = 'min.insync.replicas'

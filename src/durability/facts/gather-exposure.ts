@@ -1,9 +1,9 @@
 /** Asks all nodes how much of each replica is on disk. */
-import { listBrokers } from '../client/admin/index.ts'
-import { findHttpNodes, readReplicasOfAll } from '../client/http/index.ts'
-import type { Address, ClusterClient } from '../client/index.ts'
-import { exposureOf } from './exposure.ts'
-import type { PartitionExposure } from './exposure.ts'
+import { listBrokers } from '../../client/admin/index.ts'
+import { findHttpNodes, readReplicasOfAll } from '../../client/http/index.ts'
+import type { Address, ClusterClient } from '../../client/index.ts'
+import { exposureOf } from '../exposure.ts'
+import type { PartitionExposure } from '../exposure.ts'
 
 export interface GatheredExposure {
   readonly partitions: readonly PartitionExposure[]

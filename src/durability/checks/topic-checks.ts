@@ -1,10 +1,10 @@
 /** Checks on the replicas and settings of topics. Pure. */
-import { racksOf } from './cluster-facts.ts'
-import type { ClusterFacts } from './cluster-facts.ts'
+import { racksOf } from '../facts/cluster-facts.ts'
+import type { ClusterFacts } from '../facts/cluster-facts.ts'
 import { findingOf } from './finding.ts'
 import type { Finding } from './finding.ts'
-import { commonRack, effectiveMinIsr, guardOf, settingText } from './topic-facts.ts'
-import type { PartitionFacts, Racks, TopicFacts } from './topic-facts.ts'
+import { commonRack, effectiveMinIsr, guardOf, settingText } from '../facts/topic-facts.ts'
+import type { PartitionFacts, Racks, TopicFacts } from '../facts/topic-facts.ts'
 
 export function checkTopics(facts: ClusterFacts): Finding[] {
   return [...partitionsNow(facts), ...replicas(facts), ...promises(facts), ...flushing(facts)]

@@ -1,8 +1,8 @@
 /** Checks on the cluster as a whole: controllers, racks, clocks and configuration. Pure. */
-import type { BrokerFacts, ClusterFacts } from './cluster-facts.ts'
+import type { BrokerFacts, ClusterFacts } from '../facts/cluster-facts.ts'
 import { findingOf } from './finding.ts'
 import type { Finding } from './finding.ts'
-import { settingText } from './topic-facts.ts'
+import { settingText } from '../facts/topic-facts.ts'
 
 export function checkCluster(facts: ClusterFacts): Finding[] {
   return [...whoIsThere(facts), ...quorum(facts), ...racks(facts), ...agreement(facts)]

@@ -1,5 +1,5 @@
 import { checkCluster } from './cluster-checks.ts'
-import type { ClusterFacts } from './cluster-facts.ts'
+import type { ClusterFacts } from '../facts/cluster-facts.ts'
 import { checkDisks } from './disk-checks.ts'
 import { checkRecords } from './record-checks.ts'
 import { bySeverity } from './finding.ts'
