@@ -31,6 +31,8 @@ const classes = {
 
 export type ToolName = keyof typeof classes
 
+const CONTROLLER_CLIENT = `${import.meta.dirname}/controller-client.properties`
+
 /** The subcommand of these comes before `--bootstrap-server`. */
 const SUBCOMMAND_FIRST: ReadonlySet<ToolName> = new Set(['cluster'])
 
@@ -70,6 +72,7 @@ export class Tools {
   #args(tool: ToolName, args: readonly string[]): string[] {
     const door = tool === 'replicaVerification' ? '--broker-list' : this.#door
     const broker = [door, this.bootstrap]
+    if (door === '--bootstrap-controller') broker.push('--command-config', CONTROLLER_CLIENT)
     return SUBCOMMAND_FIRST.has(tool) ? [...args, ...broker] : [...broker, ...args]
   }
 
