@@ -5,7 +5,7 @@ export const failedDirGoesOn: Exhibit = {
   title: 'A log dir whose fsync failed goes on taking records',
   source: 'KAFKA-10778',
   profile: 'storage',
-  seeds: 100,
+  seeds: 300,
   patches: [
     {
       file: 'src/log/dirs/dir-health.ts',

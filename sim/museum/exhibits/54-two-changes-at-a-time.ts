@@ -5,7 +5,7 @@ export const twoChangesAtATime: Exhibit = {
   title: 'A change of the voters begins before the last one is committed',
   source: 'Raft thesis 4.1, KIP-853',
   profile: 'quorum',
-  seeds: 600,
+  seeds: 2500,
   patches: [
     {
       file: 'src/quorum/core/voter-changes.ts',
