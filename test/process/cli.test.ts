@@ -248,6 +248,8 @@ describe('what people bring', () => {
 
   it('means the same time in every zone, and is told before anything moves', async () => {
     const ts = Date.UTC(2026, 0, 31, 12)
+    // The records are older than the default retention, which could delete them during the test.
+    await ok(['topic', 'create', 'zones', '-c', 'retention.ms=-1'])
     await ok(['produce', 'zones', '-f', 'json'], `{"value":"a","ts":${ts - 1}}\n{"ts":${ts}}\n`)
     const env = { TZ: 'Asia/Tokyo' }
     const time = '@2026-01-31T12:00:00'
