@@ -12,7 +12,7 @@ import { join } from 'node:path'
 import { afterEach, describe, expect, test } from 'vitest'
 import { HighwaterNode } from '../harness/highwater.ts'
 import { freePorts, projectRoot, run, temporaryFolder } from '../harness/processes.ts'
-import { bringFolders } from './foreign-folders.ts'
+import { bringFolders } from './soak/foreign-folders.ts'
 
 let node: HighwaterNode
 

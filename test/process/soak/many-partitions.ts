@@ -3,7 +3,7 @@
  * be refused, every partition must take a record on all three replicas, and neither the quorum nor
  * any partition may hold an election.
  *
- *     node test/process/many-partitions.ts [--topics 120] [--partitions 50]
+ *     node test/process/soak/many-partitions.ts [--topics 120] [--partitions 50]
  */
 import { parseArgs } from 'node:util'
 import {
@@ -16,14 +16,14 @@ import {
   MetadataResponse,
   ProduceRequest,
   ProduceResponse,
-} from '../../src/protocol/index.ts'
-import { buildBatch } from '../../src/records/index.ts'
-import type { NodeConnection } from '../../src/rpc/index.ts'
-import type { Decoded } from '../../src/wire/index.ts'
-import { connectTo } from '../fuzz/good-client.ts'
-import { HighwaterCluster } from '../harness/cluster.ts'
-import { endAllChildren } from '../harness/processes.ts'
-import { eventually } from '../harness/suite.ts'
+} from '../../../src/protocol/index.ts'
+import { buildBatch } from '../../../src/records/index.ts'
+import type { NodeConnection } from '../../../src/rpc/index.ts'
+import type { Decoded } from '../../../src/wire/index.ts'
+import { connectTo } from '../../fuzz/good-client.ts'
+import { HighwaterCluster } from '../../harness/cluster.ts'
+import { endAllChildren } from '../../harness/processes.ts'
+import { eventually } from '../../harness/suite.ts'
 
 const { values } = parseArgs({
   options: {

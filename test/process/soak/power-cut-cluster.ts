@@ -5,17 +5,17 @@
  * than what was committed and on no disk, as the leader had reported right before the cut (`highwater_exposure_records`). The cluster heals by itself, and then its
  * replicas hold the same bytes.
  *
- *     node test/process/power-cut-cluster.ts [--mode flush|page-cache] [--rounds 50] [--seconds-max 1200] [--rate 1000] [--seed N]
+ *     node test/process/soak/power-cut-cluster.ts [--mode flush|page-cache] [--rounds 50] [--seconds-max 1200] [--rate 1000] [--seed N]
  */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { parseArgs } from 'node:util'
 
-import { HighwaterCluster } from '../harness/cluster.ts'
-import { Metrics } from '../harness/metrics.ts'
-import { PoweredDisks } from '../harness/powered-disks.ts'
-import { freePorts } from '../harness/processes.ts'
-import { expectSameBytes } from '../harness/replicas.ts'
-import { eventually, runSuite, type Suite } from '../harness/suite.ts'
+import { HighwaterCluster } from '../../harness/cluster.ts'
+import { Metrics } from '../../harness/metrics.ts'
+import { PoweredDisks } from '../../harness/powered-disks.ts'
+import { freePorts } from '../../harness/processes.ts'
+import { expectSameBytes } from '../../harness/replicas.ts'
+import { eventually, runSuite, type Suite } from '../../harness/suite.ts'
 import { Load, summary } from './kill-load.ts'
 import { powerModes, type PowerCutOptions } from './power-cut.ts'
 import { roundsFlags, roundsOptions, runRounds } from './rounds.ts'

@@ -2,12 +2,12 @@
 import { closeSync, openSync, readFileSync, writeSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { wholeBatches } from '../../src/records/index.ts'
-import { HighwaterCluster } from '../harness/cluster.ts'
-import type { ClusterNode } from '../harness/cluster.ts'
-import { freePorts, projectRoot, runOk } from '../harness/processes.ts'
-import { eventually } from '../harness/suite.ts'
-import { ClusterClient } from './cluster-client.ts'
+import { wholeBatches } from '../../../src/records/index.ts'
+import { HighwaterCluster } from '../../harness/cluster.ts'
+import type { ClusterNode } from '../../harness/cluster.ts'
+import { freePorts, projectRoot, runOk } from '../../harness/processes.ts'
+import { eventually } from '../../harness/suite.ts'
+import { ClusterClient } from '../cluster-client.ts'
 
 const ALL = [1, 2, 3]
 const VALUES = Array.from({ length: 60 }, (_, index) => `record ${index}`)

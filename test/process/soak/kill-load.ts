@@ -1,8 +1,8 @@
 /** The load program kill-nine-load.py, and its answers in order. */
 import { join } from 'node:path'
 
-import { Child } from '../harness/processes.ts'
-import { eventually } from '../harness/suite.ts'
+import { Child } from '../../harness/processes.ts'
+import { eventually } from '../../harness/suite.ts'
 
 const script = join(import.meta.dirname, 'kill-nine-load.py')
 const PATIENCE_MS = 90_000

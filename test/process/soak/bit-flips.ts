@@ -3,18 +3,18 @@
  * each round everything is read through the protocol's own read path: what is served must be what was written, only the batches with a flipped bit may be
  * refused, and a scrub must have found what no read has.
  *
- *     node test/process/bit-flips.ts [--flips 10000] [--seconds-max 1800] [--seed N]
+ *     node test/process/soak/bit-flips.ts [--flips 10000] [--seconds-max 1800] [--seed N]
  */
 import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
 
-import { nodeIo } from '../../src/io/index.ts'
-import { LOG_CONFIG_DEFAULTS, LogManager } from '../../src/log/index.ts'
-import type { PartitionLog } from '../../src/log/index.ts'
-import { buildBatch, readBatchHeader, wholeBatches } from '../../src/records/index.ts'
-import { randomNumbers } from '../harness/random.ts'
+import { nodeIo } from '../../../src/io/index.ts'
+import { LOG_CONFIG_DEFAULTS, LogManager } from '../../../src/log/index.ts'
+import type { PartitionLog } from '../../../src/log/index.ts'
+import { buildBatch, readBatchHeader, wholeBatches } from '../../../src/records/index.ts'
+import { randomNumbers } from '../../harness/random.ts'
 
 const BATCHES = 200
 const CONFIG = {

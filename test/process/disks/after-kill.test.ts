@@ -8,11 +8,11 @@ import {
   ListOffsetsResponse,
   ProduceRequest,
   ProduceResponse,
-} from '../../src/protocol/index.ts'
-import { buildBatch } from '../../src/records/index.ts'
-import type { NodeConnection } from '../../src/rpc/index.ts'
-import { connectTo, createTopics } from '../fuzz/good-client.ts'
-import { HighwaterNode } from '../harness/highwater.ts'
+} from '../../../src/protocol/index.ts'
+import { buildBatch } from '../../../src/records/index.ts'
+import type { NodeConnection } from '../../../src/rpc/index.ts'
+import { connectTo, createTopics } from '../../fuzz/good-client.ts'
+import { HighwaterNode } from '../../harness/highwater.ts'
 
 const RECORDS = 5
 const LATEST = -1

@@ -10,7 +10,7 @@ import {
 } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
-import { PoweredDisks } from '../harness/powered-disks.ts'
+import { PoweredDisks } from '../../harness/powered-disks.ts'
 
 const obstacle = await PoweredDisks.obstacle()
 if (obstacle !== null) console.warn(`power cuts of real file systems: skipped, ${obstacle}`)

@@ -3,18 +3,18 @@
  * every restart nothing acknowledged is missing, nothing is doubled or out of order, no offset has two values, and
  * committed group offsets are where they were.
  *
- *     node test/process/kill-nine.ts [--rounds 200] [--seconds-max 1200] [--rate 3000] [--seed N] [--page-cache | --apache]
+ *     node test/process/soak/kill-nine.ts [--rounds 200] [--seconds-max 1200] [--rate 3000] [--seed N] [--page-cache | --apache]
  *
  * `--page-cache` acknowledges what no disk has yet; without it a single node flushes first.
  */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { parseArgs } from 'node:util'
 
-import { ApacheNode } from '../harness/apache.ts'
-import type { Broker } from '../harness/broker.ts'
-import { HighwaterNode } from '../harness/highwater.ts'
-import type { Child } from '../harness/processes.ts'
-import { runSuite, type Suite } from '../harness/suite.ts'
+import { ApacheNode } from '../../harness/apache.ts'
+import type { Broker } from '../../harness/broker.ts'
+import { HighwaterNode } from '../../harness/highwater.ts'
+import type { Child } from '../../harness/processes.ts'
+import { runSuite, type Suite } from '../../harness/suite.ts'
 import { Load, summary } from './kill-load.ts'
 import { roundsFlags, roundsOptions, runRounds } from './rounds.ts'
 import type { RoundsOptions, Scene } from './rounds.ts'

@@ -4,10 +4,10 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises'
 
-import { installConfluentKafka, installOrReport } from '../clients/install.ts'
-import { randomNumbers } from '../harness/random.ts'
-import { describeError } from '../harness/suite.ts'
-import type { Suite } from '../harness/suite.ts'
+import { installConfluentKafka, installOrReport } from '../../clients/install.ts'
+import { randomNumbers } from '../../harness/random.ts'
+import { describeError } from '../../harness/suite.ts'
+import type { Suite } from '../../harness/suite.ts'
 import type { Load } from './kill-load.ts'
 
 export interface RoundsOptions {

@@ -4,19 +4,19 @@
  * `flush`: with `flush.before.ack` nothing acknowledged is missing, doubled or out of order. `page-cache`: without it a suffix of each partition may be gone, but nothing
  * below the durable end that the node had reported right before the cut, and what is left has the values that were produced.
  *
- *     node test/process/power-cut.ts [--mode flush|page-cache] [--rounds 500] [--seconds-max 1800] [--rate 1500] [--flush-ms 0] [--seed N]
+ *     node test/process/soak/power-cut.ts [--mode flush|page-cache] [--rounds 500] [--seconds-max 1800] [--rate 1500] [--flush-ms 0] [--seed N]
  *
  * `--flush-ms` makes the disk slower (needs gcc): a flush of a file system in memory leaves little time for a cut in its middle.
  */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { parseArgs } from 'node:util'
 
-import { FaultyDisk } from '../harness/faulty-disk.ts'
-import { HighwaterNode } from '../harness/highwater.ts'
-import { Metrics } from '../harness/metrics.ts'
-import { PoweredDisks } from '../harness/powered-disks.ts'
-import { freePorts } from '../harness/processes.ts'
-import { runSuite, type Suite } from '../harness/suite.ts'
+import { FaultyDisk } from '../../harness/faulty-disk.ts'
+import { HighwaterNode } from '../../harness/highwater.ts'
+import { Metrics } from '../../harness/metrics.ts'
+import { PoweredDisks } from '../../harness/powered-disks.ts'
+import { freePorts } from '../../harness/processes.ts'
+import { runSuite, type Suite } from '../../harness/suite.ts'
 import { Load, summary } from './kill-load.ts'
 import { roundsFlags, roundsOptions, runRounds } from './rounds.ts'
 import type { RoundsOptions, Scene } from './rounds.ts'

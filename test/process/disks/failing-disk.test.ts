@@ -10,14 +10,14 @@ import {
   FetchResponse,
   ProduceRequest,
   ProduceResponse,
-} from '../../src/protocol/index.ts'
-import { buildBatch, readRecords, wholeBatches } from '../../src/records/index.ts'
-import type { NodeConnection } from '../../src/rpc/index.ts'
-import { connectTo, createTopics } from '../fuzz/good-client.ts'
-import { FaultyDisk } from '../harness/faulty-disk.ts'
-import { HighwaterNode } from '../harness/highwater.ts'
-import { temporaryFolder } from '../harness/processes.ts'
-import { eventually } from '../harness/suite.ts'
+} from '../../../src/protocol/index.ts'
+import { buildBatch, readRecords, wholeBatches } from '../../../src/records/index.ts'
+import type { NodeConnection } from '../../../src/rpc/index.ts'
+import { connectTo, createTopics } from '../../fuzz/good-client.ts'
+import { FaultyDisk } from '../../harness/faulty-disk.ts'
+import { HighwaterNode } from '../../harness/highwater.ts'
+import { temporaryFolder } from '../../harness/processes.ts'
+import { eventually } from '../../harness/suite.ts'
 
 const TOPIC = 'kept'
 const PARTITIONS = [0, 1, 2, 3]

@@ -3,16 +3,16 @@
  * acknowledged is missing, doubled or out of order, afterwards the replicas hold the same bytes, and how long it takes until the next record is
  * acknowledged.
  *
- *     node test/process/kill-cluster.ts --what leader|follower|controller|any [--how kill|pause|cut|half] [--rounds 100] [--seconds-max 1200] [--rate 1000] [--seed N]
+ *     node test/process/soak/kill-cluster.ts --what leader|follower|controller|any [--how kill|pause|cut|half] [--rounds 100] [--seconds-max 1200] [--rate 1000] [--seed N]
  */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { parseArgs } from 'node:util'
 
-import { HighwaterCluster } from '../harness/cluster.ts'
-import type { ClusterNode } from '../harness/cluster.ts'
-import { HostNetwork } from '../harness/network.ts'
-import { expectSameBytes } from '../harness/replicas.ts'
-import { eventually, runSuite, type Suite } from '../harness/suite.ts'
+import { HighwaterCluster } from '../../harness/cluster.ts'
+import type { ClusterNode } from '../../harness/cluster.ts'
+import { HostNetwork } from '../../harness/network.ts'
+import { expectSameBytes } from '../../harness/replicas.ts'
+import { eventually, runSuite, type Suite } from '../../harness/suite.ts'
 import { Load, summary } from './kill-load.ts'
 import { roundsFlags, roundsOptions, runRounds } from './rounds.ts'
 import type { RoundsOptions, Scene } from './rounds.ts'

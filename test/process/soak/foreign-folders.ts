@@ -2,7 +2,7 @@
  * Folders that a node did not write, as people bring them: backups, what another cluster left, half of a copy. After starts and topics of the same names all their
  * bytes must still be there; the folder itself may have been renamed.
  *
- *     node test/process/foreign-folders.ts [--folders 1000] [--starts 10]
+ *     node test/process/soak/foreign-folders.ts [--folders 1000] [--starts 10]
  */
 import { createHash } from 'node:crypto'
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
@@ -10,13 +10,13 @@ import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { parseArgs } from 'node:util'
 
-import { uuidFromBytes } from '../../src/base/index.ts'
-import { ProduceRequest, ProduceResponse } from '../../src/protocol/index.ts'
-import { buildBatch, stampBatch } from '../../src/records/index.ts'
-import { connectTo, createTopics } from '../fuzz/good-client.ts'
-import { HighwaterNode } from '../harness/highwater.ts'
-import { temporaryFolder } from '../harness/processes.ts'
-import { runSuite } from '../harness/suite.ts'
+import { uuidFromBytes } from '../../../src/base/index.ts'
+import { ProduceRequest, ProduceResponse } from '../../../src/protocol/index.ts'
+import { buildBatch, stampBatch } from '../../../src/records/index.ts'
+import { connectTo, createTopics } from '../../fuzz/good-client.ts'
+import { HighwaterNode } from '../../harness/highwater.ts'
+import { temporaryFolder } from '../../harness/processes.ts'
+import { runSuite } from '../../harness/suite.ts'
 
 type Files = Readonly<Record<string, string | Buffer>>
 

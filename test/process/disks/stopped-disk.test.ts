@@ -5,12 +5,12 @@
 import { readdirSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterEach, describe, expect, test } from 'vitest'
-import { connectTo, createTopics } from '../fuzz/good-client.ts'
-import { FaultyDisk } from '../harness/faulty-disk.ts'
-import { HighwaterNode } from '../harness/highwater.ts'
-import { Metrics } from '../harness/metrics.ts'
-import { NumberedRecords } from '../harness/numbered-records.ts'
-import { freePorts, temporaryFolder } from '../harness/processes.ts'
+import { connectTo, createTopics } from '../../fuzz/good-client.ts'
+import { FaultyDisk } from '../../harness/faulty-disk.ts'
+import { HighwaterNode } from '../../harness/highwater.ts'
+import { Metrics } from '../../harness/metrics.ts'
+import { NumberedRecords } from '../../harness/numbered-records.ts'
+import { freePorts, temporaryFolder } from '../../harness/processes.ts'
 
 const TOPIC = 'slow'
 const PARTITIONS = [0, 1, 2, 3]

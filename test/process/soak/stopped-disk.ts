@@ -2,7 +2,7 @@
  * A node one of whose log dirs lies on a device that stops for a while, again and again, under load: how long its loop stood still, and what went on meanwhile.
  * Nothing acknowledged may be lost, and writing goes on afterwards. The device is a real one for the kernel: a loop device whose backing file system is frozen.
  *
- *     node test/process/stopped-disk.ts [--rounds 10] [--stop-ms 2000] [--flush-before-ack true|false] [--alone]
+ *     node test/process/soak/stopped-disk.ts [--rounds 10] [--stop-ms 2000] [--flush-before-ack true|false] [--alone]
  *
  * `--alone`: the stopped device holds everything, the metadata log as well.
  */
@@ -10,14 +10,14 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { parseArgs } from 'node:util'
-import { connectTo } from '../fuzz/good-client.ts'
-import type { WatchReport } from '../fuzz/watch-loop.ts'
-import { HighwaterNode } from '../harness/highwater.ts'
-import { Metrics } from '../harness/metrics.ts'
-import { NumberedRecords } from '../harness/numbered-records.ts'
-import { PoweredDisks } from '../harness/powered-disks.ts'
-import { endAllChildren, freePorts, temporaryFolder } from '../harness/processes.ts'
-import { eventually } from '../harness/suite.ts'
+import { connectTo } from '../../fuzz/good-client.ts'
+import type { WatchReport } from '../../fuzz/watch-loop.ts'
+import { HighwaterNode } from '../../harness/highwater.ts'
+import { Metrics } from '../../harness/metrics.ts'
+import { NumberedRecords } from '../../harness/numbered-records.ts'
+import { PoweredDisks } from '../../harness/powered-disks.ts'
+import { endAllChildren, freePorts, temporaryFolder } from '../../harness/processes.ts'
+import { eventually } from '../../harness/suite.ts'
 
 const { values } = parseArgs({
   options: {
@@ -99,7 +99,7 @@ async function main(disks: PoweredDisks): Promise<boolean> {
       'http.listener': `127.0.0.1:${httpPort}`,
     },
     env: {
-      NODE_OPTIONS: `--import ${join(import.meta.dirname, '..', 'fuzz', 'watch-loop.ts')}`,
+      NODE_OPTIONS: `--import ${join(import.meta.dirname, '..', '..', 'fuzz', 'watch-loop.ts')}`,
       WATCH_FILE: watchFile,
     },
   })
