@@ -75,6 +75,13 @@ describe('MetadataLoader', () => {
     expect(loader.image.features.level('group.version')).toBe(5)
   })
 
+  it('shows no record that lies behind the offset of the image', () => {
+    const loader = new MetadataLoader()
+    loader.load(log([level(1)], [level(2), begin, level(3)], [end, begin]))
+    expect(loader.image.provenance.offsetLast).toBe(0)
+    expect(loader.image.features.level('group.version')).toBe(1)
+  })
+
   it('drops an aborted transaction', () => {
     const loader = new MetadataLoader()
     const deltas = log([level(1)], [begin, level(2)], [level(3), abort]).map((b) =>

@@ -27,8 +27,10 @@ export class MetadataLoader {
   #image: MetadataImage = emptyImage
   /** Holds the changes since the last published image. */
   #editor = new ImageEditor(emptyImage)
-  /** The records of the open transaction; null: none is open. */
-  #pending: MetadataRecord[] | null = null
+  /** Records that wait for a batch to end outside a transaction. Images stand only at such ends. */
+  #pending: MetadataRecord[] = []
+  /** Where the open transaction starts in the pending records; null: none is open. */
+  #transactionStart: number | null = null
   #offsetLast = -1
 
   /** The newest image. */
@@ -52,7 +54,9 @@ export class MetadataLoader {
     for (const batch of batches) {
       for (const record of batch.records) this.#take(record)
       this.#offsetLast = batch.offsetLast
-      if (this.#pending === null) visible = provenanceOf(batch)
+      if (this.#transactionStart !== null) continue
+      for (const record of this.#pending.splice(0)) this.#editor.apply(record)
+      visible = provenanceOf(batch)
     }
     if (visible === null) return null
     return this.#publish(this.#editor.finish(visible))
@@ -63,7 +67,8 @@ export class MetadataLoader {
     const editor = new ImageEditor(emptyImage)
     for (const record of records) editor.apply(record)
     const delta = diffImages(this.#image, editor.finish(provenance).image)
-    this.#pending = null
+    this.#pending = []
+    this.#transactionStart = null
     this.#offsetLast = provenance.offsetLast
     return this.#publish(delta)
   }
@@ -77,21 +82,20 @@ export class MetadataLoader {
   #take(record: MetadataRecord): void {
     switch (record.type) {
       case 'beginTransaction':
-        if (this.#pending !== null) throw misplaced('begin', 'another one is open')
-        this.#pending = []
+        if (this.#transactionStart !== null) throw misplaced('begin', 'another one is open')
+        this.#transactionStart = this.#pending.length
         return
       case 'endTransaction':
-        if (this.#pending === null) throw misplaced('end', 'none is open')
-        for (const held of this.#pending) this.#editor.apply(held)
-        this.#pending = null
+        if (this.#transactionStart === null) throw misplaced('end', 'none is open')
+        this.#transactionStart = null
         return
       case 'abortTransaction':
-        if (this.#pending === null) throw misplaced('abort', 'none is open')
-        this.#pending = null
+        if (this.#transactionStart === null) throw misplaced('abort', 'none is open')
+        this.#pending.length = this.#transactionStart
+        this.#transactionStart = null
         return
       default:
-        if (this.#pending === null) this.#editor.apply(record)
-        else this.#pending.push(record)
+        this.#pending.push(record)
     }
   }
 }
