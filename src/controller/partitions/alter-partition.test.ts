@@ -67,6 +67,17 @@ function alter(
 }
 
 describe('alterPartition', () => {
+  it('refuses a second change of one partition, whose epoch the first change has outdated', () => {
+    const partitions = [[1, 2, 3], [1]].map((newIsr) => {
+      return { ...three, partitionIndex: 0, newIsr, newIsrWithEpochs: [], leaderRecoveryState: 0 }
+    })
+    const request = { brokerId: 1, brokerEpoch: 10, topics: [{ topicId: TOPIC_ID, partitions }] }
+    const { records, response } = alterPartition(imageOf(), request, contextOf({}))
+    const errors = response.topics[0]?.partitions.map(({ errorCode }) => errorName(errorCode))
+    expect(errors).toEqual(['NONE', 'INVALID_UPDATE_VERSION'])
+    expect(records).toMatchObject([{ value: { isr: [1, 2, 3] } }])
+  })
+
   it('changes the ISR in the same leader epoch and a new partition epoch', () => {
     const { answer, partition } = alter(imageOf(), [1, 2, 3])
     expect(answer).toEqual({

@@ -32,16 +32,21 @@ export function alterPartition(
   if (errorCode !== errorCodes.NONE) {
     return { records: [], response: refuseAlterPartition(errorCode) }
   }
-  const records: MetadataRecord[] = []
+  const changes = new Map<string, MetadataRecord>()
   const refused = new Map<Asked, number>()
   const rulesOf = rulesByTopic(image, context.broker)
   for (const { topicId, partitions } of request.topics) {
     for (const asked of partitions) {
-      const altered = alterOne(image, request.brokerId, topicId, asked, rulesOf)
+      const key = `${topicId}-${asked.partitionIndex}`
+      // An earlier change in this request has outdated the partition epoch.
+      const altered = changes.has(key)
+        ? errorCodes.INVALID_UPDATE_VERSION
+        : alterOne(image, request.brokerId, topicId, asked, rulesOf)
       if (typeof altered === 'number') refused.set(asked, altered)
-      else if (altered !== null) records.push(altered)
+      else if (altered !== null) changes.set(key, altered)
     }
   }
+  const records = [...changes.values()]
   const after = records.length === 0 ? image : applyRecords(image, records)
   const topics = request.topics.map(({ topicId, partitions }) => ({
     topicId,
