@@ -438,6 +438,14 @@ describe('DescribeTopicPartitions', () => {
     expect(topics[0]?.topicAuthorizedOperations).toBe(3576)
   })
 
+  test('a cursor behind the last partition does not make the page longer', async () => {
+    await createTopic('pages-f')
+    await createTopic('pages-g', 3)
+    const cursor = { topicName: 'pages-f', partitionIndex: 100 }
+    const { next } = await page({ topics: ['pages-f', 'pages-g'], limit: 2, cursor })
+    expect(next).toEqual({ topicName: 'pages-g', partitionIndex: 2 })
+  })
+
   test('refuses a cursor outside of what is asked for', async () => {
     await createTopic('pages-e')
     const refused = [['pages-e', errorCodes.INVALID_REQUEST, 0]]

@@ -101,7 +101,7 @@ async function sizeOf(log: StoredLog): Promise<number | null> {
 }
 
 function partitionAnswer(partitionIndex: number, partitionSize: number): PartitionAnswer {
-  // The lag is always reported as 0, also for a follower.
+  // The lag is how far the log ends below its own high watermark, which it never does.
   return { partitionIndex, partitionSize, offsetLag: 0, isFutureKey: false }
 }
 

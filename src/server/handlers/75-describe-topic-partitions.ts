@@ -39,7 +39,7 @@ export const describeTopicPartitions = defineHandler(
         }
         const to = Math.min(topic.partitions.length, from + left)
         topics.push(topicAnswer(image, topic, from, to))
-        left -= to - from
+        left -= Math.max(0, to - from)
         if (to < topic.partitions.length)
           return { topics, nextCursor: { topicName: name, partitionIndex: to } }
       }
