@@ -2,12 +2,12 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 
-import { expect, expectEqual } from '../clients/records.ts'
-import { temporaryFolder } from '../harness/processes.ts'
-import { eventually, type Suite } from '../harness/suite.ts'
-import { nodeOf, restart, type Cluster } from './cluster-nodes.ts'
-import { describePartitions, sorted } from './cluster-tools.ts'
-import { columns, lines, type Tools } from './tools.ts'
+import { expect, expectEqual } from '../../clients/records.ts'
+import { temporaryFolder } from '../../harness/processes.ts'
+import { eventually, type Suite } from '../../harness/suite.ts'
+import { nodeOf, restart, type Cluster } from './nodes.ts'
+import { describePartitions, sorted } from './admin.ts'
+import { columns, lines, type Tools } from '../tools/tools.ts'
 
 const MOVED = 'moved'
 /** Larger than what a follower gets in one answer, so that a throttle can hold the rest back. */

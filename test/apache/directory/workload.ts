@@ -2,9 +2,9 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 
-import { temporaryFolder } from '../harness/processes.ts'
-import { codecs } from './records.ts'
-import { lines, type Tools } from './tools.ts'
+import { temporaryFolder } from '../../harness/processes.ts'
+import { codecs } from '../single-node/records.ts'
+import { lines, type Tools } from '../tools/tools.ts'
 
 /** Segments of the smallest size that Kafka allows, so that little data fills several; many index entries. */
 const SMALL_SEGMENTS = { 'segment.bytes': '1048576', 'index.interval.bytes': '1024' }

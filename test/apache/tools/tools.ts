@@ -1,6 +1,6 @@
 /** Apache Kafka's command line tools by short names, each against one cluster. */
-import { startJavaTool } from '../harness/apache.ts'
-import type { Child, Finished } from '../harness/processes.ts'
+import { startJavaTool } from '../../harness/apache.ts'
+import type { Child, Finished } from '../../harness/processes.ts'
 import type { ToolHost } from './tool-host.ts'
 
 /** Tool name -> class. */
@@ -31,7 +31,7 @@ const classes = {
 
 export type ToolName = keyof typeof classes
 
-const CONTROLLER_CLIENT = `${import.meta.dirname}/controller-client.properties`
+const CONTROLLER_CLIENT = `${import.meta.dirname}controller-client.properties`
 
 /** The subcommand of these comes before `--bootstrap-server`. */
 const SUBCOMMAND_FIRST: ReadonlySet<ToolName> = new Set(['cluster'])

@@ -1,9 +1,9 @@
 /** Three nodes, whoever wrote them: what the checks of a cluster need of it, and Apache Kafka's own for `--apache`. */
 import { join } from 'node:path'
 
-import { ApacheNode, javaToolOk } from '../harness/apache.ts'
-import type { Settings } from '../harness/broker.ts'
-import { freePorts, temporaryFolder } from '../harness/processes.ts'
+import { ApacheNode, javaToolOk } from '../../harness/apache.ts'
+import type { Settings } from '../../harness/broker.ts'
+import { freePorts, temporaryFolder } from '../../harness/processes.ts'
 
 /** One node; it keeps its ports and its data over restarts. */
 export interface Node {

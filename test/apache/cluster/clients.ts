@@ -1,9 +1,9 @@
 /** An application of which every node of the cluster is restarted and killed in turn: nothing reaches it. */
-import type { Suite } from '../harness/suite.ts'
+import type { Suite } from '../../harness/suite.ts'
 import { Application } from './application.ts'
-import { wellReplicated } from './cluster-moves.ts'
-import { restart, type Cluster, type Node } from './cluster-nodes.ts'
-import type { Tools } from './tools.ts'
+import { wellReplicated } from './moves.ts'
+import { restart, type Cluster, type Node } from './nodes.ts'
+import type { Tools } from '../tools/tools.ts'
 
 const TOPIC = 'survivor'
 const PARTITIONS = 6

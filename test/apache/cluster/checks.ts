@@ -2,14 +2,14 @@
  * Three nodes judged by Apache Kafka: its tools, a producer and a consumer group of its Java client over restarts and kills, and at the end its
  * readers over every file that the nodes leave behind.
  */
-import type { Suite } from '../harness/suite.ts'
-import { survivalCheck } from './cluster-clients.ts'
-import { fileChecks } from './cluster-files.ts'
-import { movingChecks } from './cluster-moves.ts'
-import type { Cluster } from './cluster-nodes.ts'
-import { clusterToolChecks } from './cluster-tools.ts'
-import type { ToolHost } from './tool-host.ts'
-import { Tools } from './tools.ts'
+import type { Suite } from '../../harness/suite.ts'
+import { survivalCheck } from './clients.ts'
+import { fileChecks } from './files.ts'
+import { movingChecks } from './moves.ts'
+import type { Cluster } from './nodes.ts'
+import { clusterToolChecks } from './admin.ts'
+import type { ToolHost } from '../tools/tool-host.ts'
+import { Tools } from '../tools/tools.ts'
 
 /** Runs the checks; `cluster` is formatted and not started. */
 export async function clusterChecks(suite: Suite, cluster: Cluster, host: ToolHost): Promise<void> {

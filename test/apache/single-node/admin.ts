@@ -2,10 +2,10 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 
-import { expect, expectEqual } from '../clients/records.ts'
-import { temporaryFolder } from '../harness/processes.ts'
-import { eventually, type Suite } from '../harness/suite.ts'
-import { byText, columns, lines, type Tools } from './tools.ts'
+import { expect, expectEqual } from '../../clients/records.ts'
+import { temporaryFolder } from '../../harness/processes.ts'
+import { eventually, type Suite } from '../../harness/suite.ts'
+import { byText, columns, lines, type Tools } from '../tools/tools.ts'
 
 /** Runs the checks of the admin tools. */
 export async function adminChecks(suite: Suite, tools: Tools): Promise<void> {

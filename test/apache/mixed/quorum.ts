@@ -4,17 +4,23 @@
  */
 import { join } from 'node:path'
 
-import { nodeIo } from '../../src/io/index.ts'
-import { askPeer, type PeerReport } from '../../src/quorum/index.ts'
-import { expect, expectEqual } from '../clients/records.ts'
-import { ApacheNode, javaToolOk } from '../harness/apache.ts'
-import type { Settings } from '../harness/broker.ts'
-import { HighwaterNode } from '../harness/highwater.ts'
-import { freePorts, projectRoot, runOk, temporaryFolder, type Child } from '../harness/processes.ts'
-import { expectSameBytes } from '../harness/replicas.ts'
-import { eventually, type Suite } from '../harness/suite.ts'
-import type { ToolHost } from './tool-host.ts'
-import { columns, Tools } from './tools.ts'
+import { nodeIo } from '../../../src/io/index.ts'
+import { askPeer, type PeerReport } from '../../../src/quorum/index.ts'
+import { expect, expectEqual } from '../../clients/records.ts'
+import { ApacheNode, javaToolOk } from '../../harness/apache.ts'
+import type { Settings } from '../../harness/broker.ts'
+import { HighwaterNode } from '../../harness/highwater.ts'
+import {
+  freePorts,
+  projectRoot,
+  runOk,
+  temporaryFolder,
+  type Child,
+} from '../../harness/processes.ts'
+import { expectSameBytes } from '../../harness/replicas.ts'
+import { eventually, type Suite } from '../../harness/suite.ts'
+import type { ToolHost } from '../tools/tool-host.ts'
+import { columns, Tools } from '../tools/tools.ts'
 
 /** Highwater's; the others are Apache Kafka's. */
 const OURS = 1

@@ -2,13 +2,13 @@
  * Holds our schemas against Apache Kafka's own, which lie as JSON inside its jars: names, keys, versions, and for every field its
  * type, versions, nullability, tag, default and place.
  *
- *     node test/apache/schemas.ts DIRECTORY_OF_JARS
+ *     node test/apache/schemas/fields.ts DIRECTORY_OF_JARS
  */
 import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
-import { apis } from '../../src/protocol/index.ts'
-import type { Field, Message, Shape, Type } from '../../src/wire/index.ts'
+import { apis } from '../../../src/protocol/index.ts'
+import type { Field, Message, Shape, Type } from '../../../src/wire/index.ts'
 import { common, factLine, kafkaFacts, parseRange, readKafkaSchemas } from './kafka-schemas.ts'
 import type { FieldFacts, KafkaSchema, KafkaSchemas, Range } from './kafka-schemas.ts'
 
@@ -192,7 +192,7 @@ function ourDefault({ type, options }: Field): string {
 /** Every message that a file under `src` exports, by name, so that a new room's schemas cannot be forgotten. */
 export async function collectMessages(): Promise<ReadonlyMap<string, AnyMessage>> {
   const messages = new Map<string, AnyMessage>()
-  const root = join(import.meta.dirname, '../../src')
+  const root = join(import.meta.dirname, '../../../src')
   for (const file of readdirSync(root, { recursive: true, encoding: 'utf8' })) {
     if (!file.endsWith('.ts') || file.endsWith('.test.ts')) continue
     const path = join(root, file)
@@ -211,7 +211,8 @@ function isMessage(value: unknown): value is AnyMessage {
 
 if (process.argv[1] === import.meta.filename) {
   const jarDir = process.argv[2]
-  if (jarDir === undefined) throw new Error('Usage: node test/apache/schemas.ts DIRECTORY_OF_JARS')
+  if (jarDir === undefined)
+    throw new Error('Usage: node test/apache/schemas/fields.ts DIRECTORY_OF_JARS')
   const { compared, differences, withoutCounterpart } = await compareSchemas(jarDir)
   for (const difference of differences) console.log(difference)
   console.log(`${compared} schemas compared, ${differences.length} differences`)

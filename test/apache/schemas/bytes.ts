@@ -2,13 +2,13 @@
  * Lets Apache Kafka's own generated code read what we write, for every message in every version, and write it again: the bytes must
  * stay the same.
  *
- *     node test/apache/schemas-bytes.ts DIRECTORY_OF_JARS
+ *     node test/apache/schemas/bytes.ts DIRECTORY_OF_JARS
  */
 import { spawnSync } from 'node:child_process'
 import { join } from 'node:path'
 import * as fc from 'fast-check'
-import { arbitraryMessage } from '../unit/protocol-arbitrary.ts'
-import { collectMessages } from './schemas.ts'
+import { arbitraryMessage } from '../../unit/protocol-arbitrary.ts'
+import { collectMessages } from './fields.ts'
 
 const SAMPLES_PER_VERSION = 20
 
@@ -58,7 +58,7 @@ async function sampleLines(): Promise<string[]> {
 if (process.argv[1] === import.meta.filename) {
   const jarDir = process.argv[2]
   if (jarDir === undefined) {
-    throw new Error('Usage: node test/apache/schemas-bytes.ts DIRECTORY_OF_JARS')
+    throw new Error('Usage: node test/apache/schemas/bytes.ts DIRECTORY_OF_JARS')
   }
   const { compared, differences } = await compareBytes(jarDir)
   for (const difference of differences) console.log(difference)

@@ -1,7 +1,7 @@
 /** The group tools: list, describe with live members, reset, delete offsets, delete. */
-import { expect, expectEqual } from '../clients/records.ts'
-import { eventually, type Suite } from '../harness/suite.ts'
-import { columns, lines, type Tools } from './tools.ts'
+import { expect, expectEqual } from '../../clients/records.ts'
+import { eventually, type Suite } from '../../harness/suite.ts'
+import { columns, lines, type Tools } from '../tools/tools.ts'
 
 const topic = 'group-tools'
 const group = ['--group', 'tools-group']

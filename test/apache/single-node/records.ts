@@ -1,7 +1,7 @@
 /** The tools that move records: console, performance and verifiable producers and consumers. */
-import { expect, expectEqual } from '../clients/records.ts'
-import type { Suite } from '../harness/suite.ts'
-import { byText, columns, events, lines, type Tools } from './tools.ts'
+import { expect, expectEqual } from '../../clients/records.ts'
+import type { Suite } from '../../harness/suite.ts'
+import { byText, columns, events, lines, type Tools } from '../tools/tools.ts'
 
 export const codecs = ['none', 'gzip', 'snappy', 'lz4', 'zstd'] as const
 

@@ -5,14 +5,14 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 
-import { expect, expectEqual } from '../clients/records.ts'
-import { ApacheNode } from '../harness/apache.ts'
-import { HighwaterNode } from '../harness/highwater.ts'
-import type { Suite } from '../harness/suite.ts'
+import { expect, expectEqual } from '../../clients/records.ts'
+import { ApacheNode } from '../../harness/apache.ts'
+import { HighwaterNode } from '../../harness/highwater.ts'
+import type { Suite } from '../../harness/suite.ts'
 import type { MortalBroker } from './dump.ts'
-import { dumpLogDir } from './files.ts'
-import type { ToolHost } from './tool-host.ts'
-import { columns, lines, Tools } from './tools.ts'
+import { dumpLogDir } from '../tools/dump-log.ts'
+import type { ToolHost } from '../tools/tool-host.ts'
+import { columns, lines, Tools } from '../tools/tools.ts'
 import {
   commitSome,
   createTopics,

@@ -1,11 +1,11 @@
 /** Every file that a mixed workload writes must be one that Apache Kafka's DumpLogSegments reads without complaint. */
-import { expect, expectEqual } from '../clients/records.ts'
-import type { Broker } from '../harness/broker.ts'
-import type { Suite } from '../harness/suite.ts'
-import { dumpLogDir } from './files.ts'
-import { codecs } from './records.ts'
-import type { ToolHost } from './tool-host.ts'
-import { Tools } from './tools.ts'
+import { expect, expectEqual } from '../../clients/records.ts'
+import type { Broker } from '../../harness/broker.ts'
+import type { Suite } from '../../harness/suite.ts'
+import { dumpLogDir } from '../tools/dump-log.ts'
+import { codecs } from '../single-node/records.ts'
+import type { ToolHost } from '../tools/tool-host.ts'
+import { Tools } from '../tools/tools.ts'
 import { commitSome, createTopics, deleteSome, writeRound } from './workload.ts'
 
 const prefix = 'mixed'

@@ -2,17 +2,17 @@
  * Three Highwater nodes become Apache Kafka one by one, each on its own directory and with its own server.properties, and then Highwater again. An application
  * writes and reads all the while, and each node has to catch up with several MiB for every partition: more than fits into one answer.
  */
-import { expect, expectEqual } from '../clients/records.ts'
-import { ApacheNode } from '../harness/apache.ts'
-import { HighwaterCluster } from '../harness/cluster.ts'
-import { HighwaterNode } from '../harness/highwater.ts'
-import { expectSameBytes } from '../harness/replicas.ts'
-import type { Suite } from '../harness/suite.ts'
-import { Application, groupOf } from './application.ts'
-import { wellReplicated } from './cluster-moves.ts'
-import { clusterSettings } from './cluster-nodes.ts'
-import type { ToolHost } from './tool-host.ts'
-import { lines, Tools } from './tools.ts'
+import { expect, expectEqual } from '../../clients/records.ts'
+import { ApacheNode } from '../../harness/apache.ts'
+import { HighwaterCluster } from '../../harness/cluster.ts'
+import { HighwaterNode } from '../../harness/highwater.ts'
+import { expectSameBytes } from '../../harness/replicas.ts'
+import type { Suite } from '../../harness/suite.ts'
+import { Application, groupOf } from '../cluster/application.ts'
+import { wellReplicated } from '../cluster/moves.ts'
+import { clusterSettings } from '../cluster/nodes.ts'
+import type { ToolHost } from '../tools/tool-host.ts'
+import { lines, Tools } from '../tools/tools.ts'
 
 const TOPIC = 'changing'
 const PARTITIONS = 4

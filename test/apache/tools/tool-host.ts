@@ -2,9 +2,9 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 
-import { startJavaTool } from '../harness/apache.ts'
-import { temporaryFolder } from '../harness/processes.ts'
-import type { Child, Finished } from '../harness/processes.ts'
+import { startJavaTool } from '../../harness/apache.ts'
+import { temporaryFolder } from '../../harness/processes.ts'
+import type { Child, Finished } from '../../harness/processes.ts'
 
 const TOOL_TIMEOUT_MS = 120_000
 const program = join(import.meta.dirname, 'ToolHost.java')

@@ -1,11 +1,11 @@
 /** An application on Apache Kafka's Java client, which writes and reads while the cluster under it changes (ClusterClient.java). */
 import { join } from 'node:path'
 
-import { expectEqual } from '../clients/records.ts'
-import { startJavaTool } from '../harness/apache.ts'
-import type { Child } from '../harness/processes.ts'
-import { eventually } from '../harness/suite.ts'
-import { lines, type Tools } from './tools.ts'
+import { expectEqual } from '../../clients/records.ts'
+import { startJavaTool } from '../../harness/apache.ts'
+import type { Child } from '../../harness/processes.ts'
+import { eventually } from '../../harness/suite.ts'
+import { lines, type Tools } from '../tools/tools.ts'
 
 const program = join(import.meta.dirname, 'ClusterClient.java')
 
