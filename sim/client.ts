@@ -1,7 +1,7 @@
 import { NodeConnection, RpcError } from '../src/rpc/index.ts'
 import type { SendOptions } from '../src/rpc/index.ts'
 import type { Message } from '../src/wire/index.ts'
-import type { SimProcess } from './world/process.ts'
+import type { SimProcess } from '../src/world/index.ts'
 
 const PORT = 9092
 

@@ -1,11 +1,2 @@
-/** The simulated world: machines, disks, network and clocks that one seed decides. */
-export type { DiskEffect, DiskFault, DiskOperation } from './disk/disk-faults.ts'
-export { Machine } from './world/machine.ts'
-export type { MachineOptions } from './world/machine.ts'
-export type { SimNetworkOptions } from './network/network.ts'
-export { KilledError } from './world/killed-error.ts'
-export { SimProcess } from './world/process.ts'
-export { Volume } from './disk/volume.ts'
-export type { VolumeOptions } from './disk/volume.ts'
-export { World } from './world/world.ts'
-export type { RunBounds, WorldOptions } from './world/world.ts'
+/** The simulated world, which the profiles in this folder share with `highwater/testing`. */
+export * from '../src/world/index.ts'

@@ -1,7 +1,7 @@
 /** Many seeds of one profile, one after another; of those that fail, how to see it again, and how small. */
 import { execFileSync } from 'node:child_process'
 import { Violation } from './violation.ts'
-import type { World } from './world/world.ts'
+import type { World } from '../src/world/index.ts'
 
 /** For shrinking: fewer of what the seed drew. */
 export interface ProfileBounds {

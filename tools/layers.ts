@@ -11,6 +11,7 @@ import { dirname, join, normalize, relative, sep } from 'node:path'
 const MAY_IMPORT: ReadonlyArray<readonly [room: string, may: readonly string[] | '*']> = [
   ['base', []],
   ['io', ['base']],
+  ['world', ['base', 'io']],
   ['wire', ['base']],
   ['records', ['base', 'wire']],
   ['log', ['base', 'io', 'wire', 'records']],
@@ -26,8 +27,8 @@ const MAY_IMPORT: ReadonlyArray<readonly [room: string, may: readonly string[] |
   ['console', ['io', 'records', 'log', 'protocol', 'metadata', 'client', 'durability']],
   ['server', '*'],
   ['node', '*'],
-  ['cli', '*'],
   ['testing', '*'],
+  ['cli', '*'],
 ]
 
 /** What only `src/io/node` may touch; each with what to use instead. */
@@ -44,8 +45,14 @@ const WORLD: ReadonlyArray<readonly [RegExp, string]> = [
     'a seam of src/io',
   ],
 ]
-/** The command line and the web console never run in the simulator: they may read files and the clock. */
-const OUTSIDE_THE_SIMULATOR = ['src/io/node/', 'src/cli/', 'src/console/', 'src/testing/']
+/** These never run inside the simulator: they may read files and the clock. */
+const OUTSIDE_THE_SIMULATOR = [
+  'src/io/node/',
+  'src/cli/',
+  'src/console/',
+  'src/testing/',
+  'src/world/core/world.ts',
+]
 
 const root = normalize(join(import.meta.dirname, '..'))
 const rooms = MAY_IMPORT.map(([room]) => room)

@@ -2,7 +2,7 @@
 import type { Prng } from '../../src/base/index.ts'
 import { World } from '../index.ts'
 import type { DiskEffect, DiskOperation, Machine, SimProcess } from '../index.ts'
-import { failureOf } from '../world/rejections.ts'
+import { failureOf } from '../../src/world/index.ts'
 import { outcomeOf } from '../seeds.ts'
 import type { Outcome } from '../seeds.ts'
 import { Violation } from '../violation.ts'

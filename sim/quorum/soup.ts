@@ -17,7 +17,7 @@ import type {
   Reply,
 } from '../../src/quorum/core/state.ts'
 import { upgradedVoters } from '../../src/quorum/core/version-upgrade.ts'
-import { Trace } from '../world/trace.ts'
+import { Trace } from '../../src/world/index.ts'
 import { Violation } from '../violation.ts'
 import { Checks } from './checks.ts'
 import { Node } from './node.ts'

@@ -2,7 +2,7 @@
 import { World } from '../index.ts'
 import { poisonReturnedMemory } from '../poison.ts'
 import type { SimProcess } from '../index.ts'
-import { failureOf } from '../world/rejections.ts'
+import { failureOf } from '../../src/world/index.ts'
 import { outcomeOf } from '../seeds.ts'
 import type { Outcome } from '../seeds.ts'
 import type { SimClient } from '../client.ts'

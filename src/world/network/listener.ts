@@ -1,8 +1,8 @@
-import { isLoopback } from '../../src/io/index.ts'
-import type { Connection, Listener, ListenOptions } from '../../src/io/index.ts'
+import { isLoopback } from '../../io/index.ts'
+import type { Connection, Listener, ListenOptions } from '../../io/index.ts'
 import type { Endpoint } from './endpoint.ts'
 import type { SimNetwork } from './network.ts'
-import type { Owned, SimProcess } from '../world/process.ts'
+import type { Owned, SimProcess } from '../core/process.ts'
 
 /** A port that a process listens on. */
 export class SimListener implements Listener, Owned {

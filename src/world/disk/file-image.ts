@@ -11,8 +11,8 @@
  * syncs succeed without writing them, and the power cut (or the page cache giving them up) reveals the truth. Only writing to such a page
  * again makes it dirty, as a whole.
  */
-import type { Prng } from '../../src/base/index.ts'
-import { GrowingBytes } from '../bytes.ts'
+import type { Prng } from '../../base/index.ts'
+import { GrowingBytes } from './bytes.ts'
 
 export const PAGE_BYTES = 4096
 export const SECTOR_BYTES = 512

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import type { Io } from '../../src/io/index.ts'
+import type { Io } from '../../io/index.ts'
 import { World } from '../index.ts'
 import type { SimProcess } from '../index.ts'
 

@@ -1,10 +1,10 @@
-import { DiskError } from '../../src/io/index.ts'
-import type { DiskFile } from '../../src/io/index.ts'
+import { DiskError } from '../../io/index.ts'
+import type { DiskFile } from '../../io/index.ts'
 import type { DiskEffect } from './disk-faults.ts'
 import { injected } from './disk-gate.ts'
 import type { DiskGate } from './disk-gate.ts'
 import type { FileNode } from './names.ts'
-import type { Owned } from '../world/process.ts'
+import type { Owned } from '../core/process.ts'
 
 /** A file that a process has open. It goes on working when the name is removed. */
 export class SimDiskFile implements DiskFile, Owned {

@@ -1,10 +1,10 @@
-import { NetworkError } from '../../src/io/index.ts'
-import type { Connection, ConnectOptions, NetworkErrorCode } from '../../src/io/index.ts'
+import { NetworkError } from '../../io/index.ts'
+import type { Connection, ConnectOptions, NetworkErrorCode } from '../../io/index.ts'
 import { Endpoint } from './endpoint.ts'
-import type { Machine } from '../world/machine.ts'
+import type { Machine } from '../core/machine.ts'
 import type { SimNetwork } from './network.ts'
-import type { SimProcess } from '../world/process.ts'
-import type { ScheduledEvent } from '../world/world.ts'
+import type { SimProcess } from '../core/process.ts'
+import type { ScheduledEvent } from '../core/world.ts'
 
 /** When a request for a connection that got no answer is sent again. */
 const RETRY_MS = 1_000

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
-import { NetworkError } from '../../src/io/index.ts'
-import type { Connection, Network } from '../../src/io/index.ts'
+import { NetworkError } from '../../io/index.ts'
+import type { Connection, Network } from '../../io/index.ts'
 import { World } from '../index.ts'
 import type { Machine, SimNetworkOptions, SimProcess } from '../index.ts'
 

@@ -9,16 +9,16 @@
  *
  * A blocked or half-open connection is given up (TIMED_OUT) by each end after `deadPeerMs`, the work of TCP keep-alive.
  */
-import type { Prng } from '../../src/base/index.ts'
-import { isLoopback, NetworkError } from '../../src/io/index.ts'
-import type { Network } from '../../src/io/index.ts'
+import type { Prng } from '../../base/index.ts'
+import { isLoopback, NetworkError } from '../../io/index.ts'
+import type { Network } from '../../io/index.ts'
 import { Dial } from './dial.ts'
 import type { Endpoint } from './endpoint.ts'
 import { Link } from './link.ts'
 import { SimListener } from './listener.ts'
-import type { Machine } from '../world/machine.ts'
-import type { SimProcess } from '../world/process.ts'
-import type { World } from '../world/world.ts'
+import type { Machine } from '../core/machine.ts'
+import type { SimProcess } from '../core/process.ts'
+import type { World } from '../core/world.ts'
 
 export interface SimNetworkOptions {
   /** One way between two machines: from, to. A tenth of it within a machine. */

@@ -1,5 +1,5 @@
-import { MetricRegistry } from '../../src/io/index.ts'
-import type { LogFields, LogLevel, Telemetry } from '../../src/io/index.ts'
+import { MetricRegistry } from '../../io/index.ts'
+import type { LogFields, LogLevel, Telemetry } from '../../io/index.ts'
 import type { SimProcess } from './process.ts'
 
 export interface LogLine {

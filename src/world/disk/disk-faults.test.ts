@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
-import { DiskError } from '../../src/io/index.ts'
-import type { Disk, DiskFile } from '../../src/io/index.ts'
+import { DiskError } from '../../io/index.ts'
+import type { Disk, DiskFile } from '../../io/index.ts'
 import { PAGE_BYTES } from './file-image.ts'
 import { World } from '../index.ts'
 import type { Machine, SimProcess } from '../index.ts'

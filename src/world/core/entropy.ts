@@ -1,5 +1,5 @@
-import type { Prng } from '../../src/base/index.ts'
-import type { Entropy } from '../../src/io/index.ts'
+import type { Prng } from '../../base/index.ts'
+import type { Entropy } from '../../io/index.ts'
 
 /** Randomness that the seed decides. */
 export function simEntropy(prng: Prng): Entropy {

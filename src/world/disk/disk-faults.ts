@@ -1,4 +1,4 @@
-import type { DiskErrorCode } from '../../src/io/index.ts'
+import type { DiskErrorCode } from '../../io/index.ts'
 
 /** The calls of the Disk seam that can be made to fail. */
 export type DiskOperation =

@@ -1,4 +1,4 @@
-import type { Clock, Timer } from '../../src/io/index.ts'
+import type { Clock, Timer } from '../../io/index.ts'
 import type { SimProcess } from './process.ts'
 
 /** How late a timer may be. */

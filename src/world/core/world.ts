@@ -9,7 +9,7 @@
  * of them a system must survive is for the workload to say.
  */
 import { MinHeap } from 'mnemonist'
-import { Prng } from '../../src/base/index.ts'
+import { Prng } from '../../base/index.ts'
 import { Machine } from './machine.ts'
 import type { MachineOptions } from './machine.ts'
 import { SimNetwork } from '../network/network.ts'

@@ -1,8 +1,8 @@
-import { NetworkError } from '../../src/io/index.ts'
-import type { Connection, NetworkErrorCode } from '../../src/io/index.ts'
+import { NetworkError } from '../../io/index.ts'
+import type { Connection, NetworkErrorCode } from '../../io/index.ts'
 import type { Pipe } from './link.ts'
 import type { SimNetwork } from './network.ts'
-import type { Owned, SimProcess } from '../world/process.ts'
+import type { Owned, SimProcess } from '../core/process.ts'
 
 /** From here on {@link Endpoint.write} returns false. */
 const HIGH_WATER_BYTES = 256 * 1024

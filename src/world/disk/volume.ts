@@ -1,10 +1,10 @@
 /** The file system of one machine: names, files, capacity, locks, and how slow its device is. The Disk seam of a process works on it. */
-import type { Prng } from '../../src/base/index.ts'
-import { DiskError } from '../../src/io/index.ts'
+import type { Prng } from '../../base/index.ts'
+import { DiskError } from '../../io/index.ts'
 import { DiskFaults } from './disk-faults.ts'
 import type { DiskFault } from './disk-faults.ts'
 import { PAGE_BYTES } from './file-image.ts'
-import type { Machine } from '../world/machine.ts'
+import type { Machine } from '../core/machine.ts'
 import { DirectoryNode, FileNode, Names, walk } from './names.ts'
 import type { NameChange, Node } from './names.ts'
 

@@ -1,4 +1,4 @@
-import type { Prng } from '../../src/base/index.ts'
+import type { Prng } from '../../base/index.ts'
 import { SimProcess } from './process.ts'
 import { Volume } from '../disk/volume.ts'
 import type { VolumeOptions } from '../disk/volume.ts'

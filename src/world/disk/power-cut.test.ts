@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
-import { Prng } from '../../src/base/index.ts'
-import { GrowingBytes } from '../bytes.ts'
+import { Prng } from '../../base/index.ts'
+import { GrowingBytes } from './bytes.ts'
 import { FileImage, PAGE_BYTES, SECTOR_BYTES } from './file-image.ts'
 import { World } from '../index.ts'
 import type { Machine } from '../index.ts'

@@ -1,9 +1,9 @@
-import { DiskError } from '../../src/io/index.ts'
-import type { DirectoryEntry, Disk, DiskFile, FileStat, OpenMode } from '../../src/io/index.ts'
+import { DiskError } from '../../io/index.ts'
+import type { DirectoryEntry, Disk, DiskFile, FileStat, OpenMode } from '../../io/index.ts'
 import { SimDiskFile } from './disk-file.ts'
 import { DiskGate } from './disk-gate.ts'
 import type { FileNode } from './names.ts'
-import type { Owned, SimProcess } from '../world/process.ts'
+import type { Owned, SimProcess } from '../core/process.ts'
 import type { Place, Volume } from './volume.ts'
 
 /** The Disk seam of one process, on the volume of its machine. */

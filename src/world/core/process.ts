@@ -1,4 +1,4 @@
-import type { Io } from '../../src/io/index.ts'
+import type { Io } from '../../io/index.ts'
 import { SimClock } from './clock.ts'
 import { SimDisk } from '../disk/disk.ts'
 import { simEntropy } from './entropy.ts'

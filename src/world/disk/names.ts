@@ -7,7 +7,7 @@
  * stands only together with those that it builds on: earlier ones of the same name or the same file, and for a move into another directory the ones that
  * made that directory. A directory's own name is its parent's affair: syncing the entries of a new directory does not make it reachable.
  */
-import type { Prng } from '../../src/base/index.ts'
+import type { Prng } from '../../base/index.ts'
 import { FileImage } from './file-image.ts'
 
 export class FileNode {

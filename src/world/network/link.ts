@@ -1,6 +1,6 @@
-import { crc32c } from '../../src/base/index.ts'
+import { crc32c } from '../../base/index.ts'
 import type { Endpoint } from './endpoint.ts'
-import type { Machine } from '../world/machine.ts'
+import type { Machine } from '../core/machine.ts'
 import type { SimNetwork } from './network.ts'
 
 /** A connection as the network sees it: two ends, and a pipe in each direction. */
