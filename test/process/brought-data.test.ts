@@ -64,7 +64,7 @@ describe('saved folders of partitions', SLOW, () => {
     }
     node = await HighwaterNode.create({ logDir })
     await node.start()
-    expect(node.child.stderr).toContain('Left alone 2 partition directories')
+    await expect.poll(() => node.child.stderr).toContain('Left alone 2 partition directories')
 
     // As docs/recovery.md has it.
     await hw(['topic', 'create', 'orders', '-p', '2', '-c', 'retention.ms=-1'])
@@ -102,7 +102,7 @@ describe('saved folders of partitions', SLOW, () => {
     renameSync(metadata, away)
     rmSync(identity)
     await node.start()
-    expect(node.child.stderr).toContain('Left alone 2 partition directories')
+    await expect.poll(() => node.child.stderr).toContain('Left alone 2 partition directories')
     await node.stop()
     rmSync(metadata, { recursive: true })
     renameSync(away, metadata)

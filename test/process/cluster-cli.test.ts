@@ -94,7 +94,7 @@ describe.skipIf(process.platform !== 'linux')('a cluster of one command', () => 
 
   it('says where it is, and is healthy with three brokers in three racks', async () => {
     expect(cluster.stdout).toMatch(/^Starting node 1: Kafka port \d+, HTTP port \d+, process \d+\n/)
-    expect(cluster.stdout).toContain(`bootstrap.servers=${bootstrap}\n`)
+    await expect.poll(() => cluster.stdout).toContain(`bootstrap.servers=${bootstrap}\n`)
     expect(await json(['cluster', 'health', '--nodes', '3', '--wait', '20s'])).toMatchObject({
       isHealthy: true,
       nodes: 3,

@@ -8,7 +8,7 @@ import { connect } from 'node:net'
 import type { Socket } from 'node:net'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
 import { errorCodes, ListOffsetsRequest, ListOffsetsResponse } from '../../src/protocol/index.ts'
 import type { NodeConnection } from '../../src/rpc/index.ts'
 import { connectTo, createTopics } from '../fuzz/good-client.ts'
@@ -66,27 +66,27 @@ function int32(value: number): Buffer {
   return bytes
 }
 
+let node: HighwaterNode
+let client: NodeConnection
+const slow: Raw[] = []
+
+beforeAll(async () => {
+  node = await startNode()
+  client = await connectTo(portOf(node))
+  // Frames that are begun and never ended: of the largest size, and of no size yet.
+  for (let i = 0; i < 40; i++) {
+    const raw = new Raw(node)
+    raw.socket.write(i % 2 === 0 ? Buffer.concat([int32(100 * MIB), Buffer.alloc(30)]) : 'x')
+    slow.push(raw)
+  }
+})
+
+afterAll(async () => {
+  client.close()
+  await node.stop()
+})
+
 describe('on the Kafka port', () => {
-  let node: HighwaterNode
-  let client: NodeConnection
-  const slow: Raw[] = []
-
-  beforeAll(async () => {
-    node = await startNode()
-    client = await connectTo(portOf(node))
-    // Frames that are begun and never ended: of the largest size, and of no size yet.
-    for (let i = 0; i < 40; i++) {
-      const raw = new Raw(node)
-      raw.socket.write(i % 2 === 0 ? Buffer.concat([int32(100 * MIB), Buffer.alloc(30)]) : 'x')
-      slow.push(raw)
-    }
-  })
-
-  afterAll(async () => {
-    client.close()
-    await node.stop()
-  })
-
   test.each([
     ['HTTP', 'GET / HTTP/1.1\r\nHost: localhost\r\n\r\n', 'Cannot serve HTTP here'],
     [
@@ -122,7 +122,7 @@ describe('on the Kafka port', () => {
     expect(node.child.stderr.split('Cannot serve HTTP here').length).toBeLessThan(5)
   })
 
-  test('frames that never end: others are served meanwhile, and after half a minute they are closed', async () => {
+  test('frames that never end: others are served meanwhile', async () => {
     const [topic] = await createTopics(client, [{ name: 'beside', partitions: 1 }])
     for (let i = 0; i < 20; i++) {
       const answer = await produce(client, 'beside', topic?.id ?? '', Buffer.from(`value ${i}`))
@@ -131,7 +131,6 @@ describe('on the Kafka port', () => {
     // Memory follows the bytes that came, not the two gigabytes that were announced.
     expect(memoryOf(node)).toBeLessThan(400 * MIB)
     expect(slow.every(({ isClosed }) => !isClosed)).toBe(true)
-    for (const raw of slow) expect(await raw.closesWithin(40_000)).toBe(true)
     expect((await consume(client, topic?.id ?? '')).length).toBe(20)
   })
 })
@@ -143,36 +142,27 @@ function memoryOf({ child }: HighwaterNode): number {
 }
 
 describe('connections', () => {
-  const TOLD = 'too many are open'
-  let node: HighwaterNode
-
-  beforeAll(async () => {
-    node = await startNode({
-      'max.connections': '6',
-      'max.connections.per.ip': '4',
-      'connections.max.idle.ms': '8000',
-    })
-  })
-  afterAll(() => node.stop())
+  /** ApiVersions, version 0, without a client id. */
+  const GREETING = Buffer.from('0000000a0012000000000001ffff', 'hex')
 
   test('of one address, and all together, are limited; who was there first stays', async () => {
+    const node = await startNode({ 'max.connections': '6', 'max.connections.per.ip': '4' })
+    onTestFinished(() => node.stop())
     const here = await openAll(node, 6, '127.0.0.1')
     expect(here.map(({ isClosed }) => isClosed)).toEqual([false, false, false, false, true, true])
-    expect(node.child.stderr).toContain(TOLD)
+    await expect.poll(() => node.child.stderr).toContain('too many are open')
     const there = await openAll(node, 4, '127.0.0.2')
     expect(there.map(({ isClosed }) => isClosed)).toEqual([false, false, true, true])
     here[0]?.socket.destroy()
-    await sleep(1_000)
-    const [late] = await openAll(node, 1, '127.0.0.3')
-    expect(late?.isClosed).toBe(false)
-    for (const raw of [...here, ...there, late]) raw?.socket.destroy()
-    await sleep(200)
+    await expect.poll(async () => (await openAll(node, 1, '127.0.0.3'))[0]?.isClosed).toBe(false)
   })
 
   test('on which nothing happens are closed; one that is used stays', async () => {
+    const node = await startNode({ 'connections.max.idle.ms': '8000' })
+    onTestFinished(() => node.stop())
+    const startedMs = performance.now()
     const idle = new Raw(node)
     const client = await connectTo(portOf(node))
-    const startedMs = performance.now()
     const using = setInterval(() => {
       client
         .send(ListOffsetsRequest, ListOffsetsResponse, { replicaId: -1, topics: [] })
@@ -195,7 +185,8 @@ describe('connections', () => {
     for (let i = 0; i < count; i++) {
       const raw = new Raw(to, localAddress)
       all.push(raw)
-      await raw.closesWithin(700)
+      raw.socket.write(GREETING)
+      await expect.poll(() => raw.isClosed || raw.bytes.length > 0).toBe(true)
     }
     return all
   }
@@ -340,4 +331,10 @@ describe('a full disk', () => {
     client.close()
     await node.stop()
   })
+})
+
+// This test comes last, so that the others run during the half minute.
+test('frames that never end are closed after half a minute, and other connections stay', async () => {
+  for (const raw of slow) expect(await raw.closesWithin(40_000)).toBe(true)
+  expect(await createTopics(client, [{ name: 'afterwards', partitions: 1 }])).toHaveLength(1)
 })

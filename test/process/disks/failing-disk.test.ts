@@ -124,7 +124,7 @@ describe.skipIf(obstacle !== null)('one of two log dirs', () => {
       expect(errorCode === 0).toBe(others.includes(partition))
     }
     await expectAll(others)
-    expect(node.child.stderr).toContain(`Log dir ${folders[1]} has failed`)
+    await expect.poll(() => node.child.stderr).toContain(`Log dir ${folders[1]} has failed`)
 
     await restart()
     await expectAll(PARTITIONS)
