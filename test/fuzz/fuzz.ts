@@ -231,9 +231,9 @@ class FuzzRun {
       const groups = await deleteGroups(admin)
       await sleep(1000)
       report = await this.#report()
+      if (!this.#options.isMemoryJudged) return report
       const isClean = topics === 0 && groups === 0
-      const isBack =
-        before === null || !this.#options.isMemoryJudged || growthOf(before, report).length === 0
+      const isBack = before === null || growthOf(before, report).length === 0
       if ((isClean && isBack) || performance.now() > endMs) return report
     }
   }

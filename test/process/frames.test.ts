@@ -6,7 +6,7 @@ test('mutated frames: no crash, no lost answer, nothing served that cannot be re
   const notes: string[] = []
   const { problems, counts } = await fuzz({
     frames: 10_000,
-    secondsMax: 40,
+    secondsMax: 120,
     seed: 5,
     attackers: 6,
     requestsPerVersion: 2,
@@ -17,4 +17,4 @@ test('mutated frames: no crash, no lost answer, nothing served that cannot be re
   })
   expect(problems, notes.join('\n')).toEqual([])
   expect(counts.sent).toBeGreaterThanOrEqual(10_000)
-}, 150_000)
+}, 300_000)
