@@ -1,4 +1,5 @@
 import { defineConfig } from 'vitest/config'
+import { LongFilesFirst } from './test/harness/long-files-first.ts'
 
 export default defineConfig({
   test: {
@@ -10,11 +11,14 @@ export default defineConfig({
       'sim/**/*.test.ts',
     ],
     globalSetup: 'test/harness/temporary-root.ts',
+    setupFiles: 'test/harness/property-seed.ts',
+    sequence: { sequencer: LongFilesFirst },
     isolate: false,
     // Node loads the sources itself, as it does for a user: rewritten by the runner, simulations take half as long again.
     experimental: { viteModuleRunner: false },
     testTimeout: 60_000,
     hookTimeout: 60_000,
+    expect: { poll: { timeout: 30_000 } },
     maxWorkers: 2,
   },
 })
