@@ -22,6 +22,7 @@ export type { LogFields, LogLevel, Metric, Metrics, Sample, Telemetry } from './
 export {
   keepThreadsForOthers,
   keepYoungGenerationSmall,
+  linearRegExp,
   nodeClock,
   nodeDisk,
   nodeEntropy,

@@ -13,7 +13,7 @@ import { activeSegment, closedError, dirtyBytesOf, sizeOf } from './log-state.ts
 import type { LogState } from './log-state.ts'
 import { rescanProducers, needsRescan } from './damage/rescan-producers.ts'
 import type { TopicPartition } from './names.ts'
-import { lastSequence } from './producers/producer-entry.ts'
+import { describeProducer } from './producers/producer-entry.ts'
 import { readBatches } from './read/read.ts'
 import { repairDamage } from './damage/repair.ts'
 import type { FetchBatches, RepairOutcome } from './damage/repair.ts'
@@ -124,7 +124,10 @@ export class PartitionLog {
   }
 
   get lastStableOffset(): number {
-    return Math.min(this.highWatermark, this.firstUnstableOffset ?? Infinity)
+    const { highWatermark, firstUnstableOffset } = this
+    if (firstUnstableOffset === null) return highWatermark
+    // DeleteRecords may have removed the start of an open transaction.
+    return Math.min(highWatermark, Math.max(firstUnstableOffset, this.logStart))
   }
 
   get sizeBytes(): number {
@@ -219,14 +222,13 @@ export class PartitionLog {
 
   /** For DescribeProducers. */
   activeProducers(): ActiveProducer[] {
-    return [...this.#log.producers.entries()].map((entry) => ({
-      producerId: entry.producerId,
-      producerEpoch: entry.epoch,
-      lastSequence: lastSequence(entry),
-      lastTimestampMs: entry.lastTimestampMs,
-      coordinatorEpoch: entry.coordinatorEpoch,
-      currentTxnStartOffset: entry.txnFirstOffset,
-    }))
+    return Array.from(this.#log.producers.entries(), describeProducer)
+  }
+
+  /** Null if the log does not know the producer. */
+  producer(producerId: number): ActiveProducer | null {
+    const entry = this.#log.producers.find(producerId)
+    return entry === undefined ? null : describeProducer(entry)
   }
 
   /** Resolves when the records below `offsetEnd` are durable. Rejects with TRUNCATED if they go. */

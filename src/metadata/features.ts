@@ -16,6 +16,9 @@ export const KRAFT_VERSION = 'kraft.version'
 /** The metadata.version that kraft.version 1 needs. */
 export const KRAFT_VERSION_1_SINCE = 21
 
+/** 1: a newer format of the transaction log. 2: clients may use the protocol of KIP-890. */
+export const TRANSACTION_VERSION = 'transaction.version'
+
 /** Levels of one feature, both inclusive. */
 export interface FeatureRange {
   readonly min: number
@@ -62,7 +65,7 @@ function feature(name: string, max: number, ...defaults: Feature['defaults'][num
  */
 export const features: readonly Feature[] = [
   feature(KRAFT_VERSION, 1, { level: 1, since: KRAFT_VERSION_1_SINCE }),
-  feature('transaction.version', 0, { level: 2, since: 24 }),
+  feature(TRANSACTION_VERSION, 2, { level: 2, since: 24 }),
   feature('group.version', 0, { level: 1, since: 22 }),
   // Opt-in here, while Apache Kafka enables it for new clusters from level 26. With it, only the
   // last leader may lead after a power cut of all nodes, although with flush.before.ack every

@@ -40,7 +40,9 @@ export {
   metadataVersionLevel,
   metadataVersionName,
   supportedFeatures,
+  TRANSACTION_VERSION,
 } from './features.ts'
+export { COORDINATOR_TOPICS, OFFSETS_TOPIC, TRANSACTIONS_TOPIC } from './internal-topics.ts'
 export type { Feature, FeatureRange } from './features.ts'
 export type { AclImage, AclsImage } from './image/acls.ts'
 export { endpointOf } from './image/brokers.ts'

@@ -1,30 +1,30 @@
 /**
- * The part of a node that serves clients: partitions, groups, listeners, and its membership of the
- * cluster.
+ * The part of a node that serves clients: partitions, coordinators, listeners, and its membership
+ * of the cluster.
  */
 import { randomUuid } from '../base/index.ts'
-import { GroupCoordinator } from '../coordinators/groups/index.ts'
-import { ShardLogError } from '../coordinators/runtime/index.ts'
 import { controllerRequests } from '../controller/index.ts'
 import type { ClusterController } from '../controller/index.ts'
 import type { Io } from '../io/index.ts'
 import { endpointOf } from '../metadata/index.ts'
 import type { LogDirStatus } from '../log/index.ts'
-import { errorCodes } from '../protocol/index.ts'
 import { FetchSessions, Partitions, RefusedBatches } from '../replication/index.ts'
-import type { Partition } from '../replication/index.ts'
 import { NodeConnection, RpcError } from '../rpc/index.ts'
-import { handlers, OFFSETS_TOPIC, ProducerIds, registerBrokerMetrics } from '../server/index.ts'
+import {
+  handlers,
+  MarkerSender,
+  ProducerIds,
+  registerBrokerMetrics,
+  Verifier,
+} from '../server/index.ts'
 import type { Broker, ListenerAddress, ProducerIdBlock, QuorumAdmin } from '../server/index.ts'
 import { warnOfUnreachable } from './config/addresses.ts'
 import { BrokerLifecycle } from './cluster/broker-lifecycle.ts'
 import type { ClusterAccess } from './remote/cluster-access.ts'
-import { groupConfig } from './config/group-settings.ts'
-import type { MetadataFollower } from './cluster/metadata-follower.ts'
+import { makeGroups, makeTransactions } from './coordinators.ts'
 import { httpAddress, serverSettings } from './config/node-config.ts'
 import type { NodeConfig } from './config/node-config.ts'
 import type { NodeCore } from './node-core.ts'
-import { PartitionShardLog } from './storage/partition-shard-log.ts'
 import { registrationRequest } from './cluster/registration.ts'
 import type { RemoteController } from './remote/remote-controller.ts'
 
@@ -69,6 +69,7 @@ export async function startBroker(
   membership.partitions = broker.partitions
   teardown.push(() => broker.partitions.close())
   teardown.push(() => broker.groups.shards.close())
+  teardown.push(() => broker.transactions.shards.close())
   const addresses = clientListeners(config)
   const clients = { listeners: addresses, handlers, services: broker }
   const endpoint = await server.open(clients, { waits: true })
@@ -128,9 +129,15 @@ function makeBroker(
     alterPartition: (request) => controller.ask(controllerRequests.alterPartition, request),
     assignReplicasToDirs: (request) =>
       controller.ask(controllerRequests.assignReplicasToDirs, request),
-    connectTo: (brokerId) => connectTo(core, brokerId),
+    connectTo: (brokerId) => connectTo(core, brokerId, 'fetcher'),
   })
-  return {
+  const producerIds = new ProducerIds(() => nextProducerIds(controller, nodeId, lifecycle.epoch))
+  const connect = (brokerId: number) => connectTo(core, brokerId, 'transactions')
+  const markers = new MarkerSender(() => broker, connect)
+  const verifier = new Verifier(() => broker, connect)
+  core.teardown.push(() => markers.close())
+  core.teardown.push(() => verifier.close())
+  const broker: Broker = {
     io,
     ...identity,
     buffers,
@@ -149,17 +156,21 @@ function makeBroker(
       config.settings.get('max.incremental.fetch.session.cache.slots'),
     ),
     refusedBatches: new RefusedBatches(io.clock),
-    producerIds: new ProducerIds(() => nextProducerIds(controller, nodeId, lifecycle.epoch)),
-    groups: makeGroups(io, config, metadata, partitions),
+    producerIds,
+    groups: makeGroups(core, partitions),
+    transactions: makeTransactions(core, partitions, producerIds, markers),
+    verifier,
     isLost: (brokerId) => watch.isLost(brokerId),
     hasJustLeft: (brokerId) => watch.hasJustLeft(brokerId),
   }
+  return broker
 }
 
 /** Connects to another broker's inter-broker listener. */
 function connectTo(
   { io, config, identity, metadata, buffers }: NodeCore,
   id: number,
+  purpose: string,
 ): Promise<NodeConnection> {
   const broker = metadata.image.cluster.broker(id)
   const endpoint = broker && endpointOf(broker, config.listeners.interBrokerName)
@@ -172,7 +183,7 @@ function connectTo(
     ...io,
     host: endpoint.host,
     port: endpoint.port,
-    clientId: `broker-${identity.nodeId}-fetcher`,
+    clientId: `broker-${identity.nodeId}-${purpose}`,
     buffers,
     timeoutMs: CONNECT_MS_MAX,
   })
@@ -205,44 +216,4 @@ function reportStrays(io: Io, dirs: readonly LogDirStatus[]): void {
 
 function clientListeners({ listeners }: NodeConfig): NodeConfig['listeners']['listeners'] {
   return listeners.listeners.filter(({ name }) => !listeners.controllerNames.includes(name))
-}
-
-function makeGroups(
-  io: Io,
-  config: NodeConfig,
-  metadata: MetadataFollower,
-  partitions: Partitions,
-): GroupCoordinator {
-  const { settings } = config
-  return new GroupCoordinator({
-    clock: io.clock,
-    entropy: io.entropy,
-    telemetry: io.telemetry,
-    config: groupConfig(settings),
-    commitTimeoutMs: settings.get('offsets.commit.timeout.ms'),
-    codec: codecOfOffsets(settings.get('offsets.topic.compression.codec')),
-    partitionCount: () =>
-      metadata.image.topics.byName(OFFSETS_TOPIC)?.partitions.length ??
-      settings.get('offsets.topic.num.partitions'),
-    openLog: (index) => new PartitionShardLog(() => offsetsPartition(metadata, partitions, index)),
-    topics: () => metadata.image.topics,
-  })
-}
-
-/** Opens a partition of the offsets topic. Throws ShardLogError, LogError. */
-function offsetsPartition(
-  { image }: MetadataFollower,
-  partitions: Partitions,
-  index: number,
-): Partition | Promise<Partition> {
-  const topic = image.topics.byName(OFFSETS_TOPIC)
-  const partition = topic?.partitions[index]
-  if (topic !== undefined && partition !== undefined) return partitions.get(topic, partition)
-  const message = `${OFFSETS_TOPIC}-${index} does not exist`
-  throw new ShardLogError(errorCodes.COORDINATOR_NOT_AVAILABLE, message)
-}
-
-/** Kafka numbers the codecs of `offsets.topic.compression.codec` as in batch attributes. */
-function codecOfOffsets(id: number): ConstructorParameters<typeof GroupCoordinator>[0]['codec'] {
-  return (['uncompressed', 'gzip', 'snappy', 'lz4', 'zstd'] as const)[id] ?? 'uncompressed'
 }

@@ -18,6 +18,7 @@ export {
   buildEndTransactionMarker,
   COMMIT,
   coordinatorEpochOf,
+  isAbortMarker,
   readControlRecord,
 } from './encoding/control.ts'
 export type {
@@ -33,6 +34,7 @@ export {
   BATCH_PREFIX_SIZE,
   codecOf,
   deleteHorizonOf,
+  hasTransactionalBatch,
   isControl,
   isLogAppendTime,
   isTransactional,

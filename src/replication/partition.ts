@@ -1,7 +1,7 @@
 /** A local replica and its current role: leader, follower or neither. Handlers use this class. */
 import type { Uuid } from '../base/index.ts'
 import { LogError } from '../log/index.ts'
-import type { PartitionLog } from '../log/index.ts'
+import type { AppendOptions, PartitionLog } from '../log/index.ts'
 import { errorCodes, errorMessage } from '../protocol/index.ts'
 import type { CheckedBatch } from '../records/index.ts'
 import { Follower } from './follower/follower.ts'
@@ -212,8 +212,8 @@ export class Partition {
   }
 
   /** Appends one checked batch as leader. */
-  append(batch: CheckedBatch, acks: Acks): AppendOutcome {
-    if (this.#leader !== null) return this.#leader.append(batch, acks)
+  append(batch: CheckedBatch, acks: Acks, origin?: AppendOptions['origin']): AppendOutcome {
+    if (this.#leader !== null) return this.#leader.append(batch, acks, origin)
     const errorCode = errorCodes.NOT_LEADER_OR_FOLLOWER
     return { ok: false, errorCode, message: errorMessage(errorCode) ?? '' }
   }

@@ -9,7 +9,7 @@ import { Slices } from '../io/index.ts'
 import type { Clock, Telemetry, Timer } from '../io/index.ts'
 import { LogError } from '../log/index.ts'
 import type { LogManager, PartitionLog } from '../log/index.ts'
-import { configResourceTypes } from '../metadata/index.ts'
+import { configResourceTypes, COORDINATOR_TOPICS, TRANSACTIONS_TOPIC } from '../metadata/index.ts'
 import type {
   BrokerSettings,
   ConfigResource,
@@ -176,7 +176,18 @@ export class Partitions {
     for (const resource of delta.configs) {
       for (const topic of this.#affectedTopics(resource, delta.image)) this.#reconfigure(topic)
     }
+    if (delta.configs.length > 0 || delta.topics.removed.length > 0)
+      this.#reconfigureCoordinatorTopics(delta.image)
     this.#fetchers.prune()
+  }
+
+  /** With transactions, their policy depends on other topics: see `node/config/topic-policies.ts`. */
+  #reconfigureCoordinatorTopics({ topics }: MetadataImage): void {
+    if (topics.byName(TRANSACTIONS_TOPIC) === undefined) return
+    for (const name of COORDINATOR_TOPICS) {
+      const topic = topics.byName(name)
+      if (topic !== undefined) this.#reconfigure(topic)
+    }
   }
 
   /** Fails the requests that wait for a log in a failed log dir. */

@@ -15,7 +15,9 @@ export type {
   QuorumAdmin,
   ServerSettings,
 } from './services.ts'
-export { isInternalTopic, OFFSETS_TOPIC } from './topic-lookup.ts'
+export { isInternalTopic } from './topic-lookup.ts'
+export { MarkerSender } from './transactions/marker-sender.ts'
+export { Verifier } from './transactions/verifier.ts'
 
 /** Loads the HTTP application when it is needed: the web framework costs start-up time. */
 export function loadAdminHttp(): Promise<typeof AdminHttp> {

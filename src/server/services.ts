@@ -1,6 +1,7 @@
 import type { BufferPool } from '../base/index.ts'
 import type { ClusterController, RequestInfo } from '../controller/index.ts'
 import type { GroupCoordinator } from '../coordinators/groups/index.ts'
+import type { TransactionCoordinator } from '../coordinators/transactions/index.ts'
 import type { Io } from '../io/index.ts'
 import type { LogManager } from '../log/index.ts'
 import type { BrokerSettings, MetadataImage } from '../metadata/index.ts'
@@ -17,6 +18,7 @@ import type { Quorum } from '../quorum/index.ts'
 import type { FetchSessions, Partitions, RefusedBatches } from '../replication/index.ts'
 import type { Decoded, Draft } from '../wire/index.ts'
 import type { ProducerIds } from './producer-ids.ts'
+import type { Verifier } from './transactions/verifier.ts'
 
 /** The broker configuration that the server reads by itself; Kafka's keys are named beside each. */
 export interface ServerSettings {
@@ -91,6 +93,8 @@ export interface Broker extends NodeServices {
   readonly refusedBatches: RefusedBatches
   readonly producerIds: ProducerIds
   readonly groups: GroupCoordinator
+  readonly transactions: TransactionCoordinator
+  readonly verifier: Verifier
   /**
    * True if our connection to the broker has just broken. Clients are not sent there, even if the
    * metadata still lists it as alive.

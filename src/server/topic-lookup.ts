@@ -1,16 +1,14 @@
 import type { Uuid } from '../base/index.ts'
 import { LogError } from '../log/index.ts'
+import { OFFSETS_TOPIC, TRANSACTIONS_TOPIC } from '../metadata/index.ts'
 import { errorCodes } from '../protocol/index.ts'
 import type { Partition } from '../replication/index.ts'
 import type { Broker } from './services.ts'
 
-/** Where groups and their offsets live. */
-export const OFFSETS_TOPIC = '__consumer_offsets'
-
 /** Topics that the cluster itself writes; clients may read them. */
 const INTERNAL_TOPICS: ReadonlySet<string> = new Set([
   OFFSETS_TOPIC,
-  '__transaction_state',
+  TRANSACTIONS_TOPIC,
   '__share_group_state',
 ])
 

@@ -7,7 +7,7 @@ import { createServer } from 'node:net'
 import type { AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
 import { INT32_MIN, ZERO_UUID } from '../../src/base/index.ts'
 import { nodeIo } from '../../src/io/index.ts'
 import { fromCommandLine, StartGivenUp, startNode } from '../../src/node/index.ts'
@@ -115,6 +115,23 @@ interface Produced {
 }
 
 /** The answer for partition 0. */
+/** Waits for the coordinator, and resolves with the new producer epoch. */
+function initTransactions(transactionalId: string): Promise<number> {
+  const attempt = async (): Promise<number> => {
+    await client.send(FindCoordinatorRequest, FindCoordinatorResponse, {
+      keyType: 1,
+      coordinatorKeys: [transactionalId],
+    })
+    const answer = await client.send(InitProducerIdRequest, InitProducerIdResponse, {
+      transactionalId,
+      transactionTimeoutMs: 1_000,
+    })
+    expect(answer.errorCode).toBe(0)
+    return answer.producerEpoch
+  }
+  return vi.waitFor(attempt, { timeout: 30_000 })
+}
+
 async function produce(name: string, { records, transactionalId }: Produced) {
   const { responses } = await client.send(
     ProduceRequest,
@@ -140,10 +157,11 @@ describe('ApiVersions', () => {
 })
 
 describe('Produce', () => {
-  test('takes nothing that belongs to a transaction, so that readers of committed records never wait for its end', async () => {
+  test('refuses a batch of a transaction that no coordinator knows, so that readers of committed records never wait for its end', async () => {
     await createTopic('produce-txn')
+    await initTransactions('tx')
     const records = batchOf(['a'], {
-      producerId: 7,
+      producerId: 7_000_000,
       producerEpoch: 0,
       baseSequence: 0,
       transactional: true,
@@ -473,18 +491,9 @@ describe('DescribeAcls', () => {
 })
 
 describe('transactions', () => {
-  test('are refused with errors that clients do not retry', async () => {
-    const { coordinators } = await client.send(FindCoordinatorRequest, FindCoordinatorResponse, {
-      keyType: 1,
-      coordinatorKeys: ['tx'],
-    })
-    expect(coordinators[0]?.errorCode).toBe(errorCodes.INVALID_REQUEST)
-    expect(coordinators[0]?.errorMessage).toContain('does not support transactions')
-    const { errorCode } = await client.send(InitProducerIdRequest, InitProducerIdResponse, {
-      transactionalId: 'tx',
-      transactionTimeoutMs: 1_000,
-    })
-    expect(errorCode).toBe(errorCodes.TRANSACTIONAL_ID_AUTHORIZATION_FAILED)
+  test('each new producer of a transactional id gets a higher epoch', async () => {
+    const first = await initTransactions('twice')
+    expect(await initTransactions('twice')).toBeGreaterThan(first)
   })
 })
 

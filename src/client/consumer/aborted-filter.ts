@@ -3,14 +3,7 @@
  * offset of each, and an abort marker in the log ends it
  * (org.apache.kafka.clients.consumer.internals.CompletedFetch).
  */
-import {
-  ABORT,
-  isControl,
-  isTransactional,
-  lastOffsetOf,
-  readControlRecord,
-  readRecords,
-} from '../../records/index.ts'
+import { isAbortMarker, isControl, isTransactional, lastOffsetOf } from '../../records/index.ts'
 import type { BatchHeader } from '../../records/index.ts'
 
 export interface AbortedTransaction {
@@ -36,15 +29,9 @@ export class AbortedFilter {
       this.#coming.shift()
     }
     if (isControl(header)) {
-      if (isAbort(buffer, header)) this.#aborted.delete(header.producerId)
+      if (isAbortMarker(buffer, header)) this.#aborted.delete(header.producerId)
       return false
     }
     return !(isTransactional(header) && this.#aborted.has(header.producerId))
   }
-}
-
-/** Compaction can leave a control batch empty. Such a batch ends no transaction. */
-function isAbort(buffer: Buffer, header: BatchHeader): boolean {
-  const record = readRecords(buffer, header)[0]
-  return record !== undefined && readControlRecord(record).type === ABORT
 }

@@ -1,3 +1,4 @@
+import { OFFSETS_TOPIC, TRANSACTIONS_TOPIC } from '../../metadata/index.ts'
 import type { BrokerSettings } from '../../metadata/index.ts'
 import type { CreateTopicsRequest } from '../../protocol/index.ts'
 import type { RequestOf } from '../decision.ts'
@@ -12,13 +13,12 @@ export interface TopicSpec {
   readonly configs: ReadonlyMap<string, string>
 }
 
-const OFFSETS_TOPIC = '__consumer_offsets'
-
 /**
- * Settings of an auto-created topic (AutoTopicCreationManager in Apache Kafka). The offsets topic
- * has its own.
+ * Settings of an auto-created topic (AutoTopicCreationManager in Apache Kafka). The topics of the
+ * coordinators have their own.
  */
 export function topicSpec(name: string, broker: BrokerSettings): TopicSpec {
+  if (name === TRANSACTIONS_TOPIC) return transactionsTopicSpec(broker)
   if (name !== OFFSETS_TOPIC) {
     return { name, partitionCount: -1, replicationFactor: -1, configs: new Map() }
   }
@@ -30,6 +30,21 @@ export function topicSpec(name: string, broker: BrokerSettings): TopicSpec {
     ['segment.bytes', String(broker.get('offsets.topic.segment.bytes'))],
   ])
   return { name, partitionCount, replicationFactor, configs }
+}
+
+function transactionsTopicSpec(broker: BrokerSettings): TopicSpec {
+  return {
+    name: TRANSACTIONS_TOPIC,
+    partitionCount: broker.get('transaction.state.log.num.partitions'),
+    replicationFactor: broker.get('transaction.state.log.replication.factor'),
+    configs: new Map([
+      ['cleanup.policy', 'compact'],
+      ['compression.type', 'uncompressed'],
+      ['min.insync.replicas', String(broker.get('transaction.state.log.min.isr'))],
+      ['segment.bytes', String(broker.get('transaction.state.log.segment.bytes'))],
+      ['unclean.leader.election.enable', 'false'],
+    ]),
+  }
 }
 
 /** The CreateTopics request for an internal or auto-created topic. */

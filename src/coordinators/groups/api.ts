@@ -21,6 +21,7 @@ import type {
   OffsetFetchResponse,
   SyncGroupRequest,
   SyncGroupResponse,
+  TxnOffsetCommitRequest,
 } from '../../protocol/index.ts'
 import type { Decoded, Draft } from '../../wire/index.ts'
 
@@ -34,6 +35,7 @@ export type Leave = Decoded<typeof LeaveGroupRequest>
 export type LeaveAnswer = Draft<typeof LeaveGroupResponse>
 export type OffsetCommit = Decoded<typeof OffsetCommitRequest>
 export type OffsetCommitAnswer = Draft<typeof OffsetCommitResponse>
+export type TxnOffsetCommit = Decoded<typeof TxnOffsetCommitRequest>
 export type OffsetFetch = Decoded<typeof OffsetFetchRequest>
 export type OffsetFetchAnswer = Draft<typeof OffsetFetchResponse>
 export type OffsetDelete = Decoded<typeof OffsetDeleteRequest>

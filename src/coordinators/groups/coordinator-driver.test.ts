@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest'
 import { ZERO_UUID } from '../../base/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
+import { buildEndTransactionMarker } from '../../records/index.ts'
 import { FakeClock, FakeLog, fakeTelemetry, settle } from '../runtime/fakes.conformance.ts'
 import { ShardLogError } from '../runtime/index.ts'
 import type { Join, OffsetCommit, OffsetFetch } from './api.ts'
@@ -521,5 +522,76 @@ describe('many groups at once', () => {
       ],
     })
     expect([...groups.overview()]).toEqual([])
+  })
+})
+
+describe('offsets in a transaction', () => {
+  const UNSTABLE = -errorCodes.UNSTABLE_OFFSET_COMMIT
+  const ofTopic = (...partitions: Array<ReturnType<typeof partition>>) => [
+    { name: 't', topicId: ZERO_UUID, partitions },
+  ]
+
+  async function send({ groups }: Bench, producerId: number, call: OffsetCommit) {
+    const request = { ...call, transactionalId: 'a', producerId, producerEpoch: 0 }
+    const { topics } = await groups.commitInTransaction(request, context(5))
+    return topics[0]?.partitions.map(({ errorCode }) => errorCode)
+  }
+
+  function end({ groups }: Bench, producerId: number, commit: boolean): Promise<number> {
+    const marker = { producerId, producerEpoch: 0, coordinatorEpoch: 0, commit }
+    return groups.shards.appendMarker(0, buildEndTransactionMarker(marker, { timestampMs: 0 }))
+  }
+
+  /** The stable offsets of both partitions; an error code is negated. */
+  async function stable({ groups }: Bench) {
+    const call = fetchOf({
+      groupId: 'g',
+      topics: [{ name: 't', partitionIndexes: [0, 1] }],
+      requireStable: true,
+    })
+    const { topics } = await groups.fetchOffsets(call, context(7))
+    return topics?.[0]?.partitions.map((one) => -one.errorCode || one.committedOffset)
+  }
+
+  it('are visible when their marker is acknowledged, which waits for its commit (KAFKA-17507)', async () => {
+    const bench = await new Bench().elect()
+    for (const index of [0, 1]) await send(bench, index, commitOf(ofTopic(partition(index))))
+    bench.log().holdsCommits = true
+    const ended = end(bench, 0, true)
+    expect(await Promise.race([ended, settle()])).toBeUndefined()
+    await bench.log().commit()
+    expect([await ended, await stable(bench)]).toEqual([0, [7, UNSTABLE]])
+  })
+
+  it('leave nothing pending if one is refused (KAFKA-16371)', async () => {
+    const bench = await new Bench().elect()
+    const tooLong = { ...partition(1), committedMetadata: 'x'.repeat(5_000) }
+    expect(await send(bench, 1, commitOf(ofTopic(partition(0), tooLong)))).toEqual([
+      0,
+      errorCodes.OFFSET_METADATA_TOO_LARGE,
+    ])
+    await end(bench, 1, false)
+    expect(await stable(bench)).toEqual([-1, -1])
+  })
+
+  it('lose against a later plain commit, live and after a replay (Redpanda #31483)', async () => {
+    const bench = await new Bench().elect()
+    await send(bench, 1, commitOf(ofTopic(partition(0), partition(1))))
+    await bench.groups.commitOffsets(commitOf(ofTopic(partition(1, 3))), context(8))
+    await end(bench, 1, true)
+    expect(await stable(bench)).toEqual([7, 3])
+    expect(await stable(await bench.elect(0, 2))).toEqual([7, 3])
+  })
+
+  it('are fenced by the generation of the group, but accepted during a rebalance (KIP-447)', async () => {
+    const bench = await new Bench().elect()
+    const joined = bench.groups.joinGroup(joinOf(), context(3))
+    await bench.clock.advance(0)
+    const { memberId } = await joined
+    const as = (id: string, generationIdOrMemberEpoch: number) =>
+      send(bench, 1, commitOf(ofTopic(partition(0)), { memberId: id, generationIdOrMemberEpoch }))
+    expect(await as(memberId, 0)).toEqual([errorCodes.ILLEGAL_GENERATION])
+    expect(await as('zombie', 1)).toEqual([UNKNOWN_MEMBER_ID])
+    expect([await as(memberId, 1), await as('', -1)]).toEqual([[0], [0]])
   })
 })

@@ -1,7 +1,7 @@
 import type { Entropy } from '../../io/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
 import { ShardSet } from '../runtime/index.ts'
-import type { RequestId, ShardSetOptions } from '../runtime/index.ts'
+import type { RecordsProducer, RequestId, ShardSetOptions } from '../runtime/index.ts'
 import { failedCommit, failedFetch, finishFetch, refusedDeletion } from './offsets/answers.ts'
 import type { CallContext } from './api.ts'
 import { finishJoin, finishLeave, leavingMembers } from './classic/answers.ts'
@@ -36,6 +36,8 @@ export interface GroupCoordinatorOptions extends ShardSetOptions {
 const SYNC_NAMES_PROTOCOL_SINCE = 5
 /** Before this version, the session timeout of JoinGroup is also the rebalance timeout. */
 const REBALANCE_TIMEOUT_SINCE = 1
+/** From this version on, TxnOffsetCommit names topics by id (KIP-1319). */
+const TXN_TOPIC_IDS_SINCE = 6
 /**
  * The operations allowed on a group when there is no authorizer, as bits: READ, DELETE, DESCRIBE,
  * DESCRIBE_CONFIGS, ALTER_CONFIGS (KIP-430).
@@ -146,9 +148,31 @@ export class GroupCoordinator {
     return { errorCode: outcome.errorCode, members: [] }
   }
 
-  async commitOffsets(
+  commitOffsets(
     request: api.OffsetCommit,
     { apiVersion }: CallContext,
+  ): Promise<api.OffsetCommitAnswer> {
+    return this.#commit(request, apiVersion)
+  }
+
+  /** Appends the offsets before it returns, so the caller's verification is still valid then. */
+  commitInTransaction(
+    request: api.TxnOffsetCommit,
+    { apiVersion }: CallContext,
+  ): Promise<api.OffsetCommitAnswer> {
+    const { producerId, producerEpoch } = request
+    // The version of OffsetCommit that names topics in the same way and has the same errors.
+    const likeVersion = apiVersion >= TXN_TOPIC_IDS_SINCE ? 10 : 8
+    return this.#commit({ ...request, retentionTimeMs: -1 }, likeVersion, {
+      producerId,
+      producerEpoch,
+    })
+  }
+
+  async #commit(
+    request: api.OffsetCommit,
+    apiVersion: number,
+    producer?: RecordsProducer,
   ): Promise<api.OffsetCommitAnswer> {
     const topics = committingTopics(request, apiVersion, this.#options.topics())
     const hasAny = topics.some(({ partitions }) => partitions.some(({ refusal }) => refusal === 0))
@@ -158,6 +182,7 @@ export class GroupCoordinator {
       request: id,
       call: request,
       topics,
+      producer,
       apiVersion,
     }))
     return outcome.ok ? outcome.response : failedCommit(topics, outcome.errorCode)

@@ -1,6 +1,6 @@
 /** The inputs (events, follow-ups) and outputs (answers) of the group state machine. */
 import type { Uuid } from '../../base/index.ts'
-import type { RequestId } from '../runtime/index.ts'
+import type { RecordsProducer, RequestId } from '../runtime/index.ts'
 import type {
   CommittingTopic,
   DeletedGroup,
@@ -33,6 +33,8 @@ export interface CommitEvent {
   readonly request: RequestId
   readonly call: Omit<OffsetCommit, 'topics'>
   readonly topics: readonly CommittingTopic[]
+  /** Set for TxnOffsetCommit. */
+  readonly producer?: RecordsProducer | undefined
   readonly apiVersion: number
 }
 

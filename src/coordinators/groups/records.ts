@@ -19,9 +19,9 @@ import {
   string,
   uuid,
   WireError,
-  Writer,
 } from '../../wire/index.ts'
 import type { Decoded, Draft, Message } from '../../wire/index.ts'
+import { encodePrefixed } from '../runtime/index.ts'
 import type { DraftRecord } from '../runtime/index.ts'
 
 /**
@@ -155,13 +155,6 @@ function readValue<T>(schema: Message<T, unknown>, value: Buffer): T {
   return schema.decode(reader, version)
 }
 
-function write<D>(prefix: number, schema: Message<unknown, D>, version: number, draft: D): Buffer {
-  const writer = new Writer()
-  writer.int16(prefix)
-  schema.encode(writer, version, draft)
-  return writer.toBuffer()
-}
-
 export function offsetCommitRecord(
   group: string,
   topic: string,
@@ -170,7 +163,7 @@ export function offsetCommitRecord(
 ): DraftRecord {
   const hasExpiry = committed.expireTimestampMs !== -1
   const version = hasExpiry ? OFFSET_COMMIT_VERSION_WITH_EXPIRY : OFFSET_COMMIT_VERSION
-  const value = write(version, OffsetCommitValue, version, {
+  const value = encodePrefixed(version, OffsetCommitValue, version, {
     offset: committed.offset,
     leaderEpoch: committed.leaderEpoch,
     metadata: committed.metadata,
@@ -186,7 +179,7 @@ export function offsetTombstone(group: string, topic: string, partition: number)
 }
 
 function offsetKey(group: string, topic: string, partition: number): Buffer {
-  return write(OFFSET_COMMIT, OffsetCommitKey, 0, { group, topic, partition })
+  return encodePrefixed(OFFSET_COMMIT, OffsetCommitKey, 0, { group, topic, partition })
 }
 
 export function groupMetadataRecord(
@@ -194,7 +187,10 @@ export function groupMetadataRecord(
   metadata: Draft<typeof GroupMetadataValue>,
 ): DraftRecord {
   const version = GROUP_METADATA_VERSION
-  return { key: groupKey(group), value: write(version, GroupMetadataValue, version, metadata) }
+  return {
+    key: groupKey(group),
+    value: encodePrefixed(version, GroupMetadataValue, version, metadata),
+  }
 }
 
 export function groupTombstone(group: string): DraftRecord {
@@ -202,5 +198,5 @@ export function groupTombstone(group: string): DraftRecord {
 }
 
 function groupKey(group: string): Buffer {
-  return write(GROUP_METADATA, GroupMetadataKey, 0, { group })
+  return encodePrefixed(GROUP_METADATA, GroupMetadataKey, 0, { group })
 }

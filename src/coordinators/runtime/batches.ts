@@ -8,7 +8,9 @@ import {
   readRecords,
 } from '../../records/index.ts'
 import type { BatchHeader, Codec } from '../../records/index.ts'
-import type { DraftRecord, LoggedRecord, TransactionMarker } from './machine.ts'
+import { Writer } from '../../wire/index.ts'
+import type { Message } from '../../wire/index.ts'
+import type { DraftRecord, LoggedRecord, RecordsProducer, TransactionMarker } from './machine.ts'
 
 /** Bytes that a record needs besides its key and value: lengths, deltas, attributes. */
 const RECORD_OVERHEAD_BYTES = 32
@@ -20,9 +22,29 @@ export interface Fold {
   applyMarker(marker: TransactionMarker): void
 }
 
+/** Encodes a key or value. The int16 `prefix` is the type of a key, or the version of a value. */
+export function encodePrefixed<D>(
+  prefix: number,
+  schema: Message<unknown, D>,
+  version: number,
+  draft: D,
+): Buffer {
+  const writer = new Writer()
+  writer.int16(prefix)
+  schema.encode(writer, version, draft)
+  return writer.toBuffer()
+}
+
 /** Builds one batch with timestamp `nowMs`. The log sets its base offset and leader epoch. */
-export function draftBatch(records: readonly DraftRecord[], nowMs: number, codec: Codec): Buffer {
-  return buildBatch(records, { timestampMs: nowMs, codec })
+export function draftBatch(
+  records: readonly DraftRecord[],
+  nowMs: number,
+  codec: Codec,
+  producer: RecordsProducer | null = null,
+): Buffer {
+  const options = { timestampMs: nowMs, codec }
+  if (producer === null) return buildBatch(records, options)
+  return buildBatch(records, { ...options, ...producer, baseSequence: 0, transactional: true })
 }
 
 /** Splits records into parts that each fit one batch. An oversized record gets its own part. */

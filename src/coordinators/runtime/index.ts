@@ -1,9 +1,11 @@
+export { encodePrefixed } from './batches.ts'
 export { Step } from './machine.ts'
 export type {
   Decision,
   DraftRecord,
   LoggedRecord,
   Machine,
+  RecordsProducer,
   RequestId,
   TransactionMarker,
 } from './machine.ts'

@@ -40,6 +40,8 @@ export async function replayLog(
   while (offset < offsetEnd) {
     const chunk = await log.read(offset)
     if (mustStop()) return null
+    // Compaction can leave a gap before the log end (KAFKA-9065).
+    if (chunk.length === 0) break
     const chunkStart = offset
     for (const header of wholeBatches(chunk)) {
       if (offsetEndOf(header) <= offset) continue

@@ -38,6 +38,12 @@ export interface TransactionMarker {
   readonly isCommit: boolean
 }
 
+/** The producer in whose open transaction a decision's records are written. */
+export interface RecordsProducer {
+  readonly producerId: number
+  readonly producerEpoch: number
+}
+
 export interface Machine<State, Event, FollowUp, Response> {
   /** State of an empty log. */
   blank(): State
@@ -65,7 +71,11 @@ export interface Decision<Event, FollowUp, Response> {
   readonly records: readonly DraftRecord[]
   /** The records may be split over several batches, because a partial write does no harm. */
   readonly isDivisible: boolean
+  /** Null unless the records are transactional. */
+  readonly producer: RecordsProducer | null
   readonly answers: ReadonlyArray<Answer<Response>>
+  /** Messages that answer no request. They ask the coordinator's driver to do something. */
+  readonly emitted: readonly Response[]
   readonly timers: ReadonlyArray<TimerChange<Event>>
   /** Passed to {@link Machine.finish} when the records are committed or have failed. */
   readonly followUp: FollowUp | null
@@ -106,7 +116,9 @@ export class Step<Event, FollowUp, Response> implements Decision<Event, FollowUp
   readonly answers: Array<Answer<Response>> = []
   readonly timers: Array<TimerChange<Event>> = []
   readonly notes: Note[] = []
+  readonly emitted: Response[] = []
   isDivisible = false
+  producer: RecordsProducer | null = null
   #followUp: FollowUp | null = null
 
   get followUp(): FollowUp | null {
@@ -126,6 +138,11 @@ export class Step<Event, FollowUp, Response> implements Decision<Event, FollowUp
   /** Answers when this step's records and all before them are committed. */
   answerWhenCommitted(to: RequestId, response: Response): void {
     this.answers.push({ to, response, whenCommitted: true })
+  }
+
+  /** See {@link Decision.emitted}. */
+  emit(message: Response): void {
+    this.emitted.push(message)
   }
 
   /** Sets the timer `key`, replacing one of that key. */

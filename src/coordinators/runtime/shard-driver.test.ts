@@ -249,8 +249,17 @@ describe('loading', () => {
     expect(await bench.read()).toEqual(failed(NOT_COORDINATOR))
   })
 
+  it('ends at a gap that compaction left before the log end (KAFKA-9065)', async () => {
+    const bench = new Bench()
+    bench.log.preload(batchOf('a'))
+    bench.log.logEnd = bench.log.highWatermark = 5
+    await bench.load()
+    expect(bench.shard.phase).toBe('active')
+  })
+
   it('fails when the log has less than it claims', async () => {
     const bench = new Bench()
+    bench.log.read = () => Promise.resolve(batchOf('a').subarray(0, -1))
     bench.log.logEnd = 5
     await bench.load()
     expect(bench.shard.phase).toBe('failed')

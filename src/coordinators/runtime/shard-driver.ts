@@ -10,12 +10,13 @@
  */
 import type { Clock, Telemetry, Timer } from '../../io/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
+import { readBatchHeader } from '../../records/index.ts'
 import type { Codec } from '../../records/index.ts'
-import { draftBatch, partsOf } from './batches.ts'
+import { applyBatch, draftBatch, partsOf } from './batches.ts'
 import type { Fold } from './batches.ts'
 import { CommitQueue } from './commit-queue.ts'
 import { replayLog } from './load-driver.ts'
-import type { Decision, DraftRecord, Machine, RequestId } from './machine.ts'
+import type { Decision, DraftRecord, Machine, RecordsProducer, RequestId } from './machine.ts'
 import { coordinatorError, ShardLogError } from './shard-log.ts'
 import type { ShardLog } from './shard-log.ts'
 import { TimerSet } from './timers.ts'
@@ -54,6 +55,7 @@ export class Shard<State, Event, FollowUp, Response> {
   readonly #machine: Machine<State, Event, FollowUp, Response>
   readonly #log: ShardLog
   readonly #options: ShardOptions
+  readonly #onEmitted: (message: Response) => void
   readonly #timers: TimerSet<Event>
   readonly #commits = new CommitQueue()
   readonly #unanswered = new Map<RequestId, (outcome: Outcome<Response>) => void>()
@@ -78,7 +80,9 @@ export class Shard<State, Event, FollowUp, Response> {
     machine: Machine<State, Event, FollowUp, Response>,
     log: ShardLog,
     options: ShardOptions,
+    onEmitted: (message: Response) => void = () => {},
   ) {
+    this.#onEmitted = onEmitted
     this.#machine = machine
     this.#log = log
     this.#options = options
@@ -194,6 +198,17 @@ export class Shard<State, Event, FollowUp, Response> {
     else if (this.#refusal() === 0) this.#decide(event)
   }
 
+  /**
+   * Appends and applies a batch with a transaction marker, in order with the machine's own records.
+   * Resolves with 0 when it is committed, or with an error code.
+   */
+  appendMarker(batch: Buffer): Promise<number> {
+    const errorCode = this.#refusal() || this.#appendBatch(batch)
+    if (errorCode === 0)
+      applyBatch(this.#foldInto(this.#state), batch, readBatchHeader(batch, 0), 0)
+    return new Promise((resolve) => this.#afterCommit(errorCode, resolve))
+  }
+
   /** Stops the shard permanently. Waiting requests fail with NOT_COORDINATOR. */
   resign(): void {
     this.#reset('resigned')
@@ -236,6 +251,7 @@ export class Shard<State, Event, FollowUp, Response> {
         )
       } else this.#settle(to, { ok: true, response })
     }
+    for (const message of decision.emitted) this.#onEmitted(message)
     const { followUp } = decision
     if (followUp === null) return
     this.#afterCommit(errorCode, (code) => this.#finish(incarnation, followUp, code))
@@ -254,20 +270,32 @@ export class Shard<State, Event, FollowUp, Response> {
   }
 
   /** @returns 0, or the error code for the client if some of the records could not be appended */
-  #append({ records, isDivisible }: Decision<Event, FollowUp, Response>): number {
+  #append({ records, isDivisible, producer }: Decision<Event, FollowUp, Response>): number {
     if (records.length === 0) return 0
     if (this.#log.currentEpoch !== this.epoch) return errorCodes.NOT_COORDINATOR
     const parts = isDivisible ? partsOf(records, this.#log.batchBytesMax) : [records]
     for (const part of parts) {
-      const errorCode = this.#appendBatch(part)
+      const errorCode = this.#appendRecords(part, producer)
       if (errorCode !== 0) return errorCode
     }
     return 0
   }
 
-  #appendBatch(records: readonly DraftRecord[]): number {
+  #appendRecords(records: readonly DraftRecord[], producer: RecordsProducer | null): number {
     const { clock, codec } = this.#options
-    const batch = draftBatch(records, clock.wallMs(), codec)
+    const errorCode = this.#appendBatch(draftBatch(records, clock.wallMs(), codec, producer))
+    if (errorCode !== 0) return errorCode
+    const baseOffset = this.#appliedEnd - records.length
+    const transactionalProducerId = producer?.producerId ?? -1
+    records.forEach(({ key, value }, index) => {
+      const offset = baseOffset + index
+      this.#machine.apply(this.#state, { offset, key, value, transactionalProducerId })
+    })
+    return 0
+  }
+
+  /** If this returns 0, the caller must apply the batch at once. */
+  #appendBatch(batch: Buffer): number {
     if (batch.length > this.#log.batchBytesMax) {
       return this.#refused(errorCodes.MESSAGE_TOO_LARGE, `a batch of ${batch.length} bytes`)
     }
@@ -284,11 +312,6 @@ export class Shard<State, Event, FollowUp, Response> {
     // The append itself can stop this shard: a failed log dir gives up its partitions at once.
     if (incarnation !== this.#incarnation) return errorCodes.NOT_COORDINATOR
     if (isCommitted) this.#committedEnd = appended.offsetEnd
-    const baseOffset = appended.offsetEnd - records.length
-    records.forEach(({ key, value }, index) => {
-      const offset = baseOffset + index
-      this.#machine.apply(this.#state, { offset, key, value, transactionalProducerId: -1 })
-    })
     this.#appliedEnd = appended.offsetEnd
     return 0
   }

@@ -23,7 +23,7 @@ export interface ShardLog {
   /**
    * Reads whole batches, at most up to the log end. The first batch contains `fromOffset`, or
    * follows it if compaction left a gap. Returns up to 1 MiB to keep the event loop responsive, but
-   * always at least one batch. Rejects with {@link ShardLogError}.
+   * at least one batch if there is any. Rejects with {@link ShardLogError}.
    */
   read(fromOffset: number): Promise<Buffer>
   /**

@@ -13,6 +13,12 @@ export interface ShardSetOptions extends Omit<ShardOptions, 'name' | 'epoch'> {
   openLog(partition: number, epoch: number): ShardLog
 }
 
+/** Receives what the machine of a shard emits; see `Decision.emitted`. */
+type OnEmitted<State, Event, FollowUp, Response> = (
+  message: Response,
+  shard: Shard<State, Event, FollowUp, Response>,
+) => void
+
 /**
  * The shards of one coordinator: one for each partition of its internal topic that this node leads.
  * Starts and stops them as leadership changes, and routes each request to the shard of its key.
@@ -21,6 +27,7 @@ export class ShardSet<State, Event, FollowUp, Response> {
   readonly #topic: string
   readonly #machine: Machine<State, Event, FollowUp, Response>
   readonly #options: ShardSetOptions
+  readonly #onEmitted: OnEmitted<State, Event, FollowUp, Response>
   readonly #shards = new Map<number, Shard<State, Event, FollowUp, Response>>()
   /** Spreads the loading of many shards over several turns of the event loop. */
   readonly #slices: Slices
@@ -30,7 +37,9 @@ export class ShardSet<State, Event, FollowUp, Response> {
     topic: string,
     machine: Machine<State, Event, FollowUp, Response>,
     options: ShardSetOptions,
+    onEmitted: OnEmitted<State, Event, FollowUp, Response> = () => {},
   ) {
+    this.#onEmitted = onEmitted
     this.#topic = topic
     this.#machine = machine
     this.#options = options
@@ -59,7 +68,9 @@ export class ShardSet<State, Event, FollowUp, Response> {
     const name = `${this.#topic}-${partition}`
     const log = this.#options.openLog(partition, epoch)
     const options = { name, epoch, commitTimeoutMs, codec, clock, telemetry }
-    const shard = new Shard(this.#machine, log, options)
+    const shard = new Shard(this.#machine, log, options, (message): void =>
+      this.#onEmitted(message, shard),
+    )
     this.#shards.set(partition, shard)
     this.#slices.do(() => void shard.load())
   }
@@ -107,6 +118,11 @@ export class ShardSet<State, Event, FollowUp, Response> {
         outcome: await this.#handleIn<R>(partition, (request) => event(request, shardKeys)),
       })),
     )
+  }
+
+  /** See {@link Shard.appendMarker}. */
+  async appendMarker(partition: number, batch: Buffer): Promise<number> {
+    return this.#shards.get(partition)?.appendMarker(batch) ?? errorCodes.NOT_COORDINATOR
   }
 
   #handleIn<R extends Response>(

@@ -19,6 +19,7 @@ export { returnMemoryWhenIdle } from './process/idle-memory.ts'
 export { openFilesMax } from './process/limits.ts'
 export type { NodeTelemetryOptions } from './telemetry.ts'
 export { keepThreadsForOthers } from './process/threads.ts'
+export { linearRegExp } from './process/linear-regexp.ts'
 export { keepYoungGenerationSmall } from './process/young-generation.ts'
 
 export interface NodeIoOptions {

@@ -12,7 +12,7 @@ import {
   offsetEndOf,
 } from '../../records/index.ts'
 import type { BatchHeader } from '../../records/index.ts'
-import type { RefusedAppend } from '../results.ts'
+import type { ActiveProducer, RefusedAppend } from '../results.ts'
 
 /** Batches remembered per producer: as many as a client may have requests in flight. */
 export const BATCHES_REMEMBERED = 5
@@ -50,6 +50,17 @@ export function newProducerEntry(producerId: number, seenMs: number): ProducerEn
     txnFirstOffset: NONE,
     batches: [],
     seenMs,
+  }
+}
+
+export function describeProducer(entry: ProducerEntry): ActiveProducer {
+  return {
+    producerId: entry.producerId,
+    producerEpoch: entry.epoch,
+    lastSequence: lastSequence(entry),
+    lastTimestampMs: entry.lastTimestampMs,
+    coordinatorEpoch: entry.coordinatorEpoch,
+    currentTxnStartOffset: entry.txnFirstOffset,
   }
 }
 

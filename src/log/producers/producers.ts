@@ -84,6 +84,10 @@ export class Producers {
     return this.#entries.size
   }
 
+  find(producerId: number): ProducerEntry | undefined {
+    return this.#entries.get(producerId)
+  }
+
   entries(): Iterable<ProducerEntry> {
     return this.#entries.values()
   }

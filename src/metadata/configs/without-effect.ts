@@ -39,15 +39,8 @@ const withoutEffect: ReadonlySet<string> = new Set<BrokerConfigName>([
   'log.cleaner.delete.retention.ms',
   'log.cleaner.min.compaction.lag.ms',
   'log.cleaner.max.compaction.lag.ms',
-  // Transactions.
-  'transaction.max.timeout.ms',
-  'transactional.id.expiration.ms',
-  'transaction.state.log.num.partitions',
-  'transaction.state.log.segment.bytes',
+  // Transactions: a coordinator loads its log in small pieces, and KIP-939 is not served.
   'transaction.state.log.load.buffer.size',
-  'transaction.abort.timed.out.transaction.cleanup.interval.ms',
-  'transaction.remove.expired.transaction.cleanup.interval.ms',
-  'transaction.partition.verification.enable',
   'transaction.two.phase.commit.enable',
   // Groups of the consumer protocol (KIP-848).
   'group.coordinator.rebalance.protocols',

@@ -1,6 +1,13 @@
 import type { GroupCoordinator } from '../../coordinators/groups/index.ts'
+import type { TransactionCoordinator } from '../../coordinators/transactions/index.ts'
 import type { Telemetry } from '../../io/index.ts'
-import { configResourceTypes, MetadataLoader } from '../../metadata/index.ts'
+import {
+  configResourceTypes,
+  COORDINATOR_TOPICS,
+  MetadataLoader,
+  OFFSETS_TOPIC,
+  TRANSACTIONS_TOPIC,
+} from '../../metadata/index.ts'
 import type {
   BrokerSettings,
   CommittedBatch,
@@ -11,7 +18,6 @@ import type {
 } from '../../metadata/index.ts'
 import type { MetadataListener } from '../../quorum/index.ts'
 import type { Partitions } from '../../replication/index.ts'
-import { OFFSETS_TOPIC } from '../../server/index.ts'
 import { reportChange } from '../reports/cluster-events.ts'
 import { warnOfCompaction } from '../reports/compaction-warning.ts'
 
@@ -19,10 +25,11 @@ import { warnOfCompaction } from '../reports/compaction-warning.ts'
 export interface Followers {
   readonly partitions: Partitions
   readonly groups: GroupCoordinator
+  readonly transactions: TransactionCoordinator
 }
 
 /**
- * Applies the committed metadata log and notifies partitions and groups of changes. Before
+ * Applies the committed metadata log and notifies partitions and coordinators of changes. Before
  * {@link follow} it only updates the image, so that a starting broker does not act on old states.
  */
 export class MetadataFollower implements MetadataListener {
@@ -93,9 +100,11 @@ export class MetadataFollower implements MetadataListener {
     this.#followers = followers
     warnOfCompaction(this.#telemetry, this.image.topics, this, null)
     followers.partitions.start(this.image)
-    for (const { index, leader, leaderEpoch } of this.image.topics.byName(OFFSETS_TOPIC)
-      ?.partitions ?? []) {
-      if (leader === this.#nodeId) followers.groups.shards.onElected(index, leaderEpoch)
+    for (const name of COORDINATOR_TOPICS) {
+      for (const { index, leader, leaderEpoch } of this.image.topics.byName(name)?.partitions ??
+        []) {
+        if (leader === this.#nodeId) shardsOf(followers, name)?.onElected(index, leaderEpoch)
+      }
     }
     this.#following.resolve()
   }
@@ -125,17 +134,25 @@ export class MetadataFollower implements MetadataListener {
     partitions.apply(delta)
     // Resign first: if the same delta recreates the topic, its leader epochs restart at 0.
     for (const topic of delta.topics.removed) {
-      if (topic.name !== OFFSETS_TOPIC) continue
-      for (const { index } of topic.partitions) groups.shards.onResigned(index)
+      const shards = shardsOf(this.#followers, topic.name)
+      if (shards === null) continue
+      for (const { index } of topic.partitions) shards.onResigned(index)
     }
     for (const { topic, partition } of delta.topics.partitions) {
-      if (topic.name !== OFFSETS_TOPIC) continue
+      const shards = shardsOf(this.#followers, topic.name)
+      if (shards === null) continue
       if (partition.leader === this.#nodeId)
-        groups.shards.onElected(partition.index, partition.leaderEpoch)
-      else groups.shards.onResigned(partition.index)
+        shards.onElected(partition.index, partition.leaderEpoch)
+      else shards.onResigned(partition.index)
     }
     const removed = delta.topics.removed.filter(({ name }) => name !== OFFSETS_TOPIC)
     if (removed.length > 0)
       groups.onTopicsDeleted(removed.map(({ name, id }) => ({ name, topicId: id })))
   }
+}
+
+/** The shards of the coordinator that stores its state in this topic, if there is one. */
+function shardsOf({ groups, transactions }: Followers, topic: string) {
+  if (topic === OFFSETS_TOPIC) return groups.shards
+  return topic === TRANSACTIONS_TOPIC ? transactions.shards : null
 }

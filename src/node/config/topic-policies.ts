@@ -1,5 +1,10 @@
 import type { LogConfig } from '../../log/index.ts'
-import { flushesBeforeAck, topicSettings } from '../../metadata/index.ts'
+import {
+  COORDINATOR_TOPICS,
+  flushesBeforeAck,
+  topicSettings,
+  TRANSACTIONS_TOPIC,
+} from '../../metadata/index.ts'
 import type {
   BrokerSettings,
   MetadataImage,
@@ -17,6 +22,7 @@ const NO_LIMIT = 2 ** 62
  */
 export class TopicPolicies {
   readonly #known = new WeakMap<TopicSettings, Map<boolean, TopicPolicy>>()
+  readonly #hasFlushedTopic = new WeakMap<MetadataImage['configs'], boolean>()
 
   of(
     image: MetadataImage,
@@ -26,12 +32,31 @@ export class TopicPolicies {
   ): TopicPolicy {
     const settings = topicSettings(image.configs.ofTopic(topic), broker)
     const racks = partition.replicas.map((id) => image.cluster.broker(id)?.rack ?? null)
-    const flushBeforeAck = flushesBeforeAck(settings, racks)
+    const flushBeforeAck =
+      flushesBeforeAck(settings, racks) || this.#protectsTransactions(image, topic)
     const known = this.#known.get(settings) ?? new Map<boolean, TopicPolicy>()
     this.#known.set(settings, known)
     const policy = known.get(flushBeforeAck) ?? policyOf(settings, flushBeforeAck)
     known.set(flushBeforeAck, policy)
     return policy
+  }
+
+  /**
+   * A power cut would tear a transaction if its data survived, but its outcome or its offsets did
+   * not. So in a cluster that uses transactions, the coordinators' topics flush as soon as any topic
+   * sets `flush.before.ack=true`, unless they have a setting of their own.
+   */
+  #protectsTransactions({ topics, configs }: MetadataImage, topic: string): boolean {
+    if (!COORDINATOR_TOPICS.includes(topic)) return false
+    const settingOf = (name: string) =>
+      configs.ofTopic(name).get('flush.before.ack')?.trim().toLowerCase()
+    if (topics.byName(TRANSACTIONS_TOPIC) === undefined || settingOf(topic) !== undefined)
+      return false
+    const found =
+      this.#hasFlushedTopic.get(configs) ??
+      [...topics].some(({ name }) => settingOf(name) === 'true')
+    this.#hasFlushedTopic.set(configs, found)
+    return found
   }
 }
 

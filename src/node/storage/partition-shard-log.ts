@@ -87,7 +87,7 @@ export class PartitionShardLog implements ShardLog {
 
   append(batch: Buffer): AppendedBatch {
     const checked = { buffer: batch, header: readBatchHeader(batch, 0) }
-    const outcome = this.#partition.append(checked, -1)
+    const outcome = this.#partition.append(checked, -1, 'coordinator')
     if (!outcome.ok) throw new ShardLogError(outcome.errorCode, outcome.message)
     const { offsetEnd } = outcome
     return {

@@ -137,3 +137,12 @@ export function isLogAppendTime(header: BatchHeader): boolean {
 export function deleteHorizonOf(header: BatchHeader): number | null {
   return (header.attributes & DELETE_HORIZON_BIT) === 0 ? null : header.baseTimestamp
 }
+
+/** Whether any of these whole, checked batches is transactional. It allocates nothing. */
+export function hasTransactionalBatch(batches: Buffer): boolean {
+  for (let position = 0; position < batches.length;) {
+    if ((batches.readInt16BE(position + AT.attributes) & TRANSACTIONAL_BIT) !== 0) return true
+    position += BATCH_PREFIX_SIZE + batches.readInt32BE(position + AT.batchLength)
+  }
+  return false
+}

@@ -4,6 +4,9 @@
  */
 import { buildBatch } from './build.ts'
 import { RecordsError } from '../error.ts'
+import { isControl } from '../batch/header.ts'
+import type { BatchHeader } from '../batch/header.ts'
+import { readRecords } from './read.ts'
 import type { RecordView } from './read.ts'
 
 /** The types of transaction markers. The metadata quorum uses the types from 2 upward. */
@@ -94,6 +97,16 @@ export function coordinatorEpochOf(record: RecordView): number {
     throw damaged(offset, 'its value is malformed')
   }
   return value.readInt32BE(2)
+}
+
+/**
+ * False also for a control batch that compaction has emptied, because that ends no transaction.
+ *
+ * @throws RecordsError `RECORDS_DAMAGED`
+ */
+export function isAbortMarker(buffer: Buffer, header: BatchHeader): boolean {
+  const record = isControl(header) ? readRecords(buffer, header)[0] : undefined
+  return record !== undefined && readControlRecord(record).type === ABORT
 }
 
 function keyOf(type: number): Buffer {

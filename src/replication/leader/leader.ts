@@ -8,7 +8,7 @@
  */
 import type { Clock } from '../../io/index.ts'
 import { LogError } from '../../log/index.ts'
-import type { AppendResult } from '../../log/index.ts'
+import type { AppendOptions, AppendResult } from '../../log/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
 import type { CheckedBatch } from '../../records/index.ts'
 import { DoubtedGaps } from './doubted-gaps.ts'
@@ -144,7 +144,11 @@ export class Leader {
   }
 
   /** Appends one checked batch. */
-  append(batch: CheckedBatch, acks: Acks): AppendOutcome {
+  append(
+    batch: CheckedBatch,
+    acks: Acks,
+    origin: AppendOptions['origin'] = 'client',
+  ): AppendOutcome {
     const { replica, state } = this
     if (acks === -1 && state.isUnderMinIsr) {
       const message = `Cannot append to ${replica.name}: ${state.isr.committed.length} replicas are in sync, min.insync.replicas is ${state.minIsr}`
@@ -156,7 +160,7 @@ export class Leader {
         const message = `Cannot append to ${replica.name} yet: damage in its log is being repaired`
         return { ok: false, errorCode: errorCodes.NOT_ENOUGH_REPLICAS, message }
       }
-      result = replica.log.append(batch, { leaderEpoch: state.leaderEpoch })
+      result = replica.log.append(batch, { leaderEpoch: state.leaderEpoch, origin })
     } catch (error) {
       if (!(error instanceof LogError)) throw error
       return { ok: false, errorCode: errorCodes.KAFKA_STORAGE_ERROR, message: error.message }

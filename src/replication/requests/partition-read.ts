@@ -4,6 +4,7 @@ import { LogError } from '../../log/index.ts'
 import type { PartitionLog, ReadResult } from '../../log/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
 import type { LocalReplica } from '../local-replica.ts'
+import { arrangeAborted } from './aborted-list.ts'
 
 export interface FetchSpec {
   readonly offset: number
@@ -117,7 +118,9 @@ function fetched(
       if (isConsumer) replica.traffic.bytesOut += result.buffer.length
       else replica.traffic.replicatedOut += result.buffer.length
       const hasMore = result.buffer.length > 0 && result.offsetEnd < offsetEndMax
-      return { ...outcomeOf(replica, result.buffer, result.abortedTransactions, null), hasMore }
+      const aborted =
+        result.abortedTransactions && arrangeAborted(result.abortedTransactions, result.buffer)
+      return { ...outcomeOf(replica, result.buffer, aborted, null), hasMore }
     }
     case 'outOfRange':
       return failedFetch(errorCodes.OFFSET_OUT_OF_RANGE)

@@ -104,6 +104,13 @@ export class Pace {
     return this.rest().then(() => this.finish(steps))
   }
 
+  /** Like {@link map}, but starts each step without waiting for the one before. Steps must not reject. */
+  async all<T, R>(items: readonly T[], step: (item: T) => Promise<R>): Promise<R[]> {
+    const started: Array<Promise<R>> = []
+    await this.map(items, (item) => started.push(step(item)))
+    return Promise.all(started)
+  }
+
   /** Calls `step` on each item in order, yielding when needed. */
   async map<T, R>(items: readonly T[], step: (item: T) => R | Promise<R>): Promise<R[]> {
     const results: R[] = []

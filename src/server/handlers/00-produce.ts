@@ -24,6 +24,8 @@ import type { RequestContext } from '../handler.ts'
 import { Pace } from '../connections/turns.ts'
 import { findPartition, isInternalTopic } from '../topic-lookup.ts'
 import type { FoundPartition, TopicRef } from '../topic-lookup.ts'
+import { verifyProduce, withoutTransactionalId } from '../transactions/produce.ts'
+import type { TransactionCheck } from '../transactions/produce.ts'
 
 type Request = Decoded<typeof ProduceRequest>
 type Response = Draft<typeof ProduceResponse>
@@ -70,8 +72,14 @@ export const produce = defineHandler(ProduceRequest, ProduceResponse, {
   keepsNoBytes: true,
   handle(broker, request, context) {
     const producing = new Producing(broker, request, context)
-    if (producing.advance()) return producing.answer()
-    const started = producing.finish()
+    const { transactionalId, topicData } = request
+    if (transactionalId === null && producing.advance()) return producing.answer()
+    const started =
+      transactionalId === null
+        ? producing.finish()
+        : verifyProduce(broker, transactionalId, topicData, context, (check) =>
+            producing.appendInTransaction(check),
+          )
     return new Staged(
       started,
       started.then(() => producing.answer()),
@@ -101,6 +109,7 @@ class Producing {
   #opening: Promise<unknown> | null = null
   /** True if the response must tell the client the current leader of some partition. */
   #needsLeaderHints = false
+  #checkTransaction = withoutTransactionalId
 
   constructor(broker: Broker, request: Request, context: RequestContext) {
     this.#broker = broker
@@ -144,6 +153,11 @@ class Producing {
       this.#opening = null
     } while (!this.#isAbandoned && !this.advance())
     stopWatching()
+  }
+
+  async appendInTransaction(check: TransactionCheck): Promise<void> {
+    this.#checkTransaction = check
+    if (!this.advance()) await this.finish()
   }
 
   get #isAbandoned(): boolean {
@@ -192,17 +206,6 @@ class Producing {
     this.#broker.refusedBatches.remember(topic, index, readBatchHeader(records, 0))
   }
 
-  /**
-   * Transactional batches are refused: nothing could end the transaction, so read_committed
-   * consumers would wait forever. Kafka uses these errors for a missing or unknown transactional
-   * id.
-   */
-  get #transactionError(): number {
-    return this.#request.transactionalId === null
-      ? errorCodes.TRANSACTIONAL_ID_AUTHORIZATION_FAILED
-      : errorCodes.INVALID_PRODUCER_ID_MAPPING
-  }
-
   #resultOf(topic: TopicData, data: PartitionData, found: FoundPartition): PartitionResult {
     const result = this.#produceTo(topic, data, found)
     if (result.errorCode !== 0) this.#rememberRefused(topic, data)
@@ -238,7 +241,9 @@ class Producing {
       }))
       return this.#refuse(result, errorOfRefusal[kind], message)
     }
-    if (isTransactional(checked.batch.header)) return this.#refuse(result, this.#transactionError)
+    const { header } = checked.batch
+    const refusal = isTransactional(header) ? this.#checkTransaction(found, header) : null
+    if (refusal !== null) return this.#refuse(result, refusal.errorCode, refusal.message)
     const appended = this.#broker.refusedBatches.appendInOrder(found, checked.batch, acks)
     if (!appended.ok) return this.#refuse(result, appended.errorCode, appended.message)
     result.logStartOffset = found.log.logStart

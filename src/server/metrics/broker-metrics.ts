@@ -8,6 +8,7 @@ import { registerDurabilityMetrics } from './durability-metrics.ts'
 import { registerJournalMetrics } from './journal-metrics.ts'
 import { registerDamageMetrics } from './damage-metrics.ts'
 import { registerReplicationMetrics } from './replication-metrics.ts'
+import { registerTransactionMetrics } from './transaction-metrics.ts'
 import type { Broker } from '../services.ts'
 
 type PartitionFigure = (partition: Partition) => number
@@ -87,6 +88,7 @@ export function registerBrokerMetrics(broker: Broker): void {
     ),
   )
   registerDurabilityMetrics(broker, byPartition)
+  registerTransactionMetrics(broker, byPartition)
 
   gauge(
     'kafka_brokers',

@@ -1,6 +1,6 @@
 /**
- * OffsetCommit. Rules: org.apache.kafka.coordinator.group.OffsetMetadataManager, ClassicGroup
- * (`validateOffsetCommit`).
+ * OffsetCommit and TxnOffsetCommit. Rules: KIP-447;
+ * org.apache.kafka.coordinator.group.OffsetMetadataManager, ClassicGroup (`validateOffsetCommit`).
  */
 import { INT64_MAX } from '../../../base/index.ts'
 import { errorCodes } from '../../../protocol/index.ts'
@@ -18,6 +18,7 @@ const GROUP_ID_NOT_FOUND_SINCE = 9
 
 export function onCommit(step: GroupStep, event: CommitEvent): void {
   const errorCode = checkCommitter(step, event)
+  step.producer = event.producer ?? null
   const topics = event.topics.map(({ name, topicId, partitions }) => ({
     name,
     topicId,
@@ -58,7 +59,7 @@ function checkMetadata(step: GroupStep, { committedMetadata }: CommittingPartiti
 }
 
 /** Returns 0 if the caller may commit, otherwise an error code. A commit counts as a heartbeat. */
-function checkCommitter(step: GroupStep, { call, apiVersion }: CommitEvent): number {
+function checkCommitter(step: GroupStep, { call, apiVersion, producer }: CommitEvent): number {
   const group = findGroup(step, call.groupId)
   if (group === null) {
     // A client that only stores offsets creates the group with its first commit.
@@ -67,8 +68,12 @@ function checkCommitter(step: GroupStep, { call, apiVersion }: CommitEvent): num
       ? errorCodes.GROUP_ID_NOT_FOUND
       : errorCodes.ILLEGAL_GENERATION
   }
+  // A producer need not say which consumer it works for. Then only its own epoch can fence it.
+  if (producer !== undefined && isAnonymous(call)) return 0
   const member = memberOf(group, call)
   if (typeof member === 'number') return member
+  // A producer may commit during a rebalance, and is no sign that the consumer is alive.
+  if (producer !== undefined) return 0
   if (group.state === 'CompletingRebalance') return errorCodes.REBALANCE_IN_PROGRESS
   if (member !== null) scheduleSession(step, group, member)
   return 0
@@ -80,10 +85,12 @@ function checkCommitter(step: GroupStep, { call, apiVersion }: CommitEvent): num
 function memberOf(group: Group, call: CommitEvent['call']): Member | null | number {
   const { memberId, groupInstanceId, generationIdOrMemberEpoch: generationId } = call
   if (generationId < 0 && group.state === 'Empty') return null
-  if (generationId < 0 && memberId === '' && groupInstanceId === null) {
-    return errorCodes.UNKNOWN_MEMBER_ID
-  }
+  if (isAnonymous(call)) return errorCodes.UNKNOWN_MEMBER_ID
   const member = validateMember(group, memberId, groupInstanceId)
   if (typeof member === 'number') return member
   return generationId === group.generationId ? member : errorCodes.ILLEGAL_GENERATION
+}
+
+function isAnonymous(call: CommitEvent['call']): boolean {
+  return call.generationIdOrMemberEpoch < 0 && call.memberId === '' && call.groupInstanceId === null
 }

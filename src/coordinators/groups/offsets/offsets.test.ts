@@ -333,6 +333,18 @@ describe('expiry', () => {
     expect(core.group().state).toBe('Stable')
   })
 
+  it('spares the old offset of a silent partition after a reload too (KAFKA-8069)', () => {
+    const core = new CoreHarness()
+    const [memberId = ''] = core.stableGroup('g', 1, {
+      ...subscribedTo('t'),
+      sessionTimeoutMs: 1_800_000,
+    })
+    for (const topic of ['t', 'u']) core.commit('g', topic, { 0: 1 }, { memberId, generationId: 1 })
+    const next = core.reloaded({ offsetsRetentionMs: 60_000 })
+    next.advance(1_200_000)
+    expect([next.fetch('g', 't', [0]), next.fetch('g', 'u', [0])]).toEqual([[1], [-1]])
+  })
+
   it('spares groups with members whose topics are not known', () => {
     const core = new CoreHarness({ offsetsRetentionMs: DAY_MS })
     const options = { protocolType: 'connect', protocols: { sessioned: 'x' } }

@@ -20,7 +20,7 @@ const OTHER_FEATURES = `
   remote. rlmm.config. rsm.config. follower.fetch.last.tiered.offset.enable share.
   group.share. group.streams. group.consumer. metric.reporters metrics. kafka.metrics.
   telemetry.max.bytes delegation.token. sasl. ssl.engine.factory.class security.providers
-  add.partitions.to.txn. config.providers config.providers. log.initial.task.delay.ms
+  config.providers config.providers. log.initial.task.delay.ms
   controller.performance. internal. unstable.`
 
 /** Keys of Apache Kafka before 4.0: the names in KafkaConfig from 0.10 to 3.9. */

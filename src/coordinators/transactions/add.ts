@@ -1,0 +1,36 @@
+/**
+ * AddPartitionsToTxn and AddOffsetsToTxn. The first partition starts the transaction. The answer
+ * waits for the commit, so that every later coordinator knows where to send the markers.
+ */
+import { errorCodes } from '../../protocol/index.ts'
+import { park } from './completion.ts'
+import type { AddCall, Attempt } from './events.ts'
+import { scheduleTimeoutCheck } from './expiry.ts'
+import { without } from './partitions.ts'
+import { checkProducer } from './state.ts'
+import type { TransactionStep } from './state.ts'
+import { isPrepared, TV2 } from './transaction.ts'
+
+export function onAdd(step: TransactionStep, call: AddCall, attempt: Attempt): void {
+  const id = call.transactionalId
+  const txn = step.state.stored.get(id)
+  if (txn === undefined) return step.refuse(attempt, errorCodes.INVALID_PRODUCER_ID_MAPPING)
+  // Check this first: the caller may already use its next producer id (KAFKA-18660).
+  if (isPrepared(txn)) return park(step, id, attempt)
+  const errorCode = checkProducer(txn, call)
+  if (errorCode !== 0) return step.refuse(attempt, errorCode)
+
+  const isOngoing = txn.state === 'Ongoing'
+  const known = isOngoing ? txn.partitions : []
+  const missing = without(call.partitions, known)
+  if (call.verifyOnly || missing.length === 0) return step.accept(attempt, { missing })
+  step.store(id, {
+    ...txn,
+    state: 'Ongoing',
+    partitions: [...known, ...missing],
+    startMs: isOngoing ? txn.startMs : step.nowMs,
+    version: call.isFromLeader && step.config.level() >= TV2 ? TV2 : 0,
+  })
+  scheduleTimeoutCheck(step)
+  step.accept(attempt)
+}

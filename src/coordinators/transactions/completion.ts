@@ -1,0 +1,84 @@
+/**
+ * The second phase of the two-phase commit. Each step starts only when the one before is committed:
+ * the Prepare record, a marker in every partition, the Complete record. A new coordinator that
+ * finds a Prepare record sends all markers again.
+ */
+import type { TopicPartition } from '../../log/index.ts'
+import { errorCodes } from '../../protocol/index.ts'
+import type { RequestId } from '../runtime/index.ts'
+import type { Attempt } from './events.ts'
+import { without } from './partitions.ts'
+import type { TransactionStep } from './state.ts'
+import { isPrepared, nextProducer } from './transaction.ts'
+
+/** Pause after the state log has refused a record, or has not committed it in time. */
+const RETRY_MS = 500
+
+/** Continues with {@link onPrepared} when the Prepare records of these ids are committed. */
+export function awaitDecisions(step: TransactionStep, ids: readonly string[]): void {
+  if (ids.length > 0) step.continueWith({ kind: 'prepared', ids })
+}
+
+export function onPrepared(step: TransactionStep, id: string, errorCode: number): void {
+  const txn = step.state.stored.get(id)
+  // The log has refused the record, so nothing is decided.
+  if (txn === undefined || !isPrepared(txn)) return
+  // The record is in the log and may still be committed.
+  if (errorCode !== 0)
+    return step.schedule(`decision ${id}`, RETRY_MS, { kind: 'awaitDecision', id })
+  step.state.unmarked.set(id, txn.partitions)
+  if (txn.partitions.length === 0) scheduleCompletion(step, id, 0)
+  else step.emit({ kind: 'sendMarkers', id, txn })
+}
+
+/** Completes the transaction once no marker is missing. */
+export function onMarked(
+  step: TransactionStep,
+  id: string,
+  partitions: readonly TopicPartition[],
+): void {
+  const { stored, unmarked, parked } = step.state
+  const txn = stored.get(id)
+  const before = unmarked.get(id)
+  if (txn === undefined || before === undefined) return
+  const missing = without(before, partitions)
+  unmarked.set(id, missing)
+  if (missing.length > 0) return
+  step.store(id, {
+    ...txn,
+    ...nextProducer(txn),
+    state: txn.state === 'PrepareCommit' ? 'CompleteCommit' : 'CompleteAbort',
+    partitions: [],
+    previousProducerId: txn.nextProducerId === -1 ? txn.previousProducerId : txn.producerId,
+    nextProducerId: -1,
+  })
+  step.continueWith({ kind: 'completed', id })
+  for (const request of parked.get(id) ?? []) unpark(step, id, request)
+}
+
+export function onCompleted(step: TransactionStep, id: string, errorCode: number): void {
+  if (errorCode !== 0) scheduleCompletion(step, id, RETRY_MS)
+}
+
+function scheduleCompletion(step: TransactionStep, id: string, delayMs: number): void {
+  step.schedule(`completion ${id}`, delayMs, { kind: 'marked', id, partitions: [] })
+}
+
+/**
+ * Holds a request until the prepared transaction is complete. Kafka answers CONCURRENT_TRANSACTIONS
+ * at once, which costs a busy producer one backoff for each transaction.
+ */
+export function park(step: TransactionStep, id: string, { request, waitMs }: Attempt): void {
+  const { parked } = step.state
+  parked.set(id, (parked.get(id) ?? new Set<RequestId>()).add(request))
+  step.schedule(`parked ${request}`, waitMs, { kind: 'waitedTooLong', id, request })
+}
+
+/** Returns a parked request to the driver, which tries it again if it has time left. */
+export function unpark(step: TransactionStep, id: string, request: RequestId): void {
+  const { parked } = step.state
+  parked.get(id)?.delete(request)
+  if (parked.get(id)?.size === 0) parked.delete(id)
+  step.cancel(`parked ${request}`)
+  step.answer(request, { kind: 'reply', errorCode: errorCodes.CONCURRENT_TRANSACTIONS })
+}

@@ -1,0 +1,54 @@
+/** Aborts transactions that have timed out, and deletes transactional ids that nobody uses. */
+import { present } from '../../base/index.ts'
+import { awaitDecisions } from './completion.ts'
+import { abortAndFence } from './end.ts'
+import { transactionTombstone } from './records.ts'
+import type { TransactionStep } from './state.ts'
+import { isPrepared } from './transaction.ts'
+
+/** The check runs only while there are Ongoing transactions. */
+export function scheduleTimeoutCheck(step: TransactionStep): void {
+  if (step.state.isTimeoutCheckScheduled) return
+  step.state.isTimeoutCheckScheduled = true
+  step.schedule('timeouts', step.config.timeoutCheckIntervalMs, { kind: 'checkTimeouts' })
+}
+
+export function onCheckTimeouts(step: TransactionStep): void {
+  const { state, config, nowMs } = step
+  const aborted: string[] = []
+  for (const [id, checks] of state.ongoing) {
+    const txn = present(state.stored.get(id), 'an ongoing transaction is stored')
+    state.ongoing.set(id, checks + 1)
+    // The number of checks gives a minimum age even if the wall clock has stepped back.
+    const ageMs = Math.max(nowMs - txn.startMs, checks * config.timeoutCheckIntervalMs)
+    if (ageMs <= txn.timeoutMs) continue
+    abortAndFence(step, id, txn)
+    aborted.push(id)
+    const message = `Aborting the transaction of '${id}': it has exceeded its timeout of ${txn.timeoutMs} ms`
+    step.note('info', 'transaction.timed.out', message, { transactionalId: id })
+  }
+  step.isDivisible = true
+  awaitDecisions(step, aborted)
+  state.isTimeoutCheckScheduled = false
+  if (state.ongoing.size > 0) scheduleTimeoutCheck(step)
+}
+
+export function scheduleExpiry(step: TransactionStep): void {
+  step.schedule('expiry', step.config.expiryCheckIntervalMs, { kind: 'expireIds' })
+}
+
+export function onExpireIds(step: TransactionStep): void {
+  for (const [id, txn] of step.state.stored) {
+    if (txn.state === 'Ongoing' || isPrepared(txn)) continue
+    if (step.nowMs - txn.updateMs >= step.config.idExpirationMs)
+      step.append(transactionTombstone(id))
+  }
+  step.isDivisible = true
+  const count = step.records.length
+  if (count > 0) {
+    step.note('info', 'transaction.ids.expired', `Deleting ${count} expired transactional ids`, {
+      count,
+    })
+  }
+  scheduleExpiry(step)
+}

@@ -1,0 +1,43 @@
+/**
+ * Arranges the aborted transactions of a fetch response so that every client filters correctly.
+ * Apache Kafka lists them in the order of their markers, which two clients get wrong:
+ *
+ * - kafkajs takes at most one entry for each record, from the front of the list. So the entries must
+ *   be in the order in which their transactions first appear in the response.
+ * - `@platformatic/kafka` 2.11 crashes at an abort marker without an entry. So a marker without data
+ *   gets an entry that starts at the marker itself.
+ */
+import type { AbortedTransaction } from '../../log/index.ts'
+import {
+  hasTransactionalBatch,
+  isAbortMarker,
+  isTransactional,
+  lastOffsetOf,
+  wholeBatches,
+} from '../../records/index.ts'
+
+/** @param aborted the transactions that overlap `records`, in the order of their markers */
+export function arrangeAborted(
+  aborted: readonly AbortedTransaction[],
+  records: Buffer,
+): readonly AbortedTransaction[] {
+  if (!hasTransactionalBatch(records)) return aborted
+  const coming = Map.groupBy(aborted, ({ producerId }) => producerId)
+  /** Producers whose aborted transaction has appeared and has not ended yet. */
+  const aborting = new Set<number>()
+  const arranged: AbortedTransaction[] = []
+  for (const header of wholeBatches(records)) {
+    if (!isTransactional(header) || header.recordCount === 0) continue
+    const { producerId } = header
+    const queue = coming.get(producerId) ?? []
+    while (queue[0] !== undefined && queue[0].firstOffset <= lastOffsetOf(header)) {
+      arranged.push(queue[0])
+      queue.shift()
+      aborting.add(producerId)
+    }
+    if (isAbortMarker(records, header) && !aborting.delete(producerId)) {
+      arranged.push({ producerId, firstOffset: header.baseOffset })
+    }
+  }
+  return arranged.concat([...coming.values()].flat())
+}

@@ -1,0 +1,57 @@
+/** ListTransactions (66): the transactional ids that this node coordinates (KIP-664, 994, 1152). */
+import { STATES } from '../../coordinators/transactions/index.ts'
+import { linearRegExp } from '../../io/index.ts'
+import {
+  errorCodes,
+  ListTransactionsRequest,
+  ListTransactionsResponse,
+} from '../../protocol/index.ts'
+import { Pace } from '../connections/turns.ts'
+import { defineHandler } from '../handler.ts'
+
+/** Apache Kafka has two more states, which it never stores. */
+const KNOWN_STATES: ReadonlySet<string> = new Set([...STATES, 'Dead', 'PrepareEpochFence'])
+const PATTERN_LENGTH_MAX = 1_000
+
+export const listTransactions = defineHandler(ListTransactionsRequest, ListTransactionsResponse, {
+  answersAtLength: true,
+  async handle(broker, request, { turns }) {
+    const matches = matcherOf(request.transactionalIdPattern)
+    if (matches === null) return refusal(errorCodes.INVALID_REGULAR_EXPRESSION)
+    const all = await broker.transactions.list()
+    if (typeof all === 'number') return refusal(all)
+    const states = new Set(request.stateFilters)
+    const producerIds = new Set(request.producerIdFilters)
+    const { durationFilter } = request
+    const nowMs = broker.io.clock.wallMs()
+    const listed = await new Pace(turns).map(
+      all,
+      ([transactionalId, { state, producerId, startMs }]) => {
+        const isWanted =
+          (states.size === 0 || states.has(state)) &&
+          (producerIds.size === 0 || producerIds.has(producerId)) &&
+          (durationFilter < 0 || nowMs - startMs > durationFilter) &&
+          matches(transactionalId)
+        return isWanted ? { transactionalId, producerId, transactionState: state } : null
+      },
+    )
+    return {
+      errorCode: 0,
+      unknownStateFilters: [...states].filter((state) => !KNOWN_STATES.has(state)),
+      transactionStates: listed.filter((one) => one !== null),
+    }
+  },
+})
+
+/** The pattern must match the whole id. Returns null for an invalid pattern. */
+function matcherOf(pattern: string | null): ((id: string) => boolean) | null {
+  if (pattern === null || pattern === '') return () => true
+  // Also compile it alone: `a)(b` would become valid inside the group.
+  if (pattern.length > PATTERN_LENGTH_MAX || linearRegExp(pattern) === null) return null
+  const whole = linearRegExp(`^(?:${pattern})$`)
+  return whole && ((id) => whole.test(id))
+}
+
+function refusal(errorCode: number) {
+  return { errorCode, unknownStateFilters: [], transactionStates: [] }
+}

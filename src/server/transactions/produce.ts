@@ -1,0 +1,71 @@
+/** The part of a Produce request that only transactional producers need. */
+import type { TransactionalProducer } from '../../coordinators/transactions/index.ts'
+import { errorCodes } from '../../protocol/index.ts'
+import type { ProduceRequest } from '../../protocol/index.ts'
+import { BATCH_HEADER_SIZE, isTransactional, readBatchHeader } from '../../records/index.ts'
+import type { BatchHeader } from '../../records/index.ts'
+import type { Partition } from '../../replication/index.ts'
+import type { Decoded } from '../../wire/index.ts'
+import { Pace } from '../connections/turns.ts'
+import type { RequestContext } from '../handler.ts'
+import type { Broker } from '../services.ts'
+import { findPartition } from '../topic-lookup.ts'
+import { abortableSince } from './old-clients.ts'
+import { UNVERIFIED } from './verification.ts'
+
+/** From this version on, the leader adds the partition to the transaction (TV2). */
+const ADDS_PARTITIONS_SINCE = 12
+
+/** Returns null if a transactional batch may be appended now, otherwise the refusal. */
+export type TransactionCheck = (
+  partition: Partition,
+  header: BatchHeader,
+) => { readonly errorCode: number; readonly message?: string } | null
+
+/** The check for a request without a transactional id. Kafka uses the same error. */
+export const withoutTransactionalId: TransactionCheck = () => ({
+  errorCode: errorCodes.TRANSACTIONAL_ID_AUTHORIZATION_FAILED,
+  message: 'Cannot append a transactional batch: the request has no transactional id',
+})
+
+/** Verifies all partitions of the request with one call to the coordinator, then calls `append`. */
+export async function verifyProduce(
+  broker: Broker,
+  transactionalId: string,
+  topicData: Decoded<typeof ProduceRequest>['topicData'],
+  { apiVersion, turns }: RequestContext,
+  append: (check: TransactionCheck) => Promise<void>,
+): Promise<void> {
+  let producer: TransactionalProducer = { transactionalId, producerId: -1, producerEpoch: -1 }
+  const partitions = new Set<Partition>()
+  const pace = new Pace(turns)
+  for (const { name, topicId, partitionData } of topicData) {
+    await pace.map(partitionData, async ({ index, records }) => {
+      if (records === null || records.length < BATCH_HEADER_SIZE) return
+      const header = readBatchHeader(records, 0)
+      const { producerId, producerEpoch } = header
+      if (!isTransactional(header) || !Number.isSafeInteger(producerId)) return
+      producer = { transactionalId, producerId, producerEpoch }
+      const found = await findPartition(broker, name === '' ? { topicId } : { name }, index)
+      if (typeof found !== 'number') partitions.add(found)
+    })
+  }
+  const addsPartitions = apiVersion >= ADDS_PARTITIONS_SINCE
+  const write = { producer, partitions: [...partitions], addsPartitions }
+  return broker.verifier.verify(write, (verification) =>
+    append((partition, header) => {
+      const errorCode = abortableSince(11, apiVersion, verification.check(partition, header))
+      if (errorCode === 0) return addsPartitions ? checkFirstSequence(partition, header) : null
+      const verdict = errorCode === UNVERIFIED ? 'has not confirmed yet' : 'denies'
+      const message = `Cannot append to ${partition.replica.name}: the coordinator ${verdict} that it is in a transaction of producer ${header.producerId}, epoch ${header.producerEpoch}`
+      return { errorCode, message }
+    }),
+  )
+}
+
+/** With TV2 each transaction starts at sequence 0, so even an unknown producer's gap shows. */
+const checkFirstSequence: TransactionCheck = ({ log }, { producerId, baseSequence }) => {
+  if (baseSequence === 0 || log.producer(producerId) !== null) return null
+  const message = `Cannot append the first batch of producer ${producerId}: found sequence ${baseSequence}, need 0`
+  return { errorCode: errorCodes.OUT_OF_ORDER_SEQUENCE_NUMBER, message }
+}
