@@ -1,4 +1,5 @@
 import { cluster } from './cluster/index.ts'
+import { transactions } from './cluster/transactions/index.ts'
 import { embedded } from './embedded/index.ts'
 import { outage } from './outage/index.ts'
 import { quorum } from './quorum/index.ts'
@@ -15,6 +16,7 @@ interface Runnable {
 export const simulations: readonly Runnable[] = [
   runnable(storage),
   runnable(cluster),
+  runnable(transactions),
   runnable(outage),
   runnable(quorum),
   runnable(embedded),

@@ -15,7 +15,7 @@ test.each([
   [5841, 83, 15, 'two headers that lied about their epoch'],
   [6079, 54, 5, 'a leader with a successor, who told a producer that its records were gone'],
 ])('seed %i, which once failed: %#', async (seed, operationsMax, faultsMax) => {
-  const { failure } = await runCluster(drawCluster(seed, { operationsMax, faultsMax }))
+  const { failure } = await runCluster(drawCluster(seed, { operationsMax, faultsMax }, 0))
   expect(failure).toBeNull()
 })
 

@@ -5,7 +5,7 @@ import type { RunningNode } from '../../src/node/index.ts'
 import { formatDirectories } from '../../src/quorum/index.ts'
 import type { Machine, SimProcess, World } from '../index.ts'
 import { LOG_DIR } from './profile.ts'
-import type { ClusterProfile, NodePlan } from './profile.ts'
+import type { ClusterPlan, NodePlan } from './profile.ts'
 
 /** What a voter of the metadata quorum must keep. */
 const VOICE: ReadonlySet<string> = new Set(['meta.properties', '__cluster_metadata-0'])
@@ -26,7 +26,7 @@ export class ClusterNode {
   /** Why it ended last, where it ended by itself. */
   lastProblem: Error | null = null
 
-  constructor(world: World, plan: NodePlan, profile: ClusterProfile) {
+  constructor(world: World, plan: NodePlan, profile: ClusterPlan) {
     this.id = plan.id
     this.#plan = plan
     const { disk } = profile
@@ -160,7 +160,7 @@ export class ClusterNode {
 export class Cluster {
   readonly nodes: readonly ClusterNode[]
 
-  constructor(world: World, profile: ClusterProfile) {
+  constructor(world: World, profile: ClusterPlan) {
     this.nodes = profile.nodes.map((plan) => new ClusterNode(world, plan, profile))
   }
 

@@ -33,9 +33,13 @@ const TROUBLE: ReadonlySet<number> = new Set([
   errorCodes.NETWORK_EXCEPTION,
 ])
 
+export function isTrouble(errorCode: number): boolean {
+  return TROUBLE.has(errorCode)
+}
+
 /** Throws {@link Violation} for an error that no client could make sense of. */
 export function checkTrouble(operation: string, errorCode: number): void {
-  if (TROUBLE.has(errorCode)) return
+  if (isTrouble(errorCode)) return
   throw new Violation(
     'unclear error',
     `${operation} was answered with ${errorName(errorCode)} (${errorCode})`,

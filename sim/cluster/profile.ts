@@ -9,13 +9,15 @@
  *
  * What must hold then: what was acknowledged with acks=all, or read by a consumer, is there for good, once, at its offset, in its order; in the page cache of
  * all in-sync replicas that is true of every fault but those of power and disk. Once all faults are over, the cluster is whole again within two minutes, and
- * replicas are the same byte by byte, what had rotted included.
+ * replicas are the same byte by byte, what had rotted included. Some seeds also run transactions: `transactions/workload.ts` says what must hold for them.
  */
 import type { Prng } from '../../src/base/index.ts'
 import { World } from '../index.ts'
 import type { SimNetworkOptions, VolumeOptions } from '../index.ts'
 import { withJournal } from '../journal-size.ts'
 import type { ProfileBounds } from '../seeds.ts'
+import { drawTransactions, TIMEOUT_CHECK_MS } from './transactions/plan.ts'
+import type { TransactionPlan } from './transactions/plan.ts'
 
 const FAULT_KINDS = [
   'kill',
@@ -70,13 +72,23 @@ export interface ClusterProfile {
   readonly faultGapMs: readonly [number, number]
   /** The node whose disk forgets bits; null: none does. */
   readonly rottingNode: number | null
+  /** Null in seeds without transactions. */
+  readonly transactions: TransactionPlan | null
 }
+
+export type ClusterPlan = Pick<ClusterProfile, 'nodes' | 'disk'>
 
 export const LOG_DIR = '/data'
 export const KAFKA_PORT = 9092
 const CONTROLLER_PORT = 9093
+/** The fraction of seeds that also run transactions. */
+const TRANSACTION_SHARE = 0.15
 
-export function drawCluster(seed: number, bounds: ProfileBounds = {}): ClusterProfile {
+export function drawCluster(
+  seed: number,
+  bounds: ProfileBounds = {},
+  transactionShare = TRANSACTION_SHARE,
+): ClusterProfile {
   const prng = new World({ seed }).prng('cluster profile')
   const nodeCount = prng.pick([1, 2, 3, 3, 3, 3, 4, 5])
   const replicationFactor = Math.min(nodeCount, 3)
@@ -118,7 +130,23 @@ export function drawCluster(seed: number, bounds: ProfileBounds = {}): ClusterPr
     faults: Math.min(faults, bounds.faultsMax ?? Infinity),
     faultGapMs,
     rottingNode,
+    transactions: drawTransactions(seed, transactionShare),
   }
+}
+
+/** Up to three nodes that replicate everything, for a scripted test. */
+export function calmCluster(
+  nodeCount: number,
+  properties: Readonly<Record<string, string>>,
+): ClusterPlan {
+  const prng = new World({ seed: 1 }).prng('calm cluster')
+  const size = {
+    nodeCount,
+    replicationFactor: nodeCount,
+    minInsyncReplicas: Math.max(1, nodeCount - 1),
+  }
+  const shared = new Map([...drawProperties(prng, size), ...Object.entries(properties)])
+  return { nodes: planNodes(prng, nodeCount, withJournal(1, shared)), disk: {} }
 }
 
 /** Not together with the loss of all that a node holds: it may have been the last whole copy. */
@@ -130,7 +158,7 @@ function withRot(kinds: readonly FaultKind[]): FaultKind[] {
 export function describeCluster(profile: ClusterProfile): string {
   const { nodes, flushBeforeAck, replicationFactor, minInsyncReplicas, clients } = profile
   const { operations, faults, faultKinds, faultGapMs, network } = profile
-  return `nodes=${nodes.length} flush.before.ack=${flushBeforeAck} rf=${replicationFactor} min.isr=${minInsyncReplicas} deletes=${profile.deletesTopics} clients=${clients} operations=${operations} faults=${faults} (${faultKinds.join(' ')}) every ${faultGapMs.join('-')} ms network=${JSON.stringify(network)} ${[...(nodes[0]?.properties ?? [])].map(([key, value]) => `${key}=${value}`).join(' ')}`
+  return `nodes=${nodes.length} flush.before.ack=${flushBeforeAck} rf=${replicationFactor} min.isr=${minInsyncReplicas} deletes=${profile.deletesTopics} clients=${clients} operations=${operations} faults=${faults} (${faultKinds.join(' ')}) every ${faultGapMs.join('-')} ms transactions=${JSON.stringify(profile.transactions)} network=${JSON.stringify(network)} ${[...(nodes[0]?.properties ?? [])].map(([key, value]) => `${key}=${value}`).join(' ')}`
 }
 
 interface Size {
@@ -152,6 +180,10 @@ function drawProperties(prng: Prng, size: Size): Map<string, string> {
     ['min.insync.replicas', String(size.minInsyncReplicas)],
     ['offsets.topic.num.partitions', '2'],
     ['offsets.topic.replication.factor', String(size.replicationFactor)],
+    ['transaction.state.log.num.partitions', '2'],
+    ['transaction.state.log.replication.factor', String(size.replicationFactor)],
+    ['transaction.state.log.min.isr', String(size.minInsyncReplicas)],
+    ['transaction.abort.timed.out.transaction.cleanup.interval.ms', String(TIMEOUT_CHECK_MS)],
     ['replica.lag.time.max.ms', String(prng.pick([1_500, 5_000, 30_000]))],
     ['broker.session.timeout.ms', String(prng.pick([3_000, 9_000]))],
     ['broker.heartbeat.interval.ms', '1000'],

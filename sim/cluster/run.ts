@@ -14,6 +14,7 @@ import { Nemesis } from './nemesis.ts'
 import type { ClusterProfile } from './profile.ts'
 import { checkReplicas } from './replicas.ts'
 import { ClusterShadow, TOPICS } from './shadow.ts'
+import { TransactionWorkload } from './transactions/workload.ts'
 import { clientOf, workloadOf } from './workload.ts'
 
 const RUN_MS_MAX = 60 * 60_000
@@ -43,6 +44,7 @@ export class ClusterRun {
   readonly cluster: Cluster
   readonly shadow: ClusterShadow
   readonly workload: Workload<ClusterShadow>
+  readonly transactions: TransactionWorkload | null
   readonly inspector: SimClient
   /** Called when all is quiet and the replicas are about to be compared: mutations hook in here. */
   beforeComparison: () => void = () => {}
@@ -68,7 +70,9 @@ export class ClusterRun {
     this.inspector = clientOf(machine.process('inspector'))
     this.#clerk = machine.process('clerk')
     this.#nemesis = new Nemesis(this.world, this.cluster, this.inspector, profile)
-    for (const client of this.workload.clients) {
+    this.transactions =
+      profile.transactions && new TransactionWorkload(this.world, profile, profile.transactions)
+    for (const client of [...this.workload.clients, ...(this.transactions?.clients ?? [])]) {
       client.onAnswered = (nodeId) => this.#nemesis.answered(nodeId)
     }
   }
@@ -85,6 +89,8 @@ export class ClusterRun {
     const isWorking = this.workload.run()
     let failure: unknown = null
     isWorking.catch((error: unknown) => (failure = error))
+    const isTransacting = this.transactions?.run()
+    isTransacting?.catch((error: unknown) => (failure = error))
     // Faults begin when there is something that they can hurt.
     await this.#until(() => this.shadow.targets().length > 0 || failure !== null, WHOLE_MS_MAX)
     const startMs = this.world.nowMs
@@ -96,10 +102,13 @@ export class ClusterRun {
       this.#nemesis.rethrow()
     }
     await isWorking
+    this.transactions?.stop()
     this.#nemesis.heal()
     await this.#until(() => this.cluster.nodes.every(({ isHeld }) => !isHeld), WHOLE_MS_MAX)
     this.#nemesis.rethrow()
+    await isTransacting
     await this.#becomeWhole()
+    if (this.#profile.transactions?.checksReplay === true) await this.#checkReplay()
     this.#isOver = true
     await isWatching
     this.#compare()
@@ -125,12 +134,24 @@ export class ClusterRun {
   async #becomeWhole(): Promise<void> {
     const endMs = this.world.nowMs + WHOLE_MS_MAX
     for (;;) {
-      const missing = (await whatIsMissing(this.inspector, this.shadow)) ?? this.#whatIsRotten()
+      const missing =
+        (await whatIsMissing(this.inspector, this.shadow)) ??
+        (await this.transactions?.whatIsMissing()) ??
+        this.#whatIsRotten()
       if (missing === null) return
       this.world.note(`not whole: ${missing}`)
       if (this.world.nowMs > endMs) throw new Violation('liveness', missing)
       await this.#sleep(500)
     }
+  }
+
+  /** After a restart of all nodes, the coordinators must have the state that they had before. */
+  async #checkReplay(): Promise<void> {
+    const live = JSON.stringify(await this.transactions?.coordinatorState())
+    for (const node of this.cluster.nodes) node.kill()
+    await this.#becomeWhole()
+    const replayed = JSON.stringify(await this.transactions?.coordinatorState())
+    if (live !== replayed) throw new Violation('replay', `${live} has become ${replayed}`)
   }
 
   /** Replicas that nobody reads from have to get their bytes back as well. */

@@ -32,5 +32,6 @@ export function drawOutage(seed: number, bounds: ProfileBounds = {}): ClusterPro
     faults: Math.min(outages, bounds.faultsMax ?? Infinity),
     faultGapMs: prng.pick([[20, 400] as const, [200, 4_000] as const]),
     rottingNode: null,
+    transactions: null,
   }
 }

@@ -1,0 +1,36 @@
+/** What a seed decides about its transactions. */
+import type { TopicPartition } from '../../../src/log/index.ts'
+import { World } from '../../index.ts'
+
+export const TOPIC = 'accounts'
+/** Groups commit their offsets for this partition. */
+export const FIRST: TopicPartition = { topic: TOPIC, partition: 0 }
+export const PARTITIONS: readonly TopicPartition[] = [FIRST, { topic: TOPIC, partition: 1 }]
+export const TIMEOUT_CHECK_MS = 500
+
+export interface TransactionPlan {
+  readonly producers: number
+  readonly timeoutMs: number
+  /** `transaction.version` goes from 0 to 2 once this many transactions have begun. */
+  readonly upgradeAfter: number
+  readonly topicConfigs: Readonly<Record<string, string>>
+  /** At the end all nodes restart, and must rebuild the same state from their logs. */
+  readonly checksReplay: boolean
+}
+
+/**
+ * Uses its own generator, so that the rest of a profile does not depend on it.
+ *
+ * @param share the fraction of seeds that get a plan
+ */
+export function drawTransactions(seed: number, share: number): TransactionPlan | null {
+  const prng = new World({ seed }).prng('transaction plan')
+  if (prng.float() >= share) return null
+  return {
+    producers: prng.int(2, 3),
+    timeoutMs: prng.pick([1_000, 4_000]),
+    upgradeAfter: prng.pick([0, 0, 10, Infinity]),
+    topicConfigs: prng.chance(0.5) ? { 'segment.ms': '3000' } : {},
+    checksReplay: prng.chance(0.3),
+  }
+}

@@ -1,0 +1,156 @@
+/** What consumers and administrators ask about transactions. */
+import { AbortedFilter } from '../../../src/client/consumer/aborted-filter.ts'
+import type { TopicPartition } from '../../../src/log/index.ts'
+import { TRANSACTION_VERSION } from '../../../src/metadata/index.ts'
+import * as kafka from '../../../src/protocol/index.ts'
+import { offsetEndOf, readRecords, wholeBatches } from '../../../src/records/index.ts'
+import { Violation } from '../../violation.ts'
+import { groupShard, transactionShard } from './router.ts'
+import type { Router } from './router.ts'
+
+const READ_COMMITTED = 1
+
+export interface CommittedRead {
+  /** What a read_committed consumer passes to its application. */
+  readonly values: readonly string[]
+  /** The consumer's next position. */
+  readonly offsetEnd: number
+}
+
+/** One fetch. */
+export async function fetchCommitted(
+  router: Router,
+  to: TopicPartition,
+  fetchOffset: number,
+  { maxBytes = 1_000_000, maxWaitMs = 0 } = {},
+): Promise<CommittedRead> {
+  const partitions = [{ partition: to.partition, fetchOffset, partitionMaxBytes: maxBytes }]
+  const topics = [{ topic: to.topic, partitions }]
+  const fetched = await router.send({
+    to,
+    api: [kafka.FetchRequest, kafka.FetchResponse],
+    version: 12,
+    request: { maxWaitMs, minBytes: 1, isolationLevel: READ_COMMITTED, topics },
+    pick({ responses }) {
+      const found = responses[0]?.partitions[0]
+      // A former leader that has lost its disk answers this. Ask the current one.
+      return found?.errorCode === kafka.errorCodes.OFFSET_OUT_OF_RANGE ? undefined : found
+    },
+  })
+  expectOneOf('Fetch', fetched.errorCode)
+  const records = fetched.records ?? Buffer.alloc(0)
+  const filter = new AbortedFilter(fetched.abortedTransactions)
+  const values: string[] = []
+  let offsetEnd = fetchOffset
+  for (const header of wholeBatches(records)) {
+    offsetEnd = offsetEndOf(header)
+    if (!filter.passes(records, header)) continue
+    for (const { value } of readRecords(records, header)) values.push(String(value))
+  }
+  return { values, offsetEnd }
+}
+
+/** Fetches until nothing more comes. */
+export async function readCommitted(
+  router: Router,
+  from: TopicPartition,
+  offset = 0,
+): Promise<CommittedRead> {
+  const first = await fetchCommitted(router, from, offset)
+  if (first.offsetEnd === offset) return first
+  const rest = await readCommitted(router, from, first.offsetEnd)
+  return { ...rest, values: [...first.values, ...rest.values] }
+}
+
+export async function endOffset(
+  router: Router,
+  to: TopicPartition,
+  isolation: 'committed' | 'uncommitted',
+): Promise<number> {
+  const topics = [{ name: to.topic, partitions: [{ partitionIndex: to.partition, timestamp: -1 }] }]
+  const { offset } = await router.send({
+    to,
+    api: [kafka.ListOffsetsRequest, kafka.ListOffsetsResponse],
+    version: 7,
+    request: {
+      replicaId: -1,
+      isolationLevel: isolation === 'committed' ? READ_COMMITTED : 0,
+      topics,
+    },
+    pick: (answer) => answer.topics[0]?.partitions[0],
+  })
+  return offset
+}
+
+/** The group's offset; -1 if it has none, 'unstable' while a transaction has a newer one. */
+export async function stableOffset(
+  router: Router,
+  groupId: string,
+  of: TopicPartition,
+): Promise<number | 'unstable'> {
+  const { errorCode, committedOffset } = await router.send({
+    to: groupShard(groupId),
+    api: [kafka.OffsetFetchRequest, kafka.OffsetFetchResponse],
+    version: 7,
+    request: {
+      groupId,
+      topics: [{ name: of.topic, partitionIndexes: [of.partition] }],
+      requireStable: true,
+    },
+    pick: ({ topics }) => topics[0]?.partitions[0],
+  })
+  expectOneOf('OffsetFetch', errorCode, kafka.errorCodes.UNSTABLE_OFFSET_COMMIT)
+  return errorCode === 0 ? committedOffset : 'unstable'
+}
+
+export function describeTransaction(router: Router, transactionalId: string) {
+  return router.send({
+    to: transactionShard(transactionalId),
+    api: [kafka.DescribeTransactionsRequest, kafka.DescribeTransactionsResponse],
+    version: 0,
+    request: { transactionalIds: [transactionalId] },
+    pick: ({ transactionStates }) => transactionStates[0],
+  })
+}
+
+export async function createTopic(
+  router: Router,
+  name: string,
+  numPartitions: number,
+  settings: Readonly<Record<string, string>>,
+): Promise<void> {
+  const configs = Object.entries(settings).map(([key, value]) => ({ name: key, value }))
+  const { errorCode } = await router.send({
+    to: null,
+    api: [kafka.CreateTopicsRequest, kafka.CreateTopicsResponse],
+    version: 7,
+    request: {
+      topics: [{ name, numPartitions, replicationFactor: -1, assignments: [], configs }],
+      timeoutMs: 5_000,
+    },
+    pick: ({ topics }) => topics[0],
+  })
+  expectOneOf('CreateTopics', errorCode, kafka.errorCodes.TOPIC_ALREADY_EXISTS)
+}
+
+/** Raises `transaction.version` to 2. */
+export async function upgradeToTv2(router: Router): Promise<void> {
+  const { errorCode } = await router.send({
+    to: null,
+    api: [kafka.UpdateFeaturesRequest, kafka.UpdateFeaturesResponse],
+    version: 2,
+    request: {
+      timeoutMs: 5_000,
+      featureUpdates: [{ feature: TRANSACTION_VERSION, maxVersionLevel: 2 }],
+    },
+    pick: (answer) =>
+      answer.errorMessage?.includes('has not registered') === true ? undefined : answer,
+  })
+  expectOneOf('UpdateFeatures', errorCode)
+}
+
+/** Throws {@link Violation} unless the code is 0 or one of `allowed`. */
+export function expectOneOf(request: string, errorCode: number, ...allowed: number[]): void {
+  if (errorCode === 0 || allowed.includes(errorCode)) return
+  throw new Violation('unclear error', `${request} was answered with ${kafka.errorName(errorCode)}`)
+}

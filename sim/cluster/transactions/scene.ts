@@ -1,0 +1,102 @@
+/** A simulated cluster without random faults, for tests that script their own. */
+import { present } from '../../../src/base/index.ts'
+import type { TopicPartition } from '../../../src/log/index.ts'
+import type { Message } from '../../../src/wire/index.ts'
+import { World } from '../../index.ts'
+import { Cluster } from '../cluster.ts'
+import type { ClusterNode } from '../cluster.ts'
+import { calmCluster } from '../profile.ts'
+import { clientOf } from '../workload.ts'
+import { PARTITIONS, TOPIC } from './plan.ts'
+import { TransactionalProducer } from './producer.ts'
+import type { Protocol } from './producer.ts'
+import { createTopic, endOffset, expectOneOf, readCommitted } from './requests.ts'
+import { Router } from './router.ts'
+
+export interface SceneOptions {
+  /** Default 1. */
+  readonly nodes?: number
+  readonly properties?: Readonly<Record<string, string>>
+  readonly topicConfigs?: Readonly<Record<string, string>>
+}
+
+/** Starts the cluster, creates {@link TOPIC}, and runs the script in virtual time. */
+export function play(
+  options: SceneOptions,
+  script: (scene: Scene) => Promise<void>,
+): Promise<void> {
+  const scene = new Scene(options)
+  const whole = async (): Promise<void> => {
+    for (const node of scene.cluster.nodes) await node.format()
+    for (const node of scene.cluster.nodes) node.start()
+    while (!scene.cluster.nodes.every(({ isUp }) => isUp)) await scene.sleep(100)
+    await createTopic(scene.router, TOPIC, PARTITIONS.length, options.topicConfigs ?? {})
+    await script(scene)
+  }
+  return scene.world.settle(whole(), { forMs: 20 * 60_000 })
+}
+
+export class Scene {
+  readonly world = new World({ seed: 1 })
+  readonly cluster: Cluster
+  readonly router: Router
+  readonly #machine = this.world.machine('clients')
+
+  constructor({ nodes = 1, properties = {} }: SceneOptions) {
+    this.cluster = new Cluster(this.world, calmCluster(nodes, properties))
+    this.router = this.newRouter()
+  }
+
+  /** A client with its own connections. */
+  newRouter(): Router {
+    return new Router(
+      clientOf(this.#machine.process('client')),
+      this.cluster.nodes.map(({ id }) => id),
+    )
+  }
+
+  async producer(
+    id: string,
+    protocol: Protocol,
+    timeoutMs?: number,
+  ): Promise<TransactionalProducer> {
+    const producer = new TransactionalProducer(this.router, id, protocol)
+    expectOneOf('InitProducerId', await producer.init(timeoutMs))
+    return producer
+  }
+
+  /** Sends one request to node 1. */
+  async ask<Q, A>(
+    request: Message<unknown, Q>,
+    response: Message<A, unknown>,
+    draft: Q,
+  ): Promise<A> {
+    const reply = await this.router.client.send(1, request, response, draft)
+    if (reply.kind !== 'answer') throw new Error(`${request.name} got no answer`)
+    return reply.answer
+  }
+
+  /** Gives markers a second to arrive. Returns the committed values, then 'OPEN' if there is more. */
+  async read(partition: TopicPartition): Promise<string[]> {
+    await this.sleep(1_000)
+    const end = await endOffset(this.router, partition, 'uncommitted')
+    const { values, offsetEnd } = await readCommitted(this.router, partition)
+    return offsetEnd < end ? [...values, 'OPEN'] : [...values]
+  }
+
+  leaderOf(partition: TopicPartition): ClusterNode {
+    return present(
+      this.cluster.node(this.router.leaderOf(partition).leaderId) ?? undefined,
+      'the leader is known',
+    )
+  }
+
+  async restart(how: 'stop' | 'kill' | 'powerCut'): Promise<void> {
+    await Promise.all(this.cluster.nodes.map(async (node) => node[how]()))
+    for (const node of this.cluster.nodes) node.start()
+  }
+
+  sleep(delayMs: number): Promise<void> {
+    return this.router.client.sleep(delayMs)
+  }
+}
