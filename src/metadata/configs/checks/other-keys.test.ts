@@ -3,8 +3,7 @@ import { brokerConfigNames } from '../broker/broker-configs.ts'
 import { checkBrokerConfigs, checkDynamicBrokerConfigs } from './broker-check.ts'
 
 /** The other names in KafkaConfig.configNames of Apache Kafka 4.3.1. */
-const APACHE = `add.partitions.to.txn.retry.backoff.max.ms add.partitions.to.txn.retry.backoff.ms
-  alter.config.policy.class.name client.quota.callback.class config.providers
+const APACHE = `alter.config.policy.class.name client.quota.callback.class config.providers
   controller.performance.always.log.threshold.ms controller.performance.sample.period.ms
   create.topic.policy.class.name delegation.token.expiry.check.interval.ms
   delegation.token.expiry.time.ms delegation.token.max.lifetime.ms delegation.token.secret.key
