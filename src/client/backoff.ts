@@ -1,4 +1,5 @@
 import type { ClusterClient } from './cluster-client.ts'
+import { mayPass, UnreachableError } from './errors.ts'
 
 const FIRST_MS = 50
 const LONGEST_MS = 1_000
@@ -28,5 +29,21 @@ export class Backoff {
   reset(): void {
     this.#endMs = null
     this.#nextMs = FIRST_MS
+  }
+}
+
+/**
+ * Repeats `ask` while it fails with a retriable error, for at most the client's timeout. An
+ * unreachable node is reported at once.
+ */
+export async function withRetries<T>(client: ClusterClient, ask: () => Promise<T>): Promise<T> {
+  const backoff = new Backoff(client, client.timeoutMs)
+  for (;;) {
+    try {
+      return await ask()
+    } catch (error) {
+      const isFinal = error instanceof UnreachableError || !mayPass(error)
+      if (isFinal || !(await backoff.pause())) throw error
+    }
   }
 }

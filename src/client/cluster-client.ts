@@ -1,6 +1,6 @@
 /**
  * Opens and caches connections to the nodes of any Kafka cluster: to any broker, a given broker,
- * the controller, or a group's coordinator.
+ * the controller, or a coordinator.
  */
 import type { FetchJson, Io } from '../io/index.ts'
 import {
@@ -26,6 +26,9 @@ export interface ClientIo extends Pick<Io, 'clock' | 'network' | 'entropy'> {
   /** Reads the HTTP ports of Highwater nodes. */
   readonly fetchJson: FetchJson
 }
+
+/** The key types of FindCoordinator. */
+const KEY_TYPES = { group: 0, 'transactional id': 1 } as const
 
 export class ClusterClient {
   /** Timeout for connecting, for each request, and for all retries of one operation together. */
@@ -125,15 +128,28 @@ export class ClusterClient {
    * @param purpose each purpose gets its own connection, because a node responds in order and a
    *   slow request would delay the others
    */
-  async coordinator(groupId: string, purpose = ''): Promise<NodeConnection> {
+  coordinator(groupId: string, purpose = ''): Promise<NodeConnection> {
+    return this.#findCoordinator('group', groupId, purpose)
+  }
+
+  /** A connection to the coordinator of a transactional id. */
+  transactionCoordinator(transactionalId: string): Promise<NodeConnection> {
+    return this.#findCoordinator('transactional id', transactionalId, '')
+  }
+
+  async #findCoordinator(
+    kind: keyof typeof KEY_TYPES,
+    key: string,
+    purpose: string,
+  ): Promise<NodeConnection> {
     const backoff = new Backoff(this, this.timeoutMs)
     for (;;) {
       const node = await this.any()
       const batched = (node.versionOf(FindCoordinatorRequest) ?? 0) >= 4
       const answer = await node.send(FindCoordinatorRequest, FindCoordinatorResponse, {
-        key: groupId,
-        keyType: 0,
-        coordinatorKeys: [groupId],
+        key,
+        keyType: KEY_TYPES[kind],
+        coordinatorKeys: [key],
       })
       const found = batched ? answer.coordinators[0] : answer
       if (found?.errorCode === 0) {
@@ -141,7 +157,7 @@ export class ClusterClient {
       }
       const errorCode = found?.errorCode ?? errorCodes.COORDINATOR_NOT_AVAILABLE
       if (!isRetriable(errorCode) || !(await backoff.pause())) {
-        checkError(errorCode, `find the coordinator of group '${groupId}'`, found?.errorMessage)
+        checkError(errorCode, `find the coordinator of ${kind} '${key}'`, found?.errorMessage)
       }
     }
   }

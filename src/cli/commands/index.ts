@@ -40,6 +40,11 @@ export const commands: readonly CommandEntry[] = [
     load: () => import('./group.ts'),
   },
   {
+    name: 'txn',
+    summary: 'Transactions: list, describe, abort, find hanging ones',
+    load: () => import('./txn.ts'),
+  },
+  {
     name: 'config',
     summary: 'Configuration of topics and brokers',
     load: () => import('./config.ts'),

@@ -14,9 +14,9 @@ import {
   readConsumerProtocol,
 } from '../../protocol/index.ts'
 import type { NodeConnection } from '../../rpc/index.ts'
-import { Backoff } from '../backoff.ts'
+import { Backoff, withRetries } from '../backoff.ts'
 import type { ClusterClient } from '../cluster-client.ts'
-import { checkError, KafkaError, mayPass } from '../errors.ts'
+import { checkError, KafkaError } from '../errors.ts'
 import { comparePartitions, partitionName } from '../partitions.ts'
 import type { TopicPartition } from '../partitions.ts'
 
@@ -84,20 +84,12 @@ export interface GroupDescription {
 }
 
 /** Runs `ask` on the group's coordinator. Retries while the coordinator is loading or moving. */
-export async function askCoordinator<T>(
+export function askCoordinator<T>(
   client: ClusterClient,
   group: string,
   ask: (node: NodeConnection) => Promise<T>,
 ): Promise<T> {
-  const backoff = new Backoff(client, client.timeoutMs)
-  for (;;) {
-    try {
-      return await ask(await client.coordinator(group))
-    } catch (error) {
-      const isGone = error instanceof Error && error.name === 'UnreachableError'
-      if (isGone || !mayPass(error) || !(await backoff.pause())) throw error
-    }
-  }
+  return withRetries(client, async () => ask(await client.coordinator(group)))
 }
 
 /** Throws KafkaError GROUP_ID_NOT_FOUND if the group does not exist. */
@@ -189,18 +181,21 @@ export interface Committed extends TopicPartition {
 /**
  * Returns the group's committed offsets for `partitions`, or for all partitions if null. Partitions
  * without a commit are left out.
+ *
+ * @param requireStable wait for offsets that are part of an open transaction (KIP-447)
  */
 export function committedOffsets(
   client: ClusterClient,
   group: string,
   partitions: readonly TopicPartition[] | null,
+  { requireStable = false } = {},
 ): Promise<Committed[]> {
   const topics = partitions === null ? null : topicsOf(partitions)
   return askCoordinator(client, group, async (node) => {
     const answer = await node.send(
       OffsetFetchRequest,
       OffsetFetchResponse,
-      { groupId: group, topics, groups: [{ groupId: group, topics }] },
+      { groupId: group, topics, groups: [{ groupId: group, topics }], requireStable },
       { versionMax: OFFSET_VERSION_MAX },
     )
     // Old versions put the result at the top level; new versions return a list of groups.

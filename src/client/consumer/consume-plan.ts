@@ -1,5 +1,6 @@
 /** Turns a requested range into start and end offsets for each partition. */
 import type { ClusterClient } from '../cluster-client.ts'
+import { END, listOffsets } from '../offsets/list-offsets.ts'
 import type { Isolation } from '../offsets/list-offsets.ts'
 import type { LogEnds, OffsetRange } from '../offsets/offset-spec.ts'
 import { logEnds, resolveOffsets } from '../offsets/resolve.ts'
@@ -21,6 +22,8 @@ export async function planPartitions(
   partitions: readonly TopicPartition[],
   { range, stopsAtEnd, isolation, warn }: PlanOptions,
 ): Promise<PartitionPlan[]> {
+  // Read first: a last stable offset that is lower although it is read later proves an open transaction.
+  const highWatermarks = await listOffsets(client, partitions, END)
   const ends = await logEnds(client, partitions, isolation)
   const froms = await resolveOffsets(client, partitions, range.from, ends)
   const tos = range.to === null ? null : await resolveOffsets(client, partitions, range.to, ends)
@@ -28,12 +31,18 @@ export async function planPartitions(
     const name = partitionName({ topic, partition })
     const known = ends.get(name) ?? { start: 0, end: 0 }
     const asked = froms.get(name) ?? known.start
-    const from = within(asked, known)
+    const logEnd = Math.max(known.end, highWatermarks.get(name) ?? 0)
+    const from = within(asked, { start: known.start, end: logEnd })
     if (from !== asked) {
-      warn(`${name}: offset ${asked} lies outside ${known.start} to ${known.end}; using ${from}`)
+      warn(`${name}: offset ${asked} lies outside ${known.start} to ${logEnd}; using ${from}`)
     }
-    const limits = [tos?.get(name) ?? Infinity, stopsAtEnd ? known.end : Infinity]
-    const to = Math.min(...limits)
+    const rangeEnd = tos?.get(name) ?? Infinity
+    if (stopsAtEnd && known.end < Math.min(logEnd, rangeEnd)) {
+      warn(
+        `${name}: stopping at offset ${known.end} of ${logEnd}, where an open transaction begins`,
+      )
+    }
+    const to = Math.min(rangeEnd, stopsAtEnd ? known.end : Infinity)
     return { topic, partition, from, to: to === Infinity ? null : to }
   })
 }

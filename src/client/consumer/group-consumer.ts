@@ -79,7 +79,7 @@ async function planAssigned(
   { groupId, from, stopsAtEnd, isolation }: GroupConsumerOptions,
 ): Promise<PartitionPlan[]> {
   if (assigned.length === 0) return []
-  const committed = await committedOffsets(client, groupId, assigned)
+  const committed = await committedOffsets(client, groupId, assigned, { requireStable: true })
   const known = new Map(committed.map((item) => [partitionName(item), item.offset]))
   const ends = await logEnds(client, assigned, isolation)
   const starts = await resolveOffsets(client, assigned, from, ends)

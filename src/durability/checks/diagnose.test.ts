@@ -46,6 +46,7 @@ const GOOD: ClusterFacts = {
   topics: [GOOD_TOPIC],
   exposure: [],
   groups: [],
+  hanging: [],
   newestMs: new Map([['t-0', 1_000_000]]),
   nowMs: 1_000_000,
   unknown: [],

@@ -1,4 +1,4 @@
-/** Checks on stored records: unflushed ones, ones that groups have missed, and ones with future timestamps. Pure. */
+/** Checks on stored records: unflushed ones, ones that groups have missed, ones in hanging transactions, and ones with future timestamps. Pure. */
 import { isoTime } from '../../base/index.ts'
 import { outOfRangeText } from '../../client/admin/index.ts'
 import type { OutOfRange } from '../../client/admin/index.ts'
@@ -9,7 +9,12 @@ import { findingOf } from './finding.ts'
 import type { Finding } from './finding.ts'
 
 export function checkRecords(facts: ClusterFacts): Finding[] {
-  return [...onNoDisk(facts), ...lostPlaces(facts), ...fromTheFuture(facts)]
+  return [
+    ...onNoDisk(facts),
+    ...lostPlaces(facts),
+    ...hangingTransactions(facts),
+    ...fromTheFuture(facts),
+  ]
 }
 
 /** Only a note: every busy cluster with Kafka's defaults has such records. */
@@ -58,6 +63,24 @@ function lostPlaces({ groups }: ClusterFacts): Finding[] {
     // A group without members may no longer be in use.
     ...findingOf(evidence('below-start', true), { ...behind, severity: 'note' }),
   ]
+}
+
+function hangingTransactions({ hanging }: ClusterFacts): Finding[] {
+  const evidence = hanging.map((it) => {
+    const owner =
+      it.transactionalId === null
+        ? 'which no coordinator knows'
+        : `transactional id ${JSON.stringify(it.transactionalId)}`
+    return `${partitionName(it)} from offset ${it.startOffset}: producer ${it.producerId}, ${owner}`
+  })
+  return findingOf(evidence, {
+    check: 'hanging-transactions',
+    severity: 'critical',
+    problem:
+      'No coordinator will end these transactions: read_committed consumers and compaction cannot get past them',
+    advice:
+      "Abort each with 'highwater txn abort --topic <topic> --partition <number> --start-offset <offset>'",
+  })
 }
 
 /** A timestamp may be this far ahead, because clocks differ. */

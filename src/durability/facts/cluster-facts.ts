@@ -1,5 +1,6 @@
 import type { Broker, GroupLag, Health, LogDir, Settings } from '../../client/admin/index.ts'
 import type { HttpNode } from '../../client/http/index.ts'
+import type { HangingTransaction } from '../../client/transactions/index.ts'
 import type { PartitionExposure } from '../exposure.ts'
 import type { Racks, TopicFacts } from './topic-facts.ts'
 
@@ -22,6 +23,7 @@ export interface ClusterFacts {
   /** Of the partitions whose leader answered over HTTP. */
   readonly exposure: readonly PartitionExposure[]
   readonly groups: readonly GroupLag[]
+  readonly hanging: readonly HangingTransaction[]
   /** The greatest timestamp in each `topic-partition`. Only topics with time-based retention are listed. */
   readonly newestMs: ReadonlyMap<string, number>
   /** The wall clock of the machine that runs the checks. */

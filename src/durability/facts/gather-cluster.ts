@@ -10,8 +10,9 @@ import type { Broker } from '../../client/admin/index.ts'
 import { findHttpNodes, readReplicasOfAll } from '../../client/http/index.ts'
 import type { HttpNode } from '../../client/http/index.ts'
 import { KafkaError, mayPass } from '../../client/index.ts'
-import type { Address, ClusterClient } from '../../client/index.ts'
+import type { Address, ClusterClient, TopicPartition } from '../../client/index.ts'
 import { newestTimestamps } from '../../client/offsets/index.ts'
+import { findHanging } from '../../client/transactions/index.ts'
 import { SHARED_KEYS } from '../checks/cluster-checks.ts'
 import { racksOf } from './cluster-facts.ts'
 import type { BrokerFacts, ClusterFacts } from './cluster-facts.ts'
@@ -33,14 +34,26 @@ export async function gatherCluster(
   const setup = await gatherSetup(client, http)
   const unknown = [...setup.unknown]
   const groups = await attempt('Offsets of groups', unknown, () => lagOfAll(client))
-  const newestMs = await attempt('Times of records', unknown, () => newestOf(client, setup.topics))
+  const newestMs = await attempt('Times of records', unknown, () =>
+    newestTimestamps(client, ledPartitions(setup.topics.filter(agesOut))),
+  )
+  const hanging = await attempt('Hanging transactions', unknown, () =>
+    findHanging(client, ledPartitions(setup.topics)),
+  )
   const nodes = new Map(setup.brokers.flatMap((it) => (it.http === null ? [] : [[it.id, it.http]])))
   const missing = new Map<number, string>()
   const first = await readReplicasOfAll(client, nodes, null, missing)
   const second = await readReplicasOfAll(client, nodes, null, missing)
   for (const [id, why] of missing) unknown.push(`What is on the disk of broker ${id}: ${why}`)
   const exposure = exposureOf(first, second, racksOf(setup), null)
-  return { ...setup, groups: groups ?? [], newestMs: newestMs ?? new Map(), exposure, unknown }
+  return {
+    ...setup,
+    groups: groups ?? [],
+    hanging: hanging ?? [],
+    newestMs: newestMs ?? new Map(),
+    exposure,
+    unknown,
+  }
 }
 
 /**
@@ -80,22 +93,18 @@ export async function gatherSetup(
     topics,
     exposure: [],
     groups: [],
+    hanging: [],
     newestMs: new Map(),
     nowMs: client.io.clock.wallMs(),
     unknown,
   }
 }
 
-/** The greatest timestamps of the partitions that have time-based retention. */
-async function newestOf(
-  client: ClusterClient,
-  topics: readonly TopicFacts[],
-): Promise<Map<string, number> | null> {
-  const led = topics.filter(agesOut).flatMap(({ topic, partitions }) =>
-    // Skip partitions without a leader: the request would wait for them.
+/** Leaves out the partitions without a leader, because a request would wait for them. */
+function ledPartitions(topics: readonly TopicFacts[]): TopicPartition[] {
+  return topics.flatMap(({ topic, partitions }) =>
     partitions.filter(({ leader }) => leader >= 0).map(({ partition }) => ({ topic, partition })),
   )
-  return newestTimestamps(client, led)
 }
 
 async function brokerFacts(

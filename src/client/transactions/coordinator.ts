@@ -1,0 +1,135 @@
+/** Lists, describes and aborts transactions through their coordinators (KIP-664). */
+import {
+  DescribeTransactionsRequest,
+  DescribeTransactionsResponse,
+  errorCodes,
+  InitProducerIdRequest,
+  InitProducerIdResponse,
+  ListTransactionsRequest,
+  ListTransactionsResponse,
+} from '../../protocol/index.ts'
+import { withRetries } from '../backoff.ts'
+import type { ClusterClient } from '../cluster-client.ts'
+import { ArgumentError, checkError, KafkaError } from '../errors.ts'
+import { comparePartitions } from '../partitions.ts'
+import type { TopicPartition } from '../partitions.ts'
+
+export interface TransactionSummary {
+  readonly transactionalId: string
+  readonly producerId: number
+  /** Kafka's name: `Ongoing`, `CompleteCommit` … */
+  readonly state: string
+  /** The id of the coordinating broker. */
+  readonly coordinator: number
+}
+
+/** An empty or missing list matches everything. */
+export interface TransactionFilter {
+  readonly states?: readonly string[]
+  readonly producerIds?: readonly number[]
+}
+
+/**
+ * Returns the transactional ids of all brokers, sorted.
+ *
+ * @throws ArgumentError for a state that the brokers do not know
+ */
+export async function listTransactions(
+  client: ClusterClient,
+  filter: TransactionFilter,
+): Promise<TransactionSummary[]> {
+  const { brokers } = await client.metadata([])
+  const lists = await Promise.all(
+    brokers.map(({ nodeId }) => withRetries(client, () => listOnBroker(client, nodeId, filter))),
+  )
+  return lists.flat().sort((a, b) => (a.transactionalId < b.transactionalId ? -1 : 1))
+}
+
+async function listOnBroker(
+  client: ClusterClient,
+  nodeId: number,
+  { states = [], producerIds = [] }: TransactionFilter,
+): Promise<TransactionSummary[]> {
+  const node = await client.node(nodeId)
+  const answer = await node.send(ListTransactionsRequest, ListTransactionsResponse, {
+    stateFilters: [...states],
+    producerIdFilters: [...producerIds],
+  })
+  checkError(answer.errorCode, `list the transactions of node ${nodeId}`)
+  const [unknown] = answer.unknownStateFilters
+  if (unknown !== undefined) {
+    throw new ArgumentError(
+      `Cannot list the transactions in state '${unknown}': the states are Empty, Ongoing, PrepareCommit, PrepareAbort, CompleteCommit and CompleteAbort`,
+    )
+  }
+  return answer.transactionStates.map(({ transactionalId, producerId, transactionState }) => ({
+    transactionalId,
+    producerId,
+    state: transactionState,
+    coordinator: nodeId,
+  }))
+}
+
+export interface TransactionDescription extends Omit<TransactionSummary, 'coordinator'> {
+  readonly producerEpoch: number
+  readonly timeoutMs: number
+  /** When the latest transaction began, by the coordinator's clock; null if there was none. */
+  readonly startMs: number | null
+  /** The partitions that still need a commit or abort marker. */
+  readonly partitions: readonly TopicPartition[]
+}
+
+/** @throws KafkaError TRANSACTIONAL_ID_NOT_FOUND if the id is unknown or has expired */
+export function describeTransaction(
+  client: ClusterClient,
+  transactionalId: string,
+): Promise<TransactionDescription> {
+  const action = `describe transactional id '${transactionalId}'`
+  return withRetries(client, async () => {
+    const node = await client.transactionCoordinator(transactionalId)
+    const answer = await node.send(DescribeTransactionsRequest, DescribeTransactionsResponse, {
+      transactionalIds: [transactionalId],
+    })
+    const [found] = answer.transactionStates
+    if (found === undefined) throw new KafkaError(errorCodes.TRANSACTIONAL_ID_NOT_FOUND, action)
+    checkError(found.errorCode, action)
+    return {
+      transactionalId,
+      state: found.transactionState,
+      producerId: found.producerId,
+      producerEpoch: found.producerEpoch,
+      timeoutMs: found.transactionTimeoutMs,
+      startMs: found.transactionStartTimeMs < 0 ? null : found.transactionStartTimeMs,
+      partitions: found.topics
+        .flatMap(({ topic, partitions }) => partitions.map((partition) => ({ topic, partition })))
+        .sort(comparePartitions),
+    }
+  })
+}
+
+/**
+ * Aborts the open transaction of an id in the way a new producer would: InitProducerId fences the
+ * old producer, and succeeds once the markers are written. Returns the transaction as it was before.
+ *
+ * @throws KafkaError INVALID_TXN_STATE if no transaction is open; the producer is then not fenced
+ */
+export async function abortTransaction(
+  client: ClusterClient,
+  transactionalId: string,
+): Promise<TransactionDescription> {
+  const action = `abort the transaction of '${transactionalId}'`
+  const found = await describeTransaction(client, transactionalId)
+  if (found.state !== 'Ongoing') {
+    const detail = `Its state is ${found.state}, not Ongoing.`
+    throw new KafkaError(errorCodes.INVALID_TXN_STATE, action, detail)
+  }
+  await withRetries(client, async () => {
+    const node = await client.transactionCoordinator(transactionalId)
+    const { errorCode } = await node.send(InitProducerIdRequest, InitProducerIdResponse, {
+      transactionalId,
+      transactionTimeoutMs: found.timeoutMs,
+    })
+    checkError(errorCode, action)
+  })
+  return found
+}
