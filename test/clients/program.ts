@@ -6,7 +6,7 @@
  * Arguments: `--bootstrap HOST:PORT --corpus FILE` to run the checks, `--bootstrap HOST:PORT --read TOPIC=FILE ...` to
  * read what all clients wrote; `--only TEXT` leaves out the checks without TEXT in their name.
  */
-import { run as runProcess } from '../harness/processes.ts'
+import { Child, run as runProcess } from '../harness/processes.ts'
 import type { ClientContext } from './context.ts'
 import {
   installConfluentKafka,
@@ -14,28 +14,35 @@ import {
   installOrReport,
   type Installed,
 } from './install.ts'
+import { transactionChecks } from './transactions/checks.ts'
+import { externalProcessor } from './transactions/processor.ts'
 
 const PROGRAM_TIMEOUT_MS = 300_000
 
 interface Program {
   readonly client: string
   readonly script?: string
+  /** The first argument that starts its consume-transform-produce program. */
+  readonly processor: string
   install(): Promise<Installed>
 }
 
 const confluentKafka: Program = {
   client: 'confluent-kafka',
   script: 'test/clients/confluent-kafka/checks.py',
+  processor: 'test/clients/confluent-kafka/processor.py',
   install: installConfluentKafka,
 }
 
-const franzGo: Program = { client: 'franz-go', install: installFranzGo }
+const franzGo: Program = { client: 'franz-go', processor: '--processor', install: installFranzGo }
 
 /** The clients whose checks are programs in other languages. */
 export const programs = [confluentKafka, franzGo].map((program) => ({
   client: program.client,
-  run: (context: ClientContext): Promise<void> =>
-    runProgram(program, context, ['--corpus', context.corpus.file]),
+  run: async (context: ClientContext): Promise<void> => {
+    await runProgram(program, context, ['--corpus', context.corpus.file])
+    await runProcessor(program, context)
+  },
   readCorpora: (context: ClientContext): Promise<void> => {
     const topics = context.corpusTopics.map(({ topic, corpus }) => `${topic}=${corpus.file}`)
     return runProgram(program, context, ['--read', ...topics])
@@ -62,6 +69,14 @@ async function runProgram(
     const reason = `exit ${finished.code}: ${finished.stderr.slice(-3000)}`
     suite.record({ name: `${program.client}: its program`, outcome: 'failed', seconds: 0, reason })
   }
+}
+
+async function runProcessor(program: Program, context: ClientContext): Promise<void> {
+  const installed = await installOrReport(context.suite, program.client, () => program.install())
+  if (installed === undefined) return
+  const [file = '', ...first] = [...installed, program.processor]
+  const start = externalProcessor((args) => new Child(file, [...first, ...args]))
+  await transactionChecks(context, program.client, start)
 }
 
 function report(program: Program, context: ClientContext, line: string): void {

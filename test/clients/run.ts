@@ -17,6 +17,7 @@ import { powerCut, powerModes } from '../process/soak/power-cut.ts'
 import { powerCutCluster } from '../process/soak/power-cut-cluster.ts'
 import type { ClientContext } from './context.ts'
 import { corpusStartMs, makeCorpus, withoutNullHeaders, writeCorpus } from './corpus.ts'
+import * as java from './java/checks.ts'
 import * as kcat from './kcat.ts'
 import * as kafkajs from './kafkajs/checks.ts'
 import { programs } from './program.ts'
@@ -25,7 +26,7 @@ import { programs } from './program.ts'
 interface ClientChecks {
   readonly client: string
   run(context: ClientContext): Promise<void>
-  readCorpora(context: ClientContext): Promise<void>
+  readCorpora?(context: ClientContext): Promise<void>
 }
 
 /** The short form of test/process/soak/kill-nine.ts. */
@@ -44,8 +45,8 @@ const { values: options } = parseArgs({
 
 async function makeBroker(): Promise<Broker> {
   if (options.bootstrap !== undefined) return foreignBroker(options.bootstrap)
-  if (options.apache) return ApacheNode.create()
-  return HighwaterNode.create()
+  const settings = { 'transaction.abort.timed.out.transaction.cleanup.interval.ms': '200' }
+  return options.apache ? ApacheNode.create(settings) : HighwaterNode.create({ settings })
 }
 
 async function chosenClients(): Promise<ClientChecks[]> {
@@ -54,7 +55,9 @@ async function chosenClients(): Promise<ClientChecks[]> {
   const platformatic = isChosen('@platformatic/kafka')
     ? [await import('./platformatic/checks.ts')]
     : []
-  return [kcat, kafkajs, ...platformatic, ...programs].filter(({ client }) => isChosen(client))
+  return [kcat, kafkajs, ...platformatic, ...programs, java].filter(({ client }) =>
+    isChosen(client),
+  )
 }
 
 async function runAll(suite: Suite): Promise<void> {
@@ -75,7 +78,7 @@ async function runAll(suite: Suite): Promise<void> {
   }
   const chosen = await chosenClients()
   for (const client of chosen) await client.run(context)
-  for (const client of chosen) await client.readCorpora(context)
+  for (const client of chosen) await client.readCorpora?.(context)
   if (options.bootstrap === undefined) {
     await suite.check('the broker stops cleanly after all this', () => broker.stop())
   }

@@ -581,13 +581,6 @@ def feature_checks(checks):
         if reason not in error.str():
             raise AssertionError(f"wanted {reason!r}, found {error}")
 
-    def transactions():
-        try:
-            checks.producer(**{"transactional.id": checks.name("txn")}).init_transactions(TIMEOUT_S)
-        except KafkaException as error:
-            expect_reason(error.args[0], "does not support transactions")
-            expect_equal("fatal", error.args[0].fatal(), True)
-
     def consumer_protocol():
         topic = checks.create("protocol")
         checks.send(topic, [(0, None, b"value", [], 0)])
@@ -611,7 +604,6 @@ def feature_checks(checks):
         for what, future in (("create", created), ("delete", deleted)):
             expect_error(what, "SECURITY_DISABLED", future.result)
 
-    checks.check("feature: transactions start or fail with a reason", transactions)
     checks.check("feature: group.protocol=consumer reads or fails with a reason", consumer_protocol)
     checks.check("feature: ACLs are refused without an authorizer", acls)
 

@@ -243,7 +243,14 @@ func main() {
 	only := flag.String("only", "", "part of the names of the checks to run")
 	corpusFile := flag.String("corpus", "", "the corpus to write")
 	read := flag.Bool("read", false, "read the topics TOPIC=FILE that follow")
+	isProcessor := flag.Bool("processor", false, "run processor.go with the arguments that follow")
 	flag.Parse()
+	if *isProcessor {
+		if err := runProcessor(flag.Args()); err != nil {
+			panic(err)
+		}
+		return
+	}
 	client, err := kgo.NewClient(kgo.SeedBrokers(*bootstrap), kgo.MetadataMinAge(100*time.Millisecond))
 	if err != nil {
 		panic(err)

@@ -5,6 +5,7 @@ import { eventually } from '../../harness/suite.ts'
 import { codecs, type ClientContext, type Codec } from '../context.ts'
 import { corpusPartitions, ofPartition } from '../corpus.ts'
 import { expectEqual, expectRefusal, expectSameRecords, type ReadRecord } from '../records.ts'
+import { transactionChecks } from '../transactions/checks.ts'
 import { adminChecks } from './admin.ts'
 import {
   client,
@@ -18,6 +19,7 @@ import {
   withProducer,
   type KafkajsContext,
 } from './connection.ts'
+import { startProcessor } from './processor.ts'
 
 export { client }
 
@@ -33,6 +35,7 @@ export async function run(context: ClientContext): Promise<void> {
   await groupChecks(all)
   await offsetChecks(all)
   await adminChecks(all)
+  await transactionChecks(context, client, startProcessor)
   await admin.disconnect()
 }
 

@@ -7,6 +7,7 @@ import { eventually } from '../../harness/suite.ts'
 import { codecs, type ClientContext, type Codec } from '../context.ts'
 import { corpusPartitions, ofPartition } from '../corpus.ts'
 import { expectEqual, expectRefusal, expectSameRecords } from '../records.ts'
+import { transactionChecks } from '../transactions/checks.ts'
 import { adminChecks } from './admin.ts'
 import {
   client,
@@ -21,6 +22,7 @@ import {
   type Member,
   type PlatformaticContext,
 } from './connection.ts'
+import { startProcessor } from './processor.ts'
 
 export { client }
 
@@ -34,6 +36,7 @@ export async function run(context: ClientContext): Promise<void> {
   await staticMemberChecks(all)
   await offsetChecks(all)
   await adminChecks(all)
+  await transactionChecks(context, client, startProcessor)
   await admin.close()
 }
 
