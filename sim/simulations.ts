@@ -1,5 +1,6 @@
 import { cluster } from './cluster/index.ts'
 import { transactions } from './cluster/transactions/index.ts'
+import { compaction } from './compaction/index.ts'
 import { embedded } from './embedded/index.ts'
 import { outage } from './outage/index.ts'
 import { quorum } from './quorum/index.ts'
@@ -18,6 +19,7 @@ export const simulations: readonly Runnable[] = [
   runnable(cluster),
   runnable(transactions),
   runnable(outage),
+  runnable(compaction),
   runnable(quorum),
   runnable(embedded),
 ]

@@ -9,7 +9,14 @@ export interface Exhibit {
   /** Where in the source text; each place must be found exactly once. */
   readonly patches: readonly SourcePatch[]
   /** The profile of the simulator that must find it. */
-  readonly profile: 'storage' | 'embedded' | 'cluster' | 'transactions' | 'outage' | 'quorum'
+  readonly profile:
+    | 'storage'
+    | 'embedded'
+    | 'cluster'
+    | 'transactions'
+    | 'outage'
+    | 'quorum'
+    | 'compaction'
   /** It is found within so many seeds, beginning with 1. */
   readonly seeds: number
 }

@@ -25,7 +25,7 @@ export interface SentBatch {
 
 export function encodeBatch(batch: SentBatch): Buffer {
   const records = Array.from({ length: batch.count }, (_, index) => ({
-    key: Buffer.from(`key ${batch.id % 10}`),
+    key: Buffer.from(keyOf(batch.id, index)),
     value: valueOf(batch.id, index, batch.valueBytes),
   }))
   return buildBatch(records, {
@@ -33,6 +33,10 @@ export function encodeBatch(batch: SentBatch): Buffer {
     codec: batch.codec,
     ...(batch.sender === null ? {} : { ...batch.sender, baseSequence: batch.baseSequence }),
   })
+}
+
+export function keyOf(batchId: number, index: number): string {
+  return `key ${(batchId + (index % 3)) % 10}`
 }
 
 /** Which record a value is of; throws {@link Violation} when nobody wrote such a value. */

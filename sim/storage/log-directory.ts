@@ -17,6 +17,7 @@ interface Batch {
 }
 
 const LOG_STARTS = 'log-start-offset-checkpoint'
+const CLEAN_ENDS = 'cleaner-offset-checkpoint'
 const CHECKPOINTS = [
   'recovery-point-offset-checkpoint',
   LOG_STARTS,
@@ -42,6 +43,8 @@ export function checkLogDirectory(
       Number(offset),
     ]),
   )
+  const cleaned = disk.exists(`${dir}/${CLEAN_ENDS}`) ? linesOf(disk, `${dir}/${CLEAN_ENDS}`) : []
+  const compacted = new Set(cleaned.map(([topic, partition]) => `${topic}-${partition}`))
   let batches = 0
   for (const { name, kind } of disk.list(dir)) {
     if (kind !== 'directory' || !/^.+-\d+$/.test(name) || name.endsWith('-delete')) continue
@@ -49,7 +52,7 @@ export function checkLogDirectory(
       found.set(name, { logStart: 0, logEnd: Infinity })
       continue
     }
-    const partition = checkPartition(disk, `${dir}/${name}`, withIndexes)
+    const partition = checkPartition(disk, `${dir}/${name}`, withIndexes, compacted.has(name))
     batches += partition.batches
     found.set(name, partition.hasSegments ? partition : emptyAt(starts.get(name) ?? 0))
   }
@@ -62,6 +65,7 @@ function checkPartition(
   disk: Disk,
   path: string,
   withIndexes: boolean,
+  hasGaps: boolean,
 ): Found & { readonly batches: number; readonly hasSegments: boolean } {
   const names = disk.list(path).map(({ name }) => name)
   const bases = names.filter((name) => name.endsWith('.log')).sort()
@@ -71,7 +75,7 @@ function checkPartition(
     const base = Number(name.slice(0, -4))
     if (end !== -1 && base !== end)
       fail(path, `${name} does not begin where the one before ends, at ${end}`)
-    const segment = readSegment(disk.readFile(`${path}/${name}`), `${path}/${name}`, base)
+    const segment = readSegment(disk.readFile(`${path}/${name}`), `${path}/${name}`, base, hasGaps)
     const stem = `${path}/${name.slice(0, -4)}`
     if (withIndexes && names.includes(`${name.slice(0, -4)}.index`))
       checkIndex(disk.readFile(`${stem}.index`), stem, base, segment)
@@ -88,7 +92,7 @@ function checkPartition(
   return { logStart, logEnd: Math.max(end, 0), batches, hasSegments: bases.length > 0 }
 }
 
-function readSegment(bytes: Buffer, path: string, base: number): Batch[] {
+function readSegment(bytes: Buffer, path: string, base: number, hasGaps: boolean): Batch[] {
   const batches: Batch[] = []
   let next = base
   for (let position = 0; position < bytes.length;) {
@@ -97,7 +101,8 @@ function readSegment(bytes: Buffer, path: string, base: number): Batch[] {
     const end = position + 12 + bytes.readInt32BE(position + 8)
     if (end > bytes.length) fail(path, `half a batch at byte ${position}`)
     if (bytes[position + 16] !== 2) fail(path, `format ${bytes[position + 16]} at byte ${position}`)
-    if (baseOffset !== next) fail(path, `offset ${baseOffset} at byte ${position}, due was ${next}`)
+    if (hasGaps ? baseOffset < next : baseOffset !== next)
+      fail(path, `offset ${baseOffset} at byte ${position}, due was ${next}`)
     if (crc32c(bytes.subarray(position + 21, end)) !== bytes.readUInt32BE(position + 17)) {
       fail(path, `a wrong CRC at byte ${position}`)
     }

@@ -1,3 +1,4 @@
+import { keyOf } from './batch.ts'
 import type { SeenRecord, SentBatch } from './batch.ts'
 import type { FlushMode } from './profile.ts'
 import { Violation } from '../violation.ts'
@@ -53,6 +54,8 @@ export class PartitionShadow {
   mayHaveLostTail = false
   /** That happened. */
   hasLostTail = false
+  /** A record may be missing if a newer one has its key. */
+  isCompacted = false
   /** At some time a power cut may have taken all of it. */
   #hasLostAll = false
 
@@ -136,6 +139,17 @@ export class PartitionShadow {
     this.mayHaveLostTail = false
     this.#checkContinuity(scan)
     for (const { records } of scan.batches) for (const record of records) this.seen(record)
+    if (this.isCompacted) this.#checkNewestValues(scan)
+  }
+
+  #checkNewestValues({ logStart, batches }: Scan): void {
+    const records = batches.flatMap((batch) => batch.records)
+    const newest = new Map(records.map((one) => [keyOf(one.batchId, one.index), one.offset]))
+    for (const [offset, { sent, baseOffset }] of this.#placed) {
+      const key = keyOf(sent.id, offset - (baseOffset ?? offset))
+      if (offset < logStart || (newest.get(key) ?? -1) >= offset) continue
+      this.fail('lost key', `offset ${offset} is gone, and no newer record has ${key}`)
+    }
   }
 
   /** Nothing of the log was surely on disk: what a power cut left of it may begin anywhere. */
@@ -202,7 +216,10 @@ export class PartitionShadow {
     const sequences = new Map<string, number>()
     for (const [index, batch] of batches.entries()) {
       const fits = index === 0 ? batch.baseOffset <= end : batch.baseOffset === end
-      if (!fits || batch.offsetEnd <= end) {
+      const followsGap = this.isCompacted && batch.baseOffset > end
+      // The gap may have held the next batches of any producer.
+      if (followsGap) sequences.clear()
+      if (!(fits || followsGap) || batch.offsetEnd <= end) {
         this.fail('gap', `the batch at ${batch.baseOffset} does not follow offset ${end - 1}`)
       }
       end = batch.offsetEnd
@@ -223,7 +240,10 @@ export class PartitionShadow {
         `producer ${producer} wrote sequence ${batch.baseSequence} at ${batch.baseOffset}, next was ${next}`,
       )
     }
-    sequences.set(producer, next + batch.records.length)
+    sequences.set(
+      producer,
+      next + (this.isCompacted ? batch.offsetEnd - batch.baseOffset : batch.records.length),
+    )
   }
 }
 

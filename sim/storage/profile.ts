@@ -12,6 +12,7 @@ import type { Prng } from '../../src/base/index.ts'
 import type { SimNetworkOptions } from '../index.ts'
 import { World } from '../index.ts'
 import type { VolumeOptions } from '../index.ts'
+import { compactionProperties } from '../compacting.ts'
 import { withJournal } from '../journal-size.ts'
 import type { ProfileBounds } from '../seeds.ts'
 
@@ -48,6 +49,8 @@ export interface Profile {
   readonly flush: FlushMode
   readonly logDirs: readonly string[]
   readonly properties: ReadonlyMap<string, string>
+  /** All topics are compacted. Each key keeps its newest record, at its offset. */
+  readonly compacts: boolean
   readonly network: SimNetworkOptions
   readonly disk: VolumeOptions
   readonly clients: number
@@ -70,13 +73,20 @@ export function drawProfile(seed: number, bounds: ProfileBounds = {}): Profile {
   const kinds: FaultKind[] = calm ? [] : FAULT_KINDS.filter(() => prng.chance(0.45))
   // Drawn apart: most seeds are as they were before there was this fault.
   if (!calm && world.prng('bad indexes').chance(0.15)) kinds.push('badIndexes')
-  const operations = prng.int(50, 500)
+  const compaction = compactionProperties(seed)
+  const compacts = compaction.length > 0
+  // The cleaner's work takes the place of some operations, so that all seeds cost about the same.
+  const operations = Math.round(prng.int(50, 500) * (compacts ? 0.65 : 1))
   const faults = kinds.length === 0 ? 0 : prng.int(2, 30)
   return {
     seed,
     flush,
     logDirs,
-    properties: withJournal(seed, drawProperties(prng, flush, logDirs)),
+    properties: withJournal(
+      seed,
+      new Map([...drawProperties(prng, flush, logDirs), ...compaction]),
+    ),
+    compacts,
     network: {
       splitChance: prng.pick([0, 0.2, 0.8]),
       cutChance: calm ? 0 : prng.pick([0, 0, 0.002, 0.01]),

@@ -53,6 +53,8 @@ export class Shadow {
   mayStandStill = false
   /** The node's clock may be far from that of its clients. */
   mayJumpClocks = false
+  /** All topics are compacted. */
+  compacts = false
   readonly producers: readonly IdempotentProducer[]
   readonly #producerIds = new Set<number>()
   /** Somebody asked for the coordinator, which makes the topic of the offsets. */
@@ -127,6 +129,7 @@ export class Shadow {
   ): Incarnation {
     const partitions = Array.from({ length: partitionCount }, (_, index) => {
       const partition = new PartitionShadow(`${name}-${index} (${id})`, this.flush)
+      partition.isCompacted = this.compacts
       for (const late of this.#deletes) {
         if (late.name === name) partition.startMax = Math.max(partition.startMax, late.offset)
       }

@@ -33,6 +33,14 @@ export interface LogConfig {
   readonly cleanupDelete: boolean
   /** `cleanup.policy` has `compact`: offsets may have gaps, keys are compacted. */
   readonly cleanupCompact: boolean
+  /** `delete.retention.ms`: how long compaction keeps tombstones and spent transaction markers. */
+  readonly deleteRetentionMs: number
+  /** `min.compaction.lag.ms`: a segment with a younger record is not compacted. */
+  readonly minCompactionLagMs: number
+  /** `max.compaction.lag.ms`: an older dirty record makes the log due for compaction. */
+  readonly maxCompactionLagMs: number
+  /** `min.cleanable.dirty.ratio`: a larger share of dirty bytes makes the log due. */
+  readonly minCleanableDirtyRatio: number
   /** `file.delete.delay.ms`: between the rename and the removal of a file. */
   readonly fileDeleteDelayMs: number
   /** `preallocate`: a new segment file gets its full size at once. */
@@ -55,6 +63,10 @@ export const LOG_CONFIG_DEFAULTS: LogConfig = {
   flushBeforeAck: false,
   cleanupDelete: true,
   cleanupCompact: false,
+  deleteRetentionMs: 24 * 60 * 60 * 1000,
+  minCompactionLagMs: 0,
+  maxCompactionLagMs: Infinity,
+  minCleanableDirtyRatio: 0.5,
   fileDeleteDelayMs: 60_000,
   preallocate: false,
   maxMessageBytes: 1_048_588,

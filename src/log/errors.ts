@@ -11,11 +11,12 @@
  * - UNREADABLE: an essential file is damaged.
  * - EXISTS, NOT_FOUND: the partition exists already, or does not exist.
  * - INVALID: the file system rejects the partition's name.
+ * - TOO_LARGE: a key or a segment is too large for compaction.
  *
  * Only in the embedded log:
  *
  * - INVALID: also an invalid option or argument.
- * - TOO_LARGE: the data exceeds the limit for one append.
+ * - TOO_LARGE: also data that exceeds the limit for one append.
  * - OUT_OF_RANGE: the offset is outside the log.
  * - CORRUPT: stored records are damaged.
  * - INSIDE_BATCH: the offset would split records that were appended together.

@@ -10,14 +10,19 @@ export type { LogErrorCode } from './errors.ts'
 export { FLUSH_BUCKETS_MS } from './flush/flush-times.ts'
 export type { FlushFigures } from './flush/flush-times.ts'
 export { LogManager } from './log-manager.ts'
-export type { LogDeps, LogDirStatus, LogManagerOptions } from './manager-options.ts'
+export type {
+  CleanerSettings,
+  LogDeps,
+  LogDirStatus,
+  LogManagerOptions,
+} from './manager-options.ts'
 export { encodeMetaProperties, OF_ZOOKEEPER, parseMetaProperties } from './dirs/meta-properties.ts'
 export type { MetaProperties } from './dirs/meta-properties.ts'
 export { parseMovedDirName, parsePartitionDirName } from './names.ts'
 export type { Fate, TopicPartition } from './names.ts'
 export { Pacer } from './tasks/pacer.ts'
 export { PartitionLog } from './partition-log.ts'
-export type { FetchBatches } from './damage/repair.ts'
+export type { FetchBatches } from './damage/replacement.ts'
 export type {
   AbortedTransaction,
   ActiveProducer,

@@ -8,12 +8,13 @@ import { LogError } from './errors.ts'
 import { Housekeeping } from './housekeeping.ts'
 import { LogDir } from './dirs/log-dir.ts'
 import type { LogDirOptions } from './dirs/log-dir.ts'
-import type { LogDeps, LogDirStatus, LogManagerOptions } from './manager-options.ts'
+import type { LogDeps, LogDirStatus, LogManagerOptions, UncleanableLog } from './manager-options.ts'
 import { partitionDirName } from './names.ts'
 import type { PartitionLog } from './partition-log.ts'
 import { Scrubber } from './damage/scrubber.ts'
 import type { ScrubStatus } from './damage/scrubber.ts'
 import { StoredLog } from './dirs/stored-log.ts'
+import { Cleaner } from './compaction/cleaner.ts'
 
 const FILES_PER_DIR_MIN = 2
 const FILES_MAX = 500
@@ -23,6 +24,8 @@ const DAY_MS = 24 * 60 * 60 * 1000
 export class LogManager {
   /** Called when new damage is found in a listed log. */
   onDamage: (log: PartitionLog) => void = () => {}
+  /** Null if the options ask for none. */
+  readonly cleaner: Cleaner | null
   readonly #options: LogManagerOptions
   readonly #dirs: LogDir[] = []
   readonly #catalog: Catalog
@@ -39,6 +42,9 @@ export class LogManager {
       retentionCheckIntervalMs: options.retentionCheckIntervalMs ?? 5 * 60 * 1000,
       producerExpirationMs: options.producerExpirationMs ?? (() => DAY_MS),
     })
+    const host = { ...deps, logs: () => this.list(), nowMs: () => this.#housekeeping.nowMs() }
+    this.cleaner =
+      options.cleaner === undefined ? null : new Cleaner({ ...host, ...options.cleaner })
     this.#scrubber = new Scrubber(deps, {
       logs: () => this.list(),
       intervalMs: options.scrubIntervalMs ?? -1,
@@ -100,6 +106,16 @@ export class LogManager {
   /** The listed logs that are open. */
   *opened(): Generator<PartitionLog> {
     for (const { opened } of this.list()) if (opened !== null) yield opened
+  }
+
+  /** The compacted logs whose last round has failed. */
+  uncleanable(): UncleanableLog[] {
+    return [...this.opened()].flatMap((log) => {
+      const status = log.compactionFailure === null ? null : log.compaction
+      if (status === null || status.problem === null) return []
+      const { topic, partition, logDir } = log
+      return { topic, partition, logDir, dirtyBytes: status.dirtyBytes, problem: status.problem }
+    })
   }
 
   /**
@@ -170,7 +186,12 @@ export class LogManager {
   async close(options: { readonly brokerEpoch?: number } = {}): Promise<void> {
     if (this.#isClosed) return
     this.#isClosed = true
-    await Promise.all([this.#catalog.close(), this.#housekeeping.stop(), this.#scrubber.stop()])
+    await Promise.all([
+      this.#catalog.close(),
+      this.#housekeeping.stop(),
+      this.#scrubber.stop(),
+      this.cleaner?.stop(),
+    ])
     for (const dir of this.#dirs) await dir.quiesce()
     const unclean = new Set<LogDir>()
     const closing = new Semaphore(CLOSING_AT_ONCE)
@@ -204,6 +225,7 @@ export class LogManager {
   #startBackgroundWork(): void {
     this.#housekeeping.start(this.#dirs.some((dir) => !dir.lastStop.clean))
     this.#scrubber.start()
+    this.cleaner?.start()
   }
 
   #dirAt(path: string): LogDir {

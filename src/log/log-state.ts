@@ -19,6 +19,7 @@ import type { Segment } from './segments/segment.ts'
 import type { Snapshots } from './producers/snapshots.ts'
 import type { Trash } from './dirs/trash.ts'
 import type { WrittenEnd } from './flush/written-end.ts'
+import type { CompactionState } from './compaction/state.ts'
 
 /** The functions that append, read, flush and truncate all work on this record. */
 export interface LogState {
@@ -60,6 +61,7 @@ export interface LogState {
   readonly lock: LogLock
   readonly hot: HotRange
   readonly hints: ReadHints
+  readonly compaction: CompactionState
 }
 
 /** What a log needs from its log dir. */
@@ -111,6 +113,11 @@ export function closedError(name: string): LogError {
   return new LogError('CLOSED', `Log ${name} is closed`)
 }
 
+/** True if offsets may be missing because of compaction. Gaps stay when the policy changes. */
+export function mayHaveGapsIn(log: LogState): boolean {
+  return log.config.cleanupCompact || log.compaction.cleanEnd !== null
+}
+
 export function activeSegment(log: LogState): Segment {
   return present(log.segments.at(-1), 'a log has at least one segment')
 }
@@ -136,7 +143,7 @@ export function offsetEndOfSegment(log: LogState, segment: Segment): number {
   return segmentAfter(log, segment)?.baseOffset ?? log.logEnd
 }
 
-export function sizeOf(log: LogState): number {
+export function sizeOf(log: Pick<LogState, 'segments'>): number {
   return log.segments.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0)
 }
 

@@ -42,6 +42,8 @@ export interface LogManagerOptions {
    * it.
    */
   readonly journalBytes?: number
+  /** Without this, no log is compacted. */
+  readonly cleaner?: CleanerOptions
   /** `log.scrub.interval.ms`; -1 (default) disables the scrub. */
   readonly scrubIntervalMs?: number
   /** `log.scrub.bytes.per.second`; default 8 MiB. */
@@ -58,6 +60,36 @@ export interface LogManagerOptions {
   readonly unlisted?: readonly string[]
   /** Called once for each log dir that fails. Its logs are no longer listed, and throw FAILED. */
   readonly onDirFailure?: (dir: LogDirStatus, error: LogError) => void
+}
+
+export interface CleanerOptions {
+  /** They may change while the node runs. */
+  readonly settings: () => CleanerSettings
+  /** True if all replicas of the partition are in sync. */
+  readonly isFullyReplicated: (topic: string, partition: number) => boolean
+}
+
+export interface CleanerSettings {
+  /** `log.cleaner.threads`: how many logs are compacted at the same time; 0 for none. */
+  readonly threads: number
+  /** `log.cleaner.backoff.ms` */
+  readonly backoffMs: number
+  /** `log.cleaner.io.max.bytes.per.second`, above 0. */
+  readonly bytesPerSecond: number
+  /** `log.cleaner.io.buffer.size` */
+  readonly ioBytes: number
+  /** `log.cleaner.dedupe.buffer.size` */
+  readonly mapBytes: number
+  /** `log.cleaner.io.buffer.load.factor` */
+  readonly mapLoadFactor: number
+}
+
+export interface UncleanableLog {
+  readonly topic: string
+  readonly partition: number
+  readonly logDir: string
+  readonly dirtyBytes: number
+  readonly problem: string
 }
 
 export interface LogDirStatus {

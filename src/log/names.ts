@@ -13,9 +13,7 @@ export const SEGMENT_SUFFIXES = [LOG_SUFFIX, INDEX_SUFFIX, TIME_INDEX_SUFFIX, TX
 export const SNAPSHOT_SUFFIX = '.snapshot'
 /** Renamed out of the way, to be removed later. */
 export const DELETED_SUFFIX = '.deleted'
-/**
- * Left by an interrupted compaction: unfinished output, and output that only waits for its rename.
- */
+/** Compaction's unfinished output, and its finished output that only waits for its rename. */
 export const CLEANED_SUFFIX = '.cleaned'
 export const SWAP_SUFFIX = '.swap'
 
@@ -28,11 +26,14 @@ export const CLEAN_SHUTDOWN = '.kafka_cleanshutdown'
 export const RECOVERY_POINTS = 'recovery-point-offset-checkpoint'
 export const LOG_STARTS = 'log-start-offset-checkpoint'
 export const HIGH_WATERMARKS = 'replication-offset-checkpoint'
+export const CLEAN_ENDS = 'cleaner-offset-checkpoint'
 /**
  * Highwater's own file, present while the node runs and after a crash. Apache Kafka ignores it,
  * because it loads only folders (`LogManager.loadLogs`).
  */
 export const JOURNAL = 'highwater.journal'
+/** Also Highwater's own: see dirs/contiguous-mark.ts. */
+export const CONTIGUOUS = 'highwater.contiguous'
 
 /**
  * The longest file name that common file systems take, and the one that encrypted directories of

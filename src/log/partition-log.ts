@@ -1,7 +1,7 @@
 import type { CheckedBatch } from '../records/index.ts'
 import { RecordsError } from '../records/index.ts'
 import { ackEndOf, advanceAckEnd } from './flush/ack-end.ts'
-import { appendFollower, appendLeader, appendTogether } from './write/append.ts'
+import { appendFollower, appendLeader, appendTogether, checkFetched } from './write/append.ts'
 import type { AppendOptions } from './write/append.ts'
 import type { LogConfig } from './config.ts'
 import { deleteBefore } from './write/drop-front.ts'
@@ -16,10 +16,12 @@ import type { TopicPartition } from './names.ts'
 import { describeProducer } from './producers/producer-entry.ts'
 import { readBatches } from './read/read.ts'
 import { repairDamage } from './damage/repair.ts'
-import type { FetchBatches, RepairOutcome } from './damage/repair.ts'
+import type { FetchBatches } from './damage/replacement.ts'
+import type { RepairOutcome } from './damage/repair.ts'
 import type {
   ActiveProducer,
   AppendResult,
+  CompactionStatus,
   EpochEnd,
   FollowerAppendResult,
   LogDamage,
@@ -34,6 +36,11 @@ import { run, runLater } from './disk/steps.ts'
 import type { Steps } from './disk/steps.ts'
 import { findMaxTimestamp, findTimestamp } from './read/timestamps.ts'
 import { restartAt, syncEnd, truncateEnd } from './write/truncate.ts'
+import { compactionStatus, planCompaction } from './compaction/plan.ts'
+import type { Circumstances, CompactionPlan } from './compaction/plan.ts'
+import { compact } from './compaction/round.ts'
+import type { RoundOptions, RoundResult } from './compaction/round.ts'
+import type { CompactionState } from './compaction/state.ts'
 
 /**
  * The open log of one partition. It is recovered before anybody gets it, so reading its offsets
@@ -173,6 +180,11 @@ export class PartitionLog {
     return appendFollower(this.#log, batches)
   }
 
+  /** True if {@link appendFollower} would take the batches if the log ended at `logEnd`. */
+  wouldAppendAt(logEnd: number, batches: Buffer): boolean {
+    return Array.isArray(checkFetched(batches, { logEnd, listed: this.#log.listed }))
+  }
+
   /**
    * Damage that may still be repaired hides batches, so the log cannot recognise every duplicate.
    */
@@ -189,7 +201,17 @@ export class PartitionLog {
 
   /** Reads whole batches from the one that holds `offset`. Synchronous only for fresh records. */
   read(offset: number, options: ReadOptions): ReadResult | Promise<ReadResult> {
-    return run(readBatches(this.#log, offset, options))
+    const log = this.#log
+    const { swap, swaps } = log.compaction
+    if (swap !== null && offset < swap.offsetEnd) {
+      return swap.done.then(() => this.read(offset, options))
+    }
+    const result = run(readBatches(log, offset, options))
+    if (!(result instanceof Promise)) return result
+    // If a swap took segments away under the read, their records are in the new segment.
+    const settle = (): ReadResult | Promise<ReadResult> =>
+      log.compaction.swaps === swaps ? result : this.read(offset, options)
+    return result.then(settle, settle)
   }
 
   /** The first record at or after the time, or null. Rejects with LogError UNREADABLE at damage. */
@@ -299,7 +321,36 @@ export class PartitionLog {
     return repairDamage(this.#log, damage, fetch)
   }
 
+  /** Null unless the topic is compacted. */
+  get compaction(): CompactionStatus | null {
+    return this.config.cleanupCompact ? compactionStatus(this.#state) : null
+  }
+
+  /** True if compaction may have removed records, here or on a leader that this log has copied. */
+  get wasCompacted(): boolean {
+    return this.#state.compaction.cleanEnd !== null
+  }
+
   // The LogManager calls the methods from here on.
+
+  /** Why the log is uncleanable. */
+  get compactionFailure(): CompactionState['failure'] {
+    return this.#state.compaction.failure
+  }
+
+  set compactionFailure(failure: CompactionState['failure']) {
+    this.#state.compaction.failure = failure
+  }
+
+  async planCompaction(circumstances: Circumstances): Promise<CompactionPlan> {
+    this.#log.config = this.config
+    return this.#search((log) => planCompaction(log, circumstances))
+  }
+
+  /** Runs one round of compaction. Rejects with LogError or RecordsError. */
+  async compact(options: RoundOptions): Promise<RoundResult> {
+    return compact(this.#log, options)
+  }
 
   /** Applies `retention.ms` and `retention.bytes`. Returns how many segments were deleted. */
   async retain(nowMs: number): Promise<number> {
@@ -385,7 +436,8 @@ export class PartitionLog {
       } catch (error) {
         if (error instanceof RecordsError) throw new LogError('UNREADABLE', error.message, error)
         const failure = log.env.health.failed(error)
-        // If a segment was deleted under the search, search the remaining ones.
+        // If a segment was deleted or swapped under the search, search the current ones.
+        await log.compaction.swap?.done
         if (failure.code !== 'CLOSED' || log.segments === segments) throw failure
       }
     }

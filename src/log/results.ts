@@ -160,3 +160,14 @@ export interface Damage {
 export interface LogDamage extends Damage {
   readonly file: string
 }
+
+/** How far a log is compacted. */
+export interface CompactionStatus {
+  readonly cleanBytes: number
+  /** Bytes that were never compacted, including the active segment. */
+  readonly dirtyBytes: number
+  /** The wall time when the last round ended; null if there was none since the log opened. */
+  readonly cleanedAtMs: number | null
+  /** Why the log is uncleanable; null if it is not. */
+  readonly problem: string | null
+}

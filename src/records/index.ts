@@ -47,6 +47,7 @@ export {
 export type { BatchHeader } from './batch/header.ts'
 export { verifyBatch, wholeBatches } from './batch/iterate.ts'
 export type { BatchProblem } from './batch/iterate.ts'
+export { BatchFilter, emptiedBatch } from './encoding/filter.ts'
 export { findRecord, readRecords } from './encoding/read.ts'
 export type { RecordView } from './encoding/read.ts'
 export { stampBatch } from './batch/stamp.ts'

@@ -17,6 +17,7 @@ export function* replicaDurability(
 
 function durabilityOf(partition: Partition): ReplicaDurability {
   const { topic, index, log, leaderEpoch, highWatermark, leader, policy } = partition
+  const { compaction } = log
   return {
     topic,
     partition: index,
@@ -31,6 +32,7 @@ function durabilityOf(partition: Partition): ReplicaDurability {
     flushBeforeAck: policy.log.flushBeforeAck,
     leader:
       leader === null ? null : { isr: leader.state.isr.committed, minIsr: leader.state.minIsr },
+    ...(compaction === null ? {} : { compaction }),
   }
 }
 

@@ -526,29 +526,6 @@ describe('cleanup.policy', () => {
     })
     expect(topics[0]?.partitions[0]).toMatchObject(expected)
   })
-
-  test('compact gives one warning when a topic gets it, and one at each start', async () => {
-    const home = mkdtempSync(join(tmpdir(), 'highwater-api-'))
-    const lines: string[] = []
-    const start = () =>
-      startNode(nodeIo({ telemetry: { write: (line) => lines.push(line) } }), settings(home))
-    const first = await start()
-    const admin = await connect(first)
-    await create(admin, 'a', 'compact')
-    await create(admin, 'b', 'delete')
-    await create(admin, 'c', 'delete')
-    const configs = [{ name: 'cleanup.policy', configOperation: 0, value: 'compact,delete' }]
-    await admin.send(IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse, {
-      resources: ['a', 'b'].map((resourceName) => ({ resourceType: 2, resourceName, configs })),
-      validateOnly: false,
-    })
-    admin.close()
-    await first.stop()
-    await (await start()).stop()
-    rmSync(home, { recursive: true })
-    const named = lines.flatMap((line) => /does not compact.*\((.*)\)/.exec(line)?.[1] ?? [])
-    expect(named).toEqual(['a', 'b', 'a, b'])
-  })
 })
 
 describe('connections', () => {

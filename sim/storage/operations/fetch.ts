@@ -44,7 +44,8 @@ export const fetch = defineOperation({
     const batches = readFetched(partition.name, fetched.records)
     for (const { records } of batches) for (const record of records) partition.seen(record)
     const first = batches[0]
-    if (first !== undefined && (first.baseOffset > offset || first.offsetEnd <= offset)) {
+    if (first === undefined) return
+    if (first.offsetEnd <= offset || (first.baseOffset > offset && !partition.isCompacted)) {
       partition.fail('gap', `asked for offset ${offset}, got the batch at ${first.baseOffset}`)
     }
   },

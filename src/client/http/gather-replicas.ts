@@ -22,10 +22,11 @@ export async function gatherReplicas(
   client: ClusterClient,
   topics: readonly TopicState[],
   http: readonly Address[] | null,
+  findTimeoutMs = client.timeoutMs,
 ): Promise<GatheredReplicas> {
   const { clusterId } = await client.metadata([])
   const brokers = await listBrokers(client)
-  const nodes = await findHttpNodes(client, clusterId, brokers, http)
+  const nodes = await findHttpNodes(client, clusterId, brokers, http, findTimeoutMs)
   const missing = new Map(nodes.missing)
   const names = topics.map(({ name }) => name)
   const answers = await readReplicasOfAll(client, nodes.found, names, missing)

@@ -55,6 +55,7 @@ export async function findHttpNodes(
   clusterId: string | null,
   brokers: readonly Broker[],
   addresses: readonly Address[] | null,
+  timeoutMs = client.timeoutMs,
 ): Promise<HttpNodes> {
   const missing = new Map<number, string>()
   const places = addresses ?? (await configuredPlaces(client, brokers, missing))
@@ -67,7 +68,7 @@ export async function findHttpNodes(
           client.io.fetchJson,
           address,
           '/api/node',
-          client.timeoutMs,
+          timeoutMs,
         )) as NodeReport
         const clockAheadMs = report.nowMs - (startedMs + client.io.clock.wallMs()) / 2
         if (report.clusterId === clusterId) {

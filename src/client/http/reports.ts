@@ -15,6 +15,8 @@ export interface NodeReport {
   /** The limit on open files; null if the operating system does not report it. */
   readonly openFilesMax: number | null
   readonly logDirs: readonly LogDirDurability[]
+  /** The partitions whose compaction fails. Older nodes do not send this field. */
+  readonly uncleanable?: readonly { topic: string; partition: number; problem: string }[]
 }
 
 export interface LogDirDurability {
@@ -50,6 +52,18 @@ export interface ReplicaDurability {
   readonly flushBeforeAck: boolean
   /** The leader's view of the in-sync replicas; null on followers. */
   readonly leader: LeaderKnowledge | null
+  /** Only for a compacted topic. */
+  readonly compaction?: ReplicaCompaction
+}
+
+export interface ReplicaCompaction {
+  readonly cleanBytes: number
+  /** Bytes that were never compacted, including the active segment. */
+  readonly dirtyBytes: number
+  /** End of the last round, in milliseconds since 1970. Null if none since the log was opened. */
+  readonly cleanedAtMs: number | null
+  /** Why compaction fails, or null if it works. */
+  readonly problem: string | null
 }
 
 export interface LeaderKnowledge {

@@ -5,7 +5,7 @@ import { findingOf } from './finding.ts'
 import type { Finding } from './finding.ts'
 
 export function checkDisks({ brokers }: ClusterFacts): Finding[] {
-  return [...failed(brokers), ...space(brokers), ...limits(brokers), ...strays(brokers)]
+  return [failed, space, uncleanable, limits, strays].flatMap((check) => check(brokers))
 }
 
 function failed(brokers: readonly BrokerFacts[]): Finding[] {
@@ -96,6 +96,21 @@ function limits(brokers: readonly BrokerFacts[]): Finding[] {
       },
     ),
   ]
+}
+
+function uncleanable(brokers: readonly BrokerFacts[]): Finding[] {
+  const evidence = brokers.flatMap(({ id, http }) =>
+    (http?.report.uncleanable ?? []).map(
+      ({ topic, partition, problem }) => `broker ${id}, ${topic}-${partition}: ${problem}`,
+    ),
+  )
+  return findingOf(evidence, {
+    check: 'uncleanable-partitions',
+    severity: 'warning',
+    problem: 'Partitions cannot be compacted, so they grow',
+    advice:
+      "Remove the cause ('Uncleanable partitions' in docs/compaction.md). The cleaner tries again by itself",
+  })
 }
 
 function strays(brokers: readonly BrokerFacts[]): Finding[] {

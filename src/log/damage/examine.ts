@@ -3,7 +3,7 @@ import type { BatchHeader } from '../../records/index.ts'
 import { replaceDamage } from './damage.ts'
 import { IndexBuilder } from '../segments/index-builder.ts'
 import { IndexCheck } from './index-check.ts'
-import { activeSegment, offsetEndOfSegment } from '../log-state.ts'
+import { activeSegment, offsetEndOfSegment, mayHaveGapsIn } from '../log-state.ts'
 import type { LogState } from '../log-state.ts'
 import type { ProducerEntry } from '../producers/producer-entry.ts'
 import { scanBatches } from '../segments/scan.ts'
@@ -71,8 +71,10 @@ function* scrubSegment(log: LogState, segment: Segment): Steps<string[]> {
   const builder = new IndexBuilder(segment.baseOffset, log.config.indexIntervalBytes)
   const offsets = yield* segment.indexes.offsets.entries(false)
   const check = new IndexCheck(offsets, yield* segment.indexes.times.entries(false))
-  const producers = producersAt(log, segment.baseOffset)
-  const txns = producers === null ? null : new TxnCheck(producers)
+  const txns = TxnCheck.of(
+    producersAt(log, segment.baseOffset),
+    segment.baseOffset < (log.compaction.cleanEnd ?? 0),
+  )
   const isSame = yield* learnDamage(log, segment, (header, position, control) => {
     builder.note(header, position)
     check.note(header, position)
@@ -90,12 +92,13 @@ function* scrubSegment(log: LogState, segment: Segment): Steps<string[]> {
   if (timeIndex !== null) problems.push(`time index: ${timeIndex}`)
   // An index that is only suspect is rebuilt without a report.
   if (problems.length > 0 || check.mayBeFlipped) yield* reindex(log, segment, builder, end)
-  const txnIndex = txns?.problem(yield* segment.indexes.txns.entries(false)) ?? null
+  const entries = yield* segment.indexes.txns.entries(false)
+  const txnIndex = txns?.problem(entries) ?? null
   if (txnIndex === null || txns === null) return problems
   // After a concurrent truncation, the index is right to lack entries.
   if (segment.retired || log.truncations !== truncations) return problems
   segment.indexes.txns.file.reset()
-  for (const txn of txns.aborted) segment.indexes.txns.add(txn)
+  for (const txn of txns.corrected(entries)) segment.indexes.txns.add(txn)
   segment.indexes.spill()
   return [...problems, `transaction index: ${txnIndex}`]
 }
@@ -114,7 +117,7 @@ function* learnDamage(log: LogState, segment: Segment, visit: VisitSound): Steps
     end: segment.sizeBytes,
     baseOffset: segment.baseOffset,
     offsetEnd: offsetEndOfSegment(log, segment),
-    mayHaveGaps: log.config.cleanupCompact,
+    mayHaveGaps: mayHaveGapsIn(log),
     epochs: log.epochs,
   }
   const damage = yield* survey(range, visit)

@@ -3,7 +3,8 @@ import { afterEach, beforeEach, expect, test } from 'vitest'
 import { lastOffsetOf, readBatchHeader } from '../../records/index.ts'
 import type { LogManager } from '../log-manager.ts'
 import type { PartitionLog } from '../partition-log.ts'
-import type { FetchBatches, RepairOutcome } from './repair.ts'
+import type { RepairOutcome } from './repair.ts'
+import type { FetchBatches } from './replacement.ts'
 import {
   batch,
   crashCopy,

@@ -1,29 +1,19 @@
 /**
  * Overwrites damaged bytes in place with those of another replica. The range is not served until
  * the segment has been checked again. If a crash interrupts the repair, the CRCs show the next
- * reader which batches are still bad.
+ * reader which batches are still bad. A compacted log may need more than that: see recopy.ts.
  */
 import { INT32_MAX } from '../../base/index.ts'
 import { readBatchHeader } from '../../records/index.ts'
 import type { Damage, LogDamage } from '../results.ts'
 import { examine } from './examine.ts'
-import { activeSegment } from '../log-state.ts'
+import { activeSegment, mayHaveGapsIn } from '../log-state.ts'
 import type { LogState } from '../log-state.ts'
-import { judgeReplacement } from './replacement.ts'
+import { fetchSameRange, recopy } from './recopy.ts'
+import { judgeReplacement, PIECE_BYTES } from './replacement.ts'
+import type { FetchBatches } from './replacement.ts'
 import type { Segment } from '../segments/segment.ts'
 import { runLater } from '../disk/steps.ts'
-
-const PIECE_BYTES = 1024 * 1024
-
-/**
- * Fetches whole batches from another replica, from `offset` on. The first may exceed `maxBytes`.
- */
-export type FetchBatches = (offset: number, maxBytes: number) => Promise<Buffer | Unfetched>
-
-/** Why the fetch returned no batches. */
-export interface Unfetched {
-  readonly problem: string
-}
 
 export type RepairOutcome =
   | {
@@ -48,7 +38,12 @@ export async function repairDamage(
   const isVisible = damage.offsetEnd > log.logStart
   if (segment === undefined || isKnown !== true || !isVisible) return { kind: 'gone' }
   const repair = new Repair(log, segment, damage)
-  const problem = await repair.fill(fetch)
+  let problem: string | null = null
+  if (!mayHaveGapsIn(log)) problem = await repair.fill(fetch)
+  else if (!(await repair.fillIfSame(fetch))) {
+    const sizeBytes = await log.env.health.guard(() => recopy(log, fetch))
+    return { kind: 'ended', offsetEnd: damage.offsetEnd, sizeBytes, problem }
+  }
   await repair.settle()
   if (!repair.isWanted) return { kind: 'gone' }
   const { left, sizeBytes } = repair
@@ -113,6 +108,17 @@ class Repair {
     }
     if (this.#isEnd) this.#cutBehind()
     return null
+  }
+
+  /** For a compacted log. Returns false if the other replica has other records in the range. */
+  async fillIfSame(fetch: FetchBatches): Promise<boolean> {
+    const bytes = await fetchSameRange(this.#log, this.#damage, fetch)
+    if (!this.isWanted) return true
+    if (bytes === null) return false
+    this.#write(bytes)
+    this.#tellProducers(bytes)
+    this.#log.producers.markFound(this.#damage)
+    return true
   }
 
   /** Syncs the written bytes and examines the segment again. */

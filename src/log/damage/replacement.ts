@@ -1,6 +1,19 @@
 /** Decides whether batches from another replica may replace damaged ones. */
 import { BatchWalker, readBatchHeader } from '../../records/index.ts'
 
+/** A repair fetches this much at a time. */
+export const PIECE_BYTES = 1024 * 1024
+
+/**
+ * Fetches whole batches from another replica, from `offset` on. The first may exceed `maxBytes`.
+ */
+export type FetchBatches = (offset: number, maxBytes: number) => Promise<Buffer | Unfetched>
+
+/** Why the fetch returned no batches. */
+export interface Unfetched {
+  readonly problem: string
+}
+
 export interface Gap {
   /** Offsets that the batches must fill, without a gap. */
   readonly offset: number

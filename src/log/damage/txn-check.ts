@@ -10,10 +10,18 @@ import type { AbortedTxn } from '../segments/txn-index.ts'
  */
 export class TxnCheck {
   readonly #producers = new Producers()
-  readonly aborted: AbortedTxn[] = []
+  readonly #aborted: AbortedTxn[] = []
+  readonly #isCompacted: boolean
 
-  constructor(producers: readonly ProducerEntry[]) {
+  private constructor(producers: readonly ProducerEntry[], isCompacted: boolean) {
     this.#producers.load(producers)
+    this.#isCompacted = isCompacted
+  }
+
+  /** Null if the check needs the producer state, and that is unknown. */
+  static of(producers: readonly ProducerEntry[] | null, isCompacted: boolean): TxnCheck | null {
+    if (isCompacted) return new TxnCheck([], true)
+    return producers === null ? null : new TxnCheck(producers, false)
   }
 
   /** The next sound batch; `control` as in survey.ts. */
@@ -25,8 +33,25 @@ export class TxnCheck {
         ? this.#producers.enter(header, baseOffset, NO_BYTES, 0)
         : this.#producers.enter(readBatchHeader(control, 0), baseOffset, control, 0)
     if (txn === null) return
-    if (txn.aborted) this.aborted.push(txn)
+    if (txn.aborted) this.#aborted.push(txn)
     this.#producers.complete(txn)
+    this.#producers.onHighWatermark(Infinity)
+  }
+
+  /**
+   * What the index should hold in place of `entries`. In a compacted log a transaction may have
+   * lost its first batches, or all. There it is enough that the entries cover this segment's data.
+   */
+  corrected(entries: readonly AbortedTxn[]): AbortedTxn[] {
+    if (!this.#isCompacted) return this.#aborted
+    const byMarker = new Map(entries.map((txn) => [txn.lastOffset, txn]))
+    for (const txn of this.#aborted) {
+      const found = byMarker.get(txn.lastOffset)
+      if (found?.producerId === txn.producerId && found.firstOffset <= txn.firstOffset) continue
+      // Transactions from earlier segments may still be open, so readers must not stop here.
+      byMarker.set(txn.lastOffset, { ...txn, lastStableOffset: 0 })
+    }
+    return [...byMarker.values()].sort((a, b) => a.lastOffset - b.lastOffset)
   }
 
   /**
@@ -34,7 +59,7 @@ export class TxnCheck {
    * not compared.
    */
   problem(entries: readonly AbortedTxn[]): string | null {
-    const { aborted } = this
+    const aborted = this.corrected(entries)
     for (let index = 0; index < Math.max(entries.length, aborted.length); index++) {
       const [found, wanted] = [entries[index], aborted[index]]
       const isSame =

@@ -1,5 +1,5 @@
 /**
- * The three offset checkpoints of a log dir, in Apache Kafka's format.
+ * The four offset checkpoints of a log dir, in Apache Kafka's format.
  *
  * They are the log dir's commit point: a change that spans several files first writes its intent
  * here, and opening the log after a crash acts on what it finds. Each file is replaced atomically,
@@ -9,13 +9,14 @@ import { writeDurably } from '../../io/index.ts'
 import type { AwaitedDisk, Clock, Telemetry, Timer } from '../../io/index.ts'
 import { decodeOffsets, encodeCheckpoint } from './checkpoint-text.ts'
 import type { DirHealth } from './dir-health.ts'
-import { HIGH_WATERMARKS, LOG_STARTS, RECOVERY_POINTS } from '../names.ts'
+import { CLEAN_ENDS, HIGH_WATERMARKS, LOG_STARTS, RECOVERY_POINTS } from '../names.ts'
 import { SharedTask } from '../tasks/shared-task.ts'
 
 const FILE_NAMES = {
   recoveryPoint: RECOVERY_POINTS,
   logStart: LOG_STARTS,
   highWatermark: HIGH_WATERMARKS,
+  cleanEnd: CLEAN_ENDS,
 } as const
 export type CheckpointKind = keyof typeof FILE_NAMES
 const KINDS = Object.keys(FILE_NAMES) as CheckpointKind[]
@@ -29,6 +30,7 @@ export interface CheckpointedLog {
   readonly recoveryPoint: number
   readonly checkpointStart: number | null
   readonly highWatermark: number
+  readonly compaction: { readonly cleanEnd: number | null }
 }
 
 export interface CheckpointsHost {
@@ -57,6 +59,7 @@ export class Checkpoints {
   /** Removed partitions that a file on disk may still name. */
   readonly #removed = new Set<string>()
   #recoveryPointsDueMs = -Infinity
+  #hasCleanEnds = false
   #isStopped = false
 
   constructor(host: CheckpointsHost, highWatermarkIntervalMs: number) {
@@ -70,6 +73,7 @@ export class Checkpoints {
       recoveryPoint: file('recoveryPoint'),
       logStart: file('logStart'),
       highWatermark: file('highWatermark'),
+      cleanEnd: file('cleanEnd'),
     }
   }
 
@@ -84,6 +88,7 @@ export class Checkpoints {
     for (const kind of KINDS) {
       const path = `${this.#host.path}/${FILE_NAMES[kind]}`
       if (!disk.exists(path)) continue
+      this.#hasCleanEnds ||= kind === 'cleanEnd'
       const found = decodeOffsets(disk.readFile(path).toString('utf8'))
       this.#files[kind].found = found
       if (found !== null) continue
@@ -96,13 +101,8 @@ export class Checkpoints {
   offsetOf(name: string, kind: CheckpointKind): number | null {
     const log = this.#logs.get(name) ?? null
     if (log === null) return this.#files[kind].found?.get(name) ?? null
+    if (kind === 'cleanEnd') return log.compaction.cleanEnd
     return kind === 'logStart' ? log.checkpointStart : log[kind]
-  }
-
-  /** True when exactly this log start is known to be durable. */
-  hasLogStart(name: string, offset: number | null): boolean {
-    const { written } = this.#files.logStart
-    return written !== null && (written.get(name) ?? null) === offset
   }
 
   /** Keeps the lines of a partition unchanged until its log is opened. */
@@ -123,17 +123,25 @@ export class Checkpoints {
     if (this.#logs.delete(name)) this.#removed.add(name)
     for (const kind of KINDS) if (this.#files[kind].found?.delete(name)) this.#removed.add(name)
     if (!this.#removed.has(name)) return
-    await Promise.all(KINDS.map((kind) => this.write(kind)))
+    await Promise.all(this.#usedKinds.map((kind) => this.write(kind)))
     this.#removed.delete(name)
   }
 
   /** Resolves when the current offsets survive a power cut. Rejects with LogError. */
   write(kind: CheckpointKind): Promise<void> {
+    this.#hasCleanEnds ||= kind === 'cleanEnd'
     return this.#files[kind].task.request()
   }
 
+  /** Like {@link write}, but does nothing if the partition's offset is known to be durable. */
+  save(name: string, kind: CheckpointKind): Promise<void> {
+    const { written } = this.#files[kind]
+    const isSaved = written !== null && (written.get(name) ?? null) === this.offsetOf(name, kind)
+    return isSaved ? Promise.resolve() : this.write(kind)
+  }
+
   async writeAll(): Promise<void> {
-    for (const kind of KINDS) await this.write(kind)
+    for (const kind of this.#usedKinds) await this.write(kind)
   }
 
   /** Schedules a background write, unless one is scheduled already. */
@@ -162,6 +170,11 @@ export class Checkpoints {
     const files = Object.values(this.#files)
     for (const { timer } of files) timer?.cancel()
     for (const { task } of files) await task.idle()
+  }
+
+  /** A log dir gets a cleaner checkpoint only when one of its logs needs it. */
+  get #usedKinds(): CheckpointKind[] {
+    return KINDS.filter((kind) => kind !== 'cleanEnd' || this.#hasCleanEnds)
   }
 
   async #write(kind: CheckpointKind): Promise<void> {

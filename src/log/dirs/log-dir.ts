@@ -28,6 +28,7 @@ import {
 import { LOCK, METADATA_PARTITION, parsePartitionDirName, RECOVERY_POINTS } from '../names.ts'
 import { SharedTask } from '../tasks/shared-task.ts'
 import { Trash } from './trash.ts'
+import { removeContiguousMark, writeContiguousMark } from './contiguous-mark.ts'
 
 /** How many partitions are created, opened or renamed at the same time. */
 const PARTITIONS_AT_ONCE = 8
@@ -99,6 +100,9 @@ export class LogDir implements LogEnv, LogDirStatus {
       this.#unlock = this.#rawDisk.lock(`${this.path}/${LOCK}`)
       this.directoryId = await this.#identify()
       const lastStop = readCleanShutdown(disk, this.path)
+      if (this.#options.cleaner !== undefined && (lastStop.clean || !this.#hasPartitions())) {
+        await writeContiguousMark(disk, this.path)
+      }
       if (lastStop.clean) {
         await discardJournal(disk, this.path, this.telemetry)
         await removeCleanShutdown(disk, this.path)
@@ -179,7 +183,7 @@ export class LogDir implements LogEnv, LogDirStatus {
       await this.writer.written()
       await this.checkpoints.writeAll()
       const isJournalGone = (await this.journal?.remove()) ?? true
-      if (isClean && isJournalGone) await writeCleanShutdown(this.disk, this.path, brokerEpoch)
+      if (isClean && isJournalGone) await this.#markClean(brokerEpoch)
     })
   }
 
@@ -187,8 +191,13 @@ export class LogDir implements LogEnv, LogDirStatus {
   giveBack(): Promise<void> {
     const { clean, brokerEpoch } = this.lastStop
     return this.#unlockAfter(async () => {
-      if (clean) await writeCleanShutdown(this.disk, this.path, brokerEpoch ?? -1)
+      if (clean) await this.#markClean(brokerEpoch ?? -1)
     })
+  }
+
+  async #markClean(brokerEpoch: number): Promise<void> {
+    await removeContiguousMark(this.disk, this.path)
+    await writeCleanShutdown(this.disk, this.path, brokerEpoch)
   }
 
   async #unlockAfter(lastWrites: () => Promise<void>): Promise<void> {
@@ -230,10 +239,12 @@ export class LogDir implements LogEnv, LogDirStatus {
    * a partition without a line was never settled, and that a gap in it is no result of compaction.
    */
   #isUnused(): boolean {
-    const { disk, path } = this
-    if (disk.exists(`${path}/${RECOVERY_POINTS}`)) return false
-    return disk
-      .list(path)
-      .every(({ name }) => name === METADATA_PARTITION || parsePartitionDirName(name) === null)
+    return !this.disk.exists(`${this.path}/${RECOVERY_POINTS}`) && !this.#hasPartitions()
+  }
+
+  #hasPartitions(): boolean {
+    return this.disk
+      .list(this.path)
+      .some(({ name }) => name !== METADATA_PARTITION && parsePartitionDirName(name) !== null)
   }
 }

@@ -10,6 +10,8 @@ export class Backlog {
   flushedAtMs: number | null = null
   /** The files have changed since the last clean stop, so the next one must seal them again. */
   needsSealing = false
+  /** The log has its first gap, and the cleaner checkpoint does not tell recovery so yet. */
+  hasUnsavedGap = false
   /**
    * A truncation removed records or epochs and then failed. The next truncation finishes its work.
    */

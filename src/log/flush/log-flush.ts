@@ -16,6 +16,7 @@ const UNSNAPSHOTTED_BYTES_MAX = 32 * 1024 * 1024
 export function commit(log: LogState): Promise<void> {
   return log.lock.run('flush', async () => {
     checkUsable(log)
+    if (log.backlog.hasUnsavedGap) await saveCleanEnd(log)
     const { journal } = log.env
     if (journal === null || !(await journal.commit(log))) await syncRecords(log)
   })
@@ -55,6 +56,26 @@ export async function saveEpochs({ env, epochFile, directory }: LogState): Promi
   directory.changed()
 }
 
+/** Makes the log's line in the cleaner checkpoint durable. */
+export async function saveCleanEnd({ env, name, backlog }: LogState): Promise<void> {
+  await env.checkpoints.save(name, 'cleanEnd')
+  backlog.hasUnsavedGap = false
+}
+
+/** Durably marks the records from `offset` on as never compacted. */
+export async function lowerCleanEnd(log: LogState, offset: number): Promise<void> {
+  const { compaction } = log
+  if (compaction.cleanEnd === null) return
+  compaction.cleanEnd = Math.min(compaction.cleanEnd, offset)
+  await saveCleanEnd(log)
+}
+
+/** Asks the background flusher to settle the log at its next turn. */
+export function settleSoon(log: LogState): void {
+  log.backlog.sinceMs = Number.MIN_SAFE_INTEGER
+  log.env.wantsSettling(log)
+}
+
 /** Removes the producer snapshots that are neither the newest nor at the start of a segment. */
 export function removeOldSnapshots({ snapshots, segments }: LogState): void {
   const { latest } = snapshots
@@ -84,6 +105,7 @@ async function syncEverything(log: LogState): Promise<void> {
     backlog.unsnapshottedBytes = 0
   }
   for (const { indexes } of log.segments) indexes.spill()
+  if (backlog.hasUnsavedGap) await saveCleanEnd(log)
   await saveEpochs(log)
   await syncRecords(log)
   await syncIndexes(log)

@@ -2,7 +2,7 @@
 import { LogError } from '../errors.ts'
 import { readFlushed } from '../recovery/read-flushed.ts'
 import { locate } from '../read/locate.ts'
-import { offsetEndOfSegment, segmentAt } from '../log-state.ts'
+import { offsetEndOfSegment, segmentAt, mayHaveGapsIn } from '../log-state.ts'
 import type { LogState } from '../log-state.ts'
 import { scanBatches } from '../segments/scan.ts'
 import type { Segment } from '../segments/segment.ts'
@@ -25,7 +25,7 @@ export function* reloadProducers(log: LogState, offsetEnd: number): Steps<void> 
       end: segment.sizeBytes,
       baseOffset: segment.baseOffset,
       offsetEnd: Math.min(offsetEnd, offsetEndOfSegment(log, segment)),
-      mayHaveGaps: log.config.cleanupCompact,
+      mayHaveGaps: mayHaveGapsIn(log),
     }
     const { damage } = yield* readFlushed(range, (header, _position, buffer) => {
       if (header.producerId < 0 || header.baseOffset < from) return

@@ -4,13 +4,20 @@ import {
   BATCH_HEADER_SIZE,
   BATCH_PREFIX_SIZE,
   BatchWalker,
+  wholeBatches,
 } from '../../records/index.ts'
 import { damageFrom } from '../damage/damage.ts'
 import { DamagedLog, LogError } from '../errors.ts'
 import { examine } from '../damage/examine.ts'
 import { locate } from './locate.ts'
 import type { Located } from './locate.ts'
-import { activeSegment, offsetEndOfSegment, segmentAfter, segmentAt } from '../log-state.ts'
+import {
+  activeSegment,
+  offsetEndOfSegment,
+  segmentAfter,
+  segmentAt,
+  mayHaveGapsIn,
+} from '../log-state.ts'
 import type { LogState } from '../log-state.ts'
 import type { AbortedTransaction, ReadOptions, ReadResult } from '../results.ts'
 import type { Segment } from '../segments/segment.ts'
@@ -33,7 +40,7 @@ export function* readBatches(
   }
   const hot = isHot(log, offset)
   try {
-    const found = yield* readRun(log, offset, { ...options, offsetEndMax }, hot)
+    const found = yield* readPastEmpty(log, offset, { ...options, offsetEndMax }, hot)
     if (found === null) return { kind: 'outOfRange', logStart: log.logStart, logEnd: log.logEnd }
     const { buffer, offsetEnd } = found
     if (options.abortedTransactions !== true) {
@@ -56,6 +63,34 @@ export function isHot(log: LogState, offset: number): boolean {
 interface Run {
   readonly buffer: Buffer
   readonly offsetEnd: number
+}
+
+/**
+ * Compaction can leave empty batches at the end of a segment. Some clients (kafkajs) never get past
+ * a response without a record, so such a read continues in the next segment.
+ */
+function* readPastEmpty(
+  log: LogState,
+  offset: number,
+  options: ReadOptions,
+  hot: boolean,
+): Steps<Run | null> {
+  let run = yield* readRun(log, offset, options, hot)
+  while (run !== null && hasOnlyEmptyBatches(run.buffer) && run.offsetEnd < options.offsetEndMax) {
+    const { buffer, offsetEnd } = run
+    const maxBytes = options.maxBytes - buffer.length
+    const isDamaged = (segmentAt(log, offsetEnd)?.damage.length ?? 0) > 0
+    if (maxBytes < BATCH_HEADER_SIZE || isDamaged) break
+    const next = yield* readRun(log, offsetEnd, { ...options, maxBytes, minOneBatch: false }, hot)
+    if (next === null || next.buffer.length === 0) break
+    run = { buffer: Buffer.concat([buffer, next.buffer]), offsetEnd: next.offsetEnd }
+  }
+  return run
+}
+
+function hasOnlyEmptyBatches(batches: Buffer): boolean {
+  if (sizeOfFirst(batches) !== BATCH_HEADER_SIZE) return false
+  return [...wholeBatches(batches)].every(({ recordCount }) => recordCount === 0)
 }
 
 /**
@@ -174,7 +209,7 @@ function* readAt(
 function verifyRun(log: LogState, place: Place, run: Buffer, nextOffset: number): string | null {
   const { baseOffset, surveyed } = place.segment
   const offsetMin = previousEndOf(place)
-  const mayHaveGaps = log.config.cleanupCompact
+  const mayHaveGaps = mayHaveGapsIn(log)
   const walker = new BatchWalker({
     offsetMin,
     baseOffset,

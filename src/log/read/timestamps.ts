@@ -7,7 +7,7 @@ import type { BatchHeader } from '../../records/index.ts'
 import { DamagedLog } from '../errors.ts'
 import { locate, rebuildIndexes } from './locate.ts'
 import type { Located } from './locate.ts'
-import { offsetEndOfSegment } from '../log-state.ts'
+import { mayHaveGapsIn, offsetEndOfSegment } from '../log-state.ts'
 import type { LogState } from '../log-state.ts'
 import { scanBatches } from '../segments/scan.ts'
 import type { Segment } from '../segments/segment.ts'
@@ -38,11 +38,18 @@ export function* findTimestamp(
  * a timestamp.
  */
 export function* findMaxTimestamp(log: LogState): Steps<TimestampedOffset | null> {
+  // The time indexes also count batches that compaction has emptied.
+  const found = yield* findLargest(log, log.logStart)
+  return found ?? (mayHaveGapsIn(log) ? yield* findLargest(log, Infinity) : null)
+}
+
+/** Reads all headers of the segments that begin below `scanEnd`, and the index of the others. */
+function* findLargest(log: LogState, scanEnd: number): Steps<TimestampedOffset | null> {
   let best: { segment: Segment; timestampMs: number } | null = null
   for (const segment of log.segments) {
     yield* checkTimeIndex(log, segment)
     const timestampMs =
-      segment.baseOffset < log.logStart
+      segment.baseOffset < scanEnd
         ? yield* largestFromStart(log, segment)
         : ((yield* segment.indexes.readLargest(COLD))?.timestampMs ?? -1)
     if (timestampMs > (best?.timestampMs ?? -1)) best = { segment, timestampMs }
@@ -62,7 +69,8 @@ function* largestFromStart(log: LogState, segment: Segment): Steps<number> {
   let largestMs = -1
   const range = { file, from: first.position, end, baseOffset }
   yield* scanBatches(range, { verify: false, hot: COLD }, (header) => {
-    if (header.baseOffset >= logStart) largestMs = Math.max(largestMs, header.maxTimestamp)
+    const counts = header.baseOffset >= logStart && header.recordCount > 0
+    if (counts) largestMs = Math.max(largestMs, header.maxTimestamp)
     return true
   })
   if (first.baseOffset >= logStart) return largestMs

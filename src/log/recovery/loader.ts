@@ -8,9 +8,9 @@ import { GroupCommit } from '../flush/group-commit.ts'
 import { HotRange } from '../read/hot-range.ts'
 import { KeptAside } from './keep-aside.ts'
 import { LeaderEpochs } from '../epochs/leader-epochs.ts'
-import { commit, removeOldSnapshots } from '../flush/log-flush.ts'
+import { commit, lowerCleanEnd, removeOldSnapshots, settleSoon } from '../flush/log-flush.ts'
 import { LogLock } from '../write/log-lock.ts'
-import { activeSegment, unsyncedBytesOf } from '../log-state.ts'
+import { activeSegment, mayHaveGapsIn, unsyncedBytesOf } from '../log-state.ts'
 import type { LogEnv, LogState } from '../log-state.ts'
 import { readPartitionDir } from './partition-dir.ts'
 import type { PartitionFiles } from './partition-dir.ts'
@@ -27,6 +27,12 @@ import { Snapshots } from '../producers/snapshots.ts'
 import { runLater, runPaced } from '../disk/steps.ts'
 import { syncEnd } from '../write/truncate.ts'
 import { WrittenEnd } from '../flush/written-end.ts'
+import { CompactionState } from '../compaction/state.ts'
+import { hasContiguousMark } from '../dirs/contiguous-mark.ts'
+import { INDEX_SUFFIX, offsetFileName } from '../names.ts'
+
+/** A smaller index of the maximum size is more likely full than preallocated. */
+const PREALLOCATED_BYTES_MIN = 4096
 
 const NOTHING_RECOVERED: Recovered = {
   outcome: { verifiedBytes: 0, cut: null, rebuilt: [] },
@@ -99,6 +105,10 @@ function initialState(request: LoadRequest, files: PartitionFiles): LogState {
     lock: new LogLock(),
     hot: new HotRange(),
     hints: new ReadHints(),
+    compaction: new CompactionState(
+      env.checkpoints.offsetOf(name, 'cleanEnd'),
+      env.clock.wallMs() + config.deleteRetentionMs,
+    ),
   }
   return log
 }
@@ -130,6 +140,7 @@ async function recoverRecords(log: LogState, request: LoadRequest): Promise<Reco
     fileSizes,
     recoveryPoint,
     hasCheckpoint: !listed || env.checkpoints.hasRecoveryPoints,
+    isContiguous: !isClean && isContiguous(log),
     aside,
     mayBeLost: !isClean,
     producersFrom,
@@ -151,6 +162,19 @@ async function recoverRecords(log: LogState, request: LoadRequest): Promise<Reco
   if (recovered.outcome.cut !== null) await syncEnd(log)
   log.recoveryPoint = log.durableEnd = Math.min(recoveryPoint, log.logEnd)
   return recovered
+}
+
+/**
+ * The mark is stale if Apache Kafka has used the log dir since and crashed. Unlike Highwater, it
+ * leaves the last segment's index preallocated to `segment.index.bytes`.
+ */
+function isContiguous(log: LogState): boolean {
+  const { env, path, config } = log
+  if (!mayHaveGapsIn(log) || !hasContiguousMark(env.disk, env.path)) return false
+  const index = env.disk.stat(
+    `${path}/${offsetFileName(activeSegment(log).baseOffset, INDEX_SUFFIX)}`,
+  )
+  return (index?.sizeBytes ?? 0) < Math.max(config.indexSizeMaxBytes - 8, PREALLOCATED_BYTES_MIN)
 }
 
 function startEmpty(log: LogState): void {
@@ -211,10 +235,11 @@ async function joinLogDir(log: LogState): Promise<void> {
   // The log has lost its end, perhaps to an older copy. New records there must not pass for
   // flushed.
   if (checkpointed > log.recoveryPoint) await env.checkpoints.write('recoveryPoint')
+  // Nor may they pass for compacted, and an older copy was compacted less far.
+  if ((log.compaction.cleanEnd ?? 0) > log.logEnd) await lowerCleanEnd(log, 0)
   if (log.recoveryPoint === log.logEnd && backlog.unsettledBytes === 0 && !log.epochFile.isStale)
     return
   // Overdue from the start, so that a process in a crash loop does not verify more each time.
-  backlog.sinceMs = Number.MIN_SAFE_INTEGER
+  settleSoon(log)
   backlog.needsSealing = true
-  env.wantsSettling(log)
 }

@@ -1,6 +1,6 @@
 /**
  * Lists a partition's directory when its log opens. First cleans up files that wait for removal,
- * and leftovers of an interrupted compaction by Apache Kafka
+ * and leftovers of an interrupted compaction, ours or Apache Kafka's
  * (org.apache.kafka.storage.internals.log.LogLoader).
  */
 import type { AwaitedDisk } from '../../io/index.ts'
@@ -20,6 +20,7 @@ import {
 } from '../names.ts'
 import { scanBatches } from '../segments/scan.ts'
 import { runLater } from '../disk/steps.ts'
+import { SwapFiles } from '../compaction/swap-files.ts'
 
 /** Only Apache Kafka writes `partition.metadata.tmp`. */
 const TEMPORARY = new Set([LEADER_EPOCHS, PARTITION_METADATA].map((name) => `${name}.tmp`))
@@ -86,48 +87,47 @@ function isLeftover(name: string): boolean {
 
 /**
  * Removes unfinished output of a compaction. Finished output (`.swap`) takes the place of the
- * segments it was made from, unless unfinished output at or below its offset shows that it belongs
- * to a split that did not finish (KAFKA-6264).
+ * segments it was made from, unless unfinished output at or below its offset shows that the swap
+ * was not committed (KAFKA-6264). It is safe to interrupt and repeat.
  */
 async function clearLeftovers(env: LogEnv, path: string, names: readonly string[]): Promise<void> {
-  const { disk } = env
-  const cleanedOffsets = names
-    .filter((name) => name.endsWith(CLEANED_SUFFIX))
-    .map((name) => Number.parseInt(name, 10))
-  const cleanedMin = Math.min(Infinity, ...cleanedOffsets)
-  const swaps: string[] = []
-  for (const name of names.filter(isLeftover)) {
-    const finished = name.endsWith(SWAP_SUFFIX) && Number.parseInt(name, 10) < cleanedMin
-    if (finished) swaps.push(name)
-    else await disk.removeLater(`${path}/${name}`)
+  const leftovers = names.filter(isLeftover)
+  const offsetOf = (name: string): number => Number.parseInt(name, 10)
+  const cleanedMin = Math.min(
+    ...leftovers.filter((name) => name.endsWith(CLEANED_SUFFIX)).map(offsetOf),
+  )
+  const swaps = leftovers.filter((name) => name.endsWith(SWAP_SUFFIX))
+  if (swaps.length > 0 || cleanedMin < Infinity) {
+    const files = new SwapFiles(env, path)
+    // This also makes the renames of a killed process durable, before anything relies on them.
+    await files.remove(swaps.filter((name) => offsetOf(name) >= cleanedMin))
+    const finished = swaps
+      .filter((name) => offsetOf(name) < cleanedMin)
+      .map((name) => name.slice(0, -SWAP_SUFFIX.length))
+    await files.complete(finished, await replacedBy(env, path, names, finished))
   }
-  await removeReplaced(env, path, names, swaps)
-  for (const name of swaps) {
-    await disk.renameLater(`${path}/${name}`, `${path}/${name.slice(0, -SWAP_SUFFIX.length)}`)
+  for (const name of leftovers) {
+    if (!name.endsWith(SWAP_SUFFIX)) await env.disk.removeLater(`${path}/${name}`)
   }
 }
 
-/** Removes the files of the segments whose offsets the finished output covers. */
-async function removeReplaced(
+/** The base offsets of the segments whose offsets the finished output covers. */
+async function replacedBy(
   env: LogEnv,
   path: string,
   names: readonly string[],
-  swaps: readonly string[],
-): Promise<void> {
-  let [from, end] = [Infinity, -Infinity]
-  for (const name of swaps) {
-    const baseOffset = offsetOfFileName(name, LOG_SUFFIX + SWAP_SUFFIX)
-    if (baseOffset === null) continue
-    from = Math.min(from, baseOffset)
-    end = Math.max(end, await offsetEndOf(env, `${path}/${name}`, baseOffset))
-  }
-  for (const suffix of SEGMENT_SUFFIXES) {
-    for (const offset of offsetsOf(names, suffix)) {
-      if (offset >= from && offset < end) {
-        await env.disk.removeLater(`${path}/${offsetFileName(offset, suffix)}`)
-      }
-    }
-  }
+  finished: readonly string[],
+): Promise<number[]> {
+  const baseOffsets = offsetsOf(finished, LOG_SUFFIX)
+  const [first, last] = [baseOffsets[0], baseOffsets.at(-1)]
+  if (first === undefined || last === undefined) return []
+  const end = await offsetEndOf(
+    env,
+    `${path}/${offsetFileName(last, LOG_SUFFIX)}${SWAP_SUFFIX}`,
+    last,
+  )
+  const offsets = new Set(SEGMENT_SUFFIXES.flatMap((suffix) => offsetsOf(names, suffix)))
+  return [...offsets].filter((offset) => offset >= first && (offset <= last || offset < end))
 }
 
 async function offsetEndOf({ writer }: LogEnv, path: string, baseOffset: number): Promise<number> {

@@ -17,7 +17,7 @@ import { readFlushed } from './read-flushed.ts'
 import type { FlushedRange } from './read-flushed.ts'
 import type { KeptAside } from './keep-aside.ts'
 import type { EpochEntry } from '../epochs/leader-epochs.ts'
-import { segmentAfter } from '../log-state.ts'
+import { segmentAfter, mayHaveGapsIn } from '../log-state.ts'
 import type { LogState } from '../log-state.ts'
 import { loadSnapshot, positionIn } from '../producers/producer-replay.ts'
 import type { CutTail, RecoveryOutcome } from '../results.ts'
@@ -30,6 +30,9 @@ import type { Steps } from '../disk/steps.ts'
 /** Recovery always reads off the loop. */
 const COLD = false
 
+/** A gap that is too wide for one segment lies between two. No lost tail has this many offsets. */
+const WIDE_GAP = 2 ** 30
+
 export interface Findings {
   /** The file size of each segment, before recovery changes it. */
   readonly fileSizes: ReadonlyMap<Segment, number>
@@ -37,6 +40,8 @@ export interface Findings {
   readonly recoveryPoint: number
   /** There is a checkpoint, so that the recovery point is no guess. */
   readonly hasCheckpoint: boolean
+  /** Even in a compacted log, each unflushed segment began where the previous one ended. */
+  readonly isContiguous: boolean
   /** Set when segments that recovery takes out must be kept instead of deleted. */
   readonly aside: KeptAside | null
   /** Batches below are in the producer state already. */
@@ -139,14 +144,17 @@ class Recovery {
   }
 
   /**
-   * True if the segment continues the previous one. Unless the log is compacted, a gap above the
-   * recovery point means a lost tail, and recovery drops the later segments to avoid a hole.
-   * Without a checkpoint a gap is accepted: the topic may have been compacted in the past.
+   * True if the segment continues the previous one. A gap that compaction cannot have left means a
+   * lost tail, and recovery drops the later segments to avoid a hole. Without a checkpoint a gap is
+   * accepted: the topic may have been compacted in the past.
    */
   #follows(segment: Segment, offsetEnd: number): boolean {
-    if (segment.baseOffset === offsetEnd) return true
-    const mayHaveGaps = this.#log.config.cleanupCompact || !this.#findings.hasCheckpoint
-    return segment.baseOffset > offsetEnd && mayHaveGaps
+    const { hasCheckpoint, isContiguous, recoveryPoint } = this.#findings
+    const gap = segment.baseOffset - offsetEnd
+    if (gap <= 0 || !hasCheckpoint) return gap >= 0
+    if (!mayHaveGapsIn(this.#log)) return false
+    const flushedEnd = Math.max(recoveryPoint, this.#log.compaction.cleanEnd ?? 0)
+    return !isContiguous || segment.baseOffset <= flushedEnd || gap >= WIDE_GAP
   }
 
   #dropFrom(index: number, offsetEnd: number, reason: string): void {
@@ -282,7 +290,6 @@ class Recovery {
   }
 
   #flushedRange(segment: Segment, from: number, end: number, offsetEnd: number): FlushedRange {
-    const { config } = this.#log
     const { hasCheckpoint } = this.#findings
     return {
       file: segment.log,
@@ -290,14 +297,14 @@ class Recovery {
       end,
       baseOffset: segment.baseOffset,
       offsetEnd,
-      mayHaveGaps: config.cleanupCompact || !hasCheckpoint,
+      mayHaveGaps: mayHaveGapsIn(this.#log) || !hasCheckpoint,
     }
   }
 
   *#verify(segment: Segment, from: number, end: number, offsetMin: number): Steps<ScanEnd> {
     const { log: file, baseOffset } = segment
     const nextOffset = segmentAfter(this.#log, segment)?.baseOffset ?? -1
-    const mayHaveGaps = this.#log.config.cleanupCompact || this.#hasGaps
+    const mayHaveGaps = mayHaveGapsIn(this.#log) || this.#hasGaps
     const range = { file, from, end, baseOffset, offsetMin, nextOffset, mayHaveGaps }
     let previousEnd = offsetMin
     let stale: string | null = null

@@ -238,3 +238,14 @@ function countUpTo(
 function isZero(bytes: Buffer): boolean {
   return bytes.every((byte) => byte === 0)
 }
+
+/** The content of a whole index file. `write` puts one entry at a position. */
+export function encodeEntries<T>(
+  entries: readonly T[],
+  entryBytes: number,
+  write: (bytes: Buffer, at: number, entry: T) => void,
+): Buffer {
+  const bytes = Buffer.alloc(entries.length * entryBytes)
+  entries.forEach((entry, index) => write(bytes, index * entryBytes, entry))
+  return bytes
+}

@@ -3,7 +3,7 @@
  * N, position in the `.log` file, both int32 (org.apache.kafka.storage.internals.log.OffsetIndex).
  * The offset is the last one of a batch, the position where that batch begins.
  */
-import { EntryFile } from './entry-file.ts'
+import { encodeEntries, EntryFile } from './entry-file.ts'
 import type { DirWriter } from '../disk/dir-writer.ts'
 import type { Steps } from '../disk/steps.ts'
 
@@ -28,9 +28,7 @@ export class OffsetIndex {
   }
 
   add(offset: number, position: number): void {
-    const entry = this.file.add()
-    entry.writeInt32BE(offset - this.#baseOffset, 0)
-    entry.writeInt32BE(position, 4)
+    writeEntry(this.file.add(), 0, offset - this.#baseOffset, position)
   }
 
   /** The entries in the file, without those pending in memory. */
@@ -81,6 +79,20 @@ export function offsetEntries(bytes: Buffer, baseOffset: number): OffsetPosition
     entries.push({ offset: baseOffset + relative, position })
   }
   return entries
+}
+
+export function encodeOffsetEntries(
+  entries: readonly OffsetPosition[],
+  baseOffset: number,
+): Buffer {
+  return encodeEntries(entries, ENTRY_BYTES, (bytes, at, { offset, position }) =>
+    writeEntry(bytes, at, offset - baseOffset, position),
+  )
+}
+
+function writeEntry(bytes: Buffer, at: number, relativeOffset: number, position: number): void {
+  bytes.writeInt32BE(relativeOffset, at)
+  bytes.writeInt32BE(position, at + 4)
 }
 
 function relativeOffsetAt(buffer: Buffer, position: number): number {

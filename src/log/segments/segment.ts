@@ -170,13 +170,13 @@ export class Segment {
 
   /** Retires the segment and removes its files. */
   discard(): void {
-    this.#retire()
+    this.retire()
     for (const suffix of SEGMENT_SUFFIXES) this.#writer.remove(this.#stem + suffix)
   }
 
   /** Retires the segment and moves its files into another directory. */
   moveTo(directory: string): void {
-    this.#retire()
+    this.retire()
     for (const suffix of SEGMENT_SUFFIXES) {
       const target = `${directory}/${offsetFileName(this.baseOffset, suffix)}`
       this.#writer.rename(this.#stem + suffix, target)
@@ -187,7 +187,7 @@ export class Segment {
    * Retires the segment and renames its files to `*.deleted`. Returns the paths to remove later.
    */
   markDeleted(): string[] {
-    this.#retire()
+    this.retire()
     const paths = SEGMENT_SUFFIXES.map((suffix) => this.#stem + suffix)
     try {
       for (const path of paths) this.#writer.rename(path, path + DELETED_SUFFIX)
@@ -205,7 +205,8 @@ export class Segment {
     this.indexes.close()
   }
 
-  #retire(): void {
+  /** Marks the segment as removed from its log, and closes its files. */
+  retire(): void {
     this.retired = true
     this.close()
   }

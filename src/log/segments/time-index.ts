@@ -4,7 +4,7 @@
  * Both ascend (org.apache.kafka.storage.internals.log.TimeIndex).
  */
 import { assert, readInt64, writeInt64 } from '../../base/index.ts'
-import { EntryFile } from './entry-file.ts'
+import { encodeEntries, EntryFile } from './entry-file.ts'
 import type { DirWriter } from '../disk/dir-writer.ts'
 import type { Steps } from '../disk/steps.ts'
 
@@ -50,9 +50,7 @@ export class TimeIndex {
   add(timestampMs: number, offset: number): void {
     assert(this.#lastTimestamp !== null, 'The time index is not open')
     if (timestampMs <= this.#lastTimestamp) return
-    const entry = this.file.add()
-    writeInt64(entry, timestampMs, 0)
-    entry.writeInt32BE(offset - this.#baseOffset, 8)
+    writeEntry(this.file.add(), 0, timestampMs, offset - this.#baseOffset)
     this.#lastTimestamp = timestampMs
   }
 
@@ -99,6 +97,17 @@ export function timeEntries(bytes: Buffer, baseOffset: number): TimestampOffset[
     entries.push({ timestampMs, offset: baseOffset + relative })
   }
   return entries
+}
+
+export function encodeTimeEntries(entries: readonly TimestampOffset[], baseOffset: number): Buffer {
+  return encodeEntries(entries, ENTRY_BYTES, (bytes, at, { timestampMs, offset }) =>
+    writeEntry(bytes, at, timestampMs, offset - baseOffset),
+  )
+}
+
+function writeEntry(bytes: Buffer, at: number, timestampMs: number, relativeOffset: number): void {
+  writeInt64(bytes, timestampMs, at)
+  bytes.writeInt32BE(relativeOffset, at + 8)
 }
 
 function relativeOffsetAt(buffer: Buffer, position: number): number {

@@ -4,7 +4,7 @@
  * (int64 each). Missing while there is none (org.apache.kafka.storage.internals.log.AbortedTxn).
  */
 import { readInt64, writeInt64 } from '../../base/index.ts'
-import { EntryFile } from './entry-file.ts'
+import { encodeEntries, EntryFile } from './entry-file.ts'
 import type { DirWriter } from '../disk/dir-writer.ts'
 import type { Steps } from '../disk/steps.ts'
 
@@ -27,12 +27,7 @@ export class TxnIndex {
   }
 
   add(txn: AbortedTxn): void {
-    const entry = this.file.add()
-    entry.writeInt16BE(VERSION, 0)
-    writeInt64(entry, txn.producerId, 2)
-    writeInt64(entry, txn.firstOffset, 10)
-    writeInt64(entry, txn.lastOffset, 18)
-    writeInt64(entry, txn.lastStableOffset, 26)
+    writeEntry(this.file.add(), 0, txn)
   }
 
   /** The entries in the file, without those pending in memory. */
@@ -74,6 +69,18 @@ export function abortedTxns(bytes: Buffer): AbortedTxn[] {
     txns.push(parse(bytes.subarray(at, at + ENTRY_BYTES)))
   }
   return txns
+}
+
+export function encodeAbortedTxns(txns: readonly AbortedTxn[]): Buffer {
+  return encodeEntries(txns, ENTRY_BYTES, writeEntry)
+}
+
+function writeEntry(bytes: Buffer, at: number, txn: AbortedTxn): void {
+  bytes.writeInt16BE(VERSION, at)
+  writeInt64(bytes, txn.producerId, at + 2)
+  writeInt64(bytes, txn.firstOffset, at + 10)
+  writeInt64(bytes, txn.lastOffset, at + 18)
+  writeInt64(bytes, txn.lastStableOffset, at + 26)
 }
 
 function lastOffsetAt(buffer: Buffer, position: number): number {

@@ -8,6 +8,7 @@ import { decodeOffsets } from '../dirs/checkpoint-text.ts'
 import { LogError } from '../errors.ts'
 import { readMetaProperties } from '../dirs/meta-properties.ts'
 import {
+  CLEAN_ENDS,
   CLEAN_SHUTDOWN,
   HIGH_WATERMARKS,
   LOG_STARTS,
@@ -30,14 +31,20 @@ export async function* verifyLogDir(
   const entries = disk.list(dir)
   const hasSegments = entries.some(({ name }) => offsetOfFileName(name, LOG_SUFFIX) !== null)
   if (hasSegments || parseMovedDirName(dir.slice(dir.lastIndexOf('/') + 1)) !== null) {
-    const unknown = { recoveryPoint: null, logStart: null, highWatermark: null, clean: false }
+    const unknown = {
+      recoveryPoint: null,
+      logStart: null,
+      highWatermark: null,
+      cleanEnd: null,
+      clean: false,
+    }
     yield* verifyPartition(disk, dir, unknown, totals)
     return
   }
   yield* identity(disk, dir)
   const clean = disk.exists(`${dir}/${CLEAN_SHUTDOWN}`)
   const maps = new Map<string, Map<string, number>>()
-  for (const name of [RECOVERY_POINTS, LOG_STARTS, HIGH_WATERMARKS]) {
+  for (const name of [RECOVERY_POINTS, LOG_STARTS, HIGH_WATERMARKS, CLEAN_ENDS]) {
     const file = `${dir}/${name}`
     const offsets = disk.exists(file) ? decodeOffsets(disk.readFile(file).toString('utf8')) : null
     if (offsets !== null) maps.set(name, offsets)
@@ -54,6 +61,7 @@ export async function* verifyLogDir(
       recoveryPoint: offsetIn(RECOVERY_POINTS),
       logStart: offsetIn(LOG_STARTS),
       highWatermark: offsetIn(HIGH_WATERMARKS),
+      cleanEnd: offsetIn(CLEAN_ENDS),
       clean,
     }
     yield* verifyPartition(disk, `${dir}/${name}`, offsets, totals)

@@ -3,12 +3,14 @@ import type { Disk } from '../../io/index.ts'
 import { decodeEpochs } from '../dirs/checkpoint-text.ts'
 import { LeaderEpochs } from '../epochs/leader-epochs.ts'
 import {
+  CLEANED_SUFFIX,
   LEADER_EPOCHS,
   LOG_SUFFIX,
   offsetFileName,
   offsetOfFileName,
   PARTITION_METADATA,
   SNAPSHOT_SUFFIX,
+  SWAP_SUFFIX,
 } from '../names.ts'
 import { readPartitionMetadata } from '../dirs/partition-metadata.ts'
 import type { ProducerEntry } from '../producers/producer-entry.ts'
@@ -21,6 +23,8 @@ export interface PartitionOffsets {
   readonly recoveryPoint: number | null
   readonly logStart: number | null
   readonly highWatermark: number | null
+  /** The log is compacted below this offset. */
+  readonly cleanEnd: number | null
   /** The log dir was closed cleanly, so everything was flushed. */
   readonly clean: boolean
 }
@@ -49,19 +53,25 @@ export async function* verifyPartition(
     if (entries === null) yield { severity: 'derived', file, message: 'its CRC or size is wrong' }
     else snapshots.set(offset, entries)
   }
+  yield* leftovers(dir, names)
   const baseOffsets = offsetsOf(names, LOG_SUFFIX)
   const recoveryPoint = offsets.recoveryPoint ?? (offsets.clean ? Infinity : 0)
+  const exists = (offset: number): boolean =>
+    disk.exists(`${dir}/${offsetFileName(offset, LOG_SUFFIX)}`)
   let logEnd = baseOffsets[0] ?? 0
   for (const [index, baseOffset] of baseOffsets.entries()) {
+    // A running node may have compacted or deleted the segment since the listing.
+    if (!exists(baseOffset)) continue
     const { findings, offsetEnd } = await verifySegment(
       {
         disk,
         dir,
         baseOffset,
-        nextOffset: baseOffsets[index + 1] ?? null,
+        nextOffset: baseOffsets.slice(index + 1).find(exists) ?? null,
         logEnd: offsets.clean ? offsets.recoveryPoint : null,
         recoveryPoint: offsets.clean ? Infinity : recoveryPoint,
         epochs: epochs ?? new LeaderEpochs(),
+        isCompacted: baseOffset < (offsets.cleanEnd ?? 0),
         producers: snapshots.get(baseOffset) ?? (baseOffset === 0 ? [] : null),
       },
       totals,
@@ -72,15 +82,29 @@ export async function* verifyPartition(
   yield* bounds(dir, offsets, baseOffsets[0] ?? 0, logEnd)
 }
 
+function* leftovers(dir: string, names: readonly string[]): Generator<Finding> {
+  for (const name of names) {
+    if (![CLEANED_SUFFIX, SWAP_SUFFIX].some((suffix) => name.endsWith(LOG_SUFFIX + suffix)))
+      continue
+    const message =
+      'it is not verified: a compaction is running, or was interrupted and ends at the next start'
+    yield { severity: 'note', file: `${dir}/${name}`, message }
+  }
+}
+
 function* bounds(
   dir: string,
-  { recoveryPoint, logStart, highWatermark }: PartitionOffsets,
+  { recoveryPoint, logStart, highWatermark, cleanEnd }: PartitionOffsets,
   first: number,
   logEnd: number,
 ): Generator<Finding> {
   if (recoveryPoint !== null && recoveryPoint > logEnd) {
     const message = `flushed records are missing at the end: the log ends at ${logEnd}, it was flushed to ${recoveryPoint}`
     yield { severity: 'damage', file: dir, message, offset: logEnd, offsetEnd: recoveryPoint }
+  }
+  if (cleanEnd !== null && cleanEnd > logEnd) {
+    const message = `the log ends at ${logEnd}, but the cleaner's checkpoint is at ${cleanEnd}`
+    yield { severity: 'derived', file: dir, message }
   }
   if (highWatermark !== null && highWatermark > logEnd) {
     const message = `the log ends at ${logEnd}, below its high watermark ${highWatermark}`

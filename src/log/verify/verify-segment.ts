@@ -29,6 +29,7 @@ export interface SegmentToVerify {
   /** All below was flushed for sure. */
   readonly recoveryPoint: number
   readonly epochs: LeaderEpochs
+  readonly isCompacted: boolean
   /** The producer state at the start of the segment; null if unknown. */
   readonly producers: readonly ProducerEntry[] | null
 }
@@ -53,7 +54,7 @@ export async function verifySegment(
     offsetEntries(index ?? NO_BYTES, baseOffset),
     timeEntries(times ?? NO_BYTES, baseOffset),
   )
-  const txnCheck = segment.producers === null ? null : new TxnCheck(segment.producers)
+  const txnCheck = TxnCheck.of(segment.producers, segment.isCompacted)
   const file = disk.open(path(LOG_SUFFIX), 'read')
   let offsetEnd = baseOffset
   let positionEnd = 0

@@ -2,7 +2,7 @@
  * Appending to a log: by its leader, who gives batches their offsets, and by a follower, who keeps
  * them.
  */
-import { assert } from '../../base/index.ts'
+import { assert, INT32_MAX } from '../../base/index.ts'
 import { BatchWalker, readBatchHeader, stampBatch } from '../../records/index.ts'
 import type { BatchHeader, CheckedBatch } from '../../records/index.ts'
 import { activeSegment } from '../log-state.ts'
@@ -103,7 +103,7 @@ export function appendTogether(
  * and fetched again.
  */
 export function appendFollower(log: LogState, buffer: Buffer): FollowerAppendResult {
-  const headers = checkFetched(buffer, log.logEnd)
+  const headers = checkFetched(buffer, log)
   if (!Array.isArray(headers)) return headers
   const baseOffset = headers[0]?.baseOffset ?? log.logEnd
   for (let index = 0; index < headers.length;) index = appendRun(log, headers, index, buffer)
@@ -170,7 +170,11 @@ function prepare(log: LogState, incoming: Incoming): Segment {
   try {
     let segment = activeSegment(log)
     const question = { ...incoming, nowMs: env.clock.wallMs() }
-    if (segment.mustRoll(question, config)) segment = rollTo(log, incoming.baseOffset)
+    if (segment.mustRoll(question, config)) {
+      // A gap belongs inside the new segment. Between two, recovery would take it for a lost tail.
+      const isTooWide = incoming.lastOffset - log.logEnd > INT32_MAX
+      segment = rollTo(log, isTooWide ? incoming.baseOffset : log.logEnd)
+    }
     if (!segment.onDisk) createSegment(log, segment)
     // Before the batch is written, so that a full disk refuses the whole append.
     segment.indexes.spillIfCrowded()
@@ -221,6 +225,10 @@ function enterBatch(
       log.producers.complete(txn)
     }
   }
+  if (baseOffset > log.logEnd && log.listed && log.compaction.cleanEnd === null) {
+    log.compaction.cleanEnd = 0
+    log.backlog.hasUnsavedGap = true
+  }
   log.writtenEnd.appended(log.logEnd)
   log.logEnd = lastOffset + 1
 }
@@ -239,10 +247,15 @@ function noteDirty(log: LogState, baseOffset: number, sizeBytes: number): void {
 }
 
 /** The headers of the whole batches that were fetched, or why they may not be appended. */
-function checkFetched(buffer: Buffer, logEnd: number): BatchHeader[] | FollowerAppendResult {
+export function checkFetched(
+  buffer: Buffer,
+  { logEnd, listed }: Pick<LogState, 'logEnd' | 'listed'>,
+): BatchHeader[] | FollowerAppendResult {
   const headers: BatchHeader[] = []
   // The leader's log may have been compacted, whatever the topic's policy is today.
-  const walker = new BatchWalker({ offsetMin: logEnd, mayHaveGaps: true })
+  const context = { offsetMin: logEnd, mayHaveGaps: true }
+  // In the metadata log, a gap that is too wide for a segment can only be damage.
+  const walker = new BatchWalker(listed ? context : { ...context, baseOffset: logEnd })
   while (walker.sizeBytes < buffer.length) {
     const position = walker.sizeBytes
     const problem = walker.verify(buffer, position)

@@ -38,9 +38,7 @@ export async function dropSegments(log: LogState, count: number): Promise<void> 
 /** Writes `offset` to the checkpoint as the log's start. Rejects with LogError. */
 export function checkpointStart(log: LogState, offset: number): Promise<void> {
   log.checkpointStart = offset > 0 ? offset : null
-  const { checkpoints } = log.env
-  const isWritten = checkpoints.hasLogStart(log.name, log.checkpointStart)
-  return isWritten ? Promise.resolve() : checkpoints.write('logStart')
+  return log.env.checkpoints.save(log.name, 'logStart')
 }
 
 function moveStart(log: LogState, offset: number): void {

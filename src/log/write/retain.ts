@@ -11,7 +11,8 @@ import { segmentTimestamp } from '../read/timestamps.ts'
 /** Deletes the expired segments and returns their count. Rejects with LogError. */
 export async function retain(log: LogState, nowMs: number): Promise<number> {
   for (const segment of log.segments) await learnTimestamp(log, segment)
-  if (log.phase !== 'open') return 0
+  // The timestamps of segments that are being swapped may be unknown.
+  if (log.phase !== 'open' || log.compaction.swap !== null) return 0
   const { logStart, highWatermark, config } = log
   const facts = log.segments.map((segment) => factsOf(log, segment))
   const count = countExpired(facts, { logStart, highWatermark, nowMs }, config)

@@ -2,10 +2,11 @@
 import { activeSegment } from '../log-state.ts'
 import type { LogState } from '../log-state.ts'
 import { Segment } from '../segments/segment.ts'
+import { settleSoon } from '../flush/log-flush.ts'
 
 /**
- * Seals the active segment and starts a new one at `baseOffset`: the log end, or beyond it for a
- * follower of a compacted log. A producer snapshot there spares recovery the older segments.
+ * Seals the active segment and starts a new one at `baseOffset`: the log end, or the end of a gap
+ * too wide for one segment. A producer snapshot there spares recovery the older segments.
  */
 export function rollTo(log: LogState, baseOffset: number): Segment {
   const { backlog } = log
@@ -22,7 +23,9 @@ export function rollTo(log: LogState, baseOffset: number): Segment {
   log.segments = [...log.segments, segment]
   backlog.unsnapshottedBytes = 0
   backlog.needsSealing = true
-  if (backlog.unsettledBytes > 0) log.env.wantsSettling(log)
+  // The cleaner takes only settled segments.
+  if (log.config.cleanupCompact) settleSoon(log)
+  else if (backlog.unsettledBytes > 0) log.env.wantsSettling(log)
   return segment
 }
 

@@ -9,8 +9,8 @@ import type { BatchHeader } from '../../records/index.ts'
 import { checkpointStart } from './drop-front.ts'
 import { LogError } from '../errors.ts'
 import { locate } from '../read/locate.ts'
-import { saveEpochs } from '../flush/log-flush.ts'
-import { activeSegment, checkUsable, unsyncedBytesOf } from '../log-state.ts'
+import { lowerCleanEnd, saveEpochs } from '../flush/log-flush.ts'
+import { activeSegment, checkUsable, mayHaveGapsIn, unsyncedBytesOf } from '../log-state.ts'
 import type { LogState } from '../log-state.ts'
 import { reloadProducers } from '../producers/producer-replay.ts'
 import { createSegment, deleteSegments, newSegment } from './roll.ts'
@@ -74,6 +74,7 @@ function exclusively(log: LogState, work: () => Promise<void>): Promise<void> {
 async function changeEnd(log: LogState, end: number, apply: () => void): Promise<void> {
   const { backlog, env } = log
   backlog.needsSealing = true
+  await lowerCleanEnd(log, end)
   await lowerRecoveryPoint(log, end)
   await env.journal?.release(log)
   checkUsable(log)
@@ -114,7 +115,7 @@ async function lowerRecoveryPoint(log: LogState, offset: number): Promise<void> 
 }
 
 /**
- * Returns the base offset of the batch that holds `offset`: the log will end there. Also pulls
+ * Returns where the log will end: after the last batch that lies wholly below `offset`. Also pulls
  * everything that {@link cutSegment} reads into the page cache, because that runs on the loop.
  */
 function* findEnd(log: LogState, offset: number): Steps<number> {
@@ -122,12 +123,14 @@ function* findEnd(log: LogState, offset: number): Steps<number> {
   if (segment === undefined) return offset
   const { log: file, baseOffset, sizeBytes, indexes } = segment
   const found = yield* locate(log, segment, offset, false)
-  const entry = yield* indexes.offsets.floor(offset, false)
+  const entry = yield* indexes.offsets.floor(offset - 1, false)
   yield* indexes.times.entries(false)
   yield* indexes.txns.entries(false)
   const range = { file, from: entry?.position ?? 0, end: found?.position ?? sizeBytes, baseOffset }
-  yield* scanBatches(range, { verify: false, hot: false }, () => true)
-  return Math.min(found?.baseOffset ?? offset, offset)
+  const scan = yield* scanBatches(range, { verify: false, hot: false }, () => true)
+  const hasSeenEnd = scan.problem === null && (range.from < range.end || range.end === 0)
+  const end = hasSeenEnd && mayHaveGapsIn(log) ? scan.offsetEnd : found?.baseOffset
+  return Math.min(end ?? offset, offset)
 }
 
 function emptyAt(log: LogState, offset: number): void {

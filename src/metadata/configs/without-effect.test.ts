@@ -63,14 +63,14 @@ describe('the list of keys without effect', () => {
 
   it('is told in one line when a node sets some of them', () => {
     const given = new Map([
-      ['log.cleaner.threads', '2'],
+      ['background.threads', '2'],
       ['num.partitions', '3'],
       ['num.io.threads', '8'],
     ])
     const { warnings, errors } = checkBrokerConfigs(given)
     expect(errors).toEqual([])
     expect(warnings.map(({ message }) => message)).toEqual([
-      'Without effect in this version: log.cleaner.threads, num.io.threads',
+      'Without effect in this version: background.threads, num.io.threads',
     ])
   })
 })

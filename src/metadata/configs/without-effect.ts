@@ -13,7 +13,6 @@ const withoutEffect: ReadonlySet<string> = new Set<BrokerConfigName>([
   'producer.purgatory.purge.interval.requests',
   'delete.records.purgatory.purge.interval.requests',
   'num.recovery.threads.per.data.dir',
-  'log.cleaner.threads',
   'num.replica.fetchers',
   'num.replica.alter.log.dirs.threads',
   'group.coordinator.threads',
@@ -28,17 +27,6 @@ const withoutEffect: ReadonlySet<string> = new Set<BrokerConfigName>([
   // Checkpoints are written at once or within a second.
   'log.flush.offset.checkpoint.interval.ms',
   'log.flush.start.offset.checkpoint.interval.ms',
-  // Compaction.
-  'log.cleaner.enable',
-  'log.cleaner.io.max.bytes.per.second',
-  'log.cleaner.dedupe.buffer.size',
-  'log.cleaner.io.buffer.size',
-  'log.cleaner.io.buffer.load.factor',
-  'log.cleaner.backoff.ms',
-  'log.cleaner.min.cleanable.ratio',
-  'log.cleaner.delete.retention.ms',
-  'log.cleaner.min.compaction.lag.ms',
-  'log.cleaner.max.compaction.lag.ms',
   // Transactions: a coordinator loads its log in small pieces, and KIP-939 is not served.
   'transaction.state.log.load.buffer.size',
   'transaction.two.phase.commit.enable',

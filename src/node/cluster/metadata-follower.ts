@@ -19,7 +19,6 @@ import type {
 import type { MetadataListener } from '../../quorum/index.ts'
 import type { Partitions } from '../../replication/index.ts'
 import { reportChange } from '../reports/cluster-events.ts'
-import { warnOfCompaction } from '../reports/compaction-warning.ts'
 
 /** The rooms that act on changed metadata. */
 export interface Followers {
@@ -98,7 +97,6 @@ export class MetadataFollower implements MetadataListener {
   /** Gives the followers the current state, and from then on every change. */
   follow(followers: Followers): void {
     this.#followers = followers
-    warnOfCompaction(this.#telemetry, this.image.topics, this, null)
     followers.partitions.start(this.image)
     for (const name of COORDINATOR_TOPICS) {
       for (const { index, leader, leaderEpoch } of this.image.topics.byName(name)?.partitions ??
@@ -115,7 +113,6 @@ export class MetadataFollower implements MetadataListener {
   }
 
   #tellFollowers(delta: MetadataDelta): void {
-    const before = { image: delta.before, settings: this.#settings }
     const touchesBrokers = delta.configs.some(({ type }) => type === configResourceTypes.BROKER)
     if (touchesBrokers || delta.before.provenance.offsetLast < 0) {
       const { configs } = delta.image
@@ -126,10 +123,6 @@ export class MetadataFollower implements MetadataListener {
     }
     if (this.#followers === null) return
     reportChange(delta, this.#telemetry)
-    const changed = touchesBrokers
-      ? delta.image.topics
-      : [...delta.topics.created, ...delta.configs]
-    warnOfCompaction(this.#telemetry, changed, this, before)
     const { partitions, groups } = this.#followers
     partitions.apply(delta)
     // Resign first: if the same delta recreates the topic, its leader epochs restart at 0.

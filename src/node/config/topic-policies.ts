@@ -86,7 +86,13 @@ function policyOf(settings: TopicSettings, flushBeforeAck: boolean): TopicPolicy
 function logConfigOf(settings: TopicSettings, flushBeforeAck: boolean): LogConfig {
   return {
     segmentBytes: settings.segmentBytes,
-    segmentMs: limit(settings.segmentMs),
+    // The cleaner cannot reach a record in the active segment.
+    segmentMs: limit(
+      Math.min(
+        settings.segmentMs,
+        settings.cleanupCompact ? settings.maxCompactionLagMs : Infinity,
+      ),
+    ),
     segmentJitterMs: settings.segmentJitterMs,
     indexIntervalBytes: settings.indexIntervalBytes,
     indexSizeMaxBytes: settings.indexSizeMaxBytes,
@@ -97,6 +103,10 @@ function logConfigOf(settings: TopicSettings, flushBeforeAck: boolean): LogConfi
     flushBeforeAck,
     cleanupDelete: settings.cleanupDelete,
     cleanupCompact: settings.cleanupCompact,
+    deleteRetentionMs: limit(settings.deleteRetentionMs),
+    minCompactionLagMs: settings.minCompactionLagMs,
+    maxCompactionLagMs: limit(settings.maxCompactionLagMs),
+    minCleanableDirtyRatio: settings.minCleanableDirtyRatio,
     fileDeleteDelayMs: settings.fileDeleteDelayMs,
     preallocate: settings.preallocate,
     maxMessageBytes: settings.maxMessageBytes,

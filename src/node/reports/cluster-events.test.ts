@@ -103,13 +103,13 @@ test('a configuration that the cluster takes, but that changes nothing', () => {
     return metadataRecord('config', { resourceType: 4, resourceName, name, value })
   }
   const records = [
-    set('', 'log.cleaner.threads'),
+    set('', 'background.threads'),
     set('', 'log.retention.ms'),
     set('1', 'log.retention.msec'),
     set('1', 'background.threads', null),
   ]
   expect(eventsOf(records)).toEqual([
-    'warn config.ignored: Without effect in this version: log.cleaner.threads',
+    'warn config.ignored: Without effect in this version: background.threads',
     'warn config.ignored: Ignoring log.retention.msec: no such key, did you mean log.retention.ms?',
   ])
 })

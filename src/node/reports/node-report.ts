@@ -15,6 +15,7 @@ export function nodeReport({ io, identity, logs }: NodeCore): NodeReport {
     nowMs: io.clock.wallMs(),
     openFilesMax: openFilesMax(),
     logDirs: logs.dirs.map(logDirDurability),
+    uncleanable: logs.uncleanable(),
   }
 }
 

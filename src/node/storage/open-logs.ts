@@ -1,6 +1,8 @@
 import type { BufferPool } from '../../base/index.ts'
 import type { Io } from '../../io/index.ts'
 import { LogManager } from '../../log/index.ts'
+import type { CleanerSettings } from '../../log/index.ts'
+import type { BrokerSettings } from '../../metadata/index.ts'
 import type { Identity } from './identity.ts'
 import type { MetadataFollower } from '../cluster/metadata-follower.ts'
 import type { NodeConfig } from '../config/node-config.ts'
@@ -19,11 +21,11 @@ export interface OpenLogsOptions {
 }
 
 /** Locks and reads the log dirs. Rejects with LogError. */
-export function openLogs(io: Io, options: OpenLogsOptions): Promise<LogManager> {
+export async function openLogs(io: Io, options: OpenLogsOptions): Promise<LogManager> {
   const { config, identity, metadata, policies, buffers } = options
   const alone = { replicas: [identity.nodeId] }
   const failed = new Set<string>()
-  return LogManager.open(io, {
+  const logs = await LogManager.open(io, {
     dirs: config.logDirs,
     metadataDir: config.metadataLogDir,
     ...identity,
@@ -32,8 +34,8 @@ export function openLogs(io: Io, options: OpenLogsOptions): Promise<LogManager> 
     configOf: (topic) => {
       const partition = metadata.image.topics.byName(topic)?.partitions[0]
       const { log } = policies.of(metadata.image, metadata.settings, topic, partition ?? alone)
-      // Never apply retention to the log of an unknown topic.
-      return partition === undefined ? { ...log, cleanupDelete: false } : log
+      // Never apply retention or compaction to the log of an unknown topic.
+      return partition === undefined ? { ...log, cleanupDelete: false, cleanupCompact: false } : log
     },
     topicIdOf: (topic, index) => {
       const known = metadata.image.topics.byName(topic)
@@ -48,6 +50,13 @@ export function openLogs(io: Io, options: OpenLogsOptions): Promise<LogManager> 
     journalBytes: config.settings.get('log.flush.journal.bytes'),
     scrubIntervalMs: config.settings.get('log.scrub.interval.ms'),
     scrubBytesPerSecond: config.settings.get('log.scrub.bytes.per.second'),
+    cleaner: {
+      settings: () => cleanerSettings(metadata.settings),
+      isFullyReplicated: (topic, index) => {
+        const partition = metadata.image.topics.byName(topic)?.partitions[index]
+        return partition?.replicas.every((id) => partition.isr.includes(id)) ?? false
+      },
+    },
     onDirFailure: (dir, error) => {
       io.telemetry.log(
         'error',
@@ -61,4 +70,18 @@ export function openLogs(io: Io, options: OpenLogsOptions): Promise<LogManager> 
       else options.onDirFailure()
     },
   })
+  metadata.onChange(() => logs.cleaner?.reconfigure())
+  return logs
+}
+
+function cleanerSettings(settings: BrokerSettings): CleanerSettings {
+  const bytesPerSecond = settings.get('log.cleaner.io.max.bytes.per.second')
+  return {
+    threads: settings.get('log.cleaner.enable') ? settings.get('log.cleaner.threads') : 0,
+    backoffMs: settings.get('log.cleaner.backoff.ms'),
+    bytesPerSecond: bytesPerSecond > 0 ? bytesPerSecond : Infinity,
+    ioBytes: settings.get('log.cleaner.io.buffer.size'),
+    mapBytes: settings.get('log.cleaner.dedupe.buffer.size'),
+    mapLoadFactor: settings.get('log.cleaner.io.buffer.load.factor'),
+  }
 }

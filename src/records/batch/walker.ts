@@ -16,6 +16,9 @@ import { AT, BATCH_HEADER_SIZE, BATCH_PREFIX_SIZE, MAGIC } from './header.ts'
 import { checkCrc, problem } from './iterate.ts'
 import type { BatchProblem } from './iterate.ts'
 
+/** Keeps all offsets within the integers that a `number` holds exactly. */
+const SEGMENT_BASE_MAX = Number.MAX_SAFE_INTEGER - INT32_MAX - 1
+
 /** The leader epochs that a log has recorded. */
 export interface KnownEpochs {
   /** The epoch of the record at `offset`; -1 if unknown. */
@@ -88,7 +91,9 @@ export class BatchWalker {
     const delta = int32At(bytes, at + AT.lastOffsetDelta)
     const expected = this.offsetEnd
     if (delta < 0) return problem('offset', `a last offset delta of ${delta}`)
-    const isTooFar = baseOffset + delta - (this.#context.baseOffset ?? expected) > INT32_MAX
+    // Fetched batches belong to no segment yet, so a gap between them may have any width.
+    const lastOffsetMax = (this.#context.baseOffset ?? SEGMENT_BASE_MAX) + INT32_MAX
+    const isTooFar = baseOffset + delta > lastOffsetMax
     if (baseOffset < expected || isTooFar) {
       return problem('offset', `base offset ${baseOffset} where ${expected} is due`)
     }

@@ -1,9 +1,18 @@
-/** Compresses and decompresses the records of one batch, synchronously. */
+/** Compresses and decompresses the records of one batch. */
 import type { Codec } from './codec.ts'
 import { tooLarge } from './damage.ts'
 import { compressLz4, decompressLz4 } from './lz4.ts'
 import { compressSnappy, decompressSnappy } from './snappy.ts'
-import { compressGzip, compressZstd, decompressGzip, decompressZstd } from './zlib.ts'
+import {
+  compressGzip,
+  compressOffLoop,
+  compressZstd,
+  decompressGzip,
+  decompressZstd,
+} from './zlib.ts'
+
+/** gzip needs a few milliseconds for this much. zstd is about ten times as fast. */
+const ON_LOOP_BYTES_MAX = { gzip: 64 * 1024, zstd: 512 * 1024 }
 
 interface Implementation {
   compress(bytes: Buffer, level?: number): Buffer
@@ -25,6 +34,12 @@ const implementations: Readonly<Record<Codec, Implementation>> = {
  */
 export function compress(codec: Codec, bytes: Buffer, level?: number): Buffer {
   return implementations[codec].compress(bytes, level)
+}
+
+/** Like {@link compress}, for background work: the slow codecs take large input off the loop. */
+export async function compressLater(codec: Codec, bytes: Buffer): Promise<Buffer> {
+  const isSlow = (codec === 'gzip' || codec === 'zstd') && bytes.length > ON_LOOP_BYTES_MAX[codec]
+  return isSlow ? compressOffLoop(codec, bytes) : compress(codec, bytes)
 }
 
 /**

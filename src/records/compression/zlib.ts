@@ -1,4 +1,5 @@
 /** gzip and zstd, both from Node's own zlib, which stops at a limit while it decompresses. */
+import { promisify } from 'node:util'
 import zlib, { constants, gunzipSync, gzipSync } from 'node:zlib'
 import { RecordsError } from '../error.ts'
 import { damaged, tooLarge } from './damage.ts'
@@ -25,6 +26,12 @@ export function compressZstd(bytes: Buffer, level?: number): Buffer {
     pledgedSrcSize: bytes.length,
     params: { [constants.ZSTD_c_compressionLevel]: level ?? constants.ZSTD_CLEVEL_DEFAULT },
   })
+}
+
+/** Compresses in the thread pool, at the default level. */
+export function compressOffLoop(codec: 'gzip' | 'zstd', bytes: Buffer): Promise<Buffer> {
+  if (codec === 'gzip') return promisify(zlib.gzip)(bytes)
+  return promisify(zstd().zstdCompress)(bytes, { pledgedSrcSize: bytes.length })
 }
 
 /**

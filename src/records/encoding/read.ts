@@ -78,7 +78,7 @@ export function findRecord(
 }
 
 /** Returns the uncompressed records, after checking that `recordCount` records can fit in them. */
-function recordBytesOf(buffer: Buffer, header: BatchHeader, limitBytes: number): Buffer {
+export function recordBytesOf(buffer: Buffer, header: BatchHeader, limitBytes: number): Buffer {
   const bytes = uncompressedRecords(buffer, header, limitBytes)
   const { recordCount } = header
   if (recordCount < 0 || recordCount * RECORD_SIZE_MIN > bytes.length) {
@@ -123,7 +123,7 @@ function readHeaders(bytes: Buffer, cursor: RecordCursor): readonly RecordHeader
   return headers
 }
 
-function damaged(header: BatchHeader, what: string): RecordsError {
+export function damaged(header: BatchHeader, what: string): RecordsError {
   return new RecordsError(
     'RECORDS_DAMAGED',
     `Cannot read the batch at offset ${header.baseOffset}: ${what}`,

@@ -3,7 +3,7 @@
  * watermark and log start, and truncates a diverging log. follower-rules.ts makes the decisions;
  * the fetcher sends the requests.
  */
-import { readInt64 } from '../../base/index.ts'
+import { assert, readInt64 } from '../../base/index.ts'
 import type { Telemetry } from '../../io/index.ts'
 import { LogError } from '../../log/index.ts'
 import { errorName, isRetriable } from '../../protocol/index.ts'
@@ -166,7 +166,7 @@ export class Follower {
       const { kind, offset } = repair
       const message = `${name} ${kind === 'truncateTo' ? 'is cut' : 'begins anew'} at offset ${offset}: its leader has ${leader.logStart} to ${leader.logEnd}, it had ${logStart} to ${logEnd}`
       this.#cut(message, offset, () =>
-        kind === 'truncateTo' ? log.truncateTo(offset) : log.truncateFully(offset),
+        kind === 'truncateTo' ? this.#truncateTo(offset) : log.truncateFully(offset),
       )
       return 'busy'
     } catch (error) {
@@ -202,18 +202,13 @@ export class Follower {
     const { log } = replica
     const sizeBytes = records?.length ?? 0
     if (records !== null && sizeBytes > 0) {
+      const problem = this.#epochProblem(records)
+      if (problem !== null) return this.#refuseRecords(problem)
       if (this.#beginsBefore(records)) {
         return this.#beginWith(Buffer.from(records), highWatermark, logStartOffset)
       }
-      const problem = this.#epochProblem(records)
-      const result =
-        problem === null ? log.appendFollower(records) : { kind: 'refused', message: problem }
-      if (result.kind === 'refused') {
-        const fields = { partition: replica.name, leader: this.leaderId, epoch: this.leaderEpoch }
-        const { message } = result as { message: string }
-        this.#telemetry.log('warn', 'replica.fetch.refused', `${replica.name}: ${message}`, fields)
-        return 'later'
-      }
+      const result = log.appendFollower(records)
+      if (result.kind === 'refused') return this.#refuseRecords(result.message)
       replica.traffic.replicatedIn += sizeBytes
     }
     this.#leaderHighWatermark = highWatermark
@@ -225,14 +220,22 @@ export class Follower {
     return 'ok'
   }
 
+  #refuseRecords(problem: string): FetchVerdict {
+    const { name } = this.replica
+    const fields = { partition: name, leader: this.leaderId, epoch: this.leaderEpoch }
+    this.#telemetry.log('warn', 'replica.fetch.refused', `${name}: ${problem}`, fields)
+    return 'later'
+  }
+
   /**
-   * True if our log is empty and starts inside the first fetched batch. Verifies that batch, so
-   * that we never truncate for one that cannot be appended.
+   * True if our log is empty and starts inside the first fetched batch. Checks all batches, so
+   * that we never truncate for a response that cannot be appended.
    */
   #beginsBefore(records: Buffer): boolean {
     const { logStart, logEnd } = this.replica.log
     if (logStart !== logEnd || verifyBatch(records, 0, records.length) !== null) return false
-    return readInt64(records, 0) < logEnd
+    const offset = readInt64(records, 0)
+    return offset >= 0 && offset < logEnd && this.replica.log.wouldAppendAt(offset, records)
   }
 
   /**
@@ -245,7 +248,7 @@ export class Follower {
     const message = `${name} begins anew at offset ${offset}: the log of its leader begins within the batch there`
     this.#cut(message, offset, async () => {
       await log.truncateFully(offset)
-      log.appendFollower(records)
+      assert(log.appendFollower(records).kind === 'appended', 'the batches were checked before')
       log.highWatermark = Math.min(highWatermark, log.logEnd)
       await log.deleteRecordsBefore(logStart)
     })
@@ -271,8 +274,18 @@ export class Follower {
     const { logEnd, durableEnd } = log
     const offset = truncationOffset(diverging, log.epochEndOffset(diverging.epoch), logEnd)
     const message = `${name} is cut at offset ${offset}: it ended at ${logEnd} (durable ${durableEnd}), its leader's epoch ${diverging.epoch} ends at ${diverging.endOffset}`
-    this.#cut(message, offset, () => log.truncateTo(offset))
+    this.#cut(message, offset, () => this.#truncateTo(offset))
     return 'busy'
+  }
+
+  /**
+   * After an unclean election even committed records go. Compaction may have removed older values
+   * in favour of them, so a compacted log must be copied anew to get those values back.
+   */
+  #truncateTo(offset: number): Promise<void> {
+    const { log, highWatermark } = this.replica
+    if (offset >= highWatermark || !log.wasCompacted) return log.truncateTo(offset)
+    return log.truncateFully(Math.min(offset, log.logStart))
   }
 
   #cut(message: string, offset: number, work: () => Promise<void>): void {

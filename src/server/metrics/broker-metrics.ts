@@ -6,6 +6,7 @@ import type { Metric, Sample } from '../../io/index.ts'
 import type { Partition } from '../../replication/index.ts'
 import { registerDurabilityMetrics } from './durability-metrics.ts'
 import { registerJournalMetrics } from './journal-metrics.ts'
+import { registerCleanerMetrics } from './cleaner-metrics.ts'
 import { registerDamageMetrics } from './damage-metrics.ts'
 import { registerReplicationMetrics } from './replication-metrics.ts'
 import { registerTransactionMetrics } from './transaction-metrics.ts'
@@ -123,6 +124,7 @@ export function registerBrokerMetrics(broker: Broker): void {
   registerReplicationMetrics(broker)
   registerJournalMetrics(broker)
   registerDamageMetrics(broker)
+  registerCleanerMetrics(broker)
   gauge(
     'kafka_log_logmanager_offlinelogdirectorycount',
     'Log directories that failed',

@@ -25,6 +25,8 @@ import {
 } from '../../command-kit.ts'
 import type { CommonOptions, HttpOptions } from '../../command-kit.ts'
 import type { Column } from '../../text/table.ts'
+import { COMPACTION_COLUMNS, compactionOf } from './compaction-table.ts'
+import type { CompactionRow } from './compaction-table.ts'
 
 interface Filters {
   readonly underReplicated?: true
@@ -81,6 +83,8 @@ interface Topic extends Omit<TopicState, 'partitions'> {
   readonly configs: Readonly<Record<string, string | null>>
   /** Set with `--durability`. Includes only replicas on reachable nodes. */
   readonly replicas?: readonly ReplicaRow[]
+  /** Set for a compacted topic. Includes only replicas on reachable Highwater nodes. */
+  readonly compaction?: readonly CompactionRow[]
 }
 
 async function describe(
@@ -90,7 +94,8 @@ async function describe(
 ): Promise<void> {
   const found = await describeTopics(client, names.length === 0 ? null : names)
   const chosen = await filtered(client, found, options)
-  const configs = await configsOf(client, chosen)
+  const { configs, compacted } = await configsOf(client, chosen)
+  const compaction = await compactionOf(client, compacted, options.http)
   const partitions = await withOffsets(client, chosen)
   const replicas = options.durability ? await replicasOf(client, chosen, options.http) : null
   const topics: Topic[] = chosen.map((topic) => ({
@@ -98,6 +103,7 @@ async function describe(
     partitions: partitions.get(topic.name) ?? [],
     configs: configs.get(topic.name) ?? {},
     ...(replicas === null ? {} : { replicas: replicas.get(topic.name) ?? [] }),
+    ...(compacted.includes(topic) ? { compaction: compaction.get(topic.name) ?? [] } : {}),
   }))
   if (options.format === 'json') return printJson({ topics })
   for (const [index, topic] of topics.entries()) {
@@ -105,6 +111,7 @@ async function describe(
     printText(`Topic ${topic.name}, id ${topic.topicId}`)
     for (const [key, value] of Object.entries(topic.configs)) printText(`  ${key}=${value ?? ''}`)
     await printTable(COLUMNS, topic.partitions)
+    if (topic.compaction?.[0] !== undefined) await printTable(COMPACTION_COLUMNS, topic.compaction)
     if (topic.replicas !== undefined) await printTable(REPLICA_COLUMNS, topic.replicas)
   }
 }
@@ -143,15 +150,21 @@ async function filtered(
 async function configsOf(
   client: ClusterClient,
   topics: readonly TopicState[],
-): Promise<Map<string, Record<string, string | null>>> {
+): Promise<{ configs: Map<string, Topic['configs']>; compacted: TopicState[] }> {
   const names = topics.map(({ name }) => name)
   const all = await describeTopicConfigs(client, names, null)
-  return new Map(
+  const configs = new Map(
     [...all].map(([topic, values]) => {
       const set = values.filter(({ source }) => source === 'topic')
       return [topic, Object.fromEntries(set.map(({ name, value }) => [name, value]))]
     }),
   )
+  const compacted = topics.filter((topic) =>
+    all
+      .get(topic.name)
+      ?.some(({ name, value }) => name === 'cleanup.policy' && value?.includes('compact')),
+  )
+  return { configs, compacted }
 }
 
 /** Returns the partitions with their start and end offsets, by topic. */

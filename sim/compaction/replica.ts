@@ -1,0 +1,100 @@
+import { present } from '../../src/base/index.ts'
+import { LogManager } from '../../src/log/index.ts'
+import type { FetchBatches, PartitionLog } from '../../src/log/index.ts'
+import { readBatchHeader } from '../../src/records/index.ts'
+import type { Machine, SimProcess } from '../index.ts'
+import type { CompactionProfile } from './profile.ts'
+
+export const LOG_DIR = '/data'
+export const TOPIC_ID = 'AAAAAAAAAAAAAAAAAAAAAQ'
+
+export type ReplicaSettings = Pick<CompactionProfile, 'config' | 'cleaner' | 'journalBytes'>
+
+/** A simulated machine with the log `t-0` and a cleaner. */
+export class Replica {
+  readonly machine: Machine
+  starts = 0
+  isFullyReplicated = true
+  settings: ReplicaSettings
+  #process: SimProcess | undefined
+  #opened: { manager: LogManager; log: PartitionLog } | undefined
+
+  constructor(machine: Machine, settings: ReplicaSettings) {
+    this.machine = machine
+    this.settings = settings
+  }
+
+  get isUp(): boolean {
+    return this.#process?.isDead === false
+  }
+
+  get log(): PartitionLog {
+    return present(this.#opened, 'the replica was started').log
+  }
+
+  get manager(): LogManager {
+    return present(this.#opened, 'the replica was started').manager
+  }
+
+  /** Resolves when the log is open, or the process has died. */
+  start(): Promise<void> {
+    const { config, journalBytes } = this.settings
+    this.#process?.kill()
+    if (!this.machine.isOn) this.machine.powerOn()
+    return new Promise((resolve) => {
+      this.#process = this.machine.start(`log ${this.starts++}`, async ({ io }) => {
+        const manager = await LogManager.open(io, {
+          dirs: [LOG_DIR],
+          clusterId: 'c',
+          nodeId: 1,
+          format: true,
+          journalBytes,
+          configOf: () => config,
+          cleaner: {
+            settings: () => this.settings.cleaner,
+            isFullyReplicated: () => this.isFullyReplicated,
+          },
+        })
+        this.#opened = { manager, log: await manager.openOrCreate('t', 0, TOPIC_ID, config) }
+        resolve()
+      })
+      this.#process.own({ die: () => resolve() })
+    })
+  }
+
+  /** Appends as leader. The batches get their offsets. */
+  append(batches: readonly Buffer[], leaderEpoch: number): void {
+    for (const buffer of batches) {
+      const result = this.log.append(
+        { buffer, header: readBatchHeader(buffer, 0) },
+        { leaderEpoch },
+      )
+      if (result.kind !== 'appended') throw new Error(`Cannot append: ${JSON.stringify(result)}`)
+    }
+  }
+
+  /** Serves committed batches to another replica. */
+  readonly fetch: FetchBatches = async (offset, maxBytes) => {
+    const { log } = this
+    const result = await log.read(offset, {
+      maxBytes,
+      offsetEndMax: log.highWatermark,
+      minOneBatch: true,
+    })
+    return result.kind === 'batches' ? result.buffer : { problem: JSON.stringify(result) }
+  }
+
+  /** Copies what the leader has committed, without a flush. */
+  async follow(leader: Replica): Promise<void> {
+    const { log } = this
+    while (log.logEnd < leader.log.highWatermark) {
+      const batches = await leader.fetch(log.logEnd, 600)
+      const result =
+        Buffer.isBuffer(batches) && batches.length > 0 ? log.appendFollower(batches) : null
+      if (result?.kind !== 'appended') {
+        throw new Error(`Cannot follow at ${log.logEnd}: ${JSON.stringify(result ?? batches)}`)
+      }
+    }
+    log.highWatermark = log.logEnd
+  }
+}

@@ -1,0 +1,222 @@
+/** One seed of the compaction profile. The cleaners work in the background all the time. */
+import type { Prng } from '../../src/base/index.ts'
+import { LogError, verifyLogDir } from '../../src/log/index.ts'
+import { failureOf } from '../../src/world/index.ts'
+import { World } from '../index.ts'
+import { outcomeOf } from '../seeds.ts'
+import type { Outcome } from '../seeds.ts'
+import { Violation } from '../violation.ts'
+import { checkCompacted, consume, History } from './history.ts'
+import type { CompactionProfile } from './profile.ts'
+import { LOG_DIR, Replica } from './replica.ts'
+import { Writers } from './writers.ts'
+
+/** Long enough to retry an uncleanable log, and for all tombstones to expire after that. */
+const QUIET_MS = 40_000
+const CRASH_CALLS = [['rename'], ['syncDirectory'], ['sync', 'write', 'rename']] as const
+
+export async function runCompaction(
+  profile: CompactionProfile,
+  options: { readonly linesMax: number },
+): Promise<Outcome> {
+  const world = new World({ seed: profile.seed, traceLinesMax: options.linesMax })
+  const run = new CompactionRun(world, profile)
+  const failure = await failureOf(() => world.settle(run.scenario(), { forMs: 3_600_000 }))
+  return outcomeOf(
+    world,
+    run.replicas.reduce((sum, { starts }) => sum + starts, 0),
+    failure,
+  )
+}
+
+class CompactionRun {
+  /** The first one leads. */
+  readonly replicas: Replica[]
+  readonly #world: World
+  readonly #profile: CompactionProfile
+  readonly #prng: Prng
+  readonly #writers: Writers
+  readonly #history = new History()
+  #epoch = 0
+  #committedEnd = 0
+  /** The follower is away for this many more writes. */
+  #awayFor = 0
+
+  constructor(world: World, profile: CompactionProfile) {
+    this.#world = world
+    this.#profile = profile
+    this.#prng = world.prng('scenario')
+    this.#writers = new Writers(world.prng('writers'), profile.keys)
+    this.replicas = Array.from(
+      { length: profile.replicas },
+      (_, index) => new Replica(world.machine(`node${index}`), profile),
+    )
+  }
+
+  async scenario(): Promise<void> {
+    const { operations, faults } = this.#profile
+    const prng = this.#prng
+    for (const replica of this.replicas) await replica.start()
+    for (let step = 0; step < operations; step++) {
+      await this.#write(Array.from({ length: prng.int(1, 6) }, () => this.#writers.next()))
+      if (prng.chance(faults / operations)) await this.#strike()
+      await this.#sleep(prng.int(0, 300))
+      if (prng.chance(0.3)) await this.#check(prng.pick(this.#inSync))
+    }
+    this.#awayFor = 0
+    await this.#write(this.#writers.endAll())
+    for (const { log } of this.replicas) log.roll()
+    await this.#sleep(QUIET_MS)
+    for (const replica of this.replicas) await this.#checkAtEnd(replica)
+  }
+
+  get #leader(): Replica {
+    return this.replicas[0] as Replica
+  }
+
+  get #inSync(): Replica[] {
+    return this.#awayFor > 0 ? [this.#leader] : this.replicas
+  }
+
+  async #write(batches: readonly Buffer[]): Promise<void> {
+    const [leader, follower] = [this.#leader, this.replicas[1]]
+    leader.isFullyReplicated = follower === undefined
+    leader.append(batches, this.#epoch)
+    await leader.log.flush()
+    for (const batch of batches) this.#history.add(batch)
+    this.#committedEnd = leader.log.highWatermark = leader.log.logEnd
+    if (follower === undefined) return
+    const wasAway = this.#awayFor > 0
+    if (--this.#awayFor > 0) return
+    await follower.follow(leader)
+    if (wasAway) {
+      // The follower has copied several segments, and loses any parts of them.
+      follower.machine.powerCut()
+      await follower.start()
+      await follower.follow(leader)
+    }
+    await follower.log.flush()
+    leader.isFullyReplicated = true
+  }
+
+  async #strike(): Promise<void> {
+    const prng = this.#prng
+    const replica = prng.pick(this.#inSync)
+    const kinds = ['crash', 'crash', 'crash', 'diskFull', 'uncommitted'] as const
+    const kind = prng.pick(
+      this.#inSync.length > 1 ? ([...kinds, 'away', 'failover', 'rot'] as const) : kinds,
+    )
+    this.#world.note(`nemesis: ${kind} of ${replica.machine.name}`)
+    if (kind === 'crash') await this.#crash(replica)
+    else if (kind === 'diskFull') await this.#fillDisk(replica)
+    else if (kind === 'uncommitted') await this.#appendAndTruncate(replica)
+    else if (kind === 'rot') await this.#rot(replica)
+    else if (kind === 'away') this.#awayFor = prng.int(5, 25)
+    else {
+      this.replicas.reverse()
+      this.#epoch += 1
+    }
+    await this.#check(replica)
+  }
+
+  /** Crashes inside a disk call of the cleaner, and perhaps again during recovery. */
+  async #crash(replica: Replica): Promise<void> {
+    const prng = this.#prng
+    const arm = (): (() => void) =>
+      replica.machine.volume.inject({
+        operations: prng.pick(CRASH_CALLS),
+        nth: prng.int(1, 14),
+        effect: {
+          kind: prng.pick(['kill', 'powerCut'] as const),
+          when: prng.pick(['before', 'after'] as const),
+        },
+      })
+    replica.log.roll()
+    let disarm = arm()
+    await this.#sleep(1_000)
+    disarm()
+    disarm = arm()
+    await replica.start()
+    disarm()
+    if (prng.chance(0.3) && replica.isUp) replica.machine.powerCut()
+    if (!replica.isUp) await replica.start()
+    const { log } = replica
+    if (log.logEnd !== this.#committedEnd) {
+      throw new Violation('lost', `the log ends at ${log.logEnd}, wanted ${this.#committedEnd}`)
+    }
+    log.highWatermark = log.logEnd
+  }
+
+  async #fillDisk({ machine: { volume } }: Replica): Promise<void> {
+    volume.capacityBytes = volume.usedBytes + this.#prng.int(0, 4_000)
+    await this.#sleep(1_000)
+    volume.capacityBytes = Infinity
+  }
+
+  /** Records that are flushed but never committed must not replace older values. */
+  async #appendAndTruncate(replica: Replica): Promise<void> {
+    replica.append([this.#writers.plain(10)], this.#epoch)
+    replica.log.roll()
+    await this.#sleep(this.#prng.int(200, 1_200))
+    await replica.log.truncateTo(this.#committedEnd)
+  }
+
+  /** Flips a bit under the CRC of a segment's last batch, and repairs it from the other replica. */
+  async #rot(replica: Replica): Promise<void> {
+    const source = this.replicas.find((other) => other !== replica) as Replica
+    const { disk } = replica.machine.process('rot').io
+    const { dir } = replica.log
+    await replica.manager.close()
+    const paths = disk.list(dir).map(({ name }) => `${dir}/${name}`)
+    const sizeOf = (path: string): number => disk.stat(path)?.sizeBytes ?? 0
+    const path = this.#prng.pick(paths.filter((one) => one.endsWith('.log') && sizeOf(one) > 0))
+    replica.machine.volume.flipBit(path, sizeOf(path) - this.#prng.int(1, 40), 3)
+    await replica.start()
+    const { log } = replica
+    await this.#readingFrom(source, async () => {
+      await log.scrub(async () => {})
+      for (let tries = 0; log.damage[0] !== undefined && tries < 10; tries++) {
+        await log.repair(log.damage[0], source.fetch).catch((error: unknown) => {
+          if (!(error instanceof LogError)) throw error
+          this.#world.note(`repair failed: ${error.message}`)
+          return this.#sleep(500)
+        })
+      }
+    })
+  }
+
+  /**
+   * A reader that takes longer than `delete.retention.ms` may miss a tombstone. That time can be 0
+   * here, so no round that begins during the read may remove one.
+   */
+  async #readingFrom<T>(replica: Replica, read: () => Promise<T>): Promise<T> {
+    const { isFullyReplicated } = replica
+    replica.isFullyReplicated = false
+    return read().finally(() => (replica.isFullyReplicated = isFullyReplicated))
+  }
+
+  async #check(replica: Replica): Promise<void> {
+    this.#history.check(replica.log, await this.#readingFrom(replica, () => consume(replica.log)))
+  }
+
+  async #checkAtEnd(replica: Replica): Promise<void> {
+    const { log, manager, machine } = replica
+    const batches = await consume(log)
+    this.#history.check(log, batches)
+    checkCompacted(batches, log.segmentCount + this.#epoch + this.#writers.producers.length)
+    await manager.close()
+    const totals = { partitions: 0, segments: 0, batches: 0, bytes: 0 }
+    for await (const { file, message } of verifyLogDir(
+      machine.process('verify').io.disk,
+      LOG_DIR,
+      totals,
+    )) {
+      // A power cut may tear an unflushed snapshot. The log removes it when it next reads it.
+      if (!file.endsWith('.snapshot')) throw new Violation('layout', `${file}: ${message}`)
+    }
+  }
+
+  #sleep(delayMs: number): Promise<void> {
+    return new Promise((resolve) => void this.#world.schedule(delayMs, 'scenario', resolve))
+  }
+}

@@ -1,0 +1,63 @@
+import type { Prng } from '../../src/base/index.ts'
+import { buildBatch, buildEndTransactionMarker } from '../../src/records/index.ts'
+import type { BatchOptions } from '../../src/records/index.ts'
+
+const CODECS = ['uncompressed', 'uncompressed', 'uncompressed', 'gzip', 'lz4'] as const
+
+/** Makes the batches of a plain producer, an idempotent one and two transactional ones. */
+export class Writers {
+  readonly producers = [1, 2, 3].map((producerId) => ({ producerId, sequence: 0, isOpen: false }))
+  readonly #prng: Prng
+  readonly #keys: number
+  #count = 0
+
+  constructor(prng: Prng, keys: number) {
+    this.#prng = prng
+    this.#keys = keys
+  }
+
+  /** The caller must append it. */
+  next(): Buffer {
+    const prng = this.#prng
+    if (prng.chance(0.2)) return this.plain()
+    const producer = prng.pick(this.producers)
+    if (producer.isOpen && prng.chance(0.5)) return this.#end(producer)
+    const { producerId, sequence: baseSequence } = producer
+    const count = prng.pick([1, 1, 3, 12])
+    producer.sequence += count
+    producer.isOpen = producerId > 1
+    return this.plain(count, {
+      producerId,
+      producerEpoch: 0,
+      baseSequence,
+      transactional: producer.isOpen,
+    })
+  }
+
+  plain(count = 2, options: BatchOptions = {}): Buffer {
+    const prng = this.#prng
+    const records = Array.from({ length: count }, () => ({
+      // The keys 0 and 1 are those of the abort and commit markers.
+      key: Buffer.of(0, 0, 0, prng.int(0, this.#keys - 1)),
+      value: prng.chance(0.25) ? null : Buffer.from(`v${this.#count++}`),
+      timestampMs: 1_000 + this.#count + prng.int(0, 20),
+    }))
+    return buildBatch(records, { ...options, codec: prng.pick(CODECS) })
+  }
+
+  /** The markers that end all open transactions. */
+  endAll(): Buffer[] {
+    return this.producers.filter(({ isOpen }) => isOpen).map((producer) => this.#end(producer))
+  }
+
+  #end(producer: Writers['producers'][number]): Buffer {
+    producer.isOpen = false
+    const marker = {
+      ...producer,
+      producerEpoch: 0,
+      coordinatorEpoch: 0,
+      commit: this.#prng.chance(0.6),
+    }
+    return buildEndTransactionMarker(marker, { timestampMs: 1_000 + this.#count })
+  }
+}

@@ -1,0 +1,154 @@
+/** Writes the `.cleaned` files of one new segment. Methods reject with DiskError or LogError. */
+import { INT32_MAX, present } from '../../base/index.ts'
+import { writeWholeFile } from '../../io/index.ts'
+import type { AwaitedFile } from '../../io/index.ts'
+import { lastOffsetOf, readBatchHeader } from '../../records/index.ts'
+import type { BatchHeader } from '../../records/index.ts'
+import { LogError } from '../errors.ts'
+import type { LogState } from '../log-state.ts'
+import {
+  CLEANED_SUFFIX,
+  INDEX_SUFFIX,
+  LOG_SUFFIX,
+  offsetFileName,
+  TIME_INDEX_SUFFIX,
+  TXN_INDEX_SUFFIX,
+} from '../names.ts'
+import { IndexBuilder } from '../segments/index-builder.ts'
+import { encodeOffsetEntries } from '../segments/offset-index.ts'
+import { Segment } from '../segments/segment.ts'
+import { encodeTimeEntries } from '../segments/time-index.ts'
+import { encodeAbortedTxns } from '../segments/txn-index.ts'
+import type { AbortedTxn } from '../segments/txn-index.ts'
+import type { IoLimits } from './reader.ts'
+import type { OpenTransactions } from './transactions.ts'
+
+/** One sync of a whole gigabyte would delay the flushes that producers wait for. */
+const UNSYNCED_BYTES_MAX = 32 * 1024 * 1024
+/** The copy leaves this much of the disk to appends, or one segment if that is less. */
+const SPARE_BYTES = 64 * 1024 * 1024
+
+export class CleanedSegment {
+  readonly baseOffset: number
+  /** The final names of the files that it has written. */
+  readonly names: string[]
+  sizeBytes = 0
+  readonly #log: LogState
+  readonly #throttle: IoLimits['throttle']
+  readonly #transactions: OpenTransactions
+  readonly #indexes: IndexBuilder
+  readonly #aborted: AbortedTxn[] = []
+  /** The ranges that the next {@link write} takes. */
+  readonly #pending: { buffer: Buffer; start: number; end: number }[] = []
+  #file: AwaitedFile | null = null
+  #writtenBytes = 0
+  #syncedBytes = 0
+
+  /** @param transactions those that are open at `baseOffset`; the segment keeps them up to date */
+  constructor(
+    log: LogState,
+    baseOffset: number,
+    transactions: OpenTransactions,
+    throttle: IoLimits['throttle'],
+  ) {
+    this.baseOffset = baseOffset
+    this.names = [offsetFileName(baseOffset, LOG_SUFFIX)]
+    this.#log = log
+    this.#throttle = throttle
+    this.#transactions = transactions
+    this.#indexes = new IndexBuilder(baseOffset, log.config.indexIntervalBytes)
+  }
+
+  async create(): Promise<void> {
+    this.#file = await this.#log.env.disk.openLater(this.#pathOf(LOG_SUFFIX), 'exclusive')
+  }
+
+  /** True if the batch keeps the segment within `sizeBytesMax` and its offsets within an int32. */
+  takes(header: BatchHeader, sizeBytesMax = INT32_MAX): boolean {
+    const isNear = lastOffsetOf(header) - this.baseOffset <= INT32_MAX
+    return isNear && (this.sizeBytes === 0 || this.sizeBytes + header.sizeBytes <= sizeBytesMax)
+  }
+
+  /** Adds the next batch. `buffer` must stay unchanged until {@link write} has resolved. */
+  add(buffer: Buffer, header = readBatchHeader(buffer, 0)): void {
+    const { position: start, sizeBytes } = header
+    if (!this.takes(header)) {
+      throw new LogError('TOO_LARGE', `The segment at offset ${this.baseOffset} would exceed 2 GiB`)
+    }
+    const last = this.#pending.at(-1)
+    if (last?.buffer === buffer && last.end === start) last.end += sizeBytes
+    else this.#pending.push({ buffer, start, end: start + sizeBytes })
+    this.#indexes.note(header, this.sizeBytes)
+    this.sizeBytes += sizeBytes
+    const aborted = this.#transactions.enter(buffer, header)
+    if (aborted !== null) this.#aborted.push(aborted)
+  }
+
+  /** Writes the batches that were added. */
+  async write(): Promise<void> {
+    const { env, config } = this.#log
+    const sizeBytes = this.sizeBytes - this.#writtenBytes
+    if (sizeBytes === 0) return
+    await this.#throttle(sizeBytes)
+    const { freeBytes } = env.disk.space(env.path)
+    if (freeBytes < sizeBytes + Math.min(SPARE_BYTES, config.segmentBytes)) {
+      const message = `${env.path} has no room for the copy of a segment: ${freeBytes} bytes are free`
+      throw new LogError('NO_SPACE', message)
+    }
+    const parts = this.#pending
+      .splice(0)
+      .map(({ buffer, start, end }) => buffer.subarray(start, end))
+    const bytes = parts.length === 1 ? parts : [Buffer.concat(parts)]
+    await this.#openFile.writeLater(bytes, this.#writtenBytes)
+    this.#writtenBytes = this.sizeBytes
+    if (this.sizeBytes - this.#syncedBytes >= UNSYNCED_BYTES_MAX) await this.#sync()
+  }
+
+  /** Makes the batches durable, and closes their file. */
+  async finish(): Promise<void> {
+    await this.write()
+    await this.#sync()
+    this.close()
+  }
+
+  /** Durably writes the indexes. Returns the segment, which is usable after the swap. */
+  async writeIndexes(): Promise<Segment> {
+    const { baseOffset } = this
+    const { env, path } = this.#log
+    const { offsets, times } = this.#indexes.contents()
+    await this.#writeIndex(INDEX_SUFFIX, encodeOffsetEntries(offsets, baseOffset))
+    await this.#writeIndex(TIME_INDEX_SUFFIX, encodeTimeEntries(times, baseOffset))
+    if (this.#aborted.length > 0) {
+      await this.#writeIndex(TXN_INDEX_SUFFIX, encodeAbortedTxns(this.#aborted))
+    }
+    const segment = new Segment(env.writer, path, baseOffset)
+    segment.onDisk = segment.surveyed = true
+    segment.sizeBytes = segment.durability.syncedBytes = this.sizeBytes
+    segment.indexes.offsetsTrusted = segment.indexes.timesTrusted = true
+    segment.indexes.largest = times.at(-1) ?? null
+    return segment
+  }
+
+  close(): void {
+    this.#file?.close()
+    this.#file = null
+  }
+
+  get #openFile(): AwaitedFile {
+    return present(this.#file ?? undefined, 'a new segment takes batches only while it is open')
+  }
+
+  async #sync(): Promise<void> {
+    await this.#openFile.sync()
+    this.#syncedBytes = this.sizeBytes
+  }
+
+  #writeIndex(suffix: string, content: Buffer): Promise<void> {
+    this.names.push(offsetFileName(this.baseOffset, suffix))
+    return writeWholeFile(this.#log.env.disk, this.#pathOf(suffix), content, { sync: true })
+  }
+
+  #pathOf(suffix: string): string {
+    return `${this.#log.path}/${offsetFileName(this.baseOffset, suffix)}${CLEANED_SUFFIX}`
+  }
+}

@@ -1,0 +1,196 @@
+/** Compacts the logs of a node in the background, the dirtiest first (`log.cleaner.*`). */
+import type { Clock, Telemetry, Timer } from '../../io/index.ts'
+import { RecordsError } from '../../records/index.ts'
+import type { StoredLog } from '../dirs/stored-log.ts'
+import { LogError, SKIPPED_SILENTLY } from '../errors.ts'
+import type { CleanerOptions } from '../manager-options.ts'
+import type { PartitionLog } from '../partition-log.ts'
+import { Pacer } from '../tasks/pacer.ts'
+import type { Circumstances, CompactionPlan } from './plan.ts'
+import type { RoundResult } from './round.ts'
+
+const BACKOFF_MS_MIN = 10
+/** An uncleanable log is tried again after this many times `log.cleaner.backoff.ms`. */
+const RETRY_BACKOFFS = 20
+const CHUNK_BYTES_MIN = 4096
+const LOGS_PER_TURN = 64
+
+export interface CleanerHost extends CleanerOptions {
+  readonly clock: Clock
+  readonly telemetry: Telemetry
+  readonly logs: () => Iterable<StoredLog>
+  /** The wall time, without forward jumps. */
+  readonly nowMs: () => number
+}
+
+export interface CleanerFigures {
+  /** Totals since the process started. */
+  rounds: number
+  bytesBefore: number
+  bytesAfter: number
+  lastRound: (RoundResult & { readonly tookMs: number }) | null
+  /** When the cleaner last looked at all logs (monotonic), and the worst values that it saw. */
+  lastSearch: { readonly atMs: number; readonly dirtyRatio: number; readonly overdueMs: number }
+}
+
+export class Cleaner {
+  readonly figures: CleanerFigures
+  readonly #host: CleanerHost
+  /** One for each running worker. */
+  readonly #pacers = new Set<Pacer>()
+  #sleep: { readonly timer: Timer; readonly backoffMs: number } | null = null
+  #work: Promise<void> = Promise.resolve()
+  #isStopped = false
+
+  constructor(host: CleanerHost) {
+    this.#host = host
+    const lastSearch = { atMs: host.clock.monotonicMs(), dirtyRatio: 0, overdueMs: 0 }
+    this.figures = { rounds: 0, bytesBefore: 0, bytesAfter: 0, lastRound: null, lastSearch }
+  }
+
+  /** Looks for work after `log.cleaner.backoff.ms`. */
+  start(): void {
+    if (this.#isStopped) return
+    const backoffMs = this.#backoffMs
+    const timer = this.#host.clock.after(backoffMs, () => {
+      this.#sleep = null
+      this.#work = this.#cleanAll().then(() => this.start())
+    })
+    this.#sleep = { timer, backoffMs }
+  }
+
+  /** Call this when the settings may have changed, so that a new backoff applies at once. */
+  reconfigure(): void {
+    if (this.#sleep === null || this.#sleep.backoffMs === this.#backoffMs) return
+    this.#sleep.timer.cancel()
+    this.start()
+  }
+
+  /** Cancels the running rounds. Resolves when they have removed their unfinished files. */
+  async stop(): Promise<void> {
+    this.#isStopped = true
+    this.#sleep?.timer.cancel()
+    for (const pacer of this.#pacers) pacer.stop()
+    await this.#work
+  }
+
+  get #backoffMs(): number {
+    return Math.max(BACKOFF_MS_MIN, this.#host.settings().backoffMs)
+  }
+
+  async #cleanAll(): Promise<void> {
+    for (let rounds = -1; rounds < this.figures.rounds;) {
+      const { threads } = this.#host.settings()
+      if (threads === 0) return
+      rounds = this.figures.rounds
+      const due = await this.#findDue()
+      const length = Math.min(threads, due.length)
+      await Promise.all(Array.from({ length }, () => this.#runWorker(due, threads)))
+    }
+  }
+
+  async #findDue(): Promise<PartitionLog[]> {
+    const { clock } = this.#host
+    const search = { atMs: clock.monotonicMs(), dirtyRatio: 0, overdueMs: 0 }
+    const due: { log: PartitionLog; dirtyRatio: number }[] = []
+    let count = 0
+    for (const stored of this.#host.logs()) {
+      if (++count % LOGS_PER_TURN === 0) await new Promise<void>((resolve) => clock.soon(resolve))
+      if (this.#isStopped) return []
+      if (!stored.config.cleanupCompact) continue
+      const log = await stored.open().catch(ignoreLogError)
+      const plan = log === null ? null : await this.#plan(log)
+      if (log === null || plan === null) continue
+      search.dirtyRatio = Math.max(search.dirtyRatio, plan.dirtyRatio)
+      search.overdueMs = Math.max(search.overdueMs, plan.overdueMs)
+      if (plan.isDue) due.push({ log, dirtyRatio: plan.dirtyRatio })
+    }
+    this.figures.lastSearch = search
+    return due.sort((a, b) => b.dirtyRatio - a.dirtyRatio).map(({ log }) => log)
+  }
+
+  /** Null if the log cannot be compacted now. */
+  async #plan(log: PartitionLog): Promise<CompactionPlan | null> {
+    const failedAtMs = log.compactionFailure?.atMs ?? -Infinity
+    if (this.#host.clock.monotonicMs() < failedAtMs + RETRY_BACKOFFS * this.#backoffMs) return null
+    try {
+      const plan = await log.planCompaction(this.#circumstancesOf(log))
+      if (!plan.isDue) log.compactionFailure = null
+      return plan
+    } catch (error) {
+      this.#failed(log, error)
+      return null
+    }
+  }
+
+  /** Takes logs from the shared list. The workers share the rate limit and the memory equally. */
+  async #runWorker(due: PartitionLog[], threads: number): Promise<void> {
+    const { clock, settings } = this.#host
+    const pacer = new Pacer(clock, () => settings().bytesPerSecond / this.#pacers.size)
+    this.#pacers.add(pacer)
+    while (due.length > 0 && !this.#isStopped) {
+      const log = due.shift() as PartitionLog
+      await this.#clean(log, pacer, threads).catch((error: unknown) => this.#failed(log, error))
+    }
+    this.#pacers.delete(pacer)
+  }
+
+  async #clean(log: PartitionLog, pacer: Pacer, threads: number): Promise<void> {
+    // The log or its configuration may have changed while it waited for its turn.
+    const plan = log.config.cleanupCompact ? await this.#plan(log) : null
+    if (plan?.isDue !== true) return
+    const { clock, settings } = this.#host
+    const { mapBytes, mapLoadFactor, ioBytes } = settings()
+    const startedMs = clock.monotonicMs()
+    const result = await log.compact({
+      ...this.#circumstancesOf(log),
+      offsetEnd: plan.offsetEnd,
+      mapBytes: mapBytes / threads,
+      mapLoadFactor,
+      chunkBytes: Math.max(CHUNK_BYTES_MIN, Math.floor(ioBytes / threads / 2)),
+      throttle: async (sizeBytes) => {
+        if ((await pacer.next(sizeBytes)) && log.config.cleanupCompact) return
+        throw new LogError('CLOSED', 'The node stops, or the topic is no longer compacted')
+      },
+    })
+    this.#succeeded(log, result, clock.monotonicMs() - startedMs)
+  }
+
+  #circumstancesOf({ topic, partition }: PartitionLog): Circumstances {
+    const { nowMs, isFullyReplicated } = this.#host
+    return { nowMs: nowMs(), isFullyReplicated: isFullyReplicated(topic, partition) }
+  }
+
+  #succeeded(log: PartitionLog, result: RoundResult, tookMs: number): void {
+    const { figures } = this
+    const { cleanEnd, bytesBefore, bytesAfter } = result
+    log.compactionFailure = null
+    figures.rounds += 1
+    figures.bytesBefore += bytesBefore
+    figures.bytesAfter += bytesAfter
+    figures.lastRound = { ...result, tookMs }
+    const partition = `${log.topic}-${log.partition}`
+    const message = `${partition}: compacted below offset ${cleanEnd}, from ${bytesBefore} to ${bytesAfter} bytes in ${Math.round(tookMs)} ms`
+    const fields = { partition, cleanEnd, bytesBefore, bytesAfter }
+    this.#host.telemetry.log('info', 'log.compacted', message, fields)
+  }
+
+  /** Marks the log as uncleanable. The other logs go on. */
+  #failed(log: PartitionLog, error: unknown): void {
+    if (!(error instanceof LogError || error instanceof RecordsError)) throw error
+    if (error instanceof LogError && SKIPPED_SILENTLY.has(error.code)) return
+    const { clock, telemetry } = this.#host
+    const isNew = log.compactionFailure === null
+    log.compactionFailure = { message: error.message, atMs: clock.monotonicMs() }
+    if (!isNew) return
+    const partition = `${log.topic}-${log.partition}`
+    const message = `${partition} cannot be compacted, and grows until it can: ${error.message}`
+    telemetry.log('warn', 'log.uncleanable', message, { partition, code: error.code })
+  }
+}
+
+/** Housekeeping reports a log that cannot be opened. */
+function ignoreLogError(error: unknown): null {
+  if (!(error instanceof LogError)) throw error
+  return null
+}

@@ -1,0 +1,119 @@
+/**
+ * Maps each key to the offset of its newest record, in a fixed amount of memory.
+ *
+ * Apache Kafka stores the MD5 of each key, so one of two keys with the same hash is lost. This map
+ * stores the keys themselves. That is exact, and needs only a cheap hash.
+ */
+
+/** A slot is two uint32: the key's hash, and the position of the key in the entries (0: free). */
+const SLOT_BYTES = 8
+/** An entry is the offset (float64), the key's length (uint32), and then the key. */
+const ENTRY_HEADER_BYTES = 12
+const LENGTH_BYTES = 4
+/** The share of the memory for slots. With keys of 16 bytes, slots and entries run out together. */
+const SLOT_SHARE = 0.25
+const SIZE_BYTES_MAX = 2 ** 31
+/** Up to this length a loop is faster than a call into Buffer's native code. */
+const SHORT_KEY_BYTES = 64
+
+export interface OffsetMapOptions {
+  readonly sizeBytes: number
+  /** The share of the slots that may be used. */
+  readonly loadFactor: number
+  /** The caller adds at most this many keys. A small log then needs only a small table. */
+  readonly keysMax: number
+  /** A random int32, so that the same keys do not collide in every round. */
+  readonly seed: number
+}
+
+export class OffsetMap {
+  readonly #slots: Uint32Array
+  readonly #entries: Buffer
+  readonly #view: DataView
+  readonly #countMax: number
+  readonly #seed: number
+  #count = 0
+  #usedBytes = 0
+
+  constructor({ sizeBytes: wantedBytes, loadFactor, keysMax, seed }: OffsetMapOptions) {
+    const sizeBytes = Math.floor(Math.min(wantedBytes, SIZE_BYTES_MAX))
+    const load = Math.min(Math.max(loadFactor, 0.01), 0.95)
+    const slotsMax = (sizeBytes * SLOT_SHARE) / SLOT_BYTES
+    const slotCount = Math.max(2, Math.floor(Math.min(slotsMax, (2 * keysMax) / load)))
+    // The operating system provides the pages of both only when they are first used.
+    this.#slots = new Uint32Array(2 * slotCount)
+    this.#entries = Buffer.allocUnsafeSlow(Math.max(0, sizeBytes - this.#slots.byteLength))
+    this.#view = new DataView(this.#entries.buffer)
+    this.#countMax = Math.max(1, Math.floor(slotCount * load))
+    this.#seed = seed
+  }
+
+  get isEmpty(): boolean {
+    return this.#count === 0
+  }
+
+  /** The share of the memory that holds keys, from 0 to 1. */
+  get utilization(): number {
+    const sizeBytes = this.#entries.length + this.#slots.byteLength
+    return (this.#usedBytes + this.#count * SLOT_BYTES) / sizeBytes
+  }
+
+  /** Sets the offset of the key at `bytes[start]`. Returns false if a new key does not fit. */
+  put(bytes: Buffer, start: number, length: number, offset: number): boolean {
+    const hash = hashOf(bytes, start, length, this.#seed)
+    const slot = this.#slotOf(hash, bytes, start, length)
+    let at = this.#slots[slot + 1] as number
+    if (at === 0) {
+      const entries = this.#entries
+      at = this.#usedBytes + ENTRY_HEADER_BYTES
+      if (this.#count === this.#countMax || at + length > entries.length) return false
+      if (length > SHORT_KEY_BYTES) bytes.copy(entries, at, start, start + length)
+      else for (let i = 0; i < length; i++) entries[at + i] = bytes[start + i] as number
+      this.#view.setUint32(at - LENGTH_BYTES, length)
+      this.#slots[slot] = hash
+      this.#slots[slot + 1] = at
+      this.#usedBytes = at + length
+      this.#count += 1
+    }
+    this.#view.setFloat64(at - ENTRY_HEADER_BYTES, offset)
+    return true
+  }
+
+  /** The offset of the key at `bytes[start]`; -1 if the map does not have it. */
+  get(bytes: Buffer, start: number, length: number): number {
+    const slot = this.#slotOf(hashOf(bytes, start, length, this.#seed), bytes, start, length)
+    const at = this.#slots[slot + 1] as number
+    return at === 0 ? -1 : this.#view.getFloat64(at - ENTRY_HEADER_BYTES)
+  }
+
+  /** Linear probing: finds the slot that has the key, or the free one where it belongs. */
+  #slotOf(hash: number, bytes: Buffer, start: number, length: number): number {
+    const slots = this.#slots
+    for (let slot = 2 * (hash % (slots.length >>> 1)); ; slot += 2) {
+      if (slot === slots.length) slot = 0
+      const at = slots[slot + 1] as number
+      if (at === 0 || (slots[slot] === hash && this.#hasKeyAt(at, bytes, start, length)))
+        return slot
+    }
+  }
+
+  #hasKeyAt(at: number, bytes: Buffer, start: number, length: number): boolean {
+    const entries = this.#entries
+    if (this.#view.getUint32(at - LENGTH_BYTES) !== length) return false
+    if (length > SHORT_KEY_BYTES) {
+      return bytes.compare(entries, at, at + length, start, start + length) === 0
+    }
+    for (let i = 0; i < length; i++) if (entries[at + i] !== bytes[start + i]) return false
+    return true
+  }
+}
+
+/** A multiply-and-shift hash of 30 bits, which V8 holds without allocating. */
+function hashOf(bytes: Buffer, start: number, length: number, seed: number): number {
+  let hash = seed
+  for (let at = start; at < start + length; at++) {
+    hash = Math.imul(hash ^ (bytes[at] as number), 0x9e37_79b1)
+    hash ^= hash >>> 15
+  }
+  return hash >>> 2
+}

@@ -1,0 +1,103 @@
+/** Reads segments for the cleaner: verified, throttled, and without holding the event loop. */
+import { BATCH_HEADER_SIZE, BatchWalker, readBatchHeader } from '../../records/index.ts'
+import type { BatchHeader } from '../../records/index.ts'
+import { examine } from '../damage/examine.ts'
+import { FileWindow } from '../disk/file-window.ts'
+import { runLater } from '../disk/steps.ts'
+import { DamagedLog } from '../errors.ts'
+import { offsetEndOfSegment } from '../log-state.ts'
+import type { LogState } from '../log-state.ts'
+import type { Segment } from '../segments/segment.ts'
+
+const SLICE_MS = 2
+/** The clock is read only after this much work. A record counts as its size plus a fixed cost. */
+const CHECK_BYTES = 32 * 1024
+const RECORD_COST_BYTES = 128
+
+/** Whole, sound batches. The buffer is valid until the reader continues. */
+export interface Chunk {
+  readonly buffer: Buffer
+  readonly headers: readonly BatchHeader[]
+}
+
+export interface IoLimits {
+  /** The size of one read or write. A larger batch gets a buffer of its own. */
+  readonly chunkBytes: number
+  /** Waits until the rate limit allows this much I/O. Rejects with LogError to end the work. */
+  readonly throttle: (sizeBytes: number) => Promise<void>
+}
+
+export class SegmentReader {
+  readonly #log: LogState
+  readonly #limits: IoLimits
+  #sliceEndMs = 0
+  #uncheckedBytes = 0
+
+  constructor(log: LogState, limits: IoLimits) {
+    this.#log = log
+    this.#limits = limits
+  }
+
+  /** Rejects with DamagedLog: a rewritten batch gets a new CRC, which would hide the damage. */
+  async *chunks(segments: readonly Segment[]): AsyncGenerator<Chunk> {
+    for (const segment of segments) yield* this.#chunksOf(segment)
+  }
+
+  /** Counts the work on one record or batch. True: the caller must {@link pause} now. */
+  mustPause(sizeBytes: number): boolean {
+    this.#uncheckedBytes += sizeBytes + RECORD_COST_BYTES
+    if (this.#uncheckedBytes < CHECK_BYTES) return false
+    this.#uncheckedBytes = 0
+    return this.#log.env.clock.monotonicMs() >= this.#sliceEndMs
+  }
+
+  /** Gives the event loop a turn. */
+  async pause(): Promise<void> {
+    await new Promise<void>((resolve) => this.#log.env.clock.soon(resolve))
+    this.#startSlice()
+  }
+
+  #startSlice(): void {
+    this.#sliceEndMs = this.#log.env.clock.monotonicMs() + SLICE_MS
+  }
+
+  async *#chunksOf(segment: Segment): AsyncGenerator<Chunk> {
+    const { baseOffset, sizeBytes: end } = segment
+    const { chunkBytes, throttle } = this.#limits
+    const window = new FileWindow(segment.log, end, Math.min(chunkBytes, end), false)
+    const walker = new BatchWalker({
+      baseOffset,
+      offsetMin: baseOffset,
+      nextOffset: offsetEndOfSegment(this.#log, segment),
+      mayHaveGaps: true,
+      epochs: this.#log.epochs,
+    })
+    let wantedBytes = BATCH_HEADER_SIZE
+    while (walker.sizeBytes < end) {
+      await runLater(window.load(walker.sizeBytes, wantedBytes))
+      await throttle(window.bytes.length)
+      this.#startSlice()
+      const { bytes: buffer, start } = window
+      const headers: BatchHeader[] = []
+      let problem = window.has(start, wantedBytes) ? undefined : 'the file ends too early'
+      while (problem === undefined && walker.sizeBytes < end) {
+        const position = walker.sizeBytes
+        problem = walker.peek(buffer, position - start, end - position)?.message
+        if (problem !== undefined) break
+        const header = readBatchHeader(buffer, position - start)
+        // The walker needs the following header to judge a gap.
+        wantedBytes = header.sizeBytes + BATCH_HEADER_SIZE
+        if (!window.has(position, wantedBytes)) break
+        problem = walker.verify(buffer, header.position, end - position)?.message
+        headers.push(header)
+        if (this.mustPause(header.sizeBytes)) await this.pause()
+      }
+      if (problem !== undefined) {
+        // This reports the damage, which starts its repair.
+        await runLater(examine(this.#log, segment))
+        throw new DamagedLog(walker.offsetEnd, walker.sizeBytes, problem)
+      }
+      yield { buffer, headers }
+    }
+  }
+}

@@ -1,0 +1,179 @@
+/**
+ * Replaces settled segments of an open log by new ones. The cleaner and the repair of a compacted
+ * log use it.
+ *
+ * Copying takes no lock, so truncation, retention and deletion never wait for it. Instead, each step
+ * that uses a file name takes the lock, and gives up with LogError CLOSED if the log has changed.
+ */
+import { DiskError } from '../../io/index.ts'
+import { LogError } from '../errors.ts'
+import { saveCleanEnd, syncSegments } from '../flush/log-flush.ts'
+import { offsetEndOfSegment } from '../log-state.ts'
+import type { LogState } from '../log-state.ts'
+import { CLEANED_SUFFIX } from '../names.ts'
+import type { Segment } from '../segments/segment.ts'
+import type { LockMode } from '../write/log-lock.ts'
+import { CleanedSegment } from './cleaned-segment.ts'
+import type { IoLimits } from './reader.ts'
+import { SwapFiles } from './swap-files.ts'
+import { OpenTransactions } from './transactions.ts'
+
+export class Rewrite {
+  /** The transactions that are open after the batches written so far. */
+  readonly transactions = new OpenTransactions()
+  readonly #log: LogState
+  readonly #truncations: number
+  readonly #throttle: IoLimits['throttle']
+  readonly #outputs: CleanedSegment[] = []
+
+  private constructor(log: LogState, throttle: IoLimits['throttle']) {
+    this.#log = log
+    this.#truncations = log.truncations
+    this.#throttle = throttle
+  }
+
+  /** `work` may replace the segments that lie below the recovery point now, from the first on. */
+  static async run<T>(
+    log: LogState,
+    { throttle }: Pick<IoLimits, 'throttle'>,
+    work: (rewrite: Rewrite) => Promise<T>,
+  ): Promise<T> {
+    const { compaction } = log
+    if (compaction.isRewriting) throw new LogError('CLOSED', `${log.name} is being rewritten`)
+    const rewrite = new Rewrite(log, throttle)
+    compaction.isRewriting = true
+    try {
+      await rewrite.#prepare()
+      return await work(rewrite)
+    } catch (error) {
+      // After a truncation, a reader may have taken the missing bytes for damage.
+      if (!(error instanceof DiskError)) rewrite.check()
+      throw error
+    } finally {
+      await rewrite.discard().finally(() => (compaction.isRewriting = false))
+    }
+  }
+
+  /** Throws LogError if the log was closed or truncated, or has lost one of these segments. */
+  check(segments: readonly Segment[] = []): void {
+    const { env, phase, truncations, backlog, name } = this.#log
+    env.health.check()
+    const isSame = phase === 'open' && truncations === this.#truncations && !backlog.isHalfCut
+    if (isSame && !segments.some(({ retired }) => retired)) return
+    throw new LogError('CLOSED', `${name} has changed while its segments were copied`)
+  }
+
+  /** Begins the next new segment. */
+  async addSegment(baseOffset: number): Promise<CleanedSegment> {
+    await this.#outputs.at(-1)?.finish()
+    const output = new CleanedSegment(this.#log, baseOffset, this.transactions, this.#throttle)
+    this.#outputs.push(output)
+    await this.#locked('flush', () => output.create())
+    return output
+  }
+
+  /**
+   * Atomically puts the new segments in the place of `old`. Their batches must reach into the last
+   * old segment, because recovery learns from them which segments they replace.
+   */
+  async replace(old: readonly Segment[]): Promise<void> {
+    const log = this.#log
+    await this.#outputs.at(-1)?.finish()
+    await this.#locked('start', async () => {
+      this.check(old)
+      const fresh: Segment[] = []
+      for (const output of this.#outputs) fresh.push(await output.writeIndexes())
+      // An old snapshot may list a transaction as open whose marker is about to go.
+      const offsetEnd = offsetEndOfSegment(log, old.at(-1) as Segment)
+      log.snapshots.remove((offset) => offset < offsetEnd)
+      await log.env.health.synced(log.env.writer.syncDirectory(log.path))
+      await this.#swap(old, fresh, offsetEnd)
+    })
+  }
+
+  /** Removes the new segments that are not part of the log. */
+  async discard(): Promise<void> {
+    const outputs = this.#outputs.splice(0)
+    for (const output of outputs) output.close()
+    if (outputs.length > 0) await this.#removeCleanedFiles()
+  }
+
+  /** Durably records that the log is compacted below `offset`. */
+  setCleanEnd(offset: number): Promise<void> {
+    return this.#locked('flush', () => {
+      this.#log.compaction.cleanEnd = offset
+      return saveCleanEnd(this.#log)
+    })
+  }
+
+  /** Makes sure that recovery after a crash would leave the new segments alone. */
+  async #prepare(): Promise<void> {
+    const log = this.#log
+    const { checkpoints, journal } = log.env
+    // A leftover of a failed attempt would make recovery drop a committed swap.
+    await this.#removeCleanedFiles()
+    await this.#locked('flush', async () => {
+      // Markers in later segments decide which records stay, so they must be durable too.
+      await syncSegments(log)
+      await log.env.health.synced(log.directory.sync())
+      // Above the recovery point, recovery would take a gap for lost records.
+      await checkpoints.save(log.name, 'recoveryPoint')
+      // A follower copies a compacted log anew if it must truncate below its high watermark.
+      await checkpoints.save(log.name, 'highWatermark')
+    })
+    await this.setCleanEnd(log.compaction.cleanEnd ?? 0)
+    // A replay of the journal would write old batches into the new files.
+    if (journal !== null) await this.#locked('end', () => journal.release(log))
+  }
+
+  async #swap(
+    old: readonly Segment[],
+    fresh: readonly Segment[],
+    offsetEnd: number,
+  ): Promise<void> {
+    const log = this.#log
+    const { compaction, env } = log
+    const names = this.#outputs.splice(0).flatMap((output) => output.names)
+    const files = new SwapFiles(env, log.path)
+    const { promise: done, resolve } = Promise.withResolvers<void>()
+    try {
+      await files.commit(names)
+      compaction.swaps += 1
+      compaction.swap = { offsetEnd, done }
+      for (const segment of old) segment.retire()
+      await env.writer.written()
+      await files.complete(
+        names,
+        old.map(({ baseOffset }) => baseOffset),
+      )
+      const others = log.segments.filter(({ retired }) => !retired)
+      log.segments = [...others, ...fresh].sort((a, b) => a.baseOffset - b.baseOffset)
+    } catch (error) {
+      // The files no longer match the log in memory. The next start finishes or undoes the swap.
+      throw error instanceof DiskError ? env.health.fail(error) : error
+    } finally {
+      compaction.swap = null
+      resolve()
+    }
+  }
+
+  #removeCleanedFiles(): Promise<void> {
+    const log = this.#log
+    const { disk, health } = log.env
+    return log.lock.run('flush', async () => {
+      // The path of a closed log may belong to another one by now.
+      if (log.phase === 'closed' || health.failure !== null) return
+      for (const { name } of disk.list(log.path)) {
+        const isOurs = name.endsWith(CLEANED_SUFFIX) && /^\d{20}\./.test(name)
+        if (isOurs) await disk.removeLater(`${log.path}/${name}`)
+      }
+    })
+  }
+
+  #locked(mode: LockMode, work: () => Promise<void>): Promise<void> {
+    return this.#log.lock.run(mode, () => {
+      this.check()
+      return work()
+    })
+  }
+}

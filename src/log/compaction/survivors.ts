@@ -1,0 +1,132 @@
+/** Decides what is left of each batch in one round (Cleaner.cleanInto in Apache Kafka). */
+import {
+  BatchFilter,
+  deleteHorizonOf,
+  emptiedBatch,
+  isControl,
+  isTransactional,
+  lastOffsetOf,
+  offsetEndOf,
+} from '../../records/index.ts'
+import type { BatchHeader } from '../../records/index.ts'
+import type { LogState } from '../log-state.ts'
+import type { OffsetMap } from './offset-map.ts'
+import type { Circumstances } from './plan.ts'
+import type { SegmentReader } from './reader.ts'
+import type { AbortedTransactions, OpenTransactions } from './transactions.ts'
+
+/** What a round has learned about the log before it copies. */
+export interface Knowledge extends Circumstances {
+  readonly map: OffsetMap
+  /** The map has the dirty records below this offset. Later records stay as they are. */
+  readonly mapEnd: number
+  readonly aborted: AbortedTransactions
+  /** The transactions of which the round has kept a batch, and not yet met the marker. */
+  readonly kept: OpenTransactions
+}
+
+export class Survivors {
+  /** The latest delete horizon among the kept batches; null if none has one. */
+  horizonMaxMs: number | null = null
+  readonly #reader: SegmentReader
+  readonly #known: Knowledge
+  readonly #newHorizonMs: number
+  /** The last offset of each known producer's last committed batch. */
+  readonly #lastBatches = new Set<number>()
+  /** Producer id -> epoch, for producers whose epoch only a marker tells. */
+  readonly #markerEpochs = new Map<number, number>()
+  readonly #epochStarts: ReadonlySet<number>
+
+  constructor(log: LogState, reader: SegmentReader, known: Knowledge) {
+    this.#reader = reader
+    this.#known = known
+    this.#newHorizonMs = Math.floor(log.env.clock.wallMs()) + log.config.deleteRetentionMs
+    const starts = log.epochs.entries.map(({ startOffset }) => startOffset)
+    this.#epochStarts = new Set(starts.filter((offset) => offset > log.logStart))
+    for (const { producerId, epoch, batches } of log.producers.entries()) {
+      const last = batches.findLast(({ lastOffset }) => lastOffset < log.highWatermark)
+      if (last === undefined) this.#markerEpochs.set(producerId, epoch)
+      else this.#lastBatches.add(last.lastOffset)
+    }
+  }
+
+  /**
+   * Returns what is left of the log's next batch: `same`, a new batch, or null for nothing.
+   * Rejects with RecordsError.
+   *
+   * @param isLast it is the last batch of the new segment
+   */
+  async of(buffer: Buffer, header: BatchHeader, isLast: boolean): Promise<Buffer | 'same' | null> {
+    const { mapEnd, aborted } = this.#known
+    const needsHeader = this.#needsHeader(header, isLast)
+    if (header.baseOffset >= mapEnd) return 'same'
+    if (header.recordCount === 0) return needsHeader ? 'same' : null
+    if (isControl(header)) return this.#ofMarker(buffer, header, needsHeader)
+    const left = aborted.includes(header) ? null : await this.#ofData(buffer, header)
+    return left ?? (needsHeader ? emptiedBatch(buffer, header) : null)
+  }
+
+  /**
+   * Some batches stay even without records, because others learn from their headers:
+   *
+   * - the last one of a segment tells recovery which old segments a `.swap` file replaces;
+   * - the first one of a leader epoch tells a new follower where that epoch begins;
+   * - the last one of a producer tells a new follower its epoch and sequence number.
+   */
+  #needsHeader(header: BatchHeader, isLast: boolean): boolean {
+    if (isLast || this.#epochStarts.has(header.baseOffset)) return true
+    if (isControl(header)) return this.#markerEpochs.get(header.producerId) === header.producerEpoch
+    return this.#lastBatches.has(lastOffsetOf(header))
+  }
+
+  /** A marker stays while its transaction has a batch, and then as long as a tombstone would. */
+  async #ofMarker(
+    buffer: Buffer,
+    header: BatchHeader,
+    needsHeader: boolean,
+  ): Promise<Buffer | 'same' | null> {
+    if (!isTransactional(header) || this.#known.kept.has(header.producerId)) return 'same'
+    // Some clients fail at a control batch without a record, so a marker is never emptied.
+    if (this.#isExpired(header)) return needsHeader ? 'same' : null
+    const filter = new BatchFilter(buffer, header)
+    while (filter.next()) filter.keep()
+    return this.#rebuild(filter, header, true)
+  }
+
+  async #ofData(buffer: Buffer, header: BatchHeader): Promise<Buffer | 'same' | null> {
+    const { map, mapEnd } = this.#known
+    // A tombstone has done its work only when it was in the map, and so has removed older values.
+    const isMapped = offsetEndOf(header) <= mapEnd
+    const dropsTombstones = isMapped && this.#isExpired(header)
+    const filter = new BatchFilter(buffer, header)
+    let hasTombstone = false
+    while (filter.next()) {
+      const { keyStart, keyLength, valueLength } = filter.record
+      if (this.#reader.mustPause(keyLength + valueLength)) await this.#reader.pause()
+      if (keyLength < 0 || map.get(filter.bytes, keyStart, keyLength) > filter.offset) continue
+      if (valueLength < 0 && dropsTombstones) continue
+      hasTombstone ||= valueLength < 0
+      filter.keep()
+    }
+    return filter.keptCount === 0 ? null : this.#rebuild(filter, header, hasTombstone && isMapped)
+  }
+
+  /** @param awaitsRemoval the batch has tombstones or a marker that a later round may remove */
+  #rebuild(
+    filter: BatchFilter,
+    header: BatchHeader,
+    awaitsRemoval: boolean,
+  ): Promise<Buffer> | 'same' {
+    const oldMs = deleteHorizonOf(header)
+    const getsHorizon = awaitsRemoval && oldMs === null && filter.takesHorizon(this.#newHorizonMs)
+    const newMs = getsHorizon ? this.#newHorizonMs : null
+    const horizonMs = awaitsRemoval ? (oldMs ?? newMs) : null
+    if (horizonMs !== null) this.horizonMaxMs = Math.max(this.horizonMaxMs ?? 0, horizonMs)
+    return newMs === null && filter.keptCount === header.recordCount ? 'same' : filter.build(newMs)
+  }
+
+  #isExpired(header: BatchHeader): boolean {
+    const { nowMs, isFullyReplicated } = this.#known
+    return isFullyReplicated && nowMs >= (deleteHorizonOf(header) ?? Infinity)
+  }
+}

@@ -1,0 +1,93 @@
+/**
+ * The file operations that swap segments, with Apache Kafka's names (LocalLog.replaceSegments), so
+ * that either broker can finish what the other began.
+ *
+ * The commit point is the moment when the last `.cleaned` file becomes a `.swap` file. A power cut
+ * may keep any subset of unsynced changes, so a sync follows each step that the next one relies on.
+ * All methods reject with DiskError.
+ */
+import { DiskError } from '../../io/index.ts'
+import type { LogEnv } from '../log-state.ts'
+import {
+  CLEANED_SUFFIX,
+  LOG_SUFFIX,
+  offsetFileName,
+  SEGMENT_SUFFIXES,
+  SWAP_SUFFIX,
+} from '../names.ts'
+
+/** A step that lacks disk space or a file descriptor is retried for 30 seconds. */
+const RETRIES = 300
+const RETRY_MS = 100
+
+export class SwapFiles {
+  readonly #env: Pick<LogEnv, 'disk' | 'clock'>
+  readonly #path: string
+
+  /** @param path the partition's directory */
+  constructor(env: Pick<LogEnv, 'disk' | 'clock'>, path: string) {
+    this.#env = env
+    this.#path = path
+  }
+
+  /** @param names the final names of the durable `.cleaned` files, the lowest segment's first */
+  async commit(names: readonly string[]): Promise<void> {
+    for (const [index, name] of [...names.entries()].toReversed()) {
+      // A `.cleaned` file cancels only the `.swap` files at or above its offset.
+      if (index === 0) await this.sync()
+      await this.#rename(name + CLEANED_SUFFIX, name + SWAP_SUFFIX)
+    }
+    await this.sync()
+  }
+
+  /**
+   * Removes the old segments, and gives the `.swap` files their final names. Recovery repeats this
+   * after a crash.
+   *
+   * @param replaced the base offsets of the old segments
+   */
+  async complete(names: readonly string[], replaced: readonly number[]): Promise<void> {
+    await this.remove(
+      replaced.flatMap((offset) =>
+        SEGMENT_SUFFIXES.map((suffix) => offsetFileName(offset, suffix)),
+      ),
+    )
+    // While a `.log.swap` file exists, recovery takes all other files in its range for old ones.
+    for (const name of names.filter((one) => one.endsWith(LOG_SUFFIX)).sort()) {
+      await this.#rename(name + SWAP_SUFFIX, name)
+      await this.sync()
+    }
+    for (const name of names.filter((one) => !one.endsWith(LOG_SUFFIX))) {
+      await this.#rename(name + SWAP_SUFFIX, name)
+    }
+    await this.sync()
+  }
+
+  /** Durably removes those of the files that exist. */
+  async remove(names: readonly string[]): Promise<void> {
+    for (const name of names) await this.#env.disk.removeLater(`${this.#path}/${name}`)
+    await this.sync()
+  }
+
+  sync(): Promise<void> {
+    return this.#retry('TOO_MANY_FILES', () => this.#env.disk.syncDirectory(this.#path))
+  }
+
+  #rename(from: string, to: string): Promise<void> {
+    const path = this.#path
+    return this.#retry('NO_SPACE', () =>
+      this.#env.disk.renameLater(`${path}/${from}`, `${path}/${to}`),
+    )
+  }
+
+  async #retry(code: DiskError['code'], step: () => Promise<void>): Promise<void> {
+    for (let retries = 0; ; retries++) {
+      try {
+        return await step()
+      } catch (error) {
+        if (!(error instanceof DiskError) || error.code !== code || retries === RETRIES) throw error
+      }
+      await new Promise<void>((resolve) => this.#env.clock.after(RETRY_MS, resolve))
+    }
+  }
+}

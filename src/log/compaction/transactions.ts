@@ -1,0 +1,69 @@
+/** Follows the transactions in a sequence of batches. Pure. */
+import {
+  ABORT,
+  isControl,
+  isTransactional,
+  readControlRecord,
+  readRecords,
+} from '../../records/index.ts'
+import type { BatchHeader } from '../../records/index.ts'
+import type { AbortedTxn } from '../segments/txn-index.ts'
+
+/** The transactions that have a batch, but no marker yet. */
+export class OpenTransactions {
+  /** Producer id -> first offset, in ascending order of the offsets. */
+  readonly #firstOffsets = new Map<number, number>()
+
+  /** Where the oldest one begins; Infinity if none is open. */
+  get firstOffset(): number {
+    return this.#firstOffsets.values().next().value ?? Infinity
+  }
+
+  has(producerId: number): boolean {
+    return this.#firstOffsets.has(producerId)
+  }
+
+  /** Enters the next batch. Returns the transaction that it aborts. Throws RecordsError. */
+  enter(buffer: Buffer, header: BatchHeader): AbortedTxn | null {
+    if (!isTransactional(header)) return null
+    const { producerId, baseOffset } = header
+    const firstOffset = this.#firstOffsets.get(producerId)
+    if (!isControl(header)) {
+      if (firstOffset === undefined) this.#firstOffsets.set(producerId, baseOffset)
+      return null
+    }
+    if (firstOffset === undefined) return null
+    // Apache Kafka's cleaner leaves control batches without a record. They end nothing.
+    const [marker] = readRecords(buffer, header)
+    if (marker === undefined) return null
+    this.#firstOffsets.delete(producerId)
+    if (readControlRecord(marker).type !== ABORT) return null
+    const lastStableOffset = Math.min(this.firstOffset, baseOffset + 1)
+    return { producerId, firstOffset, lastOffset: baseOffset, lastStableOffset }
+  }
+}
+
+/** Tells which batches belong to aborted transactions. */
+export class AbortedTransactions {
+  /** For each producer id: first offset, marker, first offset, marker … in ascending order. */
+  readonly #bounds = new Map<number, number[]>()
+
+  add({ producerId, firstOffset, lastOffset }: AbortedTxn): void {
+    const bounds = this.#bounds.get(producerId) ?? []
+    bounds.push(firstOffset, lastOffset)
+    this.#bounds.set(producerId, bounds)
+  }
+
+  /** True for the data of an aborted transaction. False for its marker. */
+  includes(header: BatchHeader): boolean {
+    const bounds = isTransactional(header) ? this.#bounds.get(header.producerId) : undefined
+    if (bounds === undefined) return false
+    let [low, high] = [0, bounds.length]
+    while (low < high) {
+      const middle = (low + high) >>> 1
+      if ((bounds[middle] as number) <= header.baseOffset) low = middle + 1
+      else high = middle
+    }
+    return low % 2 === 1
+  }
+}

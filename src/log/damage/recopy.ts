@@ -1,0 +1,145 @@
+/**
+ * Repair for compacted logs. Each replica compacts for itself, so another one may hold more or
+ * fewer records in the damaged range. Mixing the two logs would be wrong: the other one may still
+ * have a value whose tombstone is gone here, or lack a tombstone whose value is still here. So
+ * unless the range is the same on both, the whole log is replaced by the other replica's.
+ *
+ * All functions reject with LogError. UNREADABLE means that the other replica is of no use.
+ */
+import {
+  baseOffsetAt,
+  BatchWalker,
+  buildBatch,
+  offsetEndOf,
+  readBatchHeader,
+} from '../../records/index.ts'
+import type { BatchHeader } from '../../records/index.ts'
+import type { Chunk } from '../compaction/reader.ts'
+import { Rewrite } from '../compaction/rewrite.ts'
+import { LogError } from '../errors.ts'
+import { settleSoon } from '../flush/log-flush.ts'
+import { activeSegment, checkUsable } from '../log-state.ts'
+import type { LogState } from '../log-state.ts'
+import type { Damage } from '../results.ts'
+import type { Segment } from '../segments/segment.ts'
+import { rollTo, segmentsBelow } from '../write/roll.ts'
+import { PIECE_BYTES } from './replacement.ts'
+import type { FetchBatches } from './replacement.ts'
+
+/** A range is compared in memory, so a larger one counts as different. */
+const SAME_BYTES_MAX = 16 * PIECE_BYTES
+const SETTLE_POLLS = 30
+const SETTLE_POLL_MS = 100
+
+/** The other replica's batches in the damaged range; null unless they have exactly its size. */
+export async function fetchSameRange(
+  log: LogState,
+  damage: Damage,
+  fetch: FetchBatches,
+): Promise<Buffer | null> {
+  const parts: Buffer[] = []
+  let roomBytes = damage.positionEnd - damage.position
+  if (roomBytes > SAME_BYTES_MAX || damage.offset < log.logStart) return null
+  for await (const { buffer, headers } of fetchRange(log, damage.offset, damage.offsetEnd, fetch)) {
+    roomBytes -= buffer.length
+    if (roomBytes < 0 || (headers[0]?.baseOffset ?? Infinity) < damage.offset) return null
+    parts.push(buffer)
+  }
+  return roomBytes === 0 ? Buffer.concat(parts) : null
+}
+
+/** Atomically replaces all records by the other replica's. Returns how many bytes it copied. */
+export async function recopy(log: LogState, fetch: FetchBatches): Promise<number> {
+  const offsetEnd = await sealAll(log)
+  const old = segmentsBelow(log, offsetEnd)
+  // The caller's `fetch` limits the rate.
+  return Rewrite.run(log, { throttle: async () => {} }, async (rewrite) => {
+    const { producers, env, config, logStart } = log
+    let copiedEnd = (old[0] as Segment).baseOffset
+    let output = await rewrite.addSegment(copiedEnd)
+    let sizeBytes = 0
+    const add = async (buffer: Buffer, header: BatchHeader): Promise<void> => {
+      if (!output.takes(header, config.segmentBytes))
+        output = await rewrite.addSegment(header.baseOffset)
+      output.add(buffer, header)
+      copiedEnd = offsetEndOf(header)
+    }
+    for await (const { buffer, headers } of fetchRange(log, logStart, offsetEnd, fetch)) {
+      rewrite.check(old)
+      for (const header of headers)
+        if (isMissing(log, header)) producers.restore(header, env.clock.monotonicMs())
+      for (const header of headers) await add(buffer, header)
+      await output.write()
+      sizeBytes += buffer.length
+    }
+    if (copiedEnd < offsetEnd) {
+      const baseOffset = offsetEnd - 1
+      const empty = buildBatch([], { baseOffset, leaderEpoch: log.epochs.epochAt(baseOffset) })
+      await add(empty, readBatchHeader(empty, 0))
+    }
+    await rewrite.setCleanEnd(0)
+    await rewrite.replace(old)
+    producers.markFound({ offset: logStart, offsetEnd })
+    return sizeBytes
+  })
+}
+
+function isMissing({ producers }: LogState, { baseOffset }: BatchHeader): boolean {
+  return producers.missing.some(
+    ({ offset, offsetEnd }) => offset <= baseOffset && baseOffset < offsetEnd,
+  )
+}
+
+/** Rolls the log, and waits until all older segments are settled. Returns where they end. */
+async function sealAll(log: LogState): Promise<number> {
+  const { clock } = log.env
+  const offsetEnd = await log.lock.run('flush', async () => {
+    checkUsable(log)
+    if (activeSegment(log).sizeBytes > 0) rollTo(log, log.logEnd)
+    return log.logEnd
+  })
+  const { truncations } = log
+  for (let polls = 0; polls < SETTLE_POLLS; polls++) {
+    const hasChanged = log.truncations !== truncations || log.logStart >= offsetEnd
+    if (hasChanged || log.phase !== 'open') break
+    if (log.recoveryPoint >= offsetEnd) return offsetEnd
+    settleSoon(log)
+    await new Promise<void>((resolve) => clock.after(SETTLE_POLL_MS, resolve))
+  }
+  throw new LogError('CLOSED', `${log.name} has changed, or is not flushed yet`)
+}
+
+/** Fetches and verifies the batches from the one with `offset` on that lie below `offsetEnd`. */
+async function* fetchRange(
+  log: LogState,
+  offset: number,
+  offsetEnd: number,
+  fetch: FetchBatches,
+): AsyncGenerator<Chunk> {
+  // The log may start inside its first batch.
+  let offsetMin = (log.segments[0] as Segment).baseOffset
+  while (offset < offsetEnd) {
+    const bytes = await fetch(offset, PIECE_BYTES)
+    if ('problem' in bytes) throw new LogError('UNREADABLE', bytes.problem)
+    const walker = new BatchWalker({ offsetMin, mayHaveGaps: true, epochs: log.epochs })
+    const headers: BatchHeader[] = []
+    let sizeBytes = 0
+    let reached = offset
+    while (sizeBytes < bytes.length && reached < offsetEnd) {
+      reached = Math.max(reached, baseOffsetAt(bytes, sizeBytes))
+      if (reached >= offsetEnd) break
+      const problem = walker.verify(bytes, sizeBytes)
+      // Apache Kafka cuts off the last batch when the response is full.
+      if (problem?.kind === 'partial' && sizeBytes > 0) break
+      if (problem !== null || walker.offsetEnd > offsetEnd) {
+        throw new LogError('UNREADABLE', problem?.message ?? `a batch spans offset ${offsetEnd}`)
+      }
+      headers.push(readBatchHeader(bytes, sizeBytes))
+      sizeBytes = walker.sizeBytes
+      reached = walker.offsetEnd
+    }
+    if (reached <= offset) throw new LogError('UNREADABLE', `no records at offset ${offset}`)
+    yield { buffer: bytes.subarray(0, sizeBytes), headers }
+    offset = offsetMin = reached
+  }
+}

@@ -1,0 +1,155 @@
+/**
+ * Rewrites a stored batch with fewer records, for compaction (MemoryRecords.filterTo in Apache
+ * Kafka). Offsets, sequence numbers, producer, leader epoch and codec stay the same.
+ */
+import { varint, writeInt64 } from '../../base/index.ts'
+import {
+  AT,
+  BATCH_HEADER_SIZE,
+  BATCH_PREFIX_SIZE,
+  CODEC_MASK,
+  codecOf,
+  DELETE_HORIZON_BIT,
+  isLogAppendTime,
+} from '../batch/header.ts'
+import type { BatchHeader } from '../batch/header.ts'
+import { sealBatch } from '../batch/stamp.ts'
+import { compressLater } from '../compression/compress.ts'
+import { READ_LIMIT_BYTES } from '../limits.ts'
+import { damaged, recordBytesOf } from './read.ts'
+import { RecordCursor } from './record-cursor.ts'
+
+/** A `number` holds sums and differences of timestamps exactly up to this size. */
+const EXACT_MS_MAX = 2 ** 51
+/** A new timestamp delta, and the longer length field, add at most this much to a record. */
+const GROWTH_BYTES_MAX = 10
+
+/** Steps through the records of a batch, and collects those that the caller keeps. */
+export class BatchFilter {
+  /** The uncompressed records. The positions in {@link record} refer to these bytes. */
+  readonly bytes: Buffer
+  readonly record: RecordCursor
+  keptCount = 0
+  readonly #buffer: Buffer
+  readonly #header: BatchHeader
+  /** Start and end position of each run of kept records. */
+  readonly #runs: number[] = []
+  #index = 0
+  #recordStart = 0
+  #maxTimestamp = -1
+  #hasExactTimes = true
+
+  /** @throws RecordsError */
+  constructor(buffer: Buffer, header: BatchHeader) {
+    this.#buffer = buffer
+    this.#header = header
+    this.bytes = recordBytesOf(buffer, header, READ_LIMIT_BYTES)
+    this.record = new RecordCursor(this.bytes)
+  }
+
+  /** The offset of the current record. */
+  get offset(): number {
+    return this.#header.baseOffset + this.record.offsetDelta
+  }
+
+  /**
+   * Moves to the next record. Returns false after the last one.
+   *
+   * @throws RecordsError
+   */
+  next(): boolean {
+    const { record } = this
+    if (this.#index === this.#header.recordCount) return false
+    this.#recordStart = record.end
+    if (!record.next()) throw damaged(this.#header, `in record ${this.#index} ${record.problem}`)
+    this.#index += 1
+    return true
+  }
+
+  /** Keeps the current record. */
+  keep(): void {
+    const { end, timestampDelta } = this.record
+    const { baseTimestamp } = this.#header
+    const runs = this.#runs
+    if (runs.at(-1) === this.#recordStart) runs[runs.length - 1] = end
+    else runs.push(this.#recordStart, end)
+    this.keptCount += 1
+    this.#maxTimestamp = Math.max(this.#maxTimestamp, baseTimestamp + timestampDelta)
+    this.#hasExactTimes &&= Math.abs(baseTimestamp) + Math.abs(timestampDelta) < EXACT_MS_MAX
+  }
+
+  /** False if this delete horizon would round the timestamp of a kept record. */
+  takesHorizon(horizonMs: number): boolean {
+    return this.#hasExactTimes && horizonMs < EXACT_MS_MAX
+  }
+
+  /**
+   * Builds the batch of the kept records, of which there must be at least one. A new delete horizon
+   * replaces the base timestamp (KIP-534), so the batch can grow. Rejects with RecordsError.
+   */
+  async build(horizonMs: number | null): Promise<Buffer> {
+    const header = this.#header
+    let records = this.#keptRecords()
+    if (horizonMs !== null) {
+      records = shiftTimestamps(records, this.keptCount, header.baseTimestamp - horizonMs)
+    }
+    const body = await compressLater(codecOf(header) ?? 'uncompressed', records)
+    const batch = copyHeader(this.#buffer, header, this.keptCount, body.length)
+    body.copy(batch, BATCH_HEADER_SIZE)
+    if (horizonMs !== null) {
+      batch.writeInt16BE(header.attributes | DELETE_HORIZON_BIT, AT.attributes)
+      writeInt64(batch, horizonMs, AT.baseTimestamp)
+    }
+    if (this.#hasExactTimes && !isLogAppendTime(header)) {
+      writeInt64(batch, this.#maxTimestamp, AT.maxTimestamp)
+    }
+    sealBatch(batch)
+    return batch
+  }
+
+  #keptRecords(): Buffer {
+    const runs = this.#runs
+    if (runs.length === 2) return this.bytes.subarray(runs[0], runs[1])
+    const records = Buffer.allocUnsafe(this.bytes.length)
+    let position = 0
+    for (let index = 0; index < runs.length; index += 2) {
+      position += this.bytes.copy(records, position, runs[index], runs[index + 1])
+    }
+    return records.subarray(0, position)
+  }
+}
+
+/** The batch without any record. It still tells its offsets, its producer and its leader epoch. */
+export function emptiedBatch(buffer: Buffer, header: BatchHeader): Buffer {
+  const batch = copyHeader(buffer, header, 0, 0)
+  batch.writeInt16BE(header.attributes & ~(CODEC_MASK | DELETE_HORIZON_BIT), AT.attributes)
+  writeInt64(batch, -1, AT.baseTimestamp)
+  sealBatch(batch)
+  return batch
+}
+
+/** Allocates a batch with this header, and with room for `bodyBytes` after it. */
+function copyHeader(buffer: Buffer, header: BatchHeader, count: number, bodyBytes: number): Buffer {
+  const batch = Buffer.allocUnsafe(BATCH_HEADER_SIZE + bodyBytes)
+  buffer.copy(batch, 0, header.position, header.position + BATCH_HEADER_SIZE)
+  batch.writeInt32BE(batch.length - BATCH_PREFIX_SIZE, AT.batchLength)
+  batch.writeInt32BE(count, AT.recordCount)
+  return batch
+}
+
+/** Copies `count` valid records, adding `shiftMs` to each timestamp delta. */
+function shiftTimestamps(records: Buffer, count: number, shiftMs: number): Buffer {
+  const shifted = Buffer.allocUnsafe(records.length + count * GROWTH_BYTES_MAX)
+  const cursor = new RecordCursor(records)
+  let position = 0
+  while (cursor.remaining > 0 && cursor.next()) {
+    const { bodyStart, offsetDeltaStart, end } = cursor
+    const delta = cursor.timestampDelta + shiftMs
+    const length = 1 + varint.varintSize(delta) + end - offsetDeltaStart
+    position = varint.writeVarint(shifted, length, position)
+    shifted[position++] = records[bodyStart] as number // attributes
+    position = varint.writeVarint(shifted, delta, position)
+    position += records.copy(shifted, position, offsetDeltaStart, end)
+  }
+  return shifted.subarray(0, position)
+}
