@@ -36,6 +36,7 @@ export default defineConfig([
     entry: {
       'cli/main': 'src/cli/main.ts',
       'console/worker': 'src/console/worker/main.ts',
+      testing: 'src/testing/index.ts',
       'protocol/index': 'src/protocol/index.ts',
     },
     format: 'esm',
@@ -48,6 +49,15 @@ export default defineConfig([
     entry: { 'log/index': 'src/log/embedded/index.ts' },
     format: ['esm', 'cjs'],
     treeshake: { moduleSideEffects: false },
+    clean: false,
+  },
+  // Jest cannot require an ES module, so the test cluster needs a second copy of the server.
+  {
+    ...common,
+    plugins: [asciiOnly],
+    entry: { testing: 'src/testing/index.ts' },
+    format: 'cjs',
+    outputOptions: { comments: false },
     clean: false,
   },
 ])

@@ -8,6 +8,7 @@ export default defineConfig({
       'console/**/*.test.ts',
       'test/unit/**/*.test.ts',
       'test/process/**/*.test.ts',
+      'test/testing/**/*.test.ts',
       'sim/**/*.test.ts',
     ],
     globalSetup: 'test/harness/temporary-root.ts',

@@ -1,5 +1,5 @@
 /**
- * npm run bench -- [--apache] [--peers] [--against FOLDER] [--only start,memory,partitions,produce,flush,commit,fetch,recovery,open,embedded,java,cluster] [--seconds N] [--rounds N]
+ * npm run bench -- [--apache] [--peers] [--against FOLDER] [--only start,memory,partitions,produce,flush,commit,fetch,recovery,open,embedded,testing,java,cluster] [--seconds N] [--rounds N]
  *
  * Every figure stands beside a floor program or a peer of the same run: machines differ and are noisy, ratios hold. What the rows mean stands in
  * docs/benchmarks.md.
@@ -18,6 +18,7 @@ import { openCase } from './cases/open.ts'
 import { produceCase } from './cases/produce.ts'
 import { recoveryCase } from './cases/recovery.ts'
 import { startCase } from './cases/start.ts'
+import { testingCase } from './cases/testing.ts'
 import type { BenchOptions } from './lib/options.ts'
 import { Table } from './lib/table.ts'
 
@@ -32,6 +33,7 @@ const CASES: Readonly<Record<string, (table: Table, options: BenchOptions) => Pr
   recovery: recoveryCase,
   open: openCase,
   embedded: embeddedCase,
+  testing: testingCase,
   // Needs Apache Kafka's jars for its clients and is about the comparison.
   java: (table, options) => (options.apache ? javaCase(table, options) : Promise.resolve()),
   cluster: (table, options) => (options.apache ? clusterCase(table, options) : Promise.resolve()),

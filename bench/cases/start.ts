@@ -31,7 +31,11 @@ export async function startCase(table: Table, { apache }: BenchOptions): Promise
 }
 
 /** The median of several starts. */
-async function startsOf(node: Node, rounds: number, beforeEach: () => void): Promise<number> {
+export async function startsOf(
+  node: Node,
+  rounds: number,
+  beforeEach: () => void,
+): Promise<number> {
   await createTopic(node.port, 'bench', 1)
   await node.end()
   const all: number[] = []

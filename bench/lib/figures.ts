@@ -25,6 +25,12 @@ export function cpuSecondsOf(pids: readonly number[]): number {
   return pids.reduce((sum, pid) => sum + figuresOf(pid).cpuSeconds, 0)
 }
 
+/** Of all children of this process that have ended: cutime and cstime of proc_pid_stat(5). */
+export function childrenCpuSeconds(): number {
+  const stat = readFileSync('/proc/self/stat', 'utf8').split(') ')[1]?.split(' ') ?? []
+  return (Number(stat[13]) + Number(stat[14])) / TICKS_PER_SECOND
+}
+
 export function residentBytesOf(pids: readonly number[]): number {
   return pids.reduce((sum, pid) => sum + figuresOf(pid).residentBytes, 0)
 }

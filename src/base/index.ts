@@ -10,6 +10,7 @@ export {
   readInt64,
   writeInt64,
 } from './int64.ts'
+export { parseDuration } from './duration.ts'
 export { Prng } from './prng.ts'
 export { formatSize, isoTime } from './readable.ts'
 export {

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import { countArgument, parsePairs, partitionsArgument } from './command-kit.ts'
-import { parseDuration } from './text/duration.ts'
+import { parseDuration } from '../base/index.ts'
 
 describe('arguments', () => {
   it.each([

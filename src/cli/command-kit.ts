@@ -8,7 +8,7 @@ import type { OffsetSpec } from '../client/offsets/index.ts'
 import { nodeFetchJson, nodeIo } from '../io/index.ts'
 import { exitCodes, failureAsJson, UsageError } from './failure.ts'
 import { chooseBootstrap, contextFiles } from './profile.ts'
-import { parseDuration } from './text/duration.ts'
+import { parseDuration } from '../base/index.ts'
 import type { Column } from './text/table.ts'
 
 export interface ClusterOptions {

@@ -24,6 +24,7 @@ const EXPECTED = new Set([
   'RangeError',
   'RecordsError',
   'RpcError',
+  'TestClusterError',
   'UnreachableError',
   'UsageError',
   'WireError',

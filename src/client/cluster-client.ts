@@ -35,11 +35,11 @@ export class ClusterClient {
   readonly timeoutMs: number
   readonly io: ClientIo
   readonly #clientId: string
-  readonly #bootstrap: readonly Address[]
+  readonly #bootstrap: Iterable<Address>
   readonly #connections = new Map<string, Promise<NodeConnection>>()
   #nodes: ReadonlyMap<number, Address> = new Map()
 
-  constructor(io: ClientIo, bootstrap: readonly Address[], timeoutMs: number, clientId: string) {
+  constructor(io: ClientIo, bootstrap: Iterable<Address>, timeoutMs: number, clientId: string) {
     this.#clientId = clientId
     this.io = io
     this.#bootstrap = bootstrap

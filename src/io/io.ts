@@ -1,7 +1,8 @@
 import type { Clock } from './clock.ts'
 import type { Disk } from './disk.ts'
 import type { Entropy } from './entropy.ts'
-import type { Network } from './network.ts'
+import type { ListenOptions, Network } from './network.ts'
+import type { HttpHandler, HttpServer } from './node/network/http.ts'
 import type { Telemetry } from './telemetry.ts'
 
 /** The five seams: a node's only access to the outside world. */
@@ -13,4 +14,18 @@ export interface Io {
   readonly telemetry: Telemetry
   /** The container's memory limit, or the machine's memory. Absent if unknown. */
   readonly memoryBytesMax?: number
+  /**
+   * The clock of the stored logs, if it is not `clock`. A test cluster moves it forward by days, so
+   * that records age while no session or request times out.
+   */
+  readonly storageClock?: Clock
+  /**
+   * Replaces the real HTTP server. A test cluster kills nodes without ending the process, so it
+   * owns their ports, and calls `release` for a killed node.
+   */
+  readonly serveHttp?: (
+    address: ListenOptions,
+    load: () => Promise<HttpHandler>,
+    release: () => Promise<void>,
+  ) => Promise<HttpServer>
 }

@@ -1,3 +1,6 @@
+import type { LogManager } from '../log/index.ts'
+import type { MetadataImage } from '../metadata/index.ts'
+
 /** A node that serves. */
 export interface RunningNode {
   readonly nodeId: number
@@ -12,6 +15,9 @@ export interface RunningNode {
   readonly http: { readonly host: string; readonly port: number } | null
   /** Where a browser on this machine finds the web console; null if this node serves none. */
   readonly consoleUrl: string | null
+  /** The node's current view of the cluster, and the last metadata record that it includes. */
+  readonly metadata: { readonly image: MetadataImage; readonly offsetLast: number }
+  readonly logs: Pick<LogManager, 'opened'>
   readonly logDirs: readonly string[]
   /** Milliseconds from the call of `startNode` until clients are served. */
   readonly startedInMs: number

@@ -13,7 +13,7 @@ import { WebConsole } from '../console/index.ts'
 import { Controller } from '../controller/index.ts'
 import type { Io } from '../io/index.ts'
 import { serveHttp } from '../io/index.ts'
-import type { HttpServer } from '../io/index.ts'
+import type { HttpHandler, HttpServer } from '../io/index.ts'
 import { readBootstrapRecords } from '../quorum/index.ts'
 import { controllerHandlers, KafkaServer, loadAdminHttp } from '../server/index.ts'
 import type { NodeServices } from '../server/index.ts'
@@ -127,6 +127,8 @@ async function assemble(
     consoleUrl: consoleUrl(core, http),
     logDirs: config.logDirs,
     startedInMs,
+    metadata: core.metadata,
+    logs,
     failed: failed.promise,
     async stop() {
       phase = 'stopping'
@@ -161,7 +163,8 @@ async function startCore(
   const leadership = new Leadership()
   const membership: Membership = { lifecycle: null, partitions: null, onLeaderChange: () => {} }
   const buffers = openBufferPool(io, teardown)
-  const logs = await openLogs(io, {
+  const storageIo = { ...io, clock: io.storageClock ?? io.clock }
+  const logs = await openLogs(storageIo, {
     config,
     identity,
     metadata,
@@ -292,7 +295,7 @@ async function openHttp(
     return { isReady: reason === null, reason }
   }
   const webConsole = new WebConsole(() => consoleHost(core, http, () => whyNotReady() ?? kafka()))
-  const http: HttpServer = await serveHttp(address, async () => {
+  const load = async (): Promise<HttpHandler> => {
     const { adminHttp } = await loadAdminHttp()
     const { clock, telemetry } = io
     const admin = adminHttp({
@@ -304,7 +307,10 @@ async function openHttp(
       events: (after) => events.since(after),
     })
     return webConsole.inFrontOf(admin)
-  })
+  }
+  const http: HttpServer = await (io.serveHttp ?? serveHttp)(address, load, () =>
+    webConsole.close(),
+  )
   core.teardown.push(() => webConsole.close().then(() => http.close()))
   return http
 }

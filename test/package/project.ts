@@ -1,10 +1,18 @@
 /** An empty project with highwater installed, used with one Node after the other. */
-import { writeFileSync } from 'node:fs'
+import { readdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 
 import { Child, run, runOk, temporaryFolder, type Finished } from '../harness/processes.ts'
 
 const INSTALL_TIMEOUT_MS = 600_000
+
+/** Builds the package and returns the path of its tarball. */
+export async function pack(): Promise<string> {
+  const folder = temporaryFolder('package')
+  const args = ['pack', '--pack-destination', folder]
+  await runOk('npm', args, { timeoutMs: INSTALL_TIMEOUT_MS })
+  return join(folder, readdirSync(folder).find((name) => name.endsWith('.tgz')) ?? '')
+}
 
 export class Project {
   readonly folder: string
@@ -19,16 +27,20 @@ export class Project {
   static async install(source: string, path: string): Promise<Project> {
     const project = new Project(temporaryFolder('project'), path)
     project.write('package.json', '{ "name": "empty", "private": true }')
+    await project.add(source)
+    return project
+  }
+
+  async add(...sources: readonly string[]): Promise<void> {
     const args = [
       'install',
       '--engine-strict',
       '--prefer-offline',
       '--no-audit',
       '--no-fund',
-      source,
+      ...sources,
     ]
-    await runOk('npm', args, { ...project.#options, timeoutMs: INSTALL_TIMEOUT_MS })
-    return project
+    await runOk('npm', args, { ...this.#options, timeoutMs: INSTALL_TIMEOUT_MS })
   }
 
   /** The same project for another PATH. */
@@ -45,6 +57,14 @@ export class Project {
     const { stdout, stderr } = await runOk('node', args, this.#options)
     if (stderr !== '') throw new Error(`run ${args.join(' ')}: it complained: ${stderr}`)
     return stdout
+  }
+
+  /** Runs a test runner, which must succeed. Returns all that it printed. */
+  async test(args: readonly string[], bootstrap = ''): Promise<string> {
+    const env = { ...this.#options.env, NO_COLOR: '1', HIGHWATER_TEST_BOOTSTRAP: bootstrap }
+    const options = { cwd: this.folder, env, timeoutMs: INSTALL_TIMEOUT_MS }
+    const { stdout, stderr } = await runOk('node', args, options)
+    return stdout + stderr
   }
 
   /** Runs the command as `npx` does. */

@@ -2,31 +2,25 @@
  * `npm run test:package`: the package as its users get it, from a tarball and from a git URL, in an empty project, on every Node it is made for.
  *
  * The git URL is this checkout's, at its last commit. `--only TEXT` runs the checks with TEXT in their name.
+ * `--testing short` checks only `highwater/testing`. `--testing long` does that with every client, runner and Node, and needs g++ and make.
  */
-import { readdirSync } from 'node:fs'
-import { join } from 'node:path'
 import { parseArgs } from 'node:util'
 
 import { installKcat, installOrReport } from '../clients/install.ts'
 import { installNode, installNpm, NODES, userPath, whyNoOtherNodes } from '../harness/nodes.ts'
-import { projectRoot, runOk, temporaryFolder } from '../harness/processes.ts'
+import { projectRoot, runOk } from '../harness/processes.ts'
 import { runSuite, type Suite } from '../harness/suite.ts'
 import { checkoutIsPrepared } from './checkout.ts'
 import { codecsWork, commandsWork, importsExist, libraryWorks, locksWork } from './checks.ts'
-import { Project } from './project.ts'
+import { pack, Project } from './project.ts'
+import { checkTesting } from './testing.ts'
 
 /** Comes with Node 20.19; the machine's own installs the tarball. */
 const OLD_NPM = '10.8.2'
-const INSTALL_TIMEOUT_MS = 600_000
 
-const { values: options } = parseArgs({ options: { only: { type: 'string' } } })
-
-async function pack(): Promise<string> {
-  const folder = temporaryFolder('package')
-  const args = ['pack', '--pack-destination', folder]
-  await runOk('npm', args, { timeoutMs: INSTALL_TIMEOUT_MS })
-  return join(folder, readdirSync(folder).find((name) => name.endsWith('.tgz')) ?? '')
-}
+const { values: options } = parseArgs({
+  options: { only: { type: 'string' }, testing: { type: 'string' } },
+})
 
 async function fromTarball(suite: Suite, node: string): Promise<Project | undefined> {
   let project: Project | undefined
@@ -50,6 +44,11 @@ await runSuite('the package, installed', options, async (suite) => {
   const objection = whyNoOtherNodes()
   if (objection !== null) return suite.skip('other versions of Node', objection)
   const oldest = await installNode(NODES.oldest)
+  if (options.testing !== undefined) {
+    if (!/^(short|long)$/.test(options.testing)) throw new Error('--testing takes short or long')
+    const project = await fromTarball(suite, oldest)
+    return project && checkTesting(suite, project, options.testing === 'long')
+  }
   await suite.check('a checkout builds nothing, and drops a Node that does not run', () =>
     checkoutIsPrepared(userPath(oldest)),
   )
@@ -76,4 +75,6 @@ await runSuite('the package, installed', options, async (suite) => {
     await check('the thread pool, and rows with numeric keys', () => commandsWork(tarball.on(path)))
     await check('a log dir has one user', () => locksWork(tarball.on(path)))
   }
+  // Last, because it adds packages that could hide a missing dependency from the other checks.
+  if (tarball !== undefined) await checkTesting(suite, tarball, false)
 })

@@ -95,6 +95,11 @@ export const commands: readonly CommandEntry[] = [
     load: () => import('./log.ts'),
   },
   {
+    name: 'test-cluster',
+    summary: 'Run a command, such as a test suite, with a temporary cluster',
+    load: () => import('./test-cluster.ts'),
+  },
+  {
     name: 'context',
     summary: 'Names for clusters, instead of --bootstrap',
     load: () => import('./context.ts'),

@@ -7,7 +7,7 @@
  */
 import type { OffsetRange, OffsetSpec } from '../../client/offsets/index.ts'
 import { UsageError } from '../failure.ts'
-import { parseDuration } from './duration.ts'
+import { parseDuration } from '../../base/index.ts'
 import { momentOf, parseIsoTime } from './time.ts'
 
 const NAMES: ReadonlyMap<string, OffsetSpec> = new Map([

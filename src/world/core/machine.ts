@@ -76,12 +76,12 @@ export class Machine {
     return process
   }
 
-  /** The power goes: all processes die at once, no peer hears of it, and the disk keeps what the seed lets it keep. */
-  powerCut(): void {
+  /** The power goes: all processes die at once, no peer hears of it, and the disk keeps what the seed lets it keep ({@link Volume.powerCut}). */
+  powerCut(keepChance?: number): void {
     if (!this.isOn) return
     this.isOn = false
     for (const process of this.processes) process.end('power cut', true)
-    this.volume.powerCut()
+    this.volume.powerCut(keepChance)
     this.world.network.powerChanged(this)
   }
 

@@ -8,7 +8,9 @@
  * Faults happen by call ({@link Machine.powerCut}, `network.block`, `volume.inject` ...) or by the chances of the options; which
  * of them a system must survive is for the workload to say.
  */
-import { MinHeap } from 'mnemonist'
+import { createRequire } from 'node:module'
+import timers from 'node:timers'
+import type { MinHeap } from 'mnemonist'
 import { Prng } from '../../base/index.ts'
 import { Machine } from './machine.ts'
 import type { MachineOptions } from './machine.ts'
@@ -48,6 +50,12 @@ export interface ScheduledEvent {
   isCancelled: boolean
 }
 
+/** The package's index would load forty other data structures, and only `require` can ask for one. */
+const Heap = createRequire(import.meta.url)('mnemonist/heap') as typeof MinHeap
+// Saved now, because a test may replace them with fake timers later.
+const { setImmediate } = timers
+const nextTick = process.nextTick.bind(process)
+
 const WALL_START_MS = Date.UTC(2026, 0, 1)
 const EVENTS_MAX = 50_000_000
 /** So often the world waits for a real macrotask, in which Node.js tells of rejections that nobody caught. */
@@ -62,7 +70,9 @@ export class World {
   /** True time, in virtual milliseconds since the beginning. Machines see it through clocks that drift. */
   nowMs = 0
   eventCount = 0
-  readonly #queue = new MinHeap<ScheduledEvent>((a, b) => a.atMs - b.atMs || a.order - b.order)
+  /** Called before an event is queued, so that a driver that sleeps can wake up. */
+  beforeSchedule: () => void = () => {}
+  readonly #queue = new Heap<ScheduledEvent>((a, b) => a.atMs - b.atMs || a.order - b.order)
   #scheduled = 0
   #failure: unknown = null
 
@@ -92,6 +102,7 @@ export class World {
     run: () => void,
     owner: SimProcess | null = null,
   ): ScheduledEvent {
+    this.beforeSchedule()
     const atMs = this.nowMs + Math.max(0, delayMs)
     const event = { label, owner, run, atMs, order: this.#scheduled++, isCancelled: false }
     this.#queue.push(event)
@@ -100,6 +111,7 @@ export class World {
 
   /** Puts an event that could not happen in its time (its process was frozen) back, for now. */
   reschedule(event: ScheduledEvent): void {
+    this.beforeSchedule()
     event.atMs = this.nowMs
     event.order = this.#scheduled++
     this.#queue.push(event)
@@ -139,9 +151,26 @@ export class World {
       if (this.eventCount >= eventsEnd) throw new Error(`No end after ${this.eventCount} events`)
       this.#queue.pop()
       if (!this.#happen(next)) continue
-      await (this.eventCount % MACROTASK_EVERY === 0 ? macrotask() : quiescence())
+      await this.#afterEvent()
       if (this.#failure !== null) this.#throwFailure()
     }
+  }
+
+  /** When the next event is due; Infinity if there is none. */
+  get nextAtMs(): number {
+    while (this.#queue.peek()?.isCancelled === true) this.#queue.pop()
+    return this.#queue.peek()?.atMs ?? Infinity
+  }
+
+  /** Runs the next event, for a driver that sets its own pace. Throws what a process failed with. */
+  async step(): Promise<void> {
+    const next = this.#queue.pop()
+    if (next !== undefined && this.#happen(next)) await this.#afterEvent()
+    if (this.#failure !== null) this.#throwFailure()
+  }
+
+  #afterEvent(): Promise<void> {
+    return this.eventCount % MACROTASK_EVERY === 0 ? macrotask() : quiescence()
   }
 
   /** Lets events happen until `promise` is settled, and returns or throws what it holds. */
@@ -194,5 +223,5 @@ function macrotask(): Promise<void> {
  * microtasks have asked for.
  */
 function quiescence(): Promise<void> {
-  return new Promise((resolve) => process.nextTick(() => process.nextTick(resolve)))
+  return new Promise((resolve) => nextTick(() => nextTick(resolve)))
 }

@@ -41,6 +41,8 @@ export class Volume {
   usedBytes = 0
   /** Syncs of files succeed and do nothing, as with a drive that reports what is in its cache: to see that somebody notices. */
   liesAboutSyncs = false
+  /** Every sync takes this much longer. */
+  extraSyncMs = 0
   /** Locked files, each with what stands for its lock. */
   readonly locks = new Map<FileNode, object>()
   readonly prng: Prng
@@ -96,9 +98,8 @@ export class Volume {
     return this.file(path).image.durableBytes()
   }
 
-  powerCut(): void {
-    // Often nothing or all of what was not synced arrived: the extremes find most bugs.
-    const keepChance = this.prng.pick([0, 1, this.prng.float(), this.prng.float()])
+  /** @param keepChance how likely an unsynced page survives. By default often 0 or 1, because the extremes find most bugs. */
+  powerCut(keepChance = this.prng.pick([0, 1, this.prng.float(), this.prng.float()])): void {
     this.#names.powerCut(this.prng, keepChance)
     this.locks.clear()
     this.usedBytes = 0
@@ -119,6 +120,7 @@ export class Volume {
     const between = ([from, to]: readonly [number, number]): number =>
       from + this.prng.float() * (to - from)
     let ms = between(operation === 'sync' ? syncMs : transferMs)
+    if (operation === 'sync') ms += this.extraSyncMs
     if (stallChance > 0 && this.prng.chance(stallChance)) ms += between(stallMs)
     return Math.max(ms, this.#stalledUntilMs - this.machine.world.nowMs)
   }

@@ -174,8 +174,8 @@ export class Pipe {
     if (!this.isOpen) return
     const held = this.#held
     this.#held = []
-    const { prng } = this.link.network
-    const waitMs = prng.float() * 1_000
+    const { prng, options } = this.link.network
+    const waitMs = prng.float() * options.resendMsMax
     for (const piece of held) this.#launch(piece, waitMs)
   }
 

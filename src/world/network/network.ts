@@ -34,6 +34,8 @@ export interface SimNetworkOptions {
   readonly windowBytes?: number
   /** After so long without a sign of the peer, a connection that is blocked or half-open is given up. */
   readonly deadPeerMs?: number
+  /** When a blocked direction opens, the waiting bytes are sent again within this time. */
+  readonly resendMsMax?: number
 }
 
 const ANY = new Set(['0.0.0.0', '::'])
@@ -62,6 +64,7 @@ export class SimNetwork {
       cutChance: 0,
       windowBytes: 256 * 1024,
       deadPeerMs: 70_000,
+      resendMsMax: 1_000,
       ...options,
     }
   }

@@ -1,0 +1,53 @@
+// An outbox that must not lose an order in a power cut. Run it with `node --test`.
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { needsFaults, startCluster } from 'highwater/testing'
+import { Kafka, logLevel } from 'kafkajs'
+
+/**
+ * The code under test sends the rows of an outbox table, and deletes each when Kafka has it.
+ * @param {string[]} rows
+ * @param {string[]} brokers
+ */
+async function drainOutbox(rows, brokers) {
+  const client = new Kafka({ brokers, clientId: 'outbox', logLevel: logLevel.NOTHING })
+  const producer = client.producer({ idempotent: true })
+  await producer.connect()
+  try {
+    for (let value = rows[0]; value !== undefined; value = rows[0]) {
+      await producer.send({ topic: 'orders', messages: [{ value }], acks: -1 })
+      rows.shift()
+    }
+  } finally {
+    await producer.disconnect()
+  }
+}
+
+void needsFaults(test)('with flush.before.ack, no order is lost or doubled', async (t) => {
+  const topics = { orders: { config: { 'flush.before.ack': true } } }
+  const kafka = await startCluster({ topics, timeoutMs: 60_000 })
+  t.after(() => kafka.close())
+  await drainOutbox(['tea'], kafka.addresses)
+
+  // The worst moment: Kafka has stored the cake, and the outbox does not know it yet.
+  kafka.answer('Produce', { topic: 'orders' }, { delayMs: 60_000 })
+  const draining = drainOutbox(['cake', 'jam'], kafka.addresses)
+  await kafka.topic('orders').has(2)
+  const outage = await kafka.powerCut()
+  await outage.end()
+  await draining
+
+  assert.deepEqual(await kafka.topic('orders').values(), ['tea', 'cake', 'jam'])
+})
+
+void needsFaults(test)("with Kafka's defaults, an acknowledged order is lost", async (t) => {
+  const kafka = await startCluster({ topics: ['orders'], timeoutMs: 60_000 })
+  t.after(() => kafka.close())
+  await drainOutbox(['tea'], kafka.addresses)
+  assert.deepEqual(await kafka.topic('orders').values(), ['tea'])
+
+  // acks=all means "in the page cache of every replica", not "on a disk".
+  await kafka.powerCut()
+  await kafka.heal()
+  assert.deepEqual(await kafka.topic('orders').values(), [])
+})

@@ -1,0 +1,124 @@
+/** The public types of a cluster and its options. */
+import type { Socket } from 'node:net'
+import type { Answer, AnswerFilter, Broker, ClusterNode, CutSide, Fault, Outage } from './faults.ts'
+import type { ClientRequest, Group, RequestFilter, Topic } from './observing.ts'
+
+/** Milliseconds, or a number with a unit: `'500 ms'`, `'30 s'`, `'5 minutes'`, `'1 hour'`, `'8 days'`. */
+export type Duration = number | string
+
+/** Kafka's configuration keys and their values. */
+export type Config = Readonly<Record<string, string | number | boolean>>
+
+export interface TopicOptions {
+  /** Default: the brokers' `num.partitions`, which is 1. */
+  readonly partitions?: number
+  /** Default: the brokers' `default.replication.factor`, which is their number, at most 3. */
+  readonly replicationFactor?: number
+  readonly config?: Config
+}
+
+/** Topic names, or options by topic name. */
+export type Topics = readonly string[] | Readonly<Record<string, TopicOptions>>
+
+export interface ClusterOptions {
+  /** Default 3. Their ids are 1, 2, 3 and so on. */
+  readonly brokers?: number
+  /** Default 1. Controllers are separate nodes with the ids 101, 102 and so on. */
+  readonly controllers?: number
+  /** Given to the brokers in turn. Default: each has its own rack, `a`, `b`, `c` and so on. */
+  readonly racks?: readonly string[]
+  /** Created at the start, and again by `reset()`. */
+  readonly topics?: Topics
+  /** The configuration of every node, or a function that returns it for a node id. */
+  readonly config?: Config | ((nodeId: number) => Config)
+  /** `close()` copies the nodes' files from memory into a new folder in this directory. */
+  readonly dir?: string
+  /** `tcp` (default): free ports on 127.0.0.1. `memory`: no ports; clients use `socketFactory` or `connect`. */
+  readonly transport?: 'tcp' | 'memory'
+  /** Gives each broker an HTTP port, with metrics and the web console. Default false. */
+  readonly http?: boolean
+  /** The limit of every wait. Default: 4 s; 30 s on an existing Kafka; 60 s in a simulation. */
+  readonly timeoutMs?: number
+  /** What `close()` does about connections that clients left open. Default `warn`. */
+  readonly openConnections?: 'warn' | 'throw' | 'ignore'
+  /**
+   * The bootstrap servers of an existing Kafka to use, or false to always start a cluster.
+   * Default: the environment variable HIGHWATER_TEST_BOOTSTRAP.
+   */
+  readonly existing?: string | false
+}
+
+export interface ClusterTime {
+  /** The brokers' time, in milliseconds since 1970. It includes all skipped time. */
+  now(): number
+  /**
+   * Moves the brokers' time forward. Resolves when retention, compaction, and the expiry of
+   * offsets, sessions and transactions have run. Connected consumers stay in their groups.
+   */
+  skip(duration: Duration): Promise<void>
+}
+
+/** A connection that a client had not closed when the cluster was closed. */
+export interface OpenConnection {
+  /** Null if the client has sent no id. */
+  readonly clientId: string | null
+  readonly broker: number
+  /** The API of its last request, such as `Fetch`; null if it has sent none. */
+  readonly lastRequest: string | null
+}
+
+export interface CloseReport {
+  readonly openConnections: readonly OpenConnection[]
+}
+
+/** Has the shape of the kafkajs option of the same name. */
+export type SocketFactory = (options: {
+  host: string
+  port: number
+  onConnect: () => void
+}) => Socket
+
+export interface TestCluster extends AsyncDisposable {
+  /** `host:port,host:port,…`, for `bootstrap.servers`. */
+  readonly bootstrap: string
+  /** The same addresses as an array. */
+  readonly addresses: string[]
+  /** The folder that `close()` fills; null without the option `dir`. */
+  readonly dir: string | null
+
+  topic(name: string): Topic
+  group(id: string): Group
+  /** Resolves when every running broker knows the topics. */
+  createTopics(topics: Topics): Promise<void>
+  /** Ends all faults, deletes the topics and groups, and creates the initial topics again. */
+  reset(): Promise<void>
+  /** Ends the cluster and its faults. Further calls return the same result. */
+  close(): Promise<CloseReport>
+
+  // On an existing Kafka, everything below throws NEEDS_OWN_CLUSTER.
+
+  readonly brokers: readonly Broker[]
+  readonly controllers: readonly ClusterNode[]
+  readonly time: ClusterTime
+  broker(id: number): Broker
+  /** The current leader of a partition, by default of partition 0. Throws if it has none. */
+  leaderOf(topic: string, partition?: number): Broker
+  /** The broker that coordinates a group now. Throws if there is none. */
+  coordinatorOf(group: string): Broker
+  /** The last 10,000 requests of clients, oldest first. The library's own are left out. */
+  requests(filter?: RequestFilter): ClientRequest[]
+  /** Lets no bytes pass between the two sides. Connections stay open and silent. */
+  cut(one: CutSide, other: CutSide): Fault
+  /** Cuts the power of some nodes, by default of all. They lose what they have not flushed. */
+  powerCut(
+    target?: ClusterNode | readonly ClusterNode[] | { readonly rack: string },
+  ): Promise<Outage>
+  /** Answers the next matching requests of an API, such as `Produce`, with an error, late or never. */
+  answer(api: string, filter: AnswerFilter, answer: Answer): Fault
+  /** Ends all faults, starts all stopped nodes, and lets the replicas catch up. */
+  heal(): Promise<void>
+  /** Like `net.connect`, but in memory. Connects to the first broker by default. */
+  readonly connect: (address?: { readonly host: string; readonly port: number }) => Socket
+  /** Lets kafkajs connect in memory. */
+  readonly socketFactory: SocketFactory
+}

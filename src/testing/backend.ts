@@ -1,0 +1,38 @@
+import type { ClusterClient, TopicPartition } from '../client/index.ts'
+import type { Clock } from '../io/index.ts'
+import type { OpenConnection, TopicOptions } from './api/cluster.ts'
+import type { Lifetime } from './lifetime.ts'
+
+/** The client id of the library's own requests. */
+export const CLIENT_ID = 'highwater-testing'
+
+/** What a wait is about. */
+export interface Subject {
+  readonly kind: 'topic' | 'group'
+  readonly name: string
+}
+
+/** What differs between a cluster in this process and an existing Kafka. */
+export interface Backend {
+  readonly addresses: readonly string[]
+  readonly dir: string | null
+  readonly lifetime: Lifetime
+  /** The default limit of a wait, and the clock that measures it. */
+  readonly timeoutMs: number
+  readonly waitClock: Clock
+  start(): Promise<void>
+  /** A new client, which the caller must close. Without a timeout it gives up soon, for polling. */
+  client(timeoutMs?: number): ClusterClient
+  /** Lines for an error message: what has happened lately, and what clients did with `subject`. */
+  story(subject: Subject | null): string[]
+  /** Only a local cluster sees whether a member has fetched from a partition. */
+  isYetToFetch?(memberId: string, partition: TopicPartition): boolean
+  /** The test has named this group. Only an existing Kafka has groups that belong to others. */
+  noteGroup?(id: string): void
+  /** Throws if the library must not write to the topic. */
+  checkWritable?(topic: string, client: ClusterClient): Promise<void>
+  createTopics(topics: ReadonlyMap<string, TopicOptions>): Promise<void>
+  /** Ends the faults, and deletes the topics and groups that belong to the test. */
+  clear(): Promise<void>
+  close(): Promise<OpenConnection[]>
+}

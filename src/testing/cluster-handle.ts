@@ -1,0 +1,172 @@
+/** The object that a test holds. `api/cluster.ts` documents its members. */
+import type {
+  CloseReport,
+  ClusterOptions,
+  ClusterTime,
+  OpenConnection,
+  SocketFactory,
+  TestCluster,
+  Topics,
+} from './api/cluster.ts'
+import type {
+  Answer,
+  AnswerFilter,
+  Broker,
+  ClusterNode,
+  CutSide,
+  Fault,
+  Outage,
+} from './api/faults.ts'
+import type { ClientRequest, Group, RequestFilter, Topic } from './api/observing.ts'
+import { check, text } from './arguments.ts'
+import type { Backend } from './backend.ts'
+import { TestClusterError } from './errors.ts'
+import { needsOwnCluster } from './existing-kafka.ts'
+import { LocalCluster } from './local/local-cluster.ts'
+import { skipTime } from './local/skip.ts'
+import { GroupHandle } from './observe/group.ts'
+import { TopicHandle } from './observe/topic.ts'
+import { counted } from './observe/wait.ts'
+import { readTopics } from './options.ts'
+
+export class ClusterHandle implements TestCluster {
+  readonly bootstrap: string
+  readonly dir: string | null
+  readonly #backend: Backend
+  readonly #options: ClusterOptions
+  #closing: Promise<CloseReport> | null = null
+
+  private constructor(backend: Backend, options: ClusterOptions) {
+    this.bootstrap = backend.addresses.join(',')
+    this.dir = backend.dir
+    this.#backend = backend
+    this.#options = options
+  }
+
+  /** Starts the backend and creates the topics. A failure leaves nothing running. */
+  static async open(backend: Backend, options: ClusterOptions): Promise<TestCluster> {
+    try {
+      const topics = readTopics(options.topics ?? [])
+      await backend.start()
+      await backend.createTopics(topics)
+      return new ClusterHandle(backend, options)
+    } catch (error) {
+      // Report the error that stopped the start, not a later one from the cleanup.
+      await backend.close().catch(() => {})
+      throw error
+    }
+  }
+
+  /** A copy, because some clients shuffle the array that they get. */
+  get addresses(): string[] {
+    return [...this.#backend.addresses]
+  }
+
+  topic(name: string): Topic {
+    check('the name of a topic', name, text)
+    return new TopicHandle(this.#backend, name)
+  }
+
+  group(id: string): Group {
+    check('the id of a group', id, text)
+    this.#backend.noteGroup?.(id)
+    return new GroupHandle(this.#backend, id)
+  }
+
+  async createTopics(topics: Topics): Promise<void> {
+    await this.#backend.createTopics(readTopics(topics))
+  }
+
+  async reset(): Promise<void> {
+    await this.#backend.clear()
+    await this.createTopics(this.#options.topics ?? [])
+  }
+
+  close(): Promise<CloseReport> {
+    return (this.#closing ??= this.#close())
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.close()
+  }
+
+  async #close(): Promise<CloseReport> {
+    const openConnections = await this.#backend.close()
+    const reaction = this.#options.openConnections ?? 'warn'
+    if (openConnections.length > 0 && reaction !== 'ignore') {
+      const message = describeConnections(openConnections)
+      if (reaction === 'throw') throw new TestClusterError('OPEN_CONNECTIONS', message)
+      console.warn(message)
+    }
+    return { openConnections }
+  }
+
+  get brokers(): readonly Broker[] {
+    return [...this.#own('brokers').nodes.brokers]
+  }
+
+  get controllers(): readonly ClusterNode[] {
+    return [...this.#own('controllers').nodes.controllers]
+  }
+
+  get time(): ClusterTime {
+    const local = this.#own('time')
+    return { now: () => local.stage.time.nowMs(), skip: (duration) => skipTime(local, duration) }
+  }
+
+  broker(id: number): Broker {
+    return this.#own('broker()').nodes.broker(id)
+  }
+
+  leaderOf(topic: string, partition = 0): Broker {
+    return this.#own('leaderOf()').nodes.leaderOf(topic, partition)
+  }
+
+  coordinatorOf(group: string): Broker {
+    return this.#own('coordinatorOf()').nodes.coordinatorOf(group)
+  }
+
+  requests(filter: RequestFilter = {}): ClientRequest[] {
+    return this.#own('requests()').gateway.requests.list(filter)
+  }
+
+  cut(one: CutSide, other: CutSide): Fault {
+    return this.#own('cut()').cuts.add(one, other)
+  }
+
+  async powerCut(target?: Parameters<TestCluster['powerCut']>[0]): Promise<Outage> {
+    return await this.#own('powerCut()').nodes.powerCut(target)
+  }
+
+  answer(api: string, filter: AnswerFilter, answer: Answer): Fault {
+    return this.#own('answer()').gateway.answers.add(api, filter, answer)
+  }
+
+  async heal(): Promise<void> {
+    await this.#own('heal()').heal()
+  }
+
+  readonly connect: TestCluster['connect'] = (address) =>
+    this.#own('connect()').gateway.connect(address)
+
+  readonly socketFactory: SocketFactory = ({ onConnect, host, port }) =>
+    this.connect({ host, port }).once('connect', onConnect)
+
+  #own(what: string): LocalCluster {
+    if (!(this.#backend instanceof LocalCluster)) throw needsOwnCluster(what)
+    this.#backend.lifetime.check()
+    return this.#backend
+  }
+}
+
+function describeConnections(connections: readonly OpenConnection[]): string {
+  const lines = connections.map(({ clientId, broker, lastRequest }) => {
+    const client = clientId === null ? 'a client without an id' : `client '${clientId}'`
+    return `  ${client} to broker ${broker}, last request: ${lastRequest ?? 'none'}`
+  })
+  const count = counted(connections.length, 'connection')
+  return [
+    `Clients left ${count} open. Disconnect them before the test cluster closes:`,
+    ...lines,
+  ].join('\n')
+}

@@ -1,0 +1,111 @@
+/** The rules that `answer()` sets up. The oldest matching rule takes a request. */
+import { errorCodes } from '../../protocol/index.ts'
+import type { Answer, AnswerFilter, Fault } from '../api/faults.ts'
+import type { ClientRequest, RequestFilter } from '../api/observing.ts'
+import {
+  check,
+  checkFields,
+  either,
+  flag,
+  integer,
+  invalid,
+  milliseconds,
+  oneOf,
+} from '../arguments.ts'
+import type { Stage } from '../stage/stage.ts'
+import { refusals } from './refusals.ts'
+import { apiName, FILTER_RULES, matches } from './request-log.ts'
+
+const ANSWER_RULES = {
+  error: {
+    wanted: "the name of a Kafka error, such as 'NOT_ENOUGH_REPLICAS'",
+    test: (name: unknown) =>
+      typeof name === 'string' && name !== 'NONE' && Object.hasOwn(errorCodes, name),
+  },
+  delayMs: milliseconds,
+  disconnect: flag,
+}
+
+type Effects = Exclude<Answer, string>
+
+export class Answers {
+  readonly #stage: Stage
+  #rules: AnswerRule[] = []
+
+  constructor(stage: Stage) {
+    this.#stage = stage
+  }
+
+  add(api: string, filter: AnswerFilter, answer: Answer): Fault {
+    const effects: Effects = typeof answer === 'string' ? { error: answer } : answer
+    check('the API', api, apiName)
+    checkFields('the filter of answer', filter, {
+      ...FILTER_RULES,
+      times: either(integer(1), oneOf(Infinity)),
+    })
+    checkFields('the answer', effects, ANSWER_RULES)
+    if (Object.keys(effects).length === 0)
+      throw invalid('the answer', answer, 'error, delayMs or disconnect')
+    if (effects.error !== undefined)
+      check('an error with this API', api, oneOf('Produce', 'Metadata', ...refusals.keys()))
+    const rule = new AnswerRule(this.#stage, { ...filter, api }, effects)
+    this.#rules = [...this.#rules.filter(({ leftCount }) => leftCount > 0), rule]
+    return rule.fault
+  }
+
+  /** Finds the rule for a request, and counts the request against it. */
+  take(request: ClientRequest): AnswerRule | null {
+    const rule = this.#rules.find(
+      ({ filter, leftCount }) => leftCount > 0 && matches(filter, request),
+    )
+    if (rule === undefined) return null
+    rule.leftCount -= 1
+    return rule
+  }
+}
+
+export class AnswerRule {
+  readonly filter: RequestFilter
+  /** 0: no error. */
+  readonly errorCode: number
+  readonly disconnect: boolean
+  readonly fault: Fault
+  /** How many more requests the rule takes. */
+  leftCount: number
+  readonly #stage: Stage
+  /** Each of these sends a delayed response. */
+  readonly #held = new Set<() => void>()
+  #delayMs: number
+
+  constructor(stage: Stage, filter: RequestFilter & AnswerFilter, effects: Effects) {
+    const { error, delayMs = 0, disconnect = false } = effects
+    const { api, times = 1 } = filter
+    this.filter = filter
+    this.errorCode = errorCodes[error ?? 'NONE']
+    this.disconnect = disconnect
+    this.leftCount = times
+    this.#stage = stage
+    this.#delayMs = delayMs
+    const what = [error, delayMs > 0 && `a delay of ${delayMs} ms`, disconnect && 'a disconnect']
+    const description = `${times === Infinity ? 'every' : `${times} x`} ${api} gets ${what.filter(Boolean).join(' and ')}`
+    this.fault = stage.fault(description, () => {
+      this.leftCount = 0
+      this.#delayMs = 0
+      for (const send of this.#held) this.#release(send)
+    })
+  }
+
+  /** Calls `send` after the rule's delay, or when the fault ends. */
+  delay(send: () => void): void {
+    if (this.#delayMs === 0) {
+      if (this.leftCount === 0) this.fault.end()
+      return send()
+    }
+    this.#held.add(send)
+    this.#stage.io.clock.after(this.#delayMs, () => this.#release(send))
+  }
+
+  #release(send: () => void): void {
+    if (this.#held.delete(send)) send()
+  }
+}

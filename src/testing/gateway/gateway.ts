@@ -1,0 +1,120 @@
+/** Connects clients to the simulated network, through real ports or through sockets in memory. */
+import { once } from 'node:events'
+import { createServer } from 'node:net'
+import type { AddressInfo, Server, Socket } from 'node:net'
+import type { Duplex } from 'node:stream'
+import { formatAddress } from '../../client/index.ts'
+import type { Address } from '../../client/index.ts'
+import type { Network } from '../../io/index.ts'
+import type { Machine } from '../../world/index.ts'
+import type { OpenConnection } from '../api/cluster.ts'
+import { invalid } from '../arguments.ts'
+import { realClock, sleep } from '../real-time.ts'
+import type { Stage } from '../stage/stage.ts'
+import { Answers } from './answers.ts'
+import { Members } from './members.ts'
+import type { MembersView } from './members.ts'
+import { memorySocket } from './memory-socket.ts'
+import { Relay } from './relay.ts'
+import { RequestLog } from './request-log.ts'
+
+/** Linux gives up a connection attempt after about two minutes. */
+const CONNECT_MS_MAX = 120_000
+/** A client's `disconnect()` may return before its sockets have closed. */
+const CLOSE_ROUNDS = 20
+const CLOSE_PAUSE_MS = 5
+
+export interface ClusterView extends MembersView {
+  readonly isStopped: (brokerId: number) => boolean
+}
+
+export class Gateway {
+  /** In the simulated network, all clients are on this machine. */
+  readonly machine: Machine
+  readonly stage: Stage
+  readonly requests: RequestLog
+  readonly answers: Answers
+  readonly members: Members
+  readonly #view: ClusterView
+  readonly #network: Network
+  readonly #addresses = new Map<number, Address>()
+  readonly #servers: Server[] = []
+  readonly #relays = new Set<Relay>()
+
+  constructor(stage: Stage, view: ClusterView) {
+    this.machine = stage.machine('clients')
+    this.stage = stage
+    this.requests = new RequestLog(view.topicName)
+    this.answers = new Answers(stage)
+    this.members = new Members(stage, view)
+    this.#view = view
+    this.#network = stage.ioOf(this.machine.process('gateway')).network
+  }
+
+  /** Returns a broker's address. The port stays bound while the broker is down, so that nobody takes it. */
+  async open(brokerId: number, transport: 'tcp' | 'memory'): Promise<Address> {
+    // No host has a name in `.invalid` (RFC 2606), so a real socket cannot reach a stranger.
+    let address = { host: `broker-${brokerId}.invalid`, port: 9092 }
+    if (transport === 'tcp') {
+      const server = createServer({ noDelay: true }, (socket) =>
+        this.#accept(socket, brokerId, address),
+      )
+      this.#servers.push(server)
+      await once(server.listen({ host: '127.0.0.1', port: 0, exclusive: true }), 'listening')
+      address = { host: '127.0.0.1', port: (server.address() as AddressInfo).port }
+    }
+    this.#addresses.set(brokerId, address)
+    return address
+  }
+
+  connect(to?: Address): Socket {
+    const found = [...this.#addresses].find(
+      ([, { host, port }]) => to === undefined || (to.host === host && to.port === port),
+    )
+    if (found === undefined) {
+      const known = [...this.#addresses.values()].map(formatAddress).join(', ')
+      throw invalid('the address', to, `{ host, port } of one of ${known}`)
+    }
+    const [socket, peer] = memorySocket()
+    this.stage.io.clock.soon(() => {
+      if (socket.destroyed) return
+      socket.emit('connect')
+      this.#accept(peer, ...found)
+    })
+    return socket
+  }
+
+  #accept(socket: Duplex, brokerId: number, address: Address): void {
+    if (this.#view.isStopped(brokerId) || this.stage.lifetime.reason !== null) {
+      socket.destroy()
+      return
+    }
+    const connecting = this.#network.connect({ ...address, timeoutMs: CONNECT_MS_MAX })
+    const relay = new Relay(this, socket, brokerId, connecting)
+    this.#relays.add(relay)
+    socket.once('close', () => this.#relays.delete(relay))
+  }
+
+  /** Closes the clients' connections to one broker. */
+  disconnect(brokerId: number): void {
+    for (const relay of this.#relays) if (relay.summary.broker === brokerId) relay.drop()
+  }
+
+  /** Gives the event loop time to report the real sockets that clients have just closed. */
+  async noticeClosedSockets(): Promise<void> {
+    if (this.stage.isSimulation) return
+    for (let turn = 0; turn < 3; turn++) await new Promise<void>((done) => realClock.soon(done))
+  }
+
+  /** Returns the connections that clients had left open. */
+  async close(): Promise<OpenConnection[]> {
+    const closed = this.#servers.map((server) => new Promise((resolve) => server.close(resolve)))
+    for (let round = 0; round < CLOSE_ROUNDS && this.#relays.size > 0; round++) {
+      await sleep(realClock, CLOSE_PAUSE_MS)
+    }
+    const open = [...this.#relays]
+    for (const relay of open) relay.drop()
+    await Promise.all(closed)
+    return open.map(({ summary }) => summary)
+  }
+}

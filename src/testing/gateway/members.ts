@@ -1,0 +1,146 @@
+/**
+ * Follows the members of consumer groups by their requests.
+ *
+ * A real client cannot keep up while the cluster fast-forwards, and its session would expire. So
+ * the library sends the heartbeats of connected members during that time.
+ */
+import { partitionName } from '../../client/index.ts'
+import type { ClusterClient, TopicPartition } from '../../client/index.ts'
+import { HeartbeatRequest, HeartbeatResponse } from '../../protocol/index.ts'
+import type { FetchRequest, JoinGroupRequest, LeaveGroupRequest } from '../../protocol/index.ts'
+import type { Decoded } from '../../wire/index.ts'
+import type { ClientRequest } from '../api/observing.ts'
+import { sleep } from '../real-time.ts'
+import type { Stage } from '../stage/stage.ts'
+import type { TopicNames } from './request-log.ts'
+
+const HEARTBEAT_MS = 1_000
+
+interface Member {
+  readonly clientId: string | null
+  readonly sessionMs: number
+  /** The partitions that a client with the member's client id has fetched since it first joined. */
+  readonly fetched: Set<string>
+  heartbeat: Decoded<typeof HeartbeatRequest>
+  /** The connection and the broker of its last heartbeat. Null if the client has closed it. */
+  connection: object | null
+  broker: number
+  /** When it last sent a heartbeat itself, on the test's clock. */
+  heardMs: number
+  /** When it or the library last sent its heartbeat, in world time. */
+  keptMs: number
+}
+
+export interface MembersView {
+  readonly topicName: TopicNames
+  readonly client: () => ClusterClient
+  /** True if the test has cut the clients off from this broker. */
+  readonly isCutOff: (brokerId: number) => boolean
+}
+
+export class Members {
+  readonly #stage: Stage
+  readonly #view: MembersView
+  readonly #members = new Map<string, Member>()
+  /** The longest session timeout that each group's members have asked for. */
+  readonly #sessionsMs = new Map<string, number>()
+  #isWatching = false
+
+  constructor(stage: Stage, view: MembersView) {
+    this.#stage = stage
+    this.#view = view
+  }
+
+  observe(request: ClientRequest, connection: object): void {
+    const { api, body, clientId } = request
+    if (api === 'SyncGroup' || api === 'Heartbeat') this.#heard(request, connection)
+    else if (api === 'Fetch') this.#fetched(clientId, body as Decoded<typeof FetchRequest>)
+    else if (api === 'JoinGroup') {
+      const { groupId, sessionTimeoutMs } = body as Decoded<typeof JoinGroupRequest>
+      this.#sessionsMs.set(groupId, Math.max(sessionTimeoutMs, this.#sessionsMs.get(groupId) ?? 0))
+    } else if (api === 'LeaveGroup') {
+      const leave = body as Decoded<typeof LeaveGroupRequest>
+      for (const { memberId } of [leave, ...leave.members]) this.#members.delete(memberId)
+    }
+  }
+
+  clientClosed(connection: object): void {
+    for (const member of this.#members.values()) {
+      if (member.connection === connection) member.connection = null
+    }
+  }
+
+  isYetToFetch(memberId: string, partition: TopicPartition): boolean {
+    return this.#members.get(memberId)?.fetched.has(partitionName(partition)) !== true
+  }
+
+  /** The world time that must pass until all members that are not connected have expired. */
+  abandonedSessionMs(): number {
+    const gone = [...this.#members.values()].filter((member) => !this.#isConnected(member))
+    return Math.max(0, ...gone.map(({ sessionMs }) => sessionMs + HEARTBEAT_MS))
+  }
+
+  #heard({ body, clientId, broker }: ClientRequest, connection: object): void {
+    // A SyncGroup request has all the fields of a heartbeat.
+    const heartbeat = body as Decoded<typeof HeartbeatRequest>
+    const { memberId, groupId } = heartbeat
+    const sessionMs = this.#sessionsMs.get(groupId) ?? 0
+    const fetched = this.#members.get(memberId)?.fetched ?? new Set<string>()
+    const heardMs = this.#stage.testClock.monotonicMs()
+    const keptMs = this.#stage.world.nowMs
+    this.#members.set(memberId, {
+      clientId,
+      sessionMs,
+      fetched,
+      heartbeat,
+      connection,
+      broker,
+      heardMs,
+      keptMs,
+    })
+    if (!this.#isWatching) void this.#watch()
+  }
+
+  #fetched(clientId: string | null, { topics }: Decoded<typeof FetchRequest>): void {
+    const names = topics.flatMap(({ topic: name, topicId, partitions }) => {
+      const topic = name || (this.#view.topicName(topicId) ?? '')
+      return partitions.map(({ partition }) => partitionName({ topic, partition }))
+    })
+    for (const member of this.#members.values()) {
+      if (member.clientId === clientId) for (const name of names) member.fetched.add(name)
+    }
+  }
+
+  #isConnected({ connection, broker, heardMs, sessionMs }: Member): boolean {
+    const silentMs = this.#stage.testClock.monotonicMs() - heardMs
+    return connection !== null && silentMs < sessionMs && !this.#view.isCutOff(broker)
+  }
+
+  async #watch(): Promise<void> {
+    const { io, world, pacer, isSimulation } = this.#stage
+    this.#isWatching = true
+    while (this.#members.size > 0) {
+      await sleep(io.clock, HEARTBEAT_MS)
+      for (const [id, member] of this.#members) {
+        // A new coordinator restarts the session, so remember the member for longer than one.
+        if (world.nowMs - member.keptMs > 2 * member.sessionMs) this.#members.delete(id)
+        else if (pacer.isFast && !isSimulation && this.#isConnected(member))
+          void this.#keepAlive(member)
+      }
+    }
+    this.#isWatching = false
+  }
+
+  async #keepAlive(member: Member): Promise<void> {
+    member.keptMs = this.#stage.world.nowMs
+    const client = this.#view.client()
+    try {
+      const coordinator = await client.coordinator(member.heartbeat.groupId)
+      await coordinator.send(HeartbeatRequest, HeartbeatResponse, member.heartbeat)
+    } catch {
+      // The group has no coordinator now. The next round tries again.
+    } finally {
+      await client.close()
+    }
+  }
+}

@@ -1,0 +1,9 @@
+/** `highwater/testing`: a real Kafka cluster inside the test process. See docs/testing.md. */
+export type * from './api/cluster.ts'
+export type * from './api/faults.ts'
+export type * from './api/observing.ts'
+export type * from './api/simulation.ts'
+export { TestClusterError } from './errors.ts'
+export type { TestClusterErrorCode } from './errors.ts'
+export { simulate } from './simulate.ts'
+export { needsFaults, startCluster } from './start-cluster.ts'

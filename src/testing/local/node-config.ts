@@ -1,0 +1,104 @@
+/** The configuration of a test cluster's nodes. */
+import { formatAddress } from '../../client/index.ts'
+import type { Address } from '../../client/index.ts'
+import { checkBrokerConfigs } from '../../metadata/index.ts'
+import type { ClusterOptions, Config } from '../api/cluster.ts'
+import { TestClusterError } from '../errors.ts'
+import { readConfig } from '../options.ts'
+
+export const LOG_DIR = '/data'
+/** How often the coordinators look for expired offsets and transactions. `time.skip` waits for that. */
+export const EXPIRY_CHECK_MS = 500
+const CONTROLLER_PORT = 9093
+const FIRST_CONTROLLER_ID = 101
+
+/** These keys connect the nodes to each other and to the library. */
+const RESERVED =
+  /^((node|broker)\.id|process\.roles|(advertised\.)?listeners|(metadata\.)?log\.dirs?|controller\.(listener\.names|quorum\.(voters|bootstrap\.servers))|inter\.broker\.listener\.name|listener\.security\.protocol\.map|http\.listener|broker\.rack)$/
+
+export interface BrokerPlace extends Address {
+  readonly rack: string
+  readonly http: Address | null
+}
+
+export function brokerIds({ brokers = 3 }: ClusterOptions): number[] {
+  return Array.from({ length: brokers }, (_, index) => 1 + index)
+}
+
+export function controllerIds({ controllers = 1 }: ClusterOptions): number[] {
+  return Array.from({ length: controllers }, (_, index) => FIRST_CONTROLLER_ID + index)
+}
+
+export function machineName(id: number): string {
+  return `${id < FIRST_CONTROLLER_ID ? 'broker' : 'controller'}-${id}`
+}
+
+export function rackOf(id: number, { racks }: ClusterOptions): string {
+  return racks?.[(id - 1) % racks.length] ?? 'abcdefghijklmnopqrstuvwxyz'.charAt(id - 1)
+}
+
+/** @param place null for a controller */
+export function nodeProperties(
+  id: number,
+  place: BrokerPlace | null,
+  options: ClusterOptions,
+): Map<string, string> {
+  const endpointOf = (voter: number): string => `${machineName(voter)}:${CONTROLLER_PORT}`
+  const voters = controllerIds(options).map((voter) => `${voter}@${endpointOf(voter)}`)
+  const role: Config =
+    place === null
+      ? { 'process.roles': 'controller', listeners: `CONTROLLER://${endpointOf(id)}` }
+      : {
+          'process.roles': 'broker',
+          listeners: `PLAINTEXT://:${place.port}`,
+          'advertised.listeners': `PLAINTEXT://${formatAddress(place)}`,
+          'broker.rack': place.rack,
+        }
+  const own = readConfig({
+    ...defaults(brokerIds(options).length),
+    ...role,
+    'node.id': id,
+    'log.dirs': LOG_DIR,
+    'http.listener': place?.http ? formatAddress(place.http) : '',
+    'controller.listener.names': 'CONTROLLER',
+    'controller.quorum.voters': voters.join(','),
+  })
+  return new Map([...own, ...givenConfig(id, options)])
+}
+
+/** docs/testing.md lists these. */
+function defaults(brokerCount: number): Config {
+  const replicas = Math.min(3, brokerCount)
+  const minInSync = Math.max(1, replicas - 1)
+  return {
+    'default.replication.factor': replicas,
+    'min.insync.replicas': minInSync,
+    'offsets.topic.replication.factor': replicas,
+    'offsets.topic.num.partitions': 1,
+    'transaction.state.log.replication.factor': replicas,
+    'transaction.state.log.min.isr': minInSync,
+    'transaction.state.log.num.partitions': 1,
+    'group.initial.rebalance.delay.ms': 0,
+    'broker.heartbeat.interval.ms': 500,
+    'broker.session.timeout.ms': 2_000,
+    'replica.lag.time.max.ms': 2_000,
+    'offsets.retention.check.interval.ms': EXPIRY_CHECK_MS,
+    'transaction.abort.timed.out.transaction.cleanup.interval.ms': EXPIRY_CHECK_MS,
+    'transaction.remove.expired.transaction.cleanup.interval.ms': EXPIRY_CHECK_MS,
+    // In memory, the commit journal and the no-op records would only cost space and CPU time.
+    'log.flush.journal.bytes': 0,
+    'metadata.max.idle.interval.ms': 0,
+  }
+}
+
+function givenConfig(id: number, { config = {} }: ClusterOptions): Map<string, string> {
+  const given = readConfig(typeof config === 'function' ? config(id) : config)
+  const reserved = [...given.keys()].find((key) => RESERVED.test(key))
+  if (reserved !== undefined) {
+    const message = `Cannot set ${reserved}: the test cluster sets it. See the options brokers, controllers, racks, http and dir`
+    throw new TestClusterError('INVALID_ARGUMENT', message)
+  }
+  // Nobody reads the nodes' logs, so show a mistyped key here. Once is enough.
+  if (id === 1) for (const { message } of checkBrokerConfigs(given).warnings) console.warn(message)
+  return given
+}

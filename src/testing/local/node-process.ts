@@ -1,0 +1,147 @@
+/** One node on its simulated machine. It does for the node what `highwater start` does. */
+import { LogError } from '../../log/index.ts'
+import {
+  defaultFeatureLevels,
+  KRAFT_VERSION,
+  METADATA_VERSION_LATEST,
+} from '../../metadata/index.ts'
+import { startNode } from '../../node/index.ts'
+import type { RunningNode } from '../../node/index.ts'
+import { formatDirectories } from '../../quorum/index.ts'
+import type { Machine, SimProcess } from '../../world/index.ts'
+import type { Fault, NodeState } from '../api/faults.ts'
+import { messageOf, TestClusterError } from '../errors.ts'
+import type { Stage } from '../stage/stage.ts'
+import type { HttpPort } from './http-port.ts'
+import { LOG_DIR, machineName } from './node-config.ts'
+
+export class NodeProcess {
+  readonly id: number
+  /** `broker 2` */
+  readonly name: string
+  readonly machine: Machine
+  /** Why the node ended by itself; null if it did not. */
+  problem: unknown = null
+  readonly #stage: Stage
+  readonly #properties: ReadonlyMap<string, string>
+  readonly #http: HttpPort | null
+  #process: SimProcess | null = null
+  #node: RunningNode | null = null
+  #pause: Fault | null = null
+
+  constructor(
+    stage: Stage,
+    id: number,
+    properties: ReadonlyMap<string, string>,
+    http: HttpPort | null,
+  ) {
+    this.id = id
+    this.machine = stage.machine(machineName(id))
+    this.name = this.machine.name.replace('-', ' ')
+    this.#stage = stage
+    this.#properties = properties
+    this.#http = http
+  }
+
+  get state(): NodeState {
+    if (this.#process?.isDead !== false || this.#stage.lifetime.reason !== null) return 'stopped'
+    if (this.#process.isFrozen) return 'paused'
+    return this.#node === null ? 'starting' : 'running'
+  }
+
+  /** Null unless the node is running. */
+  get metadata(): RunningNode['metadata'] | null {
+    return this.state === 'running' ? (this.#node?.metadata ?? null) : null
+  }
+
+  async format(clusterId: string): Promise<void> {
+    const process = this.machine.process('format')
+    const features = defaultFeatureLevels(METADATA_VERSION_LATEST)
+    // The voters are static.
+    features.delete(KRAFT_VERSION)
+    await formatDirectories(this.#stage.ioOf(process), {
+      clusterId,
+      nodeId: this.id,
+      dirs: [LOG_DIR],
+      metadataLogDir: LOG_DIR,
+      standalone: null,
+      features,
+      ignoreFormatted: false,
+    })
+    process.kill()
+  }
+
+  /** Begins the start of a stopped node. */
+  launch(): void {
+    if (!this.machine.isOn) this.machine.powerOn()
+    this.problem = null
+    this.#node = null
+    this.#process = this.machine.start('highwater', (process) => this.#main(process))
+    this.#process.own({ die: () => this.resume() })
+  }
+
+  async #main(process: SimProcess): Promise<void> {
+    const stage = this.#stage
+    const io = {
+      ...stage.ioOf(process),
+      storageClock: stage.time.storageClockOf(process),
+      telemetry: stage.story.telemetryOf(this.name),
+      ...(this.#http && { serveHttp: this.#http.serverFor(process) }),
+    }
+    try {
+      this.#node = await startNode(io, [{ origin: 'file', properties: this.#properties }])
+      this.problem = await this.#node.failed
+    } catch (error) {
+      this.problem = error
+    }
+    stage.story.add(`An error stopped ${this.name}: ${messageOf(this.problem)}`)
+    process.io.clock.soon(() => process.kill())
+  }
+
+  /** Begins a clean stop. A node that does not serve yet is killed. */
+  terminate(): void {
+    const process = this.#process
+    if (process === null || process.isDead || this.#node === null) return this.kill()
+    this.resume()
+    const exit = (): void => process.io.clock.soon(() => process.kill())
+    this.#node.stop().then(exit, exit)
+  }
+
+  /** Starts a new segment in each compacted log whose segments may be at most `ageMs` old. */
+  rollCompactedLogs(ageMs: number): void {
+    if (this.state !== 'running') return
+    for (const log of this.#node?.logs.opened() ?? []) {
+      try {
+        if (log.config.cleanupCompact && log.config.segmentMs <= ageMs) log.roll()
+      } catch (error) {
+        // The test may have filled the disk.
+        if (!(error instanceof LogError)) throw error
+      }
+    }
+  }
+
+  kill(): void {
+    this.#process?.kill()
+  }
+
+  powerCut(): void {
+    // Without a seed to repeat it, a test needs the same result every time: all unflushed data is lost.
+    this.machine.powerCut(this.#stage.isSimulation ? undefined : 0)
+  }
+
+  pause(): Fault {
+    const process = this.#process
+    if (process === null || process.isDead) {
+      throw new TestClusterError('FAILED', `Cannot pause ${this.name}: it is stopped`)
+    }
+    process.freeze()
+    return (this.#pause ??= this.#stage.fault(`${this.name} is paused`, () => {
+      this.#pause = null
+      process.thaw()
+    }))
+  }
+
+  resume(): void {
+    this.#pause?.end()
+  }
+}

@@ -1,0 +1,36 @@
+import { ClusterClient } from '../../client/index.ts'
+import type { Address } from '../../client/index.ts'
+import { nodeFetchJson } from '../../io/index.ts'
+import type { Io, Network } from '../../io/index.ts'
+import { CLIENT_ID } from '../backend.ts'
+import { closedError } from '../errors.ts'
+
+/** Cannot connect again after `close()`. Otherwise a `seed` that has timed out would write later. */
+export class SingleUseClient extends ClusterClient {
+  readonly #state: { isClosed: boolean }
+
+  constructor(
+    io: Pick<Io, 'clock' | 'network' | 'entropy'>,
+    bootstrap: Iterable<Address>,
+    timeoutMs: number,
+  ) {
+    const state = { isClosed: false }
+    const network: Network = {
+      ...io.network,
+      connect: (to) => (state.isClosed ? Promise.reject(closedError()) : io.network.connect(to)),
+    }
+    super({ ...io, network, fetchJson: nodeFetchJson }, bootstrap, timeoutMs, CLIENT_ID)
+    this.#state = state
+  }
+
+  /** Every retry loop pauses, so an error here ends them all. */
+  override async pause(durationMs: number): Promise<void> {
+    if (this.#state.isClosed) throw closedError()
+    await super.pause(durationMs)
+  }
+
+  override close(): Promise<void> {
+    this.#state.isClosed = true
+    return super.close()
+  }
+}

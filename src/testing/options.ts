@@ -1,0 +1,71 @@
+/** Checks the options of a cluster and of its topics. */
+import type { ClusterOptions, Config, TopicOptions, Topics } from './api/cluster.ts'
+import {
+  anything,
+  callable,
+  check,
+  checkFields,
+  either,
+  flag,
+  integer,
+  invalid,
+  milliseconds,
+  object,
+  oneOf,
+  text,
+} from './arguments.ts'
+
+/** The options that `startCluster` and `simulate` share. */
+export const SHARED_RULES = {
+  brokers: integer(1, 26),
+  controllers: integer(1, 9),
+  racks: {
+    wanted: 'an array of one or more names',
+    test: (value: unknown) =>
+      Array.isArray(value) && value.length > 0 && value.every((rack) => text.test(rack)),
+  },
+  // `readTopics` checks them.
+  topics: anything,
+  config: either(object, callable),
+  dir: text,
+  timeoutMs: milliseconds,
+  openConnections: oneOf('warn', 'throw', 'ignore'),
+}
+
+export function checkClusterOptions(options: ClusterOptions): void {
+  checkFields('the options of startCluster', options, {
+    ...SHARED_RULES,
+    transport: oneOf('tcp', 'memory'),
+    http: flag,
+    existing: either(text, oneOf(false)),
+  })
+  if (options.http === true && options.transport === 'memory') {
+    throw invalid("this transport with 'http'", options.transport, "'tcp'")
+  }
+}
+
+export function readTopics(topics: Topics): Map<string, TopicOptions> {
+  if (Array.isArray(topics)) {
+    for (const name of topics) check('the name of a topic', name, text)
+    return new Map(topics.map((name: string) => [name, {}]))
+  }
+  check('the topics', topics, { ...object, wanted: 'an array of names, or options by name' })
+  const entries = Object.entries(topics as Record<string, TopicOptions>)
+  for (const [name, options] of entries) {
+    checkFields(`the options of topic '${name}'`, options, {
+      partitions: integer(1, 2 ** 31 - 1),
+      replicationFactor: integer(1, 2 ** 15 - 1),
+      config: object,
+    })
+  }
+  return new Map(entries)
+}
+
+export function readConfig(config: Config): Map<string, string> {
+  check('the configuration', config, object)
+  const entries = Object.entries(config).map(([key, value]) => {
+    if (['string', 'number', 'boolean'].includes(typeof value)) return [key, String(value)] as const
+    throw invalid(`the value of ${key}`, value, 'a string, a number or a boolean')
+  })
+  return new Map(entries)
+}

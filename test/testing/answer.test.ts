@@ -1,0 +1,111 @@
+import { expect, test } from 'vitest'
+import { apis, errorCodes } from '../../src/protocol/index.ts'
+import { refusals } from '../../src/testing/gateway/refusals.ts'
+import { Reader } from '../../src/wire/index.ts'
+import type { Shape, Type } from '../../src/wire/index.ts'
+import { client, cluster, connected, PATIENT, reader, seller } from './support.ts'
+
+test('the next two Produce requests get the error, and write nothing', async () => {
+  const kafka = await cluster()
+  kafka.answer('Produce', { clientId: 'another' }, 'INVALID_RECORD')
+  kafka.answer('Produce', { topic: 'orders', times: 2 }, 'NOT_ENOUGH_REPLICAS')
+  await (
+    await seller(kafka)
+  )('tea')
+  const errors = kafka.requests({ api: 'Produce' }).map((request) => request.errors)
+  expect(errors).toEqual([['NOT_ENOUGH_REPLICAS'], ['NOT_ENOUGH_REPLICAS'], []])
+  expect(await kafka.topic('orders').values()).toEqual(['tea'])
+})
+
+test('an error for one topic spares the other topics of the request', async () => {
+  const kafka = await cluster({ brokers: 1, topics: ['orders', 'audit'] })
+  const producer = await connected(client(kafka).producer())
+  const topicMessages = ['orders', 'audit'].map((topic) => ({
+    topic,
+    messages: [{ value: 'tea' }],
+  }))
+  for (const api of ['Metadata', 'Produce']) {
+    kafka.answer(api, { topic: 'orders' }, 'TOPIC_AUTHORIZATION_FAILED')
+    await expect(producer.sendBatch({ topicMessages })).rejects.toThrow('Not authorized')
+  }
+  expect(await kafka.topic('orders').values()).toEqual([])
+  expect(await kafka.topic('audit').values()).toEqual(['tea'])
+})
+
+test.each([
+  [false, ['tea', 'tea']],
+  [true, ['tea']],
+])('a lost acknowledgement with idempotence %s leaves %j', async (idempotent, values) => {
+  const kafka = await cluster()
+  kafka.answer('Produce', {}, { disconnect: true })
+  await (
+    await seller(kafka, { idempotent })
+  )('tea')
+  expect(await kafka.topic('orders').values()).toEqual(values)
+})
+
+test('a late response holds up those behind it, until the fault ends', async () => {
+  const kafka = await cluster()
+  const sell = await seller(kafka)
+  await sell('tea')
+  const late = kafka.answer('Produce', {}, { delayMs: 3_600_000 })
+  const selling = Promise.all([sell('cake'), sell('jam')])
+  await kafka.topic('orders').has(3)
+  expect(kafka.requests({ api: 'Produce' }).map(({ errors }) => errors)).toEqual([[], null, null])
+  late.end()
+  await selling
+})
+
+test('a refused commit is not stored, and a refused heartbeat makes the consumer join again', async () => {
+  const kafka = await cluster()
+  const { consumer } = await reader(client(kafka), 'billing')
+  await kafka.group('billing').stable()
+  kafka.answer('OffsetCommit', { group: 'billing' }, 'OFFSET_METADATA_TOO_LARGE')
+  await expect(
+    consumer.commitOffsets([{ topic: 'orders', partition: 0, offset: '0' }]),
+  ).rejects.toThrow('too large')
+  expect(await kafka.group('billing').offsets()).toEqual([])
+  kafka.answer('Heartbeat', {}, 'REBALANCE_IN_PROGRESS')
+  await expect.poll(() => kafka.requests({ api: 'SyncGroup' }), PATIENT).toHaveLength(2)
+})
+
+/** A message with one element in every array. */
+function sampleOf(shape: Shape): unknown {
+  const valueOf = ({ element, fields, initial, kind }: Type): unknown => {
+    if (element !== undefined) return [valueOf(element)]
+    if (fields !== undefined) return sampleOf(fields)
+    return kind === 'string' ? 'x' : initial
+  }
+  return Object.fromEntries(
+    Object.entries(shape).map(([name, it]) => [name, valueOf('options' in it ? it.type : it)]),
+  )
+}
+
+test('every version of every refusal carries the error code', () => {
+  const code = errorCodes.NOT_COORDINATOR
+  const refused = [...apis.values()].filter(({ name }) => refusals.has(name))
+  expect(refused).toHaveLength(refusals.size)
+  for (const { name, request, response, versions } of refused) {
+    for (let version = versions[0]; version <= versions[1]; version++) {
+      const asked = request.decode(
+        new Reader(request.toBuffer(version, sampleOf(request.shape))),
+        version,
+      )
+      const bytes = response.toBuffer(version, refusals.get(name)?.(asked, code))
+      expect(
+        JSON.stringify(response.decode(new Reader(bytes), version)),
+        `${name} ${version}`,
+      ).toContain(`rrorCode":${code}`)
+    }
+  }
+})
+
+test('a mistyped API, filter or error is refused', async () => {
+  const kafka = await cluster({ brokers: 1 })
+  expect(() => kafka.answer('produce', {}, 'INVALID_RECORD')).toThrow("found 'produce'")
+  expect(() => kafka.answer('Produce', { count: 2 } as never, 'INVALID_RECORD')).toThrow(
+    "found 'count'",
+  )
+  expect(() => kafka.answer('Produce', {}, 'OOPS' as never)).toThrow("found 'OOPS'")
+  expect(() => kafka.answer('ApiVersions', {}, 'INVALID_REQUEST')).toThrow("wanted 'Produce' or")
+})

@@ -1,0 +1,49 @@
+import { join } from 'node:path'
+import { expect, test } from 'vitest'
+import { Child, projectRoot, run } from '../harness/processes.ts'
+import { PATIENT } from './support.ts'
+
+const NODE = process.execPath
+const MAIN = join(projectRoot, 'src/cli/main.ts')
+const options = { env: { HIGHWATER_TEST_BOOTSTRAP: '' } }
+const testCluster = (...args: string[]) => run(NODE, [MAIN, 'test-cluster', ...args], options)
+
+test('the command gets the cluster, and its exit code is passed on', async () => {
+  const script = '"$0" "$1" topic list --bootstrap "${KAFKA_BOOTSTRAP:?}"; exit 7'
+  const { code, stdout } = await testCluster(
+    '--brokers',
+    '2',
+    '--topic',
+    'orders:5',
+    '--',
+    'sh',
+    '-c',
+    script,
+    NODE,
+    MAIN,
+  )
+  expect(stdout).toMatch(/orders\s+5\s+2/)
+  expect(code).toBe(7)
+})
+
+test('SIGTERM reaches the command', async () => {
+  const child = new Child(
+    NODE,
+    [MAIN, 'test-cluster', 'sh', '-c', 'echo ready; exec sleep 60'],
+    options,
+  )
+  await child.waitForOutput(/ready/, PATIENT.timeout)
+  process.kill(child.pid, 'SIGTERM')
+  expect((await child.ended).code).toBe(143)
+})
+
+test('a missing program and a bad setting are reported', async () => {
+  expect(await testCluster('--', 'no-such-program')).toMatchObject({
+    code: 127,
+    stderr: expect.stringContaining('there is no such program'),
+  })
+  expect(await testCluster('--set', 'num.partitions=x', '--', 'true')).toMatchObject({
+    code: 2,
+    stderr: expect.stringContaining('num.partitions'),
+  })
+})
