@@ -23,6 +23,8 @@ const classes = {
   cluster: 'org.apache.kafka.tools.ClusterTool',
   features: 'org.apache.kafka.tools.FeatureCommand',
   transactions: 'org.apache.kafka.tools.TransactionsCommand',
+  copier: 'org.apache.kafka.tools.TransactionalMessageCopier',
+  compactionTester: 'org.apache.kafka.tools.LogCompactionTester',
   quorum: 'org.apache.kafka.tools.MetadataQuorumCommand',
   elections: 'org.apache.kafka.tools.LeaderElectionCommand',
   reassignments: 'org.apache.kafka.tools.reassign.ReassignPartitionsCommand',
@@ -31,7 +33,7 @@ const classes = {
 
 export type ToolName = keyof typeof classes
 
-const CONTROLLER_CLIENT = `${import.meta.dirname}controller-client.properties`
+const CONTROLLER_CLIENT = `${import.meta.dirname}/controller-client.properties`
 
 /** The subcommand of these comes before `--bootstrap-server`. */
 const SUBCOMMAND_FIRST: ReadonlySet<ToolName> = new Set(['cluster'])
@@ -70,7 +72,7 @@ export class Tools {
   }
 
   #args(tool: ToolName, args: readonly string[]): string[] {
-    const door = tool === 'replicaVerification' ? '--broker-list' : this.#door
+    const door = tool === 'replicaVerification' || tool === 'copier' ? '--broker-list' : this.#door
     const broker = [door, this.bootstrap]
     if (door === '--bootstrap-controller') broker.push('--command-config', CONTROLLER_CLIENT)
     return SUBCOMMAND_FIRST.has(tool) ? [...args, ...broker] : [...broker, ...args]
