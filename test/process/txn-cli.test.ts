@@ -1,0 +1,166 @@
+/** `highwater txn`, `doctor` and `consume` on logs with transactions. */
+import { join } from 'node:path'
+import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest'
+import { askCoordinator } from '../../src/client/admin/index.ts'
+import { checkError } from '../../src/client/index.ts'
+import type { ClusterClient } from '../../src/client/index.ts'
+import { findHanging } from '../../src/client/transactions/index.ts'
+import {
+  AddOffsetsToTxnRequest,
+  AddOffsetsToTxnResponse,
+  TxnOffsetCommitRequest,
+  TxnOffsetCommitResponse,
+} from '../../src/protocol/index.ts'
+import { HighwaterNode } from '../harness/highwater.ts'
+import { projectRoot, run } from '../harness/processes.ts'
+import type { Finished } from '../harness/processes.ts'
+import { eventually } from '../harness/suite.ts'
+import {
+  clientOf,
+  createTopic,
+  eagerCleaning,
+  ManualProducer,
+  withoutVerification,
+} from '../harness/transactions.ts'
+
+let node: HighwaterNode
+let client: ClusterClient
+
+beforeAll(async () => {
+  node = await HighwaterNode.create({ settings: { ...withoutVerification, ...eagerCleaning } })
+  await node.start()
+  client = clientOf(node.bootstrap)
+})
+
+afterAll(async () => {
+  await client.close()
+  await node.stop()
+})
+
+function hw(command: string): Promise<Finished> {
+  const args = [join(projectRoot, 'src', 'cli', 'main.ts'), ...command.split(' ')]
+  return run(process.execPath, [...args, '-b', node.bootstrap], {
+    env: { NODE_OPTIONS: undefined },
+  })
+}
+
+async function ok(command: string): Promise<string> {
+  const { code, stdout, stderr } = await hw(command)
+  expect(code, stderr).toBe(0)
+  return stdout
+}
+
+async function expectFailure(command: string, exitCode: number, message: string): Promise<void> {
+  const { code, stderr } = await hw(command)
+  expect(stderr).toContain(message)
+  expect(code).toBe(exitCode)
+}
+
+/** Creates a topic, and a producer whose transactional id is `TOPIC-writer`. */
+async function writerOf(topic: string, settings = {}): Promise<ManualProducer> {
+  await createTopic(client, topic, 1, settings)
+  return ManualProducer.start(client, `${topic}-writer`, topic)
+}
+
+describe('txn', () => {
+  it('lists, describes and aborts a running transaction', async () => {
+    const writer = await writerOf('running')
+    await writer.send('k:a')
+    expect(await ok('txn list')).toMatch(/^running-writer +Ongoing/m)
+    expect(await ok('txn list --state Empty')).not.toContain('running-writer')
+    expect(await ok('txn describe running-writer')).toMatch(/Ongoing .* 900000 +running-0$/m)
+    expect(await ok('txn hanging -t running')).toContain('No transaction hangs')
+    await expectFailure('txn abort -t running -p 0 --start-offset 0', 1, 'No hanging transaction')
+    await ok('txn abort running-writer')
+    await expect(writer.end('commit')).rejects.toThrow('PRODUCER_FENCED')
+    await expectFailure('txn abort running-writer', 1, 'Its state is Empty')
+  })
+
+  it('finds a hanging transaction, names its owner, and aborts it', async () => {
+    const writer = await writerOf('stuck')
+    await writer.send('k:a')
+    await writer.end('commit')
+    await writer.sendUnannounced('k:late')
+    const other = await ManualProducer.start(client, 'other', 'stuck')
+    await other.send('k:b')
+    await other.end('commit')
+
+    const found = await hw('txn hanging --format json')
+    expect(found.code).toBe(1)
+    expect(JSON.parse(found.stdout)).toMatchObject({
+      hanging: [{ topic: 'stuck', partition: 0, startOffset: 2, ...writer.identity }],
+    })
+    expect((await hw('doctor')).stdout).toMatch(
+      /critical \(hanging-transactions\).*\n +stuck-0 from offset 2: .*"stuck-writer"/,
+    )
+    const blocked = await hw('consume stuck -e')
+    expect(blocked.stdout).toBe('a\n')
+    expect(blocked.stderr).toContain('stopping at offset 2 of 5')
+
+    await ok('txn abort -t stuck -p 0 --start-offset 2')
+    expect(await ok('consume stuck -e')).toBe('a\nb\n')
+  })
+
+  it('does not report a transaction that ends during the search', async () => {
+    const writer = await writerOf('quick')
+    await writer.send('k:a')
+    const lookup = vi.spyOn(client, 'transactionCoordinator').mockImplementation(async (id) => {
+      lookup.mockRestore()
+      await writer.end('commit')
+      return client.transactionCoordinator(id)
+    })
+    expect(await findHanging(client, [{ topic: 'quick', partition: 0 }])).toEqual([])
+  })
+
+  it('names the cause of bad input', async () => {
+    await expectFailure('txn list --state Open', 2, "state 'Open'")
+    await expectFailure('txn abort nobody', 1, 'TRANSACTIONAL_ID_NOT_FOUND')
+    await expectFailure('txn abort nobody -p 0', 2, 'either a transactional id')
+  })
+})
+
+describe('consume', () => {
+  it('reaches an end that is a marker, aborted data or a gap left by cleaning', async () => {
+    const writer = await writerOf('ends', { 'segment.ms': '1' })
+    await writer.send('k:a')
+    await writer.end('commit')
+    await writer.send('k:b', 'k:c')
+    await writer.end('abort')
+    const uncommitted = 'consume ends -o ..4 --isolation read_uncommitted'
+    expect(await ok(uncommitted)).toBe('a\nb\nc\n')
+    expect(await ok('consume ends -e')).toBe('a\n')
+
+    await ok('topic alter ends --set cleanup.policy=compact')
+    await writer.send('k:in a new segment')
+    await writer.end('abort')
+    await eventually('cleaning', async () => ((await ok(uncommitted)) === 'a\n' ? true : undefined))
+    expect(await ok('consume ends -e -G ends')).toBe('a\n')
+    expect(await ok('group describe ends')).toContain('lag 0')
+  })
+
+  it('does not start at an offset that an open transaction is about to replace', async () => {
+    const writer = await writerOf('pending')
+    await writer.send('k:a', 'k:b')
+    await writer.end('commit')
+    const request = { ...writer.identity, groupId: 'pending' }
+    const partitions = [{ partitionIndex: 0, committedOffset: 1, committedMetadata: null }]
+    await askCoordinator(client, 'pending', async (broker) => {
+      const added = await broker.send(AddOffsetsToTxnRequest, AddOffsetsToTxnResponse, request)
+      checkError(added.errorCode, 'add offsets')
+      const commit = { ...request, topics: [{ name: 'pending', partitions }] }
+      const { topics } = await broker.send(
+        TxnOffsetCommitRequest,
+        TxnOffsetCommitResponse,
+        commit,
+        { versionMax: 4 },
+      )
+      checkError(topics[0]?.partitions[0]?.errorCode ?? -1, 'commit an offset')
+    })
+    const reading = ok('consume pending -e -G pending --timeout 1m')
+    await eventually('the member', async () =>
+      (await ok('group describe pending')).includes('Stable') ? true : undefined,
+    )
+    await writer.end('commit')
+    expect(await reading).toBe('b\n')
+  })
+})
