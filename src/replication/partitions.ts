@@ -88,7 +88,6 @@ export class Partitions {
       throttle: new ReplicationThrottle(() =>
         options.settings().get('follower.replication.throttled.rate'),
       ),
-      onGivenUp: () => {},
     })
     this.#isrChanges = new IsrChanges(options)
     this.#directories = new DirectoryAssignments(options)

@@ -46,8 +46,6 @@ export interface FetcherEnv {
   connectTo(brokerId: number): Promise<NodeConnection>
   /** Limits the fetch rate of throttled partitions while they are out of sync. */
   readonly throttle: ReplicationThrottle
-  /** Called when the leader has fenced a follower's epoch, or the follower's log has failed. */
-  onGivenUp(follower: Follower): void
 }
 
 type PartitionAnswer = Fetched['responses'][number]['partitions'][number]
@@ -156,7 +154,7 @@ export class Fetcher {
     const isExceeded = this.#env.throttle.isExceeded(nowMs)
     let dueMs = Infinity
     for (const { follower, notBeforeMs } of this.#followed.values()) {
-      if (follower.isFailed) this.#giveUp(follower)
+      if (follower.isFailed) this.remove(follower)
       else if (follower.isReady) {
         const isThrottled = isExceeded && follower.isThrottled
         dueMs = Math.min(
@@ -212,7 +210,7 @@ export class Fetcher {
       }
     } catch (error) {
       if (!(error instanceof LogError)) throw error
-      this.#giveUp(follower)
+      this.remove(follower)
       return null
     }
   }
@@ -310,7 +308,7 @@ export class Fetcher {
         return this.#repair(followed)
       case 'fenced':
       case 'failed':
-        return this.#giveUp(follower)
+        return this.remove(follower)
     }
   }
 
@@ -336,7 +334,7 @@ export class Fetcher {
     if (connection === null) return again()
     askLogEnds(connection, this.#env.nodeId, follower, this.#env.settings().timeoutMs).then(
       (ends) => {
-        if (ends !== null && follower.repair(ends) === 'failed') this.#giveUp(follower)
+        if (ends !== null && follower.repair(ends) === 'failed') this.remove(follower)
         again()
       },
       (error: unknown) => {
@@ -344,11 +342,6 @@ export class Fetcher {
         again()
       },
     )
-  }
-
-  #giveUp(follower: Follower): void {
-    this.remove(follower)
-    this.#env.onGivenUp(follower)
   }
 
   #lost(error: unknown): void {
