@@ -143,7 +143,7 @@ function* exposureByPartition(broker: Broker): Generator<Sample> {
     if (leader === null) continue
     const ends = leader.replicaEnds()
     for (const disks of [1, 2]) {
-      if (disks > ends.length) continue
+      if (disks > 1 + leader.state.followers.length) continue
       const labels = { topic, partition: String(index), fewer_than_disks: String(disks) }
       yield { labels, value: recordsOnFewerDisks(ends, disks, log.logStart, highWatermark) }
     }
