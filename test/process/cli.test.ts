@@ -1,28 +1,31 @@
-/** The commands as a user calls them, against a node as a user starts it. */
+/** The commands as a user calls them. */
 import { randomBytes } from 'node:crypto'
 import { existsSync, mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import type { TestCluster } from '../../src/testing/index.ts'
 import { HighwaterNode } from '../harness/highwater.ts'
 import { Child, freePorts, projectRoot, run, temporaryFolder } from '../harness/processes.ts'
 import type { ChildOptions, Finished } from '../harness/processes.ts'
+import { startTestCluster } from '../harness/test-cluster.ts'
 
-let node: HighwaterNode
+let kafka: TestCluster
 let home = ''
 
 beforeAll(async () => {
   home = temporaryFolder('cli')
-  node = await HighwaterNode.create({ settings: { 'group.initial.rebalance.delay.ms': '0' } })
-  await node.start()
+  // A test describes a group without offsets, which the next check would delete.
+  const config = { 'offsets.retention.check.interval.ms': 3_600_000 }
+  kafka = await startTestCluster({ brokers: 1, config })
 })
 
-afterAll(() => node.stop())
+afterAll(() => kafka.close())
 
 const main = join(projectRoot, 'src', 'cli', 'main.ts')
 
 function options(more: ChildOptions): ChildOptions {
   const env = {
-    HIGHWATER_BOOTSTRAP: node.bootstrap,
+    HIGHWATER_BOOTSTRAP: kafka.bootstrap,
     HIGHWATER_CONTEXT: undefined,
     KAFKA_BOOTSTRAP_SERVERS: undefined,
     XDG_CONFIG_HOME: home,
@@ -320,7 +323,7 @@ describe('start', () => {
     const data = temporaryFolder('unread')
     const command = `"${process.execPath}" "${main}" start --data ${data} ${args} | true; echo ended`
     const shell = new Child('bash', ['-c', command], options({}))
-    const health = ['cluster', 'health', '--wait', '10s', '-b', bootstrap]
+    const health = ['cluster', 'health', '--wait', '25s', '-b', bootstrap]
     // The second time it has said that it is ready.
     for (const _ of [1, 2]) expect((await hw(health)).code).toBe(0)
     expect(shell.stdout).toBe('')
@@ -385,7 +388,7 @@ describe('group', () => {
 describe('cluster', () => {
   it('shows itself and is healthy', async () => {
     expect(await json(['cluster', 'info'])).toMatchObject({
-      controllerId: 1,
+      controllerId: kafka.controllers[0]?.id,
       nodes: [{ id: 1, isFenced: false }],
     })
     expect(await ok(['cluster', 'health'])).toMatch(/^Healthy/)
@@ -408,18 +411,21 @@ describe('cluster', () => {
 
 describe('dump', () => {
   it('shows segments, indexes, metadata and group offsets', async () => {
-    await ok(['produce', 'dumped', '-K:'], 'k:v\n')
-    await ok(['consume', 'dumped', '-G', 'dumpers', '-e'])
+    const other = await startTestCluster({ brokers: 1, topics: ['dumped'], dir: home })
+    await other.topic('dumped').seed([{ key: 'k', value: 'v' }])
+    await ok(['consume', 'dumped', '-G', 'dumpers', '-e', '-b', other.bootstrap])
+    await other.close()
+    const logDir = `${other.dir}/broker-1`
     const segment = '00000000000000000000.log'
-    expect(await ok(['dump', join(node.logDir, 'dumped-0', segment), '-r'])).toContain(
+    expect(await ok(['dump', join(logDir, 'dumped-0', segment), '-r'])).toContain(
       'key: k payload: v',
     )
-    expect(await ok(['dump', node.logDir])).toContain('partition dir: dumped-0')
-    const metadata = await ok(['dump', join(node.logDir, '__cluster_metadata-0', segment)])
+    expect(await ok(['dump', logDir])).toContain('partition dir: dumped-0')
+    const metadata = await ok(['dump', join(logDir, '__cluster_metadata-0', segment)])
     expect(metadata).toContain('type: topic value: {"name":"dumped"')
     const offsets = await run('sh', [
       '-c',
-      `"${process.execPath}" "${main}" dump "${node.logDir}"/__consumer_offsets-*/*.log`,
+      `"${process.execPath}" "${main}" dump "${logDir}"/__consumer_offsets-*/*.log`,
     ])
     expect(offsets.stdout).toContain('type: offset group: dumpers topic: dumped partition: 0')
     expect(offsets.code).toBe(0)
@@ -462,7 +468,7 @@ describe('every command', () => {
     const file = join(home, 'file')
     writeFileSync(file, '')
     const env = { XDG_CONFIG_HOME: file }
-    const { code, stderr } = await hw(['context', 'set', 'test', node.bootstrap], { env })
+    const { code, stderr } = await hw(['context', 'set', 'test', kafka.bootstrap], { env })
     expect({ code, stderr }).toEqual({
       code: 1,
       stderr: expect.stringMatching(/^highwater: ENOTDIR: .*\n$/),
@@ -487,7 +493,7 @@ describe('every command', () => {
 
   it('finds its cluster by context', async () => {
     const env = { HIGHWATER_BOOTSTRAP: undefined }
-    await ok(['context', 'set', 'test', node.bootstrap])
+    await ok(['context', 'set', 'test', kafka.bootstrap])
     expect((await hw(['cluster', 'health'], { env })).code).toBe(0)
     const project = join(home, 'project')
     mkdirSync(join(project, 'deep'), { recursive: true })

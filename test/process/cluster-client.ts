@@ -1,5 +1,6 @@
 /** A client of a few requests that follows leaders from node to node, for tests that stop and kill nodes: one topic, one partition, one record at a time. */
 import { setTimeout as sleep } from 'node:timers/promises'
+import { present } from '../../src/base/index.ts'
 import { nodeIo } from '../../src/io/index.ts'
 import {
   CreateTopicsRequest,
@@ -16,7 +17,6 @@ import {
 } from '../../src/protocol/index.ts'
 import { buildBatch, readRecords, wholeBatches } from '../../src/records/index.ts'
 import { NodeConnection } from '../../src/rpc/index.ts'
-import type { HighwaterCluster } from '../harness/cluster.ts'
 import { eventually } from '../harness/suite.ts'
 
 const TIMEOUT_MS = 10_000
@@ -39,11 +39,16 @@ export interface TopicOptions {
   readonly configs?: Readonly<Record<string, string>>
 }
 
+interface Cluster {
+  /** In the order of their ids, which start at 1. */
+  readonly nodes: readonly { readonly id: number; readonly host: string; readonly port: number }[]
+}
+
 export class ClusterClient {
-  readonly #cluster: HighwaterCluster
+  readonly #cluster: Cluster
   readonly #connections = new Map<number, NodeConnection>()
 
-  constructor(cluster: HighwaterCluster) {
+  constructor(cluster: Cluster) {
     this.#cluster = cluster
   }
 
@@ -176,8 +181,7 @@ export class ClusterClient {
 
   /** A connection to some node that runs. */
   async #anyNode(): Promise<NodeConnection> {
-    const running = this.#cluster.nodes.filter(({ isRunning }) => isRunning)
-    for (const { id } of running) {
+    for (const { id } of this.#cluster.nodes) {
       const connection = await this.#node(id).catch(() => null)
       if (connection !== null) return connection
       await sleep(20)
@@ -188,7 +192,7 @@ export class ClusterClient {
   async #node(id: number): Promise<NodeConnection> {
     const known = this.#connections.get(id)
     if (known !== undefined && !known.isClosed) return known
-    const { host, port } = this.#cluster.node(id)
+    const { host, port } = present(this.#cluster.nodes[id - 1], `the cluster has node ${id}`)
     const to = { host, port, clientId: 'cluster-test', timeoutMs: TIMEOUT_MS }
     const connection = await NodeConnection.connect({ network, clock, ...to })
     this.#connections.set(id, connection)

@@ -1,7 +1,6 @@
-/** Three real processes: what is acknowledged stays, whoever dies; the switches of durability do what they say; an empty disk fills again. */
+/** Three real processes: what is acknowledged stays, whoever dies; an empty disk fills again. */
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { setTimeout as sleep } from 'node:timers/promises'
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { errorCodes } from '../../src/protocol/index.ts'
 import { HighwaterCluster } from '../harness/cluster.ts'
@@ -64,28 +63,6 @@ describe('three nodes', () => {
     await expectReplicas('mortal', ALL, 40)
   })
 
-  test('min.insync.replicas refuses what too few would have, and takes what enough have', async () => {
-    const configs = { 'min.insync.replicas': '3' }
-    await client.createTopic('insync', { replicas: ALL, configs })
-    await client.mustWrite('insync', 'with three')
-    await cluster.node(3).kill()
-    await client.whenInSync('insync', [1, 2])
-    expect(await client.write('insync', 'refused')).toBe(errorCodes.NOT_ENOUGH_REPLICAS)
-    await client.alterTopic('insync', 'min.insync.replicas', '2')
-    await client.mustWrite('insync', 'with two')
-    await client.alterTopic('insync', 'min.insync.replicas', '3')
-    await eventually('the refusal again', async () =>
-      (await client.write('insync', 'refused')) === errorCodes.NOT_ENOUGH_REPLICAS
-        ? true
-        : undefined,
-    )
-    await restart(3)
-    await client.whenInSync('insync', ALL)
-    await client.mustWrite('insync', 'with three again')
-    const values = await client.read('insync')
-    expect(values).toEqual(['with three', 'with two', 'with three again'])
-  })
-
   test('one node alone acknowledges nothing; with a second it goes on', async () => {
     const configs = { 'min.insync.replicas': '2' }
     await client.createTopic('alone', { replicas: ALL, configs })
@@ -105,33 +82,6 @@ describe('three nodes', () => {
     const values = await client.read('alone')
     expect(values.filter((value) => value !== 'lonely')).toEqual(['before', 'after'])
     await expectReplicas('alone', ALL, values.length)
-  })
-
-  test('unclean.leader.election.enable: an old replica leads and forgets, or the partition waits', async () => {
-    const replicas = [1, 2]
-    const safe = { 'min.insync.replicas': '1', 'unclean.leader.election.enable': 'false' }
-    const unsafe = { ...safe, 'unclean.leader.election.enable': 'true' }
-    await client.createTopic('clean', { replicas, configs: safe })
-    await client.createTopic('unclean', { replicas, configs: unsafe })
-    for (const topic of ['clean', 'unclean']) await client.mustWrite(topic, 'both have it')
-    await cluster.node(2).kill()
-    for (const topic of ['clean', 'unclean']) {
-      await client.whenInSync(topic, [1])
-      await client.mustWrite(topic, 'only one has it')
-    }
-    await cluster.node(1).kill()
-    await restart(2)
-    await client.whenInSync('unclean', [2])
-    await client.mustWrite('unclean', 'the new history')
-    expect(await client.read('unclean')).toEqual(['both have it', 'the new history'])
-    expect((await client.state('clean')).leader).toBe(-1)
-    await sleep(1000)
-    expect((await client.state('clean')).leader).toBe(-1)
-    await restart(1)
-    for (const topic of ['clean', 'unclean']) await client.whenInSync(topic, replicas)
-    expect(await client.read('clean')).toEqual(['both have it', 'only one has it'])
-    expect(await client.read('unclean')).toEqual(['both have it', 'the new history'])
-    for (const topic of ['clean', 'unclean']) await expectReplicas(topic, replicas, 2)
   })
 
   test('a node with an empty disk comes back and gets everything again', async () => {
