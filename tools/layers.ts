@@ -35,13 +35,13 @@ const MAY_IMPORT: ReadonlyArray<readonly [room: string, may: readonly string[] |
 const WORLD: ReadonlyArray<readonly [RegExp, string]> = [
   [/\bDate\.now\(/, 'Clock.wallMs'],
   [/\bnew Date\(\)/, 'Clock.wallMs'],
-  [/\bperformance\.now\(/, 'Clock.monotonicMs'],
+  [/\bperformance\.now\(|\bprocess\.hrtime\b/, 'Clock.monotonicMs'],
   [/\bMath\.random\(/, 'Entropy'],
   [/\brandomUUID\(|from 'node:crypto'/, 'Entropy'],
   [/(?<![.\w])(setTimeout|setInterval|setImmediate)\(/, 'Clock'],
   [/AbortSignal\.timeout|timers\/promises|\bWeakRef\b|FinalizationRegistry/, 'Clock'],
   [
-    /from 'node:(fs|fs\/promises|net|tls|dgram|dns|http|https|worker_threads|timers)'/,
+    /from 'node:(fs|fs\/promises|net|tls|dgram|dns|http|https|worker_threads|child_process|timers)'/,
     'a seam of src/io',
   ],
 ]

@@ -6,4 +6,5 @@ export type FetchJson = (
   url: string,
   timeoutMs: number,
   method?: 'GET' | 'POST',
+  redirect?: 'follow' | 'error',
 ) => Promise<unknown>

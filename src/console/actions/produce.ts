@@ -33,7 +33,7 @@ export const produce: Endpoint<Changes['produce']> = {
     const count = facts.partitions.length
     const partition =
       query.partition ??
-      (key === null ? Math.floor(Math.random() * count) : partitionOfKey(key, count))
+      (key === null ? Math.floor(client.io.entropy.random() * count) : partitionOfKey(key, count))
     const chosen = facts.partitions[partition]
     if (chosen === undefined) {
       throw new BadRequest(`Cannot produce to partition ${partition}: wanted 0 to ${count - 1}`)
@@ -62,7 +62,8 @@ export async function sendRecord(
   const action = `produce to ${topic.name}-${partition}`
   const leader = topic.partitions.find((it) => it.partitionIndex === partition)?.leaderId ?? -1
   if (leader < 0) checkError(errorCodes.LEADER_NOT_AVAILABLE, action)
-  const batches = [{ partition, batch: buildBatch([record], { timestampMs: Date.now() }) }]
+  const timestampMs = client.io.clock.wallMs()
+  const batches = [{ partition, batch: buildBatch([record], { timestampMs }) }]
   const node = await client.node(leader)
   const [result] = await sendBatches(node, topic, batches, ACKS_ON_WIRE[acks], client.timeoutMs)
   checkError(result?.errorCode ?? -1, action, result?.message)

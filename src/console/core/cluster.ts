@@ -3,11 +3,11 @@ import { ClusterClient, UnreachableError } from '../../client/index.ts'
 import { listBrokers, tryQuorum } from '../../client/admin/index.ts'
 import { findHttpNodes, getJson, readReplicasOfAll } from '../../client/http/index.ts'
 import type { Address } from '../../client/index.ts'
-import type { Broker } from '../../client/admin/index.ts'
+import type { Broker, QuorumState } from '../../client/admin/index.ts'
 import type { HttpNodes, NodeReplicas } from '../../client/http/index.ts'
 import { gatherSetup, gatherTopics, racksOf } from '../../durability/index.ts'
-import type { Racks, TopicFacts } from '../../durability/index.ts'
-import { nodeFetchJson, nodeIo } from '../../io/index.ts'
+import type { ClusterFacts, Racks, TopicFacts } from '../../durability/index.ts'
+import type { FetchJson, Io } from '../../io/index.ts'
 import type { Session } from '../contract/index.ts'
 import { Shared } from './shared.ts'
 
@@ -37,17 +37,23 @@ export const TIMEOUT_MS = 5_000
 
 export class Cluster {
   readonly setup: WorkerSetup
-  readonly #io = { ...nodeIo(), fetchJson: nodeFetchJson }
-  readonly nodes = this.#share(1_000, (client) => this.#findNodes(client))
-  readonly topics = this.#share(1_000, (client) => gatherTopics(client, null))
-  readonly quorum = this.#share(2_000, tryQuorum)
-  readonly facts = this.#share(2_000, async (client) =>
-    gatherSetup(client, null, await this.topics.get()),
-  )
-  readonly readings = this.#share(400, (client) => this.readReplicas(client, null))
+  readonly io: Io & { readonly fetchJson: FetchJson }
+  readonly nodes: Shared<Nodes>
+  readonly topics: Shared<readonly TopicFacts[]>
+  readonly quorum: Shared<QuorumState | null | undefined>
+  readonly facts: Shared<ClusterFacts>
+  readonly readings: Shared<Readings>
 
-  constructor(setup: WorkerSetup) {
+  constructor(io: Cluster['io'], setup: WorkerSetup) {
+    this.io = io
     this.setup = setup
+    this.nodes = this.#share(1_000, (client) => this.#findNodes(client))
+    this.topics = this.#share(1_000, (client) => gatherTopics(client, null))
+    this.quorum = this.#share(2_000, tryQuorum)
+    this.facts = this.#share(2_000, async (client) =>
+      gatherSetup(client, null, await this.topics.get()),
+    )
+    this.readings = this.#share(400, (client) => this.readReplicas(client, null))
   }
 
   /** Runs `work` with connections of its own. */
@@ -71,6 +77,11 @@ export class Cluster {
     return { first, second, missing }
   }
 
+  /** Sends a GET to one node. Throws UnreachableError. */
+  askNode<T>(address: Address, path: string, timeoutMs = TIMEOUT_MS): Promise<T> {
+    return getJson(this.io.fetchJson, address, path, timeoutMs) as Promise<T>
+  }
+
   /** Sends a GET to every node. A node that does not answer is in `missing`, with the reason. */
   async askAll<T>(
     path: string,
@@ -80,7 +91,7 @@ export class Cluster {
     const missing = new Map(nodes.missing)
     const asked = Array.from(nodes.found, async ([id, { address }]) => {
       try {
-        answers.set(id, await askNode<T>(address, path))
+        answers.set(id, await this.askNode<T>(address, path))
       } catch (error) {
         if (!(error instanceof UnreachableError)) throw error
         missing.set(id, error.message)
@@ -91,12 +102,12 @@ export class Cluster {
   }
 
   #newClient(): ClusterClient {
-    return new ClusterClient(this.#io, this.setup.kafka, TIMEOUT_MS, 'highwater-console')
+    return new ClusterClient(this.io, this.setup.kafka, TIMEOUT_MS, 'highwater-console')
   }
 
   #share<T>(freshMs: number, load: (client: ClusterClient) => Promise<T>): Shared<T> {
     let client: ClusterClient | undefined
-    return new Shared(freshMs, () => load((client ??= this.#newClient())))
+    return new Shared(this.io.clock, freshMs, () => load((client ??= this.#newClient())))
   }
 
   async #findNodes(client: ClusterClient): Promise<Nodes> {
@@ -119,11 +130,6 @@ export class Cluster {
     const found = new Map([...own.found, ...peers.found])
     return { brokers, racks: racksOf({ brokers }), down, found, missing }
   }
-}
-
-/** Sends a GET to one node. Throws UnreachableError. */
-export function askNode<T>(address: Address, path: string, timeoutMs = TIMEOUT_MS): Promise<T> {
-  return getJson(nodeFetchJson, address, path, timeoutMs) as Promise<T>
 }
 
 /** Throws KafkaError if the topic does not exist. */

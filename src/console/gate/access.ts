@@ -1,5 +1,4 @@
 /** Decides who may see and do what in the console. Pure. */
-import { isIP } from 'node:net'
 import { isLoopback } from '../../io/index.ts'
 
 export interface AccessRules {
@@ -49,6 +48,8 @@ export function whyForeign(rules: AccessRules, request: Request): string | null 
  * The port is not checked, because an SSH tunnel changes it.
  */
 function isOwnHost({ boundHost, ownNames }: AccessRules, host: string): boolean {
-  if (isIP(host) !== 0) return isLoopback(host) || !isLoopback(boundHost)
+  // The URL parser has checked the host: it accepts these forms only for valid IP addresses.
+  const isAddress = host.includes(':') || /^\d+(\.\d+){3}$/.test(host)
+  if (isAddress) return isLoopback(host) || !isLoopback(boundHost)
   return host === 'localhost' || ownNames.some((name) => name.toLowerCase() === host)
 }

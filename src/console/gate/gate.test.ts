@@ -57,6 +57,7 @@ describe('the gate', () => {
     ['broker-1:9644', '0.0.0.0', PASSED],
     ['192.0.2.1:9644', '0.0.0.0', PASSED],
     ['0.0.0.0:9644', '127.0.0.1', 403],
+    ['192.0.2.1.other.example', '0.0.0.0', 403],
     ['other.example:9644', '0.0.0.0', 403],
     ['127.0.0.1.other.example', '127.0.0.1', 403],
   ])('answers Host %s on %s with %i', async (host, boundHost, status) => {

@@ -3,6 +3,7 @@ import { Hono } from 'hono'
 import type { MiddlewareHandler } from 'hono'
 import type { Address } from '../../client/index.ts'
 import type { HttpHandler, Telemetry } from '../../io/index.ts'
+import { HandlerThread } from '../../io/node/host/index.ts'
 import type { Done } from '../contract/index.ts'
 import type { LocalNode } from '../local/logs.ts'
 import { localRoutes } from '../local/routes.ts'
@@ -11,7 +12,6 @@ import { whyForeign, whyNoChanges, whyNoMessages } from './access.ts'
 import type { AccessRules } from './access.ts'
 import { PageFiles } from './page-files.ts'
 import { WORKER_ENTRY } from './places.ts'
-import { HandlerThread } from './thread.ts'
 
 /** What the console needs from the node that serves it. */
 export interface ConsoleHost {

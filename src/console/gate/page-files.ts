@@ -1,11 +1,9 @@
 /** Serves the page's files from memory. They are stored gzipped, and read or bundled at the first request. */
-import { execFile } from 'node:child_process'
-import { mkdtemp, readdir, readFile, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
-import { extname, join } from 'node:path'
+import { extname } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
 import { gunzip } from 'node:zlib'
+import { filesWrittenBy, readFolder } from '../../io/node/host/index.ts'
 import { PAGE_SOURCE } from './places.ts'
 
 const CONTENT_TYPES: Readonly<Record<string, string>> = {
@@ -45,20 +43,8 @@ export class PageFiles {
   }
 }
 
-async function loadFiles(): Promise<Map<string, Buffer>> {
-  if ('folder' in PAGE_SOURCE) return readFolder(fileURLToPath(PAGE_SOURCE.folder))
-  const folder = await mkdtemp(join(tmpdir(), 'highwater-console-'))
-  try {
-    // A child process keeps the bundler's memory and threads out of the broker.
-    await promisify(execFile)(process.execPath, [fileURLToPath(PAGE_SOURCE.script), folder])
-    return await readFolder(folder)
-  } finally {
-    await rm(folder, { recursive: true, force: true })
-  }
-}
-
-async function readFolder(folder: string): Promise<Map<string, Buffer>> {
-  const files = new Map<string, Buffer>()
-  for (const name of await readdir(folder)) files.set(name, await readFile(join(folder, name)))
-  return files
+function loadFiles(): Promise<Map<string, Buffer>> {
+  return 'folder' in PAGE_SOURCE
+    ? readFolder(fileURLToPath(PAGE_SOURCE.folder))
+    : filesWrittenBy(fileURLToPath(PAGE_SOURCE.script))
 }

@@ -3,6 +3,7 @@
  * needs no hooks for the console.
  */
 import type { Clock, Timer } from '../../io/index.ts'
+import { machineMs } from '../../io/node/host/index.ts'
 import type { LogEnds } from './logs.ts'
 
 /** For each end that has passed the record: when that was first seen, by {@link machineMs}. */
@@ -12,11 +13,6 @@ export type Sightings = Partial<Record<keyof LogEnds, number>>
 export const WATCH_MS = 60_000
 const FAST_FOR_MS = 1_000
 const ENDS = ['logEnd', 'highWatermark', 'durableEnd'] as const
-
-/** A monotonic time that all processes of one machine share. */
-export function machineMs(): number {
-  return Number(process.hrtime.bigint() / 1000n) / 1000
-}
 
 export class Stopwatch {
   #offset = -1

@@ -48,8 +48,9 @@ export const scan: Endpoint<MessageCalls['scan']> = {
   }),
   async run(context, query) {
     const read = await readerOf(context, query.topic)
-    const endMs = performance.now() + SCAN_MS
-    return scanRanges({ read, isOver: () => performance.now() > endMs }, query)
+    const { client } = context
+    const endMs = client.nowMs() + SCAN_MS
+    return scanRanges({ read, isOver: () => client.nowMs() > endMs }, query)
   },
 }
 
@@ -70,7 +71,7 @@ async function readerOf(
   const leaders = await findLeaders(client, [topic])
   let nextFetchMs = 0
   return async ({ partition, from, to }) => {
-    if (nextFetchMs > performance.now()) await client.pause(nextFetchMs - performance.now())
+    if (nextFetchMs > client.nowMs()) await client.pause(nextFetchMs - client.nowMs())
     signal.throwIfAborted()
     const place = { topic, partition, position: from }
     const name = partitionName(place)
@@ -78,7 +79,7 @@ async function readerOf(
     const leader = leaders.get(name)
     if (leader === undefined) throw new BadRequest(`Cannot ${action}: there is no such partition`)
     if (leader < 0) checkError(errorCodes.LEADER_NOT_AVAILABLE, action)
-    const startedMs = performance.now()
+    const startedMs = client.nowMs()
     const answer = await fetchOnce(await client.node(leader), [place], 'read_uncommitted')
     const [fetched] = answer.partitions
     nextFetchMs = startedMs + (fetched?.records?.length ?? 0) / BYTES_PER_MS

@@ -1,5 +1,6 @@
 /** Fetches schemas by Confluent's REST API. Only the configured registry is asked: a message supplies an id, never an address. */
 import * as v from 'valibot'
+import type { FetchJson } from '../../io/index.ts'
 import type { MessageCalls } from '../contract/index.ts'
 import { TIMEOUT_MS } from '../core/cluster.ts'
 import { BadRequest, natural } from '../core/endpoint.ts'
@@ -21,6 +22,7 @@ export const schema: Endpoint<MessageCalls['schema']> = {
     if (registryUrl === null) {
       throw new BadRequest(`Cannot fetch schema ${id}: console.schema.registry.url is not set`)
     }
+    const { fetchJson } = cluster.io
     const seen = new Set<string>()
     const references: string[] = []
     const collect = async (entry: Entry): Promise<void> => {
@@ -30,12 +32,13 @@ export const schema: Endpoint<MessageCalls['schema']> = {
         if (seen.add(path).size > REFERENCES_MAX) {
           throw new BadRequest(`Cannot use schema ${id}: it has over ${REFERENCES_MAX} references`)
         }
-        const referenced = await fetchEntry(registryUrl, path)
+        const referenced = await fetchEntry(fetchJson, registryUrl, path)
         await collect(referenced)
         references.push(referenced.schema)
       }
     }
     const main = await fetchEntry(
+      fetchJson,
       registryUrl,
       `schemas/${typeof id === 'number' ? 'ids' : 'guids'}/${id}`,
     )
@@ -44,17 +47,13 @@ export const schema: Endpoint<MessageCalls['schema']> = {
   },
 }
 
-async function fetchEntry(registryUrl: string, path: string): Promise<Entry> {
+async function fetchEntry(fetchJson: FetchJson, registryUrl: string, path: string): Promise<Entry> {
+  const url = `${registryUrl.replace(/\/$/, '')}/${path}`
   try {
-    const response = await fetch(`${registryUrl.replace(/\/$/, '')}/${path}`, {
-      redirect: 'error',
-      signal: AbortSignal.timeout(TIMEOUT_MS),
-    })
-    if (!response.ok) throw new Error(`it answered with status ${response.status}`)
-    return v.parse(registryEntry, await response.json())
+    // A redirect is an error, because it could lead away from the configured registry.
+    return v.parse(registryEntry, await fetchJson(url, TIMEOUT_MS, 'GET', 'error'))
   } catch (error) {
-    const { cause, message } = error as Error
-    const reason = cause instanceof Error ? cause.message : message
+    const reason = (error as Error).message
     throw new Error(`Cannot fetch ${path} from the schema registry: ${reason}`, { cause: error })
   }
 }

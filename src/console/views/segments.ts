@@ -1,7 +1,7 @@
 /** The files of one replica. Only its own node can see them, so that node is asked. */
 import * as v from 'valibot'
 import type { LogFiles, Views } from '../contract/index.ts'
-import { askNode, topicFacts } from '../core/cluster.ts'
+import { topicFacts } from '../core/cluster.ts'
 import { BadRequest, int32 } from '../core/endpoint.ts'
 import type { Endpoint } from '../core/endpoint.ts'
 import { filesQuery } from './segment-files.ts'
@@ -27,6 +27,7 @@ export const segments: Endpoint<Views['segments']> = {
       throw new BadRequest(`${action} on node ${node}: ${missing.get(node) ?? 'it has no replica'}`)
     }
     const path = `/console/node/files?query=${encodeURIComponent(JSON.stringify(query))}`
-    return { node, replicas, log: await askNode<LogFiles | null>(address, path, FILES_TIMEOUT_MS) }
+    const log = await cluster.askNode<LogFiles | null>(address, path, FILES_TIMEOUT_MS)
+    return { node, replicas, log }
   },
 }

@@ -2,9 +2,10 @@
 import * as v from 'valibot'
 import { formatAddress } from '../../client/index.ts'
 import { FetchLoop } from '../../client/consumer/index.ts'
+import { machineMs } from '../../io/node/host/index.ts'
 import { sendRecord } from '../actions/produce.ts'
 import type { Changes, Views, WalkedRecord, WalkSettings } from '../contract/index.ts'
-import { machineMs, WATCH_MS } from '../local/stopwatch.ts'
+import { WATCH_MS } from '../local/stopwatch.ts'
 import type { Sightings } from '../local/stopwatch.ts'
 import { TIMEOUT_MS } from '../core/cluster.ts'
 import type { Cluster } from '../core/cluster.ts'
@@ -77,7 +78,8 @@ async function send(context: Context, settings: WalkSettings): Promise<Trace> {
   const read = whenRead(cluster, offset)
   await Promise.all([client.node(leader), client.pause(CONSUMER_HEAD_START_MS)])
   await startStopwatches(context, offset)
-  const record: Trace['record'] = { sentAtMs: Date.now(), offset, settings, before, error: null }
+  const sentAtMs = client.io.clock.wallMs()
+  const record: Trace['record'] = { sentAtMs, offset, settings, before, error: null }
   const seen: Observations = {
     settings,
     leader,
@@ -123,9 +125,11 @@ function whenRead(cluster: Cluster, offset: number): Promise<number> {
   return cluster.withClient(async (client) => {
     let readMs = Infinity
     const plan = { topic: WALK_TOPIC, partition: 0, from: offset, to: offset + 1 }
+    const late = new AbortController()
+    const timer = client.io.clock.after(WATCH_MS, () => late.abort())
     const loop = new FetchLoop(client, [plan], {
       isolation: 'read_uncommitted',
-      signal: AbortSignal.timeout(WATCH_MS),
+      signal: late.signal,
       warn: () => {},
       take() {
         readMs = machineMs()
@@ -134,6 +138,7 @@ function whenRead(cluster: Cluster, offset: number): Promise<number> {
     })
     // A consumer that fails has not read the record, and the page shows just that.
     await loop.run().catch(() => {})
+    timer.cancel()
     return readMs
   })
 }

@@ -34,13 +34,13 @@ export async function streamViews(
       const everyMs = views[subscription[0]].everyMs ?? EVERY_MS
       let sent = ''
       while (!signal.aborted) {
-        const startedMs = performance.now()
+        const startedMs = client.nowMs()
         const result = await evaluate({ cluster, client, signal }, subscription)
-        const restMs = Math.min(REST_FACTOR * (performance.now() - startedMs), REST_MS_MAX)
+        const restMs = Math.min(REST_FACTOR * (client.nowMs() - startedMs), REST_MS_MAX)
         const data = JSON.stringify({ index, ...result })
         if (data !== sent) await stream.writeSSE({ data })
         sent = data
-        await stream.sleep(Math.max(everyMs, restMs))
+        await client.pause(Math.max(everyMs, restMs))
       }
     })
   await Promise.all(subscriptions.map(follow))

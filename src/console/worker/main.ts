@@ -1,8 +1,8 @@
 /** The entry of the console's worker thread. The gate has already checked access to every request that arrives here. */
-import { workerData } from 'node:worker_threads'
 import { Hono } from 'hono'
 import { streamSSE } from 'hono/streaming'
-import { answerParent } from '../gate/thread.ts'
+import { nodeFetchJson, nodeIo } from '../../io/index.ts'
+import { answerParent, threadSetup } from '../../io/node/host/index.ts'
 import { filesQuery, readLogFiles } from '../views/segment-files.ts'
 import { Cluster } from '../core/cluster.ts'
 import type { WorkerSetup } from '../core/cluster.ts'
@@ -10,7 +10,7 @@ import { BadRequest, bind, parseJson, validate } from '../core/endpoint.ts'
 import { parseSubscriptions, streamViews } from './live.ts'
 import { changes, messageCalls, questions } from './routes.ts'
 
-const cluster = new Cluster(workerData as WorkerSetup)
+const cluster = new Cluster({ ...nodeIo(), fetchJson: nodeFetchJson }, threadSetup() as WorkerSetup)
 const app = new Hono()
 
 app.get('/console/live', (context) => {
@@ -22,7 +22,7 @@ app.get('/console/live', (context) => {
 
 app.get('/console/node/files', async ({ req }) => {
   const query = validate(filesQuery, parseJson(req.query('query') ?? ''))
-  return Response.json(await readLogFiles(cluster.setup.http, query))
+  return Response.json(await readLogFiles(cluster, query))
 })
 
 const tables = { ask: questions, messages: messageCalls, change: changes }

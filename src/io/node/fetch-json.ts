@@ -1,11 +1,17 @@
 import type { FetchJson } from '../fetch-json.ts'
 
-export const nodeFetchJson: FetchJson = async (url, timeoutMs, method = 'GET') => {
+export const nodeFetchJson: FetchJson = async (
+  url,
+  timeoutMs,
+  method = 'GET',
+  redirect = 'follow',
+) => {
   try {
     // A node accepts a POST only with these headers, which a foreign web page cannot send.
     const headers =
       method === 'POST' ? { Origin: new URL(url).origin, 'Content-Type': 'application/json' } : {}
-    const response = await fetch(url, { method, headers, signal: AbortSignal.timeout(timeoutMs) })
+    const signal = AbortSignal.timeout(timeoutMs)
+    const response = await fetch(url, { method, headers, redirect, signal })
     if (!response.ok) throw new Error(await refusalOf(response))
     return await response.json()
   } catch (error) {

@@ -5,9 +5,9 @@
  * chunk of the body for each message it gets, then null. So a slow browser slows its stream down,
  * and nothing piles up in memory. Either side cancels by closing the channel.
  */
-import { MessageChannel, parentPort, Worker } from 'node:worker_threads'
+import { MessageChannel, parentPort, Worker, workerData } from 'node:worker_threads'
 import type { MessagePort } from 'node:worker_threads'
-import type { HttpHandler } from '../../io/index.ts'
+import type { HttpHandler } from '../network/http.ts'
 
 const IDLE_MS = 60_000
 const BODY_BYTES_MAX = 4 * 1024 * 1024
@@ -23,7 +23,7 @@ interface Call {
 
 export class HandlerThread {
   readonly #entry: URL
-  readonly #workerData: () => unknown
+  readonly #setup: () => unknown
   #worker: Worker | null = null
   #failure = 'it was stopped'
   #openCalls = 0
@@ -31,17 +31,17 @@ export class HandlerThread {
   #isClosed = false
 
   /** @param entry a module that calls {@link answerParent} */
-  constructor(entry: URL, workerData: () => unknown) {
+  constructor(entry: URL, setup: () => unknown) {
     this.#entry = entry
-    this.#workerData = workerData
+    this.#setup = setup
   }
 
   /** Starts the thread unless it runs. */
   start(): Worker {
-    if (this.#isClosed) throw new Error('Cannot serve the console: the node is stopping')
+    if (this.#isClosed) throw new Error('Cannot answer the request: the node is stopping')
     if (this.#worker !== null) return this.#worker
     const worker = new Worker(this.#entry, {
-      workerData: this.#workerData(),
+      workerData: this.#setup(),
       // Modules that were preloaded for the broker, such as monitoring agents, must not run twice.
       execArgv: [],
       resourceLimits: { maxOldGenerationSizeMb: HEAP_MB_MAX },
@@ -71,7 +71,7 @@ export class HandlerThread {
       port.once('message', (head: ResponseInit) => resolve(new Response(bodyFrom(port), head)))
       port.once('close', () => {
         this.#countCalls(-1)
-        reject(new Error(`The console's thread did not answer: ${this.#failure}`))
+        reject(new Error(`The worker thread did not answer: ${this.#failure}`))
       })
     })
   }
@@ -124,6 +124,11 @@ function bodyFrom(port: MessagePort): ReadableStream<Uint8Array> {
       port.close()
     },
   })
+}
+
+/** The worker's side: what the `setup` function of its {@link HandlerThread} returned. */
+export function threadSetup(): unknown {
+  return workerData
 }
 
 /** The worker's side: answers the requests that {@link HandlerThread} passes on. */
