@@ -7,6 +7,21 @@ import { hasProgram, run, runOk } from '../harness/processes.ts'
 
 const PROGRAMS = ['chromium-headless-shell', 'chromium', 'chromium-browser', 'google-chrome']
 const TAB_STOPS_MAX = 120
+/** How long a check waits for one condition. Only a failing check uses it up. */
+export const PATIENCE_MS = 60_000
+
+const WHEN_LOADED = `new Promise((resolve, reject) => {
+  const observer = new MutationObserver(() => setTimeout(look))
+  function look() {
+    const isServed = document.querySelector('footer')?.textContent.includes('Served by node')
+    if (!isServed || document.querySelector('[aria-busy=true]')) return
+    observer.disconnect()
+    resolve()
+  }
+  observer.observe(document, { subtree: true, childList: true, attributes: true, characterData: true })
+  setTimeout(() => reject(new Error('still loading: ' + document.body.innerText)), ${PATIENCE_MS})
+  look()
+})`
 
 async function findChromium(): Promise<string | null> {
   for (const name of PROGRAMS) {
@@ -60,6 +75,7 @@ export class Tab {
       viewport: { width: 1280, height: 800 },
       reducedMotion: 'reduce',
     })
+    page.setDefaultTimeout(PATIENCE_MS)
     return new Tab(page, origin)
   }
 
@@ -67,8 +83,8 @@ export class Tab {
   async go(view: string): Promise<void> {
     await this.page.goto('about:blank')
     await this.page.goto(`${this.#origin}/#/${view}`)
-    await this.sees('Served by node')
-    await this.page.locator('[aria-busy=true]').first().waitFor({ state: 'detached' })
+    // A locator polls at growing intervals of up to 500 ms. This looks at every change of the page.
+    await this.page.evaluate(WHEN_LOADED)
   }
 
   async sees(text: string | RegExp): Promise<void> {

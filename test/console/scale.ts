@@ -1,21 +1,33 @@
 /**
  * Measures the console with 10,000 partitions and 1,000 groups on one node: how long each panel
  * takes to open, and the longest turn of the broker's event loop meanwhile.
+ *
+ *     node test/console/scale.ts                    the checkout
+ *     node test/console/scale.ts dist/cli/main.js   the package, after `npm run build`
  */
 import assert from 'node:assert/strict'
+import { join } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { checkError, ClusterClient } from '../../src/client/index.ts'
 import { askCoordinator } from '../../src/client/admin/index.ts'
 import { commitOffsets, logEnds, outsider } from '../../src/client/offsets/index.ts'
 import { create } from '../../src/console/actions/admin.ts'
 import { nodeFetchJson, nodeIo } from '../../src/io/index.ts'
-import { WatchedNode } from '../fuzz/watched-node.ts'
-import { endAllChildren, freePorts } from '../harness/processes.ts'
+import { singleNodeSettings } from '../harness/broker.ts'
+import {
+  Child,
+  endAllChildren,
+  freePorts,
+  projectRoot,
+  temporaryFolder,
+} from '../harness/processes.ts'
 import { launchBrowser, Tab } from './browser.ts'
 
 const TOPICS = 1_000
 const PARTITIONS = 10
+/** Each page stays open this long, so that its live updates are measured too. */
+const STAY_MS = 4_000
 const VIEWS = [
-  'overview',
   'overview',
   'exposure',
   'plug',
@@ -24,13 +36,18 @@ const VIEWS = [
   'messages?topic=t7',
   'groups',
   'groups?sort=lag',
+  'group?group=t7',
   'nodes',
+  'segments?topic=t7',
+  'settings',
+  'events',
+  'walk',
 ]
 
-async function fill(node: WatchedNode): Promise<void> {
+async function fill(port: number): Promise<void> {
   const client = new ClusterClient(
     { ...nodeIo(), fetchJson: nodeFetchJson },
-    [node],
+    [{ host: '127.0.0.1', port }],
     60_000,
     'scale',
   )
@@ -56,23 +73,47 @@ async function fill(node: WatchedNode): Promise<void> {
   await client.close()
 }
 
+async function startNode(main: string, kafkaPort: number, httpPort: number): Promise<Child> {
+  const settings = Object.entries({
+    ...singleNodeSettings,
+    'log.dirs': temporaryFolder('scale'),
+    listeners: `PLAINTEXT://127.0.0.1:${kafkaPort}`,
+    'http.listener': `127.0.0.1:${httpPort}`,
+  }).flatMap(([key, value]) => ['--set', `${key}=${value}`])
+  const watcher = join(import.meta.dirname, 'watch-turns.ts')
+  const node = new Child(process.execPath, ['--import', watcher, main, 'start', ...settings])
+  await node.waitForOutput(/Highwater is ready/, 60_000)
+  return node
+}
+
+let reports = 0
+
+async function measure(node: Child, name: string, action: () => Promise<unknown>): Promise<void> {
+  const startedMs = performance.now()
+  await action()
+  const tookMs = Math.round(performance.now() - startedMs)
+  await sleep(STAY_MS)
+  const line = new RegExp(`^report ${++reports}: (.*)\n`, 'm')
+  process.kill(node.pid, 'SIGUSR2')
+  await node.waitForOutput(line, 60_000)
+  console.log(`${name}: ${tookMs} ms, ${line.exec(node.stdout)?.[1]}`)
+}
+
+const [main = join(projectRoot, 'src', 'cli', 'main.ts')] = process.argv.slice(2)
 const browser = (await launchBrowser()) ?? assert.fail('Cannot measure: no Chromium on the path')
 try {
-  const [port] = await freePorts(1)
-  const node = await WatchedNode.start({ 'http.listener': `127.0.0.1:${port}` })
-  await fill(node)
-  const tab = await Tab.open(browser, `http://127.0.0.1:${port}`)
-  await node.report()
-  for (const view of [null, ...VIEWS]) {
-    const startedMs = performance.now()
-    if (view !== null) await tab.go(view)
-    const openMs = Math.round(performance.now() - startedMs)
-    await tab.page.waitForTimeout(4_000)
+  const [kafkaPort = 0, httpPort = 0] = await freePorts(2)
+  const origin = `http://127.0.0.1:${httpPort}`
+  const node = await startNode(main, kafkaPort, httpPort)
+  const tab = await Tab.open(browser, origin)
+  await measure(node, 'creating topics and groups', () => fill(kafkaPort))
+  // Long enough for the broker's own periodic work, such as the check of in-sync replicas.
+  await measure(node, 'no page', () => sleep(12_000))
+  await measure(node, 'first HTTP request (/health/live)', () => fetch(`${origin}/health/live`))
+  await measure(node, 'first page', () => tab.go('overview'))
+  for (const view of VIEWS) {
+    await measure(node, view, () => tab.go(view))
     assert.deepEqual(await tab.page.getByRole('alert').allInnerTexts(), [])
-    const { tickCpuMsMax, rssBytes } = await node.report()
-    console.log(
-      `${view ?? 'no page'}: open in ${openMs} ms, loop busy for at most ${Math.round(tickCpuMsMax)} ms of CPU, ${Math.round(rssBytes / 1e6)} MB`,
-    )
   }
 } finally {
   await browser.close()

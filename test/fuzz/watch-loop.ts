@@ -28,8 +28,6 @@ export interface WatchReport {
   /** Since the report before. */
   readonly stalls: readonly Stall[]
   readonly worst: Stall
-  /** The most processor time that the loop used between two ticks. It can span several turns. */
-  readonly tickCpuMsMax: number
   /** Processor time of all threads, since the start. */
   readonly cpuMs: number
   /** After a collection of all garbage. */
@@ -42,7 +40,6 @@ export interface WatchReport {
 const none: Stall = { atMs: 0, ownMs: 0, wallMs: 0, cpuMs: 0 }
 let stalls: Stall[] = []
 let worst = none
-let tickCpuMsMax = 0
 
 const text = Buffer.alloc(128)
 const MAIN = String(process.pid)
@@ -111,7 +108,6 @@ function tick(): void {
   const now = moment()
   const wallMs = now.nowMs - last.nowMs - TICK_MS
   const cpuMs = now.ranMs - last.ranMs
-  tickCpuMsMax = Math.max(tickCpuMsMax, cpuMs)
   const waitedMs = now.waitedMs - last.waitedMs + helperWaitMs(last, now)
   const ownMs = Math.max(Math.min(cpuMs, wallMs), wallMs - waitedMs)
   if (ownMs > worst.ownMs || ownMs > LISTED_MS) {
@@ -126,7 +122,6 @@ function tick(): void {
 function startOver(): void {
   stalls = []
   worst = none
-  tickCpuMsMax = 0
   last = moment()
 }
 
@@ -136,7 +131,7 @@ const file = process.env['WATCH_FILE']
 if (file !== undefined) {
   process.on('SIGUSR2', () => {
     tick()
-    const seen = { stalls, worst, tickCpuMsMax }
+    const seen = { stalls, worst }
     globalThis.gc?.()
     const { rss, heapUsed, external } = process.memoryUsage()
     const { user, system } = process.cpuUsage()
