@@ -13,6 +13,7 @@ import { number, size, visible } from '../state/format.ts'
 import { href, setParams } from '../state/route.ts'
 import { Absent, Highlighted, useDecoded } from './content.tsx'
 import type { ContentProps } from './content.tsx'
+import { TransactionNote } from './transaction.tsx'
 
 const SHOWN_BYTES_MAX = 300_000
 const HEADER_BYTES_MAX = 3_000
@@ -64,6 +65,7 @@ export function Detail({
       </div>
       {message && (
         <>
+          <TransactionNote transaction={message.transaction} />
           <Table
             label="Headers"
             rows={message.headers.slice(0, HEADERS_MAX)}

@@ -16,6 +16,7 @@ import { Excerpt } from './content.tsx'
 import { Detail, idOf } from './detail.tsx'
 import { LeaderNews, Progress } from './progress.tsx'
 import { Reader } from './reader.ts'
+import { TransactionMark } from './transaction.tsx'
 
 const FORMATS = [
   ['', 'automatic'],
@@ -144,6 +145,11 @@ function Results({
               'Value',
               (it) => <Excerpt message={it} part="value" decoding={decoding} search={search} />,
               'clip',
+            ],
+            sorted.some((it) => it.transaction) && [
+              'Transaction',
+              (it) => <TransactionMark transaction={it.transaction} />,
+              'word',
             ],
             ['Size', (it) => (it.value ? size(it.value.size) : '–'), 'number'],
             ['Is on', (it) => disksOf(it, byPartition.get(it.partition)), 'word'],

@@ -13,7 +13,7 @@ interface Props {
 }
 
 export function Progress({ reader, reading, ends, search }: Props) {
-  const { messages, dropped, scanned, left, recordsPerMs, isBusy, problem } = reading
+  const { messages, dropped, scanned, left, offsetsPerMs, isBusy, problem } = reading
   const behind = reader.behind(ends)
   const uncommitted = ends.reduce((sum, it) => sum + it.uncommitted, 0)
   const action = `${search ? 'Search' : 'Show'} ${reader.isNewestFirst ? 'older' : 'newer'} ones`
@@ -22,12 +22,12 @@ export function Progress({ reader, reading, ends, search }: Props) {
     <p class="soft wide" aria-busy={isBusy}>
       {search ? found : `${count(scanned, 'record')} read. `}
       {dropped > 0 && `The list keeps the last ${messages.length}. `}
-      {behind > 0 && `${number(behind)} arrived since. `}
-      {left > 0 && `${number(left)} not read yet. `}
+      {behind > 0 && `Up to ${number(behind)} arrived since. `}
+      {left > 0 && `Up to ${number(left)} not read yet. `}
       {isBusy &&
         search &&
-        recordsPerMs > 0 &&
-        `Reading all takes about ${duration(left / recordsPerMs)}. `}
+        offsetsPerMs > 0 &&
+        `Reading all takes about ${duration(left / offsetsPerMs)}. `}
       {(isBusy || left > 0 || problem) && (
         <button class="link" onClick={() => (isBusy ? reader.stop() : void reader.more())}>
           {isBusy ? 'Stop' : problem ? 'Try again' : action}

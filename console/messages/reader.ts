@@ -16,12 +16,12 @@ export interface ReaderQuery {
 
 export interface Reading {
   readonly messages: readonly Message[]
-  /** Records looked at, and records that "more" would still look at. */
+  /** Records looked at, and offsets that "more" would still look at. */
   readonly scanned: number
   readonly left: number
   /** Messages that were removed from the list to keep the page fast. */
   readonly dropped: number
-  readonly recordsPerMs: number
+  readonly offsetsPerMs: number
   readonly isBusy: boolean
   readonly problem: string | null
 }
@@ -35,7 +35,7 @@ export class Reader {
     scanned: 0,
     left: 0,
     dropped: 0,
-    recordsPerMs: 0,
+    offsetsPerMs: 0,
     isBusy: true,
     problem: null,
   })
@@ -78,7 +78,7 @@ export class Reader {
     this.#search.abort()
   }
 
-  /** How many committed records are newer than what was read. */
+  /** How many committed offsets are newer than what was read. */
   behind(ends: readonly PartitionEnds[]): number {
     return sizeOf(this.#newRanges(ends))
   }
@@ -146,8 +146,8 @@ export class Reader {
     this.#update({
       messages: kept,
       dropped: dropped + all.length - kept.length,
-      scanned: scanned + progress,
-      recordsPerMs: progress / (performance.now() - startedMs),
+      scanned: scanned + scan.scanned,
+      offsetsPerMs: progress / (performance.now() - startedMs),
       problem: scan.problem,
     })
     return scan

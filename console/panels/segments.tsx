@@ -82,7 +82,7 @@ function Files({ log, open }: { log: LogFiles; open: number | null }) {
             ),
           ],
           ['Known damage', (it) => (isDamaged(it) ? <Mark tone="bad">damaged</Mark> : 'none')],
-          ['Records', (it) => number(it.offsetEnd - it.baseOffset), 'number'],
+          ['Offsets', (it) => number(it.offsetEnd - it.baseOffset), 'number'],
           [
             'Not flushed',
             (it) => number(Math.max(0, it.offsetEnd - Math.max(durableEnd, it.baseOffset))),
@@ -134,7 +134,7 @@ function Contents({ batches, epochs }: LogFiles) {
             ['Compression', (it) => it.codec],
             ['At byte', (it) => number(it.position), 'number'],
             ['First offset', (it) => number(it.baseOffset), 'number'],
-            ['Records', (it) => number(it.recordCount), 'number'],
+            ['Records', (it) => (it.isMarker ? 'marker' : number(it.recordCount)), 'number'],
             ['Size', (it) => size(it.sizeBytes), 'number'],
             ['Epoch', (it) => it.leaderEpoch, 'number'],
           ]}

@@ -17,7 +17,7 @@ const COLUMNS: Array<Column<TopicRow>> = [
   ['State', (it) => <State {...it} />, 'word'],
   ['Partitions', (it) => number(it.partitions), 'number'],
   ['Replicas', (it) => it.replicas, 'number'],
-  ['Records', (it) => number(it.size?.records ?? null), 'number'],
+  ['Records, at most', (it) => number(it.size?.records ?? null), 'number'],
   ['Size of one copy', (it) => size(it.size?.bytes ?? null), 'number'],
   ['Records/s', (it) => <Rate appended={it.size?.appended ?? null} />, 'number'],
   [

@@ -64,6 +64,8 @@ export interface ScanQuery {
 
 export interface Scan {
   messages: Message[]
+  /** How many records were looked at. Offsets do not tell: markers and compaction leave gaps. */
+  scanned: number
   /** Pass these to the next scan to continue. */
   rest: Range[]
   /** Why some ranges could not be read. They stay in `rest`. */
@@ -85,7 +87,12 @@ export interface Message {
   headers: Array<{ key: string; value: Bytes | null }>
   /** A preview may list fewer. */
   headerCount: number
+  /** Null: it was not sent in a transaction. */
+  transaction: Transaction | null
 }
+
+/** `pending`: this transaction or an earlier one was still open when the record was read. */
+export type Transaction = 'committed' | 'aborted' | 'pending'
 
 export interface NewMessage {
   topic: string

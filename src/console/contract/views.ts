@@ -228,6 +228,8 @@ export interface Batch {
   position: number
   baseOffset: number
   recordCount: number
+  /** The batch ends a transaction. */
+  isMarker: boolean
   sizeBytes: number
   leaderEpoch: number
   codec: string

@@ -1,24 +1,23 @@
 /** Reading messages. The console fetches from the leaders as a consumer without a group does. */
 import * as v from 'valibot'
-import { checkError, findLeaders, partitionName } from '../../client/index.ts'
-import { batchesOf, fetchOnce, planPartitions } from '../../client/consumer/index.ts'
+import { checkError, findLeaders, KafkaError, partitionName } from '../../client/index.ts'
+import { fetchOnce, planPartitions } from '../../client/consumer/index.ts'
+import type { FetchedPartition } from '../../client/consumer/index.ts'
 import { listOffsets, partitionsOf, START } from '../../client/offsets/index.ts'
+import type { Isolation } from '../../client/offsets/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
-import type { RecordView } from '../../records/index.ts'
 import type { MessageCalls, Range } from '../contract/index.ts'
 import { BadRequest, int32, natural, position, rowLimit, topicName } from '../core/endpoint.ts'
 import type { Context, Endpoint } from '../core/endpoint.ts'
+import { readChunk } from './chunk.ts'
+import type { Chunk } from './chunk.ts'
 import { messageOf, WHOLE } from './message.ts'
 import { scanRanges } from './scan.ts'
-import type { Chunk } from './scan.ts'
 
 /** A scan answers after about this time, so that the page can show progress. */
 const SCAN_MS = 1_000
 /** 20 MB/s. A faster search of old records would push new ones out of the page cache. */
 const BYTES_PER_MS = 20_000
-/** Compressed batches grow when they are read. A chunk ends with the batch that passes this size. */
-const CHUNK_BYTES = 16 * 1024 * 1024
-const RECORD_OVERHEAD_BYTES = 200
 
 /** The committed offsets that `from` means in each partition that has a leader. */
 export const ranges: Endpoint<MessageCalls['ranges']> = {
@@ -60,7 +59,9 @@ export const record: Endpoint<MessageCalls['record']> = {
     const read = await readerOf(context, topic)
     const [found] = (await read({ partition, from: offset, to: offset + 1 })).records
     if (found !== undefined) return messageOf(partition, found, WHOLE)
-    throw new BadRequest(`Cannot read ${topic}-${partition}: it has no record at offset ${offset}`)
+    throw new BadRequest(
+      `Cannot read ${topic}-${partition}: it has no record at offset ${offset}. Retention or compaction has removed it, or a transaction marker has that offset`,
+    )
   },
 }
 
@@ -79,37 +80,23 @@ async function readerOf(
     const leader = leaders.get(name)
     if (leader === undefined) throw new BadRequest(`Cannot ${action}: there is no such partition`)
     if (leader < 0) checkError(errorCodes.LEADER_NOT_AVAILABLE, action)
-    const startedMs = client.nowMs()
-    const answer = await fetchOnce(await client.node(leader), [place], 'read_uncommitted')
-    const [fetched] = answer.partitions
-    nextFetchMs = startedMs + (fetched?.records?.length ?? 0) / BYTES_PER_MS
-    if (fetched?.errorCode === errorCodes.OFFSET_OUT_OF_RANGE) {
+    nextFetchMs = client.nowMs()
+    const fetch = async (isolation: Isolation): Promise<FetchedPartition> => {
+      const answer = await fetchOnce(await client.node(leader), [place], isolation)
+      const [fetched] = answer.partitions
+      if (fetched === undefined) throw new KafkaError(answer.errorCode || -1, action)
+      checkError(fetched.errorCode, action)
+      nextFetchMs += (fetched.records?.length ?? 0) / BYTES_PER_MS
+      return fetched
+    }
+    const chunk = await readChunk(fetch, { partition, from, to }).catch(async (error: unknown) => {
+      if (!(error instanceof KafkaError && error.code === 'OFFSET_OUT_OF_RANGE')) throw error
       // Retention may have deleted the beginning of the range.
       const start = (await listOffsets(client, [place], START)).get(name) ?? 0
-      if (start > from) return { records: [], next: Math.min(start, to) }
-    }
-    checkError(fetched?.errorCode ?? answer.errorCode, action)
-    const chunk = chunkOf(fetched ? batchesOf(fetched, from, leader) : [], to)
+      if (start <= from) throw error
+      return { records: [], next: Math.min(start, to) }
+    })
     if (chunk.next <= from) throw new BadRequest(`Cannot ${action}: it is not committed yet`)
     return chunk
   }
-}
-
-function chunkOf(
-  batches: Iterable<{ records: readonly RecordView[]; offsetEnd: number }>,
-  to: number,
-): Chunk {
-  const records: RecordView[] = []
-  let next = -1
-  let sizeBytes = 0
-  for (const batch of batches) {
-    for (const it of batch.records) {
-      if (it.offset < to) records.push(it)
-      sizeBytes += RECORD_OVERHEAD_BYTES + (it.key?.length ?? 0) + (it.value?.length ?? 0)
-      for (const header of it.headers) sizeBytes += header.key.length + (header.value?.length ?? 0)
-    }
-    next = Math.min(batch.offsetEnd, to)
-    if (next === to || sizeBytes > CHUNK_BYTES) break
-  }
-  return { records, next }
 }

@@ -1,12 +1,13 @@
 /** Turns records into messages for the page, and searches in them. Pure. */
 import type { RecordView } from '../../records/index.ts'
 import type { Bytes, Message } from '../contract/index.ts'
+import type { ChunkRecord } from './chunk.ts'
 
 /** A list gets only the beginning of each record, so that a large one cannot freeze the page. */
 export const PREVIEW = { bytes: 4_096, headers: 32, headerBytes: 256 }
 export const WHOLE = { bytes: Infinity, headers: Infinity, headerBytes: Infinity }
 
-export function messageOf(partition: number, record: RecordView, limits: typeof PREVIEW): Message {
+export function messageOf(partition: number, record: ChunkRecord, limits: typeof PREVIEW): Message {
   return {
     partition,
     offset: record.offset,
@@ -18,6 +19,7 @@ export function messageOf(partition: number, record: RecordView, limits: typeof 
       value: bytesOf(value, limits.headerBytes),
     })),
     headerCount: record.headers.length,
+    transaction: record.transaction ?? null,
   }
 }
 

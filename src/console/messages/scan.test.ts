@@ -36,10 +36,16 @@ it('finds every match exactly once, however the scans are cut or fail', async ()
         },
       }
       const found: string[] = []
+      let total = 0
       let ranges = topic.map(({ length }, partition) => ({ partition, from: 0, to: length }))
       for (let round = 0; round < 200 && ranges.length > 0; round++) {
-        const { messages, rest } = await scanRanges(source, { ...query, topic: 't', ranges })
+        const { messages, scanned, rest } = await scanRanges(source, {
+          ...query,
+          topic: 't',
+          ranges,
+        })
         found.push(...messages.map(({ partition, offset }) => `${partition}-${offset}`))
+        total += scanned
         ranges = rest
       }
       const wanted = topic.flatMap((texts, partition) =>
@@ -48,6 +54,24 @@ it('finds every match exactly once, however the scans are cut or fail', async ()
         ),
       )
       expect([ranges, found.sort()]).toEqual([[], wanted.sort()])
+      expect(total).toBe(topic.flat().filter((text) => text !== null).length)
     }),
   )
+})
+
+it('crosses a gap of a billion offsets in one backward scan', async () => {
+  const only = { offset: 0, timestampMs: 0, key: null, value: null, headers: [] }
+  const source: ScanSource = {
+    isOver: () => true,
+    read: ({ from, to }) => Promise.resolve({ records: from === 0 ? [only] : [], next: to }),
+  }
+  const ranges = [{ partition: 0, from: 0, to: 1e9 }]
+  const scan = await scanRanges(source, {
+    topic: 't',
+    ranges,
+    direction: 'backward',
+    search: '',
+    limit: 50,
+  })
+  expect(scan).toMatchObject({ messages: [{ offset: 0 }], scanned: 1, rest: [] })
 })

@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import * as v from 'valibot'
 import type { Disk } from '../../io/index.ts'
 import { bytesInPageCache } from '../../io/node/host/index.ts'
-import { BATCH_HEADER_SIZE, codecOf, readBatchHeader } from '../../records/index.ts'
+import { BATCH_HEADER_SIZE, codecOf, isControl, readBatchHeader } from '../../records/index.ts'
 import type { Batch, LogFacts, LogFiles, Segment } from '../contract/index.ts'
 import type { Cluster } from '../core/cluster.ts'
 import { int32, natural, rowLimit, topicName } from '../core/endpoint.ts'
@@ -75,6 +75,7 @@ async function firstBatches(disk: Disk, path: string, limit: number): Promise<Ba
         position,
         baseOffset,
         recordCount,
+        isMarker: isControl(header),
         sizeBytes,
         leaderEpoch,
         maxTimestamp,
