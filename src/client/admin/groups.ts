@@ -21,7 +21,7 @@ import { comparePartitions, partitionName } from '../partitions.ts'
 import type { TopicPartition } from '../partitions.ts'
 
 /** The last OffsetFetch version that uses topic names instead of ids. */
-const OFFSET_VERSION_MAX = 9
+export const OFFSET_VERSION_MAX = 9
 
 export interface GroupSummary {
   readonly group: string

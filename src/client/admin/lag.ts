@@ -6,6 +6,7 @@ import type { LogEnds } from '../offsets/offset-spec.ts'
 import { logEnds } from '../offsets/resolve.ts'
 import { byTopic, comparePartitions, partitionName } from '../partitions.ts'
 import type { TopicPartition } from '../partitions.ts'
+import { committedInBulk, logEndsInBulk } from './bulk-offsets.ts'
 import { committedOffsets, listGroups } from './groups.ts'
 import type { Committed, GroupMember, GroupSummary } from './groups.ts'
 
@@ -52,8 +53,9 @@ function lagsOf(
   const partitions = new Map<string, TopicPartition>()
   const offsets = new Map<string, number>()
   for (const item of committed) {
-    partitions.set(partitionName(item), item)
-    offsets.set(partitionName(item), item.offset)
+    const name = partitionName(item)
+    partitions.set(name, item)
+    offsets.set(name, item.offset)
   }
   for (const member of members) {
     for (const partition of member.partitions) {
@@ -61,8 +63,8 @@ function lagsOf(
       owners.set(partitionName(partition), member)
     }
   }
-  return [...partitions.values()].sort(comparePartitions).map(({ topic, partition }) => {
-    const name = partitionName({ topic, partition })
+  const sorted = [...partitions].sort(([, a], [, b]) => comparePartitions(a, b))
+  return sorted.map(([name, { topic, partition }]) => {
     const owner = owners.get(name)
     return {
       topic,
@@ -119,7 +121,10 @@ export async function lagOfGroups(
   client: ClusterClient,
   groups: readonly GroupSummary[],
 ): Promise<GroupLag[]> {
-  const committed = await Promise.all(groups.map((group) => offsetsOf(client, group)))
+  const found = await committedInBulk(client, groups.filter(keepsOffsets))
+  const committed = await Promise.all(
+    groups.map(async (it) => found.get(it.group) ?? offsetsOf(client, it)),
+  )
   const ends = await knownEnds(client, committed.flat())
   return groups.map((group, index) => ({
     ...group,
@@ -148,16 +153,19 @@ async function offsetsOf(client: ClusterClient, group: GroupSummary): Promise<Co
 }
 
 /**
- * Returns the log ends, skipping topics that lack a leader or no longer exist. A group may still
+ * Returns the log ends, skipping partitions that lack a leader or no longer exist. A group may still
  * have offsets for a deleted topic.
  */
 async function knownEnds(
   client: ClusterClient,
   partitions: readonly TopicPartition[],
 ): Promise<Map<string, LogEnds>> {
-  const unique = [...new Map(partitions.map((item) => [partitionName(item), item])).values()]
+  const unique = new Map(partitions.map((item) => [partitionName(item), item]))
+  const ends = await logEndsInBulk(client, [...unique.values()])
+  for (const name of ends.keys()) unique.delete(name)
+  // The rest is asked for with retries, topic by topic, so that one failure hides no other topic.
   const lists = await Promise.all(
-    byTopic(unique).map(async ({ items }) => {
+    byTopic([...unique.values()]).map(async ({ items }) => {
       try {
         return [...(await logEnds(client, items))]
       } catch (error) {
@@ -170,5 +178,6 @@ async function knownEnds(
       }
     }),
   )
-  return new Map(lists.flat())
+  for (const [name, found] of lists.flat()) ends.set(name, found)
+  return ends
 }

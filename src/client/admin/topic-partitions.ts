@@ -52,6 +52,9 @@ export async function describeTopics(
     .sort((a, b) => (a.name < b.name ? -1 : 1))
 }
 
+/** A Highwater broker builds a page in one turn of its event loop, so pages should be small. */
+const PARTITIONS_PER_PAGE = 500
+
 type Page = Decoded<typeof DescribeTopicPartitionsResponse>
 type Cursor = Page['nextCursor']
 
@@ -69,6 +72,7 @@ async function inPages(
       // list.
       {
         topics: (names ?? []).filter((name) => isFrom(name, cursor)).map((name) => ({ name })),
+        responsePartitionLimit: PARTITIONS_PER_PAGE,
         cursor,
       },
     )

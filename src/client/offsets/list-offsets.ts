@@ -1,5 +1,6 @@
 /** Looks up the offsets of partitions at their start, at their end, or at a time. */
 import { ListOffsetsRequest, ListOffsetsResponse } from '../../protocol/index.ts'
+import type { NodeConnection } from '../../rpc/index.ts'
 import type { ClusterClient } from '../cluster-client.ts'
 import { checkError } from '../errors.ts'
 import { askLeaders, byTopic, partitionName } from '../partitions.ts'
@@ -65,27 +66,38 @@ function askOffsets(
   timestampMs: number,
   isolation: Isolation,
 ): Promise<OffsetAnswer[]> {
-  return askLeaders<TopicPartition, OffsetAnswer>(client, partitions, async (node, items) => {
-    const { topics } = await node.send(ListOffsetsRequest, ListOffsetsResponse, {
-      replicaId: -1,
-      isolationLevel: isolationLevels[isolation],
-      topics: byTopic(items).map(({ topic, items }) => ({
-        name: topic,
-        partitions: items.map(({ partition }) => ({
-          partitionIndex: partition,
-          timestamp: timestampMs,
-        })),
+  return askLeaders(client, partitions, (node, items) =>
+    offsetsOnNode(client, node, items, timestampMs, isolation),
+  )
+}
+
+/** Sends one ListOffsets request to one node, without retries. Each answer has its own error code. */
+export async function offsetsOnNode(
+  client: ClusterClient,
+  node: NodeConnection,
+  items: readonly TopicPartition[],
+  timestampMs: number,
+  isolation: Isolation = 'read_uncommitted',
+): Promise<OffsetAnswer[]> {
+  const { topics } = await node.send(ListOffsetsRequest, ListOffsetsResponse, {
+    replicaId: -1,
+    isolationLevel: isolationLevels[isolation],
+    topics: byTopic(items).map(({ topic, items }) => ({
+      name: topic,
+      partitions: items.map(({ partition }) => ({
+        partitionIndex: partition,
+        timestamp: timestampMs,
       })),
-      timeoutMs: client.timeoutMs,
-    })
-    return topics.flatMap(({ name, partitions }) =>
-      partitions.map(({ partitionIndex, errorCode, offset, timestamp }) => ({
-        topic: name,
-        partition: partitionIndex,
-        errorCode,
-        offset,
-        timestampMs: timestamp,
-      })),
-    )
+    })),
+    timeoutMs: client.timeoutMs,
   })
+  return topics.flatMap(({ name, partitions }) =>
+    partitions.map(({ partitionIndex, errorCode, offset, timestamp }) => ({
+      topic: name,
+      partition: partitionIndex,
+      errorCode,
+      offset,
+      timestampMs: timestamp,
+    })),
+  )
 }

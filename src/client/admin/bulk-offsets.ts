@@ -1,0 +1,116 @@
+/**
+ * Reads the offsets of many groups and partitions with few requests. Each request is small and
+ * waits for the one before it, so that the broker can serve others in between.
+ *
+ * Nothing is retried here. What fails is left out, and the caller asks for it separately.
+ */
+import { OffsetFetchRequest, OffsetFetchResponse } from '../../protocol/index.ts'
+import type { ClusterClient } from '../cluster-client.ts'
+import { mayPass } from '../errors.ts'
+import { END, offsetsOnNode, START } from '../offsets/list-offsets.ts'
+import type { LogEnds } from '../offsets/offset-spec.ts'
+import { partitionName } from '../partitions.ts'
+import type { TopicPartition } from '../partitions.ts'
+import { OFFSET_VERSION_MAX } from './groups.ts'
+import type { Committed, GroupSummary } from './groups.ts'
+
+const GROUPS_PER_REQUEST = 25
+const TOPICS_PER_REQUEST = 50
+const PARTITIONS_PER_REQUEST = 500
+/** The first OffsetFetch version that takes several groups (KIP-709). */
+const SEVERAL_GROUPS_SINCE = 8
+
+/** The committed offsets by group name. */
+export async function committedInBulk(
+  client: ClusterClient,
+  groups: readonly GroupSummary[],
+): Promise<Map<string, Committed[]>> {
+  const found = new Map<string, Committed[]>()
+  const byCoordinator = Map.groupBy(groups, ({ coordinator }) => coordinator)
+  await askEachNode(byCoordinator, GROUPS_PER_REQUEST, async (nodeId, some) => {
+    const node = await client.node(nodeId)
+    if ((node.versionOf(OffsetFetchRequest) ?? 0) < SEVERAL_GROUPS_SINCE) return
+    const request = { groups: some.map(({ group }) => ({ groupId: group, topics: null })) }
+    const answer = await node.send(OffsetFetchRequest, OffsetFetchResponse, request, {
+      versionMax: OFFSET_VERSION_MAX,
+    })
+    for (const { groupId, errorCode, topics } of answer.groups) {
+      const hasError = topics.some(({ partitions }) => partitions.some((it) => it.errorCode !== 0))
+      if (errorCode !== 0 || hasError) continue
+      const committed = topics.flatMap(({ name: topic, partitions }) =>
+        partitions
+          .filter(({ committedOffset }) => committedOffset >= 0)
+          .map((it) => ({
+            topic,
+            partition: it.partitionIndex,
+            offset: it.committedOffset,
+            metadata: it.metadata,
+          })),
+      )
+      found.set(groupId, committed)
+    }
+  })
+  return found
+}
+
+/** The start and the high watermark by {@link partitionName}. */
+export async function logEndsInBulk(
+  client: ClusterClient,
+  partitions: readonly TopicPartition[],
+): Promise<Map<string, LogEnds>> {
+  const found = new Map<string, LogEnds>()
+  await askEachNode(
+    await byLeader(client, partitions),
+    PARTITIONS_PER_REQUEST,
+    async (nodeId, some) => {
+      const node = await client.node(nodeId)
+      const starts = new Map<string, number>()
+      for (const it of await offsetsOnNode(client, node, some, START)) {
+        if (it.errorCode === 0) starts.set(partitionName(it), it.offset)
+      }
+      for (const it of await offsetsOnNode(client, node, some, END)) {
+        const name = partitionName(it)
+        const start = starts.get(name)
+        if (it.errorCode === 0 && start !== undefined) found.set(name, { start, end: it.offset })
+      }
+    },
+  )
+  return found
+}
+
+/** Leaves out the partitions that do not exist or have no leader. */
+async function byLeader(
+  client: ClusterClient,
+  wanted: readonly TopicPartition[],
+): Promise<Map<number, TopicPartition[]>> {
+  const leaders = new Map<string | null, Map<number, number>>()
+  const names = [...new Set(wanted.map(({ topic }) => topic))]
+  for (const some of slices(names, TOPICS_PER_REQUEST)) {
+    for (const { name, partitions } of (await client.metadata(some)).topics) {
+      leaders.set(name, new Map(partitions.map((it) => [it.partitionIndex, it.leaderId])))
+    }
+  }
+  const groups = Map.groupBy(wanted, (it) => leaders.get(it.topic)?.get(it.partition) ?? -1)
+  groups.delete(-1)
+  return groups
+}
+
+/** Asks all nodes at the same time. A node that does not answer is not asked for the rest. */
+async function askEachNode<T>(
+  byNode: ReadonlyMap<number, readonly T[]>,
+  perRequest: number,
+  ask: (nodeId: number, some: readonly T[]) => Promise<void>,
+): Promise<void> {
+  const asked = Array.from(byNode, async ([nodeId, items]) => {
+    try {
+      for (const some of slices(items, perRequest)) await ask(nodeId, some)
+    } catch (error) {
+      if (!mayPass(error)) throw error
+    }
+  })
+  await Promise.all(asked)
+}
+
+function* slices<T>(items: readonly T[], size: number): Generator<T[]> {
+  for (let first = 0; first < items.length; first += size) yield items.slice(first, first + size)
+}
