@@ -1,5 +1,4 @@
 /** What a failure of some nodes would cost right now, and the cheapest cure. Pure. */
-import { partitionName } from '../client/index.ts'
 import { EVERYTHING } from './exposure.ts'
 import type { Loss, PartitionExposure } from './exposure.ts'
 import type { FailureKind } from './survival.ts'
@@ -57,22 +56,16 @@ export function forecast(
   const survives = (node: number): boolean => !failed.has(node) && !now.down.has(node)
   const hasQuorum = now.voters && now.voters.filter(survives).length * 2 > now.voters.length
   const scenario = { now, kind, hasQuorum, fails, survives }
-  const exposure = new Map(now.exposure.map((it) => [partitionName(it), it]))
+  const byTopic = Map.groupBy(now.exposure, ({ topic }) => topic)
   const topics = now.topics
     .map((facts) => {
       const { topic } = facts
+      const exposure = new Map(byTopic.get(topic)?.map((it) => [it.partition, it]))
       const outcomes = facts.partitions.map((it) => {
-        const loss = lossOf(
-          scenario,
-          facts,
-          it,
-          exposure.get(partitionName({ topic, partition: it.partition })),
-        )
-        return {
-          ...(loss ?? NO_LOSS),
-          uncounted: Number(loss === null),
-          ...outageOf(scenario, facts, it),
-        }
+        const loss = lossOf(scenario, facts, it, exposure.get(it.partition))
+        const { records, atWorst } = loss ?? NO_LOSS
+        const { offline, readOnly } = outageOf(scenario, facts, it)
+        return { records, atWorst, uncounted: Number(loss === null), offline, readOnly }
       })
       return { topic, ...sum(outcomes) }
     })

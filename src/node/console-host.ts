@@ -5,7 +5,7 @@ import type { RunningNode } from './running-node.ts'
 
 /** @param listeners gives the bound Kafka listeners, or the reason why the node is not ready */
 export function consoleHost(
-  { io, config, identity, logs }: NodeCore,
+  { io, config, identity, logs, metadata }: NodeCore,
   http: ConsoleHost['http'],
   listeners: () => RunningNode['kafka'] | string,
 ): ConsoleHost {
@@ -21,7 +21,8 @@ export function consoleHost(
       if (!config.isBroker) return "this node is only a controller; open a broker's console"
       const kafka = listeners()
       if (typeof kafka === 'string') return `this node is not ready: ${kafka}`
-      return { nodeId: identity.nodeId, kafka: kafka.map(reachable), logs, clock: io.clock }
+      const { image } = metadata
+      return { nodeId: identity.nodeId, kafka: kafka.map(reachable), logs, image, clock: io.clock }
     },
   }
 }

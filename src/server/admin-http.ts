@@ -43,14 +43,19 @@ export function adminHttp(
   })
   app.get('/metrics', async (context) => {
     context.header('Content-Type', 'text/plain; version=0.0.4; charset=utf-8')
-    return context.body(await inTurns(metricsLines(sources.metrics), sources.clock))
+    const chunks: Buffer[] = []
+    for await (const chunk of inTurns(metricsLines(sources.metrics), sources.clock))
+      chunks.push(chunk)
+    return context.body(Buffer.concat(chunks))
   })
   app.get('/api/node', (context) => context.json(sources.node()))
-  app.get('/api/durability', async (context) => {
+  app.get('/api/durability', (context) => {
     const topics = context.req.queries('topic')
     const replicas = sources.replicas(topics === undefined ? null : new Set(topics))
     context.header('Content-Type', 'application/json')
-    return context.body(await inTurns(durabilityJson(sources.node(), replicas), sources.clock))
+    // The console asks for megabytes again and again. A stream also spreads the writing over turns.
+    const chunks = inTurns(durabilityJson(sources.node(), replicas), sources.clock)
+    return context.body(ReadableStream.from(chunks))
   })
   app.get('/api/events', (context) => {
     const after = Number(context.req.query('after') ?? 0)
@@ -85,20 +90,19 @@ function* durabilityJson(
 }
 
 /** The longest time that an HTTP request may block the event loop. */
-const TURN_MS = 4
+const TURN_MS = 2
 
-/** Encodes all items into one body, and yields to the event loop every {@link TURN_MS}. */
-async function inTurns(items: Iterable<string>, clock: Clock): Promise<Buffer<ArrayBuffer>> {
-  const chunks: Buffer[] = []
+/** Encodes the items into chunks, and lets the event loop run every {@link TURN_MS}. */
+async function* inTurns(items: Iterable<string>, clock: Clock): AsyncGenerator<Buffer> {
   let text = ''
   let endMs = clock.monotonicMs() + TURN_MS
   for (const item of items) {
     text += item
     if (clock.monotonicMs() < endMs) continue
-    chunks.push(Buffer.from(text))
+    yield Buffer.from(text)
     text = ''
     await new Promise<void>((resolve) => clock.soon(resolve))
     endMs = clock.monotonicMs() + TURN_MS
   }
-  return Buffer.concat([...chunks, Buffer.from(text)])
+  yield Buffer.from(text)
 }

@@ -5,10 +5,11 @@ import { findHttpNodes, getJson, readReplicasOfAll } from '../../client/http/ind
 import type { Address } from '../../client/index.ts'
 import type { Broker, QuorumState } from '../../client/admin/index.ts'
 import type { HttpNodes, NodeReplicas } from '../../client/http/index.ts'
-import { gatherSetup, gatherTopics, racksOf } from '../../durability/index.ts'
-import type { ClusterFacts, Racks, TopicFacts } from '../../durability/index.ts'
+import { exposureOf, gatherSetup, gatherTopics, racksOf } from '../../durability/index.ts'
+import type { PartitionExposure, Racks, TopicFacts } from '../../durability/index.ts'
 import type { FetchJson, Io } from '../../io/index.ts'
-import type { Session } from '../contract/index.ts'
+import type { Findings, Session } from '../contract/index.ts'
+import { findingsOf } from './findings.ts'
 import { Shared } from './shared.ts'
 
 export interface WorkerSetup {
@@ -33,6 +34,11 @@ export interface Readings {
   readonly missing: ReadonlyMap<number, string>
 }
 
+interface AllReadings extends Readings {
+  /** With `min.insync.replicas` as the number of disks wanted. */
+  readonly exposure: readonly PartitionExposure[]
+}
+
 export const TIMEOUT_MS = 5_000
 
 export class Cluster {
@@ -41,19 +47,21 @@ export class Cluster {
   readonly nodes: Shared<Nodes>
   readonly topics: Shared<readonly TopicFacts[]>
   readonly quorum: Shared<QuorumState | null | undefined>
-  readonly facts: Shared<ClusterFacts>
-  readonly readings: Shared<Readings>
+  /** The checks of `highwater doctor` that open no log. */
+  readonly findings: Shared<Findings>
+  readonly readings: Shared<AllReadings>
+  #known: { readonly version: number; readonly topics: readonly TopicFacts[] } | null = null
 
   constructor(io: Cluster['io'], setup: WorkerSetup) {
     this.io = io
     this.setup = setup
     this.nodes = this.#share(1_000, (client) => this.#findNodes(client))
-    this.topics = this.#share(1_000, (client) => gatherTopics(client, null))
+    this.topics = this.#share(500, (client) => this.#readTopics(client))
     this.quorum = this.#share(2_000, tryQuorum)
-    this.facts = this.#share(2_000, async (client) =>
-      gatherSetup(client, null, await this.topics.get()),
+    this.findings = this.#share(2_000, async (client) =>
+      findingsOf(await gatherSetup(client, null, await this.topics.get())),
     )
-    this.readings = this.#share(400, (client) => this.readReplicas(client, null))
+    this.readings = this.#share(400, (client) => this.#readAllReplicas(client))
   }
 
   /** Runs `work` with connections of its own. */
@@ -108,6 +116,27 @@ export class Cluster {
   #share<T>(freshMs: number, load: (client: ClusterClient) => Promise<T>): Shared<T> {
     let client: ClusterClient | undefined
     return new Shared(this.io.clock, freshMs, () => load((client ??= this.#newClient())))
+  }
+
+  /** Reads all topics only if one has changed. The version comes first, so a change during the read is found next time. */
+  async #readTopics(client: ClusterClient): Promise<readonly TopicFacts[]> {
+    const version = await this.askNode<number>(
+      this.setup.http,
+      '/console/node/topics-version',
+    ).catch(
+      // A node that is not ready refuses this route, but its Kafka port may still answer.
+      () => NaN,
+    )
+    if (this.#known?.version === version) return this.#known.topics
+    const topics = await gatherTopics(client, null)
+    this.#known = { version, topics }
+    return topics
+  }
+
+  async #readAllReplicas(client: ClusterClient): Promise<AllReadings> {
+    const { racks } = await this.nodes.get()
+    const readings = await this.readReplicas(client, null)
+    return { ...readings, exposure: exposureOf(readings.first, readings.second, racks, null) }
   }
 
   async #findNodes(client: ClusterClient): Promise<Nodes> {

@@ -2,11 +2,13 @@
 import type { Clock } from '../../io/index.ts'
 import { LogError } from '../../log/index.ts'
 import type { LogManager, PartitionLog, StoredLog } from '../../log/index.ts'
+import type { MetadataImage } from '../../metadata/index.ts'
 import type { LogFacts } from '../contract/index.ts'
 
 export interface LocalNode {
   readonly clock: Clock
   readonly logs: LogManager
+  readonly image: MetadataImage
 }
 
 export interface LogSize {
@@ -19,7 +21,7 @@ export interface LogSize {
 
 export type LogEnds = Pick<PartitionLog, 'logEnd' | 'highWatermark' | 'durableEnd'>
 
-const TURN_MS = 2
+const TURN_MS = 1
 const FLUSHES_AT_ONCE = 16
 const EPOCHS_MAX = 50
 

@@ -4,10 +4,13 @@ import type { MiddlewareHandler } from 'hono'
 import { flushLogs, logEnds, logFacts, logSizes } from './logs.ts'
 import type { LocalNode } from './logs.ts'
 import { Stopwatch } from './stopwatch.ts'
+import { TopicsVersion } from './topics-version.ts'
 
 export function localRoutes(node: () => LocalNode, mayChange: MiddlewareHandler): Hono {
   const app = new Hono()
   const stopwatch = new Stopwatch()
+  const topicsVersion = new TopicsVersion()
+  app.get('/console/node/topics-version', () => Response.json(topicsVersion.of(node().image)))
   app.post('/api/flush', mayChange, async ({ req }) =>
     Response.json({ records: await flushLogs(node(), req.queries('topic') ?? null) }),
   )

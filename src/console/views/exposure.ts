@@ -13,12 +13,12 @@ export const exposure: Endpoint<Views['exposure']> = {
   query: v.object({ ...listQuery, disks: v.nullable(v.pipe(int32, v.minValue(1))) }),
   everyMs: 1_000,
   async run({ cluster }, { search, limit, disks }) {
-    const [{ racks }, topics, { first, second, missing }] = await Promise.all([
+    const [{ racks }, topics, { first, second, missing, exposure: usual }] = await Promise.all([
       cluster.nodes.get(),
       cluster.topics.recent(),
       cluster.readings.get(),
     ])
-    const partitions = exposureOf(first, second, racks, disks)
+    const partitions = disks === null ? usual : exposureOf(first, second, racks, disks)
     const { onNoDisk, onFewerDisks, lostWith } = sumOf(partitions)
     const exposed = partitions
       .filter((it) => it.onFewerDisks > 0 && matches(it.topic, search))
@@ -44,19 +44,20 @@ export const plug: Endpoint<Views['plug']> = {
   query: v.object({ nodes: v.array(int32), kind: v.picklist(['process', 'power', 'disk']) }),
   everyMs: 1_000,
   async run({ cluster }, { nodes, kind }) {
-    const [{ racks, down }, topics, quorum] = await Promise.all([
+    const [{ racks, down }, topics, quorum, readings] = await Promise.all([
       cluster.nodes.get(),
       cluster.topics.recent(),
       cluster.quorum.recent(),
+      cluster.readings.get(),
     ])
-    const { first, second, missing } = await cluster.readings.get()
+    const { missing } = readings
     const now = {
       topics,
       racks,
       down,
       silent: new Set(missing.keys()),
       voters: quorum?.voters.map(({ id }) => id) ?? null,
-      exposure: exposureOf(first, second, racks, null),
+      exposure: readings.exposure,
     }
     const result = forecast(now, kind, new Set(nodes))
     return {

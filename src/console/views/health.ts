@@ -4,13 +4,11 @@ import { formatAddress } from '../../client/index.ts'
 import { describeLogDirs } from '../../client/admin/index.ts'
 import type { ClusterClient } from '../../client/index.ts'
 import type { HttpNode } from '../../client/http/index.ts'
-import { diagnose, gatherCluster } from '../../durability/index.ts'
-import type { ClusterFacts } from '../../durability/index.ts'
-import type { Findings, NodeRow, Questions, Views } from '../contract/index.ts'
-import { firstOf } from '../core/endpoint.ts'
+import { gatherCluster } from '../../durability/index.ts'
+import type { NodeRow, Questions, Views } from '../contract/index.ts'
+import { findingsOf } from '../core/findings.ts'
 import type { Endpoint } from '../core/endpoint.ts'
 
-const EVIDENCE_MAX = 4
 /** Voters fetch at least twice a second. */
 const VOTER_SILENT_MS = 10_000
 
@@ -23,24 +21,13 @@ export const session: Endpoint<Views['session']> = {
 /** The checks that open no log. */
 export const findings: Endpoint<Views['findings']> = {
   query: v.object({}),
-  run: async ({ cluster }) => findingsOf(await cluster.facts.recent()),
+  run: ({ cluster }) => cluster.findings.recent(),
 }
 
 /** All checks. They read every group and every log, so they run only on request. */
 export const doctor: Endpoint<Questions['doctor']> = {
   query: v.object({}),
   run: async ({ client }) => findingsOf(await gatherCluster(client, null)),
-}
-
-function findingsOf(facts: ClusterFacts): Findings {
-  return {
-    findings: diagnose(facts).map((it) => ({
-      ...it,
-      evidence: firstOf(it.evidence, EVIDENCE_MAX),
-    })),
-    downNodes: [...facts.health.fenced, ...facts.health.unreachable].sort((a, b) => a - b),
-    unknown: facts.unknown,
-  }
 }
 
 export const nodes: Endpoint<Views['nodes']> = {

@@ -22,7 +22,7 @@ const KEYS = [
 ]
 
 /** A broker encodes each response in one turn of its event loop, so responses should be small. */
-const TOPICS_PER_REQUEST = 50
+const TOPICS_PER_REQUEST = 25
 
 /** Long.MAX_VALUE: never. */
 const NEVER = '9223372036854775807'

@@ -1,0 +1,17 @@
+import { diagnose } from '../../durability/index.ts'
+import type { ClusterFacts } from '../../durability/index.ts'
+import type { Findings } from '../contract/index.ts'
+
+const EVIDENCE_MAX = 4
+
+/** What `highwater doctor` finds, with the evidence cut to what a page shows. Pure. */
+export function findingsOf(facts: ClusterFacts): Findings {
+  return {
+    findings: diagnose(facts).map((it) => ({
+      ...it,
+      evidence: { rows: it.evidence.slice(0, EVIDENCE_MAX), total: it.evidence.length },
+    })),
+    downNodes: [...facts.health.fenced, ...facts.health.unreachable].sort((a, b) => a - b),
+    unknown: facts.unknown,
+  }
+}
