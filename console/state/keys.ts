@@ -11,8 +11,8 @@ export function useKeys(handle: (key: string) => boolean): void {
   useLayoutEffect(() => {
     const listener = (event: KeyboardEvent): void => {
       const { key, ctrlKey, metaKey, altKey } = event
-      if (ctrlKey || metaKey || altKey || !shortcutsOn.value || document.querySelector('dialog'))
-        return
+      const hasDialog = document.querySelector('dialog[open]') !== null
+      if (ctrlKey || metaKey || altKey || !shortcutsOn.value || hasDialog) return
       const target = event.target as HTMLElement
       const isToggle = target.matches('[type=radio], [type=checkbox]') && !key.startsWith('Arrow')
       if (isToggle || !target.matches('input, textarea, select')) {

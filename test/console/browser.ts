@@ -111,10 +111,26 @@ export class Tab {
     await this.press('Enter')
   }
 
-  /** Reaches a field with the Tab key, and types. In a list, typing chooses an option. */
+  /** Reaches a field with the Tab key, and types. */
   async type(label: string, text: string): Promise<void> {
     await this.tabTo(this.page.getByLabel(label, { exact: true }))
     await this.page.keyboard.type(text)
+  }
+
+  /** Reaches a list with the Tab key, and chooses with the arrow keys. Typing would depend on its speed. */
+  async choose(label: string, option: string): Promise<void> {
+    const list = this.page.getByLabel(label, { exact: true })
+    await this.tabTo(list)
+    const options = await list.locator('option').allTextContents()
+    const index = options.findIndex((text) => text.startsWith(option))
+    assert.ok(index >= 0, `wanted ${option} in: ${options.join()}`)
+    await this.press('Home', ...Array.from({ length: index }, () => 'ArrowDown'))
+  }
+
+  /** Opens a page with `g` and a letter, and waits until it has taken the focus. */
+  async jump(letter: string, title: string): Promise<void> {
+    await this.press('g', letter)
+    await this.page.getByRole('main', { name: title }).waitFor()
   }
 
   async tabTo(target: Locator): Promise<void> {

@@ -1,5 +1,6 @@
 import type { Browser } from 'playwright-core'
 import { eventually } from '../harness/suite.ts'
+import { PATIENCE_MS } from './browser.ts'
 import type { Tab } from './browser.ts'
 import type { Site } from './site.ts'
 
@@ -11,5 +12,5 @@ export type Checks = Record<
 
 /** Repeats assertions on a live page until they hold. */
 export async function soon(assertions: () => Promise<void>): Promise<void> {
-  await eventually('the page', () => assertions().then(() => true))
+  await eventually('the page', () => assertions().then(() => true), PATIENCE_MS)
 }

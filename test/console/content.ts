@@ -48,7 +48,7 @@ export const contentChecks: Checks = {
       { key: 'a\u202eb\u001b', value: MARKUP, headers: { [MARKUP]: MARKUP } },
     ])
     await site.send('hostile', [{ value: 'word '.repeat(2_000_000) }])
-    await site.cli('group', 'reset-offsets', MARKUP, '-t', 'hostile', '--to', '0', '--execute')
+    await site.commit(MARKUP, 'hostile', 0)
     const encoded = encodeURIComponent(MARKUP)
     for (const view of [
       'groups',
@@ -103,7 +103,7 @@ export const contentChecks: Checks = {
   async 'Avro and Protobuf are produced with exact 64-bit numbers, or refused'({ site, tab }) {
     await site.create('encoded')
     await tab.go('produce?topic=encoded')
-    await tab.type('Value is', 'JSON')
+    await tab.choose('Value is', 'JSON')
     for (const [id, json, answer] of [
       ['1', AVRO_JSON, 'at offset 0'],
       ['1', '{"id":9223372036854775808,"item":null}', 'Cannot encode with schema 1'],
@@ -116,7 +116,9 @@ export const contentChecks: Checks = {
       await tab.sees(answer)
     }
     await tab.go('messages?topic=encoded&from=start&format=hex')
-    const stored = (await tab.cells('Messages')).map((row) => row[4]?.replaceAll(' ', ''))
-    assert.deepEqual(stored, [`0000000001${AVRO_HEX}`, `000000000200${PROTO_HEX}`])
+    await soon(async () => {
+      const stored = (await tab.cells('Messages')).map((row) => row[4]?.replaceAll(' ', ''))
+      assert.deepEqual(stored, [`0000000001${AVRO_HEX}`, `000000000200${PROTO_HEX}`])
+    })
   },
 }

@@ -1,6 +1,6 @@
 /** The console while nodes die and return, and with less than full access. */
 import assert from 'node:assert/strict'
-import { Tab } from './browser.ts'
+import { PATIENCE_MS, Tab } from './browser.ts'
 import { soon } from './checks.ts'
 import type { Checks } from './checks.ts'
 import { Site } from './site.ts'
@@ -30,12 +30,10 @@ export const failureChecks: Checks = {
     await tab.sees('Remedy: Start node 2.')
     await tab.assertAccessible()
     await tab.go('replicas?topic=followed')
-    assert.deepEqual((await tab.cells('Replicas'))[0]?.slice(2, 6), [
-      'down',
-      '',
-      'unknown',
-      'unknown',
-    ])
+    await soon(async () => {
+      const [first] = await tab.cells('Replicas')
+      assert.deepEqual(first?.slice(2, 6), ['down', '', 'unknown', 'unknown'])
+    })
     await walk(tab, 'min=2', /^(?![^]*node 2)[^]*Copied[^]*Committed[^]*its ack/)
     await walk(tab, 'min=3', /^Sent.*\nThe producer gets an error$/)
     await tab.sees('NOT_ENOUGH_REPLICAS')
@@ -72,6 +70,7 @@ export const failureChecks: Checks = {
   async 'console.access=read hides every change, and /health takes any Origin'({ browser }) {
     const site = await Site.start(1, () => ({ 'console.access': 'read' }))
     const tab = await Tab.open(browser, site.origin())
+    await site.cluster.node(1).child.waitForOutput(/^Console: .*\n/m, PATIENCE_MS)
     assert.ok(site.cluster.node(1).child.stdout.includes(`Console: ${site.origin()}/\n`))
     for (const view of ['walk', 'topics', 'exposure', 'produce?topic=t', 'group?group=g']) {
       await tab.go(view)

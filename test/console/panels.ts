@@ -48,14 +48,17 @@ export const panelChecks: Checks = {
       'describe',
       'billing',
     )
-    assert.deepEqual(
-      (await tab.cells('Partitions')).map((row) => row.slice(1, 5).map(Number)),
-      groups[0].partitions.map(({ partition, committed, end, lag }) => [
-        partition,
-        committed,
-        end,
-        lag,
-      ]),
+    const lags = groups[0].partitions.map((it) => [
+      it['partition'],
+      it['committed'],
+      it['end'],
+      it['lag'],
+    ])
+    await soon(async () =>
+      assert.deepEqual(
+        (await tab.cells('Partitions')).map((row) => row.slice(1, 5).map(Number)),
+        lags,
+      ),
     )
   },
 
@@ -91,6 +94,21 @@ export const panelChecks: Checks = {
     const told = partitions.map((it) => columns.map((name) => it[name]?.toLocaleString('en-US')))
     assert.equal(told.length, 5)
     await soon(async () => assert.deepEqual(await tab.cells('Exposed partitions'), told))
+  },
+
+  async 'groups are sorted by lag across coordinators and requests'({ site, tab }) {
+    // Three coordinators, and 25 groups in a request: at least one needs a second request.
+    const offsets = Array.from({ length: 80 }, (_, index) => index)
+    await Promise.all(offsets.map((offset) => site.commit(`many-${offset}`, 'orders', offset)))
+    await tab.go('groups?q=many&sort=lag&rows=100')
+    const wanted = offsets.map((offset) => [`many-${offset}`, `${300 - 3 * offset}`])
+    await soon(async () => {
+      const rows = await tab.cells('Groups')
+      assert.deepEqual(
+        rows.map((row) => [row[0], row.find((cell) => /^\d+$/.test(cell))]),
+        wanted,
+      )
+    })
   },
 
   async 'under load the doctor reports exposure, and a flush ends it'({ site }) {

@@ -2,7 +2,7 @@
  * Takes pictures of the running console.
  *
  *     node test/console/pictures.ts                 the README's picture, docs/console.png
- *     node test/console/pictures.ts FOLDER [NODES]  every panel: empty, under load, with a node down
+ *     node test/console/pictures.ts FOLDER [NODES]  every panel: empty, with a new topic, under load, with a node down
  */
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
@@ -32,18 +32,19 @@ async function walk(records: number): Promise<void> {
   await page.getByRole('button', { name: 'The producer gets its ack' }).click()
 }
 
-async function shootAll(into: string, state: string): Promise<void> {
-  for (const [view] of PANELS) {
+async function shootAll(into: string, state: string, panels = PANELS): Promise<void> {
+  for (const [view] of panels) {
     await tab.go(view)
     // Rates and charts need a few samples.
     if (state === 'load' && /^(overview|topics|group)/.test(view)) await page.waitForTimeout(4_000)
     for (const [colorScheme, width] of [
       ['light', 400],
+      ...(state === 'load' ? [['dark', 3840] as const] : []),
       ['dark', 1280],
       ['light', 1280],
     ] as const) {
       await page.emulateMedia({ colorScheme })
-      await page.setViewportSize({ width, height: 900 })
+      await page.setViewportSize({ width, height: width === 3840 ? 2160 : 900 })
       await page.screenshot({
         path: join(into, `${state}-${view.split('?')[0]}-${colorScheme}-${width}.png`),
       })
@@ -53,6 +54,12 @@ async function shootAll(into: string, state: string): Promise<void> {
 
 async function shootStates(into: string): Promise<void> {
   await shootAll(into, 'empty')
+  await site.create('orders', 3, { 'segment.bytes': '1048576' })
+  await shootAll(
+    into,
+    'new',
+    PANELS.filter(([view]) => view.includes('topic')),
+  )
   await site.fill()
   await walk(1)
   let sent = 0

@@ -8,11 +8,8 @@
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { checkError, ClusterClient } from '../../src/client/index.ts'
-import { askCoordinator } from '../../src/client/admin/index.ts'
-import { commitOffsets, logEnds, outsider } from '../../src/client/offsets/index.ts'
+import { logEnds, partitionsOf } from '../../src/client/offsets/index.ts'
 import { create } from '../../src/console/actions/admin.ts'
-import { nodeFetchJson, nodeIo } from '../../src/io/index.ts'
 import { singleNodeSettings } from '../harness/broker.ts'
 import {
   Child,
@@ -22,6 +19,7 @@ import {
   temporaryFolder,
 } from '../harness/processes.ts'
 import { launchBrowser, Tab } from './browser.ts'
+import { clientOf, commitAll } from './site.ts'
 
 const TOPICS = 1_000
 const PARTITIONS = 10
@@ -45,25 +43,12 @@ const VIEWS = [
 ]
 
 async function fill(port: number): Promise<void> {
-  const client = new ClusterClient(
-    { ...nodeIo(), fetchJson: nodeFetchJson },
-    [{ host: '127.0.0.1', port }],
-    60_000,
-    'scale',
-  )
+  const client = clientOf(port)
   const addTopicAndGroup = async (topic: string): Promise<void> => {
-    const places = Array.from({ length: PARTITIONS }, (_, partition) => ({
-      topic,
-      partition,
-      offset: 0,
-    }))
     await create(client, topic, { partitions: PARTITIONS })
     // This opens the logs. Unused ones would cost the console nothing.
-    await logEnds(client, places)
-    await askCoordinator(client, topic, async (coordinator) => {
-      for (const { errorCode } of await commitOffsets(coordinator, outsider(topic), places))
-        checkError(errorCode, 'commit')
-    })
+    await logEnds(client, await partitionsOf(client, [topic], null))
+    await commitAll(client, topic, topic, 0)
   }
   for (let first = 0; first < TOPICS; first += 50) {
     await Promise.all(

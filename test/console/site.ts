@@ -1,7 +1,11 @@
-/** A running cluster with HTTP ports, and clients that do not share the console's code. */
+/** A running cluster with HTTP ports. kafkajs writes its records, because it shares no code with the console. */
 import { join } from 'node:path'
 import kafkajs from 'kafkajs'
 import type { Admin, Kafka, Message, Producer } from 'kafkajs'
+import { checkError, ClusterClient } from '../../src/client/index.ts'
+import { askCoordinator } from '../../src/client/admin/index.ts'
+import { commitOffsets, outsider, partitionsOf } from '../../src/client/offsets/index.ts'
+import { nodeFetchJson, nodeIo } from '../../src/io/index.ts'
 import type { Settings } from '../harness/broker.ts'
 import { HighwaterCluster } from '../harness/cluster.ts'
 import { freePorts, projectRoot, run } from '../harness/processes.ts'
@@ -21,7 +25,7 @@ export class Site {
       clientId: 'shop',
       brokers: cluster.bootstrap.split(','),
       logLevel: kafkajs.logLevel.NOTHING,
-      retry: { retries: 10, initialRetryTime: 100, maxRetryTime: 2_000 },
+      retry: { retries: 30, initialRetryTime: 100, maxRetryTime: 2_000 },
     })
     this.admin = this.kafka.admin()
     this.#producer = this.kafka.producer({
@@ -64,7 +68,24 @@ export class Site {
       topics: [{ topic, configEntries, ...shape }],
       waitForLeaders: false,
     })
+    await this.waitForTopic(topic)
+  }
+
+  /** Waits until the leaders answer and every node knows the topic. Nodes learn of it one by one. */
+  async waitForTopic(topic: string): Promise<void> {
     await eventually(`topic ${topic}`, () => this.admin.fetchTopicOffsets(topic))
+    for (const { id, port } of this.cluster.nodes) {
+      const client = clientOf(port)
+      await eventually(`${topic} on node ${id}`, () => client.topic(topic)).finally(() =>
+        client.close(),
+      )
+    }
+  }
+
+  /** See {@link commitAll}. */
+  async commit(group: string, topic: string, offset: number): Promise<void> {
+    const client = clientOf(this.cluster.node(1).port)
+    await commitAll(client, group, topic, offset).finally(() => client.close())
   }
 
   async send(topic: string, messages: Message[]): Promise<void> {
@@ -91,13 +112,33 @@ export class Site {
   async fill(): Promise<void> {
     await this.create('orders', 3, { 'segment.bytes': '1048576' })
     await this.send('orders', orders(0, 300))
-    await this.cli('group', 'reset-offsets', 'billing', '-t', 'orders', '--to', '10', '--execute')
+    await this.commit('billing', 'orders', 10)
   }
 
   async stop(): Promise<void> {
     await Promise.all([this.admin.disconnect(), this.#producer.disconnect()])
     await this.cluster.stop()
   }
+}
+
+/** A client that asks the node on this port for metadata. kafkajs would choose any node. */
+export function clientOf(port: number): ClusterClient {
+  const io = { ...nodeIo(), fetchJson: nodeFetchJson }
+  return new ClusterClient(io, [{ host: '127.0.0.1', port }], 60_000, 'test')
+}
+
+/** Commits `offset` in every partition of the topic, for a group without members. */
+export async function commitAll(
+  client: ClusterClient,
+  group: string,
+  topic: string,
+  offset: number,
+): Promise<void> {
+  const places = (await partitionsOf(client, [topic], null)).map((it) => ({ ...it, offset }))
+  await askCoordinator(client, group, async (coordinator) => {
+    for (const { errorCode } of await commitOffsets(coordinator, outsider(group), places))
+      checkError(errorCode, 'commit')
+  })
 }
 
 export function orders(first: number, count: number): Message[] {
