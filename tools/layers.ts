@@ -49,7 +49,6 @@ const WORLD: ReadonlyArray<readonly [RegExp, string]> = [
 const OUTSIDE_THE_SIMULATOR = [
   'src/io/node/',
   'src/cli/',
-  'src/console/',
   'src/testing/',
   'src/world/core/world.ts',
 ]
