@@ -36,6 +36,8 @@ import { Repairs } from './repair/repair-driver.ts'
 import type { RepairCounts } from './repair/repair-driver.ts'
 import { isThrottledReplica, ReplicationThrottle } from './throttle.ts'
 
+const CHECKS_PER_TURN = 1_000
+
 export interface PartitionsOptions {
   readonly nodeId: number
   readonly logs: LogManager
@@ -210,14 +212,22 @@ export class Partitions {
 
   #scheduleCheck(): void {
     const intervalMs = this.#leaderEnv.lagMsMax() / 2
-    this.#timer = this.#options.clock.after(intervalMs, () => {
-      for (const partition of this.active()) {
-        if (partition.isUsable) partition.leader?.checkIsr()
+    this.#timer = this.#options.clock.after(intervalMs, () => this.#check(this.active()))
+  }
+
+  /** Checks the in-sync sets, a few in each turn of the event loop. Then retries what has failed. */
+  #check(partitions: Iterator<Partition>): void {
+    for (let count = 0; count < CHECKS_PER_TURN; count++) {
+      const next = partitions.next()
+      if (next.done === true) {
+        this.#startAgain()
+        this.#openMissing()
+        if (!this.#isClosed) this.#scheduleCheck()
+        return
       }
-      this.#startAgain()
-      this.#openMissing()
-      if (!this.#isClosed) this.#scheduleCheck()
-    })
+      if (next.value.isUsable) next.value.leader?.checkIsr()
+    }
+    this.#timer = this.#options.clock.after(0, () => this.#check(partitions))
   }
 
   /** Retries roles that failed or could not start: a full disk may have space by now. */
