@@ -1,6 +1,7 @@
 import type { Server } from 'node:http'
 import { createServer } from 'node:net'
 import type { Server as NetServer, Socket } from 'node:net'
+import { setImmediate as nextTurn } from 'node:timers/promises'
 import { bindAll } from './bind.ts'
 import { networkError } from '../errors.ts'
 import { refuseIfOutOfFiles } from './refuse.ts'
@@ -57,6 +58,7 @@ export type HttpHandler = (request: Request) => Response | Promise<Response>
 
 /** @param busy collects the sockets that have a request in progress */
 async function httpServer(fetch: HttpHandler, busy: Set<Socket>): Promise<Server> {
+  await loadNodeModules()
   const { createAdaptorServer } = await import('@hono/node-server')
   // Without further options the adaptor makes a plain HTTP/1.1 server. It never listens:
   // connections are handed to it.
@@ -66,6 +68,18 @@ async function httpServer(fetch: HttpHandler, busy: Set<Socket>): Promise<Server
     response.once('close', () => busy.delete(socket))
   })
   return server
+}
+
+/** The adaptor needs these parts of Node. Loading one blocks the event loop, so each gets its own turn. */
+async function loadNodeModules(): Promise<void> {
+  for (const name of ['node:http', 'node:tls', 'node:http2', 'node:stream/web']) {
+    await nextTurn()
+    process.getBuiltinModule(name)
+  }
+  await nextTurn()
+  // Node loads its Fetch classes at their first use.
+  void new Response()
+  await nextTurn()
 }
 
 async function close(

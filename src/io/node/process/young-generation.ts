@@ -11,4 +11,7 @@ import { setFlagsFromString } from 'node:v8'
  */
 export function keepYoungGenerationSmall(): void {
   setFlagsFromString('--semi-space-growth-factor=1')
+  // Worker threads cannot grow theirs either. The console's thread parses megabytes at a time, so
+  // threads that start later get 8 MB from the beginning.
+  setFlagsFromString('--min-semi-space-size=8')
 }
