@@ -1,6 +1,6 @@
 /**
- * Reads the offsets of many groups and partitions with few requests. Each request is small and
- * waits for the one before it, so that the broker can serve others in between.
+ * Reads the offsets of many groups and partitions with few requests. The requests are small, and
+ * a node gets at most two at a time, so that the broker can serve others.
  *
  * Nothing is retried here. What fails is left out, and the caller asks for it separately.
  */
@@ -16,7 +16,7 @@ import type { Committed, GroupSummary } from './groups.ts'
 
 const GROUPS_PER_REQUEST = 25
 const TOPICS_PER_REQUEST = 50
-const PARTITIONS_PER_REQUEST = 500
+const PARTITIONS_PER_REQUEST = 250
 /** The first OffsetFetch version that takes several groups (KIP-709). */
 const SEVERAL_GROUPS_SINCE = 8
 
@@ -64,11 +64,15 @@ export async function logEndsInBulk(
     PARTITIONS_PER_REQUEST,
     async (nodeId, some) => {
       const node = await client.node(nodeId)
+      const [first, last] = await Promise.all([
+        offsetsOnNode(client, node, some, START),
+        offsetsOnNode(client, node, some, END),
+      ])
       const starts = new Map<string, number>()
-      for (const it of await offsetsOnNode(client, node, some, START)) {
+      for (const it of first) {
         if (it.errorCode === 0) starts.set(partitionName(it), it.offset)
       }
-      for (const it of await offsetsOnNode(client, node, some, END)) {
+      for (const it of last) {
         const name = partitionName(it)
         const start = starts.get(name)
         if (it.errorCode === 0 && start !== undefined) found.set(name, { start, end: it.offset })
