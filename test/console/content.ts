@@ -4,6 +4,7 @@ import { once } from 'node:events'
 import { statSync } from 'node:fs'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
+import type { Transaction } from 'kafkajs'
 import { soon } from './checks.ts'
 import type { Checks } from './checks.ts'
 
@@ -69,6 +70,42 @@ export const contentChecks: Checks = {
       tab.use('Download value'),
     ])
     assert.equal(statSync(await download.path()).size, 10_000_000)
+  },
+
+  async 'transactions are labelled, and following passes their markers'({ site, tab }) {
+    await site.create('paid')
+    const producer = site.kafka.producer({
+      transactionalId: 'till',
+      transactionTimeout: 600_000,
+      createPartitioner: () => () => 0,
+    })
+    await producer.connect()
+    const begin = async (value: string): Promise<Transaction> => {
+      const transaction = await producer.transaction()
+      await transaction.send({ topic: 'paid', messages: [{ value }] })
+      return transaction
+    }
+    const shows = (...wanted: string[]): Promise<void> =>
+      soon(async () => {
+        const rows = await tab.cells('Messages')
+        assert.deepEqual(
+          rows.map((row) => `${row[4]} ${row[5]}`),
+          wanted,
+        )
+      })
+    // A transaction can begin only when the marker of the one before it is committed.
+    await (await begin('a')).commit()
+    await (await begin('b')).abort()
+    const open = await begin('c')
+    await tab.go('messages?topic=paid&follow=1&open=0-1')
+    await shows('c pending when read', 'b aborted', 'a committed')
+    await tab.sees('a transaction marker has that offset')
+    await open.commit()
+    const last = await begin('d')
+    await shows('d pending when read', 'c pending when read', 'b aborted', 'a committed')
+    await tab.sees('4 records read')
+    await last.abort()
+    await producer.disconnect()
   },
 
   async 'Avro and Protobuf are decoded with exact 64-bit numbers'({ site, tab }) {

@@ -6,6 +6,7 @@
  *     node test/console/scale.ts dist/cli/main.js   the package, after `npm run build`
  */
 import assert from 'node:assert/strict'
+import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { logEnds, partitionsOf } from '../../src/client/offsets/index.ts'
@@ -71,17 +72,25 @@ async function startNode(main: string, kafkaPort: number, httpPort: number): Pro
   return node
 }
 
+/** User and system time of all threads: fields 14 and 15 of proc_pid_stat(5), in units of 10 ms. */
+function cpuMsOf({ pid }: Child): number {
+  const fields = readFileSync(`/proc/${pid}/stat`, 'utf8').split(' ')
+  return 10 * (Number(fields[13]) + Number(fields[14]))
+}
+
 let reports = 0
 
 async function measure(node: Child, name: string, action: () => Promise<unknown>): Promise<void> {
   const startedMs = performance.now()
+  const usedMs = cpuMsOf(node)
   await action()
+  const cpuMs = cpuMsOf(node) - usedMs
   const tookMs = Math.round(performance.now() - startedMs)
   await sleep(STAY_MS)
   const line = new RegExp(`^report ${++reports}: (.*)\n`, 'm')
   process.kill(node.pid, 'SIGUSR2')
   await node.waitForOutput(line, 60_000)
-  console.log(`${name}: ${tookMs} ms, ${line.exec(node.stdout)?.[1]}`)
+  console.log(`${name}: ${tookMs} ms (the node's CPU: ${cpuMs}), ${line.exec(node.stdout)?.[1]}`)
 }
 
 const [main = join(projectRoot, 'src', 'cli', 'main.ts')] = process.argv.slice(2)

@@ -40,7 +40,11 @@ export class Site {
     const ports = await freePorts(nodes)
     const cluster = await HighwaterCluster.create({
       nodes,
-      settings: { 'offsets.topic.num.partitions': '3', 'group.initial.rebalance.delay.ms': '0' },
+      settings: {
+        'transaction.state.log.num.partitions': '1',
+        'offsets.topic.num.partitions': '3',
+        'group.initial.rebalance.delay.ms': '0',
+      },
       settingsOf: (id) => ({ 'http.listener': `127.0.0.1:${ports[id - 1]}`, ...settingsOf(id) }),
     })
     await cluster.start()
