@@ -57,7 +57,7 @@ export function Detail({
       <div class="controls">
         {message && <Time ms={message.timestampMs} />}
         <IfAllowed>
-          <a href={href('produce', { topic, copy: id })}>Send again</a>
+          {message && <a href={href('produce', { topic, copy: id })}>Send again</a>}
         </IfAllowed>
         <button class="link" onClick={() => setParams({ open: null })}>
           Close

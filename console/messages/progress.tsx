@@ -37,6 +37,7 @@ export function Progress({ reader, reading, ends, search }: Props) {
         !problem &&
         scanned + left + behind === 0 &&
         'There is nothing here yet. Produce a record, or follow the topic.'}
+      {uncommitted > 0 && <br />}
       {uncommitted > 0 &&
         `${count(uncommitted, 'newer record is', 'newer records are')} not committed yet: no consumer sees them.`}
     </p>

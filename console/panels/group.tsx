@@ -10,7 +10,7 @@ import { count, number, visible } from '../state/format.ts'
 import { useHistory } from '../state/history.ts'
 import { useLive } from '../state/live.ts'
 import { useListQuery, useParam } from '../state/route.ts'
-import { outlook } from './groups.tsx'
+import { outlook, stateText } from './groups.tsx'
 import { MoveOffsets } from './move-offsets.tsx'
 
 export function GroupPanel() {
@@ -32,7 +32,7 @@ function Details({ group, state, lag, members, partitions }: Group & { group: st
         title={`Group ${visible(group)} ${lag === null ? 'has no known lag' : `is ${behind} behind`}.`}
       >
         <p class="soft">
-          State: {state}. Outlook: {outlook(lag, samples)}.
+          State: {stateText(state)}. Outlook: {outlook(lag, samples)}.
         </p>
       </Lead>
       <div class="columns">

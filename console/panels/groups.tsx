@@ -12,7 +12,7 @@ import { href, setParams, useChoiceParam, useListQuery } from '../state/route.ts
 
 const COLUMNS: Array<Column<GroupRow>> = [
   ['Group', ({ group }) => <a href={href('group', { group })}>{visible(group) || '(no name)'}</a>],
-  ['State', (it) => (it.state === 'Empty' ? 'no members' : it.state), 'word'],
+  ['State', (it) => stateText(it.state), 'word'],
   ['Type', (it) => it.type],
   [
     'Topics',
@@ -88,4 +88,9 @@ export function outlook(lag: number | null, samples: readonly Sample[]): string 
   if (rate === null) return 'measuring'
   if (rate < 0) return `done in ${duration(Math.ceil(lag / -rate) * 1_000)}`
   return rate === 0 ? 'not catching up' : 'falling behind'
+}
+
+/** Kafka's "Empty" could be read as "has nothing left to read". */
+export function stateText(state: string): string {
+  return state === 'Empty' ? 'no members' : state
 }

@@ -32,6 +32,7 @@ export function Nodes() {
                 [
                   'State',
                   (it) => <Mark tone={it.failure ? 'bad' : 'calm'}>{it.failure ?? 'works'}</Mark>,
+                  'word',
                 ],
                 ['Free', (it) => size(it.freeBytes), 'number'],
                 ['Flushes', (it) => number(it.flushes), 'number'],
@@ -64,12 +65,7 @@ export function NodeTable({
         !isBrief && ['Roles', (it) => it.roles.join(', ')],
         !isBrief && ['Kafka address', (it) => it.address ?? '–', 'code'],
         !isBrief && ['Version', (it) => it.version ?? 'unknown'],
-        !isBrief &&
-          rows.length > 1 && [
-            'Clock, relative to this console',
-            (it) => (it.clockAheadMs === null ? 'unknown' : duration(it.clockAheadMs)),
-            'number',
-          ],
+        !isBrief && rows.length > 1 && ['Clock, relative to this console', clockText, 'number'],
         ['Partitions led', (it) => number(it.leads), 'number'],
         isBrief && ['Mean flush', (it) => meanFlush(it.logDirs), 'number'],
       ]}
@@ -83,4 +79,11 @@ function meanFlush(dirs: NodeRow['logDirs']): string {
   return flushes === 0
     ? '–'
     : duration(dirs.reduce((sum, dir) => sum + dir.flushSumMs, 0) / flushes)
+}
+
+/** A clock is read with a request, so a small difference is only the delay of that request. */
+function clockText({ clockAheadMs }: NodeRow): string {
+  if (clockAheadMs === null) return 'unknown'
+  if (Math.abs(clockAheadMs) < 100) return 'within 0.1 s'
+  return `${duration(Math.abs(clockAheadMs))} ${clockAheadMs > 0 ? 'ahead' : 'behind'}`
 }

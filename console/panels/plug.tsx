@@ -55,23 +55,6 @@ function Experiment({ nodes }: { nodes: readonly NodeRow[] }) {
         <p class="soft">{MEANINGS[kind]}</p>
         <NodeTicks nodes={nodes} ticked={ticked} />
         {nodes.length > 1 && <RackMeaning />}
-        <h2>The same failure elsewhere</h2>
-        <Table
-          label="Other failures"
-          rows={live.value?.scenarios ?? []}
-          columns={[
-            [
-              'Failure of',
-              (it) => (
-                <button class="link" onClick={() => tick(it.nodes)}>
-                  {domainName(it.domain)}
-                </button>
-              ),
-            ],
-            ['Records lost', lossText, 'number'],
-            ['Partitions stopped', (it) => number(it.offline + it.readOnly), 'number'],
-          ]}
-        />
       </section>
       <section>
         <Loaded live={live}>
@@ -86,8 +69,33 @@ function Experiment({ nodes }: { nodes: readonly NodeRow[] }) {
             )
           }
         </Loaded>
+        {nodes.length > 1 && live.value?.hasTopics && <OtherFailures {...live.value} />}
       </section>
     </div>
+  )
+}
+
+function OtherFailures({ scenarios }: Plug) {
+  return (
+    <>
+      <h2>The same failure elsewhere</h2>
+      <Table
+        label="Other failures"
+        rows={scenarios}
+        columns={[
+          [
+            'Failure of',
+            (it) => (
+              <button class="link" onClick={() => tick(it.nodes)}>
+                {domainName(it.domain)}
+              </button>
+            ),
+          ],
+          ['Records lost', lossText, 'number'],
+          ['Partitions stopped', (it) => number(it.offline + it.readOnly), 'number'],
+        ]}
+      />
+    </>
   )
 }
 

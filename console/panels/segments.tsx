@@ -14,13 +14,15 @@ export function SegmentsPanel({ topic }: OfTopic) {
   const segment = useNumberParam('open')
   const live = useLive('segments', { topic, partition, node, segment, limit: useListQuery().limit })
   const value = live.error ? undefined : live.value
-  const files = count(value?.log?.segments.total ?? 0, 'segment file')
+  const files = value?.log?.segments.total ?? 0
+  const state =
+    files === 0
+      ? `has no segment file of partition ${partition} yet`
+      : `keeps partition ${partition} in ${count(files, 'segment file')}`
   const nodes = new Set([...(value?.replicas ?? []), ...(node === null ? [] : [node])])
   return (
     <>
-      <Lead
-        title={value ? `Node ${value.node} keeps partition ${partition} in ${files}.` : 'Segments'}
-      >
+      <Lead title={value ? `Node ${value.node} ${state}.` : 'Segments'}>
         <p class="soft">
           Records are appended to the newest segment. The page cache is the operating system's copy
           of a file in memory. Bytes stay there after a flush, and are read without the disk.
@@ -40,13 +42,13 @@ export function SegmentsPanel({ topic }: OfTopic) {
       </div>
       <Loaded live={live}>
         {({ log }) =>
-          log ? (
+          log?.segments.total ? (
             <>
               <Files log={log} open={segment} />
               <Contents {...log} />
             </>
           ) : (
-            <p class="soft">The files are created when the partition is first used.</p>
+            <p class="soft">The first record creates the first file.</p>
           )
         }
       </Loaded>

@@ -4,10 +4,14 @@ import { Lead, Mark, Time } from '../parts/text.tsx'
 import { count, downText } from '../state/format.ts'
 import { outage, session, useLive } from '../state/live.ts'
 import { href, usePage, useParam } from '../state/route.ts'
-import { useRemembered, useStore } from '../state/store.ts'
+import { Store, useRemembered, useStore } from '../state/store.ts'
 import { Glossary } from './glossary.tsx'
 import { PAGES } from './pages.ts'
 import { Shortcuts } from './shortcuts.tsx'
+
+const darkQuery = matchMedia('(prefers-color-scheme: dark)')
+const systemIsDark = new Store(darkQuery.matches)
+darkQuery.addEventListener('change', ({ matches }) => systemIsDark.set(matches))
 
 export function App() {
   const name = usePage()
@@ -95,7 +99,8 @@ function SchemeSwitch() {
   useLayoutEffect(() => {
     document.documentElement.style.colorScheme = scheme
   }, [scheme])
-  const isDark = scheme ? scheme === 'dark' : matchMedia('(prefers-color-scheme: dark)').matches
+  const prefersDark = useStore(systemIsDark)
+  const isDark = scheme ? scheme === 'dark' : prefersDark
   return (
     <button class="link" onClick={() => remember(isDark ? 'light' : 'dark')}>
       {isDark ? 'Light' : 'Dark'} colours

@@ -8,6 +8,8 @@ import type { Endpoint } from '../core/endpoint.ts'
 
 /** Every node reports an election. Equal reports of different nodes within this time are one event. */
 const SAME_WITHIN_MS = 2_000
+/** Other events are about the reporting node itself, so equal words mean different events. */
+const ABOUT_THE_CLUSTER = /^(broker|partition|config)\./
 
 export const events: Endpoint<Views['events']> = {
   query: v.object(listQuery),
@@ -27,7 +29,7 @@ export const events: Endpoint<Views['events']> = {
         continue
       }
       const first = { atMs, level, event, message, nodes: [node] }
-      latest.set(message, first)
+      if (ABOUT_THE_CLUSTER.test(event)) latest.set(message, first)
       merged.push(first)
     }
     return { ...firstOf(merged.toReversed(), limit), unknown: missingTexts(missing) }

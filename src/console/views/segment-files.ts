@@ -33,19 +33,21 @@ export async function readLogFiles(
     .toReversed()
   const shown = names.slice(0, limit)
   const bases = shown.map((name) => Number.parseInt(name, 10))
+  // A file can be missing: an index is written after its segment, and retention deletes at any time.
+  const sizeOf = (name: string, suffix: string): number =>
+    disk.stat(join(dir, name.replace('.log', suffix)))?.sizeBytes ?? 0
+  // The sizes come first, or bytes that are appended meanwhile would count as not cached.
+  const sizes = shown.map((name) => sizeOf(name, '.log'))
   const cached = await bytesInPageCache(dir, shown)
   const describe = (name: string, index: number): Segment => {
-    // A file can be missing: an index is written after its segment, and retention deletes at any time.
-    const sizeOf = (suffix: string): number =>
-      disk.stat(join(dir, name.replace('.log', suffix)))?.sizeBytes ?? 0
-    const sizeBytes = sizeOf('.log')
+    const sizeBytes = sizes[index] ?? 0
     const pages = cached.get(name)
     return {
       baseOffset: bases[index] ?? 0,
       offsetEnd: bases[index - 1] ?? logEnd,
       sizeBytes,
-      indexBytes: sizeOf('.index'),
-      timeIndexBytes: sizeOf('.timeindex'),
+      indexBytes: sizeOf(name, '.index'),
+      timeIndexBytes: sizeOf(name, '.timeindex'),
       // The kernel counts whole pages, which can be more than the file holds.
       cachedBytes: pages === undefined ? null : Math.min(pages, sizeBytes),
     }

@@ -79,7 +79,7 @@ export async function gatherSetup(
   const unknown: string[] = []
   const nodes = await findHttpNodes(client, metadata.clusterId, brokers, http)
   for (const [id, why] of nodes.missing) {
-    unknown.push(`Clock, open files and flushes of broker ${id}, which only HTTP tells of: ${why}`)
+    unknown.push(`Clock, open files and flushes of broker ${id} (read over HTTP): ${why}`)
   }
   if (quorum === undefined) unknown.push("The controllers' quorum: the cluster does not tell of it")
   const topics =
