@@ -9,6 +9,7 @@ import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
+import type { ClusterClient } from '../../src/client/index.ts'
 import { logEnds, partitionsOf } from '../../src/client/offsets/index.ts'
 import { create } from '../../src/console/actions/admin.ts'
 import { singleNodeSettings } from '../harness/broker.ts'
@@ -20,7 +21,7 @@ import {
   temporaryFolder,
 } from '../harness/processes.ts'
 import { launchBrowser, Tab } from './browser.ts'
-import { clientOf, commitAll } from './site.ts'
+import { commitAll, withClient } from './site.ts'
 
 const TOPICS = 1_000
 const PARTITIONS = 10
@@ -43,8 +44,7 @@ const VIEWS = [
   'walk',
 ]
 
-async function fill(port: number): Promise<void> {
-  const client = clientOf(port)
+async function fill(client: ClusterClient): Promise<void> {
   const addTopicAndGroup = async (topic: string): Promise<void> => {
     await create(client, topic, { partitions: PARTITIONS })
     // This opens the logs. Unused ones would cost the console nothing.
@@ -56,7 +56,6 @@ async function fill(port: number): Promise<void> {
       Array.from({ length: 50 }, (_, index) => addTopicAndGroup(`t${first + index}`)),
     )
   }
-  await client.close()
 }
 
 async function startNode(main: string, kafkaPort: number, httpPort: number): Promise<Child> {
@@ -100,7 +99,7 @@ try {
   const origin = `http://127.0.0.1:${httpPort}`
   const node = await startNode(main, kafkaPort, httpPort)
   const tab = await Tab.open(browser, origin)
-  await measure(node, 'creating topics and groups', () => fill(kafkaPort))
+  await measure(node, 'creating topics and groups', () => withClient(kafkaPort, fill))
   // Long enough for the broker's own periodic work, such as the check of in-sync replicas.
   await measure(node, 'no page', () => sleep(12_000))
   await measure(node, 'first HTTP request (/health/live)', () => fetch(`${origin}/health/live`))

@@ -79,17 +79,13 @@ export class Site {
   async waitForTopic(topic: string): Promise<void> {
     await eventually(`topic ${topic}`, () => this.admin.fetchTopicOffsets(topic))
     for (const { id, port } of this.cluster.nodes) {
-      const client = clientOf(port)
-      await eventually(`${topic} on node ${id}`, () => client.topic(topic)).finally(() =>
-        client.close(),
-      )
+      await eventually(`${topic} on node ${id}`, () => withClient(port, (it) => it.topic(topic)))
     }
   }
 
   /** See {@link commitAll}. */
   async commit(group: string, topic: string, offset: number): Promise<void> {
-    const client = clientOf(this.cluster.node(1).port)
-    await commitAll(client, group, topic, offset).finally(() => client.close())
+    await withClient(this.cluster.node(1).port, (it) => commitAll(it, group, topic, offset))
   }
 
   async send(topic: string, messages: Message[]): Promise<void> {
@@ -125,10 +121,18 @@ export class Site {
   }
 }
 
-/** A client that asks the node on this port for metadata. kafkajs would choose any node. */
-export function clientOf(port: number): ClusterClient {
+/** Runs `work` with a client that asks the node on this port for metadata. kafkajs would choose any node. */
+export async function withClient<T>(
+  port: number,
+  work: (client: ClusterClient) => Promise<T>,
+): Promise<T> {
   const io = { ...nodeIo(), fetchJson: nodeFetchJson }
-  return new ClusterClient(io, [{ host: '127.0.0.1', port }], 60_000, 'test')
+  const client = new ClusterClient(io, [{ host: '127.0.0.1', port }], 60_000, 'test')
+  try {
+    return await work(client)
+  } finally {
+    await client.close()
+  }
 }
 
 /** Commits `offset` in every partition of the topic, for a group without members. */
