@@ -67,7 +67,7 @@ const SHRINKS_MAX = 30
 const ALL_LINES = 1_000_000
 /** Lines of a trace that tell what was done by clients, by misfortune and by whoever restarts nodes. */
 const HISTORY =
-  / (clients\/client \d+: |nemesis: |program: |kill |power cut |start |node \d+ (ended|crashes|starts|pauses)|cut: )/
+  / (clients\/client \d+: |applications\/app-[^:]+: |nemesis: |program: |kill |power cut |start |node \d+ (ended|crashes|starts|pauses)|cut: )/
 
 export async function runSeeds<
   Profile extends { readonly operations: number; readonly faults: number },

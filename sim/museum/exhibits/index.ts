@@ -34,6 +34,19 @@ import { sameLengthSameLog } from './53-same-length-same-log.ts'
 import { twoChangesAtATime } from './54-two-changes-at-a-time.ts'
 import { sameIdAnotherDisk } from './56-same-id-another-disk.ts'
 import { firstOneBackLeads } from './57-first-one-back-leads.ts'
+import { lateEndEndsTheNext } from './80-late-end-ends-the-next.ts'
+import { lateBatchNotVerified } from './81-late-batch-not-verified.ts'
+import { nextBatchJoinsTheLast } from './82-next-batch-joins-the-last.ts'
+import { lateMarkerEndsTheNext } from './83-late-marker-ends-the-next.ts'
+import { preparedForEver } from './84-prepared-for-ever.ts'
+import { lateCommitIsFatal } from './85-late-commit-is-fatal.ts'
+import { markerNotRetried } from './86-marker-not-retried.ts'
+import { timeoutDoesNotFence } from './87-timeout-does-not-fence.ts'
+import { readBeyondStableOffset } from './88-read-beyond-stable-offset.ts'
+import { abortsOfOneSegment } from './89-aborts-of-one-segment.ts'
+import { snapshotLosesTransaction } from './90-snapshot-loses-transaction.ts'
+import { abortedOffsetsStayPending } from './91-aborted-offsets-stay-pending.ts'
+import { liveOffsetsDifferFromLog } from './92-live-offsets-differ-from-log.ts'
 
 /** In the order of their numbers. */
 export const exhibits: readonly Exhibit[] = [
@@ -72,4 +85,17 @@ export const exhibits: readonly Exhibit[] = [
   twoChangesAtATime,
   sameIdAnotherDisk,
   firstOneBackLeads,
+  lateEndEndsTheNext,
+  lateBatchNotVerified,
+  nextBatchJoinsTheLast,
+  lateMarkerEndsTheNext,
+  preparedForEver,
+  lateCommitIsFatal,
+  markerNotRetried,
+  timeoutDoesNotFence,
+  readBeyondStableOffset,
+  abortsOfOneSegment,
+  snapshotLosesTransaction,
+  abortedOffsetsStayPending,
+  liveOffsetsDifferFromLog,
 ]

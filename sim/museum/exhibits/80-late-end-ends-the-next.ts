@@ -1,0 +1,16 @@
+import type { Exhibit } from '../exhibit.ts'
+
+export const lateEndEndsTheNext: Exhibit = {
+  name: 'late-end-ends-the-next',
+  title: 'A delayed EndTxn of the previous transaction ends the current one',
+  source: 'Jepsen on Bufstream 0.1.0, KIP-890',
+  profile: 'transactions',
+  seeds: 12,
+  patches: [
+    {
+      file: 'src/coordinators/transactions/end.ts',
+      find: 'const errorCode = checkProducer(txn, call)',
+      replace: 'const errorCode = isOneEpochBehind(txn, call) ? 0 : checkProducer(txn, call)',
+    },
+  ],
+}

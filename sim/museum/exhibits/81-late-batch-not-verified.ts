@@ -1,0 +1,17 @@
+import type { Exhibit } from '../exhibit.ts'
+
+export const lateBatchNotVerified: Exhibit = {
+  name: 'late-batch-not-verified',
+  title:
+    'A leader appends a late batch without asking the coordinator, and nobody ends its transaction',
+  source: 'KIP-890',
+  profile: 'transactions',
+  seeds: 12,
+  patches: [
+    {
+      file: 'src/server/transactions/verifier.ts',
+      find: "!addsPartitions && !settings.get('transaction.partition.verification.enable')",
+      replace: '!addsPartitions',
+    },
+  ],
+}

@@ -1,0 +1,23 @@
+import type { Exhibit } from '../exhibit.ts'
+
+export const nextBatchJoinsTheLast: Exhibit = {
+  name: 'next-batch-joins-the-last',
+  title:
+    "A batch that overtakes the previous transaction's marker counts as part of that transaction",
+  source: 'KAFKA-18575',
+  profile: 'transactions',
+  seeds: 12,
+  patches: [
+    {
+      file: 'src/server/transactions/verification.ts',
+      find: 'known?.producerEpoch === producer.producerEpoch &&',
+      replace: 'known !== null &&',
+    },
+    {
+      file: 'src/server/transactions/marker-writer.ts',
+      find: 'return hasOpenTransaction(partition, marker)',
+      replace:
+        'return hasOpenTransaction(partition, marker) && partition.log.producer(marker.producerId)?.producerEpoch === marker.producerEpoch',
+    },
+  ],
+}

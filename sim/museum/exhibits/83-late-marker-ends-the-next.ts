@@ -1,0 +1,16 @@
+import type { Exhibit } from '../exhibit.ts'
+
+export const lateMarkerEndsTheNext: Exhibit = {
+  name: 'late-marker-ends-the-next',
+  title: 'A delayed copy of a marker ends the next transaction',
+  source: 'KIP-1228',
+  profile: 'transactions',
+  seeds: 12,
+  patches: [
+    {
+      file: 'src/server/transactions/marker-writer.ts',
+      find: 'if (isLateCopy(found, marker))',
+      replace: 'if (false)',
+    },
+  ],
+}

@@ -1,0 +1,16 @@
+import type { Exhibit } from '../exhibit.ts'
+
+export const preparedForEver: Exhibit = {
+  name: 'prepared-for-ever',
+  title: 'A new coordinator does not finish a transaction whose outcome is decided',
+  source: 'KIP-98; the symptom of KAFKA-19999',
+  profile: 'transactions',
+  seeds: 12,
+  patches: [
+    {
+      file: 'src/coordinators/transactions/machine.ts',
+      find: 'awaitDecisions(step, prepared)',
+      replace: '',
+    },
+  ],
+}

@@ -1,0 +1,16 @@
+import type { Exhibit } from '../exhibit.ts'
+
+export const lateCommitIsFatal: Exhibit = {
+  name: 'late-commit-is-fatal',
+  title: 'A commit that meets the abort after a timeout gets INVALID_TXN_STATE',
+  source: 'KAFKA-20785',
+  profile: 'transactions',
+  seeds: 12,
+  patches: [
+    {
+      file: 'src/coordinators/transactions/end.ts',
+      find: 'const isTooLate = call.bumpsEpoch && call.isCommit',
+      replace: 'const isTooLate = false',
+    },
+  ],
+}

@@ -1,0 +1,16 @@
+import type { Exhibit } from '../exhibit.ts'
+
+export const markerNotRetried: Exhibit = {
+  name: 'marker-not-retried',
+  title: 'The coordinator stops sending a marker after the first error',
+  source: 'KAFKA-9749',
+  profile: 'transactions',
+  seeds: 12,
+  patches: [
+    {
+      file: 'src/server/transactions/marker-sender.ts',
+      find: 'if (done.length < partitions.length)',
+      replace: 'if (false)',
+    },
+  ],
+}

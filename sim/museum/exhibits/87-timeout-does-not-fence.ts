@@ -1,0 +1,16 @@
+import type { Exhibit } from '../exhibit.ts'
+
+export const timeoutDoesNotFence: Exhibit = {
+  name: 'timeout-does-not-fence',
+  title: 'A timed-out producer keeps its epoch, and commits the second half of its transaction',
+  source: 'KAFKA-6119, Redpanda #23131',
+  profile: 'transactions',
+  seeds: 12,
+  patches: [
+    {
+      file: 'src/coordinators/transactions/expiry.ts',
+      find: 'abortAndFence(step, id, txn)',
+      replace: "step.store(id, { ...txn, state: 'PrepareAbort', version: 0 })",
+    },
+  ],
+}

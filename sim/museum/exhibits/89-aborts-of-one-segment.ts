@@ -1,0 +1,16 @@
+import type { Exhibit } from '../exhibit.ts'
+
+export const abortsOfOneSegment: Exhibit = {
+  name: 'aborts-of-one-segment',
+  title: 'The list of aborted transactions lacks those whose marker is in a later segment',
+  source: 'AutoMQ #754',
+  profile: 'transactions',
+  seeds: 12,
+  patches: [
+    {
+      file: 'src/log/segments/txn-index.ts',
+      find: 'if (txn.lastStableOffset >= offsetEnd) return true\n    }\n    return false',
+      replace: '}\n    return true',
+    },
+  ],
+}

@@ -1,0 +1,16 @@
+import type { Exhibit } from '../exhibit.ts'
+
+export const snapshotLosesTransaction: Exhibit = {
+  name: 'snapshot-loses-transaction',
+  title: 'A producer snapshot does not store the open transaction',
+  source: 'Redpanda #30003',
+  profile: 'transactions',
+  seeds: 12,
+  patches: [
+    {
+      file: 'src/log/producers/producer-snapshot.ts',
+      find: 'writeInt64(bytes, entry.txnFirstOffset, at + 38)',
+      replace: 'writeInt64(bytes, -1, at + 38)',
+    },
+  ],
+}

@@ -1,0 +1,17 @@
+import type { Exhibit } from '../exhibit.ts'
+
+export const abortedOffsetsStayPending: Exhibit = {
+  name: 'aborted-offsets-stay-pending',
+  title:
+    'The offsets of an aborted transaction stay pending, so OffsetFetch answers UNSTABLE_OFFSET_COMMIT for ever',
+  source: 'Redpanda #6423, KAFKA-16371',
+  profile: 'transactions',
+  seeds: 12,
+  patches: [
+    {
+      file: 'src/coordinators/groups/stored.ts',
+      find: 'this.pending.delete(producerId)',
+      replace: 'if (isCommit) this.pending.delete(producerId)',
+    },
+  ],
+}

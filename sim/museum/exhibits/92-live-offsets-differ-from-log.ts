@@ -1,0 +1,16 @@
+import type { Exhibit } from '../exhibit.ts'
+
+export const liveOffsetsDifferFromLog: Exhibit = {
+  name: 'live-offsets-differ-from-log',
+  title: 'The group coordinator writes offsets as transactional, but applies them as plain commits',
+  source: 'Redpanda #31483',
+  profile: 'transactions',
+  seeds: 12,
+  patches: [
+    {
+      file: 'src/coordinators/runtime/shard-driver.ts',
+      find: 'const transactionalProducerId = producer?.producerId ?? -1',
+      replace: 'const transactionalProducerId = -1',
+    },
+  ],
+}
