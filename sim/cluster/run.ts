@@ -96,6 +96,7 @@ export class ClusterRun {
     const startMs = this.world.nowMs
     for (let faults = 0; !this.workload.isDone;) {
       await this.#sleep(this.#nemesis.gapMs())
+      if (this.transactions !== null && faults % 2 === 0) await this.transactions.criticalMoment()
       if (failure !== null) throw failure
       if (this.world.nowMs > startMs + WORK_MS_MAX) break
       if (faults++ < this.#profile.faults) this.#nemesis.strike()

@@ -52,10 +52,16 @@ export class LocalReplica {
 
   /** Also wakes waiting requests. `newBytes` estimates how much more consumers can now read. */
   raiseHighWatermark(end: number, newBytes: number): void {
+    const { log } = this
+    const blockedAt = log.firstUnstableOffset === null ? null : log.lastStableOffset
     this.#highWatermark = end
-    this.log.highWatermark = end
+    log.highWatermark = end
+    const bytes = Math.max(1, newBytes)
+    let stableBytes = bytes
+    // Records behind an open transaction become visible all at once, and we do not know their size.
+    if (blockedAt !== null) stableBytes = log.lastStableOffset > blockedAt ? Infinity : 0
     this.committed.advance(end)
-    this.readers.notify(Math.max(1, newBytes))
+    this.readers.notify(bytes, stableBytes)
   }
 
   /** Reloads the high watermark from the log after a truncation. Throws LogError. */

@@ -13,7 +13,7 @@ import { Pace } from './connections/turns.ts'
 
 type Request = Decoded<typeof FetchRequest>
 
-const READ_COMMITTED = 1
+export const READ_COMMITTED = 1
 /** From this version on, consumers may read from followers (KIP-392). */
 const ANY_REPLICA_SINCE = 11
 /** The first version that identifies topics by id. */

@@ -25,6 +25,8 @@ export interface ApplicationOptions {
   readonly router: Router
   /** Has other connections, so its requests can overtake those of `router`. */
   readonly sideRouter: Router
+  /** Called just before a commit or abort is sent. */
+  onEnding(): void
 }
 
 /**
@@ -89,6 +91,7 @@ export class Application {
   /** Returns false if the producer cannot go on in its epoch. */
   async #end(entry: Entry): Promise<boolean> {
     const { id, ledger, prng, router } = this.options
+    this.options.onEnding()
     if (prng.chance(0.1)) return this.#abortDuringProduce(entry)
     const outcome = prng.chance(0.75) ? 'commit' : 'abort'
     if (this.#producer.protocol === 'tv2')

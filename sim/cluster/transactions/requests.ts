@@ -22,7 +22,7 @@ export async function fetchCommitted(
   router: Router,
   to: TopicPartition,
   fetchOffset: number,
-  { maxBytes = 1_000_000, maxWaitMs = 0 } = {},
+  { maxBytes = 1_000_000, minBytes = 1, maxWaitMs = 0 } = {},
 ): Promise<CommittedRead> {
   const partitions = [{ partition: to.partition, fetchOffset, partitionMaxBytes: maxBytes }]
   const topics = [{ topic: to.topic, partitions }]
@@ -30,7 +30,7 @@ export async function fetchCommitted(
     to,
     api: [kafka.FetchRequest, kafka.FetchResponse],
     version: 12,
-    request: { maxWaitMs, minBytes: 1, isolationLevel: READ_COMMITTED, topics },
+    request: { maxWaitMs, minBytes, isolationLevel: READ_COMMITTED, topics },
     pick({ responses }) {
       const found = responses[0]?.partitions[0]
       // A former leader that has lost its disk answers this. Ask the current one.

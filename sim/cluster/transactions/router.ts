@@ -16,8 +16,8 @@ import { isTrouble } from '../operation.ts'
 /** Both internal topics have this many partitions in the simulator. */
 const SHARDS = 2
 const RETRY_MS_MAX = 1_000
-/** Longer than all faults of a run together. */
-const PATIENCE_MS = 15 * 60_000
+/** Longer than all faults of a run and the recovery after them. */
+const PATIENCE_MS = 6 * 60_000
 
 const RETRIABLE: ReadonlySet<number> = new Set([
   errorCodes.CONCURRENT_TRANSACTIONS,

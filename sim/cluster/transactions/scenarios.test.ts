@@ -193,6 +193,22 @@ describe('read_committed', () => {
       expect(await scene.read(FIRST)).toEqual(['b', 'b'])
     }))
 
+  test('keeps a fetch waiting during a transaction, and wakes it at the marker', () =>
+    play({}, async (scene) => {
+      const producer = await scene.producer('a', 'tv2')
+      const value = 'x'.repeat(1_000)
+      const startMs = scene.world.nowMs
+      const waiting = fetchCommitted(scene.newRouter(), FIRST, 0, {
+        minBytes: 500,
+        maxWaitMs: 10_000,
+      })
+      await scene.sleep(200)
+      await producer.send(FIRST, value)
+      await producer.end('commit')
+      expect((await waiting).values).toEqual([value])
+      expect(scene.world.nowMs - startMs).toBeLessThan(10_000)
+    }))
+
   test('ends at the log start when Kafka Streams purges into an open transaction', () =>
     play({}, async (scene) => {
       const producer = await scene.producer('a', 'tv2')

@@ -38,6 +38,7 @@ export class TransactionWorkload {
   readonly #pauseMs: number
   #isUpgraded = false
   #isStopped = false
+  #onEnding = (): void => {}
 
   constructor(world: World, profile: ClusterProfile, plan: TransactionPlan) {
     this.#plan = plan
@@ -52,7 +53,12 @@ export class TransactionWorkload {
       return new Router(client, nodeIds)
     }
     this.#reader = routerOf('reader')
-    const shared = { ledger: this.ledger, prng: this.#prng, timeoutMs: plan.timeoutMs }
+    const shared = {
+      ledger: this.ledger,
+      prng: this.#prng,
+      timeoutMs: plan.timeoutMs,
+      onEnding: () => this.#onEnding(),
+    }
     this.#applications = Array.from({ length: plan.producers }, (_, index) => {
       const id = `app-${index}`
       return new Application({
@@ -76,6 +82,19 @@ export class TransactionWorkload {
 
   stop(): void {
     this.#isStopped = true
+  }
+
+  /**
+   * Resolves in the middle of the next commit or abort, if one starts soon. These take only
+   * milliseconds, so a fault at a random time would rarely hit one.
+   */
+  async criticalMoment(): Promise<void> {
+    const { client } = this.#reader
+    await Promise.race([
+      new Promise<void>((resolve) => (this.#onEnding = resolve)),
+      client.sleep(1_000),
+    ])
+    await client.sleep(this.#prng.float() * this.#prng.pick([3, 30]))
   }
 
   /** Null if all is settled and right, otherwise what is not settled yet. Throws Violation. */

@@ -5,7 +5,7 @@ export const lateEndEndsTheNext: Exhibit = {
   title: 'A delayed EndTxn of the previous transaction ends the current one',
   source: 'Jepsen on Bufstream 0.1.0, KIP-890',
   profile: 'transactions',
-  seeds: 12,
+  seeds: 100,
   patches: [
     {
       file: 'src/coordinators/transactions/end.ts',

@@ -6,7 +6,7 @@ export const lateBatchNotVerified: Exhibit = {
     'A leader appends a late batch without asking the coordinator, and nobody ends its transaction',
   source: 'KIP-890',
   profile: 'transactions',
-  seeds: 12,
+  seeds: 30,
   patches: [
     {
       file: 'src/server/transactions/verifier.ts',

@@ -6,7 +6,7 @@ export const nextBatchJoinsTheLast: Exhibit = {
     "A batch that overtakes the previous transaction's marker counts as part of that transaction",
   source: 'KAFKA-18575',
   profile: 'transactions',
-  seeds: 12,
+  seeds: 100,
   patches: [
     {
       file: 'src/server/transactions/verification.ts',

@@ -5,7 +5,7 @@ export const lateMarkerEndsTheNext: Exhibit = {
   title: 'A delayed copy of a marker ends the next transaction',
   source: 'KIP-1228',
   profile: 'transactions',
-  seeds: 12,
+  seeds: 30,
   patches: [
     {
       file: 'src/server/transactions/marker-writer.ts',

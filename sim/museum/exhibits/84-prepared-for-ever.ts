@@ -5,7 +5,7 @@ export const preparedForEver: Exhibit = {
   title: 'A new coordinator does not finish a transaction whose outcome is decided',
   source: 'KIP-98; the symptom of KAFKA-19999',
   profile: 'transactions',
-  seeds: 12,
+  seeds: 100,
   patches: [
     {
       file: 'src/coordinators/transactions/machine.ts',

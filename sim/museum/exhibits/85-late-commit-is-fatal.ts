@@ -5,7 +5,7 @@ export const lateCommitIsFatal: Exhibit = {
   title: 'A commit that meets the abort after a timeout gets INVALID_TXN_STATE',
   source: 'KAFKA-20785',
   profile: 'transactions',
-  seeds: 12,
+  seeds: 100,
   patches: [
     {
       file: 'src/coordinators/transactions/end.ts',

@@ -5,7 +5,7 @@ export const markerNotRetried: Exhibit = {
   title: 'The coordinator stops sending a marker after the first error',
   source: 'KAFKA-9749',
   profile: 'transactions',
-  seeds: 12,
+  seeds: 100,
   patches: [
     {
       file: 'src/server/transactions/marker-sender.ts',

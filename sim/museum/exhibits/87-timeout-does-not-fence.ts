@@ -5,7 +5,7 @@ export const timeoutDoesNotFence: Exhibit = {
   title: 'A timed-out producer keeps its epoch, and commits the second half of its transaction',
   source: 'KAFKA-6119, Redpanda #23131',
   profile: 'transactions',
-  seeds: 12,
+  seeds: 100,
   patches: [
     {
       file: 'src/coordinators/transactions/expiry.ts',

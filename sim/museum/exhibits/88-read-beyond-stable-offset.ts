@@ -5,7 +5,7 @@ export const readBeyondStableOffset: Exhibit = {
   title: 'A read_committed fetch returns records of an open transaction',
   source: 'KAFKA-9807',
   profile: 'transactions',
-  seeds: 12,
+  seeds: 30,
   patches: [
     {
       file: 'src/replication/partition.ts',

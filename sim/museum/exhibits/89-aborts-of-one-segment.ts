@@ -5,7 +5,7 @@ export const abortsOfOneSegment: Exhibit = {
   title: 'The list of aborted transactions lacks those whose marker is in a later segment',
   source: 'AutoMQ #754',
   profile: 'transactions',
-  seeds: 12,
+  seeds: 100,
   patches: [
     {
       file: 'src/log/segments/txn-index.ts',

@@ -5,7 +5,7 @@ export const snapshotLosesTransaction: Exhibit = {
   title: 'A producer snapshot does not store the open transaction',
   source: 'Redpanda #30003',
   profile: 'transactions',
-  seeds: 12,
+  seeds: 100,
   patches: [
     {
       file: 'src/log/producers/producer-snapshot.ts',

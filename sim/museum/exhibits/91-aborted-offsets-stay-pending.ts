@@ -6,7 +6,7 @@ export const abortedOffsetsStayPending: Exhibit = {
     'The offsets of an aborted transaction stay pending, so OffsetFetch answers UNSTABLE_OFFSET_COMMIT for ever',
   source: 'Redpanda #6423, KAFKA-16371',
   profile: 'transactions',
-  seeds: 12,
+  seeds: 100,
   patches: [
     {
       file: 'src/coordinators/groups/stored.ts',

@@ -5,7 +5,7 @@ export const liveOffsetsDifferFromLog: Exhibit = {
   title: 'The group coordinator writes offsets as transactional, but applies them as plain commits',
   source: 'Redpanda #31483',
   profile: 'transactions',
-  seeds: 12,
+  seeds: 30,
   patches: [
     {
       file: 'src/coordinators/runtime/shard-driver.ts',

@@ -15,6 +15,7 @@ export function awaitBytes(
   minBytes: number,
   maxWaitMs: number,
   onceGone: (handler: () => void) => () => void,
+  isReadCommitted = false,
 ): Promise<boolean> {
   return new Promise((resolve) => {
     let bytes = bytesReady
@@ -27,8 +28,8 @@ export function awaitBytes(
     const timer = clock.after(maxWaitMs, () => finish(true))
     for (const list of lists) {
       leave.push(
-        list.add((newBytes) => {
-          bytes += newBytes
+        list.add((newBytes, stableBytes) => {
+          bytes += isReadCommitted ? stableBytes : newBytes
           if (bytes >= minBytes) finish(true)
         }),
       )

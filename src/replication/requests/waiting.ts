@@ -68,9 +68,12 @@ export class CommitWaiters {
   }
 }
 
+/** `stableBytes` is what has become visible to read_committed consumers. */
+type DataListener = (newBytes: number, stableBytes: number) => void
+
 /** Fetch requests that wait for bytes, possibly on many partitions at once. */
 export class DataWaiters {
-  readonly #listeners = new Set<(newBytes: number) => void>()
+  readonly #listeners = new Set<DataListener>()
 
   get count(): number {
     return this.#listeners.size
@@ -80,13 +83,13 @@ export class DataWaiters {
    * @param listener called with the bytes that have become visible. Returns a function that ends
    *   the waiting.
    */
-  add(listener: (newBytes: number) => void): () => void {
+  add(listener: DataListener): () => void {
     this.#listeners.add(listener)
     return () => this.#listeners.delete(listener)
   }
 
-  notify(newBytes: number): void {
+  notify(newBytes: number, stableBytes = newBytes): void {
     if (this.#listeners.size === 0) return
-    for (const listener of this.#listeners) listener(newBytes)
+    for (const listener of this.#listeners) listener(newBytes, stableBytes)
   }
 }

@@ -8,7 +8,7 @@ import { errorCodes, FetchRequest, FetchResponse } from '../../protocol/index.ts
 import { awaitBytes } from '../../replication/index.ts'
 import type { DataWaiters, FetchOutcome, FetchPlan, FetchTarget } from '../../replication/index.ts'
 import type { Decoded, Draft } from '../../wire/index.ts'
-import { fetchingReplica, Reading, topicRefOf } from '../fetch-reading.ts'
+import { fetchingReplica, READ_COMMITTED, Reading, topicRefOf } from '../fetch-reading.ts'
 import type { Read } from '../fetch-reading.ts'
 import { defineHandler } from '../handler.ts'
 import type { RequestContext } from '../handler.ts'
@@ -133,7 +133,16 @@ class Fetching {
     const { clock } = this.#broker.io
     const { minBytes, maxWaitMs } = this.#request
     const { onceGone } = this.#context
-    const isWanted = await awaitBytes(clock, lists, bytes, minBytes, maxWaitMs, onceGone)
+    const isReadCommitted = this.#request.isolationLevel === READ_COMMITTED
+    const isWanted = await awaitBytes(
+      clock,
+      lists,
+      bytes,
+      minBytes,
+      maxWaitMs,
+      onceGone,
+      isReadCommitted,
+    )
     return isWanted ? this.#readAgain() : this.#response([])
   }
 
