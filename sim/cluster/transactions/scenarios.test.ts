@@ -2,6 +2,7 @@
 import { describe, expect, test } from 'vitest'
 import { ZERO_UUID } from '../../../src/base/index.ts'
 import * as kafka from '../../../src/protocol/index.ts'
+import { LOG_DIR } from '../profile.ts'
 import { FIRST, TOPIC } from './plan.ts'
 import {
   createTopic,
@@ -258,6 +259,33 @@ describe('a restart', () => {
         expect(other.identity.producerId).toBeGreaterThan(producer.identity.producerId)
       }),
   )
+
+  test('after a power cut still has the index file of aborted transactions', () =>
+    play({ topicConfigs: { 'segment.ms': '20000' } }, async (scene) => {
+      const producer = await scene.producer('a', 'tv2')
+      for (let segments = 0; segments < 6; segments++) {
+        await producer.send(FIRST, 'aborted')
+        // Each pause lets the background flush move the recovery point.
+        await scene.sleep(12_000)
+        await producer.end('abort')
+        await scene.sleep(12_000)
+        await scene.restart('powerCut')
+        expect(await scene.read(FIRST)).toEqual([])
+      }
+    }))
+
+  test('drops garbage that a power cut left at the end of that file', () =>
+    play({}, async (scene) => {
+      const producer = await scene.producer('a', 'tv2')
+      await producer.send(FIRST, 'aborted')
+      await producer.end('abort')
+      await scene.sleep(12_000)
+      const { disk } = scene.leaderOf(FIRST).machine.process('tear').io
+      const path = `${LOG_DIR}/${TOPIC}-0/${'0'.repeat(20)}.txnindex`
+      disk.writeFile(path, Buffer.concat([disk.readFile(path), Buffer.alloc(100, 0xff)]))
+      await scene.restart('kill')
+      expect(await scene.read(FIRST)).toEqual([])
+    }))
 
   test('after a power cut of all nodes tears nothing, if only the data topic asks for flushes', () =>
     play({ nodes: 3, properties: { 'log.flush.before.ack': 'false' } }, async (scene) => {

@@ -32,10 +32,10 @@ export async function seal(log: LogState): Promise<void> {
   const { backlog, env } = log
   if (!backlog.needsSealing) return
   await env.health.guard(async () => {
+    // Recovery may have rebuilt the indexes of older segments.
+    spillIndexes(log)
     const isFlushed = backlog.unsettledBytes === 0 && log.durableEnd === log.logEnd
     if (!isFlushed || log.epochFile.isStale || !log.directory.isDurable) await syncEverything(log)
-    // Recovery may have rebuilt the indexes of older segments.
-    for (const { indexes } of log.segments) indexes.spill()
     const active = activeSegment(log)
     active.seal()
     if (active.onDisk) log.snapshots.write(log.logEnd, log.producers)
@@ -104,7 +104,7 @@ async function syncEverything(log: LogState): Promise<void> {
     log.directory.changed()
     backlog.unsnapshottedBytes = 0
   }
-  for (const { indexes } of log.segments) indexes.spill()
+  spillIndexes(log)
   if (backlog.hasUnsavedGap) await saveCleanEnd(log)
   await saveEpochs(log)
   await syncRecords(log)
@@ -116,6 +116,17 @@ async function syncEverything(log: LogState): Promise<void> {
   backlog.sinceMs = backlog.unsettledBytes > 0 ? env.clock.monotonicMs() : null
   env.checkpoints.writeSoon('recoveryPoint')
   removeOldSnapshots(log)
+}
+
+/**
+ * A transaction index gets its file at the first abort, and that name must be synced too. Readers
+ * rebuild the other indexes, but a missing transaction index would show them aborted records.
+ */
+function spillIndexes({ segments, directory }: LogState): void {
+  for (const { indexes } of segments) {
+    indexes.spill()
+    if (indexes.takeIsTxnFileNew()) directory.changed()
+  }
 }
 
 function syncIndexes({ segments, env }: LogState): Promise<void> {

@@ -27,6 +27,7 @@ export class EntryFile {
   #pendingCount = 0
   #unsynced = false
   #isOnDisk = false
+  #isNew = false
   /** Zeros follow the last entry. */
   #hasTail = false
 
@@ -135,6 +136,13 @@ export class EntryFile {
     this.#hasTail = false
   }
 
+  /** True if the file was created since the last call, so that its name is not durable yet. */
+  takeIsNew(): boolean {
+    const isNew = this.#isNew
+    this.#isNew = false
+    return isNew
+  }
+
   /** fdatasync of the entries in the file, where they changed. */
   async sync(): Promise<void> {
     if (!this.#unsynced) return
@@ -203,8 +211,10 @@ export class EntryFile {
   }
 
   #createIfMissing(): void {
-    if (!this.#isOnDisk) this.#file.create()
+    if (this.#isOnDisk) return
+    this.#file.create()
     this.#isOnDisk = true
+    this.#isNew = true
   }
 
   *#readStored(index: number, hot: boolean): Steps<Buffer> {

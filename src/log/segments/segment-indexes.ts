@@ -137,6 +137,11 @@ export class SegmentIndexes {
     for (const file of this.#usedFiles()) file.spill()
   }
 
+  /** See {@link EntryFile.takeIsNew}. */
+  takeIsTxnFileNew(): boolean {
+    return this.#txns?.file.takeIsNew() ?? false
+  }
+
   spillIfCrowded(): void {
     if (this.#offsets?.file.isCrowded === true) this.spill()
   }

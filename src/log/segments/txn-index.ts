@@ -58,7 +58,15 @@ export class TxnIndex {
 
   /** Removes the transactions whose marker lies at or above `offset`. */
   *truncateTo(offset: number, hot: boolean): Steps<void> {
-    this.file.cut(yield* this.file.countUpTo(offset - 1, lastOffsetAt, hot))
+    const stored = yield* this.entries(hot)
+    const hasPending = this.file.count > stored.length
+    if (hasPending) return this.file.cut(yield* this.file.countUpTo(offset - 1, lastOffsetAt, hot))
+    // A power cut can leave zeros or garbage at the end, which would mislead a binary search.
+    const last = stored.findLastIndex(
+      ({ firstOffset, lastOffset }) =>
+        0 <= firstOffset && firstOffset < lastOffset && lastOffset < offset,
+    )
+    this.file.cut(last + 1)
   }
 }
 
