@@ -491,6 +491,13 @@ describe('DescribeAcls', () => {
 })
 
 describe('transactions', () => {
+  test('a node that formats itself offers the protocol of KIP-890', () => {
+    const feature = client.apiVersions?.finalizedFeatures.find(
+      ({ name }) => name === 'transaction.version',
+    )
+    expect(feature?.maxVersionLevel).toBe(2)
+  })
+
   test('each new producer of a transactional id gets a higher epoch', async () => {
     const first = await initTransactions('twice')
     expect(await initTransactions('twice')).toBeGreaterThan(first)

@@ -1,6 +1,5 @@
 import { randomUuid } from '../../base/index.ts'
 import { nodeClock, nodeDisk, nodeEntropy } from '../../io/index.ts'
-import { METADATA_VERSION, METADATA_VERSION_LATEST } from '../../metadata/index.ts'
 import { formatDirectories, readIdentity } from '../../quorum/index.ts'
 import { UsageError } from '../failure.ts'
 import type { LocalNode } from './plan.ts'
@@ -42,7 +41,6 @@ export async function prepareLocalCluster(
       dirs: [logDir],
       metadataLogDir: logDir,
       standalone: null,
-      features: new Map([[METADATA_VERSION, METADATA_VERSION_LATEST]]),
       ignoreFormatted: false,
     })
   }

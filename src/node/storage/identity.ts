@@ -5,7 +5,6 @@
 import { randomUuid } from '../../base/index.ts'
 import type { Disk, Io } from '../../io/index.ts'
 import { OF_ZOOKEEPER } from '../../log/index.ts'
-import { METADATA_VERSION, METADATA_VERSION_LATEST } from '../../metadata/index.ts'
 import { formatDirectories, METADATA_LOG_DIRECTORY, readIdentity } from '../../quorum/index.ts'
 import type { DirectoryIdentity } from '../../quorum/index.ts'
 import type { NodeConfig } from '../config/node-config.ts'
@@ -68,8 +67,6 @@ export async function establishIdentity(io: Io, config: NodeConfig): Promise<Ide
     dirs: config.logDirs,
     metadataLogDir: config.metadataLogDir,
     standalone: CONTROLLER_ALONE,
-    // Finalize only implemented features, because clients and other nodes rely on them.
-    features: new Map([[METADATA_VERSION, METADATA_VERSION_LATEST]]),
     ignoreFormatted: true,
   })
   return { clusterId, nodeId }

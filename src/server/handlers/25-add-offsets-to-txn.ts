@@ -6,14 +6,15 @@ import {
   errorCodes,
 } from '../../protocol/index.ts'
 import { defineHandler } from '../handler.ts'
+import type { Broker } from '../services.ts'
 import { fencedSince } from '../transactions/old-clients.ts'
+
+const POLL_MS = 20
+const POLLS_MAX = 100
 
 export const addOffsetsToTxn = defineHandler(AddOffsetsToTxnRequest, AddOffsetsToTxnResponse, {
   async handle(broker, request, { apiVersion }) {
-    // A producer looks for the group's coordinator only after this request.
-    if (broker.image().topics.byName(OFFSETS_TOPIC) === undefined) {
-      await broker.controller.ensureTopic(OFFSETS_TOPIC)
-    }
+    await ensureOffsetsTopic(broker)
     const partition = broker.groups.shards.partitionFor(request.groupId)
     const errors = await broker.transactions.addPartitions({
       ...request,
@@ -27,3 +28,15 @@ export const addOffsetsToTxn = defineHandler(AddOffsetsToTxnRequest, AddOffsetsT
       : { errorCode: fencedSince(2, apiVersion, errorCode) }
   },
 })
+
+/**
+ * A producer looks for the group's coordinator only after this request, so the topic may not exist
+ * yet. Wait until this node sees it, because kafkajs does not retry.
+ */
+async function ensureOffsetsTopic(broker: Broker): Promise<void> {
+  const exists = (): boolean => broker.image().topics.byName(OFFSETS_TOPIC) !== undefined
+  if (exists() || (await broker.controller.ensureTopic(OFFSETS_TOPIC)) !== 0) return
+  for (let polls = 0; polls < POLLS_MAX && !exists(); polls++) {
+    await new Promise<void>((resolve) => broker.io.clock.after(POLL_MS, resolve))
+  }
+}
