@@ -104,6 +104,9 @@ export function drawCluster(
   const faultKinds = rottingNode === null ? drawn : withRot(drawn)
   // Somebody has to look for what nobody reads.
   if (rottingNode !== null) shared.set('log.scrub.interval.ms', '2000')
+  const transactions = drawTransactions(seed, transactionShare)
+  for (const [key, value] of Object.entries(transactions?.nodeProperties ?? {}))
+    shared.set(key, value)
   const operations = prng.int(60, 400)
   const faults = faultKinds.length === 0 ? 0 : prng.int(3, 25)
   const clients = prng.int(2, 4)
@@ -130,7 +133,7 @@ export function drawCluster(
     faults: Math.min(faults, bounds.faultsMax ?? Infinity),
     faultGapMs,
     rottingNode,
-    transactions: drawTransactions(seed, transactionShare),
+    transactions,
   }
 }
 

@@ -15,7 +15,7 @@ import type { ProfileBounds } from '../seeds.ts'
 
 export function drawOutage(seed: number, bounds: ProfileBounds = {}): ClusterProfile {
   const prng = new World({ seed }).prng('outage profile')
-  const cluster = drawCluster(seed, bounds)
+  const cluster = drawCluster(seed, bounds, 0)
   const outages = prng.int(1, 5)
   return {
     ...cluster,
@@ -32,6 +32,5 @@ export function drawOutage(seed: number, bounds: ProfileBounds = {}): ClusterPro
     faults: Math.min(outages, bounds.faultsMax ?? Infinity),
     faultGapMs: prng.pick([[20, 400] as const, [200, 4_000] as const]),
     rottingNode: null,
-    transactions: null,
   }
 }

@@ -14,6 +14,8 @@ export interface TransactionPlan {
   /** `transaction.version` goes from 0 to 2 once this many transactions have begun. */
   readonly upgradeAfter: number
   readonly topicConfigs: Readonly<Record<string, string>>
+  /** In some seeds these make the cleaner work on the topic and on both internal topics. */
+  readonly nodeProperties: Readonly<Record<string, string>>
   /** At the end all nodes restart, and must rebuild the same state from their logs. */
   readonly checksReplay: boolean
 }
@@ -26,11 +28,24 @@ export interface TransactionPlan {
 export function drawTransactions(seed: number, share: number): TransactionPlan | null {
   const prng = new World({ seed }).prng('transaction plan')
   if (prng.float() >= share) return null
-  return {
+  const plan = {
     producers: prng.int(2, 3),
     timeoutMs: prng.pick([1_000, 4_000]),
     upgradeAfter: prng.pick([0, 0, 10, Infinity]),
     topicConfigs: prng.chance(0.5) ? { 'segment.ms': '3000' } : {},
     checksReplay: prng.chance(0.3),
+    nodeProperties: {},
+  }
+  if (prng.chance(0.7)) return plan
+  return {
+    ...plan,
+    // All keys differ, so the cleaner may remove only aborted records and their markers.
+    topicConfigs: { 'cleanup.policy': 'compact', 'internal.segment.bytes': '1000' },
+    nodeProperties: {
+      'log.roll.ms': '5000',
+      'log.cleaner.backoff.ms': '1000',
+      'log.cleaner.delete.retention.ms': '3000',
+      'log.cleaner.dedupe.buffer.size': '2097152',
+    },
   }
 }

@@ -72,7 +72,8 @@ export class Router {
     const endMs = world.nowMs + PATIENCE_MS
     for (let pauseMs = 5; ; pauseMs = Math.min(3 * pauseMs, RETRY_MS_MAX)) {
       const result = await this.#sendOnce(call)
-      const outcome = `${call.api[0].name} for ${call.to?.topic}-${call.to?.partition} gets ${result?.errorCode ?? 'no answer'}`
+      const target = call.to === null ? 'any node' : `${call.to.topic}-${call.to.partition}`
+      const outcome = `${call.api[0].name} for ${target} gets ${result?.errorCode ?? 'no answer'}`
       world.note(`${name}: ${outcome}`)
       if (result && !isTrouble(result.errorCode) && !RETRIABLE.has(result.errorCode)) return result
       if (world.nowMs > endMs) throw new Violation('liveness', outcome)
