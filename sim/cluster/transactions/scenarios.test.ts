@@ -358,6 +358,10 @@ describe('administration', () => {
       expect(await list({ transactionalIdPattern: 'a)(b' })).toBe(
         errorCodes.INVALID_REGULAR_EXPRESSION,
       )
+      await scene.producer('a'.repeat(4_000), 'tv2')
+      expect(await list({ transactionalIdPattern: '(.*)'.repeat(30) })).toBe(
+        errorCodes.INVALID_REGULAR_EXPRESSION,
+      )
       expect(await describeTransaction(scene.router, 'busy')).toMatchObject({
         transactionState: 'Ongoing',
         transactionTimeoutMs: 60_000,

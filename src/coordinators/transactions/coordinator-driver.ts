@@ -1,4 +1,3 @@
-import { INT16_MAX } from '../../base/index.ts'
 import type { TopicPartition } from '../../log/index.ts'
 import { TRANSACTIONS_TOPIC } from '../../metadata/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
@@ -22,6 +21,7 @@ import { transactionMachine } from './machine.ts'
 import { partitionName, sameErrorFor } from './partitions.ts'
 import type { PartitionErrors } from './partitions.ts'
 import type { TransactionConfig, TransactionsState } from './state.ts'
+import { isValidId } from './transaction.ts'
 import type { Transaction } from './transaction.ts'
 
 /** How long a client's request waits for the markers of its previous transaction. */
@@ -182,11 +182,6 @@ export class TransactionCoordinator {
       },
     })
   }
-}
-
-/** The key of a record stores the id with an int16 length. */
-function isValidId(id: string): boolean {
-  return id !== '' && Buffer.byteLength(id) <= INT16_MAX
 }
 
 function refusal(errorCode: number): Reply {

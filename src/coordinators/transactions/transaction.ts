@@ -50,6 +50,11 @@ export interface Transaction extends Producer {
   readonly version: number
 }
 
+/** Records and requests store a transactional id with at most an int16 length. */
+export function isValidId(id: string): boolean {
+  return id !== '' && Buffer.byteLength(id) <= INT16_MAX
+}
+
 /** True if the outcome is decided, but some markers may still be missing. */
 export function isPrepared({ state }: Transaction): boolean {
   return state === 'PrepareCommit' || state === 'PrepareAbort'

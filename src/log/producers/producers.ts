@@ -20,6 +20,7 @@ import {
   enterBatch,
   enterMarker,
   findDuplicate,
+  firstSequenceOf,
   lastOffset,
   newProducerEntry,
   recallBatch,
@@ -169,7 +170,7 @@ export class Producers {
     this.#openTxns.delete(txn.firstOffset)
     if (this.#unreplicatedTxns === NO_TXNS) this.#unreplicatedTxns = new Map()
     this.#unreplicatedTxns.set(txn.firstOffset, txn.lastOffset)
-    this.#updateFirstUnstable()
+    // The first unstable offset stays the same. Computing it here would make a replay quadratic.
   }
 
   /** A batch from before the snapshot that the state was loaded from. */
@@ -185,7 +186,18 @@ export class Producers {
 
   /** Adds a batch from a missing range. Afterwards call {@link markFound} with the range. */
   restore(header: BatchHeader, nowMs: number): void {
-    if (header.producerId >= 0) restoreBatch(this.#entryOf(header.producerId, nowMs), header)
+    if (header.producerId < 0) return
+    const entry = this.#entryOf(header.producerId, nowMs)
+    restoreBatch(entry, header)
+    const { baseOffset } = header
+    if (!isControl(header) || entry.txnFirstOffset === -1 || entry.txnFirstOffset > baseOffset)
+      return
+    // This marker has ended what looked open. Later batches belong to the next transaction, whose
+    // start we know only if the entry still remembers its first batch.
+    const next = entry.batches.find((mark) => mark.lastOffset > baseOffset)
+    if (next !== undefined && next === entry.batches[0] && firstSequenceOf(next) !== 0) return
+    entry.txnFirstOffset = next === undefined ? -1 : next.lastOffset - next.offsetDelta
+    this.#indexOpenTxns()
   }
 
   /** Records that this range is no longer missing. */
@@ -239,7 +251,11 @@ export class Producers {
       entry.producerId === MISSING_RANGE_ID ? rangesOf(entry) : [],
     )
     this.#entries = new Map(entries.map((entry) => [entry.producerId, entry]))
-    const open = entries.filter((entry) => entry.txnFirstOffset !== -1)
+    this.#indexOpenTxns()
+  }
+
+  #indexOpenTxns(): void {
+    const open = [...this.#entries.values()].filter((entry) => entry.txnFirstOffset !== -1)
     open.sort((a, b) => a.txnFirstOffset - b.txnFirstOffset)
     this.#openTxns = new Map(open.map((entry) => [entry.txnFirstOffset, entry.producerId]))
     this.#updateFirstUnstable()

@@ -12,6 +12,8 @@ import { defineHandler } from '../handler.ts'
 /** Apache Kafka has two more states, which it never stores. */
 const KNOWN_STATES: ReadonlySet<string> = new Set([...STATES, 'Dead', 'PrepareEpochFence'])
 const PATTERN_LENGTH_MAX = 1_000
+/** The time of one match grows with the length of the pattern times the length of the id. */
+const MATCH_COST_MAX = 100_000
 
 export const listTransactions = defineHandler(ListTransactionsRequest, ListTransactionsResponse, {
   answersAtLength: true,
@@ -20,6 +22,9 @@ export const listTransactions = defineHandler(ListTransactionsRequest, ListTrans
     if (matches === null) return refusal(errorCodes.INVALID_REGULAR_EXPRESSION)
     const all = await broker.transactions.list()
     if (typeof all === 'number') return refusal(all)
+    const patternLength = request.transactionalIdPattern?.length ?? 0
+    if (all.some(([id]) => id.length * patternLength > MATCH_COST_MAX))
+      return refusal(errorCodes.INVALID_REGULAR_EXPRESSION)
     const states = new Set(request.stateFilters)
     const producerIds = new Set(request.producerIdFilters)
     const { durationFilter } = request

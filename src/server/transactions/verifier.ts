@@ -1,3 +1,4 @@
+import { isValidId } from '../../coordinators/transactions/index.ts'
 import type {
   AddCall,
   PartitionErrors,
@@ -87,6 +88,8 @@ export class Verifier {
   async #askAbout(write: TransactionalWrite): Promise<(name: string) => number> {
     const broker = this.#broker()
     const { producer } = write
+    // Invalid UTF-8 grows when it is decoded, so the id may be too long to send on.
+    if (!isValidId(producer.transactionalId)) return () => errorCodes.INVALID_REQUEST
     const index = broker.transactions.shards.partitionFor(producer.transactionalId)
     const coordinator = broker.image().topics.byName(TRANSACTIONS_TOPIC)?.partitions[index]
     if (coordinator === undefined || isDeposed(coordinator, write)) return () => UNVERIFIED
@@ -106,7 +109,7 @@ export class Verifier {
   async #askPeer(brokerId: number, call: AddCall): Promise<PartitionErrors | null> {
     const { clock } = this.#broker().io
     const settings = this.#broker().brokerSettings()
-    const backoffMs = settings.get('add.partitions.to.txn.retry.backoff.ms')
+    const backoffMs = Math.max(1, settings.get('add.partitions.to.txn.retry.backoff.ms'))
     const endMs = clock.monotonicMs() + settings.get('add.partitions.to.txn.retry.backoff.max.ms')
     for (;;) {
       const errors = await this.#peers.ask(brokerId, call)

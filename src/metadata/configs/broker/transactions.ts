@@ -65,12 +65,10 @@ export const transactionConfigs = {
     doc: 'Asks the transaction coordinator before a partition takes the first records of a transaction.',
   }),
   'add.partitions.to.txn.retry.backoff.max.ms': int(100, {
-    min: 0,
     importance: 'HIGH',
     doc: "How long a transactional write waits for the producer's previous transaction to complete.",
   }),
   'add.partitions.to.txn.retry.backoff.ms': int(20, {
-    min: 1,
     importance: 'HIGH',
     doc: 'Pause before a leader asks the transaction coordinator again during that wait.',
   }),

@@ -1,0 +1,40 @@
+import { expect, test } from 'vitest'
+import { errorCodes } from '../../protocol/index.ts'
+import type { Partition } from '../../replication/index.ts'
+import type { Broker } from '../services.ts'
+import { Verifier } from './verifier.ts'
+
+/** Verifies a write on node 1. Node 2 coordinates in epoch 3, and must not be asked. */
+function verdictWithoutAsking(transactionalId: string, coordinatorEpoch: number): Promise<number> {
+  const broker = {
+    nodeId: 1,
+    brokerSettings: () => new Map(),
+    transactions: { shards: { partitionFor: () => 0 } },
+    image: () => ({ topics: { byName: () => ({ partitions: [{ leader: 2, leaderEpoch: 3 }] }) } }),
+  } as unknown as Broker
+  const log = { producer: () => ({ coordinatorEpoch, currentTxnStartOffset: -1 }) }
+  const partition = {
+    isUsable: true,
+    leader: {},
+    replica: { name: 't-0' },
+    log,
+  } as unknown as Partition
+  const producer = { transactionalId, producerId: 7, producerEpoch: 0 }
+  const verifier = new Verifier(
+    () => broker,
+    () => Promise.reject(new Error('must not connect')),
+  )
+  return verifier.verify(
+    { producer, partitions: [partition], addsPartitions: true },
+    (verification) => Promise.resolve(verification.check(partition, producer)),
+  )
+}
+
+test('refuses a transactional id that is too long to send to the coordinator', async () => {
+  const id = Buffer.alloc(11_000, 0xff).toString()
+  expect(await verdictWithoutAsking(id, 3)).toBe(errorCodes.INVALID_REQUEST)
+})
+
+test('does not ask a coordinator whose successor has already written a marker', async () => {
+  expect(await verdictWithoutAsking('a', 4)).toBe(errorCodes.NOT_ENOUGH_REPLICAS)
+})
