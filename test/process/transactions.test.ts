@@ -19,7 +19,7 @@ test(
     }
     const node = await HighwaterNode.create({ settings })
     await node.start()
-    onTestFinished(async () => void (await node.kill()))
+    onTestFinished(() => node.kill())
     const kafka = new kafkajs.Kafka({
       brokers: [node.bootstrap],
       logLevel: kafkajs.logLevel.NOTHING,
