@@ -81,8 +81,8 @@ export type ClusterPlan = Pick<ClusterProfile, 'nodes' | 'disk'>
 export const LOG_DIR = '/data'
 export const KAFKA_PORT = 9092
 const CONTROLLER_PORT = 9093
-/** The fraction of seeds that also run transactions. */
-const TRANSACTION_SHARE = 0.15
+/** The fraction of seeds that also run transactions. Such a seed costs more than twice as much. */
+const TRANSACTION_SHARE = 0.07
 
 export function drawCluster(
   seed: number,
