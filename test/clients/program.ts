@@ -74,7 +74,7 @@ async function runProgram(
 async function runProcessor(program: Program, context: ClientContext): Promise<void> {
   const installed = await installOrReport(context.suite, program.client, () => program.install())
   if (installed === undefined) return
-  const [file = '', ...first] = [...installed, program.processor]
+  const [file, ...first] = [...installed, program.processor]
   const start = externalProcessor((args) => new Child(file, [...first, ...args]))
   await transactionChecks(context, program.client, start)
 }
