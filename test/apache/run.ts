@@ -1,12 +1,11 @@
 /**
  * `npm run test:apache`: Apache Kafka 4.3.1 as client, oracle and peer, from its own jars, which the suite fetches
- * through Maven. Options: `--apache` runs the checks of the tools against Apache Kafka itself, which shows that they
- * are right; `--part schemas|tools|dump|exchange|cluster|quorum|changing` runs one part; `--only TEXT` the checks with TEXT in their name; `--rounds N` lets
- * the nodes of `changing` go there and back N times.
+ * through Maven. README.md lists the parts and options.
  */
 import { parseArgs } from 'node:util'
 
 import { ApacheNode, kafkaJars } from '../harness/apache.ts'
+import type { Settings } from '../harness/broker.ts'
 import { HighwaterCluster } from '../harness/cluster.ts'
 import { HighwaterNode } from '../harness/highwater.ts'
 import { hasProgram } from '../harness/processes.ts'
@@ -17,6 +16,7 @@ import { apacheCluster, clusterSettings, type Cluster } from './cluster/nodes.ts
 import { clusterChecks } from './cluster/checks.ts'
 import { dumpChecks, type MortalBroker } from './directory/dump.ts'
 import { exchangeChecks, leavingCheck } from './directory/exchange.ts'
+import { exactlyOnceChecks } from './exactly-once/checks.ts'
 import { groupChecks } from './single-node/groups.ts'
 import { mixedQuorumChecks } from './mixed/quorum.ts'
 import { recordChecks } from './single-node/records.ts'
@@ -29,6 +29,7 @@ import { Tools } from './tools/tools.ts'
 const { values: options } = parseArgs({
   options: {
     apache: { type: 'boolean', default: false },
+    long: { type: 'boolean', default: false },
     part: { type: 'string', multiple: true },
     only: { type: 'string' },
     rounds: { type: 'string', default: '1' },
@@ -37,13 +38,13 @@ const { values: options } = parseArgs({
 
 const chosen = (part: string): boolean => options.part?.includes(part) ?? true
 
-const ownBroker = (): Promise<MortalBroker> =>
-  options.apache ? ApacheNode.create() : HighwaterNode.create()
+const ownBroker = (settings: Settings = {}): Promise<MortalBroker> =>
+  options.apache ? ApacheNode.create(settings) : HighwaterNode.create({ settings })
 
-const ownCluster = (): Promise<Cluster> =>
-  options.apache
-    ? apacheCluster(clusterSettings)
-    : HighwaterCluster.create({ settings: clusterSettings })
+function ownCluster(more: Settings = {}): Promise<Cluster> {
+  const settings = { ...clusterSettings, ...more }
+  return options.apache ? apacheCluster(settings) : HighwaterCluster.create({ settings })
+}
 
 async function toolChecks(suite: Suite, host: ToolHost): Promise<void> {
   const broker = await ownBroker()
@@ -99,6 +100,13 @@ async function runAll(suite: Suite): Promise<void> {
   if (chosen('quorum') && !options.apache) await mixedQuorumChecks(suite, host)
   if (chosen('changing') && !options.apache) {
     await thereAndBackChecks(suite, host, Number(options.rounds))
+  }
+  if (chosen('exactly-once')) {
+    await exactlyOnceChecks(suite, host, {
+      isLong: options.long,
+      newBroker: ownBroker,
+      newCluster: ownCluster,
+    })
   }
   await host.stop()
 }

@@ -20,10 +20,13 @@ const BROKER_FLAGS = ['-Xmx512m', '-XX:+UseSerialGC']
 /**
  * The folder with Apache Kafka's jars; the first call on a machine fills it through Maven (test/apache/pom.xml).
  * It is filled beside its place and then renamed, so that a broken download never looks complete.
+ *
+ * @param profile a profile of the pom that adds jars; it gets its own folder
  */
-export async function kafkaJars(): Promise<string> {
-  if (existsSync(jarFolder)) return jarFolder
-  const filling = `${jarFolder}.filling-${process.pid}`
+export async function kafkaJars(profile?: 'applications'): Promise<string> {
+  const folder = profile === undefined ? jarFolder : `${jarFolder}-${profile}`
+  if (existsSync(folder)) return folder
+  const filling = `${folder}.filling-${process.pid}`
   mkdirSync(filling, { recursive: true })
   const pom = join(projectRoot, 'test', 'apache', 'pom.xml')
   const args = [
@@ -31,6 +34,7 @@ export async function kafkaJars(): Promise<string> {
     '-B',
     '-f',
     pom,
+    ...(profile === undefined ? [] : ['-P', profile]),
     'dependency:copy-dependencies',
     `-DoutputDirectory=${filling}`,
   ]
@@ -38,14 +42,19 @@ export async function kafkaJars(): Promise<string> {
   if (!readdirSync(filling).includes(`kafka-clients-${kafkaVersion}.jar`)) {
     throw new Error(`fetch Apache Kafka ${kafkaVersion}: its jars are not among what Maven copied`)
   }
-  if (existsSync(jarFolder)) rmSync(filling, { recursive: true })
-  else renameSync(filling, jarFolder)
-  return jarFolder
+  if (existsSync(folder)) rmSync(filling, { recursive: true })
+  else renameSync(filling, folder)
+  return folder
 }
 
-function javaArgs(flags: readonly string[], className: string, args: readonly string[]): string[] {
+function javaArgs(
+  flags: readonly string[],
+  className: string,
+  args: readonly string[],
+  jars = jarFolder,
+): string[] {
   const log = [`-Dlog4j2.configurationFile=${logging}`]
-  return [...flags, ...log, '-cp', join(jarFolder, '*'), className, ...args]
+  return [...flags, ...log, '-cp', join(jars, '*'), className, ...args]
 }
 
 /** Runs one of Apache Kafka's tools to its end. */
@@ -79,9 +88,9 @@ export function javaLoadOk(
 export function startJavaTool(
   className: string,
   args: readonly string[],
-  options: ChildOptions = {},
+  options: ChildOptions & { readonly jars?: string } = {},
 ): Child {
-  return new Child('java', javaArgs(TOOL_FLAGS, className, args), options)
+  return new Child('java', javaArgs(TOOL_FLAGS, className, args, options.jars), options)
 }
 
 /** One Apache Kafka node, broker and controller in one; it keeps ports and data over restarts. */

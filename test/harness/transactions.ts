@@ -35,6 +35,12 @@ export const eagerCleaning: Settings = {
   'log.roll.ms': '1000',
 }
 
+/** Three partitions for each internal topic instead of fifty, so that nodes restart quickly. */
+export const fewCoordinators: Settings = {
+  'offsets.topic.num.partitions': '3',
+  'transaction.state.log.num.partitions': '3',
+}
+
 /** Highwater's own client. The caller closes it. */
 export function clientOf(bootstrap: string, timeoutMs = REQUEST_TIMEOUT_MS): ClusterClient {
   const io = { ...nodeIo(), fetchJson: nodeFetchJson }

@@ -18,7 +18,7 @@ import {
   type Child,
 } from '../../harness/processes.ts'
 import { expectSameBytes } from '../../harness/replicas.ts'
-import { eventually, type Suite } from '../../harness/suite.ts'
+import { describeError, eventually, type Suite } from '../../harness/suite.ts'
 import type { ToolHost } from '../tools/tool-host.ts'
 import { columns, Tools } from '../tools/tools.ts'
 
@@ -28,9 +28,10 @@ const ELECTIONS_MAX = 12
 const KEY = 'message.max.bytes'
 
 /** What Apache Kafka's features have levels of that Highwater does not claim to serve. */
-const LEVELS = ['group', 'share', 'streams', 'transaction', 'eligible.leader.replicas'].flatMap(
-  (feature) => ['--feature', `${feature}.version=0`],
-)
+const LEVELS = ['group', 'share', 'streams', 'eligible.leader.replicas'].flatMap((feature) => [
+  '--feature',
+  `${feature}.version=0`,
+])
 
 /** Patient enough for a machine that starts two Java machines at the same time. */
 const TIMES: Settings = {
@@ -124,7 +125,8 @@ class MixedQuorum {
       await this.changes()
     } catch (error) {
       const words = this.nodes.map(({ id, child }) => `controller ${id}: ${child.lastWords()}`)
-      throw new Error(words.join('\n'), { cause: error })
+      // The cause comes first, because the suite cuts a long message.
+      throw new Error([describeError(error), ...words].join('\n'), { cause: error })
     }
   }
 

@@ -37,6 +37,7 @@ export async function dumpLogDir(logDir: string): Promise<Dump> {
   const offsets = filesOf(/\.log$/, /^__consumer_offsets-/).filter(
     (file) => statSync(file).size > 0,
   )
+  const transactions = filesOf(/\.log$/, /^__transaction_state-/)
   const metadata = filesOf(/\.(log|checkpoint)$/, /^__cluster_metadata-/)
   // The tool overlooks half an entry at the end of an index.
   const complaints = indexes
@@ -56,6 +57,7 @@ export async function dumpLogDir(logDir: string): Promise<Dump> {
   const text = await dump(all, ['--deep-iteration'])
   await dump(indexes, ['--index-sanity-check'])
   await dump(offsets, ['--deep-iteration', '--offsets-decoder'])
+  await dump(transactions, ['--deep-iteration', '--transaction-log-decoder'])
   await dump(metadata, ['--deep-iteration', '--cluster-metadata-decoder'])
   await host.stop()
   return { complaints, files: all.length + metadata.length, ...summarize(text) }

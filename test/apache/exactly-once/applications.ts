@@ -1,0 +1,26 @@
+/** Starts Kafka Streams and Connect. Their jars are large, so only the long checks fetch them. */
+import { writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+
+import { kafkaJars, startJavaTool } from '../../harness/apache.ts'
+import type { Settings } from '../../harness/broker.ts'
+import { temporaryFolder, type Child } from '../../harness/processes.ts'
+
+/** Starts a class whose first argument is a properties file. */
+export async function startApplication(
+  className: string,
+  settings: Settings,
+  ...args: readonly string[]
+): Promise<Child> {
+  const folder = temporaryFolder('application')
+  const file = join(folder, 'application.properties')
+  writeFileSync(
+    file,
+    Object.entries(settings)
+      .map(([key, value]) => `${key}=${value}\n`)
+      .join(''),
+  )
+  // A killed JVM does not delete its temporary files.
+  const env = { JDK_JAVA_OPTIONS: `-Djava.io.tmpdir=${folder}` }
+  return startJavaTool(className, [file, ...args], { env, jars: await kafkaJars('applications') })
+}
