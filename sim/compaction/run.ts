@@ -166,6 +166,9 @@ class CompactionRun {
     const source = this.replicas.find((other) => other !== replica) as Replica
     const { disk } = replica.machine.process('rot').io
     const { dir } = replica.log
+    // The copy may take longer than `delete.retention.ms` here, so the source must remove nothing.
+    source.isFullyReplicated = false
+    await this.#sleep(1_000)
     await replica.manager.close()
     const paths = disk.list(dir).map(({ name }) => `${dir}/${name}`)
     const sizeOf = (path: string): number => disk.stat(path)?.sizeBytes ?? 0
@@ -173,30 +176,27 @@ class CompactionRun {
     replica.machine.volume.flipBit(path, sizeOf(path) - this.#prng.int(1, 40), 3)
     await replica.start()
     const { log } = replica
-    await this.#readingFrom(source, async () => {
-      await log.scrub(async () => {})
-      for (let tries = 0; log.damage[0] !== undefined && tries < 10; tries++) {
-        await log.repair(log.damage[0], source.fetch).catch((error: unknown) => {
-          if (!(error instanceof LogError)) throw error
-          this.#world.note(`repair failed: ${error.message}`)
-          return this.#sleep(500)
-        })
-      }
-    })
+    await log.scrub(async () => {})
+    for (let tries = 0; log.damage[0] !== undefined && tries < 10; tries++) {
+      await log.repair(log.damage[0], source.fetch).catch((error: unknown) => {
+        if (!(error instanceof LogError)) throw error
+        this.#world.note(`repair failed: ${error.message}`)
+        return this.#sleep(500)
+      })
+    }
+    source.isFullyReplicated = true
   }
 
   /**
-   * A reader that takes longer than `delete.retention.ms` may miss a tombstone. That time can be 0
-   * here, so no round that begins during the read may remove one.
+   * A reader that takes longer than `delete.retention.ms` may miss a tombstone, and that time can
+   * be 0 here. So a read that overlaps a swap must succeed, but only an undisturbed one is judged.
    */
-  async #readingFrom<T>(replica: Replica, read: () => Promise<T>): Promise<T> {
-    const { isFullyReplicated } = replica
-    replica.isFullyReplicated = false
-    return read().finally(() => (replica.isFullyReplicated = isFullyReplicated))
-  }
-
-  async #check(replica: Replica): Promise<void> {
-    this.#history.check(replica.log, await this.#readingFrom(replica, () => consume(replica.log)))
+  async #check({ log }: Replica): Promise<void> {
+    for (;;) {
+      const { sizeBytes } = log
+      const batches = await consume(log)
+      if (log.sizeBytes === sizeBytes) return this.#history.check(log, batches)
+    }
   }
 
   async #checkAtEnd(replica: Replica): Promise<void> {

@@ -45,9 +45,10 @@ export class Writers {
     return buildBatch(records, { ...options, codec: prng.pick(CODECS) })
   }
 
-  /** The markers that end all open transactions. */
+  /** The markers that end all open transactions, and then a batch of which nothing will be left. */
   endAll(): Buffer[] {
-    return this.producers.filter(({ isOpen }) => isOpen).map((producer) => this.#end(producer))
+    const markers = this.producers.filter(({ isOpen }) => isOpen).map((one) => this.#end(one))
+    return [...markers, buildBatch([{ key: Buffer.of(9), value: null }], { timestampMs: 1_000 })]
   }
 
   #end(producer: Writers['producers'][number]): Buffer {

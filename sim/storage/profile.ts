@@ -12,7 +12,7 @@ import type { Prng } from '../../src/base/index.ts'
 import type { SimNetworkOptions } from '../index.ts'
 import { World } from '../index.ts'
 import type { VolumeOptions } from '../index.ts'
-import { compactionProperties } from '../compacting.ts'
+import { compactionProperties } from './compacting.ts'
 import { withJournal } from '../journal-size.ts'
 import type { ProfileBounds } from '../seeds.ts'
 

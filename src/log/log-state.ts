@@ -124,18 +124,22 @@ export function activeSegment(log: LogState): Segment {
 
 /** The last segment that begins at or before `offset`; null when all begin later. */
 export function segmentAt(log: LogState, offset: number): Segment | null {
-  const { segments } = log
+  return log.segments[countUpTo(log, offset) - 1] ?? null
+}
+
+/** How many segments begin at or before `offset`. */
+function countUpTo({ segments }: LogState, offset: number): number {
   let [low, high] = [0, segments.length]
   while (low < high) {
     const middle = (low + high) >>> 1
     if ((segments[middle] as Segment).baseOffset <= offset) low = middle + 1
     else high = middle
   }
-  return segments[low - 1] ?? null
+  return low
 }
 
 export function segmentAfter(log: LogState, segment: Segment): Segment | null {
-  return log.segments.find(({ baseOffset }) => baseOffset > segment.baseOffset) ?? null
+  return log.segments[countUpTo(log, segment.baseOffset)] ?? null
 }
 
 /** The offset where a segment's records end (exclusive). */

@@ -326,9 +326,14 @@ export class PartitionLog {
     return this.config.cleanupCompact ? compactionStatus(this.#state) : null
   }
 
-  /** True if compaction may have removed records, here or on a leader that this log has copied. */
-  get wasCompacted(): boolean {
-    return this.#state.compaction.cleanEnd !== null
+  /** Records below this offset may have replaced older ones; 0 if the log was never compacted. */
+  get replacingEnd(): number {
+    const log = this.#log
+    const { cleanEnd } = log.compaction
+    if (cleanEnd === null) return 0
+    // A log that has only copied gaps does not know how far its leader has compacted.
+    const end = cleanEnd === 0 ? Infinity : activeSegment(log).baseOffset
+    return Math.min(end, log.highWatermark)
   }
 
   // The LogManager calls the methods from here on.

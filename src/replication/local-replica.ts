@@ -26,6 +26,11 @@ export class LocalReplica {
   readonly traffic = { recordsIn: 0, bytesIn: 0, bytesOut: 0, replicatedIn: 0, replicatedOut: 0 }
   /** Whether the topic's configuration throttles this replica in each role; see throttle.ts. */
   readonly throttled = { asLeader: false, asFollower: false }
+  /**
+   * The leader from which a compacted log, empty at first, is being copied. Null once the copy has
+   * reached that leader's high watermark, so never set for a replica that is in sync.
+   */
+  firstCopyFrom: number | null = null
   #highWatermark: number
 
   constructor(log: PartitionLog, topicId: Uuid) {

@@ -133,6 +133,7 @@ export class Partition {
       // removed records.
       if (log.isHalfCut) throw new LogError('NO_SPACE', `Cannot lead ${name}: its log is half cut`)
       this.replica.resetHighWatermark()
+      this.replica.firstCopyFrom = null
       this.#leader = new Leader(this.replica, assignment, this.#policy, env)
     }
     this.#become(assignment.leaderEpoch, begin, true)

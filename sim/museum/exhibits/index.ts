@@ -34,6 +34,16 @@ import { sameLengthSameLog } from './53-same-length-same-log.ts'
 import { twoChangesAtATime } from './54-two-changes-at-a-time.ts'
 import { sameIdAnotherDisk } from './56-same-id-another-disk.ts'
 import { firstOneBackLeads } from './57-first-one-back-leads.ts'
+import { fullMapCommitsAbortedData } from './60-full-map-commits-aborted-data.ts'
+import { markerTakenForAKey } from './61-marker-taken-for-a-key.ts'
+import { markerGoesBeforeItsData } from './62-marker-goes-before-its-data.ts'
+import { everyProducerBatchKept } from './63-every-producer-batch-kept.ts'
+import { tombstonesKeptForEver } from './64-tombstones-kept-for-ever.ts'
+import { awayReplicaMissesTombstone } from './65-away-replica-misses-tombstone.ts'
+import { emptiedLogEnd } from './66-emptied-log-end.ts'
+import { readFailsDuringSwap } from './67-read-fails-during-swap.ts'
+import { uncommittedValueWins } from './68-uncommitted-value-wins.ts'
+import { lostTailTakenForAGap } from './69-lost-tail-taken-for-a-gap.ts'
 import { lateEndEndsTheNext } from './80-late-end-ends-the-next.ts'
 import { lateBatchNotVerified } from './81-late-batch-not-verified.ts'
 import { nextBatchJoinsTheLast } from './82-next-batch-joins-the-last.ts'
@@ -85,6 +95,16 @@ export const exhibits: readonly Exhibit[] = [
   twoChangesAtATime,
   sameIdAnotherDisk,
   firstOneBackLeads,
+  fullMapCommitsAbortedData,
+  markerTakenForAKey,
+  markerGoesBeforeItsData,
+  everyProducerBatchKept,
+  tombstonesKeptForEver,
+  awayReplicaMissesTombstone,
+  emptiedLogEnd,
+  readFailsDuringSwap,
+  uncommittedValueWins,
+  lostTailTakenForAGap,
   lateEndEndsTheNext,
   lateBatchNotVerified,
   nextBatchJoinsTheLast,

@@ -190,6 +190,10 @@ describe('diagnose', () => {
       'note stray-partitions',
       withReport({ logDirs: [{ ...http(3).report.logDirs[0], strays: ['orders-0'] }] }),
     ],
+    [
+      'warning uncleanable-partitions',
+      withReport({ uncleanable: [{ topic: 'orders', partition: 0, problem: 'no room' }] }),
+    ],
     ['warning group-beyond-end', withGroup('Stable', 11)],
     ['warning group-beyond-end', withGroup('Empty', 11)],
     ['warning group-below-start', withGroup('Stable', 4)],

@@ -1,11 +1,5 @@
 /** Follows the transactions in a sequence of batches. Pure. */
-import {
-  ABORT,
-  isControl,
-  isTransactional,
-  readControlRecord,
-  readRecords,
-} from '../../records/index.ts'
+import { isAbortMarker, isControl, isTransactional } from '../../records/index.ts'
 import type { BatchHeader } from '../../records/index.ts'
 import type { AbortedTxn } from '../segments/txn-index.ts'
 
@@ -34,10 +28,9 @@ export class OpenTransactions {
     }
     if (firstOffset === undefined) return null
     // Apache Kafka's cleaner leaves control batches without a record. They end nothing.
-    const [marker] = readRecords(buffer, header)
-    if (marker === undefined) return null
+    if (header.recordCount === 0) return null
     this.#firstOffsets.delete(producerId)
-    if (readControlRecord(marker).type !== ABORT) return null
+    if (!isAbortMarker(buffer, header)) return null
     const lastStableOffset = Math.min(this.firstOffset, baseOffset + 1)
     return { producerId, firstOffset, lastOffset: baseOffset, lastStableOffset }
   }

@@ -89,7 +89,9 @@ function* isInOrder(range: FlushedRange, lastBatches: Map<number, BatchPlace>): 
   let last = { position: 0, sizeBytes: 0 }
   const { problem } = yield* scanBatches(range, HEADERS, (header, position) => {
     const isBehind = header.baseOffset >= offsetEnd
-    const follows = expected === -1 ? !isBehind : header.baseOffset === expected || mayHaveGaps
+    // A gap that reaches past the flushed records may be a flipped bit. The survey decides that.
+    const isGap = mayHaveGaps && !isBehind
+    const follows = expected === -1 ? !isBehind : header.baseOffset === expected || isGap
     isMisfit = !follows && expected !== offsetEnd
     if (isMisfit || isBehind) return false
     expected = offsetEndOf(header)

@@ -372,3 +372,7 @@ describe('timestamps that a number cannot hold', () => {
     expect(taken(batch).header).toMatchObject({ baseTimestamp: -1, maxTimestamp: -1 })
   })
 })
+
+it('takes no delete horizon from a producer', () => {
+  expect(taken(patched(batchOf(), 22, '40')).header.attributes).toBe(0)
+})

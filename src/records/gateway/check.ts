@@ -11,7 +11,13 @@ import { compress, decompress } from '../compression/compress.ts'
 import { renumberRecords, replaceRecords, setTimestamps } from './correct.ts'
 import { RecordsError } from '../error.ts'
 import type { RecordsErrorCode } from '../error.ts'
-import { AT, BATCH_HEADER_SIZE, codecOf, readBatchHeader } from '../batch/header.ts'
+import {
+  AT,
+  BATCH_HEADER_SIZE,
+  codecOf,
+  DELETE_HORIZON_BIT,
+  readBatchHeader,
+} from '../batch/header.ts'
 import { producedLimitBytes, RENUMBERED_BYTES_MAX } from '../limits.ts'
 import { refuse } from './refusal.ts'
 
@@ -96,8 +102,9 @@ function correct(
   const maxTimestamp = isLogAppendTime ? rules.nowMs : check.maxTimestamp
   const wanted = rules.compressionType === 'producer' ? codec : rules.compressionType
   if (check.isInOrder && wanted === codec) {
+    const hasHorizon = (records.readInt16BE(AT.attributes) & DELETE_HORIZON_BIT) !== 0
     // The LogAppendTime bit never needs clearing: checkHeader refuses batches that set it.
-    if (isLogAppendTime || readInt64(records, AT.maxTimestamp) !== maxTimestamp) {
+    if (isLogAppendTime || hasHorizon || readInt64(records, AT.maxTimestamp) !== maxTimestamp) {
       setTimestamps(records, isLogAppendTime, maxTimestamp)
     }
     return records

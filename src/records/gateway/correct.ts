@@ -18,11 +18,13 @@ import { RecordCursor } from '../encoding/record-cursor.ts'
 import { sealBatch } from '../batch/stamp.ts'
 
 /**
- * Sets the timestamp type and `maxTimestamp` in place, and clears undefined attribute bits. This
- * recomputes the CRC, so call it only if something changes.
+ * Sets the timestamp type and `maxTimestamp` in place. Clears undefined attribute bits, and the
+ * delete horizon, which only compaction may set. This recomputes the CRC, so call it only if
+ * something changes.
  */
 export function setTimestamps(batch: Buffer, isLogAppendTime: boolean, maxTimestamp: number): void {
-  const kept = batch.readInt16BE(AT.attributes) & KNOWN_BITS & ~LOG_APPEND_TIME_BIT
+  const kept =
+    batch.readInt16BE(AT.attributes) & KNOWN_BITS & ~(LOG_APPEND_TIME_BIT | DELETE_HORIZON_BIT)
   batch.writeInt16BE(kept | (isLogAppendTime ? LOG_APPEND_TIME_BIT : 0), AT.attributes)
   writeInt64(batch, maxTimestamp, AT.maxTimestamp)
   sealBatch(batch)
@@ -37,7 +39,7 @@ export function replaceRecords(source: Buffer, codec: Codec, records: Buffer): B
   source.copy(batch, 0, 0, BATCH_HEADER_SIZE)
   records.copy(batch, BATCH_HEADER_SIZE)
   batch.writeInt32BE(batch.length - BATCH_PREFIX_SIZE, AT.batchLength)
-  const kept = source.readInt16BE(AT.attributes) & ~(CODEC_MASK | DELETE_HORIZON_BIT)
+  const kept = source.readInt16BE(AT.attributes) & ~CODEC_MASK
   batch.writeInt16BE(kept | idOfCodec(codec), AT.attributes)
   return batch
 }

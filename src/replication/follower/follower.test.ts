@@ -132,3 +132,44 @@ test('an error that waiting does not cure is logged once, and the follower keeps
     ['warn', expect.stringContaining('t-0: broker 2 answers OFFSET_MOVED_TO_TIERED_STORAGE')],
   ])
 })
+
+test.each([
+  ['a batch of a later epoch', 12],
+  ['a damaged batch', 70],
+])('a log does not begin anew for a response with %s', async (_, position) => {
+  const follower = await makeFollower()
+  const { log } = follower.replica
+  await log.truncateFully(7)
+  const records = recordsFrom(7)
+  records[records.length - recordsFrom(9).length + position] = 0x55
+  expect(take(follower, records, 7)).toBe('later')
+  expect([log.logStart, log.logEnd, follower.isReady]).toEqual([7, 7, true])
+})
+
+test('a compacted log that loses committed records is copied anew', async () => {
+  const follower = await makeFollower()
+  take(follower, recordsFrom(3))
+  const divergingEpoch = { epoch: 3, endOffset: 9 }
+  const answer = { errorCode: 0, records: null, highWatermark: 9, logStartOffset: 0 }
+  follower.take({ ...answer, divergingEpoch }, LOG_END)
+  await follower.busy
+  expect(follower.position().fetchOffset).toBe(0)
+})
+
+test.each([
+  [1, 5, 0],
+  [1, 2, 3],
+  [4, 5, LOG_END],
+])(
+  'after %d of 4 batches of a compacted log from broker 2, broker %d is asked for offset %d',
+  async (count, leaderId, fetchOffset) => {
+    const first = await makeFollower()
+    const { replica } = first
+    replica.log.configure({ ...replica.log.config, cleanupCompact: true })
+    for (const { buffer } of batches.slice(0, count)) take(first, buffer)
+    first.stop()
+    const second = new Follower(replica, { leaderId, leaderEpoch: 4, telemetry: io.telemetry })
+    await second.busy
+    expect(second.position().fetchOffset).toBe(fetchOffset)
+  },
+)

@@ -191,7 +191,12 @@ export class Follower {
   }
 
   async #prepare(): Promise<void> {
-    const { log } = this.replica
+    const { log, firstCopyFrom } = this.replica
+    // The last leader may have sent records whose tombstone or marker this one has removed.
+    if (firstCopyFrom !== null && firstCopyFrom !== this.leaderId) {
+      await log.truncateFully(log.logStart)
+      this.replica.firstCopyFrom = null
+    }
     // Drops the epochs in which this node led but appended no record.
     await log.truncateTo(log.logEnd)
     this.replica.resetHighWatermark()
@@ -204,14 +209,17 @@ export class Follower {
     if (records !== null && sizeBytes > 0) {
       const problem = this.#epochProblem(records)
       if (problem !== null) return this.#refuseRecords(problem)
+      const isEmpty = log.logStart === log.logEnd
       if (this.#beginsBefore(records)) {
         return this.#beginWith(Buffer.from(records), highWatermark, logStartOffset)
       }
       const result = log.appendFollower(records)
       if (result.kind === 'refused') return this.#refuseRecords(result.message)
+      if (isEmpty && log.config.cleanupCompact) replica.firstCopyFrom = this.leaderId
       replica.traffic.replicatedIn += sizeBytes
     }
     this.#leaderHighWatermark = highWatermark
+    if (log.logEnd >= highWatermark) replica.firstCopyFrom = null
     const end = Math.min(highWatermark, log.logEnd)
     if (end > replica.highWatermark) replica.raiseHighWatermark(end, sizeBytes)
     if (logStartOffset > log.logStart) {
@@ -283,8 +291,8 @@ export class Follower {
    * in favour of them, so a compacted log must be copied anew to get those values back.
    */
   #truncateTo(offset: number): Promise<void> {
-    const { log, highWatermark } = this.replica
-    if (offset >= highWatermark || !log.wasCompacted) return log.truncateTo(offset)
+    const { log } = this.replica
+    if (offset >= log.replacingEnd) return log.truncateTo(offset)
     return log.truncateFully(Math.min(offset, log.logStart))
   }
 

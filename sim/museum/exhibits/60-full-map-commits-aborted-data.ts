@@ -1,0 +1,18 @@
+import type { Exhibit } from '../exhibit.ts'
+
+export const fullMapCommitsAbortedData: Exhibit = {
+  name: 'full-map-commits-aborted-data',
+  title:
+    'After the key map filled up in mid-segment, the next round takes aborted data for committed',
+  source: 'KAFKA-13727',
+  profile: 'compaction',
+  seeds: 100,
+  patches: [
+    {
+      file: 'src/log/compaction/round.ts',
+      find: 'if (txn !== null) this.#aborted.add(txn)',
+      replace:
+        'if (txn !== null && this.#log.segments.some((one) => one.baseOffset === this.#log.compaction.cleanEnd)) this.#aborted.add(txn)',
+    },
+  ],
+}

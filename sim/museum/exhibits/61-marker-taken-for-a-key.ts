@@ -1,0 +1,16 @@
+import type { Exhibit } from '../exhibit.ts'
+
+export const markerTakenForAKey: Exhibit = {
+  name: 'marker-taken-for-a-key',
+  title: "A transaction marker is removed because a newer record has the marker's key",
+  source: 'KAFKA-14055, Redpanda #16295',
+  profile: 'compaction',
+  seeds: 100,
+  patches: [
+    {
+      file: 'src/log/compaction/survivors.ts',
+      find: 'if (isControl(header)) return this.#ofMarker(buffer, header, needsHeader)',
+      replace: '',
+    },
+  ],
+}

@@ -1,0 +1,16 @@
+import type { Exhibit } from '../exhibit.ts'
+
+export const markerGoesBeforeItsData: Exhibit = {
+  name: 'marker-goes-before-its-data',
+  title: 'A marker is removed while an earlier segment still has data of its transaction',
+  source: 'KAFKA-8351',
+  profile: 'compaction',
+  seeds: 20,
+  patches: [
+    {
+      file: 'src/log/compaction/survivors.ts',
+      find: ' || this.#known.kept.has(header.producerId)',
+      replace: '',
+    },
+  ],
+}

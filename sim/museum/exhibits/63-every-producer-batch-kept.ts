@@ -1,0 +1,17 @@
+import type { Exhibit } from '../exhibit.ts'
+
+export const everyProducerBatchKept: Exhibit = {
+  name: 'every-producer-batch-kept',
+  title:
+    'Every emptied batch of a producer is kept, not only its last one, so the log grows for ever',
+  source: 'KAFKA-8335',
+  profile: 'compaction',
+  seeds: 100,
+  patches: [
+    {
+      file: 'src/log/compaction/survivors.ts',
+      find: 'return this.#lastBatches.has(lastOffsetOf(header))',
+      replace: 'return header.producerId >= 0',
+    },
+  ],
+}

@@ -1,0 +1,16 @@
+import type { Exhibit } from '../exhibit.ts'
+
+export const tombstonesKeptForEver: Exhibit = {
+  name: 'tombstones-kept-for-ever',
+  title: 'Only new records make a log due, so an idle log never loses its tombstones',
+  source: 'KAFKA-8522',
+  profile: 'compaction',
+  seeds: 100,
+  patches: [
+    {
+      file: 'src/log/compaction/plan.ts',
+      find: ' || isRemovalDue',
+      replace: '',
+    },
+  ],
+}

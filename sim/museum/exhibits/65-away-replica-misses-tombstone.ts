@@ -1,0 +1,17 @@
+import type { Exhibit } from '../exhibit.ts'
+
+export const awayReplicaMissesTombstone: Exhibit = {
+  name: 'away-replica-misses-tombstone',
+  title:
+    'Tombstones and markers are removed while a replica is away, which then keeps deleted values',
+  source: 'Redpanda docs #1551',
+  profile: 'compaction',
+  seeds: 20,
+  patches: [
+    {
+      file: 'src/log/compaction/cleaner.ts',
+      find: 'isFullyReplicated: isFullyReplicated(topic, partition)',
+      replace: 'isFullyReplicated: true',
+    },
+  ],
+}

@@ -1,0 +1,16 @@
+import type { Exhibit } from '../exhibit.ts'
+
+export const emptiedLogEnd: Exhibit = {
+  name: 'emptied-log-end',
+  title: 'The last batch of a round is removed, so readers never reach the log end',
+  source: 'KAFKA-9065, KAFKA-17076',
+  profile: 'compaction',
+  seeds: 100,
+  patches: [
+    {
+      file: 'src/log/compaction/round.ts',
+      find: 'leftBytes === 0',
+      replace: 'false',
+    },
+  ],
+}

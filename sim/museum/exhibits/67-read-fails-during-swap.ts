@@ -1,0 +1,17 @@
+import type { Exhibit } from '../exhibit.ts'
+
+export const readFailsDuringSwap: Exhibit = {
+  name: 'read-fails-during-swap',
+  title:
+    'A reader, such as a loading coordinator, fails when compaction swaps the segment under it',
+  source: 'KAFKA-19862',
+  profile: 'compaction',
+  seeds: 100,
+  patches: [
+    {
+      file: 'src/log/partition-log.ts',
+      find: 'swap !== null && offset < swap.offsetEnd',
+      replace: 'false',
+    },
+  ],
+}

@@ -1,0 +1,16 @@
+import type { Exhibit } from '../exhibit.ts'
+
+export const uncommittedValueWins: Exhibit = {
+  name: 'uncommitted-value-wins',
+  title: 'A record above the high watermark replaces an older value, and is then truncated',
+  source: "Kafka's LogCleanerManager.cleanableOffsets",
+  profile: 'compaction',
+  seeds: 20,
+  patches: [
+    {
+      file: 'src/log/compaction/plan.ts',
+      find: 'Math.min(log.highWatermark, ',
+      replace: 'Math.min(',
+    },
+  ],
+}

@@ -1,0 +1,17 @@
+import type { Exhibit } from '../exhibit.ts'
+
+export const lostTailTakenForAGap: Exhibit = {
+  name: 'lost-tail-taken-for-a-gap',
+  title:
+    "A power cut takes the end of a segment, and recovery takes the hole for compaction's work",
+  source: 'found here, by design review',
+  profile: 'compaction',
+  seeds: 100,
+  patches: [
+    {
+      file: 'src/log/recovery/recovery.ts',
+      find: 'return !isContiguous ||',
+      replace: 'return true ||',
+    },
+  ],
+}

@@ -1,0 +1,21 @@
+import { expect, test } from 'vitest'
+import { OffsetMap } from './offset-map.ts'
+
+test.each([0, 100])('keys with a prefix of %d bytes stay apart until the map is full', (prefix) => {
+  // So many keys that some share their hash.
+  const map = new OffsetMap({ sizeBytes: 2 ** 23, loadFactor: 0.9, keysMax: Infinity, seed: 1 })
+  const key = Buffer.alloc(1 + prefix + 8)
+  const keyOf = (index: number): [Buffer, number, number] => {
+    key.writeDoubleBE(Math.sqrt(index), 1 + prefix)
+    return [key, 1, prefix + 8]
+  }
+  let count = 0
+  while (map.put(...keyOf(count), 2 ** 40 + count)) count += 1
+  expect(count).toBe(prefix === 0 ? 235_929 : 52_428)
+  let wrong = 0
+  for (let index = 0; index < count; index++) {
+    if (map.get(...keyOf(index)) !== 2 ** 40 + index) wrong += 1
+  }
+  expect([wrong, map.get(...keyOf(count))]).toEqual([0, -1])
+  expect([map.put(...keyOf(0), 7), map.get(...keyOf(0))]).toEqual([true, 7])
+})
