@@ -24,7 +24,7 @@ const common = {
   platform: 'node',
   target: 'node20.19',
   inputOptions: { transform: { inject } },
-  dts: { sourcemap: false },
+  dts: { sourcemap: false, tsconfig: 'tsconfig.build.json' },
   fixedExtension: false,
 } as const
 

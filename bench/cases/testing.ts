@@ -70,7 +70,10 @@ export async function testingCase(table: Table, { apache }: BenchOptions): Promi
   }
 
   const starts = await measured('starts.mjs', STARTS)
-  row('startCluster to a record on 3 replicas, first in a process', starts.slice(0, 1))
+  row(
+    'startCluster to a record on 3 replicas, first in a process (loads the server)',
+    starts.slice(0, 1),
+  )
   row('the same, median of the next 20', starts.slice(1), 200)
   if (apache)
     row('one Apache Kafka process to its first record', [

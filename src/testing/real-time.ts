@@ -9,6 +9,8 @@ const { timeOrigin } = performance
 /** `setTimeout` runs longer delays at once. */
 const DELAY_MS_MAX = 2 ** 31 - 1
 
+export const realEventLoop = { setImmediate, nextTick: process.nextTick.bind(process) }
+
 /** Unlike a node's timers, these keep the process alive. */
 export const realClock: Clock = {
   monotonicMs,

@@ -1,3 +1,4 @@
+/** The body of `simulate`. */
 import type { Clock, Timer } from '../io/index.ts'
 import type {
   Simulation,
@@ -12,13 +13,7 @@ import { LocalCluster } from './local/local-cluster.ts'
 import { SHARED_RULES } from './options.ts'
 import { sleep } from './real-time.ts'
 
-/**
- * Runs a cluster and `program` in virtual time, and then closes the cluster. The run repeats
- * exactly from its seed if the program takes its clock, randomness and sockets from its argument.
- *
- * @throws TestClusterError that names the seed; its `cause` is what the program threw
- */
-export async function simulate<T>(
+export async function runSimulation<T>(
   options: SimulationOptions,
   program: (simulation: Simulation) => T | Promise<T>,
 ): Promise<SimulationResult<T>> {

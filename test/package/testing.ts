@@ -24,6 +24,7 @@ const TIMEOUT = '--testTimeout=120000'
 const JEST = ['node_modules/jest/bin/jest.js', TIMEOUT, '--cacheDirectory=.jest']
 const TAP = ['--test', '--test-reporter=tap']
 const NODE_TEST: Runner = { module: 'node:test', extension: 'mjs', args: TAP }
+const JEST_REQUIRE: Runner = { module: '@jest/globals', extension: 'cjs', args: JEST }
 const RUNNERS: Readonly<Record<string, Runner>> = {
   'node:test': NODE_TEST,
   vitest: {
@@ -31,7 +32,7 @@ const RUNNERS: Readonly<Record<string, Runner>> = {
     extension: 'mjs',
     args: ['node_modules/vitest/vitest.mjs', 'run', TIMEOUT],
   },
-  'jest with require': { module: '@jest/globals', extension: 'cjs', args: JEST },
+  'jest with require': JEST_REQUIRE,
   'jest with import': {
     module: '@jest/globals',
     extension: 'mjs',
@@ -84,6 +85,9 @@ export async function checkTesting(
   )
 
   await check('the types for import and require', () => typesWork(project))
+  await check("jest's fake timers, and the web console", () =>
+    passes(project, JEST_REQUIRE, EXTRAS),
+  )
   await check('the example suites', () => examplesPass(project))
   for (const version of Object.values(NODES)) {
     const on = project.on(userPath(await installNode(version)))
@@ -140,6 +144,20 @@ async function examplesPass(project: Project): Promise<void> {
   const skipped = await project.test([...TAP, fileOf('outbox')], 'not an address')
   expect('they are skipped on an existing Kafka', /^# skipped 2$/m.test(skipped), skipped)
 }
+
+/** Both depend on how the bundle is split: the timers are saved at import, and the console finds its files by a relative path. */
+const EXTRAS = `
+import { startCluster } from 'highwater/testing'
+test('extras', async () => {
+  jest.useFakeTimers()
+  const kafka = await startCluster({ brokers: 1, http: true, timeoutMs: 60_000 })
+  await kafka.topic('orders').seed(['tea'])
+  jest.useRealTimers()
+  const page = await (await fetch(kafka.broker(1).httpUrl)).text()
+  await kafka.close()
+  expect(page).toContain('<script')
+})
+`
 
 const TYPED = `
 import { test } from 'node:test'

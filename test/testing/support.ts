@@ -31,7 +31,7 @@ export function client(
     clientId: 'shop',
     logLevel: logLevel.NOTHING,
     connectionTimeout: PATIENT.timeout,
-    retry: { initialRetryTime: 10, retries: 10 },
+    retry: { initialRetryTime: 10, retries: 20 },
     ...config,
   })
 }

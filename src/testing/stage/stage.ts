@@ -7,7 +7,7 @@ import { World } from '../../world/index.ts'
 import type { Machine, SimNetworkOptions, SimProcess, VolumeOptions } from '../../world/index.ts'
 import type { Fault } from '../api/faults.ts'
 import { Lifetime } from '../lifetime.ts'
-import { realClock, sleep } from '../real-time.ts'
+import { realClock, realEventLoop, sleep } from '../real-time.ts'
 import { Pacer } from './pacer.ts'
 import { SkippingTime } from './skipping-time.ts'
 import { Story } from './story.ts'
@@ -35,15 +35,16 @@ export class Stage {
   /** @param seed null to run in real time */
   constructor(seed: number | null) {
     this.isSimulation = seed !== null
+    const shared = { traceLinesMax: 0, eventLoop: realEventLoop }
     const world = new World(
       seed === null
         ? {
             seed: nodeEntropy.randomBytes(4).readUInt32BE(),
             wallStartMs: realClock.wallMs(),
             network: FAST_NETWORK,
-            traceLinesMax: 0,
+            ...shared,
           }
-        : { seed, traceLinesMax: 0 },
+        : { seed, ...shared },
     )
     this.world = world
     this.pacer = new Pacer(world, this.lifetime, this.isSimulation)

@@ -9,7 +9,6 @@
  * of them a system must survive is for the workload to say.
  */
 import { createRequire } from 'node:module'
-import timers from 'node:timers'
 import type { MinHeap } from 'mnemonist'
 import { Prng } from '../../base/index.ts'
 import { Machine } from './machine.ts'
@@ -28,6 +27,13 @@ export interface WorldOptions {
   readonly network?: SimNetworkOptions
   /** How many of the last trace lines are kept. */
   readonly traceLinesMax?: number
+  /** The real functions, if the global ones may be fake timers. */
+  readonly eventLoop?: EventLoop
+}
+
+interface EventLoop {
+  readonly setImmediate: (callback: () => void) => unknown
+  readonly nextTick: (callback: () => void) => void
 }
 
 export interface RunBounds {
@@ -52,9 +58,6 @@ export interface ScheduledEvent {
 
 /** The package's index would load forty other data structures, and only `require` can ask for one. */
 const Heap = createRequire(import.meta.url)('mnemonist/heap') as typeof MinHeap
-// Saved now, because a test may replace them with fake timers later.
-const { setImmediate } = timers
-const nextTick = process.nextTick.bind(process)
 
 const WALL_START_MS = Date.UTC(2026, 0, 1)
 const EVENTS_MAX = 50_000_000
@@ -73,11 +76,13 @@ export class World {
   /** Called before an event is queued, so that a driver that sleeps can wake up. */
   beforeSchedule: () => void = () => {}
   readonly #queue = new Heap<ScheduledEvent>((a, b) => a.atMs - b.atMs || a.order - b.order)
+  readonly #loop: EventLoop
   #scheduled = 0
   #failure: unknown = null
 
   constructor(options: WorldOptions) {
     this.seed = options.seed
+    this.#loop = options.eventLoop ?? { setImmediate, nextTick: process.nextTick.bind(process) }
     this.wallStartMs = options.wallStartMs ?? WALL_START_MS
     this.trace = new Trace(options.traceLinesMax ?? 200)
     this.network = new SimNetwork(this, options.network ?? {})
@@ -136,7 +141,7 @@ export class World {
       try {
         await this.#runUntil(endMs, eventsEnd, bounds)
       } finally {
-        await macrotask()
+        await macrotask(this.#loop)
       }
     })
   }
@@ -170,7 +175,7 @@ export class World {
   }
 
   #afterEvent(): Promise<void> {
-    return this.eventCount % MACROTASK_EVERY === 0 ? macrotask() : quiescence()
+    return this.eventCount % MACROTASK_EVERY === 0 ? macrotask(this.#loop) : quiescence(this.#loop)
   }
 
   /** Lets events happen until `promise` is settled, and returns or throws what it holds. */
@@ -180,7 +185,7 @@ export class World {
       isSettled = true
     }
     promise.then(mark, mark)
-    await macrotask()
+    await macrotask(this.#loop)
     await this.run({ ...bounds, until: () => isSettled || bounds.until?.() === true })
     if (!isSettled) {
       throw new Error(`Cannot settle the promise: nothing more happens at ${this.nowMs} ms`)
@@ -214,7 +219,7 @@ export class World {
   }
 }
 
-function macrotask(): Promise<void> {
+function macrotask({ setImmediate }: EventLoop): Promise<void> {
   return new Promise((resolve) => setImmediate(resolve))
 }
 
@@ -222,6 +227,6 @@ function macrotask(): Promise<void> {
  * Resolves when no microtask is left: a tick has its turn only then, and costs a tenth of a macrotask. The second tick comes behind those that the last
  * microtasks have asked for.
  */
-function quiescence(): Promise<void> {
+function quiescence({ nextTick }: EventLoop): Promise<void> {
   return new Promise((resolve) => nextTick(() => nextTick(resolve)))
 }

@@ -1,0 +1,42 @@
+/** The server loads with the first cluster, so that a test file that starts none does not pay for it. */
+import type { ClusterOptions, TestCluster } from './api/cluster.ts'
+import type { Simulation, SimulationOptions, SimulationResult } from './api/simulation.ts'
+// oxlint-disable-next-line import/no-unassigned-import -- It must save the timers before a test fakes them.
+import './real-time.ts'
+
+/**
+ * Starts a cluster in this process: by default three brokers on free ports, with their files in
+ * memory. The process stays alive until the cluster is closed.
+ *
+ * @throws TestClusterError
+ */
+export async function startCluster(options: ClusterOptions = {}): Promise<TestCluster> {
+  const { openCluster } = await import('./open-cluster.ts')
+  return await openCluster(options, existingBootstrap())
+}
+
+/**
+ * Runs a cluster and `program` in virtual time, and then closes the cluster. The run repeats
+ * exactly from its seed if the program takes its clock, randomness and sockets from its argument.
+ *
+ * @throws TestClusterError that names the seed; its `cause` is what the program threw
+ */
+export async function simulate<T>(
+  options: SimulationOptions,
+  program: (simulation: Simulation) => T | Promise<T>,
+): Promise<SimulationResult<T>> {
+  const { runSimulation } = await import('./simulate.ts')
+  return await runSimulation(options, program)
+}
+
+/**
+ * Marks tests that an existing Kafka cannot run: `needsFaults(test)('name', body)`. Returns
+ * `test.skip` if HIGHWATER_TEST_BOOTSTRAP is set, and otherwise `test`. Also takes `describe`.
+ */
+export function needsFaults<Test extends { readonly skip: unknown }>(test: Test): Test['skip'] {
+  return existingBootstrap() === false ? test : test.skip
+}
+
+function existingBootstrap(): string | false {
+  return process.env['HIGHWATER_TEST_BOOTSTRAP'] || false
+}
