@@ -57,7 +57,7 @@ export default defineConfig([
     plugins: [asciiOnly],
     entry: { testing: 'src/testing/index.ts' },
     format: 'cjs',
-    outputOptions: { comments: false },
+    outputOptions: { comments: false, dynamicImportInCjs: false },
     clean: false,
   },
 ])
