@@ -43,7 +43,7 @@ export function either(...rules: Rule[]): Rule {
 }
 
 export function invalid(what: string, found: unknown, wanted: string): TestClusterError {
-  const shown = inspect(found, { depth: 1, maxStringLength: 200 })
+  const shown = inspect(found, { depth: 0, breakLength: Infinity, maxStringLength: 200 })
   const message = `Cannot use ${what}: found ${shown}, wanted ${wanted}`
   return new TestClusterError('INVALID_ARGUMENT', message)
 }
@@ -58,10 +58,11 @@ export function checkFields(
   fields: object,
   rules: Readonly<Record<string, Rule>>,
 ): void {
-  check(what, fields, object)
+  const names = (): string => Object.keys(rules).join(', ')
+  if (!object.test(fields)) throw invalid(what, fields, `an object: { ${names()} }`)
   for (const [name, value] of Object.entries(fields)) {
     const rule = Object.hasOwn(rules, name) ? rules[name] : undefined
-    if (rule === undefined) throw invalid(what, name, `one of ${Object.keys(rules).join(', ')}`)
+    if (rule === undefined) throw invalid(what, name, `one of ${names()}`)
     if (value !== undefined) check(`'${name}' in ${what}`, value, rule)
   }
 }

@@ -50,10 +50,11 @@ const CLIENTS: Readonly<Record<string, (example: string) => string>> = {
         "{ Producer, stringSerializers } from '@platformatic/kafka'",
       )
       .replace(
-        /new Kafka.*\n.*connect\(\)/,
+        /new Kafka.*/,
         "new Producer({ clientId: 'shop', bootstrapBrokers: kafka.addresses, serializers: stringSerializers })",
       )
       .replaceAll("topic: 'orders', messages: [{", "messages: [{ topic: 'orders',")
+      .replace('await producer.connect()', '')
       .replace('producer.disconnect()', 'producer.close()'),
   [CONFLUENT]: (example) =>
     example
@@ -72,7 +73,7 @@ export async function checkTesting(
 ): Promise<void> {
   const project = installed.on(userPath(dirname(process.execPath)))
   const check = (what: string, body: () => Promise<void>): Promise<boolean> =>
-    suite.check(`highwater/testing: ${what}`, body)
+    suite.check(`highwater/testing: ${what}`, body, 300_000)
   const names = [
     'kafkajs',
     'vitest',
@@ -124,10 +125,16 @@ function readmeExample(): string {
 async function passes(project: Project, runner: Runner, example: string): Promise<void> {
   const { module, extension, args } = runner
   const esm = example.replace("'node:test'", `'${module}'`)
-  const cjs = esm.replaceAll(/^import (.*?) from ('.*?')/gm, 'const $1 = require($2)')
+  // @platformatic/kafka has no CommonJS build, so a CommonJS test must load it with import().
+  const lazy = esm.replace(
+    /^import (.*) from ('@platformatic.*')\n+(test.*)/m,
+    '$3\nconst $1 = await import($2)',
+  )
+  const flags = extension === 'cjs' && lazy !== esm ? ['--experimental-vm-modules'] : []
+  const cjs = lazy.replaceAll(/^import (.*?) from ('.*?')/gm, 'const $1 = require($2)')
   const file = `orders.test.${extension}`
   project.write(file, extension === 'cjs' ? cjs : esm)
-  const output = await project.test([...args, file])
+  const output = await project.test([...flags, ...args, file])
   expect('one test passed', /^# pass 1$|Tests:? +1 passed/m.test(output), output)
 }
 

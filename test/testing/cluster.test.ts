@@ -114,3 +114,23 @@ test.each([
 ])('the options %j are refused', async (options, message) => {
   await expect(cluster(options as never)).rejects.toThrow(message)
 })
+
+test('leaders are spread over the brokers, and the coordinator leads no partition 0', async () => {
+  const names = ['a', 'b', 'c', 'd', 'e', 'f']
+  const kafka = await cluster({ topics: names, config: { 'num.partitions': 3 } })
+  expect(names.map((name) => kafka.leaderOf(name))).not.toContain(kafka.coordinatorOf('billing'))
+  expect(new Set([0, 1, 2].map((partition) => kafka.leaderOf('a', partition))).size).toBe(3)
+})
+
+test('the port of a dead broker refuses connections until it starts again', async () => {
+  const broker = (await cluster({ brokers: 1 })).broker(1)
+  const dial = async (): Promise<void> => {
+    const socket = connect(broker.port, broker.host)
+    await once(socket, 'connect')
+    socket.destroy()
+  }
+  await broker.kill()
+  await expect(dial()).rejects.toThrow('ECONNREFUSED')
+  await broker.start()
+  await dial()
+})

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { simulate } from '../../src/testing/index.ts'
-import { client, cluster, failureOf, reader } from './support.ts'
+import { client, cluster, failureOf, PATIENT, reader } from './support.ts'
 
 test('seeded records come back as text, JSON or bytes', async () => {
   const orders = (await cluster({ topics: { orders: { partitions: 2 } } })).topic('orders')
@@ -76,4 +76,16 @@ test('a wait says what it wanted, what it found and what happened', async () => 
     expect(message).toContain(`Broker ${kafka.leaderOf('orders').id} leads orders-0 now`)
     expect(message).toContain(`Faults now: broker ${id} is stopped.`)
   })
+})
+
+test('the expiry check spares a new group between the two JoinGroup requests of its member', async () => {
+  const kafka = await cluster()
+  const late = kafka.answer('JoinGroup', {}, { delayMs: 3_600_000 })
+  const joining = reader(client(kafka), 'billing')
+  const errors = (): unknown => kafka.requests({ api: 'JoinGroup' }).map((it) => it.errors)
+  await expect.poll(errors, PATIENT).toEqual([null])
+  await kafka.time.skip('1 s')
+  late.end()
+  await joining
+  expect(errors()).toEqual([['MEMBER_ID_REQUIRED'], []])
 })

@@ -18,7 +18,7 @@ import { apiName, FILTER_RULES, matches } from './request-log.ts'
 
 const ANSWER_RULES = {
   error: {
-    wanted: "the name of a Kafka error, such as 'NOT_ENOUGH_REPLICAS'",
+    wanted: "an error's name in Kafka 4, such as 'NOT_ENOUGH_REPLICAS' or 'NOT_LEADER_OR_FOLLOWER'",
     test: (name: unknown) =>
       typeof name === 'string' && name !== 'NONE' && Object.hasOwn(errorCodes, name),
   },
@@ -76,6 +76,8 @@ export class AnswerRule {
   /** Each of these sends a delayed response. */
   readonly #held = new Set<() => void>()
   #delayMs: number
+  /** How many more responses the rule sends before it ends by itself. */
+  #unsentCount: number
 
   constructor(stage: Stage, filter: RequestFilter & AnswerFilter, effects: Effects) {
     const { error, delayMs = 0, disconnect = false } = effects
@@ -84,6 +86,7 @@ export class AnswerRule {
     this.errorCode = errorCodes[error ?? 'NONE']
     this.disconnect = disconnect
     this.leftCount = times
+    this.#unsentCount = times
     this.#stage = stage
     this.#delayMs = delayMs
     const what = [error, delayMs > 0 && `a delay of ${delayMs} ms`, disconnect && 'a disconnect']
@@ -97,15 +100,14 @@ export class AnswerRule {
 
   /** Calls `send` after the rule's delay, or when the fault ends. */
   delay(send: () => void): void {
-    if (this.#delayMs === 0) {
-      if (this.leftCount === 0) this.fault.end()
-      return send()
-    }
     this.#held.add(send)
-    this.#stage.io.clock.after(this.#delayMs, () => this.#release(send))
+    if (this.#delayMs === 0) this.#release(send)
+    else this.#stage.io.clock.after(this.#delayMs, () => this.#release(send))
   }
 
   #release(send: () => void): void {
-    if (this.#held.delete(send)) send()
+    if (!this.#held.delete(send)) return
+    send()
+    if (--this.#unsentCount === 0) this.fault.end()
   }
 }

@@ -1,7 +1,5 @@
 /** Connects clients to the simulated network, through real ports or through sockets in memory. */
-import { once } from 'node:events'
-import { createServer } from 'node:net'
-import type { AddressInfo, Server, Socket } from 'node:net'
+import type { Socket } from 'node:net'
 import type { Duplex } from 'node:stream'
 import { formatAddress } from '../../client/index.ts'
 import type { Address } from '../../client/index.ts'
@@ -9,9 +7,11 @@ import type { Network } from '../../io/index.ts'
 import type { Machine } from '../../world/index.ts'
 import type { OpenConnection } from '../api/cluster.ts'
 import { invalid } from '../arguments.ts'
+import { messageOf, TestClusterError } from '../errors.ts'
 import { realClock, sleep } from '../real-time.ts'
 import type { Stage } from '../stage/stage.ts'
 import { Answers } from './answers.ts'
+import { ClientPort } from './client-port.ts'
 import { Members } from './members.ts'
 import type { MembersView } from './members.ts'
 import { memorySocket } from './memory-socket.ts'
@@ -38,7 +38,7 @@ export class Gateway {
   readonly #view: ClusterView
   readonly #network: Network
   readonly #addresses = new Map<number, Address>()
-  readonly #servers: Server[] = []
+  readonly #ports = new Map<number, ClientPort>()
   readonly #relays = new Set<Relay>()
 
   constructor(stage: Stage, view: ClusterView) {
@@ -51,20 +51,28 @@ export class Gateway {
     this.#network = stage.ioOf(this.machine.process('gateway')).network
   }
 
-  /** Returns a broker's address. The port stays bound while the broker is down, so that nobody takes it. */
+  /** Returns a broker's address. */
   async open(brokerId: number, transport: 'tcp' | 'memory'): Promise<Address> {
     // No host has a name in `.invalid` (RFC 2606), so a real socket cannot reach a stranger.
     let address = { host: `broker-${brokerId}.invalid`, port: 9092 }
     if (transport === 'tcp') {
-      const server = createServer({ noDelay: true }, (socket) =>
-        this.#accept(socket, brokerId, address),
-      )
-      this.#servers.push(server)
-      await once(server.listen({ host: '127.0.0.1', port: 0, exclusive: true }), 'listening')
-      address = { host: '127.0.0.1', port: (server.address() as AddressInfo).port }
+      const port = new ClientPort()
+      this.#ports.set(brokerId, port)
+      address = await port.open((socket) => this.#accept(socket, brokerId, address))
     }
     this.#addresses.set(brokerId, address)
     return address
+  }
+
+  /** A broker's process has begun or ended. */
+  setListening(brokerId: number, isAlive: boolean): void {
+    this.#ports
+      .get(brokerId)
+      ?.setListening(isAlive)
+      .catch((cause: unknown) => {
+        const message = `Cannot open the port of broker ${brokerId} again: ${messageOf(cause)}`
+        this.stage.lifetime.end(new TestClusterError('FAILED', message, { cause }))
+      })
   }
 
   connect(to?: Address): Socket {
@@ -108,13 +116,12 @@ export class Gateway {
 
   /** Returns the connections that clients had left open. */
   async close(): Promise<OpenConnection[]> {
-    const closed = this.#servers.map((server) => new Promise((resolve) => server.close(resolve)))
+    await Promise.all([...this.#ports.values()].map((port) => port.close()))
     for (let round = 0; round < CLOSE_ROUNDS && this.#relays.size > 0; round++) {
       await sleep(realClock, CLOSE_PAUSE_MS)
     }
     const open = [...this.#relays]
     for (const relay of open) relay.drop()
-    await Promise.all(closed)
     return open.map(({ summary }) => summary)
   }
 }

@@ -5,6 +5,7 @@ import { randomUuid } from '../../base/index.ts'
 import { committedOffsets, listGroups } from '../../client/admin/index.ts'
 import type { ClusterClient, TopicPartition } from '../../client/index.ts'
 import type { Clock } from '../../io/index.ts'
+import { OFFSETS_TOPIC } from '../../metadata/index.ts'
 import type { ClusterOptions, OpenConnection, TopicOptions } from '../api/cluster.ts'
 import { CLIENT_ID } from '../backend.ts'
 import type { Backend, Subject } from '../backend.ts'
@@ -88,6 +89,7 @@ export class LocalCluster implements Backend {
     if (http !== null) this.#httpPorts.push(http)
     const place = { ...address, rack: rackOf(id, options), http }
     const process = new NodeProcess(this.stage, id, nodeProperties(id, place, options), http)
+    process.onAliveChange = (isAlive) => this.gateway.setListening(id, isAlive)
     this.stage.route(address, process.machine)
     this.nodes.add(process, place)
   }
@@ -117,11 +119,25 @@ export class LocalCluster implements Backend {
 
   async createTopics(topics: ReadonlyMap<string, TopicOptions>): Promise<void> {
     await this.#administer(async (client) => {
-      for (const [name, options] of topics) await createTopic(client, name, options)
+      for (const [name, options] of topics)
+        await createTopic(client, name, options, this.#placement())
     })
     await this.nodes.settle((image) =>
       [...topics.keys()].every((name) => image.topics.byName(name)),
     )
+  }
+
+  /**
+   * The brokers for new replicas, with the group coordinator last. With random placement, a test
+   * that kills a leader would also kill the coordinator in some of its runs.
+   */
+  #placement(): number[] | null {
+    const { image, brokers } = this.nodes
+    const ids = brokers.map(({ id }) => id)
+    if (this.#options.racks !== undefined || !ids.every((id) => image?.cluster.isAlive(id)))
+      return null
+    const coordinator = image?.topics.byName(OFFSETS_TOPIC)?.partitions[0]?.leader
+    return ids.sort((a, b) => Number(a === coordinator) - Number(b === coordinator))
   }
 
   async heal(): Promise<void> {

@@ -22,6 +22,8 @@ export class NodeProcess {
   readonly machine: Machine
   /** Why the node ended by itself; null if it did not. */
   problem: unknown = null
+  /** Called when a process begins or ends. */
+  onAliveChange: (isAlive: boolean) => void = () => {}
   readonly #stage: Stage
   readonly #properties: ReadonlyMap<string, string>
   readonly #http: HttpPort | null
@@ -78,6 +80,8 @@ export class NodeProcess {
     this.#node = null
     this.#process = this.machine.start('highwater', (process) => this.#main(process))
     this.#process.own({ die: () => this.resume() })
+    this.#process.own({ die: () => this.onAliveChange(false) })
+    this.onAliveChange(true)
   }
 
   async #main(process: SimProcess): Promise<void> {

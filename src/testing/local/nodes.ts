@@ -17,8 +17,8 @@ import type { NodeProcess } from './node-process.ts'
 const START_MS_MAX = 30_000
 const STOP_MS_MAX = 30_000
 const REACTION_MS_MAX = 12_000
-/** After a change, followers need a moment to find their new leaders. */
-const FOLLOW_MS = 200
+/** After a change, followers learn the high watermark within `replica.fetch.wait.max.ms`. */
+const FOLLOW_MS = 600
 
 export class Nodes {
   readonly brokers: Broker[] = []
@@ -94,7 +94,11 @@ export class Nodes {
     const name = `${topic}-${index}`
     const partition = image?.topics.byName(topic)?.partitions[index]
     if (image !== null && partition === undefined)
-      throw invalid('the partition', name, 'one that exists')
+      throw invalid(
+        'the partition',
+        name,
+        `one of the topics ${[...image.topics].map((it) => it.name).join(', ')}`,
+      )
     if (partition !== undefined && partition.leader >= 0) return this.broker(partition.leader)
     throw this.#failure(`Cannot find the leader of ${name}: it has none now`)
   }

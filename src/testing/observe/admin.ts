@@ -16,24 +16,48 @@ import {
   LeaveGroupRequest,
   LeaveGroupResponse,
 } from '../../protocol/index.ts'
+import type { Decoded } from '../../wire/index.ts'
 import type { TopicOptions } from '../api/cluster.ts'
 import { readConfig } from '../options.ts'
 
-/** Returns the new topic's id. Throws KafkaError. */
+type Layout = Omit<Decoded<typeof CreateTopicsRequest>['topics'][number], 'name' | 'configs'>
+
+/**
+ * Returns the new topic's id. Throws KafkaError.
+ *
+ * @param brokerIds places the replicas on these brokers in turn; null leaves that to the controller
+ */
 export async function createTopic(
   client: ClusterClient,
   name: string,
   options: TopicOptions,
+  brokerIds: readonly number[] | null = null,
 ): Promise<Uuid> {
   const { partitions: numPartitions = -1, replicationFactor = -1, config = {} } = options
   const configs = [...readConfig(config)].map(([name, value]) => ({ name, value }))
-  const { topics } = await client.send(CreateTopicsRequest, CreateTopicsResponse, {
-    topics: [{ name, numPartitions, replicationFactor, assignments: [], configs }],
-    timeoutMs: client.timeoutMs,
+  const ask = async (layout: Layout, validateOnly: boolean) => {
+    const request = {
+      topics: [{ name, configs, ...layout }],
+      timeoutMs: client.timeoutMs,
+      validateOnly,
+    }
+    const { topics } = await client.send(CreateTopicsRequest, CreateTopicsResponse, request)
+    const result = present(topics[0], 'the response names the topic')
+    checkError(result.errorCode, `create topic '${name}'`, result.errorMessage)
+    return result
+  }
+  const counts = { numPartitions, replicationFactor, assignments: [] }
+  if (brokerIds === null) return (await ask(counts, false)).topicId
+  // A dry run fills in the cluster's defaults.
+  const planned = await ask(counts, true)
+  const assignments = Array.from({ length: planned.numPartitions }, (_, partitionIndex) => {
+    const first = partitionIndex % brokerIds.length
+    return {
+      partitionIndex,
+      brokerIds: [...brokerIds, ...brokerIds].slice(first, first + planned.replicationFactor),
+    }
   })
-  const { errorCode, errorMessage, topicId } = present(topics[0], 'the response names the topic')
-  checkError(errorCode, `create topic '${name}'`, errorMessage)
-  return topicId
+  return (await ask({ numPartitions: -1, replicationFactor: -1, assignments }, false)).topicId
 }
 
 /** Deletes by id, so that a newer topic of the same name is safe. */

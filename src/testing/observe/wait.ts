@@ -35,7 +35,7 @@ export async function waitFor<T>(backend: Backend, wait: Wait, attempt: Attempt<
   lifetime.check()
   const newClient = (): ClusterClient => backend.client(isWrite ? 2 * timeoutMs : undefined)
   let client = newClient()
-  let last = new NotYet('that the cluster had not done it yet')
+  let last = new NotYet('no successful response from the brokers in that time')
   let isOver = false
 
   const poll = async (): Promise<T | NotYet> => {

@@ -47,6 +47,8 @@ export class Story {
       log: (level, event, message) => {
         const isInternal = /__(consumer_offsets|transaction_state)/.test(message)
         if (level === 'error') this.add(`On ${nodeName}: ${message}`)
+        else if (event === 'partition.leader' && message.includes('__consumer_offsets'))
+          this.add(`${message}, so the group coordinator has moved`)
         else if (level !== 'debug' && TOLD.test(event) && !isInternal) this.add(message)
       },
     }

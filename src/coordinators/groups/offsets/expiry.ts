@@ -18,7 +18,8 @@ export function onExpireOffsets(step: GroupStep): void {
   for (const groupId of groupIds(step)) {
     const group = findGroup(step, groupId)
     if (group === null || !expireOffsets(step, group) || group.state !== 'Empty') continue
-    step.append(groupTombstone(groupId))
+    // A new group is empty until its first member joins again with the id that it was given.
+    if (group.pendingJoin.size === 0) step.append(groupTombstone(groupId))
   }
   if (step.records.length > 0) {
     const message = `Deleted ${step.records.length} expired offsets and empty groups`
