@@ -10,7 +10,12 @@ import { Kafka, logLevel } from 'kafkajs'
  * @param {(customer: string) => void} welcome
  */
 async function startMailer(brokers, welcome) {
-  const client = new Kafka({ brokers, clientId: 'mailer', logLevel: logLevel.NOTHING })
+  const client = new Kafka({
+    brokers,
+    clientId: 'mailer',
+    connectionTimeout: 30_000,
+    logLevel: logLevel.NOTHING,
+  })
   const consumer = client.consumer({ groupId: 'mailer', maxWaitTimeInMs: 100 })
   await consumer.connect()
   await consumer.subscribe({ topic: 'customers', fromBeginning: true })

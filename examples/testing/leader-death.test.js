@@ -9,7 +9,12 @@ import { Kafka, logLevel } from 'kafkajs'
  * @param {string[]} brokers
  */
 async function startBilling(brokers) {
-  const client = new Kafka({ brokers, clientId: 'billing', logLevel: logLevel.NOTHING })
+  const client = new Kafka({
+    brokers,
+    clientId: 'billing',
+    connectionTimeout: 30_000,
+    logLevel: logLevel.NOTHING,
+  })
   const consumer = client.consumer({ groupId: 'billing', maxWaitTimeInMs: 100 })
   const amounts = new Map()
   await consumer.connect()

@@ -10,7 +10,12 @@ import { Kafka, logLevel } from 'kafkajs'
  * @param {string[]} brokers
  */
 async function drainOutbox(rows, brokers) {
-  const client = new Kafka({ brokers, clientId: 'outbox', logLevel: logLevel.NOTHING })
+  const client = new Kafka({
+    brokers,
+    clientId: 'outbox',
+    connectionTimeout: 30_000,
+    logLevel: logLevel.NOTHING,
+  })
   const producer = client.producer({ idempotent: true })
   await producer.connect()
   try {
