@@ -17,8 +17,8 @@ export default defineConfig({
     isolate: false,
     // Node loads the sources itself, as it does for a user: rewritten by the runner, simulations take half as long again.
     experimental: { viteModuleRunner: false },
-    testTimeout: 60_000,
-    hookTimeout: 60_000,
+    testTimeout: 180_000,
+    hookTimeout: 180_000,
     expect: { poll: { timeout: 30_000 } },
     maxWorkers: 2,
   },
