@@ -1,13 +1,15 @@
-/** The load program kill-nine-load.py, and its answers in order. */
+/** Starts a load program in Python, and reads its answers in order. */
 import { join } from 'node:path'
 
 import { Child } from '../../harness/processes.ts'
 import { eventually } from '../../harness/suite.ts'
 
-const script = join(import.meta.dirname, 'kill-nine-load.py')
+const DEFAULT_SCRIPT = join(import.meta.dirname, 'kill-nine-load.py')
 const PATIENCE_MS = 90_000
 
 export interface LoadOptions {
+  /** Default: kill-nine-load.py. */
+  readonly script?: string
   /** records a second at most */
   readonly rate: number
   readonly seed: number
@@ -23,7 +25,7 @@ export class Load {
 
   constructor(command: readonly string[], bootstrap: string, options: LoadOptions) {
     const [file = '', ...args] = command
-    const { lossy = false, ...figures } = options
+    const { script = DEFAULT_SCRIPT, lossy = false, ...figures } = options
     const settings = Object.entries(figures).map(([key, value]) => `--${key}=${value}`)
     if (lossy) settings.push('--lossy')
     this.#child = new Child(file, [...args, script, '--bootstrap', bootstrap, ...settings])
