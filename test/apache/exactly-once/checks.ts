@@ -7,8 +7,11 @@ import type { MortalBroker } from '../directory/dump.ts'
 import type { ToolHost } from '../tools/tool-host.ts'
 import { Tools } from '../tools/tools.ts'
 import { checkTransactionsCommand } from './command.ts'
-import { checkCopier } from './copier.ts'
+import { checkCompactionTester } from './compaction.ts'
+import { checkConnect } from './connect.ts'
+import { checkCopier, checkUpgrade } from './copier.ts'
 import { checkHandover } from './handover.ts'
+import { checkMixedCluster } from './mixed.ts'
 import { checkStreams } from './streams.ts'
 
 const CLUSTER = { ...eagerCleaning, ...fewCoordinators }
@@ -46,7 +49,12 @@ export async function exactlyOnceChecks(
     checkHandover(host),
   )
   if (!isLong) return
+  const smallSegments = { ...eagerCleaning, 'log.segment.bytes': '1048576' }
+  await onBroker('LogCompactionTester', smallSegments, checkCompactionTester)
+  await onCluster('upgrade of transaction.version under load and kills', checkUpgrade)
   await onCluster('StreamsSmokeTest with exactly_once_v2 under kills', checkStreams)
+  await onCluster('Connect with an exactly-once source under kills', checkConnect)
+  await check('mixed cluster during transactions and cleaning', () => checkMixedCluster(host))
 }
 
 /** A check on running brokers. It may return a note for the output. */

@@ -14,6 +14,17 @@ export function checkCopier(tools: Tools, cluster: Cluster): Promise<string> {
   return copyDuring(tools, (progress) => killEachNode(tools, cluster, progress))
 }
 
+export async function checkUpgrade(tools: Tools, cluster: Cluster): Promise<string> {
+  await tools.run('features', ['downgrade', '--feature', 'transaction.version=0'])
+  return copyDuring(tools, async (progress) => {
+    await killEachNode(tools, cluster, progress)
+    for (const level of [1, 2]) {
+      await tools.run('features', ['upgrade', '--feature', `transaction.version=${level}`])
+      await killEachNode(tools, cluster, progress)
+    }
+  })
+}
+
 /**
  * Copies in small transactions while `faults` runs. Then kills the copier, lets a successor copy
  * the rest, and checks that the copy equals the original. Returns a note.

@@ -3,16 +3,13 @@
  * writes and reads all the while, and each node has to catch up with several MiB for every partition: more than fits into one answer.
  */
 import { expect, expectEqual } from '../../clients/records.ts'
-import { ApacheNode } from '../../harness/apache.ts'
-import { HighwaterCluster } from '../../harness/cluster.ts'
-import { HighwaterNode } from '../../harness/highwater.ts'
 import { expectSameBytes } from '../../harness/replicas.ts'
 import type { Suite } from '../../harness/suite.ts'
 import { Application, groupOf } from '../cluster/application.ts'
 import { wellReplicated } from '../cluster/moves.ts'
-import { clusterSettings } from '../cluster/nodes.ts'
 import type { ToolHost } from '../tools/tool-host.ts'
 import { lines, Tools } from '../tools/tools.ts'
+import { changingNodes, type ChangingNode } from './changing-nodes.ts'
 
 const TOPIC = 'changing'
 const PARTITIONS = 4
@@ -133,54 +130,4 @@ class Journey {
     const rows = lines(text).filter((line) => line.startsWith(`${group} `))
     return rows.map((line) => line.trim().split(/\s+/).slice(2, 4).join(' ')).toSorted()
   }
-}
-
-/** A node that is Highwater or Apache Kafka. */
-class ChangingNode {
-  readonly id: number
-  readonly bootstrap: string
-  readonly logDir: string
-  readonly #apache: ApacheNode
-  readonly #highwater: HighwaterNode
-  #current: ApacheNode | HighwaterNode
-
-  constructor(id: number, apache: ApacheNode, highwater: HighwaterNode) {
-    this.id = id
-    this.bootstrap = apache.bootstrap
-    this.logDir = apache.logDir
-    this.#apache = apache
-    this.#highwater = highwater
-    this.#current = highwater
-  }
-
-  /** From its next start on it is the other one. */
-  change(): void {
-    this.#current = this.#current === this.#apache ? this.#highwater : this.#apache
-  }
-
-  start(): Promise<void> {
-    return this.#current.start()
-  }
-
-  stop(): Promise<void> {
-    return this.#current.stop()
-  }
-
-  kill(): Promise<void> {
-    return this.#current.kill()
-  }
-}
-
-/** Formatted as by `highwater start --nodes 3`, not started. Both makers' programs get the same server.properties. */
-async function changingNodes(): Promise<ChangingNode[]> {
-  const { nodes } = await HighwaterCluster.create({ settings: clusterSettings })
-  return Promise.all(
-    nodes.map(async ({ id, host, port, logDir, properties }) => {
-      const bootstrap = `${host}:${port}`
-      const settings = Object.fromEntries(properties)
-      const apache = await ApacheNode.adopt(logDir, bootstrap, String(id), settings)
-      const config = { file: apache.configFile, bootstrap, logDir }
-      return new ChangingNode(id, apache, await HighwaterNode.create({ config }))
-    }),
-  )
 }
