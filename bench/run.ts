@@ -1,5 +1,5 @@
 /**
- * npm run bench -- [--apache] [--peers] [--against FOLDER] [--only start,memory,partitions,produce,flush,commit,fetch,recovery,open,embedded,testing,java,cluster] [--seconds N] [--rounds N]
+ * npm run bench -- [--apache] [--peers] [--against FOLDER] [--only start,memory,partitions,produce,flush,commit,fetch,recovery,open,embedded,testing,java,cluster,transactions,cleaning,coordinator] [--seconds N] [--rounds N]
  *
  * Every figure stands beside a floor program or a peer of the same run: machines differ and are noisy, ratios hold. What the rows mean stands in
  * docs/benchmarks.md.
@@ -8,8 +8,10 @@ import { resolve } from 'node:path'
 import { parseArgs } from 'node:util'
 import { kafkaJars } from '../test/harness/apache.ts'
 import { endAllChildren, runOk } from '../test/harness/processes.ts'
+import { cleaningCase } from './cases/cleaning.ts'
 import { clusterCase } from './cases/cluster.ts'
 import { commitCase } from './cases/commit.ts'
+import { coordinatorCase } from './cases/coordinator.ts'
 import { embeddedCase } from './cases/embedded.ts'
 import { fetchCase } from './cases/fetch.ts'
 import { javaCase } from './cases/java.ts'
@@ -19,10 +21,18 @@ import { produceCase } from './cases/produce.ts'
 import { recoveryCase } from './cases/recovery.ts'
 import { startCase } from './cases/start.ts'
 import { testingCase } from './cases/testing.ts'
+import { transactionsCase } from './cases/transactions.ts'
 import type { BenchOptions } from './lib/options.ts'
 import { Table } from './lib/table.ts'
 
-const CASES: Readonly<Record<string, (table: Table, options: BenchOptions) => Promise<void>>> = {
+type Case = (table: Table, options: BenchOptions) => Promise<void>
+
+/** For a comparison with Apache Kafka, which runs only with `--apache`. */
+function withApache(run: Case): Case {
+  return (table, options) => (options.apache ? run(table, options) : Promise.resolve())
+}
+
+const CASES: Readonly<Record<string, Case>> = {
   start: startCase,
   memory: memoryCase,
   partitions: partitionsCase,
@@ -34,9 +44,11 @@ const CASES: Readonly<Record<string, (table: Table, options: BenchOptions) => Pr
   open: openCase,
   embedded: embeddedCase,
   testing: testingCase,
-  // Needs Apache Kafka's jars for its clients and is about the comparison.
-  java: (table, options) => (options.apache ? javaCase(table, options) : Promise.resolve()),
-  cluster: (table, options) => (options.apache ? clusterCase(table, options) : Promise.resolve()),
+  java: withApache(javaCase),
+  cluster: withApache(clusterCase),
+  transactions: withApache(transactionsCase),
+  cleaning: withApache(cleaningCase),
+  coordinator: withApache(coordinatorCase),
 }
 
 const { values } = parseArgs({
