@@ -23,8 +23,10 @@ ABORT_SHARE = 0.25
 DELETE_SHARE = 0.3
 # Transaction N uses the keys from N on, so no later write hides a lost or resurrected old key.
 KEY_WINDOW = 30
-# librdkafka can stall after brokers were down (confluentinc/librdkafka#5511). A new producer then takes over.
 TIMEOUT_S = 20
+# When librdkafka has dropped a dead group coordinator, send_offsets_to_transaction hangs past its
+# timeout until another connection changes its state (confluentinc/librdkafka#5511 and #5456).
+AGAINST_HANGING = {"connections.max.idle.ms": 3000, "metadata.recovery.strategy": "none"}
 
 
 class Load:
@@ -76,7 +78,7 @@ class Load:
 
     def write(self, number):
         if self.producer is None:
-            self.producer = Producer({**self.config, "transactional.id": "load", "linger.ms": 1})
+            self.producer = Producer({**self.config, **AGAINST_HANGING, "transactional.id": "load", "linger.ms": 1})
             self.producer.init_transactions(TIMEOUT_S)
         self.producer.begin_transaction()
         for partition in PARTITIONS:

@@ -86,7 +86,11 @@ async function allInSync(cluster: HighwaterCluster): Promise<void> {
     if (lagging !== undefined) throw new Error(JSON.stringify(lagging))
     return true
   }
-  await eventually('all replicas in sync', probe, 60_000).finally(() => client.close())
+  try {
+    await eventually('all replicas in sync', probe, 60_000)
+  } finally {
+    await client.close()
+  }
 }
 
 if (process.argv[1] === import.meta.filename) {
