@@ -19,7 +19,7 @@ function helpOf(command: Command): string {
 
 describe.each(commands)('$name', (entry) => {
   it('is registered under its name, and each command in it has a description and an example', async () => {
-    const program = new Command('highwater')
+    const program = new Command('highwater').enablePositionalOptions()
     const module = await entry.load()
     module.register(program)
     expect(program.commands.map((command) => command.name())).toEqual([entry.name])
