@@ -1,4 +1,5 @@
 /** @platformatic/kafka, the modern client in plain JavaScript: producing, groups, offsets. */
+import { once } from 'node:events'
 import { setTimeout as sleep } from 'node:timers/promises'
 
 import { Admin, type ProduceOptions } from '@platformatic/kafka'
@@ -145,6 +146,8 @@ async function groupChecks(context: PlatformaticContext): Promise<void> {
     await shares(topic, a)
     const b = await joinGroup(bootstrap, { groupId, topic })
     await shares(topic, a, b)
+    // The client delivers the answer to a Fetch from before the rebalance, also for partitions that it has lost.
+    await once(a.stream, 'fetch')
     await sendForty(0)
     await eventually('40 records', () => (a.read.length + b.read.length >= 40 ? true : undefined))
     expectEqual('each read its half', [a.read.length, b.read.length], [20, 20])
