@@ -29,7 +29,9 @@ export async function besideApache(
     for (let round = 0; round <= rounds; round++) {
       for (const node of round % 2 === 0 ? nodes : nodes.toReversed()) {
         await runOk('sync', [])
-        const figures = await measure(node, round)
+        const figures = await measure(node, round).catch((cause: unknown) => {
+          throw new Error(`Round ${round} failed on ${node.name}`, { cause })
+        })
         if (round > 0) results.push({ node, figures })
       }
     }
