@@ -30,7 +30,7 @@ public final class Transactions {
                 var timesMs = measure(nanos, () -> {
                     producer.beginTransaction();
                     for (int i = 0; i < records; i++) producer.send(new ProducerRecord<>(prefix + "-sink", VALUE));
-                    producer.commitTransaction();
+                    commit(producer);
                 });
                 System.out.println(1000 * timesMs.size() / timesMs.stream().reduce(0.0, Double::sum));
             }
@@ -40,11 +40,17 @@ public final class Transactions {
                 producer.beginTransaction();
                 read.forEach(record -> producer.send(new ProducerRecord<>(prefix + "-out", record.value())));
                 producer.sendOffsetsToTransaction(read.nextOffsets(), input.groupMetadata());
-                producer.commitTransaction();
+                commit(producer);
                 next(output);
             });
             for (int percent : List.of(50, 99)) System.out.println(timesMs.get(timesMs.size() * percent / 100));
         }
+    }
+
+    /** Without the flush, the client sometimes sends EndTxn before the records, and gets INVALID_TXN_STATE. */
+    private static void commit(KafkaProducer<String, String> producer) {
+        producer.flush();
+        producer.commitTransaction();
     }
 
     /** Warms up for half the time, then returns the sorted durations of `step` in milliseconds. */
