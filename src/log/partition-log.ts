@@ -30,6 +30,7 @@ import type {
   RecoveryOutcome,
   TimestampedOffset,
 } from './results.ts'
+import { SharedTask } from './tasks/shared-task.ts'
 import { retain } from './write/retain.ts'
 import { rollTo } from './write/roll.ts'
 import { run, runLater } from './disk/steps.ts'
@@ -55,8 +56,9 @@ export class PartitionLog {
   readonly recovery: RecoveryOutcome
   readonly #state: LogState
   #configOf: () => LogConfig
-  /** The log is still rereading ranges that were damaged when the last process ran. */
-  #isRescanning = false
+  /** The number of running repairs and rescans, which may still complete the producer state. */
+  #mending = 0
+  #rescan: SharedTask | null = null
 
   constructor(which: TopicPartition, { log, outcome }: LoadedLog, configOf: () => LogConfig) {
     this.topic = which.topic
@@ -64,7 +66,7 @@ export class PartitionLog {
     this.recovery = outcome
     this.#state = log
     this.#configOf = configOf
-    if (needsRescan(log)) void this.#rescan()
+    if (needsRescan(log)) void this.#mend(Promise.resolve())
   }
 
   /** The path of the partition's directory. */
@@ -191,7 +193,7 @@ export class PartitionLog {
   get hasHiddenBatches(): boolean {
     const { producers, logStart } = this.#log
     const isIncomplete = producers.missing.some(({ offsetEnd }) => offsetEnd > logStart)
-    return isIncomplete && (this.#isRescanning || this.damage.length > 0)
+    return isIncomplete && (this.#mending > 0 || this.damage.length > 0)
   }
 
   /** False when the log would accept a gap in the producer's sequence numbers. */
@@ -318,7 +320,7 @@ export class PartitionLog {
 
   /** Replaces damaged batches with those of another replica, once they prove to be the same. */
   repair(damage: LogDamage, fetch: FetchBatches): Promise<RepairOutcome> {
-    return repairDamage(this.#log, damage, fetch)
+    return this.#mend(repairDamage(this.#log, damage, fetch))
   }
 
   /** Null unless the topic is compacted. */
@@ -420,15 +422,15 @@ export class PartitionLog {
     for (const segment of this.#state.segments) segment.close()
   }
 
-  async #rescan(): Promise<void> {
-    this.#isRescanning = true
+  /** Waits for the repair, and then adds what has become readable to the producer state. */
+  async #mend<T>(repair: Promise<T>): Promise<T> {
+    this.#mending += 1
     try {
-      await runLater(rescanProducers(this.#state))
-    } catch (error) {
-      // Nobody waits for the result. A failing log dir reports itself.
-      this.#state.env.health.failed(error)
+      return await repair
     } finally {
-      this.#isRescanning = false
+      this.#rescan ??= new SharedTask(() => rescanProducers(this.#state))
+      await this.#rescan.request()
+      this.#mending -= 1
     }
   }
 

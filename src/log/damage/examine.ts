@@ -17,20 +17,14 @@ import { TxnCheck } from './txn-check.ts'
 /**
  * Records the segment's damage and rebuilds its indexes so that they lead past it.
  *
- * @param visit called for each sound batch in order
  * @returns false if the segment was truncated, repaired or removed meanwhile, which voids the
  *   result
  */
-export function* examine(
-  log: LogState,
-  segment: Segment,
-  visit: (header: BatchHeader) => void = () => {},
-): Steps<boolean> {
+export function* examine(log: LogState, segment: Segment): Steps<boolean> {
   const end = segment.sizeBytes
   const builder = new IndexBuilder(segment.baseOffset, log.config.indexIntervalBytes)
   const isSame = yield* learnDamage(log, segment, (header, position) => {
     builder.note(header, position)
-    visit(header)
   })
   // Reindex even without damage: in that case a wrong index caused the problem.
   if (isSame) yield* reindex(log, segment, builder, end)
@@ -97,9 +91,7 @@ function* scrubSegment(log: LogState, segment: Segment): Steps<string[]> {
   if (txnIndex === null || txns === null) return problems
   // After a concurrent truncation, the index is right to lack entries.
   if (segment.retired || log.truncations !== truncations) return problems
-  segment.indexes.txns.file.reset()
-  for (const txn of txns.corrected(entries)) segment.indexes.txns.add(txn)
-  segment.indexes.spill()
+  segment.indexes.txns.replace(entries, txns.corrected(entries))
   return [...problems, `transaction index: ${txnIndex}`]
 }
 
@@ -108,8 +100,8 @@ function producersAt(log: LogState, baseOffset: number): readonly ProducerEntry[
   return baseOffset === 0 ? [] : log.snapshots.readAt(baseOffset, 0)
 }
 
-/** Returns false if the segment was truncated, repaired or removed meanwhile. */
-function* learnDamage(log: LogState, segment: Segment, visit: VisitSound): Steps<boolean> {
+/** Records the segment's damage. False if it was truncated, repaired or removed meanwhile. */
+export function* learnDamage(log: LogState, segment: Segment, visit: VisitSound): Steps<boolean> {
   const { truncations } = log
   const { mends } = segment
   const range = {

@@ -54,7 +54,7 @@ export async function recopy(log: LogState, fetch: FetchBatches): Promise<number
   const old = segmentsBelow(log, offsetEnd)
   // The caller's `fetch` limits the rate.
   return Rewrite.run(log, { throttle: async () => {} }, async (rewrite) => {
-    const { producers, env, config, logStart } = log
+    const { config, logStart } = log
     let copiedEnd = (old[0] as Segment).baseOffset
     let output = await rewrite.addSegment(copiedEnd)
     let sizeBytes = 0
@@ -66,8 +66,6 @@ export async function recopy(log: LogState, fetch: FetchBatches): Promise<number
     }
     for await (const { buffer, headers } of fetchRange(log, logStart, offsetEnd, fetch)) {
       rewrite.check(old)
-      for (const header of headers)
-        if (isMissing(log, header)) producers.restore(header, env.clock.monotonicMs())
       for (const header of headers) await add(buffer, header)
       await output.write()
       sizeBytes += buffer.length
@@ -79,15 +77,8 @@ export async function recopy(log: LogState, fetch: FetchBatches): Promise<number
     }
     await rewrite.setCleanEnd(0)
     await rewrite.replace(old)
-    producers.markFound({ offset: logStart, offsetEnd })
     return sizeBytes
   })
-}
-
-function isMissing({ producers }: LogState, { baseOffset }: BatchHeader): boolean {
-  return producers.missing.some(
-    ({ offset, offsetEnd }) => offset <= baseOffset && baseOffset < offsetEnd,
-  )
 }
 
 /** Rolls the log, and waits until all older segments are settled. Returns where they end. */

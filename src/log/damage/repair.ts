@@ -4,7 +4,6 @@
  * reader which batches are still bad. A compacted log may need more than that: see recopy.ts.
  */
 import { INT32_MAX } from '../../base/index.ts'
-import { readBatchHeader } from '../../records/index.ts'
 import type { Damage, LogDamage } from '../results.ts'
 import { examine } from './examine.ts'
 import { activeSegment, mayHaveGapsIn } from '../log-state.ts'
@@ -100,10 +99,7 @@ class Repair {
       const gap = { offset, offsetEnd, roomBytes, isExact: !this.#isEnd }
       const found = judgeReplacement(bytes, gap, (at) => this.#log.epochs.epochAt(at))
       if (found.kind === 'refused') return found.message
-      const mended = bytes.subarray(0, found.sizeBytes)
-      this.#write(mended)
-      this.#tellProducers(mended)
-      this.#log.producers.markFound({ offset, offsetEnd: found.offsetEnd })
+      this.#write(bytes.subarray(0, found.sizeBytes))
       offset = found.offsetEnd
     }
     if (this.#isEnd) this.#cutBehind()
@@ -116,8 +112,6 @@ class Repair {
     if (!this.isWanted) return true
     if (bytes === null) return false
     this.#write(bytes)
-    this.#tellProducers(bytes)
-    this.#log.producers.markFound(this.#damage)
     return true
   }
 
@@ -140,19 +134,6 @@ class Repair {
       throw env.health.failed(error)
     }
     this.#position += bytes.length
-  }
-
-  /**
-   * Adds the batches to the producer state, which has lacked them since recovery found the damage.
-   * A producer that retries one then gets its original offset.
-   */
-  #tellProducers(batches: Buffer): void {
-    const { producers, env } = this.#log
-    for (let at = 0; at < batches.length;) {
-      const header = readBatchHeader(batches, at)
-      producers.restore(header, env.clock.monotonicMs())
-      at += header.sizeBytes
-    }
   }
 
   #cutBehind(): void {

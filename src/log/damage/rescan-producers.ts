@@ -1,67 +1,167 @@
 /**
- * Rereads the ranges that the producer state lacks because an earlier process could not read them.
- * If they were repaired since, this restores the state. If not, it reports the damage, which starts
- * a repair. It reads whole segments, so it runs in the background after the log has opened.
+ * Completes a producer state that lacks ranges of the log, because recovery could not read them.
+ *
+ * A missing batch can open or end a transaction, so everything that was derived after it may be
+ * wrong too: the open transactions, the transaction indexes and the snapshots. Once such a range is
+ * readable again, all three are rebuilt from a snapshot before it. The log serves meanwhile.
  */
+import { readBatchHeader } from '../../records/index.ts'
 import type { BatchHeader } from '../../records/index.ts'
-import { examine } from './examine.ts'
-import { offsetEndOfSegment } from '../log-state.ts'
-import type { LogState } from '../log-state.ts'
-import type { OffsetRange } from '../producers/producers.ts'
-import type { Segment } from '../segments/segment.ts'
+import { runLater } from '../disk/steps.ts'
 import type { Steps } from '../disk/steps.ts'
+import { LogError } from '../errors.ts'
+import { offsetEndOfSegment, segmentAfter, segmentAt } from '../log-state.ts'
+import type { LogState } from '../log-state.ts'
+import { loadSnapshot } from '../producers/producer-replay.ts'
+import { Producers } from '../producers/producers.ts'
+import type { OffsetRange } from '../producers/producers.ts'
+import { scanBatches } from '../segments/scan.ts'
+import type { Segment } from '../segments/segment.ts'
+import type { AbortedTxn } from '../segments/txn-index.ts'
+import { examine, learnDamage } from './examine.ts'
 
-/** A concurrent append or repair forces another attempt. */
-const TRIES = 3
+/** A concurrent truncation, repair or removal of a segment forces another attempt. */
+const TRIES = 5
+const HEADERS = { verify: false, hot: false } as const
+const NO_BYTES = Buffer.alloc(0)
 
 /** True if the producer state lacks a range that is still in the log. */
 export function needsRescan(log: LogState): boolean {
   return log.segments.some((segment) => missingIn(log, segment).length > 0)
 }
 
-export function* rescanProducers(log: LogState): Steps<void> {
-  for (const segment of log.segments) {
-    for (let tries = 0; tries < TRIES && missingIn(log, segment).length > 0; tries++) {
-      if (yield* lookInto(log, segment)) break
+/** Also reports the ranges that are still damaged, which starts their repair. Never rejects. */
+export async function rescanProducers(log: LogState): Promise<void> {
+  for (let tries = 0; tries < TRIES && log.phase === 'open'; tries++) {
+    try {
+      const first = await runLater(firstRepaired(log))
+      if (first === null) return
+      await new Replay(log).from(first)
+    } catch (error) {
+      // A failing log dir reports itself. CLOSED means that a segment went away under a read.
+      if (log.env.health.failed(error).code !== 'CLOSED') return
+      await log.compaction.swap?.done
     }
   }
 }
 
-/** Returns false if the segment changed meanwhile, which voids the result. */
-function* lookInto(log: LogState, segment: Segment): Steps<boolean> {
-  const { producers, truncations } = log
-  const missing = missingIn(log, segment)
-  const restore = (header: BatchHeader): void => {
-    const { baseOffset } = header
-    const isMissing = missing.some((range) => isWithin(baseOffset, range))
-    // A truncation rebuilds the producer state. Do not add removed batches to it.
-    if (isMissing && log.truncations === truncations) {
-      producers.restore(header, log.env.clock.monotonicMs())
-    }
+/** The first segment with readable batches that the producer state lacks. */
+function* firstRepaired(log: LogState): Steps<Segment | null> {
+  for (const segment of log.segments) {
+    if (missingIn(log, segment).length === 0) continue
+    if (!segment.surveyed) yield* examine(log, segment)
+    const isDamaged = ({ offset, offsetEnd }: OffsetRange): boolean =>
+      segment.damage.some((damage) => damage.offset <= offset && offsetEnd <= damage.offsetEnd)
+    if (!missingIn(log, segment).every(isDamaged)) return segment
   }
-  if (!(yield* examine(log, segment, restore))) return false
-  for (const range of missing) {
-    producers.markFound(range)
-    for (const damage of segment.damage) {
-      const left = overlap(range, damage)
-      if (left !== null) producers.markMissing(left)
-    }
-  }
-  return true
+  return null
 }
 
 function missingIn(log: LogState, segment: Segment): OffsetRange[] {
-  if (segment.retired || log.producers.missing.length === 0) return []
-  const whole = { offset: segment.baseOffset, offsetEnd: offsetEndOfSegment(log, segment) }
-  return log.producers.missing.flatMap((range) => overlap(range, whole) ?? [])
+  if (segment.retired) return []
+  return log.producers.missing.flatMap((range) => {
+    const offset = Math.max(range.offset, segment.baseOffset)
+    const offsetEnd = Math.min(range.offsetEnd, offsetEndOfSegment(log, segment))
+    return offset < offsetEnd ? { offset, offsetEnd } : []
+  })
 }
 
-function isWithin(offset: number, range: OffsetRange): boolean {
-  return range.offset <= offset && offset < range.offsetEnd
-}
+/** Builds a second producer state beside the live one, and swaps it in at the log end. */
+class Replay {
+  readonly #log: LogState
+  readonly #truncations: number
+  readonly #producers = new Producers()
+  /** The offset of the snapshot that the replay began with. */
+  #start = 0
+  #isAdopted = false
 
-function overlap(a: OffsetRange, b: OffsetRange): OffsetRange | null {
-  const offset = Math.max(a.offset, b.offset)
-  const offsetEnd = Math.min(a.offsetEnd, b.offsetEnd)
-  return offset < offsetEnd ? { offset, offsetEnd } : null
+  constructor(log: LogState) {
+    this.#log = log
+    this.#truncations = log.truncations
+  }
+
+  /** Stops early, and leaves the live state as it is, if the log changes other than by appends. */
+  async from(first: Segment): Promise<void> {
+    const log = this.#log
+    this.#start = await runLater(loadSnapshot(log, first.baseOffset, this.#producers))
+    let segment = segmentAt(log, this.#start) ?? log.segments[0] ?? null
+    while (segment !== null && (await runLater(this.#replay(segment)))) {
+      await this.#save(segment)
+      if (this.#isAdopted) return
+      segment = segmentAfter(log, segment)
+    }
+  }
+
+  /** Syncs the segment's index, then replaces its snapshots. Until then a restart replays again. */
+  async #save(segment: Segment): Promise<void> {
+    const log = this.#log
+    const { env, directory, snapshots } = log
+    directory.changed()
+    await env.health.synced(segment.indexes.txns.file.sync())
+    await env.health.synced(directory.sync())
+    if (!this.#isValid(segment)) throw new LogError('CLOSED', `${log.name} has changed`)
+    const end = segmentAfter(log, segment)?.baseOffset ?? Infinity
+    snapshots.remove((offset) => Math.max(segment.baseOffset, this.#start) < offset && offset < end)
+    if (!this.#isAdopted) {
+      snapshots.remove((offset) => offset === end)
+      snapshots.write(end, this.#producers)
+    }
+    directory.changed()
+  }
+
+  /** Enters the segment's batches and corrects its index. False if the log has changed. */
+  *#replay(segment: Segment): Steps<boolean> {
+    const log = this.#log
+    const { txns } = segment.indexes
+    const aborted: AbortedTxn[] = []
+    const enter = (header: BatchHeader, buffer: Buffer): boolean => {
+      const txn = this.#enter(header, buffer)
+      if (txn !== null) aborted.push(txn)
+      return true
+    }
+    const stored = yield* txns.entries(false)
+    let from = segment.sizeBytes
+    const isSame = yield* learnDamage(log, segment, (header, _, control) => {
+      enter(control === null ? header : readBatchHeader(control, 0), control ?? NO_BYTES)
+    })
+    if (!isSame) return false
+    for (const damage of segment.damage) this.#producers.markMissing(damage)
+    while (from < segment.sizeBytes) {
+      const { log: file, baseOffset, sizeBytes: end } = segment
+      const scan = yield* scanBatches(
+        { file, baseOffset, from, end },
+        HEADERS,
+        (header, _, bytes) => enter(header, bytes),
+      )
+      if (scan.problem !== null) return false
+      from = end
+    }
+
+    // Nothing may yield from here on, or the replay could miss an append.
+    if (!this.#isValid(segment)) return false
+    // Past other damage, the index may know more than we do. That damage's repair replays again.
+    const isComplete = this.#producers.missing.every(({ offsetEnd }) => offsetEnd <= log.logStart)
+    if (isComplete && segment.baseOffset >= this.#start) txns.replace(stored, aborted)
+    this.#isAdopted = segmentAfter(log, segment) === null
+    if (this.#isAdopted) log.producers.adopt(this.#producers, log.highWatermark)
+    return true
+  }
+
+  /** Returns the transaction that the batch aborts. */
+  #enter(header: BatchHeader, buffer: Buffer): AbortedTxn | null {
+    const { producerId, baseOffset } = header
+    const { env, highWatermark } = this.#log
+    if (producerId < 0 || baseOffset < this.#start) return null
+    const txn = this.#producers.enter(header, baseOffset, buffer, env.clock.monotonicMs())
+    if (txn === null) return null
+    this.#producers.complete(txn)
+    // Forget committed markers at once, so that memory does not grow with the log.
+    if (baseOffset < highWatermark) this.#producers.onHighWatermark(highWatermark)
+    return txn.aborted ? txn : null
+  }
+
+  #isValid({ retired }: Segment): boolean {
+    const { truncations, phase } = this.#log
+    return !retired && truncations === this.#truncations && phase === 'open'
+  }
 }

@@ -196,21 +196,7 @@ export function enterMarker(
  * holds only the last batch.
  */
 export function recallBatch(entry: ProducerEntry, header: BatchHeader): void {
-  if (offsetEndOf(header) <= lastOffset(entry)) insertBatch(entry, header)
-}
-
-/**
- * Enters a batch that could not be read before, wherever it belongs among the others. Opens no
- * transaction.
- */
-export function restoreBatch(entry: ProducerEntry, header: BatchHeader): void {
-  const isNewest = offsetEndOf(header) > lastOffset(entry) + 1
-  if (isNewest && header.producerEpoch > entry.epoch) changeEpoch(entry, header.producerEpoch)
-  entry.lastTimestampMs = Math.max(entry.lastTimestampMs, header.maxTimestamp)
-  insertBatch(entry, header)
-}
-
-function insertBatch(entry: ProducerEntry, header: BatchHeader): void {
+  if (offsetEndOf(header) > lastOffset(entry)) return
   if (isControl(header) || header.producerEpoch !== entry.epoch) return
   const { batches } = entry
   const mark = markOf(header, header.baseOffset)

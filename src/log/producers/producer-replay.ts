@@ -7,6 +7,7 @@ import type { LogState } from '../log-state.ts'
 import { scanBatches } from '../segments/scan.ts'
 import type { Segment } from '../segments/segment.ts'
 import type { Steps } from '../disk/steps.ts'
+import type { Producers } from './producers.ts'
 
 /**
  * How far to search before a snapshot. It holds one batch per producer, but a client may retry
@@ -43,15 +44,19 @@ export function* reloadProducers(log: LogState, offsetEnd: number): Steps<void> 
  *
  * @returns the offset from which batches have to be entered
  */
-export function* loadSnapshot(log: LogState, offsetMax: number): Steps<number> {
-  const { env, producers, snapshots } = log
+export function* loadSnapshot(
+  log: LogState,
+  offsetMax: number,
+  producers: Producers = log.producers,
+): Steps<number> {
+  const { env, snapshots } = log
   const snapshot = snapshots.read(offsetMax, env.clock.monotonicMs())
   producers.load(snapshot?.entries ?? [])
   // Include batches below the log start while their segment exists, as the live state did.
   if (snapshot === null) return log.segments[0]?.baseOffset ?? log.logStart
   if (snapshot.entries.length > 0) {
     try {
-      yield* recall(log, snapshot.offset)
+      yield* recall(log, producers, snapshot.offset)
     } catch (error) {
       // The segment before was removed meanwhile.
       if (!(error instanceof LogError)) throw error
@@ -70,24 +75,29 @@ export function* loadSnapshot(log: LogState, offsetMax: number): Steps<number> {
  * Reads the batches just before a snapshot. If they are damaged, only the snapshot's one batch per
  * producer is known, as in Kafka.
  */
-function* recall(log: LogState, offset: number): Steps<void> {
+function* recall(log: LogState, producers: Producers, offset: number): Steps<void> {
   const segment = segmentAt(log, offset)
   if (segment === null) return
   const position = yield* positionIn(log, segment, offset)
   const missing = RECALL_BYTES - position
   const before = segmentAt(log, segment.baseOffset - 1)
   if (missing > 0 && before !== null) {
-    yield* recallFrom(log, before, before.sizeBytes - missing, before.sizeBytes)
+    yield* recallFrom(producers, before, before.sizeBytes - missing, before.sizeBytes)
   }
-  yield* recallFrom(log, segment, position - RECALL_BYTES, position)
+  yield* recallFrom(producers, segment, position - RECALL_BYTES, position)
 }
 
-function* recallFrom(log: LogState, segment: Segment, wanted: number, end: number): Steps<void> {
+function* recallFrom(
+  producers: Producers,
+  segment: Segment,
+  wanted: number,
+  end: number,
+): Steps<void> {
   const from = wanted <= 0 ? 0 : yield* segment.indexes.offsets.positionBelow(wanted, false)
   if (from >= end) return
   const range = { file: segment.log, from, end, baseOffset: segment.baseOffset }
   yield* scanBatches(range, { verify: false, hot: false }, (header) => {
-    if (header.producerId >= 0) log.producers.recall(header)
+    if (header.producerId >= 0) producers.recall(header)
     return true
   })
 }

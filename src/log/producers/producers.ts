@@ -20,11 +20,9 @@ import {
   enterBatch,
   enterMarker,
   findDuplicate,
-  firstSequenceOf,
   lastOffset,
   newProducerEntry,
   recallBatch,
-  restoreBatch,
 } from './producer-entry.ts'
 import type { BatchMark, ProducerEntry } from './producer-entry.ts'
 import type { RefusedAppend } from '../results.ts'
@@ -184,30 +182,15 @@ export class Producers {
     this.#missing = [...this.#missing, range]
   }
 
-  /** Adds a batch from a missing range. Afterwards call {@link markFound} with the range. */
-  restore(header: BatchHeader, nowMs: number): void {
-    if (header.producerId < 0) return
-    const entry = this.#entryOf(header.producerId, nowMs)
-    restoreBatch(entry, header)
-    const { baseOffset } = header
-    if (!isControl(header) || entry.txnFirstOffset === -1 || entry.txnFirstOffset > baseOffset)
-      return
-    // This marker has ended what looked open. Later batches belong to the next transaction, whose
-    // start we know only if the entry still remembers its first batch.
-    const next = entry.batches.find((mark) => mark.lastOffset > baseOffset)
-    if (next !== undefined && next === entry.batches[0] && firstSequenceOf(next) !== 0) return
-    entry.txnFirstOffset = next === undefined ? -1 : next.lastOffset - next.offsetDelta
+  /** Takes over a state that was replayed to the same log end. Keeps the producers that it lacks. */
+  adopt(replayed: Producers, highWatermark: number): void {
+    // A transaction without a batch in the log is over: compaction has removed it, with its marker.
+    for (const entry of this.#entries.values()) entry.txnFirstOffset = -1
+    this.#entries = new Map([...this.#entries, ...replayed.#entries])
+    this.#missing = replayed.#missing
+    this.#unreplicatedTxns = replayed.#unreplicatedTxns
     this.#indexOpenTxns()
-  }
-
-  /** Records that this range is no longer missing. */
-  markFound({ offset, offsetEnd }: OffsetRange): void {
-    if (this.#missing.length === 0) return
-    const left = this.#missing.flatMap((range) => [
-      { offset: range.offset, offsetEnd: Math.min(range.offsetEnd, offset) },
-      { offset: Math.max(range.offset, offsetEnd), offsetEnd: range.offsetEnd },
-    ])
-    this.#missing = left.filter((range) => range.offset < range.offsetEnd)
+    this.onHighWatermark(highWatermark)
   }
 
   /**

@@ -30,6 +30,20 @@ export class TxnIndex {
     writeEntry(this.file.add(), 0, txn)
   }
 
+  /**
+   * Makes the index hold `wanted`. Entries that are right already stay in the file, so that a crash
+   * cannot take them.
+   *
+   * @param stored what {@link entries} returned
+   */
+  replace(stored: readonly AbortedTxn[], wanted: readonly AbortedTxn[]): void {
+    const firstWrong = stored.findIndex((txn, index) => !isSame(txn, wanted[index]))
+    const kept = firstWrong === -1 ? stored.length : firstWrong
+    this.file.cut(kept)
+    for (const txn of wanted.slice(kept)) this.add(txn)
+    this.file.spill()
+  }
+
   /** The entries in the file, without those pending in memory. */
   *entries(hot: boolean): Steps<AbortedTxn[]> {
     return abortedTxns(yield* this.file.all(hot))
@@ -89,6 +103,10 @@ function writeEntry(bytes: Buffer, at: number, txn: AbortedTxn): void {
   writeInt64(bytes, txn.firstOffset, at + 10)
   writeInt64(bytes, txn.lastOffset, at + 18)
   writeInt64(bytes, txn.lastStableOffset, at + 26)
+}
+
+function isSame(a: AbortedTxn, b: AbortedTxn | undefined): boolean {
+  return b !== undefined && encodeAbortedTxns([a]).equals(encodeAbortedTxns([b]))
 }
 
 function lastOffsetAt(buffer: Buffer, position: number): number {

@@ -1,0 +1,86 @@
+/** Whichever batch recovery finds damaged, the repaired log knows what an undamaged replica knows. */
+import { describe, expect, test } from 'vitest'
+import { buildEndTransactionMarker } from '../../records/index.ts'
+import { inTransaction, keyed, Rig, withRig } from '../compaction/test-support.ts'
+
+const FILE = '/data/t-0/00000000000000000000.log'
+const MAGIC_AT = 16
+/** Long enough for the recovery point to reach the log end and its checkpoint. */
+const SETTLE_MS = 200_000
+
+function marker(producerId: number, outcome: 'commit' | 'abort'): Buffer {
+  const what = { commit: outcome === 'commit', coordinatorEpoch: 0, producerId, producerEpoch: 0 }
+  return buildEndTransactionMarker(what, { timestampMs: 1000 })
+}
+
+const beforeCrash = () => [
+  inTransaction('a=1', 1),
+  inTransaction('b=1', 2),
+  marker(1, 'commit'),
+  marker(2, 'abort'),
+  inTransaction('c=1', 3),
+  inTransaction('d=1', 4),
+  keyed('e=1'),
+]
+
+const afterCrash = () => [
+  ...[1, 2, 3, 4, 5, 6].map((sequence) => inTransaction('a=2', 1, sequence)),
+  marker(1, 'abort'),
+  inTransaction('b=2', 2, 1),
+  marker(2, 'commit'),
+  marker(3, 'abort'),
+]
+
+async function knowledgeOf({ log }: Rig) {
+  log.highWatermark = log.logEnd
+  const aborted = []
+  for (let offset = 0; offset < log.logEnd; offset++) {
+    const one = { maxBytes: 1, minOneBatch: true, offsetEndMax: log.logEnd }
+    const read = await log.read(offset, { ...one, abortedTransactions: true })
+    aborted.push(read.kind === 'batches' ? read.abortedTransactions : read.kind)
+  }
+  const producers = log.activeProducers().sort((a, b) => a.producerId - b.producerId)
+  return { aborted, producers, lastStableOffset: log.lastStableOffset }
+}
+
+describe.each([
+  { later: 'in the same segment', rolls: false, isConcurrent: false },
+  { later: 'in later segments', rolls: true, isConcurrent: false },
+  { later: 'during the repair', rolls: true, isConcurrent: true },
+])('transactions go on $later', ({ rolls, isConcurrent }) => {
+  const config = { cleanupCompact: false, segmentBytes: 10_000 }
+
+  async function goOn(rig: Rig): Promise<void> {
+    for (const [index, batch] of afterCrash().entries()) {
+      if (rolls && index % 3 === 0) rig.log.roll()
+      rig.append([batch], 0)
+      await rig.sleep(3)
+    }
+  }
+
+  test.each([0, 1, 2, 3, 4, 5])('after damage to batch %i', (offset) =>
+    withRig(config, async (rig) => {
+      const healthy = new Rig(rig.machine.world, 'healthy', config)
+      await healthy.start()
+      for (const one of [rig, healthy]) one.append(beforeCrash(), 0)
+      await rig.sleep(SETTLE_MS)
+      const position = Buffer.concat(beforeCrash().slice(0, offset)).length
+      rig.machine.volume.flipBit(FILE, position + MAGIC_AT, 0)
+      await rig.start()
+      expect(rig.log.hasHiddenBatches).toBe(true)
+      await goOn(healthy)
+      const wanted = await knowledgeOf(healthy)
+
+      const appended = goOn(rig)
+      if (!isConcurrent) await appended
+      for (const damage of rig.log.damage) await rig.log.repair(damage, healthy.fetch)
+      await appended
+      expect(await knowledgeOf(rig)).toEqual(wanted)
+
+      await rig.sleep(SETTLE_MS)
+      await rig.start()
+      expect(await rig.log.scrub(async () => {})).toEqual([])
+      expect(await knowledgeOf(rig)).toEqual(wanted)
+    })(),
+  )
+})
