@@ -18,13 +18,14 @@ const MAY_IMPORT: ReadonlyArray<readonly [room: string, may: readonly string[] |
   ['protocol', ['base', 'wire']],
   ['rpc', ['base', 'io', 'wire', 'protocol']],
   ['metadata', ['base', 'wire', 'records']],
+  ['security', ['base', 'io', 'wire', 'protocol', 'rpc', 'metadata']],
   ['quorum', ['base', 'io', 'wire', 'records', 'log', 'protocol', 'rpc', 'metadata']],
-  ['controller', ['base', 'io', 'wire', 'metadata', 'protocol', 'quorum']],
+  ['controller', ['base', 'io', 'wire', 'metadata', 'protocol', 'security', 'quorum']],
   ['replication', ['base', 'io', 'records', 'log', 'metadata', 'protocol', 'rpc']],
   ['coordinators', ['base', 'io', 'wire', 'records', 'metadata', 'protocol', 'replication', 'log']],
-  ['client', ['base', 'io', 'wire', 'records', 'protocol', 'rpc', 'metadata']],
-  ['durability', ['base', 'replication', 'client']],
-  ['console', ['io', 'records', 'log', 'protocol', 'metadata', 'client', 'durability']],
+  ['client', ['base', 'io', 'wire', 'records', 'protocol', 'rpc', 'metadata', 'security']],
+  ['durability', ['base', 'security', 'replication', 'client']],
+  ['console', ['io', 'records', 'log', 'protocol', 'metadata', 'security', 'client', 'durability']],
   ['server', '*'],
   ['node', '*'],
   ['testing', '*'],
@@ -37,7 +38,7 @@ const WORLD: ReadonlyArray<readonly [RegExp, string]> = [
   [/\bnew Date\(\)/, 'Clock.wallMs'],
   [/\bperformance\.now\(|\bprocess\.hrtime\b/, 'Clock.monotonicMs'],
   [/\bMath\.random\(/, 'Entropy'],
-  [/\brandomUUID\(|from 'node:crypto'/, 'Entropy'],
+  [/\brandomUUID\(|\b(random|generateKey).* from 'node:crypto'/, 'Entropy'],
   [/(?<![.\w])(setTimeout|setInterval|setImmediate)\(/, 'Clock'],
   [/AbortSignal\.timeout|timers\/promises|\bWeakRef\b|FinalizationRegistry/, 'Clock'],
   [
@@ -96,6 +97,9 @@ for (const path of sourceFiles(join(root, 'src'))) {
     }
   }
   if (isTest || OUTSIDE_THE_SIMULATOR.some((prefix) => file.startsWith(prefix))) continue
+  if (room !== 'security' && text.includes("from 'node:crypto'")) {
+    problems.push(`${file}: only the room 'security' may import node:crypto; use Entropy`)
+  }
   const lines = text.split('\n')
   lines.forEach((line, index) => {
     if (/^\s*(\/\/|\*|\/\*)/.test(line)) return

@@ -9,7 +9,7 @@ import { controllerRequests } from './requests.ts'
 import { FakeQuorum, voter } from './fake-quorum.conformance.ts'
 import { CLUSTER_ID, directoryOf, ManualClock } from './harness.conformance.ts'
 
-const info = { apiVersion: 7, principal: 'User:ANONYMOUS' }
+const info = { apiVersion: 7, session: { principal: 'User:ANONYMOUS' } }
 
 /** A real controller, with brokers that exist only as the requests they send. */
 class Cluster {

@@ -8,7 +8,7 @@ import { controllerRequests } from './requests.ts'
 import { FakeQuorum } from './fake-quorum.conformance.ts'
 import { CLUSTER_ID, directoryOf, ManualClock } from './harness.conformance.ts'
 
-const info = { apiVersion: 7, principal: 'User:ANONYMOUS' }
+const info = { apiVersion: 7, session: { principal: 'User:ANONYMOUS' } }
 
 function controllerOf(config: Readonly<Record<string, string>> = {}) {
   const prng = new Prng(1)

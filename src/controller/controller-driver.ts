@@ -33,7 +33,7 @@ const BROKER = 'broker'
 /** Delay between attempts to become active while the disk is full. */
 const RETRY_MS = 1_000
 
-const ITSELF: RequestInfo = { apiVersion: 7, principal: BROKER }
+const ITSELF: RequestInfo = { apiVersion: 7, session: { principal: BROKER } }
 
 /** State that exists only while this node leads. */
 interface Leadership {
@@ -173,7 +173,7 @@ export class Controller implements ClusterController {
   ): Promise<Response> {
     return this.#run({
       name: what.request.name.replace(/Request$/, ''),
-      principal: what.asker === 'client' ? info.principal : what.asker,
+      principal: what.asker === 'client' ? info.session.principal : what.asker,
       decide: (image, context) => what.decide(image, request, context, info),
       refuse: (error) => what.refuse(request, error),
     })

@@ -6,6 +6,7 @@
 import type { Uuid } from '../base/index.ts'
 import type { BrokerSettings, MetadataRecord } from '../metadata/index.ts'
 import { errorCodes } from '../protocol/index.ts'
+import type { Session } from '../security/index.ts'
 
 /** The decoded request type of a schema. */
 export type RequestOf<M extends { decode(...args: never[]): unknown }> = ReturnType<M['decode']>
@@ -69,8 +70,8 @@ export interface ControllerContext {
 /** Facts about a request that are not in its body. */
 export interface RequestInfo {
   readonly apiVersion: number
-  /** Who asks, for the log: `User:ANONYMOUS`. */
-  readonly principal: string
+  /** Who asks. */
+  readonly session: Pick<Session, 'principal'>
 }
 
 /**

@@ -1,6 +1,7 @@
 import { present } from '../base/index.ts'
 import { apis } from '../protocol/index.ts'
 import type { Api } from '../protocol/index.ts'
+import type { Session } from '../security/index.ts'
 import type { Message } from '../wire/index.ts'
 import type { AnswerMemory } from './connections/answer-memory.ts'
 import type { Broker, NodeServices } from './services.ts'
@@ -8,12 +9,7 @@ import type { Turns } from './connections/turns.ts'
 
 /** Where a request came from. */
 export interface Origin {
-  /**
-   * Name of the listener that the request came in on: addresses in answers belong to the same
-   * listener.
-   */
-  readonly listenerName: string
-  readonly clientHost: string
+  readonly session: Session
   /** Calls `handler` when the connection closes. Returns a function that removes the handler. */
   readonly onceGone: (handler: () => void) => () => void
   /** Lets a long request yield to the event loop; see Pace. */
@@ -27,8 +23,6 @@ export interface RequestContext extends Origin {
   readonly apiVersion: number
   /** Empty when the client gave none. */
   readonly clientId: string
-  /** `User:ANONYMOUS` until somebody authenticates. */
-  readonly principal: string
 }
 
 /**

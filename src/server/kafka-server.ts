@@ -137,7 +137,6 @@ export class KafkaServer {
 
   #listener({ name, host, port }: ListenerAddress, dispatch: Dispatch): Listener {
     const { io, buffers } = this.#node
-    const shared = { listenerName: name, turns: this.#turns }
     return new Listener({
       name,
       host,
@@ -149,8 +148,8 @@ export class KafkaServer {
       buffers,
       start: (frame, client, memory) => {
         const onceGone: Origin['onceGone'] = (handler) => client.onceClosed(handler)
-        const clientHost = `/${client.remoteHost}`
-        return dispatch.start(frame, { ...shared, clientHost, onceGone, memory })
+        const { session } = client
+        return dispatch.start(frame, { session, turns: this.#turns, onceGone, memory })
       },
     })
   }

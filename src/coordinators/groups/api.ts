@@ -99,7 +99,6 @@ export interface DeletingTopic {
 export interface CallContext {
   /** From the request header; empty if the client sent none. */
   readonly clientId: string
-  /** As Kafka writes it: `/127.0.0.1`. */
-  readonly clientHost: string
+  readonly session: { readonly clientHost: string }
   readonly apiVersion: number
 }

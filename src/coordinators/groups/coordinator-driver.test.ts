@@ -69,7 +69,7 @@ class Bench {
 const context = (apiVersion: number) => ({
   apiVersion,
   clientId: 'app',
-  clientHost: '/127.0.0.1',
+  session: { clientHost: '127.0.0.1' },
 })
 
 function joinOf(call: Partial<Join> = {}): Join {

@@ -206,7 +206,7 @@ export class CoreHarness {
       uniqueId: String(++this.#lastUniqueId),
       context: {
         clientId: options.clientId ?? 'client',
-        clientHost: '/127.0.0.1',
+        session: { clientHost: '127.0.0.1' },
         apiVersion: options.apiVersion ?? 9,
       },
       call: {

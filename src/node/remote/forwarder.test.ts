@@ -21,7 +21,7 @@ test.each([
     request: CreateTopicsRequest,
     response: CreateTopicsResponse,
     body: { topics: [], timeoutMs, validateOnly: false },
-    info: { apiVersion: 7, principal: 'User:a' },
+    info: { apiVersion: 7, session: { principal: 'User:a' } },
     timeoutMs,
     here: () => Promise.resolve('refused'),
   })

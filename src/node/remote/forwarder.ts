@@ -59,7 +59,7 @@ export class Forwarder {
         response: EnvelopeResponse,
         body: {
           requestData: unframed(request, body, info.apiVersion),
-          requestPrincipal: encodePrincipal(info.principal),
+          requestPrincipal: encodePrincipal(info.session.principal),
           clientHostAddress: NO_ADDRESS,
         },
         // A client with timeout 0 does not want to wait, but the request must still be sent.

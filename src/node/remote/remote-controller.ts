@@ -37,7 +37,7 @@ const ASKED_TIMEOUT_MS = 5_000
 /** Used for requests that come from no client. */
 const ITSELF: RequestInfo = {
   apiVersion: CreateTopicsRequest.versions[1],
-  principal: 'User:ANONYMOUS',
+  session: { principal: 'User:ANONYMOUS' },
 }
 
 /** Replaces NOT_CONTROLLER for clients, which never contact the controller directly. */

@@ -7,7 +7,7 @@ import type { TestBroker } from '../../replication/cluster.conformance.ts'
 import { PartitionShardLog } from './partition-shard-log.ts'
 
 const TOPIC = { name: 'orders', id: 'zUhHqU_ERA2xxZOFJsHWlA', partitions: [{}] }
-const context = { apiVersion: 8, clientId: 'app', clientHost: '/127.0.0.1' }
+const context = { apiVersion: 8, clientId: 'app', session: { clientHost: '127.0.0.1' } }
 
 function coordinatorOn(broker: TestBroker): GroupCoordinator {
   const io = broker.process?.io

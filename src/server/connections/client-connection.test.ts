@@ -1,6 +1,7 @@
 import { beforeEach, describe, expect, test } from 'vitest'
 import { BufferPool } from '../../base/index.ts'
 import type { Clock, Connection } from '../../io/index.ts'
+import { anonymousSession } from '../../security/index.ts'
 import { ClientConnection } from './client-connection.ts'
 import type { Exchange } from './client-connection.ts'
 import { MemoryBudget } from './memory-budget.ts'
@@ -98,6 +99,7 @@ function serve(
   const problems: string[] = []
   const client = new ClientConnection({
     connection,
+    session: anonymousSession('PLAINTEXT', '127.0.0.1'),
     clock,
     budget,
     turns,

@@ -11,6 +11,7 @@ import type { BufferPool } from '../../base/index.ts'
 import type { Clock, Connection } from '../../io/index.ts'
 import { FrameReader } from '../../rpc/index.ts'
 import type { FrameProblem } from '../../rpc/index.ts'
+import type { Session } from '../../security/index.ts'
 import { AnswerMemory } from './answer-memory.ts'
 import type { MemoryBudget, MemoryShare } from './memory-budget.ts'
 import type { Turns } from './turns.ts'
@@ -42,6 +43,8 @@ export interface Exchange {
 
 export interface ClientConnectionOptions {
   readonly connection: Connection
+  /** Who the client is before any SASL exchange. */
+  readonly session: Session
   readonly clock: Clock
   readonly budget: MemoryBudget
   readonly turns: Turns
@@ -107,6 +110,10 @@ export class ClientConnection {
     options.connection.onData((chunk) => this.#onData(chunk))
     options.connection.onDrain(() => this.#onDrain())
     options.connection.onClose(() => this.#onClose())
+  }
+
+  get session(): Session {
+    return this.#options.session
   }
 
   /** Monotonic start time of the incomplete frame. Null if there is none or reading is paused. */

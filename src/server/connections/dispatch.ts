@@ -57,7 +57,6 @@ export class Dispatcher<Services extends NodeServices> implements Dispatch {
       ...origin,
       apiVersion: version,
       clientId: header.clientId ?? '',
-      principal: 'User:ANONYMOUS',
     }
     const { clock } = this.#services.io
     const startedMs = clock.monotonicMs()

@@ -5,6 +5,7 @@
 import type { BufferPool } from '../../base/index.ts'
 import { LogLimiter } from '../../io/index.ts'
 import type { Connection, Io, Listener as NetworkListener, Timer } from '../../io/index.ts'
+import { anonymousSession } from '../../security/index.ts'
 import { WireError } from '../../wire/index.ts'
 import type { AnswerMemory } from './answer-memory.ts'
 import { ClientConnection } from './client-connection.ts'
@@ -115,6 +116,7 @@ export class Listener {
     this.#countByHost.set(host, ofHost + 1)
     const client = new ClientConnection({
       connection,
+      session: anonymousSession(this.name, host),
       clock: io.clock,
       budget,
       turns,

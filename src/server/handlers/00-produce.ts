@@ -180,7 +180,7 @@ class Producing {
   #response(): Response {
     const responses = this.#responses
     if (!this.#needsLeaderHints) return { responses }
-    const hints = new LeaderHints(this.#broker, this.#context.listenerName)
+    const hints = new LeaderHints(this.#broker, this.#context.session.listenerName)
     for (const { name, topicId, partitionResponses } of responses) {
       const ref = this.#refOf({ name, topicId })
       for (const result of partitionResponses) {

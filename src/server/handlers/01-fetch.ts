@@ -168,7 +168,7 @@ class Fetching {
       const partition = partitionAnswer(read, this.#context.apiVersion)
       answer.partitions.push(partition)
       if (!asksForLeader(outcome.errorCode)) continue
-      hints ??= new LeaderHints(this.#broker, this.#context.listenerName)
+      hints ??= new LeaderHints(this.#broker, this.#context.session.listenerName)
       const ref = topicRefOf(target, this.#context.apiVersion)
       partition.currentLeader = hints.leaderOf(ref, target.partition)
     }

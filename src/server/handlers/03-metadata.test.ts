@@ -64,7 +64,7 @@ async function ask(situation: Situation): Promise<Draft<typeof MetadataResponse>
     includeClusterAuthorizedOperations: false,
     includeTopicAuthorizedOperations: false,
   }
-  const context = { listenerName: 'PLAINTEXT', apiVersion: 12 } as RequestContext
+  const context = { session: { listenerName: 'PLAINTEXT' }, apiVersion: 12 } as RequestContext
   return metadata.handle(broker, request, context) as Promise<Draft<typeof MetadataResponse>>
 }
 

@@ -22,7 +22,7 @@ const TOPIC_IDS_SINCE = 12
 
 export const metadata = defineHandler(MetadataRequest, MetadataResponse, {
   answersAtLength: true,
-  async handle(broker, request, { apiVersion, listenerName }) {
+  async handle(broker, request, { apiVersion, session }) {
     const isRefused = apiVersion < TOPIC_IDS_SINCE && namesTopicsById(request)
     const failures = new Map<string, number>()
     for (const name of isRefused ? [] : missingTopics(broker, request)) {
@@ -33,7 +33,7 @@ export const metadata = defineHandler(MetadataRequest, MetadataResponse, {
       .filter(({ id, fenced }) => !fenced || broker.hasJustLeft(id))
       .toSorted((a, b) => a.id - b.id)
     const brokers = listed.flatMap((node) => {
-      const endpoint = endpointOf(node, listenerName)
+      const endpoint = endpointOf(node, session.listenerName)
       if (endpoint === undefined) return []
       return [{ nodeId: node.id, host: endpoint.host, port: endpoint.port, rack: node.rack }]
     })

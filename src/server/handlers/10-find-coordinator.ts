@@ -22,10 +22,10 @@ const TRANSACTION = 1
 const BATCHED_SINCE = 4
 
 export const findCoordinator = defineHandler(FindCoordinatorRequest, FindCoordinatorResponse, {
-  async handle(broker, request, { apiVersion, listenerName, turns }) {
+  async handle(broker, request, { apiVersion, session, turns }) {
     const keys = apiVersion >= BATCHED_SINCE ? request.coordinatorKeys : [request.key]
     const coordinators = await new Pace(turns).map(keys, (key) =>
-      find(broker, request.keyType, key, listenerName),
+      find(broker, request.keyType, key, session.listenerName),
     )
     if (apiVersion >= BATCHED_SINCE) return { coordinators }
     const [only] = coordinators

@@ -32,7 +32,9 @@ function creation(): Buffer {
   return Buffer.concat(frame).subarray(4)
 }
 
-const context = { listenerName: 'CONTROLLER', principal: 'User:broker' } as RequestContext
+const context = {
+  session: { listenerName: 'CONTROLLER', principal: 'User:broker' },
+} as RequestContext
 
 async function send(
   overrides: { requestData?: Buffer; requestPrincipal?: Buffer | null; clientHostAddress?: Buffer },
@@ -47,7 +49,8 @@ async function send(
     quorum: { leaderId },
     controller: {
       ask(_what: unknown, request: { topics: Array<{ name: string }> }, info: RequestContext) {
-        const { principal, clientId, apiVersion, clientHost } = info
+        const { clientId, apiVersion } = info
+        const { principal, clientHost } = info.session
         asked.push({ principal, clientId, apiVersion, clientHost, topic: request.topics[0]?.name })
         return Promise.resolve({
           topics: [{ name: 'a', errorCode, errorMessage, configs: [] }],

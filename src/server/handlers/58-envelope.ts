@@ -39,7 +39,8 @@ export function envelope(
       const handler = byKey.get(inner.api.key)
       if (handler === undefined) return refuse(errorCodes.INVALID_REQUEST)
       const { apiVersion, clientId } = inner.header
-      const forClient = { ...context, apiVersion, clientId: clientId ?? '', principal, clientHost }
+      const session = { ...context.session, principal, clientHost, proof: 'envelope' as const }
+      const forClient = { ...context, apiVersion, clientId: clientId ?? '', session }
       return answer(services, inner, handler, forClient)
     },
   })

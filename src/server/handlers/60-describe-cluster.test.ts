@@ -50,7 +50,7 @@ function ask(
   } as unknown as ControllerServices
   const request = { endpointType, includeFencedBrokers, includeClusterAuthorizedOperations: false }
   const listenerName = endpointType === CONTROLLERS ? 'CONTROLLER' : 'PLAINTEXT'
-  const context = { listenerName, apiVersion } as RequestContext
+  const context = { session: { listenerName }, apiVersion } as RequestContext
   return handler.handle(services, request, context) as Draft<typeof DescribeClusterResponse>
 }
 

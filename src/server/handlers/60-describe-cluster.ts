@@ -28,7 +28,7 @@ export const describeCluster = defineHandler(DescribeClusterRequest, DescribeClu
   handle(services: NodeServices, request, context) {
     const refused = refusal(services, request, context, BROKERS)
     if (refused !== null) return refused
-    const { listenerName } = context
+    const { listenerName } = context.session
     const { cluster } = services.image()
     const nodes = request.includeFencedBrokers
       ? [...cluster.brokers.values()]
@@ -51,7 +51,7 @@ export const describeControllers = defineHandler(DescribeClusterRequest, Describ
     if (refused !== null) return refused
     const { cluster } = services.image()
     const controllers = [...cluster.controllers.values()].flatMap((node) => {
-      const endpoint = endpointOf(node, context.listenerName)
+      const endpoint = endpointOf(node, context.session.listenerName)
       if (endpoint === undefined) return []
       return [{ brokerId: node.id, host: endpoint.host, port: endpoint.port, rack: null }]
     })

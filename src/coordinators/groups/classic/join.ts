@@ -157,7 +157,8 @@ function addAndRebalance(step: GroupStep, group: Group, event: JoinEvent, member
     memberId,
     groupInstanceId: call.groupInstanceId,
     clientId: context.clientId,
-    clientHost: context.clientHost,
+    // Kafka stores the address as Java prints it.
+    clientHost: `/${context.session.clientHost}`,
     protocolType: call.protocolType,
     rebalanceTimeoutMs: call.rebalanceTimeoutMs,
     sessionTimeoutMs: call.sessionTimeoutMs,

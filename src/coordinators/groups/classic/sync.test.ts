@@ -130,7 +130,7 @@ describe('what members send', () => {
       kind: 'join',
       request,
       uniqueId: '1',
-      context: { clientId: 'c', clientHost: '/127.0.0.1', apiVersion: 9 },
+      context: { clientId: 'c', session: { clientHost: '127.0.0.1' }, apiVersion: 9 },
       call: { ...join, protocols: [{ name: 'range', metadata: bytes }], reason: null },
     }))
     core.advance(3_000)

@@ -1,0 +1,2 @@
+export { ANONYMOUS, anonymousSession } from './session.ts'
+export type { Proof, Session } from './session.ts'
