@@ -3,7 +3,13 @@ import { OffsetMap } from './offset-map.ts'
 
 test.each([0, 100])('keys with a prefix of %d bytes stay apart until the map is full', (prefix) => {
   // So many keys that some share their hash.
-  const map = new OffsetMap({ sizeBytes: 2 ** 23, loadFactor: 0.9, keysMax: Infinity, seed: 1 })
+  const map = new OffsetMap({
+    sizeBytes: 2 ** 23,
+    loadFactor: 0.9,
+    keysMax: Infinity,
+    offsetMin: 0,
+    seed: 1,
+  })
   const key = Buffer.alloc(1 + prefix + 8)
   const keyOf = (index: number): [Buffer, number, number] => {
     key.writeDoubleBE(Math.sqrt(index), 1 + prefix)
@@ -11,11 +17,26 @@ test.each([0, 100])('keys with a prefix of %d bytes stay apart until the map is 
   }
   let count = 0
   while (map.put(...keyOf(count), 2 ** 40 + count)) count += 1
-  expect(count).toBe(prefix === 0 ? 235_929 : 52_428)
+  expect(count).toBe(prefix === 0 ? 235_929 : 51_336)
   let wrong = 0
   for (let index = 0; index < count; index++) {
     if (map.get(...keyOf(index)) !== 2 ** 40 + index) wrong += 1
   }
   expect([wrong, map.get(...keyOf(count))]).toEqual([0, -1])
   expect([map.put(...keyOf(0), 7), map.get(...keyOf(0))]).toEqual([true, 7])
+})
+
+test('the set of newest offsets agrees with the keys, also when newer records lie beyond it', () => {
+  const offsetMin = 2 ** 40 + 3
+  const map = new OffsetMap({ sizeBytes: 4096, loadFactor: 0.9, keysMax: 520, offsetMin, seed: 1 })
+  const records = Array.from({ length: 520 }, (_, index) => ({
+    key: Buffer.of((index * index) % 97),
+    offset: offsetMin + index,
+  }))
+  for (const { key, offset } of records) map.put(key, 0, 1, offset)
+  const covered = records.filter(({ offset }) => map.newest.covers(offset))
+  expect(covered).toHaveLength(512)
+  expect(covered.filter(({ offset }) => map.newest.has(offset))).toEqual(
+    covered.filter(({ key, offset }) => map.get(key, 0, 1) === offset),
+  )
 })

@@ -4,6 +4,7 @@
  * Apache Kafka stores the MD5 of each key, so one of two keys with the same hash is lost. This map
  * stores the keys themselves. That is exact, and needs only a cheap hash.
  */
+import { OffsetSet } from './offset-set.ts'
 
 /** A slot is two uint32: the key's hash, and the position of the key in the entries (0: free). */
 const SLOT_BYTES = 8
@@ -12,6 +13,8 @@ const ENTRY_HEADER_BYTES = 12
 const LENGTH_BYTES = 4
 /** The share of the memory for slots. With keys of 16 bytes, slots and entries run out together. */
 const SLOT_SHARE = 0.25
+/** The largest share of the memory for {@link OffsetMap.newest}: 16 million offsets by default. */
+const NEWEST_SHARE = 1 / 64
 const SIZE_BYTES_MAX = 2 ** 31
 /** Up to this length a loop is faster than a call into Buffer's native code. */
 const SHORT_KEY_BYTES = 64
@@ -22,11 +25,18 @@ export interface OffsetMapOptions {
   readonly loadFactor: number
   /** The caller adds at most this many keys. A small log then needs only a small table. */
   readonly keysMax: number
+  /** The lowest offset that the caller adds. */
+  readonly offsetMin: number
   /** A random int32, so that the same keys do not collide in every round. */
   readonly seed: number
 }
 
 export class OffsetMap {
+  /**
+   * The offsets that the map holds, as far as the set covers them. Asking it is much cheaper than
+   * {@link get}, which misses the processor's cache twice for each key.
+   */
+  readonly newest: OffsetSet
   readonly #slots: Uint32Array
   readonly #entries: Buffer
   readonly #view: DataView
@@ -35,14 +45,18 @@ export class OffsetMap {
   #count = 0
   #usedBytes = 0
 
-  constructor({ sizeBytes: wantedBytes, loadFactor, keysMax, seed }: OffsetMapOptions) {
+  constructor({ sizeBytes: wantedBytes, loadFactor, keysMax, offsetMin, seed }: OffsetMapOptions) {
     const sizeBytes = Math.floor(Math.min(wantedBytes, SIZE_BYTES_MAX))
     const load = Math.min(Math.max(loadFactor, 0.01), 0.95)
     const slotsMax = (sizeBytes * SLOT_SHARE) / SLOT_BYTES
     const slotCount = Math.max(2, Math.floor(Math.min(slotsMax, (2 * keysMax) / load)))
+    const newestBytes = Math.ceil(Math.min(keysMax / 8, sizeBytes * NEWEST_SHARE))
+    this.newest = new OffsetSet(offsetMin, newestBytes)
     // The operating system provides the pages of both only when they are first used.
     this.#slots = new Uint32Array(2 * slotCount)
-    this.#entries = Buffer.allocUnsafeSlow(Math.max(0, sizeBytes - this.#slots.byteLength))
+    this.#entries = Buffer.allocUnsafeSlow(
+      Math.max(0, sizeBytes - this.#slots.byteLength - newestBytes),
+    )
     this.#view = new DataView(this.#entries.buffer)
     this.#countMax = Math.max(1, Math.floor(slotCount * load))
     this.#seed = seed
@@ -74,7 +88,8 @@ export class OffsetMap {
       this.#slots[slot + 1] = at
       this.#usedBytes = at + length
       this.#count += 1
-    }
+    } else this.newest.set(this.#view.getFloat64(at - ENTRY_HEADER_BYTES), false)
+    this.newest.set(offset, true)
     this.#view.setFloat64(at - ENTRY_HEADER_BYTES, offset)
     return true
   }

@@ -84,6 +84,7 @@ class Round {
       sizeBytes: this.#options.mapBytes,
       loadFactor: this.#options.mapLoadFactor,
       keysMax: this.#offsetEnd - dirtyStart,
+      offsetMin: dirtyStart,
       seed: Math.floor(env.entropy.random() * 2 ** 30),
     })
     const mapEnd = await this.#fill(map, dirtyStart)

@@ -98,12 +98,17 @@ export class Survivors {
     // A tombstone has done its work only when it was in the map, and so has removed older values.
     const isMapped = offsetEndOf(header) <= mapEnd
     const dropsTombstones = isMapped && this.#isExpired(header)
+    const isCovered = isMapped && map.newest.covers(header.baseOffset, offsetEndOf(header))
+    if (isCovered && !map.newest.hasAny(header.baseOffset, offsetEndOf(header))) return null
     const filter = new BatchFilter(buffer, header)
     let hasTombstone = false
     while (filter.next()) {
       const { keyStart, keyLength, valueLength } = filter.record
       if (this.#reader.mustPause(keyLength + valueLength)) await this.#reader.pause()
-      if (keyLength < 0 || map.get(filter.bytes, keyStart, keyLength) > filter.offset) continue
+      const isNewest = isCovered
+        ? map.newest.has(filter.offset)
+        : keyLength >= 0 && map.get(filter.bytes, keyStart, keyLength) <= filter.offset
+      if (!isNewest) continue
       if (valueLength < 0 && dropsTombstones) continue
       hasTombstone ||= valueLength < 0
       filter.keep()
