@@ -14,6 +14,7 @@ export default defineConfig({
     globalSetup: 'test/harness/temporary-root.ts',
     setupFiles: 'test/harness/property-seed.ts',
     sequence: { sequencer: LongFilesFirst },
+    env: { TEST_BUNDLED: '1' },
     isolate: false,
     // Node loads the sources itself, as it does for a user: rewritten by the runner, simulations take half as long again.
     experimental: { viteModuleRunner: false },

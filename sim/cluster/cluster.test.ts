@@ -1,4 +1,4 @@
-/** The cluster profile: what failed once, and each checker made to fire once. Many seeds of it: `sim/seeds/`. */
+/** The cluster profile: what failed once, and each checker made to fire once. Many seeds of it: `sim/seeds.test.ts`. */
 import { describe, expect, test } from 'vitest'
 import { changing } from '../changing.ts'
 import { Violation } from '../violation.ts'

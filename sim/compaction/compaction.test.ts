@@ -1,4 +1,4 @@
-import { allHold } from '../seeds/all-hold.ts'
+import { allHold } from '../all-hold.ts'
 import { compaction } from './index.ts'
 
 allHold(compaction, 1, 30)

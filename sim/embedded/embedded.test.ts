@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { allHold } from '../seeds/all-hold.ts'
+import { allHold } from '../all-hold.ts'
 import { Violation } from '../violation.ts'
 import { embedded } from './index.ts'
 import { drawEmbedded } from './profile.ts'

@@ -1,7 +1,7 @@
 /** The outage profile: seeds that hold, and its checker made to fire once. */
 import { expect, test } from 'vitest'
 import { LOG_DIR } from '../cluster/profile.ts'
-import { allHold } from '../seeds/all-hold.ts'
+import { allHold } from '../all-hold.ts'
 import { Violation } from '../violation.ts'
 import { outage } from './index.ts'
 import { drawOutage } from './profile.ts'

@@ -1,4 +1,4 @@
-/** The storage profile: what failed once, and each checker made to fire once. Many seeds of it: `sim/seeds/`. */
+/** The storage profile: what failed once, and each checker made to fire once. Many seeds of it: `sim/seeds.test.ts`. */
 import { describe, expect, test } from 'vitest'
 import { drawProfile } from './profile.ts'
 import type { FaultKind, FlushMode, Profile } from './profile.ts'

@@ -4,11 +4,11 @@ import { join } from 'node:path'
 import { planLocalCluster } from '../../src/cli/local-cluster/plan.ts'
 import { prepareLocalCluster } from '../../src/cli/local-cluster/prepare.ts'
 import type { LocalNode } from '../../src/cli/local-cluster/plan.ts'
+import { MAIN } from './command.ts'
 import type { Settings } from './broker.ts'
-import { Child, freePorts, projectRoot, temporaryFolder } from './processes.ts'
+import { Child, freePorts, temporaryFolder } from './processes.ts'
 
 const START_TIMEOUT_MS = 30_000
-const FROM_SOURCE = join(projectRoot, 'src', 'cli', 'main.ts')
 
 /** One node of the cluster; it keeps its ports and its data over restarts. */
 export class ClusterNode {
@@ -88,7 +88,7 @@ export class HighwaterCluster {
 
   /** Prepares a cluster on free ports without starting it. */
   static async create(options: ClusterOptions = {}): Promise<HighwaterCluster> {
-    const { nodes = 3, settings = {}, placeOf = () => HERE, program = FROM_SOURCE } = options
+    const { nodes = 3, settings = {}, placeOf = () => HERE, program = MAIN } = options
     const ports = await freePorts(2 * nodes)
     const dataDir = options.dataDir ?? join(temporaryFolder('cluster'), 'data')
     const settingsOf = (id: number): Settings => ({ ...settings, ...options.settingsOf?.(id) })

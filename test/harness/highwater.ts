@@ -1,8 +1,9 @@
 /** A Highwater node as a child process, started as a user would start it. */
 import { join } from 'node:path'
 
+import { MAIN } from './command.ts'
 import { singleNodeSettings, type Broker, type Settings } from './broker.ts'
-import { Child, freePorts, projectRoot, temporaryFolder } from './processes.ts'
+import { Child, freePorts, temporaryFolder } from './processes.ts'
 
 const START_TIMEOUT_MS = 30_000
 
@@ -82,8 +83,7 @@ export class HighwaterNode implements Broker {
 
   /** Starts the process without waiting for anything. */
   launch(): void {
-    const main = join(projectRoot, 'src', 'cli', 'main.ts')
-    const command = [process.execPath, main, 'start', ...this.#args]
+    const command = [process.execPath, MAIN, 'start', ...this.#args]
     if (this.#preparations.length > 0) {
       command.unshift('sh', '-c', [...this.#preparations, 'exec "$0" "$@"'].join(' && '))
     }

@@ -2,10 +2,16 @@ import { BaseSequencer } from 'vitest/node'
 import type { TestSpecification } from 'vitest/node'
 
 /** From the longest kind of test file to shorter ones. The last pattern matches all the rest. */
-const KINDS = [/\/sim\/(seeds|outage|museum)\//, /\/test\/process\//, /\/sim\//, /./]
+const KINDS = [
+  /\/sim\/seeds\.test/,
+  /\/sim\/(outage|museum)\//,
+  /\/test\/process\//,
+  /\/sim\//,
+  /./,
+]
 
 /**
- * Starts the long test files first, so that both workers are busy until the end. In a fresh clone
+ * Starts the long test files first, so that all workers are busy until the end. In a fresh clone
  * vitest guesses a file's duration from its size, but our longest files are the smallest.
  */
 export class LongFilesFirst extends BaseSequencer {

@@ -10,8 +10,9 @@ import {
 } from 'node:fs'
 import { join } from 'node:path'
 import { afterEach, describe, expect, test } from 'vitest'
+import { MAIN } from '../harness/command.ts'
 import { HighwaterNode } from '../harness/highwater.ts'
-import { freePorts, projectRoot, run, temporaryFolder } from '../harness/processes.ts'
+import { freePorts, run, temporaryFolder } from '../harness/processes.ts'
 import { bringFolders } from './soak/foreign-folders.ts'
 
 let node: HighwaterNode
@@ -22,8 +23,7 @@ afterEach(async () => {
 
 async function hw(args: readonly string[], stdin = ''): Promise<string> {
   const env = { HIGHWATER_BOOTSTRAP: node.bootstrap, NODE_OPTIONS: undefined }
-  const main = join(projectRoot, 'src', 'cli', 'main.ts')
-  const ended = await run(process.execPath, [main, ...args], { env, stdin, timeoutMs: 30_000 })
+  const ended = await run(process.execPath, [MAIN, ...args], { env, stdin, timeoutMs: 30_000 })
   if (ended.code !== 0) throw new Error(`highwater ${args.join(' ')}: ${ended.stderr}`)
   return ended.stdout
 }

@@ -4,8 +4,9 @@ import { existsSync, mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import type { TestCluster } from '../../src/testing/index.ts'
+import { MAIN } from '../harness/command.ts'
 import { HighwaterNode } from '../harness/highwater.ts'
-import { Child, freePorts, projectRoot, run, temporaryFolder } from '../harness/processes.ts'
+import { Child, freePorts, run, temporaryFolder } from '../harness/processes.ts'
 import type { ChildOptions, Finished } from '../harness/processes.ts'
 import { startTestCluster } from '../harness/test-cluster.ts'
 
@@ -21,8 +22,6 @@ beforeAll(async () => {
 
 afterAll(() => kafka.close())
 
-const main = join(projectRoot, 'src', 'cli', 'main.ts')
-
 function options(more: ChildOptions): ChildOptions {
   const env = {
     HIGHWATER_BOOTSTRAP: kafka.bootstrap,
@@ -36,7 +35,7 @@ function options(more: ChildOptions): ChildOptions {
 
 /** Runs a command to its end. */
 function hw(args: readonly string[], more: ChildOptions = {}): Promise<Finished> {
-  return run(process.execPath, [main, ...args], options(more))
+  return run(process.execPath, [MAIN, ...args], options(more))
 }
 
 /** Runs a command that must succeed; returns what it printed. */
@@ -191,14 +190,14 @@ describe('produce and consume', () => {
 
   it('end well when nobody reads on', async () => {
     await ok(['produce', 'pipe'], 'line\n'.repeat(200_000))
-    const command = `"${process.execPath}" "${main}" consume pipe | head -1; echo "\${PIPESTATUS[0]}"`
+    const command = `"${process.execPath}" "${MAIN}" consume pipe | head -1; echo "\${PIPESTATUS[0]}"`
     const { stdout, stderr } = await run('bash', ['-c', command], options({}))
     expect({ stdout, stderr }).toEqual({ stdout: 'line\n0\n', stderr: '' })
   })
 
   it('follow a topic until they are told to stop', async () => {
     await ok(['topic', 'create', 'live'])
-    const consumer = new Child(process.execPath, [main, 'consume', 'live'], options({}))
+    const consumer = new Child(process.execPath, [MAIN, 'consume', 'live'], options({}))
     await ok(['produce', 'live'], 'one\n')
     await consumer.waitForOutput(/one/, 10_000)
     await ok(['produce', 'live'], 'two\n')
@@ -277,8 +276,8 @@ describe('produce and consume across a kill of the node', () => {
     await other.start()
     const env = { HIGHWATER_BOOTSTRAP: other.bootstrap }
     await hw(['topic', 'create', 'kill', '-p', '2'], { env })
-    const following = new Child(process.execPath, [main, 'consume', 'kill'], options({ env }))
-    const producer = new Child(process.execPath, [main, 'produce', 'kill'], options({ env }))
+    const following = new Child(process.execPath, [MAIN, 'consume', 'kill'], options({ env }))
+    const producer = new Child(process.execPath, [MAIN, 'produce', 'kill'], options({ env }))
     const written: string[] = []
     for (let number = 0; number < 40; number++) {
       written.push(`record-${number}`)
@@ -321,7 +320,7 @@ describe('start', () => {
     const alone = `--set listeners=PLAINTEXT://${bootstrap} --set http.listener=`
     const args = what === 'one node' ? alone : `--nodes 1 ${ports}`
     const data = temporaryFolder('unread')
-    const command = `"${process.execPath}" "${main}" start --data ${data} ${args} | true; echo ended`
+    const command = `"${process.execPath}" "${MAIN}" start --data ${data} ${args} | true; echo ended`
     const shell = new Child('bash', ['-c', command], options({}))
     const health = ['cluster', 'health', '--wait', '25s', '-b', bootstrap]
     // The second time it has said that it is ready.
@@ -345,7 +344,7 @@ describe('group', () => {
 
   it('shares partitions, and takes over those of one that leaves', async () => {
     await ok(['topic', 'create', 'shared', '-p', '2'])
-    const args = [main, 'consume', 'shared', '-G', 'sharing', '-f', '%p\\n']
+    const args = [MAIN, 'consume', 'shared', '-G', 'sharing', '-f', '%p\\n']
     const first = new Child(process.execPath, args, options({}))
     const second = new Child(process.execPath, args, options({}))
     const isShared = async (): Promise<boolean> => {
@@ -403,7 +402,7 @@ describe('cluster', () => {
     const waiting = hw([...wait, '25s'])
     const args = ['start', '--set', `listeners=PLAINTEXT://${bootstrap}`]
     const settings = ['--set', `log.dirs=${join(home, 'late')}`, '--set', 'http.listener=']
-    const late = new Child(process.execPath, [main, ...args, ...settings], options({}))
+    const late = new Child(process.execPath, [MAIN, ...args, ...settings], options({}))
     expect(await waiting).toMatchObject({ code: 0 })
     await late.stop()
   })
@@ -425,7 +424,7 @@ describe('dump', () => {
     expect(metadata).toContain('type: topic value: {"name":"dumped"')
     const offsets = await run('sh', [
       '-c',
-      `"${process.execPath}" "${main}" dump "${logDir}"/__consumer_offsets-*/*.log`,
+      `"${process.execPath}" "${MAIN}" dump "${logDir}"/__consumer_offsets-*/*.log`,
     ])
     expect(offsets.stdout).toContain('type: offset group: dumpers topic: dumped partition: 0')
     expect(offsets.code).toBe(0)
@@ -476,7 +475,7 @@ describe('every command', () => {
   })
 
   it.runIf(existsSync('/dev/full'))('says when stdout cannot take what it prints', async () => {
-    const command = `"${process.execPath}" "${main}" topic list > /dev/full`
+    const command = `"${process.execPath}" "${MAIN}" topic list > /dev/full`
     const { code, stderr } = await run('bash', ['-c', command], options({}))
     expect({ code, stderr }).toEqual({
       code: 1,

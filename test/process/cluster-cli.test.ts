@@ -4,10 +4,10 @@ import { createServer } from 'node:net'
 import type { AddressInfo } from 'node:net'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { Child, freePorts, projectRoot, run, temporaryFolder } from '../harness/processes.ts'
+import { MAIN } from '../harness/command.ts'
+import { Child, freePorts, run, temporaryFolder } from '../harness/processes.ts'
 import type { ChildOptions, Finished } from '../harness/processes.ts'
 
-const main = join(projectRoot, 'src', 'cli', 'main.ts')
 const MAY_LOSE = ['may lose', 'may lose', 'may lose']
 const NOTHING = { records: 0, atWorst: 0 }
 /** Of the node that is killed. */
@@ -30,7 +30,7 @@ function options(more: ChildOptions = {}): ChildOptions {
 }
 
 function hw(args: readonly string[], more: ChildOptions = {}): Promise<Finished> {
-  return run(process.execPath, [main, ...args], options(more))
+  return run(process.execPath, [MAIN, ...args], options(more))
 }
 
 /** Runs a command that must succeed; returns what it printed. */
@@ -84,7 +84,7 @@ describe.skipIf(process.platform !== 'linux')('a cluster of one command', () => 
     const ports = { '--kafka-port': 0, '--http-port': 3, '--controller-port': 6 }
     const portArgs = Object.entries(ports).flatMap(([key, by]) => [key, String(first + by)])
     const args = ['start', '--nodes', '3', '--data', join(home, 'data'), ...portArgs]
-    cluster = new Child(process.execPath, [main, ...args], options())
+    cluster = new Child(process.execPath, [MAIN, ...args], options())
     await cluster.waitForOutput(/^Highwater is ready: bootstrap\.servers=/m, 45_000)
   })
 

@@ -3,8 +3,9 @@ import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { errorCodes } from '../../src/protocol/index.ts'
+import { MAIN } from '../harness/command.ts'
 import { HighwaterCluster } from '../harness/cluster.ts'
-import { projectRoot, runOk, temporaryFolder } from '../harness/processes.ts'
+import { runOk, temporaryFolder } from '../harness/processes.ts'
 import { expectSameBytes } from '../harness/replicas.ts'
 import { eventually } from '../harness/suite.ts'
 import { ClusterClient } from './cluster-client.ts'
@@ -96,9 +97,8 @@ describe('three nodes', () => {
     const properties = [...cluster.node(2).properties].map(([key, value]) => `${key}=${value}\n`)
     const file = join(temporaryFolder('format'), 'server.properties')
     writeFileSync(file, properties.join(''))
-    const main = join(projectRoot, 'src', 'cli', 'main.ts')
     const format = ['format', '--config', file, '--cluster-id', clusterId ?? '']
-    await runOk(process.execPath, [main, ...format], { env: { NODE_OPTIONS: undefined } })
+    await runOk(process.execPath, [MAIN, ...format], { env: { NODE_OPTIONS: undefined } })
     await client.mustWrite('mortal', 'while it was away')
     await restart(2)
     await client.whenInSync('mortal', ALL)

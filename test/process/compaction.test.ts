@@ -1,5 +1,4 @@
 /** What an operator sees of compaction on a real node. */
-import { join } from 'node:path'
 import { afterAll, expect, test } from 'vitest'
 import {
   CreateTopicsRequest,
@@ -9,9 +8,10 @@ import {
 } from '../../src/protocol/index.ts'
 import { buildBatch } from '../../src/records/index.ts'
 import { connectTo } from '../fuzz/good-client.ts'
+import { MAIN } from '../harness/command.ts'
 import { HighwaterNode } from '../harness/highwater.ts'
 import { Metrics } from '../harness/metrics.ts'
-import { endAllChildren, freePorts, projectRoot, run } from '../harness/processes.ts'
+import { endAllChildren, freePorts, run } from '../harness/processes.ts'
 
 const PATIENT = { timeout: 60_000, interval: 200 }
 const CONFIGS = [
@@ -22,10 +22,7 @@ const CONFIGS = [
 afterAll(endAllChildren)
 
 async function highwater(...args: string[]): Promise<string> {
-  const { stdout, stderr } = await run(process.execPath, [
-    join(projectRoot, 'src/cli/main.ts'),
-    ...args,
-  ])
+  const { stdout, stderr } = await run(process.execPath, [MAIN, ...args])
   return stdout + stderr
 }
 

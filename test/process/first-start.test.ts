@@ -2,15 +2,15 @@
 import { rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
+import { MAIN } from '../harness/command.ts'
 import { HighwaterCluster } from '../harness/cluster.ts'
-import { Child, freePorts, projectRoot, runOk, temporaryFolder } from '../harness/processes.ts'
+import { Child, freePorts, runOk, temporaryFolder } from '../harness/processes.ts'
 
-const main = join(projectRoot, 'src', 'cli', 'main.ts')
 const READY = /^Highwater is ready/m
 type Variables = Readonly<Record<string, string>>
 
 function launch(env: Variables): Child {
-  const child = new Child(process.execPath, [main, 'start'], {
+  const child = new Child(process.execPath, [MAIN, 'start'], {
     env: { NODE_OPTIONS: undefined, ...env },
   })
   onTestFinished(async () => {
@@ -22,7 +22,7 @@ function launch(env: Variables): Child {
 
 async function highwater(args: readonly string[], env: Variables): Promise<string> {
   const options = { env: { NODE_OPTIONS: undefined, ...env } }
-  return (await runOk(process.execPath, [main, ...args], options)).stdout
+  return (await runOk(process.execPath, [MAIN, ...args], options)).stdout
 }
 
 async function health(port: number, check: 'live' | 'ready'): Promise<[number, string]> {

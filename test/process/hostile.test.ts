@@ -12,10 +12,11 @@ import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vit
 import { errorCodes, ListOffsetsRequest, ListOffsetsResponse } from '../../src/protocol/index.ts'
 import type { NodeConnection } from '../../src/rpc/index.ts'
 import { connectTo, createTopics } from '../fuzz/good-client.ts'
+import { MAIN } from '../harness/command.ts'
 import type { Settings } from '../harness/broker.ts'
 import { HighwaterNode } from '../harness/highwater.ts'
 import { consume, endOf, produce } from '../harness/one-partition.ts'
-import { Child, projectRoot, temporaryFolder } from '../harness/processes.ts'
+import { Child, temporaryFolder } from '../harness/processes.ts'
 import { eventually } from '../harness/suite.ts'
 
 const MIB = 1024 * 1024
@@ -193,7 +194,6 @@ describe('connections', () => {
 })
 
 describe('a start', () => {
-  const main = join(projectRoot, 'src', 'cli', 'main.ts')
   const folder = temporaryFolder('hostile')
   const file = join(folder, 'a-file')
   writeFileSync(file, 'not a directory')
@@ -207,7 +207,7 @@ describe('a start', () => {
       ...settings,
     }
     const args = Object.entries(all).flatMap(([key, value]) => ['--set', `${key}=${value}`])
-    const child = new Child(process.execPath, [main, 'start', ...args], {
+    const child = new Child(process.execPath, [MAIN, 'start', ...args], {
       env: { NODE_OPTIONS: undefined },
     })
     const late = setTimeout(() => child.kill('SIGKILL'), 15_000)

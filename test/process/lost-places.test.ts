@@ -2,8 +2,9 @@
 import { cpSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, it } from 'vitest'
+import { MAIN } from '../harness/command.ts'
 import { HighwaterNode } from '../harness/highwater.ts'
-import { projectRoot, run, temporaryFolder } from '../harness/processes.ts'
+import { run, temporaryFolder } from '../harness/processes.ts'
 import type { Finished } from '../harness/processes.ts'
 
 let node: HighwaterNode
@@ -16,12 +17,11 @@ beforeAll(async () => {
 afterAll(() => node.stop())
 
 function hw(args: readonly string[], stdin = ''): Promise<Finished> {
-  const main = join(projectRoot, 'src', 'cli', 'main.ts')
   const env = {
     HIGHWATER_BOOTSTRAP: node.bootstrap,
     NODE_OPTIONS: undefined,
   }
-  return run(process.execPath, [main, ...args], { timeoutMs: 30_000, stdin, env })
+  return run(process.execPath, [MAIN, ...args], { timeoutMs: 30_000, stdin, env })
 }
 
 async function json(args: readonly string[]): Promise<unknown> {

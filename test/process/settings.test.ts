@@ -2,10 +2,9 @@
 import { existsSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
+import { MAIN } from '../harness/command.ts'
 import type { Settings } from '../harness/broker.ts'
-import { Child, freePorts, projectRoot, temporaryFolder } from '../harness/processes.ts'
-
-const main = join(projectRoot, 'src', 'cli', 'main.ts')
+import { Child, freePorts, temporaryFolder } from '../harness/processes.ts'
 
 interface Outcome {
   readonly isReady: boolean
@@ -23,7 +22,7 @@ async function start(
   const given: Settings = { 'http.listener': '', ...settings }
   const args = Object.entries(given).flatMap(([key, value]) => ['--set', `${key}=${value}`])
   const config = file === undefined ? [] : ['--config', file]
-  const child = new Child(process.execPath, [main, 'start', ...config, ...args], {
+  const child = new Child(process.execPath, [MAIN, 'start', ...config, ...args], {
     env: { NODE_OPTIONS: undefined, ...env },
   })
   await Promise.race([child.waitForOutput(/^Highwater is ready/m, 30_000), child.ended])

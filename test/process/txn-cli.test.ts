@@ -1,5 +1,4 @@
 /** `highwater txn`, `doctor` and `consume` on logs with transactions. */
-import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest'
 import { askCoordinator } from '../../src/client/admin/index.ts'
 import { checkError } from '../../src/client/index.ts'
@@ -11,8 +10,9 @@ import {
   TxnOffsetCommitRequest,
   TxnOffsetCommitResponse,
 } from '../../src/protocol/index.ts'
+import { MAIN } from '../harness/command.ts'
 import { HighwaterNode } from '../harness/highwater.ts'
-import { projectRoot, run } from '../harness/processes.ts'
+import { run } from '../harness/processes.ts'
 import type { Finished } from '../harness/processes.ts'
 import { eventually } from '../harness/suite.ts'
 import {
@@ -38,7 +38,7 @@ afterAll(async () => {
 })
 
 function hw(command: string): Promise<Finished> {
-  const args = [join(projectRoot, 'src', 'cli', 'main.ts'), ...command.split(' ')]
+  const args = [MAIN, ...command.split(' ')]
   return run(process.execPath, [...args, '-b', node.bootstrap], {
     env: { NODE_OPTIONS: undefined },
   })

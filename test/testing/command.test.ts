@@ -1,10 +1,9 @@
-import { join } from 'node:path'
 import { expect, test } from 'vitest'
-import { Child, projectRoot, run } from '../harness/processes.ts'
+import { MAIN } from '../harness/command.ts'
+import { Child, run } from '../harness/processes.ts'
 import { PATIENT } from './support.ts'
 
 const NODE = process.execPath
-const MAIN = join(projectRoot, 'src/cli/main.ts')
 const options = { env: { HIGHWATER_TEST_BOOTSTRAP: '' } }
 const testCluster = (...args: string[]) => run(NODE, [MAIN, 'test-cluster', ...args], options)
 

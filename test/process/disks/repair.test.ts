@@ -3,9 +3,10 @@ import { closeSync, openSync, readFileSync, writeSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { wholeBatches } from '../../../src/records/index.ts'
+import { MAIN } from '../../harness/command.ts'
 import { HighwaterCluster } from '../../harness/cluster.ts'
 import type { ClusterNode } from '../../harness/cluster.ts'
-import { freePorts, projectRoot, runOk } from '../../harness/processes.ts'
+import { freePorts, runOk } from '../../harness/processes.ts'
 import { eventually } from '../../harness/suite.ts'
 import { ClusterClient } from '../cluster-client.ts'
 
@@ -74,9 +75,8 @@ interface NodeEvent {
 
 /** What `highwater cluster events` says was damaged, and repaired, on a node: offsets. */
 async function told(id: number): Promise<{ damaged: Set<number>; repaired: Set<number> }> {
-  const main = join(projectRoot, 'src', 'cli', 'main.ts')
   const address = http[id - 1] ?? ''
-  const args = [main, 'cluster', 'events', '--http', address, '--format', 'json']
+  const args = [MAIN, 'cluster', 'events', '--http', address, '--format', 'json']
   const { stdout } = await runOk(process.execPath, args)
   const { events } = JSON.parse(stdout) as { events: NodeEvent[] }
   const offsetsOf = (name: string): Set<number> =>

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest'
-import { runSeeds } from '../seeds.ts'
-import type { Simulation } from '../seeds.ts'
+import { runSeeds } from './seeds.ts'
+import type { Simulation } from './seeds.ts'
 
-/** As part of every test run: all of these seeds, in one worker. They lie in several files so that every worker has some. */
+/** As part of every test run: all of these seeds, in one worker. */
 export function allHold<Profile extends { readonly operations: number; readonly faults: number }>(
   simulation: Simulation<Profile>,
   from: number,

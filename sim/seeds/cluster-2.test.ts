@@ -1,4 +1,0 @@
-import { cluster } from '../cluster/index.ts'
-import { allHold } from './all-hold.ts'
-
-allHold(cluster, 251, 250)

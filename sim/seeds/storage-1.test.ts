@@ -1,4 +1,0 @@
-import { storage } from '../storage/index.ts'
-import { allHold } from './all-hold.ts'
-
-allHold(storage, 1, 500)
