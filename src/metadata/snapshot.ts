@@ -22,7 +22,7 @@ export function* snapshotRecords(image: MetadataImage): Generator<MetadataRecord
   if (image.producerIds.next > 0) {
     yield metadataRecord('producerIds', { brokerId: -1, nextProducerId: image.producerIds.next })
   }
-  for (const value of sorted(image.acls.values(), ({ id }) => id)) {
+  for (const value of sorted(image.acls.byId.values(), ({ id }) => id)) {
     yield { type: 'accessControlEntry', value }
   }
   for (const value of sorted(image.scram, ({ mechanism, name }) => `${mechanism}:${name}`)) {

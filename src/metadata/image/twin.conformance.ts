@@ -69,7 +69,7 @@ export function twinOf(image: MetadataImage): Twin {
       ]),
     ),
     nextProducerId: image.producerIds.next,
-    acls: new Map([...image.acls].map(([id, acl]) => [id, { ...acl }])),
+    acls: new Map([...image.acls.byId].map(([id, acl]) => [id, { ...acl }])),
     scram: new Map([...image.scram].map((c) => [`${c.mechanism}:${c.name}`, plainCredential(c)])),
     tokens: new Map([...image.delegationTokens].map(([id, token]) => [id, { ...token }])),
   }

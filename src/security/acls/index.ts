@@ -1,0 +1,17 @@
+export { patternTypes } from '../../metadata/index.ts'
+export {
+  ANY,
+  ANY_USER,
+  CLUSTER_NAME,
+  formatAcl,
+  nameOfCode,
+  operations,
+  operationsOf,
+  permissionTypes,
+  resourceTypes,
+  WILDCARD,
+} from './acl.ts'
+export type { Acl, Operation, ResourceType } from './acl.ts'
+export { appliesTo, authorize, covers, mayWriteSomeTopic } from './authorize.ts'
+export type { Caller, Policy } from './authorize.ts'
+export { whyAclNeverMatches } from './never-matches.ts'
