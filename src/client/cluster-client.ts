@@ -12,7 +12,7 @@ import {
   MetadataResponse,
 } from '../protocol/index.ts'
 import { NodeConnection } from '../rpc/index.ts'
-import type { SendOptions } from '../rpc/index.ts'
+import type { ClientSecurity, SendOptions } from '../rpc/index.ts'
 import type { Decoded, Message } from '../wire/index.ts'
 import { formatAddress } from './address.ts'
 import type { Address } from './address.ts'
@@ -34,12 +34,20 @@ export class ClusterClient {
   /** Timeout for connecting, for each request, and for all retries of one operation together. */
   readonly timeoutMs: number
   readonly io: ClientIo
+  readonly security: ClientSecurity | undefined
   readonly #clientId: string
   readonly #bootstrap: Iterable<Address>
   readonly #connections = new Map<string, Promise<NodeConnection>>()
   #nodes: ReadonlyMap<number, Address> = new Map()
 
-  constructor(io: ClientIo, bootstrap: Iterable<Address>, timeoutMs: number, clientId: string) {
+  constructor(
+    io: ClientIo,
+    bootstrap: Iterable<Address>,
+    timeoutMs: number,
+    clientId: string,
+    security?: ClientSecurity,
+  ) {
+    this.security = security
     this.#clientId = clientId
     this.io = io
     this.#bootstrap = bootstrap
@@ -200,6 +208,7 @@ export class ClusterClient {
       network: this.io.network,
       clock: this.io.clock,
       ...address,
+      security: this.security,
       clientId: this.#clientId,
       timeoutMs: this.timeoutMs,
     })

@@ -17,6 +17,16 @@ export type {
   Network,
   NetworkErrorCode,
 } from './network.ts'
+export { tlsOf } from './tls.ts'
+export type {
+  TlsClientOptions,
+  TlsFailure,
+  TlsNetwork,
+  TlsOptions,
+  TlsPeer,
+  TlsServerOptions,
+  TlsVersion,
+} from './tls.ts'
 export { Slices } from './slices.ts'
 export type { LogFields, LogLevel, Metric, Metrics, Sample, Telemetry } from './telemetry.ts'
 export {

@@ -1,3 +1,5 @@
+import type { TlsNetwork } from './tls.ts'
+
 /** Byte streams between nodes and clients. */
 export interface Network {
   /**
@@ -12,6 +14,8 @@ export interface Network {
    * when it has none.
    */
   ownName(): Promise<string>
+  /** Absent on a simulated network. */
+  readonly tls?: TlsNetwork
 }
 
 export interface ListenOptions {
@@ -43,6 +47,8 @@ export interface Connection {
   readonly remoteHost: string
   readonly remotePort: number
   readonly localPort: number
+  /** The verified certificate of a client of a TLS listener, in DER. */
+  readonly peerCertificate?: Buffer | null
   /** The chunk is valid only during the call, because its memory is reused. Copy what you keep. */
   onData(handler: (chunk: Buffer) => void): void
   /**
@@ -78,6 +84,7 @@ export type NetworkErrorCode =
   | 'RESET'
   | 'ADDRESS_IN_USE'
   | 'UNREACHABLE'
+  | 'TLS'
   | 'OTHER'
 
 export class NetworkError extends Error {

@@ -3,6 +3,8 @@ export type { BrokerConfigName, BrokerConfigValue } from './configs/broker/broke
 export { checkBrokerConfigs, checkDynamicBrokerConfigs } from './configs/checks/broker-check.ts'
 export type { CheckedBrokerConfigs } from './configs/checks/broker-check.ts'
 export { BrokerSettings } from './configs/broker-settings.ts'
+export type { KeyLookup } from './configs/broker-settings.ts'
+export { listenerPrefix } from './configs/broker/listener-keys.ts'
 export { isSensitive } from './configs/definition.ts'
 export type { ConfigDefinition, ConfigType } from './configs/definition.ts'
 export {

@@ -13,6 +13,7 @@ import type { MetadataFollower } from './cluster/metadata-follower.ts'
 import type { NodeConfig } from './config/node-config.ts'
 import type { Teardown } from './teardown.ts'
 import type { TopicPolicies } from './config/topic-policies.ts'
+import type { NodeSecurity } from './security/node-security.ts'
 
 /** Late-bound references to the broker's parts; null until the broker starts. */
 export interface Membership {
@@ -25,6 +26,7 @@ export interface Membership {
 export interface NodeCore {
   readonly io: Io
   readonly config: NodeConfig
+  readonly security: NodeSecurity
   readonly identity: Identity
   readonly buffers: BufferPool
   readonly logs: LogManager

@@ -70,7 +70,7 @@ export async function startBroker(
   teardown.push(() => broker.partitions.close())
   teardown.push(() => broker.groups.shards.close())
   teardown.push(() => broker.transactions.shards.close())
-  const addresses = clientListeners(config)
+  const addresses = clientListeners(config).map((listener) => core.security.secured(listener))
   const clients = { listeners: addresses, handlers, services: broker }
   const endpoint = await server.open(clients, { waits: true })
   teardown.push(() => endpoint.close())
@@ -150,6 +150,7 @@ function makeBroker(
     quorum,
     voters,
     served: handlers,
+    checkTls: core.security.tls.isUsed ? (changes) => core.security.tls.check(changes) : null,
     logs,
     partitions,
     fetchSessions: new FetchSessions(
@@ -168,7 +169,7 @@ function makeBroker(
 
 /** Connects to another broker's inter-broker listener. */
 function connectTo(
-  { io, config, identity, metadata, buffers }: NodeCore,
+  { io, config, identity, metadata, buffers, security }: NodeCore,
   id: number,
   purpose: string,
 ): Promise<NodeConnection> {
@@ -181,6 +182,7 @@ function connectTo(
   }
   return NodeConnection.connect({
     ...io,
+    security: security.toBrokers,
     host: endpoint.host,
     port: endpoint.port,
     clientId: `broker-${identity.nodeId}-${purpose}`,

@@ -42,6 +42,13 @@ import { startBroker } from './start-broker.ts'
 import { Teardown } from './teardown.ts'
 import { TopicPolicies } from './config/topic-policies.ts'
 import { reportWhileWaiting, waitingReason } from './reports/waiting.ts'
+import {
+  listenerKeyWarnings,
+  loggingTlsFailures,
+  nodeSecurity,
+  tlsUses,
+} from './security/node-security.ts'
+import type { NodeSecurity } from './security/node-security.ts'
 
 /**
  * Starts a node; resolves when it serves clients, or, as a controller alone, knows the metadata.
@@ -56,11 +63,14 @@ export async function startNode(
   givenUp: Promise<unknown> = new Promise(() => {}),
 ): Promise<RunningNode> {
   const events = new EventLog(seams.clock)
-  const io: Io = { ...seams, telemetry: events.over(telemetry) }
+  const logging: Io = { ...seams, telemetry: events.over(telemetry) }
+  const io: Io = { ...logging, network: loggingTlsFailures(logging) }
   const startedMs = io.clock.monotonicMs()
   const config = readNodeConfig(sources)
   refuseNewNode(io, config)
-  for (const warning of config.warnings) io.telemetry.log('warn', 'config.ignored', warning)
+  for (const warning of [...config.warnings, ...listenerKeyWarnings(config)]) {
+    io.telemetry.log('warn', 'config.ignored', warning)
+  }
   const teardown = new Teardown()
   try {
     const refusal = givenUp.then((): Error => new StartGivenUp())
@@ -96,9 +106,12 @@ async function assemble(
   config: NodeConfig,
   { teardown, events, startedMs, refusal }: StartContext,
 ): Promise<RunningNode> {
-  await formatNewNode(io, config, refusal)
+  const security = nodeSecurity(io, config)
+  teardown.push(() => security.tls.close())
+  for (const use of tlsUses(config)) await security.tls.add(use)
+  await formatNewNode(io, config, security, refusal)
   const failed = Promise.withResolvers<Error>()
-  const core = await startCore(io, config, teardown, failed.resolve)
+  const core = await startCore(io, config, security, teardown, failed.resolve)
   const { identity, quorum, logs } = core
   const access = openClusterAccess(core)
   registerAsController(core, access)
@@ -117,6 +130,7 @@ async function assemble(
   const started = config.isBroker ? startBroker(core, access) : quorum.whenCaughtUp().then(() => [])
   const settled = unlessFailed(started, Promise.race([failed.promise, refusal]))
   kafka = await reportWhileWaiting(io, () => waitingReason(core), settled)
+  if (security.tls.isUsed) await security.tls.startServing()
   core.server.serve()
   phase = 'serving'
   const startedInMs = io.clock.monotonicMs() - startedMs
@@ -154,11 +168,13 @@ const LATE_BYTES_MIN = 4 * 1024
 async function startCore(
   io: Io,
   config: NodeConfig,
+  security: NodeSecurity,
   teardown: Teardown,
   onFailure: (error: Error) => void,
 ): Promise<NodeCore> {
   const identity = await establishIdentity(io, config)
   const metadata = new MetadataFollower(identity.nodeId, config.settings, io.telemetry)
+  metadata.onChange(() => security.tls.update(metadata.settings))
   const policies = new TopicPolicies()
   const leadership = new Leadership()
   const membership: Membership = { lifecycle: null, partitions: null, onLeaderChange: () => {} }
@@ -182,7 +198,7 @@ async function startCore(
     // controller compares it with the last registration.
     return logs.close({ brokerEpoch: epoch >= 0 ? epoch : (logs.previousBrokerEpoch ?? -1) })
   })
-  const shared = { config, identity, logs, metadata, leadership, onFailure }
+  const shared = { config, security, identity, logs, metadata, leadership, onFailure }
   const quorum = await startQuorum(io, shared)
   teardown.push(() => quorum.close())
   const controller = new Controller(io, quorum, metadata, {
@@ -239,6 +255,7 @@ function registerAsController(core: NodeCore, { controller }: ClusterAccess): vo
     nodeId: identity.nodeId,
     incarnationId: randomUuid((size) => io.entropy.randomBytes(size)),
     endpoints: config.controllerEndpoints,
+    protocols: config.listeners.protocols,
     controller,
     metadata,
   })
@@ -269,13 +286,17 @@ function watchBrokers(
 
 /** Once these listeners are open, other nodes can reach this one and it can lead. */
 async function openControllerListeners(
-  { config, server, teardown }: NodeCore,
+  { config, security, server, teardown }: NodeCore,
   services: NodeServices,
 ): Promise<void> {
   const { listeners, controllerNames } = config.listeners
   const own = listeners.filter(({ name }) => controllerNames.includes(name))
   const endpoint = await server.open(
-    { listeners: own, handlers: controllerHandlers, services },
+    {
+      listeners: own.map((listener) => security.secured(listener)),
+      handlers: controllerHandlers,
+      services,
+    },
     { waits: false },
   )
   teardown.push(() => endpoint.close())

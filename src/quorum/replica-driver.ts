@@ -33,11 +33,14 @@ import type {
   Reply,
 } from './core/state.ts'
 import type { VoterSet } from './core/voters.ts'
+import type { ClientSecurity } from '../rpc/index.ts'
 
 /** Everything that a quorum touches. */
 export interface QuorumDeps extends SnapshotDeps {
   readonly clock: Clock
   readonly network: Network
+  /** How to connect to controllers. */
+  readonly security?: ClientSecurity
   readonly entropy: Entropy
   readonly telemetry: Telemetry
 }

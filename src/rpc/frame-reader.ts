@@ -135,7 +135,11 @@ export class FrameReader {
       return { kind: 'ssh', message: 'Cannot serve SSH here: this port speaks the Kafka protocol' }
     }
     if (this.#header[0] === 0x16 && this.#header[1] === 0x03) {
-      return { kind: 'tls', message: 'Cannot serve TLS here: this listener is PLAINTEXT' }
+      return {
+        kind: 'tls',
+        message:
+          'Cannot serve TLS here: this listener is PLAINTEXT, so check security.protocol and the port of the client',
+      }
     }
     return {
       kind: 'length',

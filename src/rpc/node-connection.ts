@@ -5,6 +5,7 @@
 
 import { INT32_MAX } from '../base/index.ts'
 import type { BufferPool } from '../base/index.ts'
+import { tlsOf } from '../io/index.ts'
 import type { Clock, Connection, Network, Timer } from '../io/index.ts'
 import {
   ApiVersionsRequest,
@@ -16,6 +17,7 @@ import {
 } from '../protocol/index.ts'
 import { WireError } from '../wire/index.ts'
 import type { Decoded, Message } from '../wire/index.ts'
+import type { ClientSecurity } from './client-security.ts'
 import { FrameReader } from './frame-reader.ts'
 
 export type RpcErrorCode = 'CLOSED' | 'TIMED_OUT' | 'BAD_RESPONSE' | 'UNSUPPORTED_VERSION'
@@ -40,6 +42,8 @@ export interface NodeConnectionOptions {
   readonly host: string
   readonly port: number
   readonly clientId: string
+  /** Default: plain text, without a login. */
+  readonly security?: ClientSecurity | undefined
   /** Timeout for connecting, and the default timeout of requests. */
   readonly timeoutMs: number
   /** Largest response that is read. Default 256 MiB. */
@@ -106,7 +110,9 @@ export class NodeConnection {
 
   /** Connects and agrees on versions. Rejects with {@link RpcError} or NetworkError. */
   static async connect(options: NodeConnectionOptions): Promise<NodeConnection> {
-    const connection = await options.network.connect(options)
+    const { network, security } = options
+    const tls = security?.tls
+    const connection = await (tls ? tlsOf(network).connect(options, tls) : network.connect(options))
     const node = new NodeConnection(connection, options)
     try {
       await node.#agreeOnVersions()

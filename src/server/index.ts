@@ -23,3 +23,4 @@ export { Verifier } from './transactions/verifier.ts'
 export function loadAdminHttp(): Promise<typeof AdminHttp> {
   return import('./admin-http.ts')
 }
+export type { ListenerTls } from './tls/tls-handshakes.ts'

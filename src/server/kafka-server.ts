@@ -40,11 +40,29 @@ function requestMemoryBytesMax(node: NodeServices): number {
  * frame.
  */
 const CONNECTION_BYTES = 32 * 1024
+/** What OpenSSL and Node add for a TLS connection. */
+const TLS_BYTES = 64 * 1024
 
-function connectionsMax(node: NodeServices): number {
-  const { connectionsMax: configured } = node.settings
-  if (node.brokerSettings().isSet('max.connections')) return configured
-  return Math.min(configured, Math.floor((node.io.memoryBytesMax ?? Infinity) / CONNECTION_BYTES))
+function connectionsMax(node: NodeServices, { name, security }: ListenerAddress): number {
+  const key = 'max.connections'
+  const settings = node.brokerSettings()
+  const own = settings.isSetForListener(name, key) ? settings.getForListener(name, key) : null
+  if (settings.isSet(key)) return Math.min(node.settings.connectionsMax, own ?? Infinity)
+  const sizeBytes = CONNECTION_BYTES + (security?.tls ? TLS_BYTES : 0)
+  const fitting = Math.floor((node.io.memoryBytesMax ?? Infinity) / sizeBytes)
+  return own ?? Math.min(node.settings.connectionsMax, fitting)
+}
+
+function limitsOf(node: NodeServices, address: ListenerAddress): ListenerLimits {
+  return {
+    frameBytesMax: node.settings.requestBytesMax,
+    // The cluster may change these while the node runs.
+    get connectionsMax() {
+      return connectionsMax(node, address)
+    },
+    connectionsPerHostMax: (host) => node.settings.connectionsPerHostMax(host),
+    idleMsMax: node.settings.connectionsIdleMsMax,
+  }
 }
 
 /**
@@ -53,7 +71,6 @@ function connectionsMax(node: NodeServices): number {
 export class KafkaServer {
   readonly #listeners: Listener[] = []
   readonly #node: NodeServices
-  readonly #limits: ListenerLimits
   readonly #metrics: RequestMetrics
   readonly #turns: Turns
   readonly budget: MemoryBudget
@@ -64,20 +81,23 @@ export class KafkaServer {
   })
 
   constructor(node: NodeServices) {
-    const { io, settings } = node
+    const { io } = node
     this.#node = node
     this.#metrics = new RequestMetrics(io.telemetry.metrics)
     this.budget = new MemoryBudget(requestMemoryBytesMax(node))
     this.#turns = new Turns(io.clock)
-    this.#limits = {
-      frameBytesMax: settings.requestBytesMax,
-      // The cluster may change these while the node runs.
-      get connectionsMax() {
-        return connectionsMax(node)
-      },
-      connectionsPerHostMax: (host) => node.settings.connectionsPerHostMax(host),
-      idleMsMax: settings.connectionsIdleMsMax,
-    }
+    io.telemetry.metrics.register({
+      name: 'highwater_tls_handshakes_total',
+      help: 'TLS handshakes by result: ok, or the kind of failure',
+      kind: 'counter',
+      collect: () =>
+        this.#listeners.flatMap(({ name, handshakes }) =>
+          Object.entries(handshakes?.counts ?? {}).map(([result, value]) => ({
+            labels: { listener: name, result },
+            value,
+          })),
+        ),
+    })
     io.telemetry.metrics.register({
       name: 'kafka_server_socketservermetrics_connection_count',
       help: 'Open connections of clients',
@@ -99,7 +119,8 @@ export class KafkaServer {
   ): Promise<OpenEndpoint> {
     const dispatcher = new Dispatcher(services, handlers, this.#metrics)
     const dispatch = waits ? this.#onceServing(dispatcher) : dispatcher
-    const opened = listeners.map((address) => this.#listener(address, dispatch))
+    const ready = waits ? this.#serving : Promise.resolve()
+    const opened = listeners.map((address) => this.#listener(address, dispatch, ready))
     this.#listeners.push(...opened)
     const close = async (): Promise<void> => {
       await Promise.all(opened.map((listener) => listener.close()))
@@ -135,14 +156,14 @@ export class KafkaServer {
     }
   }
 
-  #listener({ name, host, port }: ListenerAddress, dispatch: Dispatch): Listener {
+  #listener(address: ListenerAddress, dispatch: Dispatch, ready: Promise<void>): Listener {
     const { io, buffers } = this.#node
     return new Listener({
-      name,
-      host,
-      port,
+      security: { protocol: 'PLAINTEXT', tls: null },
+      ...address,
+      ready,
       io,
-      limits: this.#limits,
+      limits: limitsOf(this.#node, address),
       budget: this.budget,
       turns: this.#turns,
       buffers,

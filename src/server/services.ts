@@ -4,7 +4,7 @@ import type { GroupCoordinator } from '../coordinators/groups/index.ts'
 import type { TransactionCoordinator } from '../coordinators/transactions/index.ts'
 import type { Io } from '../io/index.ts'
 import type { LogManager } from '../log/index.ts'
-import type { BrokerSettings, MetadataImage } from '../metadata/index.ts'
+import type { BrokerSettings, MetadataImage, SecurityProtocol } from '../metadata/index.ts'
 import type {
   AddRaftVoterRequest,
   AddRaftVoterResponse,
@@ -19,6 +19,7 @@ import type { FetchSessions, Partitions, RefusedBatches } from '../replication/i
 import type { Decoded, Draft } from '../wire/index.ts'
 import type { ProducerIds } from './producer-ids.ts'
 import type { Verifier } from './transactions/verifier.ts'
+import type { ListenerTls } from './tls/tls-handshakes.ts'
 
 /** The broker configuration that the server reads by itself; Kafka's keys are named beside each. */
 export interface ServerSettings {
@@ -47,6 +48,13 @@ export interface ListenerAddress {
   readonly host: string
   /** 0: any free port. */
   readonly port: number
+  /** Default: PLAINTEXT. */
+  readonly security?: ListenerSecurity
+}
+
+export interface ListenerSecurity {
+  readonly protocol: SecurityProtocol
+  readonly tls: ListenerTls | null
 }
 
 /** The services that handlers can use on every node, whatever its roles. */
@@ -64,6 +72,10 @@ export interface NodeServices {
   image(): MetadataImage
   readonly controller: ClusterController
   readonly quorum: Quorum
+  /** On a broker with TLS: why it would refuse these dynamic values (null removes), or null. */
+  readonly checkTls?:
+    | ((changes: ReadonlyMap<string, string | null>) => Promise<string | null>)
+    | null
   /** The APIs served on the listeners that use these services. */
   readonly served: readonly { readonly api: Api }[]
 }

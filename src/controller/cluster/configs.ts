@@ -60,7 +60,7 @@ export function refuseAlterConfigs(
   return { responses: resources.map((resource) => answer(resource, error)) }
 }
 
-function replaceConfigs(
+export function replaceConfigs(
   current: Values,
   configs: LegacyRequest['resources'][number]['configs'],
 ): ConfigChanges | ApiError {

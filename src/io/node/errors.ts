@@ -58,6 +58,8 @@ const NETWORK_CODES: Readonly<Record<string, NetworkErrorCode>> = {
  * host:port".
  */
 export function networkError(action: string, cause: unknown): NetworkError {
+  if (isTlsError(cause))
+    return new NetworkError('TLS', `Cannot ${action}: ${tlsReason(cause)}`, cause)
   const { code, message } = (cause ?? {}) as NodeJS.ErrnoException
   // Several addresses were tried: the aggregate itself has no message.
   const reason = cause instanceof AggregateError ? aggregateReason(cause) : message
@@ -70,4 +72,13 @@ export function networkError(action: string, cause: unknown): NetworkError {
 
 function aggregateReason(error: AggregateError): string {
   return error.errors.map((each: unknown) => (each as Error).message).join('; ')
+}
+
+export function isTlsError(error: unknown): error is Error {
+  return /^ERR_(O?SSL|TLS)_/.test((error as NodeJS.ErrnoException | null)?.code ?? '')
+}
+
+/** OpenSSL's short reason. Its full message is mostly source locations. */
+export function tlsReason(error: Error & { readonly reason?: string }): string {
+  return error.reason ?? error.message
 }

@@ -1,6 +1,7 @@
 import { brokerConfigs } from './broker/broker-configs.ts'
 import type { BrokerConfigName, BrokerConfigValue } from './broker/broker-configs.ts'
 import type { ConfigDefinition } from './definition.ts'
+import { listenerPrefix } from './broker/listener-keys.ts'
 import { configSources } from './source.ts'
 import type { ConfigSource } from './source.ts'
 import { formatConfig, parseConfig } from './value.ts'
@@ -13,6 +14,9 @@ export interface SourcedValue {
 }
 
 type Properties = ReadonlyMap<string, string>
+
+/** The text of a key, without defaults; undefined if it is not set. */
+export type KeyLookup = (key: string) => string | undefined
 
 const NOTHING: Properties = new Map()
 
@@ -45,6 +49,16 @@ export class BrokerSettings {
     return new BrokerSettings(this.#fixed, dynamic, dynamicDefault)
   }
 
+  /** A copy with changes to this broker's dynamic values. Null removes a key. */
+  withChanges(changes: ReadonlyMap<string, string | null>): BrokerSettings {
+    const [dynamic, dynamicDefault] = this.#levels.map(([, properties]) => new Map(properties))
+    for (const [key, value] of changes) {
+      if (value === null) dynamic?.delete(key)
+      else dynamic?.set(key, value)
+    }
+    return new BrokerSettings(this.#fixed, dynamic, dynamicDefault)
+  }
+
   /** A copy of the static configuration with both `node.id` and `broker.id` set. */
   withNodeId(nodeId: number): BrokerSettings {
     const id = String(nodeId)
@@ -60,8 +74,33 @@ export class BrokerSettings {
    * As {@link get}, but `listener.name.<name>.<key>` comes first. Listener names are in capitals.
    */
   getForListener<K extends BrokerConfigName>(listenerName: string, key: K): BrokerConfigValue<K> {
-    const own = `listener.name.${listenerName.toLowerCase()}.${key}`
+    const own = listenerPrefix(listenerName) + key
     return this.#cached(key, [own, key]) as BrokerConfigValue<K>
+  }
+
+  /** Tries `listener.name.<name>.<mechanism>.<key>`, then `listener.name.<name>.<key>`, then `<key>`. */
+  lookup(listenerName: string, mechanism?: string): KeyLookup {
+    const own = listenerPrefix(listenerName)
+    const prefixes = [...(mechanism ? [`${own}${mechanism.toLowerCase()}.`] : []), own, '']
+    return (key) => prefixes.flatMap((prefix) => this.textsOf(prefix + key))[0]?.text
+  }
+
+  /** The texts that are set under exactly this name, in order of precedence. */
+  textsOf(name: string): Omit<SourcedValue, 'key'>[] {
+    return this.#levels.flatMap(([source, properties]) => {
+      const text = properties.get(name)
+      return text === undefined ? [] : { text, source }
+    })
+  }
+
+  /** Every name that is set at any level. */
+  names(): Set<string> {
+    return new Set(this.#levels.flatMap(([, properties]) => [...properties.keys()]))
+  }
+
+  /** True if the key is set with this listener's prefix. */
+  isSetForListener(listenerName: string, key: BrokerConfigName): boolean {
+    return this.textsOf(listenerPrefix(listenerName) + key).length > 0
   }
 
   /** True if the key is set explicitly at any level. */

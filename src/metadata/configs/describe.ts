@@ -1,5 +1,6 @@
 import { brokerConfigNames, brokerConfigs } from './broker/broker-configs.ts'
 import type { BrokerConfigName } from './broker/broker-configs.ts'
+import { withoutListenerPrefix } from './broker/listener-keys.ts'
 import type { BrokerSettings, SourcedValue } from './broker-settings.ts'
 import { isSensitive } from './definition.ts'
 import type { ConfigDefinition, ConfigType } from './definition.ts'
@@ -96,9 +97,23 @@ export function describeBrokerConfigs(
   names: readonly string[] | null = null,
 ): ConfigRow[] {
   const wanted = names === null ? null : new Set(names)
-  return brokerConfigNames
+  const rows = brokerConfigNames
     .filter((name) => !brokerConfigs[name].internal && (wanted === null || wanted.has(name)))
     .map((name) => brokerRow(name, broker.candidates(synonymsOfBrokerKey(name))))
+  const set = [...broker.names()].filter((name) => wanted === null || wanted.has(name))
+  return [...rows, ...set.flatMap((name) => listenerRow(name, broker))]
+}
+
+/** The row of a key with a listener's prefix, or none for any other name. */
+function listenerRow(name: string, broker: BrokerSettings): ConfigRow[] {
+  const key = withoutListenerPrefix(name)
+  if (key === undefined) return []
+  const own = broker
+    .textsOf(name)
+    .filter(({ text }) => parseConfig(name, brokerConfigs[key] as ConfigDefinition, text).ok)
+  const whole = brokerRow(key, [...own.map((it) => ({ ...it, key })), ...broker.candidates([key])])
+  const synonyms = whole.synonyms.map((it, index) => (index < own.length ? { ...it, name } : it))
+  return [{ ...whole, name, synonyms }]
 }
 
 /** The dynamic defaults for all brokers. Lists only keys that are set, and no per-broker values. */

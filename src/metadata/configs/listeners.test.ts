@@ -27,6 +27,9 @@ describe('planListeners', () => {
     expect(plan({})).toEqual({
       plan: {
         listeners: [listener],
+        protocols: new Map(
+          ['SASL_SSL', 'PLAINTEXT', 'SSL', 'SASL_PLAINTEXT'].map((it) => [it, it]),
+        ),
         advertised: [listener],
         controllers: [],
         interBrokerName: 'PLAINTEXT',

@@ -37,6 +37,8 @@ export interface ListenerPlan {
   readonly interBrokerName: string
   /** The controller listeners; brokers use the first. */
   readonly controllerNames: readonly string[]
+  /** By listener name. Includes the listeners that only other nodes have. */
+  readonly protocols: ReadonlyMap<string, SecurityProtocol>
 }
 
 const LISTENER = /^([\w.-]+):\/\/(\[[^\]]*\]|[^:]*):(-?\d+)$/
@@ -84,7 +86,8 @@ class Planner {
       this.#checkInterBroker(interBrokerName, advertised)
     }
     const controllerNames = this.#controllerNames
-    return { listeners, advertised, controllers, interBrokerName, controllerNames }
+    const protocols = this.#protocols
+    return { listeners, advertised, controllers, interBrokerName, controllerNames, protocols }
   }
 
   #add(key: string, value: string | null, message: string): void {

@@ -1,4 +1,5 @@
 import type { BrokerConfigName } from './broker/broker-configs.ts'
+import { isPerListener, withoutListenerPrefix } from './broker/listener-keys.ts'
 
 /**
  * Keys that are parsed and checked but have no effect in this version. A node warns when one is
@@ -69,28 +70,7 @@ const withoutEffect: ReadonlySet<string> = new Set<BrokerConfigName>([
   'sasl.login.refresh.buffer.seconds',
   'sasl.login.refresh.min.period.seconds',
   'sasl.server.max.receive.size',
-  'ssl.keystore.location',
-  'ssl.keystore.type',
-  'ssl.keystore.password',
-  'ssl.keystore.key',
-  'ssl.keystore.certificate.chain',
-  'ssl.key.password',
-  'ssl.truststore.location',
-  'ssl.truststore.type',
-  'ssl.truststore.password',
-  'ssl.truststore.certificates',
-  'ssl.client.auth',
-  'ssl.enabled.protocols',
-  'ssl.protocol',
-  'ssl.cipher.suites',
-  'ssl.endpoint.identification.algorithm',
-  'ssl.principal.mapping.rules',
-  'ssl.provider',
-  'ssl.keymanager.algorithm',
-  'ssl.trustmanager.algorithm',
   'ssl.secure.random.implementation',
-  'ssl.allow.dn.changes',
-  'ssl.allow.san.changes',
   // Quorum and cluster.
   'cordoned.log.dirs',
   'log.dir.failure.timeout.ms',
@@ -112,10 +92,8 @@ const withoutEffect: ReadonlySet<string> = new Set<BrokerConfigName>([
   'log.local.retention.bytes',
 ])
 
-/** Per-listener overrides (security and limits) are not implemented. */
-const OF_A_LISTENER = 'listener.name.'
-
 /** True for a key that can be set, but changes nothing. */
 export function isWithoutEffect(key: string): boolean {
-  return withoutEffect.has(key) || key.startsWith(OF_A_LISTENER)
+  const inner = withoutListenerPrefix(key)
+  return withoutEffect.has(inner ?? key) || (inner !== undefined && !isPerListener(inner))
 }

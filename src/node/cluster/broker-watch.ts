@@ -13,6 +13,7 @@
 import type { Uuid } from '../../base/index.ts'
 import { NetworkError } from '../../io/index.ts'
 import type { Clock, Connection, Network } from '../../io/index.ts'
+import { securityProtocolIds } from '../../metadata/index.ts'
 import type { MetadataImage } from '../../metadata/index.ts'
 import { ApiVersionsRequest, encodeRequest } from '../../protocol/index.ts'
 
@@ -43,12 +44,19 @@ interface Watched {
   readonly incarnationId: Uuid
   readonly host: string
   readonly port: number
+  /** The listener uses TLS or SASL. */
+  readonly isSecured: boolean
 }
 
 const CONNECT_MS_MAX = 1_000
 /** Longest time between keep-alive requests. A close for idleness would look like a crash. */
 const KEEP_ALIVE_MS_MAX = 60_000
 const KEEP_ALIVE = encodeRequest(ApiVersionsRequest, 0, { correlationId: 0, clientId: 'watch' }, {})
+/**
+ * On a secured listener the watch stays silent, because a controller may have no credentials for
+ * it. The listener closes such a connection after 10 s, so the watch replaces it before that.
+ */
+const SILENT_MS_MAX = 4_000
 /** Delay after a failed attempt. */
 const RETRY_MS = 500
 /**
@@ -132,7 +140,8 @@ export class BrokerWatch {
       const endpoint = broker.endpoints.find(({ name }) => name === this.#options.listenerName)
       if (endpoint === undefined) continue
       const { host, port } = endpoint
-      wanted.set(id, { id, epoch, incarnationId, host, port })
+      const isSecured = endpoint.securityProtocol !== securityProtocolIds.PLAINTEXT
+      wanted.set(id, { id, epoch, incarnationId, host, port, isSecured })
     }
     return wanted
   }
@@ -183,7 +192,9 @@ class Watch {
       const proof = clock.after(PROOF_MS, () => {
         this.#reachability = 'reached'
       })
-      const pulse = this.#keepAwake(connection)
+      const pulse = this.#broker.isSecured
+        ? this.#replaceLater(connection)
+        : this.#keepAwake(connection)
       connection.onData(() => {})
       connection.onClose(() => {
         proof.cancel()
@@ -196,6 +207,16 @@ class Watch {
       if (this.#isEnded) return
       this.#failed(error)
     }
+  }
+
+  #replaceLater(connection: Connection): { cancel(): void } {
+    const { clock, idleMsMax } = this.#options
+    return clock.after(Math.min(SILENT_MS_MAX, idleMsMax < 0 ? Infinity : idleMsMax / 3), () => {
+      connection.onClose(() => {})
+      connection.destroy()
+      this.#reachedMs = clock.monotonicMs()
+      void this.#connect()
+    })
   }
 
   #keepAwake(connection: Connection): { cancel(): void } {

@@ -7,6 +7,7 @@ import { controllerRequests } from '../../controller/index.ts'
 import type { ClusterController } from '../../controller/index.ts'
 import type { Clock, Timer } from '../../io/index.ts'
 import { securityProtocolIds } from '../../metadata/index.ts'
+import type { ListenerPlan } from '../../metadata/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
 import { QuorumError } from '../../quorum/index.ts'
 import type { VoterEndpoint } from '../../quorum/index.ts'
@@ -18,6 +19,7 @@ export interface ControllerRegistrationOptions {
   readonly nodeId: number
   readonly incarnationId: Uuid
   readonly endpoints: readonly VoterEndpoint[]
+  readonly protocols: ListenerPlan['protocols']
   readonly controller: Pick<ClusterController, 'ask'>
   readonly metadata: MetadataFollower
 }
@@ -53,7 +55,8 @@ export class ControllerRegistration {
       zkMigrationReady: false,
       listeners: endpoints.map((endpoint) => ({
         ...endpoint,
-        securityProtocol: securityProtocolIds.PLAINTEXT,
+        securityProtocol:
+          securityProtocolIds[this.#options.protocols.get(endpoint.name) ?? 'PLAINTEXT'],
       })),
       features: featureRanges(metadata.image),
     })

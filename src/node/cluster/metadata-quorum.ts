@@ -5,9 +5,11 @@ import type { Identity } from '../storage/identity.ts'
 import type { Leadership } from './leadership.ts'
 import type { MetadataFollower } from './metadata-follower.ts'
 import type { NodeConfig } from '../config/node-config.ts'
+import type { NodeSecurity } from '../security/node-security.ts'
 
 export interface StartQuorumOptions {
   readonly config: NodeConfig
+  readonly security: NodeSecurity
   readonly identity: Identity
   readonly logs: LogManager
   readonly metadata: MetadataFollower
@@ -28,7 +30,8 @@ export async function startQuorum(io: Io, options: StartQuorumOptions): Promise<
     segmentMs: settings.get('metadata.log.segment.ms'),
   })
   const [listenerName] = config.listeners.controllerNames
-  return Quorum.start({ ...io, disk: logs.diskOf(config.metadataLogDir) }, log, metadata, {
+  const disk = logs.diskOf(config.metadataLogDir)
+  return Quorum.start({ ...io, disk, security: options.security.toControllers }, log, metadata, {
     ...identity,
     directoryId: directoryId ?? '',
     staticVoters: config.staticVoters,

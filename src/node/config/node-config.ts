@@ -83,10 +83,12 @@ function readMerged(sources: readonly PropertySource[], variables: Variables): N
   const roles = settings.get('process.roles') ?? ['broker', 'controller']
   const [isBroker, isController] = [roles.includes('broker'), roles.includes('controller')]
   const { plan } = planListeners(settings)
-  const insecure = plan.listeners.find(({ securityProtocol }) => securityProtocol !== 'PLAINTEXT')
+  const insecure = plan.listeners.find(({ securityProtocol }) =>
+    securityProtocol.startsWith('SASL'),
+  )
   if (insecure !== undefined) {
     throw new ConfigError(
-      `Cannot open listener ${insecure.name}: ${insecure.securityProtocol} is not served by this version, only PLAINTEXT`,
+      `Cannot open listener ${insecure.name}: ${insecure.securityProtocol} is not served by this version, only PLAINTEXT and SSL`,
     )
   }
   const authorizer = settings.get('authorizer.class.name')

@@ -19,7 +19,12 @@ export function openClusterAccess(core: NodeCore): ClusterAccess {
   const { io, identity, quorum, controller, metadata, membership, teardown } = core
   const channel = (): ControllerChannel => {
     const leader = (): KnownLeader => quorum.leader
-    return new ControllerChannel({ ...io, nodeId: identity.nodeId, leader })
+    return new ControllerChannel({
+      ...io,
+      security: core.security.toControllers,
+      nodeId: identity.nodeId,
+      leader,
+    })
   }
   const channels = { forwarding: channel(), asking: channel(), lifecycle: channel() }
   const all = Object.values(channels)

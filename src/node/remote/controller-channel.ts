@@ -7,10 +7,13 @@ import { NetworkError } from '../../io/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
 import type { KnownLeader } from '../../quorum/index.ts'
 import { NodeConnection, RpcError } from '../../rpc/index.ts'
+import type { ClientSecurity } from '../../rpc/index.ts'
 import type { Message } from '../../wire/index.ts'
 
 export interface ControllerChannelOptions {
   readonly network: Network
+  /** How to connect to controllers. */
+  readonly security?: ClientSecurity
   readonly clock: Clock
   readonly nodeId: number
   leader(): KnownLeader
@@ -85,7 +88,7 @@ export class ControllerChannel {
   }
 
   async #connect(timeoutMs: number): Promise<NodeConnection | null> {
-    const { network, clock, nodeId } = this.#options
+    const { network, clock, security, nodeId } = this.#options
     const known = this.#options.leader()
     const to = addressOf(known)
     if (known.endpoint === null || to === null) return null
@@ -95,6 +98,7 @@ export class ControllerChannel {
       opened: NodeConnection.connect({
         network,
         clock,
+        security,
         ...known.endpoint,
         clientId: `broker-${nodeId}`,
         timeoutMs: Math.min(timeoutMs, CONNECT_MS_MAX),

@@ -20,6 +20,7 @@ import type { NodeConfig } from '../config/node-config.ts'
 import { ConfigError } from '../config/server-properties.ts'
 import { Teardown } from '../teardown.ts'
 import { reportWhileWaiting, showVoter } from '../reports/waiting.ts'
+import type { NodeSecurity } from '../security/node-security.ts'
 
 const ASK_EVERY_MS = 200
 
@@ -56,6 +57,7 @@ const REMEDIES = {
 export async function formatNewNode(
   io: Io,
   config: NodeConfig,
+  security: NodeSecurity,
   givenUp: Promise<Error>,
 ): Promise<void> {
   const { clusterId, standsAlone, isController, settings } = config
@@ -66,7 +68,7 @@ export async function formatNewNode(
       `${plan}. CLUSTER_ID alone is not enough: run 'highwater format' with that flag, or set controller.quorum.voters`,
     )
   }
-  if (isController) await checkVoterIsNew(io, config, plan, givenUp)
+  if (isController) await checkVoterIsNew(io, config, security, plan, givenUp)
   const paths = (await formatDirectories(io, plan)).map(({ path }) => path).join(', ')
   const message = `Formatted ${paths} for node ${plan.nodeId} of cluster ${clusterId}`
   io.telemetry.log('info', 'node.formatted', message)
@@ -79,6 +81,7 @@ export async function formatNewNode(
 async function checkVoterIsNew(
   io: Io,
   config: NodeConfig,
+  security: NodeSecurity,
   identity: Identity,
   givenUp: Promise<Error>,
 ): Promise<void> {
@@ -90,12 +93,13 @@ async function checkVoterIsNew(
   const reason = (): string =>
     `this voter is not formatted, and waits until a majority of the voters is new too, or their leader says that it was never a member: ${findings()}`
 
+  const deps = { ...io, security: security.toControllers }
   let stop: Error | null = null
   void givenUp.then((error) => (stop = error))
   const askUntilDecided = async (): Promise<void> => {
     const startMs = io.clock.monotonicMs()
     for (;;) {
-      reports = await Promise.all(peers.map((peer) => askPeer(io, peer, identity)))
+      reports = await Promise.all(peers.map((peer) => askPeer(deps, peer, identity)))
       if (stop !== null) throw stop
       const verdict = judgeNewVoter(reports, io.clock.monotonicMs() - startMs)
       if (verdict === 'format') return
@@ -111,7 +115,9 @@ async function checkVoterIsNew(
   const teardown = new Teardown()
   try {
     for (const listener of listeners.filter(({ name }) => controllerNames.includes(name))) {
-      teardown.push(await listenAsUnformatted(io, listener))
+      teardown.push(
+        await listenAsUnformatted(io, listener, security.secured(listener).security?.tls),
+      )
     }
     const http = await serveHealth(config, reason)
     teardown.push(() => http?.close())

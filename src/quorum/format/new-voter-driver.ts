@@ -3,8 +3,8 @@
  * and how it answers them.
  */
 import { ZERO_UUID } from '../../base/index.ts'
-import { NetworkError } from '../../io/index.ts'
-import type { Connection } from '../../io/index.ts'
+import { NetworkError, tlsOf } from '../../io/index.ts'
+import type { Connection, TlsPeer, TlsServerOptions } from '../../io/index.ts'
 import {
   ApiVersionsRequest,
   ApiVersionsResponse,
@@ -97,20 +97,34 @@ async function readReport(
 export async function listenAsUnformatted(
   { network, clock }: PeersDeps,
   address: HostPort,
+  tls: { readonly options: TlsServerOptions } | null = null,
 ): Promise<() => Promise<void>> {
-  const open = new Set<Connection>()
-  const listener = await network.listen(address, (connection) => {
-    const reader = new FrameReader(REQUEST_BYTES_MAX)
-    const timer = clock.after(TIMEOUT_MS, () => connection.destroy())
+  const open = new Set<Connection | TlsPeer>()
+  /** Closes the connection at its deadline, unless the returned function is called before. */
+  const track = (connection: Connection | TlsPeer): (() => void) => {
+    const timer = clock.after(TIMEOUT_MS, () => {
+      open.delete(connection)
+      connection.destroy()
+    })
     open.add(connection)
-    connection.onClose(() => {
+    return () => {
       timer.cancel()
       open.delete(connection)
-    })
+    }
+  }
+  const serve = (connection: Connection): void => {
+    const reader = new FrameReader(REQUEST_BYTES_MAX)
+    connection.onClose(track(connection))
     connection.onData((chunk) => {
       if (reader.push(chunk, (frame) => answer(connection, frame)) !== null) connection.destroy()
     })
-  })
+  }
+  const listener = await (tls === null
+    ? network.listen(address, serve)
+    : tlsOf(network).listen(address, (peer) => {
+        const onHello = (): void => peer.handshake(tls.options)
+        peer.watch({ onHello, onSecure: serve, onFailure: track(peer), onViolation: () => {} })
+      }))
   return () => {
     for (const connection of open) connection.destroy()
     return listener.close()

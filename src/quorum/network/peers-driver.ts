@@ -23,6 +23,7 @@ import {
   VoteResponse,
 } from '../../protocol/index.ts'
 import { NodeConnection, RpcError } from '../../rpc/index.ts'
+import type { ClientSecurity } from '../../rpc/index.ts'
 import type { Address, FailureReason, HostPort, Outgoing, QuorumEvent } from '../core/state.ts'
 import {
   noNews,
@@ -42,6 +43,8 @@ import {
 export interface PeersDeps {
   readonly clock: Clock
   readonly network: Network
+  /** How to connect to controllers. */
+  readonly security?: ClientSecurity
 }
 
 export interface PeersOptions {
@@ -87,11 +90,12 @@ export class Peers {
     const key = `${to.host}:${to.port} ${lane}`
     const known = this.#connections.get(key)
     if (known !== undefined) return known
-    const { clock, network } = this.#deps
+    const { clock, network, security } = this.#deps
     const { nodeId, requestTimeoutMs } = this.#options
     const made = NodeConnection.connect({
       network,
       clock,
+      security,
       host: to.host,
       port: to.port,
       clientId: `raft-client-${nodeId}`,

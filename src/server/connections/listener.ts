@@ -3,8 +3,8 @@
  * dispatcher, and closes those that are idle or too slow to finish a frame.
  */
 import type { BufferPool } from '../../base/index.ts'
-import { LogLimiter } from '../../io/index.ts'
-import type { Connection, Io, Listener as NetworkListener, Timer } from '../../io/index.ts'
+import { LogLimiter, tlsOf } from '../../io/index.ts'
+import type { Connection, Io, Listener as NetworkListener, Timer, TlsPeer } from '../../io/index.ts'
 import { anonymousSession } from '../../security/index.ts'
 import { WireError } from '../../wire/index.ts'
 import type { AnswerMemory } from './answer-memory.ts'
@@ -13,6 +13,8 @@ import type { Exchange } from './client-connection.ts'
 import type { FrameProblem } from '../../rpc/index.ts'
 import type { MemoryBudget } from './memory-budget.ts'
 import type { Turns } from './turns.ts'
+import type { ListenerSecurity } from '../services.ts'
+import { TlsHandshakes } from '../tls/tls-handshakes.ts'
 
 /**
  * A frame that has begun must end within this time, unless it comes at
@@ -39,6 +41,9 @@ export interface ListenerOptions {
   readonly name: string
   readonly host: string
   readonly port: number
+  readonly security: ListenerSecurity
+  /** TLS handshakes wait for this. */
+  readonly ready: Promise<void>
   readonly io: Io
   readonly limits: ListenerLimits
   readonly budget: MemoryBudget
@@ -49,6 +54,8 @@ export interface ListenerOptions {
 
 export class Listener {
   readonly name: string
+  /** Null without TLS. */
+  readonly handshakes: TlsHandshakes | null
   readonly #options: ListenerOptions
   /** Each client's transferred bytes at the last sweep; -Infinity if it held little memory then. */
   readonly #clients = new Map<ClientConnection, number>()
@@ -61,6 +68,16 @@ export class Listener {
     this.name = options.name
     this.#options = options
     this.#log = new LogLimiter(options.io.telemetry, options.io.clock)
+    const { protocol, tls } = options.security
+    this.handshakes =
+      tls &&
+      new TlsHandshakes({
+        ...options,
+        protocol,
+        tls,
+        onSecure: (connection, principal) => this.#serve(connection, principal),
+        onClosed: (host) => this.#release(host),
+      })
   }
 
   /** The bound port; 0 before {@link open}. */
@@ -74,15 +91,20 @@ export class Listener {
   }
 
   get connectionCount(): number {
-    return this.#clients.size
+    return this.#clients.size + (this.handshakes?.pendingCount ?? 0)
   }
 
   /** Binds the address. Rejects with NetworkError. */
   async open(): Promise<void> {
     const { host, port, io } = this.#options
-    this.#network = await io.network.listen({ host, port }, (connection) =>
-      this.#accept(connection),
-    )
+    const { handshakes } = this
+    this.#network = await (handshakes === null
+      ? io.network.listen({ host, port }, (connection) => {
+          if (this.#admit(connection)) this.#serve(connection, null)
+        })
+      : tlsOf(io.network).listen({ host, port }, (peer) => {
+          if (this.#admit(peer)) handshakes.add(peer)
+        }))
     this.#scheduleSweep()
   }
 
@@ -92,17 +114,19 @@ export class Listener {
     this.#sweep = null
     const closed = this.#network?.close()
     for (const client of this.#clients.keys()) client.destroy()
+    this.handshakes?.close()
     await closed
   }
 
-  #accept(connection: Connection): void {
-    const { limits, io, budget, turns, buffers } = this.#options
+  /** Counts the connection, or closes it if there are too many. */
+  #admit(connection: Connection | TlsPeer): boolean {
+    const { limits } = this.#options
     const host = connection.remoteHost
     const ofHost = this.#countByHost.get(host) ?? 0
-    const isFull = this.#clients.size >= limits.connectionsMax
+    const isFull = this.connectionCount >= limits.connectionsMax
     if (isFull || ofHost >= limits.connectionsPerHostMax(host)) {
       const limit = isFull
-        ? `${this.#clients.size}, see max.connections`
+        ? `${this.connectionCount}, see max.connections`
         : `${ofHost} from there, see max.connections.per.ip`
       this.#log.log(
         'warn',
@@ -111,12 +135,19 @@ export class Listener {
         { host },
       )
       connection.destroy()
-      return
+      return false
     }
     this.#countByHost.set(host, ofHost + 1)
+    return true
+  }
+
+  /** @param principal of the client's certificate, if that names the client */
+  #serve(connection: Connection, principal: string | null): void {
+    const { limits, io, budget, turns, buffers } = this.#options
+    const anonymous = anonymousSession(this.name, connection.remoteHost)
     const client = new ClientConnection({
       connection,
-      session: anonymousSession(this.name, host),
+      session: principal === null ? anonymous : { ...anonymous, principal, proof: 'certificate' },
       clock: io.clock,
       budget,
       turns,
@@ -146,9 +177,17 @@ export class Listener {
 
   #onClosed(client: ClientConnection): void {
     this.#clients.delete(client)
-    const left = (this.#countByHost.get(client.remoteHost) ?? 1) - 1
-    if (left === 0) this.#countByHost.delete(client.remoteHost)
-    else this.#countByHost.set(client.remoteHost, left)
+    // A handshake that led to no login counts like a failed one.
+    if (this.#options.security.protocol === 'SASL_SSL' && client.session.proof === 'none') {
+      this.handshakes?.pacer.charge(client.remoteHost)
+    }
+    this.#release(client.remoteHost)
+  }
+
+  #release(host: string): void {
+    const left = (this.#countByHost.get(host) ?? 1) - 1
+    if (left === 0) this.#countByHost.delete(host)
+    else this.#countByHost.set(host, left)
   }
 
   #scheduleSweep(): void {
@@ -165,6 +204,7 @@ export class Listener {
           this.#clients.set(client, holdsMuch ? client.movedBytes : -Infinity)
         }
       }
+      this.handshakes?.pacer.prune()
       this.#scheduleSweep()
     })
   }

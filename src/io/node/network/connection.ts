@@ -10,6 +10,12 @@ const COPY_BYTES_MAX = 16 * 1024
 /** A closing connection that moves no byte for this long is dropped. */
 const LINGER_MS = 5_000
 
+export type RemoteAddress = Pick<Connection, 'remoteHost' | 'remotePort'>
+
+export function remoteHostOf(socket: Socket): string {
+  return (socket.remoteAddress ?? '').replace(/^::ffff:(?=\d+\.)/, '')
+}
+
 /** One TCP connection on a `net.Socket` that was made with `allowHalfOpen`. */
 export class NodeConnection implements Connection {
   readonly remoteHost: string
@@ -30,10 +36,11 @@ export class NodeConnection implements Connection {
   #onClose: (error: NetworkError | null) => void = () => {}
   #onDrain: () => void = () => {}
 
-  constructor(socket: Socket, sink: ByteSink) {
+  /** @param remote the address as read earlier; a socket that was reset since no longer knows it */
+  constructor(socket: Socket, sink: ByteSink, remote?: RemoteAddress) {
     this.#socket = socket
-    this.remoteHost = (socket.remoteAddress ?? '').replace(/^::ffff:(?=\d+\.)/, '')
-    this.remotePort = socket.remotePort ?? 0
+    this.remoteHost = remote?.remoteHost ?? remoteHostOf(socket)
+    this.remotePort = remote?.remotePort ?? socket.remotePort ?? 0
     this.localPort = socket.localPort ?? 0
     sink.deliver = (chunk) => {
       if (this.#state === 'open') this.#onData(chunk)
@@ -102,8 +109,13 @@ export class NodeConnection implements Connection {
     this.#socket.destroy()
   }
 
+  /** The writes to the socket that carry these buffers. */
+  protected piecesOf(buffers: Buffer[]): Buffer[] {
+    return buffers
+  }
+
   #flush(): void {
-    const gathered = this.#gathered
+    const gathered = this.piecesOf(this.#gathered)
     if (gathered.length === 0 || this.#state !== 'open') return
     const sizeBytes = this.#gatheredBytes
     const onSent = this.#onSent

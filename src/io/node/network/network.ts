@@ -1,25 +1,18 @@
-import { connect, createServer } from 'node:net'
-import type { Server } from 'node:net'
-import type { Connection, ConnectOptions, Listener, ListenOptions, Network } from '../../network.ts'
-import { NetworkError } from '../../network.ts'
+import { createServer } from 'node:net'
+import type { Server, Socket } from 'node:net'
+import type { Connection, Listener, ListenOptions, Network } from '../../network.ts'
+import type { NetworkError } from '../../network.ts'
 import { bindAll } from './bind.ts'
 import type { Bound } from './bind.ts'
 import { NodeConnection } from './connection.ts'
+import { dial, dialTls, SOCKET_OPTIONS } from './dial.ts'
 import { networkError } from '../errors.ts'
 import { ownName } from './own-name.ts'
 import { refuseIfOutOfFiles } from './refuse.ts'
-import { canShareBuffer, receiveAccepted, receiveByEvents, receiveOptions } from './receive.ts'
+import { receiveAccepted } from './receive.ts'
 import type { ByteSink } from './receive.ts'
-
-/** Idle time before the kernel sends keep-alive probes (ten, one per second). */
-const KEEP_ALIVE_AFTER_MS = 60_000
-
-const SOCKET_OPTIONS = {
-  allowHalfOpen: true,
-  noDelay: true,
-  keepAlive: true,
-  keepAliveInitialDelay: KEEP_ALIVE_AFTER_MS,
-} as const
+import { NodeTlsPeer } from './tls-peer.ts'
+import { tryHandshake } from './tls-server.ts'
 
 /**
  * Real TCP. Calls `onAcceptError` when it cannot accept a connection, usually because file
@@ -27,15 +20,27 @@ const SOCKET_OPTIONS = {
  */
 export function nodeNetwork(onAcceptError: (error: NetworkError) => void): Network {
   return {
-    listen: (options, accept) => listen(options, accept, onAcceptError),
+    listen: (options, accept) =>
+      listen(options, (socket) => accept(plainConnection(socket)), onAcceptError),
     connect: dial,
     ownName: () => ownName(),
+    tls: {
+      listen: (options, accept) =>
+        listen(options, (socket) => accept(new NodeTlsPeer(socket)), onAcceptError),
+      connect: dialTls,
+      tryHandshake,
+    },
   }
+}
+
+function plainConnection(accepted: Socket): Connection {
+  const sink: ByteSink = { deliver: () => {} }
+  return new NodeConnection(receiveAccepted(accepted, sink), sink)
 }
 
 async function listen(
   { host, port }: ListenOptions,
-  accept: (connection: Connection) => void,
+  accept: (socket: Socket) => void,
   onAcceptError: (error: NetworkError) => void,
 ): Promise<Listener> {
   const make = (): Server =>
@@ -45,8 +50,7 @@ async function listen(
         onAcceptError(refusal)
         return
       }
-      const sink: ByteSink = { deliver: () => {} }
-      accept(new NodeConnection(receiveAccepted(accepted, sink), sink))
+      accept(accepted)
     })
   try {
     const bound = await bindAll(host, port, make)
@@ -70,28 +74,4 @@ function listenerOf({ host, port, isLocal, servers }: Bound): Listener {
       return new Promise((resolve) => setImmediate(resolve))
     },
   }
-}
-
-function dial(options: ConnectOptions): Promise<Connection> {
-  const { host, port, timeoutMs } = options
-  const sink: ByteSink = { deliver: () => {} }
-  const socket = connect({ host, port, ...SOCKET_OPTIONS, ...receiveOptions(sink) })
-  return new Promise((resolve, reject) => {
-    const action = `connect to ${host}:${port}`
-    const timer = setTimeout(() => {
-      socket.destroy()
-      reject(new NetworkError('TIMED_OUT', `Cannot ${action}: no answer within ${timeoutMs} ms`))
-    }, timeoutMs)
-    const refuse = (error: Error): void => {
-      clearTimeout(timer)
-      reject(networkError(action, error))
-    }
-    socket.once('error', refuse)
-    socket.once('connect', () => {
-      clearTimeout(timer)
-      socket.off('error', refuse)
-      if (!canShareBuffer) receiveByEvents(socket, sink)
-      resolve(new NodeConnection(socket, sink))
-    })
-  })
 }

@@ -68,3 +68,23 @@ export function receiveAccepted(accepted: Socket, sink: ByteSink): Socket {
   const options = { handle, allowHalfOpen: true, ...receiveOptions(sink) }
   return new Socket(options as unknown as SocketConstructorOpts)
 }
+
+/**
+ * Makes an accepted TLS socket deliver to `sink`. Its handle cannot move without losing the TLS
+ * session, so this sets the two fields that the option `onread` would have set.
+ */
+export function receiveDecrypted(socket: Socket, sink: ByteSink): void {
+  const { onread } = receiveOptions(sink)
+  const handle = (socket as unknown as SocketInside)._handle
+  const symbols = Object.getOwnPropertySymbols(socket)
+  const bufferField = symbols.find(({ description }) => description === 'kBuffer')
+  const callbackField = symbols.find(({ description }) => description === 'kBufferCb')
+  if (!onread || !bufferField || !callbackField || typeof handle?.useUserBuffer !== 'function') {
+    receiveByEvents(socket, sink)
+    return
+  }
+  Reflect.set(socket, bufferField, onread.buffer)
+  Reflect.set(socket, callbackField, Reflect.get(onread, 'callback'))
+  handle.useUserBuffer(onread.buffer)
+  socket.resume()
+}

@@ -51,7 +51,7 @@ describe('checkBrokerConfigs', () => {
     expect(found.errors).toEqual([])
     // The usual keys without effect share one warning.
     expect(found.warnings.map(({ message }) => message)).toEqual([
-      'Without effect in this version: num.network.threads, num.io.threads, socket.send.buffer.bytes, socket.receive.buffer.bytes, num.recovery.threads.per.data.dir, listener.name.plaintext.max.connections',
+      'Without effect in this version: num.network.threads, num.io.threads, socket.send.buffer.bytes, socket.receive.buffer.bytes, num.recovery.threads.per.data.dir',
     ])
     expect(settings.get('log.dirs')).toEqual(['/var/lib/kafka/a', '/var/lib/kafka/b'])
     expect(errors({})).toEqual([])

@@ -1,4 +1,5 @@
 import { brokerConfig } from '../broker/broker-configs.ts'
+import { withoutListenerPrefix } from '../broker/listener-keys.ts'
 import { checkBrokerRelations, checkLogTimes, warnOfContradictions } from './broker-relations.ts'
 import { BrokerSettings } from '../broker-settings.ts'
 import type { ConfigDefinition } from '../definition.ts'
@@ -21,8 +22,6 @@ export interface CheckedBrokerConfigs {
   /** Logged once each; the node still starts. */
   readonly warnings: readonly ConfigProblem[]
 }
-
-const LISTENER_PREFIX = /^listener\.name\.[^.]+\.(?:(?:[\w-]+)\.(?=sasl\.))?(.+)$/
 
 /**
  * Checks a node's static configuration: single values, their relations, and unknown keys.
@@ -59,7 +58,7 @@ export function checkBrokerConfigs(
 
 /** The declaration behind a key, with or without a listener's prefix. */
 function definitionOf(key: string): ConfigDefinition | undefined {
-  return brokerConfig(key) ?? brokerConfig(LISTENER_PREFIX.exec(key)?.[1] ?? '')
+  return brokerConfig(withoutListenerPrefix(key) ?? key)
 }
 
 /**

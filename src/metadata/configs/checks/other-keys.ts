@@ -98,7 +98,8 @@ function refuseProvided(
   text: string,
   properties: ReadonlyMap<string, string>,
 ): string | null {
-  if (isWithoutEffect(key)) return null
+  // A TLS listener refuses such a value itself, and other listeners do not read it.
+  if (isWithoutEffect(key) || key.includes('ssl.')) return null
   const providers = (properties.get('config.providers') ?? '').split(',').map((one) => one.trim())
   const asked = [...text.matchAll(/\$\{([^}:]*):[^}]*\}/g)].find(([, one = '']) => {
     return one !== '' && providers.includes(one)

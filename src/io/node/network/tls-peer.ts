@@ -1,0 +1,78 @@
+import type { Socket } from 'node:net'
+import type { TlsFailure, TlsPeer, TlsPeerEvents, TlsServerOptions } from '../../tls.ts'
+import { isTlsError, tlsReason } from '../errors.ts'
+import { remoteHostOf } from './connection.ts'
+import { receiveDecrypted } from './receive.ts'
+import type { ByteSink } from './receive.ts'
+import { TlsConnection } from './tls-connection.ts'
+import { acceptTls } from './tls-server.ts'
+
+/** The first byte of a TLS handshake record (RFC 8446, 5.1). */
+const HANDSHAKE_RECORD = 0x16
+
+/** An accepted socket on its way to a {@link TlsConnection}. It must be paused. */
+export class NodeTlsPeer implements TlsPeer {
+  readonly remoteHost: string
+  readonly remotePort: number
+  readonly #raw: Socket
+  /** Null after the handshake. */
+  #events: TlsPeerEvents | null = null
+  #isSilent = true
+
+  constructor(raw: Socket) {
+    this.#raw = raw
+    this.remoteHost = remoteHostOf(raw)
+    this.remotePort = raw.remotePort ?? 0
+  }
+
+  watch(events: TlsPeerEvents): void {
+    const raw = this.#raw
+    this.#events = events
+    // Close at once if the peer leaves. The TLS socket inherits this until its handshake is done.
+    raw.allowHalfOpen = false
+    raw.on('error', ({ message }) => {
+      this.#fail(this.#isSilent ? null : { kind: 'protocol', reason: message })
+    })
+    raw.once('readable', () => {
+      const first = raw.read() as Buffer | null
+      if (first === null) return this.#fail(null)
+      if (first[0] !== HANDSHAKE_RECORD) {
+        return this.#fail({ kind: 'plaintext', reason: 'the client does not speak TLS' })
+      }
+      raw.unshift(first)
+      this.#isSilent = false
+      this.#events?.onHello()
+    })
+  }
+
+  handshake(options: TlsServerOptions): void {
+    if (this.#events === null) return
+    acceptTls(this.#raw, options, {
+      fail: (failure) => this.#fail(failure),
+      secure: (socket, certificate) => {
+        const events = this.#events
+        this.#events = null
+        socket.allowHalfOpen = true
+        socket.disableRenegotiation()
+        socket.once('error', (error: Error) => {
+          if (isTlsError(error)) events?.onViolation({ kind: 'protocol', reason: tlsReason(error) })
+        })
+        const sink: ByteSink = { deliver: () => {} }
+        receiveDecrypted(socket, sink)
+        events?.onSecure(new TlsConnection(socket, sink, certificate, this))
+      },
+    })
+  }
+
+  destroy(): void {
+    this.#events = null
+    this.#raw.destroy()
+  }
+
+  #fail(failure: TlsFailure | null): void {
+    const events = this.#events
+    if (events === null) return
+    this.destroy()
+    events.onFailure(failure)
+  }
+}

@@ -1,0 +1,123 @@
+/**
+ * The server's side of a TLS handshake. It goes through `tls.Server`, because a `TLSSocket` that is
+ * made by hand admits client certificates of any CA.
+ */
+import type { Socket } from 'node:net'
+import type { Duplex } from 'node:stream'
+import type { Server, TLSSocket } from 'node:tls'
+import type { TlsClientOptions, TlsFailure, TlsServerOptions } from '../../tls.ts'
+import { tlsReason } from '../errors.ts'
+import { connectionOptions, secureContextOf } from './tls-context.ts'
+
+export interface HandshakeOutcome {
+  secure(socket: TLSSocket, peerCertificate: Buffer | null): void
+  fail(failure: TlsFailure): void
+}
+
+const NO_CERTIFICATE: TlsFailure = {
+  kind: 'certificate',
+  reason: 'the client sent no certificate, but ssl.client.auth is required',
+}
+
+const CERTIFICATE_PROBLEMS: Readonly<Record<string, string>> = {
+  CERT_HAS_EXPIRED: 'has expired',
+  CERT_NOT_YET_VALID: 'is not valid yet',
+  INVALID_PURPOSE: 'lacks the extended key usage clientAuth',
+}
+
+const servers = new WeakMap<TlsServerOptions, Server>()
+const outcomes = new WeakMap<Socket, HandshakeOutcome>()
+
+/** Runs the handshake on an accepted socket. The caller sets the deadline. */
+export function acceptTls(raw: Socket, options: TlsServerOptions, outcome: HandshakeOutcome): void {
+  // Node's events name only the TLS socket. `_parent` is the socket below it.
+  const outcomeOf = (socket: TLSSocket) => outcomes.get(Reflect.get(socket, '_parent') as Socket)
+  const server = servers.get(options) ?? makeServer(options, outcomeOf)
+  servers.set(options, server)
+  outcomes.set(raw, outcome)
+  server.emit('connection', raw)
+}
+
+function makeServer(
+  options: TlsServerOptions,
+  outcomeOf: (socket: TLSSocket) => HandshakeOutcome | undefined,
+): Server {
+  const { clientAuth, trusted } = options
+  const server = process.getBuiltinModule('node:tls').createServer({
+    requestCert: clientAuth !== 'none',
+    rejectUnauthorized: clientAuth === 'required',
+  })
+  // `tls.Server` drops `allowPartialTrustChain` and takes no ready context, so replace its own.
+  // If Node renames this field, the server has no key and every handshake fails.
+  Reflect.set(server, '_sharedCreds', secureContextOf({ ...options, trusted: trusted ?? [] }))
+  const fail = (socket: TLSSocket, failure: TlsFailure): void => {
+    outcomeOf(socket)?.fail(failure)
+    socket.destroy()
+  }
+  server.on('tlsClientError', (error, socket) => fail(socket, failureOf(error, socket)))
+  server.on('secureConnection', (socket) => {
+    const certificate = socket.getPeerX509Certificate()?.raw ?? null
+    if (certificate !== null && !socket.authorized) fail(socket, badCertificate(socket))
+    else if (certificate === null && clientAuth === 'required') fail(socket, NO_CERTIFICATE)
+    else outcomeOf(socket)?.secure(socket, certificate)
+  })
+  return server
+}
+
+function failureOf(error: NodeJS.ErrnoException, socket: TLSSocket): TlsFailure {
+  if (socket.authorizationError) return badCertificate(socket)
+  if (error.code === 'ERR_SSL_PEER_DID_NOT_RETURN_A_CERTIFICATE') return NO_CERTIFICATE
+  const closed = 'the client closed the connection; perhaps it does not trust our certificate'
+  return { kind: 'protocol', reason: error.code === 'ECONNRESET' ? closed : tlsReason(error) }
+}
+
+function badCertificate(socket: TLSSocket): TlsFailure {
+  const code = String(socket.authorizationError)
+  const problem = CERTIFICATE_PROBLEMS[code] ?? 'does not pass the trust store'
+  return { kind: 'certificate', reason: `the client's certificate ${problem} (${code})` }
+}
+
+/** See `TlsNetwork.tryHandshake`. */
+export async function tryHandshake(
+  server: TlsServerOptions,
+  client: TlsClientOptions | null,
+): Promise<string | null> {
+  const [near, far] = streamPair()
+  const { promise, resolve } = Promise.withResolvers<string | null>()
+  try {
+    const outcome: HandshakeOutcome = {
+      // With TLS 1.2 the server finishes first, so the client's verdict needs this byte.
+      secure: (socket) => socket.on('error', () => {}).write('.'),
+      fail: ({ reason }) => resolve(reason),
+    }
+    const served = client === null ? { ...server, clientAuth: 'none' as const } : server
+    makeServer(served, () => outcome).emit('connection', far)
+    const options = connectionOptions({ ...(client ?? server), checksHostName: false })
+    process
+      .getBuiltinModule('node:tls')
+      .connect({ ...options, socket: near, rejectUnauthorized: client !== null })
+      .on('error', (error: Error) => resolve(tlsReason(error)))
+      .on('data', () => resolve(null))
+    return await promise
+  } catch (error) {
+    return tlsReason(error as Error)
+  } finally {
+    near.destroy()
+    far.destroy()
+  }
+}
+
+/** Two connected streams. Bytes arrive in a later turn of the event loop, as on a network. */
+function streamPair(): [Duplex, Duplex] {
+  const streams = process.getBuiltinModule('node:stream')
+  const writingTo = (other: () => Duplex): Duplex =>
+    new streams.Duplex({
+      read() {},
+      write(chunk: Buffer, _encoding, done) {
+        setImmediate(() => other().push(chunk))
+        done()
+      },
+    })
+  const pair: [Duplex, Duplex] = [writingTo(() => pair[1]), writingTo(() => pair[0])]
+  return pair
+}

@@ -1,0 +1,20 @@
+/** Reads how a client or a node connects, from Kafka's client keys. */
+import { securityProtocolIds } from '../metadata/index.ts'
+import type { KeyLookup } from '../metadata/index.ts'
+import type { ClientSecurity } from '../rpc/index.ts'
+import { SecurityConfigError } from './config-error.ts'
+import { readClientTls, usesTls } from './tls/settings.ts'
+import { StoreReader } from './tls/stores/store-reader.ts'
+import type { StoreFiles } from './tls/stores/store-reader.ts'
+
+/** Throws {@link SecurityConfigError}. */
+export function readClientSecurity(lookup: KeyLookup, disk: StoreFiles): ClientSecurity {
+  const protocol = (lookup('security.protocol') ?? 'PLAINTEXT').trim().toUpperCase()
+  const known = Object.keys(securityProtocolIds)
+  if (!known.includes(protocol)) {
+    throw new SecurityConfigError(
+      `Cannot set security.protocol: found '${protocol}', wanted one of ${known.join(', ')}`,
+    )
+  }
+  return { tls: usesTls(protocol) ? readClientTls(lookup, new StoreReader(disk)) : null }
+}

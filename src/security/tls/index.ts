@@ -1,0 +1,5 @@
+export { certificateFacts, replacementProblem, validityProblem } from './certificate-facts.ts'
+export { principalOfCertificate, readPrincipalRules } from './principal-rules.ts'
+export { readClientTls, readServerTls, sourceOf, usesTls } from './settings.ts'
+export { StoreReader } from './stores/store-reader.ts'
+export type { PrincipalRules } from './principal-rules.ts'

@@ -1,0 +1,38 @@
+/**
+ * Reads PEM (RFC 7468). It skips text between the blocks, such as "Bag Attributes". Inside a block
+ * it accepts any white space, because a value in a properties file has lost its line ends.
+ */
+import { createPrivateKey } from 'node:crypto'
+import { Asn1 } from '../asn1.ts'
+import { StoreError } from './store.ts'
+import type { Store } from './store.ts'
+
+const BLOCK = /-----BEGIN ([A-Z\d ]+)-----(.*?)-----END \1-----/gs
+/** The headers of a key in OpenSSL's traditional encryption. The IV has 16 or 8 bytes. */
+const ENCRYPTION = /Proc-Type:\s*4,ENCRYPTED\s*DEK-Info:\s*(DES[\w-]*,\w{16}|[\w-]+,\w{32})/
+
+export function readPem(text: string): Store {
+  // Environment variables often hold the two characters \n in place of a line end.
+  const blocks = [...text.replaceAll(/\\[rn]/g, '\n').matchAll(BLOCK)]
+  if (blocks.length !== text.split('-----BEGIN ').length - 1) {
+    throw new StoreError('a PEM block has no END line')
+  }
+  const keys: Store['keys'] = []
+  const certificates: Buffer[] = []
+  for (const [, label = '', body = ''] of blocks) {
+    if (label === 'CERTIFICATE') certificates.push(new Asn1(Buffer.from(body, 'base64')).encoded)
+    if (label.endsWith('PRIVATE KEY')) {
+      keys.push((passphrase) => createPrivateKey({ key: wrapKey(label, body), passphrase }))
+    }
+  }
+  return { keys, certificates, trusted: certificates }
+}
+
+/** Restores the line ends that OpenSSL needs. */
+function wrapKey(label: string, body: string): string {
+  const cipher = ENCRYPTION.exec(body)?.[1]
+  const headers = cipher === undefined ? [] : ['Proc-Type: 4,ENCRYPTED', `DEK-Info: ${cipher}`, '']
+  const base64 = body.replace(ENCRYPTION, '').replaceAll(/\s/g, '')
+  const lines = base64.match(/.{1,64}/g) ?? []
+  return [`-----BEGIN ${label}-----`, ...headers, ...lines, `-----END ${label}-----`].join('\n')
+}

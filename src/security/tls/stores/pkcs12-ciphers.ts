@@ -1,0 +1,118 @@
+/** The password-based encryption and the checksum of PKCS12 files (RFC 7292, RFC 8018). */
+import { createDecipheriv, createHmac, getCipherInfo, hash, pbkdf2Sync } from 'node:crypto'
+import { createRequire } from 'node:module'
+import type Forge from 'node-forge'
+import type { Asn1 } from '../asn1.ts'
+import { StoreError, utf16BigEndian } from './store.ts'
+
+const PBES2 = '1.2.840.113549.1.5.13'
+const SEQUENCE = 0x30
+
+/** The identifiers of hashes, and of the HMACs that use them. */
+const HASHES = {
+  '1.3.14.3.2.26': 'sha1',
+  '2.16.840.1.101.3.4.2.1': 'sha256',
+  '2.16.840.1.101.3.4.2.2': 'sha384',
+  '2.16.840.1.101.3.4.2.3': 'sha512',
+  '1.2.840.113549.2.7': 'sha1',
+  '1.2.840.113549.2.9': 'sha256',
+  '1.2.840.113549.2.10': 'sha384',
+  '1.2.840.113549.2.11': 'sha512',
+}
+const PBES2_CIPHERS = {
+  '2.16.840.1.101.3.4.1.2': 'aes-128-cbc',
+  '2.16.840.1.101.3.4.1.22': 'aes-192-cbc',
+  '2.16.840.1.101.3.4.1.42': 'aes-256-cbc',
+  '1.2.840.113549.3.7': 'des-ede3-cbc',
+}
+/** What Java 8 and OpenSSL 1 write. */
+const OLD_CIPHERS = {
+  '1.2.840.113549.1.12.1.3': { cipher: 'des-ede3-cbc', keyBytes: 24 },
+  '1.2.840.113549.1.12.1.5': { cipher: 'rc2', keyBytes: 16 },
+  '1.2.840.113549.1.12.1.6': { cipher: 'rc2', keyBytes: 5 },
+}
+const PURPOSES = { key: 1, iv: 2, mac: 3 }
+
+interface Derivation {
+  readonly hashName: string
+  readonly password: string
+  readonly salt: Buffer
+  readonly iterations: number
+}
+
+export function hasValidMac(mac: Asn1, content: Buffer, password: string): boolean {
+  const hashName = known(HASHES, mac.child(0).child(0))
+  const expected = mac.child(0).child(1).octets
+  const iterations = mac.children[2]?.integer ?? 1
+  const derivation = { hashName, password, salt: mac.child(1).octets, iterations }
+  const key = derive(derivation, PURPOSES.mac, expected.length)
+  return createHmac(hashName, key).update(content).digest().equals(expected)
+}
+
+export function decrypt(algorithm: Asn1, data: Buffer, password: string): Buffer {
+  const parameters = algorithm.child(1)
+  if (algorithm.child(0).oid === PBES2) return decryptPbes2(parameters, data, password)
+  const { cipher, keyBytes } = known(OLD_CIPHERS, algorithm)
+  const [salt, iterations] = [parameters.child(0).octets, parameters.child(1).integer]
+  const derivation = { hashName: 'sha1', password, salt, iterations }
+  const key = derive(derivation, PURPOSES.key, keyBytes)
+  const iv = derive(derivation, PURPOSES.iv, 8)
+  return cipher === 'rc2' ? decipherRc2(key, iv, data) : decipher(cipher, key, iv, data)
+}
+
+function decryptPbes2(parameters: Asn1, data: Buffer, password: string): Buffer {
+  const [pbkdf2, scheme] = [parameters.child(0).child(1), parameters.child(1)]
+  const hmac = pbkdf2.children.find(({ tag }) => tag === SEQUENCE)
+  const hashName = hmac === undefined ? 'sha1' : known(HASHES, hmac)
+  const cipher = known(PBES2_CIPHERS, scheme)
+  const [salt, iterations] = [pbkdf2.child(0).octets, pbkdf2.child(1).integer]
+  const keyBytes = getCipherInfo(cipher)?.keyLength ?? 0
+  const key = pbkdf2Sync(password, salt, iterations, keyBytes, hashName)
+  return decipher(cipher, key, scheme.child(1).octets, data)
+}
+
+function decipher(name: string, key: Buffer, iv: Buffer, data: Buffer): Buffer {
+  const cipher = createDecipheriv(name, key, iv)
+  return Buffer.concat([cipher.update(data), cipher.final()])
+}
+
+/** Node's OpenSSL has RC2 only behind a command line flag. */
+function decipherRc2(key: Buffer, iv: Buffer, data: Buffer): Buffer {
+  const { rc2, util } = createRequire(import.meta.url)('node-forge') as typeof Forge
+  const cipher = rc2.createDecryptionCipher(key.toString('latin1'), key.length * 8)
+  cipher.start(iv.toString('latin1'))
+  cipher.update(util.createBuffer(data.toString('latin1')))
+  cipher.finish()
+  return Buffer.from(cipher.output.getBytes(), 'latin1')
+}
+
+/** The key derivation of RFC 7292, appendix B.2. */
+function derive(derivation: Derivation, purpose: number, sizeBytes: number): Buffer {
+  const { hashName, password, salt, iterations } = derivation
+  const blockBytes = hashName === 'sha384' || hashName === 'sha512' ? 128 : 64
+  const fillBlocks = (bytes: Buffer): Buffer =>
+    Buffer.alloc(Math.ceil(bytes.length / blockBytes) * blockBytes, bytes)
+  const input = Buffer.concat([fillBlocks(salt), fillBlocks(utf16BigEndian(`${password}\0`))])
+  let output = Buffer.alloc(0)
+  while (output.length < sizeBytes) {
+    let digest = Buffer.concat([Buffer.alloc(blockBytes, purpose), input])
+    for (let round = 0; round < iterations; round++) digest = hash(hashName, digest, 'buffer')
+    output = Buffer.concat([output, digest])
+    // Add the repeated digest plus one to each block of the input, as big-endian numbers.
+    const addend = fillBlocks(digest)
+    for (let start = 0; start < input.length; start += blockBytes) {
+      for (let index = blockBytes - 1, carry = 1; index >= 0; index--, carry >>= 8) {
+        carry += input.readUInt8(start + index) + addend.readUInt8(index)
+        input[start + index] = carry & 0xff
+      }
+    }
+  }
+  return output.subarray(0, sizeBytes)
+}
+
+function known<T>(table: Readonly<Record<string, T>>, algorithm: Asn1): T {
+  const { oid } = algorithm.child(0)
+  const found = table[oid]
+  if (found !== undefined) return found
+  throw new StoreError(`its algorithm ${oid} is not supported; convert the store to PEM`)
+}

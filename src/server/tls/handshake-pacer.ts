@@ -1,0 +1,88 @@
+/**
+ * Decides when TLS handshakes start. Each takes about a millisecond of the event loop, and anybody
+ * can ask for one. So at most one starts per turn, addresses take turns, and an address whose
+ * handshakes lead nowhere is slowed down.
+ */
+import type { Clock, Timer } from '../../io/index.ts'
+
+/** An address may have this many failed or unfinished handshakes before it is slowed down. */
+const BURST = 100
+/** After that, it gets one handshake in this time. */
+const COST_MS = 50
+
+export class HandshakePacer {
+  readonly #clock: Clock
+  /** By address. The address that was served last is at the end. */
+  readonly #waiting = new Map<string, Set<() => void>>()
+  /** The time at which each address has paid for its handshakes, at {@link COST_MS} for each. */
+  readonly #paidAtMs = new Map<string, number>()
+  #isScheduled = false
+  #timer: Timer | null = null
+
+  constructor(clock: Clock) {
+    this.#clock = clock
+  }
+
+  /** Calls `start` in a later turn, and charges the address for it. */
+  wait(host: string, start: () => void): void {
+    this.#waiting.set(host, (this.#waiting.get(host) ?? new Set()).add(start))
+    this.#schedule()
+  }
+
+  cancel(host: string, start: () => void): void {
+    const queue = this.#waiting.get(host)
+    queue?.delete(start)
+    if (queue?.size === 0) this.#waiting.delete(host)
+  }
+
+  charge(host: string): void {
+    // The cap lets an address recover within seconds after it has stopped failing.
+    this.#setDebt(host, Math.min(this.#debtMs(host) + COST_MS, 2 * BURST * COST_MS))
+  }
+
+  /** A successful handshake is free. */
+  refund(host: string): void {
+    this.#setDebt(host, this.#debtMs(host) - COST_MS)
+    this.#schedule()
+  }
+
+  /** Forgets the addresses that owe nothing. Call it from time to time. */
+  prune(): void {
+    for (const host of this.#paidAtMs.keys()) {
+      if (this.#debtMs(host) === 0) this.#paidAtMs.delete(host)
+    }
+  }
+
+  #debtMs(host: string): number {
+    return Math.max(0, (this.#paidAtMs.get(host) ?? -Infinity) - this.#clock.monotonicMs())
+  }
+
+  #setDebt(host: string, debtMs: number): void {
+    this.#paidAtMs.set(host, this.#clock.monotonicMs() + debtMs)
+  }
+
+  #schedule(): void {
+    if (this.#isScheduled || this.#waiting.size === 0) return
+    this.#isScheduled = true
+    this.#timer?.cancel()
+    this.#clock.soon(() => {
+      this.#isScheduled = false
+      if (this.#startNext()) this.#schedule()
+      else this.#timer = this.#clock.after(COST_MS, () => this.#schedule())
+    })
+  }
+
+  #startNext(): boolean {
+    for (const [host, queue] of this.#waiting) {
+      const [start] = queue
+      if (start === undefined || this.#debtMs(host) >= BURST * COST_MS) continue
+      queue.delete(start)
+      this.#waiting.delete(host)
+      if (queue.size > 0) this.#waiting.set(host, queue)
+      this.charge(host)
+      start()
+      return true
+    }
+    return false
+  }
+}

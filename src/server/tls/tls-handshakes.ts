@@ -1,0 +1,128 @@
+/** The handshakes of one TLS listener: their pace, their deadline, and the report of failures. */
+import { LogLimiter } from '../../io/index.ts'
+import type { Connection, Io, TlsFailure, TlsPeer, TlsServerOptions } from '../../io/index.ts'
+import type { SecurityProtocol } from '../../metadata/index.ts'
+import { HandshakePacer } from './handshake-pacer.ts'
+
+const HANDSHAKE_MS_MAX = 10_000
+const LOG_EVERY_MS = 60_000
+
+export interface ListenerTls {
+  /** The current value. It changes when certificates are replaced. */
+  readonly options: TlsServerOptions
+  /** The principal of a verified certificate (DER). Null: no mapping rule matches. */
+  principalOf(certificate: Buffer): string | null
+}
+
+export interface TlsHandshakesOptions {
+  readonly io: Pick<Io, 'clock' | 'telemetry'>
+  readonly name: string
+  readonly protocol: SecurityProtocol
+  readonly tls: ListenerTls
+  /** No handshake starts before this resolves, when the node knows its dynamic TLS settings. */
+  readonly ready: Promise<void>
+  /** @param principal null if no certificate names the client */
+  onSecure(connection: Connection, principal: string | null, acceptedMs: number): void
+  /** A connection has closed without `onSecure`. */
+  onClosed(host: string): void
+}
+
+interface Failure {
+  readonly kind: TlsFailure['kind'] | 'timeout' | 'principal'
+  readonly reason: string
+}
+
+const TIMED_OUT: Failure = {
+  kind: 'timeout',
+  reason: `the handshake took more than ${HANDSHAKE_MS_MAX} ms`,
+}
+const NO_RULE: Failure = {
+  kind: 'principal',
+  reason: "no rule of ssl.principal.mapping.rules matches the subject of the client's certificate",
+}
+
+export class TlsHandshakes {
+  readonly counts = { ok: 0, plaintext: 0, certificate: 0, principal: 0, protocol: 0, timeout: 0 }
+  readonly pacer: HandshakePacer
+  readonly #options: TlsHandshakesOptions
+  readonly #log: LogLimiter
+  /** The unfinished handshakes, each with a function that cancels its timer and its turn. */
+  readonly #pending = new Map<TlsPeer, () => void>()
+
+  constructor(options: TlsHandshakesOptions) {
+    const { clock, telemetry } = options.io
+    this.#options = options
+    this.pacer = new HandshakePacer(clock)
+    this.#log = new LogLimiter(telemetry, clock, LOG_EVERY_MS)
+  }
+
+  get pendingCount(): number {
+    return this.#pending.size
+  }
+
+  add(peer: TlsPeer): void {
+    const { io, tls, ready } = this.#options
+    const host = peer.remoteHost
+    const acceptedMs = io.clock.monotonicMs()
+    // A peer that never speaks is a health check or another node's probe, and is not reported.
+    let failureAtDeadline: Failure | null = null
+    const deadline = io.clock.after(HANDSHAKE_MS_MAX, () => this.#drop(peer, failureAtDeadline))
+    const start = (): void => peer.handshake(tls.options)
+    const queue = (): void => {
+      failureAtDeadline = TIMED_OUT
+      if (this.#pending.has(peer)) this.pacer.wait(host, start)
+    }
+    this.#pending.set(peer, () => {
+      deadline.cancel()
+      this.pacer.cancel(host, start)
+    })
+    peer.watch({
+      onHello: () => void ready.then(queue),
+      onFailure: (failure) => this.#drop(peer, failure),
+      onSecure: (connection) => this.#finish(peer, connection, acceptedMs),
+      onViolation: (failure) => {
+        this.pacer.charge(host)
+        this.#report(peer, failure)
+      },
+    })
+  }
+
+  close(): void {
+    for (const peer of this.#pending.keys()) this.#drop(peer, null)
+  }
+
+  #finish(peer: TlsPeer, connection: Connection, acceptedMs: number): void {
+    const { protocol, tls } = this.#options
+    // On SASL_SSL the login names the client.
+    const certificate = protocol === 'SSL' ? (connection.peerCertificate ?? null) : null
+    const principal = certificate === null ? null : tls.principalOf(certificate)
+    if (certificate !== null && principal === null) {
+      connection.destroy()
+      return this.#drop(peer, NO_RULE)
+    }
+    this.#forget(peer)
+    this.counts.ok += 1
+    this.pacer.refund(peer.remoteHost)
+    this.#options.onSecure(connection, principal, acceptedMs)
+  }
+
+  #drop(peer: TlsPeer, failure: Failure | null): void {
+    this.#forget(peer)
+    peer.destroy()
+    if (failure !== null) this.#report(peer, failure)
+    this.#options.onClosed(peer.remoteHost)
+  }
+
+  #forget(peer: TlsPeer): void {
+    this.#pending.get(peer)?.()
+    this.#pending.delete(peer)
+  }
+
+  #report({ remoteHost: host, remotePort }: TlsPeer, { kind, reason }: Failure): void {
+    const { name, protocol } = this.#options
+    this.counts[kind] += 1
+    const advice = kind === 'plaintext' ? `; it needs security.protocol=${protocol}` : ''
+    const message = `TLS with ${host}:${remotePort} failed on listener ${name}: ${reason}${advice}`
+    this.#log.log('warn', 'tls.handshake.failed', message, { listener: name, host, kind }, host)
+  }
+}
