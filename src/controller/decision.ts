@@ -70,8 +70,8 @@ export interface ControllerContext {
 /** Facts about a request that are not in its body. */
 export interface RequestInfo {
   readonly apiVersion: number
-  /** Who asks. */
-  readonly session: Pick<Session, 'principal'>
+  /** Who asks. A node's own requests have no client address. */
+  readonly session: Pick<Session, 'principal'> & Partial<Pick<Session, 'clientHost'>>
 }
 
 /**

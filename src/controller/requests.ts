@@ -16,10 +16,14 @@ import {
   AssignReplicasToDirsResponse,
   ControllerRegistrationRequest,
   ControllerRegistrationResponse,
+  CreateAclsRequest,
+  CreateAclsResponse,
   CreatePartitionsRequest,
   CreatePartitionsResponse,
   CreateTopicsRequest,
   CreateTopicsResponse,
+  DeleteAclsRequest,
+  DeleteAclsResponse,
   DeleteTopicsRequest,
   DeleteTopicsResponse,
   ElectLeadersRequest,
@@ -37,6 +41,7 @@ import type { Message } from '../wire/index.ts'
 import { alterPartition, refuseAlterPartition } from './partitions/alter-partition.ts'
 import { assignReplicasToDirs, refuseAssignReplicas } from './brokers/assign-directories.ts'
 import { alterConfigs, incrementalAlterConfigs, refuseAlterConfigs } from './cluster/configs.ts'
+import { createAcls, deleteAcls, refuseCreateAcls, refuseDeleteAcls } from './cluster/acls.ts'
 import { createPartitions, refuseCreatePartitions } from './topics/create-partitions.ts'
 import { createTopics, refuseCreateTopics } from './topics/create-topics.ts'
 import type { ApiError, ControllerContext, Decision, RequestInfo } from './decision.ts'
@@ -111,6 +116,8 @@ export const controllerRequests = {
     createPartitions,
     refuseCreatePartitions,
   ),
+  createAcls: asked('client', CreateAclsRequest, CreateAclsResponse, createAcls, refuseCreateAcls),
+  deleteAcls: asked('client', DeleteAclsRequest, DeleteAclsResponse, deleteAcls, refuseDeleteAcls),
   alterConfigs: asked(
     'client',
     AlterConfigsRequest,

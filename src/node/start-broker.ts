@@ -149,6 +149,7 @@ function makeBroker(
     controller,
     quorum,
     voters,
+    authorizer: core.authorizer,
     served: handlers,
     checkTls: core.security.tls.isUsed ? (changes) => core.security.tls.check(changes) : null,
     logs,

@@ -37,6 +37,7 @@ import { openLogs } from './storage/open-logs.ts'
 import { refuseNewNode } from './config/refusals.ts'
 import type { RunningNode } from './running-node.ts'
 import type { PropertySource } from './config/server-properties.ts'
+import { startAuthorizer } from './security/node-authorizer.ts'
 import { openBufferPool } from './spare-buffers.ts'
 import { startBroker } from './start-broker.ts'
 import { Teardown } from './teardown.ts'
@@ -217,6 +218,7 @@ async function startCore(
     brokerSettings: () => metadata.settings,
     image: () => metadata.image,
     controller,
+    authorizer: startAuthorizer({ io, config, metadata, quorum }),
     quorum,
     served: controllerHandlers,
   }
@@ -229,6 +231,7 @@ async function startCore(
     watch,
     policies,
     controller,
+    authorizer: services.authorizer,
     server,
     teardown,
     membership,

@@ -1,23 +1,25 @@
-/**
- * The authorized operations that responses report (KIP-430). Bit n stands for Kafka's AclOperation
- * with code n. There is no authorizer, so every operation is allowed.
- */
+/** The authorized operations that responses report (KIP-430). Bit n is the operation with code n. */
+import { operations, operationsOf } from '../security/acls/index.ts'
+import type { Access, Operation } from '../security/acls/index.ts'
 
-const READ = 1 << 3
-const WRITE = 1 << 4
-const CREATE = 1 << 5
-const DELETE = 1 << 6
-const ALTER = 1 << 7
-const DESCRIBE = 1 << 8
-const CLUSTER_ACTION = 1 << 9
-const DESCRIBE_CONFIGS = 1 << 10
-const ALTER_CONFIGS = 1 << 11
-const IDEMPOTENT_WRITE = 1 << 12
+function bitsOf(allowed: readonly Operation[]): number {
+  return allowed.reduce((bits, operation) => bits | (1 << operations[operation]), 0)
+}
 
-/** On any topic. */
-export const TOPIC_OPERATIONS =
-  READ | WRITE | CREATE | DELETE | ALTER | DESCRIBE | DESCRIBE_CONFIGS | ALTER_CONFIGS
+/** What handlers report. With an authorizer, the API's row replaces these values. */
+export const TOPIC_OPERATIONS = bitsOf(operationsOf.TOPIC)
+export const CLUSTER_OPERATIONS = bitsOf(operationsOf.CLUSTER)
 
-/** On the cluster. */
-export const CLUSTER_OPERATIONS =
-  CREATE | ALTER | DESCRIBE | CLUSTER_ACTION | DESCRIBE_CONFIGS | ALTER_CONFIGS | IDEMPOTENT_WRITE
+export function operationsOn(access: Access, type: 'TOPIC' | 'GROUP', name: string): number {
+  return bitsOf(operationsOf[type].filter((operation) => access.has(operation, type, name)))
+}
+
+/** Corrects the cluster's operations, if the response has them. Without DESCRIBE there are none. */
+export function withClusterOperations<
+  R extends { readonly clusterAuthorizedOperations?: number | undefined },
+>(access: Access, response: R): R {
+  if (response.clusterAuthorizedOperations === undefined) return response
+  const visible = access.has('DESCRIBE', 'CLUSTER') ? operationsOf.CLUSTER : []
+  const allowed = visible.filter((operation) => access.has(operation, 'CLUSTER'))
+  return { ...response, clusterAuthorizedOperations: bitsOf(allowed) }
+}

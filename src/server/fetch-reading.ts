@@ -162,7 +162,7 @@ export class Reading {
   #readNext(): Read | Promise<Read> {
     const target = this.#targets[this.#reads.length] as FetchTarget
     const ref = topicRefOf(target, this.#context.apiVersion)
-    const led = findPartition(this.#broker, ref, target.partition)
+    const led = findPartition(this.#broker, ref, target.partition, this.#context.useGate)
     if (!(led instanceof Promise)) return this.#readFrom(target, led)
     // A follower asks again. If it waited here, acks=all would wait on all its other partitions.
     if (this.#replica !== null) return notRead(target, errorCodes.NOT_LEADER_OR_FOLLOWER)

@@ -18,8 +18,19 @@ export interface Origin {
   readonly memory: AnswerMemory
 }
 
+/** Returns 0 if the caller may go on with the topic, otherwise the error code. */
+export type TopicGate = (name: string) => number
+
+/** Set by the API's row in `authorization/`. Absent on a node without an authorizer. */
+export interface TopicGates {
+  /** For doing to a topic what the API does. Ask it before revealing whether the topic exists. */
+  readonly useGate?: TopicGate
+  /** For creating a missing topic. */
+  readonly createGate?: TopicGate
+}
+
 /** What a handler may know of the request besides its body. */
-export interface RequestContext extends Origin {
+export interface RequestContext extends Origin, TopicGates {
   readonly apiVersion: number
   /** Empty when the client gave none. */
   readonly clientId: string

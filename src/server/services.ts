@@ -16,6 +16,7 @@ import type {
 } from '../protocol/index.ts'
 import type { Quorum } from '../quorum/index.ts'
 import type { FetchSessions, Partitions, RefusedBatches } from '../replication/index.ts'
+import type { Authorizer } from '../security/acls/index.ts'
 import type { Decoded, Draft } from '../wire/index.ts'
 import type { ProducerIds } from './producer-ids.ts'
 import type { Verifier } from './transactions/verifier.ts'
@@ -70,6 +71,8 @@ export interface NodeServices {
   readonly settings: ServerSettings
   /** The newest committed metadata. Take it once per request. */
   image(): MetadataImage
+  /** Null if everybody may do everything. */
+  readonly authorizer: Authorizer | null
   readonly controller: ClusterController
   readonly quorum: Quorum
   /** On a broker with TLS: why it would refuse these dynamic values (null removes), or null. */

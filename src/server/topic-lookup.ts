@@ -3,6 +3,7 @@ import { LogError } from '../log/index.ts'
 import { OFFSETS_TOPIC, TRANSACTIONS_TOPIC } from '../metadata/index.ts'
 import { errorCodes } from '../protocol/index.ts'
 import type { Partition } from '../replication/index.ts'
+import type { TopicGate } from './handler.ts'
 import type { Broker } from './services.ts'
 
 /** Topics that the cluster itself writes; clients may read them. */
@@ -22,12 +23,22 @@ export type TopicRef = { readonly name: string } | { readonly topicId: Uuid }
 /** A partition that this node leads, or the error code that says why it does not. */
 export type FoundPartition = Partition | number
 
+/** The gate's error code for the topic, or 0. An unknown id has no name to ask about. */
+export function askGate(broker: Broker, topic: TopicRef, gate: TopicGate | undefined): number {
+  if (gate === undefined) return 0
+  const name = 'topicId' in topic ? broker.image().topics.byId(topic.topicId)?.name : topic.name
+  return name === undefined ? 0 : gate(name)
+}
+
 /** Looks up the partition that a request names. Returns a promise only while its log is opened. */
 export function findPartition(
   broker: Broker,
   topic: TopicRef,
   index: number,
+  gate?: TopicGate,
 ): FoundPartition | Promise<FoundPartition> {
+  const refusal = askGate(broker, topic, gate)
+  if (refusal !== 0) return refusal
   const { topics } = broker.image()
   const image = 'topicId' in topic ? topics.byId(topic.topicId) : topics.byName(topic.name)
   if (image === undefined) {
@@ -37,7 +48,9 @@ export function findPartition(
   if (partition === undefined) return errorCodes.UNKNOWN_TOPIC_OR_PARTITION
   if (partition.leader !== broker.nodeId) return errorCodes.NOT_LEADER_OR_FOLLOWER
   const found = broker.partitions.get(image, partition)
-  return found instanceof Promise ? found.then(asLeader, errorOfOpen) : asLeader(found)
+  if (!(found instanceof Promise)) return asLeader(found)
+  // The caller may lose its right while the log is recovered.
+  return found.then((opened) => gate?.(image.name) || asLeader(opened), errorOfOpen)
 }
 
 /** Calls `use` with the result of {@link findPartition}: at once, or when the log is open. */
@@ -45,9 +58,10 @@ export function withPartition<T>(
   broker: Broker,
   topic: TopicRef,
   index: number,
+  gate: TopicGate | undefined,
   use: (found: FoundPartition) => T | Promise<T>,
 ): T | Promise<T> {
-  const found = findPartition(broker, topic, index)
+  const found = findPartition(broker, topic, index, gate)
   return found instanceof Promise ? found.then(use) : use(found)
 }
 

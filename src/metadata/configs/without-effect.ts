@@ -53,11 +53,9 @@ const withoutEffect: ReadonlySet<string> = new Set<BrokerConfigName>([
   'replication.quota.window.size.seconds',
   'alter.log.dirs.replication.quota.window.num',
   'alter.log.dirs.replication.quota.window.size.seconds',
-  // Security. Listeners other than PLAINTEXT, and an authorizer, are refused.
+  // Security.
   'connections.max.reauth.ms',
   'connection.failed.authentication.delay.ms',
-  'super.users',
-  'allow.everyone.if.no.acl.found',
   'principal.builder.class',
   'sasl.enabled.mechanisms',
   'sasl.mechanism.inter.broker.protocol',
@@ -74,7 +72,6 @@ const withoutEffect: ReadonlySet<string> = new Set<BrokerConfigName>([
   // Quorum and cluster.
   'cordoned.log.dirs',
   'log.dir.failure.timeout.ms',
-  'early.start.listeners',
   'socket.connection.setup.timeout.ms',
   'socket.connection.setup.timeout.max.ms',
   'request.timeout.ms',

@@ -41,6 +41,14 @@ export class PersistentMap<K extends string | number, V> implements Iterable<[K,
     for (const shard of this.#shards) yield* shard.values()
   }
 
+  /** The values whose keys an older version lacks. Skips the shards that both versions share. */
+  *addedSince(older: PersistentMap<K, V>): Generator<V> {
+    for (const [index, shard] of this.#shards.entries()) {
+      if (shard === older.#shards[index]) continue
+      for (const [key, value] of shard) if (!older.has(key)) yield value
+    }
+  }
+
   /** A mutable copy; this map stays as it is. */
   edit(): PersistentMapEditor<K, V> {
     return new PersistentMapEditor(this, this.#shards, (shards, size) => {

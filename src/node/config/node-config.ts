@@ -7,6 +7,7 @@ import { ZERO_UUID } from '../../base/index.ts'
 import { checkBrokerConfigs, nameVariables, planListeners } from '../../metadata/index.ts'
 import type { BrokerSettings, ListenerPlan, Variables } from '../../metadata/index.ts'
 import type { HostPort, Voter, VoterEndpoint, VoterSet } from '../../quorum/index.ts'
+import { authorizerProblem } from '../../security/acls/index.ts'
 import type { ServerSettings } from '../../server/index.ts'
 import { allProperties } from './addresses.ts'
 import { ConfigError, variablesOf } from './server-properties.ts'
@@ -91,12 +92,8 @@ function readMerged(sources: readonly PropertySource[], variables: Variables): N
       `Cannot open listener ${insecure.name}: ${insecure.securityProtocol} is not served by this version, only PLAINTEXT and SSL`,
     )
   }
-  const authorizer = settings.get('authorizer.class.name')
-  if (authorizer !== null && authorizer !== '') {
-    throw new ConfigError(
-      `Cannot set authorizer.class.name: found '${authorizer}', but this version has no authorizer, and would let everybody do everything`,
-    )
-  }
+  const problem = authorizerProblem(settings, plan)
+  if (problem !== null) throw new ConfigError(problem)
   // HTTP opens later, but a mistake in it must be known before anything is written.
   httpAddress(settings)
   const { logDirs, metadataLogDir } = directoriesOf(settings)

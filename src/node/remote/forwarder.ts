@@ -13,6 +13,7 @@ import {
   openResponse,
 } from '../../protocol/index.ts'
 import { RpcError } from '../../rpc/index.ts'
+import { addressBytes } from '../../security/index.ts'
 import { saysNotController } from '../../server/index.ts'
 import type { Message } from '../../wire/index.ts'
 import type { ControllerChannel } from './controller-channel.ts'
@@ -22,7 +23,7 @@ const TIMEOUT_MS = 30_000
 /** Caps the client's timeout, as Apache Kafka's brokers do (BrokerServer). */
 const TIMEOUT_MS_MAX = 60_000
 const LENGTH_SIZE = 4
-/** A placeholder for the client's address, which the controller would only log. */
+/** Stands in for the client's address in the node's own requests. */
 const NO_ADDRESS = Buffer.from([0, 0, 0, 0])
 
 export interface Forwarded<D, T, A> {
@@ -60,7 +61,7 @@ export class Forwarder {
         body: {
           requestData: unframed(request, body, info.apiVersion),
           requestPrincipal: encodePrincipal(info.session.principal),
-          clientHostAddress: NO_ADDRESS,
+          clientHostAddress: addressBytes(info.session.clientHost ?? '') ?? NO_ADDRESS,
         },
         // A client with timeout 0 does not want to wait, but the request must still be sent.
         timeoutMs: timeoutMs > 0 ? Math.min(timeoutMs, TIMEOUT_MS_MAX) : TIMEOUT_MS,

@@ -15,6 +15,7 @@ import {
   errorCodes,
 } from '../../protocol/index.ts'
 import { RpcError } from '../../rpc/index.ts'
+import { hasAuthorizer } from '../../security/acls/index.ts'
 import { saysNotController } from '../../server/index.ts'
 import type { Message } from '../../wire/index.ts'
 import type { ControllerChannel } from './controller-channel.ts'
@@ -105,16 +106,20 @@ export class RemoteController implements ClusterController {
       if (outcome !== errorCodes.NOT_CONTROLLER) return outcome
     }
     const request = ensureTopicRequest(name, this.#options.settings())
-    const { topics } = await this.ask(controllerRequests.createTopics, request)
+    // An Envelope would name an anonymous client. Without one, the node's own principal counts.
+    const asker = hasAuthorizer(this.#options.settings()) ? 'broker' : 'client'
+    const { topics } = await this.ask({ ...controllerRequests.createTopics, asker }, request)
     const errorCode = topics[0]?.errorCode ?? errorCodes.UNKNOWN_SERVER_ERROR
     // The code goes into a Metadata response, where clients retry this one.
-    if (errorCode === errorCodes.REQUEST_TIMED_OUT) return errorCodes.LEADER_NOT_AVAILABLE
+    if (errorCode === errorCodes.REQUEST_TIMED_OUT || errorCode === errorCodes.NOT_CONTROLLER) {
+      return errorCodes.LEADER_NOT_AVAILABLE
+    }
     return errorCode === errorCodes.TOPIC_ALREADY_EXISTS ? errorCodes.NONE : errorCode
   }
 
   async #askForItself<Request, Response>(asked: Asked<Request, Response>): Promise<Response> {
     if (this.#options.local.isActive) return asked.here()
-    // Every response to a node's own request has a top-level error code.
+    // The channel retries if the top-level error code says NOT_CONTROLLER. Only CreateTopics has none.
     const response = asked.response as Message<Response & { readonly errorCode: number }, unknown>
     try {
       return await asked.through.ask({ ...asked, response, timeoutMs: ASKED_TIMEOUT_MS })

@@ -42,7 +42,7 @@ test('what the leader reads is what the fetcher wants, whatever is lost or forgo
           expect(attempt).toBeLessThan(2)
           const request = fetcher.request(map)
           const plan = leader.plan(
-            { ...request, usesTopicIds: true, isFollower: true },
+            { ...request, principal: 'User:node', usesTopicIds: true, isFollower: true },
             0,
             () => id++,
           )

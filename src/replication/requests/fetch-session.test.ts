@@ -26,6 +26,7 @@ function request(
   return {
     sessionId,
     sessionEpoch,
+    principal: 'User:a',
     usesTopicIds: false,
     isFollower: false,
     targets,

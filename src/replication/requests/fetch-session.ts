@@ -40,6 +40,7 @@ interface CachedPartition {
 
 interface Session {
   readonly id: number
+  readonly principal: string
   readonly usesTopicIds: boolean
   readonly isFollower: boolean
   /** The epoch that the next request must carry. */
@@ -52,6 +53,8 @@ interface Session {
 export interface FetchSessionRequest {
   readonly sessionId: number
   readonly sessionEpoch: number
+  /** Only the principal that created a session can use or close it. */
+  readonly principal: string
   readonly usesTopicIds: boolean
   readonly isFollower: boolean
   readonly targets: readonly FetchTarget[]
@@ -123,12 +126,13 @@ export class FetchSessions {
    */
   plan(request: FetchSessionRequest, nowMs: number, randomId: () => number): FetchPlan | number {
     const { sessionId, sessionEpoch } = request
+    const found = this.#sessions.get(sessionId)
+    const session = found?.principal === request.principal ? found : undefined
     if (sessionEpoch === INITIAL_EPOCH || sessionEpoch === SESSIONLESS_EPOCH) {
-      this.#forget(this.#sessions.get(sessionId))
+      this.#forget(session)
       if (sessionEpoch === SESSIONLESS_EPOCH) return fullPlan(0, request.targets)
       return this.#newSession(request, nowMs, randomId)
     }
-    const session = this.#sessions.get(sessionId)
     if (session === undefined) return errorCodes.FETCH_SESSION_ID_NOT_FOUND
     if (session.epoch !== sessionEpoch) return errorCodes.INVALID_FETCH_SESSION_EPOCH
     if (session.usesTopicIds !== request.usesTopicIds)
@@ -147,6 +151,7 @@ export class FetchSessions {
     while (id === 0 || this.#sessions.has(id)) id = randomId()
     const session: Session = {
       id,
+      principal: request.principal,
       usesTopicIds: request.usesTopicIds,
       isFollower: request.isFollower,
       epoch: 1,

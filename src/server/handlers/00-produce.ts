@@ -22,7 +22,7 @@ import { defineHandler, Staged } from '../handler.ts'
 import { asksForLeader, LeaderHints } from '../leader-hints.ts'
 import type { RequestContext } from '../handler.ts'
 import { Pace } from '../connections/turns.ts'
-import { findPartition, isInternalTopic } from '../topic-lookup.ts'
+import { askGate, findPartition, isInternalTopic } from '../topic-lookup.ts'
 import type { FoundPartition, TopicRef } from '../topic-lookup.ts'
 import { verifyProduce, withoutTransactionalId } from '../transactions/produce.ts'
 import type { TransactionCheck } from '../transactions/produce.ts'
@@ -133,7 +133,7 @@ class Producing {
         if (this.#turnBytes >= TURN_BYTES || !this.#pace.mayGoOn()) return false
         const data = topic.partitionData[results.length] as PartitionData
         const found = isAcks(this.#request.acks)
-          ? findPartition(this.#broker, this.#refOf(topic), data.index)
+          ? findPartition(this.#broker, this.#refOf(topic), data.index, this.#context.useGate)
           : errorCodes.INVALID_REQUIRED_ACKS
         if (found instanceof Promise) {
           this.#opening = found.then((opened) => results.push(this.#resultOf(topic, data, opened)))
@@ -202,6 +202,8 @@ class Producing {
 
   #rememberRefused({ name, topicId }: TopicData, { index, records }: PartitionData): void {
     if (records === null || records.length < BATCH_HEADER_SIZE) return
+    // A remembered batch holds up its producer id, so only the topic's writers may leave one.
+    if (askGate(this.#broker, this.#refOf({ name, topicId }), this.#context.useGate) !== 0) return
     const topic = this.#context.apiVersion >= TOPIC_IDS_SINCE ? topicId : name
     this.#broker.refusedBatches.remember(topic, index, readBatchHeader(records, 0))
   }

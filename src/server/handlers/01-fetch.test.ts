@@ -85,6 +85,7 @@ function send(count: number, minBytes = 1) {
   }
   let leave = (): void => {}
   const context = {
+    session: { principal: 'User:a' },
     apiVersion: 12,
     turns: new Turns(clock),
     memory: new AnswerMemory(budget.share(), pool),

@@ -23,13 +23,17 @@ const TOPIC_IDS_SINCE = 13
 
 export const fetch = defineHandler(FetchRequest, FetchResponse, {
   handle(broker: Broker, request, context) {
-    const plan = planOf(broker, request, context.apiVersion)
+    const plan = planOf(broker, request, context)
     if (typeof plan === 'number') return { errorCode: plan, responses: [] }
     return new Fetching(broker, request, context, plan).answer()
   },
 })
 
-function planOf(broker: Broker, request: Request, apiVersion: number): FetchPlan | number {
+function planOf(
+  broker: Broker,
+  request: Request,
+  { apiVersion, session }: RequestContext,
+): FetchPlan | number {
   const targets: FetchTarget[] = []
   for (const { topic, topicId, partitions } of request.topics) {
     for (const part of partitions) {
@@ -53,6 +57,7 @@ function planOf(broker: Broker, request: Request, apiVersion: number): FetchPlan
     {
       sessionId: request.sessionId,
       sessionEpoch: request.sessionEpoch,
+      principal: session.principal,
       usesTopicIds: apiVersion >= TOPIC_IDS_SINCE,
       isFollower: fetchingReplica(request, apiVersion) !== null,
       targets,

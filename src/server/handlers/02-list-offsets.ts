@@ -7,6 +7,7 @@ import { LogError } from '../../log/index.ts'
 import type { Decoded, Draft } from '../../wire/index.ts'
 import type { Broker } from '../services.ts'
 import { defineHandler } from '../handler.ts'
+import type { RequestContext } from '../handler.ts'
 import { Pace } from '../connections/turns.ts'
 import { withPartition } from '../topic-lookup.ts'
 import type { FoundPartition } from '../topic-lookup.ts'
@@ -39,8 +40,8 @@ const SPECIAL_SINCE: ReadonlyMap<number, number> = new Map([
 ])
 
 export const listOffsets = defineHandler(ListOffsetsRequest, ListOffsetsResponse, {
-  async handle(broker, request, { apiVersion, turns }) {
-    const pace = new Pace(turns)
+  async handle(broker, request, context) {
+    const pace = new Pace(context.turns)
     const topics: Draft<typeof ListOffsetsResponse>['topics'][number][] = []
     const answered = new Set<string>()
     for (const { name, partitions } of request.topics) {
@@ -50,7 +51,7 @@ export const listOffsets = defineHandler(ListOffsetsRequest, ListOffsetsResponse
         const key = `${name}/${partitionIndex}`
         if (answered.has(key)) return { partitionIndex, errorCode: errorCodes.INVALID_REQUEST }
         answered.add(key)
-        return answerFor(broker, request, apiVersion, name, asked)
+        return answerFor(broker, request, context, name, asked)
       })
       topics.push({ name, partitions: answers })
     }
@@ -61,16 +62,17 @@ export const listOffsets = defineHandler(ListOffsetsRequest, ListOffsetsResponse
 function answerFor(
   broker: Broker,
   request: Request,
-  apiVersion: number,
+  context: RequestContext,
   name: string,
   asked: Asked,
 ): Answer | Promise<Answer> {
   const { partitionIndex, timestamp } = asked
+  const { apiVersion, useGate } = context
   if (timestamp < 0 && apiVersion < (SPECIAL_SINCE.get(timestamp) ?? Infinity)) {
     return { partitionIndex, errorCode: errorCodes.UNSUPPORTED_VERSION }
   }
-  const retry = (): Answer | Promise<Answer> => answerFor(broker, request, apiVersion, name, asked)
-  return withPartition(broker, { name }, partitionIndex, (found) =>
+  const retry = (): Answer | Promise<Answer> => answerFor(broker, request, context, name, asked)
+  return withPartition(broker, { name }, partitionIndex, useGate, (found) =>
     answerFrom(found, viewOf(request), apiVersion, asked, retry),
   )
 }

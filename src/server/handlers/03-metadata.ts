@@ -11,6 +11,7 @@ import type { Decoded, Draft } from '../../wire/index.ts'
 import { CLUSTER_OPERATIONS, TOPIC_OPERATIONS } from '../authorized-operations.ts'
 import type { Broker } from '../services.ts'
 import { defineHandler } from '../handler.ts'
+import type { RequestContext } from '../handler.ts'
 import { offlineReplicas } from '../offline-replicas.ts'
 import { isInternalTopic } from '../topic-lookup.ts'
 
@@ -22,11 +23,13 @@ const TOPIC_IDS_SINCE = 12
 
 export const metadata = defineHandler(MetadataRequest, MetadataResponse, {
   answersAtLength: true,
-  async handle(broker, request, { apiVersion, session }) {
+  async handle(broker, request, context) {
+    const { apiVersion, session, useGate, createGate } = context
     const isRefused = apiVersion < TOPIC_IDS_SINCE && namesTopicsById(request)
     const failures = new Map<string, number>()
     for (const name of isRefused ? [] : missingTopics(broker, request)) {
-      failures.set(name, await broker.controller.ensureTopic(name))
+      const refusal = useGate?.(name) || createGate?.(name)
+      failures.set(name, refusal || (await broker.controller.ensureTopic(name)))
     }
     const image = broker.image()
     const listed = [...image.cluster.brokers.values()]
@@ -44,7 +47,7 @@ export const metadata = defineHandler(MetadataRequest, MetadataResponse, {
       controllerId: brokers.some(({ nodeId }) => nodeId === broker.nodeId) ? broker.nodeId : -1,
       topics: authorized(
         request,
-        isRefused ? refusedTopics(request) : topicsOf(broker, request, apiVersion, failures),
+        isRefused ? refusedTopics(request) : topicsOf(broker, request, context, failures),
       ),
       ...(request.includeClusterAuthorizedOperations
         ? { clusterAuthorizedOperations: CLUSTER_OPERATIONS }
@@ -84,12 +87,15 @@ function missingTopics(broker: Broker, request: Request): Set<string> {
 function topicsOf(
   broker: Broker,
   { topics: asked }: Request,
-  apiVersion: number,
+  { apiVersion, useGate = () => 0 }: RequestContext,
   failures: ReadonlyMap<string, number>,
 ): TopicAnswer[] {
   const image = broker.image()
   const isAll = asked === null || (apiVersion === 0 && asked.length === 0)
-  if (isAll) return Array.from(image.topics, (topic) => topicAnswer(broker, image, topic))
+  if (isAll) {
+    const visible = [...image.topics].filter(({ name }) => useGate(name) === 0)
+    return visible.map((topic) => topicAnswer(broker, image, topic))
+  }
   // Each topic once, however often it was named, as in Kafka.
   const answers = new Map<string, TopicAnswer>()
   for (const { name, topicId } of asked) {
@@ -97,7 +103,10 @@ function topicsOf(
     const key = byId ? topicId : `/${name}`
     if (answers.has(key)) continue
     const topic = byId ? image.topics.byId(topicId) : image.topics.byName(name ?? '')
-    if (topic !== undefined) answers.set(key, topicAnswer(broker, image, topic))
+    const knownName = byId ? topic?.name : (name ?? '')
+    const refusal = knownName === undefined ? 0 : useGate(knownName)
+    if (refusal !== 0) answers.set(key, unknownTopic(refusal, byId ? null : name, topicId))
+    else if (topic !== undefined) answers.set(key, topicAnswer(broker, image, topic))
     else if (byId) answers.set(key, unknownTopic(errorCodes.UNKNOWN_TOPIC_ID, null, topicId))
     else {
       const errorCode = errorOfUnknown(name ?? '', failures)

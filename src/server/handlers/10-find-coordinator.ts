@@ -16,10 +16,10 @@ import { Pace } from '../connections/turns.ts'
 
 type Coordinator = NonNullable<Draft<typeof FindCoordinatorResponse>['coordinators']>[number]
 
-const GROUP = 0
-const TRANSACTION = 1
+export const GROUP = 0
+export const TRANSACTION = 1
 /** From this version on, a request has many keys and each gets its own error code. */
-const BATCHED_SINCE = 4
+export const BATCHED_SINCE = 4
 
 export const findCoordinator = defineHandler(FindCoordinatorRequest, FindCoordinatorResponse, {
   async handle(broker, request, { apiVersion, session, turns }) {

@@ -10,6 +10,7 @@ import type { Partition } from '../../replication/index.ts'
 import type { Decoded, Draft } from '../../wire/index.ts'
 import type { Broker } from '../services.ts'
 import { defineHandler } from '../handler.ts'
+import type { TopicGate } from '../handler.ts'
 import { Pace } from '../connections/turns.ts'
 import { findPartition, isInternalTopic } from '../topic-lookup.ts'
 
@@ -19,14 +20,14 @@ type Answer = Draft<typeof DeleteRecordsResponse>['topics'][number]['partitions'
 const HIGH_WATERMARK = -1
 
 export const deleteRecords = defineHandler(DeleteRecordsRequest, DeleteRecordsResponse, {
-  async handle(broker, request, { turns }) {
+  async handle(broker, request, { turns, useGate }) {
     const { clock } = broker.io
     const endMs = clock.monotonicMs() + request.timeoutMs
     const pace = new Pace(turns)
     const topics: Array<{ name: string; partitions: Moved[] }> = []
     for (const [name, offsets] of offsetsByTopic(request)) {
       const partitions = await pace.map([...offsets], ([partitionIndex, offset]) =>
-        deleteUpTo(broker, name, partitionIndex, offset),
+        deleteUpTo(broker, name, partitionIndex, offset, useGate),
       )
       topics.push({ name, partitions })
     }
@@ -81,13 +82,14 @@ async function deleteUpTo(
   name: string,
   partitionIndex: number,
   offset: number,
+  gate: TopicGate | undefined,
 ): Promise<Moved> {
   const refuse = (errorCode: number): Moved => ({
     answer: { partitionIndex, lowWatermark: -1, errorCode },
     partition: null,
   })
-  if (isInternalTopic(name)) return refuse(errorCodes.INVALID_TOPIC_EXCEPTION)
-  const found = await findPartition(broker, { name }, partitionIndex)
+  if (isInternalTopic(name)) return refuse(gate?.(name) || errorCodes.INVALID_TOPIC_EXCEPTION)
+  const found = await findPartition(broker, { name }, partitionIndex, gate)
   if (typeof found === 'number') return refuse(found)
   const { cleanupCompact, cleanupDelete } = found.log.config
   if (cleanupCompact && !cleanupDelete) return refuse(errorCodes.POLICY_VIOLATION)

@@ -21,12 +21,12 @@ export const offsetForLeaderEpoch = defineHandler(
   OffsetForLeaderEpochRequest,
   OffsetForLeaderEpochResponse,
   {
-    async handle(broker, request, { turns }) {
+    async handle(broker, request, { turns, useGate }) {
       const pace = new Pace(turns)
       const topics: Draft<typeof OffsetForLeaderEpochResponse>['topics'][number][] = []
       for (const { topic, partitions } of request.topics) {
         const answers = await pace.map(partitions, (asked) =>
-          withPartition(broker, { name: topic }, asked.partition, (found) =>
+          withPartition(broker, { name: topic }, asked.partition, useGate, (found) =>
             answerFor(found, asked),
           ),
         )

@@ -16,7 +16,7 @@ import { abortableSince, fencedSince } from '../transactions/old-clients.ts'
 
 type Asked = Decoded<typeof AddPartitionsToTxnRequest>['transactions'][number]
 
-const BATCHED_SINCE = 4
+export const BATCHED_SINCE = 4
 
 export const addPartitionsToTxn = defineHandler(
   AddPartitionsToTxnRequest,

@@ -12,6 +12,7 @@ import {
   errorCodes,
 } from '../../protocol/index.ts'
 import type { RequestFrame } from '../../protocol/index.ts'
+import { addressText } from '../../security/index.ts'
 import { WireError } from '../../wire/index.ts'
 import type { Decoded, Draft } from '../../wire/index.ts'
 import { defineHandler, Staged } from '../handler.ts'
@@ -60,7 +61,7 @@ function open(request: Decoded<typeof EnvelopeRequest>): Opened | number {
   if (!ADDRESS_SIZES.includes(clientHostAddress.length)) return errorCodes.INVALID_REQUEST
   const inner = decodeRequest(requestData)
   if (!inner.ok) return errorCodes.UNSUPPORTED_VERSION
-  return { inner, principal, clientHost: hostOf(clientHostAddress) }
+  return { inner, principal, clientHost: addressText(clientHostAddress) }
 }
 
 async function answer(
@@ -96,11 +97,4 @@ async function answer(
 
 function refuse(errorCode: number): Answer {
   return { errorCode, responseData: null }
-}
-
-/** Formats an address for log messages. */
-function hostOf(address: Buffer): string {
-  if (address.length === 4) return address.join('.')
-  const groups = Array.from({ length: 8 }, (_, i) => address.readUInt16BE(2 * i).toString(16))
-  return groups.join(':')
 }

@@ -21,7 +21,7 @@ export const describeProducers = defineHandler(
   DescribeProducersRequest,
   DescribeProducersResponse,
   {
-    async handle(broker, request, { turns }) {
+    async handle(broker, request, { turns, useGate }) {
       const pace = new Pace(turns)
       const topics: TopicAnswer[] = []
       const answered = new Set<string>()
@@ -31,7 +31,7 @@ export const describeProducers = defineHandler(
           // Refuse duplicates, because a partition may have a hundred thousand producers.
           if (answered.has(key)) return refusal(index, errorCodes.INVALID_REQUEST)
           answered.add(key)
-          return withPartition(broker, { name }, index, (found) => answerFor(found, index))
+          return withPartition(broker, { name }, index, useGate, (found) => answerFor(found, index))
         })
         topics.push({ name, partitions })
       }

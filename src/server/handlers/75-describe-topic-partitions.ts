@@ -22,7 +22,7 @@ export const describeTopicPartitions = defineHandler(
   DescribeTopicPartitionsRequest,
   DescribeTopicPartitionsResponse,
   {
-    handle(broker, request) {
+    handle(broker, request, { useGate }) {
       const image = broker.image()
       const refusal = cursorError(request)
       if (refusal !== 0) return refuse(request, refusal)
@@ -30,6 +30,12 @@ export const describeTopicPartitions = defineHandler(
       let left = Math.min(describedPartitionsMax, Math.max(1, request.responsePartitionLimit))
       const topics: TopicAnswer[] = []
       for (const name of namesOf(image, request)) {
+        const denial = useGate?.(name) ?? 0
+        if (denial !== 0) {
+          // In a list of all topics, not even the cursor may name a hidden one.
+          if (request.topics.length > 0) topics.push(refusedTopic(name, denial))
+          continue
+        }
         const from = request.cursor?.topicName === name ? request.cursor.partitionIndex : 0
         if (left === 0) return { topics, nextCursor: { topicName: name, partitionIndex: from } }
         const topic = image.topics.byName(name)

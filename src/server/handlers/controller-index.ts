@@ -1,5 +1,6 @@
 import { fetchMetadata } from './01-fetch-metadata.ts'
 import { apiVersions } from './18-api-versions.ts'
+import { describeAcls } from './29-describe-acls.ts'
 import { describeConfigs } from './32-describe-configs.ts'
 import { vote } from './52-vote.ts'
 import { beginQuorumEpoch } from './53-begin-quorum-epoch.ts'
@@ -14,6 +15,7 @@ import { addRaftVoter } from './80-add-raft-voter.ts'
 import { removeRaftVoter } from './81-remove-raft-voter.ts'
 import { updateRaftVoter } from './82-update-raft-voter.ts'
 import { fromClients, fromNodes } from './controller-requests.ts'
+import { authorized } from '../authorization/index.ts'
 import type { Handler } from '../handler.ts'
 import type { ControllerServices } from '../services.ts'
 
@@ -26,10 +28,10 @@ const forwardable: readonly Handler<ControllerServices>[] = [
 ]
 
 /** What is served on the listeners of a controller, by key. */
-export const controllerHandlers: readonly Handler<ControllerServices>[] = [
+export const controllerHandlers: readonly Handler<ControllerServices>[] = authorized('controller', [
   ...forwardable,
   ...fromNodes,
-  envelope(forwardable),
+  envelope(authorized('controller', forwardable)),
   fetchMetadata,
   vote,
   beginQuorumEpoch,
@@ -37,8 +39,9 @@ export const controllerHandlers: readonly Handler<ControllerServices>[] = [
   fetchSnapshot,
   updateRaftVoter,
   apiVersions,
+  describeAcls,
   describeConfigs,
   describeControllers,
   registerBroker,
   brokerHeartbeat,
-].sort((a, b) => a.api.key - b.api.key)
+]).sort((a, b) => a.api.key - b.api.key)

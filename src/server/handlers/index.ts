@@ -20,6 +20,7 @@ import { addOffsetsToTxn } from './25-add-offsets-to-txn.ts'
 import { endTxn } from './26-end-txn.ts'
 import { writeTxnMarkers } from './27-write-txn-markers.ts'
 import { txnOffsetCommit } from './28-txn-offset-commit.ts'
+import { describeAcls } from './29-describe-acls.ts'
 import { describeConfigs } from './32-describe-configs.ts'
 import { alterConfigs } from './33-alter-configs.ts'
 import { describeLogDirs } from './35-describe-log-dirs.ts'
@@ -37,6 +38,7 @@ import { forwardAddRaftVoter } from './80-add-raft-voter.ts'
 import { forwardRemoveRaftVoter } from './81-remove-raft-voter.ts'
 import { fromClients } from './controller-requests.ts'
 import { unsupported } from './unsupported.ts'
+import { authorized } from '../authorization/index.ts'
 import type { Handler } from '../handler.ts'
 
 const own: readonly Handler[] = [
@@ -62,6 +64,7 @@ const own: readonly Handler[] = [
   endTxn,
   writeTxnMarkers,
   txnOffsetCommit,
+  describeAcls,
   describeConfigs,
   alterConfigs,
   describeLogDirs,
@@ -86,7 +89,7 @@ const ownKeys = new Set(own.map(({ api }) => api.key))
  * What is served on the listeners of a broker, by key. What is not in this list is not advertised
  * there.
  */
-export const handlers: readonly Handler[] = [
+export const handlers: readonly Handler[] = authorized('broker', [
   ...own,
   ...fromClients.filter(({ api }) => !ownKeys.has(api.key)),
-].sort((a, b) => a.api.key - b.api.key)
+]).sort((a, b) => a.api.key - b.api.key)

@@ -6,35 +6,12 @@
 import {
   ConsumerGroupHeartbeatRequest,
   ConsumerGroupHeartbeatResponse,
-  CreateAclsRequest,
-  CreateAclsResponse,
-  DeleteAclsRequest,
-  DeleteAclsResponse,
-  DescribeAclsRequest,
-  DescribeAclsResponse,
   errorCodes,
 } from '../../protocol/index.ts'
 import { defineHandler } from '../handler.ts'
 import type { Handler } from '../handler.ts'
 
-const NO_AUTHORIZER = {
-  errorCode: errorCodes.SECURITY_DISABLED,
-  errorMessage: 'Highwater has no authorizer',
-}
-
 export const unsupported: readonly Handler[] = [
-  defineHandler(DescribeAclsRequest, DescribeAclsResponse, {
-    handle: () => ({ ...NO_AUTHORIZER, resources: [] }),
-  }),
-  defineHandler(CreateAclsRequest, CreateAclsResponse, {
-    handle: (_broker, { creations }) => ({ results: creations.map(() => NO_AUTHORIZER) }),
-  }),
-  defineHandler(DeleteAclsRequest, DeleteAclsResponse, {
-    handle(_broker, { filters }) {
-      const refusal = { ...NO_AUTHORIZER, matchingAcls: [] }
-      return { filterResults: filters.map(() => refusal) }
-    },
-  }),
   defineHandler(ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse, {
     handle: () => ({
       errorCode: errorCodes.UNSUPPORTED_VERSION,

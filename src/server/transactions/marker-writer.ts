@@ -41,7 +41,7 @@ export async function writeMarker(
   const { producerId, producerEpoch } = marker
   if (producerId < 0 || !Number.isSafeInteger(producerId)) return errorCodes.INVALID_REQUEST
   if (producerEpoch < 0) return errorCodes.INVALID_PRODUCER_EPOCH
-  return withPartition(broker, { name: topic }, partition, (found) => {
+  return withPartition(broker, { name: topic }, partition, undefined, (found) => {
     if (typeof found === 'number') return found
     if (isLateCopy(found, marker)) return errorCodes.INVALID_PRODUCER_EPOCH
     // A TV2 marker needs no help: its higher epoch makes the log refuse late batches.

@@ -33,7 +33,7 @@ export async function verifyProduce(
   broker: Broker,
   transactionalId: string,
   topicData: Decoded<typeof ProduceRequest>['topicData'],
-  { apiVersion, turns }: RequestContext,
+  { apiVersion, turns, useGate }: RequestContext,
   append: (check: TransactionCheck) => Promise<void>,
 ): Promise<void> {
   let producer: TransactionalProducer = { transactionalId, producerId: -1, producerEpoch: -1 }
@@ -46,7 +46,12 @@ export async function verifyProduce(
       const { producerId, producerEpoch } = header
       if (!isTransactional(header) || !Number.isSafeInteger(producerId)) return
       producer = { transactionalId, producerId, producerEpoch }
-      const found = await findPartition(broker, name === '' ? { topicId } : { name }, index)
+      const found = await findPartition(
+        broker,
+        name === '' ? { topicId } : { name },
+        index,
+        useGate,
+      )
       if (typeof found !== 'number') partitions.add(found)
     })
   }

@@ -1,0 +1,142 @@
+/** CreateAcls and DeleteAcls (AclControlManager in Apache Kafka). Each request is one batch. */
+import { metadataRecord, patternKey, patternTypes } from '../../metadata/index.ts'
+import type { AclImage, AclsImage, MetadataImage } from '../../metadata/index.ts'
+import { errorCodes } from '../../protocol/index.ts'
+import type {
+  CreateAclsRequest,
+  CreateAclsResponse,
+  DeleteAclsRequest,
+  DeleteAclsResponse,
+} from '../../protocol/index.ts'
+import {
+  candidatesOf,
+  CLUSTER_NAME,
+  filterProblem,
+  hasAuthorizer,
+  matchesFilter,
+  nameOfCode,
+  operations,
+  permissionTypes,
+  resourceTypes,
+} from '../../security/acls/index.ts'
+import type { Acl } from '../../security/acls/index.ts'
+import { errorFields, noError } from '../decision.ts'
+import type { ApiError, ControllerContext, Decision, RequestOf, ResponseOf } from '../decision.ts'
+
+type Creation = RequestOf<typeof CreateAclsRequest>
+type Created = ResponseOf<typeof CreateAclsResponse>
+type Deletion = RequestOf<typeof DeleteAclsRequest>
+type Deleted = ResponseOf<typeof DeleteAclsResponse>
+
+const ACLS_PER_REQUEST_MAX = 10_000
+/** Limits how long the filters of one request block the event loop. */
+const COMPARISONS_MAX = 2_000_000
+
+const NO_AUTHORIZER: ApiError = {
+  code: errorCodes.SECURITY_DISABLED,
+  message: 'The controller has no authorizer: set authorizer.class.name on every node',
+}
+const TOO_MANY: ApiError = {
+  code: errorCodes.POLICY_VIOLATION,
+  message: `Cannot create or delete more than ${ACLS_PER_REQUEST_MAX} ACLs in one request`,
+}
+const TOO_COSTLY: ApiError = {
+  code: errorCodes.POLICY_VIOLATION,
+  message: 'Cannot apply so many filters to so many ACLs: send fewer filters, or name principals',
+}
+
+/** Creating an ACL that exists succeeds and writes nothing. */
+export function createAcls(
+  { acls }: MetadataImage,
+  request: Creation,
+  { broker, newUuid }: Pick<ControllerContext, 'broker' | 'newUuid'>,
+): Decision<Created> {
+  const refuse = (error: ApiError) => ({ records: [], response: refuseCreateAcls(request, error) })
+  if (!hasAuthorizer(broker)) return refuse(NO_AUTHORIZER)
+  if (request.creations.length > ACLS_PER_REQUEST_MAX) return refuse(TOO_MANY)
+  const created = new Map<string, Acl>()
+  const results = request.creations.map(({ resourcePatternType: patternType, ...rest }) => {
+    const acl = { ...rest, patternType }
+    const problem = problemOf(acl)
+    if (problem !== null) return invalid(`Cannot create the ACL: ${problem}`)
+    if (!exists(acls, acl)) created.set(JSON.stringify(acl), acl)
+    return errorFields(noError)
+  })
+  const records = Array.from(created.values(), (acl) =>
+    metadataRecord('accessControlEntry', { id: newUuid(), ...acl }),
+  )
+  return { records, response: { results } }
+}
+
+export function refuseCreateAcls({ creations }: Creation, error: ApiError): Created {
+  return { results: creations.map(() => errorFields(error)) }
+}
+
+export function deleteAcls(
+  { acls }: MetadataImage,
+  request: Deletion,
+  { broker }: Pick<ControllerContext, 'broker'>,
+): Decision<Deleted> {
+  const refuse = (error: ApiError) => ({ records: [], response: refuseDeleteAcls(request, error) })
+  if (!hasAuthorizer(broker)) return refuse(NO_AUTHORIZER)
+  const filterResults: Array<Deleted['filterResults'][number]> = []
+  const deleted: AclImage[] = []
+  let comparisons = 0
+  for (const filter of request.filters) {
+    if (comparisons > COMPARISONS_MAX) return refuse(TOO_COSTLY)
+    const problem = filterProblem(filter)
+    if (problem !== null) {
+      filterResults.push({ ...invalid(problem), matchingAcls: [] })
+      continue
+    }
+    const candidates = candidatesOf(acls, filter)
+    comparisons += candidates.length
+    const matching = candidates.filter((acl) => matchesFilter(acl, filter))
+    if (deleted.length + matching.length > ACLS_PER_REQUEST_MAX) return refuse(TOO_MANY)
+    deleted.push(...matching)
+    const ok = errorFields(noError)
+    filterResults.push({ ...ok, matchingAcls: matching.map((acl) => ({ ...acl, ...ok })) })
+  }
+  const records = Array.from(new Set(deleted), ({ id }) =>
+    metadataRecord('removeAccessControlEntry', { id }),
+  )
+  return { records, response: { filterResults } }
+}
+
+export function refuseDeleteAcls({ filters }: Deletion, error: ApiError): Deleted {
+  return { filterResults: filters.map(() => ({ ...errorFields(error), matchingAcls: [] })) }
+}
+
+function invalid(message: string): ReturnType<typeof errorFields> {
+  return errorFields({ code: errorCodes.INVALID_REQUEST, message })
+}
+
+/** As in Kafka, the host and the principal's type are not checked. */
+function problemOf(acl: Acl): string | null {
+  const { LITERAL, PREFIXED } = patternTypes
+  const parts = [
+    ['resource type', resourceTypes, acl.resourceType],
+    ['pattern type', { LITERAL, PREFIXED }, acl.patternType],
+    ['operation', operations, acl.operation],
+    ['permission type', permissionTypes, acl.permissionType],
+  ] as const
+  for (const [part, table, code] of parts) {
+    if (nameOfCode<string>(table, code) !== undefined) continue
+    return `found the ${part} ${code}, wanted one of ${Object.keys(table).join(', ')}`
+  }
+  if (acl.resourceName === '') return 'the resource name is empty'
+  if (acl.resourceType === resourceTypes.CLUSTER && acl.resourceName !== CLUSTER_NAME) {
+    return `the cluster's name is ${CLUSTER_NAME}, not '${acl.resourceName}'`
+  }
+  return acl.principal.includes(':')
+    ? null
+    : `found the principal '${acl.principal}', wanted User:name`
+}
+
+function exists({ byPrincipal }: AclsImage, acl: Acl): boolean {
+  const key = patternKey(acl.resourceType, acl.patternType, acl.resourceName)
+  return (byPrincipal.get(acl.principal)?.get(key) ?? []).some(
+    ({ host, operation, permissionType }) =>
+      host === acl.host && operation === acl.operation && permissionType === acl.permissionType,
+  )
+}
