@@ -23,6 +23,7 @@ import { recordChecks } from './single-node/records.ts'
 import { compareBytes } from './schemas/bytes.ts'
 import { compareSchemas } from './schemas/fields.ts'
 import { thereAndBackChecks } from './mixed/there-and-back.ts'
+import { tlsChecks } from './tls/checks.ts'
 import { ToolHost } from './tools/tool-host.ts'
 import { Tools } from './tools/tools.ts'
 
@@ -91,6 +92,7 @@ async function runAll(suite: Suite): Promise<void> {
   if (chosen('schemas')) await schemaChecks(suite, jars)
   const host = new ToolHost()
   if (chosen('tools')) await toolChecks(suite, host)
+  if (chosen('tls') && !options.apache) await tlsChecks(suite, host)
   if (chosen('dump')) await dumpChecks(suite, await ownBroker(), host)
   if (chosen('exchange')) {
     await exchangeChecks(suite, host, peerOf)

@@ -2,6 +2,7 @@ import { describe, expect, test } from 'vitest'
 import { World } from '../../../sim/index.ts'
 import type { Machine, SimProcess } from '../../../sim/index.ts'
 import { ZERO_UUID } from '../../base/index.ts'
+import type { Connection } from '../../io/index.ts'
 import { applyRecords, emptyImage, metadataRecord } from '../../metadata/index.ts'
 import type { MetadataImage } from '../../metadata/index.ts'
 import { BrokerWatch } from './broker-watch.ts'
@@ -49,7 +50,7 @@ function accept(connection: {
   connection.onClose(() => {})
 }
 
-function imageOf({ fenced }: { fenced: boolean }): MetadataImage {
+function imageOf({ fenced }: { fenced: boolean }, securityProtocol = 0): MetadataImage {
   const registration = metadataRecord('registerBroker', {
     brokerId: 2,
     incarnationId: ZERO_UUID,
@@ -57,12 +58,36 @@ function imageOf({ fenced }: { fenced: boolean }): MetadataImage {
     rack: null,
     brokerEpoch: 7,
     fenced,
-    endPoints: [{ name: 'PLAINTEXT', host: 'b', port: PORT, securityProtocol: 0 }],
+    endPoints: [{ name: 'PLAINTEXT', host: 'b', port: PORT, securityProtocol }],
   })
   return applyRecords(emptyImage, [registration])
 }
 
 describe('BrokerWatch', () => {
+  test('stays silent on a secured listener, leaves before its deadline, and still sees a crash', async () => {
+    const { world, machine, broker, refused, watch } = await watching()
+    watch.update(imageOf({ fenced: true }))
+    broker.kill()
+    const secured = machine.process('secured')
+    const complaints: string[] = []
+    const listen = (connection: Connection): void => {
+      const deadline = secured.io.clock.after(10_000, () => complaints.push('too late'))
+      connection.onData(() => complaints.push('not TLS'))
+      connection.onClose(() => {
+        deadline.cancel()
+        if (watch.isLost(2)) complaints.push('taken for lost')
+      })
+    }
+    await world.settle(secured.io.network.listen({ host: '0.0.0.0', port: PORT }, listen))
+    watch.update(imageOf({ fenced: false }, 1))
+    await world.run({ forMs: 61_000 })
+    expect(complaints).toEqual([])
+    secured.kill()
+    await world.run({ forMs: 100 })
+    expect(refused).toEqual([[2, 7, true]])
+    watch.close()
+  })
+
   test('says something before a connection is closed for its silence', async () => {
     const { world, machine, broker, watch } = await watching()
     broker.kill()

@@ -67,7 +67,14 @@ export function listenerKeyWarnings(config: NodeConfig): string[] {
       ({ name }) =>
         `Ignoring ssl.client.auth on the SASL_SSL listener ${name}: to ask for client certificates there, set ${listenerPrefix(name)}ssl.client.auth`,
     )
-  return [...strays, ...withoutClientAuth]
+  return [...strays, ...withoutClientAuth, ...unusedTlsWarnings(config)]
+}
+
+function unusedTlsWarnings(config: NodeConfig): string[] {
+  const keys = [...config.properties.keys()].filter((key) => /(^|\.)ssl\./.test(key))
+  const usesHttps = config.settings.get('http.listener')?.startsWith('https:')
+  if (keys.length === 0 || usesHttps || tlsUses(config).length > 0) return []
+  return [`Ignoring ${keys.join(', ')}: no listener uses SSL or SASL_SSL`]
 }
 
 /** Logs failed TLS handshakes with other nodes, because the code that connects retries silently. */

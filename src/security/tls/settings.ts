@@ -29,6 +29,8 @@ const UNSUPPORTED: Readonly<Record<string, RegExp>> = {
   'security.providers': /^$/,
   'ssl.crl.location': /^$/,
   'enable.ssl.certificate.verification': /^true$/i,
+  // KAFKA_TLS_CLIENT_AUTH of bitnami's image.
+  'tls.client.auth': /^none$/i,
 }
 
 export function usesTls(protocol: string): boolean {

@@ -98,7 +98,19 @@ function givenConfig(id: number, { config = {} }: ClusterOptions): Map<string, s
     const message = `Cannot set ${reserved}: the test cluster sets it. See the options brokers, controllers, racks, http and dir`
     throw new TestClusterError('INVALID_ARGUMENT', message)
   }
+  checkSecurityKeys(id, given)
   // Nobody reads the nodes' logs, so show a mistyped key here. Once is enough.
   if (id === 1) for (const { message } of checkBrokerConfigs(given).warnings) console.warn(message)
   return given
+}
+
+/** The cluster reads every request to inject faults, so it cannot have TLS or SASL. */
+function checkSecurityKeys(id: number, given: ReadonlyMap<string, string>): void {
+  const reason = 'a test cluster has only PLAINTEXT listeners, without TLS or SASL'
+  const key = 'security.inter.broker.protocol'
+  if ((given.get(key)?.trim() ?? 'PLAINTEXT') !== 'PLAINTEXT') {
+    throw new TestClusterError('INVALID_ARGUMENT', `Cannot set ${key}: ${reason}`)
+  }
+  const unused = [...given.keys()].filter((name) => /(^|\.)(ssl|sasl)\./.test(name))
+  if (id === 1 && unused.length > 0) console.warn(`Ignoring ${unused.join(', ')}: ${reason}`)
 }

@@ -55,7 +55,7 @@ export const sslConfigs = {
   }),
   'ssl.protocol': text('TLSv1.3', {
     update: BROKER,
-    doc: 'Version of TLS that is preferred.',
+    doc: 'Newest version of TLS for connections to other nodes.',
   }),
   'ssl.cipher.suites': list([], {
     update: BROKER,
@@ -72,15 +72,15 @@ export const sslConfigs = {
   }),
   'ssl.provider': text(null, {
     update: BROKER,
-    doc: 'Accepted only for compatibility: this is a setting of the Java TLS library.',
+    doc: 'A setting of Java. A TLS listener accepts only SunJSSE.',
   }),
   'ssl.keymanager.algorithm': text('SunX509', {
     update: BROKER,
-    doc: 'Accepted only for compatibility: this is a setting of the Java TLS library.',
+    doc: 'A setting of Java. A TLS listener accepts only SunX509, NewSunX509 and PKIX.',
   }),
   'ssl.trustmanager.algorithm': text('PKIX', {
     update: BROKER,
-    doc: 'Accepted only for compatibility: this is a setting of the Java TLS library.',
+    doc: 'A setting of Java. A TLS listener accepts only SunX509 and PKIX.',
   }),
   'ssl.secure.random.implementation': text(null, {
     importance: 'LOW',

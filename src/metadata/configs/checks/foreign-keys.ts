@@ -57,7 +57,8 @@ const refused: Readonly<Record<string, string>> = {
   'client.users.file': NO_SASL,
   'client.passwords': NO_SASL,
   'client.passwords.file': NO_SASL,
-  'allow.plaintext.listener': 'this version has no listeners but those in plain text',
+  'allow.plaintext.listener':
+    'Highwater does not enforce it: choose the protocols in listeners, and remove it',
   'node.id.command': `${NO_COMMANDS} node.id`,
   'controller.quorum.voters.command': `${NO_COMMANDS} controller.quorum.voters`,
 }

@@ -95,8 +95,13 @@ function derive(derivation: Derivation, purpose: number, sizeBytes: number): Buf
   const input = Buffer.concat([fillBlocks(salt), fillBlocks(utf16BigEndian(`${password}\0`))])
   let output = Buffer.alloc(0)
   while (output.length < sizeBytes) {
-    let digest = Buffer.concat([Buffer.alloc(blockBytes, purpose), input])
-    for (let round = 0; round < iterations; round++) digest = hash(hashName, digest, 'buffer')
+    const digest = hash(
+      hashName,
+      Buffer.concat([Buffer.alloc(blockBytes, purpose), input]),
+      'buffer',
+    )
+    // Node returns a string faster than a new buffer, and there can be 100,000 rounds.
+    for (let round = 1; round < iterations; round++) digest.write(hash(hashName, digest), 'hex')
     output = Buffer.concat([output, digest])
     // Add the repeated digest plus one to each block of the input, as big-endian numbers.
     const addend = fillBlocks(digest)

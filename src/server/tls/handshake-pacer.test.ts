@@ -1,0 +1,25 @@
+import { expect, test } from 'vitest'
+import { World } from '../../../sim/index.ts'
+import { HandshakePacer } from './handshake-pacer.ts'
+
+test('addresses take turns, and only the one whose handshakes fail is slowed down', async () => {
+  const world = new World({ seed: 1 })
+  const pacer = new HandshakePacer(world.machine('a').process('node').io.clock)
+  const started: string[] = []
+  for (const host of ['bad', 'good']) {
+    for (let count = 0; count < 500; count++) {
+      pacer.wait(host, () => {
+        started.push(host)
+        if (host === 'good') pacer.refund(host)
+      })
+    }
+  }
+  const cancelled = (): void => void started.push('gone')
+  pacer.wait('gone', cancelled)
+  pacer.cancel('gone', cancelled)
+  await world.run({ forMs: 2_000 })
+  expect(started.slice(0, 4)).toEqual(['bad', 'good', 'bad', 'good'])
+  expect(started.filter((host) => host === 'good')).toHaveLength(500)
+  // A burst of 100, then 20 a second.
+  expect(started.filter((host) => host === 'bad').length).toBeCloseTo(140, -1)
+})

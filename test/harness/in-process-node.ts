@@ -1,0 +1,47 @@
+/** A node in this process on the real disk and network, for tests that need real TLS sockets. */
+import { MetricRegistry, nodeIo } from '../../src/io/index.ts'
+import type { Clock, Telemetry } from '../../src/io/index.ts'
+import { fromCommandLine, startNode } from '../../src/node/index.ts'
+import type { Settings } from './broker.ts'
+import { temporaryFolder } from './processes.ts'
+
+export interface InProcessNode {
+  /** `level event: message` */
+  readonly log: readonly string[]
+  port(listener: string): number
+  /** The value of the first sample that has these labels. */
+  metric(name: string, labels: Settings): number | undefined
+  stop(): Promise<void>
+}
+
+export async function startInProcess(
+  settings: Settings,
+  { clock, ...source }: { readonly clock?: Clock; readonly clusterId?: string } = {},
+): Promise<InProcessNode> {
+  const log: string[] = []
+  const telemetry: Telemetry = {
+    log: (level, event, message) => void log.push(`${level} ${event}: ${message}`),
+    metrics: new MetricRegistry(),
+  }
+  const all = {
+    'log.dirs': temporaryFolder('node'),
+    'log.flush.journal.bytes': '0',
+    'http.listener': '',
+    ...settings,
+  }
+  const given = fromCommandLine(Object.entries(all).map(([key, value]) => `${key}=${value}`))
+  const io = nodeIo()
+  const node = await startNode({ ...io, clock: clock ?? io.clock, telemetry }, [
+    { ...given, ...source },
+  ])
+  return {
+    log,
+    port: (listener) => node.kafka.find(({ name }) => name === listener)?.port ?? 0,
+    metric: (name, wanted) =>
+      [...telemetry.metrics.all()]
+        .flatMap((metric) => (metric.name === name ? [...metric.collect()] : []))
+        .find(({ labels }) => Object.entries(wanted).every(([key, it]) => labels?.[key] === it))
+        ?.value,
+    stop: () => node.stop(),
+  }
+}
