@@ -51,22 +51,25 @@ export class NodeTlsPeer implements TlsPeer {
       fail: (failure) => this.#fail(failure),
       secure: (socket, certificate) => {
         const events = this.#events
+        if (events === null) return void socket.destroy()
         this.#events = null
         socket.allowHalfOpen = true
         socket.disableRenegotiation()
         socket.once('error', (error: Error) => {
-          if (isTlsError(error)) events?.onViolation({ kind: 'protocol', reason: tlsReason(error) })
+          if (isTlsError(error)) events.onViolation({ kind: 'protocol', reason: tlsReason(error) })
         })
         const sink: ByteSink = { deliver: () => {} }
         receiveDecrypted(socket, sink)
-        events?.onSecure(new TlsConnection(socket, sink, certificate, this))
+        events.onSecure(new TlsConnection(socket, sink, certificate, this))
       },
     })
   }
 
   destroy(): void {
     this.#events = null
-    this.#raw.destroy()
+    // This may run inside a callback of OpenSSL. If the TCP socket closed before the TLS socket
+    // there, Node would free the TLS session while OpenSSL uses it, and the process would crash.
+    setImmediate(() => this.#raw.destroy())
   }
 
   #fail(failure: TlsFailure | null): void {
