@@ -35,7 +35,8 @@ export class NodeTlsPeer implements TlsPeer {
     })
     raw.once('readable', () => {
       const first = raw.read() as Buffer | null
-      if (first === null) return this.#fail(null)
+      // A socket without an address was reset before we accepted it.
+      if (first === null || this.remoteHost === '') return this.#fail(null)
       if (first[0] !== HANDSHAKE_RECORD) {
         return this.#fail({ kind: 'plaintext', reason: 'the client does not speak TLS' })
       }

@@ -56,6 +56,8 @@ function makeServer(
   }
   server.on('tlsClientError', (error, socket) => fail(socket, failureOf(error, socket)))
   server.on('secureConnection', (socket) => {
+    // Node 20 and 22 report bad bytes that came with the handshake even on a destroyed socket.
+    socket.on('error', () => {})
     const certificate = socket.getPeerX509Certificate()?.raw ?? null
     if (certificate !== null && !socket.authorized) fail(socket, badCertificate(socket))
     else if (certificate === null && clientAuth === 'required') fail(socket, NO_CERTIFICATE)
@@ -87,7 +89,7 @@ export async function tryHandshake(
   try {
     const outcome: HandshakeOutcome = {
       // With TLS 1.2 the server finishes first, so the client's verdict needs this byte.
-      secure: (socket) => socket.on('error', () => {}).write('.'),
+      secure: (socket) => socket.write('.'),
       fail: ({ reason }) => resolve(reason),
     }
     const served = client === null ? { ...server, clientAuth: 'none' as const } : server
