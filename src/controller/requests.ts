@@ -12,6 +12,8 @@ import {
   AlterPartitionReassignmentsResponse,
   AlterPartitionRequest,
   AlterPartitionResponse,
+  AlterUserScramCredentialsRequest,
+  AlterUserScramCredentialsResponse,
   AssignReplicasToDirsRequest,
   AssignReplicasToDirsResponse,
   ControllerRegistrationRequest,
@@ -55,6 +57,7 @@ import {
   refuseListReassignments,
 } from './partitions/reassignments.ts'
 import { refuseRegisterController, registerController } from './cluster/register-controller.ts'
+import { alterScramCredentials, refuseAlterScramCredentials } from './cluster/scram-credentials.ts'
 import { refuseUnregisterBroker, unregisterBroker } from './brokers/unregister-broker.ts'
 import { refuseUpdateFeatures, updateFeatures } from './cluster/update-features.ts'
 
@@ -152,6 +155,13 @@ export const controllerRequests = {
     ListPartitionReassignmentsResponse,
     (image, request) => ({ records: [], response: listPartitionReassignments(image, request) }),
     (_request, error) => refuseListReassignments(error),
+  ),
+  alterUserScramCredentials: asked(
+    'client',
+    AlterUserScramCredentialsRequest,
+    AlterUserScramCredentialsResponse,
+    alterScramCredentials,
+    refuseAlterScramCredentials,
   ),
   updateFeatures: asked(
     'client',

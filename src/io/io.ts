@@ -1,6 +1,7 @@
 import type { Clock } from './clock.ts'
 import type { Disk } from './disk.ts'
 import type { Entropy } from './entropy.ts'
+import type { FetchText } from './fetch-text.ts'
 import type { ListenOptions, Network } from './network.ts'
 import type { HttpHandler, HttpServer } from './node/network/http.ts'
 import type { Telemetry } from './telemetry.ts'
@@ -12,6 +13,18 @@ export interface Io {
   readonly network: Network
   readonly entropy: Entropy
   readonly telemetry: Telemetry
+  /** Runs PBKDF2 on the thread pool. If absent, as in the simulator, callers compute it at once. */
+  readonly pbkdf2?: (
+    password: string,
+    salt: Buffer,
+    iterations: number,
+    keyBytes: number,
+    digest: string,
+  ) => Promise<Buffer>
+  /** Absent in the simulator. */
+  readonly fetchText?: FetchText
+  /** The process's environment variables. Absent in the simulator. */
+  readonly environment?: Readonly<Record<string, string | undefined>>
   /** The container's memory limit, or the machine's memory. Absent if unknown. */
   readonly memoryBytesMax?: number
   /**

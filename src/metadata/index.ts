@@ -1,6 +1,10 @@
 export { brokerConfig, brokerConfigNames, brokerConfigs } from './configs/broker/broker-configs.ts'
 export type { BrokerConfigName, BrokerConfigValue } from './configs/broker/broker-configs.ts'
-export { checkBrokerConfigs, checkDynamicBrokerConfigs } from './configs/checks/broker-check.ts'
+export {
+  checkBrokerConfigs,
+  checkDynamicBrokerConfigs,
+  mayBeSecret,
+} from './configs/checks/broker-check.ts'
 export type { CheckedBrokerConfigs } from './configs/checks/broker-check.ts'
 export { BrokerSettings } from './configs/broker-settings.ts'
 export type { KeyLookup } from './configs/broker-settings.ts'

@@ -4,3 +4,4 @@ export { ConfigError, fromCommandLine, fromFile } from './config/server-properti
 export type { PropertySource } from './config/server-properties.ts'
 export { StartGivenUp, startNode } from './start-node.ts'
 export type { RunningNode } from './running-node.ts'
+export { withProvidedValues } from './config/provided.ts'

@@ -34,6 +34,7 @@ import type { NodeConfig } from './config/node-config.ts'
 import type { Membership, NodeCore } from './node-core.ts'
 import { nodeReport, replicasOf } from './reports/node-report.ts'
 import { openLogs } from './storage/open-logs.ts'
+import { withProvidedValues } from './config/provided.ts'
 import { refuseNewNode } from './config/refusals.ts'
 import type { RunningNode } from './running-node.ts'
 import type { PropertySource } from './config/server-properties.ts'
@@ -67,7 +68,7 @@ export async function startNode(
   const logging: Io = { ...seams, telemetry: events.over(telemetry) }
   const io: Io = { ...logging, network: loggingTlsFailures(logging) }
   const startedMs = io.clock.monotonicMs()
-  const config = readNodeConfig(sources)
+  const config = readNodeConfig(withProvidedValues(sources, io))
   refuseNewNode(io, config)
   for (const warning of [...config.warnings, ...listenerKeyWarnings(config)]) {
     io.telemetry.log('warn', 'config.ignored', warning)
@@ -132,6 +133,7 @@ async function assemble(
   const settled = unlessFailed(started, Promise.race([failed.promise, refusal]))
   kafka = await reportWhileWaiting(io, () => waitingReason(core), settled)
   if (security.tls.isUsed) await security.tls.startServing()
+  security.sasl.startServing(core.metadata, identity.clusterId)
   core.server.serve()
   phase = 'serving'
   const startedInMs = io.clock.monotonicMs() - startedMs

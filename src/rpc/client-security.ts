@@ -4,4 +4,23 @@ import type { TlsClientOptions } from '../io/index.ts'
 export interface ClientSecurity {
   /** Null: plain text. */
   readonly tls: TlsClientOptions | null
+  /** Default: no login. */
+  readonly sasl?: ClientSasl | null
+}
+
+/** The client's side of a SASL mechanism. */
+export interface ClientMechanism {
+  readonly mechanism: string
+  /** Runs one login. `send` delivers a message and resolves with the server's reply. */
+  logIn(send: (message: Buffer) => Promise<Buffer>): Promise<void>
+}
+
+export interface ClientSasl extends ClientMechanism {
+  /** Null if a token names the user. */
+  readonly user: string | null
+  /** The keys that this was read from, secrets included. A worker thread can read them again. */
+  readonly settings: Readonly<Record<string, string | undefined>>
+  /** The same credential as the value of an HTTP `Authorization` header. */
+  httpAuthorization(): Promise<string>
+  onFailure?(error: Error): void
 }

@@ -26,6 +26,8 @@ export interface FrameProblem {
 export class FrameReader {
   /** Longer frames are refused. The limit may be raised after the client has authenticated. */
   sizeBytesMax: number
+  /** The most that a frame's buffer may exceed the bytes received. If finite, no pool is used. */
+  spareBytesMax = Infinity
   #header = Buffer.allocUnsafe(4)
   #headerBytes = 0
   #frame: Buffer | null = null
@@ -63,12 +65,13 @@ export class FrameReader {
   /**
    * Takes the next bytes of the stream and calls `onFrame` for each frame that they complete.
    * `chunk` is copied. If a problem is returned, the frame boundaries are lost and the caller must
-   * close the connection.
+   * close the connection. More than `framesMax` frames are such a problem.
    */
-  push(chunk: Buffer, onFrame: (frame: Buffer) => void): FrameProblem | null {
+  push(chunk: Buffer, onFrame: (frame: Buffer) => void, framesMax = Infinity): FrameProblem | null {
     this.#receivedBytes += chunk.length
     let position = 0
-    while (position < chunk.length) {
+    for (let count = 0; position < chunk.length; count += 1) {
+      if (count >= framesMax) return { kind: 'length', message: 'Cannot queue so many requests' }
       if (this.#headerBytes < 4) {
         position = this.#takeHeader(chunk, position)
         if (this.#headerBytes < 4) return null
@@ -98,7 +101,7 @@ export class FrameReader {
     this.#frameLength = length
     this.#frameBytes = 0
     const trusted = Math.max(FIRST_ALLOCATION_BYTES, this.#receivedBytes)
-    this.#frame = this.#allocate(Math.min(length, trusted))
+    this.#frame = this.#allocate(Math.min(length, trusted, this.spareBytesMax))
     return null
   }
 
@@ -107,9 +110,9 @@ export class FrameReader {
     let frame = this.#frame as Buffer
     if (this.#frameBytes + take > frame.length) {
       const growth = frame.length < LARGE_FRAME_BYTES ? 2 : LARGE_GROWTH
-      const grown = this.#allocate(
-        Math.min(this.#frameLength, Math.max(frame.length * growth, this.#frameBytes + take)),
-      )
+      const needed = this.#frameBytes + take
+      const wanted = Math.max(frame.length * growth, needed)
+      const grown = this.#allocate(Math.min(this.#frameLength, wanted, needed + this.spareBytesMax))
       frame.copy(grown, 0, 0, this.#frameBytes)
       this.#buffers?.give(frame)
       frame = this.#frame = grown
@@ -120,6 +123,7 @@ export class FrameReader {
   }
 
   #allocate(sizeBytes: number): Buffer {
+    if (this.spareBytesMax !== Infinity) return Buffer.allocUnsafeSlow(sizeBytes)
     return this.#buffers?.take(sizeBytes) ?? Buffer.allocUnsafe(sizeBytes)
   }
 

@@ -14,13 +14,21 @@ import {
   encodeRequest,
   errorCodes,
   openResponse,
+  SaslAuthenticateRequest,
+  SaslHandshakeRequest,
 } from '../protocol/index.ts'
 import { WireError } from '../wire/index.ts'
 import type { Decoded, Message } from '../wire/index.ts'
-import type { ClientSecurity } from './client-security.ts'
+import type { ClientSasl, ClientSecurity } from './client-security.ts'
 import { FrameReader } from './frame-reader.ts'
+import { logIn } from './sasl-login.ts'
 
-export type RpcErrorCode = 'CLOSED' | 'TIMED_OUT' | 'BAD_RESPONSE' | 'UNSUPPORTED_VERSION'
+export type RpcErrorCode =
+  | 'CLOSED'
+  | 'TIMED_OUT'
+  | 'BAD_RESPONSE'
+  | 'UNSUPPORTED_VERSION'
+  | 'LOGIN_FAILED'
 
 /**
  * A request that got no usable answer. Whether it took effect is unknown, except with
@@ -66,6 +74,10 @@ export interface SendOptions {
  */
 const FIRST_CORRELATION_ID = INT32_MAX - 2
 
+/** The first request after this share of a session's lifetime renews the session (KIP-368). */
+const RENEWAL_SHARE = 0.8
+const LOGIN_KEYS = new Set([SaslHandshakeRequest.key, SaslAuthenticateRequest.key])
+
 interface Waiting {
   readonly correlationId: number
   readonly timer: Timer
@@ -86,6 +98,10 @@ export class NodeConnection {
   #versions: Versions = new Map()
   #features: Decoded<typeof ApiVersionsResponse> | null = null
   #correlationId = FIRST_CORRELATION_ID
+  /** Monotonic time at which the session is due for renewal. */
+  #renewAtMs = Infinity
+  /** The requests that wait for a renewal; null unless one is running. */
+  #held: Array<[frame: Buffer[], waiting: Waiting | null]> | null = null
   #closed: RpcError | null = null
   #onClosed: () => void = () => {}
 
@@ -108,7 +124,7 @@ export class NodeConnection {
     })
   }
 
-  /** Connects and agrees on versions. Rejects with {@link RpcError} or NetworkError. */
+  /** Connects, agrees on versions and logs in. Rejects with {@link RpcError} or NetworkError. */
   static async connect(options: NodeConnectionOptions): Promise<NodeConnection> {
     const { network, security } = options
     const tls = security?.tls
@@ -116,6 +132,9 @@ export class NodeConnection {
     const node = new NodeConnection(connection, options)
     try {
       await node.#agreeOnVersions()
+      // An unformatted voter serves no API, so there is nothing to log in to.
+      if (security?.sasl && node.#versions.size > 0)
+        await node.#logIn(security.sasl, options.timeoutMs)
     } catch (error) {
       node.close()
       throw error
@@ -206,8 +225,9 @@ export class NodeConnection {
           reject(error)
         }
       }
-      this.#waiting.push({ correlationId, timer, isTransient: take !== null, settle, reject })
-      this.#connection.write(frame)
+      const waiting = { correlationId, timer, isTransient: take !== null, settle, reject }
+      if (LOGIN_KEYS.has(request.key)) this.#write(frame, waiting)
+      else this.#writeInSession(frame, waiting, timeoutMs)
     })
   }
 
@@ -216,13 +236,58 @@ export class NodeConnection {
     const version = this.versionOf(request)
     if (version === null || this.#closed !== null) return
     const header = { correlationId: this.#nextCorrelationId(), clientId: this.#options.clientId }
-    this.#connection.write(encodeRequest(request, version, header, draft))
+    this.#writeInSession(
+      encodeRequest(request, version, header, draft),
+      null,
+      this.#options.timeoutMs,
+    )
   }
 
   close(): void {
     this.#fail(
       new RpcError('CLOSED', `The connection to ${this.host}:${this.port} was closed here`),
     )
+  }
+
+  #write(frame: Buffer[], waiting: Waiting | null): void {
+    if (waiting !== null) this.#waiting.push(waiting)
+    this.#connection.write(frame)
+  }
+
+  /** Renews the session first if that is due. A server accepts no other request during a login. */
+  #writeInSession(frame: Buffer[], waiting: Waiting | null, timeoutMs: number): void {
+    const { security, clock } = this.#options
+    if (this.#held === null && security?.sasl && clock.monotonicMs() >= this.#renewAtMs) {
+      this.#held = []
+      this.#logIn(security.sasl, timeoutMs).then(
+        () => {
+          for (const request of this.#held ?? []) this.#write(...request)
+          this.#held = null
+        },
+        (error: RpcError) => this.#fail(error),
+      )
+    }
+    if (this.#held === null) this.#write(frame, waiting)
+    else this.#held.push([frame, waiting])
+  }
+
+  async #logIn(sasl: ClientSasl, timeoutMs: number): Promise<void> {
+    try {
+      const lifetimeMs = await logIn(sasl, (request, response, draft) =>
+        this.send(request, response, draft, { timeoutMs }),
+      )
+      // If a renewal came too early for the server, the next request tries again.
+      if (lifetimeMs !== null)
+        this.#renewAtMs = this.#options.clock.monotonicMs() + lifetimeMs * RENEWAL_SHARE
+      else if (this.#held === null)
+        throw new Error('the listener does not use SASL. Check security.protocol')
+    } catch (error) {
+      if (error instanceof RpcError) throw error
+      const message = `Cannot log in to ${this.host}:${this.port} with ${sasl.mechanism}: ${(error as Error).message}`
+      const failure = new RpcError('LOGIN_FAILED', message)
+      sasl.onFailure?.(failure)
+      throw failure
+    }
   }
 
   #nextCorrelationId(): number {
@@ -278,7 +343,8 @@ export class NodeConnection {
     if (this.#closed !== null) return
     this.#closed = error
     this.#connection.destroy()
-    for (const waiting of this.#waiting.splice(0)) {
+    const held = (this.#held?.splice(0) ?? []).flatMap(([, waiting]) => waiting ?? [])
+    for (const waiting of [...this.#waiting.splice(0), ...held]) {
       waiting.timer.cancel()
       waiting.reject(error)
     }

@@ -3,12 +3,14 @@ import { securityProtocolIds } from '../metadata/index.ts'
 import type { KeyLookup } from '../metadata/index.ts'
 import type { ClientSecurity } from '../rpc/index.ts'
 import { SecurityConfigError } from './config-error.ts'
+import { readClientSasl } from './sasl/client-settings.ts'
+import type { LoginIo } from './sasl/client-settings.ts'
+import { usesSasl } from './sasl/listener-settings.ts'
 import { readClientTls, usesTls } from './tls/settings.ts'
 import { StoreReader } from './tls/stores/store-reader.ts'
-import type { StoreFiles } from './tls/stores/store-reader.ts'
 
 /** Throws {@link SecurityConfigError}. */
-export function readClientSecurity(lookup: KeyLookup, disk: StoreFiles): ClientSecurity {
+export function readClientSecurity(lookup: KeyLookup, io: LoginIo): ClientSecurity {
   const protocol = (lookup('security.protocol') ?? 'PLAINTEXT').trim().toUpperCase()
   const known = Object.keys(securityProtocolIds)
   if (!known.includes(protocol)) {
@@ -16,5 +18,8 @@ export function readClientSecurity(lookup: KeyLookup, disk: StoreFiles): ClientS
       `Cannot set security.protocol: found '${protocol}', wanted one of ${known.join(', ')}`,
     )
   }
-  return { tls: usesTls(protocol) ? readClientTls(lookup, new StoreReader(disk)) : null }
+  return {
+    tls: usesTls(protocol) ? readClientTls(lookup, new StoreReader(io.disk)) : null,
+    sasl: usesSasl(protocol) ? readClientSasl(lookup, io) : null,
+  }
 }

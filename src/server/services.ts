@@ -19,6 +19,7 @@ import type { FetchSessions, Partitions, RefusedBatches } from '../replication/i
 import type { Authorizer } from '../security/acls/index.ts'
 import type { Decoded, Draft } from '../wire/index.ts'
 import type { ProducerIds } from './producer-ids.ts'
+import type { ListenerSasl } from './sasl/authenticator.ts'
 import type { Verifier } from './transactions/verifier.ts'
 import type { ListenerTls } from './tls/tls-handshakes.ts'
 
@@ -56,6 +57,7 @@ export interface ListenerAddress {
 export interface ListenerSecurity {
   readonly protocol: SecurityProtocol
   readonly tls: ListenerTls | null
+  readonly sasl?: ListenerSasl | null
 }
 
 /** The services that handlers can use on every node, whatever its roles. */

@@ -1,9 +1,17 @@
 import { existsSync } from 'node:fs'
 import type { Command } from 'commander'
 import { nodeIo } from '../../io/index.ts'
-import { metadataVersionName } from '../../metadata/index.ts'
-import { fromCommandLine, fromEnvironment, readFormatNode } from '../../node/index.ts'
+import type { Io } from '../../io/index.ts'
+import { metadataRecord, metadataVersionName } from '../../metadata/index.ts'
+import type { MetadataRecord } from '../../metadata/index.ts'
+import {
+  fromCommandLine,
+  fromEnvironment,
+  readFormatNode,
+  withProvidedValues,
+} from '../../node/index.ts'
 import { formatDirectories, planFormat } from '../../quorum/index.ts'
+import { readScramArgument, SCRAM_SINCE } from '../../security/sasl/index.ts'
 import { collect } from '../collect.ts'
 import { examples, printJson, printText, tellingFailure, withFormat } from '../command-kit.ts'
 import type { FormatOptions } from '../command-kit.ts'
@@ -19,6 +27,7 @@ interface Options extends FormatOptions {
   readonly initialControllers?: string | boolean
   readonly ignoreFormatted?: boolean
   readonly releaseVersion?: string
+  readonly addScram?: readonly string[]
   readonly feature?: readonly string[]
 }
 
@@ -39,6 +48,11 @@ export function register(program: Command): void {
     .option('-g, --ignore-formatted', 'leave directories alone that are formatted already')
     .option('-r, --release-version <version>', 'the levels of that release, such as 4.3')
     .option('-f, --feature <name=level>', 'one level; may be repeated', collect)
+    .option(
+      '-S, --add-scram <credential>',
+      "a first user: 'SCRAM-SHA-256=[name=USER,password=PASSWORD]'; may be repeated",
+      collect,
+    )
     .addHelpText(
       'after',
       examples(
@@ -63,7 +77,8 @@ async function format(options: Options): Promise<void> {
     )
   }
   const files = config === undefined ? [] : [readServerProperties(config)]
-  const node = readFormatNode([...files, environment, fromCommandLine(set)])
+  const io = nodeIo()
+  const node = readFormatNode(withProvidedValues([...files, environment, fromCommandLine(set)], io))
   if (node.standsAlone && initialControllers !== undefined) {
     throw new UsageError(
       'Cannot format a node of a cluster without process.roles: give its configuration by --config, --set or the environment',
@@ -79,13 +94,25 @@ async function format(options: Options): Promise<void> {
     features: options.feature ?? [],
   })
   if (typeof plan === 'string') throw new UsageError(plan)
-  const directories = await formatDirectories(nodeIo(), plan)
+  const level = plan.features?.get('metadata.version') ?? 0
+  const records = await Promise.all(
+    (options.addScram ?? []).map((it) => scramRecord(it, level, io)),
+  )
+  const directories = await formatDirectories(io, { ...plan, records })
   if (options.format === 'json') return printJson({ clusterId, nodeId: plan.nodeId, directories })
-  const version = metadataVersionName(plan.features?.get('metadata.version') ?? 0)
+  const version = metadataVersionName(level)
   for (const { path, directoryId, isNew } of directories) {
     const text = isNew
       ? `Formatted ${path} for node ${plan.nodeId}, directory ${directoryId}, metadata.version ${version}`
       : `Left ${path} as it is: formatted already, directory ${directoryId ?? 'without an id, which it gets at its first start'}`
     printText(text)
   }
+}
+
+async function scramRecord(text: string, metadataVersion: number, io: Io): Promise<MetadataRecord> {
+  if (metadataVersion < SCRAM_SINCE)
+    throw new UsageError('Cannot use --add-scram: it needs metadata.version 3.5-IV2 or later')
+  const credential = await readScramArgument(text, io)
+  if (typeof credential === 'string') throw new UsageError(`Cannot read --add-scram: ${credential}`)
+  return metadataRecord('userScramCredential', credential)
 }

@@ -27,6 +27,7 @@ import type { Message } from '../../wire/index.ts'
 import { bytesToJson } from '../text/json-lines.ts'
 import type { RecordKind } from './file-kind.ts'
 import type { Item } from './item.ts'
+import { HIDDEN, withoutSecrets } from './secrets.ts'
 
 /**
  * Returns the decoder for this kind of record. A record that fails to decode is shown raw, with the
@@ -38,7 +39,9 @@ export function recordDecoder(kind: RecordKind): (record: RecordView, header: Ba
     try {
       return isControl(header) ? controlItem(record) : show(record)
     } catch (error) {
-      return { ...plainItem(record), problem: (error as Error).message }
+      // The raw bytes of a metadata record may hold a secret.
+      const hidden = kind === 'metadata' && { payload: HIDDEN }
+      return { ...plainItem(record), ...hidden, problem: (error as Error).message }
     }
   }
 }
@@ -59,7 +62,13 @@ function plainItem({ offset, timestampMs, key, value, headers }: RecordView): It
 function metadataItem({ offset, timestampMs, value }: RecordView): Item {
   if (value === null) throw new Error('a metadata record without a value')
   const record = decodeRecord(value)
-  return { kind: 'record', offset, ts: timestampMs, type: record.type, value: record.value }
+  return {
+    kind: 'record',
+    offset,
+    ts: timestampMs,
+    type: record.type,
+    value: withoutSecrets(record),
+  }
 }
 
 /** Schemas of control records by type. */

@@ -1,9 +1,12 @@
 /** The five seams on Node.js: the only code that touches the real world. */
+import { pbkdf2 } from 'node:crypto'
+import { promisify } from 'node:util'
 import type { Io } from '../io.ts'
 import { LogLimiter } from '../log-limiter.ts'
 import { nodeClock } from './clock.ts'
 import { nodeDisk } from './disk/disk.ts'
 import { nodeEntropy } from './entropy.ts'
+import { nodeFetchText } from './fetch-text.ts'
 import { memoryBytesMax } from './process/limits.ts'
 import { nodeNetwork } from './network/network.ts'
 import { nodeTelemetry } from './telemetry.ts'
@@ -39,6 +42,9 @@ export function nodeIo(options: NodeIoOptions = {}): Io {
     network,
     entropy: nodeEntropy,
     telemetry,
+    pbkdf2: promisify(pbkdf2),
+    fetchText: nodeFetchText,
+    environment: process.env,
     memoryBytesMax: memoryBytesMax(),
   }
 }

@@ -53,21 +53,9 @@ const withoutEffect: ReadonlySet<string> = new Set<BrokerConfigName>([
   'replication.quota.window.size.seconds',
   'alter.log.dirs.replication.quota.window.num',
   'alter.log.dirs.replication.quota.window.size.seconds',
-  // Security.
-  'connections.max.reauth.ms',
-  'connection.failed.authentication.delay.ms',
-  'principal.builder.class',
-  'sasl.enabled.mechanisms',
-  'sasl.mechanism.inter.broker.protocol',
-  'sasl.mechanism.controller.protocol',
-  'sasl.jaas.config',
-  'sasl.server.callback.handler.class',
-  'sasl.client.callback.handler.class',
-  'sasl.login.callback.handler.class',
-  'sasl.login.class',
+  // Security: tokens are renewed on demand, and Node.js has no Java security providers.
   'sasl.login.refresh.buffer.seconds',
   'sasl.login.refresh.min.period.seconds',
-  'sasl.server.max.receive.size',
   'ssl.secure.random.implementation',
   // Quorum and cluster.
   'cordoned.log.dirs',

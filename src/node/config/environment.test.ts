@@ -159,11 +159,10 @@ describe("variables of bitnami's image", () => {
     expect(refusals).toEqual([expect.stringContaining(`(${name})`)])
   })
 
-  test('that open a listener with SASL are refused', () => {
+  test('can open a listener with SASL', () => {
     const map = 'CONTROLLER:PLAINTEXT,PLAINTEXT:SASL_PLAINTEXT'
-    expect(() => start({ ...BITNAMI, KAFKA_CFG_LISTENER_SECURITY_PROTOCOL_MAP: map })).toThrow(
-      'SASL_PLAINTEXT is not served',
-    )
+    const { listeners } = start({ ...BITNAMI, KAFKA_CFG_LISTENER_SECURITY_PROTOCOL_MAP: map })
+    expect(listeners.protocols.get('PLAINTEXT')).toBe('SASL_PLAINTEXT')
   })
 })
 

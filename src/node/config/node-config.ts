@@ -84,14 +84,6 @@ function readMerged(sources: readonly PropertySource[], variables: Variables): N
   const roles = settings.get('process.roles') ?? ['broker', 'controller']
   const [isBroker, isController] = [roles.includes('broker'), roles.includes('controller')]
   const { plan } = planListeners(settings)
-  const insecure = plan.listeners.find(({ securityProtocol }) =>
-    securityProtocol.startsWith('SASL'),
-  )
-  if (insecure !== undefined) {
-    throw new ConfigError(
-      `Cannot open listener ${insecure.name}: ${insecure.securityProtocol} is not served by this version, only PLAINTEXT and SSL`,
-    )
-  }
   const problem = authorizerProblem(settings, plan)
   if (problem !== null) throw new ConfigError(problem)
   // HTTP opens later, but a mistake in it must be known before anything is written.

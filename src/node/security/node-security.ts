@@ -7,6 +7,7 @@ import type { ClientSecurity } from '../../rpc/index.ts'
 import { usesTls } from '../../security/tls/index.ts'
 import type { ListenerAddress } from '../../server/index.ts'
 import type { NodeConfig } from '../config/node-config.ts'
+import { NodeSasl } from './node-sasl.ts'
 import { NodeTls } from './node-tls.ts'
 import { ignoresClientAuth } from './tls-sides.ts'
 import type { TlsUse } from './tls-sides.ts'
@@ -15,6 +16,7 @@ const LOG_EVERY_MS = 60_000
 
 export interface NodeSecurity {
   readonly tls: NodeTls
+  readonly sasl: NodeSasl
   /** For the inter-broker listener of other brokers. */
   readonly toBrokers: ClientSecurity
   /** For the first of `controller.listener.names`. */
@@ -27,20 +29,27 @@ export interface NodeSecurity {
 export function nodeSecurity(io: Io, config: NodeConfig): NodeSecurity {
   const { interBrokerName, controllerNames } = config.listeners
   const tls = new NodeTls(io, config.settings)
+  const sasl = new NodeSasl(io, config)
   const towards = (name: string): ClientSecurity => ({
+    sasl: sasl.client(name),
     get tls() {
       return tls.client(name)
     },
   })
   return {
     tls,
+    sasl,
     toBrokers: towards(interBrokerName),
     toControllers: towards(controllerNames[0] ?? ''),
     secured: ({ name, host, port, securityProtocol: protocol }) => ({
       name,
       host,
       port,
-      security: { protocol, tls: usesTls(protocol) ? tls.server(name) : null },
+      security: {
+        protocol,
+        tls: usesTls(protocol) ? tls.server(name) : null,
+        sasl: sasl.server(name),
+      },
     }),
   }
 }

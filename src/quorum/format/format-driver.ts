@@ -45,6 +45,8 @@ export interface FormatOptions {
   readonly directoryId?: Uuid
   /** Default: the levels of a new cluster. */
   readonly features?: FeatureLevels
+  /** Further records for the start of the metadata log, such as the first users. */
+  readonly records?: readonly MetadataRecord[]
   /**
    * `--ignore-formatted`: directories that are formatted stay as they are, and only the others are
    * done.
@@ -145,7 +147,12 @@ async function formatDirectory(
   await syncAncestors(disk, path)
   if (path === options.metadataLogDir) {
     const features = options.features ?? NEW_CLUSTER_LEVELS
-    await replaceFile(disk, path, BOOTSTRAP_FILE, encodeBootstrapFile(features, nowMs))
+    await replaceFile(
+      disk,
+      path,
+      BOOTSTRAP_FILE,
+      encodeBootstrapFile(features, options.records ?? [], nowMs),
+    )
     const voters = standalone === null ? initialVoters : soleVoter(nodeId, directoryId, standalone)
     if (voters !== null) {
       const dir = `${path}/${METADATA_LOG_DIRECTORY}`

@@ -47,9 +47,15 @@ function rank(name: string): string {
 }
 
 /** Content of `bootstrap.checkpoint`: the records for the first leader to write. */
-export function encodeBootstrapFile(levels: FeatureLevels, nowMs: number): Generator<Buffer> {
+export function encodeBootstrapFile(
+  levels: FeatureLevels,
+  others: readonly MetadataRecord[],
+  nowMs: number,
+): Generator<Buffer> {
   const metadataVersion = levels.get(METADATA_VERSION) ?? METADATA_VERSION_LATEST
-  const values = featureRecords(levels).map((record) => encodeRecord(record, metadataVersion))
+  const values = [...featureRecords(levels), ...others].map((record) =>
+    encodeRecord(record, metadataVersion),
+  )
   return encodeSnapshot({ epoch: 0, lastContainedLogTimestampMs: 0, nowMs, facts: noFacts, values })
 }
 

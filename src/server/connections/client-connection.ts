@@ -12,6 +12,7 @@ import type { Clock, Connection } from '../../io/index.ts'
 import { FrameReader } from '../../rpc/index.ts'
 import type { FrameProblem } from '../../rpc/index.ts'
 import type { Session } from '../../security/index.ts'
+import type { Authenticator, Guarded } from '../sasl/authenticator.ts'
 import { AnswerMemory } from './answer-memory.ts'
 import type { MemoryBudget, MemoryShare } from './memory-budget.ts'
 import type { Turns } from './turns.ts'
@@ -25,6 +26,11 @@ const UNREAD_RESPONSE_BYTES_MAX = 1024 * 1024
  * buffers as much for each connection anyway.
  */
 const FRAME_BYTES_ALWAYS = 16 * 1024
+/** Until a client has logged in, these limit the memory it takes beyond the bytes that it sent. */
+const STRANGER_SPARE_BYTES = 32 * 1024
+const STRANGER_QUEUE_MAX = 16
+/** Stands in for a problem when the authenticator ends the connection. */
+const FINISHED = new WireError('The login has failed or expired')
 
 /** A started request, as the dispatcher returns it to the connection. */
 export interface Exchange {
@@ -45,6 +51,8 @@ export interface ClientConnectionOptions {
   readonly connection: Connection
   /** Who the client is before any SASL exchange. */
   readonly session: Session
+  /** Only on SASL listeners. */
+  readonly authenticate?: ((connection: Guarded) => Authenticator) | null | undefined
   readonly clock: Clock
   readonly budget: MemoryBudget
   readonly turns: Turns
@@ -81,6 +89,7 @@ export class ClientConnection {
   readonly #options: ClientConnectionOptions
   readonly #connection: Connection
   readonly #reader: FrameReader
+  readonly #authenticator: Authenticator | undefined
   readonly #memory: MemoryShare
   /** Requests under way, oldest first. */
   readonly #slots: Slot[] = []
@@ -107,13 +116,14 @@ export class ClientConnection {
     this.remotePort = options.connection.remotePort
     this.lastActiveMs = options.clock.monotonicMs()
     this.#reader = new FrameReader(options.frameBytesMax, options.buffers)
+    this.#authenticator = options.authenticate?.(this)
     options.connection.onData((chunk) => this.#onData(chunk))
     options.connection.onDrain(() => this.#onDrain())
     options.connection.onClose(() => this.#onClose())
   }
 
   get session(): Session {
-    return this.#options.session
+    return this.#authenticator?.session ?? this.#options.session
   }
 
   /** Monotonic start time of the incomplete frame. Null if there is none or reading is paused. */
@@ -148,6 +158,18 @@ export class ClientConnection {
     return () => this.#closeHandlers.delete(handler)
   }
 
+  /** See {@link Guarded}. */
+  limitFrames(sizeBytesMax: number | null): void {
+    this.#reader.sizeBytesMax = sizeBytesMax ?? this.#options.frameBytesMax
+    this.#reader.spareBytesMax = sizeBytesMax === null ? Infinity : STRANGER_SPARE_BYTES
+  }
+
+  /** See {@link Guarded}. */
+  finish(): void {
+    this.#queue.length = 0
+    this.#problem = FINISHED
+  }
+
   /** Ends the connection at once; nothing more is sent. */
   destroy(): void {
     this.#connection.destroy()
@@ -159,11 +181,14 @@ export class ClientConnection {
     const now = this.#options.clock.monotonicMs()
     this.lastActiveMs = now
     if (!this.#reader.isInsideFrame) this.#frameStartedMs = now
-    const problem = this.#reader.push(chunk, (frame) => {
+    const isStranger = this.#authenticator?.isOpen === false
+    const framesMax = isStranger ? STRANGER_QUEUE_MAX - this.#queue.length : Infinity
+    const onFrame = (frame: Buffer): void => {
       this.#frameStartedMs = now
       this.#memory.addRequest(frame.length)
       this.#queue.push(frame)
-    })
+    }
+    const problem = this.#reader.push(chunk, onFrame, framesMax)
     this.#memory.setArriving(this.#reader.isInsideFrame ? this.#reader.frameBytes : 0)
     this.#problem = problem
     this.#pump()
@@ -250,7 +275,8 @@ export class ClientConnection {
     const memory = new AnswerMemory(this.#memory, this.#options.buffers)
     let exchange: Exchange
     try {
-      exchange = this.#options.start(frame, this, memory)
+      const response = this.#authenticator?.intercept(frame)
+      exchange = response ? { overlaps: false, response } : this.#options.start(frame, this, memory)
     } catch (error) {
       this.#queue.length = 0
       this.#problem = asProblem(error)
@@ -323,8 +349,11 @@ export class ClientConnection {
   /** Ends the connection; what is written already still goes out. */
   #close(problem: FrameProblem | Error): void {
     if (this.#isOver) return
-    this.#options.onProblem(this, problem)
-    if (this.#connection.bufferedBytes === 0) return this.destroy()
+    const isBug = problem instanceof Error && !(problem instanceof WireError)
+    if (this.#authenticator?.isOpen === false && !isBug) this.#authenticator.report(problem.message)
+    else this.#options.onProblem(this, problem)
+    // A reset could discard the response that tells the client why its login failed.
+    if (problem !== FINISHED && this.#connection.bufferedBytes === 0) return this.destroy()
     this.#noteUnread()
     this.#end()
     this.#connection.end()

@@ -13,6 +13,7 @@ import type { Exchange } from './client-connection.ts'
 import type { FrameProblem } from '../../rpc/index.ts'
 import type { MemoryBudget } from './memory-budget.ts'
 import type { Turns } from './turns.ts'
+import { Authenticator } from '../sasl/authenticator.ts'
 import type { ListenerSecurity } from '../services.ts'
 import { TlsHandshakes } from '../tls/tls-handshakes.ts'
 
@@ -75,7 +76,8 @@ export class Listener {
         ...options,
         protocol,
         tls,
-        onSecure: (connection, principal) => this.#serve(connection, principal),
+        onSecure: (connection, principal, acceptedMs) =>
+          this.#serve(connection, principal, acceptedMs),
         onClosed: (host) => this.#release(host),
       })
   }
@@ -142,12 +144,14 @@ export class Listener {
   }
 
   /** @param principal of the client's certificate, if that names the client */
-  #serve(connection: Connection, principal: string | null): void {
+  #serve(connection: Connection, principal: string | null, acceptedMs?: number): void {
+    const { sasl } = this.#options.security
     const { limits, io, budget, turns, buffers } = this.#options
     const anonymous = anonymousSession(this.name, connection.remoteHost)
     const client = new ClientConnection({
       connection,
       session: principal === null ? anonymous : { ...anonymous, principal, proof: 'certificate' },
+      authenticate: sasl && ((it) => new Authenticator(sasl, io.clock, it, anonymous, acceptedMs)),
       clock: io.clock,
       budget,
       turns,

@@ -1,7 +1,9 @@
 import { fetchMetadata } from './01-fetch-metadata.ts'
+import { saslHandshake } from './17-sasl-handshake.ts'
 import { apiVersions } from './18-api-versions.ts'
 import { describeAcls } from './29-describe-acls.ts'
 import { describeConfigs } from './32-describe-configs.ts'
+import { saslAuthenticate } from './36-sasl-authenticate.ts'
 import { vote } from './52-vote.ts'
 import { beginQuorumEpoch } from './53-begin-quorum-epoch.ts'
 import { endQuorumEpoch } from './54-end-quorum-epoch.ts'
@@ -38,6 +40,8 @@ export const controllerHandlers: readonly Handler<ControllerServices>[] = author
   endQuorumEpoch,
   fetchSnapshot,
   updateRaftVoter,
+  saslHandshake,
+  saslAuthenticate,
   apiVersions,
   describeAcls,
   describeConfigs,

@@ -8,6 +8,7 @@ import { offsetConfigs } from './offsets.ts'
 import { quorumConfigs } from './quorum.ts'
 import { quotaConfigs } from './quotas.ts'
 import { brokerReplicationConfigs } from './replication.ts'
+import { oauthConfigs } from './oauth.ts'
 import { securityConfigs } from './security.ts'
 import { sslConfigs } from './ssl.ts'
 import { topicDefaultConfigs } from './topics.ts'
@@ -31,6 +32,7 @@ export const brokerConfigs = {
   ...transactionConfigs,
   ...quotaConfigs,
   ...securityConfigs,
+  ...oauthConfigs,
   ...sslConfigs,
 }
 

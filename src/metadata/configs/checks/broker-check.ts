@@ -2,6 +2,7 @@ import { brokerConfig } from '../broker/broker-configs.ts'
 import { withoutListenerPrefix } from '../broker/listener-keys.ts'
 import { checkBrokerRelations, checkLogTimes, warnOfContradictions } from './broker-relations.ts'
 import { BrokerSettings } from '../broker-settings.ts'
+import { isSensitive } from '../definition.ts'
 import type { ConfigDefinition } from '../definition.ts'
 import { foreignKey } from './foreign-keys.ts'
 import { planListeners } from '../listeners.ts'
@@ -54,6 +55,12 @@ export function checkBrokerConfigs(
     refusals: others.refusals,
     warnings: [...others.warnings, ...warnings.map(tell)],
   }
+}
+
+/** True for passwords, and for unknown keys, because those may hold passwords too. */
+export function mayBeSecret(key: string): boolean {
+  const definition = definitionOf(key)
+  return definition === undefined || isSensitive(definition)
 }
 
 /** The declaration behind a key, with or without a listener's prefix. */

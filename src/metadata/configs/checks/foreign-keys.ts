@@ -20,7 +20,7 @@ const OTHER_FEATURES = `
   remote. rlmm.config. rsm.config. follower.fetch.last.tiered.offset.enable share.
   group.share. group.streams. group.consumer. metric.reporters metrics. kafka.metrics.
   telemetry.max.bytes delegation.token. sasl. ssl.engine.factory.class security.providers
-  config.providers config.providers. log.initial.task.delay.ms
+  log.initial.task.delay.ms
   controller.performance. internal. unstable.`
 
 /** Keys of Apache Kafka before 4.0: the names in KafkaConfig from 0.10 to 3.9. */
@@ -45,7 +45,8 @@ const OTHER_PROGRAMS = `
 const ignored = `${OTHER_FEATURES} ${REMOVED} ${OTHER_PROGRAMS}`.trim().split(/\s+/)
 
 const NO_JAVA = 'Highwater runs no Java classes, and'
-const NO_SASL = 'this version has no SASL, and would let in everybody'
+const NO_USERS =
+  "Highwater does not create users from it: name them in the listener's sasl.jaas.config, or run 'highwater format --add-scram'"
 const NO_COMMANDS = 'Highwater runs no commands out of its environment: set'
 
 const refused: Readonly<Record<string, string>> = {
@@ -53,10 +54,10 @@ const refused: Readonly<Record<string, string>> = {
   'alter.config.policy.class.name': `${NO_JAVA} would make every change that this policy forbids`,
   'client.quota.callback.class': `${NO_JAVA} would hold no client to its quota`,
   // Variables of bitnami's image.
-  'client.users': NO_SASL,
-  'client.users.file': NO_SASL,
-  'client.passwords': NO_SASL,
-  'client.passwords.file': NO_SASL,
+  'client.users': NO_USERS,
+  'client.users.file': NO_USERS,
+  'client.passwords': NO_USERS,
+  'client.passwords.file': NO_USERS,
   'allow.plaintext.listener':
     'Highwater does not enforce it: choose the protocols in listeners, and remove it',
   'node.id.command': `${NO_COMMANDS} node.id`,

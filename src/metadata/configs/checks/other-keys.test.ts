@@ -3,7 +3,7 @@ import { brokerConfigNames } from '../broker/broker-configs.ts'
 import { checkBrokerConfigs, checkDynamicBrokerConfigs } from './broker-check.ts'
 
 /** The other names in KafkaConfig.configNames of Apache Kafka 4.3.1. */
-const APACHE = `alter.config.policy.class.name client.quota.callback.class config.providers
+const APACHE = `alter.config.policy.class.name client.quota.callback.class
   controller.performance.always.log.threshold.ms controller.performance.sample.period.ms
   create.topic.policy.class.name delegation.token.expiry.check.interval.ms
   delegation.token.expiry.time.ms delegation.token.max.lifetime.ms delegation.token.secret.key
@@ -54,14 +54,12 @@ const APACHE = `alter.config.policy.class.name client.quota.callback.class confi
   sasl.oauthbearer.assertion.claim.jti.include sasl.oauthbearer.assertion.claim.nbf.seconds
   sasl.oauthbearer.assertion.claim.sub sasl.oauthbearer.assertion.file
   sasl.oauthbearer.assertion.private.key.file sasl.oauthbearer.assertion.private.key.passphrase
-  sasl.oauthbearer.assertion.template.file sasl.oauthbearer.client.credentials.client.id
-  sasl.oauthbearer.client.credentials.client.secret sasl.oauthbearer.clock.skew.seconds
-  sasl.oauthbearer.expected.audience sasl.oauthbearer.expected.issuer
-  sasl.oauthbearer.jwks.endpoint.refresh.ms sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms
-  sasl.oauthbearer.jwks.endpoint.retry.backoff.ms sasl.oauthbearer.jwks.endpoint.url
-  sasl.oauthbearer.jwt.retriever.class sasl.oauthbearer.jwt.validator.class
-  sasl.oauthbearer.scope sasl.oauthbearer.scope.claim.name sasl.oauthbearer.sub.claim.name
-  sasl.oauthbearer.token.endpoint.url security.providers share.coordinator.append.linger.ms
+  sasl.oauthbearer.assertion.template.file
+ 
+  sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms
+  sasl.oauthbearer.jwks.endpoint.retry.backoff.ms
+  sasl.oauthbearer.scope.claim.name
+  security.providers share.coordinator.append.linger.ms
   share.coordinator.cached.buffer.max.bytes
   share.coordinator.cold.partition.snapshot.interval.ms share.coordinator.load.buffer.size
   share.coordinator.snapshot.update.records.per.snapshot

@@ -53,6 +53,7 @@ export function checkOtherKeys(
   const withoutEffect: string[] = []
   const unknown: string[] = []
   for (const [key, text] of properties) {
+    if (/^config\.providers(\.|$)/.test(key)) continue
     const name = named(key, variables)
     const reason = isOwn(key) ? refuseProvided(key, text, properties) : refuseForeign(key, text)
     if (key === 'zookeeper.connect' && isOfZooKeeper(properties)) {
@@ -90,22 +91,22 @@ function refuseForeign(key: string, text: string): string | null {
 }
 
 /**
- * Refuses a placeholder such as `${file:/run/secrets/kafka:rack}`. Apache Kafka resolves it through
- * a provider (ConfigTransformer); Highwater would use the literal text.
+ * Refuses a placeholder such as `${file:/run/secrets/kafka:rack}` that its provider could not fill
+ * in, because the node would use the literal text.
  */
 function refuseProvided(
   key: string,
   text: string,
   properties: ReadonlyMap<string, string>,
 ): string | null {
-  // A TLS listener refuses such a value itself, and other listeners do not read it.
-  if (isWithoutEffect(key) || key.includes('ssl.')) return null
+  // A secured node has already refused these, and other nodes do not read them.
+  if (isWithoutEffect(key) || /ssl\.|sasl\.|super\.users|principal\./.test(key)) return null
   const providers = (properties.get('config.providers') ?? '').split(',').map((one) => one.trim())
   const asked = [...text.matchAll(/\$\{([^}:]*):[^}]*\}/g)].find(([, one = '']) => {
     return one !== '' && providers.includes(one)
   })
   if (asked === undefined) return null
-  return `found '${asked[0]}', wanted the value itself: Highwater runs no Java classes, and has no config.providers`
+  return `found '${asked[0]}', for which the provider has no value. Check config.providers.${asked[1]}.class and what the placeholder names`
 }
 
 /** Leaves out the value, because an unknown key may hold a secret. */

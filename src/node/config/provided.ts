@@ -1,0 +1,35 @@
+import type { Io } from '../../io/index.ts'
+import { BrokerSettings, planListeners } from '../../metadata/index.ts'
+import { resolveProviders } from '../../security/index.ts'
+import { allProperties } from './addresses.ts'
+import { ConfigError } from './server-properties.ts'
+import type { PropertySource } from './server-properties.ts'
+
+/**
+ * Fills in the placeholders of `config.providers`. If one has no value, a secured node throws
+ * ConfigError. Other nodes warn, because they may never read that key.
+ */
+export function withProvidedValues(
+  sources: readonly PropertySource[],
+  io: Pick<Io, 'disk' | 'environment'>,
+): readonly PropertySource[] {
+  const given = allProperties(sources)
+  if (!given.has('config.providers')) return sources
+  const { properties, problems } = resolveProviders(given, io)
+  const warnings = [...problems.values()]
+  if (warnings.length > 0 && isSecured(new BrokerSettings(properties)))
+    throw new ConfigError(warnings.join('\n'))
+  return sources.map((source, index) => ({
+    ...source,
+    properties: new Map([...properties].filter(([key]) => source.properties.has(key))),
+    warnings: [...(source.warnings ?? []), ...(index === 0 ? warnings : [])],
+  }))
+}
+
+function isSecured(settings: BrokerSettings): boolean {
+  const { listeners } = planListeners(settings).plan
+  return (
+    settings.get('authorizer.class.name') !== '' ||
+    listeners.some(({ securityProtocol }) => securityProtocol !== 'PLAINTEXT')
+  )
+}

@@ -1,0 +1,73 @@
+/** Reads the credentials with which a node logs in to other nodes. */
+import { LogLimiter } from '../../io/index.ts'
+import type { Io } from '../../io/index.ts'
+import type { ClientSasl } from '../../rpc/index.ts'
+import { SecurityConfigError } from '../../security/index.ts'
+import {
+  jaasKeyOf,
+  readClientSasl,
+  readMechanism,
+  scramMechanism,
+} from '../../security/sasl/index.ts'
+import type { SaslSettings } from '../../security/sasl/index.ts'
+import type { NodeConfig } from '../config/node-config.ts'
+
+const LOG_EVERY_MS = 60_000
+const TO_BROKERS = 'sasl.mechanism.inter.broker.protocol'
+const TO_CONTROLLERS = 'sasl.mechanism.controller.protocol'
+
+/**
+ * Returns null if the node never connects to a listener of this name.
+ *
+ * @param own the node's own listener of this name, if it has one
+ * @throws SecurityConfigError
+ */
+export function readNodeLogin(
+  io: Io,
+  config: NodeConfig,
+  name: string,
+  own: SaslSettings | undefined,
+): ClientSasl | null {
+  const { listeners, isBroker, standsAlone } = config
+  if (name === listeners.controllerNames[0] && !standsAlone)
+    return read(io, config, name, TO_CONTROLLERS, own)
+  if (name !== listeners.interBrokerName || !isBroker) return null
+  try {
+    return read(io, config, name, TO_BROKERS, own)
+  } catch (error) {
+    // A standalone node has no peers. Only its web console would use the login.
+    if (standsAlone && error instanceof SecurityConfigError) return null
+    throw error
+  }
+}
+
+function read(
+  io: Io,
+  { settings, isController }: NodeConfig,
+  name: string,
+  key: typeof TO_BROKERS | typeof TO_CONTROLLERS,
+  own: SaslSettings | undefined,
+): ClientSasl {
+  const mechanism = readMechanism(key, settings.get(key))
+  if (key === TO_CONTROLLERS && isController && scramMechanism(mechanism) !== undefined) {
+    throw new SecurityConfigError(
+      `Cannot set ${key} to ${mechanism} on a controller: SCRAM users are in the metadata log, which controllers cannot commit before they have logged in to each other. Use PLAIN, or client certificates (mTLS)`,
+    )
+  }
+  if (own?.offers.every((offer) => offer.mechanism !== mechanism) === true) {
+    throw new SecurityConfigError(
+      `Cannot set ${key} to ${mechanism}: it is not in sasl.enabled.mechanisms`,
+    )
+  }
+  const lookup = settings.lookup(name, mechanism)
+  const log = new LogLimiter(io.telemetry, io.clock, LOG_EVERY_MS)
+  return {
+    ...readClientSasl(
+      (it) => (it === 'sasl.mechanism' ? mechanism : lookup(it)),
+      io,
+      jaasKeyOf(name, mechanism),
+    ),
+    // The code that connects retries silently.
+    onFailure: ({ message }) => log.log('warn', 'sasl.login_failed', message, { listener: name }),
+  }
+}

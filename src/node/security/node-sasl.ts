@@ -1,0 +1,152 @@
+/** A node's SASL: who may log in on each listener, and how the node logs in to other nodes. */
+import { present } from '../../base/index.ts'
+import type { Io } from '../../io/index.ts'
+import type { BrokerSettings, MetadataImage } from '../../metadata/index.ts'
+import type { ClientSasl } from '../../rpc/index.ts'
+import { SecurityConfigError } from '../../security/index.ts'
+import {
+  isPlainPassword,
+  loginOf,
+  readSaslSettings,
+  refuseCustomClass,
+  scramMechanism,
+  ScramPasswords,
+  ScramUsers,
+  usesSasl,
+} from '../../security/sasl/index.ts'
+import type { Login, Offer, SaslSettings } from '../../security/sasl/index.ts'
+import { LoginReport } from '../../server/index.ts'
+import type { ListenerSasl } from '../../server/index.ts'
+import type { NodeConfig } from '../config/node-config.ts'
+import { ConfigError } from '../config/server-properties.ts'
+import { readNodeLogin } from './node-login.ts'
+
+interface Metadata {
+  readonly image: MetadataImage
+  readonly settings: BrokerSettings
+  onChange(handler: () => void): void
+}
+
+export class NodeSasl {
+  readonly #io: Io
+  readonly #config: NodeConfig
+  readonly #listeners = new Map<string, SaslSettings>()
+  readonly #clients = new Map<string, ClientSasl | null>()
+  #settings: BrokerSettings
+  /** Null until the node has caught up with the metadata log. */
+  #scramUsers: ScramUsers | null = null
+  #scramPasswords: ScramPasswords | null = null
+  #report: LoginReport | null = null
+
+  /** Throws ConfigError. */
+  constructor(io: Io, config: NodeConfig) {
+    this.#io = io
+    this.#config = config
+    this.#settings = config.settings
+    const hasAuthorizer = config.settings.get('authorizer.class.name') !== ''
+    for (const [name, protocol] of config.listeners.protocols) {
+      const listens = config.listeners.listeners.some((listener) => listener.name === name)
+      try {
+        if (listens && (hasAuthorizer || protocol !== 'PLAINTEXT')) {
+          refuseCustomClass(config.settings.lookup(name), 'principal.builder.class')
+        }
+        if (!usesSasl(protocol)) continue
+        if (listens) this.#readListener(name)
+        this.#clients.set(name, readNodeLogin(io, config, name, this.#listeners.get(name)))
+      } catch (error) {
+        if (!(error instanceof SecurityConfigError)) throw error
+        throw new ConfigError(`Listener ${name}: ${error.message}`)
+      }
+    }
+  }
+
+  /** Call it when the node has caught up. From then on, users follow the metadata. */
+  startServing(metadata: Metadata, clusterId: string): void {
+    const update = (): void => {
+      const { scram } = metadata.image
+      if (this.#scramUsers?.image !== scram) this.#scramUsers = new ScramUsers(scram, clusterId)
+      if (this.#settings !== metadata.settings) this.#reconfigure(metadata.settings)
+    }
+    update()
+    metadata.onChange(update)
+  }
+
+  /** Null if the listener does not use SASL. */
+  server(name: string): ListenerSasl | null {
+    if (!this.#listeners.has(name)) return null
+    return {
+      report: (this.#report ??= new LoginReport(this.#io, [...this.#listeners.keys()])),
+      settings: () => present(this.#listeners.get(name), 'A listener lost its SASL settings'),
+      // Controllers must log in to each other before there is any metadata.
+      knowsUsers: (mechanism) =>
+        this.#scramUsers !== null ||
+        (this.#isOfController(name) && scramMechanism(mechanism) === undefined),
+    }
+  }
+
+  /** How this node logs in on other nodes' listeners of this name; null if it does not. */
+  client(name: string): ClientSasl | null {
+    return this.#clients.get(name) ?? null
+  }
+
+  /** Null if the node does not log in there, or if a token names it. */
+  ownPrincipal(name: string): string | null {
+    const user = this.client(name)?.user ?? null
+    return user === null ? null : `User:${user}`
+  }
+
+  /** For the HTTP port: accepts the node's PLAIN users and the cluster's SCRAM users. */
+  async checkPassword(user: string, password: string): Promise<Login | null> {
+    if (
+      this.#offers().some((it) => it.plainUsers && isPlainPassword(it.plainUsers, user, password))
+    ) {
+      return loginOf(user, 'PLAIN')
+    }
+    if (this.#scramUsers === null) return null
+    this.#scramPasswords ??= new ScramPasswords(this.#io)
+    return this.#scramPasswords.check(this.#scramUsers, user, password)
+  }
+
+  /** For the HTTP port: accepts a token that one of the node's listeners would accept. */
+  async checkToken(token: string): Promise<Login | null> {
+    for (const { checkToken } of this.#offers()) {
+      const verdict = await checkToken?.(token)
+      if (verdict?.kind === 'accepted') return verdict.login
+    }
+    return null
+  }
+
+  #offers(): Offer[] {
+    return [...this.#listeners].flatMap(([name, { offers }]) =>
+      this.#scramUsers !== null || this.#isOfController(name) ? offers : [],
+    )
+  }
+
+  #isOfController(name: string): boolean {
+    return this.#config.listeners.controllerNames.includes(name)
+  }
+
+  #readListener(name: string): void {
+    const users = (): ScramUsers =>
+      present(this.#scramUsers, 'SCRAM began before the users were loaded')
+    this.#listeners.set(name, readSaslSettings(name, this.#settings, this.#io, users))
+  }
+
+  /** Applies dynamic values. Controller listeners keep the static ones: the quorum needs them. */
+  #reconfigure(settings: BrokerSettings): void {
+    const before = this.#settings
+    this.#settings = settings
+    const hasChanged = (key: string): boolean =>
+      key.includes('sasl.') && before.textsOf(key)[0]?.text !== settings.textsOf(key)[0]?.text
+    if (![...before.names(), ...settings.names()].some(hasChanged)) return
+    for (const name of this.#listeners.keys()) {
+      try {
+        if (!this.#isOfController(name)) this.#readListener(name)
+      } catch (error) {
+        if (!(error instanceof SecurityConfigError)) throw error
+        const message = `Listener ${name} keeps its previous SASL settings: ${error.message}`
+        this.#io.telemetry.log('error', 'sasl.settings_refused', message)
+      }
+    }
+  }
+}

@@ -1,0 +1,81 @@
+/**
+ * Fills in `${provider:[path:]key}`, so that secrets can stay out of a configuration file (KIP-421).
+ * Apache Kafka's three providers are built in: file, directory and environment variable.
+ */
+import { basename, join, resolve, sep } from 'node:path'
+import { getProperties } from 'properties-file'
+import type { Io } from '../io/index.ts'
+import type { KeyLookup } from '../metadata/index.ts'
+
+type ProviderIo = Pick<Io, 'disk' | 'environment'>
+
+export interface Provided {
+  readonly properties: ReadonlyMap<string, string>
+  /** An error message for each key that could not be filled in. Such a key keeps its text. */
+  readonly problems: ReadonlyMap<string, string>
+}
+
+const PLACEHOLDER = /\$\{([^}:]+):(?:([^}:]*):)?([^}]*)\}/g
+const PACKAGE = 'org.apache.kafka.common.config.provider.'
+
+/** As in Kafka, a placeholder is ordinary text unless `config.providers` lists its provider. */
+export function resolveProviders(given: ReadonlyMap<string, string>, io: ProviderIo): Provided {
+  const names = listOf(given.get('config.providers'))
+  const properties = new Map(given)
+  const problems = new Map<string, string>()
+  const fill = (
+    placeholder: string,
+    name: string,
+    path: string | undefined,
+    key: string,
+  ): string => {
+    if (!names.includes(name)) return placeholder
+    const value = provide((it) => given.get(`config.providers.${name}.${it}`), path ?? '', key, io)
+    if (typeof value !== 'string') throw new Error(`${placeholder} has no value`)
+    return value
+  }
+  for (const [key, text] of given) {
+    try {
+      properties.set(key, text.replaceAll(PLACEHOLDER, fill))
+    } catch (error) {
+      problems.set(key, `Cannot fill in ${key}: ${(error as Error).message}`)
+    }
+  }
+  return { properties, problems }
+}
+
+function provide(
+  provider: KeyLookup,
+  path: string,
+  key: string,
+  io: ProviderIo,
+): string | undefined {
+  const read = (file: string): string => {
+    const allowed = listOf(provider('param.allowed.paths'))
+    const isWithin = (dir: string): boolean =>
+      join(resolve(file), sep).startsWith(join(resolve(dir), sep))
+    if (allowed.length === 0 || allowed.some(isWithin)) return io.disk.readFile(file).toString()
+    throw new Error(`${file} is not in the provider's param.allowed.paths`)
+  }
+  switch (provider('class')?.trim() ?? '') {
+    case `${PACKAGE}FileConfigProvider`:
+      return getProperties(read(path))[key]
+    case `${PACKAGE}DirectoryConfigProvider`:
+      return key === basename(key) ? read(join(path, key)) : undefined
+    case `${PACKAGE}EnvVarConfigProvider`:
+      if (new RegExp(`^(?:${provider('param.allowlist.pattern') ?? '.*'})$`).test(key))
+        return io.environment?.[key]
+      throw new Error(`${key} does not match the provider's param.allowlist.pattern`)
+    default:
+      throw new Error(
+        `config.providers.<name>.class must be ${PACKAGE}FileConfigProvider, DirectoryConfigProvider or EnvVarConfigProvider`,
+      )
+  }
+}
+
+function listOf(text = ''): string[] {
+  return text
+    .split(',')
+    .map((item) => item.trim())
+    .filter((item) => item !== '')
+}

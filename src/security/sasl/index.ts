@@ -1,0 +1,22 @@
+export { readClientSasl } from './client-settings.ts'
+export { readMechanism, refuseCustomClass } from './keys.ts'
+export { jaasKeyOf, readSaslSettings, usesSasl } from './listener-settings.ts'
+export type { Offer, SaslSettings } from './listener-settings.ts'
+export { loginOf, NO_BYTES } from './mechanism.ts'
+export type { Login, Mechanism, ServerStep, Verdict } from './mechanism.ts'
+export { isPlainPassword } from './plain.ts'
+export { readScramArgument } from './scram-argument.ts'
+export {
+  allowsIterations,
+  saltPassword,
+  SCRAM_ITERATIONS_MAX,
+  SCRAM_ITERATIONS_MIN,
+  SCRAM_MECHANISMS,
+  SCRAM_SALT_BYTES,
+  SCRAM_SINCE,
+  scramCredential,
+  scramMechanism,
+} from './scram-keys.ts'
+export type { ScramMechanism } from './scram-keys.ts'
+export { ScramPasswords } from './scram-passwords.ts'
+export { ScramUsers } from './scram-users.ts'

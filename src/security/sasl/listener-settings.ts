@@ -1,0 +1,94 @@
+/** Reads the SASL settings of one listener. */
+import type { Io } from '../../io/index.ts'
+import { listenerPrefix } from '../../metadata/index.ts'
+import type { BrokerSettings } from '../../metadata/index.ts'
+import { SecurityConfigError } from '../config-error.ts'
+import { readJaas, readMechanism, readSetting, refuseCustomClass } from './keys.ts'
+import type { Mechanism, ServerStep } from './mechanism.ts'
+import { bearerServer } from './oauth/bearer.ts'
+import { readTokenCheck } from './oauth/token-check.ts'
+import type { TokenCheck } from './oauth/token-check.ts'
+import { plainServer } from './plain.ts'
+import type { PlainUsers } from './plain.ts'
+import { scramMechanism } from './scram-keys.ts'
+import type { ScramUsers } from './scram-users.ts'
+import { scramServer } from './scram.ts'
+
+/** A mechanism that a listener offers. */
+export interface Offer {
+  readonly mechanism: Mechanism
+  readonly firstStep: ServerStep
+  /** `connections.max.reauth.ms`; Infinity if it is off. */
+  readonly sessionMsMax: number
+  readonly plainUsers?: PlainUsers
+  readonly checkToken?: TokenCheck
+}
+
+export interface SaslSettings {
+  readonly offers: readonly Offer[]
+  /** `sasl.server.max.receive.size` */
+  readonly frameBytesMax: number
+  /** `connection.failed.authentication.delay.ms` */
+  readonly failureDelayMs: number
+}
+
+const USER = 'user_'
+
+export function usesSasl(protocol: string | undefined): boolean {
+  return protocol === 'SASL_PLAINTEXT' || protocol === 'SASL_SSL'
+}
+
+/** Nodes read a JAAS entry only under this key (JaasContext in Apache Kafka). */
+export function jaasKeyOf(listenerName: string, mechanism: Mechanism): string {
+  return `${listenerPrefix(listenerName)}${mechanism.toLowerCase()}.sasl.jaas.config`
+}
+
+/** Throws {@link SecurityConfigError}. */
+export function readSaslSettings(
+  listenerName: string,
+  settings: BrokerSettings,
+  io: Io,
+  scramUsers: () => ScramUsers,
+): SaslSettings {
+  const readOffer = (mechanism: Mechanism): Offer => {
+    const lookup = settings.lookup(listenerName, mechanism)
+    refuseCustomClass(lookup, 'sasl.server.callback.handler.class')
+    const jaas = readListenerJaas(listenerName, mechanism, settings)
+    const reauthMs = readSetting(lookup, 'connections.max.reauth.ms')
+    const common = { mechanism, sessionMsMax: reauthMs > 0 ? reauthMs : Infinity }
+    const scram = scramMechanism(mechanism)
+    if (scram !== undefined)
+      return { ...common, firstStep: scramServer(scram, scramUsers, io.entropy) }
+    if (mechanism === 'PLAIN') {
+      const users = [...jaas].filter(([name]) => name.startsWith(USER))
+      const plainUsers = new Map(
+        users.map(([name, password]) => [name.slice(USER.length), password]),
+      )
+      return { ...common, plainUsers, firstStep: plainServer(plainUsers) }
+    }
+    refuseCustomClass(lookup, 'sasl.oauthbearer.jwt.validator.class')
+    const checkToken = readTokenCheck(lookup, io)
+    return { ...common, checkToken, firstStep: bearerServer(checkToken) }
+  }
+  const key = 'sasl.enabled.mechanisms'
+  const names = new Set(settings.getForListener(listenerName, key))
+  if (names.size === 0) throw new SecurityConfigError(`Cannot use ${key}: it is empty`)
+  return {
+    offers: [...names].map((name) => readOffer(readMechanism(key, name))),
+    frameBytesMax: settings.getForListener(listenerName, 'sasl.server.max.receive.size'),
+    failureDelayMs: settings.get('connection.failed.authentication.delay.ms'),
+  }
+}
+
+function readListenerJaas(
+  listenerName: string,
+  mechanism: Mechanism,
+  settings: BrokerSettings,
+): ReadonlyMap<string, string> {
+  const key = jaasKeyOf(listenerName, mechanism)
+  const [entry] = settings.textsOf(key)
+  if (entry !== undefined) return readJaas(key, entry.text)
+  throw new SecurityConfigError(
+    `Cannot offer ${mechanism} without ${key}. A node reads neither sasl.jaas.config without this prefix nor a JAAS file`,
+  )
+}

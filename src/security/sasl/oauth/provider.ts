@@ -1,0 +1,41 @@
+/** What the users of an identity provider's two endpoints, for keys and for tokens, share. */
+import type { Io, WebRequest } from '../../../io/index.ts'
+import type { KeyLookup } from '../../../metadata/index.ts'
+import { SecurityConfigError } from '../../config-error.ts'
+
+/** Half of the time that a connection has for its login. */
+const TIMEOUT_MS = 5_000
+
+/** Throws SecurityConfigError. The message does not quote the URL, which may hold a password. */
+export function readEndpoint(lookup: KeyLookup, key: string): URL {
+  const text = lookup(key)?.trim() ?? ''
+  if (text === '') {
+    throw new SecurityConfigError(
+      `Cannot use OAUTHBEARER without ${key}: unsigned tokens are not supported`,
+    )
+  }
+  const url = URL.canParse(text) ? new URL(text) : null
+  if (url !== null && /^(file|https?):$/.test(url.protocol) && url.username + url.password === '')
+    return url
+  throw new SecurityConfigError(
+    `Cannot set ${key}: wanted a file:, https: or http: URL without a user or password`,
+  )
+}
+
+export async function askProvider(
+  { fetchText }: Pick<Io, 'fetchText'>,
+  url: URL,
+  content: Pick<WebRequest, 'headers' | 'body'> = {},
+): Promise<string> {
+  if (fetchText === undefined) throw new Error('a simulated node can use only file: URLs')
+  return fetchText({ url, timeoutMs: TIMEOUT_MS, ...content })
+}
+
+/** Returns an empty object for invalid JSON, because the parser's error would quote the text. */
+export function parseObject(text: string): Record<string, unknown> {
+  try {
+    return Object(JSON.parse(text)) as Record<string, unknown>
+  } catch {
+    return {}
+  }
+}

@@ -1,0 +1,83 @@
+/** Checks JSON Web Tokens as Apache Kafka's BrokerJwtValidator does (KIP-768). */
+import type { JSONWebKeySet, JWTPayload, JWTVerifyGetKey, JWTVerifyOptions } from 'jose'
+import type { Io } from '../../../io/index.ts'
+import type { KeyLookup } from '../../../metadata/index.ts'
+import { SecurityConfigError } from '../../config-error.ts'
+import { readSetting } from '../keys.ts'
+import { loginOf, NO_BYTES, refused } from '../mechanism.ts'
+import type { Verdict } from '../mechanism.ts'
+import { parseObject, readEndpoint } from './provider.ts'
+import { SigningKeys } from './signing-keys.ts'
+
+export type TokenCheck = (token: string) => Promise<Verdict>
+
+/** Only public-key algorithms: with a shared key, all who can read the key set could sign. */
+const ALGORITHMS = 'RS256 RS384 RS512 PS256 PS384 PS512 ES256 ES384 ES512 EdDSA Ed25519'.split(' ')
+/** The header is parsed before the signature is checked, so its size is limited. */
+const HEADER = /^[\w-]{1,16384}(?=\.)/
+
+/** Throws SecurityConfigError. */
+export function readTokenCheck(lookup: KeyLookup, io: Io): TokenCheck {
+  const keys = readKeys(lookup, io)
+  const userClaim = readSetting(lookup, 'sasl.oauthbearer.sub.claim.name')
+  const skewSeconds = readSetting(lookup, 'sasl.oauthbearer.clock.skew.seconds')
+  const issuer = readSetting(lookup, 'sasl.oauthbearer.expected.issuer') ?? ''
+  const audience = [...readSetting(lookup, 'sasl.oauthbearer.expected.audience')]
+  const rules: JWTVerifyOptions = {
+    algorithms: ALGORITHMS,
+    requiredClaims: ['exp', 'iat'],
+    clockTolerance: skewSeconds,
+    ...(issuer !== '' && { issuer }),
+    ...(audience.length > 0 && { audience }),
+  }
+  return async (token) => {
+    const header = HEADER.exec(token)?.[0]
+    if (header === undefined) return refused('the token is not a JSON Web Token')
+    const { kid } = parseObject(Buffer.from(header, 'base64url').toString())
+    const keySet = await keys.forKey(typeof kid === 'string' ? kid : undefined)
+    if (keySet === null)
+      return { kind: 'unavailable', reason: "the provider's keys are not loaded" }
+    const nowMs = io.clock.wallMs()
+    const claims = await verify(token, keySet, { ...rules, currentDate: new Date(nowMs) })
+    if (typeof claims === 'string') return refused(`the token is invalid (${claims})`)
+    const user = claims[userClaim]
+    if (typeof user !== 'string' || user.trim() === '')
+      return refused(`the token has no user name in its claim "${userClaim}"`)
+    const endMs = (claims.exp ?? 0) * 1000
+    // If the token passed only thanks to the allowed clock skew, it lasts until that has run out.
+    const expiresAtMs = endMs > nowMs ? endMs : endMs + skewSeconds * 1000
+    return { kind: 'accepted', reply: NO_BYTES, login: loginOf(user, 'OAUTHBEARER', expiresAtMs) }
+  }
+}
+
+function readKeys(lookup: KeyLookup, io: Io): SigningKeys {
+  const key = 'sasl.oauthbearer.jwks.endpoint.url'
+  const url = readEndpoint(lookup, key)
+  const refreshMs = readSetting(lookup, 'sasl.oauthbearer.jwks.endpoint.refresh.ms')
+  try {
+    return new SigningKeys(io, url, refreshMs)
+  } catch (error) {
+    throw new SecurityConfigError(`Cannot use ${key}: ${(error as Error).message}`)
+  }
+}
+
+/** Each key set's keys are imported once. */
+const imported = new WeakMap<JSONWebKeySet, JWTVerifyGetKey>()
+
+/** Returns the claims, or why the token is invalid. */
+async function verify(
+  token: string,
+  keySet: JSONWebKeySet,
+  rules: JWTVerifyOptions,
+): Promise<JWTPayload | string> {
+  const { createLocalJWKSet, errors, jwtVerify } = await import('jose')
+  try {
+    const keys = imported.get(keySet) ?? createLocalJWKSet(keySet)
+    imported.set(keySet, keys)
+    return (await jwtVerify(token, keys, rules)).payload
+  } catch (error) {
+    // This kind of error quotes the token's header, which a stranger wrote.
+    if (error instanceof errors.JOSENotSupported) return 'its header is not supported'
+    return (error as Error).message
+  }
+}
