@@ -27,6 +27,7 @@ import type { NodeConfig } from './config/node-config.ts'
 import type { NodeCore } from './node-core.ts'
 import { registrationRequest } from './cluster/registration.ts'
 import type { RemoteController } from './remote/remote-controller.ts'
+import { checkController } from './security/authorizer-checks.ts'
 
 const CONNECT_MS_MAX = 2_000
 
@@ -78,6 +79,7 @@ export async function startBroker(
   warnOfUnreachable(io.telemetry, config.listeners, endpoint.local)
 
   await quorum.whenCaughtUp()
+  if (core.authorizer !== null) await checkController(core, controller)
   await lifecycle.register()
   teardown.push(() => leave(core, lifecycle))
   metadata.follow(broker)

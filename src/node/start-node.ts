@@ -38,6 +38,7 @@ import { withProvidedValues } from './config/provided.ts'
 import { refuseNewNode } from './config/refusals.ts'
 import type { RunningNode } from './running-node.ts'
 import type { PropertySource } from './config/server-properties.ts'
+import { checkOwnPrincipals } from './security/authorizer-checks.ts'
 import { startAuthorizer } from './security/node-authorizer.ts'
 import { openBufferPool } from './spare-buffers.ts'
 import { startBroker } from './start-broker.ts'
@@ -111,6 +112,7 @@ async function assemble(
   const security = nodeSecurity(io, config)
   teardown.push(() => security.tls.close())
   for (const use of tlsUses(config)) await security.tls.add(use)
+  checkOwnPrincipals(io.telemetry, config, security)
   await formatNewNode(io, config, security, refusal)
   const failed = Promise.withResolvers<Error>()
   const core = await startCore(io, config, security, teardown, failed.resolve)

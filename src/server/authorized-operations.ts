@@ -1,4 +1,4 @@
-/** The authorized operations that responses report (KIP-430). Bit n is the operation with code n. */
+/** The authorized operations in responses (KIP-430). Bit n is the operation with code n. */
 import { operations, operationsOf } from '../security/acls/index.ts'
 import type { Access, Operation } from '../security/acls/index.ts'
 

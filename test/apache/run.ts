@@ -22,6 +22,7 @@ import { mixedQuorumChecks } from './mixed/quorum.ts'
 import { recordChecks } from './single-node/records.ts'
 import { compareBytes } from './schemas/bytes.ts'
 import { compareSchemas } from './schemas/fields.ts'
+import { authorizationChecks } from './security/authorization.ts'
 import { thereAndBackChecks } from './mixed/there-and-back.ts'
 import { tlsChecks } from './tls/checks.ts'
 import { ToolHost } from './tools/tool-host.ts'
@@ -110,6 +111,7 @@ async function runAll(suite: Suite): Promise<void> {
       newCluster: ownCluster,
     })
   }
+  if (chosen('security')) await authorizationChecks(suite)
   await host.stop()
 }
 

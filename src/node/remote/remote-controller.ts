@@ -12,10 +12,12 @@ import {
   BrokerRegistrationRequest,
   BrokerRegistrationResponse,
   CreateTopicsRequest,
+  DescribeAclsRequest,
+  DescribeAclsResponse,
   errorCodes,
 } from '../../protocol/index.ts'
 import { RpcError } from '../../rpc/index.ts'
-import { hasAuthorizer } from '../../security/acls/index.ts'
+import { ANY, hasAuthorizer } from '../../security/acls/index.ts'
 import { saysNotController } from '../../server/index.ts'
 import type { Message } from '../../wire/index.ts'
 import type { ControllerChannel } from './controller-channel.ts'
@@ -45,6 +47,16 @@ const ITSELF: RequestInfo = {
 const NO_CONTROLLER = {
   code: errorCodes.REQUEST_TIMED_OUT,
   message: 'No active controller answered in time',
+}
+
+/** A filter that matches nothing, because no principal is empty. */
+const NO_ACL = {
+  resourceTypeFilter: ANY,
+  resourceNameFilter: null,
+  principalFilter: '',
+  hostFilter: null,
+  operation: ANY,
+  permissionType: ANY,
 }
 
 interface Asked<Request, Response> {
@@ -117,9 +129,21 @@ export class RemoteController implements ClusterController {
     return errorCode === errorCodes.TOPIC_ALREADY_EXISTS ? errorCodes.NONE : errorCode
   }
 
+  /** True if the active controller is another node and says that it has no authorizer. */
+  async lacksAuthorizer(): Promise<boolean> {
+    const { errorCode } = await this.#askForItself<typeof NO_ACL, { errorCode: number }>({
+      request: DescribeAclsRequest,
+      response: DescribeAclsResponse,
+      body: NO_ACL,
+      through: this.#options.asking,
+      here: () => Promise.resolve({ errorCode: errorCodes.NONE }),
+    })
+    return errorCode === errorCodes.SECURITY_DISABLED
+  }
+
   async #askForItself<Request, Response>(asked: Asked<Request, Response>): Promise<Response> {
     if (this.#options.local.isActive) return asked.here()
-    // The channel retries if the top-level error code says NOT_CONTROLLER. Only CreateTopics has none.
+    // The channel retries on a top-level NOT_CONTROLLER. Only CreateTopics has no such field.
     const response = asked.response as Message<Response & { readonly errorCode: number }, unknown>
     try {
       return await asked.through.ask({ ...asked, response, timeoutMs: ASKED_TIMEOUT_MS })

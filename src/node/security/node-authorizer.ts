@@ -10,6 +10,7 @@ import {
   whyAclNeverMatches,
 } from '../../security/acls/index.ts'
 import type { NodeCore } from '../node-core.ts'
+import { warnOfIgnoredAcls } from './authorizer-checks.ts'
 
 /** Per change of the ACLs. `highwater doctor` finds the others. */
 const WARNINGS_MAX = 20
@@ -21,7 +22,10 @@ export function startAuthorizer({
   metadata,
   quorum,
 }: Pick<NodeCore, 'io' | 'config' | 'metadata' | 'quorum'>): Authorizer | null {
-  if (!hasAuthorizer(config.settings)) return null
+  if (!hasAuthorizer(config.settings)) {
+    warnOfIgnoredAcls({ io, metadata })
+    return null
+  }
   const authorizer = new Authorizer(
     authorizerSettings(config.settings, config.listeners),
     () => metadata.image.acls,

@@ -44,7 +44,8 @@ export function authorize(
   name: string,
 ): Verdict {
   if (superUsers.has(caller.principal)) return { isAllowed: true, reason: 'it is a super user' }
-  const patterns = patternsOf(acls, resourceTypes[type], name)
+  // In StandardAuthorizer, the wildcard does not include longer names that start with `*`.
+  const patterns = patternsOf(acls, resourceTypes[type], name, !name.startsWith(WILDCARD))
   if (patterns.length === 0) {
     return { isAllowed: allowsWithoutAcl, reason: 'the resource has no ACL' }
   }
@@ -67,7 +68,7 @@ export function mayWriteSomeTopic(policy: Policy, caller: Caller): boolean {
   const isWrite = (acl: Acl, permissionType: number): boolean =>
     acl.resourceType === TOPIC && acl.permissionType === permissionType && covers(acl, 'WRITE')
   const isCancelled = (allow: Acl): boolean =>
-    aclsOf(acls, caller, patternsOf(acls, TOPIC, allow.resourceName)).some(
+    aclsOf(acls, caller, patternsOf(acls, TOPIC, allow.resourceName, true)).some(
       (deny) => isWrite(deny, DENY) && isAtLeastAsWide(deny, allow),
     )
   const allows = (acl: Acl): boolean =>
@@ -97,8 +98,9 @@ export function appliesTo(acl: Acl, name: string): boolean {
 }
 
 /** The keys of the patterns that include the resource and have an ACL for anybody. */
-function patternsOf(acls: AclsImage, type: number, name: string): string[] {
-  const keys = [patternKey(type, LITERAL, name), patternKey(type, LITERAL, WILDCARD)]
+function patternsOf(acls: AclsImage, type: number, name: string, withWildcard: boolean): string[] {
+  const keys = [patternKey(type, LITERAL, name)]
+  if (withWildcard) keys.push(patternKey(type, LITERAL, WILDCARD))
   for (const length of acls.prefixLengths.keys()) {
     if (length <= name.length) keys.push(patternKey(type, PREFIXED, name.slice(0, length)))
   }

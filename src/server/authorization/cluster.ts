@@ -46,25 +46,35 @@ export const clusterRows: readonly Row[] = [
   needs('DESCRIBE', m.DescribeAclsRequest, m.DescribeAclsResponse, { resources: [] }),
   needs('DESCRIBE', m.DescribeLogDirsRequest, m.DescribeLogDirsResponse, { results: [] }),
   needs('DESCRIBE', m.DescribeQuorumRequest, m.DescribeQuorumResponse, { topics: [] }),
-  needs('DESCRIBE', m.DescribeUserScramCredentialsRequest, m.DescribeUserScramCredentialsResponse, {
-    results: [],
-  }),
+  allOrNothing(
+    m.DescribeUserScramCredentialsRequest,
+    m.DescribeUserScramCredentialsResponse,
+    onCluster('DESCRIBE'),
+    (refusal, { users }) => ({
+      ...refusal,
+      results: (users ?? []).map(({ name }) => ({ user: name, ...refusal, credentialInfos: [] })),
+    }),
+  ),
   decisionNeeds('DESCRIBE', controllerRequests.listPartitionReassignments),
 
   decisionNeeds('ALTER', controllerRequests.createAcls),
   decisionNeeds('ALTER', controllerRequests.deleteAcls),
   decisionNeeds('ALTER', controllerRequests.electLeaders),
-  decisionNeeds('ALTER', controllerRequests.alterPartitionReassignments),
-  decisionNeeds('ALTER', controllerRequests.updateFeatures),
-  decisionNeeds('ALTER', controllerRequests.unregisterBroker),
   allOrNothing(
-    m.AlterUserScramCredentialsRequest,
-    m.AlterUserScramCredentialsResponse,
+    m.AlterPartitionReassignmentsRequest,
+    m.AlterPartitionReassignmentsResponse,
     onCluster('ALTER'),
-    (refusal, { deletions, upsertions }) => ({
-      results: [...deletions, ...upsertions].map(({ name }) => ({ user: name, ...refusal })),
+    (refusal, { topics }) => ({
+      ...refusal,
+      responses: topics.map(({ name, partitions }) => ({
+        name,
+        partitions: partitions.map(({ partitionIndex }) => ({ partitionIndex, ...refusal })),
+      })),
     }),
   ),
+  decisionNeeds('ALTER', controllerRequests.updateFeatures),
+  decisionNeeds('ALTER', controllerRequests.unregisterBroker),
+  decisionNeeds('ALTER', controllerRequests.alterUserScramCredentials),
   needs('ALTER', m.AddRaftVoterRequest, m.AddRaftVoterResponse, {}),
   needs('ALTER', m.RemoveRaftVoterRequest, m.RemoveRaftVoterResponse, {}),
 

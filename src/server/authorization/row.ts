@@ -50,7 +50,7 @@ export function row<Request, Response>(
     ) => Response | Promise<Response>
   >,
 ): Row {
-  return { key, apply: apply as Row['apply'] }
+  return { key, apply }
 }
 
 /** @param check returns 0, or the error code that `refuse` puts into a response */
