@@ -1,5 +1,5 @@
 /**
- * npm run bench -- [--apache] [--peers] [--against FOLDER] [--only start,memory,partitions,produce,flush,commit,fetch,recovery,open,embedded,testing,java,cluster,transactions,cleaning,coordinator] [--seconds N] [--rounds N]
+ * npm run bench -- [--apache] [--peers] [--against FOLDER] [--only start,memory,partitions,produce,flush,commit,fetch,recovery,open,embedded,testing,tls,neighbours,java,cluster,transactions,cleaning,coordinator] [--seconds N] [--rounds N]
  *
  * Every figure stands beside a floor program or a peer of the same run: machines differ and are noisy, ratios hold. What the rows mean stands in
  * docs/benchmarks.md.
@@ -16,11 +16,13 @@ import { embeddedCase } from './cases/embedded.ts'
 import { fetchCase } from './cases/fetch.ts'
 import { javaCase } from './cases/java.ts'
 import { memoryCase, partitionsCase } from './cases/memory.ts'
+import { neighboursCase } from './cases/neighbours.ts'
 import { openCase } from './cases/open.ts'
 import { produceCase } from './cases/produce.ts'
 import { recoveryCase } from './cases/recovery.ts'
 import { startCase } from './cases/start.ts'
 import { testingCase } from './cases/testing.ts'
+import { tlsCase } from './cases/tls.ts'
 import { transactionsCase } from './cases/transactions.ts'
 import type { BenchOptions } from './lib/options.ts'
 import { Table } from './lib/table.ts'
@@ -44,6 +46,8 @@ const CASES: Readonly<Record<string, Case>> = {
   open: openCase,
   embedded: embeddedCase,
   testing: testingCase,
+  tls: tlsCase,
+  neighbours: neighboursCase,
   java: withApache(javaCase),
   cluster: withApache(clusterCase),
   transactions: withApache(transactionsCase),

@@ -4,6 +4,7 @@ import type { Load } from '../lib/frames.ts'
 import { CONNECTIONS, LOADS, makeTopic, produceLoad } from '../lib/loads.ts'
 import type { BenchOptions } from '../lib/options.ts'
 import { pump } from '../lib/pump.ts'
+import type { PumpOptions } from '../lib/pump.ts'
 import { compare } from '../lib/rounds.ts'
 import type { Run } from '../lib/rounds.ts'
 import { startApache, startFloor, startHighwater } from '../lib/servers.ts'
@@ -44,8 +45,8 @@ export async function fetchCase(table: Table, options: BenchOptions): Promise<vo
 }
 
 /** One consumer for each partition, which holds `requestsOf` batches. */
-async function consume(
-  server: Server,
+export async function consume(
+  server: Pick<PumpOptions, 'port' | 'tls'>,
   topic: string,
   load: Load,
   requestsOf: readonly number[],
@@ -58,6 +59,7 @@ async function consume(
   })
   const { bytesReceived, seconds } = await pump({
     port: server.port,
+    tls: server.tls,
     connections: CONNECTIONS,
     inFlight: 1,
     durationMs,

@@ -10,7 +10,7 @@ import { verifyTopic } from '../lib/verify.ts'
 
 const TOPIC = 'bench'
 /** Retention works beside the load, so that a run of any length needs the same disk. */
-const SETTINGS = {
+export const RETENTION = {
   'log.retention.bytes': String(256 * 1024 * 1024),
   'log.segment.bytes': String(64 * 1024 * 1024),
   'log.retention.check.interval.ms': '2000',
@@ -22,7 +22,7 @@ export async function produceCase(
   options: BenchOptions & { flush: boolean },
 ): Promise<void> {
   const { flush, rounds, durationMs, against } = options
-  const settings = { ...SETTINGS, 'log.flush.before.ack': String(flush) }
+  const settings = { ...RETENTION, 'log.flush.before.ack': String(flush) }
   const servers: Server[] = [
     await startHighwater(settings),
     await startFloor(flush ? 'sync' : 'write'),
@@ -31,7 +31,7 @@ export async function produceCase(
   if (against !== null) servers.push(await startHighwater(settings, 'other checkout', against))
   if (options.apache) {
     servers.push(
-      await startApache(flush ? { ...SETTINGS, 'log.flush.interval.messages': '1' } : SETTINGS),
+      await startApache(flush ? { ...RETENTION, 'log.flush.interval.messages': '1' } : RETENTION),
     )
   }
   const nodes = servers.filter(({ name }) => !name.startsWith('floor'))

@@ -2,7 +2,7 @@
 import { makeBatch, produceFrame } from './frames.ts'
 import type { Load } from './frames.ts'
 import { pump } from './pump.ts'
-import type { PumpResult } from './pump.ts'
+import type { PumpOptions, PumpResult } from './pump.ts'
 import { createTopic } from './servers.ts'
 import { whenServed } from './verify.ts'
 
@@ -32,6 +32,7 @@ export function produceLoad(
   topic: string,
   load: Load,
   durationMs: number,
+  tls?: PumpOptions['tls'],
 ): Promise<PumpResult> {
   const { batch } = makeBatch(load)
   const frames = Array.from({ length: CONNECTIONS }, (_, partition) =>
@@ -39,6 +40,7 @@ export function produceLoad(
   )
   return pump({
     port,
+    tls,
     connections: CONNECTIONS,
     inFlight: load.batchBytes > 100_000 ? 3 : 8,
     durationMs,
@@ -52,7 +54,7 @@ export function produceLoad(
 }
 
 /** Produce response version 9: correlation id, tags, one topic (compact), its name, one partition: index, error code. */
-function produceErrorCode(sample: Buffer): number {
+export function produceErrorCode(sample: Buffer): number {
   const nameLength = (sample[6] as number) - 1
   return sample.readInt16BE(4 + 1 + 1 + 1 + nameLength + 1 + 4)
 }

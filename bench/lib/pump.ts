@@ -4,6 +4,8 @@
  */
 import { connect } from 'node:net'
 import type { Socket } from 'node:net'
+import { connect as connectTls } from 'node:tls'
+import type { ConnectionOptions } from 'node:tls'
 
 /** As much of each response as {@link PumpOptions.check} gets to see. */
 const SAMPLE_BYTES = 128
@@ -11,6 +13,7 @@ const RECEIVE_BUFFER_BYTES = 256 * 1024
 
 export interface PumpOptions {
   readonly port: number
+  readonly tls?: ConnectionOptions | undefined
   readonly connections: number
   readonly inFlight: number
   readonly durationMs: number
@@ -72,11 +75,12 @@ class Lane {
     this.#index = index
     const buffer = Buffer.allocUnsafeSlow(RECEIVE_BUFFER_BYTES)
     const callback = (sizeBytes: number): boolean => this.#onBytes(buffer.subarray(0, sizeBytes))
-    const { port } = options
-    this.#socket = connect({ host: '127.0.0.1', port, noDelay: true, onread: { buffer, callback } })
+    const { port, tls } = options
+    const to = { host: '127.0.0.1', port, onread: { buffer, callback } }
+    this.#socket = (tls ? connectTls({ ...to, ...tls }) : connect(to)).setNoDelay(true)
     this.opened = new Promise((resolve, reject) => {
       this.#failed = reject
-      this.#socket.once('connect', resolve)
+      this.#socket.once(tls ? 'secureConnect' : 'connect', resolve)
     })
     this.#socket.on('error', (error) => this.#failed(error))
     this.#socket.on('close', () => this.#failed(new Error('The server closed the connection')))

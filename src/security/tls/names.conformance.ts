@@ -27,8 +27,10 @@ export function encodeName(parts: readonly (readonly Attribute[])[]): Buffer {
   return der(0x30, ...parts.map((part) => der(0x31, ...part.map(attribute))))
 }
 
-/** For up to 255 bytes of content. */
-function der(tag: number, ...parts: Buffer[]): Buffer {
+/** One element, with less than 64 KiB of content. */
+export function der(tag: number, ...parts: Buffer[]): Buffer {
   const content = Buffer.concat(parts)
-  return Buffer.from([tag, ...(content.length < 0x80 ? [] : [0x81]), content.length, ...content])
+  const { length } = content
+  const longForm = length < 0x100 ? [0x81, length] : [0x82, length >> 8, length & 0xff]
+  return Buffer.from([tag, ...(length < 0x80 ? [length] : longForm), ...content])
 }

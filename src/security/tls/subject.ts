@@ -30,7 +30,7 @@ export function subjectOf(certificate: Buffer): string {
 
 export function formatName(name: Asn1): string {
   const parts = name.children.map(({ children }) => children.map(formatAttribute).join('+'))
-  return parts.reverse().join(',')
+  return parts.toReversed().join(',')
 }
 
 function formatAttribute(attribute: Asn1): string {

@@ -2,6 +2,7 @@
 import { formatAddress } from '../../client/index.ts'
 import type { Address } from '../../client/index.ts'
 import { checkBrokerConfigs } from '../../metadata/index.ts'
+import { ANONYMOUS } from '../../security/index.ts'
 import type { ClusterOptions, Config } from '../api/cluster.ts'
 import { TestClusterError } from '../errors.ts'
 import { readConfig } from '../options.ts'
@@ -110,6 +111,13 @@ function checkSecurityKeys(id: number, given: ReadonlyMap<string, string>): void
   const key = 'security.inter.broker.protocol'
   if ((given.get(key)?.trim() ?? 'PLAINTEXT') !== 'PLAINTEXT') {
     throw new TestClusterError('INVALID_ARGUMENT', `Cannot set ${key}: ${reason}`)
+  }
+  const admitsNodes =
+    given.get('super.users')?.includes(ANONYMOUS) ||
+    given.get('allow.everyone.if.no.acl.found')?.toLowerCase() === 'true'
+  if (given.get('authorizer.class.name') && !admitsNodes) {
+    const message = `Cannot set authorizer.class.name without allow.everyone.if.no.acl.found: ${reason}, so its nodes and clients are all ${ANONYMOUS}`
+    throw new TestClusterError('INVALID_ARGUMENT', message)
   }
   const unused = [...given.keys()].filter((name) => /(^|\.)(ssl|sasl)\./.test(name))
   if (id === 1 && unused.length > 0) console.warn(`Ignoring ${unused.join(', ')}: ${reason}`)

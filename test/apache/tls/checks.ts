@@ -37,7 +37,11 @@ export async function tlsChecks(suite: Suite, host: ToolHost): Promise<void> {
       'ssl.client.auth': 'required',
       ...storeSettings(folder, 'rsa', 'jks'),
     })
-    await replaceStore(node, folder, host).finally(() => node.stop())
+    try {
+      await replaceStore(node, folder, host)
+    } finally {
+      await node.stop()
+    }
   })
 }
 
