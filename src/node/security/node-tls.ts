@@ -50,6 +50,7 @@ export class NodeTls {
   #reloading = Promise.resolve()
   #timer: Timer | null = null
   #isServing = false
+  #isClosed = false
 
   constructor(io: Io, settings: BrokerSettings) {
     this.#io = io
@@ -146,16 +147,20 @@ export class NodeTls {
   }
 
   close(): void {
+    this.#isClosed = true
     this.#timer?.cancel()
   }
 
+  #pollLater(): void {
+    if (this.#isClosed) return
+    this.#timer = this.#io.clock.after(POLL_MS, () => {
+      void this.#reload().then(() => this.#pollLater())
+    })
+  }
+
   #begin(): void {
-    const { clock, telemetry } = this.#io
-    const poll = (): void => {
-      this.#timer = clock.after(POLL_MS, poll)
-      void this.#reload()
-    }
-    this.#timer = clock.after(POLL_MS, poll)
+    const { telemetry } = this.#io
+    this.#pollLater()
     telemetry.metrics.register({
       name: 'highwater_tls_certificate_expiry_timestamp_seconds',
       help: 'When a certificate in use expires, in seconds since 1970',
