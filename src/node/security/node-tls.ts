@@ -123,9 +123,14 @@ export class NodeTls {
   /**
    * Call this when the node has caught up with the metadata log. Before that, new settings need not
    * match the old ones, because the configuration file may be several changes behind.
+   * Rejects with ConfigError if the newest settings do not work: the old ones may admit more.
    */
   async startServing(): Promise<void> {
     await this.#reloading
+    for (const [name, { refusal }] of this.#entries) {
+      if (refusal === null) continue
+      throw new ConfigError(`TLS of listener ${name}, with its dynamic values: ${refusal.reason}`)
+    }
     this.#isServing = true
   }
 

@@ -1,5 +1,5 @@
 import { X509Certificate } from 'node:crypto'
-import { renameSync, symlinkSync } from 'node:fs'
+import { renameSync, rmSync, symlinkSync } from 'node:fs'
 import { expect, onTestFinished, test } from 'vitest'
 import {
   CreateTopicsRequest,
@@ -135,6 +135,16 @@ test('dynamic TLS settings are checked first, hide their secrets, and apply afte
   const row = results[0]?.configs.find(({ name }) => name === 'listener.name.ssl.ssl.keystore.key')
   expect(row).toMatchObject({ value: null, isSensitive: true })
   expect(JSON.stringify([results, node.log, again.log])).not.toContain('PRIVATE KEY')
+})
+
+test('a node whose dynamic trust store is gone does not fall back on the old one', async () => {
+  const settings = { 'log.dirs': temporaryFolder('tls') }
+  const node = await startSsl(settings)
+  const stores = storeFiles(server, ca)
+  expect(await alter(node, stores)).toBe(null)
+  await node.stop()
+  rmSync(`${stores[TRUST_STORE]}`)
+  await expect(startSsl(settings)).rejects.toThrow(/dynamic values.*ssl.truststore.location/)
 })
 
 test('nodes format, elect, forward and replicate over mutual TLS, and keep trusting each other', async () => {
