@@ -15,6 +15,11 @@ import type { TopicPolicy } from '../../replication/index.ts'
 
 /** Kafka's "no limit" (Long.MAX_VALUE) and beyond. */
 const NO_LIMIT = 2 ** 62
+/**
+ * A new coordinator replays the active segment, which the cleaner cannot reach. With Kafka's 100 MiB
+ * that takes seconds, so the coordinators' logs roll at this size if `segment.bytes` is larger.
+ */
+const COORDINATOR_SEGMENT_BYTES = 4 * 1024 * 1024
 
 /**
  * Converts a topic's configuration into the settings of its log and partitions. Topics with equal
@@ -34,6 +39,11 @@ export class TopicPolicies {
     const racks = partition.replicas.map((id) => image.cluster.broker(id)?.rack ?? null)
     const flushBeforeAck =
       flushesBeforeAck(settings, racks) || this.#protectsTransactions(image, topic)
+    if (COORDINATOR_TOPICS.includes(topic) && settings.cleanupCompact) {
+      const segmentBytesMax = Math.max(COORDINATOR_SEGMENT_BYTES, settings.maxMessageBytes)
+      const segmentBytes = Math.min(settings.segmentBytes, segmentBytesMax)
+      return policyOf({ ...settings, segmentBytes }, flushBeforeAck)
+    }
     const known = this.#known.get(settings) ?? new Map<boolean, TopicPolicy>()
     this.#known.set(settings, known)
     const policy = known.get(flushBeforeAck) ?? policyOf(settings, flushBeforeAck)

@@ -3,7 +3,7 @@
  * `__consumer_offsets` near the size of one segment. Then the coordinator is killed, and the next
  * one must have the last offsets. Prints how long that took.
  *
- *     node test/process/soak/many-commits.ts [--commits 10000000] [--segment-bytes 104857600]
+ *     node test/process/soak/many-commits.ts [--commits 10000000]
  */
 import { readdirSync, statSync } from 'node:fs'
 import { join } from 'node:path'
@@ -28,13 +28,13 @@ import { endAllChildren } from '../../harness/processes.ts'
 const { values } = parseArgs({
   options: {
     commits: { type: 'string', default: '10000000' },
-    'segment-bytes': { type: 'string', default: '104857600' },
   },
 })
 /** Each request commits an offset for every partition. */
 const PARTITIONS = Array.from({ length: 1000 }, (_, index) => index)
 const REQUESTS = Math.ceil(Number(values.commits) / PARTITIONS.length)
-const SIZE_BYTES_MAX = Number(values['segment-bytes']) + 1024 * 1024
+/** One active segment, and the compacted rest. */
+const SIZE_BYTES_MAX = 5 * 1024 * 1024
 const TIMEOUT_MS = 120_000
 
 interface Topic {
@@ -96,7 +96,6 @@ function sizeOn({ logDir }: ClusterNode): number {
 const cluster = await HighwaterCluster.create({
   settings: {
     'offsets.topic.num.partitions': '1',
-    'offsets.topic.segment.bytes': values['segment-bytes'],
   },
 })
 try {

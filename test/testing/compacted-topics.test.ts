@@ -1,0 +1,21 @@
+/** What applications need from compacted topics. */
+import { expect, test } from 'vitest'
+import { client, cluster, connected } from './support.ts'
+
+const TOPIC_RESOURCE = 2
+
+test('Schema Registry and Connect find exactly `compact`, and read their own first tombstone', async () => {
+  const kafka = await cluster({ brokers: 1 })
+  const admin = await connected(client(kafka).admin())
+  const configEntries = [{ name: 'cleanup.policy', value: 'compact' }]
+  await admin.createTopics({ topics: [{ topic: '_schemas', numPartitions: 1, configEntries }] })
+  const { resources } = await admin.describeConfigs({
+    resources: [{ type: TOPIC_RESOURCE, name: '_schemas', configNames: ['cleanup.policy'] }],
+    includeSynonyms: false,
+  })
+  expect(resources[0]?.configEntries).toMatchObject([{ configValue: 'compact' }])
+
+  const producer = await connected(client(kafka).producer({ retry: { retries: 0 } }))
+  await producer.send({ topic: '_schemas', messages: [{ key: 'noop', value: null }] })
+  expect(await kafka.topic('_schemas').values()).toEqual([null])
+})
