@@ -25,6 +25,7 @@ test.each([
   [1_365, 'an index that points before the beginning of its log'],
   [1_184, 'what is left of a partition without its id'],
   [90_332, 'segments behind a tail that was lost, and older ones that came back'],
+  [2_413, 'a log start checkpoint that a full disk left below the first segment'],
   [386, 'what a block held before took the place of what the journal had'],
 ])('seed %i, which once failed: %s', async (seed) => {
   const { failure } = await runProfile(drawProfile(seed))

@@ -78,6 +78,7 @@ export async function loadLog(request: LoadRequest): Promise<LoadedLog> {
 function initialState(request: LoadRequest, files: PartitionFiles): LogState {
   const { env, path, name, config, listed } = request
   const checkpointStart = env.checkpoints.offsetOf(name, 'logStart')
+  const logStart = Math.max(checkpointStart ?? 0, files.baseOffsets[0] ?? 0)
   const epochs = new LeaderEpochs()
   const log: LogState = {
     env,
@@ -87,8 +88,9 @@ function initialState(request: LoadRequest, files: PartitionFiles): LogState {
     config,
     phase: 'recovering',
     segments: files.baseOffsets.map((baseOffset) => existingSegment(request, baseOffset)),
-    logStart: Math.max(checkpointStart ?? 0, files.baseOffsets[0] ?? 0),
-    checkpointStart,
+    logStart,
+    // On a full disk, segments go before the checkpoint can follow.
+    checkpointStart: checkpointStart === null ? null : logStart,
     recoveryPoint: 0,
     durableEnd: 0,
     highWatermark: 0,

@@ -7,14 +7,18 @@
  */
 import type { BatchHeader } from '../../records/index.ts'
 import { checkpointStart } from './drop-front.ts'
-import { LogError } from '../errors.ts'
+import { damageAt } from '../damage/damage.ts'
+import { examine } from '../damage/examine.ts'
+import { DamagedLog, LogError } from '../errors.ts'
 import { locate } from '../read/locate.ts'
+import type { Located } from '../read/locate.ts'
 import { lowerCleanEnd, saveEpochs } from '../flush/log-flush.ts'
 import { activeSegment, checkUsable, mayHaveGapsIn, unsyncedBytesOf } from '../log-state.ts'
 import type { LogState } from '../log-state.ts'
 import { reloadProducers } from '../producers/producer-replay.ts'
-import { createSegment, deleteSegments, newSegment } from './roll.ts'
+import { createSegment, deleteSegments, newSegment, rollTo } from './roll.ts'
 import { scanBatches } from '../segments/scan.ts'
+import type { ScanEnd } from '../segments/scan.ts'
 import type { Segment } from '../segments/segment.ts'
 import { runLater, runNow } from '../disk/steps.ts'
 import type { Steps } from '../disk/steps.ts'
@@ -88,6 +92,8 @@ async function changeEnd(log: LogState, end: number, apply: () => void): Promise
 
   await syncEnd(log)
   await syncEpochs(log)
+  // A repair may change the size of damage only at the end of a closed segment.
+  if (damageAt(activeSegment(log), logEnd - 1) !== null) rollTo(log, logEnd)
   if (isEmpty) {
     // Only now: old segments that a power cut brought back would not be flushed up to here.
     log.recoveryPoint = log.durableEnd = logEnd
@@ -122,15 +128,37 @@ function* findEnd(log: LogState, offset: number): Steps<number> {
   const segment = log.segments.findLast(({ baseOffset }) => baseOffset < offset)
   if (segment === undefined) return offset
   const { log: file, baseOffset, sizeBytes, indexes } = segment
-  const found = yield* locate(log, segment, offset, false)
+  const found = yield* locateCut(log, segment, offset, false)
   const entry = yield* indexes.offsets.floor(offset - 1, false)
   yield* indexes.times.entries(false)
   yield* indexes.txns.entries(false)
   const range = { file, from: entry?.position ?? 0, end: found?.position ?? sizeBytes, baseOffset }
   const scan = yield* scanBatches(range, { verify: false, hot: false }, () => true)
+  // The cut must know of damage before it, or it would end the log there.
+  if (scan.problem !== null) yield* examine(log, segment)
   const hasSeenEnd = scan.problem === null && (range.from < range.end || range.end === 0)
   const end = hasSeenEnd && mayHaveGapsIn(log) ? scan.offsetEnd : found?.baseOffset
   return Math.min(end ?? offset, offset)
+}
+
+/**
+ * Finds the first batch to remove. A damaged range that also holds lower offsets stays whole: those
+ * records may be committed, so they must keep their offsets until they are repaired.
+ */
+function* locateCut(
+  log: LogState,
+  segment: Segment,
+  offset: number,
+  hot: boolean,
+): Steps<Pick<Located, 'position' | 'baseOffset'> | null> {
+  try {
+    return yield* locate(log, segment, offset, hot)
+  } catch (error) {
+    const damage = damageAt(segment, offset)
+    if (damage === null || !(error instanceof DamagedLog)) throw error
+    const position = damage.offset === offset ? damage.position : damage.positionEnd
+    return { position, baseOffset: offset }
+  }
 }
 
 function emptyAt(log: LogState, offset: number): void {
@@ -167,20 +195,35 @@ function cutAt(log: LogState, offset: number): void {
 /** Returns the offset where the segment ends afterwards. */
 function* cutSegment(log: LogState, segment: Segment, offset: number): Steps<number> {
   const { indexIntervalBytes } = log.config
-  const found = yield* locate(log, segment, offset, true)
+  const found = yield* locateCut(log, segment, offset, true)
   const end = found?.position ?? segment.sizeBytes
-  const from = yield* segment.rewind(offset, true)
+  yield* segment.rewind(offset, true)
   yield* segment.prepare(true)
-  const range = { file: segment.log, from, end, baseOffset: segment.baseOffset }
+  const kept = segment.damage.filter(
+    (damage) => damage.offset < offset && damage.positionEnd <= end,
+  )
   const note = (header: BatchHeader, position: number): boolean => {
     const { sizeBytes, maxTimestamp } = header
     const lastOffset = header.baseOffset + header.lastOffsetDelta
     segment.note({ position, sizeBytes, lastOffset, maxTimestamp }, indexIntervalBytes)
     return true
   }
-  const { offsetEnd } = yield* scanBatches(range, { verify: false, hot: true }, note)
+  const scanTo = (position: number): Steps<ScanEnd> => {
+    const { log: file, baseOffset, sizeBytes: from } = segment
+    return scanBatches(
+      { file, from, end: position, baseOffset },
+      { verify: false, hot: true },
+      note,
+    )
+  }
+  for (const { position, positionEnd } of kept) {
+    yield* scanTo(position)
+    segment.sizeBytes = Math.max(segment.sizeBytes, positionEnd)
+  }
+  const { offsetEnd } = yield* scanTo(end)
+  segment.damage = kept.map((one) => ({ ...one, offsetEnd: Math.min(one.offsetEnd, offset) }))
   segment.cut()
-  return offsetEnd
+  return Math.max(offsetEnd, segment.damage.at(-1)?.offsetEnd ?? 0)
 }
 
 function setEnd(log: LogState, offset: number): void {

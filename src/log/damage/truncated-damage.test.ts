@@ -1,0 +1,38 @@
+/** A follower must be able to truncate anywhere, and may lose no offset below the cut. */
+import { describe, expect, test } from 'vitest'
+import { keyed, Rig, withRig } from '../compaction/test-support.ts'
+
+const FILE = '/data/t-0/00000000000000000000.log'
+const SETTLE_MS = 200_000
+const batches = () => ['a=1', 'b=1', 'c=1', 'd=1', 'e=1'].map((text) => keyed(text))
+
+describe.each([
+  { damaged: [0, 1], byte: 16, cleanupCompact: false, restarts: false },
+  { damaged: [1, 2], byte: 68, cleanupCompact: false, restarts: false },
+  { damaged: [1, 2], byte: 16, cleanupCompact: false, restarts: true },
+  { damaged: [1, 2], byte: 16, cleanupCompact: true, restarts: true },
+])('%j', ({ damaged, byte, cleanupCompact, restarts }) => {
+  test.each([0, 1, 2, 3, 4])('a cut at offset %i can be continued and repaired', (offset) =>
+    withRig({ cleanupCompact }, async (rig) => {
+      const healthy = new Rig(rig.machine.world, 'healthy', { cleanupCompact })
+      await healthy.start()
+      for (const one of [rig, healthy]) one.append(batches(), 0)
+      await rig.sleep(SETTLE_MS)
+      for (const index of damaged) {
+        rig.machine.volume.flipBit(FILE, index * keyed('a=1').length + byte, 0)
+      }
+      await rig.log.scrub(async () => {})
+
+      for (const one of [rig, healthy]) {
+        await one.log.truncateTo(offset)
+        expect(one.log.logEnd).toBe(offset)
+        one.append([keyed('f=2')], 1)
+        await one.log.flush()
+      }
+      if (restarts) await rig.start()
+      for (const { log } of [rig, healthy]) log.highWatermark = log.logEnd
+      for (const damage of rig.log.damage) await rig.log.repair(damage, healthy.fetch)
+      expect(await rig.text()).toBe(await healthy.text())
+    })(),
+  )
+})
