@@ -16,6 +16,7 @@ test.concurrent.for([
   ['storage', 501, 1000],
   ['cluster', 1, 250],
   ['cluster', 251, 500],
+  ['security', 1, 10],
 ] as const)(
   '%s: seeds %i to %i',
   { timeout: TIMEOUT_MS },

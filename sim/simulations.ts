@@ -4,6 +4,7 @@ import { compaction } from './compaction/index.ts'
 import { embedded } from './embedded/index.ts'
 import { outage } from './outage/index.ts'
 import { quorum } from './quorum/index.ts'
+import { security } from './security/index.ts'
 import { runSeeds } from './seeds.ts'
 import type { SeedsOptions, SeedsReport, Simulation } from './seeds.ts'
 import { storage } from './storage/index.ts'
@@ -19,6 +20,7 @@ export const simulations: readonly Runnable[] = [
   runnable(cluster),
   runnable(transactions),
   runnable(outage),
+  runnable(security),
   runnable(compaction),
   runnable(quorum),
   runnable(embedded),

@@ -1,5 +1,6 @@
 import { DiskError } from '../../src/io/index.ts'
 import { METADATA_VERSION, METADATA_VERSION_LATEST } from '../../src/metadata/index.ts'
+import type { MetadataRecord } from '../../src/metadata/index.ts'
 import { startNode } from '../../src/node/index.ts'
 import type { RunningNode } from '../../src/node/index.ts'
 import { formatDirectories } from '../../src/quorum/index.ts'
@@ -25,6 +26,8 @@ export class ClusterNode {
   #isWiping = false
   /** Why it ended last, where it ended by itself. */
   lastProblem: Error | null = null
+  /** Called after each successful start. */
+  onServing: (node: RunningNode) => void = () => {}
 
   constructor(world: World, plan: NodePlan, profile: ClusterPlan) {
     this.id = plan.id
@@ -48,7 +51,7 @@ export class ClusterNode {
   }
 
   /** Formats the disk of a node that has none of the cluster's yet. */
-  async format(): Promise<void> {
+  async format(records: readonly MetadataRecord[] = []): Promise<void> {
     const process = this.machine.process(`format ${this.starts}`)
     await formatDirectories(process.io, {
       clusterId: CLUSTER_ID,
@@ -57,6 +60,7 @@ export class ClusterNode {
       metadataLogDir: LOG_DIR,
       standalone: null,
       features: new Map([[METADATA_VERSION, METADATA_VERSION_LATEST]]),
+      records,
       ignoreFormatted: false,
     })
     process.kill()
@@ -72,6 +76,7 @@ export class ClusterNode {
       try {
         const node = await startNode(process.io, [source])
         this.#node = node
+        this.onServing(node)
         void node.failed.then((error) => this.#giveUp(process, node, error))
       } catch (error) {
         if (process.isDead) return

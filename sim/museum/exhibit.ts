@@ -15,6 +15,7 @@ export interface Exhibit {
     | 'cluster'
     | 'transactions'
     | 'outage'
+    | 'security'
     | 'quorum'
     | 'compaction'
   /** It is found within so many seeds, beginning with 1. */

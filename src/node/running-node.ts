@@ -16,7 +16,11 @@ export interface RunningNode {
   /** Where a browser on this machine finds the web console; null if this node serves none. */
   readonly consoleUrl: string | null
   /** The node's current view of the cluster, and the last metadata record that it includes. */
-  readonly metadata: { readonly image: MetadataImage; readonly offsetLast: number }
+  readonly metadata: {
+    readonly image: MetadataImage
+    readonly offsetLast: number
+    onChange(listener: () => void): void
+  }
   readonly logs: Pick<LogManager, 'opened'>
   readonly logDirs: readonly string[]
   /** Milliseconds from the call of `startNode` until clients are served. */

@@ -46,7 +46,7 @@ export class RpcError extends Error {
 
 export interface NodeConnectionOptions {
   readonly network: Network
-  readonly clock: Clock
+  readonly clock: Pick<Clock, 'after' | 'monotonicMs'>
   readonly host: string
   readonly port: number
   readonly clientId: string

@@ -57,6 +57,10 @@ import { abortsOfOneSegment } from './89-aborts-of-one-segment.ts'
 import { snapshotLosesTransaction } from './90-snapshot-loses-transaction.ts'
 import { abortedOffsetsStayPending } from './91-aborted-offsets-stay-pending.ts'
 import { liveOffsetsDifferFromLog } from './92-live-offsets-differ-from-log.ts'
+import { sessionNeverEnds } from './session-never-ends.ts'
+import { deletedUserLogsIn } from './deleted-user-logs-in.ts'
+import { allowHidesDeny } from './allow-hides-deny.ts'
+import { fetchOutlivesItsRight } from './fetch-outlives-its-right.ts'
 
 /** In the order of their numbers. */
 export const exhibits: readonly Exhibit[] = [
@@ -118,4 +122,8 @@ export const exhibits: readonly Exhibit[] = [
   snapshotLosesTransaction,
   abortedOffsetsStayPending,
   liveOffsetsDifferFromLog,
+  sessionNeverEnds,
+  deletedUserLogsIn,
+  allowHidesDeny,
+  fetchOutlivesItsRight,
 ]

@@ -1,0 +1,16 @@
+import type { Exhibit } from '../exhibit.ts'
+
+export const allowHidesDeny: Exhibit = {
+  name: 'allow-hides-deny',
+  title: 'The first matching ACL decides, so an ALLOW can hide a DENY',
+  source: 'KAFKA-14214',
+  profile: 'security',
+  seeds: 100,
+  patches: [
+    {
+      file: 'src/security/acls/authorize.ts',
+      find: 'applying.find(({ permissionType }) => permissionType !== ALLOW) ?? ',
+      replace: '',
+    },
+  ],
+}

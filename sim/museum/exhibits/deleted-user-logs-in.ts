@@ -1,0 +1,16 @@
+import type { Exhibit } from '../exhibit.ts'
+
+export const deletedUserLogsIn: Exhibit = {
+  name: 'deleted-user-logs-in',
+  title: 'A node keeps the SCRAM users that it had at its start, so a deleted user still logs in',
+  source: 'KIP-554',
+  profile: 'security',
+  seeds: 100,
+  patches: [
+    {
+      file: 'src/node/security/node-sasl.ts',
+      find: 'this.#scramUsers?.image !== scram',
+      replace: 'this.#scramUsers === null',
+    },
+  ],
+}

@@ -1,0 +1,17 @@
+import type { Exhibit } from '../exhibit.ts'
+
+export const fetchOutlivesItsRight: Exhibit = {
+  name: 'fetch-outlives-its-right',
+  title:
+    'A waiting Fetch is authorized only once, and gets records written after its right was removed',
+  source: 'CWE-367',
+  profile: 'security',
+  seeds: 100,
+  patches: [
+    {
+      file: 'src/server/authorization/row.ts',
+      find: 'if (acls !== decidedBy) decided.clear()',
+      replace: '',
+    },
+  ],
+}

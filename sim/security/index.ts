@@ -1,0 +1,13 @@
+import { describeCluster } from '../cluster/profile.ts'
+import type { Simulation } from '../seeds.ts'
+import { drawSecurity } from './profile.ts'
+import type { SecurityProfile } from './profile.ts'
+import { runSecurity } from './run.ts'
+
+/** A cluster with SASL and an authorizer, whose ACLs and users change under load and faults. */
+export const security: Simulation<SecurityProfile> = {
+  name: 'security',
+  draw: drawSecurity,
+  describe: describeCluster,
+  run: runSecurity,
+}

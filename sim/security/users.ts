@@ -1,0 +1,53 @@
+/** The credentials of simulated users. Each password follows from the user's name. */
+import { present } from '../../src/base/index.ts'
+import type { Io } from '../../src/io/index.ts'
+import { metadataRecord } from '../../src/metadata/index.ts'
+import type { MetadataRecord } from '../../src/metadata/index.ts'
+import type { ClientSasl } from '../../src/rpc/index.ts'
+import {
+  readClientSasl,
+  saltPassword,
+  scramCredential,
+  scramMechanism,
+} from '../../src/security/sasl/index.ts'
+
+const SHA_256 = present(scramMechanism('SCRAM-SHA-256'), 'SCRAM-SHA-256 is missing')
+
+export const passwordOf = (user: string): string => `canary-of-${user}`
+
+const AS_NODE = `required username=node password=${passwordOf('node')}`
+export const scramEntry = `ScramLoginModule ${AS_NODE};`
+
+export function plainEntry(users: readonly string[]): string {
+  return `PlainLoginModule ${AS_NODE} ${users.map((it) => `user_${it}=${passwordOf(it)}`).join(' ')};`
+}
+
+export function saslOf(
+  io: Io,
+  mechanism: string,
+  user: string,
+  password = passwordOf(user),
+): ClientSasl {
+  const keys: Record<string, string> = {
+    'sasl.mechanism': mechanism,
+    'sasl.username': user,
+    'sasl.password': password,
+  }
+  return readClientSasl((key) => keys[key], io)
+}
+
+/** An element of AlterUserScramCredentials. */
+export async function upsertionOf(name: string, iterations = 4096) {
+  const user = {
+    name,
+    mechanism: SHA_256.type,
+    salt: Buffer.from(name.padEnd(26, '0')),
+    iterations,
+  }
+  return { ...user, saltedPassword: await saltPassword({}, SHA_256, passwordOf(name), user) }
+}
+
+export async function scramRecordOf(name: string, iterations?: number): Promise<MetadataRecord> {
+  const user = await upsertionOf(name, iterations)
+  return metadataRecord('userScramCredential', scramCredential(SHA_256, user, user.saltedPassword))
+}
