@@ -40,7 +40,7 @@ export class Witness {
     const what = `${isServed ? 'served' : 'refused'} ${JSON.stringify(action)}`
     throw new Violation(
       'authorization',
-      `node ${nodeIds.join(' or ')} ${what} under the ACLs ${JSON.stringify(lists.at(-1))}`,
+      `node ${nodeIds.join(' or ')} ${what} against the ACLs at metadata offset ${images.at(-1)?.provenance.offsetLast}`,
     )
   }
 

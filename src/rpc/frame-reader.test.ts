@@ -75,3 +75,16 @@ describe('FrameReader', () => {
     expect(seen[0]?.equals(body)).toBe(true)
   })
 })
+
+test("holds little more than a stranger's bytes, whatever length it declares", () => {
+  const reader = new FrameReader(512 * 1024)
+  reader.spareBytesMax = 32 * 1024
+  const sent = Buffer.alloc(500_004, 'abcdefg')
+  sent.writeInt32BE(500_000)
+  const frames: Buffer[] = []
+  for (let position = 0; position < sent.length; position += 5_000) {
+    reader.push(sent.subarray(position, position + 5_000), (frame) => frames.push(frame))
+    expect(reader.heldBytes - reader.receivedBytes).toBeLessThanOrEqual(32 * 1024)
+  }
+  expect(frames[0]?.equals(sent.subarray(4))).toBe(true)
+})

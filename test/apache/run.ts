@@ -23,6 +23,7 @@ import { recordChecks } from './single-node/records.ts'
 import { compareBytes } from './schemas/bytes.ts'
 import { compareSchemas } from './schemas/fields.ts'
 import { authorizationChecks } from './security/authorization.ts'
+import { saslChecks } from './security/sasl.ts'
 import { thereAndBackChecks } from './mixed/there-and-back.ts'
 import { tlsChecks } from './tls/checks.ts'
 import { ToolHost } from './tools/tool-host.ts'
@@ -94,6 +95,7 @@ async function runAll(suite: Suite): Promise<void> {
   const host = new ToolHost()
   if (chosen('tools')) await toolChecks(suite, host)
   if (chosen('tls') && !options.apache) await tlsChecks(suite, host)
+  if (chosen('sasl')) await saslChecks(suite, peerOf)
   if (chosen('dump')) await dumpChecks(suite, await ownBroker(), host)
   if (chosen('exchange')) {
     await exchangeChecks(suite, host, peerOf)

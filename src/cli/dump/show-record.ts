@@ -39,8 +39,8 @@ export function recordDecoder(kind: RecordKind): (record: RecordView, header: Ba
     try {
       return isControl(header) ? controlItem(record) : show(record)
     } catch (error) {
-      // The raw bytes of a metadata record may hold a secret.
-      const hidden = kind === 'metadata' && { payload: HIDDEN }
+      // A metadata record (frame version 1) may hold a secret, even if we cannot decode it.
+      const hidden = kind === 'metadata' && record.value?.[0] === 1 && { payload: HIDDEN }
       return { ...plainItem(record), ...hidden, problem: (error as Error).message }
     }
   }

@@ -1,0 +1,177 @@
+/** OAUTHBEARER on a real node, with an identity provider on loopback. The tests move the node's clock. */
+import { once } from 'node:events'
+import { writeFileSync } from 'node:fs'
+import { createServer } from 'node:http'
+import type { AddressInfo } from 'node:net'
+import { join } from 'node:path'
+import { text } from 'node:stream/consumers'
+import { exportJWK, generateKeyPair, SignJWT, UnsecuredJWT } from 'jose'
+import { afterAll, expect, onTestFinished, test } from 'vitest'
+import { nodeClock, nodeIo } from '../../src/io/index.ts'
+import { NodeConnection } from '../../src/rpc/index.ts'
+import { readClientSecurity } from '../../src/security/index.ts'
+import { readTokenCheck } from '../../src/security/sasl/oauth/token-check.ts'
+import { startInProcess } from '../harness/in-process-node.ts'
+import { temporaryFolder } from '../harness/processes.ts'
+import { RawClient } from '../harness/sasl/raw-client.ts'
+
+const NOW_SECONDS = 2_000_000_000
+const JWKS = 'sasl.oauthbearer.jwks.endpoint.url'
+const folder = temporaryFolder('oauth')
+const pairs = { old: await generateKeyPair('ES256'), new: await generateKeyPair('ES256') }
+type KeyId = keyof typeof pairs
+const CLAIMS = { sub: 'ada', iss: 'us', aud: 'kafka', iat: NOW_SECONDS, exp: NOW_SECONDS + 600 }
+
+const keySetOf = async (kid: KeyId): Promise<string> =>
+  JSON.stringify({ keys: [{ ...(await exportJWK(pairs[kid].publicKey)), kid }] })
+const tokenOf = (claims: object = {}, kid: KeyId = 'old', signer = kid): Promise<string> =>
+  new SignJWT({ ...CLAIMS, ...claims })
+    .setProtectedHeader({ alg: 'ES256', kid })
+    .sign(pairs[signer].privateKey)
+
+function fileWith(name: string, content: string): string {
+  writeFileSync(join(folder, name), content)
+  return `file:${join(folder, name)}`
+}
+
+let skippedMs = 0
+const clock = {
+  ...nodeClock,
+  wallMs: () => NOW_SECONDS * 1000,
+  monotonicMs: () => nodeClock.monotonicMs() + skippedMs,
+}
+const io = nodeIo()
+const node = await startInProcess(
+  {
+    listeners: 'IN://127.0.0.1:0',
+    'listener.security.protocol.map': 'IN:SASL_PLAINTEXT',
+    'inter.broker.listener.name': 'IN',
+    'sasl.enabled.mechanisms': 'OAUTHBEARER',
+    'listener.name.in.oauthbearer.sasl.jaas.config': 'OAuthBearerLoginModule required;',
+    [`listener.name.in.${JWKS}`]: fileWith('keys', await keySetOf('old')),
+    'sasl.oauthbearer.expected.issuer': 'us',
+    'sasl.oauthbearer.expected.audience': 'other,kafka',
+    'connection.failed.authentication.delay.ms': '0',
+  },
+  { clock },
+)
+afterAll(() => node.stop())
+
+async function logIn(token: string, actsAs = '') {
+  const client = await RawClient.connect(io.network, '127.0.0.1', node.port('IN'))
+  await client.handshake('OAUTHBEARER')
+  return {
+    client,
+    ...(await client.authenticate(`n,${actsAs},\x01auth=Bearer ${token}\x01trace=1\x01\x01`)),
+  }
+}
+
+async function startProvider(body: string) {
+  const provider = { url: '', status: 200, body, requests: [] as string[] }
+  const server = createServer((request, response) => {
+    void text(request).then((form) => {
+      provider.requests.push(`${request.headers.authorization} ${form}`)
+      response.writeHead(provider.status, { Connection: 'close' }).end(provider.body)
+    })
+  })
+  await once(server.listen(0, '127.0.0.1'), 'listening')
+  onTestFinished(() => void server.close())
+  provider.url = `http://127.0.0.1:${(server.address() as AddressInfo).port}/`
+  return provider
+}
+
+test.each([
+  ['another issuer', tokenOf({ iss: 'them' })],
+  ['another audience', tokenOf({ aud: 'shop' })],
+  ['no expiry', tokenOf({ exp: undefined })],
+  ['no issue time', tokenOf({ iat: undefined })],
+  ['no subject', tokenOf({ sub: '' })],
+  ['an expiry beyond the skew', tokenOf({ exp: NOW_SECONDS - 31 })],
+  ['a start in the future', tokenOf({ nbf: NOW_SECONDS + 31 })],
+  ['a wrong signature', tokenOf({}, 'old', 'new')],
+  ['no signature', new UnsecuredJWT(CLAIMS).encode()],
+  ['no structure', 'canary'],
+])('a token with %s is refused in two steps', async (_what, token) => {
+  const { client, errorCode, authBytes } = await logIn(await token)
+  expect([errorCode, String(authBytes)]).toEqual([0, '{"status":"invalid_token"}'])
+  expect((await client.authenticate('\x01'))?.errorCode).toBe(58)
+  expect(await client.metadata()).toBe('closed')
+  expect(node.log.join()).not.toContain(await token)
+})
+
+test('a client that overlooks the refusal gets 34, and none may act as another user', async () => {
+  expect(await (await logIn('bad')).client.metadata()).toBe(34)
+  expect((await logIn(await tokenOf(), 'a=root')).errorCode).toBe(58)
+  expect(await (await logIn(await tokenOf(), 'a=ada')).client.metadata()).toBe(3)
+})
+
+test('security trap 18: a connection does not outlive its token', async () => {
+  const { client, sessionLifetimeMs } = await logIn(await tokenOf({ exp: NOW_SECONDS + 2 }))
+  expect(sessionLifetimeMs).toBe(2_000)
+  skippedMs += 3_000
+  expect(await client.metadata()).toBe('closed')
+})
+
+test('security trap 19: a year-long token gets a session of 24 days', async () => {
+  const { sessionLifetimeMs } = await logIn(await tokenOf({ exp: NOW_SECONDS + 365 * 86_400 }))
+  expect(sessionLifetimeMs).toBe(24 * 86_400_000)
+})
+
+test('keys at a URL follow a rotation, survive an outage, and are asked for once a minute', async () => {
+  const provider = await startProvider('not JSON')
+  let nowMs = 0
+  const still = {
+    ...io,
+    clock: { ...clock, monotonicMs: () => nowMs },
+    telemetry: { ...io.telemetry, log: () => {} },
+  }
+  const check = readTokenCheck((key) => (key === JWKS ? provider.url : undefined), still)
+  const after = async (pauseMs: number, kid: KeyId): Promise<string> => {
+    nowMs += pauseMs
+    return `${(await check(await tokenOf({}, kid))).kind} ${provider.requests.length}`
+  }
+  expect(await after(0, 'old')).toBe('unavailable 1')
+  provider.body = await keySetOf('old')
+  expect(await after(1_000, 'old')).toBe('accepted 2')
+  expect(await after(0, 'new')).toBe('refused 3')
+  provider.body = await keySetOf('new')
+  expect(await after(59_000, 'new')).toBe('refused 3')
+  expect(await after(1_000, 'new')).toBe('accepted 4')
+  expect(await after(0, 'old')).toBe('refused 4')
+  provider.status = 503
+  expect(await after(3_600_000, 'new')).toBe('accepted 5')
+})
+
+test('our client logs in with a token from the client credentials grant, or from a file', async () => {
+  const connector = (url: string) => {
+    const keys: Record<string, string> = {
+      'security.protocol': 'SASL_PLAINTEXT',
+      'sasl.mechanism': 'OAUTHBEARER',
+      'sasl.oauthbearer.token.endpoint.url': url,
+      'sasl.jaas.config':
+        'OAuthBearerLoginModule required clientId=app clientSecret=s scope="a b" extension_x=y;',
+    }
+    const security = readClientSecurity((key) => keys[key], io)
+    return () =>
+      NodeConnection.connect({
+        ...io,
+        host: '127.0.0.1',
+        port: node.port('IN'),
+        clientId: '',
+        timeoutMs: 30_000,
+        security,
+      })
+  }
+  const provider = await startProvider(
+    JSON.stringify({ access_token: await tokenOf(), expires_in: 600 }),
+  )
+  const connect = connector(provider.url)
+  await connect().then(connect)
+  expect(provider.requests).toEqual([
+    `Basic ${btoa('app:s')} grant_type=client_credentials&scope=a+b`,
+  ])
+  const fromFile = connector(fileWith('token', 'bad'))
+  await expect(fromFile()).rejects.toThrow('invalid_token')
+  fileWith('token', `${await tokenOf()}\n`)
+  expect((await fromFile()).isClosed).toBe(false)
+})
