@@ -75,6 +75,7 @@ export class BrokerLifecycle {
     const { clock, controller, nodeId, metadata, registrationTimeoutMs } = this.#options
     const endMs = clock.monotonicMs() + registrationTimeoutMs
     for (;;) {
+      const knewFeatures = metadata.image.features.levels.size > 0
       const { errorCode, brokerEpoch = -1 } = await controller.registerBroker(
         this.#options.registration(),
       )
@@ -82,7 +83,9 @@ export class BrokerLifecycle {
         this.#epoch = brokerEpoch
         break
       }
-      if (FINAL.has(errorCode) || clock.monotonicMs() > endMs) {
+      // In a new cluster, the request may have been built before the first feature levels arrived.
+      const wasEarly = errorCode === errorCodes.UNSUPPORTED_VERSION && !knewFeatures
+      if ((FINAL.has(errorCode) && !wasEarly) || clock.monotonicMs() > endMs) {
         throw new ConfigError(`Cannot register node ${nodeId}: ${errorName(errorCode)}`)
       }
       this.#report('Cannot register', errorCode)
