@@ -2,10 +2,11 @@
  * The seeds that every test run checks. They run in processes of the lowest priority, so they use
  * the time in which other tests wait. `npm test` has a third worker for this file, which only waits.
  */
+import { execFile } from 'node:child_process'
 import { constants, setPriority } from 'node:os'
 import { join } from 'node:path'
+import { promisify } from 'node:util'
 import { test } from 'vitest'
-import { Child } from '../test/harness/processes.ts'
 
 const MAIN = join(import.meta.dirname, 'main.ts')
 /** On two cores the seeds end only after all other tests. */
@@ -20,14 +21,15 @@ test.concurrent.for([
 ] as const)(
   '%s: seeds %i to %i',
   { timeout: TIMEOUT_MS },
-  async ([profile, first, last], { expect, onTestFinished }) => {
+  async ([profile, first, last], { expect, signal }) => {
     const count = last - first + 1
     const args = [`--profile=${profile}`, `--from=${first}`, `--seeds=${count}`, '--lines=40']
-    const child = new Child(process.execPath, [MAIN, ...args])
-    setPriority(child.pid, constants.priority.PRIORITY_LOW)
-    onTestFinished(() => child.kill('SIGKILL'))
-    const { code } = await child.ended
-    expect(code, child.stdout + child.stderr).toBe(0)
-    expect(child.stdout).toContain(`${profile}: ${count} seeds, 0 failed`)
+    // Not the harness's Child: Linux compares priorities only within one session, and it starts a new one.
+    const run = promisify(execFile)(process.execPath, [MAIN, ...args], { signal })
+    if (run.child.pid !== undefined) setPriority(run.child.pid, constants.priority.PRIORITY_LOW)
+    const { stdout } = await run.catch((error: Error & { stdout: string }) => {
+      throw new Error(`${error.message}\n${error.stdout}`)
+    })
+    expect(stdout).toContain(`${profile}: ${count} seeds, 0 failed`)
   },
 )
