@@ -1,7 +1,7 @@
 /**
  * Shows all bugs of the museum, one after another, and in how many seeds each is found.
  *
- *     node sim/museum/main.ts [--profile storage|embedded|cluster|transactions|quorum] [name ...]
+ *     node sim/museum/main.ts [--profile storage|embedded|cluster|transactions|security|quorum] [name ...]
  */
 import { parseArgs } from 'node:util'
 import { exhibits } from './exhibits/index.ts'

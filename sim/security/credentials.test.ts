@@ -73,6 +73,8 @@ test('each invalid change of a SCRAM user gets its own error', () =>
       deletions: [{ name: 'absent', mechanism: 1 }],
     })
     expect(results).toEqual({ good: 0, '': 93, few: 93, many: 93, md5: 33, twice: 92, absent: 91 })
+    const deletions = Array.from({ length: 10_001 }, () => good)
+    expect(await alter(admin, { deletions })).toEqual({ good: m.errorCodes.POLICY_VIOLATION })
     expect(await describeUsers(admin)).toEqual(['admin 5000', 'good 4096'])
   }))
 

@@ -33,6 +33,13 @@ type Change = Request['deletions'][number] | Upsertion
 /** The limit for a name and for a salt. Both must fit into a login's messages. */
 const FIELD_BYTES_MAX = 1024
 
+/** Each change costs three hashes on the event loop. */
+const CHANGES_MAX = 10_000
+
+const TOO_MANY = {
+  code: errorCodes.POLICY_VIOLATION,
+  message: `A request can change at most ${CHANGES_MAX} credentials`,
+}
 const TWICE = {
   code: errorCodes.DUPLICATE_RESOURCE,
   message: 'A request can change only one credential of each user',
@@ -44,6 +51,12 @@ export function alterScramCredentials(
   _context: ControllerContext,
   { session }: RequestInfo,
 ): Decision<Response> {
+  if (deletions.length + upsertions.length > CHANGES_MAX) {
+    return {
+      records: [],
+      response: refuseAlterScramCredentials({ deletions, upsertions }, TOO_MANY),
+    }
+  }
   const { unique, repeated } = splitRepeated<Change>([...deletions, ...upsertions], (it) => it.name)
   const records: MetadataRecord[] = []
   const results = repeated.map(({ name }) => ({ user: name, ...errorFields(TWICE) }))

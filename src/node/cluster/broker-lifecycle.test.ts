@@ -268,3 +268,12 @@ describe('BrokerLifecycle', () => {
     expect(warnings()).toEqual(['Stops without the consent of the controller'])
   })
 })
+
+test('UNSUPPORTED_VERSION is final only once the broker knows the feature levels', async () => {
+  const { world, lifecycle, answers, publish, registrations } = setup()
+  answers.registration = errorCodes.UNSUPPORTED_VERSION
+  const registered = lifecycle.register()
+  publish(true)
+  await expect(world.settle(registered)).rejects.toThrow('UNSUPPORTED_VERSION')
+  expect(registrations).toHaveLength(2)
+})

@@ -158,13 +158,13 @@ export class ClientConnection {
     return () => this.#closeHandlers.delete(handler)
   }
 
-  /** See {@link Guarded}. */
+  /** Applies the memory limits for a client that is logging in, or the usual ones for null. */
   limitFrames(sizeBytesMax: number | null): void {
     this.#reader.sizeBytesMax = sizeBytesMax ?? this.#options.frameBytesMax
     this.#reader.spareBytesMax = sizeBytesMax === null ? Infinity : STRANGER_SPARE_BYTES
   }
 
-  /** See {@link Guarded}. */
+  /** Starts no more requests, and closes after the pending responses. */
   finish(): void {
     this.#queue.length = 0
     this.#problem = FINISHED

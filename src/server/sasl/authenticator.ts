@@ -46,9 +46,7 @@ export interface ListenerSasl {
 /** What the authenticator needs of its connection. */
 export interface Guarded {
   readonly movedBytes: number
-  /** Applies a stranger's memory limits, or the usual ones for null. */
   limitFrames(sizeBytesMax: number | null): void
-  /** Starts no more requests, and closes after the pending responses. */
   finish(): void
   destroy(): void
   onceClosed(handler: () => void): void
