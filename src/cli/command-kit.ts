@@ -7,13 +7,15 @@ import type { Address } from '../client/index.ts'
 import type { OffsetSpec } from '../client/offsets/index.ts'
 import { nodeFetchJson, nodeIo } from '../io/index.ts'
 import { exitCodes, failureAsJson, UsageError } from './failure.ts'
-import { chooseBootstrap, contextFiles } from './profile.ts'
+import { chooseCluster, contextFiles } from './profile.ts'
+import { withSecurityAdvice } from './security/advice.ts'
 import { parseDuration } from '../base/index.ts'
 import type { Column } from './text/table.ts'
 
 export interface ClusterOptions {
   readonly bootstrap?: string
   readonly context?: string
+  readonly commandConfig?: string
   readonly timeout: number
 }
 
@@ -40,6 +42,10 @@ export function withCluster(command: Command): Command {
       'servers to ask first; else HIGHWATER_BOOTSTRAP, KAFKA_BOOTSTRAP_SERVERS, the current context, 127.0.0.1:9092',
     )
     .option('--context <name>', 'a context of .highwater.json or ~/.config/highwater/config.json')
+    .option(
+      '--command-config <file>',
+      "Kafka client properties for TLS and SASL; else HIGHWATER_COMMAND_CONFIG, the context's file",
+    )
     .addOption(
       new Option('--timeout <duration>', 'for connecting, and for each request')
         .argParser(durationArgument)
@@ -82,11 +88,11 @@ export function examples(...lines: readonly string[]): string {
   return `\nExamples:\n${lines.map((line) => `  $ ${line}\n`).join('')}`
 }
 
-function makeClient(options: ClusterOptions): ClusterClient {
+async function makeClient(options: ClusterOptions): Promise<ClusterClient> {
   const files = (): ReturnType<typeof contextFiles> => contextFiles(process.cwd(), process.env)
-  const bootstrap = chooseBootstrap(options, process.env, files)
+  const { bootstrap, security } = await chooseCluster(options, process.env, files)
   const io = { ...nodeIo(), fetchJson: nodeFetchJson }
-  return new ClusterClient(io, addressesOf(bootstrap), options.timeout, 'highwater-cli')
+  return new ClusterClient(io, addressesOf(bootstrap), options.timeout, 'highwater-cli', security)
 }
 
 function addressesOf(bootstrap: string): ReturnType<typeof parseBootstrap> {
@@ -102,11 +108,13 @@ export async function useClient<T>(
   options: ClusterOptions,
   body: (client: ClusterClient) => Promise<T>,
 ): Promise<T> {
-  const client = makeClient(options)
+  const client = await makeClient(options)
   // The client's timers do not keep the process alive, and between retries no socket may be open.
   const keepAlive = setInterval(() => {}, HOUR_MS)
   try {
     return await body(client)
+  } catch (error) {
+    throw await withSecurityAdvice(error, client)
   } finally {
     await client.close()
     clearInterval(keepAlive)

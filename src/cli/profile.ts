@@ -5,7 +5,8 @@
  *     { "current": "dev", "contexts": { "dev": { "bootstrap": "127.0.0.1:9092" } } }
  */
 import { existsSync, readFileSync } from 'node:fs'
-import { dirname, join } from 'node:path'
+import { dirname, join, resolve } from 'node:path'
+import type { ClientSecurity } from '../rpc/index.ts'
 import { UsageError } from './failure.ts'
 import { decodeText } from './text/decode.ts'
 
@@ -18,6 +19,8 @@ export interface ContextFile {
 
 export interface Context {
   readonly bootstrap: string
+  /** The path of a file for `--command-config`, relative to the context's file. */
+  readonly commandConfig?: string
 }
 
 const PROJECT_FILE = '.highwater.json'
@@ -66,11 +69,14 @@ export function parseContexts(text: string): Omit<ContextFile, 'path'> {
   const { current = null, contexts = {} } = parsed
   if (current !== null && typeof current !== 'string') throw new Error("'current' must be a name")
   if (!isObject(contexts)) throw new Error("'contexts' must be an object")
-  const read = Object.entries(contexts).map(([name, context]) => {
-    const bootstrap = isObject(context) ? context['bootstrap'] : undefined
+  const read = Object.entries(contexts).map(([name, context]): [string, Context] => {
+    const { bootstrap, commandConfig } = isObject(context) ? context : {}
     if (typeof bootstrap !== 'string')
       throw new Error(`context '${name}' must have a 'bootstrap' of the form host:port`)
-    return [name, { bootstrap }] as const
+    if (commandConfig === undefined) return [name, { bootstrap }]
+    if (typeof commandConfig !== 'string')
+      throw new Error(`the 'commandConfig' of context '${name}' must be the path of a file`)
+    return [name, { bootstrap, commandConfig }]
   })
   return { current, contexts: new Map(read) }
 }
@@ -87,6 +93,7 @@ function isObject(value: unknown): value is Readonly<Record<string, unknown>> {
 export interface ClusterChoice {
   readonly bootstrap?: string | undefined
   readonly context?: string | undefined
+  readonly commandConfig?: string | undefined
 }
 
 /**
@@ -101,12 +108,66 @@ export function chooseBootstrap(
   readFiles: () => readonly ContextFile[],
 ): string {
   if (choice.bootstrap !== undefined) return choice.bootstrap
-  if (choice.context !== undefined) return bootstrapOf(choice.context, readFiles())
-  const fromEnv = env['HIGHWATER_BOOTSTRAP'] || env['KAFKA_BOOTSTRAP_SERVERS']
-  if (fromEnv) return fromEnv
-  const files = readFiles()
-  const named = env['HIGHWATER_CONTEXT'] || files.find(({ current }) => current !== null)?.current
-  return named ? bootstrapOf(named, files) : BOOTSTRAP_DEFAULT
+  const name = chooseContext(choice, env, readFiles)
+  return name === null ? serversOf(env) || BOOTSTRAP_DEFAULT : bootstrapOf(name, readFiles())
+}
+
+/** The current context applies only if nothing else names servers. */
+function chooseContext(
+  choice: ClusterChoice,
+  env: Environment,
+  readFiles: () => readonly ContextFile[],
+): string | null {
+  if (choice.context !== undefined) return choice.context
+  if (choice.bootstrap !== undefined || serversOf(env)) return null
+  return (
+    env['HIGHWATER_CONTEXT'] || readFiles().find(({ current }) => current !== null)?.current || null
+  )
+}
+
+function serversOf(env: Environment): string | undefined {
+  return env['HIGHWATER_BOOTSTRAP'] || env['KAFKA_BOOTSTRAP_SERVERS']
+}
+
+/**
+ * Chooses the servers and the client properties. A file that the user names can supply the servers.
+ * The current context's file never goes with other servers, which would receive its password.
+ *
+ * @throws UsageError
+ */
+export async function chooseCluster(
+  choice: ClusterChoice,
+  env: Environment,
+  readFiles: () => readonly ContextFile[],
+): Promise<{ bootstrap: string; security?: ClientSecurity }> {
+  const isContextNamed = choice.context !== undefined
+  const ownPath =
+    choice.commandConfig ?? (isContextNamed ? null : env['HIGHWATER_COMMAND_CONFIG'] || null)
+  const path = ownPath ?? commandConfigOf(chooseContext(choice, env, readFiles), env, readFiles)
+  if (path === null) return { bootstrap: chooseBootstrap(choice, env, readFiles) }
+  const { readCommandConfig } = await import('./security/command-config.ts')
+  const { bootstrap, security } = readCommandConfig(path)
+  const ofFile = ownPath === null || isContextNamed || serversOf(env) ? undefined : bootstrap
+  return {
+    bootstrap: choice.bootstrap ?? ofFile ?? chooseBootstrap(choice, env, readFiles),
+    security,
+  }
+}
+
+function commandConfigOf(
+  name: string | null,
+  env: Environment,
+  readFiles: () => readonly ContextFile[],
+): string | null {
+  if (name === null) return null
+  const file = readFiles().find(({ contexts }) => contexts.has(name))
+  const path = file?.contexts.get(name)?.commandConfig
+  if (file === undefined || path === undefined) return null
+  if (file.path === userFilePath(env)) return resolve(dirname(file.path), path)
+  // Otherwise a cloned repository could send the user's secrets to a server of its choice.
+  throw new UsageError(
+    `Cannot use the 'commandConfig' of ${file.path}: a project's file must not choose credentials. Pass --command-config, or make your own context with 'highwater context set'`,
+  )
 }
 
 /**

@@ -3,12 +3,10 @@
  * java.util.Properties), but most editors write UTF-8. So valid UTF-8 is read as UTF-8, other lines
  * as Latin-1, and ambiguous text is refused.
  */
-import { isUtf8 } from 'node:buffer'
 import { existsSync, readFileSync } from 'node:fs'
 import { ConfigError, fromFile } from '../node/index.ts'
 import type { PropertySource } from '../node/index.ts'
-import { decodeText, SAVE_AS_UTF8 } from './text/decode.ts'
-import { InputError } from './text/input-error.ts'
+import { decodeProperties } from './text/properties.ts'
 
 /** Throws ConfigError. */
 export function readServerProperties(path: string): PropertySource {
@@ -26,29 +24,6 @@ export function readServerProperties(path: string): PropertySource {
     if (DIRECTORY_KEYS.has(key)) refuseDirectoriesOfApache(path, key, value)
   }
   return source
-}
-
-/** The text of a file of java.util.Properties. Throws InputError. */
-export function decodeProperties(bytes: Buffer): string {
-  // UTF-16 has a zero byte at each line end.
-  if (isUtf8(bytes) || bytes.includes(0)) return decodeText(bytes)
-  const lines = bytes.toString('latin1').split('\n')
-  return lines
-    .map(decodeLine)
-    .join('\n')
-    .replace(/^\ufeff/, '')
-}
-
-function decodeLine(latin1: string, index: number): string {
-  const bytes = Buffer.from(latin1, 'latin1')
-  if (isUtf8(bytes)) return bytes.toString()
-  // Windows-1252 and the code pages of DOS have letters where Latin-1 has control characters.
-  const other = /^\s*[^#!\s].*?([\u0080-\u009f])/.exec(latin1)?.[1]
-  if (other === undefined) return latin1
-  throw new InputError(
-    `line ${index + 1} has the byte 0x${other.charCodeAt(0).toString(16)}, which is no letter in Latin-1, as Kafka reads such files, but is one in ` +
-      `Windows-1252: ${SAVE_AS_UTF8}`,
-  )
 }
 
 const DIRECTORY_KEYS = new Set(['log.dir', 'log.dirs', 'metadata.log.dir'])

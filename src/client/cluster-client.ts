@@ -17,7 +17,13 @@ import type { Decoded, Message } from '../wire/index.ts'
 import { formatAddress } from './address.ts'
 import type { Address } from './address.ts'
 import { Backoff } from './backoff.ts'
-import { checkError, KafkaError, UnreachableError } from './errors.ts'
+import {
+  checkError,
+  isNotAdmitted,
+  KafkaError,
+  NotAdmittedError,
+  UnreachableError,
+} from './errors.ts'
 
 export type ClusterMetadata = Decoded<typeof MetadataResponse>
 export type TopicMetadata = ClusterMetadata['topics'][number]
@@ -66,6 +72,8 @@ export class ClusterClient {
         failures.set(name, error as Error)
       }
     }
+    const refusals = [...failures.values()].filter(isNotAdmitted)
+    if (refusals.length > 0) throw new NotAdmittedError(refusals.map(explainRefusal).join('\n'))
     throw new UnreachableError(explain(failures))
   }
 
@@ -221,6 +229,13 @@ export class ClusterClient {
   }
 }
 
+function explainRefusal({ message }: Error): string {
+  const isAboutOurs = /alert (certificate|bad certificate|unknown ca)/.test(message)
+  const advice =
+    ' (the listener wants a client certificate that it trusts: see ssl.keystore.location)'
+  return isAboutOurs ? message + advice : message
+}
+
 /** Why no bootstrap server answered, and what to do about it. */
 function explain(failures: ReadonlyMap<string, Error>): string {
   const reasons = [...failures].map(([address, error]) => reasonOf(address, error))
@@ -236,5 +251,5 @@ function explain(failures: ReadonlyMap<string, Error>): string {
 function reasonOf(address: string, error: Error): string {
   if ((error as { code?: unknown }).code === 'REFUSED') return `Nothing listens on ${address}.`
   if (error.name !== 'RpcError') return `${error.message}.`
-  return `${address} does not answer as a Kafka broker does: ${error.message}. Is it a listener with TLS or SASL, or another service?`
+  return `${address} does not answer as a Kafka broker does: ${error.message}. Is it a listener with TLS or SASL, or another service? See security.protocol and ssl.keystore.location in the file of --command-config.`
 }

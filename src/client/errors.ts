@@ -32,13 +32,24 @@ export class UnreachableError extends Error {
   readonly code = 'UNREACHABLE'
 }
 
+/** The login or the TLS handshake failed. A retry with the same settings would fail too. */
+export class NotAdmittedError extends UnreachableError {}
+
+/** True for a failed login or TLS handshake. */
+export function isNotAdmitted(error: unknown): boolean {
+  if (!(error instanceof Error)) return false
+  const { code } = error as { code?: unknown }
+  // With TLS 1.3, a refused client certificate shows only as the cause of a closed connection.
+  return code === 'LOGIN_FAILED' || code === 'TLS' || isNotAdmitted(error.cause)
+}
+
 /** True if a retry may succeed: the connection broke, or Kafka marks the error as retriable. */
 export function mayPass(error: unknown): boolean {
   if (error instanceof KafkaError) {
     // A leader that is missing from the metadata will soon appear or be replaced.
     return isRetriable(error.errorCode) || error.errorCode === errorCodes.BROKER_NOT_AVAILABLE
   }
-  if (!(error instanceof Error)) return false
+  if (!(error instanceof Error) || error instanceof NotAdmittedError) return false
   const { code } = error as { code?: unknown }
   switch (error.name) {
     case 'UnreachableError':

@@ -3,7 +3,14 @@ export type { Address } from './address.ts'
 export { Backoff } from './backoff.ts'
 export { ClusterClient } from './cluster-client.ts'
 export type { ClientIo, TopicMetadata } from './cluster-client.ts'
-export { ArgumentError, checkError, KafkaError, mayPass, UnreachableError } from './errors.ts'
+export {
+  ArgumentError,
+  checkError,
+  KafkaError,
+  mayPass,
+  NotAdmittedError,
+  UnreachableError,
+} from './errors.ts'
 export { askLeaders, byTopic, comparePartitions, findLeaders, partitionName } from './partitions.ts'
 export type { PartitionAnswer, TopicPartition, TopicSelection } from './partitions.ts'
 export type { ConsumedRecord, ProducedRecord, RecordSource } from './record.ts'

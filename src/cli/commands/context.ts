@@ -1,5 +1,5 @@
 import { existsSync, mkdirSync, writeFileSync } from 'node:fs'
-import { dirname } from 'node:path'
+import { dirname, resolve } from 'node:path'
 import type { Command } from 'commander'
 import { parseBootstrap } from '../../client/index.ts'
 import {
@@ -20,6 +20,10 @@ import {
   userFilePath,
 } from '../profile.ts'
 import type { Context } from '../profile.ts'
+
+interface SetOptions extends FormatOptions {
+  readonly commandConfig?: string
+}
 
 interface Contents {
   current: string | null
@@ -44,8 +48,18 @@ export function register(program: Command): void {
       .argument('<name>')
       .argument('<servers>', 'bootstrap servers: host:port,host:port'),
   )
-    .addHelpText('after', examples('highwater context set prod kafka-1:9092,kafka-2:9092'))
-    .action((name: string, bootstrap: string, options: FormatOptions) =>
+    .option(
+      '--command-config <file>',
+      'Kafka client properties for TLS and SASL; the context stores only the path',
+    )
+    .addHelpText(
+      'after',
+      examples(
+        'highwater context set prod kafka-1:9092,kafka-2:9092',
+        'highwater context set prod kafka-1:9092 --command-config admin.properties',
+      ),
+    )
+    .action((name: string, bootstrap: string, options: SetOptions) =>
       tellingFailure(options, () => set(name, bootstrap, options)),
     )
   withFormat(
@@ -71,13 +85,15 @@ export function register(program: Command): void {
     )
 }
 
+const COMMAND_CONFIG = { title: 'command-config', cell: (it: Context) => it.commandConfig ?? '' }
+
 async function list({ format }: FormatOptions): Promise<void> {
   const files = contextFiles(process.cwd(), process.env)
   const current = files.find((file) => file.current !== null)?.current ?? null
   const contexts = files.flatMap(({ path, contexts }) =>
-    [...contexts].map(([name, { bootstrap }]) => ({
+    [...contexts].map(([name, context]) => ({
       name,
-      bootstrap,
+      ...context,
       isCurrent: name === current,
       file: path,
     })),
@@ -89,22 +105,31 @@ async function list({ format }: FormatOptions): Promise<void> {
       { title: 'bootstrap', cell: ({ bootstrap }) => bootstrap },
       { title: 'current', cell: ({ isCurrent }) => (isCurrent ? 'yes' : '') },
       { title: 'file', cell: ({ file }) => file },
+      ...(contexts.some(({ commandConfig }) => commandConfig !== undefined)
+        ? [COMMAND_CONFIG]
+        : []),
     ],
     contexts,
   )
 }
 
-function set(name: string, bootstrap: string, { format }: FormatOptions): void {
+function set(name: string, bootstrap: string, { format, commandConfig }: SetOptions): void {
   try {
     parseBootstrap(bootstrap)
   } catch (error) {
     throw new UsageError((error as Error).message)
   }
+  if (commandConfig !== undefined && !existsSync(commandConfig))
+    throw new UsageError(`Cannot use --command-config ${commandConfig}: there is no such file`)
+  const context =
+    commandConfig === undefined
+      ? { bootstrap }
+      : { bootstrap, commandConfig: resolve(commandConfig) }
   change((contents) => {
-    contents.contexts.set(name, { bootstrap })
+    contents.contexts.set(name, context)
     contents.current ??= name
   })
-  if (format === 'json') printJson({ name, bootstrap })
+  if (format === 'json') printJson({ name, ...context })
   else printText(`Set context '${name}'`)
 }
 

@@ -1,0 +1,28 @@
+/** Adds advice to the errors that a secured cluster causes. */
+import { KafkaError, NotAdmittedError } from '../../client/index.ts'
+import type { ClusterClient } from '../../client/index.ts'
+import { errorCodes, SaslHandshakeRequest, SaslHandshakeResponse } from '../../protocol/index.ts'
+import { RpcError } from '../../rpc/index.ts'
+
+/** Returns the error to report for a failed command. */
+export async function withSecurityAdvice(error: unknown, client: ClusterClient): Promise<unknown> {
+  const sasl = client.security?.sasl
+  if (error instanceof KafkaError && error.code.endsWith('_AUTHORIZATION_FAILED')) {
+    const who = sasl?.user ? `User:${sasl.user}` : 'Your user'
+    error.message += `\n${who} lacks a right. The node's log names it, and an administrator can grant it with 'highwater acl create'.`
+  }
+  if (sasl || !(error instanceof RpcError) || error.code !== 'CLOSED') return error
+  // A SASL listener closes the connection of a client that does not log in, and gives no reason.
+  const mechanisms = await offeredMechanisms(client).catch(() => [])
+  if (mechanisms.length === 0) return error
+  const protocol = client.security?.tls ? 'SASL_SSL' : 'SASL_PLAINTEXT'
+  return new NotAdmittedError(
+    `The listener requires a login. Pass --command-config with a file that sets security.protocol=${protocol}, sasl.mechanism (${mechanisms.join(' or ')}) and sasl.jaas.config.`,
+  )
+}
+
+/** A SASL listener lists its mechanisms when a client asks for one that it does not have. */
+async function offeredMechanisms(client: ClusterClient): Promise<readonly string[]> {
+  const answer = await client.send(SaslHandshakeRequest, SaslHandshakeResponse, { mechanism: '' })
+  return answer.errorCode === errorCodes.UNSUPPORTED_SASL_MECHANISM ? answer.mechanisms : []
+}
