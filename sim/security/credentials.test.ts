@@ -89,14 +89,21 @@ test('security trap 22: users cannot delete their own credential', () =>
     })
   }))
 
-test('PLAIN users change without a restart, and a broken entry changes nothing', () =>
+test('PLAIN users change without a restart, and a broken entry is refused', () =>
   Scene.play({}, async (scene) => {
     const admin = await scene.connect()
     await setJaas(admin, 'PlainLoginModule required user_new=canary;')
-    await setJaas(admin, 'PlainLoginModule required user_ada=canary')
+    expect(await setJaas(admin, 'PlainLoginModule required user_ada=canary')).toMatchObject({
+      responses: [
+        {
+          errorCode: m.errorCodes.INVALID_REQUEST,
+          errorMessage: expect.stringContaining('semicolon'),
+        },
+      ],
+    })
     await scene.connect('new', 'canary', 'PLAIN')
     await expect(scene.connect('ada', 'canary', 'PLAIN')).rejects.toThrow('Invalid username')
-    expect(scene.linesWith('sasl.settings_refused')).toHaveLength(1)
+    expect(scene.linesWith('sasl.settings_refused')).toEqual([])
   }))
 
 test('security trap 17: requests 36, 44 and 51 leave no secret in the log, the trace or a response', () =>

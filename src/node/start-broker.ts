@@ -139,6 +139,7 @@ function makeBroker(
   const verifier = new Verifier(() => broker, connect)
   core.teardown.push(() => markers.close())
   core.teardown.push(() => verifier.close())
+  const { tls, sasl } = core.security
   const broker: Broker = {
     io,
     ...identity,
@@ -153,7 +154,10 @@ function makeBroker(
     voters,
     authorizer: core.authorizer,
     served: handlers,
-    checkTls: core.security.tls.isUsed ? (changes) => core.security.tls.check(changes) : null,
+    checkSecurity:
+      tls.isUsed || sasl.isUsed
+        ? async (changes) => sasl.check(changes) ?? tls.check(changes)
+        : null,
     logs,
     partitions,
     fetchSessions: new FetchSessions(

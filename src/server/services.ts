@@ -77,8 +77,8 @@ export interface NodeServices {
   readonly authorizer: Authorizer | null
   readonly controller: ClusterController
   readonly quorum: Quorum
-  /** On a broker with TLS: why it would refuse these dynamic values (null removes), or null. */
-  readonly checkTls?:
+  /** On a secured broker: why it would refuse these dynamic values (null removes), or null. */
+  readonly checkSecurity?:
     | ((changes: ReadonlyMap<string, string | null>) => Promise<string | null>)
     | null
   /** The APIs served on the listeners that use these services. */

@@ -32,6 +32,7 @@ export class NodeSasl {
   readonly #config: NodeConfig
   readonly #listeners = new Map<string, SaslSettings>()
   readonly #clients = new Map<string, ClientSasl | null>()
+  /** The newest settings, even if they were invalid. */
   #settings: BrokerSettings
   /** Null until the node has caught up with the metadata log. */
   #scramUsers: ScramUsers | null = null
@@ -51,7 +52,7 @@ export class NodeSasl {
           refuseCustomClass(config.settings.lookup(name), 'principal.builder.class')
         }
         if (!usesSasl(protocol)) continue
-        if (listens) this.#readListener(name)
+        if (listens) this.#listeners.set(name, this.#read(name, config.settings))
         this.#clients.set(name, readNodeLogin(io, config, name, this.#listeners.get(name)))
       } catch (error) {
         if (!(error instanceof SecurityConfigError)) throw error
@@ -60,15 +61,35 @@ export class NodeSasl {
     }
   }
 
-  /** Call it when the node has caught up. From then on, users follow the metadata. */
+  get isUsed(): boolean {
+    return this.#listeners.size > 0
+  }
+
+  /**
+   * Call it when the node has caught up. From then on, users follow the metadata. Throws ConfigError
+   * if the dynamic values are invalid, because the static ones may admit users that were removed.
+   */
   startServing(metadata: Metadata, clusterId: string): void {
-    const update = (): void => {
+    const problem = this.#apply(metadata.settings)
+    if (problem !== null) throw new ConfigError(problem)
+    this.#scramUsers = new ScramUsers(metadata.image.scram, clusterId)
+    metadata.onChange(() => {
       const { scram } = metadata.image
       if (this.#scramUsers?.image !== scram) this.#scramUsers = new ScramUsers(scram, clusterId)
-      if (this.#settings !== metadata.settings) this.#reconfigure(metadata.settings)
-    }
-    update()
-    metadata.onChange(update)
+      const refusal = this.#apply(metadata.settings)
+      if (refusal === null) return
+      this.#io.telemetry.log(
+        'error',
+        'sasl.settings_refused',
+        `${refusal}. The previous settings stay`,
+      )
+    })
+  }
+
+  /** Why the node would refuse these dynamic values (null removes a key), or null. */
+  check(changes: ReadonlyMap<string, string | null>): string | null {
+    const changed = this.#readChanged(this.#settings.withChanges(changes))
+    return typeof changed === 'string' ? changed : null
   }
 
   /** Null if the listener does not use SASL. */
@@ -126,27 +147,34 @@ export class NodeSasl {
     return this.#config.listeners.controllerNames.includes(name)
   }
 
-  #readListener(name: string): void {
-    const users = (): ScramUsers =>
-      present(this.#scramUsers, 'SCRAM began before the users were loaded')
-    this.#listeners.set(name, readSaslSettings(name, this.#settings, this.#io, users))
+  #read(name: string, settings: BrokerSettings): SaslSettings {
+    return readSaslSettings(name, settings, this.#io, () =>
+      present(this.#scramUsers, 'SCRAM began before the users were loaded'),
+    )
   }
 
-  /** Applies dynamic values. Controller listeners keep the static ones: the quorum needs them. */
-  #reconfigure(settings: BrokerSettings): void {
-    const before = this.#settings
+  /** Returns the reason if the settings are invalid. */
+  #apply(settings: BrokerSettings): string | null {
+    if (settings === this.#settings) return null
+    const changed = this.#readChanged(settings)
     this.#settings = settings
-    const hasChanged = (key: string): boolean =>
+    if (typeof changed === 'string') return changed
+    for (const [name, listener] of changed) this.#listeners.set(name, listener)
+    return null
+  }
+
+  /** Leaves out controller listeners: the quorum needs them before dynamic values are known. */
+  #readChanged(settings: BrokerSettings): Map<string, SaslSettings> | string {
+    const before = this.#settings
+    const differs = (key: string): boolean =>
       key.includes('sasl.') && before.textsOf(key)[0]?.text !== settings.textsOf(key)[0]?.text
-    if (![...before.names(), ...settings.names()].some(hasChanged)) return
-    for (const name of this.#listeners.keys()) {
-      try {
-        if (!this.#isOfController(name)) this.#readListener(name)
-      } catch (error) {
-        if (!(error instanceof SecurityConfigError)) throw error
-        const message = `Listener ${name} keeps its previous SASL settings: ${error.message}`
-        this.#io.telemetry.log('error', 'sasl.settings_refused', message)
-      }
+    if (![...before.names(), ...settings.names()].some(differs)) return new Map()
+    const names = [...this.#listeners.keys()].filter((name) => !this.#isOfController(name))
+    try {
+      return new Map(names.map((name) => [name, this.#read(name, settings)]))
+    } catch (error) {
+      if (!(error instanceof SecurityConfigError)) throw error
+      return `Invalid dynamic SASL settings: ${error.message}`
     }
   }
 }

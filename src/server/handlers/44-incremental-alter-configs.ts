@@ -9,7 +9,7 @@ import { controllerRequests, editConfigs } from '../../controller/index.ts'
 import { splitForeign } from '../foreign-brokers.ts'
 import { defineHandler } from '../handler.ts'
 import type { NodeServices } from '../services.ts'
-import { askWithTlsCheck } from '../tls/checked-change.ts'
+import { askWithSecurityCheck } from '../tls/checked-change.ts'
 
 /** On a broker: refuses changes for other brokers and forwards the rest to the controller. */
 export const incrementalAlterConfigs = defineHandler(
@@ -19,7 +19,7 @@ export const incrementalAlterConfigs = defineHandler(
     async handle(services: NodeServices, request, context) {
       const { own, refused } = splitForeign(request.resources, services.nodeId)
       const passedOn = { ...request, resources: own }
-      const { responses } = await askWithTlsCheck(services, passedOn, {
+      const { responses } = await askWithSecurityCheck(services, passedOn, {
         changesOf: ({ resourceType, configs }, current) =>
           editConfigs(resourceType, current, configs),
         ask: (resources, validateOnly) =>

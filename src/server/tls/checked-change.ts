@@ -1,6 +1,6 @@
 /**
- * Lets a broker try new TLS settings before the controller stores them, because only the broker can
- * read the files that they name (DynamicBrokerConfig in Apache Kafka).
+ * Lets a broker try new TLS and SASL settings before the controller stores them, because only the
+ * broker can read the files that they name (DynamicBrokerConfig in Apache Kafka).
  */
 import { errorFields } from '../../controller/index.ts'
 import { configResourceTypes } from '../../metadata/index.ts'
@@ -26,24 +26,24 @@ export interface ConfigChange<R> {
   ask(resources: R[], validateOnly: boolean): Promise<{ readonly responses: readonly Result[] }>
 }
 
-/** Forwards the request, without this broker's own resource if that would break its TLS. */
-export function askWithTlsCheck<R extends Named>(
+/** Forwards the request, without this broker's own resource if that would break a listener. */
+export function askWithSecurityCheck<R extends Named>(
   services: NodeServices,
   { resources, validateOnly }: { readonly resources: R[]; readonly validateOnly: boolean },
   change: ConfigChange<R>,
 ): ReturnType<ConfigChange<R>['ask']> {
-  const { nodeId, checkTls } = services
+  const { nodeId, checkSecurity } = services
   const isOwn = ({ resourceType, resourceName }: Named): boolean =>
     resourceType === configResourceTypes.BROKER && resourceName === String(nodeId)
   const own = resources.find(isOwn)
-  if (own === undefined || !checkTls) return change.ask(resources, validateOnly)
+  if (own === undefined || !checkSecurity) return change.ask(resources, validateOnly)
 
   const refusalOfOwn = async (): Promise<Result | null> => {
     // Ask the controller first, so that only an authorized client can make this broker open a file.
     const [verdict] = (await change.ask([own], true)).responses
     if (verdict?.errorCode) return verdict
     const changes = change.changesOf(own, services.image().configs.ofBroker(nodeId))
-    const errorMessage = 'code' in changes ? null : await checkTls(changes)
+    const errorMessage = 'code' in changes ? null : await checkSecurity(changes)
     if (errorMessage === null) return null
     const { resourceType, resourceName } = own
     const error = errorFields({ code: errorCodes.INVALID_REQUEST, message: errorMessage })
