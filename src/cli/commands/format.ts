@@ -1,4 +1,4 @@
-import { existsSync } from 'node:fs'
+import { existsSync, readFileSync } from 'node:fs'
 import type { Command } from 'commander'
 import { nodeIo } from '../../io/index.ts'
 import type { Io } from '../../io/index.ts'
@@ -17,6 +17,7 @@ import { examples, printJson, printText, tellingFailure, withFormat } from '../c
 import type { FormatOptions } from '../command-kit.ts'
 import { UsageError } from '../failure.ts'
 import { readServerProperties } from '../server-properties-file.ts'
+import { decodeText } from '../text/decode.ts'
 
 interface Options extends FormatOptions {
   readonly config?: string
@@ -28,6 +29,7 @@ interface Options extends FormatOptions {
   readonly ignoreFormatted?: boolean
   readonly releaseVersion?: string
   readonly addScram?: readonly string[]
+  readonly addScramFile?: readonly string[]
   readonly feature?: readonly string[]
 }
 
@@ -53,6 +55,7 @@ export function register(program: Command): void {
       "a first user: 'SCRAM-SHA-256=[name=USER,password=PASSWORD]'; may be repeated",
       collect,
     )
+    .option('--add-scram-file <file>', 'the same from a file, one user per line', collect)
     .addHelpText(
       'after',
       examples(
@@ -95,9 +98,8 @@ async function format(options: Options): Promise<void> {
   })
   if (typeof plan === 'string') throw new UsageError(plan)
   const level = plan.features?.get('metadata.version') ?? 0
-  const records = await Promise.all(
-    (options.addScram ?? []).map((it) => scramRecord(it, level, io)),
-  )
+  const users = [...(options.addScram ?? []), ...(options.addScramFile ?? []).flatMap(readUsers)]
+  const records = await Promise.all(users.map((it) => scramRecord(it, level, io)))
   const directories = await formatDirectories(io, { ...plan, records })
   if (options.format === 'json') return printJson({ clusterId, nodeId: plan.nodeId, directories })
   const version = metadataVersionName(level)
@@ -107,6 +109,15 @@ async function format(options: Options): Promise<void> {
       : `Left ${path} as it is: formatted already, directory ${directoryId ?? 'without an id, which it gets at its first start'}`
     printText(text)
   }
+}
+
+/** A file keeps the passwords out of the process list and the shell's history. */
+function readUsers(path: string): string[] {
+  const lines = decodeText(readFileSync(path))
+    .split('\n')
+    .filter((line) => line.trim() !== '')
+  if (lines.length === 0) throw new UsageError(`Cannot use --add-scram-file ${path}: it is empty`)
+  return lines
 }
 
 async function scramRecord(text: string, metadataVersion: number, io: Io): Promise<MetadataRecord> {

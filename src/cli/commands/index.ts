@@ -20,6 +20,11 @@ export const commands: readonly CommandEntry[] = [
     load: () => import('./format.ts'),
   },
   {
+    name: 'secure',
+    summary: 'Make the certificates and configuration of a secured cluster',
+    load: () => import('./secure.ts'),
+  },
+  {
     name: 'topic',
     summary: 'List, create, change and delete topics',
     load: () => import('./topic.ts'),

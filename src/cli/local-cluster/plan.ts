@@ -37,8 +37,6 @@ export function planLocalCluster(options: LocalClusterOptions): LocalNode[] {
   }
   const ids = Array.from({ length: nodes }, (_, index) => index + 1)
   const voters = ids.map((id) => `${id}@${HOST}:${controllerPort + id - 1}`).join(',')
-  const replicas = Math.min(nodes, REPLICATION_MAX)
-  const insync = String(Math.max(1, replicas - 1))
   return ids.map((id) => {
     const ports = { kafkaPort: kafkaPort + id - 1, httpPort: httpPort + id - 1 }
     const logDir = `${dataDir}/node-${id}`
@@ -56,14 +54,23 @@ export function planLocalCluster(options: LocalClusterOptions): LocalNode[] {
       ['listener.security.protocol.map', 'PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT'],
       ['http.listener', `${HOST}:${ports.httpPort}`],
       ['log.dirs', logDir],
-      ['default.replication.factor', String(replicas)],
-      ['min.insync.replicas', insync],
-      ['offsets.topic.replication.factor', String(replicas)],
-      ['transaction.state.log.replication.factor', String(replicas)],
-      ['transaction.state.log.min.isr', insync],
+      ...replicationSettings(nodes),
     ])
     return { id, logDir, ...ports, properties }
   })
+}
+
+/** The safest replication settings that a cluster of this size can meet. */
+export function replicationSettings(nodes: number): Array<[key: string, value: string]> {
+  const replicas = Math.min(nodes, REPLICATION_MAX)
+  const insync = String(Math.max(1, replicas - 1))
+  return [
+    ['default.replication.factor', String(replicas)],
+    ['min.insync.replicas', insync],
+    ['offsets.topic.replication.factor', String(replicas)],
+    ['transaction.state.log.replication.factor', String(replicas)],
+    ['transaction.state.log.min.isr', insync],
+  ]
 }
 
 /** What clients are given as `bootstrap.servers`. */

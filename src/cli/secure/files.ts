@@ -1,0 +1,66 @@
+/** Makes and writes the files of `secure --init`. */
+import { randomBytes } from 'node:crypto'
+import { existsSync, mkdirSync, readdirSync, statSync, writeFileSync } from 'node:fs'
+import { dirname, join } from 'node:path'
+import { UsageError } from '../failure.ts'
+import { issueCertificate, keyStoreText, makeCa } from './certificates.ts'
+import {
+  ADMIN_MECHANISM,
+  certificateClient,
+  passwordClient,
+  serverProperties,
+} from './configurations.ts'
+import type { ClientConfiguration } from './configurations.ts'
+import { ADMIN, CA_DAYS } from './plan.ts'
+import type { SecurePlan } from './plan.ts'
+
+/** Each file's text, by its path inside the directory. */
+export type Files = Map<string, string>
+
+export async function makeFiles(plan: SecurePlan, clusterId: string): Promise<Files> {
+  const { days } = plan
+  // Each CA has its own name, so that a trust store can hold an old and a new one.
+  const ca = await makeCa({ name: `Highwater CA ${randomBytes(4).toString('hex')}`, days: CA_DAYS })
+  const password = randomBytes(20).toString('hex')
+  const files: Files = new Map([
+    ['ca.pem', ca.certificate],
+    ['ca.key', ca.key],
+    ['cluster-id', `${clusterId}\n`],
+  ])
+  const addClient = (path: string, { java, kcat }: ClientConfiguration): void => {
+    files.set(`${path}.properties`, java).set(`${path}.kcat.conf`, kcat)
+  }
+  addClient(ADMIN, passwordClient(plan, password))
+  for (const node of plan.nodes) {
+    const { name } = node
+    const hosts = [...new Set([node.host, 'localhost', '127.0.0.1'])]
+    files.set(`${name}/server.properties`, serverProperties(plan, node))
+    files.set(`${name}/node.pem`, keyStoreText(await issueCertificate(ca, { name, days, hosts })))
+    files.set(`${name}/ca.pem`, ca.certificate)
+    files.set(`${name}/admin.scram`, `${ADMIN_MECHANISM}=[name=${ADMIN},password=${password}]\n`)
+  }
+  for (const name of plan.clients) {
+    const keyStore = `clients/${name}.pem`
+    files.set(keyStore, keyStoreText(await issueCertificate(ca, { name, days })))
+    addClient(`clients/${name}`, certificateClient(plan, keyStore))
+  }
+  return files
+}
+
+/** Throws {@link UsageError} unless the directory is new or empty. */
+export function checkUnused(directory: string): void {
+  if (!existsSync(directory)) return
+  if (statSync(directory).isDirectory() && readdirSync(directory).length === 0) return
+  throw new UsageError(
+    `Cannot write to ${directory}: wanted a new or empty directory, so that no key is overwritten`,
+  )
+}
+
+/** Only the owner can read the files. The flag `wx` fails if a file or a link has appeared. */
+export function writeFiles(directory: string, files: Files): void {
+  for (const [name, text] of files) {
+    const path = join(directory, name)
+    mkdirSync(dirname(path), { recursive: true, mode: 0o700 })
+    writeFileSync(path, text, { flag: 'wx', mode: 0o600 })
+  }
+}
