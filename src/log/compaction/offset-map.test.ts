@@ -40,3 +40,8 @@ test('the set of newest offsets agrees with the keys, also when newer records li
     covered.filter(({ key, offset }) => map.get(key, 0, 1) === offset),
   )
 })
+
+test('a round that ends before the first dirty offset gets an empty map', () => {
+  const options = { sizeBytes: 1024, loadFactor: 0.9, keysMax: -100, offsetMin: 500, seed: 1 }
+  expect(new OffsetMap(options).newest.covers(500)).toBe(false)
+})

@@ -50,7 +50,7 @@ export class OffsetMap {
     const load = Math.min(Math.max(loadFactor, 0.01), 0.95)
     const slotsMax = (sizeBytes * SLOT_SHARE) / SLOT_BYTES
     const slotCount = Math.max(2, Math.floor(Math.min(slotsMax, (2 * keysMax) / load)))
-    const newestBytes = Math.ceil(Math.min(keysMax / 8, sizeBytes * NEWEST_SHARE))
+    const newestBytes = Math.ceil(Math.min(Math.max(0, keysMax) / 8, sizeBytes * NEWEST_SHARE))
     this.newest = new OffsetSet(offsetMin, newestBytes)
     // The operating system provides the pages of both only when they are first used.
     this.#slots = new Uint32Array(2 * slotCount)
