@@ -230,3 +230,12 @@ describe('checkDynamicBrokerConfigs', () => {
     expect(messages(props, scope)).toEqual([message])
   })
 })
+
+it.each([
+  'sasl.oauthbearer.clock.skew.seconds',
+  'listener.name.out.oauthbearer.sasl.oauthbearer.jwks.endpoint.refresh.ms',
+  'listener.name.out.plain.connections.max.reauth.ms',
+])('only warns of an invalid %s, which earlier versions ignored', (key) => {
+  expect(errors({ [key]: '' })).toEqual([])
+  expect(warnings({ [key]: '' })).toEqual([expect.stringContaining(key)])
+})

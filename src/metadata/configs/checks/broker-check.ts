@@ -25,6 +25,12 @@ export interface CheckedBrokerConfigs {
 }
 
 /**
+ * Earlier versions ignored these keys, so an invalid value is only a warning here. A SASL listener
+ * that reads such a value refuses it.
+ */
+const CHECKED_AT_USE = /sasl\.oauthbearer\.|^listener\.name\.[^.]+\.[^.]+\.connections\.max\.reauth/
+
+/**
  * Checks a node's static configuration: single values, their relations, and unknown keys.
  *
  * @param variables lets messages name the environment variable that set a key
@@ -34,10 +40,12 @@ export function checkBrokerConfigs(
   variables: Variables = NO_VARIABLES,
 ): CheckedBrokerConfigs {
   const errors: ConfigProblem[] = []
+  const warnings: ConfigProblem[] = []
   for (const [key, text] of properties) {
     const definition = definitionOf(key)
     const parsed = definition === undefined ? null : parseConfig(key, definition, text)
-    if (parsed?.ok === false) errors.push(parsed.problem)
+    const problems = CHECKED_AT_USE.test(key) ? warnings : errors
+    if (parsed?.ok === false) problems.push(parsed.problem)
   }
   const settings = new BrokerSettings(properties)
   if (errors.length === 0) {
@@ -45,7 +53,7 @@ export function checkBrokerConfigs(
   }
   const isOwn = (key: string): boolean => definitionOf(key) !== undefined
   const others = checkOtherKeys(properties, isOwn, variables)
-  const warnings = warnOfContradictions(settings)
+  warnings.push(...warnOfContradictions(settings))
   const tell = (problem: ConfigProblem): ConfigProblem => {
     return { ...problem, message: nameVariables(problem.message, variables) }
   }
