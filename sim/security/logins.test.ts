@@ -181,11 +181,13 @@ test.each<[string, Record<string, string>]>([
   [`${JAAS}: the semicolon`, { [JAAS]: 'PlainLoginModule required user_a=canary' }],
   [`${JAAS}: Highwater runs no Java`, { [JAAS]: 'com.example.PlainLoginModule required;' }],
   [`${JAAS}: it has a placeholder`, { [JAAS]: 'PlainLoginModule required user_a="${env:A}";' }],
+  ['has a placeholder', { [JAAS]: 'PlainLoginModule required user_a="${secrets:/run/users:a}";' }],
   ['Cannot fill in super.users', { 'config.providers': 'env', 'super.users': '${env:A}' }],
   [
     'sasl.server.callback.handler.class',
     { 'listener.name.in.plain.sasl.server.callback.handler.class': 'Ldap' },
   ],
+  ['connections.max.reauth.ms', { 'listener.name.in.plain.connections.max.reauth.ms': '1h' }],
   ['principal.builder.class', { 'principal.builder.class': 'Own' }],
   [
     'without sasl.oauthbearer.jwks.endpoint.url',

@@ -81,7 +81,7 @@ export function readJaas(key: string, text: string): ReadonlyMap<string, string>
   }
   for (const [name, value] of entry.options) {
     // Otherwise the placeholder itself would be the password.
-    if (/^\$\{(file|dir|env):.*\}$/.test(value))
+    if (/^\$\{[\w.-]+:.*\}$/.test(value))
       throw refusal('it has a placeholder that none of config.providers has filled in')
     if (name.startsWith('ssl.'))
       throw refusal(
