@@ -35,6 +35,11 @@ export interface ApiError {
 
 export const noError: ApiError = { code: errorCodes.NONE, message: null }
 
+export const overQuota: ApiError = {
+  code: errorCodes.THROTTLING_QUOTA_EXCEEDED,
+  message: 'The client has exceeded its controller_mutation_rate',
+}
+
 /** Messages may quote client input of any length, but a protocol string holds only 32,767 bytes. */
 const MESSAGE_LENGTH_MAX = 1000
 
@@ -72,6 +77,9 @@ export interface RequestInfo {
   readonly apiVersion: number
   /** Who asks. A node's own requests have no client address. */
   readonly session: Pick<Session, 'principal'> & Partial<Pick<Session, 'clientHost'>>
+  readonly clientId?: string
+  /** Charges partitions to the client's mutation quota. False: refuse them. Absent: no quota. */
+  readonly admit?: (partitionCount: number) => boolean
 }
 
 /**

@@ -6,6 +6,8 @@ import type { MetadataImage } from '../metadata/index.ts'
 import {
   AllocateProducerIdsRequest,
   AllocateProducerIdsResponse,
+  AlterClientQuotasRequest,
+  AlterClientQuotasResponse,
   AlterConfigsRequest,
   AlterConfigsResponse,
   AlterPartitionReassignmentsRequest,
@@ -44,6 +46,7 @@ import { alterPartition, refuseAlterPartition } from './partitions/alter-partiti
 import { assignReplicasToDirs, refuseAssignReplicas } from './brokers/assign-directories.ts'
 import { alterConfigs, incrementalAlterConfigs, refuseAlterConfigs } from './cluster/configs.ts'
 import { createAcls, deleteAcls, refuseCreateAcls, refuseDeleteAcls } from './cluster/acls.ts'
+import { alterClientQuotas, refuseAlterClientQuotas } from './cluster/client-quotas.ts'
 import { createPartitions, refuseCreatePartitions } from './topics/create-partitions.ts'
 import { createTopics, refuseCreateTopics } from './topics/create-topics.ts'
 import type { ApiError, ControllerContext, Decision, RequestInfo } from './decision.ts'
@@ -134,6 +137,13 @@ export const controllerRequests = {
     IncrementalAlterConfigsResponse,
     incrementalAlterConfigs,
     refuseAlterConfigs,
+  ),
+  alterClientQuotas: asked(
+    'client',
+    AlterClientQuotasRequest,
+    AlterClientQuotasResponse,
+    alterClientQuotas,
+    refuseAlterClientQuotas,
   ),
   electLeaders: asked(
     'client',

@@ -39,7 +39,7 @@ export interface TlsServerOptions extends TlsOptions {
   readonly clientAuth: 'none' | 'requested' | 'required'
 }
 
-/** An accepted TCP connection before the end of its handshake. Call `watch` or `destroy` at once. */
+/** An accepted TCP connection before the end of its handshake. It reads nothing before `watch`. */
 export interface TlsPeer {
   readonly remoteHost: string
   readonly remotePort: number

@@ -60,6 +60,7 @@ export type {
   ControllerImage,
   Endpoint,
 } from './image/brokers.ts'
+export { quotaEntityKey } from './image/client-quotas.ts'
 export type { ClientQuota, ClientQuotaEntity, ClientQuotasImage } from './image/client-quotas.ts'
 export { configResourceTypes } from './image/configs.ts'
 export type { ConfigResource, ConfigsImage, ResourceConfig } from './image/configs.ts'

@@ -5,6 +5,7 @@ import type { LogManager } from '../log/index.ts'
 import type { Quorum } from '../quorum/index.ts'
 import type { Partitions } from '../replication/index.ts'
 import type { Authorizer } from '../security/acls/index.ts'
+import type { QuotaLedger } from '../security/quotas/index.ts'
 import type { KafkaServer } from '../server/index.ts'
 import type { BrokerLifecycle } from './cluster/broker-lifecycle.ts'
 import type { BrokerWatch } from './cluster/broker-watch.ts'
@@ -37,6 +38,7 @@ export interface NodeCore {
   /** The local controller. It is never active on a node without the controller role. */
   readonly controller: Controller
   readonly authorizer: Authorizer | null
+  readonly quotas: QuotaLedger
   readonly leadership: Leadership
   readonly membership: Membership
   readonly watch: BrokerWatch

@@ -72,7 +72,7 @@ export async function startBroker(
   teardown.push(() => broker.groups.shards.close())
   teardown.push(() => broker.transactions.shards.close())
   const addresses = clientListeners(config).map((listener) => core.security.secured(listener))
-  const clients = { listeners: addresses, handlers, services: broker }
+  const clients = { listeners: addresses, handlers, services: broker, quotas: core.quotas }
   const endpoint = await server.open(clients, { waits: true })
   teardown.push(() => endpoint.close())
   for (const [name, port] of endpoint.ports) ports.set(name, port)
@@ -152,6 +152,7 @@ function makeBroker(
     controller,
     quorum,
     voters,
+    quotas: core.quotas,
     authorizer: core.authorizer,
     served: handlers,
     checkSecurity:

@@ -15,6 +15,7 @@ import type { Io } from '../io/index.ts'
 import { serveHttp } from '../io/index.ts'
 import type { HttpHandler, HttpServer } from '../io/index.ts'
 import { readBootstrapRecords } from '../quorum/index.ts'
+import { QuotaLedger } from '../security/quotas/index.ts'
 import { controllerHandlers, KafkaServer, loadAdminHttp } from '../server/index.ts'
 import type { NodeServices } from '../server/index.ts'
 import { withOwnName } from './config/addresses.ts'
@@ -222,6 +223,7 @@ async function startCore(
     brokerSettings: () => metadata.settings,
     image: () => metadata.image,
     controller,
+    quotas: new QuotaLedger(metadata),
     authorizer: startAuthorizer({ io, config, metadata, quorum }),
     quorum,
     served: controllerHandlers,
@@ -235,6 +237,7 @@ async function startCore(
     watch,
     policies,
     controller,
+    quotas: services.quotas,
     authorizer: services.authorizer,
     server,
     teardown,

@@ -102,7 +102,11 @@ export class Reading {
       context.apiVersion >= ANY_REPLICA_SINCE &&
       request.rackId !== '' &&
       RACK_AWARE.test(broker.brokerSettings().get('replica.selector.class') ?? '')
-    this.#bytesMax = Math.min(request.maxBytes, broker.settings.fetchBytesMax)
+    this.#bytesMax = Math.min(
+      request.maxBytes,
+      broker.settings.fetchBytesMax,
+      context.quotaBytesMax ?? Infinity,
+    )
   }
 
   run(): Read[] | Promise<Read[]> {

@@ -5,7 +5,8 @@ import type { Session } from '../security/index.ts'
 import type { Message } from '../wire/index.ts'
 import type { AnswerMemory } from './connections/answer-memory.ts'
 import type { Broker, NodeServices } from './services.ts'
-import type { Turns } from './connections/turns.ts'
+import type { TurnSource } from './connections/turns.ts'
+import type { Throttle } from './quotas/throttle.ts'
 
 /** Where a request came from. */
 export interface Origin {
@@ -13,9 +14,11 @@ export interface Origin {
   /** Calls `handler` when the connection closes. Returns a function that removes the handler. */
   readonly onceGone: (handler: () => void) => () => void
   /** Lets a long request yield to the event loop; see Pace. */
-  readonly turns: Turns
+  readonly turns: TurnSource
   /** Accounts for the response's large buffers. */
   readonly memory: AnswerMemory
+  /** The delays that quotas impose on the connection. Null until a required login is done. */
+  readonly throttle: Throttle | null
 }
 
 /** Returns 0 if the caller may go on with the topic, otherwise the error code. */
@@ -34,6 +37,8 @@ export interface RequestContext extends Origin, TopicGates {
   readonly apiVersion: number
   /** Empty when the client gave none. */
   readonly clientId: string
+  /** The most bytes that a quota lets a Fetch read. 0: answer it without partitions. */
+  readonly quotaBytesMax?: number
 }
 
 /**

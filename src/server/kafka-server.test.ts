@@ -20,7 +20,13 @@ test('a request that came before the node served closes its connection when it c
   const io = nodeIo({ telemetry: { write: (line) => logged.push(line) } })
   const brokerSettings = (): BrokerSettings => new BrokerSettings(new Map())
   const buffers = new BufferPool(0)
-  const services = { io, settings, brokerSettings, buffers } as unknown as Broker
+  const services = {
+    io,
+    settings,
+    brokerSettings,
+    buffers,
+    quotas: { hasQuotas: false },
+  } as unknown as Broker
   const handler = defineHandler(ListOffsetsRequest, ListOffsetsResponse, {
     // An answer that never comes: the connection must not wait for it.
     handle: () => new Staged(Promise.reject(new Error('no')), new Promise(() => {})),

@@ -4,6 +4,9 @@ import type { Handler, Origin } from './handler.ts'
 import { Listener } from './connections/listener.ts'
 import type { ListenerLimits } from './connections/listener.ts'
 import { MemoryBudget } from './connections/memory-budget.ts'
+import type { QuotaLedger } from '../security/quotas/index.ts'
+import { ConnectionRates } from './quotas/connection-rates.ts'
+import { registerQuotaMetrics } from './metrics/quota-metrics.ts'
 import { RequestMetrics } from './metrics/request-metrics.ts'
 import type { ListenerAddress, NodeServices } from './services.ts'
 import { Turns } from './connections/turns.ts'
@@ -13,6 +16,8 @@ export interface Endpoint<Services extends NodeServices = NodeServices> {
   readonly listeners: readonly ListenerAddress[]
   readonly handlers: readonly Handler<Services>[]
   readonly services: Services
+  /** Only for listeners on which the quotas of bytes and request time apply. */
+  readonly quotas?: QuotaLedger
 }
 
 export interface OpenEndpoint {
@@ -53,7 +58,11 @@ function connectionsMax(node: NodeServices, { name, security }: ListenerAddress)
   return own ?? Math.min(node.settings.connectionsMax, fitting)
 }
 
-function limitsOf(node: NodeServices, address: ListenerAddress): ListenerLimits {
+function limitsOf(
+  node: NodeServices,
+  address: ListenerAddress,
+  rates: ConnectionRates,
+): ListenerLimits {
   return {
     frameBytesMax: node.settings.requestBytesMax,
     // The cluster may change these while the node runs.
@@ -62,6 +71,7 @@ function limitsOf(node: NodeServices, address: ListenerAddress): ListenerLimits 
     },
     connectionsPerHostMax: (host) => node.settings.connectionsPerHostMax(host),
     idleMsMax: node.settings.connectionsIdleMsMax,
+    admission: (host) => rates.admit(address.name, host),
   }
 }
 
@@ -73,6 +83,7 @@ export class KafkaServer {
   readonly #node: NodeServices
   readonly #metrics: RequestMetrics
   readonly #turns: Turns
+  readonly #rates: ConnectionRates
   readonly budget: MemoryBudget
   #isServing = false
   #startServing: () => void = () => {}
@@ -86,6 +97,8 @@ export class KafkaServer {
     this.#metrics = new RequestMetrics(io.telemetry.metrics)
     this.budget = new MemoryBudget(requestMemoryBytesMax(node))
     this.#turns = new Turns(io.clock)
+    this.#rates = new ConnectionRates(node)
+    registerQuotaMetrics(node, this.#rates)
     io.telemetry.metrics.register({
       name: 'highwater_tls_handshakes_total',
       help: 'TLS handshakes by result: ok, or the kind of failure',
@@ -114,10 +127,10 @@ export class KafkaServer {
    * @param waits if true, requests wait until {@link serve} is called
    */
   async open<Services extends NodeServices>(
-    { listeners, handlers, services }: Endpoint<Services>,
+    { listeners, handlers, services, quotas }: Endpoint<Services>,
     { waits }: { waits: boolean },
   ): Promise<OpenEndpoint> {
-    const dispatcher = new Dispatcher(services, handlers, this.#metrics)
+    const dispatcher = new Dispatcher(services, handlers, this.#metrics, quotas)
     const dispatch = waits ? this.#onceServing(dispatcher) : dispatcher
     const ready = waits ? this.#serving : Promise.resolve()
     const opened = listeners.map((address) => this.#listener(address, dispatch, ready))
@@ -163,14 +176,16 @@ export class KafkaServer {
       ...address,
       ready,
       io,
-      limits: limitsOf(this.#node, address),
+      limits: limitsOf(this.#node, address, this.#rates),
       budget: this.budget,
       turns: this.#turns,
       buffers,
       start: (frame, client, memory) => {
         const onceGone: Origin['onceGone'] = (handler) => client.onceClosed(handler)
         const { session } = client
-        return dispatch.start(frame, { session, turns: this.#turns, onceGone, memory })
+        // Otherwise all logins would share the quota of the user ANONYMOUS.
+        const throttle = client.isStranger ? null : client.throttle
+        return dispatch.start(frame, { session, turns: this.#turns, onceGone, memory, throttle })
       },
     })
   }

@@ -17,6 +17,7 @@ import type {
 import type { Quorum } from '../quorum/index.ts'
 import type { FetchSessions, Partitions, RefusedBatches } from '../replication/index.ts'
 import type { Authorizer } from '../security/acls/index.ts'
+import type { QuotaLedger } from '../security/quotas/index.ts'
 import type { Decoded, Draft } from '../wire/index.ts'
 import type { ProducerIds } from './producer-ids.ts'
 import type { ListenerSasl } from './sasl/authenticator.ts'
@@ -75,6 +76,7 @@ export interface NodeServices {
   image(): MetadataImage
   /** Null if everybody may do everything. */
   readonly authorizer: Authorizer | null
+  readonly quotas: QuotaLedger
   readonly controller: ClusterController
   readonly quorum: Quorum
   /** On a secured broker: why it would refuse these dynamic values (null removes), or null. */

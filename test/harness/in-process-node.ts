@@ -37,11 +37,17 @@ export async function startInProcess(
   return {
     log,
     port: (listener) => node.kafka.find(({ name }) => name === listener)?.port ?? 0,
-    metric: (name, wanted) =>
-      [...telemetry.metrics.all()]
-        .flatMap((metric) => (metric.name === name ? [...metric.collect()] : []))
-        .find(({ labels }) => Object.entries(wanted).every(([key, it]) => labels?.[key] === it))
-        ?.value,
+    metric: (name, wanted) => sampleOf(telemetry.metrics, name, wanted),
     stop: () => node.stop(),
   }
+}
+
+export function sampleOf(
+  metrics: Telemetry['metrics'],
+  name: string,
+  wanted: Settings,
+): number | undefined {
+  return [...metrics.all()]
+    .flatMap((metric) => (metric.name === name ? [...metric.collect()] : []))
+    .find(({ labels }) => Object.entries(wanted).every(([key, it]) => labels?.[key] === it))?.value
 }

@@ -55,6 +55,11 @@ export const commands: readonly CommandEntry[] = [
     load: () => import('./config.ts'),
   },
   {
+    name: 'quota',
+    summary: 'Limit the rates of users, client ids and addresses',
+    load: () => import('./quota.ts'),
+  },
+  {
     name: 'cluster',
     summary: 'Nodes, health, new cluster ids',
     load: () => import('./cluster.ts'),

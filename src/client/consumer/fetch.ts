@@ -37,6 +37,8 @@ export interface Fetched {
   /** The top-level error code. */
   readonly errorCode: number
   readonly partitions: readonly FetchedPartition[]
+  /** A quota has emptied the response. The broker delays the next request by itself. */
+  readonly isThrottled: boolean
 }
 
 /** Fetches without a session. The broker responds when it has records, or after `WAIT_MS`. */
@@ -67,7 +69,8 @@ export async function fetchOnce(
   const partitions = answer.responses.flatMap(({ topic, partitions }) =>
     partitions.map((partition) => ({ ...partition, topic })),
   )
-  return { errorCode: answer.errorCode, partitions }
+  const isThrottled = partitions.length === 0 && answer.throttleTimeMs > 0
+  return { errorCode: answer.errorCode, partitions, isThrottled }
 }
 
 /** The records of one batch that a consumer may see, from the wanted offset on. */

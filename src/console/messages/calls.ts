@@ -18,6 +18,8 @@ import { scanRanges } from './scan.ts'
 const SCAN_MS = 1_000
 /** 20 MB/s. A faster search of old records would push new ones out of the page cache. */
 const BYTES_PER_MS = 20_000
+/** The broker delays each try by up to a second. */
+const THROTTLED_TRIES_MAX = 20
 
 /** The committed offsets that `from` means in each partition that has a leader. */
 export const ranges: Endpoint<MessageCalls['ranges']> = {
@@ -82,7 +84,13 @@ async function readerOf(
     if (leader < 0) checkError(errorCodes.LEADER_NOT_AVAILABLE, action)
     nextFetchMs = client.nowMs()
     const fetch = async (isolation: Isolation): Promise<FetchedPartition> => {
-      const answer = await fetchOnce(await client.node(leader), [place], isolation)
+      const node = await client.node(leader)
+      let answer = await fetchOnce(node, [place], isolation)
+      for (let tries = 1; answer.isThrottled; tries++) {
+        if (tries === THROTTLED_TRIES_MAX)
+          throw new BadRequest(`Cannot ${action}: the consumer_byte_rate quota is used up`)
+        answer = await fetchOnce(node, [place], isolation)
+      }
       const [fetched] = answer.partitions
       if (fetched === undefined) throw new KafkaError(answer.errorCode || -1, action)
       checkError(fetched.errorCode, action)

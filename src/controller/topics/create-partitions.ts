@@ -1,8 +1,15 @@
 import type { MetadataImage, MetadataRecord } from '../../metadata/index.ts'
 import { errorCodes, errorMessage } from '../../protocol/index.ts'
 import type { CreatePartitionsRequest, CreatePartitionsResponse } from '../../protocol/index.ts'
-import { errorFields, noError, splitRepeated } from '../decision.ts'
-import type { ApiError, ControllerContext, Decision, RequestOf, ResponseOf } from '../decision.ts'
+import { errorFields, noError, overQuota, splitRepeated } from '../decision.ts'
+import type {
+  ApiError,
+  ControllerContext,
+  Decision,
+  RequestInfo,
+  RequestOf,
+  ResponseOf,
+} from '../decision.ts'
 import { PARTITIONS_PER_REQUEST_MAX } from './create-topics.ts'
 import { checkAssignments, newPartition, placeAssignments } from './partition-records.ts'
 import { targetReplicas } from '../partitions/reassignment-progress.ts'
@@ -15,6 +22,7 @@ export function createPartitions(
   image: MetadataImage,
   request: Request,
   context: ControllerContext,
+  { admit }: Pick<RequestInfo, 'admit'> = {},
 ): Decision<Response> {
   const { unique, repeated } = splitRepeated(request.topics, ({ name }) => name)
   const records: MetadataRecord[] = []
@@ -27,6 +35,11 @@ export function createPartitions(
   for (const topic of unique) {
     const room = PARTITIONS_PER_REQUEST_MAX - records.length
     const added = addPartitions(image, topic, room, context)
+    const count = request.validateOnly ? 0 : added.records.length
+    if (count > 0 && admit?.(count) === false) {
+      results.push(resultOf(topic.name, overQuota))
+      continue
+    }
     records.push(...added.records)
     results.push(resultOf(topic.name, added.error))
   }

@@ -12,8 +12,15 @@ import {
 import type { BrokerSettings, MetadataImage, MetadataRecord } from '../../metadata/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
 import type { CreateTopicsRequest, CreateTopicsResponse } from '../../protocol/index.ts'
-import { errorFields, splitRepeated } from '../decision.ts'
-import type { ApiError, ControllerContext, Decision, RequestOf, ResponseOf } from '../decision.ts'
+import { errorFields, overQuota, splitRepeated } from '../decision.ts'
+import type {
+  ApiError,
+  ControllerContext,
+  Decision,
+  RequestInfo,
+  RequestOf,
+  ResponseOf,
+} from '../decision.ts'
 import { checkAssignments, newPartition, placeAssignments } from './partition-records.ts'
 import type { Assignments } from './partition-records.ts'
 import { collidingTopic, METADATA_TOPIC, topicNameProblem } from './topic-names.ts'
@@ -44,6 +51,7 @@ export function createTopics(
   image: MetadataImage,
   request: Request,
   context: ControllerContext,
+  { admit }: Pick<RequestInfo, 'admit'> = {},
 ): Decision<Response> {
   const { unique, repeated } = splitRepeated(request.topics, ({ name }) => name)
   const twice = { code: errorCodes.INVALID_REQUEST, message: 'The topic is named more than once' }
@@ -54,6 +62,10 @@ export function createTopics(
     const plan = planTopic(image, topic, partitionsLeft, context)
     if ('code' in plan) {
       answers.push(refuse(topic.name, plan))
+      continue
+    }
+    if (!request.validateOnly && admit?.(plan.assignments.length) === false) {
+      answers.push(refuse(topic.name, overQuota))
       continue
     }
     partitionsLeft -= plan.assignments.length

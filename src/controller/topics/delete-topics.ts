@@ -4,7 +4,7 @@ import { metadataRecord } from '../../metadata/index.ts'
 import type { MetadataImage } from '../../metadata/index.ts'
 import { errorCodes, errorMessage } from '../../protocol/index.ts'
 import type { DeleteTopicsRequest, DeleteTopicsResponse } from '../../protocol/index.ts'
-import { splitRepeated } from '../decision.ts'
+import { overQuota, splitRepeated } from '../decision.ts'
 import type {
   ApiError,
   ControllerContext,
@@ -32,7 +32,7 @@ export function deleteTopics(
   image: MetadataImage,
   request: Request,
   { broker }: ControllerContext,
-  { apiVersion }: Pick<RequestInfo, 'apiVersion'>,
+  { apiVersion, admit }: Pick<RequestInfo, 'apiVersion' | 'admit'>,
 ): Decision<Response> {
   if (!broker.get('delete.topic.enable')) {
     const code =
@@ -47,7 +47,7 @@ export function deleteTopics(
     refuse(topic, errorCodes.INVALID_REQUEST, 'The topic is named more than once'),
   )
   const deleted = new Set<Uuid>()
-  for (const topic of unique) answers.push(deleteTopic(image, topic, deleted))
+  for (const topic of unique) answers.push(deleteTopic(image, topic, deleted, admit))
   return {
     records: [...deleted].map((topicId) => metadataRecord('removeTopic', { topicId })),
     response: { responses: answers },
@@ -67,7 +67,12 @@ function keyOf({ name, topicId }: Wanted): string {
 }
 
 /** Adds the topic's id to `deleted` unless it is refused. */
-function deleteTopic(image: MetadataImage, wanted: Wanted, deleted: Set<Uuid>): Answer {
+function deleteTopic(
+  image: MetadataImage,
+  wanted: Wanted,
+  deleted: Set<Uuid>,
+  admit: RequestInfo['admit'],
+): Answer {
   const { name, topicId } = wanted
   if (name === null && topicId === ZERO_UUID) {
     return refuse(wanted, errorCodes.INVALID_REQUEST, 'Neither name nor id of the topic is given')
@@ -83,6 +88,9 @@ function deleteTopic(image: MetadataImage, wanted: Wanted, deleted: Set<Uuid>): 
   if (deleted.has(topic.id)) {
     const message = 'The topic is named more than once, by name and by id'
     return refuse({ name: topic.name, topicId: topic.id }, errorCodes.INVALID_REQUEST, message)
+  }
+  if (admit?.(topic.partitions.length) === false) {
+    return refuse({ name: topic.name, topicId: topic.id }, overQuota.code, overQuota.message)
   }
   deleted.add(topic.id)
   return { name: topic.name, topicId: topic.id, errorCode: errorCodes.NONE, errorMessage: null }

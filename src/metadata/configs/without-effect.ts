@@ -43,12 +43,7 @@ const withoutEffect: ReadonlySet<string> = new Set<BrokerConfigName>([
   'group.consumer.assignors',
   'group.consumer.migration.policy',
   // Quotas and throttles.
-  'max.connection.creation.rate',
   'replica.alter.log.dirs.io.max.bytes.per.second',
-  'quota.window.num',
-  'quota.window.size.seconds',
-  'controller.quota.window.num',
-  'controller.quota.window.size.seconds',
   'replication.quota.window.num',
   'replication.quota.window.size.seconds',
   'alter.log.dirs.replication.quota.window.num',

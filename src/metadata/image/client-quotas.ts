@@ -27,7 +27,7 @@ export class ClientQuotasImage implements Iterable<ClientQuota> {
   }
 
   of(entity: ClientQuotaEntity): ClientQuota | undefined {
-    return this.byKey.get(entityKey(entity))
+    return this.byKey.get(quotaEntityKey(entity))
   }
 
   [Symbol.iterator](): Generator<ClientQuota> {
@@ -36,7 +36,7 @@ export class ClientQuotasImage implements Iterable<ClientQuota> {
 }
 
 /** A map key that does not depend on the order of the entity's parts. */
-function entityKey(entity: ClientQuotaEntity): string {
+export function quotaEntityKey(entity: ClientQuotaEntity): string {
   return JSON.stringify(
     entity
       .map(({ entityType, entityName }) => [entityType, entityName] as const)
@@ -54,7 +54,7 @@ export class ClientQuotasEditor {
   }
 
   apply({ entity, key, value, remove }: RecordValue<'clientQuota'>): void {
-    const mapKey = entityKey(entity)
+    const mapKey = quotaEntityKey(entity)
     const before = this.#byKey.get(mapKey)
     const values = new Map(before?.values)
     if (remove) values.delete(key)

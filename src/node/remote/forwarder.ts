@@ -59,7 +59,7 @@ export class Forwarder {
         request: EnvelopeRequest,
         response: EnvelopeResponse,
         body: {
-          requestData: unframed(request, body, info.apiVersion),
+          requestData: unframed(request, body, info),
           requestPrincipal: encodePrincipal(info.session.principal),
           clientHostAddress: addressBytes(info.session.clientHost ?? '') ?? NO_ADDRESS,
         },
@@ -77,7 +77,7 @@ export class Forwarder {
 }
 
 /** Header and body as they would go over a connection, without the length in front. */
-function unframed<D>(request: Message<unknown, D>, body: D, version: number): Buffer {
-  const header = { correlationId: 0, clientId: null }
-  return Buffer.concat(encodeRequest(request, version, header, body)).subarray(LENGTH_SIZE)
+function unframed<D>(request: Message<unknown, D>, body: D, info: RequestInfo): Buffer {
+  const header = { correlationId: 0, clientId: info.clientId ?? null }
+  return Buffer.concat(encodeRequest(request, info.apiVersion, header, body)).subarray(LENGTH_SIZE)
 }

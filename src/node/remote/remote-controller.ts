@@ -120,7 +120,9 @@ export class RemoteController implements ClusterController {
     const request = ensureTopicRequest(name, this.#options.settings())
     // An Envelope would name an anonymous client. Without one, the node's own principal counts.
     const asker = hasAuthorizer(this.#options.settings()) ? 'broker' : 'client'
-    const { topics } = await this.ask({ ...controllerRequests.createTopics, asker }, request)
+    // This client id exempts the request from the mutation quota.
+    const info = { ...ITSELF, clientId: `broker-${this.#options.settings().get('node.id')}` }
+    const { topics } = await this.ask({ ...controllerRequests.createTopics, asker }, request, info)
     const errorCode = topics[0]?.errorCode ?? errorCodes.UNKNOWN_SERVER_ERROR
     // The code goes into a Metadata response, where clients retry this one.
     if (errorCode === errorCodes.REQUEST_TIMED_OUT || errorCode === errorCodes.NOT_CONTROLLER) {

@@ -13,6 +13,7 @@ import { FrameReader } from '../../rpc/index.ts'
 import type { FrameProblem } from '../../rpc/index.ts'
 import type { Session } from '../../security/index.ts'
 import type { Authenticator, Guarded } from '../sasl/authenticator.ts'
+import { Throttle } from '../quotas/throttle.ts'
 import { AnswerMemory } from './answer-memory.ts'
 import type { MemoryBudget, MemoryShare } from './memory-budget.ts'
 import type { Turns } from './turns.ts'
@@ -83,6 +84,7 @@ interface Slot {
 export class ClientConnection {
   readonly remoteHost: string
   readonly remotePort: number
+  readonly throttle: Throttle
   /** Monotonic time of the last byte in either direction. */
   lastActiveMs: number
   #frameStartedMs = 0
@@ -115,6 +117,7 @@ export class ClientConnection {
     this.remoteHost = options.connection.remoteHost
     this.remotePort = options.connection.remotePort
     this.lastActiveMs = options.clock.monotonicMs()
+    this.throttle = new Throttle(options.clock, () => this.#pump())
     this.#reader = new FrameReader(options.frameBytesMax, options.buffers)
     this.#authenticator = options.authenticate?.(this)
     options.connection.onData((chunk) => this.#onData(chunk))
@@ -124,6 +127,11 @@ export class ClientConnection {
 
   get session(): Session {
     return this.#authenticator?.session ?? this.#options.session
+  }
+
+  /** True until the client has logged in on a SASL listener. */
+  get isStranger(): boolean {
+    return this.#authenticator?.isOpen === false
   }
 
   /** Monotonic start time of the incomplete frame. Null if there is none or reading is paused. */
@@ -144,7 +152,8 @@ export class ClientConnection {
   /** Memory held until the client sends or reads more; 0 if we are not waiting for the client. */
   get bytesHeldByPeer(): number {
     this.#noteUnread()
-    const isWaitedFor = this.frameStartedMs !== null || this.#memory.unreadBytes > 0
+    const isWaitedFor =
+      this.frameStartedMs !== null || this.#memory.unreadBytes > 0 || this.throttle.isHolding
     return isWaitedFor ? this.#memory.heldBytes : 0
   }
 
@@ -181,8 +190,7 @@ export class ClientConnection {
     const now = this.#options.clock.monotonicMs()
     this.lastActiveMs = now
     if (!this.#reader.isInsideFrame) this.#frameStartedMs = now
-    const isStranger = this.#authenticator?.isOpen === false
-    const framesMax = isStranger ? STRANGER_QUEUE_MAX - this.#queue.length : Infinity
+    const framesMax = this.isStranger ? STRANGER_QUEUE_MAX - this.#queue.length : Infinity
     const onFrame = (frame: Buffer): void => {
       this.#frameStartedMs = now
       this.#memory.addRequest(frame.length)
@@ -212,7 +220,7 @@ export class ClientConnection {
     const mayReceive = this.#mayReceive()
     // Give up the right of way even if a few bytes are unread: without a drain event we would never
     // learn that the client has read them.
-    if (!this.#isGrowing && !this.#isDraining) this.#memory.rest()
+    if ((!this.#isGrowing || this.throttle.isHolding) && !this.#isDraining) this.#memory.rest()
     const wantsPause = this.#queue.length > 0 || this.#problem !== null || !mayReceive
     if (wantsPause === this.#isPaused) return
     this.#isPaused = wantsPause
@@ -231,6 +239,7 @@ export class ClientConnection {
     if (this.#connection.bufferedBytes > UNREAD_RESPONSE_BYTES_MAX) return false
     const last = this.#slots.at(-1)
     if (last !== undefined && (!last.isOpen || this.#slots.length >= OVERLAPPING_MAX)) return false
+    if (this.throttle.holds(this.session, this.#queue[0])) return false
     return (this.#slots.length > 0 || this.#mayGrow()) && this.#hasTurn()
   }
 
@@ -239,7 +248,9 @@ export class ClientConnection {
    * for a turn, as requests do.
    */
   #mayReceive(): boolean {
-    return !this.#isGrowing || (this.#mayGrow() && this.#hasTurn())
+    return (
+      !this.#isGrowing || (!this.throttle.holds(this.session) && this.#mayGrow() && this.#hasTurn())
+    )
   }
 
   /** True while a frame is arriving that is large enough to need the memory budget's permission. */
@@ -350,7 +361,7 @@ export class ClientConnection {
   #close(problem: FrameProblem | Error): void {
     if (this.#isOver) return
     const isBug = problem instanceof Error && !(problem instanceof WireError)
-    if (this.#authenticator?.isOpen === false && !isBug) this.#authenticator.report(problem.message)
+    if (this.isStranger && !isBug) this.#authenticator?.report(problem.message)
     else this.#options.onProblem(this, problem)
     // A reset could discard the response that tells the client why its login failed.
     if (problem !== FINISHED && this.#connection.bufferedBytes === 0) return this.destroy()
@@ -364,6 +375,7 @@ export class ClientConnection {
     this.#isOver = true
     this.#queue.length = 0
     this.#slots.length = 0
+    this.throttle.close()
     this.#memory.endRequests()
     for (const handler of this.#closeHandlers) handler()
     this.#closeHandlers.clear()

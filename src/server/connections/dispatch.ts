@@ -13,6 +13,9 @@ import type { Exchange } from './client-connection.ts'
 import { Staged } from '../handler.ts'
 import type { Handler, Origin, RequestContext } from '../handler.ts'
 import type { RequestMetrics } from '../metrics/request-metrics.ts'
+import type { QuotaLedger } from '../../security/quotas/index.ts'
+import { isFromNode } from '../quotas/exempt.ts'
+import { Meter } from '../quotas/meter.ts'
 import type { NodeServices } from '../services.ts'
 import { Pace } from './turns.ts'
 
@@ -35,8 +38,15 @@ export class Dispatcher<Services extends NodeServices> implements Dispatch {
   readonly #handlers: ReadonlyMap<number, Handler<Services>>
   readonly #services: Services
   readonly #metrics: RequestMetrics
+  readonly #quotas: QuotaLedger | undefined
 
-  constructor(services: Services, handlers: readonly Handler<Services>[], metrics: RequestMetrics) {
+  constructor(
+    services: Services,
+    handlers: readonly Handler<Services>[],
+    metrics: RequestMetrics,
+    quotas?: QuotaLedger,
+  ) {
+    this.#quotas = quotas
     this.#handlers = new Map(handlers.map((handler) => [handler.api.key, handler]))
     this.#services = services
     this.#metrics = metrics
@@ -60,21 +70,33 @@ export class Dispatcher<Services extends NodeServices> implements Dispatch {
     }
     const { clock } = this.#services.io
     const startedMs = clock.monotonicMs()
-    const pace = new Pace(origin.turns)
+    const meter =
+      this.#quotas?.hasQuotas && origin.throttle
+        ? new Meter(this.#quotas, clock, origin.throttle, api.key, context)
+        : null
+    const pace = new Pace(meter?.time ?? origin.turns)
     const message =
       frame.length < LONG_FRAME_BYTES
         ? api.request.decode(body, version)
         : pace.finish(api.request.decodeInSteps(body, version))
     const isLarge = message instanceof Promise || body.elementCount >= LARGE_ELEMENTS
-    const handle = (decoded: unknown): Handled => handler.handle(this.#services, decoded, context)
-    const answer = (response: unknown): Answer => {
+    const handle = (decoded: unknown): Handled =>
+      meter === null || isFromNode(this.#services, api.key, decoded, context)
+        ? handler.handle(this.#services, decoded, context)
+        : meter.run(frame.length, context, (metered) =>
+            handler.handle(this.#services, decoded, metered),
+          )
+    const answer = (handled: unknown): Answer => {
+      const response = meter === null ? handled : meter.finish(handled)
       this.#metrics.observe(api, clock.monotonicMs() - startedMs)
       if (handler.keepsNoBytes === true) origin.memory.holdFrame(frame)
       if (response === null) return null
       const { correlationId } = header
-      return isLarge || handler.answersAtLength === true
-        ? pace.finish(encodeResponseInSteps(api.response, version, correlationId, response))
-        : encodeResponse(api.response, version, correlationId, response)
+      const encoded =
+        isLarge || handler.answersAtLength === true
+          ? pace.finish(encodeResponseInSteps(api.response, version, correlationId, response))
+          : encodeResponse(api.response, version, correlationId, response)
+      return meter === null ? encoded : meter.chargeEncoding(encoded)
     }
     return {
       overlaps: handler.overlaps === true,

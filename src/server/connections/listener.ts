@@ -13,6 +13,8 @@ import type { Exchange } from './client-connection.ts'
 import type { FrameProblem } from '../../rpc/index.ts'
 import type { MemoryBudget } from './memory-budget.ts'
 import type { Turns } from './turns.ts'
+import type { Admission } from '../quotas/connection-rates.ts'
+import { WaitingConnections } from '../quotas/waiting-connections.ts'
 import { Authenticator } from '../sasl/authenticator.ts'
 import type { ListenerSecurity } from '../services.ts'
 import { TlsHandshakes } from '../tls/tls-handshakes.ts'
@@ -23,6 +25,8 @@ import { TlsHandshakes } from '../tls/tls-handshakes.ts'
  */
 const FRAME_MS_MAX = 30_000
 const FRAME_BYTES_PER_SECOND_MIN = 16 * 1024
+/** We do not read while a quota holds a request, so we cannot see whether its client has left. */
+const HELD_MS_MAX = 600_000
 const SWEEP_MS = 1_000
 /**
  * While memory is short, a connection that holds more than this must transfer at least
@@ -36,6 +40,8 @@ export interface ListenerLimits {
   readonly connectionsMax: number
   connectionsPerHostMax(host: string): number
   readonly idleMsMax: number
+  /** Counts a new connection against the rate limits. Null: it is served at once. */
+  admission(host: string): Admission | null
 }
 
 export interface ListenerOptions {
@@ -62,12 +68,14 @@ export class Listener {
   readonly #clients = new Map<ClientConnection, number>()
   readonly #countByHost = new Map<string, number>()
   readonly #log: LogLimiter
+  readonly #waiting: WaitingConnections
   #network: NetworkListener | null = null
   #sweep: Timer | null = null
 
   constructor(options: ListenerOptions) {
     this.name = options.name
     this.#options = options
+    this.#waiting = new WaitingConnections(options.io.clock, (host) => this.#release(host))
     this.#log = new LogLimiter(options.io.telemetry, options.io.clock)
     const { protocol, tls } = options.security
     this.handshakes =
@@ -93,7 +101,7 @@ export class Listener {
   }
 
   get connectionCount(): number {
-    return this.#clients.size + (this.handshakes?.pendingCount ?? 0)
+    return this.#clients.size + this.#waiting.count + (this.handshakes?.pendingCount ?? 0)
   }
 
   /** Binds the address. Rejects with NetworkError. */
@@ -102,10 +110,10 @@ export class Listener {
     const { handshakes } = this
     this.#network = await (handshakes === null
       ? io.network.listen({ host, port }, (connection) => {
-          if (this.#admit(connection)) this.#serve(connection, null)
+          if (this.#admit(connection)) this.#atRate(connection, () => this.#serve(connection, null))
         })
       : tlsOf(io.network).listen({ host, port }, (peer) => {
-          if (this.#admit(peer)) handshakes.add(peer)
+          if (this.#admit(peer)) this.#atRate(peer, () => handshakes.add(peer))
         }))
     this.#scheduleSweep()
   }
@@ -116,6 +124,7 @@ export class Listener {
     this.#sweep = null
     const closed = this.#network?.close()
     for (const client of this.#clients.keys()) client.destroy()
+    this.#waiting.close()
     this.handshakes?.close()
     await closed
   }
@@ -141,6 +150,17 @@ export class Listener {
     }
     this.#countByHost.set(host, ofHost + 1)
     return true
+  }
+
+  /** Calls `serve` when the rate limits allow it, unless they close the connection. */
+  #atRate(peer: Connection | TlsPeer, serve: () => void): void {
+    const host = peer.remoteHost
+    const admission = this.#options.limits.admission(host)
+    if (admission === null) return serve()
+    this.#waiting.add(peer, admission, serve)
+    if (admission.refusedBy === null) return
+    const message = `Cannot accept a connection from ${host}: connections are opened too fast (see ${admission.refusedBy})`
+    this.#log.log('warn', 'connection.throttled', message, { host })
   }
 
   /** @param principal of the client's certificate, if that names the client */
@@ -231,6 +251,11 @@ export class Listener {
     if (budget.isExhausted && stuckBytes > HELD_BYTES_ALWAYS) {
       return `memory is short, and it moves too little of the ${stuckBytes} bytes that it holds`
     }
+    if (client.throttle.isHolding) {
+      const isAbandoned = now - client.lastActiveMs > HELD_MS_MAX
+      return isAbandoned ? `a quota has held its request for ${HELD_MS_MAX} ms` : null
+    }
+    if (client.throttle.isDelayed) client.lastActiveMs = now
     return now - client.lastActiveMs > limits.idleMsMax ? '' : null
   }
 

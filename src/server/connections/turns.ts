@@ -60,13 +60,15 @@ export class Turns {
   }
 }
 
+export type TurnSource = Pick<Turns, 'mayGoOn' | 'wait'>
+
 /** Spreads a long request over several turns: between steps it yields if the time is used up. */
 export class Pace {
-  readonly #turns: Turns
+  readonly #turns: TurnSource
   #hasBegun = false
   #isResting = false
 
-  constructor(turns: Turns) {
+  constructor(turns: TurnSource) {
     this.#turns = turns
   }
 

@@ -23,8 +23,12 @@ const TOPIC_IDS_SINCE = 13
 
 export const fetch = defineHandler(FetchRequest, FetchResponse, {
   handle(broker: Broker, request, context) {
+    const isThrottled = context.quotaBytesMax === 0
+    // Clients expect a throttled full fetch to open no session, and an incremental one to go on.
+    if (isThrottled && request.sessionEpoch <= 0) return { responses: [] }
     const plan = planOf(broker, request, context)
     if (typeof plan === 'number') return { errorCode: plan, responses: [] }
+    if (isThrottled) return { sessionId: plan.sessionId, responses: [] }
     return new Fetching(broker, request, context, plan).answer()
   },
 })

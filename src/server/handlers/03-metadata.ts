@@ -13,6 +13,7 @@ import type { Broker } from '../services.ts'
 import { defineHandler } from '../handler.ts'
 import type { RequestContext } from '../handler.ts'
 import { offlineReplicas } from '../offline-replicas.ts'
+import { ensureTopicWithinQuota } from '../quotas/mutations.ts'
 import { isInternalTopic } from '../topic-lookup.ts'
 
 type Request = Decoded<typeof MetadataRequest>
@@ -29,7 +30,7 @@ export const metadata = defineHandler(MetadataRequest, MetadataResponse, {
     const failures = new Map<string, number>()
     for (const name of isRefused ? [] : missingTopics(broker, request)) {
       const refusal = useGate?.(name) || createGate?.(name)
-      failures.set(name, refusal || (await broker.controller.ensureTopic(name)))
+      failures.set(name, refusal || (await ensureTopicWithinQuota(broker, name, context)))
     }
     const image = broker.image()
     const listed = [...image.cluster.brokers.values()]

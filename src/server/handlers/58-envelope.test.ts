@@ -57,6 +57,7 @@ async function send(
         })
       },
     },
+    quotas: { hasQuotas: false },
   } as unknown as ControllerServices
   const request = {
     requestData: creation(),

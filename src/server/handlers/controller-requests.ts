@@ -6,6 +6,7 @@ import { controllerRequests } from '../../controller/index.ts'
 import type { ControllerRequest } from '../../controller/index.ts'
 import { defineHandler } from '../handler.ts'
 import type { Handler } from '../handler.ts'
+import { askWithinQuota } from '../quotas/mutations.ts'
 import type { NodeServices } from '../services.ts'
 
 function handlerOf<Request, Response>(
@@ -13,7 +14,7 @@ function handlerOf<Request, Response>(
 ): Handler<NodeServices> {
   return defineHandler(what.request, what.response, {
     handle: (services: NodeServices, request, context) =>
-      services.controller.ask(what, request, context),
+      askWithinQuota(services, what, request, context),
   })
 }
 

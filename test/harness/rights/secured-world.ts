@@ -1,4 +1,5 @@
 /** Whole nodes with an authorizer in the simulator. Node 1 is the controller; all are brokers. */
+import { present } from '../../../src/base/index.ts'
 import { World } from '../../../src/world/index.ts'
 import { MetricRegistry } from '../../../src/io/index.ts'
 import type { Telemetry } from '../../../src/io/index.ts'
@@ -6,6 +7,7 @@ import { fromCommandLine, startNode } from '../../../src/node/index.ts'
 import { NodeConnection } from '../../../src/rpc/index.ts'
 import { singleNodeSettings } from '../broker.ts'
 import type { Settings } from '../broker.ts'
+import { sampleOf } from '../in-process-node.ts'
 import { runTrial, trialUsers } from './trial.ts'
 import type { TrialResult } from './trial.ts'
 import { logIn, securedSettings } from './users.ts'
@@ -25,6 +27,12 @@ export class SecuredWorld {
   readonly #client = this.clientMachine.process('client').io
   /** The lines of all nodes, as `level event: message`. */
   readonly log: string[] = []
+  readonly #metrics = new Map<number, Telemetry['metrics']>()
+
+  /** The value of node 1's first sample that has these labels. */
+  metric(name: string, labels: Settings): number | undefined {
+    return sampleOf(present(this.#metrics.get(1), 'Node 1 has not started'), name, labels)
+  }
 
   /** Lets simulated time pass until `work` is done. */
   run<T>(work: () => Promise<T>): Promise<T> {
@@ -55,6 +63,7 @@ export class SecuredWorld {
       log: (level, event, message) => void this.log.push(`${level} ${event}: ${message}`),
       metrics: new MetricRegistry(),
     }
+    this.#metrics.set(id, telemetry.metrics)
     const { io } = this.#world.machine(`m${id}`).process('node')
     await startNode({ ...io, telemetry }, [{ ...source, clusterId: 'MkU3OEVBNTcwNTJENDM2Qk' }])
   }

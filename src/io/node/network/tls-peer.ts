@@ -21,6 +21,8 @@ export class NodeTlsPeer implements TlsPeer {
 
   constructor(raw: Socket) {
     this.#raw = raw
+    // An error before `watch` must not end the process.
+    raw.on('error', () => {})
     this.remoteHost = remoteHostOf(raw)
     this.remotePort = raw.remotePort ?? 0
   }

@@ -1,0 +1,55 @@
+/** AlterClientQuotas (KIP-546). Each entity succeeds or fails as a whole. */
+import { metadataRecord, quotaEntityKey } from '../../metadata/index.ts'
+import type { MetadataImage, MetadataRecord } from '../../metadata/index.ts'
+import { errorCodes } from '../../protocol/index.ts'
+import type { AlterClientQuotasRequest, AlterClientQuotasResponse } from '../../protocol/index.ts'
+import { entityProblem, valueProblem } from '../../security/quotas/index.ts'
+import { errorFields, noError, splitRepeated } from '../decision.ts'
+import type { ApiError, Decision, RequestOf, ResponseOf } from '../decision.ts'
+
+type Request = RequestOf<typeof AlterClientQuotasRequest>
+type Response = ResponseOf<typeof AlterClientQuotasResponse>
+type Entry = Request['entries'][number]
+
+export function alterClientQuotas(image: MetadataImage, request: Request): Decision<Response> {
+  const { unique, repeated } = splitRepeated(request.entries, ({ entity }) =>
+    quotaEntityKey(entity),
+  )
+  const entries = repeated.map((entry) => resultOf(entry, 'The entity is named more than once'))
+  const records: MetadataRecord[] = []
+  for (const entry of unique) {
+    const problem = entityProblem(entry.entity) ?? changesProblem(entry)
+    entries.push(resultOf(entry, problem))
+    if (problem === null && !request.validateOnly) records.push(...recordsOf(image, entry))
+  }
+  return { records, response: { entries } }
+}
+
+export function refuseAlterClientQuotas({ entries }: Request, error: ApiError): Response {
+  return { entries: entries.map(({ entity }) => ({ entity, ...errorFields(error) })) }
+}
+
+function resultOf({ entity }: Entry, message: string | null): Response['entries'][number] {
+  const error = message === null ? noError : { code: errorCodes.INVALID_REQUEST, message }
+  return { entity, ...errorFields(error) }
+}
+
+/** A removal is always valid, so that a quota which Apache Kafka has stored can be removed. */
+function changesProblem({ entity, ops }: Entry): string | null {
+  const [twice] = splitRepeated(ops, ({ key }) => key).repeated
+  if (twice !== undefined) return `The key ${twice.key} is named more than once`
+  for (const { key, value, remove } of ops) {
+    const problem = remove ? null : valueProblem(entity, key, value)
+    if (problem !== null) return problem
+  }
+  return null
+}
+
+function recordsOf({ clientQuotas }: MetadataImage, { entity, ops }: Entry): MetadataRecord[] {
+  const current = clientQuotas.of(entity)?.values
+  return ops
+    .filter(({ key, value, remove }) => current?.get(key) !== (remove ? undefined : value))
+    .map(({ key, value, remove }) =>
+      metadataRecord('clientQuota', { entity, key, value: remove ? 0 : value, remove }),
+    )
+}

@@ -1,0 +1,6 @@
+export { CLIENT_QUOTAS, entityProblem, IP_QUOTA, valueProblem } from './entities.ts'
+export type { ClientQuotaKey } from './entities.ts'
+export { filterProblem, matchesFilter, matchTypes } from './filter.ts'
+export { QuotaLedger } from './ledger.ts'
+export type { Account } from './ledger.ts'
+export { TokenBucket } from './token-bucket.ts'

@@ -1,0 +1,125 @@
+/** Charges one request to its client's quotas, and works out the `throttle_time_ms` of its response. */
+import type { Clock } from '../../io/index.ts'
+import { FetchRequest, ProduceRequest } from '../../protocol/index.ts'
+import type { FetchResponse } from '../../protocol/index.ts'
+import type { Account, ClientQuotaKey, QuotaLedger } from '../../security/quotas/index.ts'
+import type { Draft } from '../../wire/index.ts'
+import type { RequestContext } from '../handler.ts'
+import { RequestTime } from './request-time.ts'
+import { PAUSE_MS_MAX } from './throttle.ts'
+import type { Throttle } from './throttle.ts'
+
+/** A `request_percentage` of 1 allows 10 ms in each second. */
+const MS_PER_PERCENT = 10
+
+export class Meter {
+  readonly time: RequestTime
+  readonly #ledger: QuotaLedger
+  readonly #throttle: Throttle
+  readonly #apiKey: number
+  readonly #account: (quota: ClientQuotaKey) => Account | null
+  #fetchBytesMax = Infinity
+  #isCounted = false
+
+  constructor(
+    ledger: QuotaLedger,
+    clock: Clock,
+    throttle: Throttle,
+    apiKey: number,
+    context: RequestContext,
+  ) {
+    const { session, clientId, turns } = context
+    throttle.noteStart(session)
+    this.#ledger = ledger
+    this.#throttle = throttle
+    this.#apiKey = apiKey
+    this.#account = (quota) =>
+      ledger.ofClient(quota, session.principal, clientId, clock.monotonicMs())
+    this.time = new RequestTime(clock, turns)
+    this.time.tick()
+  }
+
+  /** Runs the handler. A request that does not go through here is exempt from quotas. */
+  run<T>(frameBytes: number, context: RequestContext, handle: (context: RequestContext) => T): T {
+    this.#isCounted = true
+    // Produce requests overlap, so the next one must be stopped before this one is answered.
+    if (this.#apiKey === ProduceRequest.key) this.#chargeBytes('producer_byte_rate', frameBytes)
+    if (this.#apiKey === FetchRequest.key) this.#fetchBytesMax = this.#fetchAllowance()
+    const handled = handle({ ...context, turns: this.time, quotaBytesMax: this.#fetchBytesMax })
+    this.time.tick()
+    return handled
+  }
+
+  /** Returns the response with its throttle time, and makes the connection wait that long. */
+  finish(response: unknown): unknown {
+    if (!this.#isCounted) return response
+    const draft = response as { readonly throttleTimeMs?: number } | null
+    // Only the controller sets this field, for the mutation quota.
+    if (draft?.throttleTimeMs) this.#throttle.delay(this.#apiKey, draft.throttleTimeMs)
+    const apiMs =
+      this.#apiKey === FetchRequest.key
+        ? this.#chargeFetch(response as Draft<typeof FetchResponse>)
+        : (this.#throttle.remainingMs(this.#apiKey) ?? 0)
+    const throttleTimeMs = Math.max(apiMs, this.#chargeTime()?.throttle(PAUSE_MS_MAX) ?? 0)
+    if (throttleTimeMs === 0) return response
+    this.#throttle.pause(throttleTimeMs)
+    return draft && { ...draft, throttleTimeMs }
+  }
+
+  /** The response is already final, so the time of its encoding delays the next request. */
+  chargeEncoding<T>(encoded: T | Promise<T>): T | Promise<T> {
+    if (encoded instanceof Promise) return encoded.finally(() => this.#chargeTime())
+    this.#chargeTime()
+    return encoded
+  }
+
+  /** Charges the time that the request has used since the last call. */
+  #chargeTime(): Account | null {
+    const account = this.#isCounted ? this.#account('request_percentage') : null
+    if (account === null) return null
+    this.time.tick()
+    account.spend(this.time.spentMs / MS_PER_PERCENT)
+    this.time.spentMs = 0
+    // This quota's delay has a limit, so without this one the debt could grow forever.
+    const debtMax = account.perSecond * this.#ledger.burstSeconds('request_percentage')
+    account.tokens = Math.max(account.tokens, -debtMax)
+    return account
+  }
+
+  #chargeBytes(quota: ClientQuotaKey, sizeBytes: number): void {
+    const accountOf = this.#account
+    const account = accountOf(quota)
+    if (account === null) return
+    account.spend(sizeBytes)
+    this.#throttle.delay(this.#apiKey, account.throttle(), () => Boolean(accountOf(quota)?.debtMs))
+  }
+
+  /**
+   * A connection that has waited out its delay may read, even if others have made new debt since.
+   * Otherwise one consumer could starve the others that share its quota.
+   */
+  #fetchAllowance(): number {
+    const account = this.#account('consumer_byte_rate')
+    if (account === null) return Infinity
+    // A new connection first waits for the existing debt, so reconnecting gains nothing.
+    const isNew = this.#throttle.remainingMs(this.#apiKey) === null
+    if (isNew) this.#chargeBytes('consumer_byte_rate', 0)
+    if (this.#throttle.remainingMs(this.#apiKey) !== 0) return 0
+    return Math.ceil(Math.max(account.tokens, account.perSecond))
+  }
+
+  /** Clients send nothing while they wait, not even heartbeats, so a long delay is told in parts. */
+  #chargeFetch({ responses }: Draft<typeof FetchResponse>): number {
+    const wasRefused = this.#fetchBytesMax === 0
+    if (!wasRefused) {
+      let sizeBytes = 0
+      for (const { partitions } of responses) {
+        for (const { records } of partitions) sizeBytes += records?.length ?? 0
+      }
+      this.#chargeBytes('consumer_byte_rate', sizeBytes)
+    }
+    const delayMs = Math.min(this.#throttle.remainingMs(this.#apiKey) ?? 0, PAUSE_MS_MAX)
+    // The Java client accepts a response without partitions only if it has a throttle time.
+    return wasRefused ? Math.max(delayMs, 1) : delayMs
+  }
+}

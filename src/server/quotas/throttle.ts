@@ -1,0 +1,112 @@
+/**
+ * The delays that one connection owes (KIP-219). Apache Kafka reads nothing from a connection for
+ * the whole delay, which can outlast the session of a group member. Here only the first second
+ * stops all requests. The rest stops only the API that exceeded its quota.
+ */
+import { INT32_MAX } from '../../base/index.ts'
+import type { Clock, Timer } from '../../io/index.ts'
+import { FetchRequest, ProduceRequest } from '../../protocol/index.ts'
+import type { Session } from '../../security/index.ts'
+
+/** The longest time for which one response stops all requests. */
+export const PAUSE_MS_MAX = 1_000
+/**
+ * A client cannot renew its SASL session while its earlier requests wait here. So shortly before
+ * the session ends, as many requests pass as an idempotent producer can have in flight.
+ */
+const RENEWAL_MARGIN_MS = 3_000
+const RENEWAL_PASSES = 5
+
+interface Delay {
+  readonly endMs: number
+  readonly isInDebt: () => boolean
+}
+
+export class Throttle {
+  readonly #clock: Clock
+  readonly #onDue: () => void
+  /** By API key; null until a quota applies to this connection. */
+  #delays: Map<number | undefined, Delay> | null = null
+  #pauseEndMs: number | null = null
+  #timer: Timer | null = null
+  /** How many requests have started within the margin of the session that ends at this time. */
+  #passes = { expiresAtMs: Infinity, count: 0 }
+
+  /** @param onDue called when it is time to ask {@link holds} again */
+  constructor(clock: Clock, onDue: () => void) {
+    this.#clock = clock
+    this.#onDue = onDue
+  }
+
+  /** True while a request waits for the end of a delay. */
+  get isHolding(): boolean {
+    return this.#timer !== null
+  }
+
+  /** Stops all requests for `delayMs`, but not for longer than {@link PAUSE_MS_MAX}. */
+  pause(delayMs: number): void {
+    const endMs = this.#clock.monotonicMs() + Math.min(delayMs, PAUSE_MS_MAX)
+    this.#pauseEndMs = Math.max(this.#pauseEndMs ?? endMs, endMs)
+  }
+
+  /**
+   * Delays the next request of one API.
+   *
+   * @param isInDebt false ends the delay early, for example when the quota was raised
+   */
+  delay(apiKey: number, delayMs: number, isInDebt = (): boolean => true): void {
+    this.#delays ??= new Map()
+    this.#delays.set(apiKey, { endMs: this.#clock.monotonicMs() + delayMs, isInDebt })
+  }
+
+  /** What remains of the API's delay; null if it never had one. */
+  remainingMs(apiKey: number | undefined): number | null {
+    const delay = this.#delays?.get(apiKey)
+    if (delay === undefined) return null
+    const remainingMs = Math.ceil(delay.endMs - this.#clock.monotonicMs())
+    return remainingMs > 0 && delay.isInDebt() ? Math.min(remainingMs, INT32_MAX) : 0
+  }
+
+  /**
+   * True if the request must wait. A Fetch does not wait for its own delay, because heartbeats may
+   * be queued behind it. It gets an empty response instead.
+   *
+   * @param frame undefined for a large frame that is still arriving, which counts as Produce
+   */
+  holds(session: Session, frame?: Buffer): boolean {
+    if (this.#delays === null && this.#pauseEndMs === null) return false
+    const apiKey = frame && frame.length >= 2 ? frame.readInt16BE(0) : ProduceRequest.key
+    const ownMs = apiKey === FetchRequest.key ? 0 : (this.remainingMs(apiKey) ?? 0)
+    const waitMs = Math.max(ownMs, (this.#pauseEndMs ?? -Infinity) - this.#clock.monotonicMs())
+    if (waitMs <= 0 || this.#passesLeft(session) > 0) return false
+    this.#timer ??= this.#clock.after(Math.min(Math.ceil(waitMs), PAUSE_MS_MAX), () => {
+      this.#timer = null
+      this.#onDue()
+    })
+    return true
+  }
+
+  /** Call this when a request starts. */
+  noteStart(session: Session): void {
+    if (this.#passesLeft(session) > 0) this.#passes.count += 1
+  }
+
+  close(): void {
+    this.#timer?.cancel()
+    this.#timer = null
+  }
+
+  #passesLeft({ expiresAtMs }: Session): number {
+    if (expiresAtMs - this.#clock.wallMs() > RENEWAL_MARGIN_MS) return 0
+    if (this.#passes.expiresAtMs !== expiresAtMs) this.#passes = { expiresAtMs, count: 0 }
+    return RENEWAL_PASSES - this.#passes.count
+  }
+
+  /** True while any delay lasts. A client that waits as it was told is not idle. */
+  get isDelayed(): boolean {
+    return (
+      this.#delays !== null &&
+      [...this.#delays.keys()].some((apiKey) => this.remainingMs(apiKey) !== 0)
+    )
+  }
+}
