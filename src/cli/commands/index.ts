@@ -60,6 +60,12 @@ export const commands: readonly CommandEntry[] = [
     load: () => import('./quota.ts'),
   },
   {
+    name: 'user',
+    summary: 'SCRAM users and their passwords',
+    load: () => import('./security/user.ts'),
+  },
+  { name: 'acl', summary: 'Who may do what', load: () => import('./security/acl.ts') },
+  {
     name: 'cluster',
     summary: 'Nodes, health, new cluster ids',
     load: () => import('./cluster.ts'),

@@ -1,0 +1,182 @@
+import { Option } from 'commander'
+import type { Command } from 'commander'
+import { KafkaError } from '../../../client/index.ts'
+import type { ClusterClient } from '../../../client/index.ts'
+import { createAcls, deleteAcls, listAcls } from '../../../client/security/index.ts'
+import type { AclResult } from '../../../client/security/index.ts'
+import { errorCodes } from '../../../protocol/index.ts'
+import {
+  ANY_USER,
+  appliesTo,
+  formatAcl,
+  nameOfCode,
+  operations,
+  patternTypes,
+  permissionTypes,
+  resourceTypes,
+  whyAclNeverMatches,
+} from '../../../security/acls/index.ts'
+import type { Acl } from '../../../security/acls/index.ts'
+import { collect } from '../../collect.ts'
+import { examples, printJson, printTable, runCommand, withCommon } from '../../command-kit.ts'
+import type { CommonOptions } from '../../command-kit.ts'
+import { UsageError } from '../../failure.ts'
+import { printOutcomes } from '../../outcomes.ts'
+import type { Outcome } from '../../outcomes.ts'
+import { aclsOf, principalOf, resourcesOf } from '../../security/acl-flags.ts'
+import type { AclFlags } from '../../security/acl-flags.ts'
+
+interface AclOptions extends CommonOptions, AclFlags {
+  readonly principal?: string
+  readonly ifExists?: true
+}
+
+export function register(program: Command): void {
+  const acl = program.command('acl').description('List, create and delete ACLs')
+  withCommon(withResources(acl.command('list').alias('ls')))
+    .description('List all ACLs, or those that apply to a principal or a resource')
+    .option('--principal <principal>', 'also shows the ACLs of User:*')
+    .addHelpText(
+      'after',
+      examples('highwater acl list', 'highwater acl list --topic orders --principal User:app'),
+    )
+    .action((options: AclOptions) => runCommand(options, (client) => list(client, options)))
+  withCommon(withAclFlags(acl.command('create').alias('add')))
+    .description('Allow or deny operations; every flag with a value may be repeated')
+    .addHelpText(
+      'after',
+      examples(
+        'highwater acl create --allow User:shop --producer --topic orders',
+        'highwater acl create --allow User:billing --consumer --topic orders --group billing',
+        'highwater acl create --deny User:intern --operation delete,alter --topic prod. --prefixed',
+      ),
+    )
+    .action((options: AclOptions) => runCommand(options, (client) => create(client, options)))
+  const deleting = withAclFlags(acl.command('delete').alias('rm'))
+  const aclFlags = deleting.options.map((option) => option.attributeName())
+  withCommon(deleting)
+    .description('Delete the ACLs that the same flags create, or all ACLs of a principal')
+    .addOption(
+      new Option('--principal <principal>', 'all its ACLs, also those that deny').conflicts(
+        aclFlags,
+      ),
+    )
+    .option('--if-exists', 'it is no failure if no ACL matches')
+    .addHelpText(
+      'after',
+      examples(
+        'highwater acl delete --allow User:shop --producer --topic orders',
+        'highwater acl delete --principal User:intern',
+      ),
+    )
+    .action((options: AclOptions) => runCommand(options, (client) => remove(client, options)))
+}
+
+function withResources(command: Command): Command {
+  return command
+    .option('--topic <name>', 'a topic', collect)
+    .option('--group <name>', 'a consumer group', collect)
+    .option('--transactional-id <id>', 'a transactional id', collect)
+    .option('--cluster', 'the cluster itself')
+}
+
+function withAclFlags(command: Command): Command {
+  return withResources(command)
+    .option('--prefixed', "the names are prefixes; without this flag, the name '*' means all")
+    .option('--allow <principal>', "such as User:app; 'User:*' is everybody", collect)
+    .option('--deny <principal>', 'a denial wins over every --allow', collect)
+    .option('--host <ip>', "the client's IP address (default: *)", collect)
+    .option(
+      '--operation <name,...>',
+      'read, write, create, delete, alter, describe, describe-configs, alter-configs, all, ...',
+      collect,
+    )
+    .option('--producer', 'write, describe and create the topics; use the transactional ids')
+    .option('--consumer', 'read and describe the topics; read the groups')
+}
+
+const COLUMNS = [
+  'principal',
+  'permission',
+  'operation',
+  'type',
+  'resource',
+  'pattern',
+  'host',
+] as const
+
+async function list(client: ClusterClient, options: AclOptions): Promise<void> {
+  const resources = resourcesOf(options)
+  const principals =
+    options.principal === undefined ? null : [principalOf(options.principal), ANY_USER]
+  const isAsked = (acl: Acl): boolean =>
+    resources.some(
+      ({ type, name }) => acl.resourceType === resourceTypes[type] && appliesTo(acl, name),
+    )
+  const acls = (await listAcls(client))
+    .filter((acl) => principals === null || principals.includes(acl.principal))
+    .filter((acl) => resources.length === 0 || isAsked(acl))
+    .map(rowOf)
+    .sort((a, b) => Object.values(a).join().localeCompare(Object.values(b).join()))
+  if (options.format === 'json') return printJson({ acls })
+  await printTable(
+    COLUMNS.map((title) => ({ title, cell: (row: Row) => row[title] })),
+    acls,
+  )
+}
+
+async function create(client: ClusterClient, options: AclOptions): Promise<void> {
+  const acls = aclsOf(options)
+  for (const acl of acls) {
+    const reason = whyAclNeverMatches(acl)
+    if (reason !== null)
+      throw new UsageError(`Cannot create "${formatAcl(acl)}", which can never match: ${reason}`)
+  }
+  const results = await createAcls(client, acls)
+  printOutcomes(
+    options.format,
+    'acls',
+    results.map((it) => outcomeOf(it, 'create', 'Created')),
+  )
+}
+
+async function remove(client: ClusterClient, options: AclOptions): Promise<void> {
+  const { principal, ifExists, format } = options
+  const wanted = principal === undefined ? aclsOf(options) : [{ principal: principalOf(principal) }]
+  const results = await deleteAcls(client, wanted)
+  // Whoever takes a right away must learn that it is still there.
+  if (results.length === 0 && !ifExists) {
+    const detail = "none matches exactly; compare --host and --prefixed with 'highwater acl list'"
+    throw new KafkaError(errorCodes.RESOURCE_NOT_FOUND, 'delete ACLs', detail)
+  }
+  printOutcomes(
+    format,
+    'acls',
+    results.map((it) => outcomeOf(it, 'delete', 'Deleted')),
+  )
+}
+
+function outcomeOf(result: AclResult, verb: string, done: string): Outcome {
+  const name = formatAcl(result)
+  return {
+    ...result,
+    name,
+    action: `${verb} ${name}`,
+    done: `${done} ${name}`,
+    details: rowOf(result),
+  }
+}
+
+type Row = Record<(typeof COLUMNS)[number], string | undefined>
+
+function rowOf(acl: Acl): Row {
+  return {
+    principal: acl.principal,
+    type: nameOfCode(resourceTypes, acl.resourceType),
+    resource: acl.resourceName,
+    pattern: nameOfCode(patternTypes, acl.patternType),
+    permission: nameOfCode(permissionTypes, acl.permissionType),
+    operation: nameOfCode(operations, acl.operation),
+    host: acl.host,
+  }
+}

@@ -1,0 +1,51 @@
+/** Gets a password. It never comes from an argument, which other users of the machine can see. */
+import { readFileSync } from 'node:fs'
+import { createInterface } from 'node:readline'
+import { buffer } from 'node:stream/consumers'
+import type { Entropy } from '../../io/index.ts'
+import { UsageError } from '../failure.ts'
+import { decodeText } from '../text/decode.ts'
+
+export interface PasswordFlags {
+  readonly passwordFile?: string
+  readonly passwordStdin?: true
+  readonly generate?: true
+}
+
+const GENERATED_BYTES = 24
+
+export async function readPassword(flags: PasswordFlags, entropy: Entropy): Promise<string> {
+  if (flags.generate) return entropy.randomBytes(GENERATED_BYTES).toString('base64url')
+  if (flags.passwordFile !== undefined) return oneLine(decodeText(readFileSync(flags.passwordFile)))
+  if (process.stdin.isTTY) return oneLine(await askTwice())
+  if (flags.passwordStdin) return oneLine(decodeText(await buffer(process.stdin)))
+  throw new UsageError(
+    'Cannot ask for a password without a terminal: use --password-file, --password-stdin or --generate',
+  )
+}
+
+function oneLine(text: string): string {
+  const password = text.replace(/\r?\n$/, '')
+  if (/^[^\r\n]+$/.test(password)) return password
+  throw new UsageError('Cannot use the password: it must be one line, and not empty')
+}
+
+async function askTwice(): Promise<string> {
+  // Without an output, readline does not show what the user types.
+  const terminal = createInterface({ input: process.stdin, terminal: true, historySize: 0 })
+  const lines = terminal[Symbol.asyncIterator]()
+  const ask = async (prompt: string): Promise<string> => {
+    process.stderr.write(prompt)
+    const line = await lines.next()
+    process.stderr.write('\n')
+    if (line.done) throw new UsageError('No password was entered')
+    return line.value
+  }
+  try {
+    const password = await ask('Password: ')
+    if (password === (await ask('The same again: '))) return password
+    throw new UsageError('Cannot use the password: the two entries differ')
+  } finally {
+    terminal.close()
+  }
+}

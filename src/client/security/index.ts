@@ -1,0 +1,3 @@
+export { createAcls, deleteAcls, listAcls } from './acls.ts'
+export { deleteCredential, listUsers, setPassword } from './users.ts'
+export type { AclResult } from './acls.ts'
