@@ -1,5 +1,11 @@
 import { describe, expect, it } from 'vitest'
-import { chooseBootstrap, formatContexts, overruling, parseContexts } from './profile.ts'
+import {
+  chooseBootstrap,
+  chooseCluster,
+  formatContexts,
+  overruling,
+  parseContexts,
+} from './profile.ts'
 import type { ContextFile } from './profile.ts'
 
 const project: ContextFile = {
@@ -87,4 +93,10 @@ describe('parseContexts', () => {
       expect(() => parseContexts(text)).toThrow()
     },
   )
+})
+
+it("refuses a project's context that chooses credentials", async () => {
+  const text = '{"current":"a","contexts":{"a":{"bootstrap":"a:1","commandConfig":"a.properties"}}}'
+  const file = { path: '/repo/.highwater.json', ...parseContexts(text) }
+  await expect(chooseCluster({}, {}, () => [file])).rejects.toThrow('must not choose credentials')
 })

@@ -47,7 +47,7 @@ export interface Connection {
   readonly remoteHost: string
   readonly remotePort: number
   readonly localPort: number
-  /** The verified certificate of a client of a TLS listener, in DER. */
+  /** The verified certificate of the other side of a TLS connection, in DER. */
   readonly peerCertificate?: Buffer | null
   /** The chunk is valid only during the call, because its memory is reused. Copy what you keep. */
   onData(handler: (chunk: Buffer) => void): void

@@ -50,7 +50,7 @@ export {
 } from './features.ts'
 export { COORDINATOR_TOPICS, OFFSETS_TOPIC, TRANSACTIONS_TOPIC } from './internal-topics.ts'
 export type { Feature, FeatureRange } from './features.ts'
-export { patternKey, patternTypes } from './image/acls.ts'
+export { AclsEditor, noAcls, patternKey, patternTypes } from './image/acls.ts'
 export type { AclImage, AclsImage } from './image/acls.ts'
 export { endpointOf } from './image/brokers.ts'
 export type {

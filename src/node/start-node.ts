@@ -53,6 +53,7 @@ import {
   tlsUses,
 } from './security/node-security.ts'
 import type { NodeSecurity } from './security/node-security.ts'
+import { warnOfRisks } from './security/start-warnings.ts'
 
 /**
  * Starts a node; resolves when it serves clients, or, as a controller alone, knows the metadata.
@@ -137,6 +138,7 @@ async function assemble(
   kafka = await reportWhileWaiting(io, () => waitingReason(core), settled)
   if (security.tls.isUsed) await security.tls.startServing()
   security.sasl.startServing(core.metadata, identity.clusterId)
+  warnOfRisks(core)
   core.server.serve()
   phase = 'serving'
   const startedInMs = io.clock.monotonicMs() - startedMs

@@ -146,6 +146,11 @@ export class NodeConnection {
     return this.#closed !== null
   }
 
+  /** The DER of the node's certificate; null without TLS. */
+  get peerCertificate(): Buffer | null {
+    return this.#connection.peerCertificate ?? null
+  }
+
   /** The node's ApiVersions response, including its features. */
   get apiVersions(): Decoded<typeof ApiVersionsResponse> | null {
     return this.#features

@@ -99,7 +99,7 @@ async function list({ format }: FormatOptions): Promise<void> {
     })),
   )
   if (format === 'json') return printJson({ current, contexts })
-  await printTable(
+  await printTable<(typeof contexts)[number]>(
     [
       { title: 'name', cell: ({ name }) => name },
       { title: 'bootstrap', cell: ({ bootstrap }) => bootstrap },

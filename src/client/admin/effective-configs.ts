@@ -37,11 +37,14 @@ export function topicSettings(
   return settingsOf(node, TOPIC, topics, keys)
 }
 
-/** Returns a broker's settings. `node` must be connected to that broker. Throws KafkaError. */
+/**
+ * Returns a broker's settings; all if `keys` is null. `node` must be connected to that broker.
+ * Throws KafkaError.
+ */
 export async function brokerSettings(
   node: NodeConnection,
   brokerId: number,
-  keys: readonly string[],
+  keys: readonly string[] | null,
 ): Promise<Settings> {
   const [settings] = await settingsOf(node, BROKER, [String(brokerId)], keys)
   return settings ?? new Map()
@@ -51,14 +54,14 @@ async function settingsOf(
   node: NodeConnection,
   resourceType: number,
   names: readonly string[],
-  keys: readonly string[],
+  keys: readonly string[] | null,
 ): Promise<Settings[]> {
   if (names.length === 0) return []
   const { results } = await node.send(DescribeConfigsRequest, DescribeConfigsResponse, {
     resources: names.map((resourceName) => ({
       resourceType,
       resourceName,
-      configurationKeys: [...keys],
+      configurationKeys: keys,
     })),
     includeSynonyms: true,
     includeDocumentation: false,

@@ -2,6 +2,7 @@
  * The JSON that a node serves at `/api/node` and `/api/durability`. The server uses these types
  * too.
  */
+import type { SeenCertificate } from '../../security/risks/index.ts'
 
 /** A node's identity, runtime and log directories. */
 export interface NodeReport {
@@ -17,6 +18,8 @@ export interface NodeReport {
   readonly logDirs: readonly LogDirDurability[]
   /** The partitions whose compaction fails. Older nodes do not send this field. */
   readonly uncleanable?: readonly { topic: string; partition: number; problem: string }[]
+  /** The TLS certificates in use. Older nodes do not send this field. */
+  readonly certificates?: readonly SeenCertificate[]
 }
 
 export interface LogDirDurability {

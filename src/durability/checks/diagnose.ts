@@ -1,3 +1,4 @@
+import { clusterRisks } from '../../security/risks/index.ts'
 import { checkCluster } from './cluster-checks.ts'
 import type { ClusterFacts } from '../facts/cluster-facts.ts'
 import { checkDisks } from './disk-checks.ts'
@@ -8,10 +9,12 @@ import { checkTopics } from './topic-checks.ts'
 
 /** Runs all checks, and returns the findings with the worst first. Pure. */
 export function diagnose(facts: ClusterFacts): Finding[] {
+  const topics = facts.topics.map(({ topic }) => topic)
   return [
     ...checkCluster(facts),
     ...checkTopics(facts),
     ...checkRecords(facts),
     ...checkDisks(facts),
+    ...(facts.security ? clusterRisks(facts.security, topics, facts.nowMs) : []),
   ].sort(bySeverity)
 }

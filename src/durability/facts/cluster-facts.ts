@@ -1,6 +1,7 @@
 import type { Broker, GroupLag, Health, LogDir, Settings } from '../../client/admin/index.ts'
 import type { HttpNode } from '../../client/http/index.ts'
 import type { HangingTransaction } from '../../client/transactions/index.ts'
+import type { SecurityFacts } from '../../security/risks/index.ts'
 import type { PartitionExposure } from '../exposure.ts'
 import type { Racks, TopicFacts } from './topic-facts.ts'
 
@@ -26,6 +27,8 @@ export interface ClusterFacts {
   readonly hanging: readonly HangingTransaction[]
   /** The greatest timestamp in each `topic-partition`. Only topics with time-based retention are listed. */
   readonly newestMs: ReadonlyMap<string, number>
+  /** Missing if only the cheap facts were gathered. */
+  readonly security?: SecurityFacts
   /** The wall clock of the machine that runs the checks. */
   readonly nowMs: number
   /** What could not be looked at, and why. */

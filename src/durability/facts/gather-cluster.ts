@@ -9,14 +9,15 @@ import {
 import type { Broker } from '../../client/admin/index.ts'
 import { findHttpNodes, readReplicasOfAll } from '../../client/http/index.ts'
 import type { HttpNode } from '../../client/http/index.ts'
-import { KafkaError, mayPass } from '../../client/index.ts'
 import type { Address, ClusterClient, TopicPartition } from '../../client/index.ts'
 import { newestTimestamps } from '../../client/offsets/index.ts'
 import { findHanging } from '../../client/transactions/index.ts'
 import { SHARED_KEYS } from '../checks/cluster-checks.ts'
+import { attempt } from './attempt.ts'
 import { racksOf } from './cluster-facts.ts'
 import type { BrokerFacts, ClusterFacts } from './cluster-facts.ts'
 import { exposureOf } from '../exposure.ts'
+import { gatherSecurity } from './gather-security.ts'
 import { gatherTopics } from './gather-topics.ts'
 import { agesOut } from './topic-facts.ts'
 import type { TopicFacts } from './topic-facts.ts'
@@ -52,6 +53,7 @@ export async function gatherCluster(
     hanging: hanging ?? [],
     newestMs: newestMs ?? new Map(),
     exposure,
+    security: await gatherSecurity(client, setup.brokers, unknown),
     unknown,
   }
 }
@@ -124,24 +126,4 @@ async function brokerFacts(
     logDirs: await ask('Log directories', () => describeLogDirs(client, id, [])),
     http: http ?? null,
   }
-}
-
-/** If the cluster refuses the request or does not answer, notes why and returns null. */
-async function attempt<T>(
-  what: string,
-  unknown: string[],
-  question: () => Promise<T>,
-): Promise<T | null> {
-  try {
-    return await question()
-  } catch (error) {
-    const isTold = error instanceof KafkaError || mayPass(error) || isUnsupported(error)
-    if (!isTold) throw error
-    unknown.push(`${what}: ${(error as Error).message}`)
-    return null
-  }
-}
-
-function isUnsupported(error: unknown): boolean {
-  return error instanceof Error && error.name === 'RpcError'
 }

@@ -12,8 +12,8 @@ export interface CertificateFacts {
   readonly notAfterMs: number
 }
 
-export function certificateFacts(pem: string): CertificateFacts {
-  const { raw, subjectAltName, serialNumber, validFrom, validTo } = new X509Certificate(pem)
+export function certificateFacts(pemOrDer: string | Buffer): CertificateFacts {
+  const { raw, subjectAltName, serialNumber, validFrom, validTo } = new X509Certificate(pemOrDer)
   return {
     subject: subjectOf(raw),
     alternativeNames: subjectAltName?.split(', ') ?? [],

@@ -53,7 +53,7 @@ export async function dialTls(to: ConnectOptions, tls: TlsClientOptions): Promis
   socket.setNoDelay(true).setKeepAlive(true, KEEP_ALIVE_AFTER_MS)
   const open = (): Connection => {
     if (!canShareBuffer) receiveByEvents(socket, sink)
-    return new TlsConnection(socket, sink, null)
+    return new TlsConnection(socket, sink, socket.getPeerX509Certificate()?.raw ?? null)
   }
   return whenOpen(socket, 'secureConnect', to, open).catch((error: NetworkError) => {
     throw withAdvice(error, socket)

@@ -1,0 +1,6 @@
+export { accessRisks } from './access.ts'
+export { certificateRisks } from './certificates.ts'
+export type { SeenCertificate } from './certificates.ts'
+export { listenerRisks } from './listeners.ts'
+export { clusterRisks, shownCertificate } from './cluster.ts'
+export type { BrokerSecurity, SecurityFacts } from './cluster.ts'

@@ -1,0 +1,52 @@
+import { isLoopback } from '../../io/index.ts'
+import type { BrokerSettings, Listener } from '../../metadata/index.ts'
+import { hasAuthorizer } from '../acls/settings.ts'
+import { usesSasl } from '../sasl/listener-settings.ts'
+import { usesTls } from '../tls/settings.ts'
+import { withEvidence } from './risk.ts'
+import type { Risk } from './risk.ts'
+
+/** With these mechanisms, the client sends its password or token as it is. */
+const READABLE = ['PLAIN', 'OAUTHBEARER']
+
+export function listenerRisks(listeners: readonly Listener[], settings: BrokerSettings): Risk[] {
+  const exposed = listeners.filter(({ host }) => !isLoopback(host))
+  const unencrypted = exposed.filter(({ securityProtocol }) => !usesTls(securityProtocol))
+  const secured = exposed.filter(({ securityProtocol }) => securityProtocol !== 'PLAINTEXT')
+  const readableLogins = (listener: Listener): string[] =>
+    settings
+      .getForListener(listener.name, 'sasl.enabled.mechanisms')
+      .filter((mechanism) => READABLE.includes(mechanism))
+      .map((mechanism) => `${describe(listener)} offers ${mechanism}`)
+  return withEvidence(
+    {
+      check: 'plaintext-listener',
+      // A cluster without any security may be in a private network on purpose.
+      severity: hasAuthorizer(settings) || secured.length > 0 ? 'warning' : 'note',
+      problem:
+        'A listener beyond loopback has no TLS, so others on the network can read and change its traffic',
+      evidence: unencrypted.map(describe),
+      advice:
+        "Give it SASL_SSL or SSL in listener.security.protocol.map ('highwater secure --init' makes the files), or bind it to 127.0.0.1 in listeners",
+    },
+    {
+      check: 'plain-without-tls',
+      severity: 'warning',
+      problem: 'Passwords or tokens cross the network unencrypted',
+      evidence: unencrypted.filter((it) => usesSasl(it.securityProtocol)).flatMap(readableLogins),
+      advice:
+        'Give the listener SASL_SSL in listener.security.protocol.map, or offer only SCRAM in sasl.enabled.mechanisms',
+    },
+    {
+      check: 'no-authorizer',
+      severity: 'note',
+      problem: 'There is no authorizer, so every client that gets in may do everything',
+      evidence: hasAuthorizer(settings) ? [] : secured.map(describe),
+      advice: 'Set authorizer.class.name and super.users on every node',
+    },
+  )
+}
+
+function describe({ name, host, port, securityProtocol }: Listener): string {
+  return `${name} (${securityProtocol}) on port ${port} of ${host || 'all addresses'}`
+}
