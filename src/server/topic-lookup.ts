@@ -77,3 +77,19 @@ function errorOfOpen(error: unknown): number {
     ? errorCodes.NOT_LEADER_OR_FOLLOWER
     : errorCodes.KAFKA_STORAGE_ERROR
 }
+
+/**
+ * The partitions that a request has named so far. It avoids keys such as `name/index`: V8 hashes a
+ * very long string by its length alone, so it would copy each key and compare it with all others.
+ */
+export class NamedPartitions {
+  readonly #byTopic = new Map<string, Set<number>>()
+
+  /** Returns false if the partition was named before. */
+  add(topic: string, index: number): boolean {
+    const indexes = this.#byTopic.get(topic) ?? new Set()
+    if (indexes.has(index)) return false
+    this.#byTopic.set(topic, indexes.add(index))
+    return true
+  }
+}

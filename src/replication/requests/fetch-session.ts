@@ -212,7 +212,7 @@ export class FetchSessions {
     if (!request.targets.every(mayExist)) return this.#dismiss(session)
     const sizeBefore = partitions.size
     for (const target of request.targets) remember(session, target)
-    for (const part of request.forgotten) partitions.delete(keyOf(part))
+    for (const part of request.forgotten.filter(mayExist)) partitions.delete(keyOf(part))
     const grown = partitions.size - sizeBefore
     this.#partitionCount += grown
     if (grown > 0 && !this.#makeRoom(0, 0, isFollower, nowMs)) return this.#dismiss(session)
@@ -222,7 +222,7 @@ export class FetchSessions {
   }
 }
 
-function mayExist({ topic }: FetchTarget): boolean {
+function mayExist({ topic }: Pick<FetchTarget, 'topic'>): boolean {
   return topic.length <= TOPIC_NAME_LENGTH_MAX
 }
 

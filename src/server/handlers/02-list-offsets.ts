@@ -9,7 +9,7 @@ import type { Broker } from '../services.ts'
 import { defineHandler } from '../handler.ts'
 import type { RequestContext } from '../handler.ts'
 import { Pace } from '../connections/turns.ts'
-import { withPartition } from '../topic-lookup.ts'
+import { NamedPartitions, withPartition } from '../topic-lookup.ts'
 import type { FoundPartition } from '../topic-lookup.ts'
 
 type Request = Decoded<typeof ListOffsetsRequest>
@@ -43,14 +43,13 @@ export const listOffsets = defineHandler(ListOffsetsRequest, ListOffsetsResponse
   async handle(broker, request, context) {
     const pace = new Pace(context.turns)
     const topics: Draft<typeof ListOffsetsResponse>['topics'][number][] = []
-    const answered = new Set<string>()
+    const named = new NamedPartitions()
     for (const { name, partitions } of request.topics) {
       const answers = await pace.map(partitions, (asked) => {
         const { partitionIndex } = asked
         // Each entry costs a search of the log, so refuse duplicates, as Kafka does.
-        const key = `${name}/${partitionIndex}`
-        if (answered.has(key)) return { partitionIndex, errorCode: errorCodes.INVALID_REQUEST }
-        answered.add(key)
+        if (!named.add(name, partitionIndex))
+          return { partitionIndex, errorCode: errorCodes.INVALID_REQUEST }
         return answerFor(broker, request, context, name, asked)
       })
       topics.push({ name, partitions: answers })

@@ -11,7 +11,7 @@ import {
 import type { Draft } from '../../wire/index.ts'
 import { defineHandler } from '../handler.ts'
 import { Pace } from '../connections/turns.ts'
-import { withPartition } from '../topic-lookup.ts'
+import { NamedPartitions, withPartition } from '../topic-lookup.ts'
 import type { FoundPartition } from '../topic-lookup.ts'
 
 type TopicAnswer = Draft<typeof DescribeProducersResponse>['topics'][number]
@@ -24,13 +24,11 @@ export const describeProducers = defineHandler(
     async handle(broker, request, { turns, useGate }) {
       const pace = new Pace(turns)
       const topics: TopicAnswer[] = []
-      const answered = new Set<string>()
+      const named = new NamedPartitions()
       for (const { name, partitionIndexes } of request.topics) {
         const partitions = await pace.map(partitionIndexes, (index) => {
-          const key = `${name}/${index}`
           // Refuse duplicates, because a partition may have a hundred thousand producers.
-          if (answered.has(key)) return refusal(index, errorCodes.INVALID_REQUEST)
-          answered.add(key)
+          if (!named.add(name, index)) return refusal(index, errorCodes.INVALID_REQUEST)
           return withPartition(broker, { name }, index, useGate, (found) => answerFor(found, index))
         })
         topics.push({ name, partitions })
