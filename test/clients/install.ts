@@ -44,10 +44,13 @@ export async function installKcat(): Promise<Installed> {
   return { command: ['kcat'] }
 }
 
-/** confluent-kafka for Python in a virtual environment of its own. */
-export async function installConfluentKafka(): Promise<Installed> {
+export const installConfluentKafka = (): Promise<Installed> => installPython('confluent-kafka')
+export const installKafkaPython = (): Promise<Installed> => installPython('kafka-python')
+
+/** A client for Python in a virtual environment of its own. */
+async function installPython(client: string): Promise<Installed> {
   if (!(await hasProgram('python3'))) return { missing: 'no python3 here' }
-  const requirements = join(import.meta.dirname, 'confluent-kafka', 'requirements.txt')
+  const requirements = join(import.meta.dirname, client, 'requirements.txt')
   const pinned = readFileSync(requirements, 'utf8')
     .trim()
     .replaceAll(/[^\w.-]+/g, '-')

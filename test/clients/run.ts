@@ -2,7 +2,8 @@
  * `npm run test:clients`: real Kafka clients against a Highwater node, unchanged. They are installed by the suite.
  *
  * Options: `--bootstrap HOST:PORT` checks a broker that runs already; `--apache` checks Apache Kafka itself, which
- * shows that the checks are right; `--client NAME` runs one client; `--only TEXT` runs the checks with TEXT in their name.
+ * shows that the checks are right; `--client NAME` runs one client; `--only TEXT` runs the checks with TEXT in their name;
+ * `--security` runs only the checks on a secured cluster.
  */
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
@@ -21,6 +22,7 @@ import * as java from './java/checks.ts'
 import * as kcat from './kcat.ts'
 import * as kafkajs from './kafkajs/checks.ts'
 import { programs } from './program.ts'
+import { securityChecks } from './security/checks.ts'
 
 /** One client's checks, and its reading of what all clients wrote. */
 interface ClientChecks {
@@ -39,6 +41,7 @@ const { values: options } = parseArgs({
     bootstrap: { type: 'string' },
     apache: { type: 'boolean', default: false },
     client: { type: 'string', multiple: true },
+    security: { type: 'boolean', default: false },
     only: { type: 'string' },
   },
 })
@@ -83,10 +86,14 @@ async function runAll(suite: Suite): Promise<void> {
     await suite.check('the broker stops cleanly after all this', () => broker.stop())
   }
   if (options.client === undefined && options.bootstrap === undefined && !options.apache) {
+    if (options.only === undefined) await securityChecks(suite)
     await killNine(suite, await HighwaterNode.create(), shortKillNine)
     for (const mode of powerModes) await powerCut(suite, { ...shortPowerCut, mode, flushMs: 0 })
     await powerCutCluster(suite, { ...shortPowerCut, mode: 'flush' })
   }
 }
 
-await runSuite('clients', { only: options.only }, runAll)
+if (!options.security) await runSuite('clients', { only: options.only }, runAll)
+else if (options.apache || (options.only ?? options.bootstrap) !== undefined) {
+  throw new Error('Cannot use --security with another option than --client')
+} else await runSuite('clients', {}, (suite) => securityChecks(suite, options.client))

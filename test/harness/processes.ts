@@ -205,6 +205,17 @@ export async function freePorts(count: number): Promise<number[]> {
   return [...ports]
 }
 
+/** The first of `count` consecutive ports that are free now. */
+export async function freePortRange(count: number): Promise<number> {
+  for (;;) {
+    const [first = 0] = await freePorts(1)
+    const free = await Promise.all(
+      Array.from({ length: count }, (_, index) => isFree(first + index)),
+    )
+    if (!free.includes(false)) return first
+  }
+}
+
 function isFree(port: number): Promise<boolean> {
   const server = createServer()
   return new Promise((resolve) => {

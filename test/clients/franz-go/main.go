@@ -244,7 +244,14 @@ func main() {
 	corpusFile := flag.String("corpus", "", "the corpus to write")
 	read := flag.Bool("read", false, "read the topics TOPIC=FILE that follow")
 	isProcessor := flag.Bool("processor", false, "run processor.go with the arguments that follow")
+	isSecured := flag.Bool("secured", false, "run secured.go")
 	flag.Parse()
+	if *isSecured {
+		if err := runSecured(); err != nil {
+			panic(err)
+		}
+		return
+	}
 	if *isProcessor {
 		if err := runProcessor(flag.Args()); err != nil {
 			panic(err)

@@ -1,0 +1,61 @@
+/** How to install and start each client of the security checks. */
+import { kafkaJars, startJavaTool } from '../../harness/apache.ts'
+import { Child, hasProgram } from '../../harness/processes.ts'
+import {
+  installConfluentKafka,
+  installFranzGo,
+  installKafkaPython,
+  installKcat,
+  type Installed,
+} from '../install.ts'
+import { securedKafkajs } from '../kafkajs/secured.ts'
+import { externalClient, type SecuredClient } from './client.ts'
+import { securedKcat } from './kcat.ts'
+
+interface ClientKind {
+  readonly name: string
+  readonly install: () => Promise<Installed>
+  /** `program` is what `install` has found. */
+  readonly start: (program: string) => SecuredClient | Promise<SecuredClient>
+}
+
+const fromNpm = (): Promise<Installed> => Promise.resolve({ command: [] })
+const runWith = (argument: string) => (program: string) =>
+  externalClient(new Child(program, [argument]))
+
+export const clientKinds: readonly ClientKind[] = [
+  { name: 'kcat', install: installKcatWithOidc, start: securedKcat },
+  {
+    name: 'confluent-kafka',
+    install: installConfluentKafka,
+    start: runWith('test/clients/confluent-kafka/secured.py'),
+  },
+  {
+    name: 'kafka-python',
+    install: installKafkaPython,
+    start: runWith('test/clients/kafka-python/secured.py'),
+  },
+  { name: 'franz-go', install: installFranzGo, start: runWith('--secured') },
+  { name: 'kafkajs', install: fromNpm, start: securedKafkajs },
+  {
+    name: '@platformatic/kafka',
+    install: fromNpm,
+    start: async () => (await import('../platformatic/secured.ts')).securedPlatformatic(),
+  },
+  {
+    name: 'java',
+    install: installJava,
+    start: () => externalClient(startJavaTool('test/clients/java/Secured.java', [])),
+  },
+]
+
+async function installKcatWithOidc(): Promise<Installed> {
+  const kcat = await installKcat()
+  return kcat.missing === undefined ? installConfluentKafka() : kcat
+}
+
+async function installJava(): Promise<Installed> {
+  if (!(await hasProgram('mvn'))) return { missing: 'no mvn here' }
+  await kafkaJars()
+  return { command: ['java'] }
+}

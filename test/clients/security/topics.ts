@@ -1,0 +1,72 @@
+import {
+  CreateAclsRequest,
+  CreateAclsResponse,
+  CreateTopicsRequest,
+  CreateTopicsResponse,
+  FindCoordinatorRequest,
+  FindCoordinatorResponse,
+  MetadataRequest,
+  MetadataResponse,
+} from '../../../src/protocol/index.ts'
+import type { NodeConnection } from '../../../src/rpc/index.ts'
+import {
+  operations,
+  patternTypes,
+  permissionTypes,
+  resourceTypes,
+} from '../../../src/security/acls/index.ts'
+import { eventually } from '../../harness/suite.ts'
+import { expect } from '../records.ts'
+import { PARTITIONS, WAIT_MS } from './client.ts'
+import { USER } from './logins.ts'
+
+const RIGHTS = [
+  { resourceType: resourceTypes.TOPIC, operation: operations.WRITE },
+  { resourceType: resourceTypes.TOPIC, operation: operations.READ },
+  { resourceType: resourceTypes.GROUP, operation: operations.READ },
+]
+
+/** Creates the user's ACLs, the offsets topic and `names`. Waits until all brokers know them. */
+export async function prepareTopics(brokers: NodeConnection[], names: string[]): Promise<void> {
+  const [admin] = brokers
+  if (admin === undefined) throw new Error('prepare the topics: there is no broker')
+  const everywhere = {
+    resourceName: '*',
+    resourcePatternType: patternTypes.LITERAL,
+    host: '*',
+    permissionType: permissionTypes.ALLOW,
+  }
+  const { results } = await admin.send(CreateAclsRequest, CreateAclsResponse, {
+    creations: [`User:${USER}`, `User:CN=${USER}`].flatMap((principal) =>
+      RIGHTS.map((right) => ({ ...right, ...everywhere, principal })),
+    ),
+  })
+  expect('ACLs are created', results.every(isOk), results)
+  await eventually('a group coordinator', async () => {
+    const request = { keyType: 0, coordinatorKeys: ['any'] }
+    const found = await admin.send(FindCoordinatorRequest, FindCoordinatorResponse, request)
+    return found.coordinators.find(isOk)
+  })
+  const shape = {
+    numPartitions: PARTITIONS.length,
+    replicationFactor: 3,
+    assignments: [],
+    configs: [],
+  }
+  const { topics } = await admin.send(CreateTopicsRequest, CreateTopicsResponse, {
+    topics: names.map((name) => ({ name, ...shape })),
+    timeoutMs: WAIT_MS,
+  })
+  expect('topics are created', topics.every(isOk), topics)
+  // The topics come last in the metadata log, so a broker that knows them knows the rest too.
+  for (const broker of brokers) {
+    await eventually(`the topics on port ${broker.port}`, async () => {
+      const known = await broker.send(MetadataRequest, MetadataResponse, { topics: null })
+      return names.every((name) => known.topics.some((topic) => topic.name === name)) || undefined
+    })
+  }
+}
+
+function isOk({ errorCode }: { readonly errorCode: number }): boolean {
+  return errorCode === 0
+}
