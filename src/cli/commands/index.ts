@@ -22,7 +22,7 @@ export const commands: readonly CommandEntry[] = [
   {
     name: 'secure',
     summary: 'Make the certificates and configuration of a secured cluster',
-    load: () => import('./secure.ts'),
+    load: () => import('./security/secure.ts'),
   },
   {
     name: 'topic',

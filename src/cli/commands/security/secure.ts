@@ -2,8 +2,8 @@ import { randomBytes } from 'node:crypto'
 import { resolve } from 'node:path'
 import { Option } from 'commander'
 import type { Command } from 'commander'
-import { randomUuid } from '../../base/index.ts'
-import { collect } from '../collect.ts'
+import { randomUuid } from '../../../base/index.ts'
+import { collect } from '../../collect.ts'
 import {
   countArgument,
   examples,
@@ -11,11 +11,11 @@ import {
   printText,
   tellingFailure,
   withFormat,
-} from '../command-kit.ts'
-import type { FormatOptions } from '../command-kit.ts'
-import { instructions } from '../secure/instructions.ts'
-import { planSecureCluster } from '../secure/plan.ts'
-import type { SecureOptions } from '../secure/plan.ts'
+} from '../../command-kit.ts'
+import type { FormatOptions } from '../../command-kit.ts'
+import { instructions } from '../../secure/instructions.ts'
+import { planSecureCluster } from '../../secure/plan.ts'
+import type { SecureOptions } from '../../secure/plan.ts'
 
 interface Options extends SecureOptions, FormatOptions {
   readonly init: string
@@ -54,7 +54,7 @@ async function init(options: Options): Promise<void> {
   const directory = resolve(options.init)
   const plan = planSecureCluster(directory, options)
   // Help and shell completion load this module too, and do not need the certificate library.
-  const { checkUnused, makeFiles, writeFiles } = await import('../secure/files.ts')
+  const { checkUnused, makeFiles, writeFiles } = await import('../../secure/files.ts')
   checkUnused(directory)
   const clusterId = randomUuid(randomBytes)
   const text = instructions(plan, clusterId)

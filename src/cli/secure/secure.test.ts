@@ -1,0 +1,117 @@
+import { createPrivateKey, X509Certificate } from 'node:crypto'
+import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { Command } from 'commander'
+import { afterAll, expect, it, vi } from 'vitest'
+import { nodeIo } from '../../io/index.ts'
+import { readClientSecurity } from '../../security/index.ts'
+import * as format from '../commands/format.ts'
+import * as secure from '../commands/security/secure.ts'
+import { readServerProperties } from '../server-properties-file.ts'
+import { writeFiles } from './files.ts'
+
+const root = mkdtempSync(join(tmpdir(), 'highwater-secure-'))
+afterAll(() => rmSync(root, { recursive: true }))
+
+async function highwater(...args: string[]): Promise<string> {
+  const program = new Command().exitOverride()
+  secure.register(program)
+  format.register(program)
+  const write = vi.spyOn(process.stdout, 'write').mockReturnValue(true)
+  try {
+    await program.parseAsync(args, { from: 'user' })
+    return write.mock.calls.map(([text]) => String(text)).join('')
+  } finally {
+    write.mockRestore()
+  }
+}
+
+const directory = join(root, "l'été 日本")
+const printed = await highwater(
+  'secure',
+  '--init',
+  directory,
+  '--hosts=a.test,2001:db8::1,a.test',
+  '--days=7',
+)
+const read = (name: string): string => readFileSync(join(directory, name), 'utf8')
+const keysOf = (name: string) => readServerProperties(join(directory, name)).properties
+
+it('lets only the owner read the files, and prints no secret', () => {
+  for (const name of ['.', ...readdirSync(directory, { recursive: true, encoding: 'utf8' })]) {
+    expect(statSync(join(directory, name)).mode & 0o077, name).toBe(0)
+  }
+  const password = keysOf('admin.kcat.conf').get('sasl.password')
+  expect(password).toHaveLength(40)
+  expect(printed).not.toMatch(new RegExp(`${password}|PRIVATE KEY`))
+})
+
+it('never overwrites a file', async () => {
+  const key = read('ca.key')
+  for (const used of [directory, join(directory, 'ca.key')]) {
+    await expect(highwater('secure', '--init', used)).rejects.toThrow('new or empty directory')
+  }
+  expect(() => writeFiles(directory, new Map([['ca.key', 'other']]))).toThrow('EEXIST')
+  expect(read('ca.key')).toBe(key)
+})
+
+it('gives each node a certificate for its own host, signed by the CA', () => {
+  const first = new X509Certificate(read('node-1/node.pem'))
+  const second = new X509Certificate(read('node-2/node.pem'))
+  expect(first.verify(new X509Certificate(read('ca.pem')).publicKey)).toBe(true)
+  expect(first.checkPrivateKey(createPrivateKey(read('node-1/node.pem')))).toBe(true)
+  expect([first.checkHost('a.test'), second.checkHost('a.test')]).toEqual(['a.test', undefined])
+  expect(second.checkIP('2001:db8::1')).toBeDefined()
+  expect((Date.parse(first.validTo) - Date.parse(first.validFrom)) / 86_400_000).toBeCloseTo(7, 0)
+})
+
+it('does not let a client certificate act as a server or a CA', () => {
+  const { ca, keyUsage } = new X509Certificate(read('clients/admin.pem'))
+  const clientAuth = '1.3.6.1.5.5.7.3.2'
+  expect({ ca, keyUsage }).toEqual({ ca: false, keyUsage: [clientAuth] })
+})
+
+it('requires a login on every listener, and shifts ports only on a shared host', () => {
+  expect(Object.fromEntries(keysOf('node-3/server.properties'))).toMatchObject({
+    listeners: 'SASL_SSL://:9093,SSL://:9293,CONTROLLER://:9193',
+    'controller.quorum.voters': '1@a.test:9192,2@[2001:db8::1]:9192,3@a.test:9193',
+    'listener.name.ssl.ssl.client.auth': 'required',
+    'listener.name.controller.ssl.client.auth': 'required',
+    'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
+  })
+})
+
+it('writes any path so that Java, our client and a shell can read it', () => {
+  expect(read('clients/admin.properties')).toMatch(/^\p{ASCII}+$/u)
+  for (const keys of ['clients/admin.properties', 'clients/admin.kcat.conf'].map(keysOf)) {
+    expect(readClientSecurity((key) => keys.get(key), nodeIo()).tls).not.toBeNull()
+  }
+  expect(printed).toContain(`'${root}/l'\\''été 日本/admin.properties'`)
+})
+
+it('format --add-scram-file stores the admin, and refuses an empty file', async () => {
+  const data = join(root, 'data')
+  const config = join(directory, 'node-2/server.properties')
+  const args = ['format', '-t', 'id', '-c', config, `--set=log.dirs=${data}`, '--add-scram-file']
+  writeFileSync(join(root, 'empty'), '\r\n')
+  await expect(highwater(...args, join(root, 'empty'))).rejects.toThrow('it is empty')
+  await highwater(...args, join(directory, 'node-2/admin.scram'))
+  expect(readFileSync(join(data, 'bootstrap.checkpoint'), 'latin1')).toContain('admin')
+})
+
+it.each([
+  ['--hosts=a.test:9092', 'without a port'],
+  ['--hosts=a.test,', "'' in --hosts"],
+  ['--hosts=0.0.0.0', 'that clients connect to'],
+  ['--hosts=localhost,a.test', 'cannot reach a node on loopback'],
+  ['--nodes=10', '1 to 9'],
+  ['--client=node-1', 'a super user'],
+  ['--client=../app', 'letters, digits'],
+  ['--ssl-port=9094', 'port 9094 twice'],
+  ['--http-port=65535', 'port 65536'],
+  ['--days=4000', 'the CA lasts only'],
+])('refuses %s and writes nothing', async (option, reason) => {
+  await expect(highwater('secure', '--init', join(root, 'new'), option)).rejects.toThrow(reason)
+  expect(readdirSync(root)).not.toContain('new')
+})
