@@ -89,6 +89,8 @@ function ServedBy() {
   return (
     <span>
       {value && `Served by node ${value.nodeId}.`}{' '}
+      {value?.principal && `You are ${value.principal}. `}
+      {value?.principal === 'User:ANONYMOUS' && <a href="console/login">Log in</a>}{' '}
       {value?.noChanges && `Read only: ${value.noChanges}.`}
     </span>
   )

@@ -4,8 +4,9 @@ import type { Command } from 'commander'
 import { isoTime } from '../base/index.ts'
 import { ClusterClient, parseBootstrap } from '../client/index.ts'
 import type { Address } from '../client/index.ts'
+import { parseHttpAddresses } from '../client/http/index.ts'
 import type { OffsetSpec } from '../client/offsets/index.ts'
-import { nodeFetchJson, nodeIo } from '../io/index.ts'
+import { nodeFetchJsonAs, nodeIo } from '../io/index.ts'
 import { exitCodes, failureAsJson, UsageError } from './failure.ts'
 import { chooseCluster, contextFiles } from './profile.ts'
 import { withSecurityAdvice } from './security/advice.ts'
@@ -77,7 +78,7 @@ export function httpOption(): Option {
 
 function addressesArgument(text: string): readonly Address[] {
   try {
-    return parseBootstrap(text)
+    return parseHttpAddresses(text)
   } catch {
     throw new InvalidArgumentError('It must be addresses such as host-1:9644,host-2:9644.')
   }
@@ -91,7 +92,7 @@ export function examples(...lines: readonly string[]): string {
 async function makeClient(options: ClusterOptions): Promise<ClusterClient> {
   const files = (): ReturnType<typeof contextFiles> => contextFiles(process.cwd(), process.env)
   const { bootstrap, security } = await chooseCluster(options, process.env, files)
-  const io = { ...nodeIo(), fetchJson: nodeFetchJson }
+  const io = { ...nodeIo(), fetchJson: nodeFetchJsonAs(security) }
   return new ClusterClient(io, addressesOf(bootstrap), options.timeout, 'highwater-cli', security)
 }
 

@@ -1,8 +1,13 @@
 /** The web console's back end. Importing this file loads none of it; see README.md. */
-import type { HttpHandler } from '../io/index.ts'
+import type { VisitorHandler } from '../security/http/index.ts'
 import type { ConsoleGate, ConsoleHost } from './gate/gate.ts'
 
 export type { ConsoleHost }
+export type { BrokerLink } from './core/user-link.ts'
+
+export function isConsolePath(path: string): boolean {
+  return path === '/' || path.startsWith('/console/')
+}
 
 export class WebConsole {
   readonly #host: () => ConsoleHost
@@ -14,13 +19,13 @@ export class WebConsole {
   }
 
   /** A handler that answers the console's paths and passes all others to `next`. */
-  inFrontOf(next: HttpHandler): HttpHandler {
-    return async (request) => {
+  inFrontOf(next: VisitorHandler): VisitorHandler {
+    return async (request, visitor) => {
       const path = new URL(request.url).pathname
-      const isOurs = path === '/' || path.startsWith('/console/') || path === '/api/flush'
-      if (!isOurs) return next(request)
+      const isOurs = isConsolePath(path) || path === '/api/flush'
+      if (!isOurs) return next(request, visitor)
       this.#gate ??= import('./gate/gate.ts').then(({ openGate }) => openGate(this.#host()))
-      return (await this.#gate).fetch(request)
+      return (await this.#gate).fetch(request, visitor)
     }
   }
 

@@ -1,6 +1,6 @@
 /** Asks nodes to put what they hold in the page cache on disk now. */
 import type { HttpNodes } from '../client/http/index.ts'
-import { formatAddress } from '../client/index.ts'
+import { httpUrl } from '../client/http/index.ts'
 import type { ClientIo } from '../client/index.ts'
 
 export interface Flushed {
@@ -22,7 +22,7 @@ export async function flushNodes(
   const missing = new Map(nodes.missing)
   const asked = Array.from(nodes.found, async ([id, { address }]) => {
     try {
-      const url = `http://${formatAddress(address)}/api/flush?${query}`
+      const url = httpUrl(address, `/api/flush?${query}`)
       const { records } = (await io.fetchJson(url, timeoutMs, 'POST')) as { records: number }
       flushed.set(id, records)
     } catch (error) {

@@ -38,9 +38,16 @@ export {
   nodeDisk,
   nodeEntropy,
   nodeFetchJson,
+  nodeFetchJsonAs,
   nodeIo,
   openFilesMax,
   returnMemoryWhenIdle,
   serveHttp,
 } from './node/index.ts'
-export type { HttpHandler, HttpServer, NodeIoOptions, NodeTelemetryOptions } from './node/index.ts'
+export type {
+  HttpHandler,
+  HttpPeer,
+  HttpServer,
+  NodeIoOptions,
+  NodeTelemetryOptions,
+} from './node/index.ts'

@@ -1,5 +1,8 @@
 /** What a node gives to the web console that it serves. */
 import type { ConsoleHost } from '../console/index.ts'
+import type { HostRules } from '../security/http/index.ts'
+import { httpAddress } from './config/node-config.ts'
+import type { ConsoleUsers } from './security/console-users.ts'
 import type { NodeCore } from './node-core.ts'
 import type { RunningNode } from './running-node.ts'
 
@@ -7,24 +10,38 @@ import type { RunningNode } from './running-node.ts'
 export function consoleHost(
   { io, config, identity, logs, metadata }: NodeCore,
   http: ConsoleHost['http'],
+  users: ConsoleUsers | null,
   listeners: () => RunningNode['kafka'] | string,
 ): ConsoleHost {
   const { settings } = config
-  const httpName = (settings.get('http.listener') ?? '').trim().replace(/:\d+$/, '')
-  const ownNames = [httpName, ...config.listeners.advertised.map(({ host }) => host)]
   return {
-    rules: { access: settings.get('console.access'), boundHost: http.host, ownNames },
+    rules: { access: settings.get('console.access'), ...hostRules({ config }, http) },
     telemetry: io.telemetry,
     http: reachable(http),
+    ...(users && { link: () => users.link() }),
     registryUrl: settings.get('console.schema.registry.url') || null,
     broker() {
       if (!config.isBroker) return "this node is only a controller; open a broker's console"
       const kafka = listeners()
       if (typeof kafka === 'string') return `this node is not ready: ${kafka}`
       const { image } = metadata
-      return { nodeId: identity.nodeId, kafka: kafka.map(reachable), logs, image, clock: io.clock }
+      const plain = kafka.filter(({ name }) => config.listeners.protocols.get(name) === 'PLAINTEXT')
+      return { nodeId: identity.nodeId, kafka: plain.map(reachable), logs, image, clock: io.clock }
     },
   }
+}
+
+export function hostRules(
+  { config }: Pick<NodeCore, 'config'>,
+  http: ConsoleHost['http'],
+): HostRules {
+  const { settings, listeners, controllerEndpoints } = config
+  const names = [
+    httpAddress(settings) ?? http,
+    ...listeners.advertised,
+    ...controllerEndpoints,
+  ].map(({ host }) => host)
+  return { boundHost: http.host, ownNames: [...names, ...settings.get('http.allowed.hosts')] }
 }
 
 /** Null if this node serves no console. */
@@ -32,7 +49,8 @@ export function consoleUrl({ config }: NodeCore, http: RunningNode['http']): str
   const isOn = config.isBroker && config.settings.get('console.access') !== 'off'
   if (http === null || !isOn) return null
   const { host, port } = reachable(http)
-  return `http://${host.includes(':') ? `[${host}]` : host}:${port}/`
+  const scheme = httpAddress(config.settings)?.isTls ? 'https' : 'http'
+  return `${scheme}://${host.includes(':') ? `[${host}]` : host}:${port}/`
 }
 
 /** A port that is bound to all addresses is reached over loopback. */

@@ -24,6 +24,7 @@ import type { ClusterAccess } from './remote/cluster-access.ts'
 import { makeGroups, makeTransactions } from './coordinators.ts'
 import { httpAddress, serverSettings } from './config/node-config.ts'
 import type { NodeConfig } from './config/node-config.ts'
+import type { ConsoleUsers } from './security/console-users.ts'
 import type { NodeCore } from './node-core.ts'
 import { registrationRequest } from './cluster/registration.ts'
 import type { RemoteController } from './remote/remote-controller.ts'
@@ -38,6 +39,7 @@ const CONNECT_MS_MAX = 2_000
 export async function startBroker(
   core: NodeCore,
   access: ClusterAccess,
+  consoleUsers: ConsoleUsers | null,
 ): Promise<ListenerAddress[]> {
   const { io, config, identity, logs, metadata, quorum, server, membership, teardown } = core
   const { controller, voters } = access
@@ -73,7 +75,7 @@ export async function startBroker(
   teardown.push(() => broker.transactions.shards.close())
   const addresses = clientListeners(config).map((listener) => core.security.secured(listener))
   const clients = { listeners: addresses, handlers, services: broker, quotas: core.quotas }
-  const endpoint = await server.open(clients, { waits: true })
+  const endpoint = await server.open(consoleUsers?.extend(clients) ?? clients, { waits: true })
   teardown.push(() => endpoint.close())
   for (const [name, port] of endpoint.ports) ports.set(name, port)
   warnOfUnreachable(io.telemetry, config.listeners, endpoint.local)

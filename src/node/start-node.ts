@@ -9,20 +9,19 @@
  * cluster of one, on the code path of a larger one.
  */
 import { randomUuid } from '../base/index.ts'
-import { WebConsole } from '../console/index.ts'
 import { Controller } from '../controller/index.ts'
 import type { Io } from '../io/index.ts'
-import { serveHttp } from '../io/index.ts'
-import type { HttpHandler, HttpServer } from '../io/index.ts'
 import { readBootstrapRecords } from '../quorum/index.ts'
 import { QuotaLedger } from '../security/quotas/index.ts'
-import { controllerHandlers, KafkaServer, loadAdminHttp } from '../server/index.ts'
+import { controllerHandlers, KafkaServer } from '../server/index.ts'
 import type { NodeServices } from '../server/index.ts'
 import { withOwnName } from './config/addresses.ts'
 import { BrokerWatch } from './cluster/broker-watch.ts'
 import { openClusterAccess } from './remote/cluster-access.ts'
 import type { ClusterAccess } from './remote/cluster-access.ts'
-import { consoleHost, consoleUrl } from './console-host.ts'
+import { consoleUrl } from './console-host.ts'
+import { openHttp } from './http-port.ts'
+import { ConsoleUsers } from './security/console-users.ts'
 import { ControllerRegistration } from './cluster/controller-registration.ts'
 import { EventLog } from './reports/event-log.ts'
 import { formatNewNode } from './storage/first-start.ts'
@@ -30,10 +29,9 @@ import { establishIdentity } from './storage/identity.ts'
 import { Leadership } from './cluster/leadership.ts'
 import { MetadataFollower } from './cluster/metadata-follower.ts'
 import { startQuorum } from './cluster/metadata-quorum.ts'
-import { httpAddress, readNodeConfig, serverSettings } from './config/node-config.ts'
+import { readNodeConfig, serverSettings } from './config/node-config.ts'
 import type { NodeConfig } from './config/node-config.ts'
 import type { Membership, NodeCore } from './node-core.ts'
-import { nodeReport, replicasOf } from './reports/node-report.ts'
 import { openLogs } from './storage/open-logs.ts'
 import { withProvidedValues } from './config/provided.ts'
 import { refuseNewNode } from './config/refusals.ts'
@@ -129,11 +127,14 @@ async function assemble(
     return phase === 'serving' && isSound ? null : 'stopping, or its log directories failed'
   }
   let kafka: RunningNode['kafka'] = []
+  const consoleUsers = ConsoleUsers.of(core)
   // HTTP opens before the node waits for its peers, so that an orchestrator does not kill it
   // meanwhile.
-  const http = await openHttp(core, events, whyNotReady, () => kafka)
+  const http = await openHttp(core, { events, consoleUsers, whyNotReady, kafka: () => kafka })
 
-  const started = config.isBroker ? startBroker(core, access) : quorum.whenCaughtUp().then(() => [])
+  const started = config.isBroker
+    ? startBroker(core, access, consoleUsers)
+    : quorum.whenCaughtUp().then(() => [])
   const settled = unlessFailed(started, Promise.race([failed.promise, refusal]))
   kafka = await reportWhileWaiting(io, () => waitingReason(core), settled)
   if (security.tls.isUsed) await security.tls.startServing()
@@ -312,38 +313,4 @@ async function openControllerListeners(
     { waits: false },
   )
   teardown.push(() => endpoint.close())
-}
-
-async function openHttp(
-  core: NodeCore,
-  events: EventLog,
-  whyNotReady: () => string | null,
-  kafka: () => RunningNode['kafka'],
-): Promise<HttpServer | null> {
-  const { io, config } = core
-  const address = httpAddress(config.settings)
-  if (address === null) return null
-  const health = (): { isReady: boolean; reason: string | null } => {
-    const reason = whyNotReady()
-    return { isReady: reason === null, reason }
-  }
-  const webConsole = new WebConsole(() => consoleHost(core, http, () => whyNotReady() ?? kafka()))
-  const load = async (): Promise<HttpHandler> => {
-    const { adminHttp } = await loadAdminHttp()
-    const { clock, telemetry } = io
-    const admin = adminHttp({
-      clock,
-      metrics: telemetry.metrics,
-      health,
-      node: () => nodeReport(core),
-      replicas: (topics) => replicasOf(core, topics),
-      events: (after) => events.since(after),
-    })
-    return webConsole.inFrontOf(admin)
-  }
-  const http: HttpServer = await (io.serveHttp ?? serveHttp)(address, load, () =>
-    webConsole.close(),
-  )
-  core.teardown.push(() => webConsole.close().then(() => http.close()))
-  return http
 }

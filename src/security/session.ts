@@ -1,4 +1,4 @@
-/** How a principal was proven. `envelope`: a broker vouches for the client whose request it forwards. */
+/** How a principal was proven. `envelope`: a broker vouches for the client whose request it forwards, or for the user of its console. */
 export type Proof =
   | 'none'
   | 'certificate'

@@ -3,8 +3,10 @@
  * module after the Kafka listeners are open, so it adds no start-up time.
  */
 import { Hono } from 'hono'
-import type { NodeReport, ReplicaDurability } from '../client/http/index.ts'
+import type { NodeEvent, NodeReport, ReplicaDurability } from '../client/http/index.ts'
 import type { Clock, Metrics } from '../io/index.ts'
+import { seesTopic } from '../security/http/index.ts'
+import type { Visitor } from '../security/http/index.ts'
 import { metricsLines } from './metrics/metrics-text.ts'
 
 export interface NodeHealth {
@@ -26,14 +28,14 @@ export interface AdminSources {
   replicas(topics: ReadonlySet<string> | null): Iterable<ReplicaDurability>
   health(): NodeHealth
   /** Notable events with a number above `after`, as JSON values. */
-  events(after: number): readonly unknown[]
+  events(after: number): readonly Omit<NodeEvent, 'node'>[]
 }
 
 /** The HTTP application as a function from request to response; it opens nothing by itself. */
 export function adminHttp(
   sources: AdminSources,
-): (request: Request) => Response | Promise<Response> {
-  const app = new Hono()
+): (request: Request, visitor?: Visitor | null) => Response | Promise<Response> {
+  const app = new Hono<{ Bindings: { visitor: Visitor | null } }>()
   app.get('/health/live', (context) => context.json({ status: 'live' }))
   app.get('/health/ready', (context) => {
     const { isReady, reason } = sources.health()
@@ -54,7 +56,10 @@ export function adminHttp(
     const replicas = sources.replicas(topics === undefined ? null : new Set(topics))
     context.header('Content-Type', 'application/json')
     // The console asks for megabytes again and again. A stream also spreads the writing over turns.
-    const chunks = inTurns(durabilityJson(sources.node(), replicas), sources.clock)
+    const chunks = inTurns(
+      durabilityJson(sources.node(), replicas, context.env.visitor),
+      sources.clock,
+    )
     return context.body(ReadableStream.from(chunks))
   })
   app.get('/api/events', (context) => {
@@ -62,7 +67,9 @@ export function adminHttp(
     if (!Number.isInteger(after)) {
       return context.json({ error: 'Cannot read after: wanted the number of an event' }, 400)
     }
-    return context.json({ events: sources.events(after) })
+    return context.json({
+      events: sources.events(after).filter((event) => seesEvent(context.env.visitor, event)),
+    })
   })
   app.notFound((context) =>
     context.json(
@@ -73,16 +80,29 @@ export function adminHttp(
       404,
     ),
   )
-  return (request) => app.fetch(request)
+  return (request, visitor = null) => app.fetch(request, { visitor })
+}
+
+/** These events name no topic and no group. */
+const ABOUT_NODES = /^(broker|controller|quorum)\./
+
+/** Other events may name anything in their text, so only those who administer the cluster see them. */
+function seesEvent(visitor: Visitor | null, { event, fields }: Omit<NodeEvent, 'node'>): boolean {
+  if (ABOUT_NODES.test(event)) return true
+  const { partition } = fields
+  if (typeof partition === 'string') return seesTopic(visitor, partition.replace(/-\d+$/, ''))
+  return visitor?.access?.has('ALTER', 'CLUSTER') !== false
 }
 
 function* durabilityJson(
   { clusterId, nodeId }: NodeReport,
   replicas: Iterable<ReplicaDurability>,
+  visitor: Visitor | null,
 ): Generator<string> {
   yield `${JSON.stringify({ clusterId, nodeId }).slice(0, -1)},"replicas":[`
   let separator = ''
   for (const replica of replicas) {
+    if (!seesTopic(visitor, replica.topic)) continue
     yield separator + JSON.stringify(replica)
     separator = ','
   }

@@ -13,6 +13,8 @@ import { Turns } from './connections/turns.ts'
 
 /** Listeners that serve the same APIs to the same kind of client. */
 export interface Endpoint<Services extends NodeServices = NodeServices> {
+  /** Sees each request before the dispatcher does. */
+  readonly front?: (next: Dispatch) => Dispatch
   readonly listeners: readonly ListenerAddress[]
   readonly handlers: readonly Handler<Services>[]
   readonly services: Services
@@ -127,10 +129,10 @@ export class KafkaServer {
    * @param waits if true, requests wait until {@link serve} is called
    */
   async open<Services extends NodeServices>(
-    { listeners, handlers, services, quotas }: Endpoint<Services>,
+    { listeners, handlers, services, quotas, front = (next) => next }: Endpoint<Services>,
     { waits }: { waits: boolean },
   ): Promise<OpenEndpoint> {
-    const dispatcher = new Dispatcher(services, handlers, this.#metrics, quotas)
+    const dispatcher = front(new Dispatcher(services, handlers, this.#metrics, quotas))
     const dispatch = waits ? this.#onceServing(dispatcher) : dispatcher
     const ready = waits ? this.#serving : Promise.resolve()
     const opened = listeners.map((address) => this.#listener(address, dispatch, ready))

@@ -1,6 +1,6 @@
 /** A node in this process on the real disk and network, for tests that need real TLS sockets. */
 import { MetricRegistry, nodeIo } from '../../src/io/index.ts'
-import type { Clock, Telemetry } from '../../src/io/index.ts'
+import type { Clock, Io, Telemetry } from '../../src/io/index.ts'
 import { fromCommandLine, startNode } from '../../src/node/index.ts'
 import type { Settings } from './broker.ts'
 import { temporaryFolder } from './processes.ts'
@@ -16,7 +16,11 @@ export interface InProcessNode {
 
 export async function startInProcess(
   settings: Settings,
-  { clock, ...source }: { readonly clock?: Clock; readonly clusterId?: string } = {},
+  {
+    clock,
+    seams,
+    ...source
+  }: { readonly clock?: Clock; readonly seams?: Partial<Io>; readonly clusterId?: string } = {},
 ): Promise<InProcessNode> {
   const log: string[] = []
   const telemetry: Telemetry = {
@@ -30,7 +34,7 @@ export async function startInProcess(
     ...settings,
   }
   const given = fromCommandLine(Object.entries(all).map(([key, value]) => `${key}=${value}`))
-  const io = nodeIo()
+  const io = { ...nodeIo(), ...seams }
   const node = await startNode({ ...io, clock: clock ?? io.clock, telemetry }, [
     { ...given, ...source },
   ])

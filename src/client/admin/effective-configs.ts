@@ -1,7 +1,11 @@
 /**
  * Reads effective configuration values and their origins: DescribeConfigs with synonyms (KIP-226).
  */
-import { DescribeConfigsRequest, DescribeConfigsResponse } from '../../protocol/index.ts'
+import {
+  DescribeConfigsRequest,
+  DescribeConfigsResponse,
+  errorCodes,
+} from '../../protocol/index.ts'
 import type { NodeConnection } from '../../rpc/index.ts'
 import type { Decoded } from '../../wire/index.ts'
 import { checkError } from '../errors.ts'
@@ -33,8 +37,9 @@ export function topicSettings(
   node: NodeConnection,
   topics: readonly string[],
   keys: readonly string[],
+  skipsDenied = false,
 ): Promise<Settings[]> {
-  return settingsOf(node, TOPIC, topics, keys)
+  return settingsOf(node, TOPIC, topics, keys, skipsDenied)
 }
 
 /**
@@ -55,6 +60,7 @@ async function settingsOf(
   resourceType: number,
   names: readonly string[],
   keys: readonly string[] | null,
+  skipsDenied = false,
 ): Promise<Settings[]> {
   if (names.length === 0) return []
   const { results } = await node.send(DescribeConfigsRequest, DescribeConfigsResponse, {
@@ -69,6 +75,7 @@ async function settingsOf(
   const byName = new Map(results.map((result) => [result.resourceName, result]))
   return names.map((name) => {
     const result = byName.get(name)
+    if (skipsDenied && result?.errorCode === errorCodes.TOPIC_AUTHORIZATION_FAILED) return new Map()
     checkError(result?.errorCode ?? -1, `read the configuration of '${name}'`, result?.errorMessage)
     const found = (result?.configs ?? []).flatMap((entry) => settingOf(entry))
     return new Map(found.map((setting) => [setting.key, setting]))

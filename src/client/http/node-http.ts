@@ -5,16 +5,17 @@
  */
 import type { FetchJson } from '../../io/index.ts'
 import { formatAddress } from '../address.ts'
-import type { Address } from '../address.ts'
 import type { Broker } from '../admin/brokers.ts'
 import { brokerSettings } from '../admin/effective-configs.ts'
 import type { ClusterClient } from '../cluster-client.ts'
-import { mayPass, UnreachableError } from '../errors.ts'
+import { KafkaError, mayPass, UnreachableError } from '../errors.ts'
+import { httpUrl } from './address.ts'
+import type { HttpAddress } from './address.ts'
 import type { NodeReport, ReplicaDurability } from './reports.ts'
 
 /** A node that was found over HTTP. */
 export interface HttpNode {
-  readonly address: Address
+  readonly address: HttpAddress
   readonly report: NodeReport
   /** The node's wall clock minus the local one, accurate to half the round-trip time. */
   readonly clockAheadMs: number
@@ -36,13 +37,17 @@ const WILDCARDS: readonly string[] = ['', '0.0.0.0', '::']
  * @param httpListener the broker's setting; null or empty if HTTP is off or it is not Highwater
  * @param brokerHost the broker's advertised host
  */
-export function httpAddressOf(httpListener: string | null, brokerHost: string): Address | null {
-  const match = /^(\[[^\]]+\]|[^:]*):(\d+)$/.exec(httpListener?.trim() ?? '')
+export function httpAddressOf(httpListener: string | null, brokerHost: string): HttpAddress | null {
+  const match = /^(?:https?:\/\/)?(\[[^\]]+\]|[^:]*):(\d+)$/.exec(httpListener?.trim() ?? '')
   const port = Number(match?.[2] ?? 0)
   // Port 0 means any free port, and only the node knows which one it got.
   if (match === null || port === 0) return null
   const host = (match[1] ?? '').replace(/^\[|\]$/g, '')
-  return { host: WILDCARDS.includes(host) ? brokerHost : host, port }
+  return {
+    host: WILDCARDS.includes(host) ? brokerHost : host,
+    port,
+    ...(match[0].startsWith('https://') && { isTls: true }),
+  }
 }
 
 /**
@@ -54,7 +59,7 @@ export async function findHttpNodes(
   client: ClusterClient,
   clusterId: string | null,
   brokers: readonly Broker[],
-  addresses: readonly Address[] | null,
+  addresses: readonly HttpAddress[] | null,
   timeoutMs = client.timeoutMs,
 ): Promise<HttpNodes> {
   const missing = new Map<number, string>()
@@ -76,9 +81,9 @@ export async function findHttpNodes(
         }
       } catch (error) {
         if (!(error instanceof UnreachableError)) throw error
-        if (addresses === null) return
-        // The user gave this address, so report its error for every broker that stays missing.
         const { message } = error
+        // A guessed address may be out of reach. But a refused login or certificate needs a reason.
+        if (addresses === null && !/status 40[13]|certificate/.test(message)) return
         for (const { id } of brokers) if (!missing.has(id)) missing.set(id, message)
       }
     }),
@@ -95,7 +100,7 @@ async function configuredPlaces(
   client: ClusterClient,
   brokers: readonly Broker[],
   missing: Map<number, string>,
-): Promise<Address[]> {
+): Promise<HttpAddress[]> {
   const places = await Promise.all(
     brokers.map(async ({ id, host, isFenced }) => {
       const place = isFenced ? 'it does not serve' : await configuredPlace(client, id, host)
@@ -113,7 +118,7 @@ async function configuredPlace(
   client: ClusterClient,
   id: number,
   host: string,
-): Promise<Address | string> {
+): Promise<HttpAddress | string> {
   try {
     const settings = await brokerSettings(await client.node(id), id, [HTTP_LISTENER])
     const setting = settings.get(HTTP_LISTENER)
@@ -121,7 +126,8 @@ async function configuredPlace(
       return 'it has no http.listener, so it is not a node of Highwater, or HTTP is off'
     return httpAddressOf(setting.value, host) ?? `its http.listener is '${setting.value}'`
   } catch (error) {
-    if (mayPass(error)) return (error as Error).message
+    const isDenied = error instanceof KafkaError && error.code === 'CLUSTER_AUTHORIZATION_FAILED'
+    if (mayPass(error) || isDenied) return (error as Error).message
     throw error
   }
 }
@@ -164,11 +170,11 @@ export async function readReplicasOfAll(
 /** Throws UnreachableError. */
 export async function getJson(
   fetchJson: FetchJson,
-  address: Address,
+  address: HttpAddress,
   path: string,
   timeoutMs: number,
 ): Promise<unknown> {
-  const url = `http://${formatAddress(address)}${path}`
+  const url = httpUrl(address, path)
   try {
     return await fetchJson(url, timeoutMs)
   } catch (error) {

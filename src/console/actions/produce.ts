@@ -8,7 +8,7 @@ import { errorCodes } from '../../protocol/index.ts'
 import { buildBatch } from '../../records/index.ts'
 import type { RecordDraft } from '../../records/index.ts'
 import type { Acks, Changes } from '../contract/index.ts'
-import { topicFacts } from '../core/cluster.ts'
+import { hasSettings, topicFacts } from '../core/cluster.ts'
 import { acksLevel, BadRequest, int32, topicName } from '../core/endpoint.ts'
 import type { Endpoint } from '../core/endpoint.ts'
 
@@ -46,7 +46,9 @@ export const produce: Endpoint<Changes['produce']> = {
       done: `Produced a record to ${topic}-${partition} ${where}`,
       partition,
       offset,
-      survival: explainDurability({ ...facts, partitions: [chosen] }, racks, acks).statements,
+      survival: hasSettings(facts)
+        ? explainDurability({ ...facts, partitions: [chosen] }, racks, acks).statements
+        : [],
     }
   },
 }

@@ -37,6 +37,8 @@ export interface Listed<Row> {
 
 export interface Session {
   nodeId: number
+  /** Who is logged in. Absent on a node without security. */
+  principal?: string
   /** Why the console refuses changes; null if it allows them. */
   noChanges: string | null
   /** Why the console refuses to show messages; null if it shows them. */

@@ -11,6 +11,8 @@ import type { FetchJson, Io } from '../../io/index.ts'
 import type { Findings, Session } from '../contract/index.ts'
 import { findingsOf } from './findings.ts'
 import { Shared } from './shared.ts'
+import { UserLink } from './user-link.ts'
+import type { User } from './user-link.ts'
 
 export interface WorkerSetup {
   readonly session: Session
@@ -18,6 +20,8 @@ export interface WorkerSetup {
   readonly kafka: readonly Address[]
   readonly http: Address
   readonly registryUrl: string | null
+  /** Null on a node without security. */
+  readonly user: User | null
 }
 
 export interface Nodes extends HttpNodes {
@@ -50,18 +54,38 @@ export class Cluster {
   /** The checks of `highwater doctor` that open no log. */
   readonly findings: Shared<Findings>
   readonly readings: Shared<AllReadings>
+  readonly #link: UserLink | null
+  readonly #sharedClients: ClusterClient[] = []
   #known: { readonly version: number; readonly topics: readonly TopicFacts[] } | null = null
 
   constructor(io: Cluster['io'], setup: WorkerSetup) {
     this.io = io
     this.setup = setup
+    this.#link = setup.user && new UserLink(io, setup.user, TIMEOUT_MS)
     this.nodes = this.#share(1_000, (client) => this.#findNodes(client))
     this.topics = this.#share(500, (client) => this.#readTopics(client))
     this.quorum = this.#share(2_000, tryQuorum)
     this.findings = this.#share(2_000, async (client) =>
-      findingsOf(await gatherSetup(client, null, await this.topics.get())),
+      findingsOf(
+        await gatherSetup(
+          client,
+          await this.routeAddresses(),
+          (await this.topics.get()).filter(hasSettings),
+        ),
+      ),
     )
     this.readings = this.#share(400, (client) => this.#readAllReplicas(client))
+  }
+
+  /** Where the nodes' HTTP routes are. Null: at their `http.listener`. */
+  async routeAddresses(): Promise<Address[] | null> {
+    return (
+      this.#link && Array.from((await this.nodes.get()).found.values(), ({ address }) => address)
+    )
+  }
+
+  async close(): Promise<void> {
+    await Promise.all([...this.#sharedClients.map((client) => client.close()), this.#link?.close()])
   }
 
   /** Runs `work` with connections of its own. */
@@ -87,7 +111,12 @@ export class Cluster {
 
   /** Sends a GET to one node. Throws UnreachableError. */
   askNode<T>(address: Address, path: string, timeoutMs = TIMEOUT_MS): Promise<T> {
-    return getJson(this.io.fetchJson, address, path, timeoutMs) as Promise<T>
+    return getJson(
+      this.#link?.callRoute ?? this.io.fetchJson,
+      address,
+      path,
+      timeoutMs,
+    ) as Promise<T>
   }
 
   /** Sends a GET to every node. A node that does not answer is in `missing`, with the reason. */
@@ -110,12 +139,16 @@ export class Cluster {
   }
 
   #newClient(): ClusterClient {
-    return new ClusterClient(this.io, this.setup.kafka, TIMEOUT_MS, 'highwater-console')
+    return (
+      this.#link?.newClient() ??
+      new ClusterClient(this.io, this.setup.kafka, TIMEOUT_MS, 'highwater-console')
+    )
   }
 
   #share<T>(freshMs: number, load: (client: ClusterClient) => Promise<T>): Shared<T> {
-    let client: ClusterClient | undefined
-    return new Shared(this.io.clock, freshMs, () => load((client ??= this.#newClient())))
+    const client = this.#newClient()
+    this.#sharedClients.push(client)
+    return new Shared(this.io.clock, freshMs, () => load(client))
   }
 
   /** Reads all topics only if one has changed. The version comes first, so a change during the read is found next time. */
@@ -128,7 +161,7 @@ export class Cluster {
       () => NaN,
     )
     if (this.#known?.version === version) return this.#known.topics
-    const topics = await gatherTopics(client, null)
+    const topics = await gatherTopics(client, null, { skipsDenied: true })
     this.#known = { version, topics }
     return topics
   }
@@ -152,7 +185,7 @@ export class Cluster {
     const others = brokers.filter(({ id }) => id !== this.setup.session.nodeId && !down.has(id))
     const [own, peers] = await Promise.all([
       findHttpNodes(client, clusterId, [], [this.setup.http]),
-      findHttpNodes(client, clusterId, others, null),
+      findHttpNodes(client, clusterId, others, this.#link && others),
     ])
     const missing = new Map(peers.missing)
     for (const id of down) missing.set(id, 'it is down')
@@ -163,8 +196,13 @@ export class Cluster {
 
 /** Throws KafkaError if the topic does not exist. */
 export async function topicFacts(client: ClusterClient, topic: string): Promise<TopicFacts> {
-  const [facts] = await gatherTopics(client, [topic])
+  const [facts] = await gatherTopics(client, [topic], { skipsDenied: true })
   return facts as TopicFacts
+}
+
+/** Without a topic's settings, the console says nothing about what it survives. */
+export function hasSettings({ areSettingsHidden }: TopicFacts): boolean {
+  return areSettingsHidden !== true
 }
 
 export function missingTexts(missing: ReadonlyMap<number, string>): string[] {

@@ -21,7 +21,7 @@ async function statusOf(
     registryUrl: null,
     broker: () => 'no broker',
   })
-  return (await gate.fetch(new Request(new URL(url, OWN), init))).status
+  return (await gate.fetch(new Request(new URL(url, OWN), init), null)).status
 }
 
 describe('the gate', () => {

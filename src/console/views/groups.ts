@@ -10,6 +10,7 @@ import {
   totalLag,
 } from '../../client/admin/index.ts'
 import type { ClusterClient } from '../../client/index.ts'
+import { errorCodes } from '../../protocol/index.ts'
 import type { Views } from '../contract/index.ts'
 import { BadRequest, firstOf, listQuery, matches } from '../core/endpoint.ts'
 import type { Endpoint } from '../core/endpoint.ts'
@@ -55,6 +56,7 @@ export const group: Endpoint<Views['group']> = {
 /** Asking for a group's coordinator creates the offsets topic, and looking must change nothing. Throws BadRequest. */
 export async function checkGroupsExist(client: ClusterClient): Promise<void> {
   const { topics } = await client.metadata(['__consumer_offsets'])
-  if (!topics[0]?.partitions.length)
+  const isHidden = topics[0]?.errorCode === errorCodes.TOPIC_AUTHORIZATION_FAILED
+  if (!isHidden && !topics[0]?.partitions.length)
     throw new BadRequest('Cannot find the group: the cluster has no groups yet')
 }

@@ -27,7 +27,8 @@ export const findings: Endpoint<Views['findings']> = {
 /** All checks. They read every group and every log, so they run only on request. */
 export const doctor: Endpoint<Questions['doctor']> = {
   query: v.object({}),
-  run: async ({ client }) => findingsOf(await gatherCluster(client, null)),
+  run: async ({ cluster, client }) =>
+    findingsOf(await gatherCluster(client, await cluster.routeAddresses())),
 }
 
 export const nodes: Endpoint<Views['nodes']> = {

@@ -11,14 +11,19 @@ import {
 } from '../../durability/index.ts'
 import type { PartitionFacts } from '../../durability/index.ts'
 import type { PartitionReplicas, Replica, Views } from '../contract/index.ts'
-import { topicFacts } from '../core/cluster.ts'
-import { int32, listQuery, topicName } from '../core/endpoint.ts'
+import { hasSettings, topicFacts } from '../core/cluster.ts'
+import { BadRequest, int32, listQuery, topicName } from '../core/endpoint.ts'
 import type { Context, Endpoint } from '../core/endpoint.ts'
 
 export const replicas: Endpoint<Views['replicas']> = {
   query: v.object({ ...listQuery, topic: topicName }),
   async run(context, { topic, search, limit }) {
     const facts = await topicFacts(context.client, topic)
+    if (!hasSettings(facts)) {
+      throw new BadRequest(
+        `Cannot judge the replicas of ${topic}: that needs the right DESCRIBE_CONFIGS on it`,
+      )
+    }
     const { racks } = await context.cluster.nodes.get()
     const lacking = (it: PartitionFacts): number => it.replicas.length - it.inSync.length
     const all = facts.partitions

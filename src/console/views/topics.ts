@@ -4,6 +4,7 @@ import { describeTopicConfigs } from '../../client/admin/index.ts'
 import type { TopicFacts } from '../../durability/index.ts'
 import type { TopicRow, Views } from '../contract/index.ts'
 import type { LogSize } from '../local/logs.ts'
+import { hasSettings } from '../core/cluster.ts'
 import type { Cluster } from '../core/cluster.ts'
 import { firstOf, listQuery, matches } from '../core/endpoint.ts'
 import type { Context, Endpoint } from '../core/endpoint.ts'
@@ -52,7 +53,11 @@ function underReplicated({ partitions }: TopicFacts): number {
 async function rowsOf({ cluster, client }: Context, shown: TopicFacts[]): Promise<TopicRow[]> {
   const names = shown.map(({ topic }) => topic)
   const [configs, { answers }] = await Promise.all([
-    describeTopicConfigs(client, names, null),
+    describeTopicConfigs(
+      client,
+      shown.filter(hasSettings).map(({ topic }) => topic),
+      null,
+    ),
     cluster.askAll<LogSize[]>(`/console/node/sizes?topic=${names.join('&topic=')}`),
   ])
   return shown.map((facts) => ({

@@ -1,7 +1,8 @@
 /** The walk of a record: a real producer sends it, a real consumer waits for it, and each replica times it. */
 import * as v from 'valibot'
-import { formatAddress } from '../../client/index.ts'
+import { httpUrl } from '../../client/http/index.ts'
 import { FetchLoop } from '../../client/consumer/index.ts'
+import { isLoopback } from '../../io/index.ts'
 import { machineMs } from '../../io/node/host/index.ts'
 import { sendRecord } from '../actions/produce.ts'
 import type { Changes, Views, WalkedRecord, WalkSettings } from '../contract/index.ts'
@@ -106,16 +107,15 @@ function watchPath(offset: number): string {
   return `/console/node/watch/${WALK_TOPIC}/${offset}`
 }
 
-/** Only nodes on loopback accept this, so all times come from one machine's clock. Other nodes report no steps. */
+/** All times must come from one machine's clock, so nodes on other machines report no steps. */
 async function startStopwatches({ cluster, client }: Context, offset: number): Promise<void> {
   const { found } = await cluster.nodes.get()
+  const near = [...found.values()].filter(
+    ({ address: { host } }) => isLoopback(host) || host === cluster.setup.http.host,
+  )
   await Promise.allSettled(
-    Array.from(found.values(), ({ address }) =>
-      client.io.fetchJson(
-        `http://${formatAddress(address)}${watchPath(offset)}`,
-        TIMEOUT_MS,
-        'POST',
-      ),
+    near.map(({ address }) =>
+      client.io.fetchJson(httpUrl(address, watchPath(offset)), TIMEOUT_MS, 'POST'),
     ),
   )
 }

@@ -34,19 +34,21 @@ const NEVER = '9223372036854775807'
 export async function gatherTopics(
   client: ClusterClient,
   names: readonly string[] | null,
+  { skipsDenied = false } = {},
 ): Promise<TopicFacts[]> {
   const topics = await describeTopics(client, names)
   const node = await client.any()
   const settings: Settings[] = []
   for (let first = 0; first < topics.length; first += TOPICS_PER_REQUEST) {
     const some = topics.slice(first, first + TOPICS_PER_REQUEST).map(({ name }) => name)
-    settings.push(...(await topicSettings(node, some, KEYS)))
+    settings.push(...(await topicSettings(node, some, KEYS, skipsDenied)))
   }
   return topics.map((topic, index) => factsOf(topic, settings[index] ?? new Map()))
 }
 
 function factsOf({ name, isInternal, partitions }: TopicState, settings: Settings): TopicFacts {
   return {
+    ...(settings.size === 0 && { areSettingsHidden: true }),
     topic: name,
     isInternal,
     partitions: partitions.map(({ partition, leader, replicas, isr }) => ({

@@ -11,6 +11,8 @@ export interface PartitionFacts {
 }
 
 export interface TopicFacts {
+  /** The caller may not read the topic's settings, so those below are only defaults. */
+  readonly areSettingsHidden?: true
   readonly topic: string
   readonly isInternal: boolean
   readonly partitions: readonly PartitionFacts[]

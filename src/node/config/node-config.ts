@@ -266,15 +266,21 @@ function connectionOverrides(settings: BrokerSettings): ReadonlyMap<string, numb
 }
 
 /** Reads `host:port` of `http.listener`; null: switched off. Throws {@link ConfigError}. */
-export function httpAddress(settings: BrokerSettings): { host: string; port: number } | null {
+export function httpAddress(
+  settings: BrokerSettings,
+): { host: string; port: number; isTls?: true } | null {
   const text = settings.get('http.listener')
   if (text === null || text.trim() === '') return null
-  const match = /^(\[[^\]]+\]|[^:]*):(\d+)$/.exec(text.trim())
+  const match = /^(?:https?:\/\/)?(\[[^\]]+\]|[^:]*):(\d+)$/.exec(text.trim())
   const port = Number(match?.[2] ?? -1)
   if (match === null || port > 65_535) {
     throw new ConfigError(
-      `Cannot set http.listener: found '${text}', wanted host:port, or nothing to switch it off`,
+      `Cannot set http.listener: found '${text}', wanted host:port, or nothing to switch it off; https://host:port turns TLS on`,
     )
   }
-  return { host: (match[1] ?? '').replace(/^\[|\]$/g, ''), port }
+  return {
+    host: (match[1] ?? '').replace(/^\[|\]$/g, ''),
+    port,
+    ...(match[0].startsWith('https://') && { isTls: true }),
+  }
 }

@@ -80,7 +80,11 @@ export class NodeTls {
 
   /** Adds a listener that is not one of Kafka's. Rejects with ConfigError. */
   async serve(name: string): Promise<ListenerTls> {
-    await this.add({ name, protocol: 'SSL', listens: true, connects: false })
+    // Otherwise these settings would replace those of the Kafka listener.
+    if (this.#entries.has(name) && !this.#entries.get(name)?.use.isHttp) {
+      throw new ConfigError(`Cannot serve HTTPS: a Kafka listener has the name ${name}; rename it`)
+    }
+    await this.add({ name, protocol: 'SSL', listens: true, connects: false, isHttp: true })
     return this.server(name)
   }
 

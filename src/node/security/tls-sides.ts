@@ -14,6 +14,7 @@ import type { StoreReader } from '../../security/tls/index.ts'
 
 /** What a node does with a listener name. */
 export interface TlsUse {
+  readonly isHttp?: true
   readonly name: string
   readonly protocol: SecurityProtocol
   readonly listens: boolean
@@ -30,11 +31,21 @@ export interface TlsSides {
 export function readSides(use: TlsUse, settings: BrokerSettings, stores: StoreReader): TlsSides {
   const ofListener = settings.lookup(use.name)
   const lookup: KeyLookup = (key) =>
-    key === 'ssl.client.auth' && ignoresClientAuth(use, settings) ? undefined : ofListener(key)
+    key === 'ssl.client.auth' ? clientAuthOf(use, settings) : ofListener(key)
   return {
     server: use.listens ? readServerTls(lookup, stores) : null,
     client: use.connects ? readClientTls(lookup, stores) : null,
   }
+}
+
+function clientAuthOf(use: TlsUse, settings: BrokerSettings): string | undefined {
+  const key = 'ssl.client.auth'
+  if (ignoresClientAuth(use, settings)) return undefined
+  // Health probes have no certificate, so the HTTP port demands one only by its own key.
+  const isInherited = use.isHttp && !settings.isSetForListener(use.name, key)
+  return isInherited && settings.get(key) === 'required'
+    ? 'requested'
+    : settings.lookup(use.name)(key)
 }
 
 /** On SASL_SSL, `ssl.client.auth` counts only with the listener's prefix (KIP-684). */

@@ -119,7 +119,7 @@ async function checkVoterIsNew(
         await listenAsUnformatted(io, listener, security.secured(listener).security?.tls),
       )
     }
-    const http = await serveHealth(config, reason)
+    const http = await serveHealth(config, security, reason)
     teardown.push(() => http?.close())
     await reportWhileWaiting(io, reason, askUntilDecided())
   } finally {
@@ -130,6 +130,7 @@ async function checkVoterIsNew(
 /** Serves only liveness and the reason why the unformatted node is not ready. */
 async function serveHealth(
   { settings }: NodeConfig,
+  security: NodeSecurity,
   reason: () => string,
 ): Promise<HttpServer | null> {
   const address = httpAddress(settings)
@@ -138,5 +139,6 @@ async function serveHealth(
     new URL(url).pathname === '/health/live'
       ? Response.json({ status: 'live' })
       : Response.json({ status: 'not ready', reason: reason() }, { status: 503 })
-  return serveHttp(address, () => Promise.resolve(handle))
+  const tls = address.isTls ? await security.tls.serve('HTTP') : null
+  return serveHttp({ ...address, tls }, () => Promise.resolve(handle))
 }

@@ -20,3 +20,4 @@ export {
 export type { ScramMechanism } from './scram-keys.ts'
 export { ScramPasswords } from './scram-passwords.ts'
 export { ScramUsers } from './scram-users.ts'
+export { isSameSecret } from './mechanism.ts'

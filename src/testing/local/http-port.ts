@@ -16,7 +16,7 @@ const unavailable: HttpHandler = () =>
 export async function openHttpPort(): Promise<HttpPort> {
   let current = unavailable
   const releases: (() => Promise<void>)[] = []
-  const forward: HttpHandler = (request) => current(request)
+  const forward: HttpHandler = (request, peer) => current(request, peer)
   const server = await serveHttp({ host: '127.0.0.1', port: 0 }, () => Promise.resolve(forward))
   const { host, port } = server
   return {
@@ -24,9 +24,9 @@ export async function openHttpPort(): Promise<HttpPort> {
     port,
     serverFor: (process) => (_address, load, release) => {
       let loading: Promise<HttpHandler> | null = null
-      current = async (request) => {
+      current = async (request, peer) => {
         const handler = await (loading ??= load())
-        return (process.isDead || process.isFrozen ? unavailable : handler)(request)
+        return (process.isDead || process.isFrozen ? unavailable : handler)(request, peer)
       }
       process.own({ die: () => void release() })
       releases.push(release)

@@ -1,10 +1,10 @@
 import { Option } from 'commander'
 import type { Command } from 'commander'
-import { readEvents } from '../../../client/http/index.ts'
+import { parseHttpAddresses, readEvents } from '../../../client/http/index.ts'
 import type { NodeEvent } from '../../../client/http/index.ts'
-import { parseBootstrap } from '../../../client/index.ts'
 import type { Address } from '../../../client/index.ts'
-import { nodeFetchJson } from '../../../io/index.ts'
+import { nodeFetchJsonAs } from '../../../io/index.ts'
+import type { FetchJson } from '../../../io/index.ts'
 import {
   durationArgument,
   examples,
@@ -17,9 +17,12 @@ import {
 } from '../../command-kit.ts'
 import type { FormatOptions } from '../../command-kit.ts'
 import { UsageError } from '../../failure.ts'
+import { chooseCluster, contextFiles } from '../../profile.ts'
 
 interface EventsOptions extends FormatOptions {
   readonly http: string
+  readonly commandConfig?: string
+  readonly context?: string
   readonly since?: number
   readonly timeout: number
 }
@@ -36,6 +39,8 @@ export function register(cluster: Command): void {
       ),
   )
     .option('--http <host:port,...>', 'the http.listener of each node to ask', HTTP_DEFAULT)
+    .option('--command-config <file>', 'Kafka client properties with the login and the trust store')
+    .option('--context <name>', 'use the command config of this context')
     .option('--since <duration>', 'only what is not older', durationArgument)
     .addOption(
       new Option('--timeout <duration>', 'for each node')
@@ -56,7 +61,14 @@ export function register(cluster: Command): void {
 async function events(options: EventsOptions): Promise<void> {
   const addresses = addressesOf(options.http)
   const sinceMs = options.since === undefined ? 0 : Date.now() - options.since
-  const lists = await Promise.all(addresses.map((it) => eventsOf(it, addresses.length, options)))
+  // The current context is not used: its credentials belong to its servers, not to those of --http.
+  const files = () =>
+    options.context === undefined ? [] : contextFiles(process.cwd(), process.env)
+  const env = { ...process.env, HIGHWATER_CONTEXT: undefined }
+  const fetchJson = nodeFetchJsonAs((await chooseCluster(options, env, files)).security)
+  const lists = await Promise.all(
+    addresses.map((it) => eventsOf(fetchJson, it, addresses.length, options)),
+  )
   const found = lists
     .flat()
     .filter(({ atMs }) => atMs >= sinceMs)
@@ -75,12 +87,13 @@ async function events(options: EventsOptions): Promise<void> {
 
 /** With several nodes, reports an unreachable one without throwing, so the others still show. */
 async function eventsOf(
+  fetchJson: FetchJson,
   address: Address,
   count: number,
   { timeout }: EventsOptions,
 ): Promise<NodeEvent[]> {
   try {
-    return await readEvents(nodeFetchJson, address, timeout)
+    return await readEvents(fetchJson, address, timeout)
   } catch (error) {
     if (count === 1) throw error
     note((error as Error).message)
@@ -91,7 +104,7 @@ async function eventsOf(
 
 function addressesOf(text: string): Address[] {
   try {
-    return parseBootstrap(text)
+    return parseHttpAddresses(text)
   } catch (error) {
     throw new UsageError((error as Error).message)
   }

@@ -32,7 +32,7 @@ export function register(cluster: Command): void {
     .addOption(httpOption())
     .addHelpText(
       'after',
-      '\nA broker accepts this only with http.listener on loopback and console.access=full, the defaults.\n',
+      '\nA broker accepts this only with http.listener on loopback and console.access=full, the defaults.\nBeyond loopback it needs an authorizer, and a user with ALTER on the cluster.\n',
     )
     .addHelpText(
       'after',

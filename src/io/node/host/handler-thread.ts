@@ -5,16 +5,18 @@
  * chunk of the body for each message it gets, then null. So a slow browser slows its stream down,
  * and nothing piles up in memory. Either side cancels by closing the channel.
  */
-import { MessageChannel, parentPort, Worker, workerData } from 'node:worker_threads'
+import { MessageChannel, parentPort, Worker } from 'node:worker_threads'
 import type { MessagePort } from 'node:worker_threads'
-import type { HttpHandler } from '../network/http.ts'
 
 const IDLE_MS = 60_000
 const BODY_BYTES_MAX = 4 * 1024 * 1024
 /** A worker that needs more heap ends with an error, and the broker goes on. */
 const HEAP_MB_MAX = 512
 
+type Handler = (request: Request, extra: unknown) => Response | Promise<Response>
+
 interface Call {
+  readonly extra: unknown
   readonly url: string
   readonly method: string
   readonly body: Uint8Array | null
@@ -23,7 +25,6 @@ interface Call {
 
 export class HandlerThread {
   readonly #entry: URL
-  readonly #setup: () => unknown
   #worker: Worker | null = null
   #failure = 'it was stopped'
   #openCalls = 0
@@ -31,9 +32,8 @@ export class HandlerThread {
   #isClosed = false
 
   /** @param entry a module that calls {@link answerParent} */
-  constructor(entry: URL, setup: () => unknown) {
+  constructor(entry: URL) {
     this.#entry = entry
-    this.#setup = setup
   }
 
   /** Starts the thread unless it runs. */
@@ -41,7 +41,6 @@ export class HandlerThread {
     if (this.#isClosed) throw new Error('Cannot answer the request: the node is stopping')
     if (this.#worker !== null) return this.#worker
     const worker = new Worker(this.#entry, {
-      workerData: this.#setup(),
       // Modules that were preloaded for the broker, such as monitoring agents, must not run twice.
       execArgv: [],
       resourceLimits: { maxOldGenerationSizeMb: HEAP_MB_MAX },
@@ -54,16 +53,18 @@ export class HandlerThread {
     return (this.#worker = worker)
   }
 
-  async fetch(request: Request): Promise<Response> {
+  /** @param extra makes plain data that the handler gets beside the request */
+  async fetch(request: Request, extra: () => Promise<unknown>): Promise<Response> {
     const body = request.body === null ? null : await readBody(request.body)
     if (body === 'too large') {
       const error = `Cannot read the request: it is larger than ${BODY_BYTES_MAX} bytes`
       return Response.json({ error }, { status: 413 })
     }
+    const data = await extra()
     request.signal.throwIfAborted()
     const worker = this.start()
     const { port1: port, port2 } = new MessageChannel()
-    const call: Call = { url: request.url, method: request.method, body, port: port2 }
+    const call: Call = { url: request.url, method: request.method, body, extra: data, port: port2 }
     worker.postMessage(call, [port2])
     this.#countCalls(1)
     request.signal.addEventListener('abort', () => port.close())
@@ -126,19 +127,14 @@ function bodyFrom(port: MessagePort): ReadableStream<Uint8Array> {
   })
 }
 
-/** The worker's side: what the `setup` function of its {@link HandlerThread} returned. */
-export function threadSetup(): unknown {
-  return workerData
-}
-
 /** The worker's side: answers the requests that {@link HandlerThread} passes on. */
-export function answerParent(handler: HttpHandler): void {
+export function answerParent(handler: Handler): void {
   parentPort?.on('message', (call: Call) => {
     answer(handler, call).catch(() => call.port.close())
   })
 }
 
-async function answer(handler: HttpHandler, { url, method, body, port }: Call): Promise<void> {
+async function answer(handler: Handler, { extra, url, method, body, port }: Call): Promise<void> {
   const cancelled = new AbortController()
   let reader: ReadableStreamDefaultReader<Uint8Array> | undefined = undefined
   const cancelBody = (): void => void reader?.cancel().catch(() => {})
@@ -153,7 +149,10 @@ async function answer(handler: HttpHandler, { url, method, body, port }: Call): 
     cancelled.abort()
     cancelBody()
   })
-  const response = await handler(new Request(url, { method, body, signal: cancelled.signal }))
+  const response = await handler(
+    new Request(url, { method, body, signal: cancelled.signal }),
+    extra,
+  )
   reader = response.body?.getReader()
   if (cancelled.signal.aborted) return cancelBody()
   port.postMessage({ status: response.status, headers: [...response.headers] }, [])

@@ -3,6 +3,6 @@
  * `io/index.ts` does not export these, so a node loads them only with the web console.
  */
 export { filesWrittenBy, readFolder } from './folders.ts'
-export { answerParent, HandlerThread, threadSetup } from './handler-thread.ts'
+export { answerParent, HandlerThread } from './handler-thread.ts'
 export { machineMs } from './machine-clock.ts'
 export { bytesInPageCache } from './page-cache.ts'

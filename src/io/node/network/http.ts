@@ -2,6 +2,9 @@ import type { Server } from 'node:http'
 import { createServer } from 'node:net'
 import type { Server as NetServer, Socket } from 'node:net'
 import { setImmediate as nextTurn } from 'node:timers/promises'
+import type { TlsServerOptions } from '../../tls.ts'
+import { remoteHostOf } from './connection.ts'
+import { acceptTls } from './tls-server.ts'
 import { bindAll } from './bind.ts'
 import { networkError } from '../errors.ts'
 import { refuseIfOutOfFiles } from './refuse.ts'
@@ -13,6 +16,27 @@ export interface HttpServer {
   /** Stops accepting, lets requests under way finish for a moment, then closes what is left. */
   close(): Promise<void>
 }
+
+/** Who is at the other end of a request's connection. */
+export interface HttpPeer {
+  readonly host: string
+  readonly isTls: boolean
+  /** The DER of its verified client certificate. */
+  readonly certificate: Buffer | null
+}
+
+interface HttpOptions {
+  readonly host: string
+  readonly port: number
+  /** For HTTPS. Read for each connection, because certificates can be replaced. */
+  readonly tls?: { readonly options: TlsServerOptions } | null
+}
+
+const peers = new WeakMap<Socket, HttpPeer>()
+
+/** An HTTPS connection has this long for its handshake and the head of its first request. */
+const FIRST_REQUEST_MS = 10_000
+const deadlines = new WeakMap<Socket, NodeJS.Timeout>()
 
 /** How long {@link HttpServer.close} waits for requests under way. */
 const CLOSE_MS = 1_000
@@ -27,23 +51,36 @@ const CLOSE_MS = 1_000
  * @param load gives the handler, once
  */
 export async function serveHttp(
-  options: { readonly host: string; readonly port: number },
+  options: HttpOptions,
   load: () => Promise<HttpHandler>,
 ): Promise<HttpServer> {
   const open = new Set<Socket>()
   const busy = new Set<Socket>()
   let http: Promise<Server> | null = null
-  const accept = (socket: Socket): void => {
-    if (refuseIfOutOfFiles(socket) !== null) return
+  const track = (socket: Socket): void => {
     open.add(socket)
     socket.once('close', () => open.delete(socket))
     // Until the HTTP server has taken the socket over, a reset must not end the process.
     socket.on('error', () => socket.destroy())
+  }
+  const serve = (socket: Socket, peer: HttpPeer): void => {
+    peers.set(socket, peer)
     http ??= load().then((handler) => httpServer(handler, busy))
     http.then(
       (server) => server.emit('connection', socket),
       () => socket.destroy(),
     )
+  }
+  const accept = (raw: Socket): void => {
+    if (refuseIfOutOfFiles(raw) !== null) return
+    track(raw)
+    const host = remoteHostOf(raw)
+    if (!options.tls) return serve(raw, { host, isTls: false, certificate: null })
+    shakeHands(raw, options.tls.options, (socket, certificate) => {
+      open.delete(raw)
+      track(socket)
+      serve(socket, { host, isTls: true, certificate })
+    })
   }
   const make = (): NetServer => createServer({ noDelay: true }, accept)
   const { host, port, servers } = await bindAll(options.host, options.port, make).catch(
@@ -54,16 +91,38 @@ export async function serveHttp(
   return { host, port, close: () => close(servers, open, busy) }
 }
 
-export type HttpHandler = (request: Request) => Response | Promise<Response>
+function shakeHands(
+  raw: Socket,
+  tls: TlsServerOptions,
+  onSecure: (socket: Socket, certificate: Buffer | null) => void,
+): void {
+  const deadline = setTimeout(() => raw.destroy(), FIRST_REQUEST_MS).unref()
+  raw.once('close', () => clearTimeout(deadline))
+  acceptTls(raw, tls, {
+    // `acceptTls` closes the socket, and the client learns the reason from TLS itself.
+    fail: () => {},
+    secure(socket, certificate) {
+      socket.disableRenegotiation()
+      deadlines.set(socket, deadline)
+      onSecure(socket, certificate)
+    },
+  })
+}
+
+export type HttpHandler = (request: Request, peer?: HttpPeer) => Response | Promise<Response>
 
 /** @param busy collects the sockets that have a request in progress */
-async function httpServer(fetch: HttpHandler, busy: Set<Socket>): Promise<Server> {
+async function httpServer(handle: HttpHandler, busy: Set<Socket>): Promise<Server> {
   await loadNodeModules()
   const { createAdaptorServer } = await import('@hono/node-server')
   // Without further options the adaptor makes a plain HTTP/1.1 server. It never listens:
   // connections are handed to it.
-  const server = createAdaptorServer({ fetch, overrideGlobalObjects: false }) as Server
+  const server = createAdaptorServer({
+    fetch: (request, { incoming }) => handle(request, peers.get(incoming.socket)),
+    overrideGlobalObjects: false,
+  }) as Server
   server.on('request', ({ socket }, response) => {
+    clearTimeout(deadlines.get(socket))
     busy.add(socket)
     response.once('close', () => busy.delete(socket))
   })

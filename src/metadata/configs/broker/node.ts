@@ -58,10 +58,13 @@ export const nodeConfigs = {
   }),
   'http.listener': text('127.0.0.1:9644', {
     importance: 'HIGH',
-    doc: 'Address and port of health, metrics and administration over HTTP; empty switches it off. Specific to Highwater.',
+    doc: 'Address and port of health, metrics and administration over HTTP; https:// in front turns TLS on, and empty switches it off. Specific to Highwater.',
+  }),
+  'http.allowed.hosts': list([], {
+    doc: 'Further host names under which the HTTP port may be asked. If set, /metrics and /api check Host and Origin even without an authorizer. Specific to Highwater.',
   }),
   'console.access': choice('full', ['full', 'read', 'off'], {
-    doc: 'What the web console may do: everything, only show, or nothing. Beyond loopback it never shows messages or changes anything. Specific to Highwater.',
+    doc: 'What the web console may do: everything, only show, or nothing. Beyond loopback only a user who has logged in may see messages or change anything. Specific to Highwater.',
   }),
   'console.schema.registry.url': text('', {
     pattern: /^(https?:\/\/[^\s@?#]+)?$/,

@@ -1,0 +1,78 @@
+import { expect, test } from 'vitest'
+import { nodeIo } from '../../io/index.ts'
+import type { HttpPeer } from '../../io/index.ts'
+import type { Authorizer } from '../../security/acls/index.ts'
+import { HttpGuard } from './guard.ts'
+import type { GuardOptions } from './guard.ts'
+
+const allowsAll = {
+  accessOf: () => ({ may: () => true, has: () => true }),
+} as unknown as Authorizer
+const ADA = { principal: 'User:ada', proof: 'OAUTHBEARER', expiresAtMs: Infinity } as const
+const REMOTE: HttpPeer = { host: '192.0.2.9', isTls: true, certificate: null }
+const LOOPBACK = { boundHost: '127.0.0.1' }
+const UNSECURED = { authorizer: null, checksHost: false, hasConsoleUsers: false }
+
+/** Calls the guard as a function. Returns whom the routes saw, or the status of the refusal. */
+async function outcome(
+  changes: Partial<GuardOptions>,
+  path: string,
+  headers: Record<string, string> = {},
+  peer = REMOTE,
+): Promise<string | number> {
+  const guard = new HttpGuard({
+    io: nodeIo({ telemetry: { write: () => {} } }),
+    boundHost: '0.0.0.0',
+    ownNames: ['node.example'],
+    authorizer: allowsAll,
+    checksHost: true,
+    hasConsoleUsers: true,
+    admitsAnonymous: true,
+    failureDelayMs: 0,
+    users: {
+      checkPassword: () => Promise.resolve(null),
+      checkToken: (token) => Promise.resolve(token === 'good' ? ADA : null),
+      principalOf: () => null,
+    },
+    ...changes,
+  })
+  const handle = guard.inFrontOf((_, visitor) => new Response(visitor?.session.principal ?? 'open'))
+  const response = await handle(
+    new Request(new URL(path, 'http://node.example'), { headers }),
+    peer,
+  )
+  return response.ok ? response.text() : response.status
+}
+
+test.each([
+  [{}, '/metrics', 401],
+  [{}, '/', 401],
+  [{}, '/health/../metrics', 401],
+  [{}, '//other.example/health/live', 'open'],
+  [LOOPBACK, '/metrics', 'open'],
+  [LOOPBACK, '//other.example/metrics', 403],
+  [LOOPBACK, '/console/live', 'User:ANONYMOUS'],
+  [LOOPBACK, '/console/login', 401],
+  [{ ...LOOPBACK, admitsAnonymous: false }, '/console/live', 401],
+  [{ authorizer: null, admitsAnonymous: false }, '/api/node', 'open'],
+  [{ authorizer: null, admitsAnonymous: false }, '/', 401],
+  [UNSECURED, '//other.example/metrics', 'open'],
+])('with %j, %s without credentials gives %s', async (changes, path, expected) => {
+  expect(await outcome(changes, path)).toBe(expected)
+})
+
+test('a token counts only over TLS or loopback, and not from another site', async () => {
+  const good = { authorization: 'bearer good' }
+  const plain = { ...REMOTE, isTls: false }
+  expect(await outcome({}, '/metrics', good)).toBe('User:ada')
+  expect(await outcome({}, '/metrics', good, { ...plain, host: '::1' })).toBe('User:ada')
+  expect(await outcome({}, '/metrics', good, plain)).toBe(403)
+  expect(await outcome({}, '/metrics', { ...good, origin: 'https://other.example' })).toBe(403)
+})
+
+test.each(['Bearer bad', 'Basic YTpi', 'Basic !', 'Digest good', ''])(
+  'the header %j does not fall back to the anonymous user',
+  async (authorization) => {
+    expect(await outcome(LOOPBACK, '/', { authorization })).toBe(401)
+  },
+)

@@ -1,0 +1,43 @@
+/** Finds out who sent an HTTP request: by password (RFC 7617), token (RFC 6750) or client certificate. */
+import { isLoopback } from '../../io/index.ts'
+import type { HttpPeer } from '../../io/index.ts'
+import { anonymousSession } from '../../security/index.ts'
+import type { Session } from '../../security/index.ts'
+
+type Login = Pick<Session, 'principal' | 'proof' | 'expiresAtMs'>
+
+/** The users of the Kafka listeners. Each function returns null for a credential that proves nobody. */
+export interface Users {
+  checkPassword(user: string, password: string): Promise<Login | null>
+  checkToken(token: string): Promise<Login | null>
+  principalOf(certificate: Buffer): string | null
+}
+
+/** True if nobody on the network can read what the peer sends. */
+export function isPrivate({ isTls, host }: HttpPeer): boolean {
+  return isTls || isLoopback(host)
+}
+
+/** Returns an anonymous session if there is no credential, and null if it is wrong. A header wins over a certificate. */
+export async function logIn(
+  users: Users,
+  header: string | null,
+  peer: HttpPeer,
+): Promise<Session | null> {
+  const anonymous = anonymousSession('HTTP', peer.host)
+  if (header !== null) {
+    const login = isPrivate(peer) ? await checkHeader(users, header) : null
+    return login && { ...anonymous, ...login }
+  }
+  if (peer.certificate === null) return anonymous
+  const principal = users.principalOf(peer.certificate)
+  return principal === null ? null : { ...anonymous, principal, proof: 'certificate' }
+}
+
+async function checkHeader(users: Users, header: string): Promise<Login | null> {
+  const [, scheme = '', value = ''] = /^(Basic|Bearer) +(\S+)$/i.exec(header) ?? []
+  if (scheme.toLowerCase() === 'bearer') return users.checkToken(value)
+  const pair = Buffer.from(value, 'base64').toString()
+  const colon = pair.indexOf(':')
+  return colon < 1 ? null : users.checkPassword(pair.slice(0, colon), pair.slice(colon + 1))
+}
