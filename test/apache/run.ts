@@ -24,6 +24,7 @@ import { compareBytes } from './schemas/bytes.ts'
 import { compareSchemas } from './schemas/fields.ts'
 import { authorizationChecks } from './security/authorization.ts'
 import { saslChecks } from './security/sasl.ts'
+import { securedToolChecks } from './security/tools.ts'
 import { thereAndBackChecks } from './mixed/there-and-back.ts'
 import { tlsChecks } from './tls/checks.ts'
 import { ToolHost } from './tools/tool-host.ts'
@@ -113,7 +114,10 @@ async function runAll(suite: Suite): Promise<void> {
       newCluster: ownCluster,
     })
   }
-  if (chosen('security')) await authorizationChecks(suite)
+  if (chosen('security')) {
+    await securedToolChecks(suite, host, peerOf)
+    await authorizationChecks(suite)
+  }
   await host.stop()
 }
 

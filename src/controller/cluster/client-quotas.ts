@@ -11,7 +11,17 @@ type Request = RequestOf<typeof AlterClientQuotasRequest>
 type Response = ResponseOf<typeof AlterClientQuotasResponse>
 type Entry = Request['entries'][number]
 
+/** The records of one request are written as one batch. */
+const CHANGES_MAX = 10_000
+const TOO_MANY = {
+  code: errorCodes.POLICY_VIOLATION,
+  message: `A request can change at most ${CHANGES_MAX} quotas`,
+}
+
 export function alterClientQuotas(image: MetadataImage, request: Request): Decision<Response> {
+  if (request.entries.reduce((sum, { ops }) => sum + Math.max(ops.length, 1), 0) > CHANGES_MAX) {
+    return { records: [], response: refuseAlterClientQuotas(request, TOO_MANY) }
+  }
   const { unique, repeated } = splitRepeated(request.entries, ({ entity }) =>
     quotaEntityKey(entity),
   )

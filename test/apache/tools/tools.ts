@@ -7,6 +7,7 @@ import type { ToolHost } from './tool-host.ts'
 const classes = {
   topics: 'org.apache.kafka.tools.TopicCommand',
   configs: 'kafka.admin.ConfigCommand',
+  acls: 'org.apache.kafka.tools.AclCommand',
   groups: 'org.apache.kafka.tools.GroupsCommand',
   consumerGroups: 'org.apache.kafka.tools.consumer.group.ConsumerGroupCommand',
   consoleProducer: 'org.apache.kafka.tools.ConsoleProducer',

@@ -6,13 +6,8 @@ import type { Settings } from '../../harness/broker.ts'
 import { ask, errorsIn, grant, valuesIn } from '../../harness/rights/requests.ts'
 import type { Fields } from '../../harness/rights/requests.ts'
 import { SecuredWorld } from '../../harness/rights/secured-world.ts'
-
-/** Names by entity type; null is the default. */
-export type Names = Readonly<Record<string, string | null>>
-
-export function entityOf(names: Names) {
-  return Object.entries(names).map(([entityType, entityName]) => ({ entityType, entityName }))
-}
+import { entryOf } from './entries.ts'
+import type { Names } from './entries.ts'
 
 export class Scene extends SecuredWorld {
   readonly clock = this.clientMachine.process('stopwatch').io.clock
@@ -26,8 +21,7 @@ export class Scene extends SecuredWorld {
   }
 
   setQuota(names: Names, key: string, value: number | null): Promise<void> {
-    const ops = [{ key, value: value ?? 0, remove: value === null }]
-    return this.change('AlterClientQuotas', { entity: entityOf(names), ops })
+    return this.change('AlterClientQuotas', entryOf(names, key, value))
   }
 
   /** The simulated time that `work` takes, rounded to seconds. */
