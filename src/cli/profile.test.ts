@@ -1,3 +1,4 @@
+import { devNull } from 'node:os'
 import { describe, expect, it } from 'vitest'
 import {
   chooseBootstrap,
@@ -99,4 +100,12 @@ it("refuses a project's context that chooses credentials", async () => {
   const text = '{"current":"a","contexts":{"a":{"bootstrap":"a:1","commandConfig":"a.properties"}}}'
   const file = { path: '/repo/.highwater.json', ...parseContexts(text) }
   await expect(chooseCluster({}, {}, () => [file])).rejects.toThrow('must not choose credentials')
+})
+
+it("does not send the credentials of HIGHWATER_COMMAND_CONFIG to a project's servers", async () => {
+  const env = { HIGHWATER_COMMAND_CONFIG: devNull }
+  await expect(chooseCluster({}, env, both)).rejects.toThrow('the servers of')
+  expect(await chooseCluster({ commandConfig: devNull }, env, both)).toMatchObject({
+    bootstrap: 'dev:1',
+  })
 })

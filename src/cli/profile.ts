@@ -148,10 +148,26 @@ export async function chooseCluster(
   const { readCommandConfig } = await import('./security/command-config.ts')
   const { bootstrap, security } = readCommandConfig(path)
   const ofFile = ownPath === null || isContextNamed || serversOf(env) ? undefined : bootstrap
+  const isFromVariable = ownPath !== null && choice.commandConfig === undefined
+  if (isFromVariable && ofFile === undefined)
+    refuseProjectServers(chooseContext(choice, env, readFiles), env, readFiles)
   return {
     bootstrap: choice.bootstrap ?? ofFile ?? chooseBootstrap(choice, env, readFiles),
     security,
   }
+}
+
+function refuseProjectServers(
+  name: string | null,
+  env: Environment,
+  readFiles: () => readonly ContextFile[],
+): void {
+  if (name === null) return
+  const file = readFiles().find(({ contexts }) => contexts.has(name))
+  if (file === undefined || file.path === userFilePath(env)) return
+  throw new UsageError(
+    `Cannot send the credentials of HIGHWATER_COMMAND_CONFIG to the servers of ${file.path}. If you trust them, pass --command-config`,
+  )
 }
 
 function commandConfigOf(
