@@ -11,10 +11,17 @@ export async function withSecurityAdvice(error: unknown, client: ClusterClient):
     const who = sasl?.user ? `User:${sasl.user}` : 'Your user'
     error.message += `\n${who} lacks a right. The node's log names it, and an administrator can grant it with 'highwater acl create'.`
   }
-  if (sasl || !(error instanceof RpcError) || error.code !== 'CLOSED') return error
-  // A SASL listener closes the connection of a client that does not log in, and gives no reason.
+  return (await missingLogin(error, client)) ?? error
+}
+
+/**
+ * A SASL listener closes the connection of a client that does not log in, and gives no reason.
+ * Returns a better error if that is what happened.
+ */
+export async function missingLogin(error: unknown, client: ClusterClient): Promise<Error | null> {
+  if (client.security?.sasl || !(error instanceof RpcError) || error.code !== 'CLOSED') return null
   const mechanisms = await offeredMechanisms(client).catch(() => [])
-  if (mechanisms.length === 0) return error
+  if (mechanisms.length === 0) return null
   const protocol = client.security?.tls ? 'SASL_SSL' : 'SASL_PLAINTEXT'
   return new NotAdmittedError(
     `The listener requires a login. Pass --command-config with a file that sets security.protocol=${protocol}, sasl.mechanism (${mechanisms.join(' or ')}) and sasl.jaas.config.`,

@@ -75,6 +75,11 @@ test.each<[string, Settings, RegExp]>([
   expect(await hw(`produce orders ${config(changes)}`, 'a\n')).toMatch(wanted)
 })
 
+test('cluster health does not wait at a listener that wants a login', async () => {
+  const flag = config({ 'security.protocol': 'SSL' })
+  expect(await hw(`cluster health ${flag} --wait 10m`)).toMatch(/^1.*requires a login/)
+})
+
 test("the current context's credentials do not go to the servers of --bootstrap", async () => {
   expect(await hw(`topic list -b ${address()}`)).toMatch(/^1.*--command-config/)
 })

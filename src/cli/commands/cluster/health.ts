@@ -16,6 +16,7 @@ import {
   withCommon,
 } from '../../command-kit.ts'
 import type { CommonOptions } from '../../command-kit.ts'
+import { missingLogin } from '../../security/advice.ts'
 
 interface HealthOptions extends CommonOptions {
   /** Milliseconds to wait; true means no limit. */
@@ -78,6 +79,9 @@ async function look(client: ClusterClient, nodes: number, isLast: boolean): Prom
     return healthOf(await lookAtCluster(client), nodes)
   } catch (error) {
     if (isLast || !mayPass(error)) throw error
+    // A missing login looks like a lost connection, but waiting does not help.
+    const refusal = await missingLogin(error, client)
+    if (refusal !== null) throw refusal
     return null
   }
 }
