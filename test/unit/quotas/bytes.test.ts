@@ -1,4 +1,7 @@
 import { expect, test } from 'vitest'
+import { ClusterClient } from '../../../src/client/index.ts'
+import type { Context } from '../../../src/console/core/endpoint.ts'
+import { record } from '../../../src/console/messages/calls.ts'
 import { ProduceRequest } from '../../../src/protocol/index.ts'
 import { NodeConnection } from '../../../src/rpc/index.ts'
 import { saslOf } from '../../../sim/security/users.ts'
@@ -144,5 +147,24 @@ test(
     })
     const alice = await scene.user('alice')
     expect(await scene.seconds(() => produce(alice, 10_000, 5, { name: 'topic2' }))).toBeLessThan(3)
+  }),
+)
+
+test(
+  'the console waits for a short delay, and names the quota behind a long one',
+  inScene(async (scene) => {
+    await produce(await scene.user('alice'), 50_000)
+    await scene.setQuota({ user: null }, 'consumer_byte_rate', 10_000)
+    const io = {
+      ...scene.clientMachine.process('console').io,
+      fetchJson: () => expect.unreachable(),
+    }
+    const client = new ClusterClient(io, [{ host: 'm1', port: 9092 }], 30_000, 'console')
+    const context = { client, signal: new AbortController().signal } as Context
+    const read = () => record.run(context, { topic: 'topic', partition: 0, offset: 0 })
+    await read()
+    expect(await read()).toMatchObject({ offset: 0 })
+    await scene.setQuota({ user: null }, 'consumer_byte_rate', 10)
+    await expect(Promise.resolve(read()).then(read)).rejects.toThrow('consumer_byte_rate')
   }),
 )
