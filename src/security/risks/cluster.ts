@@ -1,5 +1,4 @@
 /** Applies the checks to what a client can learn about any Kafka broker. */
-import type { Uuid } from '../../base/index.ts'
 import { AclsEditor, BrokerSettings, noAcls, planListeners } from '../../metadata/index.ts'
 import type { AclsImage } from '../../metadata/index.ts'
 import type { Acl } from '../acls/acl.ts'
@@ -52,7 +51,7 @@ export function clusterRisks(
 function imageOf(acls: readonly Acl[]): AclsImage {
   const editor = new AclsEditor(noAcls)
   // DescribeAcls returns no ids, and any distinct ones will do.
-  for (const [index, acl] of acls.entries()) editor.add({ ...acl, id: String(index) as Uuid })
+  for (const [index, acl] of acls.entries()) editor.add({ ...acl, id: String(index) })
   return editor.finish()
 }
 
