@@ -30,7 +30,11 @@ export function externalClient(child: Child): SecuredClient {
     open: (topic, login) => async (value) => {
       child.write(`${JSON.stringify({ ...login, topic, value })}\n`)
       const answer = new RegExp(`^${topic} ${value}: (.*)\n`, 'm')
-      await child.waitForOutput(answer, WAIT_MS)
+      await child.waitForOutput(answer, WAIT_MS).catch(async (error: unknown) => {
+        // A program that retries forever would make each later check wait too.
+        await child.stop()
+        throw error
+      })
       return answer.exec(child.stdout)?.[1]?.split(' ') ?? []
     },
     close: () => child.stop(),
