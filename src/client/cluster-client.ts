@@ -251,5 +251,5 @@ function explain(failures: ReadonlyMap<string, Error>): string {
 function reasonOf(address: string, error: Error): string {
   if ((error as { code?: unknown }).code === 'REFUSED') return `Nothing listens on ${address}.`
   if (error.name !== 'RpcError') return `${error.message}.`
-  return `${address} does not answer as a Kafka broker does: ${error.message}. Is it a listener with TLS or SASL, or another service? See security.protocol and ssl.keystore.location in the file of --command-config.`
+  return `${address} does not answer as a Kafka broker does: ${error.message}. Is it a listener with TLS or SASL, or another service? A secured listener needs --command-config FILE, with its security.protocol and perhaps a client certificate.`
 }
