@@ -162,6 +162,8 @@ export class TestBroker {
       fetchSessions: new FetchSessions(100),
       refusedBatches: new RefusedBatches(io.clock),
       quorum: { kraftVersion: 0 },
+      authorizer: null,
+      quotas: { hasQuotas: false },
       served: handlers,
       brokerSettings: () => settings,
     } as unknown as Broker
