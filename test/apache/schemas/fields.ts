@@ -43,6 +43,8 @@ const NEW_IN_4_4 = new Set([
   'UnregisterControllerResponse',
   'UnregisterControllerRecord',
 ])
+/** Highwater's own, unadvertised messages, with which a web console asks other nodes. */
+const ONLY_OURS = new Set(['HttpCallRequest', 'HttpCallResponse'])
 /** Fields that 4.4 gave another name, as `schema field` → the older name. */
 const RENAMED_IN_4_4 = new Map([
   ['TxnOffsetCommitRequest generationIdOrMemberEpoch', 'generationId'],
@@ -77,6 +79,7 @@ export function compareWith(
     } else withoutCounterpart.push(name)
   }
   for (const name of ours.keys()) {
+    if (ONLY_OURS.has(name)) continue
     if (!kafka.schemas.has(name) && !(before44 && NEW_IN_4_4.has(name))) {
       differences.push(`${name}: Kafka ${kafka.release} has no such schema in these jars`)
     }
