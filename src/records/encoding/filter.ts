@@ -34,6 +34,7 @@ export class BatchFilter {
   readonly #header: BatchHeader
   /** Start and end position of each run of kept records. */
   readonly #runs: number[] = []
+  #keptBytes = 0
   #index = 0
   #recordStart = 0
   #maxTimestamp = -1
@@ -74,6 +75,7 @@ export class BatchFilter {
     if (runs.at(-1) === this.#recordStart) runs[runs.length - 1] = end
     else runs.push(this.#recordStart, end)
     this.keptCount += 1
+    this.#keptBytes += end - this.#recordStart
     this.#maxTimestamp = Math.max(this.#maxTimestamp, baseTimestamp + timestampDelta)
     this.#hasExactTimes &&= Math.abs(baseTimestamp) + Math.abs(timestampDelta) < EXACT_MS_MAX
   }
@@ -110,12 +112,12 @@ export class BatchFilter {
   #keptRecords(): Buffer {
     const runs = this.#runs
     if (runs.length === 2) return this.bytes.subarray(runs[0], runs[1])
-    const records = Buffer.allocUnsafe(this.bytes.length)
+    const records = Buffer.allocUnsafe(this.#keptBytes)
     let position = 0
     for (let index = 0; index < runs.length; index += 2) {
       position += this.bytes.copy(records, position, runs[index], runs[index + 1])
     }
-    return records.subarray(0, position)
+    return records
   }
 }
 
