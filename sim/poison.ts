@@ -2,10 +2,9 @@
  * Memory that is given back to a {@link BufferPool} is overwritten at once, so that whoever still reads it sees nonsense and a checker complains: in
  * production the bytes of another request would be there, now and then (CVE-2026-35554 was one of these).
  */
-import { BufferPool } from '../src/base/index.ts'
+import { BufferPool, POOLED_BYTES_MIN } from '../src/base/index.ts'
 
 const POISON = 0xdb
-const POOLED_BYTES_MIN = 16 * 1024
 
 type Take = (this: BufferPool, sizeBytes: number) => Buffer
 type Give = (this: BufferPool, buffer: Buffer) => void

@@ -1,5 +1,8 @@
-/** Smaller buffers are cheap to allocate and to collect, so the pool does not keep them. */
-const POOLED_BYTES_MIN = 16 * 1024
+/**
+ * Smaller buffers are cheap to allocate and to collect, so the pool does not keep them. The Java
+ * producer's default batches of just under 16 KiB are not cheap: they must lie above this.
+ */
+export const POOLED_BYTES_MIN = 4 * 1024
 const POOLED_BYTES_MAX = 4 * 1024 * 1024
 
 /**

@@ -8,17 +8,13 @@ const MEMORY_SHARE = 1 / 32
 /** Buffers that stay unused for this long are released. */
 const TRIM_MS = 2_000
 
-/**
- * A pool that grows with the traffic and shrinks when idle. `pooledBytesMin` as for
- * {@link BufferPool}.
- */
+/** A pool that grows with the traffic and shrinks when idle. */
 export function openBufferPool(
   { clock, memoryBytesMax = Infinity }: Io,
   teardown: Teardown,
-  pooledBytesMin?: number,
 ): BufferPool {
   const heldBytesMax = Math.min(REUSED_BYTES_MAX, memoryBytesMax * MEMORY_SHARE)
-  const buffers = new BufferPool(heldBytesMax, pooledBytesMin)
+  const buffers = new BufferPool(heldBytesMax)
   let timer: Timer
   const trimLater = (): void => {
     timer = clock.after(TRIM_MS, () => {

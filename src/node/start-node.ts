@@ -170,9 +170,6 @@ function unlessFailed<T>(work: Promise<T>, failed: Promise<Error>): Promise<T> {
   ])
 }
 
-/** Queued writes hold their buffers longer than requests do, so even small ones are pooled. */
-const LATE_BYTES_MIN = 4 * 1024
-
 /** Everything but the broker. */
 async function startCore(
   io: Io,
@@ -194,7 +191,7 @@ async function startCore(
     identity,
     metadata,
     policies,
-    buffers: openBufferPool(io, teardown, LATE_BYTES_MIN),
+    buffers: openBufferPool(io, teardown),
     onDirFailure: () => {
       membership.partitions?.onDirFailure()
       membership.lifecycle?.beat()
