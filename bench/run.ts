@@ -1,5 +1,5 @@
 /**
- * npm run bench -- [--apache] [--peers] [--against FOLDER] [--only start,memory,partitions,produce,flush,commit,fetch,recovery,open,embedded,testing,tls,neighbours,java,cluster,transactions,cleaning,coordinator] [--seconds N] [--rounds N]
+ * npm run bench -- [--apache] [--peers] [--against FOLDER]... [--only start,memory,partitions,produce,flush,commit,fetch,recovery,open,embedded,testing,tls,neighbours,java,cluster,transactions,cleaning,coordinator] [--seconds N] [--rounds N]
  *
  * Every figure stands beside a floor program or a peer of the same run: machines differ and are noisy, ratios hold. What the rows mean stands in
  * docs/benchmarks.md.
@@ -59,7 +59,7 @@ const { values } = parseArgs({
   options: {
     apache: { type: 'boolean', default: false },
     peers: { type: 'boolean', default: false },
-    against: { type: 'string' },
+    against: { type: 'string', multiple: true, default: [] },
     only: { type: 'string', default: Object.keys(CASES).join(',') },
     seconds: { type: 'string', default: '4' },
     rounds: { type: 'string', default: '3' },
@@ -68,7 +68,7 @@ const { values } = parseArgs({
 const options: BenchOptions = {
   apache: values.apache,
   peers: values.peers,
-  against: values.against === undefined ? null : resolve(values.against),
+  against: values.against.map((folder) => resolve(folder)),
   rounds: Number(values.rounds),
   durationMs: Number(values.seconds) * 1000,
 }

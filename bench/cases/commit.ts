@@ -28,10 +28,8 @@ export async function commitCase(table: Table, options: BenchOptions): Promise<v
       'Highwater without a journal',
     ),
   ]
-  if (options.against !== null) {
-    servers.push(
-      await startHighwater({ 'log.flush.before.ack': 'true' }, 'other checkout', options.against),
-    )
+  for (const folder of options.against) {
+    servers.push(await startHighwater({ 'log.flush.before.ack': 'true' }, folder, folder))
   }
   if (options.apache) servers.push(await startApache({ 'log.flush.interval.messages': '1' }))
   const sent = new Map<string, number>()

@@ -9,8 +9,6 @@ import { installPeers } from '../lib/peers.ts'
 import { ownStores, peerStores } from '../lib/stores.ts'
 import type { Table } from '../lib/table.ts'
 
-const OTHER_CHECKOUT = 'other checkout'
-
 /** The measured program of this checkout, or of another one that is built. */
 export function embeddedProgram(checkout: string | null = null): string {
   return join(checkout ?? projectRoot, 'bench', 'lib', 'embedded-program.ts')
@@ -30,8 +28,7 @@ const LOADS: readonly Load[] = [
 ]
 
 export async function embeddedCase(table: Table, options: BenchOptions): Promise<void> {
-  const names = Object.keys(ownStores)
-  if (options.against !== null) names.push(OTHER_CHECKOUT)
+  const names = [...Object.keys(ownStores), ...options.against]
   if (options.peers) {
     const missing = await installPeers()
     if (missing === null) names.push(...Object.keys(peerStores))
@@ -55,7 +52,7 @@ async function compareStores(
     for (const name of round % 2 === 0 ? names : names.toReversed()) {
       if (missing.has(name)) continue
       try {
-        const [checkout, store = ''] = name === OTHER_CHECKOUT ? [against, names[0]] : [null, name]
+        const [checkout, store = ''] = against.includes(name) ? [name, names[0]] : [null, name]
         all.get(name)?.push(await measure(embeddedProgram(checkout), store, load, durationMs))
       } catch (error) {
         if (name in ownStores) throw error

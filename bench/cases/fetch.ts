@@ -17,7 +17,7 @@ export async function fetchCase(table: Table, options: BenchOptions): Promise<vo
   const { against } = options
   const settings = { 'log.flush.before.ack': 'false' }
   const servers: Server[] = [await startHighwater(settings), await startFloor('send')]
-  if (against !== null) servers.push(await startHighwater(settings, 'other checkout', against))
+  for (const folder of against) servers.push(await startHighwater(settings, folder, folder))
   if (options.apache) servers.push(await startApache())
   try {
     for (const [index, load] of LOADS.entries()) {

@@ -18,8 +18,7 @@ const SETTLED = ['.kafka_cleanshutdown', 'recovery-point-offset-checkpoint']
 type Checkout = string | null
 
 export async function openCase(table: Table, { against }: BenchOptions): Promise<void> {
-  await openAll(table, null)
-  if (against !== null) await openAll(table, against)
+  for (const checkout of [null, ...against]) await openAll(table, checkout)
 }
 
 async function openAll(table: Table, checkout: Checkout): Promise<void> {
@@ -61,7 +60,7 @@ async function openLarge(table: Table, checkout: Checkout, gib: number): Promise
 function row(table: Table, checkout: Checkout, name: string, opened: readonly Opened[]): void {
   table.row({
     case: `open: ${name}`,
-    store: checkout === null ? 'highwater/log' : 'other checkout',
+    store: checkout ?? 'highwater/log',
     segments: opened[0]?.segments ?? 0,
     'verified, MiB': (median(opened.map((each) => each.verifiedBytes)) / 1024 ** 2).toFixed(1),
     ms: median(opened.map(({ ms }) => ms)).toFixed(1),

@@ -28,7 +28,7 @@ export async function produceCase(
     await startFloor(flush ? 'sync' : 'write'),
   ]
   if (!flush) servers.push(await startFloor('echo'))
-  if (against !== null) servers.push(await startHighwater(settings, 'other checkout', against))
+  for (const folder of against) servers.push(await startHighwater(settings, folder, folder))
   if (options.apache) {
     servers.push(
       await startApache(flush ? { ...RETENTION, 'log.flush.interval.messages': '1' } : RETENTION),

@@ -20,8 +20,9 @@ export async function recoveryCase(table: Table, options: BenchOptions): Promise
   const { against } = options
   for (const [mode, settings] of MODES) {
     await killed(table, await startHighwater(settings, `Highwater, ${mode}`), options)
-    if (against === null) continue
-    await killed(table, await startHighwater(settings, `other checkout, ${mode}`, against), options)
+    for (const folder of against) {
+      await killed(table, await startHighwater(settings, `${folder}, ${mode}`, folder), options)
+    }
   }
   if (options.apache) await killed(table, await startApache(), options)
 }

@@ -3,8 +3,8 @@ export interface BenchOptions {
   readonly apache: boolean
   /** The libraries that the embedded log is compared with are installed and run beside. */
   readonly peers: boolean
-  /** Folder of another checkout, which is built: its node takes part in produce and flush. Null: none. */
-  readonly against: string | null
+  /** Folders of other, built checkouts to compare with. Their rows have the folder as a name. */
+  readonly against: readonly string[]
   readonly rounds: number
   /** Of one run of one load. */
   readonly durationMs: number
