@@ -33,6 +33,19 @@ describe('what is compacted when', () => {
   )
 
   scenario(
+    'a batch of thousands of records keeps the newest of each key',
+    async (rig) => {
+      const pairs = Array.from({ length: 3000 }, (_, offset) => `${offset % 2000}=${offset}`)
+      rig.tune({ mapBytes: 1_000_000 })
+      rig.segment(pairs.join(' '))
+      await rig.sleep()
+      const newest = pairs.map((pair, offset) => `${offset}:${pair}`).slice(1000)
+      expect(await rig.text()).toBe(newest.join(' '))
+    },
+    { segmentBytes: 1_000_000 },
+  )
+
+  scenario(
     'a log waits for min.cleanable.dirty.ratio, or for max.compaction.lag.ms',
     async (rig) => {
       rig.segment('a=1', 'b=1')

@@ -15,15 +15,19 @@ test.each([0, 100])('keys with a prefix of %d bytes stay apart until the map is 
     key.writeDoubleBE(Math.sqrt(index), 1 + prefix)
     return [key, 1, prefix + 8]
   }
+  const put = (index: number, offset: number): boolean => {
+    const [bytes, start, length] = keyOf(index)
+    return map.putAll(bytes, [{ start, length, offset }]) === undefined
+  }
   let count = 0
-  while (map.put(...keyOf(count), 2 ** 40 + count)) count += 1
+  while (put(count, 2 ** 40 + count)) count += 1
   expect(count).toBe(prefix === 0 ? 235_929 : 51_336)
   let wrong = 0
   for (let index = 0; index < count; index++) {
     if (map.get(...keyOf(index)) !== 2 ** 40 + index) wrong += 1
   }
   expect([wrong, map.get(...keyOf(count))]).toEqual([0, -1])
-  expect([map.put(...keyOf(0), 7), map.get(...keyOf(0))]).toEqual([true, 7])
+  expect([put(0, 7), map.get(...keyOf(0))]).toEqual([true, 7])
 })
 
 test('the set of newest offsets agrees with the keys, also when newer records lie beyond it', () => {
@@ -33,12 +37,21 @@ test('the set of newest offsets agrees with the keys, also when newer records li
     key: Buffer.of((index * index) % 97),
     offset: offsetMin + index,
   }))
-  for (const { key, offset } of records) map.put(key, 0, 1, offset)
+  const keys = records.map(({ offset }, start) => ({ start, length: 1, offset }))
+  expect(map.putAll(Buffer.concat(records.map(({ key }) => key)), keys)).toBeUndefined()
   const covered = records.filter(({ offset }) => map.newest.covers(offset))
   expect(covered).toHaveLength(512)
   expect(covered.filter(({ offset }) => map.newest.has(offset))).toEqual(
     covered.filter(({ key, offset }) => map.get(key, 0, 1) === offset),
   )
+})
+
+test('nothing after the first key that does not fit is entered, not even a known key', () => {
+  const map = new OffsetMap({ sizeBytes: 96, loadFactor: 0.9, keysMax: 4, offsetMin: 0, seed: 1 })
+  const bytes = Buffer.from('abca')
+  const keys = [0, 1, 2, 3].map((offset) => ({ start: offset, length: 1, offset }))
+  expect(map.putAll(bytes, keys)).toBe(keys[2])
+  expect(map.get(bytes, 0, 1)).toBe(0)
 })
 
 test('a round that ends before the first dirty offset gets an empty map', () => {

@@ -12,6 +12,7 @@ import type { LogState } from '../log-state.ts'
 import type { Segment } from '../segments/segment.ts'
 import { segmentsBelow } from '../write/roll.ts'
 import { OffsetMap } from './offset-map.ts'
+import type { Key } from './offset-map.ts'
 import { finalEndOf, groupSegments } from './plan.ts'
 import type { Circumstances } from './plan.ts'
 import { SegmentReader } from './reader.ts'
@@ -19,6 +20,9 @@ import type { Chunk, IoLimits } from './reader.ts'
 import { Rewrite } from './rewrite.ts'
 import { Survivors } from './survivors.ts'
 import { AbortedTransactions, OpenTransactions } from './transactions.ts'
+
+/** The map gets the keys of about this many bytes of records at a time. */
+const KEY_RUN_BYTES = 8 * 1024
 
 export interface RoundOptions extends Circumstances, IoLimits {
   /** From the plan. */
@@ -112,14 +116,13 @@ class Round {
       for (const header of headers) {
         if (isControl(header) || this.#aborted.includes(header)) continue
         const records = new BatchFilter(buffer, header)
-        while (records.next()) {
-          const { offset, bytes } = records
-          const { keyStart, keyLength, valueLength } = records.record
-          if (reader.mustPause(keyLength + valueLength)) await reader.pause()
-          if (offset < dirtyStart || keyLength < 0) continue
-          if (map.put(bytes, keyStart, keyLength, offset)) continue
-          if (!map.isEmpty) return offset
-          const message = `The key at offset ${offset} has ${keyLength} bytes, too many for log.cleaner.dedupe.buffer.size`
+        while (records.hasNext) {
+          const start = records.record.end
+          const refused = map.putAll(records.bytes, nextKeys(records, dirtyStart))
+          if (reader.mustPause(records.record.end - start)) await reader.pause()
+          if (refused === undefined) continue
+          if (!map.isEmpty) return refused.offset
+          const message = `The key at offset ${refused.offset} has ${refused.length} bytes, too many for log.cleaner.dedupe.buffer.size`
           throw new LogError('TOO_LARGE', message)
         }
       }
@@ -176,4 +179,17 @@ class Round {
     if (open.firstOffset >= offsetEnd) return
     throw new LogError('UNREADABLE', `The transaction at offset ${open.firstOffset} has no marker`)
   }
+}
+
+/** Steps through the next few records, and returns the keys of those from `offsetMin` on. */
+function nextKeys(records: BatchFilter, offsetMin: number): Key[] {
+  const { record } = records
+  const end = record.end + KEY_RUN_BYTES
+  const keys: Key[] = []
+  while (record.end < end && records.next()) {
+    const { offset } = records
+    const { keyStart: start, keyLength: length } = record
+    if (offset >= offsetMin && length >= 0) keys.push({ start, length, offset })
+  }
+  return keys
 }

@@ -53,6 +53,10 @@ export class BatchFilter {
     return this.#header.baseOffset + this.record.offsetDelta
   }
 
+  get hasNext(): boolean {
+    return this.#index !== this.#header.recordCount
+  }
+
   /**
    * Moves to the next record. Returns false after the last one.
    *
@@ -60,7 +64,7 @@ export class BatchFilter {
    */
   next(): boolean {
     const { record } = this
-    if (this.#index === this.#header.recordCount) return false
+    if (!this.hasNext) return false
     this.#recordStart = record.end
     if (!record.next()) throw damaged(this.#header, `in record ${this.#index} ${record.problem}`)
     this.#index += 1
