@@ -101,7 +101,8 @@ test('a user is created, gets a right, loses it, and is deleted', async () => {
   const password = /^0: (\S{32})\n/.exec(await hw('user update shop --generate'))?.[1] ?? ''
   expect(await produce(password)).toMatch(/^0/)
   expect(await hw(`acl delete ${right} --prefixed`)).toMatch(/^1.*none matches/)
-  await hw(`acl delete ${right}`)
+  const partly = await hw(`acl delete ${right} --topic misspelt`)
+  expect(partly.match(/Skipped.*/g)).toEqual(Array(3).fill(expect.stringContaining('misspelt')))
   expect((await hw('acl list --topic orders')).replaceAll(/ +/g, ' ').split('\n').slice(1)).toEqual(
     [
       'User:bob ALLOW DESCRIBE TOPIC ord PREFIXED *',

@@ -18,7 +18,7 @@ import {
 } from '../../../security/acls/index.ts'
 import type { Acl } from '../../../security/acls/index.ts'
 import { collect } from '../../collect.ts'
-import { examples, printJson, printTable, runCommand, withCommon } from '../../command-kit.ts'
+import { examples, note, printJson, printTable, runCommand, withCommon } from '../../command-kit.ts'
 import type { CommonOptions } from '../../command-kit.ts'
 import { UsageError } from '../../failure.ts'
 import { printOutcomes } from '../../outcomes.ts'
@@ -142,12 +142,17 @@ async function create(client: ClusterClient, options: AclOptions): Promise<void>
 
 async function remove(client: ClusterClient, options: AclOptions): Promise<void> {
   const { principal, ifExists, format } = options
-  const wanted = principal === undefined ? aclsOf(options) : [{ principal: principalOf(principal) }]
+  const named = principal === undefined ? aclsOf(options) : []
+  const wanted = principal === undefined ? named : [{ principal: principalOf(principal) }]
   const results = await deleteAcls(client, wanted)
   // Whoever takes a right away must learn that it is still there.
   if (results.length === 0 && !ifExists) {
     const detail = "none matches exactly; compare --host and --prefixed with 'highwater acl list'"
     throw new KafkaError(errorCodes.RESOURCE_NOT_FOUND, 'delete ACLs', detail)
+  }
+  const found = new Set(results.map(formatAcl))
+  for (const name of named.map(formatAcl)) {
+    if (!found.has(name) && !ifExists) note(`Skipped ${name}: there is no such ACL`)
   }
   printOutcomes(
     format,
