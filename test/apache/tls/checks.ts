@@ -13,6 +13,7 @@ import { eventually } from '../../harness/suite.ts'
 import type { Suite } from '../../harness/suite.ts'
 import type { ToolHost } from '../tools/tool-host.ts'
 import { Tools } from '../tools/tools.ts'
+import { opensslChecks } from './openssl.ts'
 import { comparePrincipals } from './principals.ts'
 
 /** JKS, today's PKCS12, and the PKCS12 of Java 8. */
@@ -23,6 +24,7 @@ export async function tlsChecks(suite: Suite, host: ToolHost): Promise<void> {
     "security trap 5: subjects and mapping rules give Java's users",
     comparePrincipals,
   )
+  await opensslChecks(suite)
   const folder = temporaryFolder('stores')
   if (!(await suite.attempt('keytool makes stores', () => makeStores(folder)))) return
   for (const format of FORMATS) {
