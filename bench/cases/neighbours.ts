@@ -6,6 +6,7 @@ import { pathToFileURL } from 'node:url'
 import { Child, freePorts, temporaryFolder } from '../../test/harness/processes.ts'
 import { issue, makeCa, storeFiles } from '../../test/unit/tls/pki.ts'
 import type { Misbehaviour, Plan } from '../lib/bad-clients.ts'
+import { median } from '../lib/figures.ts'
 import { makeBatch, produceFrame } from '../lib/frames.ts'
 import { makeTopic, produceErrorCode } from '../lib/loads.ts'
 import type { BenchOptions } from '../lib/options.ts'
@@ -24,7 +25,13 @@ const KINDS: readonly Misbehaviour[] = [
   'oversized SASL frames',
 ]
 
-export async function neighboursCase(table: Table, { durationMs }: BenchOptions): Promise<void> {
+/** From a quantile to its latency in ms. */
+type Quantiles = (quantile: number) => number
+
+export async function neighboursCase(
+  table: Table,
+  { durationMs, rounds }: BenchOptions,
+): Promise<void> {
   const ca = makeCa('ca')
   const [plainPort = 0, sslPort = 0, saslPort = 0] = await freePorts(3)
   const { settings, token } = saslSetup()
@@ -36,7 +43,11 @@ export async function neighboursCase(table: Table, { durationMs }: BenchOptions)
     ...settings,
   })
   const stranger = issue(makeCa('other'), 'CN=stranger')
-  const measure = () => latencies(sslPort, ca.certificate, durationMs)
+  const measure = async (): Promise<Quantiles> => {
+    const runs: Quantiles[] = []
+    while (runs.length < rounds) runs.push(await latencies(sslPort, ca.certificate, durationMs))
+    return (quantile) => median(runs.map((run) => run(quantile)))
+  }
   try {
     await makeTopic(plainPort, 'good')
     await measure()
@@ -74,8 +85,8 @@ export async function neighboursCase(table: Table, { durationMs }: BenchOptions)
   }
 }
 
-/** Produces 1 KiB records over TLS, one at a time. Returns a function from quantile to ms. */
-async function latencies(port: number, ca: string, durationMs: number) {
+/** Produces 1 KiB records over TLS, one at a time. */
+async function latencies(port: number, ca: string, durationMs: number): Promise<Quantiles> {
   const { batch } = makeBatch({ name: '', recordBytes: 1024, batchBytes: 1 })
   const frame = produceFrame('good', 0, batch)
   const times: number[] = []
@@ -96,7 +107,7 @@ async function latencies(port: number, ca: string, durationMs: number) {
     },
   })
   times.sort((a, b) => a - b)
-  return (quantile: number): number => times[Math.floor(quantile * times.length)] ?? NaN
+  return (quantile) => times[Math.floor(quantile * times.length)] ?? NaN
 }
 
 /** The token has a valid signature and the wrong issuer, so the node must do all the work. */
