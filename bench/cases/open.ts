@@ -5,59 +5,59 @@ import { runOk, temporaryFolder } from '../../test/harness/processes.ts'
 import type { Opened } from '../lib/embedded-program.ts'
 import { median } from '../lib/figures.ts'
 import type { BenchOptions } from '../lib/options.ts'
+import { inTurns } from '../lib/rounds.ts'
 import type { Table } from '../lib/table.ts'
 import { embeddedProgram } from './embedded.ts'
 
 const GIB = 1024 ** 3
 const SEGMENT_BYTES = 64 * 1024 * 1024
-const OPENS = 5
+const OPENS_MIN = 5
 /** What tells a start that there is nothing to verify. */
 const SETTLED = ['.kafka_cleanshutdown', 'recovery-point-offset-checkpoint']
 
-/** The folder of another checkout; null for this one. */
-type Checkout = string | null
-
-export async function openCase(table: Table, { against }: BenchOptions): Promise<void> {
-  for (const checkout of [null, ...against]) await openAll(table, checkout)
+interface Log {
+  /** The folder of the checkout that writes and opens the log; null for this one. */
+  readonly checkout: string | null
+  readonly folder: string
 }
 
-async function openAll(table: Table, checkout: Checkout): Promise<void> {
-  const folder = join(temporaryFolder('bench'), 'data')
-  await program(checkout, 'fill', folder, GIB)
-  const verified: Opened[] = []
-  for (let round = 0; round < OPENS; round++) {
+export async function openCase(table: Table, { against, rounds }: BenchOptions): Promise<void> {
+  const logs = [null, ...against].map((checkout) => ({
+    checkout,
+    folder: join(temporaryFolder('bench'), 'data'),
+  }))
+  const measure = async (name: string, prepare?: (log: Log) => unknown): Promise<void> => {
+    const all = await inTurns(logs, Math.max(rounds, OPENS_MIN), async (log) => {
+      await prepare?.(log)
+      return JSON.parse(await program(log, 'open')) as Opened
+    })
+    for (const [log, opened] of all) row(table, log, name, opened)
+  }
+  for (const log of logs) await program(log, 'fill', GIB)
+  await measure('crash, 1 GiB to verify', ({ folder }) => {
     for (const name of SETTLED) rmSync(join(folder, name), { force: true })
-    verified.push(await open(checkout, folder))
+  })
+  for (const gib of [1, 64]) {
+    for (const log of logs) await makeSparse(log, gib)
+    await measure(`${gib} GiB (sparse), clean stop`)
+    await measure(`${gib} GiB (sparse), crash with little unsettled`, (log) =>
+      program(log, 'crash'),
+    )
   }
-  const verifiedBytes = median(verified.map((opened) => opened.verifiedBytes))
-  row(table, checkout, `crash, ${(verifiedBytes / GIB).toFixed(2)} GiB to verify`, verified)
-
-  for (const gib of [1, 64]) await openLarge(table, checkout, gib)
-  rmSync(folder, { recursive: true })
+  for (const { folder } of logs) rmSync(folder, { recursive: true })
 }
 
-/** A log of small segments that are made to look as large as segments are: nothing in their holes may be read. */
-async function openLarge(table: Table, checkout: Checkout, gib: number): Promise<void> {
-  const folder = join(temporaryFolder('bench'), 'data')
-  const segments = (gib * GIB) / SEGMENT_BYTES
-  await program(checkout, 'segments', folder, segments)
-  const partition = join(folder, 'log-0')
-  const logs = readdirSync(partition).filter((name) => name.endsWith('.log'))
+/** Replaces the log by small segments that look full. Opening must read nothing in their holes. */
+async function makeSparse(log: Log, gib: number): Promise<void> {
+  rmSync(log.folder, { recursive: true })
+  await program(log, 'segments', (gib * GIB) / SEGMENT_BYTES)
+  const partition = join(log.folder, 'log-0')
+  const names = readdirSync(partition).filter((name) => name.endsWith('.log'))
   // Not the last one: it is written to.
-  for (const name of logs.sort().slice(0, -1)) truncateSync(join(partition, name), SEGMENT_BYTES)
-  const clean: Opened[] = []
-  const crashed: Opened[] = []
-  for (let round = 0; round < OPENS; round++) {
-    clean.push(await open(checkout, folder))
-    await program(checkout, 'crash', folder)
-    crashed.push(await open(checkout, folder))
-  }
-  row(table, checkout, `${gib} GiB (sparse), clean stop`, clean)
-  row(table, checkout, `${gib} GiB (sparse), crash with little unsettled`, crashed)
-  rmSync(folder, { recursive: true })
+  for (const name of names.sort().slice(0, -1)) truncateSync(join(partition, name), SEGMENT_BYTES)
 }
 
-function row(table: Table, checkout: Checkout, name: string, opened: readonly Opened[]): void {
+function row(table: Table, { checkout }: Log, name: string, opened: readonly Opened[]): void {
   table.row({
     case: `open: ${name}`,
     store: checkout ?? 'highwater/log',
@@ -67,14 +67,16 @@ function row(table: Table, checkout: Checkout, name: string, opened: readonly Op
   })
 }
 
-async function open(checkout: Checkout, folder: string): Promise<Opened> {
-  return JSON.parse(await program(checkout, 'open', folder)) as Opened
-}
-
 async function program(
-  checkout: Checkout,
-  ...args: ReadonlyArray<string | number>
+  { checkout, folder }: Log,
+  verb: string,
+  ...args: readonly number[]
 ): Promise<string> {
-  const { stdout } = await runOk(process.execPath, [embeddedProgram(checkout), ...args.map(String)])
+  const { stdout } = await runOk(process.execPath, [
+    embeddedProgram(checkout),
+    verb,
+    folder,
+    ...args.map(String),
+  ])
   return stdout.trim().split('\n').at(-1) ?? ''
 }

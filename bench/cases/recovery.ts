@@ -2,10 +2,12 @@
 import { readdir, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { median } from '../lib/figures.ts'
 import { LOADS, makeTopic, produceLoad } from '../lib/loads.ts'
 import type { Load } from '../lib/frames.ts'
 import type { BenchOptions } from '../lib/options.ts'
 import { msToFirstProduce } from '../lib/probe.ts'
+import { inTurns } from '../lib/rounds.ts'
 import { startApache, startHighwater } from '../lib/servers.ts'
 import type { Node } from '../lib/servers.ts'
 import type { Table } from '../lib/table.ts'
@@ -17,17 +19,30 @@ const MODES = [
 ] as const
 
 export async function recoveryCase(table: Table, options: BenchOptions): Promise<void> {
-  const { against } = options
-  for (const [mode, settings] of MODES) {
-    await killed(table, await startHighwater(settings, `Highwater, ${mode}`), options)
-    for (const folder of against) {
-      await killed(table, await startHighwater(settings, `${folder}, ${mode}`, folder), options)
-    }
+  const servers = MODES.flatMap(([mode, settings]) =>
+    [undefined, ...options.against].map((folder) => {
+      const name = `${folder ?? 'Highwater'}, ${mode}`
+      return { name, start: () => startHighwater(settings, name, folder) }
+    }),
+  )
+  if (options.apache) servers.push({ name: 'Apache Kafka', start: () => startApache() })
+  const all = await inTurns(servers, options.rounds, async ({ start }) =>
+    killed(await start(), options),
+  )
+  for (const [{ name }, runs] of all) {
+    table.row({
+      case: 'kill -9 under load',
+      server: name,
+      'log GB': (median(runs.map(({ logBytes }) => logBytes)) / 1e9).toFixed(2),
+      'exec to first acknowledged produce, ms': Math.round(median(runs.map(({ ms }) => ms))),
+    })
   }
-  if (options.apache) await killed(table, await startApache(), options)
 }
 
-async function killed(table: Table, node: Node, { durationMs }: BenchOptions): Promise<void> {
+async function killed(
+  node: Node,
+  { durationMs }: BenchOptions,
+): Promise<{ logBytes: number; ms: number }> {
   try {
     await makeTopic(node.port, 'bench')
     const lengthMs = durationMs * 4
@@ -36,13 +51,7 @@ async function killed(table: Table, node: Node, { durationMs }: BenchOptions): P
     await node.kill()
     await load
     const logBytes = await sizeOf(node.folder)
-    const recoveredMs = await msToFirstProduce(node, 'bench', 180_000)
-    table.row({
-      case: 'kill -9 under load',
-      server: node.name,
-      'log GB': (logBytes / 1e9).toFixed(2),
-      'exec to first acknowledged produce, ms': Math.round(recoveredMs),
-    })
+    return { logBytes, ms: await msToFirstProduce(node, 'bench', 180_000) }
   } finally {
     await node.stop()
   }

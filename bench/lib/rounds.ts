@@ -32,17 +32,27 @@ export interface Contest<S extends Contender> {
   readonly run: (server: S) => Promise<Run>
 }
 
-/** Runs the load on each server in turn, A B B A, so that drift hits all alike, and reports the medians. */
+/** Runs the contenders in turn, A B B A, so that drift hits all alike. Returns the results of each. */
+export async function inTurns<C, R>(
+  contenders: readonly C[],
+  rounds: number,
+  run: (contender: C) => Promise<R>,
+): Promise<Map<C, R[]>> {
+  const all = new Map<C, R[]>(contenders.map((contender) => [contender, []]))
+  for (let round = 0; round < rounds; round++) {
+    for (const contender of round % 2 === 0 ? contenders : contenders.toReversed()) {
+      all.get(contender)?.push(await run(contender))
+    }
+  }
+  return all
+}
+
+/** Runs the load on each server in turn, and reports the medians. */
 export async function compare<S extends Contender>(
   table: Table,
   { name, servers, rounds, run }: Contest<S>,
 ): Promise<void> {
-  const all = new Map<S, Measured[]>(servers.map((server) => [server, []]))
-  for (let round = 0; round < rounds; round++) {
-    for (const server of round % 2 === 0 ? servers : servers.toReversed()) {
-      all.get(server)?.push(await measure(server, run))
-    }
-  }
+  const all = await inTurns(servers, rounds, (server) => measure(server, run))
   const [ours] = servers
   for (const server of servers) {
     const of = (key: keyof Measured): number => median((all.get(server) ?? []).map((m) => m[key]))
