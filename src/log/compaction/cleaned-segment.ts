@@ -98,8 +98,7 @@ export class CleanedSegment {
     const parts = this.#pending
       .splice(0)
       .map(({ buffer, start, end }) => buffer.subarray(start, end))
-    const bytes = parts.length === 1 ? parts : [Buffer.concat(parts)]
-    await this.#openFile.writeLater(bytes, this.#writtenBytes)
+    await this.#openFile.writeLater(parts, this.#writtenBytes)
     this.#writtenBytes = this.sizeBytes
     if (this.sizeBytes - this.#syncedBytes >= UNSYNCED_BYTES_MAX) await this.#sync()
   }

@@ -95,13 +95,11 @@ export class BatchFilter {
    */
   async build(horizonMs: number | null): Promise<Buffer> {
     const header = this.#header
-    let records = this.#keptRecords()
-    if (horizonMs !== null) {
-      records = shiftTimestamps(records, this.keptCount, header.baseTimestamp - horizonMs)
-    }
-    const body = await compressLater(codecOf(header) ?? 'uncompressed', records)
-    const batch = copyHeader(this.#buffer, header, this.keptCount, body.length)
-    body.copy(batch, BATCH_HEADER_SIZE)
+    const keepsBytes = horizonMs === null && codecOf(header) === 'uncompressed'
+    const body = keepsBytes ? null : await this.#encodeKept(horizonMs)
+    const batch = copyHeader(this.#buffer, header, this.keptCount, body?.length ?? this.#keptBytes)
+    if (body === null) this.#copyKept(batch.subarray(BATCH_HEADER_SIZE))
+    else body.copy(batch, BATCH_HEADER_SIZE)
     if (horizonMs !== null) {
       batch.writeInt16BE(header.attributes | DELETE_HORIZON_BIT, AT.attributes)
       writeInt64(batch, horizonMs, AT.baseTimestamp)
@@ -113,15 +111,26 @@ export class BatchFilter {
     return batch
   }
 
-  #keptRecords(): Buffer {
+  #encodeKept(horizonMs: number | null): Promise<Buffer> {
+    const header = this.#header
+    let records =
+      this.#runs.length === 2
+        ? this.bytes.subarray(...this.#runs)
+        : this.#copyKept(Buffer.allocUnsafe(this.#keptBytes))
+    if (horizonMs !== null) {
+      records = shiftTimestamps(records, this.keptCount, header.baseTimestamp - horizonMs)
+    }
+    return compressLater(codecOf(header) ?? 'uncompressed', records)
+  }
+
+  /** Fills `target` with the kept records, and returns it. */
+  #copyKept(target: Buffer): Buffer {
     const runs = this.#runs
-    if (runs.length === 2) return this.bytes.subarray(runs[0], runs[1])
-    const records = Buffer.allocUnsafe(this.#keptBytes)
     let position = 0
     for (let index = 0; index < runs.length; index += 2) {
-      position += this.bytes.copy(records, position, runs[index], runs[index + 1])
+      position += this.bytes.copy(target, position, runs[index], runs[index + 1])
     }
-    return records
+    return target
   }
 }
 
