@@ -3,6 +3,7 @@
  * must refuse. Each tries again when its connection closes. It prints one line per refusal.
  */
 import { once } from 'node:events'
+import { existsSync, writeFileSync } from 'node:fs'
 import { connect } from 'node:net'
 import type { Socket } from 'node:net'
 import { connect as connectTls, createSecureContext } from 'node:tls'
@@ -87,6 +88,8 @@ function tryAgainAndAgain(): Socket {
   })
 }
 
+// Linux compares priorities only within a session, so lower that of this program's own session too.
+if (existsSync('/proc/self/autogroup')) writeFileSync('/proc/self/autogroup', '19')
 setTimeout(() => process.exit(), LIFETIME_MS)
 for (let count = 0; count < CLIENTS; count++) await once(tryAgainAndAgain(), 'connect')
 console.log('started')
