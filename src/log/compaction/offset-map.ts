@@ -18,7 +18,10 @@ const NEWEST_SHARE = 1 / 64
 const SIZE_BYTES_MAX = 2 ** 31
 /** Up to this length a loop is faster than a call into Buffer's native code. */
 const SHORT_KEY_BYTES = 64
-const PREFETCHED = new Uint8Array(1)
+/** {@link OffsetMap.putAll} works on this many keys at a time, in the two scratch arrays. */
+const GROUP_KEYS = 64
+const HASHES = new Int32Array(GROUP_KEYS)
+const PREFETCHED = new Int32Array(GROUP_KEYS)
 
 /** Where a record's key lies in a buffer, and the offset of that record. */
 export interface Key {
@@ -82,19 +85,37 @@ export class OffsetMap {
 
   /** Sets the offsets of the keys, in order. Stops at a new key that does not fit, and returns it. */
   putAll(bytes: Buffer, keys: readonly Key[]): Key | undefined {
-    const hashes = keys.map(({ start, length }) => hashOf(bytes, start, length, this.#seed))
-    this.#prefetch(hashes)
-    return keys.find((key, index) => !this.#put(bytes, key, hashes[index] as number))
+    for (let first = 0; first < keys.length; first += GROUP_KEYS) {
+      const count = Math.min(GROUP_KEYS, keys.length - first)
+      for (let i = 0; i < count; i++) {
+        const { start, length } = keys[first + i] as Key
+        HASHES[i] = hashOf(bytes, start, length, this.#seed)
+      }
+      this.#prefetch(count)
+      for (let i = 0; i < count; i++) {
+        const key = keys[first + i] as Key
+        if (!this.#put(bytes, key, HASHES[i] as number)) return key
+      }
+    }
+    return undefined
   }
 
   /**
-   * Reads each key's slot and entry, only to bring them into the processor's cache. In these short
-   * loops the processor waits for many reads at once, which halves the time to fill the map.
+   * Reads the slot and the entry for each hash, only to bring them into the processor's cache. In
+   * such short loops the processor waits for many reads at once, which halves the time to fill the map.
    */
-  #prefetch(hashes: readonly number[]): void {
-    const positions = hashes.map((hash) => this.#slots[this.#firstSlotOf(hash) + 1] as number)
-    // V8 would remove a read whose value goes nowhere.
-    for (const at of positions) PREFETCHED[0] = this.#entries[at] as number
+  #prefetch(count: number): void {
+    const slots = this.#slots
+    const entries = this.#entries
+    for (let i = 0; i < count; i++) {
+      PREFETCHED[i] = slots[this.#firstSlotOf(HASHES[i] as number) + 1] as number
+    }
+    for (let i = 0; i < count; i++) {
+      const at = PREFETCHED[i] as number
+      const header = Math.max(0, at - ENTRY_HEADER_BYTES)
+      // V8 would remove a read whose value goes nowhere.
+      PREFETCHED[i] = (entries[header] as number) + (entries[at] as number)
+    }
   }
 
   #put(bytes: Buffer, { start, length, offset }: Key, hash: number): boolean {
