@@ -2,15 +2,16 @@ import { expect, test } from 'vitest'
 import { World } from '../../../sim/index.ts'
 import { HandshakePacer } from './handshake-pacer.ts'
 
-test('addresses take turns, and only the one whose handshakes fail is slowed down', async () => {
+test('addresses take turns, and only those whose handshakes fail are slowed down', async () => {
   const world = new World({ seed: 1 })
   const pacer = new HandshakePacer(world.machine('a').process('node').io.clock)
   const started: string[] = []
-  for (const host of ['bad', 'good']) {
+  for (const host of ['bad', 'good', 'worse']) {
     for (let count = 0; count < 500; count++) {
       pacer.wait(host, () => {
         started.push(host)
         if (host === 'good') pacer.refund(host)
+        if (host === 'worse') pacer.charge(host, 3)
       })
     }
   }
@@ -18,8 +19,9 @@ test('addresses take turns, and only the one whose handshakes fail is slowed dow
   pacer.wait('gone', cancelled)
   pacer.cancel('gone', cancelled)
   await world.run({ forMs: 2_000 })
-  expect(started.slice(0, 4)).toEqual(['bad', 'good', 'bad', 'good'])
+  expect(started.slice(0, 4)).toEqual(['bad', 'good', 'worse', 'bad'])
   expect(started.filter((host) => host === 'good')).toHaveLength(500)
   // A burst of 100, then 20 a second.
   expect(started.filter((host) => host === 'bad').length).toBeCloseTo(140, -1)
+  expect(started.filter((host) => host === 'worse').length).toBeCloseTo(140 / 4, -1)
 })

@@ -35,9 +35,9 @@ export class HandshakePacer {
     if (queue?.size === 0) this.#waiting.delete(host)
   }
 
-  charge(host: string): void {
+  charge(host: string, handshakes = 1): void {
     // The cap lets an address recover within seconds after it has stopped failing.
-    this.#setDebt(host, Math.min(this.#debtMs(host) + COST_MS, 2 * BURST * COST_MS))
+    this.#setDebt(host, Math.min(this.#debtMs(host) + handshakes * COST_MS, 2 * BURST * COST_MS))
   }
 
   /** A successful handshake is free. */

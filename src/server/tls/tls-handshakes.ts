@@ -6,6 +6,8 @@ import { HandshakePacer } from './handshake-pacer.ts'
 
 const HANDSHAKE_MS_MAX = 10_000
 const LOG_EVERY_MS = 60_000
+/** A refused renegotiation has cost two slow TLS 1.2 handshakes, so it counts as this many. */
+const VIOLATION_HANDSHAKES = 4
 
 export interface ListenerTls {
   /** The current value. It changes when certificates are replaced. */
@@ -81,7 +83,7 @@ export class TlsHandshakes {
       onFailure: (failure) => this.#drop(peer, failure),
       onSecure: (connection) => this.#finish(peer, connection, acceptedMs),
       onViolation: (failure) => {
-        this.pacer.charge(host)
+        this.pacer.charge(host, VIOLATION_HANDSHAKES)
         this.#report(peer, failure)
       },
     })
