@@ -12,7 +12,7 @@ import { NodeConnection } from '../../src/rpc/index.ts'
 import { readClientSecurity } from '../../src/security/index.ts'
 import { readTokenCheck } from '../../src/security/sasl/oauth/token-check.ts'
 import { startInProcess } from '../harness/in-process-node.ts'
-import { temporaryFolder } from '../harness/processes.ts'
+import { freePorts, temporaryFolder } from '../harness/processes.ts'
 import { RawClient } from '../harness/sasl/raw-client.ts'
 
 const NOW_SECONDS = 2_000_000_000
@@ -174,4 +174,57 @@ test('our client logs in with a token from the client credentials grant, or from
   await expect(fromFile()).rejects.toThrow('invalid_token')
   fileWith('token', `${await tokenOf()}\n`)
   expect((await fromFile()).isClosed).toBe(false)
+})
+
+test('nodes log in to each other with tokens, and the console takes them too', async () => {
+  const [quorum, http] = await freePorts(2)
+  const provider = await startProvider(
+    JSON.stringify({ access_token: await tokenOf(), expires_in: 600 }),
+  )
+  const jaas = 'OAuthBearerLoginModule required clientId=node clientSecret=s;'
+  const shared = {
+    'controller.quorum.voters': `1@127.0.0.1:${quorum}`,
+    'controller.listener.names': 'CONTROLLER',
+    'inter.broker.listener.name': 'IN',
+    'listener.security.protocol.map': 'IN:SASL_PLAINTEXT,CONTROLLER:SASL_PLAINTEXT',
+    'sasl.enabled.mechanisms': 'OAUTHBEARER',
+    'sasl.mechanism.controller.protocol': 'OAUTHBEARER',
+    'sasl.mechanism.inter.broker.protocol': 'OAUTHBEARER',
+    'listener.name.in.oauthbearer.sasl.jaas.config': jaas,
+    'listener.name.controller.oauthbearer.sasl.jaas.config': jaas,
+    'sasl.oauthbearer.token.endpoint.url': provider.url,
+    [JWKS]: fileWith('node-keys', await keySetOf('old')),
+    'sasl.oauthbearer.expected.audience': 'kafka',
+    'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
+    'super.users': 'User:ada',
+  }
+  for (const own of [
+    {
+      'node.id': '1',
+      'process.roles': 'controller',
+      listeners: `CONTROLLER://127.0.0.1:${quorum}`,
+      'http.listener': '',
+    },
+    {
+      'node.id': '2',
+      'process.roles': 'broker',
+      listeners: 'IN://127.0.0.1:0',
+      'http.listener': `127.0.0.1:${http}`,
+    },
+  ]) {
+    // The broker is ready only after the controller has let it register.
+    const started = await startInProcess(
+      { ...shared, ...own },
+      { clock, clusterId: 'MkU3OEVBNTcwNTJENDM2Qk' },
+    )
+    onTestFinished(() => started.stop())
+  }
+  expect(provider.requests).toContain(`Basic ${btoa('node:s')} grant_type=client_credentials`)
+  const statusWith = async (claims: object): Promise<number> => {
+    const headers = { Authorization: `Bearer ${await tokenOf(claims)}` }
+    return (await fetch(`http://127.0.0.1:${http}/`, { headers })).status
+  }
+  expect(await Promise.all([{}, { sub: 'bob' }, { aud: 'shop' }].map(statusWith))).toEqual([
+    200, 403, 401,
+  ])
 })
