@@ -1,4 +1,5 @@
 import { present } from '../../src/base/index.ts'
+import type { Disk } from '../../src/io/index.ts'
 import { LogManager } from '../../src/log/index.ts'
 import type { FetchBatches, PartitionLog } from '../../src/log/index.ts'
 import { readBatchHeader } from '../../src/records/index.ts'
@@ -15,6 +16,8 @@ export class Replica {
   readonly machine: Machine
   starts = 0
   isFullyReplicated = true
+  /** A start found the log in no checkpoint. Recovery then keeps what it cuts off as a stray. */
+  mayHaveStrays = false
   settings: ReplicaSettings
   #process: SimProcess | undefined
   #opened: { manager: LogManager; log: PartitionLog } | undefined
@@ -43,6 +46,7 @@ export class Replica {
     if (!this.machine.isOn) this.machine.powerOn()
     return new Promise((resolve) => {
       this.#process = this.machine.start(`log ${this.starts++}`, async ({ io }) => {
+        this.mayHaveStrays ||= isFoundWithoutCheckpoint(io.disk)
         const manager = await LogManager.open(io, {
           dirs: [LOG_DIR],
           clusterId: 'c',
@@ -97,4 +101,10 @@ export class Replica {
     }
     log.highWatermark = log.logEnd
   }
+}
+
+function isFoundWithoutCheckpoint(disk: Disk): boolean {
+  if (!disk.exists(`${LOG_DIR}/t-0`)) return false
+  const checkpoint = disk.readFile(`${LOG_DIR}/recovery-point-offset-checkpoint`)
+  return !checkpoint.includes('\nt 0 ')
 }

@@ -212,7 +212,9 @@ class CompactionRun {
       totals,
     )) {
       // A power cut may tear an unflushed snapshot. The log removes it when it next reads it.
-      if (!file.endsWith('.snapshot')) throw new Violation('layout', `${file}: ${message}`)
+      if (file.endsWith('.snapshot')) continue
+      if (file.endsWith('-stray') && replica.mayHaveStrays) continue
+      throw new Violation('layout', `${file}: ${message}`)
     }
   }
 
