@@ -9,6 +9,7 @@ import { median } from '../lib/figures.ts'
 import { makeBatch, produceFrame } from '../lib/frames.ts'
 import type { BenchOptions } from '../lib/options.ts'
 import { pump } from '../lib/pump.ts'
+import { ratioText } from '../lib/ratio.ts'
 import { createTopic, startApache, startHighwater } from '../lib/servers.ts'
 import type { Server } from '../lib/servers.ts'
 import type { Table } from '../lib/table.ts'
@@ -96,18 +97,16 @@ async function contest(
     }
   }
   rmSync(folder, { recursive: true, force: true })
-  const floor = median(raw)
-  table.row({
-    case: name,
-    server: 'floor: bare fdatasync',
-    'commits/s': Math.round(floor),
-    'of floor': 1,
-  })
-  for (const server of servers) {
-    const rate = median(rates.get(server) ?? [])
-    const ratio = (rate / floor).toFixed(2)
-    table.row({ case: name, server: server.name, 'commits/s': Math.round(rate), 'of floor': ratio })
-  }
+  const [ours = []] = rates.values()
+  const row = (server: string, theirs: readonly number[]): void =>
+    table.row({
+      case: name,
+      server,
+      'commits/s': Math.round(median(theirs)),
+      'Highwater to it': ratioText(ours, theirs),
+    })
+  row('floor: bare fdatasync', raw)
+  for (const [server, theirs] of rates) row(server.name, theirs)
 }
 
 function topicOf(partitions: number): string {

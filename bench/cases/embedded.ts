@@ -6,6 +6,7 @@ import type { Appended } from '../lib/embedded-program.ts'
 import { median } from '../lib/figures.ts'
 import type { BenchOptions } from '../lib/options.ts'
 import { installPeers } from '../lib/peers.ts'
+import { ratioText } from '../lib/ratio.ts'
 import { ownStores, peerStores } from '../lib/stores.ts'
 import type { Table } from '../lib/table.ts'
 
@@ -76,11 +77,7 @@ async function compareStores(
           ? median(runs.map(({ cpuSeconds, records }) => (cpuSeconds / records) * 1e6)).toFixed(1)
           : '',
       'highwater/log to it':
-        reason === undefined
-          ? median(runs.map((run, round) => rateOf(ours[round] as Appended) / rateOf(run))).toFixed(
-              2,
-            )
-          : '',
+        reason === undefined ? ratioText(ours.map(rateOf), runs.map(rateOf)) : '',
     })
   }
 }

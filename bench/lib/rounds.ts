@@ -1,6 +1,7 @@
 /** Several servers, or clusters, under one load, in turn, and their figures side by side. */
 import { runOk } from '../../test/harness/processes.ts'
 import { cpuSecondsOf, median } from './figures.ts'
+import { ratioText } from './ratio.ts'
 import type { Table } from './table.ts'
 
 /** What one run moved. */
@@ -53,15 +54,14 @@ export async function compare<S extends Contender>(
   { name, servers, rounds, run }: Contest<S>,
 ): Promise<void> {
   const all = await inTurns(servers, rounds, (server) => measure(server, run))
-  const [ours] = servers
-  for (const server of servers) {
-    const of = (key: keyof Measured): number => median((all.get(server) ?? []).map((m) => m[key]))
-    // Rounds pair up what ran close together.
-    const ratio = (key: keyof Measured): string => {
-      const base = all.get(ours as S) ?? []
-      const ratios = (all.get(server) ?? []).map((m, round) => (base[round]?.[key] ?? NaN) / m[key])
-      return median(ratios).toFixed(2)
-    }
+  const [ours = []] = all.values()
+  for (const [server, runs] of all) {
+    const of = (key: keyof Measured): number => median(runs.map((each) => each[key]))
+    const ratio = (key: keyof Measured): string =>
+      ratioText(
+        ours.map((each) => each[key]),
+        runs.map((each) => each[key]),
+      )
     table.row({
       case: name,
       server: server.name,
