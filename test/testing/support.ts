@@ -2,22 +2,16 @@
 import { createRequire } from 'node:module'
 import type * as KafkaJs from 'kafkajs'
 import { onTestFinished } from 'vitest'
-import { startCluster } from '../../src/testing/index.ts'
 import type { ClusterOptions, TestCluster, TestClusterError } from '../../src/testing/index.ts'
+import { startTestCluster, WAIT_MS } from '../harness/test-cluster.ts'
 
 const { Kafka, logLevel } = createRequire(import.meta.url)('kafkajs') as typeof KafkaJs
 
-export const PATIENT = { timeout: 40_000, interval: 10 }
+export const PATIENT = { timeout: WAIT_MS, interval: 10 }
 
 /** Has the topic `orders` unless the options name others. */
 export async function cluster(options: ClusterOptions = {}): Promise<TestCluster> {
-  const defaults = {
-    topics: ['orders'],
-    timeoutMs: PATIENT.timeout,
-    existing: false,
-    openConnections: 'ignore',
-  } as const
-  const kafka = await startCluster({ ...defaults, ...options })
+  const kafka = await startTestCluster({ topics: ['orders'], ...options })
   onTestFinished(async () => void (await kafka.close()))
   return kafka
 }
