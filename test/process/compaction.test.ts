@@ -1,5 +1,5 @@
-/** What an operator sees of compaction on a real node. */
-import { afterAll, expect, test } from 'vitest'
+/** What an operator sees of compaction. */
+import { afterAll, expect, onTestFinished, test } from 'vitest'
 import {
   CreateTopicsRequest,
   CreateTopicsResponse,
@@ -9,9 +9,8 @@ import {
 import { buildBatch } from '../../src/records/index.ts'
 import { connectTo } from '../fuzz/good-client.ts'
 import { MAIN } from '../harness/command.ts'
-import { HighwaterNode } from '../harness/highwater.ts'
-import { Metrics } from '../harness/metrics.ts'
-import { endAllChildren, freePorts, run } from '../harness/processes.ts'
+import { endAllChildren, run } from '../harness/processes.ts'
+import { metricsOf, startTestCluster } from '../harness/test-cluster.ts'
 
 const PATIENT = { timeout: 60_000, interval: 200 }
 const CONFIGS = [
@@ -30,16 +29,11 @@ test(
   'an uncleanable partition is named everywhere, and a dynamic setting cures it',
   { timeout: 240_000 },
   async () => {
-    const [httpPort = 0] = await freePorts(1)
-    const node = await HighwaterNode.create({
-      settings: {
-        'http.listener': `127.0.0.1:${httpPort}`,
-        'log.cleaner.backoff.ms': '50',
-        'log.cleaner.dedupe.buffer.size': '2000000',
-      },
-    })
-    await node.start()
-    const client = await connectTo(Number(node.bootstrap.split(':')[1]), PATIENT.timeout)
+    const config = { 'log.cleaner.backoff.ms': 50, 'log.cleaner.dedupe.buffer.size': 2_000_000 }
+    const kafka = await startTestCluster({ brokers: 1, http: true, config })
+    onTestFinished(async () => void (await kafka.close()))
+    const broker = kafka.broker(1)
+    const client = await connectTo(broker.port, PATIENT.timeout)
     const { topics } = await client.send(CreateTopicsRequest, CreateTopicsResponse, {
       topics: [
         { name: 't', numPartitions: 1, replicationFactor: 1, assignments: [], configs: CONFIGS },
@@ -53,8 +47,8 @@ test(
       await client.send(ProduceRequest, ProduceResponse, { acks: -1, timeoutMs: 30_000, topicData })
     }
     client.close()
-    const metric = (name: string) => async () => (await Metrics.of(httpPort)).value(name)
-    const at = ['-b', node.bootstrap]
+    const metric = (name: string) => async () => (await metricsOf(broker)).value(name)
+    const at = ['-b', kafka.bootstrap]
 
     await expect.poll(metric('highwater_log_uncleanable'), PATIENT).toBe(1)
     expect(await highwater('doctor', ...at)).toContain('t-0: The key at offset 0 has 3000000 bytes')
@@ -63,6 +57,6 @@ test(
     await expect.poll(metric('kafka_log_logcleaner_cleaner_recopy_percent'), PATIENT).toBe(50)
     expect(await metric('kafka_log_logcleanermanager_uncleanable_partitions_count')()).toBe(0)
     expect(await highwater('topic', 'describe', 't', ...at)).toMatch(/last cleaned.*\n.*\dT\d.*Z/i)
-    await node.stop()
+    await broker.stop()
   },
 )

@@ -1,44 +1,45 @@
 /** Groups whose place in a log is gone, and records that retention never reaches: what the commands say of a node where that has happened. */
 import { cpSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
-import { afterAll, beforeAll, expect, it } from 'vitest'
+import { expect, it, onTestFinished } from 'vitest'
+import type { TestCluster } from '../../src/testing/index.ts'
 import { MAIN } from '../harness/command.ts'
 import { HighwaterNode } from '../harness/highwater.ts'
 import { run, temporaryFolder } from '../harness/processes.ts'
 import type { Finished } from '../harness/processes.ts'
-
-let node: HighwaterNode
-
-beforeAll(async () => {
-  node = await HighwaterNode.create({ settings: { 'group.initial.rebalance.delay.ms': '0' } })
-  await node.start()
-})
-
-afterAll(() => node.stop())
-
-function hw(args: readonly string[], stdin = ''): Promise<Finished> {
-  const env = {
-    HIGHWATER_BOOTSTRAP: node.bootstrap,
-    NODE_OPTIONS: undefined,
-  }
-  return run(process.execPath, [MAIN, ...args], { timeoutMs: 30_000, stdin, env })
-}
-
-async function json(args: readonly string[]): Promise<unknown> {
-  return JSON.parse((await hw([...args, '--format', 'json'])).stdout) as unknown
-}
+import { startTestCluster } from '../harness/test-cluster.ts'
 
 interface Doctor {
   readonly findings: readonly { readonly check: string; readonly evidence: readonly string[] }[]
   readonly unknown: readonly string[]
 }
 
-async function evidenceOf(check: string): Promise<readonly string[] | undefined> {
-  const { findings } = (await json(['doctor'])) as Doctor
-  return findings.find((finding) => finding.check === check)?.evidence
+async function oneBroker(): Promise<TestCluster> {
+  const kafka = await startTestCluster({ brokers: 1 })
+  onTestFinished(async () => void (await kafka.close()))
+  return kafka
+}
+
+/** Runs commands against one broker. */
+function commandsOn({ bootstrap }: { readonly bootstrap: string }) {
+  const env = { HIGHWATER_BOOTSTRAP: bootstrap, NODE_OPTIONS: undefined }
+  const hw = (args: readonly string[], stdin = ''): Promise<Finished> =>
+    run(process.execPath, [MAIN, ...args], { timeoutMs: 30_000, stdin, env })
+  const json = async (args: readonly string[]): Promise<unknown> =>
+    JSON.parse((await hw([...args, '--format', 'json'])).stdout) as unknown
+  const evidenceOf = async (check: string): Promise<readonly string[] | undefined> => {
+    const { findings } = (await json(['doctor'])) as Doctor
+    return findings.find((finding) => finding.check === check)?.evidence
+  }
+  return { hw, json, evidenceOf }
 }
 
 it('a partition restored from an older copy: the group stands beyond its end', async () => {
+  // This test replaces files, so it needs a real node.
+  const node = await HighwaterNode.create()
+  await node.start()
+  onTestFinished(() => node.stop())
+  const { hw, json, evidenceOf } = commandsOn(node)
   await hw(['produce', 'restored'], 'a\nb\n')
   await node.stop()
   const folder = join(node.logDir, 'restored-0')
@@ -66,6 +67,7 @@ it('a partition restored from an older copy: the group stands beyond its end', a
 })
 
 it('records that went before the group had read them', async () => {
+  const { hw, json, evidenceOf } = commandsOn(await oneBroker())
   await hw(['produce', 'trimmed'], 'a\n')
   await hw(['consume', 'trimmed', '-G', 'behind', '-e'])
   await hw(['produce', 'trimmed'], 'b\nc\nd\n')
@@ -78,6 +80,7 @@ it('records that went before the group had read them', async () => {
 })
 
 it('the doctor names records from the future', async () => {
+  const { hw, evidenceOf } = commandsOn(await oneBroker())
   await hw(['topic', 'create', 'early', '-c', 'message.timestamp.after.max.ms=9223372036854775807'])
   const year = new Date().getUTCFullYear() + 2
   const record = JSON.stringify({ value: 'x', timestamp: Date.UTC(year, 0) })

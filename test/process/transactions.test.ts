@@ -1,9 +1,7 @@
-/** The example of docs/transactions.md on a real node, and what the metrics say about it. */
+/** The example of docs/transactions.md, and what the metrics say about it. */
 import kafkajs from 'kafkajs'
 import { expect, onTestFinished, test } from 'vitest'
-import { HighwaterNode } from '../harness/highwater.ts'
-import { Metrics } from '../harness/metrics.ts'
-import { freePorts } from '../harness/processes.ts'
+import { metricsOf, startTestCluster, WAIT_MS } from '../harness/test-cluster.ts'
 
 const HOUR_MS = 3_600_000
 
@@ -11,18 +9,12 @@ test(
   'the metrics follow a transaction from its first record to its commit',
   { timeout: 120_000 },
   async () => {
-    const [httpPort = 0] = await freePorts(1)
-    const settings = {
-      'http.listener': `127.0.0.1:${httpPort}`,
-      'offsets.topic.num.partitions': '1',
-      'transaction.state.log.num.partitions': '1',
-    }
-    const node = await HighwaterNode.create({ settings })
-    await node.start()
-    onTestFinished(() => node.kill())
+    const cluster = await startTestCluster({ brokers: 1, http: true })
+    onTestFinished(async () => void (await cluster.close()))
     const kafka = new kafkajs.Kafka({
-      brokers: [node.bootstrap],
+      brokers: cluster.addresses,
       logLevel: kafkajs.logLevel.NOTHING,
+      connectionTimeout: WAIT_MS,
       retry: { retries: 20 },
     })
     const admin = kafka.admin()
@@ -38,7 +30,7 @@ test(
     await admin.createTopics({ topics: [{ topic: 'orders' }, { topic: 'invoices' }] })
     await producer.connect()
     const figures = async () => {
-      const metrics = await Metrics.of(httpPort)
+      const metrics = await metricsOf(cluster.broker(1))
       return {
         ids: metrics.value('highwater_transactional_ids'),
         ongoing: metrics.value('highwater_transactions_ongoing'),

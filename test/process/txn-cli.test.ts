@@ -10,11 +10,12 @@ import {
   TxnOffsetCommitRequest,
   TxnOffsetCommitResponse,
 } from '../../src/protocol/index.ts'
+import type { TestCluster } from '../../src/testing/index.ts'
 import { MAIN } from '../harness/command.ts'
-import { HighwaterNode } from '../harness/highwater.ts'
 import { run } from '../harness/processes.ts'
 import type { Finished } from '../harness/processes.ts'
 import { eventually } from '../harness/suite.ts'
+import { startTestCluster } from '../harness/test-cluster.ts'
 import {
   clientOf,
   createTopic,
@@ -23,23 +24,23 @@ import {
   withoutVerification,
 } from '../harness/transactions.ts'
 
-let node: HighwaterNode
+let kafka: TestCluster
 let client: ClusterClient
 
 beforeAll(async () => {
-  node = await HighwaterNode.create({ settings: { ...withoutVerification, ...eagerCleaning } })
-  await node.start()
-  client = clientOf(node.bootstrap)
+  const config = { ...withoutVerification, ...eagerCleaning }
+  kafka = await startTestCluster({ brokers: 1, config })
+  client = clientOf(kafka.bootstrap)
 })
 
 afterAll(async () => {
   await client.close()
-  await node.stop()
+  await kafka.close()
 })
 
 function hw(command: string): Promise<Finished> {
   const args = [MAIN, ...command.split(' ')]
-  return run(process.execPath, [...args, '-b', node.bootstrap], {
+  return run(process.execPath, [...args, '-b', kafka.bootstrap], {
     env: { NODE_OPTIONS: undefined },
   })
 }
