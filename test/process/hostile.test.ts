@@ -9,8 +9,9 @@ import type { Socket } from 'node:net'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
-import { errorCodes, ListOffsetsRequest, ListOffsetsResponse } from '../../src/protocol/index.ts'
+import { errorCodes } from '../../src/protocol/index.ts'
 import type { NodeConnection } from '../../src/rpc/index.ts'
+import { simulate } from '../../src/testing/index.ts'
 import { connectTo, createTopics } from '../fuzz/good-client.ts'
 import { MAIN } from '../harness/command.ts'
 import type { Settings } from '../harness/broker.ts'
@@ -145,6 +146,9 @@ function memoryOf({ child }: HighwaterNode): number {
 describe('connections', () => {
   /** ApiVersions, version 0, without a client id. */
   const GREETING = Buffer.from('0000000a0012000000000001ffff', 'hex')
+  /** ListOffsets, version 1, for no topics, and its response. */
+  const QUESTION = Buffer.from('000000120002000100000001ffffffffffff00000000', 'hex')
+  const ANSWER = '000000080000000100000000'
 
   test('of one address, and all together, are limited; who was there first stays', async () => {
     const node = await startNode({ 'max.connections': '6', 'max.connections.per.ip': '4' })
@@ -159,25 +163,29 @@ describe('connections', () => {
   })
 
   test('on which nothing happens are closed; one that is used stays', async () => {
-    const node = await startNode({ 'connections.max.idle.ms': '8000' })
-    onTestFinished(() => node.stop())
-    const startedMs = performance.now()
-    const idle = new Raw(node)
-    const client = await connectTo(portOf(node))
-    const using = setInterval(() => {
-      client
-        .send(ListOffsetsRequest, ListOffsetsResponse, { replicaId: -1, topics: [] })
-        .catch(() => {})
-    }, 300)
-    expect(await idle.closesWithin(30_000)).toBe(true)
-    expect(performance.now() - startedMs).toBeGreaterThan(7_900)
-    clearInterval(using)
-    const answer = await client.send(ListOffsetsRequest, ListOffsetsResponse, {
-      replicaId: -1,
-      topics: [],
-    })
-    expect(answer.topics).toEqual([])
-    client.close()
+    const config = { 'connections.max.idle.ms': 8_000 }
+    // `time.skip` does not age connections, but virtual time does.
+    await simulate(
+      { seed: 1, brokers: 1, config, openConnections: 'ignore' },
+      async ({ kafka, clock }) => {
+        const idle = kafka.connect().resume()
+        const used = kafka.connect()
+        let answers = ''
+        used.on('data', (chunk: Buffer) => (answers += chunk.toString('hex')))
+        const useFor = async (rounds: number): Promise<void> => {
+          for (let i = 0; i < rounds; i++) {
+            used.write(QUESTION)
+            await clock.sleep(100)
+          }
+        }
+        await useFor(79)
+        expect(idle.destroyed).toBe(false)
+        await useFor(21)
+        expect(idle.destroyed).toBe(true)
+        expect(used.destroyed).toBe(false)
+        expect(answers).toBe(ANSWER.repeat(100))
+      },
+    )
   })
 
   /** One after another, so that it is known who came first. */
@@ -333,7 +341,8 @@ describe('a full disk', () => {
   })
 })
 
-// This test comes last, so that the others run during the half minute.
+// This test comes last, so that the others run during the half minute. It needs a real node: a
+// test cluster passes only whole frames to its brokers.
 test('frames that never end are closed after half a minute, and other connections stay', async () => {
   for (const raw of slow) expect(await raw.closesWithin(40_000)).toBe(true)
   expect(await createTopics(client, [{ name: 'afterwards', partitions: 1 }])).toHaveLength(1)

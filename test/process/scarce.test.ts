@@ -35,7 +35,7 @@ test.skipIf(!isLinux)(
     const client = await connectTo(portOf(node))
     const before = await createTopic(client, 'before', 20)
     const idle = await crowd(portOf(node), 400)
-    expect(idle.filter(({ destroyed }) => destroyed).length).toBeGreaterThan(150)
+    await expect.poll(() => idle.filter(({ destroyed }) => destroyed).length).toBeGreaterThan(150)
     // For longer than the second in which the process looks at its own memory.
     for (let i = 0; i < 30; i++) {
       const answer = await produce(client, 'before', before, Buffer.from(`value ${i}`))
@@ -62,7 +62,7 @@ async function crowd(port: number, size: number): Promise<Socket[]> {
     socket.on('close', () => socket.destroy())
     return socket.resume()
   })
-  await sleep(2_000)
+  await expect.poll(() => sockets.some(({ connecting }) => connecting)).toBe(false)
   return sockets
 }
 
