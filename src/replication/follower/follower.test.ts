@@ -157,19 +157,40 @@ test('a compacted log that loses committed records is copied anew', async () => 
 })
 
 test.each([
-  [1, 5, 0],
-  [1, 2, 3],
-  [4, 5, LOG_END],
+  [1, 0, 5, 0],
+  [1, 0, 2, 3],
+  [4, 0, 5, LOG_END],
+  // The leader's log starts inside its first batch.
+  [1, 1, 5, 1],
+  [1, 1, 2, 3],
+  [4, 1, 5, LOG_END],
 ])(
-  'after %d of 4 batches of a compacted log from broker 2, broker %d is asked for offset %d',
-  async (count, leaderId, fetchOffset) => {
+  'after %d of 4 batches of a compacted log that starts at %d on broker 2, broker %d is asked for offset %d',
+  async (count, logStart, leaderId, fetchOffset) => {
     const first = await makeFollower()
     const { replica } = first
     replica.log.configure({ ...replica.log.config, cleanupCompact: true })
-    for (const { buffer } of batches.slice(0, count)) take(first, buffer)
+    if (logStart > 0) await replica.log.truncateFully(logStart)
+    for (const { buffer } of batches.slice(0, count)) {
+      take(first, buffer, logStart)
+      await first.busy
+    }
     first.stop()
     const second = new Follower(replica, { leaderId, leaderEpoch: 4, telemetry: io.telemetry })
     await second.busy
     expect(second.position().fetchOffset).toBe(fetchOffset)
   },
 )
+
+test('a copy that starts inside a batch and is complete at once survives a change of leader', async () => {
+  const first = await makeFollower()
+  const { replica } = first
+  replica.log.configure({ ...replica.log.config, cleanupCompact: true })
+  await replica.log.truncateFully(1)
+  take(first, recordsFrom(1), 1)
+  await first.busy
+  first.stop()
+  const second = new Follower(replica, { leaderId: 5, leaderEpoch: 4, telemetry: io.telemetry })
+  await second.busy
+  expect(second.position().fetchOffset).toBe(LOG_END)
+})

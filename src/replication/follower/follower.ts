@@ -192,7 +192,8 @@ export class Follower {
 
   async #prepare(): Promise<void> {
     const { log, firstCopyFrom } = this.replica
-    // The last leader may have sent records whose tombstone or marker this one has removed.
+    // An unfinished first copy starts again under another leader. The old leader may have sent a
+    // record whose tombstone or marker the new leader has already removed, and so will never send.
     if (firstCopyFrom !== null && firstCopyFrom !== this.leaderId) {
       await log.truncateFully(log.logStart)
       this.replica.firstCopyFrom = null
@@ -257,6 +258,8 @@ export class Follower {
     this.#cut(message, offset, async () => {
       await log.truncateFully(offset)
       assert(log.appendFollower(records).kind === 'appended', 'the batches were checked before')
+      const isUnfinished = log.config.cleanupCompact && log.logEnd < highWatermark
+      this.replica.firstCopyFrom = isUnfinished ? this.leaderId : null
       log.highWatermark = Math.min(highWatermark, log.logEnd)
       await log.deleteRecordsBefore(logStart)
     })
@@ -287,8 +290,9 @@ export class Follower {
   }
 
   /**
-   * After an unclean election even committed records go. Compaction may have removed older values
-   * in favour of them, so a compacted log must be copied anew to get those values back.
+   * After an unclean election, the follower may have to truncate committed records. If a cleaner
+   * has removed older values of their keys, the follower would be left with no value for those keys.
+   * So it empties its log instead, and fetches all records from the new leader.
    */
   #truncateTo(offset: number): Promise<void> {
     const { log } = this.replica
