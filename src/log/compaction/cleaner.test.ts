@@ -1,9 +1,12 @@
-import { describe, expect, test } from 'vitest'
+import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { consume } from '../../../sim/compaction/history.ts'
 import { TOPIC_ID } from '../../../sim/compaction/replica.ts'
+import { AssertionError } from '../../base/index.ts'
 import { buildBatch, readBatchHeader, wholeBatches } from '../../records/index.ts'
 import { marker } from '../test-support.ts'
 import { verifyLogDir } from '../verify/verify-log-dir.ts'
+import { OffsetMap } from './offset-map.ts'
+import { SwapFiles } from './swap-files.ts'
 import { inTransaction, keyed, RETENTION_MS, Rig, withRig } from './test-support.ts'
 
 function scenario(
@@ -228,6 +231,53 @@ describe('trouble', () => {
       rig.tune({ mapBytes: 100_000 })
       await rig.sleep(25_000)
       expect([rig.manager.uncleanable(), rig.log.compaction?.dirtyBytes]).toEqual([[], 0])
+    },
+  )
+
+  scenario('a failed allocation makes the log uncleanable, until a retry works', async (rig) => {
+    onTestFinished(() => void vi.restoreAllMocks())
+    vi.spyOn(OffsetMap.prototype, 'putAll').mockImplementationOnce(() => {
+      throw new RangeError('Array buffer allocation failed')
+    })
+    rig.segment('a=1 a=2')
+    await rig.sleep()
+    expect(rig.log.compaction?.problem).toBe('Array buffer allocation failed')
+    await rig.sleep(25_000)
+    expect([await rig.text(), rig.manager.uncleanable()]).toEqual(['1:a=2', []])
+  })
+
+  test.each([
+    ['an assertion', OffsetMap.prototype, 'putAll', new AssertionError('injected')],
+    ['an unknown error in a swap', SwapFiles.prototype, 'complete', new RangeError('injected')],
+  ])('%s still ends the cleaner', async (_, target, method, error) => {
+    onTestFinished(() => void vi.restoreAllMocks())
+    await withRig({}, async (rig) => {
+      rig.segment('a=1 a=2')
+      // Stops the cleaner as the error is thrown, so that `stop` receives the rejection.
+      const stopped = Promise.withResolvers<unknown>()
+      vi.spyOn(target as unknown as Record<string, () => void>, method).mockImplementation(() => {
+        stopped.resolve(rig.manager.cleaner?.stop())
+        throw error
+      })
+      await expect(stopped.promise).rejects.toThrow('injected')
+    })()
+  })
+
+  scenario(
+    'a batch that grows when rewritten may exceed max.message.bytes and segment.bytes',
+    async (rig) => {
+      // The delete horizon becomes the base timestamp, which lengthens every timestamp delta.
+      const tombstones = Array.from({ length: 50 }, (_, key) => `${key}=`)
+      const batch = keyed(tombstones.join(' '))
+      const sizeBytes = batch.length
+      rig.log.configure({ ...rig.log.config, maxMessageBytes: sizeBytes, segmentBytes: sizeBytes })
+      rig.segment(batch)
+      await rig.sleep()
+      expect(rig.log.sizeBytes).toBeGreaterThan(sizeBytes)
+      await rig.start()
+      expect(await rig.text()).toBe(tombstones.map((pair, at) => `${at}:${pair}`).join(' '))
+      await rig.sleep(2 * RETENTION_MS)
+      expect([await rig.text(), rig.manager.uncleanable()]).toEqual(['', []])
     },
   )
 

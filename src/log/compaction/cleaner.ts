@@ -1,4 +1,5 @@
 /** Compacts the logs of a node in the background, the dirtiest first (`log.cleaner.*`). */
+import { AssertionError } from '../../base/index.ts'
 import type { Clock, Telemetry, Timer } from '../../io/index.ts'
 import { RecordsError } from '../../records/index.ts'
 import type { StoredLog } from '../dirs/stored-log.ts'
@@ -175,9 +176,12 @@ export class Cleaner {
     this.#host.telemetry.log('info', 'log.compacted', message, fields)
   }
 
-  /** Marks the log as uncleanable. The other logs go on. */
+  /**
+   * Marks the log as uncleanable, also for an error of the runtime such as a failed allocation. The
+   * other logs go on. Only an assertion is thrown again.
+   */
   #failed(log: PartitionLog, error: unknown): void {
-    if (!(error instanceof LogError || error instanceof RecordsError)) throw error
+    if (error instanceof AssertionError || !(error instanceof Error)) throw error
     if (error instanceof LogError && SKIPPED_SILENTLY.has(error.code)) return
     const { clock, telemetry } = this.#host
     const isNew = log.compactionFailure === null
@@ -185,7 +189,9 @@ export class Cleaner {
     if (!isNew) return
     const partition = `${log.topic}-${log.partition}`
     const message = `${partition} cannot be compacted, and grows until it can: ${error.message}`
-    telemetry.log('warn', 'log.uncleanable', message, { partition, code: error.code })
+    const code =
+      error instanceof LogError || error instanceof RecordsError ? error.code : error.name
+    telemetry.log('warn', 'log.uncleanable', message, { partition, code })
   }
 }
 

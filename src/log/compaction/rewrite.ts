@@ -5,6 +5,7 @@
  * Copying takes no lock, so truncation, retention and deletion never wait for it. Instead, each step
  * that uses a file name takes the lock, and gives up with LogError CLOSED if the log has changed.
  */
+import { AssertionError } from '../../base/index.ts'
 import { DiskError } from '../../io/index.ts'
 import { LogError } from '../errors.ts'
 import { saveCleanEnd, syncSegments } from '../flush/log-flush.ts'
@@ -150,7 +151,11 @@ export class Rewrite {
       log.segments = [...others, ...fresh].sort((a, b) => a.baseOffset - b.baseOffset)
     } catch (error) {
       // The files no longer match the log in memory. The next start finishes or undoes the swap.
-      throw error instanceof DiskError ? env.health.fail(error) : error
+      if (error instanceof DiskError) throw env.health.fail(error)
+      if (error instanceof LogError) throw error
+      // The cleaner survives any other error, but this log must not be used any more.
+      const message = `Cannot swap segments of ${log.name}: ${String(error)}`
+      throw new AssertionError(message, { cause: error })
     } finally {
       compaction.swap = null
       resolve()
