@@ -192,6 +192,7 @@ async function startCore(
     metadata,
     policies,
     buffers: openBufferPool(io, teardown),
+    isInTouch: () => membership.lifecycle?.isInTouch ?? false,
     onDirFailure: () => {
       membership.partitions?.onDirFailure()
       membership.lifecycle?.beat()

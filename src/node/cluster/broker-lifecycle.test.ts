@@ -116,6 +116,20 @@ async function joined(): Promise<Setup> {
 }
 
 describe('BrokerLifecycle', () => {
+  test.each([
+    ['is silent', { isSilent: true }],
+    ['refuses heartbeats', { heartbeat: { errorCode: errorCodes.NOT_CONTROLLER } }],
+    ['has fenced it', { heartbeat: { isFenced: true } }],
+  ])('is out of touch if the controller %s', async (_, change) => {
+    expect(setup().lifecycle.isInTouch).toBe(false)
+    const { world, lifecycle, answers } = await joined()
+    await world.run({ forMs: 61_000 })
+    expect(lifecycle.isInTouch).toBe(true)
+    Object.assign(answers, change)
+    await world.settle(new Promise<void>((resolve) => void world.schedule(10_000, 'test', resolve)))
+    expect(lifecycle.isInTouch).toBe(false)
+  })
+
   test('registers again when metadata.version is raised to a level that has log directories', async () => {
     const { world, registrations, publish } = await joined()
     await world.run({ forMs: 5_000 })

@@ -38,6 +38,8 @@ const LEAVING_INTERVAL_MS = 50
 /** A stopping broker gives up after this long without a successful heartbeat. */
 const LEAVING_PATIENCE_MS = 2_000
 const LEAVING_MS_MAX = 60_000
+/** About one session with Kafka's defaults. The real session timeout is the controller's setting. */
+const IN_TOUCH_HEARTBEATS = 4.5
 
 /** Errors that no retry can fix. A duplicate id is retried, because the other broker may stop. */
 const FINAL: ReadonlySet<number> = new Set([
@@ -57,6 +59,8 @@ export class BrokerLifecycle {
   #timer: Timer | null = null
   #onAnswer: (answer: Answer) => void = () => {}
   #lastError = 0
+  /** Monotonic; see {@link isInTouch}. */
+  #inTouchEndMs = -Infinity
 
   constructor(options: LifecycleOptions) {
     this.#options = options
@@ -65,6 +69,11 @@ export class BrokerLifecycle {
   /** The broker epoch; -1 before the registration. */
   get epoch(): number {
     return this.#epoch
+  }
+
+  /** True if the controller has accepted a recent heartbeat, and said that the broker is unfenced. */
+  get isInTouch(): boolean {
+    return this.#options.clock.monotonicMs() < this.#inTouchEndMs
   }
 
   /**
@@ -182,8 +191,9 @@ export class BrokerLifecycle {
   }
 
   async #askOnce(): Promise<void> {
-    const { controller, metadata, nodeId, heartbeatIntervalMs } = this.#options
+    const { clock, controller, metadata, nodeId, heartbeatIntervalMs } = this.#options
     if (this.#hasUnnamedDirectories()) await this.#registerAgain()
+    const sentMs = clock.monotonicMs()
     const answer = await controller.brokerHeartbeat({
       brokerId: nodeId,
       brokerEpoch: this.#epoch,
@@ -193,6 +203,10 @@ export class BrokerLifecycle {
       offlineLogDirs: this.#options.offlineDirs(),
       cordonedLogDirs: null,
     })
+    if (answer.errorCode === errorCodes.NONE) {
+      this.#inTouchEndMs =
+        answer.isFenced === false ? sentMs + IN_TOUCH_HEARTBEATS * heartbeatIntervalMs : -Infinity
+    }
     if (answer.errorCode === errorCodes.STALE_BROKER_EPOCH && !this.#isClosed) {
       await this.#registerAgain()
     }
@@ -203,7 +217,7 @@ export class BrokerLifecycle {
     // Send heartbeats faster while stopping, while fenced and after an error.
     const isWaiting = this.#wantShutDown || answer.errorCode !== 0 || (answer.isFenced ?? true)
     const delayMs = this.#isDue ? 0 : isWaiting ? LEAVING_INTERVAL_MS : heartbeatIntervalMs
-    this.#timer = this.#options.clock.after(delayMs, () => void this.#ask())
+    this.#timer = clock.after(delayMs, () => void this.#ask())
   }
 
   /**

@@ -2,7 +2,7 @@ import { mkdtempSync, readdirSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { afterEach, beforeEach, expect, test } from 'vitest'
+import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { BufferPool, randomUuid } from '../../base/index.ts'
 import { nodeIo } from '../../io/index.ts'
 import { LOG_CONFIG_DEFAULTS } from '../../log/index.ts'
@@ -36,8 +36,14 @@ afterEach(async () => {
   rmSync(path, { recursive: true })
 })
 
-async function open(): Promise<{ logs: LogManager; metadata: MetadataFollower }> {
-  const properties = [`log.dirs=${path}`, `log.retention.check.interval.ms=${CHECK_MS}`]
+async function open(
+  isInTouch = () => true,
+): Promise<{ logs: LogManager; metadata: MetadataFollower }> {
+  const properties = [
+    `log.dirs=${path}`,
+    `log.retention.check.interval.ms=${CHECK_MS}`,
+    `log.cleaner.backoff.ms=${CHECK_MS}`,
+  ]
   const config = readNodeConfig([fromCommandLine(properties)])
   const identity = await establishIdentity(io, config)
   const metadata = new MetadataFollower(identity.nodeId, config.settings, io.telemetry)
@@ -47,6 +53,7 @@ async function open(): Promise<{ logs: LogManager; metadata: MetadataFollower }>
     metadata,
     policies: new TopicPolicies(),
     buffers: new BufferPool(0),
+    isInTouch,
     onDirFailure: () => {},
     onFailure: () => {},
   })
@@ -127,4 +134,20 @@ test('nothing is dropped before the node knows how long it is to be kept, nor wh
   // Configuration changes also reach unused logs.
   metadata.load([{ offsetLast: 10, epoch: 1, timestampMs: 1, records: [retention(null)] }])
   await expect.poll(starts).toEqual([1, 1, 0])
+})
+
+test('the cleaner does not trust the in-sync set while the controller is out of touch', async () => {
+  let isInTouch = false
+  const { logs, metadata } = await open(() => isInTouch)
+  const id = randomUuid((size) => io.entropy.randomBytes(size))
+  const policy = { resourceType: 2, resourceName: 't', name: 'cleanup.policy', value: 'compact' }
+  const records = [...topicRecords('t', id), metadataRecord('config', policy)]
+  metadata.load([{ offsetLast: 9, epoch: 1, timestampMs: 1, records }])
+  metadata.follow(NOBODY)
+  const log = await logs.openOrCreate('t', 0, id, { ...LOG_CONFIG_DEFAULTS, cleanupCompact: true })
+  const plans = vi.spyOn(log, 'planCompaction')
+  const told = () => plans.mock.lastCall?.[0].isFullyReplicated
+  await expect.poll(told, { timeout: 5_000 }).toBe(false)
+  isInTouch = true
+  await expect.poll(told, { timeout: 5_000 }).toBe(true)
 })

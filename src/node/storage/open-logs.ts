@@ -14,6 +14,8 @@ export interface OpenLogsOptions {
   readonly metadata: MetadataFollower
   readonly policies: TopicPolicies
   readonly buffers: BufferPool
+  /** The broker is unfenced, and has recently heard that from the controller. */
+  isInTouch(): boolean
   /** One log dir has failed, and the node continues with the others. */
   onDirFailure(): void
   /** All log dirs have failed, or the one with the metadata log. */
@@ -53,6 +55,8 @@ export async function openLogs(io: Io, options: OpenLogsOptions): Promise<LogMan
     cleaner: {
       settings: () => cleanerSettings(metadata.settings),
       isFullyReplicated: (topic, index) => {
+        // A broker that is cut off does not learn that a replica has left the in-sync set.
+        if (!options.isInTouch()) return false
         const partition = metadata.image.topics.byName(topic)?.partitions[index]
         return partition?.replicas.every((id) => partition.isr.includes(id)) ?? false
       },
