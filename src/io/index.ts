@@ -9,7 +9,7 @@ export type { WebRequest } from './fetch-text.ts'
 export type { Io } from './io.ts'
 export { LogLimiter } from './log-limiter.ts'
 export { MetricRegistry } from './metric-registry.ts'
-export { isLoopback, NetworkError } from './network.ts'
+export { isLoopback, NetworkError, tlsOf } from './network.ts'
 export type {
   Connection,
   ConnectOptions,
@@ -18,7 +18,6 @@ export type {
   Network,
   NetworkErrorCode,
 } from './network.ts'
-export { tlsOf } from './tls.ts'
 export type {
   TlsClientOptions,
   TlsFailure,

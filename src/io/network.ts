@@ -1,4 +1,15 @@
+import { NetworkError } from './connection.ts'
+import type { Connection, ConnectOptions, Listener, ListenOptions } from './connection.ts'
 import type { TlsNetwork } from './tls.ts'
+
+export { NetworkError }
+export type {
+  Connection,
+  ConnectOptions,
+  Listener,
+  ListenOptions,
+  NetworkErrorCode,
+} from './connection.ts'
 
 /** Byte streams between nodes and clients. */
 export interface Network {
@@ -18,86 +29,13 @@ export interface Network {
   readonly tls?: TlsNetwork
 }
 
-export interface ListenOptions {
-  readonly host: string
-  readonly port: number
-}
-
-export interface ConnectOptions {
-  readonly host: string
-  readonly port: number
-  readonly timeoutMs: number
-}
-
-export interface Listener {
-  /** The address; the first one where the host has several. */
-  readonly host: string
-  readonly port: number
-  /** Only processes of this machine can connect. */
-  readonly isLocal: boolean
-  /** Stops accepting. Existing connections stay open. */
-  close(): Promise<void>
-}
-
-/**
- * One connection. Set the handlers synchronously after getting it: data and close are delivered
- * from the next macrotask on. Exactly one `onClose` follows, after which nothing else does.
- */
-export interface Connection {
-  readonly remoteHost: string
-  readonly remotePort: number
-  readonly localPort: number
-  /** The verified certificate of the other side of a TLS connection, in DER. */
-  readonly peerCertificate?: Buffer | null
-  /** The chunk is valid only during the call, because its memory is reused. Copy what you keep. */
-  onData(handler: (chunk: Buffer) => void): void
-  /**
-   * `error` is null when the peer ended the stream in order, and after one's own {@link end} or
-   * {@link destroy}.
-   */
-  onClose(handler: (error: NetworkError | null) => void): void
-  /** Called when {@link bufferedBytes} falls to zero after {@link write} returned false. */
-  onDrain(handler: () => void): void
-  /**
-   * Queues the buffers in order. Do not change them until `onSent` reports that the kernel has
-   * taken them all. `onSent` never runs if the connection closes first. Returns false if the peer
-   * is slow: wait for drain if you can.
-   */
-  write(buffers: readonly Buffer[], onSent?: () => void): boolean
-  /** Bytes queued and not yet handed to the kernel. */
-  readonly bufferedBytes: number
-  /** Stops and restarts the delivery of data: back-pressure towards the peer. */
-  pause(): void
-  resume(): void
-  /**
-   * Sends the queued bytes, then closes gracefully. Delivers no more data. Drops the connection if
-   * sending makes no progress for a few seconds.
-   */
-  end(): void
-  /** Drops what is queued and closes now. */
-  destroy(): void
-}
-
-export type NetworkErrorCode =
-  | 'REFUSED'
-  | 'TIMED_OUT'
-  | 'RESET'
-  | 'ADDRESS_IN_USE'
-  | 'UNREACHABLE'
-  | 'TLS'
-  | 'OTHER'
-
-export class NetworkError extends Error {
-  override readonly name = 'NetworkError'
-  readonly code: NetworkErrorCode
-
-  constructor(code: NetworkErrorCode, message: string, cause?: unknown) {
-    super(message, { cause })
-    this.code = code
-  }
-}
-
 /** True for a host that is always the machine itself, whoever asks. */
 export function isLoopback(host: string): boolean {
   return host === 'localhost' || host === '::1' || /^127\.\d+\.\d+\.\d+$/.test(host)
+}
+
+/** Throws {@link NetworkError} for a network without TLS, so that nothing is sent in plain text. */
+export function tlsOf({ tls }: Network): TlsNetwork {
+  if (tls === undefined) throw new NetworkError('TLS', 'Cannot use TLS on a simulated network')
+  return tls
 }

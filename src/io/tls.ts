@@ -1,6 +1,5 @@
 /** The TLS part of the network seam. */
-import { NetworkError } from './network.ts'
-import type { Connection, ConnectOptions, Listener, ListenOptions, Network } from './network.ts'
+import type { Connection, ConnectOptions, Listener, ListenOptions } from './connection.ts'
 
 export interface TlsNetwork {
   /** As `Network.listen`. The caller decides whether and when each handshake runs. */
@@ -65,10 +64,4 @@ export interface TlsFailure {
   /** `certificate`: we refused the peer's certificate, or it had none. */
   readonly kind: 'plaintext' | 'certificate' | 'protocol'
   readonly reason: string
-}
-
-/** Throws {@link NetworkError} for a network without TLS, so that nothing is sent in plain text. */
-export function tlsOf({ tls }: Network): TlsNetwork {
-  if (tls === undefined) throw new NetworkError('TLS', 'Cannot use TLS on a simulated network')
-  return tls
 }
