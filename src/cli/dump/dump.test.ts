@@ -5,6 +5,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { crc32c, writeInt64 } from '../../base/index.ts'
 import { nodeIo } from '../../io/index.ts'
 import { LOG_CONFIG_DEFAULTS, LogManager } from '../../log/index.ts'
+import * as names from '../../log/names.ts'
 import { buildBatch, readBatchHeader, stampBatch } from '../../records/index.ts'
 import { isPartitionDir } from './directory.ts'
 import { fileKind, recordKind } from './file-kind.ts'
@@ -197,6 +198,14 @@ describe('names', () => {
     ['notes.txt', null],
   ])('%s is a %s', (name, kind) => {
     expect(fileKind(`/data/t-0/${name}`)).toBe(kind)
+  })
+
+  it("of Highwater's own files are all known", () => {
+    const own = Object.values<unknown>(names)
+      .filter((name) => typeof name === 'string')
+      .filter((name) => name.startsWith('highwater.'))
+    expect(own).toContain(names.CONTIGUOUS)
+    expect(own.filter((name) => fileKind(`/data/${name}`) === null)).toEqual([])
   })
 
   it('tell what records are', () => {

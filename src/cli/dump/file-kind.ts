@@ -14,6 +14,7 @@ export type FileKind =
   | 'properties'
   | 'json'
   | 'journal'
+  | 'contiguousMark'
 
 const BY_SUFFIX: ReadonlyArray<readonly [string, FileKind]> = [
   ['.log', 'segment'],
@@ -31,6 +32,7 @@ const BY_NAME: ReadonlyMap<string, FileKind> = new Map([
   ['quorum-state', 'json'],
   ['.kafka_cleanshutdown', 'json'],
   ['highwater.journal', 'journal'],
+  ['highwater.contiguous', 'contiguousMark'],
 ])
 
 /** Suffixes of files that wait to be removed or renamed. The rest of the name gives the format. */
