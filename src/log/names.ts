@@ -1,6 +1,6 @@
 /**
- * Names of files and directories, byte for byte Apache Kafka's
- * (org.apache.kafka.storage.internals.log.LogFileUtils, kafka.log.LocalLog).
+ * Names of files and directories. Those that begin with `highwater.` are our own. All others are
+ * exactly Apache Kafka's (org.apache.kafka.storage.internals.log.LogFileUtils, kafka.log.LocalLog).
  */
 
 import { INT32_MAX } from '../base/index.ts'

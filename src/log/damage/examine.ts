@@ -15,10 +15,10 @@ import type { VisitSound } from './survey.ts'
 import { TxnCheck } from './txn-check.ts'
 
 /**
- * Records the segment's damage and rebuilds its indexes so that they lead past it.
+ * Records the segment's damage and rebuilds its indexes so that reads find the batches after it.
  *
- * @returns false if the segment was truncated, repaired or removed meanwhile, which voids the
- *   result
+ * @returns false if the segment was truncated, repaired or removed meanwhile, so that the result
+ *   was discarded
  */
 export function* examine(log: LogState, segment: Segment): Steps<boolean> {
   const end = segment.sizeBytes
@@ -89,7 +89,7 @@ function* scrubSegment(log: LogState, segment: Segment): Steps<string[]> {
   const entries = yield* segment.indexes.txns.entries(false)
   const txnIndex = txns?.problem(entries) ?? null
   if (txnIndex === null || txns === null) return problems
-  // After a concurrent truncation, the index is right to lack entries.
+  // Leave the index alone after a concurrent truncation, which may have removed entries correctly.
   if (segment.retired || log.truncations !== truncations) return problems
   segment.indexes.txns.replace(entries, txns.corrected(entries))
   return [...problems, `transaction index: ${txnIndex}`]
@@ -138,8 +138,7 @@ function* reindex(
   while (from < segment.sizeBytes) {
     const end = segment.sizeBytes
     const scan = yield* scanBatches({ file, from, end, baseOffset }, HEADERS, note)
-    // A concurrent truncation has cut the indexes too, but the builder still has the removed
-    // batches.
+    // Give up after a concurrent truncation: the builder still has entries for the removed batches.
     if (scan.problem !== null || log.truncations !== truncations) return
     from = scan.position
   }

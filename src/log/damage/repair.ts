@@ -120,7 +120,7 @@ class Repair {
     if (this.sizeBytes === 0 || !this.isWanted) return
     const { health } = this.#log.env
     await health.synced(this.#segment.sync())
-    // A survey that ran while the new bytes were still queued has seen the old ones.
+    // Invalidate running surveys: they may have read the old bytes while the new ones were queued.
     this.#segment.mends += 1
     await health.guard(() => runLater(examine(this.#log, this.#segment)))
   }

@@ -3,7 +3,8 @@
  *
  * A missing batch can open or end a transaction, so everything that was derived after it may be
  * wrong too: the open transactions, the transaction indexes and the snapshots. Once such a range is
- * readable again, all three are rebuilt from a snapshot before it. The log serves meanwhile.
+ * readable again, all three are rebuilt from a snapshot before it. The log takes reads and appends
+ * meanwhile.
  */
 import { readBatchHeader } from '../../records/index.ts'
 import type { BatchHeader } from '../../records/index.ts'
@@ -38,7 +39,8 @@ export async function rescanProducers(log: LogState): Promise<void> {
       if (first === null) return
       await new Replay(log).from(first)
     } catch (error) {
-      // A failing log dir reports itself. CLOSED means that a segment went away under a read.
+      // Try again only after CLOSED, which means that a segment was removed during a read. A failed
+      // log dir logs its own error.
       if (log.env.health.failed(error).code !== 'CLOSED') return
       await log.compaction.swap?.done
     }
@@ -139,7 +141,8 @@ class Replay {
 
     // Nothing may yield from here on, or the replay could miss an append.
     if (!this.#isValid(segment)) return false
-    // Past other damage, the index may know more than we do. That damage's repair replays again.
+    // If an earlier range is still damaged, keep the stored index: it may list aborts that this
+    // replay could not see. The repair of that range starts another replay.
     const isComplete = this.#producers.missing.every(({ offsetEnd }) => offsetEnd <= log.logStart)
     if (isComplete && segment.baseOffset >= this.#start) txns.replace(stored, aborted)
     this.#isAdopted = segmentAfter(log, segment) === null

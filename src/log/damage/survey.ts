@@ -95,7 +95,8 @@ function* skipBadBatch(
       return { ...range, from: next, offsetMin: offsetEnd }
     }
   }
-  // A search can also find a batch that a user stored as the value of a record.
+  // Search for the next batch, and mark it as unproven: the search can also find a batch that a
+  // user stored as the value of a record.
   const found = yield* findNextBatch({ ...range, from: from + 1 })
   return { ...range, from: found ?? end, isStartUnproven: true }
 }

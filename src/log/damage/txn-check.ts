@@ -48,7 +48,8 @@ export class TxnCheck {
     for (const txn of this.#aborted) {
       const found = byMarker.get(txn.lastOffset)
       if (found?.producerId === txn.producerId && found.firstOffset <= txn.firstOffset) continue
-      // Transactions from earlier segments may still be open, so readers must not stop here.
+      // Use 0 as the last stable offset, so that readers go on to later entries: transactions from
+      // earlier segments may still be open.
       byMarker.set(txn.lastOffset, { ...txn, lastStableOffset: 0 })
     }
     return [...byMarker.values()].sort((a, b) => a.lastOffset - b.lastOffset)

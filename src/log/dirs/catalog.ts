@@ -3,8 +3,8 @@
  *
  * Operations on one name run one after another, each to its end. So a new log never meets the
  * files, checkpoint lines or unfinished work of an older log with the same name. The commit point
- * of a deletion is the rename to `…-delete`: a start removes the directories that it finds with
- * that name.
+ * of a deletion is the rename to `…-delete`: the next start removes all directories with that
+ * suffix.
  *
  * All promises reject with LogError.
  */
@@ -33,11 +33,12 @@ export class Catalog {
   readonly #operations = new KeyedQueue()
   /** The replicas of this node, by directory name. */
   readonly #logs = new Map<string, StoredLog>()
-  /** Directories that are no replicas of this node but still have a partition's name. */
+  /** Directories that are not replicas of this node but still have a partition's name. */
   readonly #strays = new Map<string, StoredLog>()
   /**
-   * The names that each log dir has, is about to get, or could get back after a power cut. A name
-   * here is never created in another log dir, which would give its offsets to other records.
+   * The names that each log dir has, is about to get, or could get back after a power cut. The
+   * catalog never creates such a name in another log dir, because two logs would then have
+   * different records at the same offsets.
    */
   readonly #names = new Map<LogDir, Set<string>>()
   /** A failed log dir could not be listed, so it may hold any partition. */
@@ -78,7 +79,7 @@ export class Catalog {
     )
   }
 
-  /** Unlists the logs of a failed log dir and refuses those who wait for them. */
+  /** Removes the logs of a failed log dir from the catalog, and rejects their waiting callers. */
   dropDir(dir: LogDir, error: LogError): void {
     for (const stored of this.#logs.values()) {
       if (stored.home !== dir) continue
@@ -109,14 +110,15 @@ export class Catalog {
       this.#logs.delete(name)
       await stored.abandon()
       const moved = await moveDir(home, which, 'delete')
-      // Files go only after this. If the old name came back without them, the log would have holes.
+      // Make the rename durable before deleting any file. Otherwise a power cut could restore the
+      // old directory name, and the log in it would lack some segments.
       await this.#release(home, name)
       home.trash.add([`${home.path}/${moved}`], config.fileDeleteDelayMs)
       await home.checkpoints.remove(name)
     })
   }
 
-  /** Unlists a log that is no replica of this node, and keeps its files. */
+  /** Removes a log that is not a replica of this node from the catalog, and keeps its files. */
   leaveAlone(stored: StoredLog): Promise<void> {
     return this.#run(stored, async (name) => {
       if (this.#logs.get(name) === stored) await this.#markStray(stored)
@@ -196,7 +198,7 @@ export class Catalog {
     return stored
   }
 
-  /** Syncs nothing: the log's first flush does. */
+  /** Creates the directory and its topic id file without a sync. The first flush syncs both. */
   async #makeDirectory({ home, name, dir: path }: StoredLog, topicId: Uuid): Promise<void> {
     home.health.check()
     if (this.#isClosed) throw closedError(name)
@@ -220,11 +222,15 @@ export class Catalog {
     this.#strays.set(name, stored)
     home.noteStray(name)
     await stored.abandon()
-    // After the next start, a log without an id would pass for a new partition with its name.
+    // Rename a log without a topic id now. Otherwise the next start could mistake it for the log of
+    // a new partition with the same name.
     if (isAnonymous) await this.#setAside(home, stored, name)
   }
 
-  /** A stray can turn out to be ours: the metadata may have been behind when it was left alone. */
+  /**
+   * Lists a stray as a replica again if it has this topic id. The metadata may have been out of
+   * date when the log was marked as a stray.
+   */
   #takeBack(name: string, topicId: Uuid): StoredLog | null {
     const stray = this.#strays.get(name)
     const stored = stray?.home.failure === null ? this.#reread(stray) : null
@@ -235,7 +241,10 @@ export class Catalog {
     return stored
   }
 
-  /** An operator may have moved or replaced the stray's directory since the start. */
+  /**
+   * Reads the stray from disk again. An operator may have moved or replaced the stray's directory
+   * since the start.
+   */
   #reread(stray: StoredLog): StoredLog {
     return new StoredLog(stray.home, stray, 'found', this.#options)
   }
@@ -272,7 +281,10 @@ export class Catalog {
     return moved
   }
 
-  /** Makes it durable that the name has left the log dir. */
+  /**
+   * Syncs the log dir after the partition's directory was renamed or removed. Only then may another
+   * log dir use the name.
+   */
   async #release(dir: LogDir, name: string): Promise<void> {
     await dir.health.synced(dir.syncEntries())
     this.#names.get(dir)?.delete(name)

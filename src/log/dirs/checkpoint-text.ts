@@ -1,7 +1,7 @@
 /**
  * The text format of Apache Kafka's checkpoint files
- * (org.apache.kafka.server.common.CheckpointFile): a version, a count, one entry a line. Read
- * strictly: a file that is not exactly so is no checkpoint.
+ * (org.apache.kafka.server.common.CheckpointFile): a version, a count, one entry a line. The
+ * decoders return null for a file that differs from this format.
  */
 import { INT32_MAX } from '../../base/index.ts'
 import type { EpochEntry } from '../epochs/leader-epochs.ts'

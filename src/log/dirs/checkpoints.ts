@@ -77,7 +77,7 @@ export class Checkpoints {
     }
   }
 
-  /** When true, a partition without a recovery point was never settled. */
+  /** True if the start found this checkpoint. A partition without a line was then never settled. */
   get hasRecoveryPoints(): boolean {
     return this.#files.recoveryPoint.found !== null
   }

@@ -1,6 +1,7 @@
 /**
  * `.kafka_cleanshutdown`: the log dir was closed cleanly
- * (org.apache.kafka.storage.internals.log.CleanShutdownFileHandler). Its existence is what counts.
+ * (org.apache.kafka.storage.internals.log.CleanShutdownFileHandler). The stop counts as clean if
+ * the file exists, whatever it contains.
  */
 import type { AwaitedDisk } from '../../io/index.ts'
 import { writeDurably } from '../../io/index.ts'

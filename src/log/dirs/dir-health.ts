@@ -34,7 +34,10 @@ export class DirHealth {
     return this.fail(error)
   }
 
-  /** Like {@link failed}, for a sync: one that runs out of space has lost data too. */
+  /**
+   * Like {@link failed}, for a sync: a full disk also fails the log dir, because that sync has lost
+   * data.
+   */
   syncFailed(error: unknown): LogError {
     if (error instanceof DiskError && error.code === 'NO_SPACE') return this.fail(error)
     return this.failed(error)

@@ -89,9 +89,9 @@ export class LogDir implements LogEnv, LogDirStatus {
   }
 
   /**
-   * Locks the log dir, checks its identity, replays the journal and reads the checkpoints. The
-   * clean-shutdown marker is durably gone afterwards. Rejects with LogError LOCKED, NOT_FORMATTED,
-   * WRONG_IDENTITY or UNREADABLE. A failing disk sets {@link failure} instead.
+   * Locks the log dir, checks its identity, replays the journal and reads the checkpoints. Removes
+   * the clean-shutdown marker durably. Rejects with LogError LOCKED, NOT_FORMATTED, WRONG_IDENTITY
+   * or UNREADABLE. A failing disk sets {@link failure} instead.
    */
   async open(): Promise<void> {
     const { disk } = this
@@ -236,7 +236,7 @@ export class LogDir implements LogEnv, LogDirStatus {
 
   /**
    * An unused log dir gets an empty checkpoint before its first partition. Recovery then knows that
-   * a partition without a line was never settled, and that a gap in it is no result of compaction.
+   * a partition without a line was never settled, and that compaction cannot have left a gap in it.
    */
   #isUnused(): boolean {
     return !this.disk.exists(`${this.path}/${RECOVERY_POINTS}`) && !this.#hasPartitions()

@@ -13,8 +13,8 @@ import { META_PROPERTIES } from '../names.ts'
 
 export interface MetaProperties {
   /**
-   * 0: written by a broker that had its metadata in ZooKeeper. A cluster that has moved to KRaft
-   * since keeps it.
+   * 0: written by a broker that had its metadata in ZooKeeper. The version stays 0 after the
+   * cluster has migrated to KRaft.
    */
   readonly version: number
   /** Any text, as in Apache Kafka. Generated ids are UUIDs. */

@@ -30,7 +30,8 @@ export async function syncPartitionMetadata(writer: DirWriter, dirPath: string):
     if (!disk.exists(path)) return
     const file = disk.open(path, 'write')
     try {
-      // If an earlier process failed to sync the page, the kernel calls it clean. Dirty it again.
+      // Write the content again before the sync. If an earlier process failed to sync the page, the
+      // kernel has marked it as clean, and a sync alone would skip it.
       await file.writeLater([disk.readFile(path)], 0)
       await file.sync()
     } finally {

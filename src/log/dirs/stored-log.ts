@@ -22,7 +22,8 @@ export type Origin = 'found' | 'created' | 'unlisted'
 
 /**
  * A partition's directory. It has a name and a topic id, but no offsets: those belong to the
- * PartitionLog that {@link StoredLog.open} returns. So a start can list ten thousand cheaply.
+ * PartitionLog that {@link StoredLog.open} returns. So a starting node can list ten thousand
+ * partitions without reading their logs.
  */
 export class StoredLog {
   readonly topic: string
@@ -76,8 +77,9 @@ export class StoredLog {
   }
 
   /**
-   * True when this is the log of that topic. A log without an id counts only if it was settled
-   * once. Otherwise it may be what a power cut left of an older topic with the same name.
+   * True when this is the log of that topic. A log without a topic id is accepted only if it was
+   * ever settled. Otherwise it may be left over, after a power cut, from an older topic with the
+   * same name.
    */
   belongsTo(topicId: Uuid): boolean {
     if (this.topicId !== null) return this.topicId === topicId
@@ -125,7 +127,7 @@ export class StoredLog {
     return this.#origin === 'created' || this.home.lastStop.clean
   }
 
-  /** The checkpoint also lists logs at offset 0, which may never have been flushed. */
+  /** Requires a recovery point above 0, because the checkpoint also lists never-flushed logs. */
   get #wasFlushed(): boolean {
     return (this.home.checkpoints.offsetOf(this.name, 'recoveryPoint') ?? 0) > 0
   }
@@ -135,13 +137,15 @@ export class StoredLog {
   }
 
   /**
-   * The id that the directory should carry; null when unknown. Throws if it is not ours to open.
+   * The topic id that the directory should have; null when unknown. Throws LogError if the metadata
+   * does not give this log to this node.
    */
   #owner(): Uuid | null {
     const { topicIdOf } = this.#options
     if (topicIdOf === undefined) {
       if (this.topicId !== null || this.#wasSettled) return this.topicId
-      // Once settled, a log without an id would pass for the next topic with its name.
+      // Give the log a random id. Once it is settled, `belongsTo` would accept a log without an id
+      // for any later topic with the same name.
       return randomUuid((size) => this.home.entropy.randomBytes(size))
     }
     const topicId = topicIdOf(this.topic, this.partition)
@@ -165,7 +169,8 @@ export class StoredLog {
 
   async #load(topicId: Uuid | null, config?: LogConfig): Promise<PartitionLog> {
     const { home, name, dir: path } = this
-    // An empty log opens without waiting for the disk. Thousands in a row must not hold the loop.
+    // Yield to the event loop first. An empty log opens without waiting for the disk, so thousands
+    // in a row would block the loop.
     await new Promise<void>((resolve) => home.clock.soon(resolve))
     this.#checkUsable()
     if (topicId !== null && this.topicId === null) await this.#restoreId(topicId)
@@ -185,7 +190,10 @@ export class StoredLog {
     return this.opened
   }
 
-  /** Writes a missing id. The first flush of a log syncs it; an older log needs that sync now. */
+  /**
+   * Writes a missing topic id. Syncs it now only if the log was flushed before; otherwise the log's
+   * first flush does that.
+   */
   async #restoreId(topicId: Uuid): Promise<void> {
     const { disk, writer, health } = this.home
     await writePartitionMetadata(disk, this.dir, topicId)

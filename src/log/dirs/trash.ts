@@ -40,7 +40,7 @@ export class Trash {
     await this.#removing
   }
 
-  /** Leaves the rest to the next start. */
+  /** Stops removing files. The next start removes those that are left. */
   close(): void {
     this.#timer?.cancel()
     this.#items.length = 0

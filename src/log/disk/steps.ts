@@ -1,14 +1,14 @@
 /**
- * Reading files in steps. What has to look at several places of a log (search an index, walk
- * batches, recover) is written once, as a generator that asks for bytes; whoever runs it decides
- * whether the loop may wait for them.
+ * Lets the same code read files either on the event loop or off it. Code that reads several places
+ * of a log (an index search, a walk over batches, recovery) is a generator that yields read
+ * requests. The caller chooses a `run…` function, which performs the reads.
  */
 import type { BufferPool } from '../../base/index.ts'
 import { DiskError } from '../../io/index.ts'
 import type { DiskFile } from '../../io/index.ts'
 import { LogError } from '../errors.ts'
 
-/** What steps read from. */
+/** A file that a {@link ReadStep} can read. */
 export type ReadableFile = Pick<DiskFile, 'read' | 'readLater'>
 
 export interface ReadStep {
@@ -18,20 +18,20 @@ export interface ReadStep {
   /** True when the bytes are surely in the page cache, so that reading them takes microseconds. */
   readonly hot: boolean
   /**
-   * Memory of at least `sizeBytes` that may be read into: the bytes are needed only until the next
-   * step.
+   * A buffer of at least `sizeBytes` to read into. Pass one if the bytes are needed only until the
+   * next step.
    */
   readonly into?: Buffer
-  /** Where the memory comes from otherwise. */
+  /** The pool that supplies the buffer if `into` is absent. */
   readonly buffers?: BufferPool | undefined
 }
 
-/** Yields what it wants to read and is handed the bytes: fewer only at the end of the file. */
+/** Yields read requests and receives their bytes. It gets fewer only at the end of the file. */
 export type Steps<T> = Generator<ReadStep, T, Buffer>
 
 /**
- * Runs it on the loop for as long as the bytes are hot, and off the loop from the first that are
- * not.
+ * Reads on the event loop while the steps are `hot`. From the first step that is not, it does all
+ * remaining reads off the loop and returns a promise.
  */
 export function run<T>(steps: Steps<T>): T | Promise<T> {
   let turn = steps.next()
@@ -42,14 +42,14 @@ export function run<T>(steps: Steps<T>): T | Promise<T> {
   return turn.value
 }
 
-/** Runs all of it on the loop. */
+/** Does all reads on the event loop, even those that must wait for the disk. */
 export function runNow<T>(steps: Steps<T>): T {
   let turn = steps.next()
   while (turn.done !== true) turn = readNow(steps, turn.value)
   return turn.value
 }
 
-/** Runs it with every read off the loop. */
+/** Does all reads off the event loop. */
 export function runLater<T>(steps: Steps<T>): Promise<T> {
   return continueLater(steps, steps.next())
 }
@@ -60,7 +60,7 @@ async function continueLater<T>(steps: Steps<T>, start: Turn<T>): Promise<T> {
   return turn.value
 }
 
-/** Runs it off the loop, as fast as `mayRead` lets it: asked before each read. */
+/** Like {@link runLater}, but awaits `mayRead` before each read, so the caller sets the pace. */
 export async function runPaced<T>(
   steps: Steps<T>,
   mayRead: (sizeBytes: number) => Promise<void>,
@@ -103,8 +103,8 @@ async function readLater(step: ReadStep): Promise<Answer> {
 }
 
 /**
- * What a device cannot read is damage to what lies there. It does not make the log dir fail:
- * nothing that was promised of writes is in doubt.
+ * Turns an I/O error of a read into UNREADABLE, so that callers treat those bytes as damaged. The
+ * log dir stays online, because a failed read does not mean that any write was lost.
  */
 function readError(error: unknown): unknown {
   if (!(error instanceof DiskError) || error.code !== 'IO') return error

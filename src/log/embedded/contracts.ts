@@ -75,9 +75,9 @@ export interface Log extends AsyncDisposable {
    */
   tail(offset?: number, options?: TailOptions): AsyncGenerator<LogRecord, void, undefined>
   /**
-   * Removes the records below `offset`: they are never read again, and their files go as far as
-   * whole segments allow. Resolves, with the new start, when that survives a power cut. Rejects
-   * with LogError OUT_OF_RANGE, BUSY (during {@link truncateFrom}), FAILED, CLOSED.
+   * Removes the records below `offset`: they are never read again, and the segment files that hold
+   * only such records are deleted. Resolves, with the new start, when that survives a power cut.
+   * Rejects with LogError OUT_OF_RANGE, BUSY (during {@link truncateFrom}), FAILED, CLOSED.
    */
   truncateBefore(offset: number): Promise<number>
   /**
@@ -129,7 +129,7 @@ export interface Log extends AsyncDisposable {
 export interface Recovery {
   /** The log was closed cleanly or is new, so there was nothing to recover. */
   readonly clean: boolean
-  /** Bytes whose checksums were verified: all that lay above the last flush that was known. */
+  /** Bytes whose checksums were verified: those after the last flush that was recorded on disk. */
   readonly verifiedBytes: number
   /**
    * What was cut off at the end, with the reason; null when nothing was. None of it was ever
@@ -186,7 +186,7 @@ export interface LogStats {
   readonly end: number
   readonly durableEnd: number
   readonly sizeBytes: number
-  /** Appended, and covered by no flush yet: what a power cut could take now. */
+  /** Appended, and covered by no flush yet: a power cut now could lose these bytes. */
   readonly dirtyBytes: number
   readonly segments: number
   /** Since the log was opened. */

@@ -25,9 +25,9 @@ export const machineIo: LogIo = { disk: nodeDisk, clock: nodeClock, entropy: nod
 
 /**
  * Opens the log in the directory `path`, which is made if it is missing, and recovers it: what lies
- * above the last flush is verified, and a torn end is cut off. What was found and done is
- * {@link Log.recovery}; what is left survives a power cut when the promise resolves. One process at
- * a time, and one `Log` in it, may have a directory open.
+ * above the last flush is verified, and a torn end is cut off. {@link Log.recovery} reports what it
+ * found and did. The remaining records survive a power cut when the promise resolves. One process
+ * at a time, and one `Log` in it, may have a directory open.
  *
  * Rejects with LogError INVALID (options), LOCKED, WRONG_IDENTITY (a broker's directory),
  * UNREADABLE, FAILED, SNAPSHOT_FAILED, NO_SPACE.
@@ -86,8 +86,8 @@ async function openIn({ manager, path, io, options, watchers }: Opening): Promis
   await partition.flush()
   const snapshots = new SnapshotStore(io.disk, path)
   snapshots.open()
-  // A crash in the middle of truncateFrom leaves snapshots of records that are gone: the log must
-  // not grow past them.
+  // A crash in the middle of truncateFrom can leave snapshots that include removed records. Delete
+  // them now, because they would look valid once the log has grown past their offsets.
   await snapshots.dropAbove(partition.logEnd)
   return new OpenedLog({
     path,

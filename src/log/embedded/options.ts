@@ -41,8 +41,8 @@ export interface OpenLogOptions {
   /** A segment file never grows beyond this. Default 64 MiB. */
   readonly segmentBytes?: number
   /**
-   * A new segment begins when the records of one are this far apart. Default: never for that
-   * reason.
+   * A new segment begins when the timestamps in the current one span this much time. Default: no
+   * limit.
    */
   readonly segmentMs?: number
   /** Delete the oldest segments once their newest record is older than this. Default: never. */

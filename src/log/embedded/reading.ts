@@ -87,7 +87,7 @@ function open(buffer: Buffer, header: ReturnType<typeof readBatchHeader>): LogRe
     return readRecords(buffer, header)
   } catch (error) {
     if (!(error instanceof RecordsError)) throw error
-    // A codec that is missing here is no damage.
+    // A codec that this machine lacks does not mean that the batch is damaged.
     if (error.code === 'CODEC_UNAVAILABLE') throw new LogError('UNREADABLE', error.message, error)
     return error.message
   }
@@ -108,7 +108,7 @@ async function damage(
     kind: 'damaged',
     range: { offset, offsetEnd, reason },
   })
-  // The engine has surveyed the segment when it refuses to read.
+  // Before the engine refuses a read it surveys the segment, so it usually knows the range.
   const known = log.damage.find((one) => one.offset <= offset && offset < one.offsetEnd)
   if (known !== undefined) return range(known.offsetEnd)
   if (claimedEnd === logEnd) return range(logEnd)

@@ -56,7 +56,8 @@ export class SnapshotStore {
   }
 
   /**
-   * The newest whole one within `[offsetMin, offsetMax]`; null when there is none. Throws LogError.
+   * The newest undamaged snapshot within `[offsetMin, offsetMax]`; null when there is none. Throws
+   * LogError.
    */
   read(offsetMin: number, offsetMax: number): StateAt | null {
     for (const offset of this.#offsets) {

@@ -28,7 +28,10 @@ export class EpochFile {
     return this.#saved !== this.#epochs.entries
   }
 
-  /** The file names a truncated epoch. Older epochs' records would look damaged behind it. */
+  /**
+   * True if the file still lists an epoch that was truncated. If records of an older epoch were
+   * appended now, they would contradict the file after a crash and look damaged.
+   */
   get isAhead(): boolean {
     return this.#savedEpochMax > this.#epochs.latest
   }

@@ -1,5 +1,5 @@
 /**
- * Which leader wrote what: epoch -> first offset
+ * Maps each leader epoch to its first offset
  * (org.apache.kafka.storage.internals.epoch.LeaderEpochFileCache; KIP-101, KIP-279). Pure; both
  * numbers ascend from entry to entry.
  */
@@ -30,8 +30,8 @@ export class LeaderEpochs {
   }
 
   /**
-   * Notes that `epoch` begins at `startOffset`. Entries that contradict it go. True when something
-   * changed.
+   * Notes that `epoch` begins at `startOffset`. Removes the entries that contradict this. True when
+   * something changed.
    */
   assign(epoch: number, startOffset: number): boolean {
     assert(epoch >= 0 && startOffset >= 0, `Cannot assign epoch ${epoch} to offset ${startOffset}`)
@@ -53,8 +53,8 @@ export class LeaderEpochs {
   }
 
   /**
-   * Forgets epochs that end at or before `offset`; the one that holds it begins there from now on.
-   * True when something changed.
+   * Forgets epochs that end at or before `offset`; the epoch that contains `offset` then begins at
+   * `offset`. True when something changed.
    */
   truncateFromStart(offset: number): boolean {
     const before = this.#entries.filter((entry) => entry.startOffset <= offset)

@@ -1,12 +1,15 @@
 /** The one rule for how far a replica may acknowledge its log, to a producer or to its leader. */
 import type { LogState } from '../log-state.ts'
 
-/** The durable end while the configuration demands a flush; otherwise the page cache counts. */
+/**
+ * Returns the durable end if the configuration demands a flush now. Otherwise returns the offset up
+ * to which the log is in the page cache.
+ */
 export function ackEndOf(log: LogState): number {
   return mustFlush(log) ? log.durableEnd : log.writtenEnd.of(log.logEnd)
 }
 
-/** Does what it takes to bring the ack end to the current log end. Rejects with LogError. */
+/** Flushes or writes until the ack end reaches the current log end. Rejects with LogError. */
 export function advanceAckEnd(log: LogState): Promise<void> {
   const { health, writer } = log.env
   return mustFlush(log) ? log.commits.whenDurable(log.logEnd) : health.synced(writer.written())

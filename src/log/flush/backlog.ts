@@ -1,19 +1,44 @@
-/** The work that a log still owes to its files. */
+/**
+ * What a log has not yet written or synced. The code in `write/` adds to it, log-flush.ts does the
+ * work, and recovery/loader.ts sets the first values.
+ */
 export class Backlog {
-  /** Bytes appended since the log was last settled. Recovery would have to verify them. */
+  /**
+   * Bytes appended since the log was last settled; recovery would have to verify them. Appends add
+   * to it, settling subtracts, and a truncation counts it anew. When it is large, the Flusher
+   * settles the log at once.
+   */
   unsettledBytes = 0
-  /** Bytes appended since the last producer snapshot. Recovery would read their headers. */
+  /**
+   * Bytes appended since the last producer snapshot; recovery would read their headers. Appends add
+   * to it. When it is large, settling writes a snapshot and resets it. A roll always does both.
+   */
   unsnapshottedBytes = 0
-  /** When the log became unsettled (monotonic); null while it is settled. */
+  /**
+   * When the log became unsettled (monotonic); null while it is settled. The first append sets it,
+   * and settling clears or restarts it. The Flusher settles the log when this time is old enough;
+   * `settleSoon` sets it far into the past for that purpose.
+   */
   sinceMs: number | null = null
-  /** When a flush last moved the durable end (wall time); null if none did since the log opened. */
+  /**
+   * When a flush last moved the durable end (wall time); null if none did since the log opened. Set
+   * by flushes of the segments and of the journal. Only metrics and reports read it.
+   */
   flushedAtMs: number | null = null
-  /** The files have changed since the last clean stop, so the next one must seal them again. */
+  /**
+   * Set by every append, roll, truncation and move of the log start, and by the loader unless it
+   * found the files sealed. While it is false, `seal` does nothing when the log is closed.
+   */
   needsSealing = false
-  /** The log has its first gap, and the cleaner checkpoint does not tell recovery so yet. */
+  /**
+   * Set by the append that leaves the log's first gap in the offsets. The next flush then writes
+   * the cleaner checkpoint first, which tells recovery to accept gaps in this log, and clears this.
+   */
   hasUnsavedGap = false
   /**
-   * A truncation removed records or epochs and then failed. The next truncation finishes its work.
+   * Set by a truncation before it removes records or rewrites the epoch file, and cleared when it
+   * succeeds. After a failure it stays set: the replica must not lead or append, and compaction
+   * does not swap segments, until another truncation has finished the work.
    */
   isHalfCut = false
 }

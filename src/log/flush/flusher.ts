@@ -96,8 +96,8 @@ export class Flusher {
       try {
         await settle(log)
       } catch {
-        // A failed log dir reports itself. On a full disk the log stays dirty and is retried by
-        // age.
+        // A failed log dir has logged its error already. After a full disk the log stays unsettled:
+        // restart its age, so that a later tick tries again.
         log.backlog.sinceMs = this.#clock.monotonicMs()
       }
       this.#settling.delete(log)

@@ -45,7 +45,7 @@ export class GroupCommit {
     this.#committer = committer
   }
 
-  /** Resolves when all below `offsetEnd` survives a power cut. */
+  /** Resolves when all records below `offsetEnd` survive a power cut. */
   whenDurable(offsetEnd: number): Promise<void> {
     const log = this.#committer.log()
     assert(offsetEnd <= log.logEnd, `Cannot wait for ${offsetEnd}: the log ends at ${log.logEnd}`)
@@ -57,7 +57,7 @@ export class GroupCommit {
     })
   }
 
-  /** Refuses those who wait for offsets at and above `offset`. */
+  /** Rejects the callers that wait for offsets at or above `offset`. */
   refuseFrom(offset: number, error: LogError): void {
     const refused = this.#take(({ offsetEnd }) => offsetEnd > offset)
     for (const { reject } of refused) reject(error)
@@ -80,7 +80,10 @@ export class GroupCommit {
     })
   }
 
-  /** True if half of the last group is back, and the whole would take longer than a commit. */
+  /**
+   * True if at least half as many callers wait as in the last group, and waiting for all of them
+   * would take longer than a commit.
+   */
   #isEnough(): boolean {
     const { length } = this.#waiting
     if (length * 2 < this.#lastGroupSize || length >= this.#lastGroupSize) return false

@@ -85,7 +85,7 @@ export function removeOldSnapshots({ snapshots, segments }: LogState): void {
 
 async function syncRecords(log: LogState): Promise<void> {
   const { env, directory } = log
-  // A sync proves nothing about records that are appended while it runs.
+  // Take the log end before the sync, which may miss records that are appended while it runs.
   const target = log.logEnd
   const startedMs = env.clock.monotonicMs()
   const hasNewNames = !directory.isDurable
@@ -119,8 +119,9 @@ async function syncEverything(log: LogState): Promise<void> {
 }
 
 /**
- * A transaction index gets its file at the first abort, and that name must be synced too. Readers
- * rebuild the other indexes, but a missing transaction index would show them aborted records.
+ * Writes the index entries that are still in memory to their files. If that creates a transaction
+ * index (at a segment's first abort), marks the directory for a sync. The other indexes are rebuilt
+ * when they are missing, but without this one consumers would receive aborted records.
  */
 function spillIndexes({ segments, directory }: LogState): void {
   for (const { indexes } of segments) {

@@ -1,4 +1,9 @@
-/** Collects the entries for the journal's next frame. */
+/**
+ * Collects the entries for the journal's next *frame*: the unit that the journal writes and syncs
+ * at once. An entry is either a copy of one log's unflushed bytes, or a *void*, which tells a
+ * replay to ignore all older entries of a partition that is truncated or created anew. journal.ts
+ * makes one draft per flush and writes it; format.ts defines the bytes.
+ */
 import { uuidToBytes, ZERO_UUID } from '../../base/index.ts'
 import { DiskError } from '../../io/index.ts'
 import { entryBytes } from './format.ts'
@@ -8,7 +13,10 @@ import type { LogState } from '../log-state.ts'
 import { readPartitionMetadata } from '../dirs/partition-metadata.ts'
 import type { Segment } from '../segments/segment.ts'
 
-/** Above this size, syncing the segment is cheaper than writing the bytes twice. */
+/**
+ * The journal declines a log with more unflushed bytes than this: syncing its segment is cheaper
+ * than writing the bytes twice.
+ */
 const LARGE_BYTES = 64 * 1024
 /** Limits how long one frame delays all commits. The largest entry must fit. */
 const FRAME_BYTES_MAX = 1024 * 1024
@@ -19,6 +27,7 @@ export interface Member {
   readonly segment: Segment
   /** With this frame, the journal covers the segment up to this position. */
   readonly end: number
+  /** The log end when the log was added. The durable end moves here once the frame is synced. */
   readonly target: number
 }
 
@@ -43,7 +52,7 @@ export class JournalDraft {
     const from = segment.durability.durableBytes
     const end = segment.sizeBytes
     const member = { log, segment, end, target: log.logEnd }
-    // Another commit covered it meanwhile, or it has nothing to flush.
+    // The log needs no entry: another commit made its bytes durable, or it has none to flush.
     if (from >= end) {
       this.members.push(member)
       return 'taken'
@@ -91,7 +100,7 @@ function read(segment: Segment, position: number, target: Buffer): boolean {
   try {
     return segment.log.read(target, position) === target.length
   } catch (error) {
-    // The log's own flush will meet the error and handle it.
+    // Cancel the frame. The log then flushes its own segment, and handles disk errors there.
     if (error instanceof DiskError) return false
     throw error
   }

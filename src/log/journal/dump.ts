@@ -2,7 +2,7 @@ import { decodeHeader, mayHaveFrames, planReplay, readFrames } from './format.ts
 import type { Frame, JournalHeader } from './format.ts'
 
 export interface JournalFrame extends Frame {
-  /** A start after a crash would read it. */
+  /** True if a replay after a crash would read this frame. */
   readonly isNeeded: boolean
 }
 

@@ -3,15 +3,15 @@
  *
  * A journal is one file of fixed size: a header page, then a ring of *frames*, each at a multiple
  * of {@link PAGE_BYTES}, so that writing one touches no page of another. Each flush writes one
- * frame. A frame's number is the byte of an endless file at which it would begin; where it lies in
- * the ring follows from that. All integers are big-endian.
+ * frame. A frame's number is the position that it would have if the ring never wrapped around. Its
+ * position in the ring is that number modulo the ring's size. All integers are big-endian.
  *
  * | the first page | |
  * |---|---|
  * | 8 | `HWJOURNL` |
  * | 4 | CRC-32C of the rest of these fields |
  * | 2 | version: {@link JOURNAL_VERSION} |
- * | 16 | id of this journal, chosen at random: no other bytes can pass for its frames |
+ * | 16 | id of this journal, chosen at random: each of its frames repeats it |
  * | 8 | bytes of the ring |
  *
  * | frame | |

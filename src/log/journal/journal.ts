@@ -12,8 +12,9 @@
  *   a replay would read.
  * - A replay never writes stale bytes. Before a log is truncated or its name is reused, a *void*
  *   entry cancels its older entries.
- * - After its synced part, a segment holds only this process's appends. Older bytes there would
- *   seem to continue the replayed ones (`SegmentDurability.isEndSynced`).
+ * - After its synced part, a segment holds only this process's appends. If older bytes were there,
+ *   recovery could mistake them for the batches that follow the replayed ones
+ *   (`SegmentDurability.isEndSynced`).
  */
 import { randomUuid } from '../../base/index.ts'
 import type { Uuid } from '../../base/index.ts'
@@ -232,8 +233,8 @@ export class Journal implements CommitJournal {
   }
 
   /**
-   * Returns true if the draft is durable. In any case the voids are durable, or the journal is
-   * gone.
+   * Returns true if the draft is durable. Even if it returns false, the voids are durable or the
+   * journal file was removed.
    */
   async #flush(draft: JournalDraft, voids: readonly VoidEntry[]): Promise<boolean> {
     const ready = this.#ready
@@ -255,7 +256,10 @@ export class Journal implements CommitJournal {
     return false
   }
 
-  /** False when it was not written. Rejects with LogError, DiskError. */
+  /**
+   * Writes and syncs one frame. Returns false if it wrote nothing. Rejects with LogError,
+   * DiskError.
+   */
   async #commitFrame(
     ready: Ready,
     entries: readonly (WrittenDraft | VoidEntry)[],
@@ -321,7 +325,7 @@ export class Journal implements CommitJournal {
     if (this.#frameOf.size > 0) this.#forgetNames()
   }
 
-  /** How many segments were flushed. Rejects with DiskError. */
+  /** Flushes the oldest journaled segments. Returns their count. Rejects with DiskError. */
   async #flushUntil(isEnough: () => boolean): Promise<number> {
     let flushed = 0
     const worker = async (): Promise<void> => {
@@ -345,7 +349,7 @@ export class Journal implements CommitJournal {
     if (this.#isStopped || this.#chore !== null) return
     this.#chore = work()
       .catch((error: unknown) => {
-        // A failed log dir reports itself. After other errors a later attempt may succeed.
+        // A failed log dir logs its own error. After other errors a later attempt may succeed.
         this.#host.health.syncFailed(error)
       })
       .finally(() => {

@@ -28,7 +28,8 @@ export async function replayJournal(
   const path = journalPath(dirPath)
   if (!disk.exists(path)) {
     // The last process may have died before its removal of the journal was durable. A power cut
-    // would then bring the journal back, and its replay would undo later truncations.
+    // would then bring the journal back, and its replay would undo later truncations. So sync the
+    // directory now.
     await disk.syncDirectory(dirPath)
     return
   }
@@ -71,7 +72,8 @@ function planOf(path: string, file: Buffer): ReturnType<typeof planReplay> {
     const message = `Cannot replay ${path}: found version ${reading.version}, wanted 1. Start the Highwater that wrote it once, and stop it`
     throw new LogError('UNREADABLE', message)
   }
-  // A power cut may take the first page of a journal that is being made; there are no frames then.
+  // A power cut while the journal was being created may leave it without a first page. Such a file
+  // has no frames, so there is nothing to replay.
   if (!mayHaveFrames(file)) return planReplay([])
   const message = `Cannot replay ${path}: its first page is damaged. Without the file the log dir opens, and may lack what was acknowledged last`
   throw new LogError('UNREADABLE', message)

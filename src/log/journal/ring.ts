@@ -2,7 +2,8 @@
 import type { FramePlace } from './format.ts'
 
 /**
- * One eighth of the ring is reserved for frames that free space, or a full ring would stay full.
+ * One eighth of the ring is reserved for frames that free space, because a full ring could
+ * otherwise never be emptied.
  */
 const RESERVED_SHARE = 8
 

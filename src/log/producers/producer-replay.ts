@@ -10,8 +10,8 @@ import type { Steps } from '../disk/steps.ts'
 import type { Producers } from './producers.ts'
 
 /**
- * How far to search before a snapshot. It holds one batch per producer, but a client may retry
- * five.
+ * How many bytes before a snapshot are read again. The snapshot holds only each producer's last
+ * batch, but a client may retry its last five.
  */
 const RECALL_BYTES = 4 * 1024 * 1024
 
@@ -62,8 +62,8 @@ export function* loadSnapshot(
       if (!(error instanceof LogError)) throw error
     }
   }
-  // The first segment's snapshot is damaged or lost, and the batches since this older one are
-  // deleted.
+  // If the first segment's snapshot is damaged or lost, an older one was loaded. The batches
+  // between the two are deleted, so mark them as missing.
   const first = log.segments[0]?.baseOffset ?? log.logStart
   if (snapshot.offset < first) {
     producers.markMissing({ offset: snapshot.offset, offsetEnd: first })

@@ -1,7 +1,7 @@
 /**
  * What a log knows of its producers: who may append what next, which transactions are open
- * (org.apache.kafka.storage.internals.log.ProducerStateManager). A fold over the log: appending,
- * following and replaying enter batches through the same {@link Producers.enter}.
+ * (org.apache.kafka.storage.internals.log.ProducerStateManager). The state derives from the batches
+ * alone: leaders, followers and recovery all pass each batch to {@link Producers.enter}.
  */
 import { INT32_MAX } from '../../base/index.ts'
 import {
@@ -67,7 +67,8 @@ export class Producers {
    */
   #openTxns: Map<number, number> = NO_TXNS
   /**
-   * Ended, but the marker is not below the high watermark: first offset -> offset of the marker.
+   * Ended transactions whose marker is not yet below the high watermark: first offset -> offset of
+   * the marker.
    */
   #unreplicatedTxns: Map<number, number> = NO_TXNS
   #firstUnstable: number | null = null
@@ -171,7 +172,7 @@ export class Producers {
     // The first unstable offset stays the same. Computing it here would make a replay quadratic.
   }
 
-  /** A batch from before the snapshot that the state was loaded from. */
+  /** Remembers a batch from before the loaded snapshot, so that a retry of it is detected. */
   recall(header: BatchHeader): void {
     const entry = this.#entries.get(header.producerId)
     if (entry !== undefined) recallBatch(entry, header)
@@ -182,7 +183,10 @@ export class Producers {
     this.#missing = [...this.#missing, range]
   }
 
-  /** Takes over a state that was replayed to the same log end. Keeps the producers that it lacks. */
+  /**
+   * Takes over a state that was replayed to the same log end. Keeps the current entries of the
+   * producers that `replayed` does not know.
+   */
   adopt(replayed: Producers, highWatermark: number): void {
     // A transaction without a batch in the log is over: compaction has removed it, with its marker.
     for (const entry of this.#entries.values()) entry.txnFirstOffset = -1
@@ -299,7 +303,8 @@ function rangesOf({ batches }: ProducerEntry): OffsetRange[] {
 }
 
 /**
- * Null for a batch that compaction emptied, and for one that is no marker whatever its header says.
+ * Returns null if compaction emptied the batch, or if its record is not a valid commit or abort
+ * marker.
  */
 function readMarker(header: BatchHeader, buffer: Buffer): Marker | null {
   try {

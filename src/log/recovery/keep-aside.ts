@@ -1,6 +1,6 @@
 /**
- * Keeps records that recovery takes out of a log which somebody may have restored from a backup.
- * Nobody ordered their deletion, so they go into a `…-stray` directory beside the partition's.
+ * Saves the records that recovery removes from a log that may have been restored from a backup.
+ * Nobody asked to delete them, so they are put into a `…-stray` directory beside the partition's.
  */
 import { BATCH_HEADER_SIZE, baseOffsetAt } from '../../records/index.ts'
 import type { LogState } from '../log-state.ts'

@@ -31,7 +31,10 @@ import { CompactionState } from '../compaction/state.ts'
 import { hasContiguousMark } from '../dirs/contiguous-mark.ts'
 import { INDEX_SUFFIX, offsetFileName } from '../names.ts'
 
-/** A smaller index of the maximum size is more likely full than preallocated. */
+/**
+ * An index below this size never counts as preallocated. If `segment.index.bytes` is that small, an
+ * index of the maximum size is more likely just full.
+ */
 const PREALLOCATED_BYTES_MIN = 4096
 
 const NOTHING_RECOVERED: Recovered = {
@@ -45,7 +48,7 @@ export interface LoadRequest extends Pick<LogState, 'path' | 'name' | 'listed'> 
   readonly config: LogConfig
   /** No crash can have touched the directory: it is new, or its log dir was stopped cleanly. */
   readonly isClean: boolean
-  /** No flush is known to have synced the directory's own name. */
+  /** The directory's own name may not be durable yet, so the first flush must sync it. */
   readonly isNewDirectory: boolean
 }
 
@@ -62,14 +65,15 @@ export async function loadLog(request: LoadRequest): Promise<LoadedLog> {
     const { outcome, damaged } = await recoverRecords(log, request)
     await deriveState(log, request, outcome)
     log.phase = 'open'
-    // Damage must be known before the first append, which may be a retry of a batch hidden in it.
+    // Examine damaged segments before the first append, because a producer may retry a batch that
+    // lies in a damaged range.
     for (const segment of damaged) if (!segment.retired) await runLater(examine(log, segment))
     reportRecovery(log, outcome)
     await joinLogDir(log)
     return { log, outcome }
   } catch (error) {
     for (const segment of log.segments) segment.close()
-    // The next attempt must find the directory as this one left it.
+    // Wait for the queued file changes, so that the next attempt to open the log sees them.
     await env.writer.written()
     throw error
   }
@@ -89,7 +93,8 @@ function initialState(request: LoadRequest, files: PartitionFiles): LogState {
     phase: 'recovering',
     segments: files.baseOffsets.map((baseOffset) => existingSegment(request, baseOffset)),
     logStart,
-    // On a full disk, segments go before the checkpoint can follow.
+    // Use `logStart`, which may be higher than the checkpoint: on a full disk, segments are deleted
+    // before the checkpoint is written.
     checkpointStart: checkpointStart === null ? null : logStart,
     recoveryPoint: 0,
     durableEnd: 0,
@@ -133,10 +138,12 @@ async function recoverRecords(log: LogState, request: LoadRequest): Promise<Reco
 
   const checkpointed = listed ? env.checkpoints.offsetOf(name, 'recoveryPoint') : 0
   const recoveryPoint = checkpointed ?? (isClean ? Infinity : 0)
-  // Only a snapshot knows the producers of deleted segments, so that one counts even if unflushed.
+  // Load only a flushed snapshot, with one exception: the snapshot at the start of the first
+  // segment, which is the only record of the producers in the deleted segments.
   const snapshotMax = Math.max(recoveryPoint, log.segments[0]?.baseOffset ?? 0)
   const producersFrom = await runLater(loadSnapshot(log, snapshotMax))
-  // Somebody may have copied in a log that this node never settled. Its cut-off records are kept.
+  // A log without a recovery point may have been copied in by an operator. So save the records that
+  // recovery cuts off, instead of deleting them.
   const aside = checkpointed === null && !isClean ? new KeptAside(log) : null
   const findings = {
     fileSizes,
@@ -149,7 +156,8 @@ async function recoverRecords(log: LogState, request: LoadRequest): Promise<Reco
     hasEpochs,
     replayFrom: hasEpochs ? producersFrom : 0,
   }
-  // Recovery rewrites what it verifies. It must not read faster than the writer can follow.
+  // Recovery writes the batches that it verifies again. Wait for the writer before each read, so
+  // that the write queue stays short.
   const recovered = isEmpty
     ? NOTHING_RECOVERED
     : await runPaced(recover(log, findings), () => env.writer.written())
@@ -160,15 +168,17 @@ async function recoverRecords(log: LogState, request: LoadRequest): Promise<Reco
   }
   finishFrontDeletion(log)
   if (producersFrom > log.logEnd) await runLater(reloadProducers(log, log.logEnd))
-  // Otherwise a power cut could bring the cut records back, behind or in place of new ones.
+  // Sync the cut. Otherwise a power cut could bring the removed records back, after new records or
+  // in their place.
   if (recovered.outcome.cut !== null) await syncEnd(log)
   log.recoveryPoint = log.durableEnd = Math.min(recoveryPoint, log.logEnd)
   return recovered
 }
 
 /**
- * The mark is stale if Apache Kafka has used the log dir since and crashed. Unlike Highwater, it
- * leaves the last segment's index preallocated to `segment.index.bytes`.
+ * True if the log may have gaps and the log dir has a valid `highwater.contiguous` mark. The mark
+ * is stale if Apache Kafka has used the log dir since and crashed. That shows in the files: unlike
+ * Highwater, Kafka leaves the last segment's index preallocated to `segment.index.bytes`.
  */
 function isContiguous(log: LogState): boolean {
   const { env, path, config } = log
@@ -211,7 +221,8 @@ async function deriveState(
   log.epochs.truncateFromStart(logStart)
   if (!request.isClean) {
     log.directory.changed()
-    // The last process may have failed to sync the file. Only a new file can be trusted then.
+    // Write the epoch file anew. If the last process failed to sync it, another sync of the same
+    // file could succeed without writing anything.
     if (log.epochs.latest >= 0) log.epochFile.markStale()
   }
   log.snapshots.remove((offset) => offset > logEnd)
@@ -234,14 +245,16 @@ async function joinLogDir(log: LogState): Promise<void> {
   const { env, backlog } = log
   const checkpointed = env.checkpoints.offsetOf(log.name, 'recoveryPoint') ?? 0
   if (log.listed) env.checkpoints.track(log)
-  // The log has lost its end, perhaps to an older copy. New records there must not pass for
-  // flushed.
+  // The log ends below its checkpointed recovery point, perhaps because an older copy was restored.
+  // Lower the checkpoint now, or recovery would trust new, unflushed records at those offsets.
   if (checkpointed > log.recoveryPoint) await env.checkpoints.write('recoveryPoint')
-  // Nor may they pass for compacted, and an older copy was compacted less far.
+  // Reset the clean end too, or the cleaner would treat those new records as compacted. Reset it to
+  // 0, because it is unknown how far an older copy was compacted.
   if ((log.compaction.cleanEnd ?? 0) > log.logEnd) await lowerCleanEnd(log, 0)
   if (log.recoveryPoint === log.logEnd && backlog.unsettledBytes === 0 && !log.epochFile.isStale)
     return
-  // Overdue from the start, so that a process in a crash loop does not verify more each time.
+  // Settle the log at once. Otherwise a process that crashes again and again would have more to
+  // verify at each start.
   settleSoon(log)
   backlog.needsSealing = true
 }

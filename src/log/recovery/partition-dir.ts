@@ -33,7 +33,8 @@ export interface PartitionFiles {
 }
 
 /**
- * `other`: it has files, but none of a log. For example, `backup-2026` only looks like a partition.
+ * `other`: the directory has files, but no files of a log. For example, a user's folder
+ * `backup-2026` has the name of a partition without being one.
  */
 export type DirContent = 'log' | 'empty' | 'other'
 

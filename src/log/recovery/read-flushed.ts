@@ -22,7 +22,7 @@ export interface FlushedRange {
   readonly end: number
   /** The segment's base offset. */
   readonly baseOffset: number
-  /** All records below were flushed, and a batch begins here. Infinity if unknown. */
+  /** All records below this offset were flushed, and a batch begins here. Infinity if unknown. */
   readonly offsetEnd: number
   readonly mayHaveGaps: boolean
 }
@@ -102,7 +102,8 @@ function* isInOrder(range: FlushedRange, lastBatches: Map<number, BatchPlace>): 
   if (isMisfit) return false
   if (expected === offsetEnd) {
     if (problem === null || last.sizeBytes === 0) return true
-    // A torn tail, or the last flushed batch does not end where it says.
+    // The scan failed after the last flushed batch. Check that batch's CRC: if it is sound, only
+    // the unflushed tail is torn; if not, its length field may be damaged.
     return yield* isBatchSound(file, last)
   }
   const mayEndHere = expected === -1 || offsetEnd === Infinity || mayHaveGaps

@@ -1,13 +1,19 @@
 /**
- * Recovers a log from its files and its recovery point. Follows
- * org.apache.kafka.storage.internals.log.LogLoader, with two differences.
+ * Finds where a log ends, and rebuilds its indexes, leader epochs and producer state.
  *
- * - Batches above the recovery point may be unflushed. Recovery verifies and reindexes each, and
- *   cuts the log at the first bad one.
- * - Batches below it are trusted, and only the necessary headers are read. Damage there is never
- *   cut off: the log continues after it, and reading it returns `corrupt`. (Kafka deletes
- *   everything after it.)
- * - The cost depends on the unflushed bytes, not on the log's size. Reading begins at the last
+ * loader.ts calls {@link recover} with a log that has its segments, its epoch file and a producer
+ * snapshot loaded, and with the {@link Findings} from the checkpoints. Afterwards loader.ts
+ * truncates the file of the torn segment, deletes the segments below the log start, syncs the cut,
+ * sets the recovery point and the high watermark, and examines the damaged segments.
+ *
+ * Batches at or above the recovery point may be unflushed. Recovery verifies and reindexes each,
+ * and cuts the log at the first bad one, as org.apache.kafka.storage.internals.log.LogLoader does.
+ * It differs from Kafka in two ways:
+ *
+ * - It trusts the batches below the recovery point, and reads only the necessary headers. It never
+ *   cuts at damage there: the log continues after the damage, and reading it returns `corrupt`.
+ *   (Kafka deletes everything after it.)
+ * - Its cost depends on the unflushed bytes, not on the log's size. Reading begins at the last
  *   index entry below the recovery point. (Kafka reads the whole segment.)
  */
 import { baseOffsetAt, BATCH_HEADER_SIZE, BatchWalker, offsetEndOf } from '../../records/index.ts'
@@ -30,21 +36,27 @@ import type { Steps } from '../disk/steps.ts'
 /** Recovery always reads off the loop. */
 const COLD = false
 
-/** A gap that is too wide for one segment lies between two. No lost tail has this many offsets. */
+/**
+ * Recovery accepts a gap of this many offsets between two segments of a compacted log. An append
+ * leaves such a gap when it does not fit inside a segment, and a lost tail is never this long.
+ */
 const WIDE_GAP = 2 ** 30
 
 export interface Findings {
   /** The file size of each segment, before recovery changes it. */
   readonly fileSizes: ReadonlyMap<Segment, number>
-  /** All below was flushed; Infinity after a clean stop that left no checkpoint. */
+  /**
+   * All records below this offset were flushed. Infinity if the log dir was stopped cleanly and the
+   * checkpoint has no line for this log.
+   */
   readonly recoveryPoint: number
-  /** There is a checkpoint, so that the recovery point is no guess. */
+  /** The log dir has a recovery point checkpoint. Without one, `recoveryPoint` is a guess. */
   readonly hasCheckpoint: boolean
   /** Even in a compacted log, each unflushed segment began where the previous one ended. */
   readonly isContiguous: boolean
   /** Set when segments that recovery takes out must be kept instead of deleted. */
   readonly aside: KeptAside | null
-  /** Batches below are in the producer state already. */
+  /** The loaded producer state already includes the batches below this offset. */
   readonly producersFrom: number
   /**
    * A sync may have failed in the last process. The kernel then marks unwritten pages as clean, and
@@ -53,7 +65,7 @@ export interface Findings {
   readonly mayBeLost: boolean
   /** The leader epoch checkpoint exists. It lists the epochs of all flushed records. */
   readonly hasEpochs: boolean
-  /** Headers from here on have to be read, for producers and leader epochs. */
+  /** Recovery must read the headers from this offset on, for producers and leader epochs. */
   readonly replayFrom: number
 }
 
@@ -66,7 +78,7 @@ export interface Recovered {
 }
 
 /**
- * Brings segments, indexes, epochs, producers and log end of `log` in line with what is whole on
+ * Makes the segments, indexes, epochs, producers and log end of `log` match the sound batches on
  * disk.
  */
 export function* recover(log: LogState, findings: Findings): Steps<Recovered> {
@@ -133,8 +145,9 @@ class Recovery {
   }
 
   /**
-   * Index of the segment that holds the last flushed record: its indexes may have been closed after
-   * that.
+   * The index of the segment that holds the last flushed record. Recovery starts there even if that
+   * segment has no unflushed records, because sealing it may have changed its indexes after the
+   * flush.
    */
   #firstToVerify(): number {
     const { recoveryPoint } = this.#findings
@@ -281,7 +294,8 @@ class Recovery {
     const { position, offsetEnd } = found
     // Without a checkpoint there is no evidence that records are missing.
     if (!found.isLost || recoveryPoint === Infinity) return { position, offsetEnd, problem: null }
-    // Flushed records are missing at the end. Keep their offsets taken and report them as damage.
+    // Flushed records are missing at the end. Report them as damage, and continue the log after
+    // them, so that no new record gets their offsets.
     segment.sizeBytes = end
     this.damaged.add(segment)
     this.#log.producers.markMissing({ offset: offsetEnd, offsetEnd: recoveryPoint })

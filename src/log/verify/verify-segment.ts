@@ -26,7 +26,7 @@ export interface SegmentToVerify {
   readonly nextOffset: number | null
   /** The log end that a clean stop has recorded; null if unknown. */
   readonly logEnd: number | null
-  /** All below was flushed for sure. */
+  /** All records below this offset are known to be flushed. */
   readonly recoveryPoint: number
   readonly epochs: LeaderEpochs
   readonly isCompacted: boolean
@@ -65,7 +65,7 @@ export async function verifySegment(
       end: sizeBytes,
       baseOffset,
       offsetEnd: nextOffset ?? segment.logEnd ?? Infinity,
-      // Whether the topic is compacted is not written in the dir.
+      // Accept gaps, because the directory does not say whether the topic is compacted.
       mayHaveGaps: true,
       epochs,
     }
@@ -114,7 +114,7 @@ export async function verifySegment(
 
 const NO_BYTES = Buffer.alloc(0)
 
-/** The space that preallocation leaves. */
+/** True if the range holds only zeros, as the unused part of a preallocated file does. */
 function isZero(file: DiskFile, from: number, end: number): boolean {
   const bytes = Buffer.alloc(end - from)
   file.read(bytes, from)

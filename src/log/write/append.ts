@@ -1,6 +1,6 @@
 /**
- * Appending to a log: by its leader, who gives batches their offsets, and by a follower, who keeps
- * them.
+ * Appends batches to a log. A leader gives each batch its offsets. A follower keeps the offsets
+ * that the leader gave.
  */
 import { assert, INT32_MAX } from '../../base/index.ts'
 import { BatchWalker, readBatchHeader, stampBatch } from '../../records/index.ts'
@@ -30,7 +30,7 @@ export interface AppendOptions {
 
 /**
  * Stamps the batch in place and writes it to the page cache. Order of effects: producer check,
- * roll, epoch, data, indexes, producer state; a refusal or a full disk leaves all as it was.
+ * roll, epoch, data, indexes, producer state; a refusal or a full disk leaves the log unchanged.
  */
 export function appendLeader(
   log: LogState,
@@ -111,8 +111,8 @@ export function appendFollower(log: LogState, buffer: Buffer): FollowerAppendRes
 }
 
 /**
- * Appends batches from `first` on with one write, as many as go into one segment and one epoch;
- * returns the index of the next.
+ * Appends batches from `first` on with one write, as many as fit one segment and share one leader
+ * epoch. Returns the index of the first batch that it did not append.
  */
 function appendRun(
   log: LogState,
@@ -171,12 +171,15 @@ function prepare(log: LogState, incoming: Incoming): Segment {
     let segment = activeSegment(log)
     const question = { ...incoming, nowMs: env.clock.wallMs() }
     if (segment.mustRoll(question, config)) {
-      // A gap belongs inside the new segment. Between two, recovery would take it for a lost tail.
+      // Start the new segment at the log end, so that a gap in the offsets lies inside it: recovery
+      // could mistake a gap between two segments for a lost tail. Only if the batch's offsets would
+      // not fit such a segment, start it at the batch.
       const isTooWide = incoming.lastOffset - log.logEnd > INT32_MAX
       segment = rollTo(log, isTooWide ? incoming.baseOffset : log.logEnd)
     }
     if (!segment.onDisk) createSegment(log, segment)
-    // Before the batch is written, so that a full disk refuses the whole append.
+    // Write out the index entries before the batch. If the disk is full, the append then fails
+    // before any of its bytes are in the log.
     segment.indexes.spillIfCrowded()
     const { leaderEpoch, baseOffset } = incoming
     if (leaderEpoch > log.epochs.latest) log.epochs.assign(leaderEpoch, baseOffset)

@@ -1,8 +1,8 @@
 /**
  * Deletes records from the front of a log, for retention and DeleteRecords.
  *
- * The commit point is the log start in the checkpoint. Files go only after it is durable, and
- * opening the log deletes the segments that a crash left below it.
+ * The commit point is the log start in the checkpoint. Segments are deleted only after that
+ * checkpoint is durable, and opening the log deletes the segments that a crash left below it.
  */
 import { LogError } from '../errors.ts'
 import { checkUsable } from '../log-state.ts'
@@ -10,7 +10,7 @@ import type { LogState } from '../log-state.ts'
 import { deleteSegments, rollTo, segmentsBelow } from './roll.ts'
 
 /**
- * Moves the log start up to `offset` at once. Resolves with the log start when it survives a crash.
+ * Moves the log start up to `offset` at once. Resolves with the log start once that is durable.
  * Rejects with LogError.
  */
 export async function deleteBefore(log: LogState, offset: number): Promise<number> {
@@ -26,7 +26,8 @@ export async function dropSegments(log: LogState, count: number): Promise<void> 
   try {
     if (count === log.segments.length) rollTo(log, log.logEnd)
   } catch (error) {
-    // A full disk has no room for a new segment. Deleting the others makes room for the next time.
+    // A full disk has no room for a new segment. So keep the last segment and delete the others,
+    // which makes room for the next attempt.
     const failure = log.env.health.failed(error)
     if (failure.code !== 'NO_SPACE' || count === 1) throw failure
     count -= 1
@@ -45,12 +46,13 @@ function moveStart(log: LogState, offset: number): void {
   if (offset <= log.logStart) return
   log.logStart = offset
   log.backlog.needsSealing = true
-  // The epoch file can follow later: opening the log drops the epochs below its start.
+  // The epoch file need not be saved now: opening the log drops the epochs below the log start.
   log.epochs.truncateFromStart(offset)
 }
 
 /**
- * Makes the log start durable and deletes the segments below it. False: no room for the checkpoint.
+ * Makes the log start durable and deletes the segments below it. Returns false if the disk has no
+ * room for the checkpoint.
  */
 function commitStart(log: LogState): Promise<boolean> {
   const { health, writer } = log.env
@@ -60,12 +62,13 @@ function commitStart(log: LogState): Promise<boolean> {
     const expired = segmentsBelow(log, logStart)
     await writer.written()
     if (expired.length > 0) {
-      // The new first segment and its producer snapshot must outlive the old segments.
+      // Make the new first segment and its producer snapshot durable before deleting older ones.
       await health.synced(log.snapshots.sync())
       await health.synced(log.directory.sync())
     }
     let isCommitted = await unlessDiskFull(checkpointStart(log, logStart))
-    // On a full disk, free one segment at a time, each durably, so that a power cut leaves no gap.
+    // On a full disk, delete segments until the checkpoint fits. Sync each deletion before the
+    // next, so that a power cut leaves no gap between segments.
     while (!isCommitted && expired.length > 0) {
       expired.shift()?.discard()
       log.segments = log.segments.slice(1)

@@ -11,7 +11,7 @@ import { segmentTimestamp } from '../read/timestamps.ts'
 /** Deletes the expired segments and returns their count. Rejects with LogError. */
 export async function retain(log: LogState, nowMs: number): Promise<number> {
   for (const segment of log.segments) await learnTimestamp(log, segment)
-  // The timestamps of segments that are being swapped may be unknown.
+  // Delete nothing while compaction swaps segments, because their timestamps may be unknown.
   if (log.phase !== 'open' || log.compaction.swap !== null) return 0
   const { logStart, highWatermark, config } = log
   const facts = log.segments.map((segment) => factsOf(log, segment))
@@ -56,7 +56,7 @@ async function learnTimestamp(log: LogState, segment: Segment): Promise<void> {
   }
 }
 
-/** A segment without timestamps, or with unreadable ones, has the time of its file. */
+/** Uses the file's modification time if the segment has no readable timestamps. */
 function factsOf(log: LogState, segment: Segment): SegmentFacts {
   const { sizeBytes, indexes } = segment
   const known = indexes.largest?.timestampMs ?? -1

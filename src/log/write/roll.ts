@@ -6,7 +6,8 @@ import { settleSoon } from '../flush/log-flush.ts'
 
 /**
  * Seals the active segment and starts a new one at `baseOffset`: the log end, or the end of a gap
- * too wide for one segment. A producer snapshot there spares recovery the older segments.
+ * too wide for one segment. Also writes a producer snapshot at that offset, so that recovery need
+ * not read the older segments.
  */
 export function rollTo(log: LogState, baseOffset: number): Segment {
   const { backlog } = log
@@ -16,14 +17,15 @@ export function rollTo(log: LogState, baseOffset: number): Segment {
     createSegment(log, segment)
     log.snapshots.write(baseOffset, log.producers)
   } catch (error) {
-    // Smaller batches may still fit into the old segment, so no file may claim their offsets.
+    // Remove the new segment's files. Smaller batches may still be appended to the old segment, and
+    // their offsets would then overlap the new one.
     segment.discard()
     throw error
   }
   log.segments = [...log.segments, segment]
   backlog.unsnapshottedBytes = 0
   backlog.needsSealing = true
-  // The cleaner takes only settled segments.
+  // The cleaner compacts only settled segments, so settle a compacted log soon.
   if (log.config.cleanupCompact) settleSoon(log)
   else if (backlog.unsettledBytes > 0) log.env.wantsSettling(log)
   return segment
@@ -42,15 +44,17 @@ export function createSegment(log: LogState, segment: Segment): void {
 }
 
 /**
- * Takes segments out of the log and hands their files to the trash. Pass the outermost segment
- * first, so that a crash in between leaves no gap.
+ * Takes segments out of the log and hands their files to the trash. Pass the oldest first when
+ * deleting from the front, and the newest first when deleting from the end, so that a crash in
+ * between leaves no gap.
  */
 export function deleteSegments(log: LogState, segments: readonly Segment[]): void {
   const { trash, health } = log.env
   try {
     for (const segment of segments) trash.add(segment.markDeleted(), log.config.fileDeleteDelayMs)
   } catch (error) {
-    // A file that can be neither renamed nor removed would rejoin the log at the next start.
+    // Fail the log dir: a file that can be neither renamed nor removed would become part of the log
+    // again at the next start.
     throw health.syncFailed(error)
   }
   log.segments = log.segments.filter(({ retired }) => !retired)

@@ -26,7 +26,8 @@ import type { Steps } from '../disk/steps.ts'
 /** Removes all batches that reach `offset` or beyond, and epochs that have no batch. */
 export async function truncateEnd(log: LogState, offset: number): Promise<void> {
   if (offset >= log.logEnd && !log.backlog.isHalfCut) {
-    // This node may have led an epoch without a record. The next leader's records are not in it.
+    // This node may have been the leader in an epoch in which it appended nothing. Remove that
+    // epoch, so that the next leader's records are not counted as part of it.
     log.epochs.truncateFromEnd(log.logEnd)
     if (!log.epochFile.isAhead) return
     return exclusively(log, async () => {
@@ -38,7 +39,7 @@ export async function truncateEnd(log: LogState, offset: number): Promise<void> 
   await exclusively(log, async () => {
     const end = await runLater(findEnd(log, offset))
     await changeEnd(log, end, () => {
-      // Decided this late because retention may have moved the log start meanwhile.
+      // Decide this only now, because retention may have moved the log start meanwhile.
       const keepsRecords = end >= log.logStart && activeSegment(log).onDisk
       if (keepsRecords) cutAt(log, offset)
       else emptyAt(log, Math.min(offset, log.logStart))
@@ -48,7 +49,8 @@ export async function truncateEnd(log: LogState, offset: number): Promise<void> 
 
 /** Removes everything. The log starts again at `offset`, which may lie beyond its old end. */
 export function restartAt(log: LogState, offset: number): Promise<void> {
-  // A crash may leave any part of the old log, so the recovery point must vouch for none of it.
+  // Lower the recovery point to 0. A crash may leave any part of the old log on disk, and recovery
+  // must then verify all of it.
   return exclusively(log, () => changeEnd(log, 0, () => emptyAt(log, offset)))
 }
 
@@ -60,7 +62,7 @@ export async function syncEnd(log: LogState): Promise<void> {
   await health.synced(writer.syncDirectory(log.path))
 }
 
-/** Runs `work` while nothing flushes, then refuses those who wait for records that are gone. */
+/** Runs `work` while nothing flushes, then rejects the callers that wait for removed records. */
 function exclusively(log: LogState, work: () => Promise<void>): Promise<void> {
   return log.lock.run('end', async () => {
     checkUsable(log)
@@ -92,10 +94,12 @@ async function changeEnd(log: LogState, end: number, apply: () => void): Promise
 
   await syncEnd(log)
   await syncEpochs(log)
-  // A repair may change the size of damage only at the end of a closed segment.
+  // If the log now ends in damage, start a new segment. The repair may need more or fewer bytes
+  // than the damaged range has, which is possible only at the end of a sealed segment.
   if (damageAt(activeSegment(log), logEnd - 1) !== null) rollTo(log, logEnd)
   if (isEmpty) {
-    // Only now: old segments that a power cut brought back would not be flushed up to here.
+    // Raise the recovery point only now that the deletion of the old segments is durable. Otherwise
+    // a power cut could bring them back, and recovery would trust their unflushed records.
     log.recoveryPoint = log.durableEnd = logEnd
     await checkpointStart(log, logStart)
   }
@@ -134,7 +138,8 @@ function* findEnd(log: LogState, offset: number): Steps<number> {
   yield* indexes.txns.entries(false)
   const range = { file, from: entry?.position ?? 0, end: found?.position ?? sizeBytes, baseOffset }
   const scan = yield* scanBatches(range, { verify: false, hot: false }, () => true)
-  // The cut must know of damage before it, or it would end the log there.
+  // Record any damage before the cut position, so that `cutSegment` skips it. Otherwise its scan
+  // would stop at the damage and remove the sound batches after it.
   if (scan.problem !== null) yield* examine(log, segment)
   const hasSeenEnd = scan.problem === null && (range.from < range.end || range.end === 0)
   const end = hasSeenEnd && mayHaveGapsIn(log) ? scan.offsetEnd : found?.baseOffset
@@ -185,7 +190,7 @@ function cutAt(log: LogState, offset: number): void {
   try {
     offsetEnd = runNow(cutSegment(log, segment, offset))
   } catch (error) {
-    // Rewinding has shortened the segment in memory. The next attempt must see all of it.
+    // Rewinding has shortened the segment in memory. Restore its size for the next attempt.
     segment.sizeBytes = sizeBytes
     throw error
   }

@@ -176,8 +176,9 @@ function isDispensable(state: QuorumState, role: LeaderRole, nowMs: number): boo
   const { voters, timings } = state
   const ready = otherVoters(state).filter((voter) => {
     const caughtUpMs = role.replicas.get(replicaName(voter))?.lastCaughtUpMs ?? -Infinity
-    // Live followers fetch four times per timeout. A whole timeout would count one that died just
-    // as the disk filled up.
+    // Count only voters that were caught up within half a timeout; a live one fetches four times
+    // per timeout. The leader resigns one timeout after its disk filled up, so a window of a whole
+    // timeout would also count a voter that died at that moment.
     return nowMs - caughtUpMs <= timings.fetchTimeoutMs / 2
   })
   return isMajority(ready.length, voters)

@@ -23,8 +23,8 @@ import { nearestReplica } from './read-replica.ts'
 import type { ReplicationThrottle } from '../throttle.ts'
 
 /**
- * How long after its election a leader makes idempotent producers wait for a repair. Perhaps no
- * live replica has the damaged range.
+ * For this long after its election, a leader makes idempotent producers wait for the repair of a
+ * damaged range. The wait is limited because it is possible that no live replica has a sound copy.
  */
 const REPAIR_WAIT_MS_MAX = 10_000
 
