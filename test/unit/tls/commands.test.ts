@@ -130,3 +130,20 @@ test('the start and the doctor report an expiring certificate; the doctor an ope
     'open-topic': expect.arrayContaining([expect.stringMatching(/^open: .*allow.everyone/)]),
   })
 })
+
+test('config set reads secrets from stdin or a file, and prints none', async () => {
+  const key = 'listener.name.sasl_ssl.plain.sasl.jaas.config'
+  const users = `${key}=PlainLoginModule required user_admin="canary" \\\r\n  user_new="canary é";\r\n`
+  const set = 'config set broker 1 --format json --file'
+  expect(await hw(`${set} - log.retention.ms=60000`, `${users}log.retention.ms=1000`)).toContain(
+    JSON.stringify([
+      { name: key, value: null, isSensitive: true },
+      { name: 'log.retention.ms', value: '60000' },
+    ]),
+  )
+  const login = config({ 'sasl.username': 'new', 'sasl.password': 'canary é' })
+  expect(await hw(`topic list ${login}`)).toMatch(/^0/)
+  writeFileSync(join(folder, 'torn'), users.replace('\\', ''))
+  expect(await hw(`${set} torn`)).toMatch(/^2.*entry 2 is no setting/)
+  expect(await hw(`${set} -`, `${key}=a\\usecret`)).toMatch(/^2(?!.*secr).*backslash/s)
+})

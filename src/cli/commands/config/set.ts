@@ -1,12 +1,23 @@
 import type { Command } from 'commander'
-import { configTarget } from '../../../client/admin/index.ts'
-import type { ConfigKind } from '../../../client/admin/index.ts'
+import { alterConfigs, configTarget } from '../../../client/admin/index.ts'
+import type { ConfigChange, ConfigKind } from '../../../client/admin/index.ts'
+import { mayBeSecret } from '../../../metadata/index.ts'
 import { alterAndPrint } from '../../alter-command.ts'
-import { examples, parsePairs, runCommand, withCommon } from '../../command-kit.ts'
+import {
+  examples,
+  parsePairs,
+  printJson,
+  tellingFailure,
+  useClient,
+  withCommon,
+} from '../../command-kit.ts'
 import type { CommonOptions } from '../../command-kit.ts'
+import { UsageError } from '../../failure.ts'
 import { kindArgument } from './kind-argument.ts'
+import { readSettingsFile } from './settings-file.ts'
 
 interface SetOptions extends CommonOptions {
+  readonly file?: string
   readonly dryRun?: true
 }
 
@@ -17,20 +28,46 @@ export function register(config: Command): void {
       .description('Set configuration values of a topic or a broker')
       .addArgument(kindArgument())
       .argument('<name>', "a topic; a broker's id, or default for all brokers")
-      .argument('<key=value...>'),
+      .argument('[key=value...]', 'these win over those of --file'),
   )
+    .option('--file <file>', 'a properties file with the values, for secrets; - for stdin')
     .option('--dry-run', 'only check whether it could be done')
     .addHelpText(
       'after',
       examples(
         'highwater config set topic orders retention.ms=86400000 cleanup.policy=compact,delete',
         'highwater config set broker default log.retention.ms=3600000',
+        'highwater config set broker 1 --file users.properties',
       ),
     )
     .action((kind: ConfigKind, name: string, pairs: string[], options: SetOptions) =>
-      runCommand(options, (client) => {
-        const changes = parsePairs(pairs).map(([name, value]) => ({ name, value }))
-        return alterAndPrint(client, configTarget(kind, name), changes, options)
-      }),
+      tellingFailure(options, () => set(kind, name, pairs, options)),
     )
+}
+
+async function set(
+  kind: ConfigKind,
+  name: string,
+  pairs: string[],
+  options: SetOptions,
+): Promise<void> {
+  const { file, format, dryRun = false } = options
+  const given = parsePairs(pairs)
+  const fromFile = file === undefined ? new Map<string, string>() : await readSettingsFile(file)
+  for (const [key] of given) fromFile.delete(key)
+  const changes = [...fromFile, ...given].map(([name, value]) => ({ name, value }))
+  if (changes.length === 0)
+    throw new UsageError('Cannot set nothing: wanted key=value, or --file with some settings')
+  const target = configTarget(kind, name)
+  await useClient(options, async (client) => {
+    if (format === 'text' || kind === 'topic')
+      return alterAndPrint(client, target, changes, options)
+    await alterConfigs(client, target, changes, dryRun)
+    printJson({ ...target, executed: !dryRun, changes: changes.map(withoutSecret) })
+  })
+}
+
+/** Hides a broker's secret in the way of `config describe`. */
+function withoutSecret(change: ConfigChange): object {
+  return mayBeSecret(change.name) ? { ...change, value: null, isSensitive: true } : change
 }
