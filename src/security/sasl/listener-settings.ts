@@ -6,7 +6,8 @@ import { SecurityConfigError } from '../config-error.ts'
 import { readJaas, readMechanism, readSetting, refuseCustomClass } from './keys.ts'
 import type { Mechanism, ServerStep } from './mechanism.ts'
 import { bearerServer } from './oauth/bearer.ts'
-import { readTokenCheck } from './oauth/token-check.ts'
+import type { SigningKeys } from './oauth/signing-keys.ts'
+import { readKeys, readTokenCheck } from './oauth/token-check.ts'
 import type { TokenCheck } from './oauth/token-check.ts'
 import { plainServer } from './plain.ts'
 import type { PlainUsers } from './plain.ts'
@@ -22,6 +23,7 @@ export interface Offer {
   readonly sessionMsMax: number
   readonly plainUsers?: PlainUsers
   readonly checkToken?: TokenCheck
+  readonly signingKeys?: SigningKeys
 }
 
 export interface SaslSettings {
@@ -43,12 +45,17 @@ export function jaasKeyOf(listenerName: string, mechanism: Mechanism): string {
   return `${listenerPrefix(listenerName)}${mechanism.toLowerCase()}.sasl.jaas.config`
 }
 
-/** Throws {@link SecurityConfigError}. */
+/**
+ * Throws {@link SecurityConfigError}.
+ *
+ * @param previous the settings that these replace; the identity provider's keys are taken over
+ */
 export function readSaslSettings(
   listenerName: string,
   settings: BrokerSettings,
   io: Io,
   scramUsers: () => ScramUsers,
+  previous?: SaslSettings,
 ): SaslSettings {
   const readOffer = (mechanism: Mechanism): Offer => {
     const lookup = settings.lookup(listenerName, mechanism)
@@ -67,8 +74,10 @@ export function readSaslSettings(
       return { ...common, plainUsers, firstStep: plainServer(plainUsers) }
     }
     refuseCustomClass(lookup, 'sasl.oauthbearer.jwt.validator.class')
-    const checkToken = readTokenCheck(lookup, io)
-    return { ...common, checkToken, firstStep: bearerServer(checkToken) }
+    const previousOffer = previous?.offers.find((offer) => offer.mechanism === mechanism)
+    const signingKeys = readKeys(lookup, io, previousOffer?.signingKeys)
+    const checkToken = readTokenCheck(lookup, io, signingKeys)
+    return { ...common, checkToken, signingKeys, firstStep: bearerServer(checkToken) }
   }
   const key = 'sasl.enabled.mechanisms'
   const names = new Set(settings.getForListener(listenerName, key))

@@ -18,11 +18,16 @@ export class SigningKeys {
   readonly #log: LogLimiter
   #keys: JSONWebKeySet | null = null
   #loading: Promise<void> | null = null
-  #staleAtMs = -Infinity
+  /** When the last load ended, with or without success. */
+  #triedAtMs = -Infinity
+  #hasFailed = false
   #missedAtMs = -Infinity
 
-  /** Reads a file at once, and throws if it has no keys. A URL is asked at the first login. */
-  constructor(io: Io, url: URL, refreshMs: number) {
+  /**
+   * Reads a file at once, and throws if it has no keys. A URL is asked at the first login, unless
+   * `previous` has the keys of the same URL: the provider may be down when the settings change.
+   */
+  constructor(io: Io, url: URL, refreshMs: number, previous?: SigningKeys) {
     const isFile = url.protocol === 'file:'
     this.#io = io
     this.#url = url
@@ -30,36 +35,51 @@ export class SigningKeys {
     this.#askAgainMs = isFile ? SHORT_PAUSE_MS : ASK_AGAIN_MS
     this.#log = new LogLimiter(io.telemetry, io.clock, ASK_AGAIN_MS)
     if (isFile) this.#keys = keySetOf(this.#readFile())
+    else if (previous !== undefined && previous.#url.href === url.href) {
+      this.#keys = previous.#keys
+      this.#triedAtMs = previous.#triedAtMs
+      this.#hasFailed = previous.#hasFailed
+    }
   }
 
   /**
    * The current keys; null if they could never be loaded. Loads them again if they are old, or if
-   * `keyId` is not among them: the provider may have a new key.
+   * `keyId` is not among them: the provider may have a new key. From half that age on, it loads
+   * them in the background, so that steady logins never wait and a removed key is still gone in time.
    */
   async forKey(keyId: string | undefined): Promise<JSONWebKeySet | null> {
     const nowMs = this.#io.clock.monotonicMs()
-    if (nowMs < this.#staleAtMs) {
-      if (this.#keys === null || this.#keys.keys.some(({ kid }) => kid === keyId)) return this.#keys
+    const ageMs = nowMs - this.#triedAtMs
+    if (ageMs < (this.#keys === null ? SHORT_PAUSE_MS : this.#refreshMs)) {
+      if (this.#keys === null) return null
+      if (this.#keys.keys.some(({ kid }) => kid === keyId)) {
+        const isRetryDue = this.#hasFailed && ageMs >= this.#askAgainMs
+        if (isRetryDue || ageMs >= this.#refreshMs / 2) void this.#loadOnce()
+        return this.#keys
+      }
       if (this.#loading === null && nowMs - this.#missedAtMs < this.#askAgainMs) return this.#keys
       this.#missedAtMs = nowMs
     }
-    this.#loading ??= this.#load().finally(() => (this.#loading = null))
-    await this.#loading
+    await this.#loadOnce()
     return this.#keys
+  }
+
+  #loadOnce(): Promise<void> {
+    return (this.#loading ??= this.#load().finally(() => (this.#loading = null)))
   }
 
   /** Keeps the old keys after a failure, so that an outage of the provider locks nobody out. */
   async #load(): Promise<void> {
-    let pauseMs = this.#refreshMs
     try {
       const isFile = this.#url.protocol === 'file:'
       this.#keys = keySetOf(isFile ? this.#readFile() : await askProvider(this.#io, this.#url))
+      this.#hasFailed = false
     } catch (error) {
-      pauseMs = this.#keys === null ? SHORT_PAUSE_MS : Math.min(pauseMs, this.#askAgainMs)
+      this.#hasFailed = true
       const message = `Cannot load the keys of sasl.oauthbearer.jwks.endpoint.url: ${(error as Error).message}`
       this.#log.log('warn', 'sasl.keys_unavailable', message)
     }
-    this.#staleAtMs = this.#io.clock.monotonicMs() + pauseMs
+    this.#triedAtMs = this.#io.clock.monotonicMs()
   }
 
   #readFile(): string {

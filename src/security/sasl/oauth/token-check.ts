@@ -17,8 +17,7 @@ const ALGORITHMS = 'RS256 RS384 RS512 PS256 PS384 PS512 ES256 ES384 ES512 EdDSA 
 const HEADER = /^[\w-]{1,16384}(?=\.)/
 
 /** Throws SecurityConfigError. */
-export function readTokenCheck(lookup: KeyLookup, io: Io): TokenCheck {
-  const keys = readKeys(lookup, io)
+export function readTokenCheck(lookup: KeyLookup, io: Io, keys = readKeys(lookup, io)): TokenCheck {
   const userClaim = readSetting(lookup, 'sasl.oauthbearer.sub.claim.name')
   const skewSeconds = readSetting(lookup, 'sasl.oauthbearer.clock.skew.seconds')
   const issuer = readSetting(lookup, 'sasl.oauthbearer.expected.issuer') ?? ''
@@ -50,12 +49,13 @@ export function readTokenCheck(lookup: KeyLookup, io: Io): TokenCheck {
   }
 }
 
-function readKeys(lookup: KeyLookup, io: Io): SigningKeys {
+/** Throws SecurityConfigError. */
+export function readKeys(lookup: KeyLookup, io: Io, previous?: SigningKeys): SigningKeys {
   const key = 'sasl.oauthbearer.jwks.endpoint.url'
   const url = readEndpoint(lookup, key)
   const refreshMs = readSetting(lookup, 'sasl.oauthbearer.jwks.endpoint.refresh.ms')
   try {
-    return new SigningKeys(io, url, refreshMs)
+    return new SigningKeys(io, url, refreshMs, previous)
   } catch (error) {
     throw new SecurityConfigError(`Cannot use ${key}: ${(error as Error).message}`)
   }
