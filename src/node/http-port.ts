@@ -41,7 +41,7 @@ export async function openHttp(core: NodeCore, sources: HttpSources): Promise<Ht
       io,
       authorizer,
       users: {
-        checkPassword: (user, password) => security.sasl.checkPassword(user, password),
+        checkPassword: (user, password, host) => security.sasl.checkPassword(user, password, host),
         checkToken: (token) => security.sasl.checkToken(token),
         principalOf: (certificate) => tls?.principalOf(certificate) ?? null,
       },

@@ -5,11 +5,17 @@ import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { join } from 'node:path'
 import { text } from 'node:stream/consumers'
+import { setImmediate } from 'node:timers/promises'
 import { exportJWK, generateKeyPair, SignJWT, UnsecuredJWT } from 'jose'
 import { afterAll, expect, onTestFinished, test } from 'vitest'
 import { nodeClock, nodeIo } from '../../src/io/index.ts'
+import {
+  IncrementalAlterConfigsRequest,
+  IncrementalAlterConfigsResponse,
+} from '../../src/protocol/index.ts'
 import { NodeConnection } from '../../src/rpc/index.ts'
 import { readClientSecurity } from '../../src/security/index.ts'
+import { SigningKeys } from '../../src/security/sasl/oauth/signing-keys.ts'
 import { readTokenCheck } from '../../src/security/sasl/oauth/token-check.ts'
 import { startInProcess } from '../harness/in-process-node.ts'
 import { freePorts, temporaryFolder } from '../harness/processes.ts'
@@ -41,20 +47,18 @@ const clock = {
   monotonicMs: () => nodeClock.monotonicMs() + skippedMs,
 }
 const io = nodeIo()
-const node = await startInProcess(
-  {
-    listeners: 'IN://127.0.0.1:0',
-    'listener.security.protocol.map': 'IN:SASL_PLAINTEXT',
-    'inter.broker.listener.name': 'IN',
-    'sasl.enabled.mechanisms': 'OAUTHBEARER',
-    'listener.name.in.oauthbearer.sasl.jaas.config': 'OAuthBearerLoginModule required;',
-    [`listener.name.in.${JWKS}`]: fileWith('keys', await keySetOf('old')),
-    'sasl.oauthbearer.expected.issuer': 'us',
-    'sasl.oauthbearer.expected.audience': 'other,kafka',
-    'connection.failed.authentication.delay.ms': '0',
-  },
-  { clock },
-)
+const SETTINGS = {
+  listeners: 'IN://127.0.0.1:0',
+  'listener.security.protocol.map': 'IN:SASL_PLAINTEXT',
+  'inter.broker.listener.name': 'IN',
+  'sasl.enabled.mechanisms': 'OAUTHBEARER',
+  'listener.name.in.oauthbearer.sasl.jaas.config': 'OAuthBearerLoginModule required;',
+  [`listener.name.in.${JWKS}`]: fileWith('keys', await keySetOf('old')),
+  'sasl.oauthbearer.expected.issuer': 'us',
+  'sasl.oauthbearer.expected.audience': 'other,kafka',
+  'connection.failed.authentication.delay.ms': '0',
+}
+const node = await startInProcess(SETTINGS, { clock })
 afterAll(() => node.stop())
 
 async function logIn(token: string, actsAs = '') {
@@ -140,6 +144,84 @@ test('keys at a URL follow a rotation, survive an outage, and are asked for once
   expect(await after(0, 'old')).toBe('refused 4')
   provider.status = 503
   expect(await after(3_600_000, 'new')).toBe('accepted 5')
+})
+
+test('keys are refreshed in the background, but never used beyond the refresh interval', async () => {
+  const sets = { old: await keySetOf('old'), new: await keySetOf('new') }
+  const requests: PromiseWithResolvers<string>[] = []
+  let nowMs = 0
+  const keys = new SigningKeys(
+    {
+      ...io,
+      clock: { ...clock, monotonicMs: () => nowMs },
+      telemetry: { ...io.telemetry, log: () => {} },
+      fetchText: () => {
+        const request = Promise.withResolvers<string>()
+        requests.push(request)
+        return request.promise
+      },
+    },
+    new URL('http://127.0.0.1/'),
+    3_600_000,
+  )
+  /** What a login gets while the provider is silent. Then the provider answers. */
+  const after = async (minutes: number, kid: KeyId, answer: string): Promise<string> => {
+    nowMs += minutes * 60_000
+    const found = keys.forKey(kid).then((set) => set?.keys[0]?.kid)
+    const result = await Promise.race([found, setImmediate('waits')])
+    requests.at(-1)?.resolve(answer)
+    await setImmediate()
+    return `${result} ${requests.length}`
+  }
+  expect(await after(0, 'old', sets.old)).toBe('waits 1')
+  expect(await after(29, 'old', sets.old)).toBe('old 1')
+  expect(await after(1, 'old', sets.new)).toBe('old 2')
+  expect(await after(0, 'new', sets.new)).toBe('new 2')
+  expect(await after(60, 'new', 'an outage')).toBe('waits 3')
+  expect(await after(1, 'new', 'an outage')).toBe('new 4')
+})
+
+test('a dynamic change keeps the keys during an outage of the provider', async () => {
+  const provider = await startProvider(await keySetOf('old'))
+  const own = await startInProcess(
+    { ...SETTINGS, [`listener.name.in.${JWKS}`]: provider.url },
+    { clock },
+  )
+  onTestFinished(() => own.stop())
+  const connect = async () => {
+    const keys: Record<string, string> = {
+      'security.protocol': 'SASL_PLAINTEXT',
+      'sasl.mechanism': 'OAUTHBEARER',
+      'sasl.oauthbearer.token.endpoint.url': fileWith('own-token', await tokenOf()),
+    }
+    const security = readClientSecurity((key) => keys[key], io)
+    const address = { host: '127.0.0.1', port: own.port('IN') }
+    return NodeConnection.connect({ ...io, ...address, clientId: '', timeoutMs: 30_000, security })
+  }
+  const admin = await connect()
+  const set = async (name: string, value: string): Promise<void> => {
+    const configs = [{ name, value, configOperation: 0 }]
+    const { responses } = await admin.send(
+      IncrementalAlterConfigsRequest,
+      IncrementalAlterConfigsResponse,
+      { resources: [{ resourceType: 4, resourceName: '1', configs }], validateOnly: false },
+    )
+    expect(responses).toMatchObject([{ errorCode: 0 }])
+  }
+  provider.status = 503
+  await set('listener.name.in.oauthbearer.sasl.jaas.config', 'OAuthBearerLoginModule required a=b;')
+  expect((await connect()).isClosed).toBe(false)
+  expect(provider.requests).toHaveLength(1)
+})
+
+test('the keys of one URL are not used for another', async () => {
+  const provider = await startProvider(await keySetOf('old'))
+  const quiet = { ...io, telemetry: { ...io.telemetry, log: () => {} } }
+  const first = new SigningKeys(quiet, new URL(provider.url), 60_000)
+  expect(await first.forKey('old')).not.toBeNull()
+  provider.status = 503
+  const moved = new SigningKeys(quiet, new URL('other', provider.url), 60_000, first)
+  expect(await moved.forKey('old')).toBeNull()
 })
 
 test('our client logs in with a token from the client credentials grant, or from a file', async () => {

@@ -117,7 +117,11 @@ export class NodeSasl {
   }
 
   /** For the HTTP port: accepts the node's PLAIN users and the cluster's SCRAM users. */
-  async checkPassword(user: string, password: string): Promise<Login | null> {
+  async checkPassword(
+    user: string,
+    password: string,
+    host: string,
+  ): Promise<Login | 'busy' | null> {
     if (
       this.#offers().some((it) => it.plainUsers && isPlainPassword(it.plainUsers, user, password))
     ) {
@@ -125,7 +129,7 @@ export class NodeSasl {
     }
     if (this.#scramUsers === null) return null
     this.#scramPasswords ??= new ScramPasswords(this.#io)
-    return this.#scramPasswords.check(this.#scramUsers, user, password)
+    return this.#scramPasswords.check(this.#scramUsers, user, password, host)
   }
 
   /** For the HTTP port: accepts a token that one of the node's listeners would accept. */
@@ -148,9 +152,9 @@ export class NodeSasl {
   }
 
   #read(name: string, settings: BrokerSettings): SaslSettings {
-    return readSaslSettings(name, settings, this.#io, () =>
-      present(this.#scramUsers, 'SCRAM began before the users were loaded'),
-    )
+    const scramUsers = (): ScramUsers =>
+      present(this.#scramUsers, 'SCRAM began before the users were loaded')
+    return readSaslSettings(name, settings, this.#io, scramUsers, this.#listeners.get(name))
   }
 
   /** Returns the reason if the settings are invalid. */

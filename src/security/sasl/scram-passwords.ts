@@ -7,7 +7,7 @@ import { saltPassword, SCRAM_MECHANISMS, scramKeys, sign } from './scram-keys.ts
 import type { ScramMechanism } from './scram-keys.ts'
 import type { ScramUsers } from './scram-users.ts'
 
-/** While this many checks wait, a password that is not cached is refused. */
+/** The length of the queue of checks. One address gets at most half of what the others leave. */
 const WAITING_MAX = 64
 
 export class ScramPasswords {
@@ -18,23 +18,37 @@ export class ScramPasswords {
   /** Checks run one at a time, because disk flushes need the same thread pool. */
   #last: Promise<unknown> = Promise.resolve()
   #waitingCount = 0
+  readonly #waitingByHost = new Map<string, number>()
 
   constructor(io: Pick<Io, 'entropy' | 'pbkdf2'>) {
     this.#io = io
     this.#cacheKey = io.entropy.randomBytes(32)
   }
 
-  async check(users: ScramUsers, user: string, password: string): Promise<Login | null> {
+  /** Null: the password is wrong. `busy`: it was not checked, because `host` has used up its share. */
+  async check(
+    users: ScramUsers,
+    user: string,
+    password: string,
+    host: string,
+  ): Promise<Login | 'busy' | null> {
     const cached = SCRAM_MECHANISMS.find((mechanism) => {
       const known = this.#cache.get(users.credential(mechanism, user)) ?? ''
       return isSameSecret(known, this.#hash(mechanism, password))
     })
     if (cached !== undefined) return loginOf(user, cached.name)
-    if (this.#waitingCount >= WAITING_MAX) return null
-    this.#waitingCount += 1
+    if ((this.#waitingByHost.get(host) ?? 0) >= WAITING_MAX - this.#waitingCount) return 'busy'
+    this.#countWaiting(host, 1)
     const checked = this.#last.then(() => this.#derive(users, user, password))
-    this.#last = Promise.allSettled([checked]).then(() => (this.#waitingCount -= 1))
+    this.#last = Promise.allSettled([checked]).then(() => this.#countWaiting(host, -1))
     return checked
+  }
+
+  #countWaiting(host: string, change: number): void {
+    this.#waitingCount += change
+    const count = (this.#waitingByHost.get(host) ?? 0) + change
+    if (count === 0) this.#waitingByHost.delete(host)
+    else this.#waitingByHost.set(host, count)
   }
 
   async #derive(users: ScramUsers, user: string, password: string): Promise<Login | null> {

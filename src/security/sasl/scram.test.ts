@@ -77,14 +77,29 @@ test.each([
 test('a clear-text password is cached only while it is right', async () => {
   const pbkdf2 = vi.fn(nodeIo().pbkdf2)
   const passwords = new ScramPasswords({ entropy, pbkdf2 })
-  await passwords.check(users, 'user', 'pencil')
-  expect(await passwords.check(users, 'user', 'pencil')).toMatchObject({ principal: 'User:user' })
+  await passwords.check(users, 'user', 'pencil', '::1')
+  expect(await passwords.check(users, 'user', 'pencil', '::1')).toMatchObject({
+    principal: 'User:user',
+  })
   expect(pbkdf2).toHaveBeenCalledTimes(1)
-  expect(await passwords.check(users, 'user', 'pen')).toBeNull()
-  expect(await passwords.check(users, 'other', 'pencil')).toBeNull()
+  expect(await passwords.check(users, 'user', 'pen', '::1')).toBeNull()
+  expect(await passwords.check(users, 'other', 'pencil', '::1')).toBeNull()
   const changed = await usersOf('SCRAM-SHA-512=[name=user,password=pen]')
-  expect(await passwords.check(changed, 'user', 'pencil')).toBeNull()
-  expect(await passwords.check(changed, 'user', 'pen')).toMatchObject({ proof: 'SCRAM-SHA-512' })
+  expect(await passwords.check(changed, 'user', 'pencil', '::1')).toBeNull()
+  expect(await passwords.check(changed, 'user', 'pen', '::1')).toMatchObject({
+    proof: 'SCRAM-SHA-512',
+  })
+})
+
+test('wrong passwords from one address leave room for the logins of others', async () => {
+  const passwords = new ScramPasswords({ entropy, pbkdf2: () => Promise.resolve(salted) })
+  const guess = () => passwords.check(users, 'other', 'wrong', '192.0.2.1')
+  const guesses = Array.from({ length: 100 }, guess)
+  expect(await passwords.check(users, 'user', 'pencil', '192.0.2.2')).toMatchObject({
+    principal: 'User:user',
+  })
+  expect(await Promise.all(guesses)).toEqual([...Array(32).fill(null), ...Array(68).fill('busy')])
+  expect(await guess()).toBeNull()
 })
 
 test.each([

@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
 import { nodeIo } from '../../io/index.ts'
 import type { HttpPeer } from '../../io/index.ts'
 import type { Authorizer } from '../../security/acls/index.ts'
@@ -12,15 +12,14 @@ const ADA = { principal: 'User:ada', proof: 'OAUTHBEARER', expiresAtMs: Infinity
 const REMOTE: HttpPeer = { host: '192.0.2.9', isTls: true, certificate: null }
 const LOOPBACK = { boundHost: '127.0.0.1' }
 const UNSECURED = { authorizer: null, checksHost: false, hasConsoleUsers: false }
+const USERS: GuardOptions['users'] = {
+  checkPassword: () => Promise.resolve(null),
+  checkToken: (token) => Promise.resolve(token === 'good' ? ADA : null),
+  principalOf: () => null,
+}
 
-/** Calls the guard as a function. Returns whom the routes saw, or the status of the refusal. */
-async function outcome(
-  changes: Partial<GuardOptions>,
-  path: string,
-  headers: Record<string, string> = {},
-  peer = REMOTE,
-): Promise<string | number> {
-  const guard = new HttpGuard({
+function guardWith(changes: Partial<GuardOptions>): HttpGuard {
+  return new HttpGuard({
     io: nodeIo({ telemetry: { write: () => {} } }),
     boundHost: '0.0.0.0',
     ownNames: ['node.example'],
@@ -29,13 +28,19 @@ async function outcome(
     hasConsoleUsers: true,
     admitsAnonymous: true,
     failureDelayMs: 0,
-    users: {
-      checkPassword: () => Promise.resolve(null),
-      checkToken: (token) => Promise.resolve(token === 'good' ? ADA : null),
-      principalOf: () => null,
-    },
+    users: USERS,
     ...changes,
   })
+}
+
+/** Calls the guard as a function. Returns whom the routes saw, or the status of the refusal. */
+async function outcome(
+  changes: Partial<GuardOptions>,
+  path: string,
+  headers: Record<string, string> = {},
+  peer = REMOTE,
+): Promise<string | number> {
+  const guard = guardWith(changes)
   const handle = guard.inFrontOf((_, visitor) => new Response(visitor?.session.principal ?? 'open'))
   const response = await handle(
     new Request(new URL(path, 'http://node.example'), { headers }),
@@ -76,3 +81,21 @@ test.each(['Bearer bad', 'Basic YTpi', 'Basic !', 'Digest good', ''])(
     expect(await outcome(LOOPBACK, '/', { authorization })).toBe(401)
   },
 )
+
+test('a password that cannot be checked now gets 503 after the delay, and is no failed login', async () => {
+  const io = nodeIo({ telemetry: { write: () => {} } })
+  const after = vi.fn(io.clock.after.bind(io.clock))
+  const checkPassword = vi.fn(() => Promise.resolve('busy' as const))
+  const handle = guardWith({
+    io: { ...io, clock: { ...io.clock, after } },
+    users: { ...USERS, checkPassword },
+    failureDelayMs: 3,
+  }).inFrontOf(() => new Response())
+  const headers = { authorization: 'Basic YTpi' }
+  const response = await handle(new Request('http://node.example/metrics', { headers }), REMOTE)
+  expect([response.status, response.headers.get('Retry-After')]).toEqual([503, '1'])
+  expect(checkPassword).toHaveBeenCalledWith('a', 'b', REMOTE.host)
+  expect(after).toHaveBeenCalledWith(3, expect.anything())
+  const failures = [...io.telemetry.metrics.all()].find(({ name }) => name.includes('failed_login'))
+  expect([...(failures?.collect() ?? [])]).toEqual([{ value: 0 }])
+})

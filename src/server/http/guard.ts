@@ -73,6 +73,7 @@ export class HttpGuard {
     const { users, authorizer, admitsAnonymous } = this.#options
     const session = await logIn(users, header, peer)
     if (session === null) return this.#fail(peer)
+    if (session === 'busy') return this.#putOff(peer)
     const visitor = visitorOf(session, authorizer)
     if (session.proof !== 'none') {
       const refusal = refusalOf(visitor, 'DESCRIBE', 'CLUSTER')
@@ -85,12 +86,30 @@ export class HttpGuard {
   }
 
   async #fail(peer: HttpPeer): Promise<Response> {
-    const { io, failureDelayMs } = this.#options
     const { host } = peer
     this.#failures += 1
     this.#log.log('warn', 'http.login_failed', `Refused an HTTP login from ${host}`, { host }, host)
-    await new Promise<void>((resolve) => void io.clock.after(failureDelayMs, resolve))
+    await this.#delay()
     return challenge(peer, 'the credentials are wrong or have expired')
+  }
+
+  async #putOff({ host }: HttpPeer): Promise<Response> {
+    const reason = 'too many passwords are waiting to be checked'
+    this.#log.log(
+      'warn',
+      'http.login_busy',
+      `Put off an HTTP login from ${host}: ${reason}`,
+      { host },
+      host,
+    )
+    // PLAIN and cached passwords pass even now, so a quick answer would allow quick guesses.
+    await this.#delay()
+    return refuse(`${reason}; try again`, 503, { 'Retry-After': '1' })
+  }
+
+  #delay(): Promise<void> {
+    const { io, failureDelayMs } = this.#options
+    return new Promise((resolve) => void io.clock.after(failureDelayMs, resolve))
   }
 }
 

@@ -8,7 +8,8 @@ type Login = Pick<Session, 'principal' | 'proof' | 'expiresAtMs'>
 
 /** The users of the Kafka listeners. Each function returns null for a credential that proves nobody. */
 export interface Users {
-  checkPassword(user: string, password: string): Promise<Login | null>
+  /** `busy`: too many checks are waiting, so this one was not made. */
+  checkPassword(user: string, password: string, host: string): Promise<Login | 'busy' | null>
   checkToken(token: string): Promise<Login | null>
   principalOf(certificate: Buffer): string | null
 }
@@ -23,21 +24,25 @@ export async function logIn(
   users: Users,
   header: string | null,
   peer: HttpPeer,
-): Promise<Session | null> {
+): Promise<Session | 'busy' | null> {
   const anonymous = anonymousSession('HTTP', peer.host)
   if (header !== null) {
-    const login = isPrivate(peer) ? await checkHeader(users, header) : null
-    return login && { ...anonymous, ...login }
+    const login = isPrivate(peer) ? await checkHeader(users, header, peer.host) : null
+    return login === null || login === 'busy' ? login : { ...anonymous, ...login }
   }
   if (peer.certificate === null) return anonymous
   const principal = users.principalOf(peer.certificate)
   return principal === null ? null : { ...anonymous, principal, proof: 'certificate' }
 }
 
-async function checkHeader(users: Users, header: string): Promise<Login | null> {
+async function checkHeader(
+  users: Users,
+  header: string,
+  host: string,
+): Promise<Login | 'busy' | null> {
   const [, scheme = '', value = ''] = /^(Basic|Bearer) +(\S+)$/i.exec(header) ?? []
   if (scheme.toLowerCase() === 'bearer') return users.checkToken(value)
   const pair = Buffer.from(value, 'base64').toString()
   const colon = pair.indexOf(':')
-  return colon < 1 ? null : users.checkPassword(pair.slice(0, colon), pair.slice(colon + 1))
+  return colon < 1 ? null : users.checkPassword(pair.slice(0, colon), pair.slice(colon + 1), host)
 }
