@@ -8,6 +8,8 @@ import type { Risk } from './risk.ts'
 
 /** With these mechanisms, the client sends its password or token as it is. */
 const READABLE = ['PLAIN', 'OAUTHBEARER']
+/** What a properties file leaves of `[\s]`, `=\s*` or `(\w+)`, if the backslash is not doubled. */
+const LOST_BACKSLASH = /\[[sdw]\]|(?<=[=,(])[sdw][*+?]/
 
 export function listenerRisks(listeners: readonly Listener[], settings: BrokerSettings): Risk[] {
   const exposed = listeners.filter(({ host }) => !isLoopback(host))
@@ -18,6 +20,10 @@ export function listenerRisks(listeners: readonly Listener[], settings: BrokerSe
       .getForListener(listener.name, 'sasl.enabled.mechanisms')
       .filter((mechanism) => READABLE.includes(mechanism))
       .map((mechanism) => `${describe(listener)} offers ${mechanism}`)
+  const lostBackslash = ({ name }: Listener): string[] => {
+    const found = LOST_BACKSLASH.exec(settings.getForListener(name, 'ssl.principal.mapping.rules'))
+    return found === null ? [] : [`${name} has ${found[0]}`]
+  }
   return withEvidence(
     {
       check: 'plaintext-listener',
@@ -43,6 +49,14 @@ export function listenerRisks(listeners: readonly Listener[], settings: BrokerSe
       problem: 'There is no authorizer, so every client that gets in may do everything',
       evidence: hasAuthorizer(settings) ? [] : secured.map(describe),
       advice: 'Set authorizer.class.name and super.users on every node',
+    },
+    {
+      check: 'mapping-rule-backslash',
+      severity: 'warning',
+      problem:
+        'A mapping rule seems to have lost a backslash, so it may cut letters from user names',
+      evidence: listeners.filter((it) => it.securityProtocol === 'SSL').flatMap(lostBackslash),
+      advice: 'In a properties file, write each backslash of ssl.principal.mapping.rules twice',
     },
   )
 }

@@ -26,7 +26,7 @@ test('a value that is not UTF-8 is printed in hex, so that different subjects st
   expect(format([['CN', Buffer.of(0xe4), 0x14]])).toBe('CN=#1401e4')
 })
 
-test('security trap 6: a mapping rule keeps every letter of the name', () => {
+test('\\s in a rule means white space, not the letter', () => {
   const rules = readPrincipalRules(String.raw`RULE:.*CN[\s]?=[\s]?([a-zA-Z0-9.]*)?.*/$1/`)
   expect(rules('CN=sr,O=y')).toBe('sr')
 })
