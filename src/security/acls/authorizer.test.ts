@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { Prng } from '../../base/index.ts'
+import { present, Prng } from '../../base/index.ts'
 import { MetricRegistry } from '../../io/index.ts'
 import { applyRecords, emptyImage, metadataRecord } from '../../metadata/index.ts'
 import { addressBytes, canonicalAddress } from '../ip-address.ts'
@@ -99,12 +99,24 @@ test('security trap 8: the indexes find the same ACLs as a loop over all of them
 test('security trap 9: no image shows an ALLOW without the DENY that came before it', () => {
   const { state, add, as } = setUp()
   add({ resourceName: 'o', ...PREFIXED, ...WRITE })
-  const before = state.image
-  add(DENY, { resourceName: 'o', ...PREFIXED })
   const readable = () => ['orders', 'offers'].filter((it) => as('alice').has('READ', 'TOPIC', it))
+  const images = [state.image]
+  const answers = [readable()]
+  for (const acl of [DENY, { resourceName: 'o', ...PREFIXED }]) {
+    add(acl)
+    images.push(state.image)
+    answers.push(readable())
+  }
+  expect(answers).toEqual([[], [], ['offers']])
+  // A later record must not show in an older image, which a request may still hold.
+  const later = images.map((image) => {
+    state.image = image
+    return readable()
+  })
+  expect(later).toEqual(answers)
+  state.image = present(images[0], 'No image')
+  add(DENY, { resourceName: 'o', ...PREFIXED })
   expect(readable()).toEqual(['offers'])
-  state.image = before
-  expect(readable()).toEqual([])
 })
 
 test("security trap 10: a topic's first ACL locks out those who relied on allow.everyone", () => {
