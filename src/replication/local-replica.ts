@@ -31,6 +31,11 @@ export class LocalReplica {
    * reached that leader's high watermark, so never set for a replica that is in sync.
    */
   firstCopyFrom: number | null = null
+  /**
+   * The leader's high watermark when this replica last copied compacted batches. The records that
+   * replaced the missing ones lie below it. 0 if it has copied none since the node started.
+   */
+  copiedReplacingEnd = 0
   #highWatermark: number
 
   constructor(log: PartitionLog, topicId: Uuid) {

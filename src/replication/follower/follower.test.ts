@@ -194,3 +194,22 @@ test('a copy that starts inside a batch and is complete at once survives a chang
   await second.busy
   expect(second.position().fetchOffset).toBe(LOG_END)
 })
+
+test.each([
+  ['has copied a gap starts again', [0, 2, 3], 0],
+  ['has copied no gap keeps the rest', [0, 1, 2, 3], 9],
+])(
+  'a follower that loses committed records of its active segment and %s',
+  async (_, indexes, fetchOffset) => {
+    const follower = await makeFollower()
+    const { log } = follower.replica
+    log.configure({ ...log.config, cleanupCompact: true })
+    // As if its own cleaner had compacted a closed segment that ends at 3.
+    vi.spyOn(log, 'replacingEnd', 'get').mockReturnValue(3)
+    for (const index of indexes) take(follower, batches[index]?.buffer as Buffer)
+    const answer = { errorCode: 0, records: null, highWatermark: 9, logStartOffset: 0 }
+    follower.take({ ...answer, divergingEpoch: { epoch: 3, endOffset: 9 } }, LOG_END)
+    await follower.busy
+    expect(follower.position().fetchOffset).toBe(fetchOffset)
+  },
+)

@@ -7,7 +7,7 @@ import { assert, readInt64 } from '../../base/index.ts'
 import type { Telemetry } from '../../io/index.ts'
 import { LogError } from '../../log/index.ts'
 import { errorName, isRetriable } from '../../protocol/index.ts'
-import { BATCH_PREFIX_SIZE, verifyBatch } from '../../records/index.ts'
+import { BATCH_PREFIX_SIZE, verifyBatch, wholeBatches } from '../../records/index.ts'
 import { remedyFor, repairFor, truncationOffset } from './follower-rules.ts'
 import type { FetchRemedy, LogEnds } from './follower-rules.ts'
 import type { LocalReplica } from '../local-replica.ts'
@@ -210,13 +210,15 @@ export class Follower {
     if (records !== null && sizeBytes > 0) {
       const problem = this.#epochProblem(records)
       if (problem !== null) return this.#refuseRecords(problem)
-      const isEmpty = log.logStart === log.logEnd
+      const { logStart, logEnd } = log
+      const isEmpty = logStart === logEnd
       if (this.#beginsBefore(records)) {
         return this.#beginWith(Buffer.from(records), highWatermark, logStartOffset)
       }
       const result = log.appendFollower(records)
       if (result.kind === 'refused') return this.#refuseRecords(result.message)
       if (isEmpty && log.config.cleanupCompact) replica.firstCopyFrom = this.leaderId
+      this.#noteGaps(records, logEnd, highWatermark)
       replica.traffic.replicatedIn += sizeBytes
     }
     this.#leaderHighWatermark = highWatermark
@@ -227,6 +229,17 @@ export class Follower {
       log.deleteRecordsBefore(logStartOffset).catch((error: unknown) => this.#failed(error))
     }
     return 'ok'
+  }
+
+  /** Call this after appending `records` at `offset`. See {@link LocalReplica.copiedReplacingEnd}. */
+  #noteGaps(records: Buffer, offset: number, highWatermark: number): void {
+    const { replica } = this
+    // The leader compacts only committed records, so a follower that keeps up copies no gaps.
+    if (offset >= highWatermark || !replica.log.config.cleanupCompact) return
+    let recordCount = 0
+    for (const header of wholeBatches(records)) recordCount += header.recordCount
+    if (recordCount === replica.log.logEnd - offset) return
+    replica.copiedReplacingEnd = Math.max(replica.copiedReplacingEnd, highWatermark)
   }
 
   #refuseRecords(problem: string): FetchVerdict {
@@ -258,6 +271,7 @@ export class Follower {
     this.#cut(message, offset, async () => {
       await log.truncateFully(offset)
       assert(log.appendFollower(records).kind === 'appended', 'the batches were checked before')
+      this.#noteGaps(records, offset, highWatermark)
       const isUnfinished = log.config.cleanupCompact && log.logEnd < highWatermark
       this.replica.firstCopyFrom = isUnfinished ? this.leaderId : null
       log.highWatermark = Math.min(highWatermark, log.logEnd)
@@ -295,9 +309,12 @@ export class Follower {
    * So it empties its log instead, and fetches all records from the new leader.
    */
   #truncateTo(offset: number): Promise<void> {
-    const { log } = this.replica
-    if (offset >= log.replacingEnd) return log.truncateTo(offset)
-    return log.truncateFully(Math.min(offset, log.logStart))
+    const { log, copiedReplacingEnd } = this.replica
+    const end = Math.max(log.replacingEnd, Math.min(copiedReplacingEnd, log.highWatermark))
+    if (offset >= end) return log.truncateTo(offset)
+    return log.truncateFully(Math.min(offset, log.logStart)).then(() => {
+      this.replica.copiedReplacingEnd = 0
+    })
   }
 
   #cut(message: string, offset: number, work: () => Promise<void>): void {
