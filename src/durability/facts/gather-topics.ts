@@ -2,6 +2,8 @@
 import { describeTopics, topicSettings } from '../../client/admin/index.ts'
 import type { Setting, Settings, TopicState } from '../../client/admin/index.ts'
 import type { ClusterClient } from '../../client/index.ts'
+import { asksForFlush, followsFlushedTopics, isCoordinatorTopic } from '../transaction-flush.ts'
+import type { FlushFacts } from '../transaction-flush.ts'
 import type { TopicFacts } from './topic-facts.ts'
 
 const MIN_ISR = 'min.insync.replicas'
@@ -35,6 +37,47 @@ export async function gatherTopics(
   client: ClusterClient,
   names: readonly string[] | null,
   { skipsDenied = false } = {},
+): Promise<TopicFacts[]> {
+  const topics = await readTopics(client, names, skipsDenied)
+  const dependsOnOthers = topics.some(
+    ({ topic, flushBeforeAck }) => isCoordinatorTopic(topic) && flushBeforeAck !== null,
+  )
+  if (!dependsOnOthers) return topics
+  return withTransactionFlush(
+    topics,
+    names === null ? topics : await readTopics(client, null, true),
+  )
+}
+
+/**
+ * DescribeConfigs does not show that a coordinator's topic flushes for transactions, so this derives
+ * it from `all` topics. Topics that the caller may not see can only make the result too cautious.
+ */
+function withTransactionFlush(
+  topics: readonly TopicFacts[],
+  all: readonly TopicFacts[],
+): TopicFacts[] {
+  const settings = new Map(all.map(({ topic, flushBeforeAck }) => [topic, flushBeforeAck]))
+  const facts: FlushFacts = {
+    exists: (topic) => settings.has(topic),
+    ownSettingOf: (topic) => {
+      const setting = settings.get(topic)
+      return setting?.origin === 'topic' ? setting.value : undefined
+    },
+  }
+  const cause = all.find(({ topic }) => asksForFlush(topic, facts))?.topic
+  return topics.map((it) => {
+    if (cause === undefined || it.flushBeforeAck === null) return it
+    if (!followsFlushedTopics(it.topic, facts)) return it
+    const origin = `for transactions, because topic ${cause} sets it`
+    return { ...it, flushBeforeAck: { key: FLUSH_BEFORE_ACK, value: 'true', origin } }
+  })
+}
+
+async function readTopics(
+  client: ClusterClient,
+  names: readonly string[] | null,
+  skipsDenied: boolean,
 ): Promise<TopicFacts[]> {
   const topics = await describeTopics(client, names)
   const node = await client.any()

@@ -1,10 +1,7 @@
+import { asksForFlush, followsFlushedTopics } from '../../durability/index.ts'
+import type { FlushFacts } from '../../durability/index.ts'
 import type { LogConfig } from '../../log/index.ts'
-import {
-  COORDINATOR_TOPICS,
-  flushesBeforeAck,
-  topicSettings,
-  TRANSACTIONS_TOPIC,
-} from '../../metadata/index.ts'
+import { COORDINATOR_TOPICS, flushesBeforeAck, topicSettings } from '../../metadata/index.ts'
 import type {
   BrokerSettings,
   MetadataImage,
@@ -51,20 +48,15 @@ export class TopicPolicies {
     return policy
   }
 
-  /**
-   * A power cut would tear a transaction if its data survived, but its outcome or its offsets did
-   * not. So in a cluster that uses transactions, the coordinators' topics flush as soon as any topic
-   * sets `flush.before.ack=true`, unless they have a setting of their own.
-   */
   #protectsTransactions({ topics, configs }: MetadataImage, topic: string): boolean {
-    if (!COORDINATOR_TOPICS.includes(topic)) return false
-    const settingOf = (name: string) =>
-      configs.ofTopic(name).get('flush.before.ack')?.trim().toLowerCase()
-    if (topics.byName(TRANSACTIONS_TOPIC) === undefined || settingOf(topic) !== undefined)
-      return false
+    const facts: FlushFacts = {
+      exists: (name) => topics.byName(name) !== undefined,
+      ownSettingOf: (name) => configs.ofTopic(name).get('flush.before.ack'),
+    }
+    if (!followsFlushedTopics(topic, facts)) return false
     const found =
       this.#hasFlushedTopic.get(configs) ??
-      [...topics].some(({ name }) => settingOf(name) === 'true')
+      [...topics].some(({ name }) => asksForFlush(name, facts))
     this.#hasFlushedTopic.set(configs, found)
     return found
   }
