@@ -1,0 +1,117 @@
+/** Sets the coordinators' keys by name, to check that each one reaches the code that obeys it. */
+import { expect, onTestFinished, test } from 'vitest'
+import { alterConfigs, askCoordinator, describeTopicConfigs } from '../../src/client/admin/index.ts'
+import { checkError, ClusterClient, parseBootstrap } from '../../src/client/index.ts'
+import { commitOffsets, outsider } from '../../src/client/offsets/index.ts'
+import { listTransactions } from '../../src/client/transactions/index.ts'
+import { explainDurability, gatherTopics } from '../../src/durability/index.ts'
+import { nodeFetchJson, nodeIo } from '../../src/io/index.ts'
+import type { TestCluster } from '../../src/testing/index.ts'
+import { client, cluster, connected, PATIENT } from './support.ts'
+
+const STATE = '__transaction_state'
+const OFFSETS = '__consumer_offsets'
+const io = { ...nodeIo({ telemetry: { level: 'error' } }), fetchJson: nodeFetchJson }
+
+function adminOf({ addresses }: TestCluster): ClusterClient {
+  const admin = new ClusterClient(io, parseBootstrap(addresses.join(',')), PATIENT.timeout, 'test')
+  onTestFinished(() => admin.close())
+  return admin
+}
+
+/** Commits one transaction, which also creates `__transaction_state`. */
+async function transact(kafka: TestCluster, transactionTimeout = 60_000): Promise<void> {
+  const producer = await connected(
+    client(kafka).producer({ transactionalId: 'shop', transactionTimeout }),
+  )
+  const transaction = await producer.transaction()
+  await transaction.send({ topic: 'orders', messages: [{ value: 'tea' }] })
+  await transaction.commit()
+}
+
+/** Commits an offset for a group without members, which also creates `__consumer_offsets`. */
+async function commitOffset(kafka: TestCluster): Promise<void> {
+  const offsets = [{ topic: 'orders', partition: 0, offset: 0 }]
+  await askCoordinator(adminOf(kafka), 'billing', async (coordinator) => {
+    for (const { errorCode } of await commitOffsets(coordinator, outsider('billing'), offsets))
+      checkError(errorCode, 'commit')
+  })
+}
+
+async function idCount(admin: ClusterClient): Promise<number> {
+  return (await listTransactions(admin, {})).length
+}
+
+test('transaction.max.timeout.ms limits the timeout that a producer may ask for', async () => {
+  const kafka = await cluster({ brokers: 1, config: { 'transaction.max.timeout.ms': 70_000 } })
+  await expect(transact(kafka, 70_001)).rejects.toMatchObject({
+    type: 'INVALID_TRANSACTION_TIMEOUT',
+  })
+  await transact(kafka, 70_000)
+})
+
+test('transactional.id.expiration.ms removes an unused id', async () => {
+  const kafka = await cluster({
+    brokers: 1,
+    config: { 'transactional.id.expiration.ms': 3_600_000 },
+  })
+  const admin = adminOf(kafka)
+  await transact(kafka)
+  await kafka.time.skip('50 minutes')
+  expect(await idCount(admin)).toBe(1)
+  await kafka.time.skip('20 minutes')
+  expect(await idCount(admin)).toBe(0)
+})
+
+// The test above shows that the test cluster's short interval applies. A skip moves no such timer.
+test('transaction.remove.expired.transaction.cleanup.interval.ms delays that removal', async () => {
+  const config = { 'transaction.remove.expired.transaction.cleanup.interval.ms': 2_000_000_000 }
+  const kafka = await cluster({ brokers: 1, config })
+  await transact(kafka)
+  await kafka.time.skip('8 days')
+  expect(await idCount(adminOf(kafka))).toBe(1)
+})
+
+test('transaction.state.log.segment.bytes becomes segment.bytes of the topic', async () => {
+  const config = { 'transaction.state.log.segment.bytes': 2_000_000 }
+  const kafka = await cluster({ brokers: 1, config })
+  await transact(kafka)
+  const configs = await describeTopicConfigs(adminOf(kafka), [STATE], ['segment.bytes'])
+  expect(configs.get(STATE)).toMatchObject([{ value: '2000000' }])
+})
+
+test('offsets.retention.minutes removes the offsets of an empty group', async () => {
+  const kafka = await cluster({ brokers: 1, config: { 'offsets.retention.minutes': 60 } })
+  await commitOffset(kafka)
+  await kafka.time.skip('50 minutes')
+  expect(await kafka.group('billing').offsets()).toHaveLength(1)
+  await kafka.time.skip('20 minutes')
+  expect(await kafka.group('billing').offsets()).toEqual([])
+})
+
+test('explain durability knows when the internal topics flush for transactions', async () => {
+  const kafka = await cluster({ brokers: 1, config: { 'log.flush.before.ack': 'false' } })
+  const admin = adminOf(kafka)
+  const set = (name: string, value: string | null) =>
+    alterConfigs(admin, { kind: 'topic', name }, [{ name: 'flush.before.ack', value }], false)
+  const verdicts = (...names: string[]) =>
+    expect.poll(
+      async () => {
+        const topics = await gatherTopics(admin, names)
+        return topics.map((topic) => {
+          const { statements } = explainDurability(topic, new Map(), 'all')
+          return statements.find(({ failure }) => failure === 'powerOfAllNodes')?.verdict
+        })
+      },
+      { timeout: 10_000 },
+    )
+  await commitOffset(kafka)
+  await set('orders', 'true')
+  await verdicts(OFFSETS, 'orders').toEqual(['may lose', 'kept'])
+  await transact(kafka)
+  await verdicts(OFFSETS, STATE).toEqual(['kept', 'kept'])
+  await set(OFFSETS, 'false')
+  await verdicts(OFFSETS, STATE).toEqual(['may lose', 'kept'])
+  await set('orders', null)
+  await verdicts(STATE).toEqual(['may lose'])
+})
