@@ -24,7 +24,7 @@ const MAY_IMPORT: ReadonlyArray<readonly [room: string, may: readonly string[] |
   ['replication', ['base', 'io', 'records', 'log', 'metadata', 'protocol', 'rpc']],
   ['coordinators', ['base', 'io', 'wire', 'records', 'metadata', 'protocol', 'replication', 'log']],
   ['client', ['base', 'io', 'wire', 'records', 'protocol', 'rpc', 'metadata', 'security']],
-  ['durability', ['base', 'security', 'replication', 'client']],
+  ['durability', ['base', 'metadata', 'security', 'replication', 'client']],
   ['console', ['io', 'records', 'log', 'protocol', 'metadata', 'security', 'client', 'durability']],
   ['server', '*'],
   ['node', '*'],

@@ -2,8 +2,8 @@
 import { describeTopics, topicSettings } from '../../client/admin/index.ts'
 import type { Setting, Settings, TopicState } from '../../client/admin/index.ts'
 import type { ClusterClient } from '../../client/index.ts'
-import { asksForFlush, followsFlushedTopics, isCoordinatorTopic } from '../transaction-flush.ts'
-import type { FlushFacts } from '../transaction-flush.ts'
+import { asksForFlush, COORDINATOR_TOPICS, followsFlushedTopics } from '../../metadata/index.ts'
+import type { FlushFacts } from '../../metadata/index.ts'
 import type { TopicFacts } from './topic-facts.ts'
 
 const MIN_ISR = 'min.insync.replicas'
@@ -40,7 +40,7 @@ export async function gatherTopics(
 ): Promise<TopicFacts[]> {
   const topics = await readTopics(client, names, skipsDenied)
   const dependsOnOthers = topics.some(
-    ({ topic, flushBeforeAck }) => isCoordinatorTopic(topic) && flushBeforeAck !== null,
+    ({ topic, flushBeforeAck }) => COORDINATOR_TOPICS.includes(topic) && flushBeforeAck !== null,
   )
   if (!dependsOnOthers) return topics
   return withTransactionFlush(

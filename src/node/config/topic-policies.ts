@@ -1,9 +1,14 @@
-import { asksForFlush, followsFlushedTopics } from '../../durability/index.ts'
-import type { FlushFacts } from '../../durability/index.ts'
 import type { LogConfig } from '../../log/index.ts'
-import { COORDINATOR_TOPICS, flushesBeforeAck, topicSettings } from '../../metadata/index.ts'
+import {
+  asksForFlush,
+  COORDINATOR_TOPICS,
+  flushesBeforeAck,
+  followsFlushedTopics,
+  topicSettings,
+} from '../../metadata/index.ts'
 import type {
   BrokerSettings,
+  FlushFacts,
   MetadataImage,
   PartitionImage,
   TopicSettings,

@@ -1,7 +1,5 @@
-/** When the coordinators' topics flush for the sake of transactions. Brokers and tools share this rule. Pure. */
-
-const TRANSACTIONS_TOPIC = '__transaction_state'
-const COORDINATOR_TOPICS: readonly string[] = ['__consumer_offsets', TRANSACTIONS_TOPIC]
+/** When the coordinators' topics flush for the sake of transactions. Brokers and tools share this rule. */
+import { COORDINATOR_TOPICS, TRANSACTIONS_TOPIC } from '../internal-topics.ts'
 
 export interface FlushFacts {
   exists(topic: string): boolean
@@ -16,7 +14,7 @@ export interface FlushFacts {
  */
 export function followsFlushedTopics(topic: string, facts: FlushFacts): boolean {
   return (
-    isCoordinatorTopic(topic) &&
+    COORDINATOR_TOPICS.includes(topic) &&
     facts.exists(TRANSACTIONS_TOPIC) &&
     facts.ownSettingOf(topic) === undefined
   )
@@ -25,8 +23,4 @@ export function followsFlushedTopics(topic: string, facts: FlushFacts): boolean 
 /** True if the topic itself sets `flush.before.ack=true`. */
 export function asksForFlush(topic: string, facts: FlushFacts): boolean {
   return facts.ownSettingOf(topic)?.trim().toLowerCase() === 'true'
-}
-
-export function isCoordinatorTopic(topic: string): boolean {
-  return COORDINATOR_TOPICS.includes(topic)
 }
