@@ -3,9 +3,9 @@
  * Apache Kafka's three providers are built in: file, directory and environment variable.
  */
 import { basename, join, resolve, sep } from 'node:path'
-import { getProperties } from 'properties-file'
 import type { Io } from '../io/index.ts'
 import type { KeyLookup } from '../metadata/index.ts'
+import { parseProperties } from './properties.ts'
 
 type ProviderIo = Pick<Io, 'disk' | 'environment'>
 
@@ -59,7 +59,7 @@ function provide(
   }
   switch (provider('class')?.trim() ?? '') {
     case `${PACKAGE}FileConfigProvider`:
-      return getProperties(read(path))[key]
+      return parseProperties(read(path)).get(key)
     case `${PACKAGE}DirectoryConfigProvider`:
       return key === basename(key) ? read(join(path, key)) : undefined
     case `${PACKAGE}EnvVarConfigProvider`:

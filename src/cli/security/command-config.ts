@@ -3,11 +3,10 @@
  * not concern the connection are ignored, so an application's own file works.
  */
 import { readFileSync } from 'node:fs'
-import { getProperties } from 'properties-file'
 import { nodeIo } from '../../io/index.ts'
 import type { KeyLookup } from '../../metadata/index.ts'
 import type { ClientSecurity } from '../../rpc/index.ts'
-import { readClientSecurity, resolveProviders } from '../../security/index.ts'
+import { parseProperties, readClientSecurity, resolveProviders } from '../../security/index.ts'
 import { UsageError } from '../failure.ts'
 import { decodeProperties } from '../text/properties.ts'
 
@@ -20,7 +19,7 @@ export interface CommandConfig {
 export function readCommandConfig(path: string): CommandConfig {
   try {
     const io = nodeIo()
-    const given = new Map(Object.entries(getProperties(decodeProperties(readFileSync(path)))))
+    const given = parseProperties(decodeProperties(readFileSync(path)))
     const { properties, problems } = resolveProviders(given, io)
     const lookup: KeyLookup = (key) => {
       if (problems.has(key)) throw new Error(problems.get(key))

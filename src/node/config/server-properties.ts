@@ -2,7 +2,7 @@
  * Where a node's configuration comes from. Later sources win: file, environment (`environment.ts`),
  * `--set`.
  */
-import { getProperties } from 'properties-file'
+import { parseProperties } from '../../security/index.ts'
 
 export interface PropertySource {
   readonly origin: 'file' | 'environment' | 'command line'
@@ -27,7 +27,7 @@ export class ConfigError extends Error {
  */
 export function fromFile(text: string): PropertySource {
   try {
-    return { origin: 'file', properties: new Map(Object.entries(getProperties(text))) }
+    return { origin: 'file', properties: parseProperties(text) }
   } catch (error) {
     throw new ConfigError(`Cannot read the configuration file: ${(error as Error).message}`)
   }

@@ -1,8 +1,8 @@
 /** Reads the file of `config set --file`. It may hold secrets, so no error quotes it. */
 import { readFileSync } from 'node:fs'
 import { buffer } from 'node:stream/consumers'
-import { getProperties } from 'properties-file'
 import { brokerConfig, topicConfig } from '../../../metadata/index.ts'
+import { parseProperties } from '../../../security/index.ts'
 import { UsageError } from '../../failure.ts'
 import { decodeProperties } from '../../text/properties.ts'
 
@@ -10,23 +10,15 @@ import { decodeProperties } from '../../text/properties.ts'
 export async function readSettingsFile(path: string): Promise<Map<string, string>> {
   try {
     const bytes = path === '-' ? await buffer(process.stdin) : readFileSync(path)
-    const entries = parse(decodeProperties(bytes))
+    const settings = parseProperties(decodeProperties(bytes))
     // The rest of a torn JAAS entry or PEM key reads as a key, and brokers accept and show any key.
-    const index = entries.findIndex(([key]) => !looksLikeKey(key))
-    if (index === -1) return new Map(entries)
+    const index = [...settings.keys()].findIndex((key) => !looksLikeKey(key))
+    if (index === -1) return settings
     throw new Error(
       `entry ${index + 1} is no setting; a value that goes on in the next line needs a backslash at the line's end`,
     )
   } catch (error) {
     throw new UsageError(`Cannot use --file ${path}: ${(error as Error).message}`)
-  }
-}
-
-function parse(text: string): Array<[string, string]> {
-  try {
-    return Object.entries(getProperties(text))
-  } catch {
-    throw new Error('found \\u without four hex digits; write a backslash in a value twice')
   }
 }
 
