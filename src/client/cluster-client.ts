@@ -239,9 +239,10 @@ function explainRefusal({ message }: Error): string {
 /** Why no bootstrap server answered, and what to do about it. */
 function explain(failures: ReadonlyMap<string, Error>): string {
   const reasons = [...failures].map(([address, error]) => reasonOf(address, error))
-  const isRefused = [...failures.values()].some(
-    (error) => (error as { code?: unknown }).code === 'REFUSED',
-  )
+  const errors = [...failures.values()]
+  // Something listens at every address, so another address is not the likely cure.
+  if (errors.every(({ name }) => name === 'RpcError')) return reasons.join('\n')
+  const isRefused = errors.some((error) => (error as { code?: unknown }).code === 'REFUSED')
   const advice = isRefused
     ? "Start a node with 'highwater start', or name another with --bootstrap host:port."
     : 'Name a reachable Kafka listener with --bootstrap host:port.'

@@ -81,7 +81,9 @@ test('cluster health does not wait at a listener that wants a login', async () =
 })
 
 test("the current context's credentials do not go to the servers of --bootstrap", async () => {
-  expect(await hw(`topic list -b ${address()}`)).toMatch(/^1.*--command-config/)
+  const refusal = await hw(`topic list -b ${address()}`)
+  expect(refusal).toMatch(/^1.*--command-config/)
+  expect(refusal).not.toContain('Name a reachable')
 })
 
 test('a user is created, gets a right, loses it, and is deleted', async () => {
