@@ -23,7 +23,7 @@ const inject: Record<string, [string, string]> = {
 const common = {
   platform: 'node',
   target: 'node20.19',
-  inputOptions: { transform: { inject } },
+  inputOptions: { transform: { inject }, checks: { bundlerTimings: false } },
   dts: { sourcemap: false, tsconfig: 'tsconfig.build.json' },
   fixedExtension: false,
 } as const
