@@ -43,6 +43,28 @@ describe('BufferPool', () => {
     expect(lent.some(({ buffer }) => buffer === again.buffer)).toBe(false)
   })
 
+  test('trims the size that was not needed, not the one in use', () => {
+    const pool = new BufferPool(MIB)
+    const small = Array.from({ length: 16 }, () => pool.take(16 * KIB))
+    const large = pool.take(128 * KIB)
+    for (const buffer of [...small, large]) pool.give(buffer)
+    pool.trim()
+    pool.give(pool.take(128 * KIB))
+    pool.trim()
+    expect(pool.heldBytes).toBe(128 * KIB)
+    expect(pool.take(128 * KIB).buffer).toBe(large.buffer)
+  })
+
+  test('a pool that is full of small blocks makes room for a large one', () => {
+    const pool = new BufferPool(MIB)
+    const small = Array.from({ length: 64 }, () => pool.take(16 * KIB))
+    for (const buffer of small) pool.give(buffer)
+    const large = pool.take(256 * KIB)
+    pool.give(large)
+    expect(pool.heldBytes).toBe(MIB)
+    expect(pool.take(256 * KIB).buffer).toBe(large.buffer)
+  })
+
   test('never lends the same bytes twice and never holds more than it may', () => {
     const step = fc.record({ give: fc.boolean(), sizeBytes: fc.integer({ min: 0, max: 5 * MIB }) })
     fc.assert(

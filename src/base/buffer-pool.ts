@@ -5,6 +5,13 @@
 export const POOLED_BYTES_MIN = 4 * 1024
 const POOLED_BYTES_MAX = 4 * 1024 * 1024
 
+/** The free blocks of one size. */
+interface Shelf {
+  readonly blocks: ArrayBuffer[]
+  /** The fewest blocks that lay here since the last trim. So many were not needed. */
+  idleCount: number
+}
+
 /**
  * Reuses the memory of large buffers.
  *
@@ -15,10 +22,11 @@ export class BufferPool {
   readonly #heldBytesMax: number
   readonly #pooledBytesMin: number
   #heldBytes = 0
-  /** The lowest value of `heldBytes` since the last {@link trim}. This much memory went unused. */
-  #idleBytes = 0
-  /** Free blocks, indexed by log2 of their size. */
-  readonly #free: readonly ArrayBuffer[][] = Array.from({ length: 32 }, () => [])
+  /** Indexed by log2 of the block size. */
+  readonly #shelves: readonly Shelf[] = Array.from(
+    { length: Math.log2(POOLED_BYTES_MAX) + 1 },
+    () => ({ blocks: [], idleCount: 0 }),
+  )
   /** Blocks in use. The pool takes back only these, and each only once. */
   readonly #lent = new WeakSet<ArrayBufferLike>()
 
@@ -44,12 +52,8 @@ export class BufferPool {
       return Buffer.allocUnsafe(sizeBytes)
     }
     const log2 = 32 - Math.clz32(sizeBytes - 1)
-    const free = this.#free[log2]?.pop()
-    if (free !== undefined) {
-      this.#heldBytes -= free.byteLength
-      this.#idleBytes = Math.min(this.#idleBytes, this.#heldBytes)
-    }
-    const memory = free ?? Buffer.allocUnsafeSlow(1 << log2).buffer
+    const memory =
+      this.#pop(this.#shelves[log2] as Shelf) ?? Buffer.allocUnsafeSlow(1 << log2).buffer
     this.#lent.add(memory)
     return Buffer.from(memory, 0, sizeBytes)
   }
@@ -60,25 +64,41 @@ export class BufferPool {
    */
   give({ buffer: memory }: Buffer): void {
     if (!(memory instanceof ArrayBuffer) || !this.#lent.delete(memory)) return
-    if (this.#heldBytes + memory.byteLength > this.#heldBytesMax) return
+    const shelf = this.#shelves[31 - Math.clz32(memory.byteLength)] as Shelf
+    if (!this.#makeRoom(memory.byteLength, shelf)) return
     this.#heldBytes += memory.byteLength
-    const log2 = 31 - Math.clz32(memory.byteLength)
-    this.#free[log2]?.push(memory)
+    shelf.blocks.push(memory)
   }
+
   /**
    * Frees memory that went unused since the last call. Call it periodically, to shrink after a
    * burst.
    */
   trim(): void {
-    for (const free of this.#free.toReversed()) {
-      while (free.length > 0) {
-        const { byteLength } = free.at(-1) as ArrayBuffer
-        if (byteLength > this.#idleBytes) break
-        free.pop()
-        this.#idleBytes -= byteLength
-        this.#heldBytes -= byteLength
-      }
+    for (const shelf of this.#shelves) {
+      for (let count = shelf.idleCount; count > 0; count--) this.#pop(shelf)
+      shelf.idleCount = shelf.blocks.length
     }
-    this.#idleBytes = this.#heldBytes
+  }
+
+  /**
+   * Frees blocks of other sizes until `sizeBytes` more fit, and returns whether they do. Otherwise
+   * a burst of small writes would fill the pool, and every large read after it would allocate.
+   */
+  #makeRoom(sizeBytes: number, spared: Shelf): boolean {
+    const heldBytesMax = this.#heldBytesMax - sizeBytes
+    if (this.#heldBytes <= heldBytesMax) return true
+    for (const shelf of this.#shelves) {
+      if (shelf === spared) continue
+      while (shelf.blocks.length > 0 && this.#heldBytes > heldBytesMax) this.#pop(shelf)
+    }
+    return this.#heldBytes <= heldBytesMax
+  }
+
+  #pop(shelf: Shelf): ArrayBuffer | undefined {
+    const block = shelf.blocks.pop()
+    this.#heldBytes -= block?.byteLength ?? 0
+    shelf.idleCount = Math.min(shelf.idleCount, shelf.blocks.length)
+    return block
   }
 }
