@@ -5,13 +5,14 @@ import { CONNECTIONS, LOADS, makeTopic, produceLoad } from '../lib/loads.ts'
 import type { BenchOptions } from '../lib/options.ts'
 import { pump } from '../lib/pump.ts'
 import type { PumpOptions } from '../lib/pump.ts'
-import { compare } from '../lib/rounds.ts'
+import { compare, inTurns } from '../lib/rounds.ts'
 import type { Run } from '../lib/rounds.ts'
 import { startApache, startFloor, startHighwater } from '../lib/servers.ts'
 import type { Server } from '../lib/servers.ts'
 import type { Table } from '../lib/table.ts'
 
-const FILL_MS = 2000
+const FILL_TURNS = 8
+const FILL_TURN_MS = 250
 
 export async function fetchCase(table: Table, options: BenchOptions): Promise<void> {
   const { against } = options
@@ -19,16 +20,11 @@ export async function fetchCase(table: Table, options: BenchOptions): Promise<vo
   const servers: Server[] = [await startHighwater(settings), await startFloor('send')]
   for (const folder of against) servers.push(await startHighwater(settings, folder, folder))
   if (options.apache) servers.push(await startApache())
+  const nodes = servers.filter(({ name }) => !name.startsWith('floor'))
   try {
     for (const [index, load] of LOADS.entries()) {
       const topic = `fetch-${index}`
-      const ends = new Map<Server, readonly number[]>()
-      for (const server of servers) {
-        if (server.name.startsWith('floor')) continue
-        await makeTopic(server.port, topic)
-        const { requestsOf } = await produceLoad(server.port, topic, load, FILL_MS)
-        ends.set(server, requestsOf)
-      }
+      const ends = await fill(nodes, topic, load)
       const run = (server: Server): Promise<Run> =>
         consume(server, topic, load, ends.get(server) ?? [], options.durationMs)
       for (const server of servers) await run(server)
@@ -42,6 +38,28 @@ export async function fetchCase(table: Table, options: BenchOptions): Promise<vo
   } finally {
     for (const server of servers) await server.stop()
   }
+}
+
+/**
+ * Fills a new topic on each node, and returns the number of batches in each partition. The nodes take
+ * turns: a log that was written before all the others is read a tenth slower, whoever wrote it.
+ */
+async function fill(
+  nodes: readonly Server[],
+  topic: string,
+  load: Load,
+): Promise<Map<Server, number[]>> {
+  const ends = new Map<Server, number[]>()
+  for (const node of nodes) await makeTopic(node.port, topic)
+  await inTurns(nodes, FILL_TURNS, async (node) => {
+    const { requestsOf } = await produceLoad(node.port, topic, load, FILL_TURN_MS)
+    const before = ends.get(node) ?? []
+    ends.set(
+      node,
+      requestsOf.map((count, partition) => count + (before[partition] ?? 0)),
+    )
+  })
+  return ends
 }
 
 /** One consumer for each partition, which holds `requestsOf` batches. */
