@@ -33,7 +33,10 @@ export interface Contest<S extends Contender> {
   readonly run: (server: S) => Promise<Run>
 }
 
-/** Runs the contenders in turn, A B B A, so that drift hits all alike. Returns the results of each. */
+/**
+ * Runs the contenders in turn, and returns the results of each. Every second round runs backwards, so
+ * that drift hits all alike. Then the order rotates, so that nobody always has the same place.
+ */
 export async function inTurns<C, R>(
   contenders: readonly C[],
   rounds: number,
@@ -41,7 +44,9 @@ export async function inTurns<C, R>(
 ): Promise<Map<C, R[]>> {
   const all = new Map<C, R[]>(contenders.map((contender) => [contender, []]))
   for (let round = 0; round < rounds; round++) {
-    for (const contender of round % 2 === 0 ? contenders : contenders.toReversed()) {
+    const first = (round >> 1) % contenders.length
+    const order = [...contenders.slice(first), ...contenders.slice(0, first)]
+    for (const contender of round % 2 === 0 ? order : order.toReversed()) {
       all.get(contender)?.push(await run(contender))
     }
   }
