@@ -24,6 +24,8 @@ const common = {
   platform: 'node',
   target: 'node20.19',
   inputOptions: { transform: { inject }, checks: { bundlerTimings: false } },
+  // Node parses comments at every start. The declarations keep theirs.
+  outputOptions: { comments: { jsdoc: false } },
   dts: { sourcemap: false, tsconfig: 'tsconfig.build.json' },
   fixedExtension: false,
 } as const

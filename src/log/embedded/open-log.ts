@@ -1,4 +1,5 @@
 import { randomUuid } from '../../base/index.ts'
+import type { Uuid } from '../../base/index.ts'
 import { nodeClock, nodeDisk, nodeEntropy } from '../../io/index.ts'
 import type { Telemetry } from '../../io/index.ts'
 import { LogError } from '../errors.ts'
@@ -75,10 +76,10 @@ interface Opening {
 
 async function openIn({ manager, path, io, options, watchers }: Opening): Promise<Log> {
   const config = configOf(options)
-  const topicId = randomUuid((size) => io.entropy.randomBytes(size))
+  const newId = (): Uuid => randomUuid((size) => io.entropy.randomBytes(size))
   const found = manager.get(TOPIC, PARTITION)
   const clean = found?.isRecovered ?? true
-  const partition = await (found?.open() ?? manager.openOrCreate(TOPIC, PARTITION, topicId, config))
+  const partition = await (found?.open() ?? manager.openOrCreate(TOPIC, PARTITION, newId(), config))
   const { verifiedBytes, cut, rebuilt } = partition.recovery
   // A killed process may leave appends and truncations in the page cache only. Make them durable,
   // so that the state on which the program acts survives a power cut.

@@ -1,6 +1,5 @@
 /** gzip and zstd, both from Node's own zlib, which stops at a limit while it decompresses. */
-import { promisify } from 'node:util'
-import zlib, { constants, gunzipSync, gzipSync } from 'node:zlib'
+import type Zlib from 'node:zlib'
 import { RecordsError } from '../error.ts'
 import { damaged, tooLarge } from './damage.ts'
 import { zstdFrames } from './zstd-frames.ts'
@@ -18,11 +17,13 @@ interface Inflated {
 }
 
 export function compressGzip(bytes: Buffer, level?: number): Buffer {
+  const { constants, gzipSync } = zlib()
   return gzipSync(bytes, { level: level ?? constants.Z_DEFAULT_COMPRESSION })
 }
 
 export function compressZstd(bytes: Buffer, level?: number): Buffer {
-  return zstd().zstdCompressSync(bytes, {
+  const { constants, zstdCompressSync } = zstd()
+  return zstdCompressSync(bytes, {
     pledgedSrcSize: bytes.length,
     params: { [constants.ZSTD_c_compressionLevel]: level ?? constants.ZSTD_CLEVEL_DEFAULT },
   })
@@ -30,8 +31,14 @@ export function compressZstd(bytes: Buffer, level?: number): Buffer {
 
 /** Compresses in the thread pool, at the default level. */
 export function compressOffLoop(codec: 'gzip' | 'zstd', bytes: Buffer): Promise<Buffer> {
-  if (codec === 'gzip') return promisify(zlib.gzip)(bytes)
+  const { promisify } = process.getBuiltinModule('node:util')
+  if (codec === 'gzip') return promisify(zlib().gzip)(bytes)
   return promisify(zstd().zstdCompress)(bytes, { pledgedSrcSize: bytes.length })
+}
+
+/** Loads the module at its first use: that takes milliseconds, and many programs never compress. */
+function zlib(): typeof Zlib {
+  return process.getBuiltinModule('node:zlib')
 }
 
 /**
@@ -39,8 +46,8 @@ export function compressOffLoop(codec: 'gzip' | 'zstd', bytes: Buffer): Promise<
  *
  * @throws RecordsError `CODEC_UNAVAILABLE` before Node 22.15
  */
-function zstd(): typeof zlib {
-  if (typeof zlib.zstdCompressSync === 'function') return zlib
+function zstd(): typeof Zlib {
+  if (typeof zlib().zstdCompressSync === 'function') return zlib()
   throw new RecordsError(
     'CODEC_UNAVAILABLE',
     `Cannot use the codec zstd: found Node ${process.version}, it needs 22.15 or later`,
@@ -50,7 +57,7 @@ function zstd(): typeof zlib {
 /** As in Java, consecutive gzip members form one stream, and zero padding may follow them. */
 export function decompressGzip(bytes: Buffer, limitBytes: number): Buffer {
   const declared = bytes.length < 4 ? 0 : bytes.readUInt32LE(bytes.length - 4)
-  const output = inflate('gzip', gunzipSync, bytes, declared, limitBytes)
+  const output = inflate('gzip', zlib().gunzipSync, bytes, declared, limitBytes)
   if (output === null) throw tooLarge('gzip', limitBytes)
   return output
 }
@@ -72,7 +79,7 @@ export function decompressZstd(bytes: Buffer, limitBytes: number): Buffer {
 /** Returns null if the output would exceed `limitBytes`. */
 function inflate(
   codec: string,
-  inflateSync: typeof gunzipSync | typeof zlib.zstdDecompressSync,
+  inflateSync: typeof Zlib.gunzipSync | typeof Zlib.zstdDecompressSync,
   bytes: Buffer,
   declaredBytes: number,
   limitBytes: number,
@@ -82,7 +89,7 @@ function inflate(
     declaredBytes > bytes.length / 2 && declaredBytes <= DECLARED_RATIO_MAX * bytes.length
   // A single chunk saves a copy. The spare byte keeps zlib from allocating a second chunk.
   const chunkSize = isBelieved
-    ? Math.max(Math.min(declaredBytes, limitBytes) + 1, constants.Z_MIN_CHUNK)
+    ? Math.max(Math.min(declaredBytes, limitBytes) + 1, zlib().constants.Z_MIN_CHUNK)
     : Math.min(Math.max(4 * bytes.length, CHUNK_SIZE_MIN), CHUNK_SIZE_MAX)
   let inflated: Inflated
   try {
