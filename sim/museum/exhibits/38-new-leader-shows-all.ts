@@ -5,7 +5,7 @@ export const newLeaderShowsAll: Exhibit = {
   title: 'A new leader shows consumers its whole log at once',
   source: 'KIP-392',
   profile: 'cluster',
-  seeds: 300,
+  seeds: 700,
   patches: [
     {
       file: 'src/replication/leader/leader.ts',

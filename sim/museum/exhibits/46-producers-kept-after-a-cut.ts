@@ -5,7 +5,7 @@ export const producersKeptAfterACut: Exhibit = {
   title: 'A follower whose log is cut keeps what it knew of the producers of what is gone',
   source: 'Redpanda #3039',
   profile: 'cluster',
-  seeds: 200,
+  seeds: 500,
   patches: [
     {
       file: 'src/log/write/truncate.ts',
