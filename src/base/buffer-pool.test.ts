@@ -52,7 +52,7 @@ describe('BufferPool', () => {
     pool.give(pool.take(128 * KIB))
     pool.trim()
     expect(pool.heldBytes).toBe(128 * KIB)
-    expect(pool.take(128 * KIB).buffer).toBe(large.buffer)
+    expect(pool.take(128 * KIB).buffer === large.buffer).toBe(true)
   })
 
   test('a pool that is full of small blocks makes room for a large one', () => {
@@ -62,7 +62,7 @@ describe('BufferPool', () => {
     const large = pool.take(256 * KIB)
     pool.give(large)
     expect(pool.heldBytes).toBe(MIB)
-    expect(pool.take(256 * KIB).buffer).toBe(large.buffer)
+    expect(pool.take(256 * KIB).buffer === large.buffer).toBe(true)
   })
 
   test('never lends the same bytes twice and never holds more than it may', () => {
