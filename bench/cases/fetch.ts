@@ -42,7 +42,7 @@ export async function fetchCase(table: Table, options: BenchOptions): Promise<vo
 
 /**
  * Fills a new topic on each node, and returns the number of batches in each partition. The nodes take
- * turns: a log that was written before all the others is read a tenth slower, whoever wrote it.
+ * turns, so that all logs have been in the page cache for about the same time.
  */
 async function fill(
   nodes: readonly Server[],
