@@ -11,8 +11,10 @@ import type { CompactionProfile } from './profile.ts'
 import { LOG_DIR, Replica } from './replica.ts'
 import { Writers } from './writers.ts'
 
-/** Long enough to retry an uncleanable log, and for all tombstones to expire after that. */
-const QUIET_MS = 40_000
+/** Longer than a cleaner waits to retry an uncleanable log, or for a tombstone to expire. */
+const QUIET_MS = 20_000
+/** The slowest cleaner of the profile needs about a minute for the longest log. */
+const CLEANING_MS_MAX = 200_000
 const CRASH_CALLS = [['rename'], ['syncDirectory'], ['sync', 'write', 'rename']] as const
 
 export async function runCompaction(
@@ -66,7 +68,7 @@ class CompactionRun {
     this.#awayFor = 0
     await this.#write(this.#writers.endAll())
     for (const { log } of this.replicas) log.roll()
-    await this.#sleep(QUIET_MS)
+    await this.#untilCleanersRest()
     for (const replica of this.replicas) await this.#checkAtEnd(replica)
   }
 
@@ -197,6 +199,18 @@ class CompactionRun {
       const batches = await consume(log)
       if (log.sizeBytes === sizeBytes) return this.#history.check(log, batches)
     }
+  }
+
+  /** Waits until no cleaner has finished a round for {@link QUIET_MS}. */
+  async #untilCleanersRest(): Promise<void> {
+    const rounds = (): number =>
+      this.replicas.reduce((sum, { manager }) => sum + (manager.cleaner?.figures.rounds ?? 0), 0)
+    for (let waitedMs = 0; waitedMs < CLEANING_MS_MAX; waitedMs += QUIET_MS) {
+      const before = rounds()
+      await this.#sleep(QUIET_MS)
+      if (rounds() === before) return
+    }
+    throw new Violation('not compacted', `a cleaner still works after ${CLEANING_MS_MAX} ms`)
   }
 
   async #checkAtEnd(replica: Replica): Promise<void> {
