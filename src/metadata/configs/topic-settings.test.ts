@@ -221,6 +221,15 @@ describe('topicSettings', () => {
     const broker = new BrokerSettings(map({}))
     expect(topicSettings(new Map(), broker)).toBe(topicSettings(new Map(), broker))
   })
+
+  it('is one object for all partitions of a topic, until the topic or the broker changes', () => {
+    const broker = new BrokerSettings(map({}))
+    const own = map({ 'segment.ms': '5' })
+    expect(topicSettings(own, broker)).toBe(topicSettings(own, broker))
+    expect(topicSettings(map({ 'segment.ms': '6' }), broker).segmentMs).toBe(6)
+    const changed = broker.withDynamic(map({ 'log.retention.ms': '7' }), map({}))
+    expect(topicSettings(own, changed)).toMatchObject({ segmentMs: 5, retentionMs: 7 })
+  })
 })
 
 describe('flushesBeforeAck', () => {

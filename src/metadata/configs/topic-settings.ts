@@ -51,6 +51,8 @@ export interface TopicSettings {
 interface Inherited {
   readonly values: ReadonlyMap<TopicConfigName, unknown>
   readonly settings: TopicSettings
+  /** The settings of topics with values of their own, by those values. */
+  readonly overridden: WeakMap<ReadonlyMap<string, string>, TopicSettings>
 }
 
 const inheritedByBroker = new WeakMap<BrokerSettings, Inherited>()
@@ -58,14 +60,18 @@ const NO_OVERRIDES: ReadonlyMap<string, string> = new Map()
 
 /**
  * The settings of a topic: its own values (`overrides`, from the image) over those of the broker.
- * All topics without a value of their own share one object.
+ * All topics without a value of their own share one object, and so do all partitions of a topic.
+ * The caller must not change `overrides` afterwards.
  */
 export function topicSettings(
   overrides: ReadonlyMap<string, string>,
   broker: BrokerSettings,
 ): TopicSettings {
-  const inherited = inheritedFrom(broker)
-  return overrides.size === 0 ? inherited.settings : build(overrides, inherited.values)
+  const { values, settings, overridden } = inheritedFrom(broker)
+  if (overrides.size === 0) return settings
+  const own = overridden.get(overrides) ?? build(overrides, values)
+  overridden.set(overrides, own)
+  return own
 }
 
 /**
@@ -110,7 +116,7 @@ function inheritedFrom(broker: BrokerSettings): Inherited {
   const known = inheritedByBroker.get(broker)
   if (known !== undefined) return known
   const values = new Map(topicConfigNames.map((key) => [key, inheritedValue(key, broker)]))
-  const inherited = { values, settings: build(NO_OVERRIDES, values) }
+  const inherited = { values, settings: build(NO_OVERRIDES, values), overridden: new WeakMap() }
   inheritedByBroker.set(broker, inherited)
   return inherited
 }

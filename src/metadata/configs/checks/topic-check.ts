@@ -1,6 +1,6 @@
 import type { BrokerSettings } from '../broker-settings.ts'
 import { closestKey } from './suggest.ts'
-import { topicSettings } from '../topic-settings.ts'
+import { resolveTopicConfig } from '../topic-settings.ts'
 import { topicConfig, topicConfigNames } from '../topic/topic-configs.ts'
 import { parseConfig } from '../value.ts'
 import type { ConfigProblem } from '../value.ts'
@@ -42,7 +42,8 @@ function checkTogether(
     const value = overrides.get(key) ?? null
     problems.push({ key, value, message: `Cannot set ${key}: ${message}` })
   }
-  const { minCompactionLagMs, maxCompactionLagMs } = topicSettings(overrides, broker)
+  const minCompactionLagMs = resolveTopicConfig('min.compaction.lag.ms', overrides, broker)
+  const maxCompactionLagMs = resolveTopicConfig('max.compaction.lag.ms', overrides, broker)
   if (minCompactionLagMs > maxCompactionLagMs) {
     const found = `found ${minCompactionLagMs}`
     add(
