@@ -114,6 +114,8 @@ interface BoundField {
   readonly name: string
   readonly codec: Codec
   readonly fallback: unknown
+  /** It is part of this version, and not among the tagged fields. */
+  readonly isPlain: boolean
 }
 
 interface BoundTag extends BoundField {
@@ -140,20 +142,19 @@ function defaultStruct(fields: Shape): Readonly<Record<string, unknown>> {
 function structCodec(shape: Shape, context: Context): Codec {
   const { version, flexible } = context
   const all: BoundField[] = []
-  const plain: BoundField[] = []
   const tagged: BoundTag[] = []
-  const absent: BoundField[] = []
   for (const [name, entry] of Object.entries(shape)) {
     const fieldEntry = fieldOf(entry)
     const { type, options } = fieldEntry
     const { since = 0, until = Infinity, tag, tagSince = since } = options
     const codec = type.codec(contextOf(type, version, flexible && options.flexible !== false))
-    const bound = { name, codec, fallback: fallbackOf(fieldEntry) }
+    const isPresent = version >= since && version <= until
+    const isTagged = isPresent && tag !== undefined && version >= tagSince && flexible
+    const bound = { name, codec, fallback: fallbackOf(fieldEntry), isPlain: isPresent && !isTagged }
     all.push(bound)
-    if (version < since || version > until) absent.push(bound)
-    else if (tag !== undefined && version >= tagSince && flexible) tagged.push({ ...bound, tag })
-    else plain.push(bound)
+    if (isTagged) tagged.push({ ...bound, tag })
   }
+  const plain = all.filter(({ isPlain }) => isPlain)
   tagged.sort((a, b) => a.tag - b.tag)
   const sizeMin = Math.max(
     1,
@@ -161,18 +162,13 @@ function structCodec(shape: Shape, context: Context): Codec {
   )
 
   // Every version decodes to objects of one shape: all fields, in declaration order.
-  function blank(): Record<string, unknown> {
-    const value: Record<string, unknown> = {}
-    for (const { name, fallback } of all) value[name] = fallback
-    return value
-  }
-
   // Tagged fields are short, so they are read and written in one step.
   const inSteps: StepwiseCodec = {
     *read(reader) {
-      const value = blank()
-      for (const { name, codec } of plain) {
-        value[name] = codec.inSteps ? yield* codec.inSteps.read(reader) : codec.read(reader)
+      const value: Record<string, unknown> = {}
+      for (const { name, codec, fallback, isPlain } of all) {
+        if (!isPlain) value[name] = fallback
+        else value[name] = codec.inSteps ? yield* codec.inSteps.read(reader) : codec.read(reader)
       }
       if (flexible) readTags(reader, tagged, value)
       return value
@@ -191,8 +187,10 @@ function structCodec(shape: Shape, context: Context): Codec {
     ...(plain.some(({ codec }) => codec.inSteps) && { inSteps }),
     sizeMin,
     read(reader) {
-      const value = blank()
-      for (const { name, codec } of plain) value[name] = codec.read(reader)
+      const value: Record<string, unknown> = {}
+      for (const { name, codec, fallback, isPlain } of all) {
+        value[name] = isPlain ? codec.read(reader) : fallback
+      }
       if (flexible) readTags(reader, tagged, value)
       return value
     },
