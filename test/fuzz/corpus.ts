@@ -23,8 +23,19 @@ const PRODUCE_KEY = 0
 
 export interface Corpus {
   readonly frames: readonly SeedFrame[]
-  /** Long arrays and compressed bombs: each costs the server milliseconds, so they are sent rarely. */
-  readonly heavy: readonly SeedFrame[]
+  /**
+   * Long arrays and compressed bombs: each costs the server milliseconds, so they are sent rarely.
+   * Together they are gigabytes, so each is encoded only when its turn comes.
+   */
+  heavy(): Generator<SeedFrame>
+}
+
+/** A request whose arrays are to be made `length` long. */
+interface LongRequest {
+  readonly api: Api
+  readonly version: number
+  readonly draft: Record<string, unknown>
+  readonly length: number
 }
 
 /** API key → first and last version that the server says it serves. */
@@ -34,7 +45,7 @@ export type Served = ReadonlyMap<number, readonly [first: number, last: number]>
 export function makeCorpus(prng: Prng, world: World, served: Served, perVersion: number): Corpus {
   const drafts = new Drafts(prng, world)
   const frames: SeedFrame[] = []
-  const heavy: SeedFrame[] = []
+  const toLengthen: LongRequest[] = []
   for (const api of apis.values()) {
     const isServed = served.has(api.key)
     const [first, last] = api.versions
@@ -45,14 +56,22 @@ export function makeCorpus(prng: Prng, world: World, served: Served, perVersion:
         frames.push(frameOf(prng, api, version, draft()))
       }
       if (isServed && (version === first || version === last)) {
-        for (const length of LONG_ARRAYS) {
-          heavy.push(...longArrays(draft(), length).map((it) => frameOf(prng, api, version, it)))
-        }
+        for (const length of LONG_ARRAYS) toLengthen.push({ api, version, draft: draft(), length })
       }
     }
   }
-  const all = [...heavy, ...bombFrames(prng, world)]
-  return { frames, heavy: all.filter(({ bytes }) => bytes.length < HEAVY_BYTES_MAX) }
+  const fits = ({ bytes }: SeedFrame): boolean => bytes.length < HEAVY_BYTES_MAX
+  return {
+    frames,
+    *heavy() {
+      for (const { api, version, draft, length } of toLengthen) {
+        yield* longArrays(draft, length)
+          .map((long) => frameOf(prng, api, version, long))
+          .filter(fits)
+      }
+      yield* bombFrames(prng, world).filter(fits)
+    },
+  }
 }
 
 function frameOf(prng: Prng, api: Api, version: number, draft: object): SeedFrame {

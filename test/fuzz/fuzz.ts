@@ -156,9 +156,7 @@ class FuzzRun {
       batch: () => (prng.chance(0.95) ? hostileBatch(prng) : null),
     }
     const corpus = makeCorpus(prng, world, served, requestsPerVersion)
-    this.#options.note(
-      `${corpus.frames.length} requests of ${served.size} APIs, ${corpus.heavy.length} heavy ones`,
-    )
+    this.#options.note(`${corpus.frames.length} requests of ${served.size} APIs`)
     const mutator = new Mutator(prng, corpus, heavyEvery)
     return { mutator, maker: new RoundMaker(prng, mutator, served) }
   }

@@ -66,8 +66,7 @@ async function measure(suite: Suite): Promise<void> {
     ]),
   )
   const world = { topics, groups: ['g'], brokerId: BROKER_ID, batch: () => soundBatch(prng) }
-  const { heavy } = makeCorpus(prng, world, served, 1)
-  const frames = heavy.filter(
+  const frames = [...makeCorpus(prng, world, served, 1).heavy()].filter(
     ({ api, bytes }) =>
       (values.only === '' || api === values.only) && fateOf(bytes.subarray(4), served) !== 'silent',
   )

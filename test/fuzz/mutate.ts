@@ -14,26 +14,28 @@ export class Mutator {
   /** One mutant in so many is a heavy one. */
   heavyEvery: number
   #count = 0
-  #nextHeavy = 0
+  readonly #heavy: Iterator<SeedFrame, never>
+  /** The next heavy frame, if it did not fit the last round. */
+  #nextHeavy: SeedFrame | null = null
 
   constructor(prng: Prng, corpus: Corpus, heavyEvery: number) {
     this.#prng = prng
     this.#corpus = corpus
+    this.#heavy = heavyForEver(corpus)
     this.heavyEvery = heavyEvery
   }
 
   /** Writes one mutant with its length to `out` at `position`; where it ends, or -1 when it does not fit. */
   next(out: Buffer, position: number): number {
-    const { frames, heavy } = this.#corpus
     const isHeavy = this.#count % this.heavyEvery === this.heavyEvery - 1
-    const seed = isHeavy ? heavy[this.#nextHeavy % heavy.length] : this.#prng.pick(frames)
-    if (seed === undefined || position + seed.bytes.length + MUTANT_GROWTH_MAX > out.length) {
-      return -1
-    }
+    const seed = isHeavy
+      ? (this.#nextHeavy ??= this.#heavy.next().value)
+      : this.#prng.pick(this.#corpus.frames)
+    if (position + seed.bytes.length + MUTANT_GROWTH_MAX > out.length) return -1
     this.#count += 1
     seed.bytes.copy(out, position)
     let end = position + seed.bytes.length
-    if (isHeavy) this.#nextHeavy += 1
+    if (isHeavy) this.#nextHeavy = null
     else end = this.#mutate(seed, out, position, end)
     out.writeInt32BE(end - position - LENGTH_BYTES, position)
     return end
@@ -56,4 +58,8 @@ export class Mutator {
     }
     return newEnd
   }
+}
+
+function* heavyForEver(corpus: Corpus): Generator<SeedFrame, never> {
+  for (;;) yield* corpus.heavy()
 }
