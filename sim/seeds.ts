@@ -1,6 +1,7 @@
 /** Many seeds of one profile, one after another; of those that fail, how to see it again, and how small. */
 import { execFileSync } from 'node:child_process'
 import { Violation } from './violation.ts'
+import { Trace } from '../src/world/index.ts'
 import type { World } from '../src/world/index.ts'
 
 /** For shrinking: fewer of what the seed drew. */
@@ -39,8 +40,7 @@ export interface Simulation<
   draw(seed: number, bounds: ProfileBounds): Profile
   /** On one line. */
   describe(profile: Profile): string
-  /** `linesMax`: how many of the last lines of the trace are kept. */
-  run(profile: Profile, options: { readonly linesMax: number }): Promise<Outcome>
+  run(profile: Profile, options: { readonly trace: Trace }): Promise<Outcome>
 }
 
 export interface SeedsOptions {
@@ -105,7 +105,7 @@ class SeedsRun<Profile extends { readonly operations: number; readonly faults: n
   }
 
   async #one(seed: number): Promise<void> {
-    const outcome = await this.#run(seed)
+    const outcome = await (seed % TWICE_EVERY === 0 ? this.#runTwice(seed) : this.#run(seed))
     this.#seeds += 1
     this.#virtualMs += outcome.virtualMs
     this.#starts += outcome.starts
@@ -114,12 +114,33 @@ class SeedsRun<Profile extends { readonly operations: number; readonly faults: n
     await this.#report(seed, outcome)
   }
 
+  /** Nobody reads the trace or the stacks of a seed that holds. One that fails runs again with both. */
   async #run(seed: number): Promise<Outcome> {
+    const outcome = await this.#runQuickly(seed, this.#options.bounds)
+    if (outcome.failure === null) return outcome
+    const traced = await this.#runTraced(seed)
+    return traced.failure === null ? outcome : traced
+  }
+
+  async #runQuickly(seed: number, bounds: ProfileBounds): Promise<Outcome> {
+    const { stackTraceLimit } = Error
+    Error.stackTraceLimit = 0
+    try {
+      return await this.#simulation.run(this.#simulation.draw(seed, bounds), { trace: Trace.none })
+    } finally {
+      Error.stackTraceLimit = stackTraceLimit
+    }
+  }
+
+  #runTraced(seed: number): Promise<Outcome> {
     const { bounds, linesMax } = this.#options
-    const simulation = this.#simulation
-    const outcome = await simulation.run(simulation.draw(seed, bounds), { linesMax })
-    if (seed % TWICE_EVERY !== 0 || outcome.failure !== null) return outcome
-    const { hash } = await simulation.run(simulation.draw(seed, bounds), { linesMax })
+    return this.#simulation.run(this.#simulation.draw(seed, bounds), { trace: new Trace(linesMax) })
+  }
+
+  async #runTwice(seed: number): Promise<Outcome> {
+    const outcome = await this.#runTraced(seed)
+    if (outcome.failure !== null) return outcome
+    const { hash } = await this.#runTraced(seed)
     if (hash === outcome.hash) return outcome
     const failure = new Violation('determinism', `seed ${seed} gave ${outcome.hash}, then ${hash}`)
     return { ...outcome, failure }
@@ -137,7 +158,9 @@ class SeedsRun<Profile extends { readonly operations: number; readonly faults: n
       return
     }
     const small = await this.#shrink(seed, outcome)
-    const again = await simulation.run(simulation.draw(seed, small), { linesMax: ALL_LINES })
+    const again = await simulation.run(simulation.draw(seed, small), {
+      trace: new Trace(ALL_LINES),
+    })
     print(`  the same with ${small.operationsMax} operations and ${small.faultsMax} faults:`)
     for (const line of again.lastLines.filter((line) => HISTORY.test(line))) print(`  ${line}`)
     print('  and at last:')
@@ -150,11 +173,10 @@ class SeedsRun<Profile extends { readonly operations: number; readonly faults: n
 
   /** Fewer operations, then fewer faults, for as long as the same checker complains. */
   async #shrink(seed: number, { failure }: Outcome): Promise<Required<ProfileBounds>> {
-    const simulation = this.#simulation
-    const drawn = simulation.draw(seed, this.#options.bounds)
+    const drawn = this.#simulation.draw(seed, this.#options.bounds)
     let best = { operationsMax: drawn.operations, faultsMax: drawn.faults }
     const stillFails = async (candidate: typeof best): Promise<boolean> => {
-      const outcome = await simulation.run(simulation.draw(seed, candidate), { linesMax: 0 })
+      const outcome = await this.#runQuickly(seed, candidate)
       return checkerOf(outcome.failure) === checkerOf(failure)
     }
     for (let tries = 0, step = 0.5; tries < SHRINKS_MAX && step > 0.02; tries++) {

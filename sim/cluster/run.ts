@@ -1,5 +1,5 @@
 /** One seed of the cluster profile: nodes, clients, misfortunes; then peace, in which all must come right. */
-import { World } from '../index.ts'
+import { Trace, World } from '../index.ts'
 import { poisonReturnedMemory } from '../poison.ts'
 import type { SimProcess } from '../index.ts'
 import { failureOf } from '../../src/world/index.ts'
@@ -25,15 +25,14 @@ const WORK_MS_MAX = 30 * 60_000
 export interface RunOptions {
   /** Changes the run so that a checker must find something: for the tests of the checkers. */
   readonly sabotage?: (run: ClusterRun) => void
-  /** How many of the last lines of the trace are kept. */
-  readonly linesMax?: number
+  readonly trace?: Trace
 }
 
 export async function runCluster(
   profile: ClusterProfile,
   options: RunOptions = {},
 ): Promise<Outcome> {
-  const run = new ClusterRun(profile, options.linesMax ?? 0)
+  const run = new ClusterRun(profile, options.trace ?? new Trace(0))
   options.sabotage?.(run)
   const failure = await run.toEnd()
   return outcomeOf(run.world, run.cluster.starts, failure)
@@ -54,10 +53,10 @@ export class ClusterRun {
   readonly #restarting = new Set<number>()
   #isOver = false
 
-  constructor(profile: ClusterProfile, traceLinesMax: number) {
+  constructor(profile: ClusterProfile, trace: Trace) {
     poisonReturnedMemory()
     this.#profile = profile
-    this.world = new World({ seed: profile.seed, network: profile.network, traceLinesMax })
+    this.world = new World({ seed: profile.seed, network: profile.network, trace })
     this.cluster = new Cluster(this.world, profile)
     this.shadow = new ClusterShadow(
       TOPICS,

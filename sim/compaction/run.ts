@@ -3,6 +3,7 @@ import type { Prng } from '../../src/base/index.ts'
 import { LogError, verifyLogDir } from '../../src/log/index.ts'
 import { failureOf } from '../../src/world/index.ts'
 import { World } from '../index.ts'
+import type { Trace } from '../index.ts'
 import { outcomeOf } from '../seeds.ts'
 import type { Outcome } from '../seeds.ts'
 import { Violation } from '../violation.ts'
@@ -19,9 +20,9 @@ const CRASH_CALLS = [['rename'], ['syncDirectory'], ['sync', 'write', 'rename']]
 
 export async function runCompaction(
   profile: CompactionProfile,
-  options: { readonly linesMax: number },
+  { trace }: { readonly trace: Trace },
 ): Promise<Outcome> {
-  const world = new World({ seed: profile.seed, traceLinesMax: options.linesMax })
+  const world = new World({ seed: profile.seed, trace })
   const run = new CompactionRun(world, profile)
   const failure = await failureOf(() => world.settle(run.scenario(), { forMs: 3_600_000 }))
   return outcomeOf(

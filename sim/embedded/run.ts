@@ -1,6 +1,6 @@
 /** One seed of the embedded profile: a program with its own log, misfortunes, and the program again, until its work is done. */
 import type { Prng } from '../../src/base/index.ts'
-import { World } from '../index.ts'
+import { Trace, World } from '../index.ts'
 import type { DiskEffect, DiskOperation, Machine, SimProcess } from '../index.ts'
 import { failureOf } from '../../src/world/index.ts'
 import { outcomeOf } from '../seeds.ts'
@@ -22,7 +22,7 @@ const MOMENTS = ['before', 'midway', 'after'] as const
 export interface RunOptions {
   /** Called between the crash and the next start: the tests of the checkers hook in here. */
   readonly whileDown?: (run: EmbeddedRun) => void
-  readonly linesMax?: number
+  readonly trace?: Trace
 }
 
 export async function runEmbedded(
@@ -47,10 +47,10 @@ export class EmbeddedRun {
   #faultsLeft: number
   #undo: (() => void)[] = []
 
-  constructor(profile: EmbeddedProfile, { whileDown, linesMax }: RunOptions) {
+  constructor(profile: EmbeddedProfile, { whileDown, trace = new Trace(0) }: RunOptions) {
     this.#profile = profile
     this.#whileDown = whileDown ?? (() => {})
-    this.world = new World({ seed: profile.seed, traceLinesMax: linesMax ?? 0 })
+    this.world = new World({ seed: profile.seed, trace })
     // An append of such a program outlives it when the call returns, whatever the device does.
     this.machine = this.world.machine('a', { disk: { ...profile.disk, mayStopLoops: true } })
     this.machine.process('setup').io.disk.makeDirectory('/data')

@@ -10,7 +10,7 @@ import { checkReplicas, recoverableEnd } from '../cluster/replicas.ts'
 import { ClusterShadow, TOPICS } from '../cluster/shadow.ts'
 import { clientOf, workloadOf } from '../cluster/workload.ts'
 import type { SimClient } from '../client.ts'
-import { World } from '../index.ts'
+import { Trace, World } from '../index.ts'
 import { poisonReturnedMemory } from '../poison.ts'
 import { failureOf } from '../../src/world/index.ts'
 import { outcomeOf } from '../seeds.ts'
@@ -31,8 +31,7 @@ const AGAIN_MS_MAX = 4_000
 export interface RunOptions {
   /** Called when the power is gone and what is left on the disks is known: the tests of the checkers hook in here. */
   readonly whileDark?: (run: OutageRun) => void
-  /** How many of the last lines of the trace are kept. */
-  readonly linesMax?: number
+  readonly trace?: Trace
 }
 
 export async function runOutage(
@@ -59,7 +58,7 @@ export class OutageRun {
     this.#profile = profile
     this.#options = options
     const { seed, network } = profile
-    this.world = new World({ seed, network, traceLinesMax: options.linesMax ?? 0 })
+    this.world = new World({ seed, network, trace: options.trace ?? new Trace(0) })
     this.#prng = this.world.prng('nemesis')
     this.cluster = new Cluster(this.world, profile)
     const nodeIds = profile.nodes.map(({ id }) => id)

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest'
+import { Trace } from '../index.ts'
 import { runSeeds } from '../seeds.ts'
 import { quorum } from './index.ts'
 import { drawQuorum } from './profile.ts'
@@ -34,7 +35,7 @@ test('the soup is thick enough to prove something', () => {
 })
 
 test('the same seed gives the same trace, with its lines and without, another seed another', () => {
-  const one = runQuorum(drawQuorum(7), { linesMax: 1_000 })
+  const one = runQuorum(drawQuorum(7), { trace: new Trace(1_000) })
   const again = runQuorum(drawQuorum(7))
   const other = runQuorum(drawQuorum(8))
   expect(one.lastLines.length).toBeGreaterThan(100)

@@ -1,5 +1,6 @@
 /** One seed: a time of faults, then a time of peace in which the quorum must find itself again. */
 import { replicaName } from '../../src/quorum/core/transitions.ts'
+import { Trace } from '../index.ts'
 import type { Outcome } from '../seeds.ts'
 import { Violation } from '../violation.ts'
 import { emptyDisk } from './node.ts'
@@ -19,12 +20,11 @@ const PEACE_MS = 8000
 export interface RunOptions {
   /** Called when the time of faults is over: the tests of the checkers hook in here. */
   readonly beforePeace?: (soup: Soup) => void
-  /** How many of the last lines of the trace are kept. */
-  readonly linesMax?: number
+  readonly trace?: Trace
 }
 
 export function runQuorum(profile: QuorumProfile, options: RunOptions = {}): QuorumOutcome {
-  const soup = new Soup(profile, options.linesMax ?? 0)
+  const soup = new Soup(profile, options.trace ?? new Trace(0))
   let failure: Error | null = null
   try {
     chaos(soup, profile)

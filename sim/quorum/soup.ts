@@ -17,7 +17,7 @@ import type {
   Reply,
 } from '../../src/quorum/core/state.ts'
 import { upgradedVoters } from '../../src/quorum/core/version-upgrade.ts'
-import { Trace } from '../../src/world/index.ts'
+import type { Trace } from '../../src/world/index.ts'
 import { Violation } from '../violation.ts'
 import { Checks } from './checks.ts'
 import { Node } from './node.ts'
@@ -59,7 +59,6 @@ export class Soup {
   wipes = 0
   snapshotsInstalled = 0
   isCalm = false
-  readonly #linesMax: number
   readonly #queue = new MinHeap<Happening>((a, b) => a.atMs - b.atMs || a.order - b.order)
   #order = 0
   #token = 0
@@ -67,11 +66,10 @@ export class Soup {
   readonly #asked = new Map<number, Asked>()
   readonly #ticks = new Map<Node, number>()
 
-  constructor(profile: QuorumProfile, linesMax: number) {
+  constructor(profile: QuorumProfile, trace: Trace) {
     this.profile = profile
     this.prng = new Prng(profile.seed)
-    this.#linesMax = linesMax
-    this.trace = new Trace(linesMax)
+    this.trace = trace
     for (const setup of profile.nodes) {
       const node = new Node(setup, profile.directoryOf(setup.id, 0))
       this.nodes.push(node)
@@ -137,7 +135,7 @@ export class Soup {
     const before = node.state
     const effects = node.step(event, this.nowMs, this.prng.float())
     if (event.kind !== 'tick') {
-      const detail = this.#linesMax > 0 ? ` ${summary(event)} -> ${roleOf(node.state)}` : ''
+      const detail = this.trace.linesMax > 0 ? ` ${summary(event)} -> ${roleOf(node.state)}` : ''
       this.note(`${node.id} ${event.kind} ${node.logEnd}`, detail)
     }
     this.#checkRole(node, before, node.state)

@@ -5,6 +5,7 @@ import { Cluster } from '../cluster/cluster.ts'
 import { Nemesis } from '../cluster/nemesis.ts'
 import { clientOf } from '../cluster/workload.ts'
 import { failureOf, World } from '../index.ts'
+import type { Trace } from '../index.ts'
 import { poisonReturnedMemory } from '../poison.ts'
 import { outcomeOf } from '../seeds.ts'
 import type { Outcome } from '../seeds.ts'
@@ -26,10 +27,10 @@ const VALUE = /record \d+ made at (\d+);/g
 
 export async function runSecurity(
   profile: SecurityProfile,
-  { linesMax }: { readonly linesMax: number },
+  { trace }: { readonly trace: Trace },
 ): Promise<Outcome> {
   poisonReturnedMemory()
-  const world = new World({ seed: profile.seed, network: profile.network, traceLinesMax: linesMax })
+  const world = new World({ seed: profile.seed, network: profile.network, trace })
   const run = new SecurityRun(world, profile)
   const failure = await failureOf(() => world.settle(run.scenario(), { forMs: RUN_MS_MAX }))
   return outcomeOf(world, run.cluster.starts, failure)

@@ -4,14 +4,14 @@ import { formatDirectories } from '../../src/quorum/index.ts'
 import { NodeConnection } from '../../src/rpc/index.ts'
 import { conversationSettings } from '../../test/harness/sasl/conversations.ts'
 import { RawClient } from '../../test/harness/sasl/raw-client.ts'
-import { World } from '../index.ts'
+import { Trace, World } from '../index.ts'
 import { saslOf, scramRecordOf } from './users.ts'
 
 const ADDRESS = { host: 'node', port: 9092 }
 
 /** `ada` and `bob` are PLAIN users with the password `canary`; `admin` is a SCRAM user. */
 export class Scene {
-  readonly world = new World({ seed: 1, traceLinesMax: 100_000 })
+  readonly world = new World({ seed: 1, trace: new Trace(100_000) })
   readonly node = this.world.machine(ADDRESS.host).process('highwater')
   readonly io = this.world.machine('client').process('client').io
 

@@ -1,5 +1,5 @@
 /** One seed of the storage profile: a node, its clients, its misfortunes, and whether it kept its promise. */
-import { World } from '../index.ts'
+import { Trace, World } from '../index.ts'
 import { poisonReturnedMemory } from '../poison.ts'
 import type { SimProcess } from '../index.ts'
 import { failureOf } from '../../src/world/index.ts'
@@ -20,15 +20,14 @@ import { clientOf, TOPIC_NAMES, workloadOf } from './workload.ts'
 export interface RunOptions {
   /** Changes the run so that a checker must find something: for the tests of the checkers. */
   readonly sabotage?: (run: StorageRun) => void
-  /** How many of the last lines of the trace are kept. */
-  readonly linesMax?: number
+  readonly trace?: Trace
 }
 
 const RUN_MS_MAX = 30 * 60_000
 const HEALED_MS_MAX = 120_000
 
 export async function runProfile(profile: Profile, options: RunOptions = {}): Promise<Outcome> {
-  const run = new StorageRun(profile, options.linesMax ?? 0)
+  const run = new StorageRun(profile, options.trace ?? new Trace(0))
   options.sabotage?.(run)
   const failure = await run.toEnd()
   return outcomeOf(run.world, run.cluster.starts, failure)
@@ -48,10 +47,10 @@ export class StorageRun {
   readonly inspector: SimClient
   readonly #clerk: SimProcess
 
-  constructor(profile: Profile, traceLinesMax: number) {
+  constructor(profile: Profile, trace: Trace) {
     poisonReturnedMemory()
     this.#profile = profile
-    this.world = new World({ seed: profile.seed, network: profile.network, traceLinesMax })
+    this.world = new World({ seed: profile.seed, network: profile.network, trace })
     this.cluster = new ClusterOfOne(this.world, profile)
     this.shadow = new Shadow(profile.flush, TOPIC_NAMES)
     this.shadow.compacts = profile.compacts

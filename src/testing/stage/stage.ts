@@ -3,7 +3,7 @@ import { formatAddress } from '../../client/index.ts'
 import type { Address } from '../../client/index.ts'
 import { nodeEntropy } from '../../io/index.ts'
 import type { Clock, Io } from '../../io/index.ts'
-import { World } from '../../world/index.ts'
+import { Trace, World } from '../../world/index.ts'
 import type { Machine, SimNetworkOptions, SimProcess, VolumeOptions } from '../../world/index.ts'
 import type { Fault } from '../api/faults.ts'
 import { Lifetime } from '../lifetime.ts'
@@ -35,16 +35,15 @@ export class Stage {
   /** @param seed null to run in real time */
   constructor(seed: number | null) {
     this.isSimulation = seed !== null
-    const shared = { traceLinesMax: 0, eventLoop: realEventLoop }
     const world = new World(
       seed === null
         ? {
             seed: nodeEntropy.randomBytes(4).readUInt32BE(),
             wallStartMs: realClock.wallMs(),
             network: FAST_NETWORK,
-            ...shared,
+            eventLoop: realEventLoop,
           }
-        : { seed, ...shared },
+        : { seed, trace: new Trace(0), eventLoop: realEventLoop },
     )
     this.world = world
     this.pacer = new Pacer(world, this.lifetime, this.isSimulation)

@@ -31,7 +31,9 @@ export class SimTelemetry implements Telemetry {
   log(level: LogLevel, event: string, message: string, fields: LogFields = {}): void {
     const { world, name, isDead } = this.#process
     if (isDead) return
-    world.note(`log ${name} ${level} ${event} ${message} ${JSON.stringify(fields)}`)
+    if (world.trace.isRecording) {
+      world.note(`log ${name} ${level} ${event} ${message} ${JSON.stringify(fields)}`)
+    }
     this.#lines.push({ atMs: world.nowMs, level, event, message, fields })
     if (this.#lines.length >= 2 * LINES_MAX) this.#lines.splice(0, LINES_MAX)
   }

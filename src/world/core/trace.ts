@@ -13,27 +13,36 @@ interface Entry {
  * looks for the point where two runs part.
  */
 export class Trace {
+  /** Records nothing. Hashing every event takes about a twentieth of a run's time. */
+  static readonly none = new Trace(0)
+
   #high = 0x9747_b28c
   #low = 0x3c6e_f372
-  readonly #linesMax: number
+  readonly linesMax: number
   /** The last entries, in a ring: few are ever read, so none is put into words before. */
   readonly #entries: Entry[] = []
   /** Entries so far. */
   count = 0
 
   constructor(linesMax: number) {
-    this.#linesMax = linesMax
+    this.linesMax = linesMax
+  }
+
+  /** False for {@link Trace.none}: a caller need not build an expensive text. */
+  get isRecording(): boolean {
+    return this !== Trace.none
   }
 
   /** `detail` is for whoever reads the lines; the hash is the same without it. */
   record(atMs: number, text: string, detail = ''): void {
+    if (!this.isRecording) return
     this.count += 1
     TIME[0] = atMs
     this.#word(WORDS[0] as number)
     this.#word(WORDS[1] as number)
     this.#fold(text)
-    if (this.#linesMax === 0) return
-    const place = (this.count - 1) % this.#linesMax
+    if (this.linesMax === 0) return
+    const place = (this.count - 1) % this.linesMax
     const entry = this.#entries[place]
     if (entry === undefined) {
       this.#entries.push({ atMs, text, detail })

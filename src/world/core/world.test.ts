@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import type { Io } from '../../io/index.ts'
-import { World } from '../index.ts'
+import { Trace, World } from '../index.ts'
 import type { SimProcess } from '../index.ts'
 
 const sleep = (io: Io, delayMs: number): Promise<void> =>
@@ -11,7 +11,7 @@ async function busyWorld(seed: number): Promise<World> {
   const world = new World({
     seed,
     network: { stallChance: 0.02, cutChance: 0.01 },
-    traceLinesMax: 5_000,
+    trace: new Trace(5_000),
   })
   const names = ['a', 'b', 'c']
   const machines = names.map((name) =>

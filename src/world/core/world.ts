@@ -25,8 +25,8 @@ export interface WorldOptions {
   /** The wall clock at the beginning. */
   readonly wallStartMs?: number
   readonly network?: SimNetworkOptions
-  /** How many of the last trace lines are kept. */
-  readonly traceLinesMax?: number
+  /** Records what happens; by default nothing does. */
+  readonly trace?: Trace
   /** The real functions, if the global ones may be fake timers. */
   readonly eventLoop?: EventLoop
 }
@@ -84,7 +84,7 @@ export class World {
     this.seed = options.seed
     this.#loop = options.eventLoop ?? { setImmediate, nextTick: process.nextTick.bind(process) }
     this.wallStartMs = options.wallStartMs ?? WALL_START_MS
-    this.trace = new Trace(options.traceLinesMax ?? 200)
+    this.trace = options.trace ?? Trace.none
     this.network = new SimNetwork(this, options.network ?? {})
   }
 

@@ -1,6 +1,8 @@
+const NOTHING = Buffer.alloc(0)
+
 /** Bytes that grow; what lies beyond the end reads as zero once the end moves past it, as in a file. */
 export class GrowingBytes {
-  #buffer = Buffer.alloc(0)
+  #buffer = NOTHING
   sizeBytes = 0
 
   write(bytes: Uint8Array, position: number): void {
@@ -13,9 +15,8 @@ export class GrowingBytes {
   resize(sizeBytes: number): void {
     if (sizeBytes < this.sizeBytes) this.#buffer.fill(0, sizeBytes, this.sizeBytes)
     if (sizeBytes > this.#buffer.length) {
-      const grown = Buffer.alloc(Math.max(sizeBytes, 2 * this.#buffer.length))
-      this.#buffer.copy(grown, 0, 0, this.sizeBytes)
-      this.#buffer = grown
+      // Most files are small, and `concat` takes small buffers from Node's pool. It pads with zeros.
+      this.#buffer = Buffer.concat([this.#buffer], Math.max(sizeBytes, 2 * this.#buffer.length))
     }
     this.sizeBytes = sizeBytes
   }

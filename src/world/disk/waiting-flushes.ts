@@ -51,5 +51,10 @@ export class WaitingFlushes {
 
 /** Every folder on the second level is taken for a device of its own. */
 function deviceOf(path: string): string {
-  return path.split('/', 3).join('/')
+  let end = -1
+  for (let slashes = 0; slashes < 3; slashes++) {
+    end = path.indexOf('/', end + 1)
+    if (end < 0) return path
+  }
+  return path.slice(0, end)
 }

@@ -190,9 +190,7 @@ export class Pipe {
       delayMs += options.stallMs[0] + prng.float() * (options.stallMs[1] - options.stallMs[0])
     }
     this.lastArrivalMs = Math.max(this.lastArrivalMs, world.nowMs + delayMs)
-    const { content } = piece
-    const text = typeof content === 'string' ? content : `${content.length} ${crc32c(content)}`
-    const label = `arrive ${this.name} ${text}`
+    const label = world.trace.isRecording ? `arrive ${this.name} ${textOf(piece)}` : 'arrive'
     world.schedule(this.lastArrivalMs - world.nowMs, label, () => this.#arrive(piece))
   }
 
@@ -233,4 +231,8 @@ export class Pipe {
       to.receive(content)
     }
   }
+}
+
+function textOf({ content }: Piece): string {
+  return typeof content === 'string' ? content : `${content.length} ${crc32c(content)}`
 }
