@@ -10,6 +10,7 @@ import { makeBatch, produceFrame } from '../lib/frames.ts'
 import type { BenchOptions } from '../lib/options.ts'
 import { pump } from '../lib/pump.ts'
 import { ratioText } from '../lib/ratio.ts'
+import { inTurns } from '../lib/rounds.ts'
 import { createTopic, startApache, startHighwater } from '../lib/servers.ts'
 import type { Server } from '../lib/servers.ts'
 import type { Table } from '../lib/table.ts'
@@ -88,25 +89,21 @@ async function contest(
 ): Promise<void> {
   const folder = join(temporaryFolder('commit'), 'raw')
   mkdirSync(folder, { recursive: true })
-  const raw: number[] = []
-  const rates = new Map<Server, number[]>(servers.map((server) => [server, []]))
-  for (let round = 0; round < rounds; round++) {
-    raw.push(await rawRate(folder, durationMs / 2))
-    for (const server of round % 2 === 0 ? servers : servers.toReversed()) {
-      rates.get(server)?.push(await run(server))
-    }
-  }
+  const contenders = [
+    ...servers.map((server) => ({ name: server.name, rate: () => run(server) })),
+    { name: 'floor: bare fdatasync', rate: () => rawRate(folder, durationMs / 2) },
+  ]
+  const rates = await inTurns(contenders, rounds, ({ rate }) => rate())
   rmSync(folder, { recursive: true, force: true })
   const [ours = []] = rates.values()
-  const row = (server: string, theirs: readonly number[]): void =>
+  for (const [contender, theirs] of rates) {
     table.row({
       case: name,
-      server,
+      server: contender.name,
       'commits/s': Math.round(median(theirs)),
       'Highwater to it': ratioText(ours, theirs),
     })
-  row('floor: bare fdatasync', raw)
-  for (const [server, theirs] of rates) row(server.name, theirs)
+  }
 }
 
 function topicOf(partitions: number): string {

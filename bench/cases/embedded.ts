@@ -7,6 +7,7 @@ import { median } from '../lib/figures.ts'
 import type { BenchOptions } from '../lib/options.ts'
 import { installPeers } from '../lib/peers.ts'
 import { ratioText } from '../lib/ratio.ts'
+import { inTurns } from '../lib/rounds.ts'
 import { ownStores, peerStores } from '../lib/stores.ts'
 import type { Table } from '../lib/table.ts'
 
@@ -40,33 +41,30 @@ export async function embeddedCase(table: Table, options: BenchOptions): Promise
   for (const load of LOADS) await compareStores(table, names, load, options)
 }
 
-/** Every store in turn, A B B A; medians of the rounds, ratios within a round. */
+/** Runs the stores in turn. Reports the medians of the rounds, and the ratios within a round. */
 async function compareStores(
   table: Table,
   names: readonly string[],
   load: Load,
   { rounds, durationMs, against }: BenchOptions,
 ): Promise<void> {
-  const all = new Map<string, Appended[]>(names.map((name) => [name, []]))
+  /** Why a store of somebody else cannot run here. */
   const missing = new Map<string, string>()
-  for (let round = 0; round < rounds; round++) {
-    for (const name of round % 2 === 0 ? names : names.toReversed()) {
-      if (missing.has(name)) continue
-      try {
-        const [checkout, store = ''] = against.includes(name) ? [name, names[0]] : [null, name]
-        all.get(name)?.push(await measure(embeddedProgram(checkout), store, load, durationMs))
-      } catch (error) {
-        if (name in ownStores) throw error
-        missing.set(
-          name,
-          (error as Error).message.split('\n').find((line) => /Error/.test(line)) ?? 'failed',
-        )
-      }
+  const all = await inTurns(names, rounds, async (name) => {
+    if (missing.has(name)) return []
+    try {
+      const [checkout, store = ''] = against.includes(name) ? [name, names[0]] : [null, name]
+      return [await measure(embeddedProgram(checkout), store, load, durationMs)]
+    } catch (error) {
+      if (name in ownStores) throw error
+      const lines = (error as Error).message.split('\n')
+      missing.set(name, lines.find((line) => line.includes('Error')) ?? 'failed')
+      return []
     }
-  }
-  const ours = all.get(names[0] ?? '') ?? []
-  for (const name of names) {
-    const runs = all.get(name) ?? []
+  })
+  const ours = all.get(names[0] ?? '')?.flat() ?? []
+  for (const [name, results] of all) {
+    const runs = results.flat()
     const reason = missing.get(name)
     table.row({
       case: load.name,

@@ -5,6 +5,7 @@ import { runOk, temporaryFolder } from '../../test/harness/processes.ts'
 import type { Opened } from '../lib/embedded-program.ts'
 import { median } from '../lib/figures.ts'
 import type { BenchOptions } from '../lib/options.ts'
+import { ratioText } from '../lib/ratio.ts'
 import { inTurns } from '../lib/rounds.ts'
 import type { Table } from '../lib/table.ts'
 import { embeddedProgram } from './embedded.ts'
@@ -31,7 +32,17 @@ export async function openCase(table: Table, { against, rounds }: BenchOptions):
       await prepare?.(log)
       return JSON.parse(await program(log, 'open')) as Opened
     })
-    for (const [log, opened] of all) row(table, log, name, opened)
+    const [ours = []] = all.values()
+    for (const [{ checkout }, opened] of all) {
+      table.row({
+        case: `open: ${name}`,
+        store: checkout ?? 'highwater/log',
+        segments: opened[0]?.segments ?? 0,
+        'verified, MiB': (median(opened.map((each) => each.verifiedBytes)) / 1024 ** 2).toFixed(1),
+        ms: median(timesOf(opened)).toFixed(1),
+        'ratio of time': ratioText(timesOf(ours), timesOf(opened)),
+      })
+    }
   }
   for (const log of logs) await program(log, 'fill', GIB)
   await measure('crash, 1 GiB to verify', ({ folder }) => {
@@ -57,14 +68,8 @@ async function makeSparse(log: Log, gib: number): Promise<void> {
   for (const name of names.sort().slice(0, -1)) truncateSync(join(partition, name), SEGMENT_BYTES)
 }
 
-function row(table: Table, { checkout }: Log, name: string, opened: readonly Opened[]): void {
-  table.row({
-    case: `open: ${name}`,
-    store: checkout ?? 'highwater/log',
-    segments: opened[0]?.segments ?? 0,
-    'verified, MiB': (median(opened.map((each) => each.verifiedBytes)) / 1024 ** 2).toFixed(1),
-    ms: median(opened.map(({ ms }) => ms)).toFixed(1),
-  })
+function timesOf(opened: readonly Opened[]): number[] {
+  return opened.map(({ ms }) => ms)
 }
 
 async function program(

@@ -7,6 +7,7 @@ import { LOADS, makeTopic, produceLoad } from '../lib/loads.ts'
 import type { Load } from '../lib/frames.ts'
 import type { BenchOptions } from '../lib/options.ts'
 import { msToFirstProduce } from '../lib/probe.ts'
+import { ratioText } from '../lib/ratio.ts'
 import { inTurns } from '../lib/rounds.ts'
 import { startApache, startHighwater } from '../lib/servers.ts'
 import type { Node } from '../lib/servers.ts'
@@ -22,27 +23,37 @@ export async function recoveryCase(table: Table, options: BenchOptions): Promise
   const servers = MODES.flatMap(([mode, settings]) =>
     [undefined, ...options.against].map((folder) => {
       const name = `${folder ?? 'Highwater'}, ${mode}`
-      return { name, start: () => startHighwater(settings, name, folder) }
+      return { name, mode, start: () => startHighwater(settings, name, folder) }
     }),
   )
-  if (options.apache) servers.push({ name: 'Apache Kafka', start: () => startApache() })
+  if (options.apache) {
+    servers.push({ name: 'Apache Kafka', mode: 'page cache', start: () => startApache() })
+  }
   const all = await inTurns(servers, options.rounds, async ({ start }) =>
     killed(await start(), options),
   )
-  for (const [{ name }, runs] of all) {
+  for (const [{ name, mode }, runs] of all) {
+    const [, ours = []] = [...all].find(([server]) => server.mode === mode) ?? []
     table.row({
       case: 'kill -9 under load',
       server: name,
       'log GB': (median(runs.map(({ logBytes }) => logBytes)) / 1e9).toFixed(2),
-      'exec to first acknowledged produce, ms': Math.round(median(runs.map(({ ms }) => ms))),
+      'exec to first acknowledged produce, ms': Math.round(median(timesOf(runs))),
+      'ratio of time': ratioText(timesOf(ours), timesOf(runs)),
     })
   }
 }
 
-async function killed(
-  node: Node,
-  { durationMs }: BenchOptions,
-): Promise<{ logBytes: number; ms: number }> {
+interface Restart {
+  readonly logBytes: number
+  readonly ms: number
+}
+
+function timesOf(restarts: readonly Restart[]): number[] {
+  return restarts.map(({ ms }) => ms)
+}
+
+async function killed(node: Node, { durationMs }: BenchOptions): Promise<Restart> {
   try {
     await makeTopic(node.port, 'bench')
     const lengthMs = durationMs * 4
