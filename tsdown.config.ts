@@ -1,5 +1,6 @@
 import { fileURLToPath } from 'node:url'
 import { defineConfig } from 'tsdown'
+import type { UserConfig } from 'tsdown'
 
 /** A file with one character that Latin-1 lacks takes two bytes for each in the memory of the process that runs it. */
 const asciiOnly = {
@@ -13,6 +14,22 @@ const asciiOnly = {
   },
 }
 
+/**
+ * `import` of one of Node's modules reads all its exports, and some of them load further modules:
+ * WebCrypto, workers, streams. `getBuiltinModule` loads only what the chunk names.
+ */
+const builtinsOnDemand = {
+  name: 'builtins-on-demand',
+  renderChunk(code: string, { fileName }: { readonly fileName: string }): string | null {
+    if (!fileName.endsWith('.js')) return null
+    return code.replaceAll(
+      /^import (\{.*\}) from ("node:.*");$/gm,
+      (_, names: string, id: string) =>
+        `const ${names.replaceAll(' as ', ': ')} = process.getBuiltinModule(${id});`,
+    )
+  },
+}
+
 const es2024 = fileURLToPath(new URL('src/base/es2024.ts', import.meta.url))
 /** Node 20 lacks these. */
 const inject: Record<string, [string, string]> = {
@@ -22,19 +39,20 @@ const inject: Record<string, [string, string]> = {
 
 const common = {
   platform: 'node',
+  plugins: [asciiOnly, builtinsOnDemand],
   target: 'node20.19',
   inputOptions: { transform: { inject }, checks: { bundlerTimings: false } },
   // Node parses comments at every start. The declarations keep theirs.
   outputOptions: { comments: { jsdoc: false } },
   dts: { sourcemap: false, tsconfig: 'tsconfig.build.json' },
   fixedExtension: false,
-} as const
+} satisfies UserConfig
 
 /** The published package: few files, so that a start reads little; the entry points keep their names. */
 export default defineConfig([
   {
     ...common,
-    plugins: [asciiOnly],
+    name: 'server',
     entry: {
       'cli/main': 'src/cli/main.ts',
       'console/worker': 'src/console/worker/main.ts',
@@ -47,7 +65,6 @@ export default defineConfig([
   // One file of its own for each module system: whoever embeds the log loads nothing of the server.
   {
     ...common,
-    plugins: [asciiOnly],
     entry: { 'log/index': 'src/log/embedded/index.ts' },
     format: ['esm', 'cjs'],
     treeshake: { moduleSideEffects: false },
@@ -56,7 +73,6 @@ export default defineConfig([
   // Jest cannot require an ES module, so the test cluster needs a second copy of the server.
   {
     ...common,
-    plugins: [asciiOnly],
     entry: { testing: 'src/testing/index.ts' },
     format: 'cjs',
     outputOptions: { comments: false, dynamicImportInCjs: false },

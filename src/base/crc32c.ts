@@ -21,7 +21,8 @@ function makeTable(): Uint32Array {
 }
 
 type Native = (data: Uint8Array, previous?: number) => number
-const native = loadNative()
+/** Loaded for the first call that needs it, which takes milliseconds. */
+let native: Native | null | undefined
 
 function loadNative(): Native | null {
   try {
@@ -41,6 +42,7 @@ function crc32cInJs(buffer: Uint8Array, start: number, end: number): number {
 
 /** The CRC-32C of `buffer[start, end)`, as an unsigned 32-bit number. */
 export function crc32c(buffer: Uint8Array, start = 0, end = buffer.length): number {
-  if (native === null || end - start < NATIVE_FROM) return crc32cInJs(buffer, start, end)
-  return native(buffer.subarray(start, end))
+  if (end - start < NATIVE_FROM) return crc32cInJs(buffer, start, end)
+  if (native === undefined) native = loadNative()
+  return native === null ? crc32cInJs(buffer, start, end) : native(buffer.subarray(start, end))
 }

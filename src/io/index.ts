@@ -41,6 +41,7 @@ export {
   nodeIo,
   openFilesMax,
   returnMemoryWhenIdle,
+  saveCompileCache,
   serveHttp,
 } from './node/index.ts'
 export type {

@@ -16,7 +16,8 @@ async function bundle(): Promise<string> {
   const dist = join(folder, 'dist')
   writeFileSync(join(folder, 'package.json'), '{ "type": "module" }')
   symlinkSync(join(projectRoot, 'node_modules'), join(folder, 'node_modules'))
-  await runOk(process.execPath, ['node_modules/.bin/tsdown', '--no-dts', '--out-dir', dist])
+  const options = ['--filter', 'server', '--no-dts', '--out-dir', dist]
+  await runOk(process.execPath, ['node_modules/.bin/tsdown', ...options])
   await runOk(process.execPath, ['tools/bundle-console.ts', join(dist, 'console', 'page')])
   return join(dist, 'cli', 'main.js')
 }

@@ -30,6 +30,12 @@ async function node(...args: string[]): Promise<string> {
   return stdout
 }
 
+function startNode(settings: readonly string[], env: Record<string, string> = {}): Child {
+  const sets = settings.flatMap((setting) => ['--set', setting])
+  const args = ['node_modules/highwater/bin/highwater.cjs', 'start', ...sets]
+  return new Child(process.execPath, args, { cwd: project, env })
+}
+
 const PROGRAM = `
 const main = async () => {
   const log = await openLog(process.argv[2])
@@ -173,16 +179,26 @@ describe('the command', () => {
   })
 })
 
+describe('a node', () => {
+  it('leaves its compiled code for the start after a crash', async () => {
+    const cache = temporaryFolder('compiled')
+    const settings = ['listeners=PLAINTEXT://127.0.0.1:0', 'http.listener=', 'log.dirs=killed']
+    const child = startNode(settings, { NODE_COMPILE_CACHE: cache })
+    try {
+      await child.waitForOutput(/is ready/, MINUTES)
+      await expect.poll(() => readdirSync(cache, { recursive: true }).length).toBeGreaterThan(20)
+    } finally {
+      child.kill('SIGKILL')
+      await child.ended
+    }
+  })
+})
+
 describe('the web console', () => {
   it('is in the package, with its page and its worker thread', async () => {
     const [kafka, http] = await freePorts(2)
     const settings = [`listeners=PLAINTEXT://127.0.0.1:${kafka}`, `http.listener=127.0.0.1:${http}`]
-    const args = [
-      'node_modules/highwater/bin/highwater.cjs',
-      'start',
-      ...settings.flatMap((it) => ['--set', it]),
-    ]
-    const child = new Child(process.execPath, args, { cwd: project })
+    const child = startNode(settings)
     try {
       await child.waitForOutput(/^Console: /m, MINUTES)
       const origin = `http://127.0.0.1:${http}`

@@ -7,14 +7,12 @@ import {
   keepYoungGenerationSmall,
   nodeIo,
   returnMemoryWhenIdle,
+  saveCompileCache,
 } from '../../io/index.ts'
 import { fromCommandLine, fromEnvironment, StartGivenUp, startNode } from '../../node/index.ts'
 import type { PropertySource, RunningNode } from '../../node/index.ts'
 import { collect } from '../collect.ts'
 import { UsageError } from '../failure.ts'
-import { planLocalCluster } from '../local-cluster/plan.ts'
-import { prepareLocalCluster } from '../local-cluster/prepare.ts'
-import { superviseLocalCluster } from '../local-cluster/supervise.ts'
 import { readServerProperties } from '../server-properties-file.ts'
 import { outliveReader } from '../stdout.ts'
 
@@ -84,6 +82,7 @@ async function start(options: StartOptions): Promise<void> {
     returnMemoryWhenIdle()
     const consoleLine = node.consoleUrl === null ? '' : `Console: ${node.consoleUrl}\n`
     process.stdout.write(`${readyLine(node)}\n${consoleLine}`)
+    saveCompileCache()
     const failure = await Promise.race([stopped, node.failed])
     await node.stop()
     if (failure !== null) throw failure
@@ -101,6 +100,10 @@ async function startLocalCluster(nodes: string, options: StartOptions): Promise<
       'Cannot use --config with --nodes: each node of such a cluster has its own',
     )
   }
+  // A single node starts sooner without these modules.
+  const { planLocalCluster } = await import('../local-cluster/plan.ts')
+  const { prepareLocalCluster } = await import('../local-cluster/prepare.ts')
+  const { superviseLocalCluster } = await import('../local-cluster/supervise.ts')
   const dataDir = resolve(data)
   const plan = planLocalCluster({
     nodes: Number(nodes),

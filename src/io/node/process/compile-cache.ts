@@ -1,0 +1,11 @@
+/**
+ * `bin/highwater.cjs` switches on Node's cache of compiled modules. Node writes the cache when the
+ * process exits, so the start after a crash would have to compile everything again.
+ */
+import type * as Module from 'node:module'
+
+/** Writes the cache now. Does nothing if it is up to date or off, or on Node 20, which has none. */
+export function saveCompileCache(): void {
+  const { flushCompileCache }: Partial<typeof Module> = process.getBuiltinModule('node:module')
+  flushCompileCache?.()
+}
