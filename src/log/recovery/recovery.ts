@@ -28,7 +28,8 @@ import type { LogState } from '../log-state.ts'
 import { loadSnapshot, positionIn } from '../producers/producer-replay.ts'
 import type { CutTail, RecoveryOutcome } from '../results.ts'
 import { deleteSegments, newSegment } from '../write/roll.ts'
-import { scanBatches } from '../segments/scan.ts'
+import { RewritingWindow } from './rewriting-window.ts'
+import { scanBatches, VERIFY_CHUNK_BYTES } from '../segments/scan.ts'
 import type { ScanEnd } from '../segments/scan.ts'
 import type { Segment } from '../segments/segment.ts'
 import type { Steps } from '../disk/steps.ts'
@@ -322,6 +323,10 @@ class Recovery {
     const range = { file, from, end, baseOffset, offsetMin, nextOffset, mayHaveGaps }
     let previousEnd = offsetMin
     let stale: string | null = null
+    const chunkBytes = Math.min(VERIFY_CHUNK_BYTES, end - from)
+    const rewriting = this.#findings.mayBeLost
+      ? new RewritingWindow(file, end, chunkBytes)
+      : undefined
     const scan = yield* scanBatches(
       range,
       { verify: true, hot: COLD },
@@ -333,13 +338,11 @@ class Recovery {
         this.#note(segment, header, position)
         const aborted = this.#enter(header, buffer)
         if (aborted !== null) segment.indexes.txns.add(aborted)
-        if (this.#findings.mayBeLost) {
-          const { position: at, sizeBytes } = header
-          segment.log.overwrite(buffer.subarray(at, at + sizeBytes), position)
-        }
         return true
       },
+      rewriting,
     )
+    rewriting?.rewriteUpTo(scan.position)
     this.#verifiedBytes += scan.position - from
     if (scan.problem !== null && this.#hasGaps && !mayHaveGaps) {
       // The scan has shown that the log is compacted. Judge the refused batch again, knowing that.

@@ -4,7 +4,7 @@ import type { BatchHeader, WalkContext } from '../../records/index.ts'
 import { FileWindow } from '../disk/file-window.ts'
 import type { ReadableFile, Steps } from '../disk/steps.ts'
 
-const VERIFY_CHUNK_BYTES = 1024 * 1024
+export const VERIFY_CHUNK_BYTES = 1024 * 1024
 /** Large enough for dozens of typical batches, and small enough to skip most of a large one. */
 const HEADERS_CHUNK_BYTES = 128 * 1024
 

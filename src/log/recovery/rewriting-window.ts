@@ -1,0 +1,28 @@
+import { FileWindow } from '../disk/file-window.ts'
+import type { LogFile } from '../disk/log-file.ts'
+import type { Steps } from '../disk/steps.ts'
+
+/**
+ * A window that writes the bytes back to the file when a scan has moved past them. Recovery must
+ * write the batches that it keeps again, and one write for each read costs far less than one for
+ * each batch. The scan must skip nothing.
+ */
+export class RewritingWindow extends FileWindow {
+  readonly #file: LogFile
+
+  constructor(file: LogFile, end: number, chunkBytes: number) {
+    super(file, end, chunkBytes, false)
+    this.#file = file
+  }
+
+  override load(position: number, wantedBytes: number): Steps<void> {
+    this.rewriteUpTo(position)
+    return super.load(position, wantedBytes)
+  }
+
+  /** Writes the window's bytes before `position`. Call it with the position where the scan ended. */
+  rewriteUpTo(position: number): void {
+    const passed = this.bytes.subarray(0, position - this.start)
+    if (passed.length > 0) this.#file.overwrite(passed, this.start)
+  }
+}
