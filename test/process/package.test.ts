@@ -82,7 +82,7 @@ const use = async (): Promise<number> => {
   })
 
   it('loads nothing of the server', async () => {
-    // Whatever is loaded, by import or require, passes these hooks.
+    // Whatever is loaded passes these hooks, or `getBuiltinModule`.
     write(
       'graph.mjs',
       `import { registerHooks } from 'node:module'
@@ -94,6 +94,8 @@ registerHooks({
     return found
   },
 })
+const { getBuiltinModule } = process
+process.getBuiltinModule = (id) => (loaded.add(id), getBuiltinModule(id))
 const { openLog } = await import('highwater/log')
 const log = await openLog('graph')
 await log.append('x').durable
