@@ -1,5 +1,7 @@
-import { spawn } from 'node:child_process'
+import { spawn, spawnSync } from 'node:child_process'
+import { once } from 'node:events'
 import { join } from 'node:path'
+import { text } from 'node:stream/consumers'
 import { describe, expect, it } from 'vitest'
 import { prettyLine } from './pretty-line.ts'
 import { nodeTelemetry } from './telemetry.ts'
@@ -65,7 +67,32 @@ describe('stderr', () => {
       expect([format, output]).toEqual([format, 'alive\n'])
     }
   })
+
+  it('gets the lines that were logged just before the process exits', () => {
+    const { stderr } = spawnSync(process.execPath, logging(500, 'process.exit(1)'))
+    const lines = stderr.toString().trimEnd().split('\n')
+    expect(lines).toHaveLength(500)
+  })
+
+  it('may be stalled by its reader: the process goes on, and keeps at most 16 MiB', async () => {
+    const child = spawn(process.execPath, logging(40_000, "console.log('alive')"))
+    await once(child.stdout, 'data')
+    const lines = (await text(child.stderr)).trimEnd().split('\n')
+    expect(Math.round(lines.join('').length / 2 ** 20)).toBe(16)
+    expect(JSON.parse(lines.at(-1) ?? '')).toMatchObject({ event: 'test' })
+  })
 })
+
+/** Arguments for a process that logs `count` JSON lines of 1 kB at once, and then runs `last`. */
+function logging(count: number, last: string): string[] {
+  const script = `
+    import { nodeTelemetry } from ${JSON.stringify(join(import.meta.dirname, 'telemetry.ts'))}
+    const telemetry = nodeTelemetry({ format: 'json' })
+    for (let i = 0; i < ${count}; i++) telemetry.log('info', 'test', 'x'.repeat(1000))
+    ${last}
+  `
+  return ['--input-type=module', '-e', script]
+}
 
 describe('prettyLine()', () => {
   const time = new Date(2026, 0, 2, 3, 4, 5, 6)

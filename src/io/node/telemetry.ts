@@ -1,9 +1,8 @@
-import { createRequire } from 'node:module'
 import { isatty } from 'node:tty'
-import type * as Pino from 'pino'
 import { MetricRegistry } from '../metric-registry.ts'
 import type { LogFields, LogLevel, Telemetry } from '../telemetry.ts'
 import { prettyLine } from './pretty-line.ts'
+import { writeToStderr } from './stderr.ts'
 
 export interface NodeTelemetryOptions {
   /** The least level that is written; 'info' by default. */
@@ -37,32 +36,17 @@ type Log = (level: LogLevel, event: string, message: string, fields: LogFields) 
 
 function prettyLog(write?: (line: string) => void): Log {
   const colour = write === undefined && isatty(2) && !process.env['NO_COLOR']
-  // The reader of stderr may exit (`2>&1 | head`). Ignore that, as Pino does.
+  // The reader of stderr may exit (`2>&1 | head`). Ignore that.
   if (write === undefined) process.stderr.on('error', () => {})
   const out = write ?? ((line: string) => process.stderr.write(line))
   return (level, event, message, fields) =>
     out(prettyLine(new Date(), level, event, message, fields, colour))
 }
 
-/** Loads Pino at the first line, so that a silent start does not pay for it. */
-function jsonLog(write?: (line: string) => void): Log {
-  let logger: Pino.Logger | null = null
-  return (level, event, message, fields) => {
-    logger ??= createLogger(write)
-    logger[level]({ event, ...fields }, message)
+/** The keys are Pino's, so that tools for its logs read ours. */
+function jsonLog(write = writeToStderr): Log {
+  return (level, event, msg, fields) => {
+    const line = { level, time: new Date().toISOString(), event, ...fields, msg }
+    write(`${JSON.stringify(line)}\n`)
   }
-}
-
-function createLogger(write?: (line: string) => void): Pino.Logger {
-  const { pino } = createRequire(import.meta.url)('pino') as typeof Pino
-  // Asynchronous, so that a stalled reader of stderr cannot block the event loop. Pino flushes when
-  // the process exits.
-  const destination = write === undefined ? pino.destination({ dest: 2, sync: false }) : { write }
-  const options = {
-    level: 'debug',
-    base: null,
-    timestamp: pino.stdTimeFunctions.isoTime,
-    formatters: { level: (label: string) => ({ level: label }) },
-  }
-  return pino(options, destination)
 }
