@@ -48,6 +48,15 @@ const common = {
   fixedExtension: false,
 } satisfies UserConfig
 
+/**
+ * The bundler makes a chunk for each set of commands that share a module, and a node would load
+ * thirty. These rooms go together instead, lowest first.
+ */
+const roomChunks = [
+  { name: 'protocol', test: /src[\\/](base|wire|protocol|records)[\\/]/ },
+  { name: 'network', test: /src[\\/](io|rpc|security)[\\/]/ },
+]
+
 /** The published package: few files, so that a start reads little; the entry points keep their names. */
 export default defineConfig([
   {
@@ -60,6 +69,7 @@ export default defineConfig([
       'protocol/index': 'src/protocol/index.ts',
     },
     format: 'esm',
+    outputOptions: { ...common.outputOptions, codeSplitting: { groups: roomChunks } },
     clean: true,
   },
   // One file of its own for each module system: whoever embeds the log loads nothing of the server.
