@@ -50,11 +50,11 @@ const common = {
 
 /**
  * The bundler makes a chunk for each set of commands that share a module, and a node would load
- * thirty. These rooms go together instead, lowest first.
+ * thirty. The code of these rooms goes together instead, lowest first. Declarations must stay out.
  */
 const roomChunks = [
-  { name: 'protocol', test: /src[\\/](base|wire|protocol|records)[\\/]/ },
-  { name: 'network', test: /src[\\/](io|rpc|security)[\\/]/ },
+  { name: 'protocol', test: /src[\\/](base|wire|protocol|records)[\\/].*(?<!\.d)\.ts$/ },
+  { name: 'network', test: /src[\\/](io|rpc|security)[\\/].*(?<!\.d)\.ts$/ },
 ]
 
 /** The published package: few files, so that a start reads little; the entry points keep their names. */

@@ -57,7 +57,7 @@ describe('highwater/log', () => {
     expect(await node('program.cjs', 'shared')).toBe('0 hello\n1 hello\ntrue INVALID 1\n')
   })
 
-  it('has types for both', async () => {
+  it('has types for both, and so has highwater/protocol', async () => {
     const body = `
 const use = async (): Promise<number> => {
   const log: Log = await openLog('x', { segmentBytes: 1024, onEvent: ({ event }) => void event })
@@ -70,6 +70,10 @@ const use = async (): Promise<number> => {
 }
 `
     write('esm.mts', `import { openLog, type Log } from 'highwater/log'\n${body}\nexport { use }\n`)
+    write(
+      'protocol.mts',
+      `import { errorCodes } from 'highwater/protocol'\n// @ts-expect-error there is no such code\nerrorCodes.NOPE\n`,
+    )
     write(
       'cjs.cts',
       `import log = require('highwater/log')\nimport openLog = log.openLog\ntype Log = log.Log\n${body}\nexport = use\n`,
