@@ -17,9 +17,10 @@ const files = readdirSync(dist, { recursive: true }).filter((name) => name.endsW
 let count = 0
 for (const file of files) {
   const text = readFileSync(dist + '/' + file, 'utf8')
-  for (const [, names, builtin] of text.matchAll(/^import .*?\\{(.*?)\\} from "(node:.*?)"/gm)) {
+  const imports = /^(?:import|const) .*?\\{(.*?)\\} (?:from |= process.getBuiltinModule\\()"(node:.*?)"/gm
+  for (const [, names, builtin] of text.matchAll(imports)) {
     const found = await import(builtin)
-    for (const name of names.split(',').map((each) => each.trim().split(' ')[0])) {
+    for (const name of names.split(',').map((each) => each.trim().split(/[ :]/)[0])) {
       count++
       if (!(name in found)) console.log(file, 'imports', name, 'of', builtin)
     }
