@@ -7,7 +7,7 @@ import { codecs, type Codec } from '../clients/context.ts'
 import { expect, expectEqual } from '../clients/records.ts'
 import type { Project } from './project.ts'
 
-/** Names that a module imports and its Node lacks are a SyntaxError before anything runs. */
+/** A name that this Node lacks is undefined in the build, and would fail only when it is used. */
 const IMPORTS = `
 import { readdirSync, readFileSync } from 'node:fs'
 import { dirname } from 'node:path'
