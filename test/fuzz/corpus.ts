@@ -25,7 +25,7 @@ export interface Corpus {
   readonly frames: readonly SeedFrame[]
   /**
    * Long arrays and compressed bombs: each costs the server milliseconds, so they are sent rarely.
-   * Together they are gigabytes, so each is encoded only when its turn comes.
+   * Encoding all of them takes many seconds, so each is encoded only when its turn comes.
    */
   heavy(): Generator<SeedFrame>
 }

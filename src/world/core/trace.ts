@@ -13,7 +13,7 @@ interface Entry {
  * looks for the point where two runs part.
  */
 export class Trace {
-  /** Records nothing. Hashing every event takes about a twentieth of a run's time. */
+  /** Records nothing, which saves hashing every event. Its hash is the same for all runs. */
   static readonly none = new Trace(0)
 
   #high = 0x9747_b28c
