@@ -9,8 +9,8 @@ export const failedFlushTriedAgain: Exhibit = {
   patches: [
     {
       file: 'src/log/flush/log-flush.ts',
-      find: 'segment.syncAppends()',
-      replace: 'segment.syncAppends().catch(() => segment.log.sync())',
+      find: 'one.syncAppends()',
+      replace: 'one.syncAppends().catch(() => one.log.sync())',
     },
   ],
 }

@@ -122,7 +122,8 @@ export class CleanedSegment {
     }
     const segment = new Segment(env.writer, path, baseOffset)
     segment.onDisk = segment.surveyed = true
-    segment.sizeBytes = segment.durability.syncedBytes = this.sizeBytes
+    segment.sizeBytes = this.sizeBytes
+    segment.durability.assumeSynced()
     segment.indexes.offsetsTrusted = segment.indexes.timesTrusted = true
     segment.indexes.largest = times.at(-1) ?? null
     return segment

@@ -44,9 +44,11 @@ export async function seal(log: LogState): Promise<void> {
   })
 }
 
-/** Syncs the unsynced bytes of all segments, but not their names. */
-export function syncSegments({ segments, env }: LogState): Promise<void> {
-  return env.health.synced(Promise.all(segments.map((segment) => segment.syncAppends())))
+/** Syncs the unsynced bytes of all segments and the ends of the sealed ones, but not the names. */
+export function syncSegments(log: LogState): Promise<void> {
+  const active = activeSegment(log)
+  const syncs = log.segments.map((one) => (one === active ? one.syncAppends() : one.syncSealed()))
+  return log.env.health.synced(Promise.all(syncs))
 }
 
 /** Rewrites the epoch file if it is stale. The next sync of the directory makes that durable. */

@@ -81,9 +81,10 @@ export class JournalDraft {
 function isJournalable(log: LogState): boolean {
   if (log.phase !== 'open' || !log.directory.isDurable) return false
   const active = activeSegment(log)
-  const { isEndSynced, durableBytes } = active.durability
-  if (!isEndSynced || active.sizeBytes - durableBytes > LARGE_BYTES) return false
-  return log.segments.every((one) => one === active || one.durability.durableBytes >= one.sizeBytes)
+  return log.segments.every((segment) => {
+    const { isEndSynced, durableBytes } = segment.durability
+    return isEndSynced && segment.sizeBytes - durableBytes <= (segment === active ? LARGE_BYTES : 0)
+  })
 }
 
 function filler(segment: Segment, from: number): WrittenDraft['fill'] {

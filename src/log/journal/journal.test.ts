@@ -148,9 +148,10 @@ describe('a commit', () => {
     expect([syncsOf(/journal$/), syncsOf(/\.log$/)]).toEqual([0, 1])
     log.roll()
     await commit(log, 1)
-    expect([syncsOf(/journal$/), syncsOf(/\.log$/)]).toEqual([0, 2])
+    // One sync for the new segment, and one for the length of the sealed one.
+    expect([syncsOf(/journal$/), syncsOf(/\.log$/)]).toEqual([0, 3])
     await commit(log, 2)
-    expect([syncsOf(/journal$/), syncsOf(/\.log$/)]).toEqual([1, 2])
+    expect([syncsOf(/journal$/), syncsOf(/\.log$/)]).toEqual([1, 3])
   })
 
   test('goes on when the journal is full again and again: segments are flushed in time', async () => {

@@ -209,7 +209,7 @@ class Recovery {
       const segment = log.segments[index] as Segment
       const end = fileSizes.get(segment) ?? 0
       segment.sizeBytes = end
-      segment.durability.syncedBytes = end
+      segment.durability.assumeSynced()
       const next = log.segments[index + 1]
       if (next === undefined || next.baseOffset <= replayFrom) continue
       const from = yield* positionIn(log, segment, replayFrom)

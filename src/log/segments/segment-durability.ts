@@ -14,7 +14,7 @@ export class SegmentDurability {
   journaledBytes = 0
   /**
    * The file was synced since it was created, opened or truncated. Until then a power cut can bring
-   * back old batches behind the ones that the journal replays, so the journal declines the segment.
+   * back old bytes after the last batch, so the journal declines the log.
    */
   isEndSynced = false
   readonly #segment: SegmentFile
@@ -36,6 +36,12 @@ export class SegmentDurability {
   sync(): Promise<void> {
     this.#syncs ??= new SharedTask(() => this.#sync())
     return this.#syncs.request()
+  }
+
+  /** The whole file is known to be durable, although this object has not synced it. */
+  assumeSynced(): void {
+    this.syncedBytes = this.#segment.sizeBytes
+    this.isEndSynced = true
   }
 
   truncated(sizeBytes: number): void {

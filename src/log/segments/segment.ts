@@ -121,11 +121,12 @@ export class Segment {
     return this.#writer.files.disk.stat(this.log.path)?.modifiedMs ?? this.#createdMs
   }
 
-  /** Leaves the files as Kafka does when it stops appending to a segment. */
+  /** Leaves the files as Kafka does when it stops appending. {@link syncSealed} must follow. */
   seal(): void {
     if (!this.onDisk) return
     this.indexes.seal()
     this.log.truncate(this.sizeBytes)
+    this.durability.truncated(this.sizeBytes)
   }
 
   /**
@@ -157,6 +158,15 @@ export class Segment {
   /** Syncs the `.log` file if it has unsynced appends. */
   async syncAppends(): Promise<void> {
     if (this.durability.syncedBytes < this.sizeBytes) await this.sync()
+  }
+
+  /**
+   * Like {@link syncAppends}, and also makes the file's length durable. The file may once have been
+   * longer, by preallocation or a failed write. If a power cut brought those bytes back, recovery
+   * would take them for a torn tail and drop all later segments.
+   */
+  syncSealed(): Promise<void> {
+    return this.onDisk && !this.durability.isEndSynced ? this.sync() : this.syncAppends()
   }
 
   /** Syncs the `.log` file in any case, as a truncation or a repair needs. */

@@ -39,8 +39,9 @@ export function newSegment(log: LogState, baseOffset: number): Segment {
 }
 
 export function createSegment(log: LogState, segment: Segment): void {
-  segment.create(log.config, log.env.entropy.random())
+  // Even a creation that fails may have made a file, whose removal the next flush must sync.
   log.directory.changed()
+  segment.create(log.config, log.env.entropy.random())
 }
 
 /**
