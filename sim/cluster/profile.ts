@@ -61,6 +61,8 @@ export interface ClusterProfile {
   readonly minInsyncReplicas: number
   /** Topics are deleted, and made again under their names. */
   readonly deletesTopics: boolean
+  /** The topics that clients create have `preallocate=true`. */
+  readonly preallocates: boolean
   readonly network: SimNetworkOptions
   readonly disk: VolumeOptions
   readonly clients: number
@@ -89,7 +91,8 @@ export function drawCluster(
   bounds: ProfileBounds = {},
   transactionShare = TRANSACTION_SHARE,
 ): ClusterProfile {
-  const prng = new World({ seed }).prng('cluster profile')
+  const world = new World({ seed })
+  const prng = world.prng('cluster profile')
   const nodeCount = prng.pick([1, 2, 3, 3, 3, 3, 4, 5])
   const replicationFactor = Math.min(nodeCount, 3)
   const minInsyncReplicas = prng.chance(0.8) ? Math.max(1, replicationFactor - 1) : 1
@@ -120,6 +123,7 @@ export function drawCluster(
     replicationFactor,
     minInsyncReplicas,
     deletesTopics: prng.chance(0.3),
+    preallocates: world.prng('preallocation').chance(0.15),
     network: {
       splitChance: prng.pick([0, 0, 0.2]),
       cutChance: calm ? 0 : prng.pick([0, 0, 0.001]),
@@ -161,7 +165,7 @@ function withRot(kinds: readonly FaultKind[]): FaultKind[] {
 export function describeCluster(profile: ClusterProfile): string {
   const { nodes, flushBeforeAck, replicationFactor, minInsyncReplicas, clients } = profile
   const { operations, faults, faultKinds, faultGapMs, network } = profile
-  return `nodes=${nodes.length} flush.before.ack=${flushBeforeAck} rf=${replicationFactor} min.isr=${minInsyncReplicas} deletes=${profile.deletesTopics} clients=${clients} operations=${operations} faults=${faults} (${faultKinds.join(' ')}) every ${faultGapMs.join('-')} ms transactions=${JSON.stringify(profile.transactions)} network=${JSON.stringify(network)} ${[...(nodes[0]?.properties ?? [])].map(([key, value]) => `${key}=${value}`).join(' ')}`
+  return `nodes=${nodes.length} flush.before.ack=${flushBeforeAck} rf=${replicationFactor} min.isr=${minInsyncReplicas} preallocate=${profile.preallocates} deletes=${profile.deletesTopics} clients=${clients} operations=${operations} faults=${faults} (${faultKinds.join(' ')}) every ${faultGapMs.join('-')} ms transactions=${JSON.stringify(profile.transactions)} network=${JSON.stringify(network)} ${[...(nodes[0]?.properties ?? [])].map(([key, value]) => `${key}=${value}`).join(' ')}`
 }
 
 interface Size {

@@ -63,6 +63,7 @@ export class ClusterRun {
       profile.nodes.map(({ id }) => id),
     )
     this.shadow.mayDelete = profile.deletesTopics
+    this.shadow.preallocates = profile.preallocates
     this.shadow.mayRot = profile.rottingNode !== null
     this.workload = workloadOf(this.world, profile, this.shadow)
     const machine = this.world.machine('inspector')

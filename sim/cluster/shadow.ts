@@ -63,6 +63,8 @@ export class ClusterShadow {
   readonly nodeIds: readonly number[]
   /** Topics are deleted in this run. */
   mayDelete = false
+  /** The topics that clients create have `preallocate=true`. */
+  preallocates = false
   /** Bits change on a disk in this run: what they hit may be refused for a while. */
   mayRot = false
   /** By group; null: to be asked for. */

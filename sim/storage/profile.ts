@@ -51,6 +51,8 @@ export interface Profile {
   readonly properties: ReadonlyMap<string, string>
   /** All topics are compacted. Each key keeps its newest record, at its offset. */
   readonly compacts: boolean
+  /** All topics have `preallocate=true`. */
+  readonly preallocates: boolean
   readonly network: SimNetworkOptions
   readonly disk: VolumeOptions
   readonly clients: number
@@ -87,6 +89,7 @@ export function drawProfile(seed: number, bounds: ProfileBounds = {}): Profile {
       new Map([...drawProperties(prng, flush, logDirs), ...compaction]),
     ),
     compacts,
+    preallocates: world.prng('preallocation').chance(0.25),
     network: {
       splitChance: prng.pick([0, 0.2, 0.8]),
       cutChance: calm ? 0 : prng.pick([0, 0, 0.002, 0.01]),
@@ -106,7 +109,7 @@ export function drawProfile(seed: number, bounds: ProfileBounds = {}): Profile {
 export function describeProfile(profile: Profile): string {
   const { flush, logDirs, clients, operations, faults, faultKinds, properties } = profile
   const settings = [...properties].map(([key, value]) => `${key}=${value}`).join(' ')
-  return `flush=${JSON.stringify(flush)} dirs=${logDirs.length} clients=${clients} operations=${operations} faults=${faults} (${faultKinds.join(' ')}) network=${JSON.stringify(profile.network)} disk=${JSON.stringify(profile.disk)} ${settings}`
+  return `flush=${JSON.stringify(flush)} dirs=${logDirs.length} preallocate=${profile.preallocates} clients=${clients} operations=${operations} faults=${faults} (${faultKinds.join(' ')}) network=${JSON.stringify(profile.network)} disk=${JSON.stringify(profile.disk)} ${settings}`
 }
 
 function drawFlush(prng: Prng): FlushMode {

@@ -54,6 +54,7 @@ export class StorageRun {
     this.cluster = new ClusterOfOne(this.world, profile)
     this.shadow = new Shadow(profile.flush, TOPIC_NAMES)
     this.shadow.compacts = profile.compacts
+    this.shadow.preallocates = profile.preallocates
     this.workload = workloadOf(this.world, profile, this.shadow)
     this.#nemesis = new Nemesis(this.world, this.cluster, this.shadow, profile)
     for (const client of this.workload.clients) client.onAnswered = () => this.#nemesis.answered()

@@ -55,6 +55,8 @@ export class Shadow {
   mayJumpClocks = false
   /** All topics are compacted. */
   compacts = false
+  /** All topics have `preallocate=true`. */
+  preallocates = false
   readonly producers: readonly IdempotentProducer[]
   readonly #producerIds = new Set<number>()
   /** Somebody asked for the coordinator, which makes the topic of the offsets. */

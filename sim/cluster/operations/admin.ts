@@ -45,14 +45,14 @@ export const createTopic = defineOperation({
   weight: 3,
   request: CreateTopicsRequest,
   response: CreateTopicsResponse,
-  sample({ shadow }): TopicName | null {
+  sample({ shadow }): { readonly name: TopicName; readonly preallocates: boolean } | null {
     const name = shadow.names.find(({ topic, isBusy }) => topic === null && !isBusy)
     if (name === undefined) return null
     name.isBusy = true
-    return name
+    return { name, preallocates: shadow.preallocates }
   },
   nodeId: (_input, sampling) => anyNode(sampling),
-  build: ({ name, partitionCount }) => ({
+  build: ({ name: { name, partitionCount }, preallocates }) => ({
     timeoutMs: 8_000,
     topics: [
       {
@@ -60,11 +60,14 @@ export const createTopic = defineOperation({
         numPartitions: partitionCount,
         replicationFactor: -1,
         assignments: [],
-        configs: [{ name: 'internal.segment.bytes', value: '30000' }],
+        configs: [
+          { name: 'internal.segment.bytes', value: '30000' },
+          ...(preallocates ? [{ name: 'preallocate', value: 'true' }] : []),
+        ],
       },
     ],
   }),
-  predict(shadow, name, reply) {
+  predict(shadow, { name }, reply) {
     name.isBusy = false
     if (reply.kind !== 'answer') return
     const { errorCode = errorCodes.UNKNOWN_SERVER_ERROR, topicId } = reply.answer.topics[0] ?? {}

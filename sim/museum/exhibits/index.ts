@@ -14,6 +14,7 @@ import { journalReusedTooEarly } from './48-journal-reused-too-early.ts'
 import { journalOutlivesItsTopic } from './49-journal-outlives-its-topic.ts'
 import { namesakeInheritsCheckpoint } from './18-namesake-inherits-checkpoint.ts'
 import { snapshotOfAnotherHistory } from './20-snapshot-of-another-history.ts'
+import { sealedEndNotFlushed } from './21-sealed-end-not-flushed.ts'
 import { followerCutsToHighWatermark } from './31-follower-cuts-to-high-watermark.ts'
 import { divergenceNotSeen } from './32-divergence-not-seen.ts'
 import { followerSpeaksBeforeItsDisk } from './35-follower-speaks-before-its-disk.ts'
@@ -79,6 +80,7 @@ export const exhibits: readonly Exhibit[] = [
   journalReusedTooEarly,
   journalOutlivesItsTopic,
   snapshotOfAnotherHistory,
+  sealedEndNotFlushed,
   followerCutsToHighWatermark,
   divergenceNotSeen,
   followerSpeaksBeforeItsDisk,

@@ -33,6 +33,7 @@ export const createTopic = defineOperation({
     if (prng.chance(0.2)) configs.set('message.timestamp.type', 'LogAppendTime')
     if (prng.chance(0.1))
       configs.set('compression.type', prng.pick(['gzip', 'zstd', 'uncompressed']))
+    if (shadow.preallocates) configs.set('preallocate', 'true')
     return { topic, partitionCount: prng.int(1, 3), configs }
   },
   build: ({ topic, partitionCount, configs }) => ({

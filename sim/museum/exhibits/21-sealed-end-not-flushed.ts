@@ -1,0 +1,16 @@
+import type { Exhibit } from '../exhibit.ts'
+
+export const sealedEndNotFlushed: Exhibit = {
+  name: 'sealed-end-not-flushed',
+  title: 'A roll trims the old segment without a flush, and a power cut brings its excess back',
+  source: 'found here',
+  profile: 'storage',
+  seeds: 300,
+  patches: [
+    {
+      file: 'src/log/segments/segment.ts',
+      find: 'this.onDisk && !this.durability.isEndSynced ? this.sync() : this.syncAppends()',
+      replace: 'this.syncAppends()',
+    },
+  ],
+}
