@@ -137,7 +137,9 @@ class Load:
         self.given_up = True
         self.thread.join()
         self.producer.purge()
-        self.producer.flush(PATIENCE_S)
+        left = self.producer.flush(PATIENCE_S)
+        if left > 0:
+            self.failures.append(f"{left} records outlived the purge of their producer")
         self.given_up = False
         return [max(of_partition, default=-1) + 1 for of_partition in self.acknowledged]
 

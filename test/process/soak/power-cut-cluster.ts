@@ -159,6 +159,7 @@ class ClusterPowerCuts implements Scene {
 
   async #flushRound(): Promise<void> {
     await this.#cut()
+    await this.#maybeCutDuringStart()
     const acknowledged = this.load.nextAck()
     const startMs = Date.now()
     this.#launch()
@@ -169,7 +170,9 @@ class ClusterPowerCuts implements Scene {
 
   async #pageCacheRound(): Promise<void> {
     await this.#cut()
+    // Give up before any start: see power-cut.ts.
     const acknowledgedEnds = await this.load.giveUp()
+    await this.#maybeCutDuringStart()
     const startMs = Date.now()
     this.#launch()
     await this.#healed()
@@ -205,10 +208,13 @@ class ClusterPowerCuts implements Scene {
     })
   }
 
-  /** The power goes for all, sometimes again before they are whole, and comes back. */
+  /** The power goes for all, and comes back. */
   async #cut(): Promise<void> {
     await this.#disks.cut(() => this.#ask())
     await this.#restore()
+  }
+
+  async #maybeCutDuringStart(): Promise<void> {
     if (this.#random() >= EARLY_CUTS) return
     this.#launch()
     await sleep(this.#random() * EARLY_CUT_MS_MAX)

@@ -144,6 +144,7 @@ class PowerCuts implements Scene {
 
   async #flushRound(): Promise<void> {
     await this.#cut()
+    await this.#maybeCutDuringStart()
     // What the dead node had answered is delivered by now, so the next acknowledgement is the new one's.
     const acknowledged = this.load.nextAck()
     const startMs = Date.now()
@@ -154,7 +155,10 @@ class PowerCuts implements Scene {
 
   async #pageCacheRound(): Promise<void> {
     await this.#cut()
+    // Give up before any start. A node that has lost all of a producer's records accepts its next
+    // retry, as Kafka does, and the check would find a gap that is no suffix.
     const ends = await this.load.giveUp()
+    await this.#maybeCutDuringStart()
     for (const [partition, end] of ends.entries()) {
       this.#later += Math.max(0, end - (this.#logEnds[partition] ?? 0))
     }
@@ -180,10 +184,13 @@ class PowerCuts implements Scene {
     this.#dirty += sum(this.#logEnds) - sum(this.#durableEnds)
   }
 
-  /** The power goes, sometimes again while the node recovers, and comes back. */
+  /** The power goes and comes back. */
   async #cut(): Promise<void> {
     await this.#disks.cut(() => this.#ask())
     await this.#restore()
+  }
+
+  async #maybeCutDuringStart(): Promise<void> {
     if (this.#random() >= EARLY_CUTS) return
     this.#node.launch()
     await sleep(this.#random() * EARLY_CUT_MS_MAX)
