@@ -54,7 +54,10 @@ const common = {
  */
 const roomChunks = [
   { name: 'protocol', test: /src[\\/](base|wire|protocol|records)[\\/].*(?<!\.d)\.ts$/ },
-  { name: 'network', test: /src[\\/](io|rpc|security)[\\/].*(?<!\.d)\.ts$/ },
+  // Only the console needs `io/node/host`, which loads worker threads and `fs/promises`.
+  { name: 'network', test: /src[\\/](io|rpc|security)[\\/](?!node[\\/]host).*(?<!\.d)\.ts$/ },
+  { name: 'engine', test: /src[\\/](log|quorum|replication|groups)[\\/].*(?<!\.d)\.ts$/ },
+  { name: 'shell', test: /src[\\/]cli[\\/](collect|failure|stdout|stop-signal)\.ts$/ },
 ]
 
 /** The published package: few files, so that a start reads little; the entry points keep their names. */
