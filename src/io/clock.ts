@@ -20,3 +20,13 @@ export interface Timer {
   /** After this the callback never runs. Harmless when it has run. */
   cancel(): void
 }
+
+/** {@link Clock.after} as a promise. It cannot be cancelled. */
+export function sleep(clock: Pick<Clock, 'after'>, delayMs: number): Promise<void> {
+  return new Promise((resolve) => clock.after(delayMs, resolve))
+}
+
+/** {@link Clock.soon} as a promise. Long work awaits it to give the event loop a turn. */
+export function nextTurn(clock: Pick<Clock, 'soon'>): Promise<void> {
+  return new Promise((resolve) => clock.soon(resolve))
+}

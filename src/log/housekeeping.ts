@@ -1,4 +1,5 @@
 /** Background work on all logs: recovery of unused logs, retention and expiry of producers. */
+import { nextTurn } from '../io/index.ts'
 import type { Clock, Telemetry, Timer } from '../io/index.ts'
 import { LogError, SKIPPED_SILENTLY } from './errors.ts'
 import type { StoredLog } from './dirs/stored-log.ts'
@@ -92,7 +93,7 @@ export class Housekeeping {
           })
         }
       }
-      await new Promise<void>((resolve) => this.#clock.soon(resolve))
+      await nextTurn(this.#clock)
     }
   }
 

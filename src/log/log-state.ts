@@ -109,6 +109,19 @@ export function checkUsable(log: LogState): void {
   if (log.phase === 'closed') throw closedError(log.name)
 }
 
+/**
+ * For work that waits for the disk or a peer while the log goes on. Call it before the work, and
+ * its result after each wait. The result returns false once the log was truncated or closed, or one
+ * of the given segments was removed. Appends do not count as changes.
+ */
+export function watchChanges(log: LogState): IsUnchanged {
+  const { truncations } = log
+  return (segments = []) =>
+    log.phase === 'open' && log.truncations === truncations && !segments.some((one) => one.retired)
+}
+
+export type IsUnchanged = (segments?: readonly Segment[]) => boolean
+
 export function closedError(name: string): LogError {
   return new LogError('CLOSED', `Log ${name} is closed`)
 }

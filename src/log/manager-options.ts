@@ -56,8 +56,6 @@ export interface LogManagerOptions {
   readonly buffers?: BufferPool
   /** Maximum number of open files. Default 500, or fewer if the process has a low limit. */
   readonly openFilesMax?: number
-  /** Partition directories that the manager does not list. Default `__cluster_metadata-0`. */
-  readonly unlisted?: readonly string[]
   /** Called once for each log dir that fails. Its logs are no longer listed, and throw FAILED. */
   readonly onDirFailure?: (dir: LogDirStatus, error: LogError) => void
 }

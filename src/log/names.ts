@@ -61,6 +61,12 @@ export function offsetOfFileName(name: string, suffix: string): number | null {
   return /^\d{20}$/.test(digits) ? Number(digits) : null
 }
 
+/** The offsets in those of the names that have this suffix, ascending. */
+export function offsetsOf(names: readonly string[], suffix: string): number[] {
+  const offsets = names.map((name) => offsetOfFileName(name, suffix))
+  return offsets.filter((offset) => offset !== null).sort((a, b) => a - b)
+}
+
 /** The directory of one partition. */
 export function partitionDirName(topic: string, partition: number): string {
   return `${topic}-${partition}`

@@ -3,7 +3,7 @@
  * the committed ones, and the server passes in the requests of other nodes.
  */
 import { assert } from '../base/index.ts'
-import { DiskError } from '../io/index.ts'
+import { DiskError, sleep } from '../io/index.ts'
 import { LogError } from '../log/index.ts'
 import { errorCodes } from '../protocol/index.ts'
 import { Delivery } from './delivery-driver.ts'
@@ -353,7 +353,7 @@ export class Quorum {
     const { clock } = this.#deps
     const endMs = clock.monotonicMs() + RESIGN_WAIT_MS
     while (!isHeard() && clock.monotonicMs() < endMs) {
-      await new Promise<void>((resolve) => clock.after(10, resolve))
+      await sleep(clock, 10)
     }
   }
 

@@ -3,6 +3,7 @@ import type { Machine, SimProcess } from '../../sim/index.ts'
 import { World } from '../../sim/index.ts'
 import type { WorldOptions } from '../../sim/index.ts'
 import { BufferPool } from '../base/index.ts'
+import { sleep } from '../io/index.ts'
 import type { Io } from '../io/index.ts'
 import { LOG_CONFIG_DEFAULTS, LogManager } from '../log/index.ts'
 import type { LogConfig } from '../log/index.ts'
@@ -312,16 +313,16 @@ export class TestController {
     request: Decoded<typeof AlterPartitionRequest>,
   ): Promise<Draft<typeof AlterPartitionResponse>> {
     const { delayMs } = this.#cluster
-    await new Promise<void>((resolve) => io.clock.after(delayMs(), resolve))
+    await sleep(io.clock, delayMs())
     const topics = request.topics.map(({ topicId, partitions }) => ({
       topicId,
       partitions: partitions.map((asked) => this.#alter(request, asked)),
     }))
     if (this.isSilent) {
-      await new Promise<void>((resolve) => io.clock.after(2_000, resolve))
+      await sleep(io.clock, 2_000)
       throw new Error('The controller did not answer in time')
     }
-    await new Promise<void>((resolve) => io.clock.after(delayMs(), resolve))
+    await sleep(io.clock, delayMs())
     return { errorCode: 0, topics }
   }
 

@@ -4,6 +4,7 @@
  */
 import { Hono } from 'hono'
 import type { NodeEvent, NodeReport, ReplicaDurability } from '../client/http/index.ts'
+import { nextTurn } from '../io/index.ts'
 import type { Clock, Metrics } from '../io/index.ts'
 import { seesTopic } from '../security/http/index.ts'
 import type { Visitor } from '../security/http/index.ts'
@@ -121,7 +122,7 @@ async function* inTurns(items: Iterable<string>, clock: Clock): AsyncGenerator<B
     if (clock.monotonicMs() < endMs) continue
     yield Buffer.from(text)
     text = ''
-    await new Promise<void>((resolve) => clock.soon(resolve))
+    await nextTurn(clock)
     endMs = clock.monotonicMs() + TURN_MS
   }
   yield Buffer.from(text)

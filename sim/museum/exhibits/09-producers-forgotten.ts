@@ -9,8 +9,8 @@ export const producersForgotten: Exhibit = {
   patches: [
     {
       file: 'src/log/recovery/recovery.ts',
-      find: 'const txn = log.producers.enter(header, baseOffset, buffer, log.env.clock.monotonicMs())',
-      replace: 'const txn = null as ReturnType<typeof log.producers.enter>',
+      find: 'return log.producers.enter(header, baseOffset, buffer, log.env.clock.monotonicMs())',
+      replace: 'return null',
     },
   ],
 }

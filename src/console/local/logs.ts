@@ -1,4 +1,5 @@
 /** The only file of the console that touches this node's logs. It runs on the broker's thread, in short turns. */
+import { nextTurn } from '../../io/index.ts'
 import type { Clock } from '../../io/index.ts'
 import { LogError } from '../../log/index.ts'
 import type { LogManager, PartitionLog, StoredLog } from '../../log/index.ts'
@@ -36,7 +37,7 @@ async function* logsOf(
   for (const log of logs.list()) {
     if (wanted?.has(log.topic) !== false) yield log
     if (clock.monotonicMs() < turnEndMs) continue
-    await new Promise<void>((resolve) => clock.soon(resolve))
+    await nextTurn(clock)
     turnEndMs = clock.monotonicMs() + TURN_MS
   }
 }

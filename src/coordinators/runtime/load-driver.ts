@@ -1,3 +1,4 @@
+import { nextTurn } from '../../io/index.ts'
 import type { Clock } from '../../io/index.ts'
 import { offsetEndOf, wholeBatches } from '../../records/index.ts'
 import { applyBatch } from './batches.ts'
@@ -48,7 +49,7 @@ export async function replayLog(
       recordCount += applyBatch(fold, chunk, header, offset)
       offset = offsetEndOf(header)
       if (clock.monotonicMs() < sliceEndMs) continue
-      await new Promise<void>((resolve) => clock.soon(resolve))
+      await nextTurn(clock)
       if (mustStop()) return null
       sliceEndMs = clock.monotonicMs() + SLICE_MS
     }

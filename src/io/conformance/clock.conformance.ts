@@ -1,6 +1,7 @@
 import { describe, expect } from 'vitest'
-import { conforms, sleep } from './harness.conformance.ts'
+import { conforms } from './harness.conformance.ts'
 import type { MakeHarness } from './harness.conformance.ts'
+import { sleep } from '../clock.ts'
 
 /** What every {@link Clock} must do. */
 export function clockConformance(name: string, make: MakeHarness): void {

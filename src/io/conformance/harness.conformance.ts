@@ -1,5 +1,4 @@
 import { it } from 'vitest'
-import type { Clock } from '../clock.ts'
 import type { Io } from '../io.ts'
 
 /** A world in which one implementation of the seams is tried. */
@@ -30,8 +29,4 @@ export function conforms(
       harness.close()
     }
   })
-}
-
-export function sleep(clock: Clock, delayMs: number): Promise<void> {
-  return new Promise((resolve) => clock.after(delayMs, resolve))
 }

@@ -1,9 +1,10 @@
 import { createHash } from 'node:crypto'
 import { describe, expect } from 'vitest'
-import { conforms, sleep } from './harness.conformance.ts'
+import { conforms } from './harness.conformance.ts'
 import type { Harness, MakeHarness } from './harness.conformance.ts'
 import { NetworkError } from '../network.ts'
 import type { Connection, Listener, NetworkErrorCode } from '../network.ts'
+import { sleep } from '../clock.ts'
 
 const HOST = '127.0.0.1'
 

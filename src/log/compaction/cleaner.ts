@@ -1,5 +1,6 @@
 /** Compacts the logs of a node in the background, the dirtiest first (`log.cleaner.*`). */
 import { AssertionError } from '../../base/index.ts'
+import { nextTurn } from '../../io/index.ts'
 import type { Clock, Telemetry, Timer } from '../../io/index.ts'
 import { RecordsError } from '../../records/index.ts'
 import type { StoredLog } from '../dirs/stored-log.ts'
@@ -96,7 +97,7 @@ export class Cleaner {
     const due: { log: PartitionLog; dirtyRatio: number }[] = []
     let count = 0
     for (const stored of this.#host.logs()) {
-      if (++count % LOGS_PER_TURN === 0) await new Promise<void>((resolve) => clock.soon(resolve))
+      if (++count % LOGS_PER_TURN === 0) await nextTurn(clock)
       if (this.#isStopped) return []
       if (!stored.config.cleanupCompact) continue
       const log = await stored.open().catch(ignoreLogError)

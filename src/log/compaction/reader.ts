@@ -1,4 +1,5 @@
 /** Reads segments for the cleaner: verified, throttled, and without holding the event loop. */
+import { nextTurn } from '../../io/index.ts'
 import { BATCH_HEADER_SIZE, BatchWalker, readBatchHeader } from '../../records/index.ts'
 import type { BatchHeader } from '../../records/index.ts'
 import { examine } from '../damage/examine.ts'
@@ -53,7 +54,7 @@ export class SegmentReader {
 
   /** Gives the event loop a turn. */
   async pause(): Promise<void> {
-    await new Promise<void>((resolve) => this.#log.env.clock.soon(resolve))
+    await nextTurn(this.#log.env.clock)
     this.#startSlice()
   }
 

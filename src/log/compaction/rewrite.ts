@@ -9,8 +9,8 @@ import { AssertionError } from '../../base/index.ts'
 import { DiskError } from '../../io/index.ts'
 import { LogError } from '../errors.ts'
 import { saveCleanEnd, syncSegments } from '../flush/log-flush.ts'
-import { offsetEndOfSegment } from '../log-state.ts'
-import type { LogState } from '../log-state.ts'
+import { offsetEndOfSegment, watchChanges } from '../log-state.ts'
+import type { IsUnchanged, LogState } from '../log-state.ts'
 import { CLEANED_SUFFIX } from '../names.ts'
 import type { Segment } from '../segments/segment.ts'
 import type { LockMode } from '../write/log-lock.ts'
@@ -23,13 +23,13 @@ export class Rewrite {
   /** The transactions that are open after the batches written so far. */
   readonly transactions = new OpenTransactions()
   readonly #log: LogState
-  readonly #truncations: number
+  readonly #isUnchanged: IsUnchanged
   readonly #throttle: IoLimits['throttle']
   readonly #outputs: CleanedSegment[] = []
 
   private constructor(log: LogState, throttle: IoLimits['throttle']) {
     this.#log = log
-    this.#truncations = log.truncations
+    this.#isUnchanged = watchChanges(log)
     this.#throttle = throttle
   }
 
@@ -57,10 +57,9 @@ export class Rewrite {
 
   /** Throws LogError if the log was closed or truncated, or has lost one of these segments. */
   check(segments: readonly Segment[] = []): void {
-    const { env, phase, truncations, backlog, name } = this.#log
+    const { env, backlog, name } = this.#log
     env.health.check()
-    const isSame = phase === 'open' && truncations === this.#truncations && !backlog.isHalfCut
-    if (isSame && !segments.some(({ retired }) => retired)) return
+    if (this.#isUnchanged(segments) && !backlog.isHalfCut) return
     throw new LogError('CLOSED', `${name} has changed while its segments were copied`)
   }
 

@@ -6,7 +6,7 @@
  * may keep any subset of unsynced changes, so a sync follows each step that the next one relies on.
  * All methods reject with DiskError.
  */
-import { DiskError } from '../../io/index.ts'
+import { DiskError, sleep } from '../../io/index.ts'
 import type { LogEnv } from '../log-state.ts'
 import {
   CLEANED_SUFFIX,
@@ -87,7 +87,7 @@ export class SwapFiles {
       } catch (error) {
         if (!(error instanceof DiskError) || error.code !== code || retries === RETRIES) throw error
       }
-      await new Promise<void>((resolve) => this.#env.clock.after(RETRY_MS, resolve))
+      await sleep(this.#env.clock, RETRY_MS)
     }
   }
 }

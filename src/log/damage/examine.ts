@@ -3,15 +3,15 @@ import type { BatchHeader } from '../../records/index.ts'
 import { replaceDamage } from './damage.ts'
 import { IndexBuilder } from '../segments/index-builder.ts'
 import { IndexCheck } from './index-check.ts'
-import { activeSegment, offsetEndOfSegment, mayHaveGapsIn } from '../log-state.ts'
+import { activeSegment, mayHaveGapsIn, offsetEndOfSegment, watchChanges } from '../log-state.ts'
 import type { LogState } from '../log-state.ts'
 import type { ProducerEntry } from '../producers/producer-entry.ts'
-import { scanBatches } from '../segments/scan.ts'
+import { COLD_HEADERS, scanBatches } from '../segments/scan.ts'
+import type { VisitAll } from '../segments/scan.ts'
 import type { Segment } from '../segments/segment.ts'
 import { runPaced } from '../disk/steps.ts'
 import type { Steps } from '../disk/steps.ts'
 import { survey } from './survey.ts'
-import type { VisitSound } from './survey.ts'
 import { TxnCheck } from './txn-check.ts'
 
 /**
@@ -69,13 +69,13 @@ function* scrubSegment(log: LogState, segment: Segment): Steps<string[]> {
     producersAt(log, segment.baseOffset),
     segment.baseOffset < (log.compaction.cleanEnd ?? 0),
   )
-  const isSame = yield* learnDamage(log, segment, (header, position, control) => {
+  const isSame = yield* learnDamage(log, segment, (header, position, buffer) => {
     builder.note(header, position)
     check.note(header, position)
-    txns?.note(header, control)
+    txns?.note(header, buffer)
   })
   if (!isSame) return []
-  const { truncations } = log
+  const isUnchanged = watchChanges(log)
   if (segment.damage.length > 0) {
     yield* reindex(log, segment, builder, end)
     return []
@@ -90,7 +90,7 @@ function* scrubSegment(log: LogState, segment: Segment): Steps<string[]> {
   const txnIndex = txns?.problem(entries) ?? null
   if (txnIndex === null || txns === null) return problems
   // Leave the index alone after a concurrent truncation, which may have removed entries correctly.
-  if (segment.retired || log.truncations !== truncations) return problems
+  if (!isUnchanged([segment])) return problems
   segment.indexes.txns.replace(entries, txns.corrected(entries))
   return [...problems, `transaction index: ${txnIndex}`]
 }
@@ -101,8 +101,8 @@ function producersAt(log: LogState, baseOffset: number): readonly ProducerEntry[
 }
 
 /** Records the segment's damage. False if it was truncated, repaired or removed meanwhile. */
-export function* learnDamage(log: LogState, segment: Segment, visit: VisitSound): Steps<boolean> {
-  const { truncations } = log
+export function* learnDamage(log: LogState, segment: Segment, visit: VisitAll): Steps<boolean> {
+  const isUnchanged = watchChanges(log)
   const { mends } = segment
   const range = {
     file: segment.log,
@@ -113,8 +113,7 @@ export function* learnDamage(log: LogState, segment: Segment, visit: VisitSound)
     epochs: log.epochs,
   }
   const damage = yield* survey(range, visit)
-  if (log.truncations !== truncations || segment.mends !== mends) return false
-  if (segment.retired || log.phase !== 'open') return false
+  if (!isUnchanged([segment]) || segment.mends !== mends) return false
   segment.surveyed = true
   replaceDamage(log, segment, damage)
   return true
@@ -130,20 +129,18 @@ function* reindex(
   from: number,
 ): Steps<void> {
   const { baseOffset, log: file } = segment
-  const { truncations } = log
+  const isUnchanged = watchChanges(log)
   const note = (header: BatchHeader, position: number): boolean => {
     builder.note(header, position)
     return true
   }
   while (from < segment.sizeBytes) {
     const end = segment.sizeBytes
-    const scan = yield* scanBatches({ file, from, end, baseOffset }, HEADERS, note)
+    const scan = yield* scanBatches({ file, from, end, baseOffset }, COLD_HEADERS, note)
     // Give up after a concurrent truncation: the builder still has entries for the removed batches.
-    if (scan.problem !== null || log.truncations !== truncations) return
+    if (scan.problem !== null || !isUnchanged([segment])) return
     from = scan.position
   }
   segment.indexes.replace(builder.contents())
   segment.indexes.offsetsTrusted = true
 }
-
-const HEADERS = { verify: false, hot: false } as const

@@ -1,10 +1,8 @@
 /** Compares a segment's indexes with its sound batches, one batch at a time. */
 import type { BatchHeader } from '../../records/index.ts'
+import { ENTRY_DISTANCE_BYTES_MAX } from '../segments/offset-index.ts'
 import type { OffsetPosition } from '../segments/offset-index.ts'
 import type { TimestampOffset } from '../segments/time-index.ts'
-
-/** The largest allowed distance between entries. Reads treat a sparser index as damaged. */
-const SPARSE_BYTES = 16 * 1024 * 1024
 
 export interface IndexProblems {
   readonly offsetIndex: string | null
@@ -79,7 +77,7 @@ export class IndexCheck {
       if (next.offset !== lastOffset) this.#mayBeFlipped = true
     }
     if (this.#awaited?.offset === lastOffset) this.#awaited = null
-    if (position - this.#indexedPosition > SPARSE_BYTES) {
+    if (position - this.#indexedPosition > ENTRY_DISTANCE_BYTES_MAX) {
       this.#blame('offsetIndex', `no entry for ${position - this.#indexedPosition} bytes`)
     }
   }

@@ -7,6 +7,7 @@
  * All functions reject with LogError. UNREADABLE means that the other replica did not supply usable
  * batches.
  */
+import { sleep } from '../../io/index.ts'
 import {
   baseOffsetAt,
   BatchWalker,
@@ -19,7 +20,7 @@ import type { Chunk } from '../compaction/reader.ts'
 import { Rewrite } from '../compaction/rewrite.ts'
 import { LogError } from '../errors.ts'
 import { settleSoon } from '../flush/log-flush.ts'
-import { activeSegment, checkUsable } from '../log-state.ts'
+import { activeSegment, checkUsable, watchChanges } from '../log-state.ts'
 import type { LogState } from '../log-state.ts'
 import type { Damage } from '../results.ts'
 import type { Segment } from '../segments/segment.ts'
@@ -90,13 +91,12 @@ async function sealAll(log: LogState): Promise<number> {
     if (activeSegment(log).sizeBytes > 0) rollTo(log, log.logEnd)
     return log.logEnd
   })
-  const { truncations } = log
+  const isUnchanged = watchChanges(log)
   for (let polls = 0; polls < SETTLE_POLLS; polls++) {
-    const hasChanged = log.truncations !== truncations || log.logStart >= offsetEnd
-    if (hasChanged || log.phase !== 'open') break
+    if (!isUnchanged() || log.logStart >= offsetEnd) break
     if (log.recoveryPoint >= offsetEnd) return offsetEnd
     settleSoon(log)
-    await new Promise<void>((resolve) => clock.after(SETTLE_POLL_MS, resolve))
+    await sleep(clock, SETTLE_POLL_MS)
   }
   throw new LogError('CLOSED', `${log.name} has changed, or is not flushed yet`)
 }

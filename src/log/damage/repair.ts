@@ -6,8 +6,8 @@
 import { INT32_MAX } from '../../base/index.ts'
 import type { Damage, LogDamage } from '../results.ts'
 import { examine } from './examine.ts'
-import { activeSegment, mayHaveGapsIn } from '../log-state.ts'
-import type { LogState } from '../log-state.ts'
+import { activeSegment, mayHaveGapsIn, watchChanges } from '../log-state.ts'
+import type { IsUnchanged, LogState } from '../log-state.ts'
 import { fetchSameRange, recopy } from './recopy.ts'
 import { judgeReplacement, PIECE_BYTES } from './replacement.ts'
 import type { FetchBatches } from './replacement.ts'
@@ -54,7 +54,7 @@ class Repair {
   readonly #log: LogState
   readonly #segment: Segment
   readonly #damage: LogDamage
-  readonly #truncations: number
+  readonly #isUnchanged: IsUnchanged
   /** The range is at the end of a sealed segment. Only there may the replacement differ in size. */
   readonly #isEnd: boolean
   #position: number
@@ -63,15 +63,14 @@ class Repair {
     this.#log = log
     this.#segment = segment
     this.#damage = damage
-    this.#truncations = log.truncations
+    this.#isUnchanged = watchChanges(log)
     this.#isEnd = damage.positionEnd === segment.sizeBytes && segment !== activeSegment(log)
     this.#position = damage.position
   }
 
   /** False when the log was cut or closed, or the segment removed. */
   get isWanted(): boolean {
-    const { truncations, phase } = this.#log
-    return truncations === this.#truncations && phase === 'open' && !this.#segment.retired
+    return this.#isUnchanged([this.#segment])
   }
 
   /** Written so far. */

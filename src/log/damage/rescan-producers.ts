@@ -6,25 +6,24 @@
  * readable again, all three are rebuilt from a snapshot before it. The log takes reads and appends
  * meanwhile.
  */
-import { readBatchHeader } from '../../records/index.ts'
+import { isControl } from '../../records/index.ts'
 import type { BatchHeader } from '../../records/index.ts'
 import { runLater } from '../disk/steps.ts'
 import type { Steps } from '../disk/steps.ts'
 import { LogError } from '../errors.ts'
-import { offsetEndOfSegment, segmentAfter, segmentAt } from '../log-state.ts'
-import type { LogState } from '../log-state.ts'
+import { offsetEndOfSegment, segmentAfter, segmentAt, watchChanges } from '../log-state.ts'
+import type { IsUnchanged, LogState } from '../log-state.ts'
 import { loadSnapshot } from '../producers/producer-replay.ts'
 import { Producers } from '../producers/producers.ts'
 import type { OffsetRange } from '../producers/producers.ts'
-import { scanBatches } from '../segments/scan.ts'
+import { COLD_HEADERS, scanBatches } from '../segments/scan.ts'
+import type { Visit } from '../segments/scan.ts'
 import type { Segment } from '../segments/segment.ts'
 import type { AbortedTxn } from '../segments/txn-index.ts'
 import { examine, learnDamage } from './examine.ts'
 
 /** A concurrent truncation, repair or removal of a segment forces another attempt. */
 const TRIES = 5
-const HEADERS = { verify: false, hot: false } as const
-const NO_BYTES = Buffer.alloc(0)
 
 /** True if the producer state lacks a range that is still in the log. */
 export function needsRescan(log: LogState): boolean {
@@ -71,7 +70,7 @@ function missingIn(log: LogState, segment: Segment): OffsetRange[] {
 /** Builds a second producer state beside the live one, and swaps it in at the log end. */
 class Replay {
   readonly #log: LogState
-  readonly #truncations: number
+  readonly #isUnchanged: IsUnchanged
   readonly #producers = new Producers()
   /** The offset of the snapshot that the replay began with. */
   #start = 0
@@ -79,7 +78,7 @@ class Replay {
 
   constructor(log: LogState) {
     this.#log = log
-    this.#truncations = log.truncations
+    this.#isUnchanged = watchChanges(log)
   }
 
   /** Stops early, and leaves the live state as it is, if the log changes other than by appends. */
@@ -101,7 +100,7 @@ class Replay {
     directory.changed()
     await env.health.synced(segment.indexes.txns.file.sync())
     await env.health.synced(directory.sync())
-    if (!this.#isValid(segment)) throw new LogError('CLOSED', `${log.name} has changed`)
+    if (!this.#isUnchanged([segment])) throw new LogError('CLOSED', `${log.name} has changed`)
     const end = segmentAfter(log, segment)?.baseOffset ?? Infinity
     snapshots.remove((offset) => Math.max(segment.baseOffset, this.#start) < offset && offset < end)
     if (!this.#isAdopted) {
@@ -116,31 +115,25 @@ class Replay {
     const log = this.#log
     const { txns } = segment.indexes
     const aborted: AbortedTxn[] = []
-    const enter = (header: BatchHeader, buffer: Buffer): boolean => {
+    const enter: Visit = (header, _, buffer) => {
       const txn = this.#enter(header, buffer)
       if (txn !== null) aborted.push(txn)
       return true
     }
     const stored = yield* txns.entries(false)
     let from = segment.sizeBytes
-    const isSame = yield* learnDamage(log, segment, (header, _, control) => {
-      enter(control === null ? header : readBatchHeader(control, 0), control ?? NO_BYTES)
-    })
+    const isSame = yield* learnDamage(log, segment, enter)
     if (!isSame) return false
     for (const damage of segment.damage) this.#producers.markMissing(damage)
     while (from < segment.sizeBytes) {
       const { log: file, baseOffset, sizeBytes: end } = segment
-      const scan = yield* scanBatches(
-        { file, baseOffset, from, end },
-        HEADERS,
-        (header, _, bytes) => enter(header, bytes),
-      )
+      const scan = yield* scanBatches({ file, baseOffset, from, end }, COLD_HEADERS, enter)
       if (scan.problem !== null) return false
       from = end
     }
 
     // Nothing may yield from here on, or the replay could miss an append.
-    if (!this.#isValid(segment)) return false
+    if (!this.#isUnchanged([segment])) return false
     // If an earlier range is still damaged, keep the stored index: it may list aborts that this
     // replay could not see. The repair of that range starts another replay.
     const isComplete = this.#producers.missing.every(({ offsetEnd }) => offsetEnd <= log.logStart)
@@ -155,16 +148,10 @@ class Replay {
     const { producerId, baseOffset } = header
     const { env, highWatermark } = this.#log
     if (producerId < 0 || baseOffset < this.#start) return null
-    const txn = this.#producers.enter(header, baseOffset, buffer, env.clock.monotonicMs())
-    if (txn === null) return null
-    this.#producers.complete(txn)
+    const aborted = this.#producers.enter(header, baseOffset, buffer, env.clock.monotonicMs())
     // Forget committed markers at once, so that memory does not grow with the log.
-    if (baseOffset < highWatermark) this.#producers.onHighWatermark(highWatermark)
-    return txn.aborted ? txn : null
-  }
-
-  #isValid({ retired }: Segment): boolean {
-    const { truncations, phase } = this.#log
-    return !retired && truncations === this.#truncations && phase === 'open'
+    if (isControl(header) && baseOffset < highWatermark)
+      this.#producers.onHighWatermark(highWatermark)
+    return aborted
   }
 }

@@ -4,17 +4,16 @@
 import {
   baseOffsetAt,
   BATCH_HEADER_SIZE,
-  isControl,
   offsetEndOf,
   readBatchHeader,
   verifyBatch,
 } from '../../records/index.ts'
-import type { BatchHeader, KnownEpochs } from '../../records/index.ts'
+import type { KnownEpochs } from '../../records/index.ts'
 import type { Damage } from '../results.ts'
 import type { FileWindow } from '../disk/file-window.ts'
 import { findNextBatch } from '../segments/resync.ts'
 import { scanBatches, windowOn } from '../segments/scan.ts'
-import type { ScanRange, Visit } from '../segments/scan.ts'
+import type { ScanRange, Visit, VisitAll } from '../segments/scan.ts'
 import type { ReadableFile, Steps } from '../disk/steps.ts'
 
 const VERIFY = { verify: true, hot: false } as const
@@ -32,13 +31,8 @@ export interface SurveyRange {
   readonly epochs?: KnownEpochs
 }
 
-/**
- * Called for each sound batch, in order. `control` holds the bytes of a control batch, else null.
- */
-export type VisitSound = (header: BatchHeader, position: number, control: Buffer | null) => void
-
-/** Reads and checks the whole range. Returns the damaged parts in file order. */
-export function* survey(range: SurveyRange, visit: VisitSound): Steps<Damage[]> {
+/** Checks the whole range and visits each sound batch. Returns the damaged parts in file order. */
+export function* survey(range: SurveyRange, visit: VisitAll): Steps<Damage[]> {
   const whole = { ...range, from: 0, nextOffset: range.offsetEnd }
   const window = windowOn(whole, VERIFY)
   const damage: Damage[] = []
@@ -52,11 +46,9 @@ export function* survey(range: SurveyRange, visit: VisitSound): Steps<Damage[]> 
     open = null
   }
   const accept: Visit = (header, position, buffer) => {
-    const { position: at, sizeBytes } = header
     endDamage(position, header.baseOffset)
     offset = offsetEndOf(header)
-    const control = isControl(header) ? Buffer.from(buffer.subarray(at, at + sizeBytes)) : null
-    visit(header, position, control)
+    visit(header, position, buffer)
     return true
   }
 

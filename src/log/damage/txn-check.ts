@@ -1,4 +1,3 @@
-import { readBatchHeader } from '../../records/index.ts'
 import type { BatchHeader } from '../../records/index.ts'
 import type { ProducerEntry } from '../producers/producer-entry.ts'
 import { Producers } from '../producers/producers.ts'
@@ -24,17 +23,10 @@ export class TxnCheck {
     return producers === null ? null : new TxnCheck(producers, false)
   }
 
-  /** The next sound batch; `control` as in survey.ts. */
-  note(header: BatchHeader, control: Buffer | null): void {
-    if (header.producerId < 0) return
-    const { baseOffset } = header
-    const txn =
-      control === null
-        ? this.#producers.enter(header, baseOffset, NO_BYTES, 0)
-        : this.#producers.enter(readBatchHeader(control, 0), baseOffset, control, 0)
-    if (txn === null) return
-    if (txn.aborted) this.#aborted.push(txn)
-    this.#producers.complete(txn)
+  /** The next sound batch, which lies in `buffer` at `header.position`. */
+  note(header: BatchHeader, buffer: Buffer): void {
+    const aborted = this.#producers.enter(header, header.baseOffset, buffer, 0)
+    if (aborted !== null) this.#aborted.push(aborted)
     this.#producers.onHighWatermark(Infinity)
   }
 
@@ -72,8 +64,6 @@ export class TxnCheck {
     return null
   }
 }
-
-const NO_BYTES = Buffer.alloc(0)
 
 function tell(txn: AbortedTxn | undefined): string {
   if (txn === undefined) return 'no more'

@@ -61,14 +61,13 @@ export class Catalog {
   async addDir(dir: LogDir): Promise<void> {
     const names = new Set<string>()
     this.#names.set(dir, names)
-    const { unlisted = [METADATA_PARTITION] } = this.#options
     const deleted: string[] = []
     for (const name of this.#directoriesIn(dir)) {
       const fate = parseMovedDirName(name)?.fate
       if (fate === 'delete') deleted.push(`${dir.path}/${name}`)
       else if (fate !== undefined) dir.noteStray(name)
       const which = parsePartitionDirName(name)
-      if (which === null || !isTopicName(which.topic) || unlisted.includes(name)) continue
+      if (which === null || !isTopicName(which.topic) || name === METADATA_PARTITION) continue
       names.add(name)
       if (dir.failure === null) this.#addFound(new StoredLog(dir, which, 'found', this.#options))
     }

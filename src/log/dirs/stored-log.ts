@@ -1,5 +1,6 @@
 import { randomUuid } from '../../base/index.ts'
 import type { Uuid } from '../../base/index.ts'
+import { nextTurn } from '../../io/index.ts'
 import type { LogConfig } from '../config.ts'
 import { LogError } from '../errors.ts'
 import { loadLog } from '../recovery/loader.ts'
@@ -171,7 +172,7 @@ export class StoredLog {
     const { home, name, dir: path } = this
     // Yield to the event loop first. An empty log opens without waiting for the disk, so thousands
     // in a row would block the loop.
-    await new Promise<void>((resolve) => home.clock.soon(resolve))
+    await nextTurn(home.clock)
     this.#checkUsable()
     if (topicId !== null && this.topicId === null) await this.#restoreId(topicId)
     const configOf = (): LogConfig => config ?? this.#options.configOf(this.topic)

@@ -1,4 +1,4 @@
-import { DiskError } from '../../io/index.ts'
+import { DiskError, nextTurn, sleep } from '../../io/index.ts'
 import type { Clock } from '../../io/index.ts'
 
 /** A job that lacks disk space or a file descriptor is retried for this long. */
@@ -59,7 +59,7 @@ export class WriteQueue {
     try {
       for (let job = this.#jobs[0]; job !== undefined; job = this.#jobs[0]) {
         if (clock.monotonicMs() > sliceEndMs) {
-          await new Promise<void>((resolve) => clock.soon(resolve))
+          await nextTurn(clock)
           sliceEndMs = clock.monotonicMs() + SLICE_MS
         }
         await this.#runPatiently(job)
@@ -86,7 +86,7 @@ export class WriteQueue {
         const mayPass = code === 'NO_SPACE' || code === 'TOO_MANY_FILES'
         if (!mayPass || this.#clock.monotonicMs() > deadlineMs) throw error
       }
-      await new Promise<void>((resolve) => this.#clock.after(RETRY_MS, resolve))
+      await sleep(this.#clock, RETRY_MS)
     }
   }
 }

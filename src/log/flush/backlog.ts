@@ -1,4 +1,10 @@
 /**
+ * With this many unsettled bytes a log is settled at once, so that recovery stays short. Recovery
+ * reads about 2 GB/s from the page cache.
+ */
+export const UNSETTLED_BYTES_MAX = 64 * 1024 * 1024
+
+/**
  * What a log has not yet written or synced. The code in `write/` adds to it, log-flush.ts does the
  * work, and recovery/loader.ts sets the first values.
  */

@@ -10,9 +10,8 @@
 import type { Clock, Timer } from '../../io/index.ts'
 import { settle } from './log-flush.ts'
 import type { LogState } from '../log-state.ts'
+import { UNSETTLED_BYTES_MAX } from './backlog.ts'
 
-/** Recovery reads about 2 GB/s from the page cache. */
-const LOG_BYTES_MAX = 64 * 1024 * 1024
 const DIR_BYTES_MAX = 256 * 1024 * 1024
 const AGE_MS_MAX = 5000
 const TICK_MS = 250
@@ -42,7 +41,7 @@ export class Flusher {
     if (this.#closed) return
     this.#dirty.add(log)
     this.#timer ??= this.#clock.after(TICK_MS, () => this.#tick())
-    if (log.backlog.unsettledBytes >= LOG_BYTES_MAX) this.#hurry(log)
+    if (log.backlog.unsettledBytes >= UNSETTLED_BYTES_MAX) this.#hurry(log)
   }
 
   /** Starts no further work. */

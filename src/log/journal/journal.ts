@@ -18,6 +18,7 @@
  */
 import { randomUuid } from '../../base/index.ts'
 import type { Uuid } from '../../base/index.ts'
+import { nextTurn } from '../../io/index.ts'
 import { LogFile } from '../disk/log-file.ts'
 import { JournalDraft, topicIdOnDisk } from './draft.ts'
 import type { Member } from './draft.ts'
@@ -158,7 +159,7 @@ export class Journal implements CommitJournal {
     this.#isStopped = true
     while (this.#isRunning || this.#chore !== null) {
       await this.#chore
-      await new Promise<void>((resolve) => this.#host.clock.soon(resolve))
+      await nextTurn(this.#host.clock)
     }
   }
 
@@ -192,7 +193,7 @@ export class Journal implements CommitJournal {
 
   async #run(): Promise<void> {
     // Wait one turn, so that the other commits of this turn share the first flush.
-    await new Promise<void>((resolve) => this.#host.clock.soon(resolve))
+    await nextTurn(this.#host.clock)
     while (this.#requests.length > 0 || this.#releases.length > 0) {
       const requests = this.#requests.splice(0)
       const releases = this.#releases.splice(0)

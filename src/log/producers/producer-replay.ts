@@ -4,7 +4,7 @@ import { readFlushed } from '../recovery/read-flushed.ts'
 import { locate } from '../read/locate.ts'
 import { offsetEndOfSegment, segmentAt, mayHaveGapsIn } from '../log-state.ts'
 import type { LogState } from '../log-state.ts'
-import { scanBatches } from '../segments/scan.ts'
+import { COLD_HEADERS, scanBatches } from '../segments/scan.ts'
 import type { Segment } from '../segments/segment.ts'
 import type { Steps } from '../disk/steps.ts'
 import type { Producers } from './producers.ts'
@@ -19,7 +19,7 @@ const RECALL_BYTES = 4 * 1024 * 1024
 export function* reloadProducers(log: LogState, offsetEnd: number): Steps<void> {
   const from = yield* loadSnapshot(log, offsetEnd)
   for (const segment of log.segments) {
-    if (segment.baseOffset >= offsetEnd || segment.baseOffset + segment.sizeBytes === 0) continue
+    if (segment.baseOffset >= offsetEnd) continue
     const range = {
       file: segment.log,
       from: yield* positionIn(log, segment, from),
@@ -29,10 +29,8 @@ export function* reloadProducers(log: LogState, offsetEnd: number): Steps<void> 
       mayHaveGaps: mayHaveGapsIn(log),
     }
     const { damage } = yield* readFlushed(range, (header, _position, buffer) => {
-      if (header.producerId < 0 || header.baseOffset < from) return
-      const nowMs = log.env.clock.monotonicMs()
-      const txn = log.producers.enter(header, header.baseOffset, buffer, nowMs)
-      if (txn !== null) log.producers.complete(txn)
+      if (header.baseOffset < from) return
+      log.producers.enter(header, header.baseOffset, buffer, log.env.clock.monotonicMs())
     })
     for (const lost of damage) if (lost.offsetEnd > from) log.producers.markMissing(lost)
   }
@@ -96,7 +94,7 @@ function* recallFrom(
   const from = wanted <= 0 ? 0 : yield* segment.indexes.offsets.positionBelow(wanted, false)
   if (from >= end) return
   const range = { file: segment.log, from, end, baseOffset: segment.baseOffset }
-  yield* scanBatches(range, { verify: false, hot: false }, (header) => {
+  yield* scanBatches(range, COLD_HEADERS, (header) => {
     if (header.producerId >= 0) producers.recall(header)
     return true
   })

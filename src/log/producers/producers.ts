@@ -26,17 +26,7 @@ import {
 } from './producer-entry.ts'
 import type { BatchMark, ProducerEntry } from './producer-entry.ts'
 import type { RefusedAppend } from '../results.ts'
-
-/** A transaction that a marker has just ended. */
-export interface CompletedTxn {
-  readonly producerId: number
-  readonly firstOffset: number
-  /** The offset of the marker. */
-  readonly lastOffset: number
-  readonly aborted: boolean
-  /** The last stable offset once the marker is replicated. */
-  readonly lastStableOffset: number
-}
+import type { AbortedTxn } from '../segments/txn-index.ts'
 
 export interface OffsetRange {
   readonly offset: number
@@ -80,10 +70,6 @@ export class Producers {
     return this.#missing
   }
 
-  get size(): number {
-    return this.#entries.size
-  }
-
   find(producerId: number): ProducerEntry | undefined {
     return this.#entries.get(producerId)
   }
@@ -124,18 +110,13 @@ export class Producers {
   }
 
   /**
-   * Enters a batch of a producer that was written at `baseOffset`. `buffer` holds it at
-   * `header.position` if it is a control batch.
+   * Enters a batch that was written at `baseOffset`. `buffer` holds it at `header.position` if it
+   * is a control batch.
    *
-   * @returns the transaction it ended, to be passed to {@link complete} once it is in the
-   *   transaction index
+   * @returns the transaction that the batch aborts, for the transaction index
    */
-  enter(
-    header: BatchHeader,
-    baseOffset: number,
-    buffer: Buffer,
-    nowMs: number,
-  ): CompletedTxn | null {
+  enter(header: BatchHeader, baseOffset: number, buffer: Buffer, nowMs: number): AbortedTxn | null {
+    if (header.producerId < 0) return null
     const control = isControl(header)
     const marker = control ? readMarker(header, buffer) : null
     // A control batch that compaction emptied ends nothing: its transaction is gone from the log.
@@ -155,20 +136,22 @@ export class Producers {
     enterMarker(entry, header, marker.coordinatorEpoch)
     if (txnFirstOffset === -1) return null
     const lastOffset = baseOffset + header.lastOffsetDelta
+    this.#complete(txnFirstOffset, lastOffset)
+    if (!marker.aborted) return null
+    const lastStableOffset = this.#firstOpen ?? lastOffset + 1
     return {
       producerId: header.producerId,
       firstOffset: txnFirstOffset,
       lastOffset,
-      aborted: marker.aborted,
-      lastStableOffset: this.#nextOpen(txnFirstOffset) ?? lastOffset + 1,
+      lastStableOffset,
     }
   }
 
   /** The transaction is decided; it stays unstable until the high watermark passes its marker. */
-  complete(txn: CompletedTxn): void {
-    this.#openTxns.delete(txn.firstOffset)
+  #complete(firstOffset: number, lastOffset: number): void {
+    this.#openTxns.delete(firstOffset)
     if (this.#unreplicatedTxns === NO_TXNS) this.#unreplicatedTxns = new Map()
-    this.#unreplicatedTxns.set(txn.firstOffset, txn.lastOffset)
+    this.#unreplicatedTxns.set(firstOffset, lastOffset)
     // The first unstable offset stays the same. Computing it here would make a replay quadratic.
   }
 
@@ -273,15 +256,12 @@ export class Producers {
     return expired
   }
 
-  #nextOpen(except: number): number | null {
-    for (const firstOffset of this.#openTxns.keys()) {
-      if (firstOffset !== except) return firstOffset
-    }
-    return null
+  get #firstOpen(): number | null {
+    return this.#openTxns.keys().next().value ?? null
   }
 
   #updateFirstUnstable(): void {
-    let first = this.#nextOpen(-1)
+    let first = this.#firstOpen
     for (const firstOffset of this.#unreplicatedTxns.keys()) {
       if (first === null || firstOffset < first) first = firstOffset
     }

@@ -13,14 +13,10 @@ import { findNextBatch } from '../segments/resync.ts'
 import { scanBatches } from '../segments/scan.ts'
 import type { Segment } from '../segments/segment.ts'
 import type { Steps } from '../disk/steps.ts'
+import { ENTRY_DISTANCE_BYTES_MAX } from '../segments/offset-index.ts'
 
 /** Batches between two index entries are mostly found in one read of this size. */
 const SEARCH_BYTES = 8 * 1024
-/**
- * A longer walk means that the index is too sparse. A few megabytes are normal, because Kafka's
- * followers add one entry per fetch.
- */
-const WALK_BYTES_MAX = 16 * 1024 * 1024
 
 /** A batch in a segment file. */
 export interface Located {
@@ -90,7 +86,7 @@ function* walkTo(segment: Segment, from: number, offset: number, hot: boolean): 
       problem = `the index points to offset ${baseOffset}`
     } else if (lastOffset >= offset) {
       found = { position, sizeBytes, baseOffset, lastOffset, maxTimestamp, previousEnd }
-    } else if (position - from > WALK_BYTES_MAX && !segment.indexes.offsetsTrusted) {
+    } else if (position - from > ENTRY_DISTANCE_BYTES_MAX && !segment.indexes.offsetsTrusted) {
       problem = 'the index has no entry near'
     } else {
       previousEnd = lastOffset + 1

@@ -12,13 +12,13 @@ import {
   LEADER_EPOCHS,
   LOG_SUFFIX,
   offsetFileName,
-  offsetOfFileName,
+  offsetsOf,
   PARTITION_METADATA,
   SEGMENT_SUFFIXES,
   SNAPSHOT_SUFFIX,
   SWAP_SUFFIX,
 } from '../names.ts'
-import { scanBatches } from '../segments/scan.ts'
+import { COLD_HEADERS, scanBatches } from '../segments/scan.ts'
 import { runLater } from '../disk/steps.ts'
 import { SwapFiles } from '../compaction/swap-files.ts'
 
@@ -70,11 +70,6 @@ function namesIn(disk: AwaitedDisk, path: string): string[] {
     .list(path)
     .filter(({ kind }) => kind === 'file')
     .map(({ name }) => name)
-}
-
-function offsetsOf(names: readonly string[], suffix: string): number[] {
-  const offsets = names.map((name) => offsetOfFileName(name, suffix))
-  return offsets.filter((offset) => offset !== null).sort((a, b) => a - b)
 }
 
 /** Matches only a log's own files, and not a user's `notes.tmp`. */
@@ -134,6 +129,6 @@ async function replacedBy(
 async function offsetEndOf({ writer }: LogEnv, path: string, baseOffset: number): Promise<number> {
   const file = new LogFile(writer, path)
   const range = { file, from: 0, end: file.size() ?? 0, baseOffset }
-  const scan = runLater(scanBatches(range, { verify: false, hot: false }, () => true))
+  const scan = runLater(scanBatches(range, COLD_HEADERS, () => true))
   return (await scan.finally(() => file.close())).offsetEnd
 }

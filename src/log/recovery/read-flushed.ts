@@ -6,11 +6,11 @@
  * in full, so that one bad header does not hide the batches after it.
  */
 import { readInt64 } from '../../base/index.ts'
-import { offsetEndOf, readBatchHeader, verifyBatch } from '../../records/index.ts'
-import type { BatchHeader } from '../../records/index.ts'
+import { offsetEndOf, verifyBatch } from '../../records/index.ts'
 import type { Damage } from '../results.ts'
 import { findNextBatch } from '../segments/resync.ts'
-import { scanBatches } from '../segments/scan.ts'
+import { COLD_HEADERS, scanBatches } from '../segments/scan.ts'
+import type { VisitAll } from '../segments/scan.ts'
 import type { ReadableFile, Steps } from '../disk/steps.ts'
 import { survey } from '../damage/survey.ts'
 
@@ -43,28 +43,20 @@ interface BatchPlace {
   readonly sizeBytes: number
 }
 
-/**
- * Called for each sound batch in order. A control batch is complete in `buffer`, at
- * `header.position`.
- */
-export type VisitFlushed = (header: BatchHeader, position: number, buffer: Buffer) => void
-
-export function* readFlushed(range: FlushedRange, visit: VisitFlushed): Steps<FlushedEnd> {
+/** Visits each sound batch in order. */
+export function* readFlushed(range: FlushedRange, visit: VisitAll): Steps<FlushedEnd> {
   const { from, baseOffset } = range
   if (range.offsetEnd <= baseOffset) {
     return { position: from, offsetEnd: baseOffset, damage: [], isLost: false }
   }
   if (!(yield* isSound(range))) return yield* readAround(range, visit)
-  const { position, offsetEnd } = yield* scanBatches(range, HEADERS, (header, at, buffer) => {
+  const { position, offsetEnd } = yield* scanBatches(range, COLD_HEADERS, (header, at, buffer) => {
     if (header.baseOffset >= range.offsetEnd) return false
     visit(header, at, buffer)
     return true
   })
   return { position, offsetEnd, damage: [], isLost: false }
 }
-
-const HEADERS = { verify: false, hot: false } as const
-const NO_BYTES = Buffer.alloc(0)
 
 function* isSound(range: FlushedRange): Steps<boolean> {
   const lastBatches = new Map<number, BatchPlace>()
@@ -87,7 +79,7 @@ function* isInOrder(range: FlushedRange, lastBatches: Map<number, BatchPlace>): 
   let expected = range.from === 0 ? baseOffset : -1
   let isMisfit = false
   let last = { position: 0, sizeBytes: 0 }
-  const { problem } = yield* scanBatches(range, HEADERS, (header, position) => {
+  const { problem } = yield* scanBatches(range, COLD_HEADERS, (header, position) => {
     const isBehind = header.baseOffset >= offsetEnd
     // A gap that reaches past the flushed records may be a flipped bit. The survey decides that.
     const isGap = mayHaveGaps && !isBehind
@@ -110,7 +102,7 @@ function* isInOrder(range: FlushedRange, lastBatches: Map<number, BatchPlace>): 
   return problem === null && mayEndHere && expected < offsetEnd
 }
 
-function* readAround(range: FlushedRange, visit: VisitFlushed): Steps<FlushedEnd> {
+function* readAround(range: FlushedRange, visit: VisitAll): Steps<FlushedEnd> {
   const { file, from, end, baseOffset, offsetEnd, mayHaveGaps } = range
   let position = 0
   let lastEnd = baseOffset
@@ -118,13 +110,11 @@ function* readAround(range: FlushedRange, visit: VisitFlushed): Steps<FlushedEnd
     ...range,
     offsetEnd: mayHaveGaps ? Infinity : offsetEnd,
   }
-  const found = yield* survey(whole, (header, at, control) => {
+  const found = yield* survey(whole, (header, at, buffer) => {
     if (offsetEndOf(header) > offsetEnd) return
     position = at + header.sizeBytes
     lastEnd = offsetEndOf(header)
-    if (at < from) return
-    if (control === null) visit(header, at, NO_BYTES)
-    else visit(readBatchHeader(control, 0), at, control)
+    if (at >= from) visit(header, at, buffer)
   })
   const damage = found.filter((one) => one.offset < offsetEnd && one.position < end)
   if (lastEnd === offsetEnd || position === end) {

@@ -32,6 +32,7 @@ import { RewritingWindow } from './rewriting-window.ts'
 import { scanBatches, VERIFY_CHUNK_BYTES } from '../segments/scan.ts'
 import type { ScanEnd } from '../segments/scan.ts'
 import type { Segment } from '../segments/segment.ts'
+import type { AbortedTxn } from '../segments/txn-index.ts'
 import type { Steps } from '../disk/steps.ts'
 
 /** Recovery always reads off the loop. */
@@ -289,7 +290,7 @@ class Recovery {
     const range = this.#flushedRange(segment, from, end, recoveryPoint)
     const found = yield* readFlushed(range, (header, position, buffer) => {
       this.#enter(header, buffer)
-      if (position >= notedFrom) this.#note(segment, header, position)
+      if (position >= notedFrom) segment.note(header, position, this.#log.config)
     })
     this.#reportDamage(segment, found.damage)
     const { position, offsetEnd } = found
@@ -335,7 +336,7 @@ class Recovery {
         if (stale !== null) return false
         if (header.baseOffset > previousEnd) this.#hasGaps = true
         previousEnd = offsetEndOf(header)
-        this.#note(segment, header, position)
+        segment.note(header, position, this.#log.config)
         const aborted = this.#enter(header, buffer)
         if (aborted !== null) segment.indexes.txns.add(aborted)
         return true
@@ -378,24 +379,13 @@ class Recovery {
     this.torn = segment
   }
 
-  #note(segment: Segment, header: BatchHeader, position: number): void {
-    const { sizeBytes, maxTimestamp } = header
-    const lastOffset = header.baseOffset + header.lastOffsetDelta
-    segment.note(
-      { position, sizeBytes, lastOffset, maxTimestamp },
-      this.#log.config.indexIntervalBytes,
-    )
-  }
-
   /** Enters a batch into epochs and producers; returns the transaction it aborted. */
-  #enter(header: BatchHeader, buffer: Buffer): ReturnType<LogState['producers']['enter']> {
+  #enter(header: BatchHeader, buffer: Buffer): AbortedTxn | null {
     const log = this.#log
     const { baseOffset, leaderEpoch } = header
     this.#learnEpoch(leaderEpoch, baseOffset)
     if (header.producerId < 0 || baseOffset < this.#findings.producersFrom) return null
-    const txn = log.producers.enter(header, baseOffset, buffer, log.env.clock.monotonicMs())
-    if (txn !== null) log.producers.complete(txn)
-    return txn?.aborted === true ? txn : null
+    return log.producers.enter(header, baseOffset, buffer, log.env.clock.monotonicMs())
   }
 
   /**

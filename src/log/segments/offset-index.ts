@@ -8,6 +8,11 @@ import type { DirWriter } from '../disk/dir-writer.ts'
 import type { Steps } from '../disk/steps.ts'
 
 const ENTRY_BYTES = 8
+/**
+ * An index with entries further apart than this counts as damaged. A few megabytes are normal,
+ * because Kafka's followers add one entry per fetch.
+ */
+export const ENTRY_DISTANCE_BYTES_MAX = 16 * 1024 * 1024
 
 export interface OffsetPosition {
   readonly offset: number
@@ -41,14 +46,7 @@ export class OffsetIndex {
     const count = yield* this.file.countUpTo(offset - this.#baseOffset, relativeOffsetAt, hot)
     if (count === 0) return null
     const entry = yield* this.file.entry(count - 1, hot)
-    return { offset: this.#baseOffset + relativeOffsetAt(entry, 0), position: entry.readInt32BE(4) }
-  }
-
-  /** The entry with the smallest offset at or above `offset`; null when there is none. */
-  *ceiling(offset: number, hot: boolean): Steps<OffsetPosition | null> {
-    const target = offset - 1 - this.#baseOffset
-    const below = yield* this.file.countUpTo(target, relativeOffsetAt, hot)
-    return below === this.file.count ? null : yield* this.#entry(below, hot)
+    return { offset: this.#baseOffset + relativeOffsetAt(entry, 0), position: positionAt(entry, 0) }
   }
 
   /** The largest indexed position at or below `position`; 0 when there is none. */
@@ -60,12 +58,6 @@ export class OffsetIndex {
   /** Removes the entries at and above `offset`. */
   *truncateTo(offset: number, hot: boolean): Steps<void> {
     this.file.cut(yield* this.file.countUpTo(offset - 1 - this.#baseOffset, relativeOffsetAt, hot))
-  }
-
-  *#entry(index: number, hot: boolean): Steps<OffsetPosition> {
-    const entry = yield* this.file.entry(index, hot)
-    const offset = this.#baseOffset + relativeOffsetAt(entry, 0)
-    return { offset, position: positionAt(entry, 0) }
   }
 }
 

@@ -25,12 +25,18 @@ export interface ScanOptions {
   readonly chunkBytes?: number
 }
 
+/** Checks only the headers, and reads off the loop. */
+export const COLD_HEADERS: ScanOptions = { verify: false, hot: false }
+
 /**
  * Called for each batch. It begins at `position` in the file and at `header.position` in `buffer`.
  * `buffer` holds all of a verified batch or a control batch. Return false to stop before this
  * batch.
  */
 export type Visit = (header: BatchHeader, position: number, buffer: Buffer) => boolean
+
+/** Like {@link Visit}, where the visitor cannot stop the scan. */
+export type VisitAll = (...batch: Parameters<Visit>) => void
 
 export interface ScanEnd {
   /** The position after the last accepted batch. */

@@ -8,14 +8,6 @@ import { TimeIndex } from './time-index.ts'
 import type { TimestampOffset } from './time-index.ts'
 import { TxnIndex } from './txn-index.ts'
 
-/** A batch as the indexes see it. */
-export interface PlacedBatch {
-  readonly position: number
-  readonly sizeBytes: number
-  readonly lastOffset: number
-  readonly maxTimestamp: number
-}
-
 /**
  * The three indexes of one segment. Each is set up at its first use, so old segments stay small.
  */
@@ -87,7 +79,7 @@ export class SegmentIndexes {
   }
 
   /** Indexes the segment's next batch. */
-  note({ position, lastOffset, maxTimestamp }: PlacedBatch, intervalBytes: number): void {
+  note(position: number, lastOffset: number, maxTimestamp: number, intervalBytes: number): void {
     if (this.largest === null || maxTimestamp > this.largest.timestampMs) {
       this.largest = { timestampMs: maxTimestamp, offset: lastOffset }
     }

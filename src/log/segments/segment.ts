@@ -5,6 +5,7 @@
 import { INT32_MAX } from '../../base/index.ts'
 import { DiskError } from '../../io/index.ts'
 import { BATCH_HEADER_SIZE, readBatchHeader } from '../../records/index.ts'
+import type { BatchHeader } from '../../records/index.ts'
 import type { LogConfig } from '../config.ts'
 import type { DirWriter } from '../disk/dir-writer.ts'
 import { LogFile } from '../disk/log-file.ts'
@@ -14,7 +15,6 @@ import { RecentBytes } from './recent-bytes.ts'
 import type { Damage } from '../results.ts'
 import { SegmentDurability } from './segment-durability.ts'
 import { SegmentIndexes } from './segment-indexes.ts'
-import type { PlacedBatch } from './segment-indexes.ts'
 import type { Steps } from '../disk/steps.ts'
 
 /** The batch that is about to be appended, for {@link Segment.mustRoll}. */
@@ -95,11 +95,19 @@ export class Segment {
     return this.#recent?.take(start, this.sizeBytes) ?? null
   }
 
-  /** Makes the next batch in the `.log` file part of the segment. */
-  note(batch: PlacedBatch, indexIntervalBytes: number): void {
-    if (batch.position === 0) this.#firstTimestamp = batch.maxTimestamp
-    this.indexes.note(batch, indexIntervalBytes)
-    this.sizeBytes = batch.position + batch.sizeBytes
+  /**
+   * Makes the next batch in the `.log` file part of the segment. Pass `lastOffset` if `header` was
+   * read before the leader gave the batch its offsets.
+   */
+  note(
+    header: BatchHeader,
+    position: number,
+    config: LogConfig,
+    lastOffset = header.baseOffset + header.lastOffsetDelta,
+  ): void {
+    if (position === 0) this.#firstTimestamp = header.maxTimestamp
+    this.indexes.note(position, lastOffset, header.maxTimestamp, config.indexIntervalBytes)
+    this.sizeBytes = position + header.sizeBytes
   }
 
   /** True when the batch must go into a new segment. */

@@ -16,6 +16,7 @@ export interface AbortedTxn {
   readonly firstOffset: number
   /** Offset of the abort marker. */
   readonly lastOffset: number
+  /** The last stable offset once the marker is replicated. */
   readonly lastStableOffset: number
 }
 

@@ -7,7 +7,7 @@ import {
   LEADER_EPOCHS,
   LOG_SUFFIX,
   offsetFileName,
-  offsetOfFileName,
+  offsetsOf,
   PARTITION_METADATA,
   SNAPSHOT_SUFFIX,
   SWAP_SUFFIX,
@@ -122,9 +122,4 @@ function readEpochs(disk: Disk, dir: string): LeaderEpochs | null {
   if (!disk.exists(path)) return new LeaderEpochs()
   const entries = decodeEpochs(disk.readFile(path).toString('utf8'))
   return entries === null ? null : new LeaderEpochs(entries)
-}
-
-function offsetsOf(names: readonly string[], suffix: string): number[] {
-  const offsets = names.map((name) => offsetOfFileName(name, suffix))
-  return offsets.filter((offset) => offset !== null).sort((a, b) => a - b)
 }

@@ -70,9 +70,9 @@ export async function verifySegment(
       epochs,
     }
     const damage = await runLater(
-      survey(range, (header, position, control) => {
+      survey(range, (header, position, buffer) => {
         check.note(header, position)
-        txnCheck?.note(header, control)
+        txnCheck?.note(header, buffer)
         offsetEnd = header.baseOffset + header.lastOffsetDelta + 1
         positionEnd = position + header.sizeBytes
         totals.batches += 1

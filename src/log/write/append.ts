@@ -15,9 +15,7 @@ import type {
 } from '../results.ts'
 import { createSegment, rollTo } from './roll.ts'
 import type { Segment } from '../segments/segment.ts'
-
-/** With this many unsettled bytes the log is settled at once, so that recovery stays short. */
-const UNSETTLED_BYTES_MAX = 64 * 1024 * 1024
+import { UNSETTLED_BYTES_MAX } from '../flush/backlog.ts'
 
 export interface AppendOptions {
   readonly leaderEpoch: number
@@ -218,15 +216,10 @@ function enterBatch(
   buffer: Buffer,
 ): void {
   const lastOffset = baseOffset + header.lastOffsetDelta
-  const { sizeBytes, maxTimestamp } = header
-  const position = segment.sizeBytes
-  segment.note({ position, sizeBytes, lastOffset, maxTimestamp }, log.config.indexIntervalBytes)
+  segment.note(header, segment.sizeBytes, log.config, lastOffset)
   if (header.producerId >= 0) {
-    const txn = log.producers.enter(header, baseOffset, buffer, log.env.clock.monotonicMs())
-    if (txn !== null) {
-      if (txn.aborted) segment.indexes.txns.add(txn)
-      log.producers.complete(txn)
-    }
+    const aborted = log.producers.enter(header, baseOffset, buffer, log.env.clock.monotonicMs())
+    if (aborted !== null) segment.indexes.txns.add(aborted)
   }
   if (baseOffset > log.logEnd && log.listed && log.compaction.cleanEnd === null) {
     log.compaction.cleanEnd = 0

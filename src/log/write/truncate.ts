@@ -17,7 +17,7 @@ import { activeSegment, checkUsable, mayHaveGapsIn, unsyncedBytesOf } from '../l
 import type { LogState } from '../log-state.ts'
 import { reloadProducers } from '../producers/producer-replay.ts'
 import { createSegment, deleteSegments, newSegment, rollTo } from './roll.ts'
-import { scanBatches } from '../segments/scan.ts'
+import { COLD_HEADERS, scanBatches } from '../segments/scan.ts'
 import type { ScanEnd } from '../segments/scan.ts'
 import type { Segment } from '../segments/segment.ts'
 import { runLater, runNow } from '../disk/steps.ts'
@@ -137,7 +137,7 @@ function* findEnd(log: LogState, offset: number): Steps<number> {
   yield* indexes.times.entries(false)
   yield* indexes.txns.entries(false)
   const range = { file, from: entry?.position ?? 0, end: found?.position ?? sizeBytes, baseOffset }
-  const scan = yield* scanBatches(range, { verify: false, hot: false }, () => true)
+  const scan = yield* scanBatches(range, COLD_HEADERS, () => true)
   // Record any damage before the cut position, so that `cutSegment` skips it. Otherwise its scan
   // would stop at the damage and remove the sound batches after it.
   if (scan.problem !== null) yield* examine(log, segment)
@@ -199,7 +199,6 @@ function cutAt(log: LogState, offset: number): void {
 
 /** Returns the offset where the segment ends afterwards. */
 function* cutSegment(log: LogState, segment: Segment, offset: number): Steps<number> {
-  const { indexIntervalBytes } = log.config
   const found = yield* locateCut(log, segment, offset, true)
   const end = found?.position ?? segment.sizeBytes
   yield* segment.rewind(offset, true)
@@ -208,9 +207,7 @@ function* cutSegment(log: LogState, segment: Segment, offset: number): Steps<num
     (damage) => damage.offset < offset && damage.positionEnd <= end,
   )
   const note = (header: BatchHeader, position: number): boolean => {
-    const { sizeBytes, maxTimestamp } = header
-    const lastOffset = header.baseOffset + header.lastOffsetDelta
-    segment.note({ position, sizeBytes, lastOffset, maxTimestamp }, indexIntervalBytes)
+    segment.note(header, position, log.config)
     return true
   }
   const scanTo = (position: number): Steps<ScanEnd> => {

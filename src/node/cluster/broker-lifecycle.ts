@@ -5,6 +5,7 @@
  */
 import type { Uuid } from '../../base/index.ts'
 import type { ClusterController, RequestOf } from '../../controller/index.ts'
+import { sleep } from '../../io/index.ts'
 import type { Clock, Telemetry, Timer } from '../../io/index.ts'
 import { LOG_DIRECTORIES_SINCE } from '../../metadata/index.ts'
 import { errorCodes, errorName } from '../../protocol/index.ts'
@@ -254,6 +255,6 @@ export class BrokerLifecycle {
   }
 
   #sleep(delayMs: number): Promise<void> {
-    return new Promise((resolve) => this.#options.clock.after(delayMs, resolve))
+    return sleep(this.#options.clock, delayMs)
   }
 }

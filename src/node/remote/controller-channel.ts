@@ -3,7 +3,7 @@
  * across a failover, until they are answered or time out.
  */
 import type { Clock, Network } from '../../io/index.ts'
-import { NetworkError } from '../../io/index.ts'
+import { NetworkError, sleep } from '../../io/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
 import type { KnownLeader } from '../../quorum/index.ts'
 import { NodeConnection, RpcError } from '../../rpc/index.ts'
@@ -62,7 +62,7 @@ export class ControllerChannel {
         if (!isRetriable(error)) throw error
         reason = error.message
       }
-      await new Promise<void>((resolve) => clock.after(Math.min(RETRY_MS, leftMs), resolve))
+      await sleep(clock, Math.min(RETRY_MS, leftMs))
     }
   }
 

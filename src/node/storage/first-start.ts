@@ -2,7 +2,7 @@
  * With `CLUSTER_ID` in its environment, a new node of a cluster formats itself, as in Apache
  * Kafka's image. A voter asks its peers first.
  */
-import { serveHttp } from '../../io/index.ts'
+import { serveHttp, sleep } from '../../io/index.ts'
 import type { HttpServer, Io } from '../../io/index.ts'
 import {
   askPeer,
@@ -107,7 +107,7 @@ async function checkVoterIsNew(
         const action = `Cannot format ${config.metadataLogDir} for node ${identity.nodeId}`
         throw new ConfigError(`${action}: ${findings()}. ${REMEDIES[verdict]}`)
       }
-      await new Promise<void>((resolve) => io.clock.after(ASK_EVERY_MS, resolve))
+      await sleep(io.clock, ASK_EVERY_MS)
     }
   }
 

@@ -1,4 +1,5 @@
 /** The snapshots in the metadata log's directory: find the newest whole one, write, retire. */
+import { nextTurn } from '../../io/index.ts'
 import type { Clock, AwaitedDisk, Telemetry } from '../../io/index.ts'
 import type { MetadataImage } from '../../metadata/index.ts'
 import { encodeRecord, snapshotRecords } from '../../metadata/index.ts'
@@ -83,7 +84,7 @@ export class Snapshots {
       facts,
       values: framedRecords(image),
     })
-    const pause = (): Promise<void> => new Promise((resolve) => clock.soon(resolve))
+    const pause = (): Promise<void> => nextTurn(clock)
     const name = snapshotFileName(id)
     const sizeBytes = await replaceFile(disk, this.#dir, name, content, pause)
     telemetry.log('info', 'quorum.snapshot.written', `Wrote metadata snapshot ${name}`, {

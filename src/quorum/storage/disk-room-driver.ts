@@ -1,4 +1,5 @@
 /** Retries writes while the metadata log's disk is full. A full disk damages nothing. */
+import { sleep } from '../../io/index.ts'
 import type { Clock, Telemetry } from '../../io/index.ts'
 import { messageOf } from '../error.ts'
 import { isFullDisk } from './files-driver.ts'
@@ -31,7 +32,7 @@ export class DiskRoom {
         if (!isFullDisk(error) || !this.#mayWait()) throw error
         this.missing(error)
       }
-      await new Promise<void>((resolve) => this.#clock.after(RETRY_MS, resolve))
+      await sleep(this.#clock, RETRY_MS)
     }
   }
 

@@ -1,4 +1,5 @@
 /** AddOffsetsToTxn (25): adds a group's partition of `__consumer_offsets` to a transaction. */
+import { sleep } from '../../io/index.ts'
 import { OFFSETS_TOPIC } from '../../metadata/index.ts'
 import {
   AddOffsetsToTxnRequest,
@@ -37,6 +38,6 @@ async function ensureOffsetsTopic(broker: Broker): Promise<void> {
   const exists = (): boolean => broker.image().topics.byName(OFFSETS_TOPIC) !== undefined
   if (exists() || (await broker.controller.ensureTopic(OFFSETS_TOPIC)) !== 0) return
   for (let polls = 0; polls < POLLS_MAX && !exists(); polls++) {
-    await new Promise<void>((resolve) => broker.io.clock.after(POLL_MS, resolve))
+    await sleep(broker.io.clock, POLL_MS)
   }
 }

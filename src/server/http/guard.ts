@@ -1,6 +1,6 @@
 /** Decides who gets to the HTTP routes. docs/security/http.md has these rules as a table. */
 import { isConsolePath } from '../../console/index.ts'
-import { isLoopback, LogLimiter } from '../../io/index.ts'
+import { isLoopback, LogLimiter, sleep } from '../../io/index.ts'
 import type { HttpHandler, HttpPeer, Io } from '../../io/index.ts'
 import {
   refusalOf,
@@ -109,7 +109,7 @@ export class HttpGuard {
 
   #delay(): Promise<void> {
     const { io, failureDelayMs } = this.#options
-    return new Promise((resolve) => void io.clock.after(failureDelayMs, resolve))
+    return sleep(io.clock, failureDelayMs)
   }
 }
 

@@ -1,3 +1,4 @@
+import { sleep } from '../../io/index.ts'
 import { isValidId } from '../../coordinators/transactions/index.ts'
 import type {
   AddCall,
@@ -116,7 +117,7 @@ export class Verifier {
       const [first] = errors?.values() ?? []
       if (first !== errorCodes.CONCURRENT_TRANSACTIONS || clock.monotonicMs() >= endMs)
         return errors
-      await new Promise<void>((resolve) => clock.after(backoffMs, resolve))
+      await sleep(clock, backoffMs)
     }
   }
 }

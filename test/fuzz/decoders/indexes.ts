@@ -80,7 +80,6 @@ const offsetIndex: Target = {
     for (const question of QUESTIONS) {
       const floor = runNow(index.floor(question, HOT))
       must(floor === null || Number.isInteger(floor.position), 'a floor that is none')
-      runNow(index.ceiling(question, HOT))
       runNow(index.positionBelow(question, HOT))
     }
     for (const question of QUESTIONS.toReversed()) {
