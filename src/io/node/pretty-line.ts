@@ -33,7 +33,7 @@ function clockTime(time: Date): string {
 
 function fieldText(value: string | number | boolean | null): string {
   if (typeof value !== 'string') return String(value)
-  return /^[\w.:/@+-]+$/.test(value) ? value : JSON.stringify(value)
+  return /^[\w.:/@+-]+$/.test(value) ? value : oneLine(JSON.stringify(value))
 }
 
 /**
@@ -41,5 +41,11 @@ function fieldText(value: string | number | boolean | null): string {
  */
 function oneLine(text: string): string {
   // oxlint-disable-next-line no-control-regex -- control characters are what is looked for
-  return text.replace(/[\u0000-\u001f\u007f-\u009f]/g, (char) => JSON.stringify(char).slice(1, -1))
+  return text.replace(/[\u0000-\u001f\u007f-\u009f]/g, escaped)
+}
+
+/** As in JSON, which by itself leaves U+007F to U+009F alone. */
+function escaped(char: string): string {
+  if (char < ' ') return JSON.stringify(char).slice(1, -1)
+  return `\\u00${char.charCodeAt(0).toString(16)}`
 }

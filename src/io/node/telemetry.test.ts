@@ -104,6 +104,13 @@ describe('prettyLine()', () => {
     )
   })
 
+  it('escapes every control character, in the message and in a field', () => {
+    const text = String.fromCharCode(...Array.from({ length: 0xa0 }, (_, code) => code))
+    const line = prettyLine(time, 'warn', 'e', text, { f: text }, false)
+    expect(line).toMatch(/^[ -~]+\n$/)
+    expect(JSON.parse(line.slice(line.lastIndexOf(' f=') + 3))).toBe(text)
+  })
+
   it('lets nobody forge a line or steer the terminal', () => {
     const line = prettyLine(time, 'warn', 'e', 'a\nb\u001b[2Jc', { f: 'x\n\u001b[1m' }, false)
     expect(line).toBe('03:04:05.006 WARN  a\\nb\\u001b[2Jc [e] f="x\\n\\u001b[1m"\n')
