@@ -127,7 +127,7 @@ export interface RecoveryOutcome {
   readonly verifiedBytes: number
   /** What was cut off at the end; null when nothing was. */
   readonly cut: CutTail | null
-  /** Derived files that had to be rebuilt, with the reason. */
+  /** Messages about rebuilt indexes, removed excess bytes and damage. */
   readonly rebuilt: readonly string[]
 }
 

@@ -12,5 +12,6 @@ export const sealedEndNotFlushed: Exhibit = {
       find: 'this.onDisk && !this.durability.isEndSynced ? this.sync() : this.syncAppends()',
       replace: 'this.syncAppends()',
     },
+    { file: 'src/log/recovery/recovery.ts', find: 'if (isComplete)', replace: 'if (false)' },
   ],
 }

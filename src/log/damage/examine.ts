@@ -13,6 +13,7 @@ import { runPaced } from '../disk/steps.ts'
 import type { Steps } from '../disk/steps.ts'
 import { survey } from './survey.ts'
 import { TxnCheck } from './txn-check.ts'
+import { settleSoon } from '../flush/log-flush.ts'
 
 /**
  * Records the segment's damage and rebuilds its indexes so that reads find the batches after it.
@@ -42,6 +43,7 @@ export async function scrubLog(
     if (segment.retired || isUnused) continue
     try {
       const found = await runPaced(scrubSegment(log, segment), mayRead)
+      if (found.length > 0) settleSoon(log)
       for (const problem of found) problems.push(`segment ${segment.baseOffset}: ${problem}`)
     } catch (error) {
       if (!segment.retired) throw log.env.health.failed(error)

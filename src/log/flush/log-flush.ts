@@ -72,9 +72,10 @@ export async function lowerCleanEnd(log: LogState, offset: number): Promise<void
   await saveCleanEnd(log)
 }
 
-/** Asks the background flusher to settle the log at its next turn. */
+/** Asks the background flusher to settle the log at its next turn. A stop before that seals it. */
 export function settleSoon(log: LogState): void {
   log.backlog.sinceMs = Number.MIN_SAFE_INTEGER
+  log.backlog.needsSealing = true
   log.env.wantsSettling(log)
 }
 

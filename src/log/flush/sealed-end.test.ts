@@ -1,78 +1,17 @@
 /**
- * A segment's file may have held more than its batches. If a power cut brings those bytes back in a
- * sealed segment, recovery takes them for a torn tail and drops all later segments.
+ * A segment's file may have held more than its batches. A power cut must not bring those bytes back
+ * in a sealed segment, and if they are there, they must not cost the later segments.
  */
 import { describe, expect, test } from 'vitest'
-import { World } from '../../../sim/index.ts'
-import type { Machine } from '../../../sim/index.ts'
 import type { LogConfig } from '../config.ts'
-import { LogManager } from '../log-manager.ts'
 import type { PartitionLog } from '../partition-log.ts'
-import { batch, EPOCH, readAll, SMALL } from '../test-support.ts'
+import { batch, EPOCH } from '../test-support.ts'
+import { FIRST_SEGMENT, Lives } from './test-support.ts'
 
 const SEEDS = 60
 /** More than a log dir needs before it makes a journal. */
 const COMMITS = 12
 const ALL_BATCHES = { batches: COMMITS + 3, damage: [] }
-
-/** One log on a machine, which a test opens in one process after the other. */
-class Lives {
-  readonly world: World
-  readonly machine: Machine
-  readonly #config: LogConfig
-  readonly #journalBytes: number
-  #end: { kill(): void; stop(): Promise<void> } | null = null
-  #count = 0
-
-  constructor(seed: number, config: Partial<LogConfig>) {
-    this.world = new World({ seed })
-    this.machine = this.world.machine('a')
-    this.#config = { ...SMALL, segmentBytes: 64 * 1024, ...config }
-    this.#journalBytes = seed % 3 === 0 ? 128 * 1024 : 0
-    this.machine.process('setup').io.disk.makeDirectory('/d')
-  }
-
-  async open(): Promise<PartitionLog> {
-    const process = this.machine.process(`life ${++this.#count}`)
-    const config = this.#config
-    const options = { dirs: ['/d/log'], clusterId: 'c', nodeId: 1, format: true }
-    const manager = await this.world.settle(
-      LogManager.open(process.io, {
-        ...options,
-        configOf: () => config,
-        journalBytes: this.#journalBytes,
-      }),
-    )
-    this.#end = { kill: () => process.kill(), stop: () => this.world.settle(manager.close()) }
-    return this.world.settle(manager.openOrCreate('t', 0, 'AAAAAAAAAAAAAAAAAAAAAQ', config))
-  }
-
-  async reopenAfter(end: 'kill' | 'stop'): Promise<PartitionLog> {
-    await this.#end?.[end]()
-    return this.open()
-  }
-
-  async commit(log: PartitionLog, count: number): Promise<void> {
-    for (let i = 0; i < count; i++) {
-      log.append(batch(), EPOCH)
-      await this.world.settle(log.flush())
-    }
-  }
-
-  async afterPowerCut(): Promise<{ batches: number; damage: readonly unknown[] }> {
-    // Half of the seeds cut the power only when the recovery point has reached the log end.
-    if (this.world.seed % 2 === 0) await this.rest()
-    this.machine.powerCut()
-    this.machine.powerOn()
-    const log = await this.open()
-    return { batches: (await this.world.settle(readAll(log))).length, damage: log.damage }
-  }
-
-  /** Lets the background flusher sync everything and move the recovery point. */
-  async rest(): Promise<void> {
-    await this.world.run({ forMs: 10_000 })
-  }
-}
 
 interface Cause {
   readonly config: Partial<LogConfig>
@@ -121,28 +60,21 @@ describe.each(Object.entries(causes))('%s', (_, { config, leaveExcess }) => {
       leaveExcess(lives, first)
 
       await lives.commit(await rollOver(lives, first), 3)
-      expect(await lives.afterPowerCut(), `seed ${seed}`).toEqual(ALL_BATCHES)
+      expect(await lives.survivors(), `seed ${seed}`).toEqual(ALL_BATCHES)
     }
   })
 })
 
-test.each(['log', 'snapshot'])(
-  'a roll that failed at the new .%s file does not come back and end the old segment',
-  async (suffix) => {
-    for (let seed = 1; seed <= SEEDS; seed++) {
-      const lives = new Lives(seed, { preallocate: true })
-      const log = await lives.open()
-      await lives.commit(log, COMMITS)
-      await lives.rest()
-      lives.machine.volume.inject({
-        operations: ['truncate', 'writeFile'],
-        path: new RegExp(`${COMMITS}\\.${suffix}$`),
-        effect: { kind: 'fail', code: 'NO_SPACE' },
-      })
-      expect(() => log.roll()).toThrow(/full|space/i)
+test('excess bytes in a sealed segment are cut, and the later segments stay', async () => {
+  const lives = new Lives(1)
+  const first = await lives.open()
+  await lives.commit(first, COMMITS)
+  const { sizeBytes } = first
+  await lives.commit(rolled(first), 3)
+  await lives.overwrite(`${FIRST_SEGMENT}.log`, batch().buffer.subarray(0, 70), sizeBytes)
 
-      await lives.commit(log, 3)
-      expect(await lives.afterPowerCut(), `seed ${seed}`).toEqual(ALL_BATCHES)
-    }
-  },
-)
+  const log = await lives.reopenAfter('kill')
+  expect(log.recovery).toMatchObject({ cut: null, rebuilt: [expect.stringContaining('70 bytes')] })
+  await lives.rest()
+  expect(await lives.survivors()).toEqual(ALL_BATCHES)
+})

@@ -24,15 +24,16 @@ export class Snapshots {
   #files: readonly SnapshotFile[]
   #syncing: SharedTask | null = null
 
-  /** @param offsets of the existing snapshots, ascending */
-  constructor(writer: DirWriter, dirPath: string, offsets: readonly number[]) {
+  /**
+   * @param offsets of the existing snapshots, ascending
+   * @param recoveryPoint the previous process may not have synced the snapshots from here on
+   */
+  constructor(writer: DirWriter, dirPath: string, offsets: readonly number[], recoveryPoint = 0) {
     this.#writer = writer
     this.#dirPath = dirPath
-    // The previous process may have ended before it synced the newest one.
-    const newest = offsets.at(-1)
     this.#files = offsets.map((offset) => ({
       offset,
-      isSynced: offset !== newest,
+      isSynced: offset < recoveryPoint,
       queuedBytes: null,
     }))
   }

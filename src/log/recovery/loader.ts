@@ -83,6 +83,7 @@ function initialState(request: LoadRequest, files: PartitionFiles): LogState {
   const { env, path, name, config, listed } = request
   const checkpointStart = env.checkpoints.offsetOf(name, 'logStart')
   const logStart = Math.max(checkpointStart ?? 0, files.baseOffsets[0] ?? 0)
+  const recoveryPoint = env.checkpoints.offsetOf(name, 'recoveryPoint') ?? 0
   const epochs = new LeaderEpochs()
   const log: LogState = {
     env,
@@ -103,7 +104,7 @@ function initialState(request: LoadRequest, files: PartitionFiles): LogState {
     truncations: 0,
     writtenEnd: new WrittenEnd(env.writer.queue),
     producers: new Producers(),
-    snapshots: new Snapshots(env.writer, path, files.snapshots),
+    snapshots: new Snapshots(env.writer, path, files.snapshots, recoveryPoint),
     epochs,
     epochFile: new EpochFile(env.disk, path, epochs),
     directory: new DirectorySync(env, path, request.isNewDirectory),
@@ -256,5 +257,4 @@ async function joinLogDir(log: LogState): Promise<void> {
   // Settle the log at once. Otherwise a process that crashes again and again would have more to
   // verify at each start.
   settleSoon(log)
-  backlog.needsSealing = true
 }

@@ -243,7 +243,10 @@ class Recovery {
     if (scan.position < end && scan.problem === null) {
       scan = yield* this.#verify(segment, scan.position, end, scan.offsetEnd)
     }
-    if (segment.sizeBytes < end) this.#noteTornTail(segment, end, scan)
+    if (segment.sizeBytes >= end) return scan.offsetEnd
+    const isComplete = segmentAfter(this.#log, segment)?.baseOffset === scan.offsetEnd
+    if (isComplete) this.#cutExcess(segment, end)
+    else this.#noteTornTail(segment, end, scan)
     return scan.offsetEnd
   }
 
@@ -366,6 +369,15 @@ class Recovery {
     }
     this.#epochMin = leaderEpoch
     return null
+  }
+
+  /** The segment has all its records, so the bytes after them are no reason to end the log. */
+  #cutExcess(segment: Segment, end: number): void {
+    const { baseOffset, sizeBytes } = segment
+    this.#notes.push(
+      `removed ${end - sizeBytes} bytes after the last batch of segment ${baseOffset}`,
+    )
+    segment.cut()
   }
 
   #noteTornTail(segment: Segment, end: number, scan: ScanEnd): void {

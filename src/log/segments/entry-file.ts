@@ -28,7 +28,7 @@ export class EntryFile {
   #unsynced = false
   #isOnDisk = false
   #isNew = false
-  /** Zeros follow the last entry. */
+  /** Zeros, or the rest of a failed write, follow the last entry. */
   #hasTail = false
 
   constructor(writer: DirWriter, path: string, entryBytes: number) {
@@ -117,7 +117,12 @@ export class EntryFile {
     if (this.#pending === null || this.#pendingCount === 0) return
     const bytes = this.#pending.subarray(0, this.#pendingCount * this.#entryBytes)
     this.#createIfMissing()
-    this.#file.append(bytes, this.#stored * this.#entryBytes)
+    try {
+      this.#file.append(bytes, this.#stored * this.#entryBytes)
+    } catch (error) {
+      this.#hasTail = true
+      throw error
+    }
     this.#stored += this.#pendingCount
     this.#pending = null
     this.#pendingCount = 0
@@ -155,7 +160,7 @@ export class EntryFile {
     }
   }
 
-  /** Keeps the first `count` entries, and no zeros behind them. */
+  /** Keeps the first `count` entries, and nothing after them. */
   cut(count: number): void {
     this.#pendingCount = Math.min(this.#pendingCount, Math.max(0, count - this.#stored))
     this.#noteCut()

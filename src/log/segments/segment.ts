@@ -170,8 +170,8 @@ export class Segment {
 
   /**
    * Like {@link syncAppends}, and also makes the file's length durable. The file may once have been
-   * longer, by preallocation or a failed write. If a power cut brought those bytes back, recovery
-   * would take them for a torn tail and drop all later segments.
+   * longer, by preallocation or a failed write. If a power cut brought those bytes back, readers
+   * would take them for damage, and Apache Kafka's recovery would drop all later segments.
    */
   syncSealed(): Promise<void> {
     return this.onDisk && !this.durability.isEndSynced ? this.sync() : this.syncAppends()

@@ -67,9 +67,9 @@ function commitStart(log: LogState): Promise<boolean> {
       await health.synced(log.directory.sync())
     }
     let isCommitted = await unlessDiskFull(checkpointStart(log, logStart))
-    // On a full disk, delete segments until the checkpoint fits. Sync each deletion before the
-    // next, so that a power cut leaves no gap between segments.
-    while (!isCommitted && expired.length > 0) {
+    // The checkpoint may not fit on a full disk, and never lists the metadata log. Without it, sync
+    // each deletion before the next, so that a power cut leaves no gap between segments.
+    while (!(isCommitted && log.listed) && expired.length > 0) {
       expired.shift()?.discard()
       log.segments = log.segments.slice(1)
       await health.synced(writer.syncDirectory(log.path))

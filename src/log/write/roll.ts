@@ -24,7 +24,6 @@ export function rollTo(log: LogState, baseOffset: number): Segment {
   }
   log.segments = [...log.segments, segment]
   backlog.unsnapshottedBytes = 0
-  backlog.needsSealing = true
   // The cleaner compacts only settled segments, so settle a compacted log soon.
   if (log.config.cleanupCompact) settleSoon(log)
   else if (backlog.unsettledBytes > 0) log.env.wantsSettling(log)
@@ -39,8 +38,9 @@ export function newSegment(log: LogState, baseOffset: number): Segment {
 }
 
 export function createSegment(log: LogState, segment: Segment): void {
-  // Even a creation that fails may have made a file, whose removal the next flush must sync.
+  // Even a creation that fails may have made a file, whose removal a flush or a stop must sync.
   log.directory.changed()
+  log.backlog.needsSealing = true
   segment.create(log.config, log.env.entropy.random())
 }
 

@@ -40,8 +40,7 @@ export async function truncateEnd(log: LogState, offset: number): Promise<void> 
     const end = await runLater(findEnd(log, offset))
     await changeEnd(log, end, () => {
       // Decide this only now, because retention may have moved the log start meanwhile.
-      const keepsRecords = end >= log.logStart && activeSegment(log).onDisk
-      if (keepsRecords) cutAt(log, offset)
+      if (end >= log.logStart) cutAt(log, offset)
       else emptyAt(log, Math.min(offset, log.logStart))
     })
   })
@@ -199,6 +198,7 @@ function cutAt(log: LogState, offset: number): void {
 
 /** Returns the offset where the segment ends afterwards. */
 function* cutSegment(log: LogState, segment: Segment, offset: number): Steps<number> {
+  if (!segment.onDisk) return segment.baseOffset
   const found = yield* locateCut(log, segment, offset, true)
   const end = found?.position ?? segment.sizeBytes
   yield* segment.rewind(offset, true)

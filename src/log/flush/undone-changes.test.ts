@@ -1,0 +1,155 @@
+/**
+ * Removals, truncations and rewritten indexes are as volatile as appends. A power cut that undoes
+ * one of them must not take or change flushed records.
+ */
+import { describe, expect, test } from 'vitest'
+import type { PartitionLog } from '../partition-log.ts'
+import { BY_COORDINATOR, EPOCH, marker, numbered, readAll } from '../test-support.ts'
+import { FIRST_SEGMENT, Lives } from './test-support.ts'
+import type { LivesOptions } from './test-support.ts'
+
+const SEEDS = 60
+const COMMITS = 12
+const NO_SPACE = { kind: 'fail', code: 'NO_SPACE' } as const
+
+async function expectOfEachSeed(
+  options: LivesOptions,
+  expected: unknown,
+  run: (lives: Lives, log: PartitionLog) => Promise<unknown>,
+): Promise<void> {
+  for (let seed = 1; seed <= SEEDS; seed++) {
+    const lives = new Lives(seed, options)
+    expect(await run(lives, await lives.open()), `seed ${seed}`).toEqual(expected)
+  }
+}
+
+function transact(log: PartitionLog, producerId: number, commits: boolean): void {
+  log.append(numbered(producerId, 0, { transactional: true }), EPOCH)
+  log.append(marker(producerId, commits), BY_COORDINATOR)
+}
+
+/** The producers whose transactions a `read_committed` consumer is told to skip. */
+async function abortedIn({ world }: Lives, log: PartitionLog): Promise<unknown> {
+  const options = { maxBytes: 9999, offsetEndMax: log.logEnd, minOneBatch: true }
+  const read = log.read(0, { ...options, abortedTransactions: true })
+  const result = await world.settle(Promise.resolve(read))
+  return result.kind === 'batches' ? result.abortedTransactions?.map((it) => it.producerId) : result
+}
+
+describe.each([
+  { suffix: 'log', isIdle: false },
+  { suffix: 'snapshot', isIdle: false },
+  { suffix: 'log', isIdle: true },
+])('a roll that fails at the new .$suffix file (idle process: $isIdle)', ({ suffix, isIdle }) => {
+  test('leaves no file that could come back and end the old segment', () =>
+    expectOfEachSeed({ preallocate: true }, { batches: 15, damage: [] }, async (lives, first) => {
+      await lives.commit(first, COMMITS)
+      await lives.rest()
+      const log = isIdle ? await lives.reopenAfter('stop') : first
+      const path = new RegExp(`${COMMITS}\\.${suffix}$`)
+      lives.machine.volume.inject({ operations: ['truncate', 'writeFile'], path, effect: NO_SPACE })
+      expect(() => log.roll()).toThrow(/full|space/i)
+
+      await lives.commit(isIdle ? await lives.reopenAfter('stop') : log, 3)
+      return lives.survivors()
+    }))
+})
+
+test('deleted segments of the metadata log do not come back with a gap after them', () =>
+  expectOfEachSeed({ isUnlisted: true, fileDeleteDelayMs: 60_000 }, 5, async (lives, log) => {
+    for (let i = 0; i < 3; i++) {
+      await lives.commit(log, 1)
+      log.roll()
+    }
+    await lives.commit(log, 1)
+    log.highWatermark = log.logEnd
+    await lives.world.settle(log.deleteRecordsBefore(3))
+    await lives.commit(log, 1)
+    return (await lives.reopenAfter('powerCut')).logEnd
+  }))
+
+test('the snapshots that a killed process wrote are synced before their records go', () =>
+  expectOfEachSeed({}, 'duplicate', async (lives, first) => {
+    for (const producerId of [7, 8]) {
+      first.append(numbered(producerId, 0), EPOCH)
+      first.roll()
+    }
+    await lives.world.settle(first.flush())
+    const log = await lives.reopenAfter('kill')
+    log.highWatermark = log.logEnd
+    await lives.world.settle(log.deleteRecordsBefore(1))
+    return (await lives.reopenAfter('powerCut')).append(numbered(7, 0), EPOCH).kind
+  }))
+
+describe('the transaction index', () => {
+  test('loses a half-written entry with the truncation of its marker', () =>
+    expectOfEachSeed({}, [], async (lives, log) => {
+      await lives.commit(log, 2)
+      transact(log, 7, false)
+      transact(log, 8, false)
+      const effect = { ...NO_SPACE, afterBytes: 40 }
+      lives.machine.volume.inject({ operations: ['write'], path: /\.txnindex$/, effect })
+      expect(() => log.roll()).toThrow(/full|space/i)
+
+      await lives.world.settle(log.truncateTo(2))
+      transact(log, 7, true)
+      await lives.rest()
+      return abortedIn(lives, await lives.reopenAfter('kill'))
+    }))
+
+  test('stays as the scrub has corrected it', () =>
+    expectOfEachSeed({}, [7], async (lives, first) => {
+      transact(first, 7, false)
+      first.roll()
+      await lives.commit(first, 1)
+      await lives.rest()
+      // The last byte of the entry's producer id.
+      await lives.overwrite(`${FIRST_SEGMENT}.txnindex`, Buffer.of(9), 9)
+      const log = await lives.reopenAfter('stop')
+      expect(await lives.world.settle(log.scrub(async () => {}))).toHaveLength(1)
+      await lives.rest()
+      return abortedIn(lives, await lives.reopenAfter('powerCut'))
+    }))
+})
+
+describe('after recovery has found the last flushed batch damaged', () => {
+  /** Returns the reopened log, and the batch as it was. */
+  async function damageEnd(lives: Lives, first: PartitionLog): Promise<[PartitionLog, Buffer]> {
+    await lives.commit(first, COMMITS)
+    await lives.rest()
+    const last = Buffer.from((await lives.world.settle(readAll(first))).at(-1) as Buffer)
+    const zeros = Buffer.alloc(last.length)
+    await lives.overwrite(`${FIRST_SEGMENT}.log`, zeros, first.sizeBytes - last.length)
+    const log = await lives.reopenAfter('kill')
+    expect([log.logEnd, log.damage.length]).toEqual([COMMITS, 1])
+    return [log, last]
+  }
+
+  test.each([0, 10, 11, 12])('a truncation to %i keeps the records below', async (offset) => {
+    const lives = new Lives(1)
+    const [log] = await damageEnd(lives, await lives.open())
+    await lives.world.settle(log.truncateTo(offset))
+    await lives.commit(log, 1)
+    const { logStart, logEnd } = await lives.reopenAfter('powerCut')
+    expect([logStart, logEnd]).toEqual([0, offset + 1])
+  })
+
+  test('a power cut during the repair takes no later segment', () =>
+    expectOfEachSeed(
+      { preallocate: true, hasJournal: false },
+      COMMITS + 3,
+      async (lives, first) => {
+        const { machine, world } = lives
+        const [log, last] = await damageEnd(lives, first)
+        await world.run({ forMs: 1000 })
+        await lives.commit(log, 3)
+        const effect = { kind: 'powerCut', when: 'before' } as const
+        machine.volume.inject({ operations: ['sync'], path: /0{20}\.log$/, effect })
+        for (const damage of log.damage) log.repair(damage, async () => last).catch(() => {})
+        await world.run({ forMs: 500 })
+        expect(machine.isOn).toBe(false)
+        machine.powerOn()
+        return (await lives.open()).logEnd
+      },
+    ))
+})
