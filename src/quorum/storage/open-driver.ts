@@ -20,6 +20,9 @@ export interface Found {
  * `DAMAGED`, LogError, DiskError.
  */
 export async function examine(deps: SnapshotDeps, log: MetadataLog): Promise<Found> {
+  // A killed process may have renamed a snapshot or its vote into place without a sync. The node
+  // is about to rely on both.
+  await deps.disk.syncDirectory(log.dir)
   const snapshots = new Snapshots(deps, log.dir)
   const snapshot = snapshots.newest(log.logStart)
   if (snapshot !== null && !goesOnFrom(log, snapshot)) {
