@@ -29,6 +29,8 @@ export class SnapshotStore {
   readonly #path: string
   /** The newest first. */
   #offsets: number[] = []
+  /** {@link dropAbove} has failed before its sync, so a power cut could bring a snapshot back. */
+  #hasUnsyncedDrop = false
 
   constructor(disk: Disk, path: string) {
     this.#disk = disk
@@ -80,8 +82,6 @@ export class SnapshotStore {
       attempt(() => this.#disk.removeFile(`${this.#file(offset)}.tmp`))
       throw asLogError(error)
     }
-    const others = this.#offsets.filter((other) => other !== offset)
-    this.#offsets = [offset, ...others].sort((a, b) => b - a)
     attempt(() => {
       for (const old of this.#offsets.splice(KEPT)) this.#disk.removeFile(this.#file(old))
     })
@@ -90,13 +90,15 @@ export class SnapshotStore {
   /** Durably removes the snapshots above `offset`, after a truncation. Rejects with LogError. */
   async dropAbove(offset: number): Promise<void> {
     const obsolete = this.#offsets.filter((each) => each > offset)
-    if (obsolete.length === 0) return
+    if (obsolete.length === 0 && !this.#hasUnsyncedDrop) return
+    this.#hasUnsyncedDrop = true
     try {
       for (const each of obsolete) {
         this.#disk.removeFile(this.#file(each))
         this.#offsets = this.#offsets.filter((other) => other !== each)
       }
       await this.#disk.syncDirectory(this.#path)
+      this.#hasUnsyncedDrop = false
     } catch (error) {
       throw asLogError(error)
     }
@@ -125,6 +127,9 @@ export class SnapshotStore {
       file.close()
     }
     this.#disk.rename(`${path}.tmp`, path)
+    // List it before the sync, which may fail: a truncation must still find it.
+    const others = this.#offsets.filter((other) => other !== offset)
+    this.#offsets = [offset, ...others].sort((a, b) => b - a)
     await this.#disk.syncDirectory(this.#path)
   }
 
