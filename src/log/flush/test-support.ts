@@ -61,7 +61,7 @@ export class Lives {
 
   async reopenAfter(end: 'kill' | 'stop' | 'powerCut'): Promise<PartitionLog> {
     if (end === 'powerCut') {
-      this.machine.powerCut()
+      if (this.machine.isOn) this.machine.powerCut()
       this.machine.powerOn()
     } else {
       await this.#end?.[end]()

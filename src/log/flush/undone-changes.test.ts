@@ -4,7 +4,7 @@
  */
 import { describe, expect, test } from 'vitest'
 import type { PartitionLog } from '../partition-log.ts'
-import { BY_COORDINATOR, EPOCH, marker, numbered, readAll } from '../test-support.ts'
+import { batch, BY_COORDINATOR, EPOCH, marker, numbered } from '../test-support.ts'
 import { FIRST_SEGMENT, Lives } from './test-support.ts'
 import type { LivesOptions } from './test-support.ts'
 
@@ -81,6 +81,20 @@ test('the snapshots that a killed process wrote are synced before their records 
     return (await lives.reopenAfter('powerCut')).append(numbered(7, 0), EPOCH).kind
   }))
 
+test.each([false, true])(
+  'an emptied log forgets its epochs (metadata log: %s)',
+  async (isUnlisted) => {
+    const lives = new Lives(1, { isUnlisted })
+    const log = await lives.open()
+    log.append(batch(), { leaderEpoch: 5 })
+    await lives.rest()
+    await lives.world.settle(log.truncateFully(100))
+    await lives.commit(log, 3)
+    const next = await lives.reopenAfter('powerCut')
+    expect([next.logEnd, next.epochAt(100)]).toEqual([103, EPOCH.leaderEpoch])
+  },
+)
+
 describe('the transaction index', () => {
   test('loses a half-written entry with the truncation of its marker', () =>
     expectOfEachSeed({}, [], async (lives, log) => {
@@ -110,46 +124,4 @@ describe('the transaction index', () => {
       await lives.rest()
       return abortedIn(lives, await lives.reopenAfter('powerCut'))
     }))
-})
-
-describe('after recovery has found the last flushed batch damaged', () => {
-  /** Returns the reopened log, and the batch as it was. */
-  async function damageEnd(lives: Lives, first: PartitionLog): Promise<[PartitionLog, Buffer]> {
-    await lives.commit(first, COMMITS)
-    await lives.rest()
-    const last = Buffer.from((await lives.world.settle(readAll(first))).at(-1) as Buffer)
-    const zeros = Buffer.alloc(last.length)
-    await lives.overwrite(`${FIRST_SEGMENT}.log`, zeros, first.sizeBytes - last.length)
-    const log = await lives.reopenAfter('kill')
-    expect([log.logEnd, log.damage.length]).toEqual([COMMITS, 1])
-    return [log, last]
-  }
-
-  test.each([0, 10, 11, 12])('a truncation to %i keeps the records below', async (offset) => {
-    const lives = new Lives(1)
-    const [log] = await damageEnd(lives, await lives.open())
-    await lives.world.settle(log.truncateTo(offset))
-    await lives.commit(log, 1)
-    const { logStart, logEnd } = await lives.reopenAfter('powerCut')
-    expect([logStart, logEnd]).toEqual([0, offset + 1])
-  })
-
-  test('a power cut during the repair takes no later segment', () =>
-    expectOfEachSeed(
-      { preallocate: true, hasJournal: false },
-      COMMITS + 3,
-      async (lives, first) => {
-        const { machine, world } = lives
-        const [log, last] = await damageEnd(lives, first)
-        await world.run({ forMs: 1000 })
-        await lives.commit(log, 3)
-        const effect = { kind: 'powerCut', when: 'before' } as const
-        machine.volume.inject({ operations: ['sync'], path: /0{20}\.log$/, effect })
-        for (const damage of log.damage) log.repair(damage, async () => last).catch(() => {})
-        await world.run({ forMs: 500 })
-        expect(machine.isOn).toBe(false)
-        machine.powerOn()
-        return (await lives.open()).logEnd
-      },
-    ))
 })

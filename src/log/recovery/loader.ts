@@ -21,7 +21,7 @@ import { reportRecovery } from './recovery-report.ts'
 import { recover } from './recovery.ts'
 import type { Recovered } from './recovery.ts'
 import type { RecoveryOutcome } from '../results.ts'
-import { deleteSegments, newSegment, segmentsBelow } from '../write/roll.ts'
+import { deleteSegments, newSegment, rollTo, segmentsBelow } from '../write/roll.ts'
 import { Segment } from '../segments/segment.ts'
 import { Snapshots } from '../producers/snapshots.ts'
 import { runLater, runPaced } from '../disk/steps.ts'
@@ -41,6 +41,7 @@ const NOTHING_RECOVERED: Recovered = {
   outcome: { verifiedBytes: 0, cut: null, rebuilt: [] },
   damaged: new Set(),
   torn: null,
+  endsInDamage: false,
 }
 
 export interface LoadRequest extends Pick<LogState, 'path' | 'name' | 'listed'> {
@@ -62,9 +63,11 @@ export async function loadLog(request: LoadRequest): Promise<LoadedLog> {
   const { env, path } = request
   const log = initialState(request, await readPartitionDir(env, path))
   try {
-    const { outcome, damaged } = await recoverRecords(log, request)
+    const { outcome, damaged, endsInDamage } = await recoverRecords(log, request)
     await deriveState(log, request, outcome)
     log.phase = 'open'
+    // A repair may change a segment's size, so no append may follow the damage in the same file.
+    if (endsInDamage && activeSegment(log).baseOffset < log.logEnd) rollTo(log, log.logEnd)
     // Examine damaged segments before the first append, because a producer may retry a batch that
     // lies in a damaged range.
     for (const segment of damaged) if (!segment.retired) await runLater(examine(log, segment))

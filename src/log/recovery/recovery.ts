@@ -1,10 +1,9 @@
 /**
  * Finds where a log ends, and rebuilds its indexes, leader epochs and producer state.
  *
- * loader.ts calls {@link recover} with a log that has its segments, its epoch file and a producer
- * snapshot loaded, and with the {@link Findings} from the checkpoints. Afterwards loader.ts
- * truncates the file of the torn segment, deletes the segments below the log start, syncs the cut,
- * sets the recovery point and the high watermark, and examines the damaged segments.
+ * {@link recover} takes a log that has its segments, its epoch file and a producer snapshot loaded,
+ * and the {@link Findings} from the checkpoints. {@link Recovered} says what the caller must still
+ * do. Recovery syncs nothing.
  *
  * Batches at or above the recovery point may be unflushed. Recovery verifies and reindexes each,
  * and cuts the log at the first bad one, as org.apache.kafka.storage.internals.log.LogLoader does.
@@ -27,7 +26,7 @@ import { segmentAfter, mayHaveGapsIn } from '../log-state.ts'
 import type { LogState } from '../log-state.ts'
 import { loadSnapshot, positionIn } from '../producers/producer-replay.ts'
 import type { CutTail, RecoveryOutcome } from '../results.ts'
-import { deleteSegments, newSegment } from '../write/roll.ts'
+import { deleteSegments } from '../write/roll.ts'
 import { RewritingWindow } from './rewriting-window.ts'
 import { scanBatches, VERIFY_CHUNK_BYTES } from '../segments/scan.ts'
 import type { ScanEnd } from '../segments/scan.ts'
@@ -77,6 +76,8 @@ export interface Recovered {
   readonly damaged: ReadonlySet<Segment>
   /** The segment whose file continues after its last sound batch. The caller truncates it. */
   readonly torn: Segment | null
+  /** The last segment has lost flushed records at its end. The caller rolls the log. */
+  readonly endsInDamage: boolean
 }
 
 /**
@@ -86,21 +87,19 @@ export interface Recovered {
 export function* recover(log: LogState, findings: Findings): Steps<Recovered> {
   const recovery = new Recovery(log, findings)
   const outcome = yield* recovery.run()
-  return { outcome, damaged: recovery.damaged, torn: recovery.torn }
+  const { damaged, torn, endsInDamage } = recovery
+  return { outcome, damaged, torn, endsInDamage }
 }
 
 class Recovery {
   readonly damaged = new Set<Segment>()
   torn: Segment | null = null
+  endsInDamage = false
   readonly #log: LogState
   readonly #findings: Findings
   readonly #notes: string[] = []
   #verifiedBytes = 0
   #cut: CutTail | null = null
-  /**
-   * If the last segment has lost flushed records, a new segment starts at this offset, after them.
-   */
-  #newSegmentAt: number | null = null
   /** The lowest leader epoch that the next unflushed batch may have. */
   #epochMin = -1
   /**
@@ -134,13 +133,11 @@ class Recovery {
         first = 0
         offsetEnd = segment.baseOffset
       }
-      this.#newSegmentAt = null
+      this.endsInDamage = false
       offsetEnd = yield* this.#recoverSegment(segment)
     }
     const { hasEpochs } = this.#findings
     if (this.#doubtfulEpoch !== null && !hasEpochs) this.#assignEpoch(this.#doubtfulEpoch)
-    if (this.#newSegmentAt !== null)
-      log.segments = [...log.segments, newSegment(log, this.#newSegmentAt)]
     log.logEnd = Math.max(offsetEnd, log.segments.at(-1)?.baseOffset ?? 0)
     for (const segment of log.segments.slice(first, -1)) segment.indexes.addTimeEntry()
     return { verifiedBytes: this.#verifiedBytes, cut: this.#cut, rebuilt: this.#notes }
@@ -297,14 +294,19 @@ class Recovery {
     })
     this.#reportDamage(segment, found.damage)
     const { position, offsetEnd } = found
+    // A last segment that ends early, after a whole batch, is an older copy. A sealed one has lost
+    // records, unless compaction or retention has removed them.
+    const isSealed = segmentAfter(this.#log, segment) !== null
+    const isShort = offsetEnd < recoveryPoint && this.#log.logStart < recoveryPoint
+    const isLost = found.isLost || (isSealed && isShort && !range.mayHaveGaps)
     // Without a checkpoint there is no evidence that records are missing.
-    if (!found.isLost || recoveryPoint === Infinity) return { position, offsetEnd, problem: null }
+    if (!isLost || recoveryPoint === Infinity) return { position, offsetEnd, problem: null }
     // Flushed records are missing at the end. Report them as damage, and continue the log after
     // them, so that no new record gets their offsets.
     segment.sizeBytes = end
     this.damaged.add(segment)
     this.#log.producers.markMissing({ offset: offsetEnd, offsetEnd: recoveryPoint })
-    this.#newSegmentAt = recoveryPoint
+    this.endsInDamage = true
     return { position: end, offsetEnd: recoveryPoint, problem: null }
   }
 

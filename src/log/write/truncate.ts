@@ -47,7 +47,10 @@ export async function truncateEnd(log: LogState, offset: number): Promise<void> 
 }
 
 /** Removes everything. The log starts again at `offset`, which may lie beyond its old end. */
-export function restartAt(log: LogState, offset: number): Promise<void> {
+export async function restartAt(log: LogState, offset: number): Promise<void> {
+  // No checkpoint says where the metadata log starts, so a later segment that survives a power cut
+  // alone would pass for its start. Remove those durably while the first one still exists.
+  if (!log.listed) await truncateEnd(log, log.logStart)
   // Lower the recovery point to 0. A crash may leave any part of the old log on disk, and recovery
   // must then verify all of it.
   return exclusively(log, () => changeEnd(log, 0, () => emptyAt(log, offset)))
@@ -170,6 +173,7 @@ function emptyAt(log: LogState, offset: number): void {
   log.segments = [newSegment(log, offset)]
   log.logStart = offset
   log.producers.clear()
+  log.epochs.truncateFromEnd(0)
   setEnd(log, offset)
   log.snapshots.remove(() => true)
   createSegment(log, activeSegment(log))
