@@ -6,7 +6,7 @@ export const snapshotOfAnotherHistory: Exhibit = {
     'A crash while the end of the log is truncated leaves snapshots of what is gone: the log grows past them, and they are believed',
   source: 'found here; Raft on snapshots, etcd #18055',
   profile: 'embedded',
-  seeds: 100,
+  seeds: 300,
   patches: [
     {
       file: 'src/log/embedded/open-log.ts',
