@@ -3,26 +3,36 @@ import { join } from 'node:path'
 import { expect, test } from 'vitest'
 
 const MODULE = join(import.meta.dirname, 'young-generation.ts')
+const MIB = 1024 * 1024
 
 /**
  * Allocates many short-lived objects, which normally grows the young generation by tens of
- * megabytes.
+ * megabytes. A heap snapshot makes V8 shrink it, as an idle moment does.
  */
 const PROGRAM = `
-  import { getHeapSpaceStatistics } from 'node:v8'
+  import { setImmediate as nextTurn } from 'node:timers/promises'
+  import { getHeapSnapshot, getHeapSpaceStatistics } from 'node:v8'
   import { keepYoungGenerationSmall } from ${JSON.stringify(MODULE)}
-  keepYoungGenerationSmall()
-  let kept = []
-  for (let i = 0; i < 500_000; i++) {
-    kept.push({ i, list: [i] })
-    if (kept.length > 20_000) kept = []
+  const size = () => getHeapSpaceStatistics().find((it) => it.space_name === 'new_space').space_size
+  async function load() {
+    let kept = []
+    for (let i = 0; i < 1_000_000; i++) {
+      kept.push({ i, list: [i] })
+      if (kept.length > 20_000) kept = []
+      if (i % 1000 === 0) await nextTurn()
+    }
+    return size()
   }
-  console.log(getHeapSpaceStatistics().find((space) => space.space_name === 'new_space').space_size)
+  keepYoungGenerationSmall()
+  const first = await load()
+  getHeapSnapshot().destroy()
+  const idle = size()
+  console.log(JSON.stringify({ first, idle, second: await load() }))
 `
 
-test('the young generation stays as small as it is at the start', () => {
+test('under load the young generation has 8 MiB, also after V8 has shrunk it', () => {
   const args = ['--input-type=module', '--eval', PROGRAM]
-  const sizeBytes = Number(execFileSync(process.execPath, args, { encoding: 'utf8' }))
-  expect(sizeBytes).toBeGreaterThan(0)
-  expect(sizeBytes).toBeLessThanOrEqual(8 * 1024 * 1024)
+  const { first, idle, second } = JSON.parse(execFileSync(process.execPath, args).toString())
+  expect([first, second]).toEqual([8 * MIB, 8 * MIB])
+  expect(idle).toBeLessThan(4 * MIB)
 })

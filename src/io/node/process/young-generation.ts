@@ -1,17 +1,32 @@
 /**
  * Keeps V8's young generation small. Under load V8 doubles it, up to a hundred megabytes on a large
- * machine, and shrinks it only when idle. A node gains nothing from that: a request's objects die
- * within milliseconds, and record bytes are outside the heap.
+ * machine. A node gains nothing from that: a request's objects die within milliseconds, and record
+ * bytes are outside the heap.
+ *
+ * V8's option for the maximum has no effect once a program runs, but its growth factor has.
  */
-import { setFlagsFromString } from 'node:v8'
+import { PerformanceObserver } from 'node:perf_hooks'
+import { getHeapSpaceStatistics, setFlagsFromString } from 'node:v8'
+
+/** Of both semi-spaces. With a quarter of this, small commits cost a sixth more CPU. */
+const SIZE_BYTES = 8 * 1024 * 1024
 
 /**
- * Stops the growth at the current size, normally two semi-spaces of one megabyte. Call it early,
- * because V8 keeps what it has taken. V8's option for the size has no effect once a program runs.
+ * Lets the young generation grow to its size and no further. It may grow again after V8 has shrunk
+ * it in an idle moment. Within one long turn of the event loop it can overshoot.
  */
 export function keepYoungGenerationSmall(): void {
-  setFlagsFromString('--semi-space-growth-factor=1')
-  // Worker threads cannot grow theirs either. The console's thread parses megabytes at a time, so
+  let mayGrow = true
+  new PerformanceObserver(() => {
+    const isSmall = youngGenerationBytes() < SIZE_BYTES
+    if (isSmall !== mayGrow) setFlagsFromString(`--semi-space-growth-factor=${isSmall ? 2 : 1}`)
+    mayGrow = isSmall
+  }).observe({ entryTypes: ['gc'] })
+  // The factor also holds for worker threads. The console's thread parses megabytes at a time, so
   // threads that start later get 8 MB from the beginning.
   setFlagsFromString('--min-semi-space-size=8')
+}
+
+function youngGenerationBytes(): number {
+  return getHeapSpaceStatistics().find((space) => space.space_name === 'new_space')?.space_size ?? 0
 }
