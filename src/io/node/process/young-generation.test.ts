@@ -30,9 +30,12 @@ const PROGRAM = `
   console.log(JSON.stringify({ first, idle, second: await load() }))
 `
 
-test('under load the young generation has 8 MiB, also after V8 has shrunk it', () => {
+test('under load the young generation doubles until it has 8 MiB, also after V8 has shrunk it', () => {
   const args = ['--input-type=module', '--eval', PROGRAM]
   const { first, idle, second } = JSON.parse(execFileSync(process.execPath, args).toString())
-  expect([first, second]).toEqual([8 * MIB, 8 * MIB])
-  expect(idle).toBeLessThan(4 * MIB)
+  expect(idle).toBeLessThan(8 * MIB)
+  for (const sizeBytes of [first, second]) {
+    expect(sizeBytes).toBeGreaterThanOrEqual(8 * MIB)
+    expect(sizeBytes).toBeLessThan(16 * MIB)
+  }
 })

@@ -8,12 +8,12 @@
 import { PerformanceObserver } from 'node:perf_hooks'
 import { getHeapSpaceStatistics, setFlagsFromString } from 'node:v8'
 
-/** Of both semi-spaces. With a quarter of this, small commits cost a sixth more CPU. */
+/** Of both semi-spaces. With a quarter of this, small commits are about a sixth slower. */
 const SIZE_BYTES = 8 * 1024 * 1024
 
 /**
- * Lets the young generation grow to its size and no further. It may grow again after V8 has shrunk
- * it in an idle moment. Within one long turn of the event loop it can overshoot.
+ * Lets the young generation double until it has reached its size. It may grow again after V8 has
+ * shrunk it in an idle moment. Within one long turn of the event loop it can double more often.
  */
 export function keepYoungGenerationSmall(): void {
   let mayGrow = true
