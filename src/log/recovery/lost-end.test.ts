@@ -41,6 +41,15 @@ describe('after recovery has found the last flushed batch damaged', () => {
     return [log, last]
   }
 
+  test('new records go to another segment, so that the repair cannot overwrite them', async () => {
+    const lives = new Lives(1, { preallocate: true, hasJournal: false })
+    const [log, last] = await damageEnd(lives)
+    expect(log.segmentCount).toBe(2)
+    await lives.commit(log, 3)
+    for (const damage of log.damage) await lives.world.settle(log.repair(damage, async () => last))
+    expect(await lives.survivors()).toEqual({ batches: BATCHES + 3, damage: [] })
+  })
+
   test.each([0, 10, 11, 12])('a truncation to %i keeps the records below', async (offset) => {
     const lives = new Lives(1)
     const [log] = await damageEnd(lives)
