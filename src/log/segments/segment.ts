@@ -129,7 +129,7 @@ export class Segment {
     return this.#writer.files.disk.stat(this.log.path)?.modifiedMs ?? this.#createdMs
   }
 
-  /** Leaves the files as Kafka does when it stops appending. {@link syncSealed} must follow. */
+  /** Leaves the files as Kafka does when it stops appending to a segment. Syncs nothing. */
   seal(): void {
     if (!this.onDisk) return
     this.indexes.seal()
