@@ -195,11 +195,13 @@ export class LogManager {
     for (const dir of this.#dirs) await dir.quiesce()
     const unclean = new Set<LogDir>()
     const closing = new Semaphore(CLOSING_AT_ONCE)
-    const closeLog = async (stored: StoredLog): Promise<void> => {
-      await closing.run(() => stored.close()).catch(() => unclean.add(stored.home))
-      if (!stored.isRecovered) unclean.add(stored.home)
+    const logs = [...this.list(), ...this.#unlisted.values()]
+    await Promise.all(
+      logs.map((stored) => closing.run(() => stored.close()).catch(() => unclean.add(stored.home))),
+    )
+    for (const stored of [...logs, ...this.#catalog.strays()]) {
+      if (!stored.allowsCleanStop) unclean.add(stored.home)
     }
-    await Promise.all([...this.list(), ...this.#unlisted.values()].map(closeLog))
     for (const dir of this.#dirs) await dir.close(!unclean.has(dir), options.brokerEpoch ?? -1)
   }
 

@@ -57,6 +57,10 @@ export class Catalog {
     return this.#logs.values()
   }
 
+  strays(): Iterable<StoredLog> {
+    return this.#strays.values()
+  }
+
   /** Lists the partitions of a log dir at the start, and finishes interrupted deletions. */
   async addDir(dir: LogDir): Promise<void> {
     const names = new Set<string>()

@@ -1,6 +1,6 @@
 import { randomUuid } from '../../base/index.ts'
 import type { Uuid } from '../../base/index.ts'
-import { nextTurn } from '../../io/index.ts'
+import { DiskError, nextTurn } from '../../io/index.ts'
 import type { LogConfig } from '../config.ts'
 import { LogError } from '../errors.ts'
 import { loadLog } from '../recovery/loader.ts'
@@ -72,9 +72,27 @@ export class StoredLog {
     return this.opened?.config ?? this.#options.configOf(this.topic)
   }
 
-  /** False while a crash may have left something to recover. */
+  /** False while a crash may have left something that this process has to recover. */
   get isRecovered(): boolean {
     return this.opened !== null || this.#isClean || this.home.hasStray(this.name)
+  }
+
+  /**
+   * False if a clean-shutdown marker would hide what a crash did to this log. Nobody recovers a
+   * stray, but a later process may take it back. That process can recover it despite the marker
+   * only if the stray has a topic id and a recovery point.
+   */
+  get allowsCleanStop(): boolean {
+    const { home, name } = this
+    if (this.opened !== null || this.#isClean) return true
+    if (home.failure !== null || !home.hasStray(name)) return false
+    try {
+      if (this.content !== 'log') return true
+      return this.topicId !== null && home.checkpoints.offsetOf(name, 'recoveryPoint') !== null
+    } catch (error) {
+      if (error instanceof DiskError) return false
+      throw error
+    }
   }
 
   /**

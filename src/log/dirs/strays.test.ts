@@ -2,7 +2,7 @@
  * Directories in a log dir that are no replicas of the node: they stay as they are, and are renamed
  * where they are in the way.
  */
-import { afterEach, beforeEach, expect, test, vi } from 'vitest'
+import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
 import { DiskError } from '../../io/index.ts'
 import type { Disk } from '../../io/index.ts'
 import type { LogManager } from '../log-manager.ts'
@@ -124,6 +124,74 @@ test('a log with the id of another topic is not even recovered, and told once', 
   expect(bytesOf('t-0').toString()).toBe('torn')
   await manager.close()
   expect(realDisk.exists(`${path}/.kafka_cleanshutdown`)).toBe(true)
+})
+
+describe('a stray that a crash has torn', () => {
+  const CONFIG = { ...SMALL, segmentBytes: 400 }
+  const MARKER = '.kafka_cleanshutdown'
+
+  /** Leaves twelve batches, of which a power cut has taken the third: the end of a segment. */
+  async function crash(recoveryPoint: number | null): Promise<void> {
+    await reopen()
+    await manager.delete('t', 0)
+    const log = await manager.openOrCreate('t', 0, topicId, CONFIG)
+    for (let i = 0; i < 12; i++) log.append(batch({ records: 3, valueBytes: 10 }), EPOCH)
+    await manager.close()
+    const bytes = bytesOf('t-0')
+    realDisk.writeFile(`${path}/t-0/${SEGMENT}`, bytes.subarray(0, (bytes.length / 3) * 2))
+    const lines = recoveryPoint === null ? '0\n0\n' : `0\n1\nt 0 ${recoveryPoint}\n`
+    realDisk.writeFile(`${path}/recovery-point-offset-checkpoint`, Buffer.from(lines))
+    realDisk.removeFile(`${path}/${MARKER}`)
+  }
+
+  const ways = {
+    'left alone': () => reopenAsStranger(),
+    refused: async () => {
+      await reopen({ topicIdOf: () => freshUuid() })
+      await expect(manager.get('t', 0)?.open()).rejects.toMatchObject({ code: 'WRONG_IDENTITY' })
+    },
+  }
+
+  test.each([
+    ['left alone', null, false],
+    ['left alone', 0, true],
+    ['left alone', 3, true],
+    ['refused', null, false],
+    ['refused', 0, true],
+  ] as const)(
+    'and that was %s, with recovery point %s, is recovered when its topic comes back after a stop',
+    async (way, recoveryPoint, isClean) => {
+      await crash(recoveryPoint)
+      await ways[way]()
+      await manager.close()
+      const hasMarker = realDisk.exists(`${path}/${MARKER}`)
+      await reopen()
+      expect((await manager.openOrCreate('t', 0, topicId, CONFIG)).logEnd).toBe(6)
+      expect(hasMarker).toBe(isClean)
+    },
+  )
+
+  test.each([null, 0])(
+    'and that has lost its id, with recovery point %s, is given to no topic after a stop',
+    async (recoveryPoint) => {
+      await crash(recoveryPoint)
+      realDisk.removeFile(`${path}/t-0/partition.metadata`)
+      await ways.refused()
+      await manager.close()
+      await reopen()
+      expect((await manager.openOrCreate('t', 0, freshUuid(), CONFIG)).logEnd).toBe(0)
+    },
+  )
+
+  test('allows a clean stop once it is moved away, as does a folder that holds no log', async () => {
+    await crash(null)
+    realDisk.makeDirectory(`${path}/test-16`)
+    realDisk.writeFile(`${path}/test-16/PG_VERSION`, Buffer.from('16'))
+    await reopenAsStranger()
+    realDisk.removeTree(`${path}/t-0`)
+    await manager.close()
+    expect(realDisk.exists(`${path}/${MARKER}`)).toBe(true)
+  })
 })
 
 /** As eCryptfs: its names are shorter than those of other file systems. */
