@@ -63,6 +63,25 @@ describe.each(Object.entries(causes))('%s', (_, { config, leaveExcess }) => {
       expect(await lives.survivors(), `seed ${seed}`).toEqual(ALL_BATCHES)
     }
   })
+
+  // A truncation syncs the active segment and the directory, but not the sealed segment.
+  test('the journal commits nothing while the excess can still come back', async () => {
+    for (let seed = 1; seed <= SEEDS; seed++) {
+      const lives = new Lives(seed, { ...config, hasJournal: true })
+      const first = await lives.open()
+      await lives.commit(first, COMMITS)
+      await lives.rest()
+      leaveExcess(lives, first)
+      rolled(first).append(batch(), EPOCH)
+      first.append(batch(), EPOCH)
+      await lives.world.settle(first.truncateTo(first.logEnd - 1))
+      await lives.commit(first, 1)
+
+      const { recovery } = await lives.reopenAfter('powerCut')
+      const excess = recovery.rebuilt.filter((note) => note.includes('after the last batch'))
+      expect(excess, `seed ${seed}`).toEqual([])
+    }
+  })
 })
 
 test('excess bytes in a sealed segment are cut, and the later segments stay', async () => {

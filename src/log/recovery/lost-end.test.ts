@@ -28,6 +28,14 @@ test.each(['kill', 'stop'] as const)(
 describe('after recovery has found the last flushed batch damaged', () => {
   /** Returns the reopened log, and the batch as it was. The first batch is of producer 7. */
   async function damageEnd(lives: Lives): Promise<[PartitionLog, Buffer]> {
+    const last = await zeroLastBatch(lives)
+    const log = await lives.reopenAfter('kill')
+    expect([log.logEnd, log.damage.length]).toEqual([BATCHES, 1])
+    log.highWatermark = BATCHES
+    return [log, last]
+  }
+
+  async function zeroLastBatch(lives: Lives): Promise<Buffer> {
     const first = await lives.open()
     first.append(numbered(7, 0), EPOCH)
     await lives.commit(first, BATCHES - 1)
@@ -35,11 +43,20 @@ describe('after recovery has found the last flushed batch damaged', () => {
     const last = Buffer.from((await lives.world.settle(readAll(first))).at(-1) as Buffer)
     const zeros = Buffer.alloc(last.length)
     await lives.overwrite(`${FIRST_SEGMENT}.log`, zeros, first.sizeBytes - last.length)
-    const log = await lives.reopenAfter('kill')
-    expect([log.logEnd, log.damage.length]).toEqual([BATCHES, 1])
-    log.highWatermark = BATCHES
-    return [log, last]
+    return last
   }
+
+  test('on a full disk, the log opens as soon as there is room for a new segment', async () => {
+    const lives = new Lives(1)
+    await zeroLastBatch(lives)
+    const effect = { kind: 'fail', code: 'NO_SPACE' } as const
+    lives.machine.volume.inject({ operations: ['writeFile'], path: /\.snapshot$/, effect })
+    await expect(lives.reopenAfter('kill')).rejects.toMatchObject({ code: 'NO_SPACE' })
+
+    await lives.commit(await lives.reopenAfter('stop'), 3)
+    const log = await lives.reopenAfter('powerCut')
+    expect([log.logEnd, log.segmentCount]).toEqual([BATCHES + 3, 2])
+  })
 
   test('new records go to another segment, so that the repair cannot overwrite them', async () => {
     const lives = new Lives(1, { preallocate: true, hasJournal: false })

@@ -427,6 +427,23 @@ test('a cut that a full disk has interrupted is durable when the next attempt sa
   expect(log.isHalfCut).toBe(false)
 })
 
+test('a new start whose segment a full disk refused is finished by the next cut', async () => {
+  const faulty = new FaultyDisk()
+  const { manager } = await openManager(directory(), { disk: faulty.disk })
+  managers.push(manager)
+  const log = await manager.openOrCreate('t', 0, freshUuid(), SMALL)
+  log.append(batch(), EPOCH)
+  faulty.fault = (action, name) =>
+    action === 'create' && name.endsWith('.log') ? 'NO_SPACE' : null
+  await expect(log.truncateFully(50)).rejects.toMatchObject({ code: 'NO_SPACE' })
+  expect([log.logEnd, log.isHalfCut]).toEqual([50, true])
+  faulty.fault = () => null
+  await log.truncateTo(50)
+  log.append(batch(), EPOCH)
+  await log.flush()
+  expect([log.logStart, log.durableEnd, log.isHalfCut]).toEqual([50, 51, false])
+})
+
 test('a follower that a start has left with too many epochs waits until the file has lost them', async () => {
   const home = directory()
   const written = await create(home)
