@@ -84,3 +84,40 @@ describe.each([
     })(),
   )
 })
+
+describe('while one batch is repaired and another is still damaged', () => {
+  const config = { cleanupCompact: false, segmentBytes: 10_000 }
+  const REPAIRED = 5
+
+  test.each([0, 1, 2, 3])('a scrub keeps the later transaction indexes (batch %i)', (offset) =>
+    withRig(config, async (rig) => {
+      const flip = (index: number): void => {
+        const position = Buffer.concat(beforeCrash().slice(0, index)).length
+        rig.machine.volume.flipBit(FILE, position + MAGIC_AT, 0)
+      }
+      const healthy = new Rig(rig.machine.world, 'healthy', config)
+      await healthy.start()
+      for (const one of [rig, healthy]) one.append(beforeCrash(), 0)
+      await rig.sleep(SETTLE_MS)
+      flip(REPAIRED)
+      await rig.start()
+      for (const one of [rig, healthy]) {
+        one.log.roll()
+        one.append(afterCrash(), 0)
+        one.log.roll()
+      }
+      await rig.sleep(SETTLE_MS)
+      const wanted = await knowledgeOf(healthy)
+      const [damage] = rig.log.damage
+      flip(offset)
+      await rig.log.repair(damage, healthy.fetch)
+
+      expect(await rig.log.scrub(async () => {})).toEqual([])
+      expect(rig.log.damage).toMatchObject([{ offset }])
+      const { aborted } = await knowledgeOf(rig)
+      expect(aborted.slice(beforeCrash().length)).toEqual(
+        wanted.aborted.slice(beforeCrash().length),
+      )
+    })(),
+  )
+})

@@ -10,11 +10,14 @@ import type { AbortedTxn } from '../segments/txn-index.ts'
 export class TxnCheck {
   readonly #producers = new Producers()
   readonly #aborted: AbortedTxn[] = []
-  readonly #isCompacted: boolean
+  /** Earlier batches or markers are unknown, because they were compacted away or are damaged. */
+  readonly #isPartial: boolean
 
   private constructor(producers: readonly ProducerEntry[], isCompacted: boolean) {
     this.#producers.load(producers)
-    this.#isCompacted = isCompacted
+    this.#isPartial = isCompacted || this.#producers.missing.length > 0
+    // A state that lacks a marker takes two transactions for one, so use none of it.
+    if (this.#isPartial) this.#producers.clear()
   }
 
   /** Null if the check needs the producer state, and that is unknown. */
@@ -27,15 +30,16 @@ export class TxnCheck {
   note(header: BatchHeader, buffer: Buffer): void {
     const aborted = this.#producers.enter(header, header.baseOffset, buffer, 0)
     if (aborted !== null) this.#aborted.push(aborted)
+    // Forget ended transactions at once, so that memory does not grow with the segment.
     this.#producers.onHighWatermark(Infinity)
   }
 
   /**
-   * What the index should hold in place of `entries`. In a compacted log a transaction may have
-   * lost its first batches, or all. There it is enough that the entries cover this segment's data.
+   * What the index should hold in place of `entries`. With partial knowledge, a transaction may have
+   * begun before its first known batch. It is then enough that the entries cover this segment's data.
    */
   corrected(entries: readonly AbortedTxn[]): AbortedTxn[] {
-    if (!this.#isCompacted) return this.#aborted
+    if (!this.#isPartial) return this.#aborted
     const byMarker = new Map(entries.map((txn) => [txn.lastOffset, txn]))
     for (const txn of this.#aborted) {
       const found = byMarker.get(txn.lastOffset)
