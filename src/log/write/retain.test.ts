@@ -1,4 +1,5 @@
 import { afterEach, expect, test } from 'vitest'
+import { DiskError } from '../../io/index.ts'
 import type { LogManager } from '../log-manager.ts'
 import {
   batch,
@@ -53,4 +54,23 @@ test('nothing is told of clocks that differ a little, or where records do not ag
   expect(await warningsFor([500, 30_000])).toEqual([])
   expect(await warningsFor([DAY_MS], { retentionMs: -1 })).toEqual([])
   expect(await warningsFor([DAY_MS], { cleanupDelete: false, cleanupCompact: true })).toEqual([])
+})
+
+test('a disk that cannot tell the age of a segment fails the log dir, not the process', async () => {
+  const path = temporaryDirectory()
+  paths.push(path)
+  let isBroken = false
+  const stat = (file: string) => {
+    if (isBroken) throw new DiskError('IO', 'stat', file)
+    return realDisk.stat(file)
+  }
+  const { manager } = await openManager(path, { disk: { ...realDisk, stat } })
+  managers.push(manager)
+  const log = await manager.openOrCreate('t', 0, freshUuid(), SMALL)
+  log.append(batch(), EPOCH)
+  log.roll()
+  await log.retain(0)
+  isBroken = true
+  await expect(log.retain(0)).rejects.toMatchObject({ name: 'LogError', code: 'FAILED' })
+  expect(manager.dirs[0]?.failure).not.toBeNull()
 })

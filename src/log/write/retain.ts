@@ -44,7 +44,10 @@ function warnOfFuture({ env, name, config }: LogState, next: Segment, timestampM
   env.telemetry.log('warn', 'log.retention.future', message)
 }
 
-/** Loads the segment's largest timestamp, if it is readable. */
+/**
+ * Checks the time index, and leaves the largest timestamp in `segment.indexes.largest`, where
+ * {@link factsOf} reads it without waiting. It may stay null if the segment is unreadable.
+ */
 async function learnTimestamp(log: LogState, segment: Segment): Promise<void> {
   try {
     await runLater(segmentTimestamp(log, segment))
@@ -60,6 +63,10 @@ async function learnTimestamp(log: LogState, segment: Segment): Promise<void> {
 function factsOf(log: LogState, segment: Segment): SegmentFacts {
   const { sizeBytes, indexes } = segment
   const known = indexes.largest?.timestampMs ?? -1
-  const timestampMs = known >= 0 ? known : segment.modifiedMs()
-  return { sizeBytes, offsetEnd: offsetEndOfSegment(log, segment), timestampMs }
+  try {
+    const timestampMs = known >= 0 ? known : segment.modifiedMs()
+    return { sizeBytes, offsetEnd: offsetEndOfSegment(log, segment), timestampMs }
+  } catch (error) {
+    throw log.env.health.failed(error)
+  }
 }
