@@ -42,10 +42,11 @@ export function* locate(
 ): Steps<Located | null> {
   let walk = yield* walkFromIndex(segment, offset, hot)
   if (walk.problem !== null && !segment.indexes.offsetsTrusted) {
-    yield* rebuildIndexes(segment, log.config.indexIntervalBytes, hot)
+    yield* rebuildIndexes(log, segment, hot)
     segment.indexes.offsetsTrusted = true
     walk = yield* walkFromIndex(segment, offset, hot)
   }
+  // `examine` needs the log end, which recovery does not know yet. The loader calls it afterwards.
   if (walk.problem !== null && log.phase !== 'recovering' && (yield* examine(log, segment))) {
     walk = yield* walkFromIndex(segment, offset, hot)
   }
@@ -110,13 +111,10 @@ function* walkTo(segment: Segment, from: number, offset: number, hot: boolean): 
 }
 
 /** Rebuilds the offset and time indexes from the batch headers, skipping damage. */
-export function* rebuildIndexes(
-  segment: Segment,
-  indexIntervalBytes: number,
-  hot: boolean,
-): Steps<void> {
+export function* rebuildIndexes(log: LogState, segment: Segment, hot: boolean): Steps<void> {
+  const { truncations } = log
   const { baseOffset, log: file } = segment
-  const builder = new IndexBuilder(baseOffset, indexIntervalBytes)
+  const builder = new IndexBuilder(baseOffset, log.config.indexIntervalBytes)
   const note = (header: BatchHeader, position: number): boolean => {
     builder.note(header, position)
     return true
@@ -132,5 +130,7 @@ export function* rebuildIndexes(
     if (end.problem === null) continue
     from = (yield* findNextBatch({ ...range, from: from + 1, offsetMin })) ?? range.end
   }
+  // After a truncation the builder has entries for removed batches, so begin again.
+  if (log.truncations !== truncations) return yield* rebuildIndexes(log, segment, hot)
   segment.indexes.replace(builder.contents())
 }

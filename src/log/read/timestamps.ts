@@ -138,10 +138,9 @@ function searchBatch(
  * nothing from there on.
  */
 function* startFor(log: LogState, segment: Segment, timestampMs: number): Steps<number | null> {
-  const { indexIntervalBytes } = log.config
   let entry = yield* segment.indexes.times.floor(timestampMs, COLD)
   if (entry !== null && !(yield* isGenuine(log, segment, entry))) {
-    yield* rebuildIndexes(segment, indexIntervalBytes, COLD)
+    yield* rebuildIndexes(log, segment, COLD)
     entry = yield* segment.indexes.times.floor(timestampMs, COLD)
   }
   const offset = Math.max(entry?.offset ?? segment.baseOffset, log.logStart)
@@ -176,7 +175,7 @@ function* checkTimeIndex(log: LogState, segment: Segment): Steps<void> {
   // The active segment keeps its largest timestamp in memory, and its index may be behind.
   const isActive = segment === log.segments.at(-1)
   const isTrue = last === null ? isActive : yield* isLargest(log, segment, last, isActive)
-  if (!isTrue) yield* rebuildIndexes(segment, log.config.indexIntervalBytes, COLD)
+  if (!isTrue) yield* rebuildIndexes(log, segment, COLD)
   segment.indexes.timesTrusted = true
 }
 

@@ -1,5 +1,5 @@
 /** What must be durable after records or epochs were truncated. */
-import { afterEach, expect, test } from 'vitest'
+import { afterEach, expect, test, vi } from 'vitest'
 import { World } from '../../../sim/index.ts'
 import { readBatchHeader, stampBatch } from '../../records/index.ts'
 import { LogManager } from '../log-manager.ts'
@@ -364,6 +364,31 @@ test('retention in the middle of a cut leaves a log that can be written and read
     const found = await open(directory(crashCopy(path)))
     expect([found.logEnd, (await readAll(found)).length > 0]).toEqual([logEnd + 1, true])
   }
+})
+
+test('a cut during the rebuild of an index leaves no entry for a removed batch', async () => {
+  const path = directory()
+  const first = (await openManager(path)).manager
+  const written = await first.openOrCreate('t', 0, freshUuid(), SMALL)
+  for (let i = 0; i < 12; i++) {
+    if (i >= 10) written.roll()
+    written.append(batch({ timestampMs: 1000 + i }), EPOCH)
+  }
+  await first.close()
+  realDisk.removeFile(`${path}/${LOG.replace('.log', '.timeindex')}`)
+
+  const slowly = new PatientDisk(LOG, 'readLater')
+  const { manager } = await openManager(path, { disk: slowly.disk })
+  managers.push(manager)
+  const log = await logOf(manager, 't', 0)
+  const paused: (() => void)[] = (slowly.held = [])
+  const retained = log.retain(0)
+  await vi.waitFor(() => expect(paused).toHaveLength(1))
+  slowly.held = null
+  await log.truncateTo(5)
+  paused[0]()
+  await retained
+  expect(await log.offsetOfMaxTimestamp()).toMatchObject({ offset: 4, timestampMs: 1004 })
 })
 
 test('what is durable stays behind segments that are on their way out when the power goes', async () => {
