@@ -16,7 +16,6 @@ const UNSNAPSHOTTED_BYTES_MAX = 32 * 1024 * 1024
 export function commit(log: LogState): Promise<void> {
   return log.lock.run('flush', async () => {
     checkUsable(log)
-    if (log.backlog.hasUnsavedGap) await saveCleanEnd(log)
     const { journal } = log.env
     if (journal === null || !(await journal.commit(log))) await syncRecords(log)
   })
@@ -90,6 +89,8 @@ async function syncRecords(log: LogState): Promise<void> {
   const { env, directory } = log
   // Take the log end before the sync, which may miss records that are appended while it runs.
   const target = log.logEnd
+  // Without this line in the checkpoint, recovery would cut a last batch that follows a gap.
+  if (log.backlog.hasUnsavedGap) await saveCleanEnd(log)
   const startedMs = env.clock.monotonicMs()
   const hasNewNames = !directory.isDurable
   await syncSegments(log)
@@ -108,7 +109,6 @@ async function syncEverything(log: LogState): Promise<void> {
     backlog.unsnapshottedBytes = 0
   }
   spillIndexes(log)
-  if (backlog.hasUnsavedGap) await saveCleanEnd(log)
   await saveEpochs(log)
   await syncRecords(log)
   await syncIndexes(log)

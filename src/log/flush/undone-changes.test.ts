@@ -125,3 +125,23 @@ describe('the transaction index', () => {
       return abortedIn(lives, await lives.reopenAfter('powerCut'))
     }))
 })
+
+test('a first gap that arrives during a flush counts as durable only with its mark', async () => {
+  for (let seed = 1; seed <= SEEDS; seed++) {
+    const lives = new Lives(seed, { hasJournal: seed % 2 === 0 })
+    const log = await lives.open()
+    const follow = (baseOffset: number) =>
+      expect(log.appendFollower(batch({ baseOffset, leaderEpoch: 0 }).buffer).kind).toBe('appended')
+    await lives.commit(log, COMMITS)
+    await lives.rest()
+    follow(COMMITS)
+    const flushed = log.flush()
+    for (let turn = 0; turn < seed % 10; turn++) await Promise.resolve()
+    follow(COMMITS + 5)
+    await lives.world.settle(flushed)
+
+    const { durableEnd } = log
+    const { logEnd } = await lives.reopenAfter('powerCut')
+    expect(logEnd, `seed ${seed}`).toBeGreaterThanOrEqual(durableEnd)
+  }
+})

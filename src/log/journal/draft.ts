@@ -76,10 +76,12 @@ export class JournalDraft {
 }
 
 /**
- * True if the unflushed bytes are few, and a replay would find their segment file as it expects.
+ * A replay writes only into existing segment files: it creates no file, fills no hole and truncates
+ * nothing. So all else must be durable already: the file names, each segment's end, and the mark
+ * that allows gaps. Only the active segment may have unflushed bytes, and only a few.
  */
 function isJournalable(log: LogState): boolean {
-  if (log.phase !== 'open' || !log.directory.isDurable) return false
+  if (log.phase !== 'open' || !log.directory.isDurable || log.backlog.hasUnsavedGap) return false
   const active = activeSegment(log)
   return log.segments.every((segment) => {
     const { isEndSynced, durableBytes } = segment.durability
