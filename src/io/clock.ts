@@ -1,6 +1,6 @@
 /**
- * Time. Durations and deadlines use the monotonic clock; only timestamps shown to users use the
- * wall clock.
+ * Time. Durations and deadlines use the monotonic clock. Timestamps use the wall clock, and so does
+ * what is measured against them: retention and rolling.
  */
 export interface Clock {
   /** Milliseconds since an arbitrary start, never going back. May have a fraction. */

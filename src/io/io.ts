@@ -34,7 +34,8 @@ export interface Io {
   readonly storageClock?: Clock
   /**
    * Replaces the real HTTP server. A test cluster kills nodes without ending the process, so it
-   * owns their ports, and calls `release` for a killed node.
+   * owns their ports. `load` returns the request handler; call it once. `release` closes the web
+   * console of a killed node, which would otherwise keep running.
    */
   readonly serveHttp?: (
     address: ListenOptions,

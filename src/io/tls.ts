@@ -43,7 +43,10 @@ export interface TlsPeer {
   readonly remoteHost: string
   readonly remotePort: number
   watch(events: TlsPeerEvents): void
-  /** Starts the handshake. Until then the connection costs no TLS memory and no CPU time. */
+  /**
+   * Starts the handshake; call `watch` first. Until then the connection costs no TLS memory and no
+   * CPU time.
+   */
   handshake(options: TlsServerOptions): void
   /** Closes the connection. No event follows. */
   destroy(): void

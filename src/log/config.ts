@@ -23,7 +23,7 @@ export interface LogConfig {
    * flush.
    */
   readonly flushMessages: number
-  /** `flush.ms`: nothing stays unflushed for longer. */
+  /** `flush.ms`: the background flusher's next turn flushes a log that is unflushed this long. */
   readonly flushMs: number
   /**
    * Every append is acknowledged after a flush (`flush.before.ack`, with `auto` already resolved).

@@ -142,8 +142,8 @@ export class LogManager {
   }
 
   /**
-   * Unlists a log that the metadata does not give to this node. Its files stay. Rejects with
-   * LogError.
+   * Removes a log that the metadata does not give to this node from the catalog. Its files stay.
+   * Rejects with LogError.
    */
   leaveAlone(log: StoredLog): Promise<void> {
     return this.#catalog.leaveAlone(log)

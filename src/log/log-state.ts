@@ -21,7 +21,13 @@ import type { Trash } from './dirs/trash.ts'
 import type { WrittenEnd } from './flush/written-end.ts'
 import type { CompactionState } from './compaction/state.ts'
 
-/** The functions that append, read, flush and truncate all work on this record. */
+/**
+ * The functions that append, read, flush and truncate all work on this record.
+ *
+ * Any log of the log dir may cause a checkpoint write at any time. It records `checkpointStart`,
+ * `recoveryPoint`, `highWatermark` and `compaction.cleanEnd` as they are then. So change those only
+ * to values that are safe on disk at once.
+ */
 export interface LogState {
   readonly env: LogEnv
   /** The partition's directory. */
@@ -39,7 +45,10 @@ export interface LogState {
    */
   segments: readonly Segment[]
   logStart: number
-  /** The log start that the checkpoint holds or is about to hold; null when it needs no line. */
+  /**
+   * The log start for the checkpoint; null while that is 0. It follows `logStart` only when the new
+   * first segment is durable.
+   */
   checkpointStart: number | null
   /** Records below are flushed and indexed, so recovery begins here. At most the durable end. */
   recoveryPoint: number
@@ -79,7 +88,7 @@ export interface LogEnv {
   readonly trash: Trash
   /** Null when the journal is disabled. */
   readonly journal: CommitJournal | null
-  /** Asks the background flusher to settle the log in due time. */
+  /** Asks the background flusher to settle the log in due time. Set `backlog.sinceMs` first. */
   wantsSettling(log: LogState): void
   /** Records a successful flush that began at `startedMs` (monotonic). Returns the wall time. */
   flushed(startedMs: number): number

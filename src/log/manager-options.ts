@@ -22,9 +22,12 @@ export interface LogManagerOptions {
   readonly nodeId: number
   /** Write a missing `meta.properties` instead of refusing with NOT_FORMATTED. */
   readonly format: boolean
-  /** The configuration of a log found on disk. Asked when the log opens, and before retention. */
+  /**
+   * The configuration of a log found on disk. Asked when the log opens, and before retention and
+   * compaction.
+   */
   readonly configOf: (topic: string) => LogConfig
-  /** Background recovery, retention and scrub wait for this, because they need `configOf`. */
+  /** All background work waits for this, because it needs `configOf`. */
   readonly configsKnown?: Promise<void>
   /**
    * The topic's id if this node has a replica of the partition, else null. Other directories are

@@ -32,7 +32,7 @@ export const CLEAN_ENDS = 'cleaner-offset-checkpoint'
  * because it loads only folders (`LogManager.loadLogs`).
  */
 export const JOURNAL = 'highwater.journal'
-/** Also Highwater's own: see dirs/contiguous-mark.ts. */
+/** Also Highwater's own. Marks a log dir whose unflushed segments have no gaps between them. */
 export const CONTIGUOUS = 'highwater.contiguous'
 
 /**

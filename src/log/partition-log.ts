@@ -47,7 +47,8 @@ import type { CompactionState } from './compaction/state.ts'
  * The open log of one partition. It is recovered before anybody gets it, so reading its offsets
  * never touches the disk.
  *
- * Unless {@link isUsable}, its offsets and operations fail with LogError FAILED or CLOSED.
+ * Unless {@link isUsable}, reading its offsets, and every operation on its records, fails with
+ * LogError FAILED or CLOSED.
  */
 export class PartitionLog {
   readonly topic: string
@@ -66,6 +67,7 @@ export class PartitionLog {
     this.recovery = outcome
     this.#state = log
     this.#configOf = configOf
+    // There is nothing to repair: this only rescans the producers.
     if (needsRescan(log)) void this.#mend(Promise.resolve())
   }
 
@@ -333,7 +335,8 @@ export class PartitionLog {
     const log = this.#log
     const { cleanEnd } = log.compaction
     if (cleanEnd === null) return 0
-    // A log that has only copied gaps does not know how far its leader has compacted.
+    // With 0 it is unknown how far the log is compacted, here or by its leader. Any other clean end
+    // moves only after a round, so take the cleaner's own limit: the active segment.
     const end = cleanEnd === 0 ? Infinity : activeSegment(log).baseOffset
     return Math.min(end, log.highWatermark)
   }

@@ -103,7 +103,10 @@ export interface TimestampedOffset {
 }
 
 export interface EpochEnd {
-  /** The largest epoch at or below the one asked for, -1 when there is none. */
+  /**
+   * The largest epoch at or below the one asked for. If all epochs are higher, it is the one asked
+   * for; if all are lower, -1.
+   */
   readonly leaderEpoch: number
   /** Where that epoch ends (exclusive), -1 when unknown. */
   readonly endOffset: number

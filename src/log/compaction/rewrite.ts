@@ -33,7 +33,10 @@ export class Rewrite {
     this.#throttle = throttle
   }
 
-  /** `work` may replace the segments that lie below the recovery point now, from the first on. */
+  /**
+   * `work` may replace only segments that lie below the recovery point at this call, in ascending
+   * order.
+   */
   static async run<T>(
     log: LogState,
     { throttle }: Pick<IoLimits, 'throttle'>,
@@ -118,9 +121,12 @@ export class Rewrite {
       await log.env.health.synced(log.directory.sync())
       // Above the recovery point, recovery would take a gap for lost records.
       await checkpoints.save(log.name, 'recoveryPoint')
-      // A follower copies a compacted log anew if it must truncate below its high watermark.
+      // Only records below the high watermark replace older ones. A follower must still know that
+      // bound after a restart: if it truncates below it, it has to copy the log anew.
       await checkpoints.save(log.name, 'highWatermark')
     })
+    // Give the log a line in the cleaner checkpoint before it has a gap, so that recovery accepts
+    // gaps.
     await this.setCleanEnd(log.compaction.cleanEnd ?? 0)
     // A replay of the journal would write old batches into the new files.
     if (journal !== null) await this.#locked('end', () => journal.release(log))

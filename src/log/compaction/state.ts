@@ -1,8 +1,12 @@
 /** What an open log remembers about its compaction. */
 export class CompactionState {
   /**
-   * The log is compacted below this offset: its line in `cleaner-offset-checkpoint`. Null if the log
-   * was never compacted and has never copied a gap from its leader.
+   * The log is compacted below this offset: its line in `cleaner-offset-checkpoint`. Any number
+   * tells recovery and reads to accept gaps.
+   *
+   * - null: the log was never compacted and has never copied a gap from its leader.
+   * - 0: the log may have gaps, but no part of it is known to be compacted. That is so until the
+   *   first round ends, after copying another replica's gaps, and after an older copy was restored.
    */
   cleanEnd: number | null
   /** The wall time when the last round ended; null if there was none since the log opened. */

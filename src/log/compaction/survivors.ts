@@ -15,13 +15,16 @@ import type { Circumstances } from './plan.ts'
 import type { SegmentReader } from './reader.ts'
 import type { AbortedTransactions, OpenTransactions } from './transactions.ts'
 
-/** What a round has learned about the log before it copies. */
+/** What a round knows about the log. Only `kept` changes while the round copies. */
 export interface Knowledge extends Circumstances {
   readonly map: OffsetMap
   /** The map has the dirty records below this offset. Later records stay as they are. */
   readonly mapEnd: number
   readonly aborted: AbortedTransactions
-  /** The transactions of which the round has kept a batch, and not yet met the marker. */
+  /**
+   * The transactions of which the round has kept a batch, and not yet met the marker. The caller
+   * must enter each kept batch (`CleanedSegment.add` does) before it asks about the next.
+   */
   readonly kept: OpenTransactions
 }
 

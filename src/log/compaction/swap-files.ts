@@ -2,9 +2,17 @@
  * The file operations that swap segments, with Apache Kafka's names (LocalLog.replaceSegments), so
  * that either broker can finish what the other began.
  *
- * The commit point is the moment when the last `.cleaned` file becomes a `.swap` file. A power cut
- * may keep any subset of unsynced changes, so a sync follows each step that the next one relies on.
- * All methods reject with DiskError.
+ * New segments are written as `.cleaned` files, renamed to `.swap` (`commit`), and then take the
+ * place of the old ones (`complete`). After a crash, recovery does this:
+ *
+ * 1. It removes each `.swap` file at or above the offset of the lowest `.cleaned` file, and all
+ *    `.cleaned` files. So the commit point is the rename of the lowest file, which comes last.
+ * 2. If `.log.swap` files remain, it takes all files with final names in their offset range for old
+ *    ones, and calls `complete`. So the logs get their final names in ascending order, and the
+ *    indexes after them.
+ *
+ * A power cut may keep any subset of unsynced changes, so a sync follows each step that the next
+ * one relies on. All methods reject with DiskError.
  */
 import { DiskError, sleep } from '../../io/index.ts'
 import type { LogEnv } from '../log-state.ts'
@@ -33,7 +41,6 @@ export class SwapFiles {
   /** @param names the final names of the durable `.cleaned` files, the lowest segment's first */
   async commit(names: readonly string[]): Promise<void> {
     for (const [index, name] of [...names.entries()].toReversed()) {
-      // A `.cleaned` file cancels only the `.swap` files at or above its offset.
       if (index === 0) await this.sync()
       await this.#rename(name + CLEANED_SUFFIX, name + SWAP_SUFFIX)
     }
@@ -52,7 +59,6 @@ export class SwapFiles {
         SEGMENT_SUFFIXES.map((suffix) => offsetFileName(offset, suffix)),
       ),
     )
-    // While a `.log.swap` file exists, recovery takes all other files in its range for old ones.
     for (const name of names.filter((one) => one.endsWith(LOG_SUFFIX)).sort()) {
       await this.#rename(name + SWAP_SUFFIX, name)
       await this.sync()

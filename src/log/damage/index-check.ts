@@ -1,4 +1,5 @@
 /** Compares a segment's indexes with its sound batches, one batch at a time. */
+import { lastOffsetOf } from '../../records/index.ts'
 import type { BatchHeader } from '../../records/index.ts'
 import { ENTRY_DISTANCE_BYTES_MAX } from '../segments/offset-index.ts'
 import type { OffsetPosition } from '../segments/offset-index.ts'
@@ -29,7 +30,7 @@ export class IndexCheck {
 
   /** The next sound batch. */
   note(header: BatchHeader, position: number): void {
-    const lastOffset = header.baseOffset + header.lastOffsetDelta
+    const lastOffset = lastOffsetOf(header)
     this.#noteOffset(lastOffset, position)
     this.#noteTime(header.maxTimestamp, lastOffset)
   }

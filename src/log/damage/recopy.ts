@@ -33,7 +33,10 @@ const SAME_BYTES_MAX = 16 * PIECE_BYTES
 const SETTLE_POLLS = 30
 const SETTLE_POLL_MS = 100
 
-/** The other replica's batches in the damaged range; null unless they have exactly its size. */
+/**
+ * The other replica's batches in the damaged range; null unless they have exactly its size. The
+ * damaged bytes cannot be compared, so the size has to stand for "the same records".
+ */
 export async function fetchSameRange(
   log: LogState,
   damage: Damage,

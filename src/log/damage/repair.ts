@@ -43,7 +43,7 @@ export async function repairDamage(
     const sizeBytes = await log.env.health.guard(() => recopy(log, fetch))
     return { kind: 'ended', offsetEnd: damage.offsetEnd, sizeBytes, problem }
   }
-  await repair.settle()
+  await repair.syncAndExamine()
   if (!repair.isWanted) return { kind: 'gone' }
   const { left, sizeBytes } = repair
   if (left === null) return { kind: 'ended', offsetEnd: damage.offsetEnd, sizeBytes, problem: null }
@@ -101,7 +101,7 @@ class Repair {
       this.#write(bytes.subarray(0, found.sizeBytes))
       offset = found.offsetEnd
     }
-    if (this.#isEnd) this.#cutBehind()
+    if (this.#isEnd) this.#cutRest()
     return null
   }
 
@@ -115,7 +115,7 @@ class Repair {
   }
 
   /** Syncs the written bytes and examines the segment again. */
-  async settle(): Promise<void> {
+  async syncAndExamine(): Promise<void> {
     if (this.sizeBytes === 0 || !this.isWanted) return
     const { health } = this.#log.env
     await health.synced(this.#segment.sync())
@@ -135,7 +135,7 @@ class Repair {
     this.#position += bytes.length
   }
 
-  #cutBehind(): void {
+  #cutRest(): void {
     if (this.#position >= this.#segment.sizeBytes) return
     try {
       this.#segment.sizeBytes = this.#position

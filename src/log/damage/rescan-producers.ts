@@ -30,7 +30,10 @@ export function needsRescan(log: LogState): boolean {
   return log.segments.some((segment) => missingIn(log, segment).length > 0)
 }
 
-/** Also reports the ranges that are still damaged, which starts their repair. Never rejects. */
+/**
+ * Call it after each repair, and when a log opens that {@link needsRescan}; one call at a time per
+ * log. Also reports the ranges that are still damaged, which starts their repair. Never rejects.
+ */
 export async function rescanProducers(log: LogState): Promise<void> {
   for (let tries = 0; tries < TRIES && log.phase === 'open'; tries++) {
     try {
@@ -38,8 +41,8 @@ export async function rescanProducers(log: LogState): Promise<void> {
       if (first === null) return
       await new Replay(log).from(first)
     } catch (error) {
-      // Try again only after CLOSED, which means that a segment was removed during a read. A failed
-      // log dir logs its own error.
+      // Try again only after CLOSED, which means that the log changed meanwhile. A failed log dir
+      // logs its own error.
       if (log.env.health.failed(error).code !== 'CLOSED') return
       await log.compaction.swap?.done
     }

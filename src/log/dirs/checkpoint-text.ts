@@ -16,7 +16,7 @@ export function encodeCheckpoint(lines: readonly string[]): string {
  * The words of each entry; null when the text is not a whole checkpoint with `words` words to a
  * line.
  */
-export function decodeCheckpoint(text: string, words: number): string[][] | null {
+function decodeCheckpoint(text: string, words: number): string[][] | null {
   const lines = text.split('\n')
   const count = Number(lines[1])
   if (lines[0]?.trim() !== VERSION || !/^\d+$/.test(lines[1]?.trim() ?? '')) return null

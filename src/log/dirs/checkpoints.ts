@@ -4,6 +4,9 @@
  * They are the log dir's commit point: a change that spans several files first writes its intent
  * here, and opening the log after a crash acts on what it finds. Each file is replaced atomically,
  * and callers that ask at the same time share one write.
+ *
+ * A start calls `load`, and then `keep` for each partition directory that it finds. Opening a log
+ * calls `track`. A write drops the lines of all other names.
  */
 import { writeDurably } from '../../io/index.ts'
 import type { AwaitedDisk, Clock, Telemetry, Timer } from '../../io/index.ts'
@@ -97,7 +100,11 @@ export class Checkpoints {
     }
   }
 
-  /** The offset that the next write records for a partition; null when it gets no line. */
+  /**
+   * The offset that the next write records for a partition; null when it gets no line. Until {@link
+   * track} that is the offset which the file held at the start. After it, it is the current offset
+   * of the open log.
+   */
   offsetOf(name: string, kind: CheckpointKind): number | null {
     const log = this.#logs.get(name) ?? null
     if (log === null) return this.#files[kind].found?.get(name) ?? null

@@ -176,7 +176,13 @@ export class LogDir implements LogEnv, LogDirStatus {
     await Promise.all([this.checkpoints.stop(), this.journal?.quiesce(), this.#entries.idle()])
   }
 
-  /** Writes the checkpoints and, if `isClean`, the clean-shutdown marker. Then unlocks. */
+  /**
+   * Writes the checkpoints and the clean-shutdown marker, and unlocks. Call {@link quiesce} first,
+   * and then close all logs.
+   *
+   * @param isClean every log closed without an error and allows a clean stop; else no marker is
+   * written
+   */
   close(isClean: boolean, brokerEpoch: number): Promise<void> {
     return this.#unlockAfter(async () => {
       await this.trash.empty()
@@ -223,6 +229,8 @@ export class LogDir implements LogEnv, LogDirStatus {
       checkIdentity(path, meta, { clusterId, nodeId })
       if (meta.directoryId !== null) return meta.directoryId
     } else if (format) {
+      // Start with an empty checkpoint. Nothing says that an older one belongs to these logs, so
+      // recovery verifies them in full.
       await this.checkpoints.write('recoveryPoint')
     } else {
       throw new LogError('NOT_FORMATTED', `Cannot use log dir ${path}: it has no meta.properties`)

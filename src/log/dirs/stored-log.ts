@@ -72,7 +72,10 @@ export class StoredLog {
     return this.opened?.config ?? this.#options.configOf(this.topic)
   }
 
-  /** False while a crash may have left something that this process has to recover. */
+  /**
+   * False while a crash may have left something that this process has to recover. True for a stray,
+   * which this process never recovers.
+   */
   get isRecovered(): boolean {
     return this.opened !== null || this.#isClean || this.home.hasStray(this.name)
   }
@@ -146,13 +149,13 @@ export class StoredLog {
     return this.#origin === 'created' || this.home.lastStop.clean
   }
 
-  /** Requires a recovery point above 0, because the checkpoint also lists never-flushed logs. */
-  get #wasFlushed(): boolean {
+  /** True only above 0, because the checkpoint also lists logs that were never settled. */
+  get #hasRecoveryPoint(): boolean {
     return (this.home.checkpoints.offsetOf(this.name, 'recoveryPoint') ?? 0) > 0
   }
 
   get #wasSettled(): boolean {
-    return this.home.lastStop.clean || this.#wasFlushed
+    return this.home.lastStop.clean || this.#hasRecoveryPoint
   }
 
   /**
@@ -201,7 +204,7 @@ export class StoredLog {
       config: configOf(),
       listed: this.#origin !== 'unlisted',
       isClean: this.#isClean,
-      isNewDirectory: !this.#wasFlushed,
+      isNewDirectory: !this.#hasRecoveryPoint,
     })
     this.opened = new PartitionLog(this, loaded, configOf)
     this.#checkUsable()
@@ -216,7 +219,7 @@ export class StoredLog {
   async #restoreId(topicId: Uuid): Promise<void> {
     const { disk, writer, health } = this.home
     await writePartitionMetadata(disk, this.dir, topicId)
-    if (!this.#wasFlushed) return
+    if (!this.#hasRecoveryPoint) return
     await health.synced(syncPartitionMetadata(writer, this.dir))
     await health.synced(disk.syncDirectory(this.dir))
   }

@@ -14,7 +14,7 @@ import { Semaphore } from '../tasks/semaphore.ts'
 const LATE_MS = 8
 /** A sync that runs this long means that the device has stalled. */
 const STALLED_MS = 500
-/** The kernel throttles writers if a page cache write takes this much longer than its copying. */
+/** A page cache write that takes this much longer than its copying was throttled by the kernel. */
 const THROTTLED_WRITE_MS = 30
 const COPIED_BYTES_PER_MS = 100_000
 /** After a throttled write, the loop does not write for this long. */

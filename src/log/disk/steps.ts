@@ -26,7 +26,12 @@ export interface ReadStep {
   readonly buffers?: BufferPool | undefined
 }
 
-/** Yields read requests and receives their bytes. It gets fewer only at the end of the file. */
+/**
+ * Yields read requests and receives their bytes. It gets fewer only at the end of the file.
+ *
+ * Many such generators take an argument `hot`. True says that the bytes are in the page cache, so
+ * that they may be read on the event loop. False sends the reads to the thread pool.
+ */
 export type Steps<T> = Generator<ReadStep, T, Buffer>
 
 /**

@@ -102,10 +102,10 @@ export interface Log extends AsyncDisposable {
   /**
    * Stores the program's state, so that the next start replays only later records. Flushes the log
    * up to there first: a snapshot is never ahead of its log. The data is copied at once. With
-   * `truncate` the records that it covers are removed once it is safe. Rejects with LogError
-   * INVALID, TOO_LARGE (2 GiB), OUT_OF_RANGE, BUSY (during {@link truncateFrom}, also when it began
-   * while this waited for another snapshot), SNAPSHOT_FAILED (the log is as before), NO_SPACE,
-   * FAILED, CLOSED.
+   * `truncate` the records that it covers are removed once it is safe. The log keeps the two
+   * snapshots with the highest offsets. Rejects with LogError INVALID, TOO_LARGE (2 GiB),
+   * OUT_OF_RANGE, BUSY (during {@link truncateFrom}, also when it began while this waited for
+   * another snapshot), SNAPSHOT_FAILED (the log is as before), NO_SPACE, FAILED, CLOSED.
    */
   saveSnapshot(state: StateAt, options?: { readonly truncate?: boolean }): Promise<void>
   /**

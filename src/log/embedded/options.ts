@@ -67,7 +67,7 @@ export interface OpenLogOptions {
 
 const MIB = 1024 * 1024
 const SEGMENT_BYTES_MAX = 2 ** 31 - 1
-/** The engine settles a log of this age anyway. */
+/** The engine settles a log after this long anyway. */
 const FLUSH_MS_DEFAULT = 5000
 
 export const DEFAULTS = {

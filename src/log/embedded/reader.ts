@@ -38,7 +38,7 @@ export class Reader {
   check(): void {
     const { cuts, path } = this.#options
     if (cuts.tookBelow(this.next, this.#cutsSeen)) {
-      const message = `Cannot read on at offset ${this.next} of ${path}: the log was truncated in front of it`
+      const message = `Cannot read on at offset ${this.next} of ${path}: the log was truncated below it`
       throw new LogError('OUT_OF_RANGE', message)
     }
     this.#cutsSeen = cuts.count
@@ -46,7 +46,10 @@ export class Reader {
 
   /**
    * The next records, up to `offsetEnd` (exclusive); none when they are damaged, or the log was cut
-   * since the {@link check}. Not to be called at the end of the log. Rejects with LogError.
+   * since the {@link check}. Rejects with LogError.
+   *
+   * Do not call it at the end of the log, or while a truncation runs: `cuts` counts a truncation
+   * before its records are gone, so `check` may have counted it already.
    */
   async read(offsetEnd: number): Promise<readonly LogRecord[]> {
     const { path, partition, maxBytes, onDamage } = this.#options

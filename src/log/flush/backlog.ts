@@ -37,8 +37,9 @@ export class Backlog {
    */
   needsSealing = false
   /**
-   * Set by the append that leaves the log's first gap in the offsets. The next flush then writes
-   * the cleaner checkpoint first, which tells recovery to accept gaps in this log, and clears this.
+   * Set by the append that leaves the log's first gap in the offsets. The journal then declines
+   * the log. The next flush writes the cleaner checkpoint, which tells recovery to accept gaps in
+   * this log, and clears this.
    */
   hasUnsavedGap = false
   /**

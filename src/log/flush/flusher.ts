@@ -4,8 +4,8 @@
  *
  * - the log has many unsettled bytes,
  * - the log dir has many, and this log has the most,
- * - the log has been unsettled for a while, or
- * - its `flush.ms` is about to run out.
+ * - the log has been unsettled for a while, or for its `flush.ms`, or
+ * - other code has asked for it (`settleSoon`), as a roll of a compacted log does.
  */
 import type { Clock, Timer } from '../../io/index.ts'
 import { settle } from './log-flush.ts'

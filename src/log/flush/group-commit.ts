@@ -4,6 +4,7 @@ import type { LogError } from '../errors.ts'
 
 /** The log that a {@link GroupCommit} flushes. */
 export interface Committer {
+  /** Returns the live log, not a copy. */
   log(): {
     readonly logEnd: number
     readonly durableEnd: number

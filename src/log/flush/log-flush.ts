@@ -36,6 +36,8 @@ export async function seal(log: LogState): Promise<void> {
     const isFlushed = backlog.unsettledBytes === 0 && log.durableEnd === log.logEnd
     if (!isFlushed || log.epochFile.isStale || !log.directory.isDurable) await syncEverything(log)
     const active = activeSegment(log)
+    // The trimmed end and the last snapshot need no sync: the next start cuts excess bytes and
+    // skips a damaged snapshot. `LogDir.close` writes the new recovery point to the checkpoint.
     active.seal()
     if (active.onDisk) log.snapshots.write(log.logEnd, log.producers)
     await syncIndexes(log)
@@ -104,6 +106,7 @@ async function syncEverything(log: LogState): Promise<void> {
   const { env, backlog, logEnd } = log
   const { unsettledBytes } = backlog
   if (backlog.unsnapshottedBytes >= UNSNAPSHOTTED_BYTES_MAX) {
+    // Its records may not be durable yet, but recovery ignores a snapshot above the recovery point.
     log.snapshots.write(logEnd, log.producers)
     log.directory.changed()
     backlog.unsnapshottedBytes = 0

@@ -37,12 +37,12 @@ export type Choice = 'taken' | 'later' | 'declined'
 export class JournalDraft {
   readonly entries: (WrittenDraft | VoidEntry)[]
   readonly members: Member[] = []
-  entriesBytes = 0
+  #entriesBytes = 0
   readonly #topicIdOf: (log: LogState) => Buffer
 
   constructor(voids: readonly VoidEntry[], topicIdOf: (log: LogState) => Buffer) {
     this.entries = [...voids]
-    for (const entry of voids) this.entriesBytes += entryBytes(entry)
+    for (const entry of voids) this.#entriesBytes += entryBytes(entry)
     this.#topicIdOf = topicIdOf
   }
 
@@ -67,8 +67,8 @@ export class JournalDraft {
       fill: filler(segment, from),
     }
     const bytes = entryBytes(entry)
-    if (this.entriesBytes + bytes > FRAME_BYTES_MAX) return 'later'
-    this.entriesBytes += bytes
+    if (this.#entriesBytes + bytes > FRAME_BYTES_MAX) return 'later'
+    this.#entriesBytes += bytes
     this.entries.push(entry)
     this.members.push(member)
     return 'taken'

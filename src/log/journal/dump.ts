@@ -1,4 +1,4 @@
-import { decodeHeader, mayHaveFrames, planReplay, readFrames } from './format.ts'
+import { decodeHeader, JOURNAL_VERSION, mayHaveFrames, planReplay, readFrames } from './format.ts'
 import type { Frame, JournalHeader } from './format.ts'
 
 export interface JournalFrame extends Frame {
@@ -16,15 +16,14 @@ export function readJournal(file: Buffer): {
   if (reading.kind !== 'header') {
     const isOther = reading.kind === 'version'
     const problem = isOther
-      ? `found version ${reading.version}, known is 1`
+      ? `found version ${reading.version}, known is ${JOURNAL_VERSION}`
       : mayHaveFrames(file)
         ? 'its first page is damaged'
         : null
     return { header: null, frames: [], problem }
   }
   const frames = readFrames(file, reading.header)
-  const { missing } = planReplay(frames)
-  const oldest = frames.reduce((max, frame) => Math.max(max, frame.oldest), 0)
+  const { missing, oldest } = planReplay(frames)
   return {
     header: reading.header,
     frames: frames.map((frame) => ({ ...frame, isNeeded: frame.number >= oldest })),

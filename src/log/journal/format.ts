@@ -97,8 +97,11 @@ export interface WrittenEntry extends Written {
 }
 
 export interface FramePlace {
+  /** The byte position that the frame would have if the ring never wrapped around. */
   readonly number: number
+  /** The number of the frame before; -1 for the first. */
   readonly previous: number
+  /** A replay ignores frames below this number, so their room is free once this one is durable. */
   readonly oldest: number
 }
 
@@ -270,6 +273,8 @@ export interface ReplayPlan {
   readonly writes: ReadonlyMap<string, readonly WrittenEntry[]>
   /** How many needed frames were durable but are now damaged. */
   readonly missing: number
+  /** The number of the oldest frame that a replay reads. */
+  readonly oldest: number
 }
 
 /** @param frames sorted by number */
@@ -289,5 +294,5 @@ export function planReplay(frames: readonly Frame[]): ReplayPlan {
       else earlier.push(entry)
     }
   }
-  return { writes, missing }
+  return { writes, missing, oldest }
 }

@@ -15,6 +15,8 @@
  * - After its synced part, a segment holds only this process's appends. If older bytes were there,
  *   recovery could mistake them for the batches that follow the replayed ones
  *   (`SegmentDurability.isEndSynced`).
+ * - Callers hold the log's lock: in mode `flush` for `commit`, in mode `end` for `release` and
+ *   `forget`. So no log is truncated while its commit waits here.
  */
 import { randomUuid } from '../../base/index.ts'
 import type { Uuid } from '../../base/index.ts'

@@ -42,6 +42,7 @@ export class JournaledSegments {
     return oldest === Infinity ? null : oldest
   }
 
+  /** Syncs the segment that needs the oldest frame. False if no segment is left to begin with. */
   async flushOldest(): Promise<boolean> {
     if (this.oldest() === null) return false
     const next = this.#segments.values().next().value

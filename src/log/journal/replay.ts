@@ -10,7 +10,7 @@ import {
 } from '../../records/index.ts'
 import { LogError } from '../errors.ts'
 import { journalPath, removeJournal } from './file.ts'
-import { decodeHeader, mayHaveFrames, planReplay, readFrames } from './format.ts'
+import { decodeHeader, JOURNAL_VERSION, mayHaveFrames, planReplay, readFrames } from './format.ts'
 import type { WrittenEntry } from './format.ts'
 import { LOG_SUFFIX, offsetFileName } from '../names.ts'
 import { readPartitionMetadata } from '../dirs/partition-metadata.ts'
@@ -69,7 +69,7 @@ function planOf(path: string, file: Buffer): ReturnType<typeof planReplay> {
   const reading = decodeHeader(file)
   if (reading.kind === 'header') return planReplay(readFrames(file, reading.header))
   if (reading.kind === 'version') {
-    const message = `Cannot replay ${path}: found version ${reading.version}, wanted 1. Start the Highwater that wrote it once, and stop it`
+    const message = `Cannot replay ${path}: found version ${reading.version}, wanted ${JOURNAL_VERSION}. Start the Highwater that wrote it once, and stop it`
     throw new LogError('UNREADABLE', message)
   }
   // A power cut while the journal was being created may leave it without a first page. Such a file

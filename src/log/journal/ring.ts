@@ -1,4 +1,9 @@
-/** Computes where the next frame goes. Does no I/O. */
+/**
+ * Computes where the next frame goes. Does no I/O.
+ *
+ * A frame's number is the byte position that it would have if the ring never wrapped around. Each
+ * frame names the oldest frame that is still needed, and so frees the space before that one.
+ */
 import type { FramePlace } from './format.ts'
 
 /**

@@ -15,7 +15,7 @@ import type { BatchHeader } from '../../records/index.ts'
 import type { ActiveProducer, RefusedAppend } from '../results.ts'
 
 /** Batches remembered per producer: as many as a client may have requests in flight. */
-export const BATCHES_REMEMBERED = 5
+const BATCHES_REMEMBERED = 5
 const NONE = -1
 
 /** One remembered batch. */
@@ -64,7 +64,7 @@ export function describeProducer(entry: ProducerEntry): ActiveProducer {
   }
 }
 
-export function firstSequenceOf(mark: BatchMark): number {
+function firstSequenceOf(mark: BatchMark): number {
   const first = mark.lastSequence - mark.offsetDelta
   return first < 0 ? first + INT32_MAX + 1 : first
 }

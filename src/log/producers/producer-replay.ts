@@ -56,7 +56,7 @@ export function* loadSnapshot(
     try {
       yield* recall(log, producers, snapshot.offset)
     } catch (error) {
-      // The segment before was removed meanwhile.
+      // Those batches were removed meanwhile, or cannot be read. The snapshot alone will do.
       if (!(error instanceof LogError)) throw error
     }
   }

@@ -204,6 +204,10 @@ export class Producers {
     return entry
   }
 
+  /**
+   * Forgets the ended transactions whose marker lies below `highWatermark`, which moves the first
+   * unstable offset.
+   */
   onHighWatermark(highWatermark: number): void {
     if (this.#unreplicatedTxns.size === 0) return
     for (const [firstOffset, lastOffset] of this.#unreplicatedTxns) {
@@ -246,14 +250,11 @@ export class Producers {
   }
 
   /** Forgets producers without an open transaction that were not heard of since `seenMsMin`. */
-  expire(seenMsMin: number): number {
-    let expired = 0
+  expire(seenMsMin: number): void {
     for (const entry of this.#entries.values()) {
       if (entry.seenMs >= seenMsMin || entry.txnFirstOffset !== -1) continue
       this.#entries.delete(entry.producerId)
-      expired += 1
     }
-    return expired
   }
 
   get #firstOpen(): number | null {

@@ -1,6 +1,6 @@
 /**
- * The producer snapshots of one log. One lies at the start of each segment, and one where the log
- * was last settled or closed. All methods fail with DiskError.
+ * The producer snapshots of one log. The log writes one at each roll, when it closes, and when it
+ * settles after many appends. All methods fail with DiskError.
  */
 import { DiskError } from '../../io/index.ts'
 import type { DirWriter } from '../disk/dir-writer.ts'
@@ -43,7 +43,10 @@ export class Snapshots {
     return this.#files.at(-1)?.offset ?? -1
   }
 
-  /** Writes the producer state at the log end `offset`, unless that snapshot exists. No sync. */
+  /**
+   * Writes the producer state at `offset`, without a sync. Does nothing if the newest snapshot is
+   * at that offset. To replace a snapshot, {@link remove} it first.
+   */
   write(offset: number, producers: Producers): void {
     if (this.latest === offset) return
     const bytes = encodeSnapshot(producers.forSnapshot())

@@ -1,4 +1,4 @@
-/** The range keeps at least this much of the newest data, by size and age, and at most double. */
+/** The range drops its older part after this many bytes or this much time. */
 const HOT_BYTES = 8 * 1024 * 1024
 const HOT_MS = 1000
 

@@ -25,7 +25,11 @@ import type { Steps } from '../disk/steps.ts'
 
 const NO_BYTES = Buffer.alloc(0)
 
-/** Reads as the options say; `outOfRange` and `corrupt` are values. */
+/**
+ * Reads as the options say; `outOfRange` and `corrupt` are values. If compaction swaps a segment
+ * under the read, the result is a false `outOfRange` or LogError CLOSED. The caller must notice the
+ * swap and read again, as `PartitionLog.read` does.
+ */
 export function* readBatches(
   log: LogState,
   offset: number,
@@ -54,7 +58,7 @@ export function* readBatches(
 }
 
 /** True if this process wrote the records from `offset` on a short while ago. */
-export function isHot(log: LogState, offset: number): boolean {
+function isHot(log: LogState, offset: number): boolean {
   const nowMs = log.env.clock.monotonicMs()
   // The kernel may have dropped a page after all. On a stalled device that would block the loop.
   return log.hot.includes(offset, nowMs) && !log.env.writer.device.isStalled(nowMs)

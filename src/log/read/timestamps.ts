@@ -38,7 +38,8 @@ export function* findTimestamp(
  * a timestamp.
  */
 export function* findMaxTimestamp(log: LogState): Steps<TimestampedOffset | null> {
-  // The time indexes also count batches that compaction has emptied.
+  // The indexed maximum may belong to a batch that compaction has emptied. If no record has it,
+  // read all headers.
   const found = yield* findLargest(log, log.logStart)
   return found ?? (mayHaveGapsIn(log) ? yield* findLargest(log, Infinity) : null)
 }

@@ -247,6 +247,7 @@ async function deriveState(
 /** Hands the log to the checkpoints and the background flusher of its log dir. */
 async function joinLogDir(log: LogState): Promise<void> {
   const { env, backlog } = log
+  // Read the file's offset before `track`, which replaces it by the log's own.
   const checkpointed = env.checkpoints.offsetOf(log.name, 'recoveryPoint') ?? 0
   if (log.listed) env.checkpoints.track(log)
   // The log ends below its checkpointed recovery point, perhaps because an older copy was restored.

@@ -1,5 +1,6 @@
 /**
- * Reads flushed batches during recovery, to rebuild the state that derives from them.
+ * Reads flushed batches during recovery, to rebuild the state that derives from them. A truncation
+ * reads the batches that it keeps in the same way.
  *
  * Headers are enough if each batch continues the previous one and each producer's last batch, which
  * decides its next sequence number, is sound. Otherwise the segment is damaged. It is then surveyed
@@ -30,7 +31,7 @@ export interface FlushedRange {
 export interface FlushedEnd {
   /** Where the batch at `offsetEnd` begins, or would. */
   readonly position: number
-  /** The offset after the last flushed record that is still there. */
+  /** Where the flushed records end. Damage counts if a sound batch follows it. */
   readonly offsetEnd: number
   /** The damage in flushed records before `position`. */
   readonly damage: readonly Damage[]
@@ -80,12 +81,12 @@ function* isInOrder(range: FlushedRange, lastBatches: Map<number, BatchPlace>): 
   let isMisfit = false
   let last = { position: 0, sizeBytes: 0 }
   const { problem } = yield* scanBatches(range, COLD_HEADERS, (header, position) => {
-    const isBehind = header.baseOffset >= offsetEnd
+    const isUnflushed = header.baseOffset >= offsetEnd
     // A gap that reaches past the flushed records may be a flipped bit. The survey decides that.
-    const isGap = mayHaveGaps && !isBehind
-    const follows = expected === -1 ? !isBehind : header.baseOffset === expected || isGap
+    const isGap = mayHaveGaps && !isUnflushed
+    const follows = expected === -1 ? !isUnflushed : header.baseOffset === expected || isGap
     isMisfit = !follows && expected !== offsetEnd
-    if (isMisfit || isBehind) return false
+    if (isMisfit || isUnflushed) return false
     expected = offsetEndOf(header)
     last = { position, sizeBytes: header.sizeBytes }
     if (header.producerId >= 0) lastBatches.set(header.producerId, last)
@@ -102,6 +103,7 @@ function* isInOrder(range: FlushedRange, lastBatches: Map<number, BatchPlace>): 
   return problem === null && mayEndHere && expected < offsetEnd
 }
 
+/** Surveys the whole segment, and visits its sound flushed batches from `range.from` on. */
 function* readAround(range: FlushedRange, visit: VisitAll): Steps<FlushedEnd> {
   const { file, from, end, baseOffset, offsetEnd, mayHaveGaps } = range
   let position = 0

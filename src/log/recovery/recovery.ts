@@ -103,8 +103,8 @@ class Recovery {
   /** The lowest leader epoch that the next unflushed batch may have. */
   #epochMin = -1
   /**
-   * An unflushed batch followed a confirmed gap: the log was compacted, whatever its policy is
-   * today.
+   * The scan accepts a gap in any log if the next header confirms the offsets of the batch after
+   * the gap. After one such gap the log counts as compacted, whatever its policy is today.
    */
   #hasGaps = false
   /** The unconfirmed epoch of the last flushed batch: see {@link Recovery.#learnEpoch}. */
@@ -196,6 +196,8 @@ class Recovery {
     this.#cut = null
     this.torn = null
     deleteSegments(log, log.segments.slice(0, index))
+    // Forget what the deleted segments have added. `producersFrom` lies in them or at their end, so
+    // all remaining batches are entered.
     yield* loadSnapshot(log, log.segments[0]?.baseOffset ?? 0)
   }
 
@@ -219,7 +221,12 @@ class Recovery {
     }
   }
 
-  /** Returns the offset after the last batch of the segment. */
+  /**
+   * Returns the offset after the last batch of the segment.
+   *
+   * `segment.sizeBytes` begins as the file's size. Rewinding lowers it to the last index entry that
+   * stays, and each noted batch raises it. If it ends below the file's size, the rest is to be cut.
+   */
   *#recoverSegment(segment: Segment): Steps<number> {
     const { fileSizes, recoveryPoint, replayFrom } = this.#findings
     const end = fileSizes.get(segment) ?? 0
@@ -249,7 +256,7 @@ class Recovery {
 
   /**
    * Truncates the indexes to the recovery point. If they do not match the log, empties them for a
-   * rebuild.
+   * rebuild. Returns the position from which the batches must be noted again.
    */
   *#rewind(segment: Segment, end: number): Steps<number> {
     const offset = Math.min(this.#findings.recoveryPoint, Number.MAX_SAFE_INTEGER)

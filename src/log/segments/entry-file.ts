@@ -52,8 +52,8 @@ export class EntryFile {
 
   /**
    * Finds out how many entries the file has. Apache Kafka preallocates the indexes of the active
-   * segment: after an unclean stop a tail of zeros follows the last entry. No true entry is all
-   * zeros.
+   * segment: after an unclean stop a tail of zeros follows the last entry. The only true entry of
+   * all zeros is timestamp 0 at the base offset; a time index that loses it is rebuilt.
    */
   *open(hot: boolean): Steps<void> {
     if (this.isOpen) return
@@ -99,7 +99,7 @@ export class EntryFile {
     this.#unsynced ||= this.#isOnDisk
   }
 
-  /** Reserves an entry at `slotPosition` in the returned buffer. The caller fills it at once. */
+  /** Reserves an entry and returns its bytes. The caller fills them at once. */
   add(): Buffer {
     const needed = (this.#pendingCount + 1) * this.#entryBytes
     if (this.#pending === null || this.#pending.length < needed) {

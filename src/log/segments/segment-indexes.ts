@@ -58,14 +58,20 @@ export class SegmentIndexes {
     this.reset()
   }
 
-  /** Empties all three indexes. */
+  /**
+   * Empties all three indexes. Unless the segment is new, call {@link truncateTo} next, which
+   * resets {@link largest} and the last indexed position.
+   */
   reset(): void {
     this.offsets.file.reset()
     this.times.reset()
     this.txns.file.reset()
   }
 
-  /** Reads what {@link note} needs to continue existing indexes. */
+  /**
+   * Reads what {@link note} needs to continue existing indexes. {@link truncateTo} must have run
+   * once before: it finds the last indexed position, and opens the transaction index.
+   */
   *open(hot: boolean): Steps<void> {
     yield* this.offsets.file.open(hot)
     yield* this.times.open(hot)
@@ -78,7 +84,7 @@ export class SegmentIndexes {
     return this.largest
   }
 
-  /** Indexes the segment's next batch. */
+  /** Indexes the segment's next batch. `IndexBuilder` applies the same rule to a whole segment. */
   note(position: number, lastOffset: number, maxTimestamp: number, intervalBytes: number): void {
     if (this.largest === null || maxTimestamp > this.largest.timestampMs) {
       this.largest = { timestampMs: maxTimestamp, offset: lastOffset }

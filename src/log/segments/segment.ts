@@ -32,9 +32,12 @@ export class Segment {
   readonly durability: SegmentDurability = new SegmentDurability(this)
   /** Bytes of whole batches. Readers see no more than these. */
   sizeBytes = 0
-  /** False until the `.log` file is created, which happens at the first append. */
+  /**
+   * False until the `.log` file is created. The first segment of an empty log gets it only at the
+   * first append.
+   */
   onDisk = false
-  /** The segment was removed from its log. A reader that still holds it is out of range. */
+  /** The segment was removed from its log, or replaced by compaction. Its files are closed. */
   retired = false
   /**
    * This process has checked the whole segment once; everything outside {@link damage} was sound.
@@ -72,7 +75,10 @@ export class Segment {
     this.#jitterMs = random * Math.min(config.segmentJitterMs, config.segmentMs)
   }
 
-  /** Reads what {@link note} and {@link mustRoll} need to continue an existing segment. */
+  /**
+   * Reads what {@link note} and {@link mustRoll} need to continue an existing segment. {@link
+   * rewind} must have run once before: it finds the last indexed position.
+   */
   *prepare(hot: boolean): Steps<void> {
     yield* this.indexes.open(hot)
     if (this.#firstTimestamp !== null || this.sizeBytes < BATCH_HEADER_SIZE) return
@@ -96,8 +102,9 @@ export class Segment {
   }
 
   /**
-   * Makes the next batch in the `.log` file part of the segment. Pass `lastOffset` if `header` was
-   * read before the leader gave the batch its offsets.
+   * Makes the next batch in the `.log` file part of the segment: indexes its offset and time, and
+   * moves `sizeBytes` past it. The caller adds to the transaction index. Pass `lastOffset` if
+   * `header` was read before the leader gave the batch its offsets.
    */
   note(
     header: BatchHeader,
@@ -138,8 +145,9 @@ export class Segment {
   }
 
   /**
-   * Forgets all batches from the last index entry before `offset` on, but leaves them in the file.
-   * Returns the position from which the caller notes them again.
+   * Removes the entries of all three indexes from `offset` on, and lowers `sizeBytes` to the last
+   * offset entry that stays. Returns that position, from which the caller must {@link note} the
+   * batches again. The `.log` file and the aborted transactions below `offset` are unchanged.
    */
   *rewind(offset: number, hot: boolean): Steps<number> {
     this.sizeBytes = yield* this.indexes.truncateTo(offset, hot)

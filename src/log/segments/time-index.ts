@@ -19,8 +19,8 @@ export class TimeIndex {
   readonly file: EntryFile
   readonly #baseOffset: number
   /**
-   * The last entry's timestamp: -1 if there is none, null before {@link open}. Lookups open the
-   * file without setting it.
+   * The last entry's timestamp, or -1 if there is none. Null until {@link open} or {@link reset}
+   * has run, even if a lookup has opened the file.
    */
   #lastTimestamp: number | null = null
 

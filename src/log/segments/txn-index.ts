@@ -27,13 +27,14 @@ export class TxnIndex {
     this.file = new EntryFile(writer, path, ENTRY_BYTES)
   }
 
+  /** The file must be new, or opened by an earlier read. */
   add(txn: AbortedTxn): void {
     writeEntry(this.file.add(), 0, txn)
   }
 
   /**
    * Makes the index hold `wanted`. Entries that are right already stay in the file, so that a crash
-   * cannot take them.
+   * cannot take them. Entries that are pending in memory are dropped.
    *
    * @param stored what {@link entries} returned
    */
@@ -51,8 +52,8 @@ export class TxnIndex {
   }
 
   /**
-   * Adds to `found` the transactions that overlap `[offset, offsetEnd)`. True when no later segment
-   * can hold another: its last stable offset has passed the range.
+   * Adds to `found` the transactions that overlap `[offset, offsetEnd)`. Returns true if an entry's
+   * last stable offset has reached `offsetEnd`, so that later segments need no search.
    */
   *collect(
     offset: number,
@@ -74,6 +75,7 @@ export class TxnIndex {
   /** Removes the transactions whose marker lies at or above `offset`. */
   *truncateTo(offset: number, hot: boolean): Steps<void> {
     const stored = yield* this.entries(hot)
+    // Only a segment that is new or recovered has pending entries, so its file has no garbage.
     const hasPending = this.file.count > stored.length
     if (hasPending) return this.file.cut(yield* this.file.countUpTo(offset - 1, lastOffsetAt, hot))
     // A power cut can leave zeros or garbage at the end, which would mislead a binary search.

@@ -1,10 +1,10 @@
 import type { Clock } from '../../io/index.ts'
 
-/** Lets work in the background have its bytes at a rate, one piece after the other. */
+/** Limits background work to a number of bytes per second. */
 export class Pacer {
   readonly #clock: Clock
   readonly #bytesPerSecond: () => number
-  /** Monotonic clock when the next piece may begin. */
+  /** When the next piece of work may begin (monotonic). */
   #dueMs = 0
   #wake: (() => void) | null = null
   #stopped = false
@@ -14,10 +14,7 @@ export class Pacer {
     this.#bytesPerSecond = bytesPerSecond
   }
 
-  /**
-   * Resolves when the turn of the next piece has come; false: the work is to end. Only one may
-   * wait.
-   */
+  /** Waits until `sizeBytes` may be processed. False after {@link stop}. One caller at a time. */
   async next(sizeBytes: number): Promise<boolean> {
     const nowMs = this.#clock.monotonicMs()
     const waitMs = this.#dueMs - nowMs

@@ -55,7 +55,6 @@ export async function* verifyPartition(
   }
   yield* leftovers(dir, names)
   const baseOffsets = offsetsOf(names, LOG_SUFFIX)
-  const recoveryPoint = offsets.recoveryPoint ?? (offsets.clean ? Infinity : 0)
   const exists = (offset: number): boolean =>
     disk.exists(`${dir}/${offsetFileName(offset, LOG_SUFFIX)}`)
   let logEnd = baseOffsets[0] ?? 0
@@ -69,7 +68,7 @@ export async function* verifyPartition(
         baseOffset,
         nextOffset: baseOffsets.slice(index + 1).find(exists) ?? null,
         logEnd: offsets.clean ? offsets.recoveryPoint : null,
-        recoveryPoint: offsets.clean ? Infinity : recoveryPoint,
+        recoveryPoint: offsets.clean ? Infinity : (offsets.recoveryPoint ?? 0),
         epochs: epochs ?? new LeaderEpochs(),
         isCompacted: baseOffset < (offsets.cleanEnd ?? 0),
         producers: snapshots.get(baseOffset) ?? (baseOffset === 0 ? [] : null),

@@ -9,6 +9,7 @@ import {
   TIME_INDEX_SUFFIX,
   TXN_INDEX_SUFFIX,
 } from '../names.ts'
+import { offsetEndOf } from '../../records/index.ts'
 import { offsetEntries } from '../segments/offset-index.ts'
 import type { ProducerEntry } from '../producers/producer-entry.ts'
 import { runLater } from '../disk/steps.ts'
@@ -73,7 +74,7 @@ export async function verifySegment(
       survey(range, (header, position, buffer) => {
         check.note(header, position)
         txnCheck?.note(header, buffer)
-        offsetEnd = header.baseOffset + header.lastOffsetDelta + 1
+        offsetEnd = offsetEndOf(header)
         positionEnd = position + header.sizeBytes
         totals.batches += 1
       }),
@@ -88,12 +89,12 @@ export async function verifySegment(
       if (isTail && isZero(file, found.position, sizeBytes)) continue
       const message =
         severity === 'note'
-          ? `a tail that was never flushed for sure: ${found.problem}`
+          ? `a tail that may never have been flushed: ${found.problem}`
           : `records are damaged: ${found.problem}`
       findings.push({ severity, file: file.path, ...found, message })
     }
-    const isWhole = damage.every(({ position }) => position === positionEnd)
-    if (!isWhole || offsetEnd === baseOffset) return { findings, offsetEnd }
+    const isSoundBeforeTail = damage.every(({ position }) => position === positionEnd)
+    if (!isSoundBeforeTail || offsetEnd === baseOffset) return { findings, offsetEnd }
     const derived = (suffix: string, message: string): void =>
       void findings.push({ severity: 'derived', file: path(suffix), message })
     const problems = check.problems(nextOffset !== null)

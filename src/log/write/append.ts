@@ -27,8 +27,9 @@ export interface AppendOptions {
 }
 
 /**
- * Stamps the batch in place and writes it to the page cache. Order of effects: producer check,
- * roll, epoch, data, indexes, producer state; a refusal or a full disk leaves the log unchanged.
+ * Stamps the batch in place and writes it to the page cache, or queues that write. Order of effects:
+ * producer check, roll, epoch, data, indexes, producer state. A refusal or a full disk leaves the
+ * log unchanged.
  */
 export function appendLeader(
   log: LogState,
@@ -221,6 +222,8 @@ function enterBatch(
     const aborted = log.producers.enter(header, baseOffset, buffer, log.env.clock.monotonicMs())
     if (aborted !== null) segment.indexes.txns.add(aborted)
   }
+  // This is the first gap that the log copies from a compacted leader. A clean end of 0 allows
+  // gaps.
   if (baseOffset > log.logEnd && log.listed && log.compaction.cleanEnd === null) {
     log.compaction.cleanEnd = 0
     log.backlog.hasUnsavedGap = true

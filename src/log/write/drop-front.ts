@@ -16,6 +16,7 @@ import { deleteSegments, rollTo, segmentsBelow } from './roll.ts'
 export async function deleteBefore(log: LogState, offset: number): Promise<number> {
   moveStart(log, offset)
   const { logStart } = log
+  // If the disk was full, try once more, and let NO_SPACE reach the caller.
   if (!(await commitStart(log))) await log.env.checkpoints.write('logStart')
   return logStart
 }

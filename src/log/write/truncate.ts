@@ -143,6 +143,7 @@ function* findEnd(log: LogState, offset: number): Steps<number> {
   // Record any damage before the cut position, so that `cutSegment` skips it. Otherwise its scan
   // would stop at the damage and remove the sound batches after it.
   if (scan.problem !== null) yield* examine(log, segment)
+  // In a compacted log a gap may precede the cut, so the log ends where the last kept batch ends.
   const hasSeenEnd = scan.problem === null && (range.from < range.end || range.end === 0)
   const end = hasSeenEnd && mayHaveGapsIn(log) ? scan.offsetEnd : found?.baseOffset
   return Math.min(end ?? offset, offset)
@@ -200,7 +201,11 @@ function cutAt(log: LogState, offset: number): void {
   setEnd(log, offsetEnd)
 }
 
-/** Returns the offset where the segment ends afterwards. */
+/**
+ * Rewinds the segment to an index entry, notes the batches that stay again, and truncates the file
+ * after them. Each noted batch moves `sizeBytes`, where the next scan begins; known damage is
+ * stepped over. Returns the offset where the segment ends afterwards.
+ */
 function* cutSegment(log: LogState, segment: Segment, offset: number): Steps<number> {
   if (!segment.onDisk) return segment.baseOffset
   const found = yield* locateCut(log, segment, offset, true)

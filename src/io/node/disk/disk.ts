@@ -129,8 +129,8 @@ function makeDirectories(path: string): void {
   } catch (error) {
     if (statSync(path, { throwIfNoEntry: false })?.isDirectory() === true) return
     const parent = dirname(path)
-    const isMissing = (error as NodeJS.ErrnoException).code === 'ENOENT' && !existsSync(parent)
-    if (!isMissing || parent === path) throw error
+    const lacksParent = (error as NodeJS.ErrnoException).code === 'ENOENT' && !existsSync(parent)
+    if (!lacksParent || parent === path) throw error
     makeDirectories(parent)
     makeDirectories(path)
   }

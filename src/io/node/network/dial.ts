@@ -7,8 +7,7 @@ import type { Connection, ConnectOptions } from '../../network.ts'
 import type { TlsClientOptions } from '../../tls.ts'
 import { networkError } from '../errors.ts'
 import { NodeConnection } from './connection.ts'
-import { canShareBuffer, receiveByEvents, receiveOptions } from './receive.ts'
-import type { ByteSink } from './receive.ts'
+import { canShareBuffer, newSink, receiveByEvents, receiveOptions } from './receive.ts'
 import { TlsConnection } from './tls-connection.ts'
 import { connectionOptions } from './tls-context.ts'
 
@@ -24,7 +23,7 @@ export const SOCKET_OPTIONS = {
 
 export function dial(to: ConnectOptions): Promise<Connection> {
   const { host, port } = to
-  const sink: ByteSink = { deliver: () => {} }
+  const sink = newSink()
   const socket = connect({ host, port, ...SOCKET_OPTIONS, ...receiveOptions(sink) })
   return whenOpen(socket, 'connect', to, () => {
     if (!canShareBuffer) receiveByEvents(socket, sink)
@@ -34,7 +33,7 @@ export function dial(to: ConnectOptions): Promise<Connection> {
 
 export async function dialTls(to: ConnectOptions, tls: TlsClientOptions): Promise<Connection> {
   const { host, port } = to
-  const sink: ByteSink = { deliver: () => {} }
+  const sink = newSink()
   let socket: TLSSocket
   try {
     socket = process.getBuiltinModule('node:tls').connect({

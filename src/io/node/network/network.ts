@@ -9,8 +9,7 @@ import { dial, dialTls, SOCKET_OPTIONS } from './dial.ts'
 import { networkError } from '../errors.ts'
 import { ownName } from './own-name.ts'
 import { refuseIfOutOfFiles } from './refuse.ts'
-import { receiveAccepted } from './receive.ts'
-import type { ByteSink } from './receive.ts'
+import { newSink, receiveAccepted } from './receive.ts'
 import { NodeTlsPeer } from './tls-peer.ts'
 import { tryHandshake } from './tls-server.ts'
 
@@ -34,7 +33,7 @@ export function nodeNetwork(onAcceptError: (error: NetworkError) => void): Netwo
 }
 
 function plainConnection(accepted: Socket): Connection {
-  const sink: ByteSink = { deliver: () => {} }
+  const sink = newSink()
   return new NodeConnection(receiveAccepted(accepted, sink), sink)
 }
 

@@ -14,6 +14,11 @@ export interface ByteSink {
   deliver: (chunk: Buffer) => void
 }
 
+/** A socket needs its sink before it has a `NodeConnection`, whose constructor sets `deliver`. */
+export function newSink(): ByteSink {
+  return { deliver: () => {} }
+}
+
 const RECEIVE_BUFFER_BYTES = 256 * 1024
 
 /**

@@ -2,8 +2,7 @@ import type { Socket } from 'node:net'
 import type { TlsFailure, TlsPeer, TlsPeerEvents, TlsServerOptions } from '../../tls.ts'
 import { isTlsError, tlsReason } from '../errors.ts'
 import { remoteHostOf } from './connection.ts'
-import { receiveDecrypted } from './receive.ts'
-import type { ByteSink } from './receive.ts'
+import { newSink, receiveDecrypted } from './receive.ts'
 import { TlsConnection } from './tls-connection.ts'
 import { acceptTls } from './tls-server.ts'
 
@@ -15,7 +14,7 @@ export class NodeTlsPeer implements TlsPeer {
   readonly remoteHost: string
   readonly remotePort: number
   readonly #raw: Socket
-  /** Null after the handshake. */
+  /** Null before `watch`, after the handshake and after `destroy`. */
   #events: TlsPeerEvents | null = null
   #isSilent = true
 
@@ -61,7 +60,7 @@ export class NodeTlsPeer implements TlsPeer {
         socket.once('error', (error: Error) => {
           if (isTlsError(error)) events.onViolation({ kind: 'protocol', reason: tlsReason(error) })
         })
-        const sink: ByteSink = { deliver: () => {} }
+        const sink = newSink()
         receiveDecrypted(socket, sink)
         events.onSecure(new TlsConnection(socket, sink, certificate, this))
       },
