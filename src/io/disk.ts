@@ -21,6 +21,7 @@ export interface Disk {
   readFile(path: string): Buffer
   /** Creates or replaces the file, without syncing it. */
   writeFile(path: string, data: Uint8Array): void
+  /** May also be false when the disk cannot tell. Use {@link stat} where that would lose data. */
   exists(path: string): boolean
   /** null when the path does not exist. */
   stat(path: string): FileStat | null

@@ -1,5 +1,6 @@
 /** Full and failing disks: no acknowledged record is lost, and waiting callers get an error. */
 import { afterEach, describe, expect, test } from 'vitest'
+import { DiskError } from '../io/index.ts'
 import type { LogError } from './errors.ts'
 import type { LogConfig } from './config.ts'
 import type { LogManager } from './log-manager.ts'
@@ -295,6 +296,49 @@ test('a dir that cannot be opened is offline from the start; with no other there
   await expect(openManager([one], { disk: faults.disk, clock })).rejects.toMatchObject({
     code: 'FAILED',
   })
+})
+
+test('an older copy lowers its checkpoint also when a full disk has refused its first open', async () => {
+  const log = await open()
+  for (let i = 0; i < 10; i++) log.append(batch(), EPOCH)
+  await manager.close()
+  const segment = `${log.dir}/00000000000000000000.log`
+  realDisk.writeFile(segment, realDisk.readFile(segment).subarray(0, 5 * batch().buffer.length))
+  manager = (await openManager(paths, { disk: faults.disk, clock })).manager
+  faults.fault = (_, path) => (path.includes('recovery-point') ? 'NO_SPACE' : null)
+  await expect(logOf(manager, 't', 0)).rejects.toMatchObject({ code: 'NO_SPACE' })
+  faults.fault = () => null
+  await logOf(manager, 't', 0)
+  const checkpoint = realDisk.readFile(`${log.logDir}/recovery-point-offset-checkpoint`)
+  expect(checkpoint.toString()).toBe('0\n1\nt 0 5\n')
+})
+
+test('a dir that cannot be listed is offline from the start', async () => {
+  await open(2)
+  await manager.close()
+  const list = (path: string) => {
+    if (path === paths[1]) throw new DiskError('IO', 'list', path)
+    return realDisk.list(path)
+  }
+  manager = (await openManager(paths, { disk: { ...faults.disk, list } })).manager
+  expect(manager.dirs.map(({ failure }) => failure?.code ?? null)).toEqual([null, 'FAILED'])
+  expect((await logOf(manager, 't', 0)).isUsable).toBe(true)
+})
+
+test.each([
+  ['IO', 'FAILED'],
+  ['TOO_MANY_FILES', 'TOO_MANY_FILES'],
+] as const)('%s at the read of a topic id is LogError %s', async (cause, code) => {
+  await open()
+  await manager.close()
+  const readFile = (path: string) => {
+    if (path.endsWith('partition.metadata')) throw new DiskError(cause, 'read', path)
+    return realDisk.readFile(path)
+  }
+  manager = (await openManager(paths, { disk: { ...faults.disk, readFile } })).manager
+  expect(() => manager.get('t', 0)?.belongsTo(freshUuid())).toThrow(
+    expect.objectContaining({ name: 'LogError', code }),
+  )
 })
 
 test('everything fails in turn: whatever was acknowledged as durable is there after a restart', async () => {

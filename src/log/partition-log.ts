@@ -33,7 +33,7 @@ import type {
 import { SharedTask } from './tasks/shared-task.ts'
 import { retain } from './write/retain.ts'
 import { rollTo } from './write/roll.ts'
-import { run, runLater } from './disk/steps.ts'
+import { restartAtTruncation, run, runLater } from './disk/steps.ts'
 import type { Steps } from './disk/steps.ts'
 import { findMaxTimestamp, findTimestamp } from './read/timestamps.ts'
 import { restartAt, syncEnd, truncateEnd } from './write/truncate.ts'
@@ -210,7 +210,7 @@ export class PartitionLog {
     if (swap !== null && offset < swap.offsetEnd) {
       return swap.done.then(() => this.read(offset, options))
     }
-    const result = run(readBatches(log, offset, options))
+    const result = run(restartAtTruncation(log, () => readBatches(log, offset, options)))
     if (!(result instanceof Promise)) return result
     // If a swap took segments away under the read, their records are in the new segment.
     const settle = (): ReadResult | Promise<ReadResult> =>
@@ -442,7 +442,7 @@ export class PartitionLog {
       const log = this.#log
       const { segments } = log
       try {
-        return await runLater(steps(log))
+        return await runLater(restartAtTruncation(log, () => steps(log)))
       } catch (error) {
         if (error instanceof RecordsError) throw new LogError('UNREADABLE', error.message, error)
         const failure = log.env.health.failed(error)

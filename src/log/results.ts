@@ -52,7 +52,7 @@ export interface ReadOptions {
   readonly maxBytes: number
   /** Nothing at or beyond this offset: the high watermark, last stable offset or log end. */
   readonly offsetEndMax: number
-  /** Return the first batch even if it alone is larger than `maxBytes` (KIP-74). */
+  /** Return the first batch with a record even if it is larger than `maxBytes` (KIP-74). */
   readonly minOneBatch: boolean
   /** Also collect the aborted transactions of the range (read_committed). */
   readonly abortedTransactions?: boolean

@@ -148,7 +148,7 @@ export class Partitions {
     this.#leaveOthers(image.topics)
     this.#scheduleCheck()
     for (const topic of image.topics) {
-      for (const partition of topic.partitions) this.#refresh(topic, partition)
+      for (const partition of topic.partitions) this.#tryRefresh(topic, partition)
     }
   }
 
@@ -252,10 +252,14 @@ export class Partitions {
     }
   }
 
-  /** Retries the replicated partitions whose log could not be opened. */
+  /** Retries the partitions whose log could not be opened or, without a leader, be identified. */
   #openMissing(): void {
     for (const topic of this.#options.image().topics) {
-      for (const image of topic.partitions) this.#openIfReplicated(topic, image)
+      for (const image of topic.partitions) {
+        const isOpen = this.#byTopic.get(topic.id)?.has(image.index) === true
+        if (image.leader < 0 && !isOpen) this.#tryRefresh(topic, image)
+        else this.#openIfReplicated(topic, image)
+      }
     }
   }
 

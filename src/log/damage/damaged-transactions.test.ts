@@ -108,9 +108,9 @@ describe('while one batch is repaired and another is still damaged', () => {
       }
       await rig.sleep(SETTLE_MS)
       const wanted = await knowledgeOf(healthy)
-      const [damage] = rig.log.damage
+      const known = rig.log.damage
       flip(offset)
-      await rig.log.repair(damage, healthy.fetch)
+      for (const damage of known) await rig.log.repair(damage, healthy.fetch)
 
       expect(await rig.log.scrub(async () => {})).toEqual([])
       expect(rig.log.damage).toMatchObject([{ offset }])

@@ -9,7 +9,7 @@ import type { ProducerEntry } from '../producers/producer-entry.ts'
 import { COLD_HEADERS, scanBatches } from '../segments/scan.ts'
 import type { VisitAll } from '../segments/scan.ts'
 import type { Segment } from '../segments/segment.ts'
-import { runPaced } from '../disk/steps.ts'
+import { restartAtTruncation, runPaced } from '../disk/steps.ts'
 import type { Steps } from '../disk/steps.ts'
 import { survey } from './survey.ts'
 import { TxnCheck } from './txn-check.ts'
@@ -42,7 +42,8 @@ export async function scrubLog(
     const isUnused = segment.sizeBytes === 0 && segment === activeSegment(log)
     if (segment.retired || isUnused) continue
     try {
-      const found = await runPaced(scrubSegment(log, segment), mayRead)
+      const steps = restartAtTruncation(log, () => scrubSegment(log, segment))
+      const found = await runPaced(steps, mayRead)
       if (found.length > 0) settleSoon(log)
       for (const problem of found) problems.push(`segment ${segment.baseOffset}: ${problem}`)
     } catch (error) {
@@ -91,7 +92,7 @@ function* scrubSegment(log: LogState, segment: Segment): Steps<string[]> {
   const entries = yield* segment.indexes.txns.entries(false)
   const txnIndex = txns?.problem(entries) ?? null
   if (txnIndex === null || txns === null) return problems
-  // Leave the index alone after a concurrent truncation, which may have removed entries correctly.
+  // Leave the index alone if the log was closed or the segment removed during the read.
   if (!isUnchanged([segment])) return problems
   segment.indexes.txns.replace(entries, txns.corrected(entries))
   return [...problems, `transaction index: ${txnIndex}`]

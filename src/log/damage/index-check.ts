@@ -49,7 +49,8 @@ export class IndexCheck {
       this.#blame('timeIndex', `no batch that ends at ${offset} has the time ${timestampMs} first`)
     }
     const lastMs = this.#times.at(-1)?.timestampMs ?? -1
-    if (isSealed && lastMs < this.#largestMs) {
+    // A lone entry for timestamp 0 may be all zeros, and is then read as no entry.
+    if (isSealed && Math.max(lastMs, 0) < this.#largestMs) {
       this.#blame('timeIndex', `its times end at ${lastMs}, those of the log at ${this.#largestMs}`)
     }
     return this.#problems

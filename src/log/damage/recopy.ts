@@ -91,6 +91,7 @@ async function sealAll(log: LogState): Promise<number> {
   const { clock } = log.env
   const offsetEnd = await log.lock.run('flush', async () => {
     checkUsable(log)
+    if (log.backlog.isHalfCut) throw new LogError('CLOSED', `${log.name} is being truncated`)
     if (activeSegment(log).sizeBytes > 0) rollTo(log, log.logEnd)
     return log.logEnd
   })

@@ -29,13 +29,15 @@ export type RepairOutcome =
 /** Rejects with LogError. */
 export async function repairDamage(
   log: LogState,
-  damage: LogDamage,
+  asked: LogDamage,
   fetch: FetchBatches,
 ): Promise<RepairOutcome> {
-  const segment = log.segments.find((one) => one.log.path === damage.file)
-  const isKnown = segment?.damage.some(({ position }) => position === damage.position)
-  const isVisible = damage.offsetEnd > log.logStart
-  if (segment === undefined || isKnown !== true || !isVisible) return { kind: 'gone' }
+  const segment = log.segments.find((one) => one.log.path === asked.file)
+  // Take the range as it is now: a truncation may have shortened it since the caller saw it.
+  const damage = segment?.damage.find(({ position }) => position === asked.position)
+  if (segment === undefined || damage === undefined || damage.offsetEnd <= log.logStart) {
+    return { kind: 'gone' }
+  }
   const repair = new Repair(log, segment, damage)
   let problem: string | null = null
   if (!mayHaveGapsIn(log)) problem = await repair.fill(fetch)
@@ -53,13 +55,13 @@ export async function repairDamage(
 class Repair {
   readonly #log: LogState
   readonly #segment: Segment
-  readonly #damage: LogDamage
+  readonly #damage: Damage
   readonly #isUnchanged: IsUnchanged
   /** The range is at the end of a sealed segment. Only there may the replacement differ in size. */
   readonly #isEnd: boolean
   #position: number
 
-  constructor(log: LogState, segment: Segment, damage: LogDamage) {
+  constructor(log: LogState, segment: Segment, damage: Damage) {
     this.#log = log
     this.#segment = segment
     this.#damage = damage

@@ -8,7 +8,7 @@
  */
 import { isControl } from '../../records/index.ts'
 import type { BatchHeader } from '../../records/index.ts'
-import { runLater } from '../disk/steps.ts'
+import { restartAtTruncation, runLater } from '../disk/steps.ts'
 import type { Steps } from '../disk/steps.ts'
 import { LogError } from '../errors.ts'
 import { offsetEndOfSegment, segmentAfter, segmentAt, watchChanges } from '../log-state.ts'
@@ -87,7 +87,8 @@ class Replay {
   /** Stops early, and leaves the live state as it is, if the log changes other than by appends. */
   async from(first: Segment): Promise<void> {
     const log = this.#log
-    this.#start = await runLater(loadSnapshot(log, first.baseOffset, this.#producers))
+    const load = (): Steps<number> => loadSnapshot(log, first.baseOffset, this.#producers)
+    this.#start = await runLater(restartAtTruncation(log, load))
     let segment = segmentAt(log, this.#start) ?? log.segments[0] ?? null
     while (segment !== null && (await runLater(this.#replay(segment)))) {
       await this.#save(segment)

@@ -36,3 +36,21 @@ describe.each([
     })(),
   )
 })
+
+test('a repair of a range that a cut has shortened since stays inside the segment', () =>
+  withRig({ cleanupCompact: false }, async (rig) => {
+    const healthy = new Rig(rig.machine.world, 'healthy', { cleanupCompact: false })
+    await healthy.start()
+    for (const one of [rig, healthy]) one.append(batches(), 0)
+    await rig.sleep(SETTLE_MS)
+    const { length } = keyed('a=1')
+    for (const index of [1, 2]) rig.machine.volume.flipBit(FILE, index * length + 16, 0)
+    await rig.log.scrub(async () => {})
+    const stale = rig.log.damage
+    await rig.log.truncateTo(2)
+    rig.append(batches().slice(2), 0)
+    for (const { log } of [rig, healthy]) log.highWatermark = log.logEnd
+
+    for (const damage of stale) await rig.log.repair(damage, healthy.fetch)
+    expect([rig.log.sizeBytes, rig.log.damage]).toEqual([healthy.log.sizeBytes, []])
+  })())

@@ -9,7 +9,6 @@
  * All promises reject with LogError.
  */
 import type { Uuid } from '../../base/index.ts'
-import { DiskError } from '../../io/index.ts'
 import type { LogConfig } from '../config.ts'
 import { LogError } from '../errors.ts'
 import { KeyedQueue } from '../tasks/keyed-queue.ts'
@@ -164,7 +163,8 @@ export class Catalog {
     try {
       return dir.disk.list(dir.path).flatMap(({ name, kind }) => (kind === 'directory' ? name : []))
     } catch (error) {
-      if (!(error instanceof DiskError) || dir.failure === null) throw error
+      const failure = dir.health.failed(error)
+      if (failure.code !== 'FAILED') throw failure
       this.#hasUnknownDir = true
       return []
     }

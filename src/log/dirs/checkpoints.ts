@@ -117,9 +117,11 @@ export class Checkpoints {
     this.#logs.set(name, null)
   }
 
-  /** Takes the partition's offsets from its open log from now on. */
-  track(log: CheckpointedLog): void {
+  /** Takes the partition's offsets from its open log from now on. Returns how to undo that. */
+  track(log: CheckpointedLog): () => void {
+    const before = this.#logs.get(log.name) ?? null
     this.#logs.set(log.name, log)
+    return () => void this.#logs.set(log.name, before)
   }
 
   /**

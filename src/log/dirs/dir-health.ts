@@ -53,6 +53,17 @@ export class DirHealth {
     this.check()
   }
 
+  /**
+   * Like {@link synced}, for syncs that run side by side. It waits for all of them, so that an early
+   * error which passes cannot hide a later one that has lost data.
+   */
+  async allSynced(syncs: readonly Promise<unknown>[]): Promise<void> {
+    const watched = syncs.map((sync) => this.synced(sync))
+    await Promise.allSettled(watched)
+    this.check()
+    await Promise.all(watched)
+  }
+
   /** Runs `work` and turns its disk errors into LogErrors. */
   async guard<T>(work: () => Promise<T>): Promise<T> {
     try {
@@ -63,7 +74,7 @@ export class DirHealth {
   }
 
   /** Takes the log dir offline until the next start. */
-  fail(cause: DiskError): LogError {
+  fail(cause: DiskError | LogError): LogError {
     if (this.failure !== null) return this.failure
     const message = `Log dir ${this.#path} has failed: ${cause.message}`
     this.failure = new LogError('FAILED', message, cause)

@@ -101,11 +101,15 @@ export class StoredLog {
   /**
    * True when this is the log of that topic. A log without a topic id is accepted only if it was
    * ever settled. Otherwise it may be left over, after a power cut, from an older topic with the
-   * same name.
+   * same name. Throws LogError.
    */
   belongsTo(topicId: Uuid): boolean {
-    if (this.topicId !== null) return this.topicId === topicId
-    return this.#wasSettled && this.content !== 'other'
+    try {
+      if (this.topicId !== null) return this.topicId === topicId
+      return this.#wasSettled && this.content !== 'other'
+    } catch (error) {
+      throw this.home.health.failed(error)
+    }
   }
 
   /**
@@ -219,6 +223,7 @@ export class StoredLog {
   async #restoreId(topicId: Uuid): Promise<void> {
     const { disk, writer, health } = this.home
     await writePartitionMetadata(disk, this.dir, topicId)
+    this.#topicId = topicId
     if (!this.#hasRecoveryPoint) return
     await health.synced(syncPartitionMetadata(writer, this.dir))
     await health.synced(disk.syncDirectory(this.dir))

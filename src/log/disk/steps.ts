@@ -78,6 +78,35 @@ export async function runPaced<T>(
   return turn.value
 }
 
+/**
+ * Runs the steps that `begin` makes. If the log is truncated while they wait for a read, drops them
+ * and begins again: the positions and index entries that they have found may be gone.
+ */
+export function* restartAtTruncation<T>(
+  log: { readonly truncations: number },
+  begin: () => Steps<T>,
+): Steps<T> {
+  let { truncations } = log
+  let steps = begin()
+  let turn = steps.next()
+  while (turn.done !== true) {
+    let answer: Answer
+    try {
+      answer = { bytes: yield turn.value }
+    } catch (error) {
+      answer = { error }
+    }
+    if (log.truncations === truncations) {
+      turn = resume(steps, answer)
+    } else {
+      truncations = log.truncations
+      steps = begin()
+      turn = steps.next()
+    }
+  }
+  return turn.value
+}
+
 type Turn<T> = IteratorResult<ReadStep, T>
 
 function readNow<T>(steps: Steps<T>, step: ReadStep): Turn<T> {

@@ -75,9 +75,10 @@ export interface Log extends AsyncDisposable {
    */
   tail(offset?: number, options?: TailOptions): AsyncGenerator<LogRecord, void, undefined>
   /**
-   * Removes the records below `offset`: they are never read again, and the segment files that hold
-   * only such records are deleted. Resolves, with the new start, when that survives a power cut.
-   * Rejects with LogError OUT_OF_RANGE, BUSY (during {@link truncateFrom}), FAILED, CLOSED.
+   * Removes the records below `offset`: no later read finds them, and the segment files that hold
+   * only such records are deleted. A running iterator still returns those that it has read already.
+   * Resolves, with the new start, when that survives a power cut. Rejects with LogError
+   * OUT_OF_RANGE, BUSY (during {@link truncateFrom}), FAILED, CLOSED.
    */
   truncateBefore(offset: number): Promise<number>
   /**
@@ -103,9 +104,10 @@ export interface Log extends AsyncDisposable {
    * Stores the program's state, so that the next start replays only later records. Flushes the log
    * up to there first: a snapshot is never ahead of its log. The data is copied at once. With
    * `truncate` the records that it covers are removed once it is safe. The log keeps the two
-   * snapshots with the highest offsets. Rejects with LogError INVALID, TOO_LARGE (2 GiB),
-   * OUT_OF_RANGE, BUSY (during {@link truncateFrom}, also when it began while this waited for
-   * another snapshot), SNAPSHOT_FAILED (the log is as before), NO_SPACE, FAILED, CLOSED.
+   * snapshots with the highest offsets, and the oldest one that covers its removed records. Rejects
+   * with LogError INVALID, TOO_LARGE (2 GiB), OUT_OF_RANGE, BUSY (during {@link truncateFrom}, also
+   * when it began while this waited for another snapshot), SNAPSHOT_FAILED (the log is as before),
+   * NO_SPACE, FAILED, CLOSED.
    */
   saveSnapshot(state: StateAt, options?: { readonly truncate?: boolean }): Promise<void>
   /**

@@ -3,6 +3,8 @@
  * an offset checks here whether it still means the same record.
  */
 export class Cuts {
+  /** The number of truncations that have ended. At most one more is running. */
+  ended = 0
   readonly #offsets: number[] = []
 
   /** The number of truncations so far. */

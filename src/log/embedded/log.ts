@@ -232,6 +232,7 @@ export class OpenedLog implements Log {
       }
       await this.#snapshots.dropAbove(offset)
     } finally {
+      this.#cuts.ended = this.#cuts.count
       this.#truncating = false
       this.#watchers.wake()
     }
@@ -379,6 +380,7 @@ export class OpenedLog implements Log {
     await this.#snapshots.write(offset, bytes)
     this.#unsnapshottedBytes = 0
     if (truncate) await this.#partition.deleteRecordsBefore(offset)
+    this.#snapshots.prune(this.#partition.logStart)
   }
 
   #noteForSnapshot(sizeBytes: number): void {

@@ -28,7 +28,8 @@ export class Reader {
   constructor(offset: number, options: ReaderOptions) {
     this.next = offset
     this.#options = options
-    this.#cutsSeen = options.cuts.count
+    // A running truncation may still remove the records below `offset`.
+    this.#cutsSeen = options.cuts.ended
   }
 
   /**

@@ -71,8 +71,8 @@ export class SnapshotStore {
   }
 
   /**
-   * `bytes` are those of {@link encodeSnapshot}. Resolves when the snapshot survives a power cut;
-   * only the newest two stay. Rejects with LogError.
+   * `bytes` are those of {@link encodeSnapshot}. Resolves when the snapshot survives a power cut.
+   * Rejects with LogError.
    */
   async write(offset: number, bytes: Buffer): Promise<void> {
     try {
@@ -82,9 +82,16 @@ export class SnapshotStore {
       attempt(() => this.#disk.removeFile(`${this.#file(offset)}.tmp`))
       throw asLogError(error)
     }
-    attempt(() => {
-      for (const old of this.#offsets.splice(KEPT)) this.#disk.removeFile(this.#file(old))
-    })
+  }
+
+  /**
+   * Removes all snapshots but the newest two. If the log has lost its front, the oldest one from
+   * `logStart` on stays too: a truncation may remove the others. Throws LogError.
+   */
+  prune(logStart: number): void {
+    const base = logStart > 0 ? this.#offsets.findLast((each) => each >= logStart) : undefined
+    const obsolete = this.#offsets.slice(KEPT).filter((each) => each !== base)
+    attempt(() => this.#remove(obsolete))
   }
 
   /** Durably removes the snapshots above `offset`, after a truncation. Rejects with LogError. */
@@ -93,14 +100,18 @@ export class SnapshotStore {
     if (obsolete.length === 0 && !this.#hasUnsyncedDrop) return
     this.#hasUnsyncedDrop = true
     try {
-      for (const each of obsolete) {
-        this.#disk.removeFile(this.#file(each))
-        this.#offsets = this.#offsets.filter((other) => other !== each)
-      }
+      this.#remove(obsolete)
       await this.#disk.syncDirectory(this.#path)
       this.#hasUnsyncedDrop = false
     } catch (error) {
       throw asLogError(error)
+    }
+  }
+
+  #remove(offsets: readonly number[]): void {
+    for (const offset of offsets) {
+      this.#disk.removeFile(this.#file(offset))
+      this.#offsets = this.#offsets.filter((other) => other !== offset)
     }
   }
 

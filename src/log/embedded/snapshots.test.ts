@@ -108,6 +108,20 @@ describe('truncation', () => {
     expect(log.durableEnd).toBe(11)
   })
 
+  test('a tail that begins meanwhile, beyond the cut, skips no record', async () => {
+    const patient = new PatientDisk('.log', 'readLater')
+    await open(path, { io: { ...realIo, disk: patient.disk } })
+    for (let i = 0; i < 5; i++) log.append(`${i}`)
+    patient.held = []
+    const cut = log.truncateFrom(2)
+    await vi.waitFor(() => expect(patient.held).toHaveLength(1))
+    const tail = log.tail()
+    patient.release()
+    await cut
+    for (let i = 2; i < 8; i++) log.append(`new ${i}`)
+    expect(await codeOf(() => tail.next())).toBe('OUT_OF_RANGE')
+  })
+
   test('a log can be closed meanwhile', async () => {
     await open()
     for (let i = 0; i < 10; i++) log.append(`${i}`)
@@ -212,6 +226,32 @@ describe('snapshots', () => {
     realDisk.writeFile(newest, Buffer.from('torn'))
     await afterCrash()
     expect(await codeOf(() => log.loadSnapshot())).toBe('CORRUPT')
+  })
+
+  test('the one that covers the removed front outlives newer ones', async () => {
+    await open()
+    for (let i = 0; i < 40; i++) log.append(`${i}`)
+    await log.saveSnapshot({ offset: 10, data: Buffer.from('base') }, { truncate: true })
+    for (const offset of [20, 30, 40]) await log.saveSnapshot({ offset, data: Buffer.from('x') })
+    expect(realDisk.list(path).filter(({ name }) => name.startsWith('snapshot-'))).toHaveLength(3)
+    await log.truncateFrom(15)
+    expect(log.loadSnapshot()).toEqual({ offset: 10, data: Buffer.from('base') })
+  })
+
+  test('that one stays while a new start is not durable', async () => {
+    const faulty = new FaultyDisk()
+    await open(path, { io: { ...realIo, disk: faulty.disk } })
+    for (let i = 0; i < 30; i++) log.append(`${i}`)
+    const save = (offset: number, truncate: boolean) =>
+      log.saveSnapshot({ offset, data: Buffer.from('x') }, { truncate })
+    await save(10, true)
+    await save(20, false)
+    faulty.fault = (_, name) => (name.includes('log-start') ? 'TOO_MANY_FILES' : null)
+    expect(await codeOf(() => save(30, true))).toBe('TOO_MANY_FILES')
+    await afterCrash()
+    faulty.fault = () => null
+    await log.truncateFrom(15)
+    expect(log.loadSnapshot()?.offset).toBe(10)
   })
 
   test('of what was truncated away are gone', async () => {

@@ -44,8 +44,9 @@ export class Backlog {
   hasUnsavedGap = false
   /**
    * Set by a truncation before it removes records or rewrites the epoch file, and cleared when it
-   * succeeds. After a failure it stays set: the replica must not lead or append, and compaction
-   * does not swap segments, until another truncation has finished the work.
+   * succeeds. After a failure it stays set until another truncation has finished the work.
+   * Meanwhile the producer state may be incomplete. So the replica must not lead or append, no
+   * other code may roll the log or write a producer snapshot, and compaction swaps no segments.
    */
   isHalfCut = false
 }

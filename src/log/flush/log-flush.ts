@@ -39,7 +39,7 @@ export async function seal(log: LogState): Promise<void> {
     // The trimmed end and the last snapshot need no sync: the next start cuts excess bytes and
     // skips a damaged snapshot. `LogDir.close` writes the new recovery point to the checkpoint.
     active.seal()
-    if (active.onDisk) log.snapshots.write(log.logEnd, log.producers)
+    if (active.onDisk && !backlog.isHalfCut) log.snapshots.write(log.logEnd, log.producers)
     await syncIndexes(log)
     log.recoveryPoint = log.logEnd
   })
@@ -49,7 +49,7 @@ export async function seal(log: LogState): Promise<void> {
 export function syncSegments(log: LogState): Promise<void> {
   const active = activeSegment(log)
   const syncs = log.segments.map((one) => (one === active ? one.syncAppends() : one.syncSealed()))
-  return log.env.health.synced(Promise.all(syncs))
+  return log.env.health.allSynced(syncs)
 }
 
 /** Rewrites the epoch file if it is stale. The next sync of the directory makes that durable. */
@@ -105,7 +105,7 @@ async function syncEverything(log: LogState): Promise<void> {
   checkUsable(log)
   const { env, backlog, logEnd } = log
   const { unsettledBytes } = backlog
-  if (backlog.unsnapshottedBytes >= UNSNAPSHOTTED_BYTES_MAX) {
+  if (backlog.unsnapshottedBytes >= UNSNAPSHOTTED_BYTES_MAX && !backlog.isHalfCut) {
     // Its records may not be durable yet, but recovery ignores a snapshot above the recovery point.
     log.snapshots.write(logEnd, log.producers)
     log.directory.changed()
@@ -137,5 +137,5 @@ function spillIndexes({ segments, directory }: LogState): void {
 }
 
 function syncIndexes({ segments, env }: LogState): Promise<void> {
-  return env.health.synced(Promise.all(segments.map((segment) => segment.syncIndexes())))
+  return env.health.allSynced(segments.flatMap((segment) => segment.syncIndexes()))
 }

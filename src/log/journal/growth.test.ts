@@ -3,6 +3,7 @@
  * bring back all its entries.
  */
 import { afterEach, expect, test, vi } from 'vitest'
+import { DiskError } from '../../io/index.ts'
 import type { Disk } from '../../io/index.ts'
 import { journalPath } from './file.ts'
 import type { LogManager } from '../log-manager.ts'
@@ -113,4 +114,27 @@ test('however much is committed meanwhile, the next one is larger', async () => 
   names.release()
   await Promise.all([last, more])
   await expect.poll(sizeBytes).toBe(FIRST_BYTES * 4)
+})
+
+test('the journal stays while a sync runs that a failed attempt has begun', async () => {
+  path = temporaryDirectory()
+  const slow = new PatientDisk('t-1/00000000000000000000.log')
+  let refusals = 0
+  const open: Disk['open'] = (at, mode) => {
+    const file = slow.disk.open(at, mode)
+    const sync = async (): Promise<void> => {
+      if (at.includes('t-0/') && refusals-- > 0) throw new DiskError('TOO_MANY_FILES', 'sync', at)
+      await file.sync()
+    }
+    return { ...file, sync }
+  }
+  const logs = await begin({ ...slow.disk, open })
+  for (const log of logs) await commit(log)
+  refusals = 1
+  slow.held = []
+  const others = logs.filter(({ partition }) => partition !== 1)
+  for (let turn = 0; turn < 100; turn++) await commit(others[turn % others.length] as PartitionLog)
+  const [{ length: running }, size] = [slow.held, sizeBytes()]
+  slow.release()
+  expect([running, size]).toEqual([1, FIRST_BYTES])
 })

@@ -215,6 +215,25 @@ describe('after a crash', () => {
     }
   })
 
+  test.each(['/t0-0', '.log'])(
+    'the journal stays if the disk cannot tell whether %s exists',
+    async (suffix) => {
+      const path = fresh()
+      await commit((await ready(path, 1))[0] as PartitionLog, 1)
+      const copy = crashed(path)
+      const disk: Disk = {
+        ...realDisk,
+        exists: (at) => !at.endsWith(suffix) && realDisk.exists(at),
+        stat(at) {
+          if (at.endsWith(suffix)) throw new DiskError('IO', 'stat', at)
+          return realDisk.stat(at)
+        },
+      }
+      await expect(start(copy, { disk })).rejects.toMatchObject({ code: 'FAILED' })
+      expect(realDisk.exists(journalPath(copy))).toBe(true)
+    },
+  )
+
   test('replaying twice is replaying once', async () => {
     const path = fresh()
     const [log] = (await ready(path, 1)) as [PartitionLog]

@@ -328,7 +328,7 @@ export class Journal implements CommitJournal {
     if (this.#frameOf.size > 0) this.#forgetNames()
   }
 
-  /** Flushes the oldest journaled segments. Returns their count. Rejects with DiskError. */
+  /** Flushes the oldest journaled segments. Returns their count. Rejects with LogError. */
   async #flushUntil(isEnough: () => boolean): Promise<number> {
     let flushed = 0
     const worker = async (): Promise<void> => {
@@ -340,7 +340,7 @@ export class Journal implements CommitJournal {
         flushed += 1
       }
     }
-    await Promise.all(Array.from({ length: FLUSHED_AT_ONCE }, worker))
+    await this.#host.health.allSynced(Array.from({ length: FLUSHED_AT_ONCE }, worker))
     return flushed
   }
 
@@ -397,7 +397,7 @@ export class Journal implements CommitJournal {
   async #retire(ready: Ready): Promise<void> {
     await this.#chore
     const { path, disk, health } = this.#host
-    await health.synced(this.#flushUntil(() => false))
+    await this.#flushUntil(() => false)
     await disk.removeLater(journalPath(path))
     ready.isUnlinked = true
     await health.synced(disk.syncDirectory(path))

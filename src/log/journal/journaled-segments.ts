@@ -63,12 +63,15 @@ export class JournaledSegments {
     return true
   }
 
-  /** Puts the entry back at the front, because its frames are still needed. */
+  /** Puts the entry back in its place, because its frames are still needed. */
   #putBack(entry: JournaledSegment): void {
     const { segment } = entry
     const end = this.#segments.get(segment)?.end ?? entry.end
     this.#segments.delete(segment)
-    this.#segments = new Map([[segment, { ...entry, end }], ...this.#segments])
+    const entries = [{ ...entry, end }, ...this.#segments.values()].sort(
+      (a, b) => a.first - b.first,
+    )
+    this.#segments = new Map(entries.map((one) => [one.segment, one]))
   }
 
   /** The log no longer needs its frames: its segments were synced, or it is being deleted. */

@@ -26,7 +26,7 @@ export async function replayJournal(
   telemetry: Telemetry,
 ): Promise<void> {
   const path = journalPath(dirPath)
-  if (!disk.exists(path)) {
+  if (isMissing(disk, path)) {
     // The last process may have died before its removal of the journal was durable. A power cut
     // would then bring the journal back, and its replay would undo later truncations. So sync the
     // directory now.
@@ -65,6 +65,11 @@ export async function discardJournal(
   await removeJournal(disk, dirPath)
 }
 
+/** Throws DiskError where `exists` would answer false. A replay must not skip a file for that. */
+function isMissing(disk: AwaitedDisk, path: string): boolean {
+  return disk.stat(path) === null
+}
+
 function planOf(path: string, file: Buffer): ReturnType<typeof planReplay> {
   const reading = decodeHeader(file)
   if (reading.kind === 'header') return planReplay(readFrames(file, reading.header))
@@ -89,7 +94,7 @@ async function replayPartition(
   entries: readonly WrittenEntry[],
   telemetry: Telemetry,
 ): Promise<number> {
-  if (!disk.exists(path)) return 0
+  if (isMissing(disk, path)) return 0
   const topicId = readPartitionMetadata(disk, path)
   const mine = entries.filter(
     (entry) => topicId === null || entry.topicId === ZERO_UUID || entry.topicId === topicId,
@@ -97,7 +102,7 @@ async function replayPartition(
   let written = 0
   for (const [baseOffset, writes] of Map.groupBy(mine, (entry) => entry.segmentBaseOffset)) {
     const segment = `${path}/${offsetFileName(baseOffset, LOG_SUFFIX)}`
-    if (!disk.exists(segment)) continue
+    if (isMissing(disk, segment)) continue
     written += await replaySegment(disk, segment, writes, telemetry)
   }
   return written

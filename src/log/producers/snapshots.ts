@@ -81,7 +81,8 @@ export class Snapshots {
       const bytes = file.queuedBytes ?? this.#writer.files.disk.readFile(this.#path(offset))
       return decodeSnapshot(bytes, seenMs)
     } catch (error) {
-      if (error instanceof DiskError) return null
+      // A lack of file descriptors says nothing about the file.
+      if (error instanceof DiskError && error.code !== 'TOO_MANY_FILES') return null
       throw error
     }
   }

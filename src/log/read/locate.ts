@@ -1,6 +1,8 @@
 /**
  * Finds the batch that holds an offset. The index is only a hint: the search checks each entry that
  * it uses against the log, and rebuilds an index that is wrong or too sparse.
+ *
+ * A truncation must not come between two steps: hold the log's lock, or use `restartAtTruncation`.
  */
 import { BATCH_HEADER_SIZE } from '../../records/index.ts'
 import type { BatchHeader } from '../../records/index.ts'
@@ -112,7 +114,6 @@ function* walkTo(segment: Segment, from: number, offset: number, hot: boolean): 
 
 /** Rebuilds the offset and time indexes from the batch headers, skipping damage. */
 export function* rebuildIndexes(log: LogState, segment: Segment, hot: boolean): Steps<void> {
-  const { truncations } = log
   const { baseOffset, log: file } = segment
   const builder = new IndexBuilder(baseOffset, log.config.indexIntervalBytes)
   const note = (header: BatchHeader, position: number): boolean => {
@@ -130,7 +131,5 @@ export function* rebuildIndexes(log: LogState, segment: Segment, hot: boolean): 
     if (end.problem === null) continue
     from = (yield* findNextBatch({ ...range, from: from + 1, offsetMin })) ?? range.end
   }
-  // After a truncation the builder has entries for removed batches, so begin again.
-  if (log.truncations !== truncations) return yield* rebuildIndexes(log, segment, hot)
   segment.indexes.replace(builder.contents())
 }

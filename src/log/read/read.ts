@@ -26,9 +26,9 @@ import type { Steps } from '../disk/steps.ts'
 const NO_BYTES = Buffer.alloc(0)
 
 /**
- * Reads as the options say; `outOfRange` and `corrupt` are values. If compaction swaps a segment
- * under the read, the result is a false `outOfRange` or LogError CLOSED. The caller must notice the
- * swap and read again, as `PartitionLog.read` does.
+ * Reads as the options say; `outOfRange` and `corrupt` are values. The caller must read again if
+ * the log is truncated between two steps, or if compaction swaps a segment. After a swap the result
+ * may be a false `outOfRange` or LogError CLOSED.
  */
 export function* readBatches(
   log: LogState,
@@ -70,8 +70,9 @@ interface Run {
 }
 
 /**
- * Compaction can leave empty batches at the end of a segment. Some clients (kafkajs) never get past
- * a response without a record, so such a read continues in the next segment.
+ * Compaction can leave empty batches. Some clients (kafkajs) never get past a response without a
+ * record, so such a read continues while they fit into `maxBytes`. They do not count as the one
+ * batch that `minOneBatch` promises.
  */
 function* readPastEmpty(
   log: LogState,
@@ -84,8 +85,8 @@ function* readPastEmpty(
     const { buffer, offsetEnd } = run
     const maxBytes = options.maxBytes - buffer.length
     const isDamaged = (segmentAt(log, offsetEnd)?.damage.length ?? 0) > 0
-    if (maxBytes < BATCH_HEADER_SIZE || isDamaged) break
-    const next = yield* readRun(log, offsetEnd, { ...options, maxBytes, minOneBatch: false }, hot)
+    if (maxBytes < 0 || isDamaged) break
+    const next = yield* readRun(log, offsetEnd, { ...options, maxBytes }, hot)
     if (next === null || next.buffer.length === 0) break
     run = { buffer: Buffer.concat([buffer, next.buffer]), offsetEnd: next.offsetEnd }
   }
@@ -106,7 +107,6 @@ function* readRun(
   options: ReadOptions,
   hot: boolean,
 ): Steps<Run | null> {
-  const { truncations } = log
   for (let isSecond = false; ; isSecond = true) {
     const place = yield* placeOf(log, offset, hot)
     if (place === null) return { buffer: NO_BYTES, offsetEnd: offset }
@@ -122,8 +122,8 @@ function* readRun(
       continue
     }
     if (problem !== null && buffer.length === 0) throw new DamagedLog(offset, position, problem)
-    // After a concurrent truncation the hint could point to the wrong position.
-    if (log.truncations === truncations) {
+    // After an empty read, `offsetEnd` may lie inside the batch at this position.
+    if (buffer.length > 0) {
       log.hints.note({ offset: offsetEnd, segment, position: position + buffer.length })
     }
     return run

@@ -139,7 +139,8 @@ function searchBatch(
  * nothing from there on.
  */
 function* startFor(log: LogState, segment: Segment, timestampMs: number): Steps<number | null> {
-  let entry = yield* segment.indexes.times.floor(timestampMs, COLD)
+  // The index may have lost its first entry for timestamp 0, which looks like preallocation.
+  let entry = timestampMs > 0 ? yield* segment.indexes.times.floor(timestampMs, COLD) : null
   if (entry !== null && !(yield* isGenuine(log, segment, entry))) {
     yield* rebuildIndexes(log, segment, COLD)
     entry = yield* segment.indexes.times.floor(timestampMs, COLD)

@@ -249,13 +249,19 @@ async function joinLogDir(log: LogState): Promise<void> {
   const { env, backlog } = log
   // Read the file's offset before `track`, which replaces it by the log's own.
   const checkpointed = env.checkpoints.offsetOf(log.name, 'recoveryPoint') ?? 0
-  if (log.listed) env.checkpoints.track(log)
-  // The log ends below its checkpointed recovery point, perhaps because an older copy was restored.
-  // Lower the checkpoint now, or recovery would trust new, unflushed records at those offsets.
-  if (checkpointed > log.recoveryPoint) await env.checkpoints.write('recoveryPoint')
-  // Reset the clean end too, or the cleaner would treat those new records as compacted. Reset it to
-  // 0, because it is unknown how far an older copy was compacted.
-  if ((log.compaction.cleanEnd ?? 0) > log.logEnd) await lowerCleanEnd(log, 0)
+  const untrack = log.listed ? env.checkpoints.track(log) : null
+  try {
+    // The log ends below its checkpointed recovery point, perhaps because an older copy was
+    // restored. Lower the checkpoint now, or recovery would trust new, unflushed records there.
+    if (checkpointed > log.recoveryPoint) await env.checkpoints.write('recoveryPoint')
+    // Reset the clean end too, or the cleaner would treat those new records as compacted. Reset it
+    // to 0, because it is unknown how far an older copy was compacted.
+    if ((log.compaction.cleanEnd ?? 0) > log.logEnd) await lowerCleanEnd(log, 0)
+  } catch (error) {
+    // The next attempt must compare the log with the checkpoints as they were before this one.
+    untrack?.()
+    throw error
+  }
   if (log.recoveryPoint === log.logEnd && backlog.unsettledBytes === 0 && !log.epochFile.isStale)
     return
   // Settle the log at once. Otherwise a process that crashes again and again would have more to

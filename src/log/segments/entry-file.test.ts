@@ -25,8 +25,24 @@ function machineWithIndex() {
   first.spill()
   const sync = (file: EntryFile): Promise<void> => world.settle(file.sync())
   const storedEntries = (): number => machine.volume.durableBytes(PATH).length / ENTRY_BYTES
-  return { open, first, sync, storedEntries }
+  return { machine, open, first, sync, storedEntries }
 }
+
+it('a cut that a full disk has refused happens when it is repeated', async () => {
+  const { machine, first, sync, storedEntries } = machineWithIndex()
+  machine.volume.inject({ operations: ['truncate'], effect: { kind: 'fail', code: 'NO_SPACE' } })
+  expect(() => first.cut(1)).toThrow(/full|space/i)
+  first.cut(1)
+  await sync(first)
+  expect(storedEntries()).toBe(1)
+})
+
+it('a second sync waits for the one that is running', async () => {
+  const { first, sync, storedEntries } = machineWithIndex()
+  void first.sync()
+  await sync(first)
+  expect(storedEntries()).toBe(2)
+})
 
 describe('what a process cut off and did not sync', () => {
   it.each([

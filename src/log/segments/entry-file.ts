@@ -26,6 +26,7 @@ export class EntryFile {
   #pending: Buffer | null = null
   #pendingCount = 0
   #unsynced = false
+  #lastSync: Promise<void> | null = null
   #isOnDisk = false
   #isNew = false
   /** Zeros, or the rest of a failed write, follow the last entry. */
@@ -53,7 +54,7 @@ export class EntryFile {
   /**
    * Finds out how many entries the file has. Apache Kafka preallocates the indexes of the active
    * segment: after an unclean stop a tail of zeros follows the last entry. The only true entry of
-   * all zeros is timestamp 0 at the base offset; a time index that loses it is rebuilt.
+   * all zeros is timestamp 0 at the base offset; searches by time do not rely on it.
    */
   *open(hot: boolean): Steps<void> {
     if (this.isOpen) return
@@ -148,16 +149,16 @@ export class EntryFile {
     return isNew
   }
 
-  /** fdatasync of the entries in the file, where they changed. */
+  /** Makes the entries in the file durable. If nothing has changed, only waits for a running sync. */
   async sync(): Promise<void> {
-    if (!this.#unsynced) return
-    this.#unsynced = false
-    try {
-      await this.#file.sync()
-    } catch (error) {
-      this.#unsynced = true
-      throw error
+    if (this.#unsynced) {
+      this.#unsynced = false
+      this.#lastSync = this.#file.sync().catch((error: unknown) => {
+        this.#unsynced = true
+        throw error
+      })
     }
+    if (this.#lastSync !== null) await this.#lastSync
   }
 
   /** Keeps the first `count` entries, and nothing after them. */
@@ -166,6 +167,8 @@ export class EntryFile {
     this.#noteCut()
     if (count >= this.#stored && !this.#hasTail) return
     this.#stored = Math.min(count, this.#stored)
+    // If the truncation fails, the next call must try it again.
+    this.#hasTail = true
     this.#file.truncate(this.#stored * this.#entryBytes)
     this.#hasTail = false
   }
@@ -178,8 +181,9 @@ export class EntryFile {
     return bytes.subarray(0, bytes.length - (bytes.length % this.#entryBytes))
   }
 
-  /** The bytes of one entry; `index` is within the count. */
+  /** The bytes of one entry. Zeros if a rebuild has shortened the index since it was searched. */
   *entry(index: number, hot: boolean): Steps<Buffer> {
+    if (index >= this.count) return Buffer.alloc(this.#entryBytes)
     if (index < this.#stored) return yield* this.#readStored(index, hot)
     const start = (index - this.#stored) * this.#entryBytes
     return (this.#pending as Buffer).subarray(start, start + this.#entryBytes)

@@ -49,15 +49,15 @@ export class OffsetIndex {
     return { offset: this.#baseOffset + relativeOffsetAt(entry, 0), position: positionAt(entry, 0) }
   }
 
+  /** How many entries lie below `offset`. */
+  countBelow(offset: number, hot: boolean): Steps<number> {
+    return this.file.countUpTo(offset - 1 - this.#baseOffset, relativeOffsetAt, hot)
+  }
+
   /** The largest indexed position at or below `position`; 0 when there is none. */
   *positionBelow(position: number, hot: boolean): Steps<number> {
     const count = yield* this.file.countUpTo(position, positionAt, hot)
     return count === 0 ? 0 : positionAt(yield* this.file.entry(count - 1, hot), 0)
-  }
-
-  /** Removes the entries at and above `offset`. */
-  *truncateTo(offset: number, hot: boolean): Steps<void> {
-    this.file.cut(yield* this.file.countUpTo(offset - 1 - this.#baseOffset, relativeOffsetAt, hot))
   }
 }
 

@@ -5,8 +5,17 @@ import { INDEX_SUFFIX, TIME_INDEX_SUFFIX, TXN_INDEX_SUFFIX } from '../names.ts'
 import { OffsetIndex } from './offset-index.ts'
 import type { Steps } from '../disk/steps.ts'
 import { TimeIndex } from './time-index.ts'
-import type { TimestampOffset } from './time-index.ts'
+import type { TimesBelow, TimestampOffset } from './time-index.ts'
 import { TxnIndex } from './txn-index.ts'
+
+/** The entries that stay when the indexes are cut at an offset. */
+export interface IndexCut {
+  readonly offsetCount: number
+  /** The position in the last of those offset entries; 0 if there is none. */
+  readonly position: number
+  readonly times: TimesBelow
+  readonly txnCount: number
+}
 
 /**
  * The three indexes of one segment. Each is set up at its first use, so old segments stay small.
@@ -59,8 +68,8 @@ export class SegmentIndexes {
   }
 
   /**
-   * Empties all three indexes. Unless the segment is new, call {@link truncateTo} next, which
-   * resets {@link largest} and the last indexed position.
+   * Empties all three indexes. Unless the segment is new, {@link cut} must follow, which resets
+   * {@link largest} and the last indexed position.
    */
   reset(): void {
     this.offsets.file.reset()
@@ -69,8 +78,8 @@ export class SegmentIndexes {
   }
 
   /**
-   * Reads what {@link note} needs to continue existing indexes. {@link truncateTo} must have run
-   * once before: it finds the last indexed position, and opens the transaction index.
+   * Reads what {@link note} needs to continue existing indexes. {@link cut} must also have run
+   * once: it sets the last indexed position.
    */
   *open(hot: boolean): Steps<void> {
     yield* this.offsets.file.open(hot)
@@ -80,7 +89,10 @@ export class SegmentIndexes {
 
   /** Returns {@link largest}, from the time index if necessary. */
   *readLargest(hot: boolean): Steps<TimestampOffset | null> {
-    this.largest ??= yield* this.times.last(hot)
+    if (this.largest !== null) return this.largest
+    const last = yield* this.times.last(hot)
+    // A rebuild may have set it during the read.
+    this.largest ??= last
     return this.largest
   }
 
@@ -106,17 +118,21 @@ export class SegmentIndexes {
     return this.offsets.isFull(sizeMaxBytes) || this.times.isFull(sizeMaxBytes)
   }
 
-  /**
-   * Removes the entries from `offset` on. Returns the position from which to note batches again.
-   */
-  *truncateTo(offset: number, hot: boolean): Steps<number> {
-    yield* this.offsets.truncateTo(offset, hot)
-    yield* this.times.truncateTo(offset, hot)
-    yield* this.txns.truncateTo(offset, hot)
-    const entry = yield* this.offsets.floor(offset, hot)
-    this.largest = yield* this.times.last(hot)
-    this.#indexedPosition = entry?.position ?? 0
-    return this.#indexedPosition
+  /** Finds the entries below `offset`. Only reads, so a failure leaves the indexes as they are. */
+  *planCut(offset: number, hot: boolean): Steps<IndexCut> {
+    const offsetCount = yield* this.offsets.countBelow(offset, hot)
+    const position = (yield* this.offsets.floor(offset - 1, hot))?.position ?? 0
+    const times = yield* this.times.below(offset, hot)
+    return { offsetCount, position, times, txnCount: yield* this.txns.countBelow(offset, hot) }
+  }
+
+  /** Removes all other entries. The batches from `plan.position` on must then be noted again. */
+  cut(plan: IndexCut): void {
+    this.offsets.file.cut(plan.offsetCount)
+    this.times.cut(plan.times)
+    this.txns.file.cut(plan.txnCount)
+    this.largest = plan.times.last
+    this.#indexedPosition = plan.position
   }
 
   /** Replaces the contents of the offset and time indexes. */
@@ -153,8 +169,8 @@ export class SegmentIndexes {
   }
 
   /** Syncs the files that changed. Call {@link spill} first. */
-  async sync(): Promise<void> {
-    await Promise.all(this.#usedFiles().map((file) => file.sync()))
+  sync(): Promise<void>[] {
+    return this.#usedFiles().map((file) => file.sync())
   }
 
   close(): void {

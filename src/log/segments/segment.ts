@@ -76,8 +76,8 @@ export class Segment {
   }
 
   /**
-   * Reads what {@link note} and {@link mustRoll} need to continue an existing segment. {@link
-   * rewind} must have run once before: it finds the last indexed position.
+   * Reads what {@link note} and {@link mustRoll} need to continue an existing segment. Its indexes
+   * must also have been cut once, as {@link rewind} does: that finds the last indexed position.
    */
   *prepare(hot: boolean): Steps<void> {
     yield* this.indexes.open(hot)
@@ -150,7 +150,9 @@ export class Segment {
    * batches again. The `.log` file and the aborted transactions below `offset` are unchanged.
    */
   *rewind(offset: number, hot: boolean): Steps<number> {
-    this.sizeBytes = yield* this.indexes.truncateTo(offset, hot)
+    const plan = yield* this.indexes.planCut(offset, hot)
+    this.indexes.cut(plan)
+    this.sizeBytes = plan.position
     return this.sizeBytes
   }
 
@@ -190,8 +192,9 @@ export class Segment {
     return this.#unlessRetired(this.durability.sync())
   }
 
-  syncIndexes(): Promise<void> {
-    return this.#unlessRetired(this.indexes.sync())
+  /** Begins a sync for each index that has changed. */
+  syncIndexes(): Promise<void>[] {
+    return this.indexes.sync().map((sync) => this.#unlessRetired(sync))
   }
 
   /** Retires the segment and removes its files. */

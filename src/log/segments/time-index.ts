@@ -15,6 +15,11 @@ export interface TimestampOffset {
   readonly offset: number
 }
 
+export interface TimesBelow {
+  readonly count: number
+  readonly last: TimestampOffset | null
+}
+
 export class TimeIndex {
   readonly file: EntryFile
   readonly #baseOffset: number
@@ -71,12 +76,16 @@ export class TimeIndex {
     return count === 0 ? null : this.#parse(yield* this.file.entry(count - 1, hot))
   }
 
-  /** Removes the entries at and above `offset`. */
-  *truncateTo(offset: number, hot: boolean): Steps<void> {
-    yield* this.open(hot)
-    const target = offset - 1 - this.#baseOffset
-    this.file.cut(yield* this.file.countUpTo(target, relativeOffsetAt, hot))
-    this.#lastTimestamp = (yield* this.last(hot))?.timestampMs ?? -1
+  /** How many entries lie below `offset`, and the last of them. */
+  *below(offset: number, hot: boolean): Steps<TimesBelow> {
+    const count = yield* this.file.countUpTo(offset - 1 - this.#baseOffset, relativeOffsetAt, hot)
+    return { count, last: count === 0 ? null : this.#parse(yield* this.file.entry(count - 1, hot)) }
+  }
+
+  /** Keeps only the entries that {@link below} has found. */
+  cut({ count, last }: TimesBelow): void {
+    this.file.cut(count)
+    this.#lastTimestamp = last?.timestampMs ?? -1
   }
 
   #parse(entry: Buffer): TimestampOffset {
@@ -90,10 +99,13 @@ export class TimeIndex {
 /** The entries in the bytes of an index file, up to the zeros of preallocation. */
 export function timeEntries(bytes: Buffer, baseOffset: number): TimestampOffset[] {
   const entries: TimestampOffset[] = []
+  const hasSecond = bytes.subarray(ENTRY_BYTES, 2 * ENTRY_BYTES).some((byte) => byte !== 0)
   for (let at = 0; at + ENTRY_BYTES <= bytes.length; at += ENTRY_BYTES) {
     const timestampMs = readInt64(bytes, at)
     const relative = relativeOffsetAt(bytes, at)
-    if (timestampMs === 0 && relative === 0) break
+    // Zeros are preallocation, unless they are the first of several entries: timestamp 0 at the
+    // base offset.
+    if (timestampMs === 0 && relative === 0 && (at > 0 || !hasSecond)) break
     entries.push({ timestampMs, offset: baseOffset + relative })
   }
   return entries

@@ -72,18 +72,18 @@ export class TxnIndex {
     return false
   }
 
-  /** Removes the transactions whose marker lies at or above `offset`. */
-  *truncateTo(offset: number, hot: boolean): Steps<void> {
+  /** How many transactions have their marker below `offset`. */
+  *countBelow(offset: number, hot: boolean): Steps<number> {
     const stored = yield* this.entries(hot)
     // Only a segment that is new or recovered has pending entries, so its file has no garbage.
     const hasPending = this.file.count > stored.length
-    if (hasPending) return this.file.cut(yield* this.file.countUpTo(offset - 1, lastOffsetAt, hot))
+    if (hasPending) return yield* this.file.countUpTo(offset - 1, lastOffsetAt, hot)
     // A power cut can leave zeros or garbage at the end, which would mislead a binary search.
     const last = stored.findLastIndex(
       ({ firstOffset, lastOffset }) =>
         0 <= firstOffset && firstOffset < lastOffset && lastOffset < offset,
     )
-    this.file.cut(last + 1)
+    return last + 1
   }
 }
 

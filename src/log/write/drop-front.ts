@@ -21,9 +21,14 @@ export async function deleteBefore(log: LogState, offset: number): Promise<numbe
   return logStart
 }
 
-/** Deletes the first `count` segments, which may be all. Rejects with LogError. */
-export async function dropSegments(log: LogState, count: number): Promise<void> {
-  if (count === 0) return
+/**
+ * Deletes the first `count` segments, which may be all. Returns how many it could delete. Rejects
+ * with LogError.
+ */
+export async function dropSegments(log: LogState, count: number): Promise<number> {
+  // A roll writes a producer snapshot, but a truncation may have reloaded only part of that state.
+  if (log.backlog.isHalfCut) count = Math.min(count, log.segments.length - 1)
+  if (count === 0) return 0
   try {
     if (count === log.segments.length) rollTo(log, log.logEnd)
   } catch (error) {
@@ -35,6 +40,7 @@ export async function dropSegments(log: LogState, count: number): Promise<void> 
   }
   moveStart(log, log.segments[count]?.baseOffset ?? 0)
   await commitStart(log)
+  return count
 }
 
 /** Writes `offset` to the checkpoint as the log's start. Rejects with LogError. */

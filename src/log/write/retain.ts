@@ -5,7 +5,7 @@ import type { LogState } from '../log-state.ts'
 import { countExpired } from './expiry.ts'
 import type { SegmentFacts } from './expiry.ts'
 import type { Segment } from '../segments/segment.ts'
-import { runLater } from '../disk/steps.ts'
+import { restartAtTruncation, runLater } from '../disk/steps.ts'
 import { segmentTimestamp } from '../read/timestamps.ts'
 
 /** Deletes the expired segments and returns their count. Rejects with LogError. */
@@ -19,8 +19,7 @@ export async function retain(log: LogState, nowMs: number): Promise<number> {
   const next = log.segments[count]
   const nextFacts = facts[count]
   if (next !== undefined && nextFacts !== undefined) warnOfFuture(log, next, nextFacts.timestampMs)
-  await dropSegments(log, count)
-  return count
+  return dropSegments(log, count)
 }
 
 /** Allowed clock skew: a timestamp may be this far ahead of the local clock. */
@@ -50,7 +49,7 @@ function warnOfFuture({ env, name, config }: LogState, next: Segment, timestampM
  */
 async function learnTimestamp(log: LogState, segment: Segment): Promise<void> {
   try {
-    await runLater(segmentTimestamp(log, segment))
+    await runLater(restartAtTruncation(log, () => segmentTimestamp(log, segment)))
   } catch (error) {
     // The segment was removed meanwhile.
     if (segment.retired) return

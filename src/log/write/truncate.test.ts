@@ -386,7 +386,7 @@ test('a cut during the rebuild of an index leaves no entry for a removed batch',
   await vi.waitFor(() => expect(paused).toHaveLength(1))
   slowly.held = null
   await log.truncateTo(5)
-  paused[0]()
+  paused[0]?.()
   await retained
   expect(await log.offsetOfMaxTimestamp()).toMatchObject({ offset: 4, timestampMs: 1004 })
 })

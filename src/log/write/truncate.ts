@@ -5,23 +5,17 @@
  * The commit point is the recovery point in the checkpoint. It is lowered first, so recovery
  * verifies whatever a crash leaves above it and keeps a valid prefix of the old log.
  */
-import type { BatchHeader } from '../../records/index.ts'
+import { present } from '../../base/index.ts'
+import { findEnd, planSegmentCut } from './cut-segment.ts'
 import { checkpointStart } from './drop-front.ts'
 import { damageAt } from '../damage/damage.ts'
-import { examine } from '../damage/examine.ts'
-import { DamagedLog, LogError } from '../errors.ts'
-import { locate } from '../read/locate.ts'
-import type { Located } from '../read/locate.ts'
+import { LogError } from '../errors.ts'
 import { lowerCleanEnd, saveEpochs } from '../flush/log-flush.ts'
-import { activeSegment, checkUsable, mayHaveGapsIn, unsyncedBytesOf } from '../log-state.ts'
+import { activeSegment, checkUsable, unsyncedBytesOf } from '../log-state.ts'
 import type { LogState } from '../log-state.ts'
 import { reloadProducers } from '../producers/producer-replay.ts'
 import { createSegment, deleteSegments, newSegment, rollTo } from './roll.ts'
-import { COLD_HEADERS, scanBatches } from '../segments/scan.ts'
-import type { ScanEnd } from '../segments/scan.ts'
-import type { Segment } from '../segments/segment.ts'
 import { runLater, runNow } from '../disk/steps.ts'
-import type { Steps } from '../disk/steps.ts'
 
 /** Removes all batches that reach `offset` or beyond, and epochs that have no batch. */
 export async function truncateEnd(log: LogState, offset: number): Promise<void> {
@@ -88,6 +82,7 @@ async function changeEnd(log: LogState, end: number, apply: () => void): Promise
   checkUsable(log)
 
   backlog.isHalfCut = true
+  log.truncations += 1
   apply()
   const { logStart, logEnd } = log
   const isEmpty = log.segments[0]?.baseOffset === logEnd
@@ -126,49 +121,6 @@ async function lowerRecoveryPoint(log: LogState, offset: number): Promise<void> 
   }
 }
 
-/**
- * Returns where the log will end: after the last batch that lies wholly below `offset`. Also pulls
- * everything that {@link cutSegment} reads into the page cache, because that runs on the loop.
- */
-function* findEnd(log: LogState, offset: number): Steps<number> {
-  const segment = log.segments.findLast(({ baseOffset }) => baseOffset < offset)
-  if (segment === undefined) return offset
-  const { log: file, baseOffset, sizeBytes, indexes } = segment
-  const found = yield* locateCut(log, segment, offset, false)
-  const entry = yield* indexes.offsets.floor(offset - 1, false)
-  yield* indexes.times.entries(false)
-  yield* indexes.txns.entries(false)
-  const range = { file, from: entry?.position ?? 0, end: found?.position ?? sizeBytes, baseOffset }
-  const scan = yield* scanBatches(range, COLD_HEADERS, () => true)
-  // Record any damage before the cut position, so that `cutSegment` skips it. Otherwise its scan
-  // would stop at the damage and remove the sound batches after it.
-  if (scan.problem !== null) yield* examine(log, segment)
-  // In a compacted log a gap may precede the cut, so the log ends where the last kept batch ends.
-  const hasSeenEnd = scan.problem === null && (range.from < range.end || range.end === 0)
-  const end = hasSeenEnd && mayHaveGapsIn(log) ? scan.offsetEnd : found?.baseOffset
-  return Math.min(end ?? offset, offset)
-}
-
-/**
- * Finds the first batch to remove. A damaged range that also holds lower offsets stays whole: those
- * records may be committed, so they must keep their offsets until they are repaired.
- */
-function* locateCut(
-  log: LogState,
-  segment: Segment,
-  offset: number,
-  hot: boolean,
-): Steps<Pick<Located, 'position' | 'baseOffset'> | null> {
-  try {
-    return yield* locate(log, segment, offset, hot)
-  } catch (error) {
-    const damage = damageAt(segment, offset)
-    if (damage === null || !(error instanceof DamagedLog)) throw error
-    const position = damage.offset === offset ? damage.position : damage.positionEnd
-    return { position, baseOffset: offset }
-  }
-}
-
 function emptyAt(log: LogState, offset: number): void {
   deleteSegments(log, log.segments.toReversed())
   log.segments = [newSegment(log, offset)]
@@ -186,59 +138,22 @@ function cutAt(log: LogState, offset: number): void {
   const removed = log.segments.filter(
     ({ baseOffset }) => baseOffset >= offset && baseOffset > log.logStart,
   )
+  const last = present(log.segments.at(-1 - removed.length), 'the first segment stays')
+  const plan = runNow(planSegmentCut(log, last, offset))
   deleteSegments(log, removed.toReversed())
   if (removed.length > 0) log.directory.changed()
-  const segment = activeSegment(log)
-  const { sizeBytes } = segment
-  let offsetEnd: number
   try {
-    offsetEnd = runNow(cutSegment(log, segment, offset))
+    plan.apply()
   } catch (error) {
-    // Rewinding has shortened the segment in memory. Restore its size for the next attempt.
-    segment.sizeBytes = sizeBytes
-    throw error
+    // Segments and index entries are gone, but the log still claims their records. Only recovery
+    // can make the two agree again.
+    const { health } = log.env
+    throw health.fail(health.failed(error))
   }
-  setEnd(log, offsetEnd)
-}
-
-/**
- * Rewinds the segment to an index entry, notes the batches that stay again, and truncates the file
- * after them. Each noted batch moves `sizeBytes`, where the next scan begins; known damage is
- * stepped over. Returns the offset where the segment ends afterwards.
- */
-function* cutSegment(log: LogState, segment: Segment, offset: number): Steps<number> {
-  if (!segment.onDisk) return segment.baseOffset
-  const found = yield* locateCut(log, segment, offset, true)
-  const end = found?.position ?? segment.sizeBytes
-  yield* segment.rewind(offset, true)
-  yield* segment.prepare(true)
-  const kept = segment.damage.filter(
-    (damage) => damage.offset < offset && damage.positionEnd <= end,
-  )
-  const note = (header: BatchHeader, position: number): boolean => {
-    segment.note(header, position, log.config)
-    return true
-  }
-  const scanTo = (position: number): Steps<ScanEnd> => {
-    const { log: file, baseOffset, sizeBytes: from } = segment
-    return scanBatches(
-      { file, from, end: position, baseOffset },
-      { verify: false, hot: true },
-      note,
-    )
-  }
-  for (const { position, positionEnd } of kept) {
-    yield* scanTo(position)
-    segment.sizeBytes = Math.max(segment.sizeBytes, positionEnd)
-  }
-  const { offsetEnd } = yield* scanTo(end)
-  segment.damage = kept.map((one) => ({ ...one, offsetEnd: Math.min(one.offsetEnd, offset) }))
-  segment.cut()
-  return Math.max(offsetEnd, segment.damage.at(-1)?.offsetEnd ?? 0)
+  setEnd(log, plan.offsetEnd)
 }
 
 function setEnd(log: LogState, offset: number): void {
-  log.truncations += 1
   log.logEnd = offset
   log.durableEnd = Math.min(log.durableEnd, offset)
   log.recoveryPoint = Math.min(log.recoveryPoint, offset)

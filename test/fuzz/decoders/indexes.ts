@@ -84,7 +84,7 @@ const offsetIndex: Target = {
     }
     for (const question of QUESTIONS.toReversed()) {
       const before = index.file.count
-      runNow(index.truncateTo(question, HOT))
+      index.file.cut(runNow(index.countBelow(question, HOT)))
       must(index.file.count <= before, 'longer after a cut')
     }
     return fateOf(count * 8, input)
@@ -131,7 +131,7 @@ const timeIndex: Target = {
     must((runNow(index.last(HOT)) === null) === (count === 0), 'the last of none')
     for (const question of QUESTIONS.toReversed()) {
       const before = index.file.count
-      runNow(index.truncateTo(question, HOT))
+      index.cut(runNow(index.below(question, HOT)))
       must(index.file.count <= before, 'longer after a cut')
     }
     return fateOf(count * 12, input)
@@ -167,7 +167,8 @@ const txnIndex: Target = {
       runNow(index.collect(from, from + 1000, found, HOT))
       must(found.length <= count, `${found.length} of ${count} transactions`)
     }
-    for (const question of QUESTIONS.toReversed()) runNow(index.truncateTo(question, HOT))
+    for (const question of QUESTIONS.toReversed())
+      index.file.cut(runNow(index.countBelow(question, HOT)))
     must(index.file.count <= count, 'longer after a cut')
     return fateOf(count * TXN_BYTES, input)
   },

@@ -1,0 +1,65 @@
+/** A truncation reloads the producer state. If a read fails then, no producer may be forgotten. */
+import { describe, expect, test } from 'vitest'
+import { Lives } from '../flush/test-support.ts'
+import type { PartitionLog } from '../partition-log.ts'
+import { batch, EPOCH, numbered } from '../test-support.ts'
+
+const DAY_MS = 86_400_000
+
+describe.each([
+  { of: 'a segment', path: /2\.log$/, code: 'IO' },
+  { of: 'a snapshot', path: /\.snapshot$/, code: 'TOO_MANY_FILES' },
+] as const)('when the read of $of fails with $code', ({ of, path, code }) => {
+  /** Producer 6 is known only from a snapshot, and producer 7 only from its batch. */
+  async function halfCut(lives: Lives): Promise<PartitionLog> {
+    const log = await lives.open()
+    log.append(numbered(6, 0), EPOCH)
+    log.append(batch(), EPOCH)
+    log.roll()
+    log.append(numbered(7, 0), EPOCH)
+    await lives.commit(log, 3)
+    log.highWatermark = log.logEnd
+    await lives.world.settle(log.deleteRecordsBefore(2))
+    const cut = log.truncateTo(5)
+    const failed = expect(cut).rejects.toMatchObject({ name: 'LogError' })
+    // The truncation reads the segment before it cuts, too.
+    if (of === 'a segment') await lives.world.run({ until: () => log.isHalfCut })
+    const removeFault = lives.machine.volume.inject({
+      operations: ['read', 'readFile'],
+      path,
+      effect: { kind: 'fail', code },
+      times: Infinity,
+    })
+    await lives.world.settle(failed)
+    removeFault()
+    return log
+  }
+
+  test.each<[string, (lives: Lives, log: PartitionLog) => Promise<PartitionLog>]>([
+    [
+      'the truncation is repeated',
+      async (lives, log) => {
+        await lives.world.settle(log.truncateTo(5))
+        return log
+      },
+    ],
+    ['the node stops', (lives) => lives.reopenAfter('stop')],
+    [
+      'retention deletes what it can',
+      async (lives, log) => {
+        await lives.world.settle(log.retain(1_700_000_000_000 + 100 * DAY_MS))
+        await lives.world.settle(log.truncateTo(5))
+        return log
+      },
+    ],
+  ])('and %s, both producers are known', async (_, goOn) => {
+    const lives = new Lives(1)
+    const log = await goOn(lives, await halfCut(lives))
+    expect(
+      log
+        .activeProducers()
+        .map(({ producerId }) => producerId)
+        .sort(),
+    ).toEqual([6, 7])
+  })
+})

@@ -1,0 +1,109 @@
+/**
+ * Finds where a truncation cuts a segment. All reading comes before the first change, so that a
+ * failed read leaves the segment as it is and the truncation can be repeated.
+ */
+import type { BatchHeader } from '../../records/index.ts'
+import { damageAt } from '../damage/damage.ts'
+import { examine } from '../damage/examine.ts'
+import type { Steps } from '../disk/steps.ts'
+import { DamagedLog } from '../errors.ts'
+import { mayHaveGapsIn } from '../log-state.ts'
+import type { LogState } from '../log-state.ts'
+import { locate } from '../read/locate.ts'
+import type { Located } from '../read/locate.ts'
+import { COLD_HEADERS, scanBatches } from '../segments/scan.ts'
+import type { Segment } from '../segments/segment.ts'
+
+const HOT_HEADERS = { verify: false, hot: true }
+
+export interface SegmentCut {
+  /** The offset where the segment ends afterwards. */
+  readonly offsetEnd: number
+  /** Cuts the indexes and the `.log` file. Call it in the turn of the plan. Throws DiskError. */
+  apply(): void
+}
+
+/**
+ * Returns where the log will end: after the last batch that lies wholly below `offset`. Also pulls
+ * everything that {@link planSegmentCut} reads into the page cache, because that runs on the loop.
+ */
+export function* findEnd(log: LogState, offset: number): Steps<number> {
+  const segment = log.segments.findLast(({ baseOffset }) => baseOffset < offset)
+  if (segment === undefined) return offset
+  const { log: file, baseOffset, sizeBytes, indexes } = segment
+  const found = yield* locateCut(log, segment, offset, false)
+  const entry = yield* indexes.offsets.floor(offset - 1, false)
+  yield* indexes.times.entries(false)
+  yield* indexes.txns.entries(false)
+  const range = { file, from: entry?.position ?? 0, end: found?.position ?? sizeBytes, baseOffset }
+  const scan = yield* scanBatches(range, COLD_HEADERS, () => true)
+  // Record any damage before the cut position, so that the plan skips it. Otherwise its scan would
+  // stop at the damage, and the cut would remove the sound batches after it.
+  if (scan.problem !== null) yield* examine(log, segment)
+  // In a compacted log a gap may precede the cut, so the log ends where the last kept batch ends.
+  const hasSeenEnd = scan.problem === null && (range.from < range.end || range.end === 0)
+  const end = hasSeenEnd && mayHaveGapsIn(log) ? scan.offsetEnd : found?.baseOffset
+  return Math.min(end ?? offset, offset)
+}
+
+/**
+ * Plans the removal of all batches that reach `offset`. The indexes lose their entries from the
+ * last one before the cut on, so the batches between that entry and the cut are indexed again.
+ */
+export function* planSegmentCut(
+  log: LogState,
+  segment: Segment,
+  offset: number,
+): Steps<SegmentCut> {
+  const { log: file, baseOffset, indexes } = segment
+  if (!segment.onDisk) return { offsetEnd: baseOffset, apply: () => {} }
+  const end = (yield* locateCut(log, segment, offset, true))?.position ?? segment.sizeBytes
+  yield* segment.prepare(true)
+  const indexCut = yield* indexes.planCut(offset, true)
+  const damage = segment.damage
+    .filter((one) => one.offset < offset && one.positionEnd <= end)
+    .map((one) => ({ ...one, offsetEnd: Math.min(one.offsetEnd, offset) }))
+
+  const batches: { header: BatchHeader; position: number }[] = []
+  const collect = (header: BatchHeader, position: number): boolean => {
+    batches.push({ header, position })
+    return true
+  }
+  let from = indexCut.position
+  for (const { position, positionEnd } of damage) {
+    yield* scanBatches({ file, from, end: position, baseOffset }, HOT_HEADERS, collect)
+    from = Math.max(from, positionEnd)
+  }
+  const scan = yield* scanBatches({ file, from, end, baseOffset }, HOT_HEADERS, collect)
+
+  return {
+    offsetEnd: Math.max(scan.offsetEnd, damage.at(-1)?.offsetEnd ?? 0),
+    apply() {
+      indexes.cut(indexCut)
+      for (const { header, position } of batches) segment.note(header, position, log.config)
+      segment.sizeBytes = scan.position
+      segment.damage = damage
+      segment.cut()
+    },
+  }
+}
+
+/**
+ * Finds the first batch to remove. A damaged range that also holds lower offsets stays whole: those
+ * records may be committed, so they must keep their offsets until they are repaired.
+ */
+function* locateCut(
+  log: LogState,
+  segment: Segment,
+  offset: number,
+  hot: boolean,
+): Steps<Pick<Located, 'position' | 'baseOffset'> | null> {
+  try {
+    return yield* locate(log, segment, offset, hot)
+  } catch (error) {
+    const damage = damageAt(segment, offset)
+    if (damage === null || !(error instanceof DamagedLog)) throw error
+    const position = damage.offset === offset ? damage.position : damage.positionEnd
+    return { position, baseOffset: offset }
+  }
+}
