@@ -59,7 +59,7 @@ describe.each([
       log
         .activeProducers()
         .map(({ producerId }) => producerId)
-        .sort(),
+        .sort((a, b) => a - b),
     ).toEqual([6, 7])
   })
 })
