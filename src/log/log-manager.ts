@@ -200,7 +200,7 @@ export class LogManager {
       logs.map((stored) => closing.run(() => stored.close()).catch(() => unclean.add(stored.home))),
     )
     for (const stored of [...logs, ...this.#catalog.strays()]) {
-      if (!stored.allowsCleanStop) unclean.add(stored.home)
+      if (!stored.prepareCleanStop()) unclean.add(stored.home)
     }
     for (const dir of this.#dirs) await dir.close(!unclean.has(dir), options.brokerEpoch ?? -1)
   }

@@ -117,6 +117,12 @@ export class Checkpoints {
     this.#logs.set(name, null)
   }
 
+  /** Gives a kept partition the recovery point 0, unless it has one. */
+  ensureRecoveryPoint(name: string): void {
+    const found = (this.#files.recoveryPoint.found ??= new Map())
+    if (!found.has(name)) found.set(name, 0)
+  }
+
   /** Takes the partition's offsets from its open log from now on. Returns how to undo that. */
   track(log: CheckpointedLog): () => void {
     const before = this.#logs.get(log.name) ?? null

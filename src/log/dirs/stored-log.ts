@@ -81,21 +81,25 @@ export class StoredLog {
   }
 
   /**
-   * False if a clean-shutdown marker would hide what a crash did to this log. Nobody recovers a
-   * stray, but a later process may take it back. That process can recover it despite the marker
-   * only if the stray has a topic id and a recovery point.
+   * Returns false if a clean-shutdown marker would hide what a crash did to this log.
+   *
+   * Nobody recovers a stray, but a later process may take it back. A recovery point makes that
+   * process verify it despite the marker. Only a stray without a topic id forbids the marker,
+   * because the marker would make it pass for the log of any topic with its name.
    */
-  get allowsCleanStop(): boolean {
+  prepareCleanStop(): boolean {
     const { home, name } = this
     if (this.opened !== null || this.#isClean) return true
     if (home.failure !== null || !home.hasStray(name)) return false
     try {
       if (this.content !== 'log') return true
-      return this.topicId !== null && home.checkpoints.offsetOf(name, 'recoveryPoint') !== null
+      if (this.topicId === null) return false
     } catch (error) {
       if (error instanceof DiskError) return false
       throw error
     }
+    home.checkpoints.ensureRecoveryPoint(name)
+    return true
   }
 
   /**

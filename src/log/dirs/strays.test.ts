@@ -153,21 +153,21 @@ describe('a stray that a crash has torn', () => {
   }
 
   test.each([
-    ['left alone', null, false],
-    ['left alone', 0, true],
-    ['left alone', 3, true],
-    ['refused', null, false],
-    ['refused', 0, true],
+    ['left alone', null],
+    ['left alone', 0],
+    ['left alone', 3],
+    ['refused', null],
+    ['refused', 0],
   ] as const)(
     'and that was %s, with recovery point %s, is recovered when its topic comes back after a stop',
-    async (way, recoveryPoint, isClean) => {
+    async (way, recoveryPoint) => {
       await crash(recoveryPoint)
       await ways[way]()
       await manager.close()
-      const hasMarker = realDisk.exists(`${path}/${MARKER}`)
+      expect(realDisk.exists(`${path}/${MARKER}`)).toBe(true)
       await reopen()
       expect((await manager.openOrCreate('t', 0, topicId, CONFIG)).logEnd).toBe(6)
-      expect(hasMarker).toBe(isClean)
+      expect(names()).toEqual(recoveryPoint ? ['t-0'] : ['t-0', expect.stringMatching(STRAY)])
     },
   )
 

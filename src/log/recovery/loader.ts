@@ -147,8 +147,9 @@ async function recoverRecords(log: LogState, request: LoadRequest): Promise<Reco
   const snapshotMax = Math.max(recoveryPoint, log.segments[0]?.baseOffset ?? 0)
   const producersFrom = await runLater(loadSnapshot(log, snapshotMax))
   // A log without a recovery point may have been copied in by an operator. So save the records that
-  // recovery cuts off, instead of deleting them.
-  const aside = checkpointed === null && !isClean ? new KeptAside(log) : null
+  // recovery cuts off, instead of deleting them. A clean stop gives such a stray the point 0.
+  const mayBeCopied = listed && checkpointed === (isClean ? 0 : null)
+  const aside = mayBeCopied ? new KeptAside(log) : null
   const findings = {
     fileSizes,
     recoveryPoint,
