@@ -4,7 +4,7 @@
  * operation on.
  */
 export interface LogConfig {
-  /** `segment.bytes`: a segment never grows beyond this. */
+  /** `segment.bytes`: a segment grows beyond this only by a first batch that is larger. */
   readonly segmentBytes: number
   /** `segment.ms`: a segment rolls when it holds records this far apart. */
   readonly segmentMs: number
@@ -45,7 +45,7 @@ export interface LogConfig {
   readonly fileDeleteDelayMs: number
   /** `preallocate`: a new segment file gets its full size at once. */
   readonly preallocate: boolean
-  /** `max.message.bytes`: the largest batch; a bound for what one read may take. */
+  /** `max.message.bytes`: the largest batch. Those who append check it; the engine does not. */
   readonly maxMessageBytes: number
 }
 

@@ -274,7 +274,10 @@ export class PartitionLog {
     return this.isUsable ? advanceAckEnd(this.#state) : Promise.reject(this.#unusable())
   }
 
-  /** A truncation failed halfway. Append nothing until `truncateTo(logEnd)` has finished it. */
+  /**
+   * A truncation is running, or has failed halfway. After a failure, `truncateTo(logEnd)` finishes
+   * it. Until then the producer state may be incomplete.
+   */
   get isHalfCut(): boolean {
     return this.#state.backlog.isHalfCut
   }

@@ -4,8 +4,8 @@
  * have a value whose tombstone is gone here, or lack a tombstone whose value is still here. So
  * unless the range is the same on both, the whole log is replaced by the other replica's.
  *
- * All functions reject with LogError. UNREADABLE means that the other replica did not supply usable
- * batches.
+ * All functions reject with LogError or DiskError. UNREADABLE means that the other replica did not
+ * supply usable batches.
  */
 import { sleep } from '../../io/index.ts'
 import {

@@ -25,7 +25,10 @@ export interface SurveyRange {
   readonly baseOffset: number
   /** The offset after the last record that the range should hold. */
   readonly offsetEnd: number
-  /** The log is compacted: offsets may be missing between batches and at the end. */
+  /**
+   * The log is compacted, so offsets may be missing at the end too. A gap before a batch that fits
+   * below the next one is no damage in any log.
+   */
   readonly mayHaveGaps: boolean
   /** If absent, the survey does not compare leader epochs. */
   readonly epochs?: KnownEpochs

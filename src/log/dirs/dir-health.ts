@@ -21,7 +21,10 @@ export class DirHealth {
     if (this.failure !== null) throw this.failure
   }
 
-  /** Returns the LogError to throw for a caught error. Rethrows bugs. */
+  /**
+   * Returns the LogError to throw for a caught error, and rethrows bugs. A disk error takes the log
+   * dir offline, unless it is a lack of space or descriptors, or a name that is too long.
+   */
   failed(error: unknown): LogError {
     if (error instanceof LogError) return error
     if (error instanceof DamagedLog) return new LogError('UNREADABLE', error.message, error)

@@ -100,6 +100,8 @@ export class LogDir implements LogEnv, LogDirStatus {
       this.#unlock = this.#rawDisk.lock(`${this.path}/${LOCK}`)
       this.directoryId = await this.#identify()
       const lastStop = readCleanShutdown(disk, this.path)
+      // The mark lets recovery take a gap between unflushed segments of a compacted log for a lost
+      // tail. A manager without a cleaner compacts nothing, so it writes none.
       if (this.#options.cleaner !== undefined && (lastStop.clean || !this.#hasPartitions())) {
         await writeContiguousMark(disk, this.path)
       }

@@ -225,7 +225,9 @@ export class OpenedLog implements Log {
         await this.#partition.truncateTo(offset)
       } catch (error) {
         if (this.failure !== null) throw error
-        // If the records are still there, the truncation was refused or failed halfway.
+        // If the records are still there, the truncation was refused. Otherwise it failed after the
+        // cut. Appends may follow even then: this log has no producer state to leave incomplete,
+        // and their flush also syncs the shortened file and the directory.
         if (this.end > offset) takeBack()
         else await this.#snapshots.dropAbove(offset)
         throw error

@@ -72,7 +72,7 @@ interface Ready {
   readonly file: LogFile
   readonly id: Uuid
   readonly ring: JournalRing
-  /** The file is unlinked, though perhaps not durably yet. It takes no more commits. */
+  /** The file is unlinked, though perhaps not durably yet. The next round finishes its removal. */
   isUnlinked: boolean
 }
 

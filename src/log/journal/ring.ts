@@ -16,10 +16,6 @@ export class JournalRing {
   readonly ringBytes: number
   #head = 0
   #previous = -1
-  /**
-   * The oldest frame that a replay would need now. It advances when a frame with the new value is
-   * durable, and never past that frame.
-   */
   #oldestDurable = 0
 
   constructor(ringBytes: number) {
@@ -35,6 +31,10 @@ export class JournalRing {
     return this.#head - this.#oldestDurable
   }
 
+  /**
+   * The oldest frame that a replay would need now. It advances when a frame with the new value is
+   * durable, and never past that frame.
+   */
   get oldestDurable(): number {
     return this.#oldestDurable
   }

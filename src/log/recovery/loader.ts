@@ -47,7 +47,11 @@ const NOTHING_RECOVERED: Recovered = {
 export interface LoadRequest extends Pick<LogState, 'path' | 'name' | 'listed'> {
   readonly env: LogEnv
   readonly config: LogConfig
-  /** No crash can have touched the directory: it is new, or its log dir was stopped cleanly. */
+  /**
+   * The directory is new, or its log dir was stopped cleanly. It may still be a stray that crashed
+   * earlier and was never recovered. The clean stop gave such a stray the recovery point 0 if it
+   * had none, so its unflushed records are still verified.
+   */
   readonly isClean: boolean
   /** The directory's own name may not be durable yet, so the first flush must sync it. */
   readonly isNewDirectory: boolean
@@ -146,8 +150,8 @@ async function recoverRecords(log: LogState, request: LoadRequest): Promise<Reco
   // segment, which is the only record of the producers in the deleted segments.
   const snapshotMax = Math.max(recoveryPoint, log.segments[0]?.baseOffset ?? 0)
   const producersFrom = await runLater(loadSnapshot(log, snapshotMax))
-  // A log without a recovery point may have been copied in by an operator. So save the records that
-  // recovery cuts off, instead of deleting them. A clean stop gives such a stray the point 0.
+  // An operator may have copied the log in if it has no recovery point after a crash, or if it has
+  // records and the point 0 after a clean stop. Then keep what recovery cuts off.
   const mayBeCopied = listed && checkpointed === (isClean ? 0 : null)
   const aside = mayBeCopied ? new KeptAside(log) : null
   const findings = {

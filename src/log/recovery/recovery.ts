@@ -13,7 +13,8 @@
  *   cuts at damage there: the log continues after the damage, and reading it returns `corrupt`.
  *   (Kafka deletes everything after it.)
  * - Its cost depends on the unflushed bytes, not on the log's size. Reading begins at the last
- *   index entry below the recovery point. (Kafka reads the whole segment.)
+ *   index entry below the recovery point, or at the last producer snapshot if that is earlier.
+ *   (Kafka reads the whole segment.)
  */
 import { baseOffsetAt, BATCH_HEADER_SIZE, BatchWalker, offsetEndOf } from '../../records/index.ts'
 import type { BatchHeader } from '../../records/index.ts'

@@ -25,7 +25,7 @@ export interface PartitionOffsets {
   readonly highWatermark: number | null
   /** The log is compacted below this offset. */
   readonly cleanEnd: number | null
-  /** The log dir was closed cleanly, so everything was flushed. */
+  /** The log dir was closed cleanly, so all its replicas were flushed. Strays count as such too. */
   readonly clean: boolean
 }
 

@@ -28,8 +28,8 @@ export interface AppendOptions {
 
 /**
  * Stamps the batch in place and writes it to the page cache, or queues that write. Order of effects:
- * producer check, roll, epoch, data, indexes, producer state. A refusal or a full disk leaves the
- * log unchanged.
+ * producer check, roll, epoch, data, indexes, producer state. A refusal leaves the log unchanged.
+ * After a full disk it has no byte of the batch, but the roll and the epoch may stay.
  */
 export function appendLeader(
   log: LogState,

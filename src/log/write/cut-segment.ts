@@ -25,7 +25,8 @@ export interface SegmentCut {
 
 /**
  * Returns where the log will end: after the last batch that lies wholly below `offset`. Also pulls
- * everything that {@link planSegmentCut} reads into the page cache, because that runs on the loop.
+ * the indexes and the batches around the cut into the page cache, because {@link planSegmentCut}
+ * reads them on the loop.
  */
 export function* findEnd(log: LogState, offset: number): Steps<number> {
   const segment = log.segments.findLast(({ baseOffset }) => baseOffset < offset)

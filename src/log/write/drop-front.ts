@@ -1,8 +1,9 @@
 /**
  * Deletes records from the front of a log, for retention and DeleteRecords.
  *
- * The commit point is the log start in the checkpoint. Segments are deleted only after that
- * checkpoint is durable, and opening the log deletes the segments that a crash left below it.
+ * The commit point is the log start in the checkpoint. Segments are deleted after that checkpoint
+ * is durable, and opening the log deletes the segments that a crash left below it. Where there is
+ * no checkpoint (metadata log, full disk), each deletion is synced before the next.
  */
 import { LogError } from '../errors.ts'
 import { checkUsable } from '../log-state.ts'

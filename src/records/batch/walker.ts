@@ -35,7 +35,10 @@ export interface WalkContext {
   readonly baseOffset?: number
   /** Base offset of whatever follows the available bytes. Absent or -1 if unknown. */
   readonly nextOffset?: number
-  /** The log is compacted: accept a gap unless the following batch contradicts it. */
+  /**
+   * Any log may have a gap before a batch that ends at or before the next base offset. This flag,
+   * for compacted logs, also accepts the gap when that next offset is unknown.
+   */
   readonly mayHaveGaps?: boolean
   /** The previous batch is unknown, so the first batch must end exactly where the second begins. */
   readonly isStartUnproven?: boolean
