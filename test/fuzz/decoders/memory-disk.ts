@@ -35,7 +35,8 @@ export class MemoryDisk implements Disk {
 
   stat(path: string): ReturnType<Disk['stat']> {
     const bytes = this.files.get(path)
-    return bytes === undefined ? null : { kind: 'file', sizeBytes: bytes.length, modifiedMs: 0 }
+    if (bytes !== undefined) return { kind: 'file', sizeBytes: bytes.length, modifiedMs: 0 }
+    return this.exists(path) ? { kind: 'directory', sizeBytes: 0, modifiedMs: 0 } : null
   }
 
   list(path: string): ReturnType<Disk['list']> {
