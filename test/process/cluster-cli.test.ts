@@ -1,7 +1,6 @@
 /** `highwater start --nodes 3` as a user runs it, and the commands that look after a cluster. Linux only: processes are found in /proc. */
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:net'
-import type { AddressInfo } from 'node:net'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { MAIN } from '../harness/command.ts'
@@ -245,11 +244,10 @@ describe.skipIf(process.platform !== 'linux')('a cluster of one command', () => 
   })
 
   it('gives up at once when a node cannot start, and says which', async () => {
-    const taken = createServer().listen(0, '127.0.0.1')
+    const port = await freePortRow(6)
+    const taken = createServer().listen(port, '127.0.0.1')
     await new Promise((resolve) => taken.once('listening', resolve))
-    const { port } = taken.address() as AddressInfo
-    const first = await freePortRow(4)
-    const ports = ['--kafka-port', port, '--http-port', first, '--controller-port', first + 2]
+    const ports = ['--kafka-port', port, '--http-port', port + 2, '--controller-port', port + 4]
     const data = join(home, 'data', 'another')
     const args = ['start', '--nodes', '2', '--data', data, ...ports.map(String)]
     const { code, stderr } = await hw(args)
