@@ -5,7 +5,7 @@ export const indexOutlivesItsLog: Exhibit = {
   title: 'After a crash the index is kept as it is found, above the recovery point too',
   source: 'etcd #13766, #17780: two stores, one crash',
   profile: 'storage',
-  seeds: 240,
+  seeds: 1000,
   patches: [
     {
       file: 'src/log/recovery/recovery.ts',
