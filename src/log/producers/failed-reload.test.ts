@@ -5,19 +5,29 @@ import type { PartitionLog } from '../partition-log.ts'
 import { batch, EPOCH, numbered } from '../test-support.ts'
 
 const DAY_MS = 86_400_000
+const MIB = 1024 * 1024
+
+function producerIds(log: PartitionLog): number[] {
+  return log
+    .activeProducers()
+    .map(({ producerId }) => producerId)
+    .sort((a, b) => a - b)
+}
 
 describe.each([
   { of: 'a segment', path: /2\.log$/, code: 'IO' },
   { of: 'a snapshot', path: /\.snapshot$/, code: 'TOO_MANY_FILES' },
 ] as const)('when the read of $of fails with $code', ({ of, path, code }) => {
   /** Producer 6 is known only from a snapshot, and producer 7 only from its batch. */
-  async function halfCut(lives: Lives): Promise<PartitionLog> {
+  async function halfCut(lives: Lives, removed = batch()): Promise<PartitionLog> {
     const log = await lives.open()
     log.append(numbered(6, 0), EPOCH)
     log.append(batch(), EPOCH)
     log.roll()
     log.append(numbered(7, 0), EPOCH)
-    await lives.commit(log, 3)
+    await lives.commit(log, 2)
+    log.append(removed, EPOCH)
+    await lives.world.settle(log.flush())
     log.highWatermark = log.logEnd
     await lives.world.settle(log.deleteRecordsBefore(2))
     const cut = log.truncateTo(5)
@@ -55,11 +65,33 @@ describe.each([
   ])('and %s, both producers are known', async (_, goOn) => {
     const lives = new Lives(1)
     const log = await goOn(lives, await halfCut(lives))
-    expect(
-      log
-        .activeProducers()
-        .map(({ producerId }) => producerId)
-        .sort((a, b) => a - b),
-    ).toEqual([6, 7])
+    expect(producerIds(log)).toEqual([6, 7])
+  })
+
+  test('and the log settles while a snapshot is due, both producers are known', async () => {
+    const lives = new Lives(1, { segmentBytes: 64 * MIB })
+    // A snapshot is due after 32 MiB of appends, even if they are truncated.
+    const log = await halfCut(lives, batch({ valueBytes: 32 * MIB }))
+    await lives.rest()
+    await lives.world.settle(log.truncateTo(5))
+    expect(producerIds(log)).toEqual([6, 7])
+  })
+
+  test('and a repair wants to copy the compacted log anew, both producers are known', async () => {
+    const lives = new Lives(1, { cleanupCompact: true })
+    const log = await halfCut(lives)
+    // The last byte of offset 3.
+    lives.machine.volume.flipBit(
+      `${log.dir}/00000000000000000002.log`,
+      2 * batch().buffer.length - 1,
+      0,
+    )
+    await lives.world.settle(log.scrub(async () => {}))
+    // A batch of another size cannot be repaired in place.
+    const { buffer } = batch({ baseOffset: 3, leaderEpoch: 0, valueBytes: 50 })
+    const repair = log.repair(log.damage[0]!, async () => buffer)
+    await expect(lives.world.settle(repair)).rejects.toMatchObject({ code: 'CLOSED' })
+    await lives.world.settle(log.truncateTo(5))
+    expect(producerIds(log)).toEqual([6, 7])
   })
 })

@@ -1,7 +1,9 @@
 import { expect, onTestFinished, test } from 'vitest'
 import type { Disk, DiskFile } from '../../io/index.ts'
 import {
+  batch,
   crashCopy,
+  EPOCH,
   FaultyDisk,
   freshUuid,
   logOf,
@@ -64,3 +66,26 @@ test.each([
     expect(reads.filter((name) => /(\.log|index)$/.test(name))).toEqual([])
   },
 )
+
+test('an open that failed to lower the recovery point lowers it when it is repeated', async () => {
+  const path = temporaryDirectory()
+  const { manager: first } = await openManager(path)
+  const written = await first.openOrCreate('t', 0, freshUuid(), SMALL)
+  written.append(batch(), EPOCH)
+  await first.close()
+  // As if an older copy of the log had been restored.
+  const checkpoint = `${path}/recovery-point-offset-checkpoint`
+  realDisk.writeFile(checkpoint, Buffer.from('0\n1\nt 0 50\n'))
+
+  const faulty = new FaultyDisk()
+  const { manager } = await openManager(path, { disk: faulty.disk })
+  onTestFinished(async () => {
+    await manager.close()
+    realDisk.removeTree(path)
+  })
+  faulty.fault = (_, name) => (name.startsWith(checkpoint) ? 'NO_SPACE' : null)
+  await expect(logOf(manager, 't', 0)).rejects.toMatchObject({ code: 'NO_SPACE' })
+  faulty.fault = () => null
+  await logOf(manager, 't', 0)
+  expect(realDisk.readFile(checkpoint).toString()).toBe('0\n1\nt 0 1\n')
+})

@@ -1,7 +1,9 @@
 import { describe, expect, it } from 'vitest'
 import { World } from '../../../sim/index.ts'
 import { EntryFile } from './entry-file.ts'
-import { runNow } from '../disk/steps.ts'
+import { SegmentIndexes } from './segment-indexes.ts'
+import { encodeTimeEntries } from './time-index.ts'
+import { runNow, runPaced } from '../disk/steps.ts'
 import { writerOn } from '../test-support.ts'
 
 const PATH = '/d/index'
@@ -62,4 +64,22 @@ describe('what a process cut off and did not sync', () => {
       expect(storedEntries()).toBe(left)
     },
   )
+})
+
+it('a read of the largest timestamp keeps the one that a rebuild has found meanwhile', async () => {
+  const world = new World({ seed: 1 })
+  const { disk, clock } = world.machine('a').process('life').io
+  const largest = { timestampMs: 2000, offset: 9 }
+  disk.makeDirectory('/d')
+  disk.writeFile(
+    '/d/0.timeindex',
+    encodeTimeEntries([{ timestampMs: 1000, offset: 4 }, largest], 0),
+  )
+  const indexes = new SegmentIndexes(writerOn(disk, { clock }), '/d/0', 0)
+  runNow(indexes.times.open(true))
+
+  // The rebuilt index is shorter, so the waiting read of its second entry finds nothing.
+  const rebuild = async () => indexes.replace({ offsets: [], times: [largest], indexedPosition: 0 })
+  const found = await world.settle(runPaced(indexes.readLargest(false), rebuild))
+  expect([found, indexes.largest]).toEqual([largest, largest])
 })
