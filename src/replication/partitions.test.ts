@@ -139,6 +139,20 @@ test('the controller hears where a replica lies also if the partition has no lea
   await vi.waitFor(() => expect(assignReplicasToDirs).toHaveBeenCalled())
 })
 
+test('the controller hears of a leaderless replica whose topic id could not be read at first', async () => {
+  const { image, topic, logs, partitions, assignReplicasToDirs } = await setup({ leader: -1 })
+  await logs.openOrCreate('t', 0, topic.id, LOG_CONFIG_DEFAULTS)
+  vi.spyOn(logs.get('t', 0)!, 'belongsTo').mockImplementationOnce(() => {
+    throw new LogError('TOO_MANY_FILES', 'injected')
+  })
+  vi.useFakeTimers()
+  partitions.start(image)
+  await vi.advanceTimersByTimeAsync(1000)
+  expect(assignReplicasToDirs).not.toHaveBeenCalled()
+  await vi.advanceTimersByTimeAsync(30_000)
+  expect(assignReplicasToDirs).toHaveBeenCalled()
+})
+
 test('a partition whose log dir has failed is left as it is', async () => {
   const { disk, image, topic, partitions, logs } = await setup()
   const partition = await partitions.get(topic, topic.partitions[0]!)
