@@ -3,6 +3,8 @@
  * reads about 2 GB/s from the page cache.
  */
 export const UNSETTLED_BYTES_MAX = 64 * 1024 * 1024
+/** As {@link Backlog.sinceMs}, tells the Flusher not to wait until the log has aged. */
+export const OVERDUE_MS = Number.MIN_SAFE_INTEGER
 
 /**
  * What a log has not yet written or synced. The code in `write/` adds to it, log-flush.ts does the
@@ -23,7 +25,7 @@ export class Backlog {
   /**
    * When the log became unsettled (monotonic); null while it is settled. The first append sets it,
    * and settling clears or restarts it. The Flusher settles the log when this time is old enough;
-   * `settleSoon` sets it far into the past for that purpose.
+   * `settleSoon` sets it to {@link OVERDUE_MS}.
    */
   sinceMs: number | null = null
   /**

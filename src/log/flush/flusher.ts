@@ -4,28 +4,32 @@
  *
  * - the log has many unsettled bytes,
  * - the log dir has many, and this log has the most,
- * - the log has been unsettled for a while, or for its `flush.ms`, or
- * - other code has asked for it (`settleSoon`), as a roll of a compacted log does.
+ * - the log has been unsettled for its `flush.ms`,
+ * - the log is *aged*: it has been unsettled for a while, or
+ * - the log is *wanted*: it has a new leader epoch, or other code has called `settleSoon`.
+ *
+ * Aged and wanted logs take turns, a few in each tick.
  */
 import type { Clock, Timer } from '../../io/index.ts'
+import { LogError } from '../errors.ts'
 import { settle } from './log-flush.ts'
 import type { LogState } from '../log-state.ts'
-import { UNSETTLED_BYTES_MAX } from './backlog.ts'
+import { OVERDUE_MS, UNSETTLED_BYTES_MAX } from './backlog.ts'
 
 const DIR_BYTES_MAX = 256 * 1024 * 1024
 const AGE_MS_MAX = 5000
 const TICK_MS = 250
 /**
- * How many logs one tick settles for their age. Ten thousand logs with one write each must not
- * monopolize the disk.
+ * How many aged logs one tick settles, and how many wanted ones. Ten thousand logs with one write
+ * each must not monopolize the disk.
  */
-const AGED_PER_TICK = 4
+const TURNS_PER_TICK = 4
 /** How many logs are settled at the same time. */
 const WORKERS = 2
 
 export class Flusher {
   readonly #clock: Clock
-  /** The unsettled logs, oldest first. */
+  /** The unsettled logs, in the order of their turns. */
   readonly #dirty = new Set<LogState>()
   readonly #urgent = new Set<LogState>()
   readonly #settling = new Set<LogState>()
@@ -57,7 +61,7 @@ export class Flusher {
     this.#timer = null
     const nowMs = this.#clock.monotonicMs()
     let sumBytes = 0
-    let aged = 0
+    const turns = { aged: 0, wanted: 0 }
     let largest: LogState | null = null
     for (const log of this.#dirty) {
       if (log.phase !== 'open' || log.backlog.sinceMs === null) {
@@ -69,9 +73,10 @@ export class Flusher {
       const ageMs = nowMs - log.backlog.sinceMs
       if (ageMs >= log.config.flushMs) {
         this.#hurry(log)
-      } else if ((ageMs >= AGE_MS_MAX || hasNewEpoch(log)) && aged < AGED_PER_TICK) {
-        aged += 1
-        this.#hurry(log)
+      } else if (log.backlog.sinceMs === OVERDUE_MS || hasNewEpoch(log)) {
+        if (turns.wanted++ < TURNS_PER_TICK) this.#hurry(log)
+      } else if (ageMs >= AGE_MS_MAX) {
+        if (turns.aged++ < TURNS_PER_TICK) this.#hurry(log)
       }
     }
     if (sumBytes >= DIR_BYTES_MAX && largest !== null) this.#hurry(largest)
@@ -94,13 +99,15 @@ export class Flusher {
       this.#settling.add(log)
       try {
         await settle(log)
-      } catch {
+      } catch (error) {
+        if (!(error instanceof LogError)) throw error
         // A failed log dir has logged its error already. After a full disk the log stays unsettled:
         // restart its age, so that a later tick tries again.
         log.backlog.sinceMs = this.#clock.monotonicMs()
       }
       this.#settling.delete(log)
-      if (log.backlog.sinceMs === null) this.#dirty.delete(log)
+      // A log that got appends meanwhile goes to the back, or busy logs would take all the turns.
+      if (this.#dirty.delete(log) && log.backlog.sinceMs !== null) this.#dirty.add(log)
     }
     this.#workers -= 1
   }

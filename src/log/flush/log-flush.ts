@@ -9,6 +9,7 @@
  */
 import { activeSegment, checkUsable } from '../log-state.ts'
 import type { LogState } from '../log-state.ts'
+import { OVERDUE_MS } from './backlog.ts'
 
 /** Settling writes a producer snapshot when this much was appended since the last one. */
 const UNSNAPSHOTTED_BYTES_MAX = 32 * 1024 * 1024
@@ -73,9 +74,9 @@ export async function lowerCleanEnd(log: LogState, offset: number): Promise<void
   await saveCleanEnd(log)
 }
 
-/** Asks the background flusher to settle the log at its next turn. A stop before that seals it. */
+/** Marks the log as overdue. The flusher settles a few such logs per tick; a stop seals the rest. */
 export function settleSoon(log: LogState): void {
-  log.backlog.sinceMs = Number.MIN_SAFE_INTEGER
+  log.backlog.sinceMs = OVERDUE_MS
   log.backlog.needsSealing = true
   log.env.wantsSettling(log)
 }
