@@ -6,6 +6,7 @@
  * no checkpoint (metadata log, full disk), each deletion is synced before the next.
  */
 import { LogError } from '../errors.ts'
+import { syncSegments } from '../flush/log-flush.ts'
 import { checkUsable } from '../log-state.ts'
 import type { LogState } from '../log-state.ts'
 import { deleteSegments, rollTo, segmentsBelow } from './roll.ts'
@@ -69,7 +70,11 @@ function commitStart(log: LogState): Promise<boolean> {
     const { logStart } = log
     const expired = segmentsBelow(log, logStart)
     await writer.written()
-    if (expired.length > 0) {
+    // The log must reach its checkpointed start after a power cut. Otherwise recovery would take it
+    // for an older copy that somebody has restored, and keep the deleted records for good.
+    const isAhead = log.listed && logStart > log.durableEnd
+    if (isAhead) await syncSegments(log)
+    if (isAhead || expired.length > 0) {
       // Make the new first segment and its producer snapshot durable before deleting older ones.
       await health.synced(log.snapshots.sync())
       await health.synced(log.directory.sync())

@@ -1,0 +1,31 @@
+/** Records that were deleted before they were flushed must stay deleted after a power cut. */
+import { expect, test } from 'vitest'
+import { Lives } from '../flush/test-support.ts'
+import type { PartitionLog } from '../partition-log.ts'
+import { batch, EPOCH } from '../test-support.ts'
+
+const SEEDS = 30
+
+test.each<[string, number, (log: PartitionLog) => Promise<number>]>([
+  ['all records are deleted', 65_536, (log) => log.deleteRecordsBefore(log.logEnd)],
+  ['all but one are deleted', 65_536, (log) => log.deleteRecordsBefore(log.logEnd - 1)],
+  ['several segments are deleted', 300, (log) => log.deleteRecordsBefore(log.logEnd - 1)],
+  ['retention deletes all segments', 300, (log) => log.retain(Number.MAX_SAFE_INTEGER)],
+])('a power cut after %s leaves no stray', async (_, segmentBytes, remove) => {
+  for (let seed = 1; seed <= SEEDS; seed++) {
+    const lives = new Lives(seed, { segmentBytes })
+    const log = await lives.open()
+    await lives.commit(log, 5)
+    for (let i = 0; i < 5; i++) log.append(batch(), EPOCH)
+    log.highWatermark = log.logEnd
+    await lives.world.settle(remove(log))
+    const { logStart, logDir } = log
+    expect(logStart).toBeGreaterThan(5)
+
+    const reopened = await lives.reopenAfter('powerCut')
+    await lives.rest()
+    const entries = lives.machine.process('list').io.disk.list(logDir)
+    const folders = entries.filter(({ kind }) => kind === 'directory').map(({ name }) => name)
+    expect([reopened.logStart, folders], `seed ${seed}`).toEqual([logStart, ['t-0']])
+  }
+})
