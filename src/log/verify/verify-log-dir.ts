@@ -3,6 +3,7 @@
  * locks nor writes, so it can run beside a node. An append in progress then shows as an unflushed
  * tail.
  */
+import { DiskError } from '../../io/index.ts'
 import type { Disk } from '../../io/index.ts'
 import { decodeOffsets } from '../dirs/checkpoint-text.ts'
 import { LogError } from '../errors.ts'
@@ -64,7 +65,8 @@ export async function* verifyLogDir(
       cleanEnd: offsetIn(CLEAN_ENDS),
       clean,
     }
-    yield* verifyPartition(disk, `${dir}/${name}`, offsets, totals)
+    const path = `${dir}/${name}`
+    yield* whileItExists(disk, path, verifyPartition(disk, path, offsets, totals))
   }
   for (const { name } of entries) {
     const fate = parseMovedDirName(name)?.fate
@@ -72,6 +74,21 @@ export async function* verifyLogDir(
     const message = 'it is no replica of this node, and is not verified with the others'
     yield { severity: 'note', file: `${dir}/${name}`, message }
   }
+}
+
+/** A running node may delete a partition. From then on, its missing files are no damage. */
+async function* whileItExists(
+  disk: Disk,
+  path: string,
+  findings: AsyncGenerator<Finding>,
+): AsyncGenerator<Finding> {
+  const isGone = (): boolean => disk.stat(path) === null
+  try {
+    for await (const finding of findings) if (!isGone()) yield finding
+  } catch (error) {
+    if (!(error instanceof DiskError) || !isGone()) throw error
+  }
+  if (isGone()) yield { severity: 'note', file: path, message: 'it was removed during this run' }
 }
 
 function* identity(disk: Disk, dir: string): Generator<Finding> {

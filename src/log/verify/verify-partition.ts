@@ -49,6 +49,8 @@ export async function* verifyPartition(
   const snapshots = new Map<number, readonly ProducerEntry[]>()
   for (const offset of offsetsOf(names, SNAPSHOT_SUFFIX)) {
     const file = `${dir}/${offsetFileName(offset, SNAPSHOT_SUFFIX)}`
+    // A running node may have removed the snapshot since the listing.
+    if (disk.stat(file) === null) continue
     const entries = decodeSnapshot(disk.readFile(file), 0)
     if (entries === null) yield { severity: 'derived', file, message: 'its CRC or size is wrong' }
     else snapshots.set(offset, entries)

@@ -101,3 +101,36 @@ test('flushed records that are missing at the end are damage', async () => {
     { severity: 'damage', file: `${path}/u-0`, offset: 0, offsetEnd: 1 },
   ])
 })
+
+/** Verifies the log dir, and runs `change` right before or after the listing of `t-0`. */
+async function findingsBeside(when: string, change: () => void): Promise<Finding[]> {
+  const list = (dir: string): ReturnType<typeof realDisk.list> => {
+    if (when === 'before' && dir.endsWith('/t-0')) change()
+    const entries = realDisk.list(dir)
+    if (when === 'after' && dir.endsWith('/t-0')) change()
+    return entries
+  }
+  const totals = { partitions: 0, segments: 0, batches: 0, bytes: 0 }
+  return Array.fromAsync(verifyLogDir({ ...realDisk, list }, path, totals))
+}
+
+test.each(['before', 'after'])(
+  'a partition that a node deletes %s its listing is no damage, and the run goes on',
+  async (when) => {
+    change(`u-0/${FIRST}.log`, 70)
+    const found = await findingsBeside(when, () => realDisk.removeTree(`${path}/t-0`))
+    expect(found.slice(0, 2)).toMatchObject([
+      { severity: 'note', file: `${path}/t-0` },
+      { severity: 'damage', file: `${path}/u-0/${FIRST}.log` },
+    ])
+  },
+)
+
+test('snapshots that a node removes after the listing are not missed', async () => {
+  const snapshots = realDisk.list(`${path}/t-0`).filter(({ name }) => name.endsWith('.snapshot'))
+  expect(snapshots).not.toEqual([])
+  const remove = (): void => {
+    for (const { name } of snapshots) realDisk.removeFile(`${path}/t-0/${name}`)
+  }
+  expect(await findingsBeside('after', remove)).toEqual([])
+})
