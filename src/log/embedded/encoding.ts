@@ -27,6 +27,7 @@ export interface EncodeOptions {
 /** Builds one batch with base offset 0. Throws LogError INVALID, TOO_LARGE. */
 export function encodeRecords(records: readonly RecordInput[], options: EncodeOptions): Buffer {
   const { nowMs, codec, bytesMax } = options
+  checkArray(records, 'the records')
   if (records.length === 0) throw new LogError('INVALID', 'Cannot append: no record was given')
   const buffer = build(records.map(draftOf), nowMs, codec)
   if (buffer.length > bytesMax) {
@@ -51,6 +52,7 @@ function draftOf(record: RecordInput): RecordDraft {
   }
   if (typeof record !== 'object' || record === null) throw notBytes(record, 'a record')
   const { key = null, value, headers, timestampMs } = record
+  if (headers !== undefined) checkArray(headers, 'the headers')
   return {
     key: key === null ? null : bufferOf(key, 'a key'),
     value: value === null ? null : bufferOf(value, 'a value'),
@@ -63,6 +65,9 @@ function headerOf(header: NonNullable<RecordParts['headers']>[number]): {
   key: string
   value: Buffer | null
 } {
+  if (typeof header?.key !== 'string') {
+    throw new LogError('INVALID', 'Cannot append: a header needs a key that is a string')
+  }
   const { key, value } = header
   return { key, value: value === null ? null : bufferOf(value, 'a header') }
 }
@@ -74,6 +79,11 @@ function bufferOf(bytes: Bytes, what: string): Buffer {
     return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength)
   }
   throw notBytes(bytes, what)
+}
+
+function checkArray(found: unknown, what: string): void {
+  if (Array.isArray(found)) return
+  throw new LogError('INVALID', `Cannot append: ${what} are ${typeof found}, need an array`)
 }
 
 function checkedTime(timestampMs: number): number {

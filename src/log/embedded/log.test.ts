@@ -76,12 +76,29 @@ describe('append', () => {
     ['a number', [1], 'INVALID'],
     ['undefined', [undefined], 'INVALID'],
     ['a value that is a number', [{ value: 1 }], 'INVALID'],
+    ['records that are no array', 'abc', 'INVALID'],
+    ['headers that are no array', [{ value: 'x', headers: { a: 'b' } }], 'INVALID'],
+    ['a header that is null', [{ value: 'x', headers: [null] }], 'INVALID'],
+    [
+      'a header whose key is a number',
+      [{ value: 'x', headers: [{ key: 1, value: 'b' }] }],
+      'INVALID',
+    ],
     ['a time that is none', [{ value: 'x', timestampMs: -1 }], 'INVALID'],
     ['more than batchBytesMax', ['x'.repeat(70_000)], 'TOO_LARGE'],
   ])('refuses %s, and nothing is appended', async (_, records, code) => {
     await open(path, { batchBytesMax: 65_536 })
     expect(await codeOf(() => log.appendAll(records as string[]))).toBe(code)
     expect(log.end).toBe(0)
+  })
+
+  test('refuses to read with a maxBytes that is no number', async () => {
+    await open()
+    log.append('a')
+    const options = { maxBytes: NaN }
+    expect(await codeOf(() => log.read(0, options))).toBe('INVALID')
+    expect(await codeOf(() => log.iterate(0, options).next())).toBe('INVALID')
+    expect(await codeOf(() => log.tail(0, options).next())).toBe('INVALID')
   })
 
   test.each(['gzip', 'zstd', 'lz4', 'snappy'] as const)(

@@ -38,7 +38,7 @@ const PROBES_MAX = 10_000
 
 /**
  * The records from `offset` up to `offsetEnd` (exclusive), as many as are in about `maxBytes`, at
- * least one. Throws LogError OUT_OF_RANGE.
+ * least one. Throws LogError OUT_OF_RANGE, INVALID.
  */
 export async function readChunk(
   log: PartitionLog,
@@ -47,6 +47,9 @@ export async function readChunk(
   maxBytes: number,
 ): Promise<Chunk> {
   if (!Number.isSafeInteger(offset)) throw outOfRange(offset, log.logStart, log.logEnd)
+  if (Number.isNaN(Math.trunc(maxBytes))) {
+    throw new LogError('INVALID', `Cannot read: maxBytes is ${String(maxBytes)}, need a number`)
+  }
   const options = { maxBytes, offsetEndMax: log.logEnd, minOneBatch: true }
   const result = await log.read(offset, options)
   if (result.kind === 'outOfRange') throw outOfRange(offset, result.logStart, result.logEnd)
