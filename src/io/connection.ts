@@ -34,8 +34,8 @@ export interface Connection {
   /** The chunk is valid only during the call, because its memory is reused. Copy what you keep. */
   onData(handler: (chunk: Buffer) => void): void
   /**
-   * `error` is null when the peer ended the stream in order, and after one's own {@link end} or
-   * {@link destroy}.
+   * `error` is null when the peer ended the stream in order, and after one's own {@link destroy}.
+   * After {@link end} it is set only if the connection then fails.
    */
   onClose(handler: (error: NetworkError | null) => void): void
   /** Called when {@link bufferedBytes} falls to zero after {@link write} returned false. */
@@ -53,7 +53,7 @@ export interface Connection {
   resume(): void
   /**
    * Sends the queued bytes, then closes gracefully. Delivers no more data. Drops the connection if
-   * sending makes no progress for a few seconds.
+   * no queued write completes for five seconds.
    */
   end(): void
   /** Drops what is queued and closes now. */

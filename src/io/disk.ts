@@ -56,7 +56,7 @@ export interface Disk {
    */
   lock(path: string): () => void
   space(path: string): DiskSpace
-  /** How many files may stay open permanently. Absent if no limit is known. */
+  /** How many files may stay open permanently. Absent or Infinity if no limit is known. */
   readonly filesMax?: number
 }
 

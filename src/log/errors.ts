@@ -3,14 +3,17 @@
  * - NO_SPACE: the disk is full, or too many bytes wait for a slow device. The refused batch is not
  *   in the log, and a later call may succeed. A truncation may be half done, and must be repeated.
  * - TOO_MANY_FILES: the process has no file descriptor left. A later call may succeed.
- * - CLOSED: the log was closed or deleted.
+ * - CLOSED: the log or file was closed or deleted, or is no replica of this node. Background work
+ *   also ends with it when the log has changed meanwhile.
  * - TRUNCATED: the awaited records were truncated.
  * - LOCKED: another process uses the log dir.
  * - NOT_FORMATTED: `meta.properties` is missing.
  * - WRONG_IDENTITY: the log dir belongs to another cluster or node, or a partition's directory to
  *   another topic.
- * - UNREADABLE: an essential file is damaged.
- * - EXISTS, NOT_FOUND: the partition exists already, or does not exist.
+ * - UNREADABLE: an essential file is damaged, records cannot be read or decoded, or another replica
+ *   supplied no usable batches.
+ * - NOT_FOUND: the path is not one of the log dirs.
+ * - EXISTS: never thrown. It stays in this type because programs may name it.
  * - INVALID: the file system rejects the partition's name.
  * - TOO_LARGE: a key or a segment is too large for compaction.
  *
@@ -45,8 +48,8 @@ export type LogErrorCode =
   | 'SNAPSHOT_FAILED'
 
 /**
- * Background work silently skips a log that fails with one of these codes: the log was deleted, or
- * the problem has been reported already.
+ * Background work silently skips a log that fails with one of these codes: the log was deleted or
+ * has changed, or the problem has been reported already.
  */
 export const SKIPPED_SILENTLY: ReadonlySet<LogErrorCode> = new Set([
   'CLOSED',

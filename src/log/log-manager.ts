@@ -55,7 +55,7 @@ export class LogManager {
   /**
    * Locks and checks the log dirs and lists their partitions, without opening any. Rejects with
    * LogError LOCKED, NOT_FORMATTED, WRONG_IDENTITY, UNREADABLE (`meta.properties`, or one partition
-   * in two log dirs), or FAILED when no log dir works.
+   * in two log dirs), NO_SPACE, TOO_MANY_FILES, or FAILED when no log dir works.
    */
   static async open(deps: LogDeps, options: LogManagerOptions): Promise<LogManager> {
     const manager = new LogManager(deps, options)
@@ -181,7 +181,8 @@ export class LogManager {
   }
 
   /**
-   * Flushes and closes all logs, then marks each log dir as cleanly stopped, unless it has failed.
+   * Flushes and closes all logs. Then marks each log dir as cleanly stopped, unless it has failed,
+   * or one of its logs could not be closed or was never recovered.
    */
   async close(options: { readonly brokerEpoch?: number } = {}): Promise<void> {
     if (this.#isClosed) return

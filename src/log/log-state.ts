@@ -108,7 +108,7 @@ export interface CommitJournal {
   commit(log: LogState): Promise<boolean>
   /** Makes the log independent of the journal, so that a replay cannot undo a truncation. */
   release(log: LogState): Promise<void>
-  /** The log is being deleted, so its entries may be overwritten. */
+  /** The log is deleted or is no replica any more, so its entries may be overwritten. */
   forget(log: LogState): void
 }
 

@@ -203,7 +203,10 @@ export class PartitionLog {
     return this.#log.producers.knowsNextSequence(producerId)
   }
 
-  /** Reads whole batches from the one that holds `offset`. Synchronous only for fresh records. */
+  /**
+   * Reads whole batches from the one that holds `offset`. Synchronous for fresh records, and when
+   * there is nothing to read.
+   */
   read(offset: number, options: ReadOptions): ReadResult | Promise<ReadResult> {
     const log = this.#log
     const { swap, swaps } = log.compaction
@@ -300,6 +303,7 @@ export class PartitionLog {
 
   /**
    * Moves the log start to `offset`, at most to the high watermark. Resolves when that is durable.
+   * In the metadata log, only the deletion of whole segments is durable.
    */
   deleteRecordsBefore(offset: number): Promise<number> {
     return deleteBefore(this.#log, Math.min(offset, this.highWatermark))
@@ -333,7 +337,10 @@ export class PartitionLog {
     return this.config.cleanupCompact ? compactionStatus(this.#state) : null
   }
 
-  /** Records below this offset may have replaced older ones; 0 if the log was never compacted. */
+  /**
+   * Records below this offset may have replaced older ones; 0 if the log was never compacted. A
+   * follower that truncates below it must copy the log anew, because the replaced records are gone.
+   */
   get replacingEnd(): number {
     const log = this.#log
     const { cleanEnd } = log.compaction

@@ -65,8 +65,8 @@ export type ReadResult = ReadBatches | ReadOutOfRange | ReadCorrupt
 export interface ReadBatches {
   readonly kind: 'batches'
   /**
-   * Whole batches, the first one containing the offset asked for. Empty when there is nothing up to
-   * the bound, or nothing that fits.
+   * Whole batches, from the one that holds the offset, or the next one after a gap. Empty when there
+   * is nothing up to the bound, or nothing that fits.
    */
   readonly buffer: Buffer
   /** Offset after the last batch of `buffer`; the offset asked for when it is empty. */

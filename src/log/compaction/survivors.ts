@@ -34,7 +34,7 @@ export class Survivors {
   readonly #reader: SegmentReader
   readonly #known: Knowledge
   readonly #newHorizonMs: number
-  /** The last offset of each known producer's last committed batch. */
+  /** The last offset of each known producer's last batch below the high watermark. */
   readonly #lastBatches = new Set<number>()
   /** Producer id -> epoch, for producers whose epoch only a marker tells. */
   readonly #markerEpochs = new Map<number, number>()

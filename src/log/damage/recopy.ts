@@ -75,11 +75,15 @@ export async function recopy(log: LogState, fetch: FetchBatches): Promise<number
       await output.write()
       sizeBytes += buffer.length
     }
+    // The other replica has compacted the last offsets away. End with an empty batch, so that
+    // recovery sees that the new segments replace all old ones.
     if (copiedEnd < offsetEnd) {
       const baseOffset = offsetEnd - 1
       const empty = buildBatch([], { baseOffset, leaderEpoch: log.epochs.epochAt(baseOffset) })
       await add(empty, readBatchHeader(empty, 0))
     }
+    // It is unknown how far the other replica has compacted. A clean end of 0 allows gaps, and
+    // makes the cleaner start over.
     await rewrite.setCleanEnd(0)
     await rewrite.replace(old)
     return sizeBytes

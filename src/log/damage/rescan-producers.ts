@@ -153,7 +153,7 @@ class Replay {
     const { env, highWatermark } = this.#log
     if (producerId < 0 || baseOffset < this.#start) return null
     const aborted = this.#producers.enter(header, baseOffset, buffer, env.clock.monotonicMs())
-    // Forget committed markers at once, so that memory does not grow with the log.
+    // Forget markers below the high watermark at once, so that memory does not grow with the log.
     if (isControl(header) && baseOffset < highWatermark)
       this.#producers.onHighWatermark(highWatermark)
     return aborted

@@ -90,8 +90,8 @@ export class LogDir implements LogEnv, LogDirStatus {
 
   /**
    * Locks the log dir, checks its identity, replays the journal and reads the checkpoints. Removes
-   * the clean-shutdown marker durably. Rejects with LogError LOCKED, NOT_FORMATTED, WRONG_IDENTITY
-   * or UNREADABLE. A failing disk sets {@link failure} instead.
+   * the clean-shutdown marker durably. Rejects with LogError LOCKED, NOT_FORMATTED, WRONG_IDENTITY,
+   * UNREADABLE, NO_SPACE or TOO_MANY_FILES. A failing disk sets {@link failure} instead.
    */
   async open(): Promise<void> {
     const { disk } = this
@@ -232,7 +232,7 @@ export class LogDir implements LogEnv, LogDirStatus {
       if (meta.directoryId !== null) return meta.directoryId
     } else if (format) {
       // Start with an empty checkpoint. Nothing says that an older one belongs to these logs, so
-      // recovery verifies them in full.
+      // recovery verifies them in full after a crash. After a clean stop it trusts them.
       await this.checkpoints.write('recoveryPoint')
     } else {
       throw new LogError('NOT_FORMATTED', `Cannot use log dir ${path}: it has no meta.properties`)

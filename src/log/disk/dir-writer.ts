@@ -4,7 +4,7 @@
  *
  * While the device is idle, a change happens at once, on the loop. Otherwise it joins a queue, and
  * so do all changes after it. A killed process therefore leaves what it would have left a moment
- * earlier.
+ * earlier, except that an append may join an earlier queued write to its file.
  *
  * The file system does not show a queued change. Read segment files through `LogFile`, which
  * serves queued bytes from memory. Await {@link DirWriter.written} before you look at names.

@@ -11,9 +11,9 @@ interface Commit {
 }
 
 /**
- * Collects the commits of one event-loop turn, so that they share one write as well as one flush.
- * The delay is safe because a commit promises nothing until it resolves. For a small record, the
- * write costs more than all other work.
+ * Collects commits until the pending microtasks have run, so that they share one write as well as
+ * one flush. The delay is safe because a commit promises nothing until it resolves. For a small
+ * record, the write costs more than all other work.
  */
 export class Commits {
   readonly #partition: PartitionLog

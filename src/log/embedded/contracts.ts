@@ -42,7 +42,7 @@ export interface Log extends AsyncDisposable {
   /**
    * Appends one record and resolves with its offset once it survives a power cut. Nothing is
    * promised before that. Many concurrent commits are faster than {@link append}, because those of
-   * one event-loop turn share a write. Offsets follow the order of the calls, including calls of
+   * one callback share a write. Offsets follow the order of the calls, including calls of
    * {@link append}, and commits resolve in offset order. Rejects with the errors of {@link append},
    * and TRUNCATED.
    */
@@ -87,7 +87,7 @@ export interface Log extends AsyncDisposable {
    *
    * First waits for a snapshot in progress, and rejects with LogError OUT_OF_RANGE if that moves
    * the start past `offset`. Rejects with INSIDE_BATCH if `offset` would split records that were
-   * appended together. Other errors: BUSY, FAILED, CLOSED.
+   * appended together. Other errors: BUSY, FAILED, CLOSED, NO_SPACE, SNAPSHOT_FAILED.
    */
   truncateFrom(offset: number): Promise<void>
   /**
@@ -134,8 +134,9 @@ export interface Recovery {
   /** Bytes whose checksums were verified: those after the last flush that was recorded on disk. */
   readonly verifiedBytes: number
   /**
-   * What was cut off at the end, with the reason; null when nothing was. None of it was ever
-   * reported durable.
+   * What was cut off at the end, with the reason; null when nothing was. It lay after the last
+   * flush that was recorded on disk. It includes records that were reported durable only if their
+   * bytes were damaged afterwards.
    */
   readonly cut: CutTail | null
   /** Messages about rebuilt indexes and damage. */

@@ -70,6 +70,7 @@ export class OpenedLog implements Log {
     this.#commits = new Commits(parts.partition, (batches) => this.#appendTogether(batches))
     this.#batchBytesMax = parts.partition.config.maxMessageBytes
     this.#unsnapshottedBytes = parts.partition.sizeBytes
+    // Retention and front deletion stop at the high watermark. Without replicas, that is the end.
     this.#partition.highWatermark = this.#partition.logEnd
   }
 

@@ -47,13 +47,16 @@ export interface OpenLogOptions {
   readonly segmentMs?: number
   /** Delete the oldest segments once their newest record is older than this. Default: never. */
   readonly retentionMs?: number
-  /** Delete the oldest segments while the log is larger than this. Default: never. */
+  /** Delete the oldest segments as long as at least this many bytes remain. Default: never. */
   readonly retentionBytes?: number
   /** How often retention runs. Default one minute. */
   readonly retentionCheckMs?: number
   /** Maximum size of one append, including the records' overhead. Default 8 MiB. */
   readonly batchBytesMax?: number
-  /** Nothing stays unflushed for longer, whether anybody waits for it or not. Default 5000. */
+  /**
+   * When a record has been unflushed for this long, a flush begins within 250 ms, whether anybody
+   * waits for it or not. Default 5000; larger values act as 5000.
+   */
   readonly flushMs?: number
   /** Default 'uncompressed'. Reading needs no setting: each batch says how it was written. */
   readonly compression?: Codec

@@ -34,8 +34,9 @@ export class Backlog {
    */
   flushedAtMs: number | null = null
   /**
-   * Set by every append, roll, truncation and move of the log start, and by the loader unless it
-   * found the files sealed. While it is false, `seal` does nothing when the log is closed.
+   * To *seal* a log is to flush it at its close, and to leave its files as Kafka does at a clean
+   * stop. Every append, roll, truncation and move of the log start sets this flag, and so does the
+   * loader unless it found the files sealed. Without it, closing the log writes nothing.
    */
   needsSealing = false
   /**

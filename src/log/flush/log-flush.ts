@@ -1,12 +1,4 @@
-/**
- * Makes a log durable, in one of three depths. All functions reject with LogError.
- *
- * - *commit* syncs the records, through the journal if it takes them, and moves the durable end.
- *   Acknowledgements wait for it.
- * - *settle* also syncs what is derived from the records (indexes, epochs, producer snapshots) and
- *   moves the recovery point, which keeps recovery short. It runs in the background.
- * - *seal* also leaves the files as Apache Kafka leaves them at a clean stop.
- */
+/** Makes a log durable, in three depths: commit, settle and seal. All functions reject with LogError. */
 import { activeSegment, checkUsable } from '../log-state.ts'
 import type { LogState } from '../log-state.ts'
 import { OVERDUE_MS } from './backlog.ts'
@@ -14,6 +6,10 @@ import { OVERDUE_MS } from './backlog.ts'
 /** Settling writes a producer snapshot when this much was appended since the last one. */
 const UNSNAPSHOTTED_BYTES_MAX = 32 * 1024 * 1024
 
+/**
+ * Syncs the records, through the journal if it takes them, and moves the durable end.
+ * Acknowledgements wait for this.
+ */
 export function commit(log: LogState): Promise<void> {
   return log.lock.run('flush', async () => {
     checkUsable(log)
@@ -22,12 +18,19 @@ export function commit(log: LogState): Promise<void> {
   })
 }
 
-/** The caller must not settle the same log twice at a time. */
+/**
+ * Syncs the records and what is derived from them (indexes, epochs, producer snapshots). Then moves
+ * the recovery point, which keeps recovery short. Runs in the background; the caller must not
+ * settle the same log twice at a time.
+ */
 export function settle(log: LogState): Promise<void> {
   return log.lock.run('flush', () => log.env.health.guard(() => syncEverything(log)))
 }
 
-/** The caller holds the log's lock in mode `end`. */
+/**
+ * Settles the log, and leaves its files as Apache Kafka leaves them at a clean stop. The caller
+ * holds the log's lock in mode `end`.
+ */
 export async function seal(log: LogState): Promise<void> {
   const { backlog, env } = log
   if (!backlog.needsSealing) return

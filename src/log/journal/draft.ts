@@ -34,6 +34,7 @@ export interface Member {
 /** `taken`: in this frame. `later`: in the next. `declined`: the log must flush its segments. */
 export type Choice = 'taken' | 'later' | 'declined'
 
+/** The entries of the journal's next frame, and the logs that it makes durable. */
 export class JournalDraft {
   readonly entries: (WrittenDraft | VoidEntry)[]
   readonly members: Member[] = []

@@ -11,8 +11,9 @@ export function journalPath(dirPath: string): string {
 }
 
 /**
- * Creates a journal off the loop. Writes and syncs the whole ring, so that later writes change no
- * file metadata. Rejects with DiskError, and the partial file is then not a valid journal.
+ * Creates a journal off the loop: one header page, and the *ring* that flushes write into. Writes
+ * and syncs the whole ring, so that later writes change no file metadata. Rejects with DiskError,
+ * and the partial file is then not a valid journal.
  */
 export async function makeJournal(
   disk: AwaitedDisk,

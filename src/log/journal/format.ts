@@ -105,6 +105,7 @@ export interface FramePlace {
   readonly oldest: number
 }
 
+/** What one flush of the journal wrote. */
 export interface Frame extends FramePlace {
   readonly entries: readonly (WrittenEntry | VoidEntry)[]
 }
@@ -277,7 +278,10 @@ export interface ReplayPlan {
   readonly oldest: number
 }
 
-/** @param frames sorted by number */
+/**
+ * Picks the writes of the needed frames, without those that a later void cancels. `frames` must be
+ * sorted by number.
+ */
 export function planReplay(frames: readonly Frame[]): ReplayPlan {
   let oldest = 0
   for (const frame of frames) oldest = Math.max(oldest, frame.oldest)

@@ -3,6 +3,10 @@
  * and one fdatasync. The file is written in advance, so a sync costs half as much as that of a
  * growing file. The segments have the same bytes in the page cache, and are flushed later.
  *
+ * After its first page, the file is a *ring* of *frames*. Each flush writes one frame with the new
+ * bytes of all waiting logs. A frame's *number* is the position that it would have if the ring never
+ * wrapped. Its room is free once the segments have synced its bytes and a later durable frame says so.
+ *
  * The journal *declines* a commit that it cannot take (new segment file, large batch, no room, no
  * journal yet). The log then flushes its own segments.
  *
@@ -92,9 +96,11 @@ export class Journal implements CommitJournal {
   #isRunning = false
   /** The running background task: creating the file or flushing segments. */
   #chore: Promise<void> | null = null
-  /** Takes no commits any more: closed, or the disk has no room for a journal. */
+  /** Takes no commits any more: closed, out of space, or creating the file failed. */
   #isStopped = false
+  /** How many commits were declined because there was no file. */
   #asked = 0
+  /** The number of flushes when segments were last flushed to make room. */
   #flushesAtDrain = 0
   readonly #counts = { flushes: 0, flushMs: 0, commits: 0 }
 

@@ -1,4 +1,3 @@
-/** Tracks and flushes the segments that have bytes which are durable only in the journal. */
 import type { LogState } from '../log-state.ts'
 import type { Segment } from '../segments/segment.ts'
 
@@ -11,6 +10,11 @@ interface JournaledSegment {
   end: number
 }
 
+/**
+ * Tracks and flushes the segments with bytes that are durable only in the journal. Each flush of
+ * the journal writes one *frame*, and frame numbers ascend. A frame is *needed*, and must not be
+ * overwritten, until every segment with bytes in it has synced them or was removed.
+ */
 export class JournaledSegments {
   /** In the order of their first frames. */
   #segments = new Map<Segment, JournaledSegment>()
@@ -74,7 +78,7 @@ export class JournaledSegments {
     this.#segments = new Map(entries.map((one) => [one.segment, one]))
   }
 
-  /** The log no longer needs its frames: its segments were synced, or it is being deleted. */
+  /** The log no longer needs its frames: it was synced, deleted, or is no replica any more. */
   forget(log: LogState): void {
     for (const segment of log.segments) this.#segments.delete(segment)
     for (const entry of this.#flushing) if (entry.log === log) this.#flushing.delete(entry)

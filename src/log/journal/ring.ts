@@ -12,6 +12,7 @@ import type { FramePlace } from './format.ts'
  */
 const RESERVED_SHARE = 8
 
+/** Decides where in the journal's ring the next frame goes. */
 export class JournalRing {
   readonly ringBytes: number
   #head = 0

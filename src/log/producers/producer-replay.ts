@@ -102,7 +102,7 @@ function* recallFrom(
 
 /**
  * The position of the batch with `offset`. Returns the segment's size if all its offsets are lower,
- * and 0 if all are higher or the search meets damage.
+ * and 0 if all are higher or the search fails.
  */
 export function* positionIn(log: LogState, segment: Segment, offset: number): Steps<number> {
   if (offset <= segment.baseOffset) return 0

@@ -195,6 +195,7 @@ function isContiguous(log: LogState): boolean {
   const index = env.disk.stat(
     `${path}/${offsetFileName(activeSegment(log).baseOffset, INDEX_SUFFIX)}`,
   )
+  // Kafka rounds that size down to whole entries of 8 bytes.
   return (index?.sizeBytes ?? 0) < Math.max(config.indexSizeMaxBytes - 8, PREALLOCATED_BYTES_MIN)
 }
 
@@ -229,6 +230,7 @@ async function deriveState(
   log.epochs.truncateFromEnd(logEnd)
   log.epochs.truncateFromStart(logStart)
   if (!request.isClean) {
+    // The last process may have created or removed files without syncing the directory.
     log.directory.changed()
     // Write the epoch file anew. If the last process failed to sync it, another sync of the same
     // file could succeed without writing anything.
@@ -269,7 +271,7 @@ async function joinLogDir(log: LogState): Promise<void> {
   }
   if (log.recoveryPoint === log.logEnd && backlog.unsettledBytes === 0 && !log.epochFile.isStale)
     return
-  // Settle the log at once. Otherwise a process that crashes again and again would have more to
+  // Settle the log soon. Otherwise a process that crashes again and again would have more to
   // verify at each start.
   settleSoon(log)
 }

@@ -110,6 +110,8 @@ function* readAround(range: FlushedRange, visit: VisitAll): Steps<FlushedEnd> {
   let lastEnd = baseOffset
   const whole = {
     ...range,
+    // The survey takes this for the base offset of whatever follows the file. Give it no bound in a
+    // compacted log, where an unflushed last batch after a gap would look damaged.
     offsetEnd: mayHaveGaps ? Infinity : offsetEnd,
   }
   const found = yield* survey(whole, (header, at, buffer) => {

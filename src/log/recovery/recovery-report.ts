@@ -9,7 +9,7 @@ export function reportRecovery(log: LogState, outcome: RecoveryOutcome): void {
   log.env.telemetry.log(
     'warn',
     'log.cut',
-    `${log.name}: cut ${cut.sizeBytes} bytes that were never flushed, at byte ${cut.position} of segment ${cut.segmentBaseOffset}: ${cut.reason}. The log ends at ${cut.offset}`,
+    `${log.name}: cut ${cut.sizeBytes} bytes above the recovery point, at byte ${cut.position} of segment ${cut.segmentBaseOffset}: ${cut.reason}. The log ends at ${cut.offset}`,
     { verifiedBytes, logEnd: cut.offset },
   )
 }

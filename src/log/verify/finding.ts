@@ -2,8 +2,8 @@
 export interface Finding {
   /**
    * - `damage`: records or an essential file are damaged.
-   * - `derived`: an index, snapshot or checkpoint is wrong. The node rebuilds it from the records:
-   *   when it opens the log, or at the latest in the scrub.
+   * - `derived`: an index, snapshot or checkpoint is wrong. The node rebuilds it or does without
+   *   it; no record is lost.
    * - `note`: nothing is wrong, or only data that may never have been flushed.
    */
   readonly severity: 'damage' | 'derived' | 'note'

@@ -93,10 +93,13 @@ export async function verifySegment(
           : `records are damaged: ${found.problem}`
       findings.push({ severity, file: file.path, ...found, message })
     }
+    // Indexes can be compared only if all damage lies after the last sound batch.
     const isSoundBeforeTail = damage.every(({ position }) => position === positionEnd)
     if (!isSoundBeforeTail || offsetEnd === baseOffset) return { findings, offsetEnd }
     const derived = (suffix: string, message: string): void =>
       void findings.push({ severity: 'derived', file: path(suffix), message })
+    // A node keeps the newest index entries of the last segment in memory, and creates the files at
+    // their first write. So these may lag or be missing; recovery rebuilds them.
     const problems = check.problems(nextOffset !== null)
     for (const [suffix, bytes, problem] of [
       [INDEX_SUFFIX, index, problems.offsetIndex],

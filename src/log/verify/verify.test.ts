@@ -111,7 +111,9 @@ async function findingsBeside(when: string, change: () => void): Promise<Finding
     return entries
   }
   const totals = { partitions: 0, segments: 0, batches: 0, bytes: 0 }
-  return Array.fromAsync(verifyLogDir({ ...realDisk, list }, path, totals))
+  const found: Finding[] = []
+  for await (const finding of verifyLogDir({ ...realDisk, list }, path, totals)) found.push(finding)
+  return found
 }
 
 test.each(['before', 'after'])(

@@ -12,8 +12,8 @@ import type { LogState } from '../log-state.ts'
 import { deleteSegments, rollTo, segmentsBelow } from './roll.ts'
 
 /**
- * Moves the log start up to `offset` at once. Resolves with the log start once that is durable.
- * Rejects with LogError.
+ * Moves the log start up to `offset` at once. Resolves with the log start once that is durable; in
+ * the metadata log, once the whole segments below it are durably gone. Rejects with LogError.
  */
 export async function deleteBefore(log: LogState, offset: number): Promise<number> {
   moveStart(log, offset)

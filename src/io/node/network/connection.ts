@@ -7,7 +7,7 @@ import type { ByteSink } from './receive.ts'
 const HIGH_WATER_BYTES = 256 * 1024
 /** Up to this size, one turn's writes are copied into one buffer, which is cheaper than writev. */
 const COPY_BYTES_MAX = 16 * 1024
-/** A closing connection that moves no byte for this long is dropped. */
+/** A closing connection that completes no write for this long is dropped. */
 const LINGER_MS = 5_000
 
 export type RemoteAddress = Pick<Connection, 'remoteHost' | 'remotePort'>
@@ -145,7 +145,7 @@ export class NodeConnection implements Connection {
     this.#onDrain()
   }
 
-  /** Gives up a closing connection once a whole period has passed without a byte leaving. */
+  /** Gives up a closing connection once a whole period has passed without a completed write. */
   #lingerFrom(sentBytes: number): void {
     this.#linger = setTimeout(() => {
       if (this.#sentBytes === sentBytes) this.#socket.destroy()
