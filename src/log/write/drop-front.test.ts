@@ -6,10 +6,18 @@ import { batch, EPOCH } from '../test-support.ts'
 
 const SEEDS = 30
 
+function deleteAfterGap(log: PartitionLog): Promise<number> {
+  log.appendFollower(batch({ baseOffset: 20, leaderEpoch: 0 }).buffer)
+  log.highWatermark = 21
+  return log.deleteRecordsBefore(21)
+}
+
 test.each<[string, number, (log: PartitionLog) => Promise<number>]>([
   ['all records are deleted', 65_536, (log) => log.deleteRecordsBefore(log.logEnd)],
   ['all but one are deleted', 65_536, (log) => log.deleteRecordsBefore(log.logEnd - 1)],
-  ['several segments are deleted', 300, (log) => log.deleteRecordsBefore(log.logEnd - 1)],
+  ['whole segments are deleted', 300, (log) => log.deleteRecordsBefore(9)],
+  ['segments and a part of the next are deleted', 300, (log) => log.deleteRecordsBefore(8)],
+  ['the first batch after a gap is deleted', 65_536, deleteAfterGap],
   ['retention deletes all segments', 300, (log) => log.retain(Number.MAX_SAFE_INTEGER)],
 ])('a power cut after %s leaves no stray', async (_, segmentBytes, remove) => {
   for (let seed = 1; seed <= SEEDS; seed++) {
@@ -28,4 +36,14 @@ test.each<[string, number, (log: PartitionLog) => Promise<number>]>([
     const folders = entries.filter(({ kind }) => kind === 'directory').map(({ name }) => name)
     expect([reopened.logStart, folders], `seed ${seed}`).toEqual([logStart, ['t-0']])
   }
+})
+
+test('retention does not sync the segments that it deletes', async () => {
+  const lives = new Lives(1, { segmentBytes: 300 })
+  const log = await lives.open()
+  for (let i = 0; i < 10; i++) log.append(batch(), EPOCH)
+  log.highWatermark = log.logEnd
+  const effect = { kind: 'fail', code: 'NO_SPACE' } as const
+  lives.machine.volume.inject({ operations: ['sync'], path: /\.log$/, effect })
+  expect(await lives.world.settle(log.retain(Number.MAX_SAFE_INTEGER))).toBe(4)
 })

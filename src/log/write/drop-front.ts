@@ -6,8 +6,8 @@
  * no checkpoint (metadata log, full disk), each deletion is synced before the next.
  */
 import { LogError } from '../errors.ts'
-import { syncSegments } from '../flush/log-flush.ts'
-import { checkUsable } from '../log-state.ts'
+import { saveCleanEnd } from '../flush/log-flush.ts'
+import { checkUsable, segmentAt } from '../log-state.ts'
 import type { LogState } from '../log-state.ts'
 import { deleteSegments, rollTo, segmentsBelow } from './roll.ts'
 
@@ -70,11 +70,8 @@ function commitStart(log: LogState): Promise<boolean> {
     const { logStart } = log
     const expired = segmentsBelow(log, logStart)
     await writer.written()
-    // The log must reach its checkpointed start after a power cut. Otherwise recovery would take it
-    // for an older copy that somebody has restored, and keep the deleted records for good.
-    const isAhead = log.listed && logStart > log.durableEnd
-    if (isAhead) await syncSegments(log)
-    if (isAhead || expired.length > 0) {
+    await syncStart(log, logStart)
+    if (expired.length > 0) {
       // Make the new first segment and its producer snapshot durable before deleting older ones.
       await health.synced(log.snapshots.sync())
       await health.synced(log.directory.sync())
@@ -94,6 +91,20 @@ function commitStart(log: LogState): Promise<boolean> {
     return isCommitted
   }
   return log.lock.run('start', () => health.guard(work))
+}
+
+/**
+ * Makes sure that the log still reaches `logStart` after a power cut. Otherwise recovery would take
+ * it for an older copy that somebody has restored, and keep the deleted records for good.
+ */
+async function syncStart(log: LogState, logStart: number): Promise<void> {
+  const segment = segmentAt(log, logStart)
+  if (!log.listed || logStart <= log.durableEnd) return
+  if (segment === null || segment.baseOffset === logStart) return
+  // Without this line in the checkpoint, recovery would cut a last batch that follows a gap.
+  if (log.backlog.hasUnsavedGap) await unlessDiskFull(saveCleanEnd(log))
+  await log.env.health.synced(segment.syncAppends())
+  await log.env.health.synced(log.directory.sync())
 }
 
 async function unlessDiskFull(write: Promise<void>): Promise<boolean> {
