@@ -1,4 +1,5 @@
 /** Verifies one partition's directory without changing it. */
+import { DiskError } from '../../io/index.ts'
 import type { Disk } from '../../io/index.ts'
 import { decodeEpochs } from '../dirs/checkpoint-text.ts'
 import { LeaderEpochs } from '../epochs/leader-epochs.ts'
@@ -49,9 +50,9 @@ export async function* verifyPartition(
   const snapshots = new Map<number, readonly ProducerEntry[]>()
   for (const offset of offsetsOf(names, SNAPSHOT_SUFFIX)) {
     const file = `${dir}/${offsetFileName(offset, SNAPSHOT_SUFFIX)}`
-    // A running node may have removed the snapshot since the listing.
-    if (disk.stat(file) === null) continue
-    const entries = decodeSnapshot(disk.readFile(file), 0)
+    const bytes = await unlessRemoved(() => disk.readFile(file))
+    if (bytes === null) continue
+    const entries = decodeSnapshot(bytes, 0)
     if (entries === null) yield { severity: 'derived', file, message: 'its CRC or size is wrong' }
     else snapshots.set(offset, entries)
   }
@@ -61,26 +62,33 @@ export async function* verifyPartition(
     disk.exists(`${dir}/${offsetFileName(offset, LOG_SUFFIX)}`)
   let logEnd = baseOffsets[0] ?? 0
   for (const [index, baseOffset] of baseOffsets.entries()) {
-    // A running node may have compacted or deleted the segment since the listing.
-    if (!exists(baseOffset)) continue
-    const { findings, offsetEnd } = await verifySegment(
-      {
-        disk,
-        dir,
-        baseOffset,
-        nextOffset: baseOffsets.slice(index + 1).find(exists) ?? null,
-        logEnd: offsets.clean ? offsets.recoveryPoint : null,
-        recoveryPoint: offsets.clean ? Infinity : (offsets.recoveryPoint ?? 0),
-        epochs: epochs ?? new LeaderEpochs(),
-        isCompacted: baseOffset < (offsets.cleanEnd ?? 0),
-        producers: snapshots.get(baseOffset) ?? (baseOffset === 0 ? [] : null),
-      },
-      totals,
-    )
-    yield* findings
-    logEnd = Math.max(offsetEnd, baseOffset)
+    const segment = {
+      disk,
+      dir,
+      baseOffset,
+      nextOffset: baseOffsets.slice(index + 1).find(exists) ?? null,
+      logEnd: offsets.clean ? offsets.recoveryPoint : null,
+      recoveryPoint: offsets.clean ? Infinity : (offsets.recoveryPoint ?? 0),
+      epochs: epochs ?? new LeaderEpochs(),
+      isCompacted: baseOffset < (offsets.cleanEnd ?? 0),
+      producers: snapshots.get(baseOffset) ?? (baseOffset === 0 ? [] : null),
+    }
+    const verified = await unlessRemoved(() => verifySegment(segment, totals))
+    if (verified === null) continue
+    yield* verified.findings
+    logEnd = Math.max(verified.offsetEnd, baseOffset)
   }
   yield* bounds(dir, offsets, baseOffsets[0] ?? 0, logEnd)
+}
+
+/** Returns null if a running node has compacted or deleted the file since the listing. */
+async function unlessRemoved<T>(read: () => T | Promise<T>): Promise<T | null> {
+  try {
+    return await read()
+  } catch (error) {
+    if (error instanceof DiskError && error.code === 'NOT_FOUND') return null
+    throw error
+  }
 }
 
 function* leftovers(dir: string, names: readonly string[]): Generator<Finding> {

@@ -33,10 +33,10 @@ beforeEach(async () => {
 
 afterEach(() => realDisk.removeTree(path))
 
-async function findings(): Promise<Finding[]> {
+async function findings(disk = realDisk): Promise<Finding[]> {
   const found: Finding[] = []
   const totals = { partitions: 0, segments: 0, batches: 0, bytes: 0 }
-  for await (const finding of verifyLogDir(realDisk, path, totals)) found.push(finding)
+  for await (const finding of verifyLogDir(disk, path, totals)) found.push(finding)
   expect(totals.partitions).toBe(2)
   return found
 }
@@ -135,4 +135,12 @@ test('snapshots that a node removes after the listing are not missed', async () 
     for (const { name } of snapshots) realDisk.removeFile(`${path}/t-0/${name}`)
   }
   expect(await findingsBeside('after', remove)).toEqual([])
+})
+
+test('a segment that retention takes just before it is opened is not missed', async () => {
+  const open: typeof realDisk.open = (file, mode) => {
+    if (file.endsWith(`t-0/${FIRST}.log`)) realDisk.removeFile(file)
+    return realDisk.open(file, mode)
+  }
+  expect(await findings({ ...realDisk, open })).toEqual([])
 })
