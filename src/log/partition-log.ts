@@ -351,7 +351,7 @@ export class PartitionLog {
     return Math.min(end, log.highWatermark)
   }
 
-  // The LogManager calls the methods from here on.
+  // Only this room calls the methods from here on.
 
   /** Why the log is uncleanable. */
   get compactionFailure(): CompactionState['failure'] {

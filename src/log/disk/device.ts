@@ -4,8 +4,9 @@
  * Even a write into the page cache can block. It updates the file's modification time, and while
  * the file system commits its journal, that update waits for the device (ext4:
  * `do_get_write_access`). If the device stops at that moment, the loop stops with it. So the loop
- * writes nothing while one of our syncs is under way. We cannot foresee the commits that the file
- * system starts by itself or for other processes.
+ * writes nothing while one of our syncs is under way, unless that sync needs no such commit and is
+ * not late (see {@link SyncKind}). We cannot foresee the commits that the file system starts by
+ * itself or for other processes.
  */
 import type { Clock } from '../../io/index.ts'
 import { Semaphore } from '../tasks/semaphore.ts'

@@ -248,6 +248,7 @@ async function deriveState(
   backlog.unsnapshottedBytes =
     log.snapshots.latest >= active.baseOffset ? backlog.unsettledBytes : active.sizeBytes
   const isRepaired = outcome.cut !== null || outcome.rebuilt.length > 0
+  // The metadata log has no recovery point, so every start rebuilds the indexes that a close writes.
   backlog.needsSealing = isRepaired || !request.isClean || !log.listed
 }
 

@@ -1,7 +1,8 @@
 /**
  * `N.index`: where in the segment an offset is to be found. Entries of 8 bytes: offset relative to
  * N, position in the `.log` file, both int32 (org.apache.kafka.storage.internals.log.OffsetIndex).
- * The offset is the last one of a batch, the position where that batch begins.
+ * An entry holds the last offset of an append and the position where that append begins. Highwater
+ * indexes single batches; an append of a Kafka follower may span several.
  */
 import { encodeEntries, EntryFile } from './entry-file.ts'
 import type { DirWriter } from '../disk/dir-writer.ts'

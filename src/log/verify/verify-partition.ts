@@ -26,7 +26,10 @@ export interface PartitionOffsets {
   readonly highWatermark: number | null
   /** The log is compacted below this offset. */
   readonly cleanEnd: number | null
-  /** The log dir was closed cleanly, so all its replicas were flushed. Strays count as such too. */
+  /**
+   * The log dir was closed cleanly, so all its replicas were flushed. A stray that was never
+   * recovered may have an unflushed tail, but is verified as if it were flushed.
+   */
   readonly clean: boolean
 }
 

@@ -109,7 +109,7 @@ export class NodeConnection implements Connection {
     this.#socket.destroy()
   }
 
-  /** The writes to the socket that carry these buffers. */
+  /** The writes that carry these buffers. A TLS connection joins small ones and splits large ones. */
   protected piecesOf(buffers: Buffer[]): Buffer[] {
     return buffers
   }

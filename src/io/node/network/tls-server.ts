@@ -79,7 +79,11 @@ function badCertificate(socket: TLSSocket): TlsFailure {
   return { kind: 'certificate', reason: `the client's certificate ${problem} (${code})` }
 }
 
-/** See `TlsNetwork.tryHandshake`. */
+/**
+ * Tests TLS options by a handshake in memory, without a check of the host name. Resolves with the
+ * reason why it fails, or with null. Without `client`, it tests only that the server's key, versions
+ * and ciphers work together.
+ */
 export async function tryHandshake(
   server: TlsServerOptions,
   client: TlsClientOptions | null,
