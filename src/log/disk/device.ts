@@ -6,7 +6,7 @@
  * `do_get_write_access`). If the device stops at that moment, the loop stops with it. So the loop
  * writes nothing while one of our syncs is under way, unless that sync needs no such commit and is
  * not late (see {@link SyncKind}). We cannot foresee the commits that the file system starts by
- * itself or for other processes.
+ * itself or for other processes. A writer with `writesNow` (the embedded log) does not ask.
  */
 import type { Clock } from '../../io/index.ts'
 import { Semaphore } from '../tasks/semaphore.ts'

@@ -41,6 +41,7 @@ export class Flusher {
     this.#clock = clock
   }
 
+  /** Watches an unsettled log until it is settled. Starts at once if it has many unsettled bytes. */
   wants(log: LogState): void {
     if (this.#closed) return
     this.#dirty.add(log)

@@ -19,7 +19,7 @@ import { Producers } from '../producers/producers.ts'
 import { ReadHints } from '../read/read-hints.ts'
 import { reportRecovery } from './recovery-report.ts'
 import { recover } from './recovery.ts'
-import type { Recovered } from './recovery.ts'
+import type { Findings, Recovered } from './recovery.ts'
 import type { RecoveryOutcome } from '../results.ts'
 import { deleteSegments, newSegment, rollTo, segmentsBelow } from '../write/roll.ts'
 import { Segment } from '../segments/segment.ts'
@@ -154,9 +154,10 @@ async function recoverRecords(log: LogState, request: LoadRequest): Promise<Reco
   // records and the point 0 after a clean stop. Then keep what recovery cuts off.
   const mayBeCopied = listed && checkpointed === (isClean ? 0 : null)
   const aside = mayBeCopied ? new KeptAside(log) : null
-  const findings = {
+  const findings: Findings = {
     fileSizes,
     recoveryPoint,
+    // The metadata log needs no checkpoint: its recovery point is always 0, which is no guess.
     hasCheckpoint: !listed || env.checkpoints.hasRecoveryPoints,
     isContiguous: !isClean && isContiguous(log),
     aside,
@@ -176,6 +177,7 @@ async function recoverRecords(log: LogState, request: LoadRequest): Promise<Reco
     torn.cut()
   }
   finishFrontDeletion(log)
+  // The loaded snapshot may include batches that the log no longer has.
   if (producersFrom > log.logEnd) await runLater(reloadProducers(log, log.logEnd))
   // Sync the cut. Otherwise a power cut could bring the removed records back, after new records or
   // in their place.
@@ -248,7 +250,7 @@ async function deriveState(
   backlog.unsnapshottedBytes =
     log.snapshots.latest >= active.baseOffset ? backlog.unsettledBytes : active.sizeBytes
   const isRepaired = outcome.cut !== null || outcome.rebuilt.length > 0
-  // The metadata log has no recovery point, so every start rebuilds the indexes that a close writes.
+  // Every start rebuilds the metadata log's indexes, so every close must write them again.
   backlog.needsSealing = isRepaired || !request.isClean || !log.listed
 }
 

@@ -6,7 +6,8 @@ import type { Steps } from '../disk/steps.ts'
  * A window that writes the bytes back to the file when a scan has moved past them. Recovery must
  * write the batches that it keeps again: if a sync failed in the last process, the kernel has marked
  * the unwritten pages as clean, and no later sync would store them. The window makes one write for
- * each read, however small the batches are. The scan must skip nothing.
+ * each read, however small the batches are. The scan must skip nothing, because only bytes that it
+ * has read are written back.
  */
 export class RewritingWindow extends FileWindow {
   readonly #file: LogFile
