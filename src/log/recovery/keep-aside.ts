@@ -1,7 +1,3 @@
-/**
- * Saves the records that recovery removes from a log that may have been restored from a backup.
- * Nobody asked to delete them, so they are put into a `…-stray` directory beside the partition's.
- */
 import { BATCH_HEADER_SIZE, baseOffsetAt } from '../../records/index.ts'
 import type { LogState } from '../log-state.ts'
 import { LOG_SUFFIX, movedDirName, offsetFileName, parsePartitionDirName } from '../names.ts'
@@ -11,6 +7,10 @@ import { runLater } from '../disk/steps.ts'
 
 const COPY_BYTES = 1024 * 1024
 
+/**
+ * Saves the records that recovery removes from a log that may have been restored from a backup.
+ * Nobody asked to delete them, so they are put into a `…-stray` directory beside the partition's.
+ */
 export class KeptAside {
   readonly #log: LogState
   /** The stray directory; null until there is something to keep. */
