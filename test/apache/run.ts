@@ -1,5 +1,5 @@
 /**
- * `npm run test:apache`: Apache Kafka 4.3.1 as client, oracle and peer, from its own jars, which the suite fetches
+ * `npm run test:apache`: Apache Kafka 4.3.1 and 4.4.0 as client, oracle and peer, from its own jars, which the suite fetches
  * through Maven. README.md lists the parts and options.
  */
 import { parseArgs } from 'node:util'
@@ -19,6 +19,7 @@ import { exchangeChecks, leavingCheck } from './directory/exchange.ts'
 import { exactlyOnceChecks } from './exactly-once/checks.ts'
 import { groupChecks } from './single-node/groups.ts'
 import { mixedQuorumChecks } from './mixed/quorum.ts'
+import { newestChecks } from './newest/checks.ts'
 import { recordChecks } from './single-node/records.ts'
 import { compareBytes } from './schemas/bytes.ts'
 import { compareSchemas } from './schemas/fields.ts'
@@ -118,6 +119,7 @@ async function runAll(suite: Suite): Promise<void> {
     await securedToolChecks(suite, host, peerOf)
     await authorizationChecks(suite)
   }
+  if (chosen('newest') && !options.apache) await newestChecks(suite, host)
   await host.stop()
 }
 

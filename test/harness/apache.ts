@@ -1,4 +1,5 @@
 /** Apache Kafka out of its own jars: the tools as oracle and client, a broker as peer. */
+import { randomBytes } from 'node:crypto'
 import { existsSync, mkdirSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 
@@ -6,9 +7,26 @@ import { singleNodeSettings, type Broker, type Settings } from './broker.ts'
 import { Child, freePorts, projectRoot, run, runOk, temporaryFolder } from './processes.ts'
 import type { ChildOptions, Finished } from './processes.ts'
 
+/** The release of the tools, and of the brokers unless a check asks for the newest. */
 export const kafkaVersion = '4.3.1'
+/** The newest release. Maven Central has its brokers, but not its tools. */
+export const newestVersion = '4.4.0'
 
-const jarFolder = join(projectRoot, '.cache', `kafka-${kafkaVersion}`)
+/** A release whose brokers the harness can run. */
+export type Release = typeof kafkaVersion | typeof newestVersion
+
+/** Each class path: its folder in `.cache`, its release, and the profiles of test/apache/pom.xml that fill it. */
+const CLASS_PATHS = {
+  tools: { name: `kafka-${kafkaVersion}`, release: kafkaVersion, profiles: 'tools' },
+  applications: {
+    name: `kafka-${kafkaVersion}-applications`,
+    release: kafkaVersion,
+    profiles: 'tools,applications',
+  },
+  newest: { name: `kafka-${newestVersion}`, release: newestVersion, profiles: 'newest' },
+}
+
+const jarFolder = join(projectRoot, '.cache', CLASS_PATHS.tools.name)
 const logging = join(projectRoot, 'test', 'apache', 'log4j2.properties')
 
 /** Short-lived tools: the cheapest compiler and collector start fastest. */
@@ -20,27 +38,18 @@ const BROKER_FLAGS = ['-Xmx512m', '-XX:+UseSerialGC']
 /**
  * The folder with Apache Kafka's jars; the first call on a machine fills it through Maven (test/apache/pom.xml).
  * It is filled beside its place and then renamed, so that a broken download never looks complete.
- *
- * @param profile a profile of the pom that adds jars; it gets its own folder
  */
-export async function kafkaJars(profile?: 'applications'): Promise<string> {
-  const folder = profile === undefined ? jarFolder : `${jarFolder}-${profile}`
+export async function kafkaJars(classPath: keyof typeof CLASS_PATHS = 'tools'): Promise<string> {
+  const { name, release, profiles } = CLASS_PATHS[classPath]
+  const folder = join(projectRoot, '.cache', name)
   if (existsSync(folder)) return folder
   const filling = `${folder}.filling-${process.pid}`
   mkdirSync(filling, { recursive: true })
   const pom = join(projectRoot, 'test', 'apache', 'pom.xml')
-  const args = [
-    '-q',
-    '-B',
-    '-f',
-    pom,
-    ...(profile === undefined ? [] : ['-P', profile]),
-    'dependency:copy-dependencies',
-    `-DoutputDirectory=${filling}`,
-  ]
-  await runOk('mvn', args, { timeoutMs: 600_000 })
-  if (!readdirSync(filling).includes(`kafka-clients-${kafkaVersion}.jar`)) {
-    throw new Error(`fetch Apache Kafka ${kafkaVersion}: its jars are not among what Maven copied`)
+  const copy = ['dependency:copy-dependencies', `-DoutputDirectory=${filling}`]
+  await runOk('mvn', ['-q', '-B', '-f', pom, '-P', profiles, ...copy], { timeoutMs: 600_000 })
+  if (!readdirSync(filling).includes(`kafka-clients-${release}.jar`)) {
+    throw new Error(`fetch Apache Kafka ${release}: its jars are not among what Maven copied`)
   }
   if (existsSync(folder)) rmSync(filling, { recursive: true })
   else renameSync(filling, folder)
@@ -93,39 +102,54 @@ export function startJavaTool(
   return new Child('java', javaArgs(TOOL_FLAGS, className, args, options.jars), options)
 }
 
+/** A cluster id as kafka-storage makes them: 16 random bytes in Base64, not beginning with a dash. */
+export function newClusterId(): string {
+  return randomBytes(16).toString('base64url').replace(/^-/, 'A')
+}
+
 /** One Apache Kafka node, broker and controller in one; it keeps ports and data over restarts. */
 export class ApacheNode implements Broker {
-  readonly title = `Apache Kafka ${kafkaVersion}`
+  readonly title: string
   readonly bootstrap: string
   readonly logDir: string
   /** its server.properties */
   readonly configFile: string
+  readonly #jars: string
   #child: Child | undefined
 
-  private constructor(bootstrap: string, logDir: string, configFile: string) {
+  private constructor(
+    { bootstrap, logDir, configFile }: Pick<ApacheNode, 'bootstrap' | 'logDir' | 'configFile'>,
+    release: Release,
+    jars: string,
+  ) {
+    this.title = `Apache Kafka ${release}`
     this.bootstrap = bootstrap
     this.logDir = logDir
     this.configFile = configFile
+    this.#jars = jars
   }
 
   /** Writes a configuration for free ports and formats the log directory. */
-  static async create(settings: Settings = {}): Promise<ApacheNode> {
+  static async create(
+    settings: Settings = {},
+    release: Release = kafkaVersion,
+  ): Promise<ApacheNode> {
     const [port] = await freePorts(1)
     const logDir = join(temporaryFolder('apache'), 'data')
-    const node = await ApacheNode.adopt(logDir, `127.0.0.1:${port}`, '1', settings)
-    const id = (await javaToolOk('kafka.tools.StorageTool', ['random-uuid'])).stdout.trim()
-    await javaToolOk('kafka.tools.StorageTool', ['format', '-t', id, '-c', node.configFile])
+    const node = await ApacheNode.adopt(logDir, `127.0.0.1:${port}`, '1', settings, release)
+    await node.format(newClusterId())
     return node
   }
 
-  /** Writes a configuration for a log directory that is formatted already, for the node with this id. */
+  /** Writes a configuration for the node with this id, and leaves its log directory as it is. */
   static async adopt(
     logDir: string,
     bootstrap: string,
     nodeId: string,
     settings: Settings = {},
+    release: Release = kafkaVersion,
   ): Promise<ApacheNode> {
-    await kafkaJars()
+    const jars = await kafkaJars(release === newestVersion ? 'newest' : 'tools')
     const [controllerPort] = await freePorts(1)
     const configFile = join(temporaryFolder('apache-config'), 'server.properties')
     const all: Settings = {
@@ -142,7 +166,13 @@ export class ApacheNode implements Broker {
     }
     const lines = Object.entries(all).map(([key, value]) => `${key}=${value}\n`)
     writeFileSync(configFile, lines.join(''))
-    return new ApacheNode(bootstrap, logDir, configFile)
+    return new ApacheNode({ bootstrap, logDir, configFile }, release, jars)
+  }
+
+  /** Formats the log directory with the kafka-storage of this node's release, which decides the default levels. */
+  async format(clusterId: string, flags: readonly string[] = []): Promise<void> {
+    const args = ['format', '-t', clusterId, '-c', this.configFile, ...flags]
+    await runOk('java', javaArgs(TOOL_FLAGS, 'kafka.tools.StorageTool', args, this.#jars))
   }
 
   /** The running process; throws when there is none. */
@@ -159,7 +189,7 @@ export class ApacheNode implements Broker {
   /** Starts the process without waiting for anything. */
   launch(): void {
     const flags = [...BROKER_FLAGS, '-Dlevel=INFO']
-    this.#child = new Child('java', javaArgs(flags, 'kafka.Kafka', [this.configFile]))
+    this.#child = new Child('java', javaArgs(flags, 'kafka.Kafka', [this.configFile], this.#jars))
   }
 
   async stop(): Promise<void> {
