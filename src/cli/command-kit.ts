@@ -2,7 +2,7 @@
 import { InvalidArgumentError, Option } from 'commander'
 import type { Command } from 'commander'
 import { isoTime } from '../base/index.ts'
-import { ClusterClient, parseBootstrap } from '../client/index.ts'
+import { ClusterClient, orMissing, parseBootstrap } from '../client/index.ts'
 import type { Address } from '../client/index.ts'
 import { parseHttpAddresses } from '../client/http/index.ts'
 import type { OffsetSpec } from '../client/offsets/index.ts'
@@ -146,6 +146,30 @@ export async function tellingFailure(
 /** Sets the failure exit code without stopping the command. */
 export function failPartly(): void {
   process.exitCode = exitCodes.failure
+}
+
+/** Says why a part of a listing is missing, and makes the command fail after it has printed the rest. */
+export function noteMissing({ message }: Error): void {
+  note(message)
+  failPartly()
+}
+
+/**
+ * Asks about each of the names that the user gave, and notes those that fail. Throws the first
+ * error if all fail.
+ */
+export async function askAboutEach<T>(
+  names: readonly string[],
+  ask: (name: string) => Promise<T>,
+): Promise<T[]> {
+  const errors: Error[] = []
+  const answers = await Promise.all(
+    names.map((name) => orMissing(ask(name), (error) => errors.push(error))),
+  )
+  const [first] = errors
+  if (first !== undefined && errors.length === names.length) throw first
+  for (const error of errors) noteMissing(error)
+  return answers.filter((answer) => answer !== null)
 }
 
 export function printJson(value: unknown): void {

@@ -85,7 +85,7 @@ async function topicNames(client: ClusterClient): Promise<string[]> {
 }
 
 async function groupNames(client: ClusterClient): Promise<string[]> {
-  return (await listGroups(client)).map(({ group }) => group)
+  return (await listGroups(client, () => {})).map(({ group }) => group)
 }
 
 async function brokerNames(client: ClusterClient): Promise<string[]> {

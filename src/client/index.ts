@@ -11,6 +11,7 @@ export {
   NotAdmittedError,
   UnreachableError,
 } from './errors.ts'
+export { orMissing } from './partial.ts'
 export { askLeaders, byTopic, comparePartitions, findLeaders, partitionName } from './partitions.ts'
 export type { PartitionAnswer, TopicPartition, TopicSelection } from './partitions.ts'
 export type { ConsumedRecord, ProducedRecord, RecordSource } from './record.ts'

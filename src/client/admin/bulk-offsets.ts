@@ -53,50 +53,52 @@ export async function committedInBulk(
   return found
 }
 
-/** The start and the high watermark by {@link partitionName}. */
-export async function logEndsInBulk(
+export interface LedPartition extends TopicPartition {
+  /** -1 if the partition has no leader. */
+  readonly leader: number
+}
+
+/** The partitions of the topics. Leaves out the topics that do not exist or that the user may not see. */
+export async function partitionsInBulk(
   client: ClusterClient,
-  partitions: readonly TopicPartition[],
-): Promise<Map<string, LogEnds>> {
-  const found = new Map<string, LogEnds>()
-  await askEachNode(
-    await byLeader(client, partitions),
-    PARTITIONS_PER_REQUEST,
-    async (nodeId, some) => {
-      const node = await client.node(nodeId)
-      const [first, last] = await Promise.all([
-        offsetsOnNode(client, node, some, START),
-        offsetsOnNode(client, node, some, END),
-      ])
-      const starts = new Map<string, number>()
-      for (const it of first) {
-        if (it.errorCode === 0) starts.set(partitionName(it), it.offset)
+  topics: readonly string[],
+): Promise<LedPartition[]> {
+  const found: LedPartition[] = []
+  for (const some of slices(topics, TOPICS_PER_REQUEST)) {
+    for (const { name, partitions } of (await client.metadata(some)).topics) {
+      for (const { partitionIndex: partition, leaderId: leader } of partitions) {
+        found.push({ topic: name ?? '', partition, leader })
       }
-      for (const it of last) {
-        const name = partitionName(it)
-        const start = starts.get(name)
-        if (it.errorCode === 0 && start !== undefined) found.set(name, { start, end: it.offset })
-      }
-    },
-  )
+    }
+  }
   return found
 }
 
-/** Leaves out the partitions that do not exist or have no leader. */
-async function byLeader(
+/** The start and the high watermark by {@link partitionName}. */
+export async function logEndsInBulk(
   client: ClusterClient,
-  wanted: readonly TopicPartition[],
-): Promise<Map<number, TopicPartition[]>> {
-  const leaders = new Map<string | null, Map<number, number>>()
-  const names = [...new Set(wanted.map(({ topic }) => topic))]
-  for (const some of slices(names, TOPICS_PER_REQUEST)) {
-    for (const { name, partitions } of (await client.metadata(some)).topics) {
-      leaders.set(name, new Map(partitions.map((it) => [it.partitionIndex, it.leaderId])))
+  partitions: readonly LedPartition[],
+): Promise<Map<string, LogEnds>> {
+  const found = new Map<string, LogEnds>()
+  const byLeader = Map.groupBy(partitions, ({ leader }) => leader)
+  byLeader.delete(-1)
+  await askEachNode(byLeader, PARTITIONS_PER_REQUEST, async (nodeId, some) => {
+    const node = await client.node(nodeId)
+    const [first, last] = await Promise.all([
+      offsetsOnNode(client, node, some, START),
+      offsetsOnNode(client, node, some, END),
+    ])
+    const starts = new Map<string, number>()
+    for (const it of first) {
+      if (it.errorCode === 0) starts.set(partitionName(it), it.offset)
     }
-  }
-  const groups = Map.groupBy(wanted, (it) => leaders.get(it.topic)?.get(it.partition) ?? -1)
-  groups.delete(-1)
-  return groups
+    for (const it of last) {
+      const name = partitionName(it)
+      const start = starts.get(name)
+      if (it.errorCode === 0 && start !== undefined) found.set(name, { start, end: it.offset })
+    }
+  })
+  return found
 }
 
 /** Asks all nodes at the same time. A node that does not answer is not asked for the rest. */

@@ -8,7 +8,9 @@ import {
 import type { NodeConnection } from '../../rpc/index.ts'
 import type { Decoded } from '../../wire/index.ts'
 import type { ClusterClient } from '../cluster-client.ts'
-import { ArgumentError, checkError } from '../errors.ts'
+import { ArgumentError, checkError, KafkaError } from '../errors.ts'
+import { reportMissing } from '../partial.ts'
+import type { OnMissing } from '../partial.ts'
 
 const resourceTypes = { topic: 2, broker: 4 } as const
 export type ConfigKind = keyof typeof resourceTypes
@@ -65,6 +67,7 @@ interface DescribeOptions {
   /** The keys to describe, or null for all. */
   readonly keys: readonly string[] | null
   readonly documentation: boolean
+  readonly onMissing?: OnMissing | undefined
 }
 
 /** Returns the target's configuration, sorted by key. Throws KafkaError. */
@@ -74,39 +77,44 @@ export async function describeConfigs(
   documentation = false,
 ): Promise<ConfigValue[]> {
   const node = await nodeFor(client, target)
-  const [values] = await describeAt(node, [target], { keys: null, documentation })
-  return values ?? []
+  const values = await describeAt(node, [target], { keys: null, documentation })
+  return values.get(target.name) ?? []
 }
 
-/** Returns the configuration of each topic, using one request. Throws KafkaError. */
+/**
+ * Returns the configuration of each topic, using one request. Throws KafkaError.
+ *
+ * @param onMissing is told of each topic that the cluster refuses, which is then left out
+ */
 export async function describeTopicConfigs(
   client: ClusterClient,
   topics: readonly string[],
   keys: readonly string[] | null,
+  onMissing?: OnMissing,
 ): Promise<Map<string, ConfigValue[]>> {
   if (topics.length === 0) return new Map()
   const targets = topics.map((name) => ({ kind: 'topic', name }) as const)
-  const values = await describeAt(await client.any(), targets, { keys, documentation: false })
-  return new Map(topics.map((name, index) => [name, values[index] ?? []]))
+  return describeAt(await client.any(), targets, { keys, documentation: false, onMissing })
 }
 
 const MIN_ISR = 'min.insync.replicas'
 
-/** Returns the effective `min.insync.replicas` of each topic. */
+/** Returns the effective `min.insync.replicas` of each topic that the cluster describes. */
 export async function minInsyncReplicas(
   client: ClusterClient,
   topics: readonly string[],
+  onMissing: OnMissing,
 ): Promise<Map<string, number>> {
-  const configs = await describeTopicConfigs(client, topics, [MIN_ISR])
+  const configs = await describeTopicConfigs(client, topics, [MIN_ISR], onMissing)
   return new Map([...configs].map(([topic, values]) => [topic, Number(values[0]?.value ?? 1)]))
 }
 
-/** The configuration of each target, in their order. */
+/** The configuration of each target, by its name. */
 async function describeAt(
   node: NodeConnection,
   targets: readonly ConfigTarget[],
-  { keys, documentation }: DescribeOptions,
-): Promise<ConfigValue[][]> {
+  { keys, documentation, onMissing }: DescribeOptions,
+): Promise<Map<string, ConfigValue[]>> {
   const { results } = await node.send(DescribeConfigsRequest, DescribeConfigsResponse, {
     resources: targets.map(({ kind, name }) => ({
       resourceType: resourceTypes[kind],
@@ -116,15 +124,26 @@ async function describeAt(
     includeSynonyms: false,
     includeDocumentation: documentation,
   })
-  return targets.map((target) => {
+  const found = new Map<string, ConfigValue[]>()
+  for (const target of targets) {
     const result = results.find(
       ({ resourceType, resourceName }) =>
         resourceType === resourceTypes[target.kind] && resourceName === target.name,
     )
     const action = `describe the configuration of ${targetText(target)}`
-    checkError(result?.errorCode ?? -1, action, result?.errorMessage)
-    return (result?.configs ?? []).map(valueOf).sort((a, b) => (a.name < b.name ? -1 : 1))
-  })
+    if (result?.errorCode === 0) {
+      found.set(
+        target.name,
+        result.configs.map(valueOf).sort((a, b) => (a.name < b.name ? -1 : 1)),
+      )
+    } else {
+      reportMissing(
+        new KafkaError(result?.errorCode ?? -1, action, result?.errorMessage),
+        onMissing,
+      )
+    }
+  }
+  return found
 }
 
 function valueOf(entry: ConfigEntry): ConfigValue {

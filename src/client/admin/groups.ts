@@ -17,6 +17,8 @@ import type { NodeConnection } from '../../rpc/index.ts'
 import { Backoff, withRetries } from '../backoff.ts'
 import type { ClusterClient } from '../cluster-client.ts'
 import { checkError, KafkaError } from '../errors.ts'
+import { orMissing } from '../partial.ts'
+import type { OnMissing } from '../partial.ts'
 import { comparePartitions, partitionName } from '../partitions.ts'
 import type { TopicPartition } from '../partitions.ts'
 
@@ -33,12 +35,19 @@ export interface GroupSummary {
   readonly coordinator: number
 }
 
-/** Returns the groups of all brokers, sorted by name. */
-export async function listGroups(client: ClusterClient): Promise<GroupSummary[]> {
+/**
+ * Returns the groups of all brokers, sorted by name.
+ *
+ * @param onMissing is told of each broker that does not list its groups
+ */
+export async function listGroups(
+  client: ClusterClient,
+  onMissing?: OnMissing,
+): Promise<GroupSummary[]> {
   const { brokers } = await client.metadata([])
   const lists = await Promise.all(
     brokers.map(async ({ nodeId }) => {
-      const groups = await groupsOf(client, nodeId)
+      const groups = (await orMissing(groupsOf(client, nodeId), onMissing)) ?? []
       return groups.map(({ groupId, groupState, groupType, protocolType }) => ({
         group: groupId,
         state: groupState,

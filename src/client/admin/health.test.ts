@@ -91,6 +91,11 @@ describe('healthOf', () => {
     expect(underMinIsr).toEqual(['t-0'])
   })
 
+  it('does not guess a min.insync.replicas that the user may not read', () => {
+    const health = healthOf(cluster([[1, [1], [1, 2]]], { minIsr: new Map([['t', null]]) }))
+    expect(problemsOf(health)).toContain('Their min.insync.replicas cannot be read: t-0.')
+  })
+
   it('is not healthy with a fenced broker, even one without replicas', () => {
     const fenced = { id: 7, host: 'h', port: 1, rack: null, isFenced: true }
     const health = healthOf(cluster([[1, [1], [1]]], { brokers: [fenced] }))

@@ -24,6 +24,8 @@ export interface Health {
   readonly leaderless: readonly string[]
   /** Partitions with fewer replicas in sync than `min.insync.replicas`: acks=all is refused. */
   readonly underMinIsr: readonly string[]
+  /** Under-replicated partitions whose `min.insync.replicas` the cluster does not tell this user. */
+  readonly unknownMinIsr: readonly string[]
   /** Partitions some of whose replicas are not in sync. */
   readonly underReplicated: readonly string[]
 }
@@ -40,8 +42,8 @@ export interface ClusterView {
    * Null if the quorum has no leader or is unreachable. Undefined without DescribeQuorum support.
    */
   readonly quorum: QuorumState | null | undefined
-  /** By topic; topics whose partitions are all in sync may be missing. */
-  readonly minIsr: ReadonlyMap<string, number>
+  /** By topic; null if the user may not read it. Topics that are all in sync may be missing. */
+  readonly minIsr: ReadonlyMap<string, number | null>
 }
 
 /**
@@ -54,6 +56,7 @@ export function healthOf(view: ClusterView, nodesWanted = 1): Health {
   const { metadata, brokers, unreachable, quorum, minIsr } = view
   const leaderless: string[] = []
   const underMinIsr: string[] = []
+  const unknownMinIsr: string[] = []
   const underReplicated: string[] = []
   let count = 0
   for (const { name, partitions } of metadata.topics) {
@@ -61,9 +64,12 @@ export function healthOf(view: ClusterView, nodesWanted = 1): Health {
       count += 1
       const partition = `${name ?? ''}-${partitionIndex}`
       if (leaderId < 0) leaderless.push(partition)
-      if (isrNodes.length < replicaNodes.length) underReplicated.push(partition)
-      const wanted = minIsr.get(name ?? '') ?? 1
-      if (isUnderMinIsr(isrNodes.length, replicaNodes.length, wanted)) underMinIsr.push(partition)
+      if (isrNodes.length >= replicaNodes.length) continue
+      underReplicated.push(partition)
+      const wanted = minIsr.get(name ?? '')
+      if (isUnderMinIsr(isrNodes.length, replicaNodes.length, wanted ?? 1))
+        underMinIsr.push(partition)
+      else if (wanted === null) unknownMinIsr.push(partition)
     }
   }
   const fenced = brokers.filter(({ isFenced }) => isFenced).map(({ id }) => id)
@@ -82,6 +88,7 @@ export function healthOf(view: ClusterView, nodesWanted = 1): Health {
     silentVoters,
     leaderless,
     underMinIsr,
+    unknownMinIsr,
     underReplicated,
   }
 }
@@ -111,10 +118,9 @@ export async function lookAtCluster(
   const behind = metadata.topics.filter(({ partitions }) =>
     partitions.some(({ isrNodes, replicaNodes }) => isrNodes.length < replicaNodes.length),
   )
-  const minIsr = await minInsyncReplicas(
-    client,
-    behind.map(({ name }) => name ?? ''),
-  )
+  const names = behind.map(({ name }) => name ?? '')
+  const known = await minInsyncReplicas(client, names, () => {})
+  const minIsr = new Map(names.map((name) => [name, known.get(name) ?? null]))
   const [unreachable, quorum] = await Promise.all([
     unreachableOf(client, metadata),
     tryQuorum(client),
@@ -155,6 +161,7 @@ export function problemsOf(health: Health): string[] {
   tell('Without a leader', health.leaderless)
   tell('Fewer in sync than min.insync.replicas', health.underMinIsr)
   tell('Not fully in sync', health.underReplicated)
+  tell('Their min.insync.replicas cannot be read', health.unknownMinIsr)
   tell('Fenced brokers', health.fenced)
   tell('Brokers that do not answer', health.unreachable)
   tell('Voters of the quorum that do not fetch', health.silentVoters)

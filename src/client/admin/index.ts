@@ -23,7 +23,15 @@ export { askCoordinator, committedOffsets, describeGroup, listGroups } from './g
 export type { GroupDescription, GroupSummary } from './groups.ts'
 export { healthOf, isUnderMinIsr, lookAtCluster, problemsOf } from './health.ts'
 export type { ClusterView, Health } from './health.ts'
-export { groupLag, lagOfAll, lagOfGroups, outOfRangeText, compareWithLog, totalLag } from './lag.ts'
+export {
+  groupLag,
+  lagOfAll,
+  lagOfGroups,
+  outOfRangeText,
+  compareWithLog,
+  totalLag,
+  unknownLags,
+} from './lag.ts'
 export type { GroupLag, OutOfRange, PartitionLag } from './lag.ts'
 export { describeLogDirs } from './log-dirs.ts'
 export type { LogDir } from './log-dirs.ts'

@@ -4,9 +4,11 @@ import type { ClusterClient } from '../cluster-client.ts'
 import { KafkaError } from '../errors.ts'
 import type { LogEnds } from '../offsets/offset-spec.ts'
 import { logEnds } from '../offsets/resolve.ts'
+import { orMissing } from '../partial.ts'
+import type { OnMissing } from '../partial.ts'
 import { byTopic, comparePartitions, partitionName } from '../partitions.ts'
 import type { TopicPartition } from '../partitions.ts'
-import { committedInBulk, logEndsInBulk } from './bulk-offsets.ts'
+import { committedInBulk, logEndsInBulk, partitionsInBulk } from './bulk-offsets.ts'
 import { committedOffsets, listGroups } from './groups.ts'
 import type { Committed, GroupMember, GroupSummary } from './groups.ts'
 
@@ -21,7 +23,7 @@ export type OutOfRange = 'below-start' | 'beyond-end'
 export interface PartitionLag extends TopicPartition {
   /** Null: nothing is committed. */
   readonly committed: number | null
-  /** The log start offset; null if the topic was deleted or the partition has no leader. */
+  /** The log start offset; null if the topic was deleted or is hidden, or no leader answers. */
   readonly start: number | null
   /** The high watermark; null whenever `start` is null. */
   readonly end: number | null
@@ -33,21 +35,30 @@ export interface PartitionLag extends TopicPartition {
   readonly host: string | null
 }
 
-/** Returns the lag of each partition that has a committed offset or an assigned member, sorted. */
+/**
+ * Returns the lag in every topic in which the group has a committed offset or an assigned member,
+ * sorted. The partitions without a commit are among them, and their lag is null.
+ */
 export async function groupLag(
   client: ClusterClient,
   members: readonly GroupMember[],
   committed: readonly Committed[],
 ): Promise<PartitionLag[]> {
   const owned = members.flatMap(({ partitions }) => partitions)
-  const ends = await knownEnds(client, [...committed, ...owned])
-  return lagsOf(members, committed, ends)
+  return lagsOf(members, committed, await logsOf(client, [...committed, ...owned]))
+}
+
+/** What is known about the topics that groups read. */
+interface Logs {
+  readonly partitionsByTopic: ReadonlyMap<string, readonly TopicPartition[]>
+  /** By {@link partitionName}. */
+  readonly ends: ReadonlyMap<string, LogEnds>
 }
 
 function lagsOf(
   members: readonly GroupMember[],
   committed: readonly Committed[],
-  ends: ReadonlyMap<string, LogEnds>,
+  { partitionsByTopic, ends }: Logs,
 ): PartitionLag[] {
   const owners = new Map<string, GroupMember>()
   const partitions = new Map<string, TopicPartition>()
@@ -62,6 +73,9 @@ function lagsOf(
       partitions.set(partitionName(partition), partition)
       owners.set(partitionName(partition), member)
     }
+  }
+  for (const { topic } of byTopic([...partitions.values()])) {
+    for (const it of partitionsByTopic.get(topic) ?? []) partitions.set(partitionName(it), it)
   }
   const sorted = [...partitions].sort(([, a], [, b]) => comparePartitions(a, b))
   return sorted.map(([name, { topic, partition }]) => {
@@ -91,10 +105,23 @@ export function compareWithLog(
   return { committed, start, end, lag: ends.end - committed, outOfRange }
 }
 
-/** Sums the lag of the partitions, counting negative lag as 0. Null if no lag is known. */
+/**
+ * Sums the known lag of the partitions, counting negative lag as 0. Null if no lag is known. The
+ * sum is only a lower bound unless {@link unknownLags} is 0.
+ */
 export function totalLag(partitions: readonly PartitionLag[]): number | null {
   const known = partitions.flatMap(({ lag }) => (lag === null ? [] : [Math.max(lag, 0)]))
   return known.length === 0 ? null : known.reduce((sum, lag) => sum + lag, 0)
+}
+
+/**
+ * Counts the partitions that {@link totalLag} leaves out although they may hold unread records:
+ * their log ends are unknown, or they have records but no commit. Where a consumer starts without a
+ * commit depends on its `auto.offset.reset`, which the cluster does not know.
+ */
+export function unknownLags(partitions: readonly PartitionLag[]): number {
+  return partitions.filter(({ lag, start, end }) => lag === null && (end === null || start !== end))
+    .length
 }
 
 /**
@@ -108,27 +135,39 @@ export function outOfRangeText({ committed, start, end, outOfRange }: PartitionL
 }
 
 export interface GroupLag extends GroupSummary {
+  /** Brokers leave out the offsets in topics that the user may not see, and do not say so. */
   readonly partitions: readonly PartitionLag[]
+  /** Why the group's offsets are unknown, for example because the user may not describe it. */
+  readonly failure?: string
 }
 
-/** Returns the lag of all groups, sorted by name. Does not look up the partitions' owners. */
-export async function lagOfAll(client: ClusterClient): Promise<GroupLag[]> {
-  return lagOfGroups(client, await listGroups(client))
+/**
+ * Returns the lag of all groups, sorted by name. Does not look up the partitions' owners.
+ *
+ * @param onMissing is told of each broker that does not list its groups
+ */
+export async function lagOfAll(client: ClusterClient, onMissing?: OnMissing): Promise<GroupLag[]> {
+  return lagOfGroups(client, await listGroups(client, onMissing))
 }
 
-/** The same as {@link lagOfAll}, for some of the groups. */
+/** The same as {@link lagOfAll}, for some of the groups. One group that fails hides no other. */
 export async function lagOfGroups(
   client: ClusterClient,
   groups: readonly GroupSummary[],
 ): Promise<GroupLag[]> {
   const found = await committedInBulk(client, groups.filter(keepsOffsets))
+  const failures = new Map<GroupSummary, { failure: string }>()
   const committed = await Promise.all(
-    groups.map(async (it) => found.get(it.group) ?? offsetsOf(client, it)),
+    groups.map(async (group) => {
+      const fail: OnMissing = ({ message }) => failures.set(group, { failure: message })
+      return found.get(group.group) ?? (await orMissing(offsetsOf(client, group), fail)) ?? []
+    }),
   )
-  const ends = await knownEnds(client, committed.flat())
+  const logs = await logsOf(client, committed.flat())
   return groups.map((group, index) => ({
     ...group,
-    partitions: lagsOf([], committed[index] ?? [], ends),
+    ...failures.get(group),
+    partitions: lagsOf([], committed[index] ?? [], logs),
   }))
 }
 
@@ -153,31 +192,18 @@ async function offsetsOf(client: ClusterClient, group: GroupSummary): Promise<Co
 }
 
 /**
- * Returns the log ends, skipping partitions that lack a leader or no longer exist. A group may still
- * have offsets for a deleted topic.
+ * Looks up the topics of the `used` partitions. What cannot be read is left out: a group may have
+ * offsets in a deleted topic, or members that read a topic which the user may not see.
  */
-async function knownEnds(
-  client: ClusterClient,
-  partitions: readonly TopicPartition[],
-): Promise<Map<string, LogEnds>> {
-  const unique = new Map(partitions.map((item) => [partitionName(item), item]))
-  const ends = await logEndsInBulk(client, [...unique.values()])
-  for (const name of ends.keys()) unique.delete(name)
+async function logsOf(client: ClusterClient, used: readonly TopicPartition[]): Promise<Logs> {
+  const all = await partitionsInBulk(client, [...new Set(used.map(({ topic }) => topic))])
+  const ends = await logEndsInBulk(client, all)
+  const usedNames = new Set(used.map(partitionName))
+  const open = all.filter((it) => usedNames.has(partitionName(it)) && !ends.has(partitionName(it)))
   // The rest is asked for with retries, topic by topic, so that one failure hides no other topic.
   const lists = await Promise.all(
-    byTopic([...unique.values()]).map(async ({ items }) => {
-      try {
-        return [...(await logEnds(client, items))]
-      } catch (error) {
-        const isGone =
-          error instanceof KafkaError &&
-          (error.errorCode === errorCodes.UNKNOWN_TOPIC_OR_PARTITION ||
-            error.errorCode === errorCodes.LEADER_NOT_AVAILABLE)
-        if (!isGone) throw error
-        return []
-      }
-    }),
+    byTopic(open).map(({ items }) => orMissing(logEnds(client, items), () => {})),
   )
-  for (const [name, found] of lists.flat()) ends.set(name, found)
-  return ends
+  for (const [name, found] of lists.flatMap((list) => [...(list ?? [])])) ends.set(name, found)
+  return { partitionsByTopic: Map.groupBy(all, ({ topic }) => topic), ends }
 }

@@ -11,6 +11,8 @@ import {
 import { withRetries } from '../backoff.ts'
 import type { ClusterClient } from '../cluster-client.ts'
 import { ArgumentError, checkError, KafkaError } from '../errors.ts'
+import { orMissing } from '../partial.ts'
+import type { OnMissing } from '../partial.ts'
 import { comparePartitions } from '../partitions.ts'
 import type { TopicPartition } from '../partitions.ts'
 
@@ -32,15 +34,20 @@ export interface TransactionFilter {
 /**
  * Returns the transactional ids of all brokers, sorted.
  *
+ * @param onMissing is told of each broker that does not list its transactional ids
  * @throws ArgumentError for a state that the brokers do not know
  */
 export async function listTransactions(
   client: ClusterClient,
   filter: TransactionFilter,
+  onMissing?: OnMissing,
 ): Promise<TransactionSummary[]> {
   const { brokers } = await client.metadata([])
   const lists = await Promise.all(
-    brokers.map(({ nodeId }) => withRetries(client, () => listOnBroker(client, nodeId, filter))),
+    brokers.map(async ({ nodeId }) => {
+      const listed = withRetries(client, () => listOnBroker(client, nodeId, filter))
+      return (await orMissing(listed, onMissing)) ?? []
+    }),
   )
   return lists.flat().sort((a, b) => (a.transactionalId < b.transactionalId ? -1 : 1))
 }

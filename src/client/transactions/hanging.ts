@@ -12,6 +12,8 @@ import {
 import { withRetries } from '../backoff.ts'
 import type { ClusterClient } from '../cluster-client.ts'
 import { checkError, KafkaError } from '../errors.ts'
+import { reportMissing } from '../partial.ts'
+import type { OnMissing } from '../partial.ts'
 import { askLeaders, byTopic, findLeaders, partitionName } from '../partitions.ts'
 import type { TopicPartition } from '../partitions.ts'
 import { describeTransaction, listTransactions } from './coordinator.ts'
@@ -44,13 +46,15 @@ export interface HangingTransaction extends OpenTransaction {
  * A healthy transaction may end just before its coordinator is asked. So the leaders are asked a
  * second time, and only what is still open is reported. This needs no minimum age and no clock.
  *
+ * @param onMissing is told of each partition that cannot be checked, as when the user may not read it
  * @throws KafkaError if a leader or a coordinator is unavailable
  */
 export async function findHanging(
   client: ClusterClient,
   partitions: readonly TopicPartition[],
+  onMissing?: OnMissing,
 ): Promise<HangingTransaction[]> {
-  const open = await openTransactions(client, partitions)
+  const open = await openTransactions(client, partitions, onMissing)
   if (open.length === 0) return []
   const producerIds = [...new Set(open.map(({ producerId }) => producerId))]
   const owners = await withRetries(client, () => ownersOf(client, producerIds))
@@ -107,6 +111,7 @@ function nameOf(start: TransactionStart): string {
 async function openTransactions(
   client: ClusterClient,
   partitions: readonly TopicPartition[],
+  onMissing?: OnMissing,
 ): Promise<OpenTransaction[]> {
   const answers = await askLeaders(client, partitions, async (node, led) => {
     const { topics } = await node.send(DescribeProducersRequest, DescribeProducersResponse, {
@@ -120,7 +125,11 @@ async function openTransactions(
     )
   })
   return answers.flatMap(({ topic, partition, errorCode, activeProducers }) => {
-    checkError(errorCode, `list the producers of ${partitionName({ topic, partition })}`)
+    if (errorCode !== 0) {
+      const action = `list the producers of ${partitionName({ topic, partition })}`
+      reportMissing(new KafkaError(errorCode, action), onMissing)
+      return []
+    }
     return activeProducers
       .filter(({ currentTxnStartOffset }) => currentTxnStartOffset >= 0)
       .map((producer) => ({

@@ -34,12 +34,18 @@ export async function gatherCluster(
 ): Promise<ClusterFacts> {
   const setup = await gatherSetup(client, http)
   const unknown = [...setup.unknown]
-  const groups = await attempt('Offsets of groups', unknown, () => lagOfAll(client))
+  const missingFrom = (what: string) => (error: Error) => unknown.push(`${what}: ${error.message}`)
+  const groups = await attempt('Offsets of groups', unknown, () =>
+    lagOfAll(client, missingFrom('Offsets of groups')),
+  )
+  for (const { failure } of groups ?? []) {
+    if (failure !== undefined) unknown.push(`Offsets of groups: ${failure}`)
+  }
   const newestMs = await attempt('Times of records', unknown, () =>
     newestTimestamps(client, ledPartitions(setup.topics.filter(agesOut))),
   )
   const hanging = await attempt('Hanging transactions', unknown, () =>
-    findHanging(client, ledPartitions(setup.topics)),
+    findHanging(client, ledPartitions(setup.topics), missingFrom('Hanging transactions')),
   )
   const nodes = new Map(setup.brokers.flatMap((it) => (it.http === null ? [] : [[it.id, it.http]])))
   const missing = new Map<number, string>()

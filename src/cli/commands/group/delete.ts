@@ -8,7 +8,7 @@ import {
   errorCodes,
   isRetriable,
 } from '../../../protocol/index.ts'
-import { examples, runCommand, withCommon } from '../../command-kit.ts'
+import { askAboutEach, examples, runCommand, withCommon } from '../../command-kit.ts'
 import type { CommonOptions } from '../../command-kit.ts'
 import { printOutcomes } from '../../outcomes.ts'
 
@@ -31,24 +31,22 @@ async function deleteGroups(
   names: readonly string[],
   { format }: CommonOptions,
 ): Promise<void> {
-  const outcomes = await Promise.all(
-    names.map(async (name) => {
-      const result = await askCoordinator(client, name, async (node) => {
-        const draft = { groupsNames: [name] }
-        const { results } = await node.send(DeleteGroupsRequest, DeleteGroupsResponse, draft)
-        const errorCode = results[0]?.errorCode ?? errorCodes.UNKNOWN_SERVER_ERROR
-        if (isRetriable(errorCode)) checkError(errorCode, `delete group '${name}'`)
-        return results[0]
-      })
-      return {
-        name,
-        errorCode: result?.errorCode ?? errorCodes.UNKNOWN_SERVER_ERROR,
-        errorMessage: result?.errorMessage ?? null,
-        action: `delete group '${name}'`,
-        done: `Deleted group '${name}'`,
-        details: { deleted: true },
-      }
-    }),
-  )
+  const outcomes = await askAboutEach(names, async (name) => {
+    const result = await askCoordinator(client, name, async (node) => {
+      const draft = { groupsNames: [name] }
+      const { results } = await node.send(DeleteGroupsRequest, DeleteGroupsResponse, draft)
+      const errorCode = results[0]?.errorCode ?? errorCodes.UNKNOWN_SERVER_ERROR
+      if (isRetriable(errorCode)) checkError(errorCode, `delete group '${name}'`)
+      return results[0]
+    })
+    return {
+      name,
+      errorCode: result?.errorCode ?? errorCodes.UNKNOWN_SERVER_ERROR,
+      errorMessage: result?.errorMessage ?? null,
+      action: `delete group '${name}'`,
+      done: `Deleted group '${name}'`,
+      details: { deleted: true },
+    }
+  })
   printOutcomes(format, 'groups', outcomes)
 }

@@ -5,10 +5,12 @@ import {
   groupLag,
   outOfRangeText,
   totalLag,
+  unknownLags,
 } from '../../../client/admin/index.ts'
 import type { GroupDescription, PartitionLag } from '../../../client/admin/index.ts'
 import type { ClusterClient } from '../../../client/index.ts'
 import {
+  askAboutEach,
   examples,
   printJson,
   printTable,
@@ -18,6 +20,8 @@ import {
 } from '../../command-kit.ts'
 import type { CommonOptions } from '../../command-kit.ts'
 import type { Column } from '../../text/table.ts'
+import { lagText } from './lag-text.ts'
+import type { LagSum } from './lag-text.ts'
 
 interface DescribeOptions extends CommonOptions {
   readonly members?: true
@@ -44,18 +48,17 @@ export function register(group: Command): void {
     )
 }
 
-type Described = GroupDescription & {
-  /** Total lag of all partitions; null if no lag is known. */
-  readonly lag: number | null
-  readonly partitions: readonly PartitionLag[]
-}
+type Described = GroupDescription &
+  LagSum & {
+    readonly partitions: readonly PartitionLag[]
+  }
 
 async function describe(
   client: ClusterClient,
   names: readonly string[],
   { format, members }: DescribeOptions,
 ): Promise<void> {
-  const described = await Promise.all(names.map((name) => describeOne(client, name)))
+  const described = await askAboutEach(names, (name) => describeOne(client, name))
   if (format === 'json') return printJson({ groups: described })
   for (const [index, group] of described.entries()) {
     if (index > 0) printText('')
@@ -67,16 +70,25 @@ async function describeOne(client: ClusterClient, name: string): Promise<Describ
   const description = await describeGroup(client, name)
   const committed = await committedOffsets(client, name, null)
   const partitions = await groupLag(client, description.members, committed)
-  return { ...description, lag: totalLag(partitions), partitions }
+  return {
+    ...description,
+    lag: totalLag(partitions),
+    unknownLags: unknownLags(partitions),
+    partitions,
+  }
 }
 
 async function printGroup(group: Described, showMembers: boolean): Promise<void> {
-  const { state, assignor, members, partitions, lag } = group
+  const { state, assignor, members, partitions } = group
   const by = assignor === '' ? '' : `, assigned by ${assignor}`
   const lost = partitions.filter(({ outOfRange }) => outOfRange !== null).length
   const problem = lost === 0 ? '' : `, ${lost} committed offsets out of range`
+  const unknown =
+    group.unknownLags === 0
+      ? ''
+      : ` (${group.unknownLags} partitions have no committed offset or no known end)`
   printText(
-    `Group ${group.group}: ${state}, ${members.length} members${by}, lag ${lag ?? '-'}${problem}`,
+    `Group ${group.group}: ${state}, ${members.length} members${by}, lag ${lagText(group)}${unknown}${problem}`,
   )
   const columns = lost === 0 ? PARTITION_COLUMNS : [...PARTITION_COLUMNS, OUT_OF_RANGE_COLUMN]
   if (partitions.length > 0) await printTable(columns, partitions)

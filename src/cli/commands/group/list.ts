@@ -1,10 +1,19 @@
 import type { Command } from 'commander'
-import { lagOfAll, listGroups, totalLag } from '../../../client/admin/index.ts'
+import { lagOfAll, listGroups, totalLag, unknownLags } from '../../../client/admin/index.ts'
 import type { GroupSummary } from '../../../client/admin/index.ts'
 import type { ClusterClient } from '../../../client/index.ts'
-import { examples, printJson, printTable, runCommand, withCommon } from '../../command-kit.ts'
+import {
+  examples,
+  note,
+  noteMissing,
+  printJson,
+  printTable,
+  runCommand,
+  withCommon,
+} from '../../command-kit.ts'
 import type { CommonOptions } from '../../command-kit.ts'
 import type { Column } from '../../text/table.ts'
+import { lagText } from './lag-text.ts'
 
 interface ListOptions extends CommonOptions {
   readonly lag?: true
@@ -34,24 +43,38 @@ const COLUMNS: readonly Column<GroupSummary>[] = [
 
 async function list(client: ClusterClient, { format, lag }: ListOptions): Promise<void> {
   if (lag) return listWithLag(client, format)
-  const groups = await listGroups(client)
+  const groups = await listGroups(client, noteMissing)
   if (format === 'json') return printJson({ groups })
   await printTable(COLUMNS, groups)
 }
 
 async function listWithLag(client: ClusterClient, format: CommonOptions['format']): Promise<void> {
-  const groups = (await lagOfAll(client)).map(({ partitions, ...group }) => ({
+  const groups = (await lagOfAll(client, noteMissing)).map(({ partitions, ...group }) => ({
     ...group,
     lag: totalLag(partitions),
-    outOfRange: partitions.filter(({ outOfRange }) => outOfRange !== null).length,
+    unknownLags: unknownLags(partitions),
+    outOfRange:
+      group.failure === undefined
+        ? partitions.filter(({ outOfRange }) => outOfRange !== null).length
+        : null,
   }))
   if (format === 'json') return printJson({ groups })
   await printTable<(typeof groups)[number]>(
     [
       ...COLUMNS,
-      { title: 'lag', align: 'right', cell: ({ lag }) => lag },
+      {
+        title: 'lag',
+        align: 'right',
+        cell: (it) => (it.failure === undefined ? lagText(it) : 'unknown'),
+      },
       { title: 'out of range', align: 'right', cell: ({ outOfRange }) => outOfRange },
     ],
     groups,
   )
+  for (const { failure } of groups) if (failure !== undefined) note(failure)
+  if (groups.some((it) => it.unknownLags > 0)) {
+    note(
+      "a + or 'unknown' means that the lag of some partitions is unknown: see 'highwater group describe'",
+    )
+  }
 }

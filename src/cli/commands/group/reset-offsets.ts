@@ -1,7 +1,7 @@
 import { Option } from 'commander'
 import type { Command } from 'commander'
 import { askCoordinator, committedOffsets, describeGroup } from '../../../client/admin/index.ts'
-import { comparePartitions, KafkaError, partitionName } from '../../../client/index.ts'
+import { byTopic, comparePartitions, KafkaError, partitionName } from '../../../client/index.ts'
 import type { ClusterClient, TopicPartition, TopicSelection } from '../../../client/index.ts'
 import {
   commitOffsets,
@@ -45,7 +45,7 @@ export function register(group: Command): void {
   )
     .option(
       '-t, --topic <topic[:partitions]>',
-      'such as orders or orders:0,3; may be repeated; default: all that the group has committed',
+      'such as orders or orders:0,3; may be repeated; default: every partition of the topics in which the group has committed',
       topicSelection,
     )
     .option('-o, --to <offset>', OFFSET_HELP)
@@ -77,9 +77,13 @@ function shiftArgument(text: string): number {
 interface Move extends TopicPartition {
   /** Null: nothing is committed. */
   readonly current: number | null
-  readonly offset: number
+  /** Null: the partition is not moved. */
+  readonly offset: number | null
   readonly error: string | null
 }
+
+/** The error of a partition that `--shift` cannot move, because it has no offset to start from. */
+const NOT_COMMITTED = 'NO_COMMITTED_OFFSET'
 
 async function reset(client: ClusterClient, group: string, options: ResetOptions): Promise<void> {
   if ((options.to === undefined) === (options.shift === undefined))
@@ -88,6 +92,8 @@ async function reset(client: ClusterClient, group: string, options: ResetOptions
   if (options.execute) await mustBeEmpty(client, group)
   const moves = options.execute ? await commit(client, group, planned) : planned
   if (moves.some(({ error }) => error !== null)) failPartly()
+  if (moves.some(({ error }) => error === NOT_COMMITTED))
+    note('Cannot shift a partition without a committed offset: move it with --topic and --to')
   if (options.format === 'json') {
     return printJson({ group, executed: options.execute === true, partitions: moves })
   }
@@ -112,10 +118,8 @@ async function plan(
 ): Promise<Move[]> {
   const committed = await committedOffsets(client, group, null)
   const current = new Map(committed.map((item) => [partitionName(item), item.offset]))
-  const partitions =
-    selections === undefined
-      ? committed.map(({ topic, partition }) => ({ topic, partition }))
-      : await selected(client, selections)
+  const wholeTopics = byTopic(committed).map(({ topic }) => ({ topic, partitions: null }))
+  const partitions = await selected(client, selections ?? wholeTopics)
   if (partitions.length === 0) {
     throw new UsageError(
       `Cannot reset offsets: group '${group}' has committed none; name topics with --topic`,
@@ -128,6 +132,9 @@ async function plan(
   return partitions.sort(comparePartitions).map((partition) => {
     const name = partitionName(partition)
     const { start, end } = ends.get(name) ?? { start: 0, end: 0 }
+    if (!targets.has(name) && start < end) {
+      return { ...partition, current: null, offset: null, error: NOT_COMMITTED }
+    }
     const asked = (targets.get(name) ?? start) + (shift ?? 0)
     const offset = Math.min(Math.max(asked, start), end)
     return { ...partition, current: current.get(name) ?? null, offset, error: null }
@@ -166,12 +173,15 @@ async function commit(
   group: string,
   moves: readonly Move[],
 ): Promise<Move[]> {
+  const offsets = moves.flatMap(({ offset, ...move }) =>
+    offset === null ? [] : [{ ...move, offset }],
+  )
   const results = await askCoordinator(client, group, (node) =>
-    commitOffsets(node, outsider(group), moves),
+    commitOffsets(node, outsider(group), offsets),
   )
   const errors = new Map(results.map((result) => [partitionName(result), result.errorCode]))
   return moves.map((move) => {
     const errorCode = errors.get(partitionName(move)) ?? 0
-    return { ...move, error: errorCode === 0 ? null : errorName(errorCode) }
+    return errorCode === 0 ? move : { ...move, error: errorName(errorCode) }
   })
 }

@@ -14,9 +14,11 @@ import type { ClusterClient } from '../../../client/index.ts'
 import { logEnds } from '../../../client/offsets/index.ts'
 import type { LogEnds } from '../../../client/offsets/index.ts'
 import {
+  askAboutEach,
   examples,
   httpOption,
   note,
+  noteMissing,
   printJson,
   printTable,
   printText,
@@ -79,8 +81,8 @@ interface Partition extends Omit<PartitionState, 'topic'> {
 
 interface Topic extends Omit<TopicState, 'partitions'> {
   readonly partitions: readonly Partition[]
-  /** The values set on the topic itself, without defaults. */
-  readonly configs: Readonly<Record<string, string | null>>
+  /** The values set on the topic itself, without defaults. Null if the user may not read them. */
+  readonly configs: Readonly<Record<string, string | null>> | null
   /** Set with `--durability`. Includes only replicas on reachable nodes. */
   readonly replicas?: readonly ReplicaRow[]
   /** Set for a compacted topic. Includes only replicas on reachable Highwater nodes. */
@@ -92,7 +94,10 @@ async function describe(
   names: readonly string[],
   options: DescribeOptions,
 ): Promise<void> {
-  const found = await describeTopics(client, names.length === 0 ? null : names)
+  const found =
+    names.length === 0
+      ? await describeTopics(client, null)
+      : (await askAboutEach(names.toSorted(), (name) => describeTopics(client, [name]))).flat()
   const chosen = await filtered(client, found, options)
   const { configs, compacted } = await configsOf(client, chosen)
   const compaction = await compactionOf(client, compacted, options.http)
@@ -101,7 +106,7 @@ async function describe(
   const topics: Topic[] = chosen.map((topic) => ({
     ...topic,
     partitions: partitions.get(topic.name) ?? [],
-    configs: configs.get(topic.name) ?? {},
+    configs: configs.get(topic.name) ?? null,
     ...(replicas === null ? {} : { replicas: replicas.get(topic.name) ?? [] }),
     ...(compacted.includes(topic) ? { compaction: compaction.get(topic.name) ?? [] } : {}),
   }))
@@ -109,7 +114,8 @@ async function describe(
   for (const [index, topic] of topics.entries()) {
     if (index > 0) printText('')
     printText(`Topic ${topic.name}, id ${topic.topicId}`)
-    for (const [key, value] of Object.entries(topic.configs)) printText(`  ${key}=${value ?? ''}`)
+    for (const [key, value] of Object.entries(topic.configs ?? {}))
+      printText(`  ${key}=${value ?? ''}`)
     await printTable(COLUMNS, topic.partitions)
     if (topic.compaction?.[0] !== undefined) await printTable(COMPACTION_COLUMNS, topic.compaction)
     if (topic.replicas !== undefined) await printTable(REPLICA_COLUMNS, topic.replicas)
@@ -137,7 +143,9 @@ async function filtered(
 ): Promise<readonly TopicState[]> {
   if (!underReplicated && !underMinIsr && !offline) return topics
   const names = topics.map(({ name }) => name)
-  const minIsr = underMinIsr ? await minInsyncReplicas(client, names) : new Map<string, number>()
+  const minIsr = underMinIsr
+    ? await minInsyncReplicas(client, names, noteMissing)
+    : new Map<string, number>()
   const matches = ({ topic, leader, isr, replicas }: PartitionState): boolean =>
     (underReplicated === true && isr.length < replicas.length) ||
     (underMinIsr === true && isUnderMinIsr(isr.length, replicas.length, minIsr.get(topic) ?? 1)) ||
@@ -152,7 +160,7 @@ async function configsOf(
   topics: readonly TopicState[],
 ): Promise<{ configs: Map<string, Topic['configs']>; compacted: TopicState[] }> {
   const names = topics.map(({ name }) => name)
-  const all = await describeTopicConfigs(client, names, null)
+  const all = await describeTopicConfigs(client, names, null, ({ message }) => note(message))
   const configs = new Map(
     [...all].map(([topic, values]) => {
       const set = values.filter(({ source }) => source === 'topic')

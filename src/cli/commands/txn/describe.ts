@@ -3,7 +3,14 @@ import { isoTime } from '../../../base/index.ts'
 import { partitionName } from '../../../client/index.ts'
 import { describeTransaction } from '../../../client/transactions/index.ts'
 import type { TransactionDescription } from '../../../client/transactions/index.ts'
-import { examples, printJson, printTable, runCommand, withCommon } from '../../command-kit.ts'
+import {
+  askAboutEach,
+  examples,
+  printJson,
+  printTable,
+  runCommand,
+  withCommon,
+} from '../../command-kit.ts'
 import type { CommonOptions } from '../../command-kit.ts'
 import type { Column } from '../../text/table.ts'
 
@@ -17,8 +24,8 @@ export function register(txn: Command): void {
     .addHelpText('after', examples('highwater txn describe billing-1'))
     .action((ids: string[], options: CommonOptions) =>
       runCommand(options, async (client) => {
-        const transactions = await Promise.all(
-          [...new Set(ids)].map((id) => describeTransaction(client, id)),
+        const transactions = await askAboutEach([...new Set(ids)], (id) =>
+          describeTransaction(client, id),
         )
         if (options.format === 'json') printJson({ transactions })
         else await printTable(COLUMNS, transactions)

@@ -9,6 +9,7 @@ import {
   examples,
   failPartly,
   note,
+  noteMissing,
   printJson,
   printTable,
   printText,
@@ -47,13 +48,18 @@ async function search(client: ClusterClient, { topic, format }: HangingOptions):
       : await selectedPartitions(client, topic)
   const led = chosen.filter(({ leader }) => leader >= 0)
   const leaderless = chosen.filter(({ leader }) => leader < 0).map(partitionName)
-  const hanging = await findHanging(client, led)
+  const unknown: string[] = []
+  const hanging = await findHanging(client, led, (error) => {
+    unknown.push(error.message)
+    noteMissing(error)
+  })
   if (hanging.length > 0 || leaderless.length > 0) failPartly()
-  if (format === 'json') return printJson({ hanging, leaderless })
+  if (format === 'json') return printJson({ hanging, leaderless, unknown })
   if (leaderless.length > 0)
     note(`Cannot check partitions without a leader: ${leaderless.join(', ')}`)
   const [first] = hanging
-  if (first === undefined) return printText(`No transaction hangs in ${led.length} partitions`)
+  if (first === undefined)
+    return printText(`No transaction hangs in ${led.length - unknown.length} partitions`)
   await printTable(COLUMNS, hanging)
   note(
     `To abort the first: highwater txn abort --topic ${first.topic} --partition ${first.partition} --start-offset ${first.startOffset}`,

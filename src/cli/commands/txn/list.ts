@@ -1,7 +1,14 @@
 import type { Command } from 'commander'
 import type { ClusterClient } from '../../../client/index.ts'
 import { listTransactions } from '../../../client/transactions/index.ts'
-import { examples, printJson, printTable, runCommand, withCommon } from '../../command-kit.ts'
+import {
+  examples,
+  noteMissing,
+  printJson,
+  printTable,
+  runCommand,
+  withCommon,
+} from '../../command-kit.ts'
 import type { CommonOptions } from '../../command-kit.ts'
 
 interface ListOptions extends CommonOptions {
@@ -18,7 +25,7 @@ export function register(txn: Command): void {
 }
 
 async function list(client: ClusterClient, options: ListOptions): Promise<void> {
-  const transactions = await listTransactions(client, { states: options.state ?? [] })
+  const transactions = await listTransactions(client, { states: options.state ?? [] }, noteMissing)
   if (options.format === 'json') return printJson({ transactions })
   await printTable(
     [
