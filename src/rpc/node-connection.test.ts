@@ -16,7 +16,7 @@ const apiKeys = [{ apiKey: 3, minVersion: 0, maxVersion: 13 }]
  * A node that answers ApiVersions and Metadata at once, with the correlation id that `answerTo`
  * makes of the request's.
  */
-function nodeThat(answerTo: (correlationId: number) => number): Network {
+function nodeThat(answerTo: (correlationId: number) => number, versionLast = 4): Network {
   let deliver: (chunk: Buffer) => void = () => {}
   const connection = {
     onData: (handler: typeof deliver) => (deliver = handler),
@@ -27,10 +27,12 @@ function nodeThat(answerTo: (correlationId: number) => number): Network {
       if (!request.ok) throw new Error(request.message)
       const { api, version, header } = request
       const id = answerTo(header.correlationId)
+      const isRefused = api.key !== 3 && version > versionLast
+      const versions = { errorCode: isRefused ? 35 : 0, apiKeys, finalizedFeaturesEpoch: version }
       const answer =
         api.key === 3
           ? encodeResponse(MetadataResponse, version, id, { brokers: [], topics: [] })
-          : encodeResponse(ApiVersionsResponse, version, id, { errorCode: 0, apiKeys })
+          : encodeResponse(ApiVersionsResponse, isRefused ? 0 : version, id, versions)
       setImmediate(() => deliver(Buffer.concat(answer)))
       return true
     },
@@ -52,6 +54,17 @@ describe('NodeConnection', () => {
   test('whoever gets the answer to another request is told', async () => {
     const connecting = connectTo(nodeThat((correlationId) => correlationId - 1))
     await expect(connecting).rejects.toMatchObject({ code: 'BAD_RESPONSE' })
+  })
+
+  test.each([
+    [5, 4],
+    [3, 3],
+    [2, -1],
+  ])('learns the features from a node with ApiVersions up to %i', async (versionLast, epoch) => {
+    const node = await connectTo(nodeThat((correlationId) => correlationId, versionLast))
+    // This node gives the request's version as the epoch. Version 0 has no such field.
+    expect(node.apiVersions?.finalizedFeaturesEpoch).toBe(epoch)
+    expect(node.versionOf(MetadataRequest)).toBe(13)
   })
 
   test('goes on after its last correlation id', async () => {

@@ -304,8 +304,8 @@ export class NodeConnection {
   async #agreeOnVersions(): Promise<void> {
     const draft = { clientSoftwareName: 'highwater', clientSoftwareVersion: '0.1.0' }
     let answer: Decoded<typeof ApiVersionsResponse> | null = null
-    // Fall back to version 0 if the node does not support version 3.
-    for (const version of [3, 0]) {
+    // Only version 4 lists the features that can be at level 0 (KAFKA-17011). Older nodes refuse it.
+    for (const version of [4, 3, 0]) {
       answer = await this.send(ApiVersionsRequest, versionTolerant(version), draft, { version })
       if (answer.errorCode !== errorCodes.UNSUPPORTED_VERSION) break
     }

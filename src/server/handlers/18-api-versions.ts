@@ -41,8 +41,8 @@ export const apiVersions = defineHandler(ApiVersionsRequest, ApiVersionsResponse
         .filter(([, range]) => range.max > 0 && (apiVersion >= 4 || range.min > 0))
         .map(([name, range]) => ({ name, minVersion: range.min, maxVersion: range.max })),
       finalizedFeaturesEpoch: provenance.offsetLast,
-      // Apache Kafka may have finalized features that Highwater lacks. Hide them from clients.
-      finalizedFeatures: [...levels].filter(isServed).map(([name, level]) => ({
+      // These are facts about the cluster. A level that is only tolerated is not among the supported.
+      finalizedFeatures: [...levels].map(([name, level]) => ({
         name,
         maxVersionLevel: level,
         minVersionLevel: level,
@@ -50,7 +50,3 @@ export const apiVersions = defineHandler(ApiVersionsRequest, ApiVersionsResponse
     }
   },
 })
-
-function isServed([name, level]: readonly [string, number]): boolean {
-  return level <= (supportedFeatures.get(name)?.max ?? 0)
-}
