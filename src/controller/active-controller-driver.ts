@@ -10,7 +10,7 @@ import {
   applyRecords,
   decodeRecord,
   encodeRecord,
-  METADATA_VERSION_LATEST,
+  NEWEST_RECORD_VERSIONS_SINCE,
   metadataRecord,
 } from '../metadata/index.ts'
 import type { BrokerSettings, MetadataImage, MetadataRecord } from '../metadata/index.ts'
@@ -168,7 +168,7 @@ export class ActiveController {
     const { metadataVersion } = image.features
     const values = records.map((record) => encodeRecord(record, metadataVersion))
     // Older record versions drop fields. Apply exactly what other nodes will read from the log.
-    if (metadataVersion < METADATA_VERSION_LATEST) {
+    if (metadataVersion < NEWEST_RECORD_VERSIONS_SINCE) {
       image = applyRecords(this.#image, values.map(decodeRecord))
     }
     this.#quorum.append(values)

@@ -38,6 +38,8 @@ import {
   ListPartitionReassignmentsResponse,
   UnregisterBrokerRequest,
   UnregisterBrokerResponse,
+  UnregisterControllerRequest,
+  UnregisterControllerResponse,
   UpdateFeaturesRequest,
   UpdateFeaturesResponse,
 } from '../protocol/index.ts'
@@ -49,6 +51,7 @@ import { createAcls, deleteAcls, refuseCreateAcls, refuseDeleteAcls } from './cl
 import { alterClientQuotas, refuseAlterClientQuotas } from './cluster/client-quotas.ts'
 import { createPartitions, refuseCreatePartitions } from './topics/create-partitions.ts'
 import { createTopics, refuseCreateTopics } from './topics/create-topics.ts'
+import { errorFields } from './decision.ts'
 import type { ApiError, ControllerContext, Decision, RequestInfo } from './decision.ts'
 import { deleteTopics, refuseDeleteTopics } from './topics/delete-topics.ts'
 import { electLeaders, refuseElectLeaders } from './partitions/elect-leaders.ts'
@@ -59,7 +62,11 @@ import {
   refuseAlterReassignments,
   refuseListReassignments,
 } from './partitions/reassignments.ts'
-import { refuseRegisterController, registerController } from './cluster/register-controller.ts'
+import {
+  refuseRegisterController,
+  registerController,
+  unregisterController,
+} from './cluster/register-controller.ts'
 import { alterScramCredentials, refuseAlterScramCredentials } from './cluster/scram-credentials.ts'
 import { refuseUnregisterBroker, unregisterBroker } from './brokers/unregister-broker.ts'
 import { refuseUpdateFeatures, updateFeatures } from './cluster/update-features.ts'
@@ -186,6 +193,13 @@ export const controllerRequests = {
     UnregisterBrokerResponse,
     unregisterBroker,
     (_request, error) => refuseUnregisterBroker(error),
+  ),
+  unregisterController: asked(
+    'client',
+    UnregisterControllerRequest,
+    UnregisterControllerResponse,
+    unregisterController,
+    (_request, error) => errorFields(error),
   ),
   alterPartition: asked(
     'broker',

@@ -1,12 +1,13 @@
 import { describe, expect, it } from 'vitest'
 import {
   defaultFeatureLevels,
-  features,
   METADATA_VERSION_LATEST,
   METADATA_VERSION_MIN,
   metadataVersionLevel,
   metadataVersionName,
+  registeredRanges,
   supportedFeatures,
+  supportOf,
 } from './features.ts'
 
 describe('metadata.version', () => {
@@ -17,15 +18,16 @@ describe('metadata.version', () => {
     [21, '3.9-IV0'],
     [25, '4.0-IV3'],
     [30, '4.3-IV0'],
+    [33, '4.4-IV2'],
   ])('level %i is %s', (level, name) => {
     expect(metadataVersionName(level)).toBe(name)
     expect(metadataVersionLevel(name)).toBe(level)
   })
 
-  it('ends where Apache Kafka 4.3 does', () => {
+  it('ends where Apache Kafka 4.4 does', () => {
     expect(metadataVersionName(METADATA_VERSION_MIN - 1)).toBeUndefined()
     expect(metadataVersionName(METADATA_VERSION_LATEST + 1)).toBeUndefined()
-    expect(metadataVersionLevel('4.4-IV0')).toBeUndefined()
+    expect(metadataVersionLevel('4.5-IV0')).toBeUndefined()
   })
 
   it('takes a release for its last level', () => {
@@ -54,8 +56,29 @@ describe('features', () => {
     expect(defaultFeatureLevels(30).get('metadata.version')).toBe(30)
   })
 
-  it('are those of 4.3', () => {
-    expect(supportedFeatures.size).toBe(features.length + 1)
-    expect(supportedFeatures.get('metadata.version')).toEqual({ min: 7, max: 30 })
+  it.each([
+    ['metadata.version', 6, 'unknown'],
+    ['metadata.version', 33, 'implemented'],
+    ['metadata.version', 34, 'unknown'],
+    ['kraft.version', 2, 'unknown'],
+    ['transaction.version', 2, 'implemented'],
+    ['transaction.version', 3, 'unknown'],
+    ['eligible.leader.replicas.version', 1, 'implemented'],
+    ['group.version', 0, 'implemented'],
+    ['group.version', 1, 'tolerated'],
+    ['group.version', 2, 'unknown'],
+    ['share.version', 2, 'tolerated'],
+    ['share.version', 3, 'unknown'],
+    ['streams.version', 1, 'tolerated'],
+    ['constructor', 1, 'unknown'],
+  ])('%s %i is %s', (name, level, kind) => {
+    expect(supportOf(name, level).kind).toBe(kind)
+  })
+
+  it('are claimed up to a tolerated level that the cluster has, and never up to an unknown one', () => {
+    const levels = { 'metadata.version': 34, 'share.version': 1, 'group.version': 2, other: 1 }
+    const ranges = registeredRanges(Object.entries(levels))
+    expect(ranges).toEqual(new Map([...supportedFeatures, ['share.version', { min: 0, max: 1 }]]))
+    expect(ranges.get('metadata.version')).toEqual({ min: 7, max: 33 })
   })
 })

@@ -1,12 +1,23 @@
+/** The features of a cluster, and what Highwater does at each of their levels. */
+
 /** The feature that rules which records may be written. */
 export const METADATA_VERSION = 'metadata.version'
 /** 3.3-IV3, the oldest level that 4.x reads. */
 export const METADATA_VERSION_MIN = 7
-/** 4.3-IV0, what new clusters get. */
-export const METADATA_VERSION_LATEST = 30
+/**
+ * 4.3-IV0, what new clusters get. No cluster can go back from the levels of 4.4, and Apache Kafka
+ * 4.3 does not start at them. So an operator must ask for those.
+ */
+export const METADATA_VERSION_DEFAULT = 30
+/** 4.4-IV2, the newest level that Highwater implements. */
+export const METADATA_VERSION_LATEST = 33
 
 /** The first metadata.version that records the log dirs of brokers and replicas (KIP-858). */
 export const LOG_DIRECTORIES_SINCE = 17
+/** The first metadata.version that allows a range of addresses as the host of an ACL. */
+export const ADDRESS_RANGES_SINCE = 32
+/** The first metadata.version with UnregisterControllerRecord (KIP-1312). */
+export const UNREGISTER_CONTROLLER_SINCE = 33
 
 /**
  * The quorum keeps the level of this feature in control records of its own, not in a feature
@@ -29,7 +40,8 @@ export interface FeatureRange {
 const METADATA_VERSION_NAMES = (
   '3.3-IV3 3.4-IV0 3.5-IV0 3.5-IV1 3.5-IV2 3.6-IV0 3.6-IV1 3.6-IV2 ' +
   '3.7-IV0 3.7-IV1 3.7-IV2 3.7-IV3 3.7-IV4 3.8-IV0 3.9-IV0 ' +
-  '4.0-IV0 4.0-IV1 4.0-IV2 4.0-IV3 4.1-IV0 4.1-IV1 4.2-IV0 4.2-IV1 4.3-IV0'
+  '4.0-IV0 4.0-IV1 4.0-IV2 4.0-IV3 4.1-IV0 4.1-IV1 4.2-IV0 4.2-IV1 4.3-IV0 ' +
+  '4.4-IV0 4.4-IV1 4.4-IV2'
 ).split(' ')
 
 /** The name of a level of metadata.version, e.g. `4.3-IV0` for 30; undefined: there is none. */
@@ -46,40 +58,102 @@ export function metadataVersionLevel(name: string): number | undefined {
   return index < 0 ? undefined : METADATA_VERSION_MIN + index
 }
 
-/** A feature of Apache Kafka 4.3. */
-export interface Feature {
-  readonly name: string
-  /** The levels that Highwater can work with. */
-  readonly supported: FeatureRange
-  /** Levels above 0 for new clusters, each with the metadata.version from which they get it. */
-  readonly defaults: ReadonlyArray<{ readonly level: number; readonly since: number }>
+interface Feature {
+  /** Highwater serves all that these levels promise to clients and to other nodes. */
+  readonly implemented: FeatureRange
+  /**
+   * Higher levels, up to `max`. Highwater runs in a cluster that has one, refuses the feature's
+   * requests and keeps its records. It never turns one on. `consequence` is for the operator.
+   */
+  readonly tolerated?: { readonly max: number; readonly consequence: string }
+  /** The level of a new cluster whose metadata.version is at least `since`. Default: 0. */
+  readonly initial?: { readonly level: number; readonly since: number }
 }
 
-function feature(name: string, max: number, ...defaults: Feature['defaults'][number][]): Feature {
-  return { name, supported: { min: 0, max }, defaults }
+const OFF: FeatureRange = { min: 0, max: 0 }
+
+/**
+ * The features of Apache Kafka 4.4. Any other feature or level is unknown: it may change what
+ * records mean or who may read them, so a node does not run with it. docs/apache-kafka.md shows
+ * this table to users.
+ */
+const features: ReadonlyMap<string, Feature> = new Map(
+  Object.entries({
+    [METADATA_VERSION]: {
+      implemented: { min: METADATA_VERSION_MIN, max: METADATA_VERSION_LATEST },
+    },
+    [KRAFT_VERSION]: {
+      implemented: { min: 0, max: 1 },
+      initial: { level: 1, since: KRAFT_VERSION_1_SINCE },
+    },
+    [TRANSACTION_VERSION]: { implemented: { min: 0, max: 2 }, initial: { level: 2, since: 24 } },
+    'group.version': {
+      implemented: OFF,
+      tolerated: {
+        max: 1,
+        consequence:
+          'consumers with group.protocol=consumer cannot join a group that it coordinates',
+      },
+    },
+    // Opt-in here, while Apache Kafka enables it for new clusters from level 26. With it, only the
+    // last leader may lead after a power cut of all nodes, although with flush.before.ack every
+    // in-sync replica has all committed records.
+    'eligible.leader.replicas.version': { implemented: { min: 0, max: 1 } },
+    'share.version': {
+      implemented: OFF,
+      tolerated: {
+        max: 2,
+        consequence:
+          'share consumers get no records if it coordinates their group or leads one of their partitions',
+      },
+    },
+    'streams.version': {
+      implemented: OFF,
+      tolerated: {
+        max: 1,
+        consequence:
+          'Kafka Streams with group.protocol=streams cannot join a group that it coordinates',
+      },
+    },
+  }),
+)
+
+/** The levels that Highwater implements, by feature. */
+export const supportedFeatures: ReadonlyMap<string, FeatureRange> = new Map(
+  Array.from(features, ([name, { implemented }]) => [name, implemented]),
+)
+
+/** The finalized levels of a cluster, by feature. */
+type Levels = Iterable<readonly [name: string, level: number]>
+
+export type LevelSupport =
+  | { readonly kind: 'implemented' }
+  | { readonly kind: 'tolerated'; readonly consequence: string }
+  /** `known` are the levels that are implemented or tolerated; null for an unknown feature. */
+  | { readonly kind: 'unknown'; readonly known: FeatureRange | null }
+
+export function supportOf(name: string, level: number): LevelSupport {
+  const feature = features.get(name)
+  if (feature === undefined) return { kind: 'unknown', known: null }
+  const { implemented, tolerated } = feature
+  const known = { min: implemented.min, max: tolerated?.max ?? implemented.max }
+  if (level < known.min || level > known.max) return { kind: 'unknown', known }
+  if (tolerated === undefined || level <= implemented.max) return { kind: 'implemented' }
+  return { kind: 'tolerated', consequence: tolerated.consequence }
 }
 
 /**
- * Every feature of 4.3 but metadata.version itself. A level may be claimed only once everything
- * that it promises to clients and other nodes is served, so most stand at 0.
+ * The ranges with which a node registers in a cluster that has these levels. A tolerated level is
+ * included only if the cluster has it already. So the node is admitted, and no controller raises a
+ * feature to a level that the node does not implement.
  */
-export const features: readonly Feature[] = [
-  feature(KRAFT_VERSION, 1, { level: 1, since: KRAFT_VERSION_1_SINCE }),
-  feature(TRANSACTION_VERSION, 2, { level: 2, since: 24 }),
-  feature('group.version', 0, { level: 1, since: 22 }),
-  // Opt-in here, while Apache Kafka enables it for new clusters from level 26. With it, only the
-  // last leader may lead after a power cut of all nodes, although with flush.before.ack every
-  // in-sync replica has all committed records.
-  feature('eligible.leader.replicas.version', 1),
-  feature('share.version', 0, { level: 1, since: 28 }),
-  feature('streams.version', 0, { level: 1, since: 29 }),
-]
-
-/** The feature ranges that a node advertises. */
-export const supportedFeatures: ReadonlyMap<string, FeatureRange> = new Map([
-  [METADATA_VERSION, { min: METADATA_VERSION_MIN, max: METADATA_VERSION_LATEST }],
-  ...features.map(({ name, supported }) => [name, supported] as const),
-])
+export function registeredRanges(finalized: Levels): Map<string, FeatureRange> {
+  const ranges = new Map(supportedFeatures)
+  for (const [name, level] of finalized) {
+    if (supportOf(name, level).kind === 'tolerated') ranges.set(name, { min: 0, max: level })
+  }
+  return ranges
+}
 
 /**
  * The levels that a new cluster is formatted with, level 0 left out. kraft.version is among them
@@ -87,10 +161,8 @@ export const supportedFeatures: ReadonlyMap<string, FeatureRange> = new Map([
  */
 export function defaultFeatureLevels(metadataVersion: number): Map<string, number> {
   const levels = new Map([[METADATA_VERSION, metadataVersion]])
-  for (const { name, supported, defaults } of features) {
-    const offered = defaults.filter(({ since }) => metadataVersion >= since)
-    const level = Math.min(supported.max, Math.max(0, ...offered.map((entry) => entry.level)))
-    if (level > 0) levels.set(name, level)
+  for (const [name, { initial }] of features) {
+    if (initial !== undefined && metadataVersion >= initial.since) levels.set(name, initial.level)
   }
   return levels
 }

@@ -37,21 +37,25 @@ export type { Variables } from './configs/checks/variables.ts'
 export { MetadataError } from './error.ts'
 export type { MetadataErrorCode } from './error.ts'
 export {
+  ADDRESS_RANGES_SINCE,
   defaultFeatureLevels,
-  features,
   LOG_DIRECTORIES_SINCE,
   METADATA_VERSION,
+  METADATA_VERSION_DEFAULT,
   METADATA_VERSION_LATEST,
   METADATA_VERSION_MIN,
   KRAFT_VERSION,
   KRAFT_VERSION_1_SINCE,
   metadataVersionLevel,
   metadataVersionName,
+  registeredRanges,
   supportedFeatures,
   TRANSACTION_VERSION,
+  UNREGISTER_CONTROLLER_SINCE,
 } from './features.ts'
+export { NEWEST_RECORD_VERSIONS_SINCE } from './records/version.ts'
 export { COORDINATOR_TOPICS, OFFSETS_TOPIC, TRANSACTIONS_TOPIC } from './internal-topics.ts'
-export type { Feature, FeatureRange } from './features.ts'
+export type { FeatureRange } from './features.ts'
 export { AclsEditor, noAcls, patternKey, patternTypes } from './image/acls.ts'
 export type { AclImage, AclsImage } from './image/acls.ts'
 export { endpointOf } from './image/brokers.ts'

@@ -32,3 +32,10 @@ export function canonicalAddress(text: string): string | null {
   const bytes = addressBytes(text)
   return bytes && addressText(bytes)
 }
+
+const MAPPED_PREFIX = Buffer.from('00000000000000000000ffff', 'hex')
+
+/** Whether the bytes are an IPv4 address in the form of IPv6, such as `::ffff:10.0.0.1`. */
+export function isMappedIpv4(bytes: Buffer): boolean {
+  return bytes.subarray(0, MAPPED_PREFIX.length).equals(MAPPED_PREFIX)
+}

@@ -202,12 +202,30 @@ describe('two brokers, of which the first is the controller', () => {
   })
 
   scenario('security trap 7: creating an ACL that can never match logs a warning', async () => {
-    const mistakes = [{ principal: 'user:bob' }, { host: 'localhost' }, { host: '10.0.0.0/8' }]
+    const mistakes = [{ principal: 'user:bob' }, { host: 'localhost' }, { host: '::ffff:1.2.3.4' }]
     await setAcls(...[{}, ...mistakes].map((it) => grant('bob', 'READ TOPIC', it)))
     await ask(admin, 'CreateAcls', { creations: [grant('bob', 'READ GROUP')] })
     const warned = world.log.flatMap((line) => /^warn acl.useless.*? '(.*?)'/.exec(line)?.[1] ?? [])
     // Each of the two nodes warns once.
-    expect(warned.sort()).toEqual(['10.0.0.0/8', 'localhost', 'user:bob'].flatMap((it) => [it, it]))
+    expect(warned.sort()).toEqual(
+      ['::ffff:1.2.3.4', 'localhost', 'user:bob'].flatMap((it) => [it, it]),
+    )
+  })
+
+  scenario('an ACL for a range needs its level, and then counts on every broker', async () => {
+    const deny = (host: string) =>
+      grant('alice', 'ALTER_CONFIGS TOPIC', { host, permissionType: 2 })
+    const range = `${world.clientMachine.address}/24`
+    await setAcls(grant('alice', 'ALTER_CONFIGS TOPIC'))
+    expect(await errors(admin, 'CreateAcls', { creations: [deny(range)] })).toEqual([35])
+    const upgrade = { feature: 'metadata.version', maxVersionLevel: 32, upgradeType: 1 }
+    expect(await errors(admin, 'UpdateFeatures', { ...FOR_REAL, ...upgrade })).toEqual([])
+    const creations = ['', '10.0.0.0/33', '203.0.113.0/24'].map(deny)
+    expect(await errors(admin, 'CreateAcls', { creations })).toEqual([42, 42])
+    const atSecond = await world.user('alice', 2)
+    expect(await errors(atSecond, 'AlterConfigs')).toEqual([])
+    await setAcls(grant('alice', 'ALTER_CONFIGS TOPIC'), deny(range))
+    for (const at of [alice, atSecond]) expect(await errors(at, 'AlterConfigs')).toEqual([29])
   })
 
   scenario('ACLs are checked, stored once, found and deleted by filters', async () => {

@@ -1,10 +1,12 @@
-/** Adds and removes quorum voters (KIP-853). */
+/** Adds and removes quorum voters (KIP-853), and unregisters controllers (KIP-1312). */
 import {
   AddRaftVoterRequest,
   AddRaftVoterResponse,
   errorCodes,
   RemoveRaftVoterRequest,
   RemoveRaftVoterResponse,
+  UnregisterControllerRequest,
+  UnregisterControllerResponse,
 } from '../../protocol/index.ts'
 import type { ClusterClient } from '../cluster-client.ts'
 import { ArgumentError, KafkaError } from '../errors.ts'
@@ -78,6 +80,16 @@ export async function removeVoter(
       voterDirectoryId: directoryId,
     })
     check(answer, `remove voter ${id}`)
+  })
+}
+
+/** Makes the cluster forget a controller. Throws KafkaError; RpcError before Apache Kafka 4.4. */
+export async function unregisterController(client: ClusterClient, id: number): Promise<void> {
+  await askQuorum(client, async (node) => {
+    const answer = await node.send(UnregisterControllerRequest, UnregisterControllerResponse, {
+      controllerId: id,
+    })
+    check(answer, `unregister controller ${id}`)
   })
 }
 

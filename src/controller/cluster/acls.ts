@@ -1,5 +1,10 @@
 /** CreateAcls and DeleteAcls (AclControlManager in Apache Kafka). Each request is one batch. */
-import { metadataRecord, patternKey, patternTypes } from '../../metadata/index.ts'
+import {
+  ADDRESS_RANGES_SINCE,
+  metadataRecord,
+  patternKey,
+  patternTypes,
+} from '../../metadata/index.ts'
 import type { AclImage, AclsImage, MetadataImage } from '../../metadata/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
 import type {
@@ -13,15 +18,18 @@ import {
   CLUSTER_NAME,
   filterProblem,
   hasAuthorizer,
+  isRange,
   matchesFilter,
   nameOfCode,
   operations,
   permissionTypes,
+  rangeProblem,
   resourceTypes,
 } from '../../security/acls/index.ts'
 import type { Acl } from '../../security/acls/index.ts'
 import { errorFields, noError } from '../decision.ts'
 import type { ApiError, ControllerContext, Decision, RequestOf, ResponseOf } from '../decision.ts'
+import { levelRefusal } from './update-features.ts'
 
 type Creation = RequestOf<typeof CreateAclsRequest>
 type Created = ResponseOf<typeof CreateAclsResponse>
@@ -47,19 +55,21 @@ const TOO_COSTLY: ApiError = {
 
 /** Creating an ACL that exists succeeds and writes nothing. */
 export function createAcls(
-  { acls }: MetadataImage,
+  image: MetadataImage,
   request: Creation,
   { broker, newUuid }: Pick<ControllerContext, 'broker' | 'newUuid'>,
 ): Decision<Created> {
   const refuse = (error: ApiError) => ({ records: [], response: refuseCreateAcls(request, error) })
   if (!hasAuthorizer(broker)) return refuse(NO_AUTHORIZER)
   if (request.creations.length > ACLS_PER_REQUEST_MAX) return refuse(TOO_MANY)
+  const noRanges = levelRefusal(image, ADDRESS_RANGES_SINCE, 'An ACL for a range of addresses')
   const created = new Map<string, Acl>()
   const results = request.creations.map(({ resourcePatternType: patternType, ...rest }) => {
     const acl = { ...rest, patternType }
     const problem = problemOf(acl)
     if (problem !== null) return invalid(`Cannot create the ACL: ${problem}`)
-    if (!exists(acls, acl)) created.set(JSON.stringify(acl), acl)
+    if (noRanges !== null && isRange(acl.host)) return errorFields(noRanges)
+    if (!exists(image.acls, acl)) created.set(JSON.stringify(acl), acl)
     return errorFields(noError)
   })
   const records = Array.from(created.values(), (acl) =>
@@ -111,7 +121,7 @@ function invalid(message: string): ReturnType<typeof errorFields> {
   return errorFields({ code: errorCodes.INVALID_REQUEST, message })
 }
 
-/** As in Kafka, the host and the principal's type are not checked. */
+/** As in Kafka, the principal's type is not checked, and a host may be any name. */
 function problemOf(acl: Acl): string | null {
   const { LITERAL, PREFIXED } = patternTypes
   const parts = [
@@ -128,9 +138,10 @@ function problemOf(acl: Acl): string | null {
   if (acl.resourceType === resourceTypes.CLUSTER && acl.resourceName !== CLUSTER_NAME) {
     return `the cluster's name is ${CLUSTER_NAME}, not '${acl.resourceName}'`
   }
-  return acl.principal.includes(':')
-    ? null
-    : `found the principal '${acl.principal}', wanted User:name`
+  if (!acl.principal.includes(':'))
+    return `found the principal '${acl.principal}', wanted User:name`
+  if (acl.host === '') return 'the host is empty; * means every host'
+  return isRange(acl.host) ? rangeProblem(acl.host) : null
 }
 
 function exists({ byPrincipal }: AclsImage, acl: Acl): boolean {

@@ -1,16 +1,20 @@
 /**
- * ControllerRegistration (ClusterControlManager in Apache Kafka, KIP-919): a controller reports its
- * listeners and supported features.
+ * ControllerRegistration and UnregisterController (ClusterControlManager in Apache Kafka; KIP-919,
+ * KIP-1312): a controller reports its listeners and supported features, and an operator removes
+ * that report when the controller is gone.
  */
-import { metadataRecord } from '../../metadata/index.ts'
+import { metadataRecord, UNREGISTER_CONTROLLER_SINCE } from '../../metadata/index.ts'
 import type { MetadataImage } from '../../metadata/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
 import type {
   ControllerRegistrationRequest,
   ControllerRegistrationResponse,
+  UnregisterControllerRequest,
+  UnregisterControllerResponse,
 } from '../../protocol/index.ts'
-import { noError } from '../decision.ts'
-import type { ApiError, Decision, RequestOf, ResponseOf } from '../decision.ts'
+import { errorFields, noError } from '../decision.ts'
+import type { ApiError, ControllerContext, Decision, RequestOf, ResponseOf } from '../decision.ts'
+import { levelRefusal } from './update-features.ts'
 
 type Response = ResponseOf<typeof ControllerRegistrationResponse>
 
@@ -38,4 +42,26 @@ export function registerController(
 
 export function refuseRegisterController({ code, message }: ApiError): Response {
   return { errorCode: code, errorMessage: message }
+}
+
+/** A controller that still runs is unregistered all the same, and then registers anew. */
+export function unregisterController(
+  image: MetadataImage,
+  { controllerId }: RequestOf<typeof UnregisterControllerRequest>,
+  { nodeId }: Pick<ControllerContext, 'nodeId'>,
+): Decision<ResponseOf<typeof UnregisterControllerResponse>> {
+  const refusal = unregisterRefusal(image, controllerId, nodeId)
+  if (refusal !== null) return { records: [], response: errorFields(refusal) }
+  const record = metadataRecord('unregisterController', { controllerId })
+  return { records: [record], response: errorFields(noError) }
+}
+
+function unregisterRefusal(image: MetadataImage, id: number, activeId: number): ApiError | null {
+  if (id === activeId) {
+    return { code: errorCodes.INVALID_REQUEST, message: `Controller ${id} is the active one` }
+  }
+  const tooOld = levelRefusal(image, UNREGISTER_CONTROLLER_SINCE, 'Unregistering a controller')
+  if (tooOld !== null || image.cluster.controllers.has(id)) return tooOld
+  const code = errorCodes.CONTROLLER_ID_NOT_REGISTERED
+  return { code, message: `Controller ${id} is not registered` }
 }

@@ -8,7 +8,7 @@ import {
 import type { MetadataImage } from '../../metadata/index.ts'
 import { errorName } from '../../protocol/index.ts'
 import { brokerRecord, contextOf, withTopic } from '../harness.conformance.ts'
-import { registerController } from './register-controller.ts'
+import { registerController, unregisterController } from './register-controller.ts'
 import { updateFeatures } from './update-features.ts'
 
 const context = { ...contextOf(), voterIds: [1, 2, 3] }
@@ -68,6 +68,26 @@ describe('updateFeatures', () => {
     expect(response.results).toEqual([
       { feature: 'metadata.version', errorCode: 0, errorMessage: null },
     ])
+  })
+
+  it('does not go back below address ranges or unregistered controllers', () => {
+    const down = (from: number) => update(imageOf(from), 30, UNSAFE_DOWNGRADE).error
+    expect([31, 32, 33].map(down)).toEqual(['NONE', ...Array(2).fill('INVALID_UPDATE_VERSION')])
+    const { response } = update(imageOf(33), 32, UNSAFE_DOWNGRADE)
+    expect(response.errorMessage).toContain('Records of 4.4-IV2 would be lost')
+  })
+
+  it('keeps and lowers a tolerated level, but does not raise it', () => {
+    const features = [{ name: 'share.version', minSupportedVersion: 0, maxSupportedVersion: 2 }]
+    const image = applyRecords(emptyImage, [
+      metadataRecord('featureLevel', { name: 'share.version', featureLevel: 1 }),
+      brokerRecord(1, { features }),
+    ])
+    const to = (level: number, kind: number) =>
+      update(image, level, kind, { feature: 'share.version' })
+    expect(
+      [to(2, UPGRADE), to(1, UPGRADE), to(0, SAFE_DOWNGRADE)].map(({ error }) => error),
+    ).toEqual(['INVALID_UPDATE_VERSION', 'NONE', 'NONE'])
   })
 
   it('goes by the last mention of a feature, and says so once', () => {
@@ -268,5 +288,26 @@ describe('registerController', () => {
   it('needs a metadata.version that has a record for it', () => {
     const { records, response } = registerController(imageOf(14, 30, 30, []), request)
     expect([records, errorName(response.errorCode)]).toEqual([[], 'UNSUPPORTED_VERSION'])
+  })
+})
+
+describe('unregisterController', () => {
+  const unregister = (image: MetadataImage, controllerId: number) =>
+    unregisterController(image, { controllerId }, { nodeId: 1 })
+
+  it('forgets the controller', () => {
+    const { records } = unregister(imageOf(33), 3)
+    expect(
+      [...applyRecords(imageOf(33), records).cluster.controllers.keys()].sort((a, b) => a - b),
+    ).toEqual([1, 2])
+  })
+
+  it.each([
+    [33, 1, 'INVALID_REQUEST'],
+    [33, 4, 'CONTROLLER_ID_NOT_REGISTERED'],
+    [32, 3, 'UNSUPPORTED_VERSION'],
+  ])('at level %i refuses controller %i with %s', (level, id, error) => {
+    const { records, response } = unregister(imageOf(level), id)
+    expect([records, errorName(response.errorCode)]).toEqual([[], error])
   })
 })

@@ -9,7 +9,7 @@ import {
   METADATA_VERSION_MIN,
   metadataRecord,
   metadataVersionName,
-  supportedFeatures,
+  registeredRanges,
 } from '../../metadata/index.ts'
 import type { FeatureRange, MetadataImage, MetadataRecord } from '../../metadata/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
@@ -41,7 +41,7 @@ const KINDS_SINCE = 1
  * Levels of metadata.version that brought new forms of records: going below one of them would lose
  * something.
  */
-const LEVELS_WITH_NEW_RECORDS = [8, 11, 13, 14, 15, 17, 23, 30]
+const LEVELS_WITH_NEW_RECORDS = [8, 11, 13, 14, 15, 17, 23, 30, 32, 33]
 
 export function updateFeatures(
   image: MetadataImage,
@@ -83,6 +83,25 @@ export function updateFeatures(
 
 export function refuseUpdateFeatures(error: ApiError): Response {
   return { ...errorFields(error), results: [] }
+}
+
+/**
+ * Refuses a request that needs a higher metadata.version, and says how to get it. Null if the
+ * cluster has that level.
+ *
+ * @param what begins the message
+ */
+export function levelRefusal(
+  { features }: MetadataImage,
+  level: number,
+  what: string,
+): ApiError | null {
+  if (features.metadataVersion >= level) return null
+  const [needed, found] = [level, features.metadataVersion].map(metadataVersionName)
+  const message =
+    `${what} needs metadata.version ${needed}, and the cluster has ${found}. ` +
+    `'highwater feature upgrade metadata.version=${needed}' raises it for good: older releases of Highwater and Apache Kafka cannot run in the cluster afterwards`
+  return { code: errorCodes.UNSUPPORTED_VERSION, message }
 }
 
 /** Response versions 0 and 1 also have a result for each feature. */
@@ -158,7 +177,7 @@ function unsupportedBy(
     if (level >= range.min && level <= range.max) return null
     return `${who} supports only versions ${range.min} to ${range.max}.`
   }
-  const own = problem('The controller', supportedFeatures.get(feature))
+  const own = problem('The controller', registeredRanges(features.levels).get(feature))
   if (own !== null) return own
   for (const broker of cluster.brokers.values()) {
     const found = problem(`Broker ${broker.id}`, broker.features.get(feature))
@@ -168,7 +187,9 @@ function unsupportedBy(
   for (const controller of cluster.controllers.values()) {
     if (controller.id === nodeId) continue
     const found = problem(`Controller ${controller.id}`, controller.features.get(feature))
-    if (found !== null) return found
+    if (found === null) continue
+    if (voterIds.includes(controller.id)) return found
+    return `${found} It does not vote: upgrade it, or unregister it if it is gone.`
   }
   const silent = voterIds.find((id) => id !== nodeId && cluster.controllers.get(id) === undefined)
   return silent === undefined ? null : `Controller ${silent} has not registered.`

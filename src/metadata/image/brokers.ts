@@ -85,7 +85,7 @@ export class ClusterImage {
 export interface ClusterDelta {
   /** Ids of brokers that were registered, changed or unregistered. */
   readonly brokers: readonly number[]
-  /** Ids of controllers that were registered or changed. */
+  /** Ids of controllers that were registered, changed or unregistered. */
   readonly controllers: readonly number[]
 }
 
@@ -146,6 +146,11 @@ export class ClusterEditor {
       endpoints: value.endPoints,
       features: featureRanges(value.features),
     })
+  }
+
+  unregisterController({ controllerId }: RecordValue<'unregisterController'>): void {
+    this.#controllers.delete(controllerId)
+    this.#changedControllers.add(controllerId)
   }
 
   finish(): { image: ClusterImage; delta: ClusterDelta } {

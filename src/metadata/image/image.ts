@@ -130,6 +130,8 @@ export class ImageEditor {
         return this.#cluster.changeBroker(value)
       case 'registerController':
         return this.#cluster.registerController(value)
+      case 'unregisterController':
+        return this.#cluster.unregisterController(value)
       case 'topic':
         return this.#topics.addTopic(value)
       case 'partition':

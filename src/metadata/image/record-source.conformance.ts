@@ -146,8 +146,12 @@ export class RecordSource {
       const name = this.#prng.pick(['metadata.version', 'group.version', 'z'])
       return metadataRecord('featureLevel', { name, featureLevel: this.#prng.int(0, 30) })
     }
+    const controllerId = this.#prng.int(0, 3)
+    if (this.twin.controllers.has(controllerId) && this.#prng.chance(0.3)) {
+      return metadataRecord('unregisterController', { controllerId })
+    }
     return metadataRecord('registerController', {
-      controllerId: this.#prng.int(0, 3),
+      controllerId,
       incarnationId: this.#uuid(),
       zkMigrationReady: false,
       endPoints: [],

@@ -136,6 +136,9 @@ export function applyToTwin(twin: Twin, { type, value }: MetadataRecord): void {
         features: ranges(value.features),
       })
       break
+    case 'unregisterController':
+      twin.controllers.delete(value.controllerId)
+      break
     case 'topic':
       twin.topics.set(value.topicId, { name: value.name, partitions: [] })
       break

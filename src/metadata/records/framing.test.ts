@@ -146,10 +146,10 @@ describe('record frames', () => {
     expect(decodeRecord(bytesOf(hex))).toEqual(record)
   })
 
-  it('knows the 26 records of 4.3', () => {
+  it('knows the 27 records of 4.4', () => {
     const keys = [...metadataRecords.keys()].sort((a, b) => a - b)
-    expect(keys).toHaveLength(26)
-    expect(keys.at(-1)).toBe(28)
+    expect(keys).toHaveLength(27)
+    expect(keys.at(-1)).toBe(29)
     expect([6, 13, 16].some((key) => metadataRecords.has(key))).toBe(false)
   })
 

@@ -69,7 +69,7 @@ function decodeFrame(reader: Reader): MetadataRecord {
   if (type === undefined) {
     throw new MetadataError(
       'UNSUPPORTED_RECORD',
-      `Cannot read a metadata record: its type is ${key}, which no release up to 4.3 has`,
+      `Cannot read a metadata record: its type is ${key}, which no release of Apache Kafka up to 4.4 has`,
     )
   }
   const schema = schemaOf(type)

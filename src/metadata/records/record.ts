@@ -26,9 +26,10 @@ import { AbortTransactionRecord } from './25-abort-transaction.ts'
 import { RemoveDelegationTokenRecord } from './26-remove-delegation-token.ts'
 import { RegisterControllerRecord } from './27-register-controller.ts'
 import { ClearElrRecord } from './28-clear-elr.ts'
+import { UnregisterControllerRecord } from './29-unregister-controller.ts'
 
 /**
- * Every record of the metadata log of Kafka 4.3, by the name we use in code. Numbers 6, 13 and 16
+ * Every record of the metadata log of Kafka 4.4, by the name we use in code. Numbers 6, 13 and 16
  * are not in use.
  */
 export const recordSchemas = {
@@ -58,6 +59,7 @@ export const recordSchemas = {
   removeDelegationToken: RemoveDelegationTokenRecord,
   registerController: RegisterControllerRecord,
   clearElr: ClearElrRecord,
+  unregisterController: UnregisterControllerRecord,
 }
 
 type Schemas = typeof recordSchemas

@@ -1,5 +1,8 @@
 import type { MetadataRecord, RecordValue } from './record.ts'
 
+/** From this metadata.version on, every record is written with all its fields. */
+export const NEWEST_RECORD_VERSIONS_SINCE = 30
+
 /**
  * The record version to write at a given level of `metadata.version` (MetadataVersion in Apache
  * Kafka): every node that may run at that level can read it.

@@ -1,6 +1,6 @@
 /**
- * Registers this controller's listeners and features with the active controller, once per process
- * (KIP-919; ControllerRegistrationManager in Apache Kafka).
+ * Registers this controller's listeners and features with the active controller, at the start and
+ * whenever its registration is removed (KIP-919; ControllerRegistrationManager in Apache Kafka).
  */
 import type { Uuid } from '../../base/index.ts'
 import { controllerRequests } from '../../controller/index.ts'
@@ -60,8 +60,16 @@ export class ControllerRegistration {
       })),
       features: featureRanges(metadata.image),
     })
-    if (errorCode === errorCodes.NONE || this.#isClosed) return
-    this.#timer = clock.after(RETRY_MS, () => this.start())
+    if (errorCode === errorCodes.NONE) await this.#whenUnregistered()
+    if (!this.#isClosed) this.#timer = clock.after(RETRY_MS, () => this.start())
+  }
+
+  async #whenUnregistered(): Promise<void> {
+    const { metadata, nodeId, incarnationId } = this.#options
+    await metadata.when(({ cluster }) => {
+      return cluster.controllers.get(nodeId)?.incarnationId === incarnationId
+    })
+    await metadata.when(({ cluster }) => !cluster.controllers.has(nodeId))
   }
 
   close(): void {

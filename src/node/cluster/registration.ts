@@ -2,7 +2,7 @@
 import type { Uuid } from '../../base/index.ts'
 import type { RequestOf } from '../../controller/index.ts'
 import type { LogManager } from '../../log/index.ts'
-import { securityProtocolIds, supportedFeatures } from '../../metadata/index.ts'
+import { registeredRanges, securityProtocolIds } from '../../metadata/index.ts'
 import type { MetadataImage } from '../../metadata/index.ts'
 import type { BrokerRegistrationRequest } from '../../protocol/index.ts'
 import type { NodeConfig } from '../config/node-config.ts'
@@ -48,19 +48,11 @@ function advertisedListeners({ config, ports }: Registration) {
   }))
 }
 
-/**
- * The supported feature ranges, widened to include the cluster's finalized levels. Data from Apache
- * Kafka finalizes features that Highwater lacks, but its topics and groups can still be served.
- */
-export function featureRanges(image: MetadataImage) {
-  const names = new Set([...supportedFeatures.keys(), ...image.features.levels.keys()])
-  return [...names].map((name) => {
-    const supported = supportedFeatures.get(name)
-    const level = image.features.level(name)
-    return {
-      name,
-      minSupportedVersion: supported?.min ?? 0,
-      maxSupportedVersion: Math.max(supported?.max ?? 0, level),
-    }
-  })
+/** The feature ranges of a broker's or controller's registration. */
+export function featureRanges({ features }: MetadataImage) {
+  return Array.from(registeredRanges(features.levels), ([name, { min, max }]) => ({
+    name,
+    minSupportedVersion: min,
+    maxSupportedVersion: max,
+  }))
 }

@@ -8,7 +8,7 @@ import {
   KRAFT_VERSION,
   KRAFT_VERSION_1_SINCE,
   METADATA_VERSION,
-  METADATA_VERSION_LATEST,
+  METADATA_VERSION_DEFAULT,
   metadataVersionLevel,
   supportedFeatures,
 } from '../../metadata/index.ts'
@@ -127,7 +127,7 @@ function planFeatures(
   hasStaticVoters: boolean,
 ): Map<string, number> | string {
   const release =
-    releaseVersion === null ? METADATA_VERSION_LATEST : metadataVersionLevel(releaseVersion)
+    releaseVersion === null ? METADATA_VERSION_DEFAULT : metadataVersionLevel(releaseVersion)
   if (release === undefined) {
     return `Cannot use --release-version ${releaseVersion}: wanted a release such as 4.3`
   }

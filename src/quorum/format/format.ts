@@ -9,7 +9,7 @@ import {
   encodeRecord,
   KRAFT_VERSION,
   METADATA_VERSION,
-  METADATA_VERSION_LATEST,
+  METADATA_VERSION_DEFAULT,
   metadataRecord,
 } from '../../metadata/index.ts'
 import type { MetadataRecord } from '../../metadata/index.ts'
@@ -28,7 +28,7 @@ export type FeatureLevels = ReadonlyMap<string, number>
 
 /** Feature levels of a new cluster. kraft.version is left out: it is stored in a control record. */
 export const NEW_CLUSTER_LEVELS: FeatureLevels = new Map(
-  [...defaultFeatureLevels(METADATA_VERSION_LATEST)].filter(([name]) => name !== KRAFT_VERSION),
+  [...defaultFeatureLevels(METADATA_VERSION_DEFAULT)].filter(([name]) => name !== KRAFT_VERSION),
 )
 
 /**
@@ -52,7 +52,7 @@ export function encodeBootstrapFile(
   others: readonly MetadataRecord[],
   nowMs: number,
 ): Generator<Buffer> {
-  const metadataVersion = levels.get(METADATA_VERSION) ?? METADATA_VERSION_LATEST
+  const metadataVersion = levels.get(METADATA_VERSION) ?? METADATA_VERSION_DEFAULT
   const values = [...featureRecords(levels), ...others].map((record) =>
     encodeRecord(record, metadataVersion),
   )

@@ -4,10 +4,12 @@
  */
 import { patternKey, patternTypes } from '../../metadata/index.ts'
 import type { AclsImage } from '../../metadata/index.ts'
-import { canonicalAddress } from '../ip-address.ts'
+import { addressBytes, canonicalAddress } from '../ip-address.ts'
 import type { Session } from '../session.ts'
 import { ANY_USER, operations, permissionTypes, resourceTypes, WILDCARD } from './acl.ts'
 import type { Acl, Operation, ResourceType } from './acl.ts'
+import { isRange, parseRange, rangeHolds } from './address-range.ts'
+import type { AddressRange } from './address-range.ts'
 
 export type Caller = Pick<Session, 'principal' | 'clientHost'>
 
@@ -72,7 +74,7 @@ export function mayWriteSomeTopic(policy: Policy, caller: Caller): boolean {
       (deny) => isWrite(deny, DENY) && isAtLeastAsWide(deny, allow),
     )
   const allows = (acl: Acl): boolean =>
-    isWrite(acl, ALLOW) && hostMatches(acl.host, caller.clientHost) && !isCancelled(acl)
+    isWrite(acl, ALLOW) && hostMatches(acl, caller) && !isCancelled(acl)
   for (const principal of [caller.principal, ANY_USER]) {
     for (const ofPattern of acls.byPrincipal.get(principal)?.values() ?? []) {
       if (ofPattern.some(allows)) return true
@@ -114,18 +116,33 @@ function aclsOf(acls: AclsImage, caller: Caller, patterns: readonly string[]): A
     const byPattern = acls.byPrincipal.get(principal)
     for (const key of patterns) {
       for (const acl of byPattern?.get(key) ?? []) {
-        if (hostMatches(acl.host, caller.clientHost)) found.push(acl)
+        if (hostMatches(acl, caller)) found.push(acl)
       }
     }
   }
   return found
 }
 
-function hostMatches(host: string, clientHost: string): boolean {
+function hostMatches(acl: Acl, caller: Caller): boolean {
+  const { host } = acl
+  const { clientHost } = caller
   if (host === WILDCARD || host === clientHost) return true
+  if (isRange(host)) return isInRange(acl, caller)
   if (!host.includes(':') || !clientHost.includes(':')) return false
   const address = canonicalAddress(host)
   return address !== null && address === canonicalAddress(clientHost)
+}
+
+/** Every request asks again, so each ACL's range and each caller's address is parsed only once. */
+const ranges = new WeakMap<Acl, AddressRange | null>()
+const addresses = new WeakMap<Caller, Buffer | null>()
+
+function isInRange(acl: Acl, caller: Caller): boolean {
+  if (!ranges.has(acl)) ranges.set(acl, parseRange(acl.host))
+  if (!addresses.has(caller)) addresses.set(caller, addressBytes(caller.clientHost))
+  const range = ranges.get(acl) ?? null
+  const address = addresses.get(caller) ?? null
+  return range !== null && address !== null && rangeHolds(range, address)
 }
 
 /** Whether the ACL allows or denies this operation. */

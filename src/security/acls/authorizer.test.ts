@@ -146,6 +146,17 @@ test('a user may write some topic until a DENY covers the whole ALLOW', () => {
   expect(as('alice').mayWriteSomeTopic()).toBe(false)
 })
 
+test('a range allows and denies the addresses in it', () => {
+  const { add, as } = setUp()
+  add({ ...WRITE, host: '10.0.0.0/8' }, { ...WRITE, host: '2001:db8::/32' })
+  add({ ...WRITE, ...DENY, host: '10.1.0.0/16' }, { ...WRITE, ...DENY, host: '2001:db8:1::/48' })
+  const hosts = ['10.0.0.1', '10.1.0.1', '11.0.0.1', '2001:db8::1', '2001:db8:1::1', '::1', '']
+  const allowed = ['10.0.0.1', '2001:db8::1']
+  expect(hosts.filter((host) => as('alice', host).has('WRITE', 'TOPIC', 'orders'))).toEqual(allowed)
+  expect(hosts.filter((host) => as('alice', host).mayWriteSomeTopic())).toEqual(allowed)
+  expect(whyAclNeverMatches({ ...ALICE_READS, host: '10.0.0.0/8' })).toBeNull()
+})
+
 test('an IPv6 address matches in any spelling', () => {
   const { add, as } = setUp()
   add({ host: '2001:DB8:0:0:0:0:0:1' })

@@ -12,6 +12,7 @@ export {
   WILDCARD,
 } from './acl.ts'
 export type { Acl, Operation, ResourceType } from './acl.ts'
+export { isRange, rangeProblem } from './address-range.ts'
 export { appliesTo, authorize, covers, mayWriteSomeTopic } from './authorize.ts'
 export type { Caller, Policy } from './authorize.ts'
 export { whyAclNeverMatches } from './never-matches.ts'

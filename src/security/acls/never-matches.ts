@@ -1,12 +1,12 @@
 /** Finds ACLs that Kafka's rules accept and store, but that no request can match. */
 import { patternTypes } from '../../metadata/index.ts'
-import { canonicalAddress } from '../ip-address.ts'
+import { addressBytes, isMappedIpv4 } from '../ip-address.ts'
 import { nameOfCode, operations, operationsOf, resourceTypes, WILDCARD } from './acl.ts'
 import type { Acl } from './acl.ts'
+import { isRange, rangeProblem } from './address-range.ts'
 import { covers } from './authorize.ts'
 
 const TOPIC_NAME = /^[\w.-]{1,249}$/
-const IPV4_MAPPED = '0:0:0:0:0:ffff:'
 
 /** Says why the ACL can never match and how to mend it. Returns null if it can match. */
 export function whyAclNeverMatches(acl: Acl): string | null {
@@ -20,11 +20,12 @@ function principalProblem({ principal }: Acl): string | null {
 
 function hostProblem({ host }: Acl): string | null {
   if (host === WILDCARD) return null
-  const address = canonicalAddress(host)
+  if (isRange(host)) return rangeProblem(host)
+  const address = addressBytes(host)
   if (address === null) {
-    return `the host '${host}' is neither * nor one IP address; names and ranges are not resolved`
+    return `the host '${host}' is neither * nor an IP address or a range; names are not resolved`
   }
-  return address.startsWith(IPV4_MAPPED) ? `the host '${host}' must be written as IPv4` : null
+  return isMappedIpv4(address) ? `the host '${host}' must be written as IPv4` : null
 }
 
 function nameProblem({ resourceType, resourceName, patternType }: Acl): string | null {

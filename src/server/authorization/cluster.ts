@@ -74,6 +74,7 @@ export const clusterRows: readonly Row[] = [
   ),
   decisionNeeds('ALTER', controllerRequests.updateFeatures),
   decisionNeeds('ALTER', controllerRequests.unregisterBroker),
+  decisionNeeds('ALTER', controllerRequests.unregisterController),
   decisionNeeds('ALTER', controllerRequests.alterUserScramCredentials),
   needs('ALTER', m.AddRaftVoterRequest, m.AddRaftVoterResponse, {}),
   needs('ALTER', m.RemoveRaftVoterRequest, m.RemoveRaftVoterResponse, {}),

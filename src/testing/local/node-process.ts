@@ -3,7 +3,7 @@ import { LogError } from '../../log/index.ts'
 import {
   defaultFeatureLevels,
   KRAFT_VERSION,
-  METADATA_VERSION_LATEST,
+  METADATA_VERSION_DEFAULT,
 } from '../../metadata/index.ts'
 import { startNode } from '../../node/index.ts'
 import type { RunningNode } from '../../node/index.ts'
@@ -58,7 +58,7 @@ export class NodeProcess {
 
   async format(clusterId: string): Promise<void> {
     const process = this.machine.process('format')
-    const features = defaultFeatureLevels(METADATA_VERSION_LATEST)
+    const features = defaultFeatureLevels(METADATA_VERSION_DEFAULT)
     // The voters are static.
     features.delete(KRAFT_VERSION)
     await formatDirectories(this.#stage.ioOf(process), {

@@ -111,7 +111,7 @@ export const cases: readonly Case[] = [
     at: 'both',
   }),
   each(
-    'CreateAcls DeleteAcls AlterUserScramCredentials ElectLeaders AlterPartitionReassignments UpdateFeatures UnregisterBroker AddRaftVoter RemoveRaftVoter',
+    'CreateAcls DeleteAcls AlterUserScramCredentials ElectLeaders AlterPartitionReassignments UpdateFeatures UnregisterBroker UnregisterController AddRaftVoter RemoveRaftVoter',
     ['ALTER CLUSTER'],
     { at: 'both' },
   ),

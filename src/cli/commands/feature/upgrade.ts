@@ -18,8 +18,8 @@ export function register(feature: Command): void {
     .addHelpText(
       'after',
       examples(
-        'highwater feature upgrade metadata.version=4.3',
-        'highwater feature upgrade group.version=1 --dry-run',
+        'highwater feature upgrade metadata.version=4.4',
+        'highwater feature upgrade eligible.leader.replicas.version=1 --dry-run',
       ),
     )
     .action((pairs: string[], options: UpgradeOptions) =>

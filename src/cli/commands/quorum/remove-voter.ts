@@ -28,6 +28,7 @@ export function register(quorum: Command): void {
       examples(
         'highwater quorum remove-voter 3',
         'highwater quorum remove-voter 3 -b controller-1:9093',
+        'highwater quorum unregister 3      afterwards, if it will not come back',
       ),
     )
     .action((id: number, options: RemoveOptions) =>

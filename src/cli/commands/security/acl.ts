@@ -85,7 +85,11 @@ function withAclFlags(command: Command): Command {
     .option('--prefixed', "the names are prefixes; without this flag, the name '*' means all")
     .option('--allow <principal>', "such as User:app; 'User:*' is everybody", collect)
     .option('--deny <principal>', 'a denial wins over every --allow', collect)
-    .option('--host <ip>', "the client's IP address (default: *)", collect)
+    .option(
+      '--host <ip>',
+      "the client's IP address, or a range such as 10.0.0.0/8 (default: *)",
+      collect,
+    )
     .option(
       '--operation <name,...>',
       'read, write, create, delete, alter, describe, describe-configs, alter-configs, all, ...',
