@@ -39,7 +39,7 @@ describe('a server.properties', () => {
   it('is refused when Latin-1 has no letter for a byte', () => {
     const bytes = Buffer.from('node.id=7\nbroker.rack=5\u0080\n', 'latin1')
     expect(() => read(bytes)).toThrow(ConfigError)
-    expect(() => read(bytes)).toThrow('line 2 has the byte 0x80')
+    expect(() => read(bytes)).toThrow('line 2 has a byte that is no letter in Latin-1')
   })
 
   it('causes a warning when it has no settings', () => {

@@ -12,17 +12,32 @@ describe('parseBootstrap', () => {
       ],
     ],
     ['[::1]:9093', [{ host: '::1', port: 9093 }]],
+    ['PLAINTEXT://a:1', [{ host: 'a', port: 1 }]],
+    ['sasl_ssl://[::1]:2/', [{ host: '::1', port: 2 }]],
+    [
+      'SSL://a:1, MY-LISTENER://b:2,',
+      [
+        { host: 'a', port: 1 },
+        { host: 'b', port: 2 },
+      ],
+    ],
     ['[fe80::1]', [{ host: 'fe80::1', port: 9092 }]],
   ])('reads %s', (text, addresses) => {
     expect(parseBootstrap(text)).toEqual(addresses)
   })
 
-  it.each(['', 'a:', 'a:0', 'a:65536', 'a:b', '::1', 'a:1,', 'a b:1', 'http://a:1'])(
+  it.each(['', 'a:', 'a:0', 'a:65536', 'a:b', '::1', ',', 'SSL://', 'a b:1', 'http://a:1'])(
     'refuses %j',
     (text) => {
       expect(() => parseBootstrap(text)).toThrow(RangeError)
     },
   )
+
+  it('does not repeat a password', () => {
+    expect(() => parseBootstrap('SASL_SSL://me:se,cret@a:1')).toThrow(
+      /^(?!.*(me:se|cret)).*password/,
+    )
+  })
 
   it('reads what formatAddress writes', () => {
     for (const address of [

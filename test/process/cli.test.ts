@@ -54,6 +54,19 @@ async function lines(args: readonly string[], stdin = ''): Promise<string[]> {
   return (await ok(args, stdin)).split('\n').slice(0, -1)
 }
 
+it('takes servers with a scheme, as Testcontainers and hosted clusters give them', async () => {
+  const servers = `PLAINTEXT://${kafka.bootstrap}`
+  const file = join(home, 'scheme.properties')
+  writeFileSync(file, `bootstrap.servers=${servers}\n`)
+  const env = { HIGHWATER_BOOTSTRAP: undefined }
+  const results = [
+    await hw(['broker', 'list', '--bootstrap', servers], { env }),
+    await hw(['broker', 'list', '--command-config', file], { env }),
+    await hw(['broker', 'list'], { env: { ...env, KAFKA_BOOTSTRAP_SERVERS: servers } }),
+  ]
+  for (const { code, stderr } of results) expect([code, stderr]).toEqual([0, ''])
+})
+
 describe('topic and config', () => {
   it('create, describe, alter, grow and delete a topic', async () => {
     const config = ['-c', 'retention.ms=60000']

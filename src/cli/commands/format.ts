@@ -17,7 +17,7 @@ import { examples, printJson, printText, tellingFailure, withFormat } from '../c
 import type { FormatOptions } from '../command-kit.ts'
 import { UsageError } from '../failure.ts'
 import { readServerProperties } from '../server-properties-file.ts'
-import { decodeText } from '../text/decode.ts'
+import { decodeSecretText } from '../text/decode.ts'
 
 interface Options extends FormatOptions {
   readonly config?: string
@@ -113,8 +113,8 @@ async function format(options: Options): Promise<void> {
 
 /** A file keeps the passwords out of the process list and the shell's history. */
 function readUsers(path: string): string[] {
-  const lines = decodeText(readFileSync(path))
-    .split('\n')
+  const lines = decodeSecretText(readFileSync(path))
+    .split(/[\r\n]/)
     .filter((line) => line.trim() !== '')
   if (lines.length === 0) throw new UsageError(`Cannot use --add-scram-file ${path}: it is empty`)
   return lines

@@ -27,6 +27,10 @@ describe('a plan', () => {
     expect(parsePlan(text)).toEqual([plan[1]])
   })
 
+  it('needs no version', () => {
+    expect(parsePlan(JSON.stringify({ partitions: plan }))).toEqual(plan)
+  })
+
   it.each([
     ['{"version":1', 'JSON'],
     [' \r\n', 'it is empty'],
@@ -35,7 +39,6 @@ describe('a plan', () => {
     [one('"topic":"t","partition":0,"replicas":["1"]'), 'found ["1"], wanted replicas'],
     [one('"Topic":"t","partition":0,"replicas":[1]'), "found no 'topic'"],
     ['[]', 'wanted an object'],
-    ['{"partitions":[]}', 'found version undefined'],
     ['{"version":2,"partitions":[]}', 'wanted 1'],
     ['{"version":1}', "wanted a list 'partitions'"],
     ['{"version":1,"partitions":[1]}', 'partitions[0]: wanted an object'],

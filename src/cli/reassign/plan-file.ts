@@ -23,7 +23,8 @@ export async function readPlan(path: string): Promise<Placement[]> {
 /** Throws an Error that says what is wrong. */
 export function parsePlan(json: string): Placement[] {
   if (json.trim() === '') throw new Error('it is empty')
-  const { version, partitions } = asObject(parseJson(json), 'the plan')
+  // Kafka's ReassignPartitionsCommand takes a plan without a version as version 1, too.
+  const { version = 1, partitions } = asObject(parseJson(json), 'the plan')
   if (version !== 1) throw new Error(`found version ${JSON.stringify(version)}, wanted 1`)
   if (!Array.isArray(partitions)) throw new Error("wanted a list 'partitions'")
   const placements = partitions.map(placementOf)

@@ -3,8 +3,10 @@ import { readFileSync } from 'node:fs'
 import { createInterface } from 'node:readline'
 import { buffer } from 'node:stream/consumers'
 import type { Entropy } from '../../io/index.ts'
+import { note } from '../command-kit.ts'
 import { UsageError } from '../failure.ts'
-import { decodeText } from '../text/decode.ts'
+import { decodeSecretText } from '../text/decode.ts'
+import { InputError } from '../text/input-error.ts'
 
 export interface PasswordFlags {
   readonly passwordFile?: string
@@ -16,18 +18,32 @@ const GENERATED_BYTES = 24
 
 export async function readPassword(flags: PasswordFlags, entropy: Entropy): Promise<string> {
   if (flags.generate) return entropy.randomBytes(GENERATED_BYTES).toString('base64url')
-  if (flags.passwordFile !== undefined) return oneLine(decodeText(readFileSync(flags.passwordFile)))
+  if (flags.passwordFile !== undefined) return fromBytes(readFileSync(flags.passwordFile))
   if (process.stdin.isTTY) return oneLine(await askTwice())
-  if (flags.passwordStdin) return oneLine(decodeText(await buffer(process.stdin)))
+  if (flags.passwordStdin) return fromBytes(await buffer(process.stdin))
   throw new UsageError(
     'Cannot ask for a password without a terminal: use --password-file, --password-stdin or --generate',
   )
 }
 
+function fromBytes(bytes: Buffer): string {
+  let text: string
+  try {
+    text = decodeSecretText(bytes)
+  } catch (error) {
+    throw new InputError(`Cannot read the password: ${(error as Error).message}`)
+  }
+  return oneLine(text)
+}
+
+/** Editors and here-documents leave blank lines after the password. Its own blanks belong to it. */
 function oneLine(text: string): string {
-  const password = text.replace(/\r?\n$/, '')
-  if (/^[^\r\n]+$/.test(password)) return password
-  throw new UsageError('Cannot use the password: it must be one line, and not empty')
+  const [password = '', ...rest] = text.split(/[\r\n]/)
+  if (password === '' || rest.some((line) => line.trim() !== ''))
+    throw new UsageError('Cannot use the password: it must be one line, and not empty')
+  if (password !== password.trim())
+    note('the password begins or ends with a blank, which is a part of it')
+  return password
 }
 
 async function askTwice(): Promise<string> {

@@ -41,6 +41,16 @@ export function decodeText(bytes: Buffer): string {
   throw new InputError(`line ${line} holds a zero byte, so this is no text in UTF-8 or UTF-16`)
 }
 
+/** Like {@link decodeText}, but no error quotes any of the text. */
+export function decodeSecretText(bytes: Buffer): string {
+  if (savedAs(bytes).encoding !== 'utf-8' || isUtf8(bytes)) return decodeText(bytes)
+  const line = bytes
+    .toString('latin1')
+    .split('\n')
+    .findIndex((it) => !isUtf8(Buffer.from(it, 'latin1')))
+  throw new InputError(`line ${line + 1} is no UTF-8: ${SAVE_AS_UTF8}`)
+}
+
 /** Decodes UTF-8. Throws an {@link InputError} that names the first invalid byte. */
 export function decodeUtf8(bytes: Buffer): string {
   const text = bytes.toString()

@@ -1,4 +1,4 @@
-import { formatAddress, parseBootstrap } from '../address.ts'
+import { formatAddress, parseAddress } from '../address.ts'
 import type { Address } from '../address.ts'
 
 export interface HttpAddress extends Address {
@@ -7,10 +7,9 @@ export interface HttpAddress extends Address {
 
 /** Reads `host:port,https://host:port`. Throws RangeError. */
 export function parseHttpAddresses(text: string): HttpAddress[] {
-  return text.split(',').flatMap((part) => {
-    const isTls = part.trim().startsWith('https://')
-    const addresses = parseBootstrap(part.replace(/^\s*https?:\/\//, ''))
-    return addresses.map((address) => (isTls ? { ...address, isTls } : address))
+  return text.split(',').map((part) => {
+    const address = parseAddress(part.trim().replace(/^https?:\/\/(.*?)\/?$/i, '$1'))
+    return /^\s*https:/i.test(part) ? { ...address, isTls: true } : address
   })
 }
 

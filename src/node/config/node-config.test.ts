@@ -57,7 +57,10 @@ describe('the roles of a node', () => {
 
   test('where voters are kept in the log, addresses to find them are enough', () => {
     const { 'controller.quorum.voters': _voters, ...rest } = COMBINED
-    const properties = { ...rest, 'controller.quorum.bootstrap.servers': 'a:9093,[::1]:9094' }
+    const properties = {
+      ...rest,
+      'controller.quorum.bootstrap.servers': 'a:9093,CONTROLLER://[::1]:9094',
+    }
     expect(read(properties).bootstrapServers).toEqual([
       { host: 'a', port: 9093 },
       { host: '::1', port: 9094 },

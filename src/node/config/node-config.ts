@@ -149,7 +149,7 @@ function checkNesting(logDirs: readonly string[], metadataLogDir: string): strin
 
 /** Reads `id@host:port`. Throws {@link ConfigError}. */
 function readVoter(text: string, { controllerNames }: ListenerPlan): Voter {
-  const match = /^(\d+)@(\[[^\]]+\]|[^:]+):(\d+)$/.exec(text.trim())
+  const match = /^(\d+)@(?:[\w.%-]+:\/\/)?(\[[^\]]+\]|[^:]+):(\d+)$/.exec(text.trim())
   if (match === null) {
     throw new ConfigError(
       `Cannot set controller.quorum.voters: found '${text}', wanted id@host:port`,
@@ -171,9 +171,9 @@ function readVoter(text: string, { controllerNames }: ListenerPlan): Voter {
   }
 }
 
-/** Reads `host:port`. Throws {@link ConfigError}. */
+/** Reads `host:port`, and passes over a scheme as Kafka's `Utils.getHost` does. Throws {@link ConfigError}. */
 function readServer(text: string): HostPort {
-  const match = /^(\[[^\]]+\]|[^:]+):(\d+)$/.exec(text.trim())
+  const match = /^(?:[\w.%-]+:\/\/)?(\[[^\]]+\]|[^:]+):(\d+)$/.exec(text.trim())
   if (match === null) {
     throw new ConfigError(
       `Cannot set controller.quorum.bootstrap.servers: found '${text}', wanted host:port`,

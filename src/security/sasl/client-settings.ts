@@ -27,7 +27,7 @@ export function readClientSasl(
   const lookup: KeyLookup = (key) => (settings[key] = given(key))
   const mechanism = readMechanism(
     'sasl.mechanism',
-    lookup('sasl.mechanism') ?? lookup('sasl.mechanisms'),
+    (lookup('sasl.mechanism') ?? lookup('sasl.mechanisms'))?.toUpperCase(),
   )
   refuseCustomClass(lookup, 'sasl.login.class')
   refuseCustomClass(lookup, 'sasl.login.callback.handler.class')
@@ -40,6 +40,7 @@ export function readClientSasl(
     const extensions = [...jaas]
       .filter(([name]) => name.startsWith(EXTENSION))
       .map(([name, value]) => `${name.slice(EXTENSION.length)}=${value}`)
+      .concat(lookup('sasl.oauthbearer.extensions')?.match(/[^\s,][^,]*/g) ?? [])
     const httpAuthorization = async (): Promise<string> => `Bearer ${await tokens()}`
     return { ...bearerClient(tokens, extensions), user: null, settings, httpAuthorization }
   }
