@@ -1,6 +1,6 @@
 /** The part of a Produce request that only transactional producers need. */
 import type { TransactionalProducer } from '../../coordinators/transactions/index.ts'
-import { errorCodes } from '../../protocol/index.ts'
+import { errorCodes, errorName } from '../../protocol/index.ts'
 import type { ProduceRequest } from '../../protocol/index.ts'
 import { BATCH_HEADER_SIZE, isTransactional, readBatchHeader } from '../../records/index.ts'
 import type { BatchHeader } from '../../records/index.ts'
@@ -11,7 +11,7 @@ import type { RequestContext } from '../handler.ts'
 import type { Broker } from '../services.ts'
 import { findPartition } from '../topic-lookup.ts'
 import { abortableSince } from './old-clients.ts'
-import { UNVERIFIED } from './verification.ts'
+import { POSTPONED } from './verification.ts'
 
 /** From this version on, the leader adds the partition to the transaction (TV2). */
 const ADDS_PARTITIONS_SINCE = 12
@@ -56,16 +56,28 @@ export async function verifyProduce(
     })
   }
   const addsPartitions = apiVersion >= ADDS_PARTITIONS_SINCE
-  const write = { producer, partitions: [...partitions], addsPartitions }
+  const write = { producer, partitions: [...partitions], addsPartitions, retries: addsPartitions }
   return broker.verifier.verify(write, (verification) =>
     append((partition, header) => {
-      const errorCode = abortableSince(11, apiVersion, verification.check(partition, header))
-      if (errorCode === 0) return addsPartitions ? checkFirstSequence(partition, header) : null
-      const verdict = errorCode === UNVERIFIED ? 'has not confirmed yet' : 'denies'
-      const message = `Cannot append to ${partition.replica.name}: the coordinator ${verdict} that it is in a transaction of producer ${header.producerId}, epoch ${header.producerEpoch}`
-      return { errorCode, message }
+      const verdict = verification.check(partition, header)
+      if (verdict === 0) return addsPartitions ? checkFirstSequence(partition, header) : null
+      const says = POSTPONED.has(verdict) ? 'has not confirmed yet' : 'denies'
+      const message = `Cannot append to ${partition.replica.name}: the coordinator ${says} that it is in a transaction of producer ${header.producerId}, epoch ${header.producerEpoch} (${errorName(verdict)})`
+      return { errorCode: errorOf(verdict, apiVersion), message }
     }),
   )
+}
+
+/**
+ * Producers do not expect a coordinator's errors from a leader. All of them retry after
+ * NOT_ENOUGH_REPLICAS, without asking for metadata. Only those of TV2 know CONCURRENT_TRANSACTIONS
+ * here (ReplicaManager.handleProduceAppend in Apache Kafka).
+ */
+function errorOf(verdict: number, apiVersion: number): number {
+  if (!POSTPONED.has(verdict)) return abortableSince(11, apiVersion, verdict)
+  const isKnown =
+    verdict === errorCodes.CONCURRENT_TRANSACTIONS && apiVersion >= ADDS_PARTITIONS_SINCE
+  return isKnown ? verdict : errorCodes.NOT_ENOUGH_REPLICAS
 }
 
 /** With TV2 each transaction starts at sequence 0, so even an unknown producer's gap shows. */

@@ -8,8 +8,17 @@ import type { Producer } from '../../coordinators/transactions/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
 import type { Partition } from '../../replication/index.ts'
 
-/** The verification has no result for now. Every producer retries after this error. */
-export const UNVERIFIED = errorCodes.NOT_ENOUGH_REPLICAS
+/** The coordinator has not answered, or its answer no longer holds. */
+export const UNVERIFIED = errorCodes.NETWORK_EXCEPTION
+
+/** The verdicts that mean "not now". Each API gives its clients other codes for them. */
+export const POSTPONED: ReadonlySet<number> = new Set([
+  UNVERIFIED,
+  errorCodes.CONCURRENT_TRANSACTIONS,
+  errorCodes.COORDINATOR_LOAD_IN_PROGRESS,
+  errorCodes.COORDINATOR_NOT_AVAILABLE,
+  errorCodes.NOT_COORDINATOR,
+])
 
 /** True if the log has an open transaction of this producer id in this epoch. */
 export function hasOpenTransaction(partition: Partition, producer: Producer): boolean {
@@ -34,7 +43,7 @@ export class Verification {
 
   /** A marker has ended the transaction that the verdict may refer to (KAFKA-14884). */
   revoke({ leader }: Partition): void {
-    this.#verdicts.set(leader, UNVERIFIED)
+    this.#verdicts.set(leader, errorCodes.CONCURRENT_TRANSACTIONS)
   }
 
   /** Returns 0 if the producer may append now, otherwise the error. Do not yield before the append. */

@@ -25,7 +25,7 @@ function verdictWithoutAsking(transactionalId: string, coordinatorEpoch: number)
     () => Promise.reject(new Error('must not connect')),
   )
   return verifier.verify(
-    { producer, partitions: [partition], addsPartitions: true },
+    { producer, partitions: [partition], addsPartitions: true, retries: true },
     (verification) => Promise.resolve(verification.check(partition, producer)),
   )
 }
@@ -36,5 +36,5 @@ test('refuses a transactional id that is too long to send to the coordinator', a
 })
 
 test('does not ask a coordinator whose successor has already written a marker', async () => {
-  expect(await verdictWithoutAsking('a', 4)).toBe(errorCodes.NOT_ENOUGH_REPLICAS)
+  expect(await verdictWithoutAsking('a', 4)).toBe(errorCodes.COORDINATOR_NOT_AVAILABLE)
 })

@@ -13,7 +13,7 @@ import type { Broker } from '../services.ts'
 import { addPartitionsApi } from './peer-apis.ts'
 import { PeerCalls } from './peer-calls.ts'
 import type { ConnectTo } from './peer-calls.ts'
-import { hasOpenTransaction, UNVERIFIED, Verification } from './verification.ts'
+import { hasOpenTransaction, POSTPONED, UNVERIFIED, Verification } from './verification.ts'
 
 /** A producer's request to write to some partitions that this node leads. */
 export interface TransactionalWrite {
@@ -21,6 +21,8 @@ export interface TransactionalWrite {
   readonly partitions: readonly Partition[]
   /** True for TV2, where the leader adds the partitions. Otherwise the producer has added them. */
   readonly addsPartitions: boolean
+  /** Whether to ask the coordinator again while the previous transaction completes. */
+  readonly retries: boolean
 }
 
 /** Asks transaction coordinators for the verdicts of a {@link Verification}. */
@@ -93,7 +95,9 @@ export class Verifier {
     if (!isValidId(producer.transactionalId)) return () => errorCodes.INVALID_REQUEST
     const index = broker.transactions.shards.partitionFor(producer.transactionalId)
     const coordinator = broker.image().topics.byName(TRANSACTIONS_TOPIC)?.partitions[index]
-    if (coordinator === undefined || isDeposed(coordinator, write)) return () => UNVERIFIED
+    if (coordinator === undefined || coordinator.leader < 0 || isDeposed(coordinator, write)) {
+      return () => errorCodes.COORDINATOR_NOT_AVAILABLE
+    }
     const call = {
       ...producer,
       partitions: write.partitions.map((one) => ({ topic: one.topic, partition: one.index })),
@@ -102,12 +106,16 @@ export class Verifier {
     }
     const errors = await (coordinator.leader === broker.nodeId
       ? broker.transactions.addPartitions(call)
-      : this.#askPeer(coordinator.leader, call))
+      : this.#askPeer(coordinator.leader, call, write.retries))
     return (name) => verdictFor(errors?.get(name))
   }
 
-  /** Apache Kafka does not wait for the previous transaction's markers, so ask again for a while. */
-  async #askPeer(brokerId: number, call: AddCall): Promise<PartitionErrors | null> {
+  /** Our coordinator waits for the previous transaction's markers. Apache Kafka's must be polled. */
+  async #askPeer(
+    brokerId: number,
+    call: AddCall,
+    retries: boolean,
+  ): Promise<PartitionErrors | null> {
     const { clock } = this.#broker().io
     const settings = this.#broker().brokerSettings()
     const backoffMs = Math.max(1, settings.get('add.partitions.to.txn.retry.backoff.ms'))
@@ -115,8 +123,8 @@ export class Verifier {
     for (;;) {
       const errors = await this.#peers.ask(brokerId, call)
       const [first] = errors?.values() ?? []
-      if (first !== errorCodes.CONCURRENT_TRANSACTIONS || clock.monotonicMs() >= endMs)
-        return errors
+      const isCompleting = first === errorCodes.CONCURRENT_TRANSACTIONS
+      if (!retries || !isCompleting || clock.monotonicMs() >= endMs) return errors
       await sleep(clock, backoffMs)
     }
   }
@@ -136,7 +144,7 @@ function isDeposed(
 }
 
 /** Maps the coordinator's answer to an error that producers expect from a partition leader. */
-function verdictFor(errorCode: number | undefined): number {
+function verdictFor(errorCode: number = UNVERIFIED): number {
   switch (errorCode) {
     case errorCodes.PRODUCER_FENCED:
       return errorCodes.INVALID_PRODUCER_EPOCH
@@ -149,6 +157,6 @@ function verdictFor(errorCode: number | undefined): number {
     case errorCodes.UNKNOWN_SERVER_ERROR:
       return errorCode
     default:
-      return UNVERIFIED
+      return POSTPONED.has(errorCode) ? errorCode : UNVERIFIED
   }
 }
