@@ -23,6 +23,7 @@ import { produce } from '../server/handlers/00-produce.ts'
 import { fetch } from '../server/handlers/01-fetch.ts'
 import { listOffsets } from '../server/handlers/02-list-offsets.ts'
 import { apiVersions } from '../server/handlers/18-api-versions.ts'
+import { deleteRecords } from '../server/handlers/21-delete-records.ts'
 import { offsetForLeaderEpoch } from '../server/handlers/23-offset-for-leader-epoch.ts'
 import { KafkaServer } from '../server/index.ts'
 import type { Broker } from '../server/index.ts'
@@ -37,7 +38,7 @@ import { RefusedBatches } from './leader/refused-batches.ts'
 
 export const TOPIC_ID = 'AAAAAAAAAAAAAAAAAAAAFw'
 const PORT = 9092
-const handlers = [produce, fetch, listOffsets, apiVersions, offsetForLeaderEpoch]
+const handlers = [produce, fetch, listOffsets, apiVersions, deleteRecords, offsetForLeaderEpoch]
 
 export interface ClusterOptions extends WorldOptions {
   readonly nodeCount?: number

@@ -1,5 +1,6 @@
 /** A local replica and its current role: leader, follower or neither. Handlers use this class. */
 import type { Uuid } from '../base/index.ts'
+import type { Clock } from '../io/index.ts'
 import { LogError } from '../log/index.ts'
 import type { AppendOptions, PartitionLog } from '../log/index.ts'
 import { errorCodes, errorMessage } from '../protocol/index.ts'
@@ -21,12 +22,21 @@ import {
 import type { FetchOutcome, FetchSpec } from './requests/partition-read.ts'
 import type { TopicPolicy, TopicProduceRules } from './policy.ts'
 
+/**
+ * For this long after an election, requests wait for the followers to confirm the leader's log.
+ * Live followers need milliseconds. A dead one would delay the request's other partitions for
+ * seconds.
+ */
+const RECOVERY_WAIT_MS = 500
+
 export class Partition {
   readonly replica: LocalReplica
   #policy: TopicPolicy
   #leader: Leader | null = null
   #follower: Follower | null = null
   #leaderEpoch = -1
+  /** Monotonic; see {@link awaitRecovery}. */
+  #recoveryDeadlineMs = 0
   #isClosed = false
   /** Starts the next role. Set while that role waits for a truncation to finish. */
   #next: (() => void) | null = null
@@ -111,9 +121,27 @@ export class Partition {
     return this.replica.log.lastStableOffset
   }
 
-  /** See {@link Leader.recovering}; null for a follower. */
-  get recovering(): Promise<void> | null {
-    return this.#leader?.recovering ?? null
+  /**
+   * True while a new leader's high watermark is below the start of its epoch. Records above it may
+   * have been acknowledged before, so no client may be told that the partition ends there.
+   */
+  get isRecovering(): boolean {
+    return this.#leader !== null && this.highWatermark < this.#leader.state.epochStart
+  }
+
+  /**
+   * Resolves when a request should look at a recovering leader again; null if it should not wait.
+   * A single replica needs only its own flush, so that wait has no limit.
+   */
+  awaitRecovery(clock: Clock): Promise<void> | null {
+    const recovering = this.#leader?.recovering ?? null
+    if (recovering === null || this.#leader?.state.followers.length === 0) return recovering
+    const waitMs = this.#recoveryDeadlineMs - clock.monotonicMs()
+    if (waitMs <= 0) return null
+    return new Promise((resolve) => {
+      const timer = clock.after(Math.ceil(waitMs), resolve)
+      void recovering.then(() => timer.cancel()).then(resolve)
+    })
   }
 
   /**
@@ -134,6 +162,7 @@ export class Partition {
       if (log.isHalfCut) throw new LogError('NO_SPACE', `Cannot lead ${name}: its log is half cut`)
       this.replica.resetHighWatermark()
       this.replica.firstCopyFrom = null
+      this.#recoveryDeadlineMs = env.clock.monotonicMs() + RECOVERY_WAIT_MS
       this.#leader = new Leader(this.replica, assignment, this.#policy, env)
     }
     this.#become(assignment.leaderEpoch, begin, true)

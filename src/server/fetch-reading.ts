@@ -64,6 +64,8 @@ export function topicRefOf({ topic, topicId }: FetchTarget, apiVersion: number):
 export class Reading {
   /** Memory was short: there may be more than was read. */
   isCutShort = false
+  /** New leaders were left unread. Read again when all of these have resolved. */
+  readonly recoveries: Array<Promise<void>> = []
   readonly #broker: Broker
   readonly #context: RequestContext
   readonly #request: Request
@@ -177,6 +179,12 @@ export class Reading {
   #readFrom(target: FetchTarget, led: FoundPartition): Read | Promise<Read> {
     const found = this.#orFollower(target, led)
     if (typeof found === 'number') return notRead(target, found)
+    const mayWait = this.#replica === null && !this.#isLate
+    const recovery = mayWait ? found.awaitRecovery(this.#broker.io.clock) : null
+    if (recovery !== null) {
+      this.recoveries.push(recovery)
+      return notRead(target, errorCodes.OFFSET_NOT_AVAILABLE)
+    }
     try {
       const seenEnd = this.#endOf(found)
       const preferredReplica = this.#preferredReplica(found, target)
@@ -185,12 +193,39 @@ export class Reading {
       }
       const outcome = this.#read(found, target)
       return outcome instanceof Promise
-        ? outcome.then((late) => readOf(target, found, late, seenEnd))
-        : readOf(target, found, outcome, seenEnd)
+        ? outcome.then((late) => this.#checkEnd(readOf(target, found, late, seenEnd)))
+        : this.#checkEnd(readOf(target, found, outcome, seenEnd))
     } catch (error) {
       if (error instanceof LogError) return notRead(target, errorCodes.KAFKA_STORAGE_ERROR)
       throw error
     }
+  }
+
+  /**
+   * Any replica may serve its committed records. But consumers stop when they hear that there are
+   * no more, and jump after OFFSET_OUT_OF_RANGE, so only a replica that knows may say either.
+   */
+  #checkEnd(read: Read): Read {
+    const { target, partition, outcome } = read
+    if (this.#replica !== null || partition === null || outcome.records.length > 0) return read
+    const isReadCommitted = this.#request.isolationLevel === READ_COMMITTED
+    const end = isReadCommitted ? outcome.lastStableOffset : outcome.highWatermark
+    const isAtEnd =
+      outcome.errorCode === 0 && outcome.divergingEpoch === null && target.fetchOffset >= end
+    if (isAtEnd && partition.isRecovering) {
+      return { ...read, outcome: failedFetch(errorCodes.OFFSET_NOT_AVAILABLE) }
+    }
+    const isBeyond = outcome.errorCode === errorCodes.OFFSET_OUT_OF_RANGE
+    const mayLackRecords = isAtEnd || isBeyond || outcome.divergingEpoch !== null
+    return mayLackRecords && this.#isLaggingFollower(partition)
+      ? notRead(target, errorCodes.NOT_LEADER_OR_FOLLOWER)
+      : read
+  }
+
+  #isLaggingFollower({ leader, topicId, index }: Partition): boolean {
+    if (leader !== null) return false
+    const image = this.#broker.image().topics.byId(topicId)?.partitions[index]
+    return image?.isr.includes(this.#broker.nodeId) !== true
   }
 
   /** Falls back to a local follower replica if the consumer's version allows that. */
@@ -205,8 +240,10 @@ export class Reading {
     return this.#replica === null ? partition.highWatermark : partition.log.logEnd
   }
 
-  #preferredReplica({ leader }: Partition, { fetchOffset }: FetchTarget): number {
-    if (!this.#choosesReplica || leader === null) return -1
+  #preferredReplica(partition: Partition, { fetchOffset }: FetchTarget): number {
+    const { leader } = partition
+    // Followers take their high watermark from the leader, and would call it the end.
+    if (!this.#choosesReplica || leader === null || partition.isRecovering) return -1
     const { cluster } = this.#broker.image()
     const rackOf = (id: number): string | null => {
       return cluster.isAlive(id) ? (cluster.broker(id)?.rack ?? null) : null

@@ -65,6 +65,22 @@ export function withPartition<T>(
   return found instanceof Promise ? found.then(use) : use(found)
 }
 
+/**
+ * As {@link findPartition}, for a request whose answer depends on the high watermark. Waits briefly
+ * for a new leader to recover it; the caller must still check `isRecovering`.
+ */
+export function findRecovered(
+  broker: Broker,
+  topic: TopicRef,
+  index: number,
+  gate: TopicGate | undefined,
+): FoundPartition | Promise<FoundPartition> {
+  return withPartition(broker, topic, index, gate, (found) => {
+    const recovery = typeof found === 'number' ? null : found.awaitRecovery(broker.io.clock)
+    return recovery?.then(() => findRecovered(broker, topic, index, gate)) ?? found
+  })
+}
+
 function asLeader(partition: Partition): FoundPartition {
   if (!partition.isUsable) return errorCodes.KAFKA_STORAGE_ERROR
   // A former follower leads only after its last truncation has ended.

@@ -3,6 +3,8 @@ import { describe, expect, test } from 'vitest'
 import type { Io } from '../../io/index.ts'
 import { metadataRecord } from '../../metadata/index.ts'
 import {
+  DeleteRecordsRequest,
+  DeleteRecordsResponse,
   errorCodes,
   FetchRequest,
   FetchResponse,
@@ -64,7 +66,9 @@ class Bench {
       forgottenTopicsData: [],
     }
     const answer = await this.cluster.world.settle(
-      connection.send(FetchRequest, FetchResponse, request),
+      connection.send(FetchRequest, FetchResponse, request, {
+        versionMax: call.versionMax ?? Infinity,
+      }),
     )
     connection.close()
     const found = answer.responses[0]?.partitions[0]
@@ -87,6 +91,16 @@ class Bench {
     return answer.topics[0]?.partitions[0]
   }
 
+  async deleteRecords(brokerId: number, offset: number) {
+    const connection = await this.connect(brokerId)
+    const topics = [{ name: 't', partitions: [{ partitionIndex: 0, offset }] }]
+    const answer = await this.cluster.world.settle(
+      connection.send(DeleteRecordsRequest, DeleteRecordsResponse, { topics, timeoutMs: 3_000 }),
+    )
+    connection.close()
+    return answer.topics[0]?.partitions[0]
+  }
+
   setTopicConfig(name: string, value: string): void {
     const record = { resourceType: 2, resourceName: 't', name, value }
     this.cluster.controller.commit(metadataRecord('config', record))
@@ -100,6 +114,7 @@ interface FetchCall {
   readonly partitionMaxBytes?: number
   readonly minBytes?: number
   readonly maxWaitMs?: number
+  readonly versionMax?: number
 }
 
 const RACKS = {
@@ -152,20 +167,120 @@ test('a consumer that lags does not wait for bytes that its own limit keeps back
   expect(bench.cluster.world.nowMs - startMs).toBeLessThan(100)
 })
 
-describe('offsets on a new leader', () => {
-  test('the latest is not available before the high watermark has reached the start of the epoch', async () => {
-    const bench = await new Bench().start()
+describe('a single replica after kill -9, while a slow disk flushes what it has recovered', () => {
+  async function restarted(): Promise<Bench> {
+    const bench = await new Bench({ nodeCount: 1, log: { flushBeforeAck: true } }).start()
+    const { cluster } = bench
+    const broker = cluster.broker(1)
+    await cluster.world.settle(Promise.resolve(broker.open()))
+    await bench.produce(3)
+    cluster.crash(broker, false)
+    const effect = { kind: 'delay', delayMs: 900 } as const
+    broker.machine.volume.faults.inject({ operations: ['sync'], path: /t-0\/.*log$/u, effect })
+    await cluster.world.settle(broker.start())
+    await cluster.world.run({ forMs: 20 })
+    return bench
+  }
+
+  test('does not report an empty topic to the first Fetch', async () => {
+    const fetched = await (await restarted()).fetch(1, { maxWaitMs: 10 })
+    expect(fetched).toMatchObject({ errorCode: 0, highWatermark: 3 })
+    expect(fetched.records?.length).toBeGreaterThan(0)
+  })
+
+  test.each([
+    [-1, 3],
+    [2, 2],
+  ])('deletes all that DeleteRecords with offset %i means', async (offset, lowWatermark) => {
+    const deleted = await (await restarted()).deleteRecords(1, offset)
+    expect(deleted).toMatchObject({ errorCode: 0, lowWatermark })
+  })
+})
+
+test('a follower that is out of sync serves its records, but leaves the end to the leader', async () => {
+  const bench = await new Bench().start()
+  const { world, controller, brokers } = bench.cluster
+  await bench.produce(1)
+  await world.run({ forMs: 1_000 })
+  world.network.block(brokers[0]!.machine, brokers[1]!.machine)
+  controller.fence(brokers[1]!)
+  await bench.produce(2)
+  expect((await bench.fetch(2, {})).records?.length).toBeGreaterThan(0)
+  // After OFFSET_OUT_OF_RANGE the consumer at offset 3 would skip or repeat records.
+  for (const offset of [1, 3]) {
+    expect(await bench.fetch(2, { offset })).toMatchObject({
+      errorCode: errorCodes.NOT_LEADER_OR_FOLLOWER,
+      currentLeader: { leaderId: 1 },
+    })
+  }
+})
+
+describe('a new leader whose high watermark has not reached the start of its epoch', () => {
+  /** Broker 2 leads. It has 3 committed records and knows of 2, until broker 3 can reach it. */
+  async function failOver(options: Partial<ClusterOptions> = {}): Promise<Bench> {
+    const bench = await new Bench(options).start()
     const { world, controller, brokers } = bench.cluster
     await bench.produce(3)
-    // The followers have the records, and have not heard that they are committed.
     for (const other of brokers.slice(1)) {
       world.network.block(other.machine, brokers[0]!.machine)
       world.network.block(brokers[0]!.machine, other.machine)
     }
-    expect(brokers[1]!.partition().highWatermark).toBeLessThan(3)
+    expect(brokers[1]!.partition().highWatermark).toBe(2)
     world.network.block(brokers[2]!.machine, brokers[1]!.machine)
     controller.change(0, { leader: 2, isr: [2, 3] })
     await world.run({ forMs: 20 })
+    return bench
+  }
+
+  test('serves the records below it, and does not call it the end', async () => {
+    const bench = await failOver()
+    const { world } = bench.cluster
+    expect((await bench.fetch(2, { offset: 1 })).records?.length).toBeGreaterThan(0)
+    const startMs = world.nowMs
+    const atEnd = await bench.fetch(2, { offset: 2, maxWaitMs: 300 })
+    expect(atEnd.errorCode).toBe(errorCodes.OFFSET_NOT_AVAILABLE)
+    // Java's consumer fetches again without a pause.
+    expect(world.nowMs - startMs).toBeGreaterThanOrEqual(300)
+    const old = await bench.fetch(2, { offset: 2, versionMax: 10 })
+    expect(old.errorCode).toBe(errorCodes.NOT_LEADER_OR_FOLLOWER)
+  })
+
+  test('sends no consumer to a follower, which knows no more', async () => {
+    const bench = await failOver({ racks: ['a', 'b', 'c'], nodeCount: 3, properties: RACKS })
+    const { leader } = bench.cluster.broker(2).partition()
+    leader?.fetched({ nodeId: 3, brokerEpoch: -1, fetchOffset: 2, logStart: 0 })
+    expect((await bench.fetch(2, { rackId: 'c', offset: 2 })).preferredReadReplica).toBe(-1)
+  })
+
+  test('deletes records below it, and asks for a retry of any other deletion', async () => {
+    const bench = await failOver()
+    for (const offset of [-1, 3]) {
+      const { errorCode } = (await bench.deleteRecords(2, offset)) ?? {}
+      expect(errorCode).toBe(errorCodes.LEADER_NOT_AVAILABLE)
+    }
+    const { log } = bench.cluster.broker(2).partition()
+    expect(log.logStart).toBe(0)
+    await bench.deleteRecords(2, 1)
+    expect(log.logStart).toBe(1)
+  })
+
+  test('holds a request for a moment, which is usually enough', async () => {
+    const bench = await failOver()
+    const { world } = bench.cluster
+    const { leader } = bench.cluster.broker(2).partition()
+    const follower = { nodeId: 3, brokerEpoch: -1, fetchOffset: 3, logStart: 0 }
+    world.schedule(
+      100,
+      'fetch',
+      () => void leader?.fetched(follower),
+      bench.cluster.broker(2).process,
+    )
+    expect(await bench.listOffset(2, -1)).toMatchObject({ errorCode: 0, offset: 3 })
+  })
+
+  test('does not list the latest offset', async () => {
+    const bench = await failOver()
+    const { world, brokers } = bench.cluster
     const asked = await bench.listOffset(2, -1)
     expect(asked).toMatchObject({ errorCode: errorCodes.OFFSET_NOT_AVAILABLE })
     // Clients of that version do not know OFFSET_NOT_AVAILABLE.

@@ -40,6 +40,7 @@ const partition = {
   isUsable: true,
   leader: {},
   highWatermark: 2,
+  awaitRecovery: () => null,
   readers: {
     add(listener: typeof wake) {
       wake = listener

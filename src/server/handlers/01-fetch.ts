@@ -102,6 +102,7 @@ class Fetching {
 
   /** Answers now if there is enough data, an error or no wait time. Otherwise waits for data. */
   #answerOrWait(reading: Reading, reads: readonly Read[]): Response | Promise<Response> {
+    if (reading.recoveries.length > 0) return this.#answerAfter(reading.recoveries)
     const { minBytes, maxWaitMs } = this.#request
     let bytes = 0
     let isUrgent = maxWaitMs <= 0
@@ -112,6 +113,8 @@ class Fetching {
       // fetch until it has newer metadata.
       if (isUnknown(outcome)) continue
       isReadable = true
+      // The high watermark of a new leader may arrive during the wait.
+      if (outcome.errorCode === errorCodes.OFFSET_NOT_AVAILABLE) continue
       if (outcome.errorCode !== 0 || outcome.divergingEpoch !== null) isUrgent = true
       if (preferredReplica >= 0) isUrgent = true
       // A byte limit ended the read, so waiting would add nothing.
@@ -135,6 +138,13 @@ class Fetching {
     // Release memory only once we listen: it may wake producers, and we must see their appends.
     memory.drop()
     return response
+  }
+
+  /** Waits for all new leaders together, so that their flushes overlap, and starts again. */
+  async #answerAfter(recoveries: ReadonlyArray<Promise<void>>): Promise<Response> {
+    this.#context.memory.drop()
+    await Promise.all(recoveries)
+    return this.answer()
   }
 
   /** Does not receive the first reads, because that would keep their records in memory. */
@@ -207,15 +217,17 @@ type PartitionAnswer = Response['responses'][number]['partitions'][number] & {
   currentLeader?: { readonly leaderId: number; readonly leaderEpoch: number } | undefined
 }
 
-/** Older clients do not know KAFKA_STORAGE_ERROR and would not look for another leader. */
-const STORAGE_ERROR_SINCE = 6
+/** The first version that knows each of these errors. Older clients would not retry after it. */
+const ERRORS_SINCE: ReadonlyMap<number, number> = new Map([
+  [errorCodes.KAFKA_STORAGE_ERROR, 6],
+  [errorCodes.OFFSET_NOT_AVAILABLE, 11],
+])
 
 function partitionAnswer(
   { target, outcome, preferredReplica }: Read,
   apiVersion: number,
 ): PartitionAnswer {
-  const isUnknownError =
-    apiVersion < STORAGE_ERROR_SINCE && outcome.errorCode === errorCodes.KAFKA_STORAGE_ERROR
+  const isUnknownError = apiVersion < (ERRORS_SINCE.get(outcome.errorCode) ?? 0)
   return {
     partitionIndex: target.partition,
     errorCode: isUnknownError ? errorCodes.NOT_LEADER_OR_FOLLOWER : outcome.errorCode,

@@ -9,7 +9,7 @@ import type { Broker } from '../services.ts'
 import { defineHandler } from '../handler.ts'
 import type { RequestContext } from '../handler.ts'
 import { Pace } from '../connections/turns.ts'
-import { NamedPartitions, withPartition } from '../topic-lookup.ts'
+import { findPartition, findRecovered, NamedPartitions } from '../topic-lookup.ts'
 import type { FoundPartition } from '../topic-lookup.ts'
 
 type Request = Decoded<typeof ListOffsetsRequest>
@@ -70,10 +70,16 @@ function answerFor(
   if (timestamp < 0 && apiVersion < (SPECIAL_SINCE.get(timestamp) ?? Infinity)) {
     return { partitionIndex, errorCode: errorCodes.UNSUPPORTED_VERSION }
   }
-  const retry = (): Answer | Promise<Answer> => answerFor(broker, request, context, name, asked)
-  return withPartition(broker, { name }, partitionIndex, useGate, (found) =>
-    answerFrom(found, viewOf(request), apiVersion, asked, retry),
-  )
+  const view = viewOf(request)
+  const find = needsHighWatermark(view, timestamp) ? findRecovered : findPartition
+  const found = find(broker, { name }, partitionIndex, useGate)
+  return found instanceof Promise
+    ? found.then((late) => answerFrom(late, view, apiVersion, asked))
+    : answerFrom(found, view, apiVersion, asked)
+}
+
+function needsHighWatermark(view: View, timestamp: number): boolean {
+  return view !== 'replica' && timestamp !== EARLIEST && timestamp !== EARLIEST_LOCAL
 }
 
 function answerFrom(
@@ -81,24 +87,15 @@ function answerFrom(
   view: View,
   apiVersion: number,
   asked: Asked,
-  retry: () => Answer | Promise<Answer>,
 ): Answer | Promise<Answer> {
   const { partitionIndex, timestamp } = asked
   if (typeof found === 'number') return { partitionIndex, errorCode: found }
   const fenced = found.checkEpoch(asked.currentLeaderEpoch)
   if (fenced !== 0) return { partitionIndex, errorCode: fenced }
-  if (view !== 'replica' && timestamp !== EARLIEST && timestamp !== EARLIEST_LOCAL) {
-    const { recovering } = found
-    if (recovering !== null) {
-      // We do not know yet what the previous leader acknowledged. A single replica knows as soon as
-      // its recovered records are flushed, so it waits instead of refusing.
-      const isAlone = found.leader?.state.followers.length === 0
-      const { LEADER_NOT_AVAILABLE, OFFSET_NOT_AVAILABLE } = errorCodes
-      const errorCode =
-        apiVersion < NOT_AVAILABLE_SINCE ? LEADER_NOT_AVAILABLE : OFFSET_NOT_AVAILABLE
-      if (!isAlone) return { partitionIndex, errorCode }
-      return recovering.then(retry)
-    }
+  if (found.isRecovering && needsHighWatermark(view, timestamp)) {
+    const { LEADER_NOT_AVAILABLE, OFFSET_NOT_AVAILABLE } = errorCodes
+    const errorCode = apiVersion < NOT_AVAILABLE_SINCE ? LEADER_NOT_AVAILABLE : OFFSET_NOT_AVAILABLE
+    return { partitionIndex, errorCode }
   }
   const failed = (error: unknown): Answer => {
     if (!(error instanceof LogError)) throw error

@@ -12,7 +12,7 @@ import type { Broker } from '../services.ts'
 import { defineHandler } from '../handler.ts'
 import type { TopicGate } from '../handler.ts'
 import { Pace } from '../connections/turns.ts'
-import { findPartition, isInternalTopic } from '../topic-lookup.ts'
+import { findRecovered, isInternalTopic } from '../topic-lookup.ts'
 
 type Request = Decoded<typeof DeleteRecordsRequest>
 type Answer = Draft<typeof DeleteRecordsResponse>['topics'][number]['partitions'][number]
@@ -89,10 +89,13 @@ async function deleteUpTo(
     partition: null,
   })
   if (isInternalTopic(name)) return refuse(gate?.(name) || errorCodes.INVALID_TOPIC_EXCEPTION)
-  const found = await findPartition(broker, { name }, partitionIndex, gate)
+  const found = await findRecovered(broker, { name }, partitionIndex, gate)
   if (typeof found === 'number') return refuse(found)
   const { cleanupCompact, cleanupDelete } = found.log.config
   if (cleanupCompact && !cleanupDelete) return refuse(errorCodes.POLICY_VIOLATION)
+  if (found.isRecovering && (offset === HIGH_WATERMARK || offset > found.highWatermark)) {
+    return refuse(errorCodes.LEADER_NOT_AVAILABLE)
+  }
   const target = offset === HIGH_WATERMARK ? found.highWatermark : offset
   if (target < 0 || target > found.highWatermark) return refuse(errorCodes.OFFSET_OUT_OF_RANGE)
   return moveLogStart(found, target).then(
