@@ -3,7 +3,7 @@ import { metadataRecord, quotaEntityKey } from '../../metadata/index.ts'
 import type { MetadataImage, MetadataRecord } from '../../metadata/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
 import type { AlterClientQuotasRequest, AlterClientQuotasResponse } from '../../protocol/index.ts'
-import { entityProblem, valueProblem } from '../../security/quotas/index.ts'
+import { entityProblem, inResponseOrder, valueProblem } from '../../security/quotas/index.ts'
 import { errorFields, noError, splitRepeated } from '../decision.ts'
 import type { ApiError, Decision, RequestOf, ResponseOf } from '../decision.ts'
 
@@ -41,7 +41,7 @@ export function refuseAlterClientQuotas({ entries }: Request, error: ApiError): 
 
 function resultOf({ entity }: Entry, message: string | null): Response['entries'][number] {
   const error = message === null ? noError : { code: errorCodes.INVALID_REQUEST, message }
-  return { entity, ...errorFields(error) }
+  return { entity: inResponseOrder(entity), ...errorFields(error) }
 }
 
 /** A removal is always valid, so that a quota which Apache Kafka has stored can be removed. */

@@ -57,3 +57,10 @@ export function valueProblem(entity: ClientQuotaEntity, key: string, value: numb
   if (max === undefined || (Number.isInteger(value) && value <= max)) return null
   return `Cannot set ${key}: found ${value}, wanted a whole number up to ${max}`
 }
+
+/** Apache Kafka's responses name an entity's `client-id` before its `user`, and clients rely on it. */
+export function inResponseOrder(entity: ClientQuotaEntity): ClientQuotaEntity {
+  return entity.toSorted(
+    (a, b) => Number(a.entityType === 'user') - Number(b.entityType === 'user'),
+  )
+}

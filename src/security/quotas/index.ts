@@ -1,4 +1,10 @@
-export { CLIENT_QUOTAS, entityProblem, IP_QUOTA, valueProblem } from './entities.ts'
+export {
+  CLIENT_QUOTAS,
+  entityProblem,
+  inResponseOrder,
+  IP_QUOTA,
+  valueProblem,
+} from './entities.ts'
 export type { ClientQuotaKey } from './entities.ts'
 export { filterProblem, matchesFilter, matchTypes } from './filter.ts'
 export { QuotaLedger } from './ledger.ts'

@@ -5,7 +5,7 @@ import {
   DescribeClientQuotasResponse,
   errorCodes,
 } from '../../protocol/index.ts'
-import { filterProblem, matchesFilter } from '../../security/quotas/index.ts'
+import { filterProblem, inResponseOrder, matchesFilter } from '../../security/quotas/index.ts'
 import { defineHandler } from '../handler.ts'
 
 export const describeClientQuotas = defineHandler(
@@ -19,7 +19,7 @@ export const describeClientQuotas = defineHandler(
       const entries = [...broker.image().clientQuotas]
         .filter(({ entity }) => matchesFilter(filter, entity))
         .map(({ entity, values }) => ({
-          entity,
+          entity: inResponseOrder(entity),
           values: Array.from(values, ([key, value]) => ({ key, value })),
         }))
       return { errorCode: errorCodes.NONE, errorMessage: null, entries }
