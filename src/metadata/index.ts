@@ -8,7 +8,7 @@ export {
 export type { CheckedBrokerConfigs } from './configs/checks/broker-check.ts'
 export { BrokerSettings } from './configs/broker-settings.ts'
 export type { KeyLookup } from './configs/broker-settings.ts'
-export { listenerPrefix } from './configs/broker/listener-keys.ts'
+export { listenerPrefix, withoutListenerPrefix } from './configs/broker/listener-keys.ts'
 export { isSensitive } from './configs/definition.ts'
 export type { ConfigDefinition, ConfigType } from './configs/definition.ts'
 export {
@@ -18,6 +18,12 @@ export {
   describeTopicConfigs,
 } from './configs/describe.ts'
 export type { ConfigRow, ConfigSynonym } from './configs/describe.ts'
+export {
+  noteOnIneffective,
+  reasonInDocumentation,
+  whyIneffectiveOnBroker,
+  whyIneffectiveOnTopic,
+} from './configs/ineffective.ts'
 export { planListeners, securityProtocolIds } from './configs/listeners.ts'
 export type { Listener, ListenerPlan, SecurityProtocol } from './configs/listeners.ts'
 export { configSources } from './configs/source.ts'

@@ -1,4 +1,5 @@
 /** Reading and changing the configuration of topics and brokers. */
+import { topicConfig } from '../../metadata/index.ts'
 import {
   DescribeConfigsRequest,
   DescribeConfigsResponse,
@@ -147,7 +148,9 @@ async function describeAt(
 }
 
 function valueOf(entry: ConfigEntry): ConfigValue {
-  const { name, value, configSource, isSensitive, readOnly, documentation } = entry
+  const { name, value, configSource, isSensitive, documentation } = entry
+  // A node marks its own topic keys read-only so that MirrorMaker does not copy them.
+  const readOnly = entry.readOnly && topicConfig(name)?.origin !== 'Highwater'
   const source = SOURCES[configSource] ?? String(configSource)
   const isDefault = configSource === DEFAULT_SOURCE
   return { name, value, source, isDefault, isSensitive, readOnly, documentation }
@@ -172,31 +175,34 @@ export interface TargetChanges {
 const SET = 0
 const DELETE = 1
 
-/** Changes single values and leaves the others. Throws KafkaError. */
+/**
+ * Changes single values and leaves the others. Resolves with the node's warning if it has accepted a
+ * value that changes nothing, else with null. Throws KafkaError.
+ */
 export async function alterConfigs(
   client: ClusterClient,
   target: ConfigTarget,
   changes: readonly ConfigChange[],
   validateOnly: boolean,
-): Promise<void> {
+): Promise<string | null> {
   const isOneBroker = target.kind === 'broker' && target.name !== ''
   const node = isOneBroker ? await client.node(Number(target.name)) : await client.controller()
-  await alterAt(node, [{ target, changes }], validateOnly)
+  return alterAt(node, [{ target, changes }], validateOnly)
 }
 
-/** Changes values of several topics in one request. Throws KafkaError for the first that fails. */
+/** As {@link alterConfigs}, for several topics. Throws KafkaError for the first that fails. */
 export async function alterTopicConfigs(
   client: ClusterClient,
   changes: readonly TargetChanges[],
-): Promise<void> {
-  if (changes.length > 0) await alterAt(await client.controller(), changes, false)
+): Promise<string | null> {
+  return changes.length === 0 ? null : alterAt(await client.controller(), changes, false)
 }
 
 async function alterAt(
   node: NodeConnection,
   altered: readonly TargetChanges[],
   validateOnly: boolean,
-): Promise<void> {
+): Promise<string | null> {
   const { responses } = await node.send(
     IncrementalAlterConfigsRequest,
     IncrementalAlterConfigsResponse,
@@ -221,4 +227,5 @@ async function alterAt(
     const action = `configure ${targetText(target)}`
     checkError(response?.errorCode ?? -1, action, response?.errorMessage)
   }
+  return responses.find(({ errorMessage }) => errorMessage)?.errorMessage ?? null
 }

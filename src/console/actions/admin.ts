@@ -42,18 +42,25 @@ export const configure: Endpoint<Changes['configure']> = {
   async run({ cluster, client }, { topics, key, value }) {
     const changes = [{ name: key, value }]
     if (topics.length === 0) {
-      await alterConfigs(client, { kind: 'broker', name: '' }, changes, false)
+      const warning = await alterConfigs(client, { kind: 'broker', name: '' }, changes, false)
       // The sentence goes into the log, and a broker's setting can be a secret.
-      return { done: `${value === null ? 'Reset' : 'Set'} ${key} on all brokers` }
+      return doneWith(warning, `${value === null ? 'Reset' : 'Set'} ${key} on all brokers`)
     }
-    await alterTopicConfigs(
+    const warning = await alterTopicConfigs(
       client,
       topics.map((name) => ({ target: { kind: 'topic', name }, changes })),
     )
     cluster.topics.forget()
     const where = topics.length > 3 ? `${topics.length} topics` : topics.join(', ')
-    return { done: `${value === null ? `Reset ${key}` : `Set ${key}=${value}`} on ${where}` }
+    return doneWith(
+      warning,
+      `${value === null ? `Reset ${key}` : `Set ${key}=${value}`} on ${where}`,
+    )
   },
+}
+
+function doneWith(warning: string | null, done: string): { done: string } {
+  return { done: warning === null ? done : `${done}. ${warning}` }
 }
 
 export const flush: Endpoint<Changes['flush']> = {

@@ -4,6 +4,7 @@ import {
   configResourceTypes,
   formatConfig,
   topicConfig,
+  withoutListenerPrefix,
 } from '../../metadata/index.ts'
 import type { ConfigDefinition } from '../../metadata/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
@@ -54,8 +55,11 @@ export function editConfigs(
   return changes
 }
 
-function definitionOf(resourceType: number, name: string): ConfigDefinition | undefined {
-  return resourceType === configResourceTypes.TOPIC ? topicConfig(name) : brokerConfig(name)
+/** Undefined for a key that this version does not know. */
+export function definitionOf(resourceType: number, name: string): ConfigDefinition | undefined {
+  return resourceType === configResourceTypes.TOPIC
+    ? topicConfig(name)
+    : brokerConfig(withoutListenerPrefix(name) ?? name)
 }
 
 function itemsOf(text: string | null): string[] {

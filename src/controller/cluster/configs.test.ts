@@ -221,3 +221,59 @@ it('an error is told in a message that fits into an answer, whatever it names', 
   )
   expect(IncrementalAlterConfigsResponse.toBuffer(1, response).length).toBeLessThan(2_000)
 })
+
+describe('values that other software has stored', () => {
+  const FOREIGN = [
+    [TOPIC, 'orders', 'from.the.future', '1', 'segment.ms'],
+    [TOPIC, 'orders', 'segment.bytes', '1000', 'segment.ms'],
+    [TOPIC, 'orders', 'remote.storage.enable', 'true', 'segment.ms'],
+    [TOPIC, 'orders', 'remote.copy.lag.ms', '5', 'segment.ms'],
+    [BROKER, '1', 'from.the.future', '1', 'log.roll.ms'],
+    [BROKER, '1', 'listeners', 'A://:1', 'log.roll.ms'],
+  ] as const
+
+  function replace(type: number, name: string, values: object, base: MetadataImage) {
+    const configs = Object.entries(values).map(([name, value]) => ({ name, value: String(value) }))
+    const resources = [{ resourceType: type, resourceName: name, configs }]
+    const { records } = alterConfigs(base, { resources, validateOnly: false }, contextOf())
+    return Object.fromEntries(applyRecords(base, records).configs.of(type, name))
+  }
+
+  it.each(FOREIGN)(
+    '%i %s: %s=%s stays, and blocks no other key',
+    (type, name, key, value, other) => {
+      const base = applyRecords(image, [config(type, name, key, value)])
+      const { error, records } = edit(type, name, [[other, SET, '7']], base)
+      expect([error, records]).toEqual(['NONE', [config(type, name, other, '7')]])
+      const repeated = { [key]: value, [other]: '7' }
+      expect(replace(type, name, repeated, base)).toEqual(repeated)
+      expect(
+        edit(type, name, [[key, DELETE, null]], base)
+          .after.configs.of(type, name)
+          .has(key),
+      ).toBe(false)
+    },
+  )
+
+  it.each([
+    [TOPIC, 'orders', 'segment.ms'],
+    [BROKER, '', 'log.roll.ms'],
+  ])('AlterConfigs of %i %s removes only the keys that it knows', (type, name, other) => {
+    const base = applyRecords(image, [config(type, name, 'from.the.future', '1')])
+    expect(replace(type, name, { [other]: 7 }, base)).toEqual({
+      'from.the.future': '1',
+      [other]: '7',
+    })
+  })
+
+  it('an unknown topic key cannot get another value', () => {
+    const base = applyRecords(image, [config(TOPIC, 'orders', 'from.the.future', '1')])
+    expect(edit(TOPIC, 'orders', [['from.the.future', SET, '2']], base).error).toBe(
+      'INVALID_CONFIG',
+    )
+  })
+
+  it('a broker id with a leading zero is refused, because no broker would read its values', () => {
+    expect(edit(BROKER, '01', [['log.roll.ms', SET, '7']]).error).toBe('INVALID_REQUEST')
+  })
+})

@@ -18,7 +18,7 @@ import type {
 } from '../../protocol/index.ts'
 import { ELR_FEATURE, MIN_IN_SYNC_REPLICAS } from './activation.ts'
 import { clearEligible } from '../partitions/clear-eligible.ts'
-import { editConfigs } from './config-edits.ts'
+import { definitionOf, editConfigs } from './config-edits.ts'
 import type { ConfigChanges } from './config-edits.ts'
 import { errorFields, noError, splitRepeated } from '../decision.ts'
 import type { ApiError, ControllerContext, Decision, RequestOf, ResponseOf } from '../decision.ts'
@@ -44,13 +44,15 @@ export function incrementalAlterConfigs(
   )
 }
 
-/** Replaces the whole configuration of a resource. Keys missing from the request are removed. */
+/** Replaces the whole configuration of a resource; see {@link replaceConfigs}. */
 export function alterConfigs(
   image: MetadataImage,
   request: LegacyRequest,
   context: ControllerContext,
 ): Decision<Response> {
-  return alter(image, request, context, ({ configs }, current) => replaceConfigs(current, configs))
+  return alter(image, request, context, ({ resourceType, configs }, current) =>
+    replaceConfigs(resourceType, current, configs),
+  )
 }
 
 export function refuseAlterConfigs(
@@ -60,7 +62,12 @@ export function refuseAlterConfigs(
   return { responses: resources.map((resource) => answer(resource, error)) }
 }
 
+/**
+ * Removes the keys that are missing from the request, except those that this version does not know:
+ * a client may be unable to set them again. IncrementalAlterConfigs removes them by name.
+ */
 export function replaceConfigs(
+  resourceType: number,
   current: Values,
   configs: LegacyRequest['resources'][number]['configs'],
 ): ConfigChanges | ApiError {
@@ -72,7 +79,9 @@ export function replaceConfigs(
     }
     changes.set(name, value)
   }
-  for (const name of current.keys()) if (!changes.has(name)) changes.set(name, null)
+  for (const name of current.keys()) {
+    if (!changes.has(name) && definitionOf(resourceType, name)) changes.set(name, null)
+  }
   return changes
 }
 
@@ -133,7 +142,7 @@ function changesError(
     case configResourceTypes.TOPIC:
       return topicError(image, resource.name, current, changes, context)
     case configResourceTypes.BROKER:
-      return brokerError(image, resource.name, changes)
+      return brokerError(image, resource.name, current, changes)
     default:
       return invalidRequest(`Resources of type ${resource.type} have no configuration here`)
   }
@@ -144,7 +153,7 @@ function tooLong(key: string): ApiError {
   return { code: errorCodes.INVALID_CONFIG, message }
 }
 
-/** All values of the topic are checked, because they must fit each other. */
+/** The check sees all values of the topic, because they must fit each other. */
 function topicError(
   image: MetadataImage,
   name: string,
@@ -164,11 +173,17 @@ function topicError(
     if (value === null) values.delete(key)
     else values.set(key, value)
   }
-  return configError(checkTopicConfigs(values, broker))
+  return configError(checkTopicConfigs(values, broker, current))
 }
 
-function brokerError(image: MetadataImage, name: string, changes: ConfigChanges): ApiError | null {
-  if (name !== '' && !/^\d+$/.test(name)) {
+function brokerError(
+  image: MetadataImage,
+  name: string,
+  current: Values,
+  changes: ConfigChanges,
+): ApiError | null {
+  // No broker would read the values of '01'.
+  if (name !== '' && !/^(0|[1-9]\d*)$/.test(name)) {
     return invalidRequest(`'${name}' is not the id of a broker`)
   }
   if (name !== '' && image.cluster.broker(Number(name)) === undefined) {
@@ -178,7 +193,10 @@ function brokerError(image: MetadataImage, name: string, changes: ConfigChanges)
   const fixed = minInSyncReplicasError(image, name, changes)
   if (fixed !== null) return fixed
   const values = new Map<string, string>()
-  for (const [key, value] of changes) if (value !== null) values.set(key, value)
+  for (const [key, value] of changes) {
+    // AlterConfigs repeats the stored values, also those that only other software accepts.
+    if (value !== null && value !== current.get(key)) values.set(key, value)
+  }
   const problems = checkDynamicBrokerConfigs(values, name === '' ? 'default' : 'broker')
   // Not INVALID_CONFIG as for topics: KAFKA-13609.
   return problems.length === 0 ? null : invalidRequest(messagesOf(problems))

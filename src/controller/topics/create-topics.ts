@@ -8,6 +8,8 @@ import {
   configResourceTypes,
   describeTopicConfigs,
   metadataRecord,
+  noteOnIneffective,
+  whyIneffectiveOnTopic,
 } from '../../metadata/index.ts'
 import type { BrokerSettings, MetadataImage, MetadataRecord } from '../../metadata/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
@@ -208,8 +210,10 @@ function success(
   return {
     name,
     topicId,
-    errorCode: errorCodes.NONE,
-    errorMessage: null,
+    ...errorFields({
+      code: errorCodes.NONE,
+      message: noteOnIneffective(configs, whyIneffectiveOnTopic),
+    }),
     numPartitions: assignments.length,
     replicationFactor: assignments[0]?.length ?? 0,
     configs: rows.sort((a, b) => (a.name < b.name ? -1 : 1)),

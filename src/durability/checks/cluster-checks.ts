@@ -5,7 +5,13 @@ import type { Finding } from './finding.ts'
 import { settingText } from '../facts/topic-facts.ts'
 
 export function checkCluster(facts: ClusterFacts): Finding[] {
-  return [...whoIsThere(facts), ...quorum(facts), ...racks(facts), ...agreement(facts)]
+  return [
+    ...whoIsThere(facts),
+    ...quorum(facts),
+    ...racks(facts),
+    ...agreement(facts),
+    ...withoutEffect(facts),
+  ]
 }
 
 function whoIsThere({ health }: ClusterFacts): Finding[] {
@@ -162,6 +168,19 @@ function defaults(brokers: readonly BrokerFacts[]): Finding[] {
     severity: 'note',
     problem: 'Topics that come into being by being used get one replica',
     advice: 'Set default.replication.factor=3, or auto.create.topics.enable=false',
+  })
+}
+
+function withoutEffect({ ineffective = [] }: ClusterFacts): Finding[] {
+  // Each broker reports the values that all brokers share.
+  const evidence = new Set(
+    ineffective.map(({ owner, key, reason }) => `${owner}: ${key} (${reason})`),
+  )
+  return findingOf([...evidence], {
+    check: 'settings-without-effect',
+    severity: 'note',
+    problem: 'These settings are stored, but change nothing',
+    advice: "Do not rely on them. 'highwater config delete' removes them",
   })
 }
 

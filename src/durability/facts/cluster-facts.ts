@@ -14,6 +14,14 @@ export interface BrokerFacts extends Broker {
   readonly http: HttpNode | null
 }
 
+/** A value that is set through the cluster and changes nothing. */
+export interface IneffectiveSetting {
+  /** `topic orders`, `broker 1` or `all brokers`. */
+  readonly owner: string
+  readonly key: string
+  readonly reason: string
+}
+
 /** The input of the doctor's checks. */
 export interface ClusterFacts {
   readonly health: Health
@@ -29,6 +37,8 @@ export interface ClusterFacts {
   readonly newestMs: ReadonlyMap<string, number>
   /** Missing if only the cheap facts were gathered. */
   readonly security?: SecurityFacts
+  /** Missing if only the cheap facts were gathered. */
+  readonly ineffective?: readonly IneffectiveSetting[]
   /** The wall clock of the machine that runs the checks. */
   readonly nowMs: number
   /** What could not be looked at, and why. */

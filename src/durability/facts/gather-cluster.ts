@@ -17,6 +17,7 @@ import { attempt } from './attempt.ts'
 import { racksOf } from './cluster-facts.ts'
 import type { BrokerFacts, ClusterFacts } from './cluster-facts.ts'
 import { exposureOf } from '../exposure.ts'
+import { gatherIneffective } from './gather-ineffective.ts'
 import { gatherSecurity } from './gather-security.ts'
 import { gatherTopics } from './gather-topics.ts'
 import { agesOut } from './topic-facts.ts'
@@ -60,6 +61,7 @@ export async function gatherCluster(
     newestMs: newestMs ?? new Map(),
     exposure,
     security: await gatherSecurity(client, setup.brokers, unknown),
+    ineffective: await gatherIneffective(client, setup, unknown),
     unknown,
   }
 }

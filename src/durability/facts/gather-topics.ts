@@ -24,7 +24,7 @@ const KEYS = [
 ]
 
 /** A broker encodes each response in one turn of its event loop, so responses should be small. */
-const TOPICS_PER_REQUEST = 25
+export const TOPICS_PER_REQUEST = 25
 
 /** Long.MAX_VALUE: never. */
 const NEVER = '9223372036854775807'

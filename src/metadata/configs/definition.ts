@@ -20,6 +20,8 @@ export type Importance = 'HIGH' | 'MEDIUM' | 'LOW'
 /** Whether a broker key can be changed while the broker runs, and for whom. */
 export type UpdateMode = 'read-only' | 'per-broker' | 'cluster-wide'
 
+export type KeyOrigin = 'Highwater' | 'Apache Kafka 4.4'
+
 export interface ConfigDefinition<T = unknown> {
   readonly type: ConfigType
   /** null: no value unless one is set. */
@@ -33,6 +35,11 @@ export interface ConfigDefinition<T = unknown> {
   readonly update: UpdateMode
   /** Hidden from DescribeConfigs; meant for tests. */
   readonly internal: boolean
+  /**
+   * Set on a topic key that Apache Kafka 4.3 refuses. DescribeConfigs keeps such a key away from
+   * tools that copy settings to another cluster.
+   */
+  readonly origin?: KeyOrigin
   /** The text is turned into lower case before it is checked. */
   readonly isLowerCased?: boolean
 }
@@ -51,6 +58,7 @@ interface Options {
   readonly importance?: Importance
   readonly update?: UpdateMode
   readonly internal?: true
+  readonly origin?: KeyOrigin
   readonly doc: string
 }
 
@@ -87,9 +95,9 @@ function define<T>(
   wanted: string,
   allows: (value: NonNullable<T>) => boolean = () => true,
 ): ConfigDefinition<T> {
-  const { importance = 'MEDIUM', update = 'read-only', internal = false, doc } = options
-  const documentation = doc
-  return { type, defaultValue, wanted, allows, importance, documentation, update, internal }
+  const { importance = 'MEDIUM', update = 'read-only', internal = false, origin } = options
+  const facts = { importance, documentation: options.doc, update, internal }
+  return { type, defaultValue, wanted, allows, ...facts, ...(origin && { origin }) }
 }
 
 const LIMITS = {

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import { brokerConfigs } from './broker/broker-configs.ts'
-import type { ConfigDefinition, ConfigDefinitions } from './definition.ts'
+import type { ConfigDefinition, ConfigDefinitions, KeyOrigin } from './definition.ts'
 import { synonymsOfTopicKey } from './synonyms.ts'
 import { topicConfigNames, topicConfigs } from './topic/topic-configs.ts'
 import { formatConfig, parseConfig } from './value.ts'
@@ -9,10 +9,7 @@ const topic = topicConfigs as unknown as ConfigDefinitions
 const broker = brokerConfigs as unknown as ConfigDefinitions
 const all = [...Object.entries(topic), ...Object.entries(broker)]
 
-/**
- * What `kafka-configs --describe --all` lists for a topic of Apache Kafka 4.3.1, and the key of our
- * own.
- */
+/** What `kafka-configs --describe --all` lists for a topic of Apache Kafka 4.3.1. */
 const APACHE_TOPIC_CONFIGS = `cleanup.policy compression.gzip.level compression.lz4.level compression.type
   compression.zstd.level delete.retention.ms file.delete.delay.ms flush.messages flush.ms
   follower.replication.throttled.replicas index.interval.bytes leader.replication.throttled.replicas
@@ -24,11 +21,18 @@ const APACHE_TOPIC_CONFIGS = `cleanup.policy compression.gzip.level compression.
   unclean.leader.election.enable`
 
 describe('declarations', () => {
-  it('name every topic key of Apache Kafka 4.3', () => {
+  it('name every topic key of Apache Kafka 4.3, and mark each other one', () => {
     const visible = topicConfigNames.filter((name) => !topicConfigs[name].internal)
-    expect(visible.toSorted()).toEqual(
-      [...APACHE_TOPIC_CONFIGS.split(/\s+/), 'flush.before.ack'].toSorted(),
-    )
+    const from = (origin?: KeyOrigin): string[] =>
+      visible.filter((name) => topicConfigs[name].origin === origin).toSorted()
+    expect(from()).toEqual(APACHE_TOPIC_CONFIGS.split(/\s+/).toSorted())
+    expect(from('Highwater')).toEqual(['flush.before.ack'])
+    expect(from('Apache Kafka 4.4')).toEqual([
+      'errors.deadletterqueue.group.enable',
+      'max.decompressed.message.bytes',
+      'remote.copy.lag.bytes',
+      'remote.copy.lag.ms',
+    ])
   })
 
   it.each(all)('%s has a default that it allows, and says what it is', (name, definition) => {

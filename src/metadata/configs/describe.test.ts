@@ -5,6 +5,7 @@ import {
   describeDefaultBrokerConfigs,
   describeTopicConfigs,
 } from './describe.ts'
+import { reasonInDocumentation } from './ineffective.ts'
 import type { ConfigRow } from './describe.ts'
 
 type Props = Record<string, string>
@@ -68,6 +69,39 @@ describe('describeTopicConfigs', () => {
     expect(describeTopicConfigs(new Map(), settings({}), [])).toEqual([])
   })
 
+  it('marks as read-only what MirrorMaker must not copy to Apache Kafka', () => {
+    const own = map({ 'flush.before.ack': 'true', 'from.the.future': '1', 'segment.ms': '5' })
+    const forAll = new BrokerSettings(new Map(), new Map(), map({ 'log.flush.before.ack': 'true' }))
+    const marked = (topic: ReadonlyMap<string, string>, broker: BrokerSettings) =>
+      describeTopicConfigs(topic, broker)
+        .filter(({ readOnly }) => readOnly)
+        .map(({ name, value, source }) => [name, value, source])
+    expect(marked(own, settings({}))).toEqual([
+      ['flush.before.ack', 'true', 1],
+      ['from.the.future', '1', 1],
+    ])
+    expect(marked(new Map(), forAll)).toEqual([['flush.before.ack', 'true', 3]])
+    expect(marked(new Map(), settings({}))).toEqual([['flush.before.ack', 'auto', 5]])
+  })
+
+  it('lists a key of Apache Kafka 4.4 only if it is set or asked for', () => {
+    const key = 'max.decompressed.message.bytes'
+    const valueOf = (topic: Record<string, string>, broker: Record<string, string>) =>
+      describeTopicConfigs(map(topic), settings(broker)).find(({ name }) => name === key)?.value
+    expect(valueOf({}, {})).toBeUndefined()
+    expect(valueOf({ [key]: '5' }, {})).toBe('5')
+    expect(valueOf({}, { [key]: '6' })).toBe('6')
+    expect(topicRow(key, {}, settings({}))?.value).toBe('2147483639')
+  })
+
+  it('says in the documentation why a key has no effect, and only then', () => {
+    const reasonOf = (key: string) =>
+      reasonInDocumentation(topicRow(key, {}, settings({}))?.documentation ?? null)
+    expect(reasonOf('local.retention.ms')).toBe('there is no remote storage')
+    expect(reasonOf('leader.replication.throttled.replicas')).toBeUndefined()
+    expect(reasonOf('follower.replication.throttled.replicas')).toBeUndefined()
+  })
+
   it('shows what counts where the stored value cannot be used', () => {
     expect(topicRow('retention.ms', { 'retention.ms': 'soon' }, settings({}))).toMatchObject({
       value: '604800000',
@@ -108,9 +142,13 @@ describe('describeBrokerConfigs', () => {
   })
 
   it('lists for the default of all brokers only what is set there', () => {
-    const rows = describeDefaultBrokerConfigs(map({ 'log.retention.ms': '8', unknown: '1' }))
+    const rows = describeDefaultBrokerConfigs(
+      map({ 'log.retention.ms': '8', 'listener.name.a.max.connections': '2', unknown: '1' }),
+    )
     expect(rows.map(({ name, value, source }) => [name, value, source])).toEqual([
       ['log.retention.ms', '8', 3],
+      ['listener.name.a.max.connections', '2', 3],
+      ['unknown', null, 3],
     ])
     expect(describeDefaultBrokerConfigs(map({ 'log.retention.ms': '8' }), ['log.dirs'])).toEqual([])
   })

@@ -1,16 +1,19 @@
-import { brokerConfigNames, brokerConfigs } from './broker/broker-configs.ts'
+import { brokerConfig, brokerConfigNames, brokerConfigs } from './broker/broker-configs.ts'
 import type { BrokerConfigName } from './broker/broker-configs.ts'
 import { withoutListenerPrefix } from './broker/listener-keys.ts'
-import type { BrokerSettings, SourcedValue } from './broker-settings.ts'
+import { BrokerSettings } from './broker-settings.ts'
+import type { SourcedValue } from './broker-settings.ts'
 import { isSensitive } from './definition.ts'
 import type { ConfigDefinition, ConfigType } from './definition.ts'
+import { documentWithReason, whyIneffectiveOnBroker, whyIneffectiveOnTopic } from './ineffective.ts'
 import { configSources } from './source.ts'
 import type { ConfigSource } from './source.ts'
 import { synonymsOfBrokerKey, synonymsOfTopicKey } from './synonyms.ts'
 import { inheritedTopicValues, resolveTopicConfig } from './topic-settings.ts'
-import { topicConfigNames, topicConfigs } from './topic/topic-configs.ts'
+import { topicConfig, topicConfigNames, topicConfigs } from './topic/topic-configs.ts'
 import type { TopicConfigName } from './topic/topic-configs.ts'
 import { formatConfig, normalizeText, parseConfig } from './value.ts'
+import { whyWithoutEffect } from './without-effect.ts'
 
 /** Kafka's numbers for the types in DescribeConfigs. */
 const TYPE_NUMBERS: Readonly<Record<ConfigType, number>> = {
@@ -24,6 +27,7 @@ const TYPE_NUMBERS: Readonly<Record<ConfigType, number>> = {
   CLASS: 8,
   PASSWORD: 9,
 }
+const UNKNOWN_TYPE = 0
 
 /** One candidate value of a key. It applies if those before it are removed. */
 export interface ConfigSynonym {
@@ -51,8 +55,13 @@ export interface ConfigRow {
 /**
  * The configuration of a topic.
  *
+ * MirrorMaker 2 copies every row that is not read-only, if asked also the defaults, and Apache Kafka
+ * refuses all settings of a topic for one key that it does not know (MirrorSourceConnector). So
+ * Highwater's own keys and unknown ones are marked read-only, and those of Apache Kafka 4.4 are
+ * listed only if they are set or asked for.
+ *
  * @param overrides the topic's own values, from the image
- * @param names the keys to describe; null: all. Unknown ones are left out, as Kafka does.
+ * @param names the keys to describe; null: all. Unknown ones are left out, unless they are set.
  */
 export function describeTopicConfigs(
   overrides: ReadonlyMap<string, string>,
@@ -60,9 +69,32 @@ export function describeTopicConfigs(
   names: readonly string[] | null = null,
 ): ConfigRow[] {
   const wanted = names === null ? null : new Set(names)
-  return topicConfigNames
+  const isListed = ({ name, source }: ConfigRow): boolean =>
+    wanted !== null ||
+    source !== configSources.DEFAULT_CONFIG ||
+    topicConfig(name)?.origin !== 'Apache Kafka 4.4'
+  const known = topicConfigNames
     .filter((name) => !topicConfigs[name].internal && (wanted === null || wanted.has(name)))
     .map((name) => topicRow(name, overrides, broker))
+  const unknown = [...overrides]
+    .filter(([name]) => topicConfig(name) === undefined && (wanted === null || wanted.has(name)))
+    .map(([name, text]) => unknownTopicRow(name, text))
+  return [...known.filter(isListed), ...unknown]
+}
+
+/** A key that other software has stored. It can be removed, but not set. */
+function unknownTopicRow(name: string, value: string): ConfigRow {
+  const source = configSources.TOPIC_CONFIG
+  return {
+    name,
+    value,
+    readOnly: true,
+    source,
+    sensitive: false,
+    synonyms: [{ name, value, source }],
+    type: UNKNOWN_TYPE,
+    documentation: documentWithReason('', whyIneffectiveOnTopic(name, value)),
+  }
 }
 
 function topicRow(
@@ -78,15 +110,16 @@ function topicRow(
   const synonyms = (from < 0 ? [] : inherited.slice(from)).map((value) => {
     return asSynonym(definition, value)
   })
+  const readOnly = definition.origin === 'Highwater'
   const own = overrides.get(name)
   if (own !== undefined && parseConfig(name, definition, own).ok) {
     const value = normalizeText(definition, own)
     const ownSynonym = { name, value, source: configSources.TOPIC_CONFIG }
-    return row(name, definition, value, [ownSynonym, ...synonyms], false)
+    return row(name, definition, value, [ownSynonym, ...synonyms], readOnly)
   }
   const value = formatConfig(definition, resolveTopicConfig(name, overrides, broker))
   const source = inherited[0]?.source ?? configSources.DEFAULT_CONFIG
-  return { ...row(name, definition, value, synonyms, false), source }
+  return { ...row(name, definition, value, synonyms, readOnly), source }
 }
 
 /**
@@ -97,23 +130,56 @@ export function describeBrokerConfigs(
   names: readonly string[] | null = null,
 ): ConfigRow[] {
   const wanted = names === null ? null : new Set(names)
-  const rows = brokerConfigNames
-    .filter((name) => !brokerConfigs[name].internal && (wanted === null || wanted.has(name)))
-    .map((name) => brokerRow(name, broker.candidates(synonymsOfBrokerKey(name))))
-  const set = [...broker.names()].filter((name) => wanted === null || wanted.has(name))
-  return [...rows, ...set.flatMap((name) => listenerRow(name, broker))]
+  const listed = brokerConfigNames.filter((name) => !brokerConfigs[name].internal)
+  return [...new Set([...listed, ...broker.names()])]
+    .filter((name) => wanted === null || wanted.has(name))
+    .flatMap((name) => brokerRows(name, broker))
+    .map((row) => withDynamicReason(row, broker))
 }
 
-/** The row of a key with a listener's prefix, or none for any other name. */
-function listenerRow(name: string, broker: BrokerSettings): ConfigRow[] {
+/** The row of a name, or none if a broker does not show it. */
+function brokerRows(name: string, broker: BrokerSettings): ConfigRow[] {
+  const definition = brokerConfig(name)
+  if (definition?.internal) return []
+  if (definition !== undefined) {
+    const key = name as BrokerConfigName
+    return [brokerRow(key, broker.candidates(synonymsOfBrokerKey(key)))]
+  }
   const key = withoutListenerPrefix(name)
-  if (key === undefined) return []
+  return key === undefined ? unknownBrokerRows(name, broker) : [listenerRow(name, key, broker)]
+}
+
+/** Shows an unknown key if it is set through the cluster. Its value may be a secret. */
+function unknownBrokerRows(name: string, broker: BrokerSettings): ConfigRow[] {
+  const synonyms = broker.textsOf(name).map(({ source }) => ({ name, value: null, source }))
+  const source = synonyms[0]?.source
+  if (source === undefined || !isDynamic(source)) return []
+  const facts = { readOnly: true, sensitive: true, type: UNKNOWN_TYPE, documentation: '' }
+  return [{ name, value: null, source, synonyms, ...facts }]
+}
+
+function isDynamic(source: ConfigSource): boolean {
+  const { DYNAMIC_BROKER_CONFIG, DYNAMIC_DEFAULT_BROKER_CONFIG } = configSources
+  return source === DYNAMIC_BROKER_CONFIG || source === DYNAMIC_DEFAULT_BROKER_CONFIG
+}
+
+/** A value that is set through the cluster may be without effect although its key has one. */
+function withDynamicReason(row: ConfigRow, broker: BrokerSettings): ConfigRow {
+  if (!isDynamic(row.source) || whyWithoutEffect(row.name) !== undefined) return row
+  const isOwn = row.source === configSources.DYNAMIC_BROKER_CONFIG
+  const reason = whyIneffectiveOnBroker(row.name, isOwn ? broker : null)
+  return { ...row, documentation: documentWithReason(row.documentation, reason) }
+}
+
+/** The row of `name`, which is `key` with a listener's prefix. */
+function listenerRow(name: string, key: BrokerConfigName, broker: BrokerSettings): ConfigRow {
   const own = broker
     .textsOf(name)
     .filter(({ text }) => parseConfig(name, brokerConfigs[key] as ConfigDefinition, text).ok)
   const whole = brokerRow(key, [...own.map((it) => ({ ...it, key })), ...broker.candidates([key])])
   const synonyms = whole.synonyms.map((it, index) => (index < own.length ? { ...it, name } : it))
-  return [{ ...whole, name, synonyms }]
+  const documentation = documentationOf(name, brokerConfigs[key] as ConfigDefinition)
+  return { ...whole, name, synonyms, documentation }
 }
 
 /** The dynamic defaults for all brokers. Lists only keys that are set, and no per-broker values. */
@@ -122,12 +188,10 @@ export function describeDefaultBrokerConfigs(
   names: readonly string[] | null = null,
 ): ConfigRow[] {
   const source = configSources.DYNAMIC_DEFAULT_BROKER_CONFIG
-  const wanted = names === null ? null : new Set(names)
-  return brokerConfigNames.flatMap((key) => {
-    const text = dynamicDefault.get(key)
-    if (text === undefined || (wanted !== null && !wanted.has(key))) return []
-    return brokerRow(key, [{ key, text, source }])
-  })
+  const set = (names ?? [...dynamicDefault.keys()]).filter((name) => dynamicDefault.has(name))
+  return describeBrokerConfigs(new BrokerSettings(new Map(), new Map(), dynamicDefault), set)
+    .filter((row) => row.source === source)
+    .map((row) => ({ ...row, synonyms: row.synonyms.filter((it) => it.source === source) }))
 }
 
 /** A node has one logger. Kafka's tools know it as `root`, with its level in capitals (KIP-412). */
@@ -176,6 +240,10 @@ function row(
     sensitive: isSensitive(definition),
     synonyms,
     type: TYPE_NUMBERS[definition.type],
-    documentation: definition.documentation,
+    documentation: documentationOf(name, definition),
   }
+}
+
+function documentationOf(name: string, { documentation }: ConfigDefinition): string {
+  return documentWithReason(documentation, whyWithoutEffect(name))
 }

@@ -32,14 +32,13 @@ const DEFAULTS: TopicSettings = {
   maxCompactionLagMs: INT64_MAX,
   minCleanableDirtyRatio: 0.5,
   maxMessageBytes: 1_048_588,
+  maxDecompressedMessageBytes: 2_147_483_639,
   compressionType: 'producer',
   timestampType: 'CreateTime',
   timestampBeforeMaxMs: INT64_MAX,
   timestampAfterMaxMs: HOUR_MS,
   minInsyncReplicas: 1,
   uncleanLeaderElection: false,
-  leaderThrottledReplicas: [],
-  followerThrottledReplicas: [],
 }
 
 describe('topicSettings', () => {

@@ -33,6 +33,7 @@ export interface TopicSettings {
   readonly maxCompactionLagMs: number
   readonly minCleanableDirtyRatio: number
   readonly maxMessageBytes: number
+  readonly maxDecompressedMessageBytes: number
   readonly compressionType: TopicCompressionType
   /** Undefined selects the codec's default level. */
   readonly compressionLevel?: number
@@ -41,10 +42,6 @@ export interface TopicSettings {
   readonly timestampAfterMaxMs: number
   readonly minInsyncReplicas: number
   readonly uncleanLeaderElection: boolean
-  /** `*`, or partition:broker pairs. */
-  readonly leaderThrottledReplicas: readonly string[]
-  /** `*`, or partition:broker pairs. */
-  readonly followerThrottledReplicas: readonly string[]
 }
 
 /** What topics inherit from a broker; worked out once for each settings object. */
@@ -158,6 +155,7 @@ function build(
     maxCompactionLagMs: get('max.compaction.lag.ms'),
     minCleanableDirtyRatio: get('min.cleanable.dirty.ratio'),
     maxMessageBytes: get('max.message.bytes'),
+    maxDecompressedMessageBytes: get('max.decompressed.message.bytes'),
     compressionType: get('compression.type'),
     ...compressionLevel(get),
     timestampType: get('message.timestamp.type'),
@@ -165,8 +163,6 @@ function build(
     timestampAfterMaxMs: get('message.timestamp.after.max.ms'),
     minInsyncReplicas: get('min.insync.replicas'),
     uncleanLeaderElection: get('unclean.leader.election.enable'),
-    leaderThrottledReplicas: get('leader.replication.throttled.replicas'),
-    followerThrottledReplicas: get('follower.replication.throttled.replicas'),
   }
 }
 

@@ -11,9 +11,12 @@ const src = join(import.meta.dirname, '..', '..')
 /** Files that only declare, check or pass on keys. A mention there does not count as a use. */
 const DECLARATIONS =
   /configs\/(broker|topic)\/|configs\/(checks\/)?(broker-relations|synonyms|topic-settings|topic-check|without-effect)\.ts$|\.test\.ts$|test-support/
-const code = globSync(`${src}/**/*.ts`)
-  .filter((path) => !DECLARATIONS.test(path.replaceAll('\\', '/')))
-  .map((path) => readFileSync(path, 'utf8'))
+/** Rooms that ask a cluster for its settings, or configure one. They do not obey a key. */
+const TOOLS = /^(cli|client|console|durability|testing)\/|\/risks\/|\.conformance\.ts$/
+const code = globSync('**/*.ts', { cwd: src })
+  .map((path) => path.replaceAll('\\', '/'))
+  .filter((path) => !DECLARATIONS.test(path) && !TOOLS.test(path))
+  .map((path) => readFileSync(join(src, path), 'utf8'))
   .join('\n')
 
 /** Topic key → the field of TopicSettings that has its value. */
@@ -36,7 +39,8 @@ const ELSEWHERE = [
 
 function isTopicKeyUsed(key: string): boolean {
   const field = fieldOf.get(key)
-  return ELSEWHERE.includes(key) || (field !== undefined && new RegExp(`\\b${field}\\b`).test(code))
+  if (field !== undefined) return new RegExp(`\\b${field}\\b`).test(code)
+  return ELSEWHERE.includes(key) || code.includes(`'${key}'`)
 }
 
 /** Broker keys that are the default of a topic key which somebody uses. */
@@ -53,13 +57,18 @@ describe('the list of keys without effect', () => {
   })
 
   it.each(topicConfigNames.filter((name) => !topicConfigs[name].internal))(
-    'the topic key %s is used, or its documentation says that it is not',
+    'the topic key %s is used or on the list, and not both',
     (key) => {
-      expect(topicConfigs[key].documentation.includes('Without effect')).not.toBe(
-        isTopicKeyUsed(key),
-      )
+      expect(isTopicKeyUsed(key)).not.toBe(isWithoutEffect(key))
     },
   )
+
+  it('is the only place that says so, because descriptions take their words from it', () => {
+    const saying = Object.entries({ ...brokerConfigs, ...topicConfigs }).filter(([, definition]) =>
+      /without effect|no effect|compatibility|ignored/i.test(definition.documentation),
+    )
+    expect(saying.map(([key]) => key)).toEqual([])
+  })
 
   it('is told in one line when a node sets some of them', () => {
     const given = new Map([

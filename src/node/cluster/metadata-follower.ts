@@ -3,6 +3,7 @@ import type { TransactionCoordinator } from '../../coordinators/transactions/ind
 import type { Telemetry } from '../../io/index.ts'
 import {
   configResourceTypes,
+  emptyImage,
   COORDINATOR_TOPICS,
   MetadataLoader,
   OFFSETS_TOPIC,
@@ -19,6 +20,7 @@ import type {
 import type { MetadataListener } from '../../quorum/index.ts'
 import type { Partitions } from '../../replication/index.ts'
 import { reportChange } from '../reports/cluster-events.ts'
+import { reportIneffectiveSettings } from '../reports/ineffective-settings.ts'
 
 /** The rooms that act on changed metadata. */
 export interface Followers {
@@ -97,6 +99,8 @@ export class MetadataFollower implements MetadataListener {
   /** Gives the followers the current state, and from then on every change. */
   follow(followers: Followers): void {
     this.#followers = followers
+    const configs = Array.from(this.image.configs.resources(), ({ resource }) => resource)
+    this.#reportSettings({ before: emptyImage, image: this.image, configs })
     followers.partitions.start(this.image)
     for (const name of COORDINATOR_TOPICS) {
       for (const { index, leader, leaderEpoch } of this.image.topics.byName(name)?.partitions ??
@@ -105,6 +109,11 @@ export class MetadataFollower implements MetadataListener {
       }
     }
     this.#following.resolve()
+  }
+
+  #reportSettings(change: Pick<MetadataDelta, 'before' | 'image' | 'configs'>): void {
+    const node = { id: this.#nodeId, settings: this.#settings, telemetry: this.#telemetry }
+    reportIneffectiveSettings(change, node)
   }
 
   #apply(delta: MetadataDelta): void {
@@ -123,6 +132,7 @@ export class MetadataFollower implements MetadataListener {
     }
     if (this.#followers === null) return
     reportChange(delta, this.#telemetry)
+    this.#reportSettings(delta)
     const { partitions, groups } = this.#followers
     partitions.apply(delta)
     // Resign first: if the same delta recreates the topic, its leader epochs restart at 0.

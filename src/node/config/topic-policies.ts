@@ -76,6 +76,7 @@ function policyOf(settings: TopicSettings, flushBeforeAck: boolean): TopicPolicy
     log: logConfigOf(settings, flushBeforeAck),
     produceRules: {
       maxMessageBytes: settings.maxMessageBytes,
+      maxDecompressedMessageBytes: settings.maxDecompressedMessageBytes,
       segmentBytes: settings.segmentBytes,
       timestampType: settings.timestampType,
       timestampBeforeMaxMs: settings.timestampBeforeMaxMs,

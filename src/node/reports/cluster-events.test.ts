@@ -97,19 +97,3 @@ test('a topic that is made is no news', () => {
   const made = [metadataRecord('topic', { name: 'u', topicId: 'AAAAAAAAAAAAAAAAAAAAAg' })]
   expect(eventsOf(made)).toEqual([])
 })
-
-test('a configuration that the cluster takes, but that changes nothing', () => {
-  const set = (resourceName: string, name: string, value: string | null = '5') => {
-    return metadataRecord('config', { resourceType: 4, resourceName, name, value })
-  }
-  const records = [
-    set('', 'background.threads'),
-    set('', 'log.retention.ms'),
-    set('1', 'log.retention.msec'),
-    set('1', 'background.threads', null),
-  ]
-  expect(eventsOf(records)).toEqual([
-    'warn config.ignored: Without effect in this version: background.threads',
-    'warn config.ignored: Ignoring log.retention.msec: no such key, did you mean log.retention.ms?',
-  ])
-})

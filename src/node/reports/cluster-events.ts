@@ -1,6 +1,5 @@
-/** Logs metadata changes for operators: broker states, partition leaders and ineffective keys. */
+/** Logs metadata changes for operators: broker states and partition leaders. */
 import type { Telemetry } from '../../io/index.ts'
-import { checkBrokerConfigs, configResourceTypes } from '../../metadata/index.ts'
 import type { BrokerImage, MetadataDelta } from '../../metadata/index.ts'
 
 /** If more partitions than this change at once, only their number is logged. */
@@ -17,20 +16,6 @@ export function reportChange(delta: MetadataDelta, telemetry: Telemetry): void {
     telemetry.log(level, `broker.${what}`, `Broker ${id} is ${what}`, { broker: id })
   }
   reportLeaders(delta, telemetry)
-  reportConfigs(delta, telemetry)
-}
-
-/** The controller accepts unknown keys, as Apache Kafka's does, so warn about them here. */
-function reportConfigs({ configs, before, image }: MetadataDelta, telemetry: Telemetry): void {
-  for (const { type, name } of configs) {
-    if (type !== configResourceTypes.BROKER) continue
-    const old = before.configs.of(type, name)
-    const isNew = ([key, value]: readonly [string, string]): boolean => old.get(key) !== value
-    const changed = new Map([...image.configs.of(type, name)].filter(isNew))
-    for (const { message } of checkBrokerConfigs(changed).warnings) {
-      telemetry.log('warn', 'config.ignored', message, { broker: name === '' ? 'all' : name })
-    }
-  }
 }
 
 function changeOf(before: BrokerImage | undefined, now: BrokerImage | undefined): string | null {

@@ -3,6 +3,7 @@
  * LogValidator.validateRecord).
  */
 import type { ProduceRules, RecordError, Refusal } from './check-rules.ts'
+import { codecOf } from '../batch/header.ts'
 import type { BatchHeader } from '../batch/header.ts'
 import { RecordCursor } from '../encoding/record-cursor.ts'
 import { refuse } from './refusal.ts'
@@ -28,6 +29,7 @@ export class RecordsCheck {
   readonly #rules: ProduceRules
   readonly #oldestMs: number
   readonly #newestMs: number
+  readonly #recordBytesMax: number
   readonly #errors: RecordError[] = []
   #hasInvalidTimestamp = false
 
@@ -40,6 +42,9 @@ export class RecordsCheck {
     const oldest = isCreateTime ? rules.nowMs - rules.timestampBeforeMaxMs : -Infinity
     this.#newestMs = Math.min(newest, Number.MAX_SAFE_INTEGER)
     this.#oldestMs = Math.max(oldest, Number.MIN_SAFE_INTEGER)
+    const { maxDecompressedMessageBytes = Infinity } = rules
+    this.#recordBytesMax =
+      codecOf(header) === 'uncompressed' ? Infinity : maxDecompressedMessageBytes
   }
 
   /** Walks over all of `bytes`: the uncompressed records. */
@@ -48,11 +53,17 @@ export class RecordsCheck {
     const { compacted } = this.#rules
     const newestMs = this.#newestMs
     const oldestMs = this.#oldestMs
+    const recordBytesMax = this.#recordBytesMax
     const cursor = new RecordCursor(bytes)
     let maxTimestamp = NO_TIMESTAMP
     for (let index = 0; index < recordCount; index++) {
       if (!cursor.next()) {
         return refuse('invalidRecord', `Cannot append: in record ${index} ${cursor.problem}`)
+      }
+      const sizeBytes = cursor.end - cursor.bodyStart
+      if (sizeBytes > recordBytesMax) {
+        const message = `Cannot append: record ${index} has ${sizeBytes} bytes after decompression, max.decompressed.message.bytes allows ${recordBytesMax}`
+        return refuse('invalidRecord', message, [{ index, message }])
       }
       if (cursor.offsetDelta !== index) this.isInOrder = false
       if (!Number.isSafeInteger(cursor.timestampDelta)) {

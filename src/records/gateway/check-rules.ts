@@ -11,6 +11,11 @@ export type CompressionType = 'producer' | Codec
 export interface ProduceRules {
   /** `max.message.bytes`: maximum size of the compressed batch, including its 12-byte prefix. */
   readonly maxMessageBytes: number
+  /**
+   * `max.decompressed.message.bytes`: maximum size of one record of a compressed batch, without its
+   * length field. Default: no limit.
+   */
+  readonly maxDecompressedMessageBytes?: number
   /** `segment.bytes`: a batch must fit one segment. */
   readonly segmentBytes: number
   /** `message.timestamp.type`. */

@@ -376,3 +376,22 @@ describe('timestamps that a number cannot hold', () => {
 it('takes no delete horizon from a producer', () => {
   expect(taken(patched(batchOf(), 22, '40')).header.attributes).toBe(0)
 })
+
+describe('max.decompressed.message.bytes', () => {
+  // Attributes, two deltas, two lengths and the header count take 6 bytes; key and value 1 and 50.
+  const records = [recordOf('small'), recordOf('x'.repeat(50)), recordOf('small')]
+
+  it.each(codecs.slice(1))('limits each record of a %s batch, not their sum', (codec) => {
+    const batch = buildBatch(records, { codec })
+    expect(refusalOf(batch, { maxDecompressedMessageBytes: 57 })).toBeNull()
+    expect(refusalOf(batch, { maxDecompressedMessageBytes: 56 })).toMatchObject({
+      kind: 'invalidRecord',
+      recordErrors: [{ index: 1 }],
+    })
+  })
+
+  it('does not limit a batch that arrives uncompressed', () => {
+    const rules = { maxDecompressedMessageBytes: 1, compressionType: 'gzip' } as const
+    expect(refusalOf(buildBatch(records), rules)).toBeNull()
+  })
+})

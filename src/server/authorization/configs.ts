@@ -3,6 +3,7 @@ import { configResourceTypes } from '../../metadata/index.ts'
 import * as m from '../../protocol/index.ts'
 import type { Access, Operation } from '../../security/acls/index.ts'
 import type { Draft, Message } from '../../wire/index.ts'
+import { inRequestOrder } from '../resource-order.ts'
 import { row, split } from './row.ts'
 import type { Row } from './row.ts'
 
@@ -37,7 +38,7 @@ function altering(
     )
     if (resources.length === 0) return { responses: refused }
     const { responses } = await serve({ ...asked, resources })
-    return { responses: [...responses, ...refused] }
+    return { responses: inRequestOrder(asked.resources, [...responses, ...refused]) }
   })
 }
 

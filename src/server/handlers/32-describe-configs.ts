@@ -20,6 +20,7 @@ import {
 import type { Decoded, Draft } from '../../wire/index.ts'
 import type { NodeServices } from '../services.ts'
 import { defineHandler } from '../handler.ts'
+import { resourceKeyOf } from '../resource-order.ts'
 import { Pace } from '../connections/turns.ts'
 
 type Request = Decoded<typeof DescribeConfigsRequest>
@@ -29,15 +30,11 @@ type Result = Draft<typeof DescribeConfigsResponse>['results'][number]
 export const describeConfigs = defineHandler(DescribeConfigsRequest, DescribeConfigsResponse, {
   async handle(services: NodeServices, request, { turns }) {
     // Use only the last entry for each resource: its response is hundreds of times larger.
-    const resources = new Map(request.resources.map((it) => [keyOf(it), it])).values()
+    const resources = new Map(request.resources.map((it) => [resourceKeyOf(it), it])).values()
     const pace = new Pace(turns)
     return { results: await pace.map([...resources], (it) => describe(services, request, it)) }
   },
 })
-
-function keyOf({ resourceType, resourceName }: Resource): string {
-  return `${resourceType}/${resourceName}`
-}
 
 function describe(services: NodeServices, request: Request, resource: Resource): Result {
   const { resourceType, resourceName } = resource

@@ -4,25 +4,23 @@
  */
 import { AlterConfigsRequest, AlterConfigsResponse } from '../../protocol/index.ts'
 import { controllerRequests, replaceConfigs } from '../../controller/index.ts'
-import { splitForeign } from '../foreign-brokers.ts'
+import { changeConfigs, takesNotes } from '../config-changes.ts'
 import { defineHandler } from '../handler.ts'
 import type { NodeServices } from '../services.ts'
-import { askWithSecurityCheck } from '../tls/checked-change.ts'
 
-/** On a broker: refuses changes for other brokers and forwards the rest to the controller. */
+const FLEXIBLE_SINCE = 2
+
 export const alterConfigs = defineHandler(AlterConfigsRequest, AlterConfigsResponse, {
-  async handle(services: NodeServices, request, context) {
-    const { own, refused } = splitForeign(request.resources, services.nodeId)
-    const passedOn = { ...request, resources: own }
-    const { responses } = await askWithSecurityCheck(services, passedOn, {
-      changesOf: ({ configs }, current) => replaceConfigs(current, configs),
+  handle: (services: NodeServices, request, context) =>
+    changeConfigs(services, request, {
+      addsNotes: takesNotes(context, FLEXIBLE_SINCE),
+      changesOf: ({ resourceType, configs }, current) =>
+        replaceConfigs(resourceType, current, configs),
       ask: (resources, validateOnly) =>
         services.controller.ask(
           controllerRequests.alterConfigs,
           { ...request, resources, validateOnly },
           context,
         ),
-    })
-    return { responses: [...refused, ...responses] }
-  },
+    }),
 })

@@ -6,20 +6,19 @@ import {
   IncrementalAlterConfigsResponse,
 } from '../../protocol/index.ts'
 import { controllerRequests, editConfigs } from '../../controller/index.ts'
-import { splitForeign } from '../foreign-brokers.ts'
+import { changeConfigs, takesNotes } from '../config-changes.ts'
 import { defineHandler } from '../handler.ts'
 import type { NodeServices } from '../services.ts'
-import { askWithSecurityCheck } from '../tls/checked-change.ts'
 
-/** On a broker: refuses changes for other brokers and forwards the rest to the controller. */
+const FLEXIBLE_SINCE = 1
+
 export const incrementalAlterConfigs = defineHandler(
   IncrementalAlterConfigsRequest,
   IncrementalAlterConfigsResponse,
   {
-    async handle(services: NodeServices, request, context) {
-      const { own, refused } = splitForeign(request.resources, services.nodeId)
-      const passedOn = { ...request, resources: own }
-      const { responses } = await askWithSecurityCheck(services, passedOn, {
+    handle: (services: NodeServices, request, context) =>
+      changeConfigs(services, request, {
+        addsNotes: takesNotes(context, FLEXIBLE_SINCE),
         changesOf: ({ resourceType, configs }, current) =>
           editConfigs(resourceType, current, configs),
         ask: (resources, validateOnly) =>
@@ -28,8 +27,6 @@ export const incrementalAlterConfigs = defineHandler(
             { ...request, resources, validateOnly },
             context,
           ),
-      })
-      return { responses: [...refused, ...responses] }
-    },
+      }),
   },
 )

@@ -1,16 +1,8 @@
 import type { Command } from 'commander'
-import { alterConfigs, configTarget } from '../../../client/admin/index.ts'
-import type { ConfigChange, ConfigKind } from '../../../client/admin/index.ts'
-import { mayBeSecret } from '../../../metadata/index.ts'
+import { configTarget } from '../../../client/admin/index.ts'
+import type { ConfigKind } from '../../../client/admin/index.ts'
 import { alterAndPrint } from '../../alter-command.ts'
-import {
-  examples,
-  parsePairs,
-  printJson,
-  tellingFailure,
-  useClient,
-  withCommon,
-} from '../../command-kit.ts'
+import { examples, parsePairs, tellingFailure, useClient, withCommon } from '../../command-kit.ts'
 import type { CommonOptions } from '../../command-kit.ts'
 import { UsageError } from '../../failure.ts'
 import { kindArgument } from './kind-argument.ts'
@@ -51,7 +43,7 @@ async function set(
   pairs: string[],
   options: SetOptions,
 ): Promise<void> {
-  const { file, format, dryRun = false } = options
+  const { file } = options
   const given = parsePairs(pairs)
   const fromFile = file === undefined ? new Map<string, string>() : await readSettingsFile(file)
   for (const [key] of given) fromFile.delete(key)
@@ -59,15 +51,5 @@ async function set(
   if (changes.length === 0)
     throw new UsageError('Cannot set nothing: wanted key=value, or --file with some settings')
   const target = configTarget(kind, name)
-  await useClient(options, async (client) => {
-    if (format === 'text' || kind === 'topic')
-      return alterAndPrint(client, target, changes, options)
-    await alterConfigs(client, target, changes, dryRun)
-    printJson({ ...target, executed: !dryRun, changes: changes.map(withoutSecret) })
-  })
-}
-
-/** Hides a broker's secret in the way of `config describe`. */
-function withoutSecret(change: ConfigChange): object {
-  return mayBeSecret(change.name) ? { ...change, value: null, isSensitive: true } : change
+  await useClient(options, (client) => alterAndPrint(client, target, changes, options))
 }

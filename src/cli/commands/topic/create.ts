@@ -3,7 +3,14 @@ import type { ClusterClient } from '../../../client/index.ts'
 import { CreateTopicsRequest, CreateTopicsResponse, errorCodes } from '../../../protocol/index.ts'
 import type { Decoded } from '../../../wire/index.ts'
 import { collect } from '../../collect.ts'
-import { countArgument, examples, parsePairs, runCommand, withCommon } from '../../command-kit.ts'
+import {
+  countArgument,
+  examples,
+  parsePairs,
+  note,
+  runCommand,
+  withCommon,
+} from '../../command-kit.ts'
 import type { CommonOptions } from '../../command-kit.ts'
 import { printOutcomes } from '../../outcomes.ts'
 import type { Outcome } from '../../outcomes.ts'
@@ -66,15 +73,18 @@ async function create(
     'topics',
     topics.map((topic) => outcomeOf(topic, options)),
   )
+  // All topics have the same settings, and so the same warning.
+  const warning = topics.find(({ errorCode }) => errorCode === errorCodes.NONE)?.errorMessage
+  if (warning && options.format !== 'json') note(warning)
 }
 
 type CreatedTopic = Decoded<typeof CreateTopicsResponse>['topics'][number]
 
-function outcomeOf(topic: CreatedTopic, { ifNotExists, dryRun }: CreateOptions): Outcome {
+function outcomeOf(topic: CreatedTopic, { ifNotExists, dryRun, config }: CreateOptions): Outcome {
   const { name, errorCode, errorMessage } = topic
   const action = `create topic '${name}'`
   if (errorCode === errorCodes.TOPIC_ALREADY_EXISTS && ifNotExists === true) {
-    const done = `Topic '${name}' exists`
+    const done = `Topic '${name}' exists${config ? '; its settings stay as they are' : ''}`
     return { name, errorCode: 0, errorMessage, action, done, details: { created: false } }
   }
   return {
@@ -88,6 +98,7 @@ function outcomeOf(topic: CreatedTopic, { ifNotExists, dryRun }: CreateOptions):
       topicId: topic.topicId,
       partitions: topic.numPartitions,
       replicas: topic.replicationFactor,
+      ...(errorMessage && { warning: errorMessage }),
     },
   }
 }

@@ -16,7 +16,7 @@ import { transactionConfigs } from './transactions.ts'
 
 /**
  * Every key that a node can be given. Names, types and, where not said otherwise, defaults are
- * Apache Kafka's of 4.3.
+ * Apache Kafka's of 4.4.
  */
 export const brokerConfigs = {
   ...nodeConfigs,

@@ -18,17 +18,17 @@ export const groupConfigs = {
   }),
   'group.coordinator.rebalance.protocols': list(['classic', 'consumer', 'streams'], {
     each: ['consumer', 'classic', 'share', 'streams'],
-    doc: 'Group protocols that may be used, as far as the node serves them.',
+    doc: 'Group protocols that may be used.',
   }),
   'group.coordinator.threads': int(4, {
     min: 1,
     importance: 'HIGH',
-    doc: 'Accepted only for compatibility: groups are served by the event loop.',
+    doc: 'Number of threads that serve groups.',
   }),
   'group.coordinator.background.threads': int(2, {
     min: 1,
     importance: 'HIGH',
-    doc: 'Accepted only for compatibility: groups are served by the event loop.',
+    doc: 'Number of threads for the background work of groups.',
   }),
   'group.coordinator.append.linger.ms': int(-1, {
     min: -1,

@@ -16,6 +16,11 @@ export function withoutListenerPrefix(name: string): BrokerConfigName | undefine
   return brokerConfig(key) === undefined ? undefined : (key as BrokerConfigName)
 }
 
+/** The name of the listener that a key's prefix names, in capitals. */
+export function listenerOf(name: string): string | undefined {
+  return /^listener\.name\.([^.]+)\./.exec(name)?.[1]?.toUpperCase()
+}
+
 /** True if a listener can have its own value of this key. */
 export function isPerListener(key: BrokerConfigName): boolean {
   return PER_LISTENER.test(key)

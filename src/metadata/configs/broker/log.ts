@@ -43,7 +43,7 @@ export const logConfigs = {
   }),
   'log.preallocate': bool(false, {
     update: CLUSTER,
-    doc: 'Reserves the full size of a new segment file on disk at once.',
+    doc: 'Gives a new segment file its full size at once. Most file systems still allocate its blocks only when they are written.',
   }),
   'log.segment.delete.delay.ms': long(60_000, {
     min: 0,
@@ -66,7 +66,7 @@ export const logConfigs = {
   'log.flush.scheduler.interval.ms': long(INT64_MAX, {
     min: 0,
     importance: 'HIGH',
-    doc: 'How often logs are checked against their flush interval. If unset, as often as that interval requires.',
+    doc: 'Longest time for which a record may stay unflushed. Overridden by log.flush.interval.ms.',
   }),
   'log.flush.offset.checkpoint.interval.ms': int(60_000, {
     min: 0,
@@ -103,12 +103,22 @@ export const logConfigs = {
   'log.local.retention.ms': long(-2, {
     min: -2,
     update: CLUSTER,
-    doc: 'Age at which segments that are in remote storage are deleted locally. Without effect: Highwater has no remote storage.',
+    doc: 'Age at which segments that are in remote storage are deleted locally.',
   }),
   'log.local.retention.bytes': long(-2, {
     min: -2,
     update: CLUSTER,
-    doc: 'Size beyond which segments that are in remote storage are deleted locally. Without effect: Highwater has no remote storage.',
+    doc: 'Size beyond which segments that are in remote storage are deleted locally.',
+  }),
+  'log.remote.copy.lag.ms': long(0, {
+    min: -1,
+    update: CLUSTER,
+    doc: 'Age at which a closed segment is copied to remote storage.',
+  }),
+  'log.remote.copy.lag.bytes': long(-1, {
+    min: -1,
+    update: CLUSTER,
+    doc: 'Bytes of newer records after which a closed segment is copied to remote storage.',
   }),
   'log.message.timestamp.type': choice('CreateTime', ['CreateTime', 'LogAppendTime'], {
     update: CLUSTER,

@@ -37,19 +37,19 @@ export const networkConfigs = {
     min: 1,
     importance: 'HIGH',
     update: 'cluster-wide',
-    doc: 'Accepted only for compatibility: connections are served by the event loop.',
+    doc: 'Number of threads that read requests and write responses.',
   }),
   'num.io.threads': int(8, {
     min: 1,
     importance: 'HIGH',
     update: 'cluster-wide',
-    doc: 'Accepted only for compatibility: requests are served by the event loop.',
+    doc: 'Number of threads that handle requests.',
   }),
   'background.threads': int(10, {
     min: 1,
     importance: 'HIGH',
     update: 'cluster-wide',
-    doc: 'Accepted only for compatibility: background work runs on the event loop.',
+    doc: 'Number of threads for background work.',
   }),
   'socket.request.max.bytes': int(104_857_600, {
     min: 1,
@@ -77,12 +77,12 @@ export const networkConfigs = {
   'max.connections': int(INT32_MAX, {
     min: 0,
     update: 'cluster-wide',
-    doc: 'Maximum number of connections to the broker. Unless this is set, each listener accepts one forevery 32 KiB of memory that the process may use.',
+    doc: 'Maximum number of connections to each listener. Unless this is set, a listener accepts one for every 32 KiB of memory that the process may use.',
   }),
   'max.connections.per.ip': int(INT32_MAX, {
     min: 0,
     update: 'cluster-wide',
-    doc: 'Maximum number of connections to the broker from one address.',
+    doc: 'Maximum number of connections to each listener from one address.',
   }),
   'max.connections.per.ip.overrides': text('', {
     update: 'cluster-wide',
@@ -131,12 +131,12 @@ export const networkConfigs = {
     doc: 'Maximum number of partitions in one DescribeTopicPartitions response.',
   }),
   'fetch.purgatory.purge.interval.requests': int(1000, {
-    doc: 'Accepted only for compatibility: fetches that were answered are forgotten at once.',
+    doc: 'Number of answered fetches after which they are removed from the waiting list.',
   }),
   'producer.purgatory.purge.interval.requests': int(1000, {
-    doc: 'Accepted only for compatibility: produce requests that were answered are forgotten at once.',
+    doc: 'Number of answered produce requests after which they are removed from the waiting list.',
   }),
   'delete.records.purgatory.purge.interval.requests': int(1, {
-    doc: 'Accepted only for compatibility: requests that were answered are forgotten at once.',
+    doc: 'Number of answered DeleteRecords requests after which they are removed from the waiting list.',
   }),
 }

@@ -15,7 +15,7 @@ export const offsetConfigs = {
   'offsets.topic.segment.bytes': int(104_857_600, {
     min: 1,
     importance: 'HIGH',
-    doc: 'Segment size of the offsets topic, small to keep compaction and loading quick.',
+    doc: 'Value of segment.bytes for the offsets topic. To keep loading quick, a node closes its segments at 4 MiB even if this is larger.',
   }),
   'offsets.topic.compression.codec': int(0, {
     min: 0,

@@ -18,7 +18,7 @@ export const securityConfigs = {
     'org.apache.kafka.common.security.authenticator.DefaultKafkaPrincipalBuilder',
     {
       update: BROKER,
-      doc: 'Makes the principal of a connection. Only the default is known.',
+      doc: 'Makes the principal of a connection. Only the default is known. Read only at the start.',
     },
   ),
   'sasl.enabled.mechanisms': list(['GSSAPI'], {
@@ -27,7 +27,7 @@ export const securityConfigs = {
   }),
   'sasl.mechanism.inter.broker.protocol': text('GSSAPI', {
     update: BROKER,
-    doc: 'SASL mechanism between brokers.',
+    doc: 'SASL mechanism between brokers. Read only at the start.',
   }),
   'sasl.mechanism.controller.protocol': text('GSSAPI', {
     importance: 'HIGH',

@@ -85,7 +85,7 @@ export const sslConfigs = {
   'ssl.secure.random.implementation': text(null, {
     importance: 'LOW',
     update: BROKER,
-    doc: 'Accepted only for compatibility: Node.js supplies the random numbers.',
+    doc: 'A setting of Java: the source of random numbers for TLS.',
   }),
   'ssl.allow.dn.changes': bool(false, {
     importance: 'LOW',

@@ -1,4 +1,5 @@
 import { bool, choice, int, long } from '../definition.ts'
+import { RECORD_BYTES_MAX } from '../topic/messages.ts'
 
 const CLUSTER = 'cluster-wide'
 const TYPES = ['uncompressed', 'zstd', 'lz4', 'snappy', 'gzip', 'producer'] as const
@@ -29,7 +30,7 @@ export const topicDefaultConfigs = {
   'unclean.leader.election.enable': bool(false, {
     importance: 'HIGH',
     update: CLUSTER,
-    doc: 'Lets a replica that is out of sync become leader when no other is left, which may lose acknowledged records.',
+    doc: 'Lets a replica that is out of sync become leader when no other is left, which may lose acknowledged records. The value of the active controller counts, so set it for all brokers.',
   }),
   'unclean.leader.election.interval.ms': long(300_000, {
     min: 1,
@@ -41,6 +42,12 @@ export const topicDefaultConfigs = {
     importance: 'HIGH',
     update: CLUSTER,
     doc: 'Maximum size of a record batch, after compression.',
+  }),
+  'max.decompressed.message.bytes': int(RECORD_BYTES_MAX, {
+    min: 1,
+    max: RECORD_BYTES_MAX,
+    update: CLUSTER,
+    doc: 'Maximum size of one produced record of a compressed batch, after decompression. The default is no limit.',
   }),
   'compression.type': choice('producer', TYPES, {
     importance: 'HIGH',

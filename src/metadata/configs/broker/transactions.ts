@@ -42,7 +42,7 @@ export const transactionConfigs = {
   'transaction.state.log.segment.bytes': int(104_857_600, {
     min: 1,
     importance: 'HIGH',
-    doc: 'Segment size of the transaction state topic, small to keep compaction and loading quick.',
+    doc: 'Value of segment.bytes for the transaction state topic. To keep loading quick, a node closes its segments at 4 MiB even if this is larger.',
   }),
   'transaction.state.log.load.buffer.size': int(5_242_880, {
     min: 1,

@@ -8,13 +8,19 @@ import type { ConfigProblem } from '../value.ts'
 /**
  * Checks a topic's values: each on its own, then together with the broker's. If there is a problem,
  * the controller answers INVALID_CONFIG.
+ *
+ * @param stored the topic's values before the change. Those that stay as they are pass unchecked:
+ *   other software may have stored them, and they must not block the change of another key.
  */
 export function checkTopicConfigs(
   overrides: ReadonlyMap<string, string>,
   broker: BrokerSettings,
+  stored: ReadonlyMap<string, string> = new Map(),
 ): ConfigProblem[] {
+  const isChanged = (key: string): boolean => overrides.get(key) !== stored.get(key)
   const problems: ConfigProblem[] = []
   for (const [key, text] of overrides) {
+    if (!isChanged(key)) continue
     const definition = topicConfig(key)
     if (definition === undefined) {
       problems.push({ key, value: text, message: unknownKey(key) })
@@ -23,7 +29,7 @@ export function checkTopicConfigs(
     const parsed = parseConfig(key, definition, text)
     if (!parsed.ok) problems.push(parsed.problem)
   }
-  return problems.length > 0 ? problems : checkTogether(overrides, broker)
+  return problems.length > 0 ? problems : checkTogether(overrides, broker, isChanged)
 }
 
 function unknownKey(key: string): string {
@@ -36,6 +42,7 @@ function unknownKey(key: string): string {
 function checkTogether(
   overrides: ReadonlyMap<string, string>,
   broker: BrokerSettings,
+  isChanged: (key: string) => boolean,
 ): ConfigProblem[] {
   const problems: ConfigProblem[] = []
   const add = (key: string, message: string): void => {
@@ -44,14 +51,16 @@ function checkTogether(
   }
   const minCompactionLagMs = resolveTopicConfig('min.compaction.lag.ms', overrides, broker)
   const maxCompactionLagMs = resolveTopicConfig('max.compaction.lag.ms', overrides, broker)
-  if (minCompactionLagMs > maxCompactionLagMs) {
+  const isLagChanged = isChanged('min.compaction.lag.ms') || isChanged('max.compaction.lag.ms')
+  if (isLagChanged && minCompactionLagMs > maxCompactionLagMs) {
     const found = `found ${minCompactionLagMs}`
     add(
       'min.compaction.lag.ms',
       `${found}, wanted at most max.compaction.lag.ms, ${maxCompactionLagMs}`,
     )
   }
-  if (overrides.get('remote.storage.enable')?.trim().toLowerCase() === 'true') {
+  const isTiered = overrides.get('remote.storage.enable')?.trim().toLowerCase() === 'true'
+  if (isTiered && isChanged('remote.storage.enable')) {
     add('remote.storage.enable', "found 'true', wanted false: there is no remote storage")
   }
   return problems

@@ -21,10 +21,10 @@ export const topicReplicationConfigs = {
   }),
   'leader.replication.throttled.replicas': list([], {
     rule: throttled,
-    doc: 'Replicas whose outgoing replication is limited to leader.replication.throttled.rate, as partition:broker pairs, or * for all. Without effect in this version.',
+    doc: 'Replicas whose outgoing replication is limited to leader.replication.throttled.rate, as partition:broker pairs, or * for all. The limit applies only while a replica is out of sync.',
   }),
   'follower.replication.throttled.replicas': list([], {
     rule: throttled,
-    doc: 'Replicas whose incoming replication is limited to follower.replication.throttled.rate, as partition:broker pairs, or * for all. Without effect in this version.',
+    doc: 'Replicas whose incoming replication is limited to follower.replication.throttled.rate, as partition:broker pairs, or * for all. The limit applies only while a replica is out of sync.',
   }),
 }

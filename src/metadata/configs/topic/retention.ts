@@ -35,17 +35,27 @@ export const retentionConfigs = {
     doc: 'Moves closed segments to remote storage. Highwater has none, so only false is accepted.',
   }),
   'remote.log.copy.disable': bool(false, {
-    doc: 'Stops moving segments to remote storage. Without effect while remote.storage.enable is false.',
+    doc: 'Stops moving segments to remote storage.',
   }),
   'remote.log.delete.on.disable': bool(false, {
-    doc: 'Whether switching remote storage off deletes the remote data. Without effect while remote.storage.enable is false.',
+    doc: 'Whether switching remote storage off deletes the remote data.',
   }),
   'local.retention.ms': long(-2, {
     min: -2,
-    doc: 'Age at which segments that are in remote storage are deleted locally; -2 is the value of retention.ms. Without effect while remote.storage.enable is false.',
+    doc: 'Age at which segments that are in remote storage are deleted locally; -2 is the value of retention.ms.',
   }),
   'local.retention.bytes': long(-2, {
     min: -2,
-    doc: 'Size of a partition beyond which segments that are in remote storage are deleted locally; -2 is the value of retention.bytes. Without effect while remote.storage.enable is false.',
+    doc: 'Size of a partition beyond which segments that are in remote storage are deleted locally; -2 is the value of retention.bytes.',
+  }),
+  'remote.copy.lag.ms': long(0, {
+    min: -1,
+    origin: 'Apache Kafka 4.4',
+    doc: 'Age at which a closed segment is copied to remote storage; -1 is the value of local.retention.ms.',
+  }),
+  'remote.copy.lag.bytes': long(-1, {
+    min: -1,
+    origin: 'Apache Kafka 4.4',
+    doc: 'Bytes of newer records after which a closed segment is copied to remote storage; -1 is the value of local.retention.bytes.',
   }),
 }

@@ -28,7 +28,7 @@ export const segmentConfigs = {
     doc: 'Bytes of records between two entries of the offset index. A smaller value makes reads start nearer to their offset, and the index larger.',
   }),
   preallocate: bool(false, {
-    doc: 'Reserves the full size of a new segment file on disk at once.',
+    doc: 'Gives a new segment file its full size at once. Most file systems still allocate its blocks only when they are written.',
   }),
   'file.delete.delay.ms': long(60_000, {
     min: 0,
@@ -43,6 +43,7 @@ export const segmentConfigs = {
     doc: 'Longest time for which a record may stay unflushed. With replication this is rarely needed.',
   }),
   'flush.before.ack': choice('auto', ['auto', 'true', 'false'], {
+    origin: 'Highwater',
     doc: 'Whether records are on disk before they are acknowledged, and on the disks of enough in-sync replicas for acks=all. The value auto means true where all replicas share one point of failure: a single replica, or one named rack for all. Specific to Highwater.',
   }),
 }

@@ -1,0 +1,68 @@
+/**
+ * Finds the values that are set through the cluster and change nothing. The nodes say so in each
+ * key's documentation, so a broker of Apache Kafka, which obeys them, gives no finding.
+ */
+import { describeConfigs, describeTopicConfigs } from '../../client/admin/index.ts'
+import type { Broker, ConfigValue } from '../../client/admin/index.ts'
+import type { ClusterClient } from '../../client/index.ts'
+import { reasonInDocumentation } from '../../metadata/index.ts'
+import { attempt } from './attempt.ts'
+import type { ClusterFacts, IneffectiveSetting } from './cluster-facts.ts'
+import { TOPICS_PER_REQUEST } from './gather-topics.ts'
+
+/** Asks only where the settings could be read before; `unknown` already lists the others. */
+export async function gatherIneffective(
+  client: ClusterClient,
+  { brokers, topics }: ClusterFacts,
+  unknown: string[],
+): Promise<IneffectiveSetting[]> {
+  const found = await attempt('Settings without effect', unknown, () =>
+    Promise.all([
+      ...brokers.filter(({ settings }) => settings !== null).map((it) => ofBroker(client, it)),
+      ofTopics(
+        client,
+        topics.filter((it) => !it.areSettingsHidden).map(({ topic }) => topic),
+      ),
+    ]),
+  )
+  return found?.flat() ?? []
+}
+
+/** Leaves out a broker's file: nearly each has such keys, and the node warns of them at its start. */
+async function ofBroker(client: ClusterClient, { id }: Broker): Promise<IneffectiveSetting[]> {
+  const values = await describeConfigs(client, { kind: 'broker', name: String(id) }, true)
+  return values.flatMap(({ name: key, source, documentation }) => {
+    const reason = reasonInDocumentation(documentation)
+    if (reason === undefined || (source !== 'broker' && source !== 'all brokers')) return []
+    return { owner: source === 'broker' ? `broker ${id}` : source, key, reason }
+  })
+}
+
+/** Documentation is long, so this asks for it only when it meets a key for the first time. */
+async function ofTopics(
+  client: ClusterClient,
+  topics: readonly string[],
+): Promise<IneffectiveSetting[]> {
+  const reasons = new Map<string, string | undefined>()
+  const found: IneffectiveSetting[] = []
+  for (let first = 0; first < topics.length; first += TOPICS_PER_REQUEST) {
+    const some = topics.slice(first, first + TOPICS_PER_REQUEST)
+    for (const [topic, values] of await describeTopicConfigs(client, some, null)) {
+      const keys = values.filter(isOfTopic).map(({ name }) => name)
+      if (keys.some((key) => !reasons.has(key))) {
+        for (const value of await describeConfigs(client, { kind: 'topic', name: topic }, true)) {
+          reasons.set(value.name, reasonInDocumentation(value.documentation))
+        }
+      }
+      for (const key of keys) {
+        const reason = reasons.get(key)
+        if (reason !== undefined) found.push({ owner: `topic ${topic}`, key, reason })
+      }
+    }
+  }
+  return found
+}
+
+function isOfTopic({ source }: ConfigValue): boolean {
+  return source === 'topic'
+}

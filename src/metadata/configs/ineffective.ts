@@ -1,0 +1,87 @@
+/** Finds the values that are set through the cluster and change nothing, and says so. */
+import { brokerConfig, brokerConfigNames } from './broker/broker-configs.ts'
+import { listenerOf, withoutListenerPrefix } from './broker/listener-keys.ts'
+import type { BrokerSettings } from './broker-settings.ts'
+import { foreignKey } from './checks/foreign-keys.ts'
+import { closestKey } from './checks/suggest.ts'
+import { planListeners } from './listeners.ts'
+import { topicConfig, topicConfigNames } from './topic/topic-configs.ts'
+import { parseConfig } from './value.ts'
+import { isReadOnlyFromFile, whyWithoutEffect } from './without-effect.ts'
+
+const WITHOUT_EFFECT = 'Without effect in this version: '
+/** The listener name under which the HTTP port finds its TLS settings. */
+const HTTP_LISTENER = 'HTTP'
+/** A suggestion costs a comparison with every key, and a request may name thousands of keys. */
+const NAMED_MAX = 20
+
+/** Why a topic's value changes nothing; undefined if it has an effect. */
+export function whyIneffectiveOnTopic(key: string, text: string): string | undefined {
+  const definition = topicConfig(key)
+  if (definition === undefined) return noSuchKey(key, topicConfigNames)
+  // Other software may have stored it.
+  if (!parseConfig(key, definition, text).ok) return `wanted ${definition.wanted}`
+  return whyWithoutEffect(key)
+}
+
+/**
+ * Why a broker's dynamic value changes nothing; undefined if it has an effect.
+ *
+ * @param broker the settings of the broker that the value is for; null: it is for all, or another
+ */
+export function whyIneffectiveOnBroker(
+  key: string,
+  broker: BrokerSettings | null,
+): string | undefined {
+  if (brokerConfig(withoutListenerPrefix(key) ?? key) === undefined) {
+    if (foreignKey(key) !== undefined) return 'Highwater does not have what this key configures'
+    return noSuchKey(key, brokerConfigNames)
+  }
+  const reason = whyWithoutEffect(key)
+  if (reason !== undefined) return reason
+  if (isReadOnlyFromFile(key)) return 'a node reads it only from its configuration, at the start'
+  return broker === null ? undefined : whyIneffectiveOnListener(key, broker)
+}
+
+function whyIneffectiveOnListener(key: string, broker: BrokerSettings): string | undefined {
+  const listener = listenerOf(key)
+  if (listener === undefined || listener === HTTP_LISTENER) return undefined
+  const { listeners, controllerNames } = planListeners(broker).plan
+  if (controllerNames.includes(listener)) {
+    const reason = 'a controller listener reads its SASL settings only at the start'
+    return withoutListenerPrefix(key)?.startsWith('sasl.') ? reason : undefined
+  }
+  if (listeners.some(({ name }) => name === listener)) return undefined
+  return `the broker has no listener ${listener}`
+}
+
+function noSuchKey(key: string, known: readonly string[]): string {
+  const near = closestKey(key, known)
+  return near === undefined ? 'no such key' : `no such key, did you mean ${near}?`
+}
+
+/** One sentence that names the values for which `why` has a reason; null if there are none. */
+export function noteOnIneffective(
+  values: Iterable<readonly [key: string, text: string]>,
+  why: (key: string, text: string) => string | undefined,
+): string | null {
+  const named: string[] = []
+  for (const [key, text] of values) {
+    const reason = why(key, text)
+    if (reason === undefined) continue
+    if (named.length === NAMED_MAX) return `${WITHOUT_EFFECT}${named.join(', ')} and more`
+    named.push(`${key} (${reason})`)
+  }
+  return named.length === 0 ? null : WITHOUT_EFFECT + named.join(', ')
+}
+
+/** A key's documentation for DescribeConfigs. It ends with the reason, if there is one. */
+export function documentWithReason(documentation: string, reason: string | undefined): string {
+  if (reason === undefined) return documentation
+  return `${documentation} ${WITHOUT_EFFECT}${reason}${reason.endsWith('?') ? '' : '.'}`.trim()
+}
+
+/** The reason that {@link documentWithReason} has added. So a client asks the node that knows. */
+export function reasonInDocumentation(documentation: string | null): string | undefined {
+  return documentation?.split(WITHOUT_EFFECT)[1]?.replace(/\.$/, '')
+}

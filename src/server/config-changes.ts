@@ -1,0 +1,78 @@
+/** What a broker does with AlterConfigs and IncrementalAlterConfigs, before and after the controller. */
+import { definitionOf, errorFields } from '../controller/index.ts'
+import {
+  configResourceTypes,
+  noteOnIneffective,
+  whyIneffectiveOnBroker,
+  whyIneffectiveOnTopic,
+} from '../metadata/index.ts'
+import { errorCodes } from '../protocol/index.ts'
+import { splitForeign } from './foreign-brokers.ts'
+import type { RequestContext } from './handler.ts'
+import { inRequestOrder, resourceKeyOf } from './resource-order.ts'
+import type { NodeServices } from './services.ts'
+import { askWithSecurityCheck } from './tls/checked-change.ts'
+import type { ConfigChange } from './tls/checked-change.ts'
+
+interface Resource {
+  readonly resourceType: number
+  readonly resourceName: string
+}
+
+type Response = Awaited<ReturnType<ConfigChange<Resource>['ask']>>
+
+/**
+ * The protocol allows a message beside the error code 0, but Sarama before 1.46.3 takes any message
+ * for a failure. Of those releases only 1.46.2 sends a flexible version; this is its default id.
+ */
+const SARAMA = 'sarama'
+
+/** Whether the client can be told in a successful response that a key has no effect. */
+export function takesNotes(
+  { apiVersion, clientId }: RequestContext,
+  flexibleSince: number,
+): boolean {
+  return apiVersion >= flexibleSince && clientId !== SARAMA
+}
+
+/** Refuses changes for other brokers, and forwards the rest to the controller. */
+export async function changeConfigs<R extends Resource>(
+  services: NodeServices,
+  request: { readonly resources: readonly R[]; readonly validateOnly: boolean },
+  change: ConfigChange<R> & { readonly addsNotes: boolean },
+): Promise<Response> {
+  const { own, refused } = splitForeign(request.resources, services.nodeId)
+  const notes = new Map(
+    change.addsNotes ? own.map((it) => [resourceKeyOf(it), noteOn(services, it, change)]) : [],
+  )
+  const { responses } = await askWithSecurityCheck(services, { ...request, resources: own }, change)
+  const noted = responses.map((response) => {
+    const message = notes.get(resourceKeyOf(response)) ?? null
+    if (response.errorCode !== errorCodes.NONE || message === null) return response
+    return { ...response, ...errorFields({ code: errorCodes.NONE, message }) }
+  })
+  return { responses: inRequestOrder(request.resources, [...refused, ...noted]) }
+}
+
+/** The broker writes the note, because the controller may be Apache Kafka's. */
+function noteOn<R extends Resource>(
+  services: NodeServices,
+  resource: R,
+  change: ConfigChange<R>,
+): string | null {
+  const { resourceType, resourceName } = resource
+  const current = services.image().configs.of(resourceType, resourceName)
+  const changes = change.changesOf(resource, current)
+  if ('code' in changes) return null
+  // A removal deserves a note only if it names a mistyped key, so that the real one stays set.
+  const isMistyped = (key: string): boolean => !current.has(key) && !definitionOf(resourceType, key)
+  const values = [...changes]
+    .filter(([key, text]) => text !== null || isMistyped(key))
+    .map(([key, text]) => [key, text ?? ''] as const)
+  if (resourceType === configResourceTypes.TOPIC) {
+    return noteOnIneffective(values, whyIneffectiveOnTopic)
+  }
+  if (resourceType !== configResourceTypes.BROKER) return null
+  const broker = resourceName === '' ? null : services.brokerSettings()
+  return noteOnIneffective(values, (key) => whyIneffectiveOnBroker(key, broker))
+}

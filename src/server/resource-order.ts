@@ -1,0 +1,22 @@
+/**
+ * Apache Kafka answers changes of configuration in the order of the request (ConfigAdminManager),
+ * so a client may match them by position.
+ */
+
+interface Resource {
+  readonly resourceType: number
+  readonly resourceName: string
+}
+
+export function resourceKeyOf({ resourceType, resourceName }: Resource): string {
+  return `${resourceType}/${resourceName}`
+}
+
+/** One response for each entry of the request, in its order. */
+export function inRequestOrder<Response extends Resource>(
+  asked: readonly Resource[],
+  responses: readonly Response[],
+): Response[] {
+  const byKey = new Map(responses.map((response) => [resourceKeyOf(response), response]))
+  return asked.flatMap((resource) => byKey.get(resourceKeyOf(resource)) ?? [])
+}
