@@ -5,6 +5,7 @@
 import { errorCodes } from '../../protocol/index.ts'
 import type { DeletedGroup } from './api.ts'
 import type { DeleteEvent } from './events.ts'
+import { appendClassic } from './foreign/group.ts'
 import { groupTombstone, offsetTombstone } from './records.ts'
 import { findGroup } from './state.ts'
 import type { GroupStep } from './state.ts'
@@ -35,6 +36,6 @@ function deleteGroup(step: GroupStep, groupId: string): number {
   for (const [topic, indexes] of partitions) {
     for (const partition of indexes) step.append(offsetTombstone(groupId, topic, partition))
   }
-  step.append(groupTombstone(groupId))
+  appendClassic(step, groupId, groupTombstone(groupId))
   return 0
 }

@@ -7,6 +7,7 @@ import type { DescribedGroup, ListedGroup } from './api.ts'
 import { DEAD, metadataOf, NO_BYTES } from './classic/group.ts'
 import type { Group, Member } from './classic/group.ts'
 import type { DescribeEvent, ListEvent } from './events.ts'
+import { foreignProtocol } from './foreign/group.ts'
 import { findGroup, groupIds } from './state.ts'
 import type { GroupStep } from './state.ts'
 
@@ -67,17 +68,19 @@ function describeMissing(groupId: string, apiVersion: number): DescribedGroup {
 
 export function onList(step: GroupStep, { request, states, types }: ListEvent): void {
   const listed: ListedGroup[] = []
-  const hasType = types.size === 0 || types.has(CLASSIC.toLowerCase())
-  for (const groupId of hasType ? groupIds(step) : []) {
+  for (const groupId of groupIds(step)) {
     const group = findGroup(step, groupId)
     if (group === null) continue
     if (states.size > 0 && !states.has(group.state.toLowerCase())) continue
     const { protocolType, state } = group
+    const foreign = state === 'Empty' ? foreignProtocol(step.stored, groupId) : null
+    const groupType = foreign ?? CLASSIC
+    if (types.size > 0 && !types.has(groupType)) continue
     listed.push({
       groupId,
-      protocolType: protocolType ?? '',
+      protocolType: foreign ?? protocolType ?? '',
       groupState: state,
-      groupType: CLASSIC,
+      groupType,
     })
   }
   step.answerWhenCommitted(request, listed)

@@ -94,6 +94,7 @@ export type TimerEvent =
   | { readonly kind: 'syncTimedOut'; readonly groupId: string; readonly generationId: number }
   | { readonly kind: 'expireOffsets' }
   | { readonly kind: 'checkTopics' }
+  | { readonly kind: 'removeLeftovers'; readonly groupId: string }
 
 export type GroupEvent =
   | JoinEvent

@@ -21,6 +21,7 @@ import type { GroupConfig } from './config.ts'
 import { onDelete } from './delete.ts'
 import { onDescribe, onList } from './describe.ts'
 import type { GroupAnswer, GroupEvent, GroupFollowUp, TimerEvent } from './events.ts'
+import { onRemoveLeftovers, scheduleLeftoverRemoval } from './foreign/leftovers.ts'
 import { onCommit } from './offsets/commit.ts'
 import {
   deleteOrphanedOffsets,
@@ -43,7 +44,8 @@ export function groupMachine(config: GroupConfig, topicExists: TopicExists): Gro
     blank: blankGroups,
     apply({ stored, live }, record) {
       const deletedId = stored.apply(record)
-      if (deletedId !== null) live.delete(deletedId)
+      // A group with members gets a tombstone only to be written again: see foreign/leftovers.ts.
+      if (deletedId !== null && live.get(deletedId)?.state === 'Empty') live.delete(deletedId)
     },
     applyMarker: ({ stored }, marker) => stored.applyMarker(marker),
     loaded(state, nowMs) {
@@ -75,6 +77,7 @@ function onLoaded(step: GroupStep): void {
     }
   }
   scheduleExpiry(step)
+  scheduleLeftoverRemoval(step)
   // Topics may have been deleted while this partition had no leader.
   deleteOrphanedOffsets(step)
 }
@@ -110,7 +113,12 @@ function decide(step: GroupStep, event: GroupEvent): void {
 
 /** Timers of deleted groups are ignored. */
 function onTimer(step: GroupStep, event: TimerEvent): void {
-  if (event.kind === 'expireOffsets') return onExpireOffsets(step)
+  if (event.kind === 'expireOffsets') {
+    // This retries removals that have failed or had to wait.
+    scheduleLeftoverRemoval(step)
+    return onExpireOffsets(step)
+  }
+  if (event.kind === 'removeLeftovers') return onRemoveLeftovers(step, event.groupId)
   if (event.kind === 'checkTopics') return deleteOrphanedOffsets(step)
   const group = step.live.get(event.groupId)
   if (group === undefined) return

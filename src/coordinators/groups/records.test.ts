@@ -122,12 +122,15 @@ describe('records', () => {
     })
   })
 
-  it('have keys of two kinds; those of other group protocols are passed over', () => {
+  it('have keys of three kinds; unknown ones are passed over', () => {
     const offset = { kind: 'offset', group: 'group', topic: 'topic', partition: 7 }
     expect(readKey(Buffer.from(apache.offsetKey, 'hex'))).toEqual(offset)
     expect(readKey(Buffer.from(apache.offsetKey.replace('0001', '0000'), 'hex'))).toEqual(offset)
     expect(readKey(Buffer.from(apache.groupKey, 'hex'))).toEqual({ kind: 'group', group: 'group' })
-    expect(readKey(Buffer.from(apache.consumerGroupKey, 'hex'))).toBeNull()
+    expect(readKey(Buffer.from(apache.consumerGroupKey, 'hex'))).toMatchObject({
+      kind: 'foreign',
+      protocol: 'consumer',
+    })
     expect(readKey(Buffer.from('7fff', 'hex'))).toBeNull()
   })
 

@@ -23,10 +23,12 @@ import {
 import type { Decoded, Draft, Message } from '../../wire/index.ts'
 import { encodePrefixed } from '../runtime/index.ts'
 import type { DraftRecord } from '../runtime/index.ts'
+import { readForeignKey } from './foreign/records.ts'
+import type { ForeignKey } from './foreign/records.ts'
 
 /**
  * Key types. 0 and 1 are the same; 0 was written before Kafka 0.9. From 3 on they belong to the
- * newer group protocols.
+ * newer group protocols: see `foreign/records.ts`.
  */
 const LEGACY_OFFSET_COMMIT = 0
 const OFFSET_COMMIT = 1
@@ -91,6 +93,7 @@ export type GroupKey =
       readonly partition: number
     }
   | { readonly kind: 'group'; readonly group: string }
+  | ForeignKey
 
 /** What a consumer has committed for one partition. */
 export interface CommittedOffset {
@@ -107,21 +110,21 @@ export interface CommittedOffset {
 }
 
 /**
- * Reads a key. Returns null for key types of other group protocols, which can occur in a log that
- * Apache Kafka wrote.
+ * Reads a key. Returns null for a type that Apache Kafka 4.4 does not have.
  *
  * @throws WireError when the bytes are not what their type says
  */
 export function readKey(key: Buffer): GroupKey | null {
   const reader = new Reader(key)
-  switch (reader.int16()) {
+  const type = reader.int16()
+  switch (type) {
     case LEGACY_OFFSET_COMMIT:
     case OFFSET_COMMIT:
       return { kind: 'offset', ...OffsetCommitKey.decode(reader, 0) }
     case GROUP_METADATA:
       return { kind: 'group', ...GroupMetadataKey.decode(reader, 0) }
     default:
-      return null
+      return readForeignKey(type, reader)
   }
 }
 
@@ -197,6 +200,6 @@ export function groupTombstone(group: string): DraftRecord {
   return { key: groupKey(group), value: null }
 }
 
-function groupKey(group: string): Buffer {
+export function groupKey(group: string): Buffer {
   return encodePrefixed(GROUP_METADATA, GroupMetadataKey, 0, { group })
 }

@@ -6,6 +6,7 @@ import { newGroup } from './classic/group.ts'
 import type { Group } from './classic/group.ts'
 import type { GroupConfig } from './config.ts'
 import type { GroupAnswer, GroupEvent, GroupFollowUp } from './events.ts'
+import { foreignProtocol } from './foreign/group.ts'
 import { hasOpenTransaction, StoredGroups } from './stored.ts'
 import type { StoredView } from './stored.ts'
 
@@ -50,8 +51,8 @@ export class GroupStep extends Step<GroupEvent, GroupFollowUp, GroupAnswer> {
 
 /**
  * Returns the group, or null if it does not exist. A group with a record in the log is added to
- * `live` on first use. A group that only stores offsets gets a temporary object, which is kept only
- * if a member joins.
+ * `live` on first use. A foreign group, or one that only stores offsets, gets a temporary empty
+ * object, which is kept only if a member joins.
  */
 export function findGroup({ stored, live, nowMs }: GroupStep, groupId: string): Group | null {
   const known = live.get(groupId)
@@ -63,12 +64,14 @@ export function findGroup({ stored, live, nowMs }: GroupStep, groupId: string): 
     return group
   }
   const storesOffsets = stored.offsets.has(groupId) || hasOpenTransaction(stored, groupId)
-  return storesOffsets ? newGroup(groupId, nowMs) : null
+  const exists = storesOffsets || foreignProtocol(stored, groupId) !== null
+  return exists ? newGroup(groupId, nowMs) : null
 }
 
 /** True if the partition has any group or offset. */
 export function hasGroups({ stored, live }: GroupsState): boolean {
-  return [stored.metadata, stored.offsets, stored.pending, live].some(({ size }) => size > 0)
+  const { metadata, offsets, pending, foreign } = stored
+  return [metadata, offsets, pending, foreign, live].some(({ size }) => size > 0)
 }
 
 /** The ids of all groups. */
@@ -77,6 +80,8 @@ export function groupIds({ stored, live }: Pick<GroupStep, 'stored' | 'live'>): 
   for (const groupId of stored.offsets.keys()) ids.add(groupId)
   for (const offsets of stored.pending.values())
     for (const groupId of offsets.keys()) ids.add(groupId)
+  for (const groupId of stored.foreign.keys())
+    if (foreignProtocol(stored, groupId) !== null) ids.add(groupId)
   for (const groupId of live.keys()) ids.add(groupId)
   return ids
 }

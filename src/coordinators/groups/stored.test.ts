@@ -64,8 +64,8 @@ describe('the fold of the log', () => {
     expect(log.stored.metadata.size).toBe(0)
   })
 
-  it('passes over records of other group protocols', () => {
-    const log = new Log().write({ key: Buffer.from('0003000167', 'hex'), value: Buffer.from('x') })
+  it('passes over records of unknown types', () => {
+    const log = new Log().write({ key: Buffer.from('0063000167', 'hex'), value: Buffer.from('x') })
     expect(log.stored).toEqual(new StoredGroups())
   })
 })

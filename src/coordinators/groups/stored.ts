@@ -6,6 +6,8 @@
  * Rules: org.apache.kafka.coordinator.group.OffsetMetadataManager, GroupMetadataManager (`replay`).
  */
 import type { LoggedRecord, TransactionMarker } from '../runtime/index.ts'
+import { applyForeign, markLeftOver } from './foreign/stored.ts'
+import type { ForeignRecord, ForeignRecords } from './foreign/stored.ts'
 import { readKey, readOffsetCommit } from './records.ts'
 import type { CommittedOffset } from './records.ts'
 
@@ -25,22 +27,30 @@ export interface StoredView {
   readonly offsets: ReadonlyMap<string, TopicOffsets>
   /** Offsets of transactions that have not ended, by producer id. */
   readonly pending: ReadonlyMap<number, ReadonlyMap<string, TopicOffsets>>
+  /** The records of Apache Kafka's other kinds of group, by group id. */
+  readonly foreign: ReadonlyMap<string, ReadonlyMap<string, ForeignRecord>>
 }
 
 export class StoredGroups implements StoredView {
   readonly metadata = new Map<string, Buffer>()
   readonly offsets: OffsetMap = new Map()
   readonly pending = new Map<number, OffsetMap>()
+  readonly foreign: ForeignRecords = new Map()
 
   /**
-   * Unknown keys are skipped: they belong to group protocols that this coordinator does not serve.
+   * Keys of unknown types are skipped, as in Apache Kafka.
    *
    * @returns the id of the group that the record deletes, or null
    */
   apply({ key, value, offset, transactionalProducerId }: LoggedRecord): string | null {
     const parsed = readKey(key)
     if (parsed === null) return null
+    if (parsed.kind === 'foreign') {
+      applyForeign(this.foreign, parsed, value === null)
+      return null
+    }
     if (parsed.kind === 'group') {
+      markLeftOver(this.foreign, parsed.group)
       if (value === null) {
         this.metadata.delete(parsed.group)
         return parsed.group

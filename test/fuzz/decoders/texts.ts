@@ -128,6 +128,8 @@ const groupRecord: Target = {
     const keyEnd = 2 + (input.length < 2 ? 0 : input.readUInt16BE(0))
     const key = refusing([WireError], () => readKey(input.subarray(2, keyEnd)))
     if (key === REFUSED || key === null) return 'refused'
+    // The values of foreign groups are never read.
+    if (key.kind === 'foreign') return 'read'
     const bytes = input.subarray(keyEnd)
     const value = refusing([WireError], () =>
       key.kind === 'group' ? readGroupMetadata(bytes) : readOffsetCommit(bytes),

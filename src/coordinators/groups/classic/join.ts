@@ -7,6 +7,7 @@ import { errorCodes } from '../../../protocol/index.ts'
 import type { RequestId } from '../../runtime/index.ts'
 import { NEW_MEMBER_JOIN_TIMEOUT_MS } from '../config.ts'
 import type { GroupFollowUp } from '../events.ts'
+import { appendClassic, refusesAsShareGroup } from '../foreign/group.ts'
 import { findGroup } from '../state.ts'
 import type { GroupStep } from '../state.ts'
 import type { GroupWritten, JoinEvent } from './events.ts'
@@ -43,6 +44,7 @@ export function onJoin(step: GroupStep, event: JoinEvent): void {
   const { groupId, memberId } = event.call
   const refuse = (errorCode: number, id = memberId): void =>
     step.answer(event.request, joinRefusal(id, errorCode))
+  if (refusesAsShareGroup(step, groupId)) return refuse(errorCodes.INCONSISTENT_GROUP_PROTOCOL)
   const known = findGroup(step, groupId)
   if (known === null && memberId !== '') return refuse(errorCodes.UNKNOWN_MEMBER_ID)
   const group = known ?? newGroup(groupId, step.nowMs)
@@ -61,7 +63,7 @@ export function onJoin(step: GroupStep, event: JoinEvent): void {
   else joinAsKnown(step, group, event)
   if (known === null && step.records.length === 0) {
     // A new group needs a record in the log.
-    step.append(firstRecordOf(group))
+    appendClassic(step, groupId, firstRecordOf(group))
     const followUp: GroupFollowUp = { kind: 'groupWritten', groupId }
     step.continueWith(followUp)
   }

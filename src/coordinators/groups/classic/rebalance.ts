@@ -8,6 +8,7 @@
 import { errorCodes } from '../../../protocol/index.ts'
 import type { JoinAnswer, SyncAnswer } from '../api.ts'
 import type { TimerEvent } from '../events.ts'
+import { appendClassic } from '../foreign/group.ts'
 import type { GroupStep } from '../state.ts'
 import type { EmptyGroupWritten } from './events.ts'
 import { recordOf } from './group-record.ts'
@@ -115,7 +116,7 @@ function becomeEmpty(step: GroupStep, group: Group): void {
     group: groupId,
     generation: generationId,
   })
-  step.append(recordOf(group, new Map()))
+  appendClassic(step, groupId, recordOf(group, new Map()))
   const followUp: EmptyGroupWritten = { kind: 'emptyGroupWritten', groupId }
   step.continueWith(followUp)
 }

@@ -9,6 +9,7 @@
 import { present } from '../../../base/index.ts'
 import { errorCodes } from '../../../protocol/index.ts'
 import type { JoinAnswer } from '../api.ts'
+import { appendClassic } from '../foreign/group.ts'
 import type { GroupStep } from '../state.ts'
 import type { JoinEvent, StaticMemberWritten } from './events.ts'
 import { recordOf } from './group-record.ts'
@@ -65,7 +66,7 @@ export function replaceStaticMember(
     return prepareRebalance(step, group, who)
   }
   const assignments = new Map([...group.members].map(([id, { assignment }]) => [id, assignment]))
-  step.append(recordOf(group, assignments))
+  appendClassic(step, groupId, recordOf(group, assignments))
   const { apiVersion } = context
   step.continueWith({
     kind: 'staticMemberWritten',

@@ -5,6 +5,7 @@
  */
 import { errorCodes } from '../../../protocol/index.ts'
 import type { Sync } from '../api.ts'
+import { appendClassic } from '../foreign/group.ts'
 import { findGroup } from '../state.ts'
 import type { GroupStep } from '../state.ts'
 import type { AssignmentWritten, SyncEvent } from './events.ts'
@@ -66,7 +67,7 @@ function writeAssignment(step: GroupStep, group: Group, call: Sync): void {
   )
   const { groupId, generationId } = group
   group.pendingAssignments = assignments
-  step.append(recordOf(group, assignments))
+  appendClassic(step, groupId, recordOf(group, assignments))
   step.continueWith({ kind: 'assignmentWritten', groupId, generationId, assignments })
 }
 

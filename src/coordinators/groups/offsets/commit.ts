@@ -9,6 +9,7 @@ import type { Group, Member } from '../classic/group.ts'
 import { validateMember } from '../classic/members.ts'
 import { scheduleSession } from '../classic/rebalance.ts'
 import type { CommitEvent } from '../events.ts'
+import { refusesAsShareGroup } from '../foreign/group.ts'
 import { offsetCommitRecord } from '../records.ts'
 import { findGroup } from '../state.ts'
 import type { GroupStep } from '../state.ts'
@@ -60,6 +61,7 @@ function checkMetadata(step: GroupStep, { committedMetadata }: CommittingPartiti
 
 /** Returns 0 if the caller may commit, otherwise an error code. A commit counts as a heartbeat. */
 function checkCommitter(step: GroupStep, { call, apiVersion, producer }: CommitEvent): number {
+  if (refusesAsShareGroup(step, call.groupId)) return errorCodes.GROUP_ID_NOT_FOUND
   const group = findGroup(step, call.groupId)
   if (group === null) {
     // A client that only stores offsets creates the group with its first commit.

@@ -7,6 +7,7 @@
  */
 import { isSubscribedTo, usesConsumerProtocol } from '../classic/group.ts'
 import type { Group } from '../classic/group.ts'
+import { appendClassic, isKeptForApache } from '../foreign/group.ts'
 import { groupTombstone, offsetTombstone } from '../records.ts'
 import { findGroup, groupIds } from '../state.ts'
 import type { GroupStep } from '../state.ts'
@@ -16,10 +17,11 @@ import type { StoredOffset } from '../stored.ts'
 export function onExpireOffsets(step: GroupStep): void {
   step.isDivisible = true
   for (const groupId of groupIds(step)) {
+    if (isKeptForApache(step.stored, groupId)) continue
     const group = findGroup(step, groupId)
     if (group === null || !expireOffsets(step, group) || group.state !== 'Empty') continue
     // A new group is empty until its first member joins again with the id that it was given.
-    if (group.pendingJoin.size === 0) step.append(groupTombstone(groupId))
+    if (group.pendingJoin.size === 0) appendClassic(step, groupId, groupTombstone(groupId))
   }
   if (step.records.length > 0) {
     const message = `Deleted ${step.records.length} expired offsets and empty groups`

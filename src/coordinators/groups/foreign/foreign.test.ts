@@ -1,0 +1,192 @@
+/** The order of these records is judged by Apache Kafka itself in `test/apache/newest/groups.ts`. */
+import { describe, expect, test } from 'vitest'
+import { errorCodes } from '../../../protocol/index.ts'
+import { Reader, Writer } from '../../../wire/index.ts'
+import type { DraftRecord } from '../../runtime/index.ts'
+import { defaultGroupConfig } from '../config.ts'
+import { CoreHarness } from '../harness.conformance.ts'
+import { groupTombstone } from '../records.ts'
+
+const { offsetsRetentionMs, offsetsRetentionCheckIntervalMs } = defaultGroupConfig
+
+/** Records of the group 'g', each as its type and, after a colon, its member or regex. */
+const CONSUMER = '5:a 3 16:re 7:a 6 8:a 5:b 8:b'
+const CONSUMER_GONE = '-8:a -8:b -7:a -7:b -6 -5:a -5:b -16:re -4 -3'
+const SHARE = '10:a 11 15 13:a 12 14:a'
+const SHARE_GONE = '-14:a -13:a -12 -10:a -15 -11'
+const STREAMS = '19:a 23 17 21:a 20 22:a'
+const STREAMS_GONE = '-22:a -21:a -20 -19:a -17 -23'
+
+/** A minus makes a tombstone. */
+function records(text: string): DraftRecord[] {
+  return text.split(' ').map((word) => {
+    const [type = '', ...subject] = word.replace('-', '').split(':')
+    const key = new Writer()
+    key.int16(Number(type))
+    for (const name of ['g', ...subject]) {
+      key.int16(name.length)
+      for (const byte of Buffer.from(name)) key.int8(byte)
+    }
+    return { key: key.toBuffer(), value: word.startsWith('-') ? null : Buffer.from('opaque') }
+  })
+}
+
+function wordOf({ key, value }: DraftRecord): string {
+  const type = new Reader(key).int16()
+  const subject = type > 2 && key.length > 5 ? `:${key.subarray(7).toString()}` : ''
+  return `${value === null ? '-' : ''}${type}${subject}`
+}
+
+/** A coordinator that has loaded these records, and what it has written since. */
+function loaded(...parts: ReadonlyArray<string | readonly DraftRecord[]>) {
+  const before = new CoreHarness()
+  for (const part of parts) before.log.push(...(typeof part === 'string' ? records(part) : part))
+  const core = before.reloaded()
+  core.advance(0)
+  const written = (): string => core.log.slice(before.log.length).map(wordOf).join(' ')
+  return { core, written }
+}
+
+function offset(): DraftRecord[] {
+  const core = new CoreHarness()
+  core.commit('g', 't', { 0: 42 })
+  return core.log
+}
+
+function classic(): DraftRecord[] {
+  const core = new CoreHarness()
+  core.stableGroup('g', 1)
+  return core.log
+}
+
+describe('a foreign group', () => {
+  test.each([
+    ['consumer', CONSUMER, CONSUMER_GONE],
+    ['share', SHARE, SHARE_GONE],
+    ['streams', STREAMS, STREAMS_GONE],
+  ])('of the type %s is listed, and deleted with all its records', (type, group, gone) => {
+    const { core, written } = loaded(group)
+    expect([core.list([], [type]), core.list([], ['classic'])]).toEqual([['g'], []])
+    expect(core.delete('g')).toEqual([0])
+    expect(written()).toBe(`${gone} -2`)
+    expect([core.list(), core.state.stored.foreign.size]).toEqual([[], 0])
+  })
+
+  test.each([
+    ['consumer', CONSUMER, CONSUMER_GONE],
+    ['streams', STREAMS, STREAMS_GONE],
+  ])('of the type %s goes on as a classic one, with its offsets', (_, group, gone) => {
+    const { core, written } = loaded(group, offset())
+    core.stableGroup('g', 2)
+    expect(written()).toBe(`${gone} 2`)
+    expect([core.fetch('g', 't', [0]), core.list([], ['classic'])]).toEqual([[42], ['g']])
+  })
+
+  test('is also replaced by a classic group that never becomes stable', () => {
+    const { core, written } = loaded(CONSUMER)
+    core.joinDynamic('g')
+    core.advance(120_000)
+    expect(written()).toBe(`${CONSUMER_GONE} 2`)
+  })
+
+  test('is replaced by the next record if the first could not be appended', () => {
+    const { core, written } = loaded(CONSUMER)
+    core.appendError = errorCodes.COORDINATOR_NOT_AVAILABLE
+    core.stableGroup('g', 1)
+    core.appendError = 0
+    core.advance(120_000)
+    expect(written()).toBe(`${CONSUMER_GONE} 2`)
+  })
+
+  test('without members expires with its offsets', () => {
+    const { core, written } = loaded('3 6', offset())
+    core.advance(offsetsRetentionMs - 1)
+    expect(written()).toBe('')
+    core.advance(offsetsRetentionCheckIntervalMs)
+    expect(written()).toBe('-1 -6 -4 -3 -2')
+  })
+
+  test.each([
+    ['a consumer group with members', [CONSUMER, offset()]],
+    ['a streams group with members', [STREAMS]],
+    ['an empty share group', ['11 12 15']],
+    ['one of an unknown type', ['24']],
+  ])('stays untouched: %s', (_, parts) => {
+    const { core, written } = loaded(...parts)
+    core.describe('g')
+    core.advance(2 * offsetsRetentionMs)
+    expect(written()).toBe('')
+  })
+
+  test('keeps its records when its offsets are reset', () => {
+    const { core, written } = loaded(CONSUMER, offset())
+    expect(core.commit('g', 't', { 0: 7 })).toEqual([0])
+    expect(written()).toBe('1')
+  })
+
+  test('of the type share takes no classic members and no offsets until it is deleted', () => {
+    const { core, written } = loaded(SHARE)
+    expect(core.joinAnswer(core.join('g')).errorCode).toBe(errorCodes.INCONSISTENT_GROUP_PROTOCOL)
+    expect(core.commit('g', 't', { 0: 7 })).toEqual([errorCodes.GROUP_ID_NOT_FOUND])
+    expect(written()).toBe('')
+    core.delete('g')
+    expect(core.stableGroup('g', 1)).toHaveLength(1)
+  })
+
+  test('that Apache Kafka has deleted is forgotten', () => {
+    const { core, written } = loaded(CONSUMER, CONSUMER_GONE)
+    expect([core.list(), written()]).toEqual([[], ''])
+  })
+})
+
+describe('records that were left behind', () => {
+  test('by a classic group go, and that group keeps its members', () => {
+    const { core, written } = loaded(CONSUMER, classic())
+    expect(written()).toBe(`-2 ${CONSUMER_GONE} 2`)
+    expect(core.log.at(-1)).toEqual(classic().at(-1))
+    expect(core.describe('g').members).toHaveLength(1)
+    // Its sessions still run.
+    core.advance(60_000)
+    expect(core.describe('g').groupState).toBe('Empty')
+    expect(core.reloaded().timers.has('leftovers g')).toBe(false)
+  })
+
+  test('by a deletion go, and the group stays deleted', () => {
+    const { core, written } = loaded(STREAMS, [groupTombstone('g')])
+    expect([written(), core.list()]).toEqual([`-2 ${STREAMS_GONE}`, []])
+  })
+
+  test('go without hiding newer offsets from Apache Kafka', () => {
+    const { written } = loaded(CONSUMER, [groupTombstone('g')], offset())
+    expect(written()).toBe(`-2 ${CONSUMER_GONE} 2`)
+  })
+
+  test('by a share group go, and the offsets under its id move behind them', () => {
+    const { core, written } = loaded(SHARE, offset())
+    expect(written()).toBe(`-2 ${SHARE_GONE} 2 1`)
+    expect(core.log.at(-1)).toEqual(offset()[0])
+  })
+
+  test('go without harm to the consumer group that Apache Kafka has made since', () => {
+    const { core, written } = loaded(CONSUMER, classic(), [groupTombstone('g')], '5:b 3 8:b')
+    expect(written()).toBe('-8:a -7:a -5:a -16:re')
+    expect(core.list([], ['consumer'])).toEqual(['g'])
+  })
+
+  test('by another protocol go after the records of the present group', () => {
+    const { core, written } = loaded(SHARE, [groupTombstone('g')], STREAMS)
+    core.delete('g')
+    expect(written()).toBe(`${STREAMS_GONE} ${SHARE_GONE} -2`)
+  })
+
+  test('go at the next check for expired offsets if the log refuses at first', () => {
+    const before = new CoreHarness()
+    before.log.push(...records(CONSUMER), groupTombstone('g'))
+    const core = before.reloaded()
+    core.appendError = errorCodes.COORDINATOR_NOT_AVAILABLE
+    core.advance(1)
+    core.appendError = 0
+    core.advance(offsetsRetentionCheckIntervalMs)
+    expect(core.state.stored.foreign.size).toBe(0)
+  })
+})
