@@ -8,6 +8,7 @@ import { parseHttpAddresses } from '../client/http/index.ts'
 import type { OffsetSpec } from '../client/offsets/index.ts'
 import { nodeFetchJsonAs, nodeIo } from '../io/index.ts'
 import { exitCodes, failureAsJson, UsageError } from './failure.ts'
+import { oneLine, printErr, printOut } from './output.ts'
 import { chooseCluster, contextFiles } from './profile.ts'
 import { withSecurityAdvice } from './security/advice.ts'
 import { parseDuration } from '../base/index.ts'
@@ -150,7 +151,7 @@ export function failPartly(): void {
 
 /** Says why a part of a listing is missing, and makes the command fail after it has printed the rest. */
 export function noteMissing({ message }: Error): void {
-  note(message)
+  note(oneLine(message))
   failPartly()
 }
 
@@ -173,11 +174,12 @@ export async function askAboutEach<T>(
 }
 
 export function printJson(value: unknown): void {
-  process.stdout.write(`${JSON.stringify(value)}\n`)
+  printOut(`${JSON.stringify(value)}\n`)
 }
 
+/** Control characters are escaped, but not line feeds: put other people's names through `oneLine`. */
 export function printText(text: string): void {
-  process.stdout.write(text.endsWith('\n') ? text : `${text}\n`)
+  printOut(text.endsWith('\n') ? text : `${text}\n`)
 }
 
 export async function printTable<Row>(
@@ -189,12 +191,13 @@ export async function printTable<Row>(
   const titleEnd = text.indexOf('\n')
   // `styleText` applies the style only on a terminal that supports colours.
   const { styleText } = await import('node:util')
-  process.stdout.write(styleText('bold', text.slice(0, titleEnd)) + text.slice(titleEnd))
+  printOut(text.slice(0, titleEnd), (titles) => styleText('bold', titles))
+  printOut(text.slice(titleEnd))
 }
 
 /** Prints a note on stderr. */
 export function note(message: string): void {
-  process.stderr.write(`highwater: ${message}\n`)
+  printErr(`highwater: ${message}\n`)
 }
 
 /**

@@ -13,6 +13,12 @@ import { commands } from './commands/index.ts'
 /** A short timeout: offering no names is better than blocking the shell. */
 const ASK_MS = 700
 
+/**
+ * Names that are safe to offer. Anybody who may join a group chooses its name, and Bash's
+ * `compgen -W` expands each word, so it would run the command in `$(…)`.
+ */
+const PLAIN_WORD = /^[\p{L}\p{N}_.:@+=,/-]+$/u
+
 const HELP = `
 Examples:
   $ source <(highwater completion bash)                                  in ~/.bashrc
@@ -33,7 +39,7 @@ export async function register(program: Command, argv: readonly string[]): Promi
   const words = argv.slice(argv.indexOf('--') + 1)
   const wanted = wantedNames(words)
   if (wanted === null) return
-  const names = await namesOf(wanted, words)
+  const names = (await namesOf(wanted, words)).filter((name) => PLAIN_WORD.test(name))
   for (const command of root.commands.values()) {
     for (const argument of command.arguments.values()) {
       // In `config describe topic <name>` the argument is called `name`, not `topic`.

@@ -1,3 +1,5 @@
+import { printErr } from './output.ts'
+
 /** The exit codes of every command. */
 export const exitCodes = { success: 0, failure: 1, usage: 2 } as const
 
@@ -38,7 +40,7 @@ function isUsage(error: unknown): boolean {
 
 /** Prints the error for a person; returns the exit code. */
 export function reportFailure(error: unknown): number {
-  process.stderr.write(`highwater: ${describe(error)}\n`)
+  printErr(`highwater: ${describe(error)}\n`)
   return isUsage(error) ? exitCodes.usage : exitCodes.failure
 }
 

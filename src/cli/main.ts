@@ -5,6 +5,7 @@
 import { Command, CommanderError } from 'commander'
 import { commands } from './commands/index.ts'
 import { exitCodes, reportFailure } from './failure.ts'
+import { printErr, printOut } from './output.ts'
 import { endWithReader } from './stdout.ts'
 import { version } from './version.ts'
 
@@ -22,6 +23,7 @@ function makeProgram(): Command {
       .enablePositionalOptions()
       .showHelpAfterError('(add --help for the options and examples)')
       .showSuggestionAfterError()
+      .configureOutput({ writeOut: printOut, writeErr: printErr })
       .exitOverride()
   )
 }

@@ -2,8 +2,9 @@
  * Prints the result for each item of a command that acts on several topics, groups or partitions.
  */
 import { errorMessage, errorName } from '../protocol/index.ts'
-import { failPartly, printJson, printText } from './command-kit.ts'
+import { failPartly, note, printJson, printText } from './command-kit.ts'
 import type { Format } from './command-kit.ts'
+import { oneLine } from './output.ts'
 
 export interface Outcome {
   readonly name: string
@@ -25,11 +26,11 @@ export function printOutcomes(format: Format, title: string, outcomes: readonly 
   const failed = outcomes.filter(({ errorCode }) => errorCode !== 0)
   if (format === 'json') printJson({ [title]: outcomes.map(toJson) })
   else {
-    for (const outcome of outcomes) if (outcome.errorCode === 0) printText(outcome.done)
+    for (const outcome of outcomes) if (outcome.errorCode === 0) printText(oneLine(outcome.done))
   }
   for (const { action, errorCode, errorMessage: detail } of failed) {
     const why = `${detail || errorMessage(errorCode)} (${errorName(errorCode)})`
-    process.stderr.write(`highwater: Cannot ${action}: ${why}\n`)
+    note(oneLine(`Cannot ${action}: ${why}`))
   }
   if (failed.length > 0) failPartly()
 }

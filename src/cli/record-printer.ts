@@ -2,7 +2,7 @@
 import type { FetchedBatch } from '../client/consumer/index.ts'
 import type { ConsumedRecord, RecordSource } from '../client/index.ts'
 import { UsageError } from './failure.ts'
-import { writeOut } from './stdout.ts'
+import { harmless, writeRecords } from './output.ts'
 import { ByteBuilder } from './text/byte-builder.ts'
 import { toJsonLine } from './text/json-lines.ts'
 import { RecordFormat } from './text/record-format.ts'
@@ -21,7 +21,7 @@ export class RecordPrinter {
    * @throws UsageError
    */
   constructor(format: string, showsNull: boolean, countMax: number) {
-    this.#write = writerFor(format, showsNull ? 'NULL' : '')
+    this.#write = writerFor(format, showsNull ? 'NULL' : '', process.stdout.isTTY)
     this.#left = countMax
   }
 
@@ -36,21 +36,25 @@ export class RecordPrinter {
     this.#left -= wanted.length
     for (const record of wanted) this.#write(this.#out, source, record)
     // If stdout is closed, nobody read these records, so a group must not commit them.
-    if (!(await writeOut(this.#out.take()))) return first
+    if (!(await writeRecords(this.#out.take()))) return first
     if (this.#left > 0) return null
     return records[wanted.length]?.offset ?? offsetEnd
   }
 }
 
-function writerFor(format: string, nullText: string): WriteRecord {
+function writerFor(format: string, nullText: string, isForTerminal: boolean): WriteRecord {
   if (format === 'json') {
-    return (out, source, record) => out.text(`${toJsonLine(source, record)}\n`)
+    const shown = isForTerminal ? harmless : (line: string) => line
+    return (out, source, record) => out.text(`${shown(toJsonLine(source, record))}\n`)
   }
   if (format !== 'text' && !format.includes('%') && !format.includes('\\')) {
     throw new UsageError(
       `Cannot use the format '${format}': wanted text, json, or a format string such as '%k %s\\n'`,
     )
   }
-  const compiled = new RecordFormat(format === 'text' ? TEXT_FORMAT : format, { nullText })
+  const compiled = new RecordFormat(format === 'text' ? TEXT_FORMAT : format, {
+    nullText,
+    isForTerminal,
+  })
   return (out, source, record) => compiled.write(out, source, record)
 }

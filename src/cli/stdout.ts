@@ -1,16 +1,6 @@
 import { exitCodes, reportFailure } from './failure.ts'
 import { stopForClosedPipe } from './stop-signal.ts'
 
-/**
- * Writes to stdout and waits for the write. Returns false if the pipe is closed, which also aborts
- * the signal of `stop-signal.ts`.
- */
-export function writeOut(bytes: Uint8Array | string): Promise<boolean> {
-  return new Promise((resolve) => {
-    process.stdout.write(bytes, (error) => resolve(!error))
-  })
-}
-
 /** Ends the command without an error when the pipe closes, as in `highwater consume … | head`. */
 export function endWithReader(): void {
   process.stdout.on('error', onError)

@@ -12,6 +12,7 @@ import {
   withCommon,
 } from '../command-kit.ts'
 import type { CommonOptions, HttpOptions } from '../command-kit.ts'
+import { oneLine } from '../output.ts'
 
 type DoctorOptions = CommonOptions & HttpOptions
 
@@ -67,5 +68,5 @@ function textOf({ severity, check, problem, evidence, advice }: Finding): string
 }
 
 function indented(line: string): string {
-  return `  ${line}`
+  return `  ${oneLine(line)}`
 }

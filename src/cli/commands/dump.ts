@@ -19,9 +19,8 @@ import { dumpSegment } from '../dump/segment.ts'
 import { recordDecoder } from '../dump/show-record.ts'
 import { dumpCheckpoint, dumpJson, dumpProperties } from '../dump/text-files.ts'
 import { UsageError } from '../failure.ts'
+import { writeOut } from '../output.ts'
 import { Progress } from '../progress.ts'
-import { writeOut } from '../stdout.ts'
-import { ByteBuilder } from '../text/byte-builder.ts'
 
 interface DumpOptions extends FormatOptions {
   /** If undefined, records are shown only for the metadata log and `__consumer_offsets`. */
@@ -134,7 +133,7 @@ function segmentOptions(path: string, options: DumpOptions): Parameters<typeof d
   }
 }
 
-const FLUSH_BYTES = 64 * 1024
+const FLUSH_CHARACTERS = 64 * 1024
 
 function* linesOf(path: string, items: Iterable<Item>, format: Format): Generator<string> {
   for (const item of items) {
@@ -157,20 +156,21 @@ function* exportedLines(path: string, { from = 0, to = Infinity }: DumpOptions):
 }
 
 async function printAll(lines: Iterable<string>, progress: Progress): Promise<void> {
-  const out = new ByteBuilder()
+  let text = ''
   let count = 0
   for (const line of lines) {
-    out.text(`${line}\n`)
+    text += `${line}\n`
     count += 1
-    if (out.size < FLUSH_BYTES) continue
+    if (text.length < FLUSH_CHARACTERS) continue
     progress.add(count)
     count = 0
-    await writeOut(out.take())
+    await writeOut(text)
+    text = ''
     // Yield, because the memory of decompressed records is freed only in a later event loop turn.
     await new Promise((resolve) => {
       setImmediate(resolve)
     })
   }
   progress.add(count)
-  await writeOut(out.take())
+  await writeOut(text)
 }

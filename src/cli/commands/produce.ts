@@ -18,6 +18,7 @@ import type { ClusterOptions, Format } from '../command-kit.ts'
 import { UsageError } from '../failure.ts'
 import { readInput } from '../input/record-input.ts'
 import type { InputOptions } from '../input/record-input.ts'
+import { printErr } from '../output.ts'
 import { Progress } from '../progress.ts'
 import { stopSignal } from '../stop-signal.ts'
 import { unescape } from '../text/escapes.ts'
@@ -258,7 +259,7 @@ function addTo(summary: Summary, partition: number, baseOffset: number, records:
 
 function printAcked(topic: string, partition: number, baseOffset: number, count: number): void {
   const offsets = baseOffset < 0 ? 'unknown' : `${baseOffset}..${baseOffset + count - 1}`
-  process.stderr.write(`${topic}-${partition}: ${count} records, offsets ${offsets}\n`)
+  printErr(`${topic}-${partition}: ${count} records, offsets ${offsets}\n`)
 }
 
 function report(topic: string, { records, partitions }: Summary, { format }: ProduceOptions): void {
@@ -270,5 +271,5 @@ function report(topic: string, { records, partitions }: Summary, { format }: Pro
       partitions: sorted.map(([partition, rest]) => ({ partition, ...rest })),
     })
   }
-  if (process.stderr.isTTY) process.stderr.write(`Produced ${records} records to ${topic}\n`)
+  if (process.stderr.isTTY) printErr(`Produced ${records} records to ${topic}\n`)
 }

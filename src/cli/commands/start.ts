@@ -13,6 +13,7 @@ import { fromCommandLine, fromEnvironment, StartGivenUp, startNode } from '../..
 import type { PropertySource, RunningNode } from '../../node/index.ts'
 import { collect } from '../collect.ts'
 import { UsageError } from '../failure.ts'
+import { printOut } from '../output.ts'
 import { readServerProperties } from '../server-properties-file.ts'
 import { outliveReader } from '../stdout.ts'
 
@@ -81,7 +82,7 @@ async function start(options: StartOptions): Promise<void> {
     const node = await startNode(io, sourcesOf(options), stopped)
     returnMemoryWhenIdle()
     const consoleLine = node.consoleUrl === null ? '' : `Console: ${node.consoleUrl}\n`
-    process.stdout.write(`${readyLine(node)}\n${consoleLine}`)
+    printOut(`${readyLine(node)}\n${consoleLine}`)
     saveCompileCache()
     const failure = await Promise.race([stopped, node.failed])
     await node.stop()

@@ -7,6 +7,7 @@ import type { ClusterOptions, TopicOptions } from '../../testing/index.ts'
 import { collect } from '../collect.ts'
 import { examples } from '../command-kit.ts'
 import { UsageError } from '../failure.ts'
+import { printErr } from '../output.ts'
 
 interface Flags {
   readonly brokers: string
@@ -57,7 +58,7 @@ async function runWithCluster(command: string, args: string[], flags: Flags): Pr
   } finally {
     await kafka.close()
   }
-  if (kafka.dir !== null) process.stderr.write(`The nodes' files are in ${kafka.dir}\n`)
+  if (kafka.dir !== null) printErr(`The nodes' files are in ${kafka.dir}\n`)
 }
 
 function clusterOptions({ brokers, topic = [], set, dir }: Flags): ClusterOptions {
@@ -95,7 +96,7 @@ function run(command: string, args: readonly string[], bootstrap: string): Promi
   return new Promise((resolve) => {
     child.once('error', ({ code, message }: NodeJS.ErrnoException) => {
       const isMissing = code === 'ENOENT'
-      process.stderr.write(
+      printErr(
         `highwater: Cannot run ${command}: ${isMissing ? 'there is no such program' : message}\n`,
       )
       resolve(isMissing ? NOT_FOUND : CANNOT_RUN)

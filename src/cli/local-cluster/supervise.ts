@@ -1,6 +1,7 @@
 import { spawn } from 'node:child_process'
 import type { ChildProcess } from 'node:child_process'
 import { createInterface } from 'node:readline'
+import { printErr, printOut } from '../output.ts'
 import { bootstrapOf } from './plan.ts'
 import type { LocalNode } from './plan.ts'
 
@@ -32,7 +33,7 @@ export async function superviseLocalCluster(
   const processes = nodes.map((node) => startNode(node, extra, logFormat, others))
   for (const { node, child } of processes) {
     const where = `Kafka port ${node.kafkaPort}, HTTP port ${node.httpPort}`
-    process.stdout.write(`Starting node ${node.id}: ${where}, process ${child.pid}\n`)
+    printOut(`Starting node ${node.id}: ${where}, process ${child.pid}\n`)
   }
   const stop = (): void => {
     // A second signal would end a node in the middle of its stop.
@@ -46,10 +47,10 @@ export async function superviseLocalCluster(
   const wasStopped = isStopping
   if (failed === null) {
     isReady = true
-    process.stdout.write(`Highwater is ready: bootstrap.servers=${bootstrapOf(nodes)}\n`)
+    printOut(`Highwater is ready: bootstrap.servers=${bootstrapOf(nodes)}\n`)
   } else if (!wasStopped) {
     // Those that are left may be too few to elect a controller, and would wait for ever.
-    process.stderr.write(`Cannot start the cluster: node ${failed.id} could not start\n`)
+    printErr(`Cannot start the cluster: node ${failed.id} could not start\n`)
     stop()
   }
   await Promise.all(processes.map(({ gone }) => gone))
@@ -84,13 +85,13 @@ function startNode(
     child.once('exit', (code, signal) => {
       const how = signal === null ? `exit code ${code}` : signal
       const others = othersGoOn() ? '; the others go on' : ''
-      process.stderr.write(`[${name}] stopped: ${how}${others}\n`)
+      printErr(`[${name}] stopped: ${how}${others}\n`)
       resolve()
     })
   })
   const ready = new Promise<boolean>((resolve) => {
     onLines(child.stdout, (line) => {
-      process.stdout.write(`[${name}] ${line}\n`)
+      printOut(`[${name}] ${line}\n`)
       if (line.includes('is ready')) resolve(true)
     })
     void gone.then(() => resolve(false))
@@ -98,7 +99,7 @@ function startNode(
   onLines(child.stderr, (line) => {
     // While the cluster starts or stops, routine lines would bury the addresses. A JSON log keeps them all.
     const isRoutine = !othersGoOn() && /^\S+ INFO /.test(line)
-    if (!isRoutine) process.stderr.write(`[${name}] ${line}\n`)
+    if (!isRoutine) printErr(`[${name}] ${line}\n`)
   })
   return { node, child, ready, gone }
 }

@@ -5,6 +5,7 @@ import { buffer } from 'node:stream/consumers'
 import type { Entropy } from '../../io/index.ts'
 import { note } from '../command-kit.ts'
 import { UsageError } from '../failure.ts'
+import { printErr } from '../output.ts'
 import { decodeSecretText } from '../text/decode.ts'
 import { InputError } from '../text/input-error.ts'
 
@@ -51,9 +52,9 @@ async function askTwice(): Promise<string> {
   const terminal = createInterface({ input: process.stdin, terminal: true, historySize: 0 })
   const lines = terminal[Symbol.asyncIterator]()
   const ask = async (prompt: string): Promise<string> => {
-    process.stderr.write(prompt)
+    printErr(prompt)
     const line = await lines.next()
-    process.stderr.write('\n')
+    printErr('\n')
     if (line.done) throw new UsageError('No password was entered')
     return line.value
   }

@@ -7,10 +7,6 @@ export class ByteBuilder {
     this.#buffer = Buffer.allocUnsafe(capacity)
   }
 
-  get size(): number {
-    return this.#size
-  }
-
   bytes(bytes: Uint8Array): void {
     this.#reserve(bytes.length)
     this.#buffer.set(bytes, this.#size)

@@ -29,6 +29,23 @@ function format(text: string, changes: Partial<ConsumedRecord> = {}, nullText = 
 }
 
 describe('RecordFormat', () => {
+  it("for a terminal escapes a record's control characters, and keeps the format's colours", () => {
+    const out = new ByteBuilder(1)
+    const text = '\u001b[2J'
+    const evil = {
+      ...record,
+      key: Buffer.from(text),
+      value: Buffer.from(text),
+      headers: [{ key: text, value: Buffer.from(text) }],
+    }
+    new RecordFormat('\\e[1m%k %s %h', { nullText: '', isForTerminal: true }).write(
+      out,
+      source,
+      evil,
+    )
+    expect(out.take().toString()).toBe(`\u001b[1m${String.raw`\x1b[2J \x1b[2J \x1b[2J=\x1b[2J`}`)
+  })
+
   it.each([
     ['%t/%p@%o', 'orders/3@42'],
     ['%k=%s', 'k=välue'],

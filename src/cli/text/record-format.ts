@@ -10,10 +10,12 @@
 import { isoTime } from '../../base/index.ts'
 import type { ConsumedRecord, RecordSource } from '../../client/index.ts'
 import { UsageError } from '../failure.ts'
+import { harmless } from '../output.ts'
 import type { ByteBuilder } from './byte-builder.ts'
 import { unescape } from './escapes.ts'
 
 type Part = (out: ByteBuilder, source: RecordSource, record: ConsumedRecord) => void
+type WriteField = (out: ByteBuilder, bytes: Buffer | null) => void
 
 export const FORMAT_HELP = `
 Format (-f): %t topic  %p partition  %o offset  %T timestamp in ms  %d timestamp as ISO 8601  %e leader epoch
@@ -25,14 +27,20 @@ Format (-f): %t topic  %p partition  %o offset  %T timestamp in ms  %d timestamp
 export interface RecordFormatOptions {
   /** Stands for a key, value or header value that is null. */
   readonly nullText: string
+  /** Escapes the control characters of records. Those of the format string, such as colours, stay. */
+  readonly isForTerminal?: boolean
 }
 
 export class RecordFormat {
   readonly #parts: readonly Part[]
 
   /** @throws UsageError for an unknown verb */
-  constructor(format: string, { nullText }: RecordFormatOptions) {
-    const verbs = verbsFor(Buffer.from(nullText))
+  constructor(format: string, { nullText, isForTerminal }: RecordFormatOptions) {
+    const nullBytes = Buffer.from(nullText)
+    const verbs = verbsFor((out, bytes) => {
+      if (isForTerminal) out.text(harmless(String(bytes ?? nullBytes)))
+      else out.bytes(bytes ?? nullBytes)
+    })
     const parts: Part[] = []
     // A backslash takes its character with it, so that '\\%' cannot begin a verb by accident.
     for (const [piece, verb] of format.matchAll(/%([\s\S]?)|(?:\\[\s\S]|[^%\\])+|\\/g)) {
@@ -60,14 +68,14 @@ function known(verbs: Readonly<Record<string, Part>>, verb: string): Part {
   return part
 }
 
-function verbsFor(nullBytes: Buffer): Readonly<Record<string, Part>> {
-  const value: Part = (out, _, record) => out.bytes(record.value ?? nullBytes)
+function verbsFor(field: WriteField): Readonly<Record<string, Part>> {
+  const value: Part = (out, _, record) => field(out, record.value)
   const valueLength: Part = (out, _, record) => out.text(String(record.value?.length ?? -1))
   return {
     t: (out, source) => out.text(source.topic),
     p: (out, source) => out.text(String(source.partition)),
     o: (out, _, record) => out.text(String(record.offset)),
-    k: (out, _, record) => out.bytes(record.key ?? nullBytes),
+    k: (out, _, record) => field(out, record.key),
     K: (out, _, record) => out.text(String(record.key?.length ?? -1)),
     s: value,
     v: value,
@@ -77,14 +85,14 @@ function verbsFor(nullBytes: Buffer): Readonly<Record<string, Part>> {
     T: (out, _, record) => out.text(String(record.timestampMs)),
     d: (out, _, record) => out.text(isoTime(record.timestampMs)),
     e: (out, source) => out.text(String(source.leaderEpoch)),
-    h: (out, _, record) => writeHeaders(out, record, nullBytes),
+    h: (out, _, record) => writeHeaders(out, record, field),
     '%': (out) => out.text('%'),
   }
 }
 
-function writeHeaders(out: ByteBuilder, { headers }: ConsumedRecord, nullBytes: Buffer): void {
+function writeHeaders(out: ByteBuilder, { headers }: ConsumedRecord, field: WriteField): void {
   headers.forEach(({ key, value }, index) => {
-    out.text(`${index === 0 ? '' : ','}${key}=`)
-    out.bytes(value ?? nullBytes)
+    field(out, Buffer.from(`${index === 0 ? '' : ','}${key}=`))
+    field(out, value)
   })
 }

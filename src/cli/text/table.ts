@@ -3,6 +3,7 @@
  * width.
  */
 import Table from 'cli-table3'
+import { oneLine } from '../output.ts'
 
 export type Cell = string | number | boolean | null | undefined
 
@@ -77,14 +78,5 @@ function layOut(
 }
 
 function cellText(cell: Cell): string {
-  return cell === null || cell === undefined || cell === '' ? '-' : singleLine(String(cell))
-}
-
-/** Escapes control characters, which would break the line or control the terminal. */
-function singleLine(text: string): string {
-  // eslint-disable-next-line no-control-regex
-  return text.replaceAll(/[\u0000-\u001f\u007f-\u009f]/g, (character) => {
-    const code = character.charCodeAt(0).toString(16).padStart(2, '0')
-    return character === '\n' ? '\\n' : `\\x${code}`
-  })
+  return cell === null || cell === undefined || cell === '' ? '-' : oneLine(String(cell))
 }

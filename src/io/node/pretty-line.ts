@@ -39,7 +39,7 @@ function fieldText(value: string | number | boolean | null): string {
 /**
  * Escapes control characters, so that a peer's text cannot forge a line or control the terminal.
  */
-function oneLine(text: string): string {
+export function oneLine(text: string): string {
   // oxlint-disable-next-line no-control-regex -- control characters are what is looked for
   return text.replace(/[\u0000-\u001f\u007f-\u009f]/g, escaped)
 }

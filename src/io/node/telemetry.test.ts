@@ -32,6 +32,12 @@ describe('log lines', () => {
     expect(Math.abs(Date.parse(String(time)) - Date.now())).toBeLessThan(5_000)
   })
 
+  it('hold no control character as JSON either', () => {
+    const { lines, telemetry } = linesOf({ format: 'json' })
+    telemetry.log('info', 'a', '\u001b[2J\u009b2J')
+    expect(lines[0]).toContain(String.raw`"\u001b[2J\u009b2J"`)
+  })
+
   it('are left out below the level', () => {
     for (const format of ['json', 'pretty'] as const) {
       const { lines, telemetry } = linesOf({ format, level: 'warn' })

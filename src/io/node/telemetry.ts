@@ -1,7 +1,7 @@
 import { isatty } from 'node:tty'
 import { MetricRegistry } from '../metric-registry.ts'
 import type { LogFields, LogLevel, Telemetry } from '../telemetry.ts'
-import { prettyLine } from './pretty-line.ts'
+import { oneLine, prettyLine } from './pretty-line.ts'
 import { writeToStderr } from './stderr.ts'
 
 export interface NodeTelemetryOptions {
@@ -47,6 +47,6 @@ function prettyLog(write?: (line: string) => void): Log {
 function jsonLog(write = writeToStderr): Log {
   return (level, event, msg, fields) => {
     const line = { level, time: new Date().toISOString(), event, ...fields, msg }
-    write(`${JSON.stringify(line)}\n`)
+    write(`${oneLine(JSON.stringify(line))}\n`)
   }
 }

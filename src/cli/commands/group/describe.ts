@@ -19,6 +19,7 @@ import {
   withCommon,
 } from '../../command-kit.ts'
 import type { CommonOptions } from '../../command-kit.ts'
+import { oneLine } from '../../output.ts'
 import type { Column } from '../../text/table.ts'
 import { lagText } from './lag-text.ts'
 import type { LagSum } from './lag-text.ts'
@@ -88,7 +89,9 @@ async function printGroup(group: Described, showMembers: boolean): Promise<void>
       ? ''
       : ` (${group.unknownLags} partitions have no committed offset or no known end)`
   printText(
-    `Group ${group.group}: ${state}, ${members.length} members${by}, lag ${lagText(group)}${unknown}${problem}`,
+    oneLine(
+      `Group ${group.group}: ${state}, ${members.length} members${by}, lag ${lagText(group)}${unknown}${problem}`,
+    ),
   )
   const columns = lost === 0 ? PARTITION_COLUMNS : [...PARTITION_COLUMNS, OUT_OF_RANGE_COLUMN]
   if (partitions.length > 0) await printTable(columns, partitions)

@@ -12,6 +12,7 @@ import {
   withCommon,
 } from '../../command-kit.ts'
 import type { CommonOptions } from '../../command-kit.ts'
+import { oneLine } from '../../output.ts'
 import type { Column } from '../../text/table.ts'
 import { lagText } from './lag-text.ts'
 
@@ -71,7 +72,7 @@ async function listWithLag(client: ClusterClient, format: CommonOptions['format'
     ],
     groups,
   )
-  for (const { failure } of groups) if (failure !== undefined) note(failure)
+  for (const { failure } of groups) if (failure !== undefined) note(oneLine(failure))
   if (groups.some((it) => it.unknownLags > 0)) {
     note(
       "a + or 'unknown' means that the lag of some partitions is unknown: see 'highwater group describe'",

@@ -26,6 +26,7 @@ import {
   withCommon,
 } from '../../command-kit.ts'
 import type { CommonOptions, HttpOptions } from '../../command-kit.ts'
+import { oneLine } from '../../output.ts'
 import type { Column } from '../../text/table.ts'
 import { COMPACTION_COLUMNS, compactionOf } from './compaction-table.ts'
 import type { CompactionRow } from './compaction-table.ts'
@@ -115,7 +116,7 @@ async function describe(
     if (index > 0) printText('')
     printText(`Topic ${topic.name}, id ${topic.topicId}`)
     for (const [key, value] of Object.entries(topic.configs ?? {}))
-      printText(`  ${key}=${value ?? ''}`)
+      printText(oneLine(`  ${key}=${value ?? ''}`))
     await printTable(COLUMNS, topic.partitions)
     if (topic.compaction?.[0] !== undefined) await printTable(COMPACTION_COLUMNS, topic.compaction)
     if (topic.replicas !== undefined) await printTable(REPLICA_COLUMNS, topic.replicas)

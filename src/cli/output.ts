@@ -1,0 +1,47 @@
+/**
+ * The only place that writes to stdout and stderr (`output.test.ts` checks that). Group ids, client
+ * ids and error messages are other people's text, and a terminal obeys the control characters in it.
+ */
+
+/**
+ * Escapes all control characters but tabs and line feeds. JSON stays JSON with the same values:
+ * `JSON.stringify` leaves only those from U+007F on, and they get JSON's own escape.
+ */
+export function harmless(text: string): string {
+  return text.replaceAll(/[^\P{Cc}\t\n]/gu, escaped)
+}
+
+/** Escapes tabs and line feeds too, for a name that must not forge a line or a column. */
+export function oneLine(text: string): string {
+  return text.replaceAll(/\p{Cc}/gu, escaped)
+}
+
+function escaped(character: string): string {
+  if (character === '\n') return '\\n'
+  const code = character.charCodeAt(0).toString(16).padStart(2, '0')
+  return character < ' ' ? `\\x${code}` : `\\u00${code}`
+}
+
+/** @param style adds our own colours, after the text has been escaped */
+export function printOut(text: string, style = (it: string): string => it): void {
+  process.stdout.write(style(harmless(text)))
+}
+
+export function printErr(text: string): void {
+  process.stderr.write(harmless(text))
+}
+
+/**
+ * Like {@link printOut}, but waits for the write. Returns false if the pipe is closed, which also
+ * aborts the signal of `stop-signal.ts`.
+ */
+export function writeOut(text: string): Promise<boolean> {
+  return writeRecords(Buffer.from(harmless(text)))
+}
+
+/** Like {@link writeOut}, but byte for byte. Only for `consume`, which escapes for a terminal itself. */
+export function writeRecords(bytes: Uint8Array): Promise<boolean> {
+  return new Promise((resolve) => {
+    process.stdout.write(bytes, (error) => resolve(!error))
+  })
+}
