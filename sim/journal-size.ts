@@ -6,5 +6,11 @@ export function withJournal(
   properties: ReadonlyMap<string, string>,
 ): ReadonlyMap<string, string> {
   const size = SIZES[seed % SIZES.length] as number
-  return new Map([...properties, ['log.flush.journal.bytes', String(size)]])
+  // Most worlds keep no reserve, so that a full disk reaches every write in them.
+  const reserveBytes = seed % 4 === 3 ? 256 * 1024 : 0
+  return new Map([
+    ...properties,
+    ['log.flush.journal.bytes', String(size)],
+    ['log.dir.reserve.bytes', String(reserveBytes)],
+  ])
 }

@@ -73,6 +73,7 @@ export class Scene {
       'inter.broker.listener.name': 'IN',
       'log.dirs': '/data',
       'log.flush.journal.bytes': '0',
+      'log.dir.reserve.bytes': '0',
       'http.listener': '',
       ...conversationSettings('in'),
       ...settings,

@@ -228,6 +228,7 @@ export class LogManager {
   #startBackgroundWork(): void {
     this.#housekeeping.start(this.#dirs.some((dir) => !dir.lastStop.clean))
     this.#scrubber.start()
+    for (const dir of this.#dirs) if (!this.#isClosed && dir.failure === null) dir.reserve?.keepUp()
     this.cleaner?.start()
   }
 

@@ -7,6 +7,7 @@ import type { LogConfig } from './config.ts'
 import type { DirHealth } from './dirs/dir-health.ts'
 import type { DirectorySync } from './flush/directory-sync.ts'
 import type { DirWriter } from './disk/dir-writer.ts'
+import type { Reserve } from './disk/reserve.ts'
 import type { EpochFile } from './epochs/epoch-file.ts'
 import { LogError } from './errors.ts'
 import type { GroupCommit } from './flush/group-commit.ts'
@@ -88,6 +89,8 @@ export interface LogEnv {
   readonly trash: Trash
   /** Null when the journal is disabled. */
   readonly journal: CommitJournal | null
+  /** Null when the log dir keeps no reserve for a full disk. */
+  readonly reserve: Pick<Reserve, 'isDiskNearlyFull'> | null
   /** Asks the background flusher to settle the log in due time. Set `backlog.sinceMs` first. */
   wantsSettling(log: LogState): void
   /** Records a successful flush that began at `startedMs` (monotonic). Returns the wall time. */

@@ -45,6 +45,11 @@ export interface LogManagerOptions {
    * it.
    */
   readonly journalBytes?: number
+  /**
+   * `log.dir.reserve.bytes`: maximum size of each log dir's reserve for a full disk; 0 removes it.
+   * By default the manager neither keeps nor touches one.
+   */
+  readonly reserveBytes?: number
   /** Without this, no log is compacted. */
   readonly cleaner?: CleanerOptions
   /** `log.scrub.interval.ms`; -1 (default) disables the scrub. */

@@ -34,6 +34,8 @@ export const CLEAN_ENDS = 'cleaner-offset-checkpoint'
 export const JOURNAL = 'highwater.journal'
 /** Also Highwater's own. Marks a log dir whose unflushed segments have no gaps between them. */
 export const CONTIGUOUS = 'highwater.contiguous'
+/** Also Highwater's own. Holds space for deleting data on a full disk, and outlives a clean stop. */
+export const RESERVE = 'highwater.reserve'
 
 /**
  * The longest file name that common file systems take, and the one that encrypted directories of

@@ -30,6 +30,7 @@ export async function startInProcess(
   const all = {
     'log.dirs': temporaryFolder('node'),
     'log.flush.journal.bytes': '0',
+    'log.dir.reserve.bytes': '0',
     'http.listener': '',
     ...settings,
   }

@@ -60,7 +60,7 @@ export function register(program: Command): void {
 const HELP = `
 Files: segments (.log), .index, .timeindex, .txnindex, producer snapshots (.snapshot), metadata snapshots
   (.checkpoint), leader-epoch and offset checkpoints, partition.metadata, meta.properties, quorum-state,
-  the commit journal (highwater.journal), highwater.contiguous.
+  the commit journal (highwater.journal), highwater.contiguous, highwater.reserve.
 Every CRC is checked, and every entry of an offset index against its segment. Problems are lines of their own; with
 any, the exit code is 1. With --format json every line is an object with the name of its file.
 ${examples(
@@ -117,6 +117,8 @@ function itemsOf(path: string, options: DumpOptions): Iterable<Item> {
       return dumpJournal(path)
     case 'contiguousMark':
       return [{ kind: 'mark', meaning: 'unflushed segments have no gaps between them' }]
+    case 'reserve':
+      return [{ kind: 'mark', meaning: 'holds space for deleting data on a full disk' }]
     default:
       throw new UsageError(`Cannot dump ${path}: it has no name of a file in a log directory`)
   }

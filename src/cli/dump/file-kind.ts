@@ -15,6 +15,7 @@ export type FileKind =
   | 'json'
   | 'journal'
   | 'contiguousMark'
+  | 'reserve'
 
 const BY_SUFFIX: ReadonlyArray<readonly [string, FileKind]> = [
   ['.log', 'segment'],
@@ -33,6 +34,7 @@ const BY_NAME: ReadonlyMap<string, FileKind> = new Map([
   ['.kafka_cleanshutdown', 'json'],
   ['highwater.journal', 'journal'],
   ['highwater.contiguous', 'contiguousMark'],
+  ['highwater.reserve', 'reserve'],
 ])
 
 /** Suffixes of files that wait to be removed or renamed. The rest of the name gives the format. */

@@ -27,6 +27,9 @@ import type { PartitionLog } from '../partition-log.ts'
 import { writePartitionMetadata } from './partition-metadata.ts'
 import { StoredLog } from './stored-log.ts'
 
+/** The blocks that a partition's directory and its small files take. */
+const NEW_PARTITION_BYTES = 16 * 1024
+
 export class Catalog {
   readonly #options: LogManagerOptions
   readonly #operations = new KeyedQueue()
@@ -206,6 +209,7 @@ export class Catalog {
     home.health.check()
     if (this.#isClosed) throw closedError(name)
     try {
+      home.writer.budget.checkRoomForData(NEW_PARTITION_BYTES, path)
       await home.disk.makeDirectoryLater(path)
       await writePartitionMetadata(home.disk, path, topicId)
     } catch (error) {

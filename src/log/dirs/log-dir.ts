@@ -9,6 +9,8 @@ import { readCleanShutdown, removeCleanShutdown, writeCleanShutdown } from './cl
 import type { CleanShutdown } from './clean-shutdown.ts'
 import { DirHealth } from './dir-health.ts'
 import { DirWriter } from '../disk/dir-writer.ts'
+import { drawingDisk } from '../disk/drawing-disk.ts'
+import { Reserve } from '../disk/reserve.ts'
 import { Semaphore } from '../tasks/semaphore.ts'
 import { watchedDisk } from '../disk/watched-disk.ts'
 import { LogError } from '../errors.ts'
@@ -51,6 +53,7 @@ export class LogDir implements LogEnv, LogDirStatus {
   readonly checkpoints: Checkpoints
   readonly trash: Trash
   readonly journal: Journal | null
+  readonly reserve: Reserve | null
   readonly flushTimes = new FlushTimes()
   /** Keeps thousands of new partitions from crowding out the rest of the node's disk work. */
   readonly partitionWork = new Semaphore(PARTITIONS_AT_ONCE)
@@ -77,12 +80,21 @@ export class LogDir implements LogEnv, LogDirStatus {
     this.#flusher = new Flusher(clock)
     this.health = new DirHealth(path, (error) => {
       this.#flusher.close()
+      void this.reserve?.stop()
       telemetry.log('error', 'log.dir.failed', error.message, { dir: path })
       options.onFailure(this, error)
     })
     const onFailure = (error: DiskError): void => void this.health.fail(error)
-    this.writer = new DirWriter({ ...options, disk, clock, path, onFailure })
-    this.disk = watchedDisk(disk, this.writer.device)
+    const { reserveBytes: sizeBytesMax } = options
+    const onError = (error: unknown): void => void this.health.failed(error)
+    const reserve =
+      sizeBytesMax === undefined
+        ? null
+        : new Reserve({ disk, clock, entropy, telemetry, path, sizeBytesMax, onError })
+    const drawing = reserve === null || sizeBytesMax === 0 ? disk : drawingDisk(disk, reserve)
+    this.reserve = reserve
+    this.writer = new DirWriter({ ...options, disk: drawing, clock, path, reserve, onFailure })
+    this.disk = watchedDisk(drawing, this.writer.device)
     this.checkpoints = new Checkpoints(this, highWatermarkIntervalMs)
     this.trash = new Trash(this)
     this.journal = journalBytes > 0 ? new Journal(this, journalBytes) : null
@@ -98,6 +110,7 @@ export class LogDir implements LogEnv, LogDirStatus {
     try {
       this.#rawDisk.makeDirectory(this.path)
       this.#unlock = this.#rawDisk.lock(`${this.path}/${LOCK}`)
+      this.reserve?.open()
       this.directoryId = await this.#identify()
       const lastStop = readCleanShutdown(disk, this.path)
       // The mark lets recovery take a gap between unflushed segments of a compacted log for a lost
@@ -215,6 +228,7 @@ export class LogDir implements LogEnv, LogDirStatus {
       this.health.failed(error)
     } finally {
       await this.writer.written().catch(() => undefined)
+      await this.reserve?.stop()
       this.journal?.close()
       this.trash.close()
       this.#unlock?.()

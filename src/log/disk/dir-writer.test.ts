@@ -143,6 +143,20 @@ test('an append is refused at once if the disk has no room for it and the queued
   await writer.written()
 })
 
+test('rewriting the bytes of a file needs no free space, and takes none from appends', async () => {
+  let freeBytes = 200_000
+  const { writer, a } = busyWriter({ ...realDisk, space: () => ({ freeBytes, totalBytes: 1e12 }) })
+  const bytes = Buffer.alloc(100_000)
+  a.append(bytes, 0)
+  await writer.written()
+  freeBytes = 0
+  a.rewrite(bytes, 0)
+  freeBytes = 200_000
+  a.append(bytes, bytes.length)
+  await writer.written()
+  expect(a.size()).toBe(2 * bytes.length)
+})
+
 test('at most 64 MiB wait in memory', () => {
   const { writer, a } = busyWriter({
     ...realDisk,

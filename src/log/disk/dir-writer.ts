@@ -14,6 +14,7 @@ import { DiskError, writeWholeFile } from '../../io/index.ts'
 import type { Clock, Disk } from '../../io/index.ts'
 import { Device } from './device.ts'
 import { FileCache } from './file-cache.ts'
+import type { Reserve } from './reserve.ts'
 import { WriteBudget } from './write-budget.ts'
 import { WriteQueue } from './write-queue.ts'
 
@@ -27,6 +28,8 @@ export interface DirWriterOptions {
   readonly writesNow?: boolean | undefined
   /** Memory for queued bytes. By default it is not reused. */
   readonly buffers?: BufferPool | undefined
+  /** The reserve that `disk` draws on. */
+  readonly reserve?: Reserve | null
   /** A queued change failed for good. The files no longer match what the logs believe. */
   readonly onFailure: (error: DiskError) => void
 }
@@ -53,7 +56,7 @@ export class DirWriter {
     const { disk, clock } = options
     this.device = new Device(clock)
     this.queue = new WriteQueue(clock, options.onFailure)
-    this.budget = new WriteBudget(disk, clock, options.path)
+    this.budget = new WriteBudget(disk, clock, options.path, options.reserve ?? null)
     this.files = new FileCache(disk, options.openFilesMax)
     this.buffers = options.buffers ?? new BufferPool(0)
     this.clock = clock

@@ -10,6 +10,7 @@ const NO_BYTES = Buffer.alloc(0)
 
 interface QueuedWrite {
   readonly buffers: Buffer[]
+  readonly needsSpace: boolean
   end: number
 }
 
@@ -77,6 +78,11 @@ export class LogFile {
     if (!this.#writeNow(bytes, position)) this.#enqueueWrite(bytes, position)
   }
 
+  /** Like {@link overwrite}, for bytes that the file has already. So a full disk has room for them. */
+  rewrite(bytes: Buffer, position: number): void {
+    if (!this.#writeNow(bytes, position)) this.#enqueueWrite(bytes, position, false)
+  }
+
   /** Fills `target` and returns the bytes read: fewer only at the end of the file. */
   read(target: Uint8Array, position: number): number {
     this.#checkOpen()
@@ -136,18 +142,20 @@ export class LogFile {
   }
 
   /** Queues a copy of `bytes` and returns it. */
-  #enqueueWrite(bytes: Buffer, position: number): Buffer {
-    this.#writer.budget.reserve(bytes.length, this.path)
+  #enqueueWrite(bytes: Buffer, position: number, needsSpace = true): Buffer {
+    this.#writer.budget.reserve(bytes.length, this.path, needsSpace)
     const copy = this.#writer.buffers.take(bytes.length)
     copy.set(bytes)
-    if (this.#joinable?.end !== position) this.#joinable = this.#newWrite(position)
+    if (this.#joinable?.end !== position || this.#joinable.needsSpace !== needsSpace) {
+      this.#joinable = this.#newWrite(position, needsSpace)
+    }
     this.#joinable.buffers.push(copy)
     this.#joinable.end += copy.length
     return copy
   }
 
-  #newWrite(position: number): QueuedWrite {
-    const write: QueuedWrite = { buffers: [], end: position }
+  #newWrite(position: number, needsSpace: boolean): QueuedWrite {
+    const write: QueuedWrite = { buffers: [], needsSpace, end: position }
     const begin = (): Buffer[] => {
       if (this.#joinable === write) this.#joinable = null
       return write.buffers
@@ -156,7 +164,7 @@ export class LogFile {
       onLoop: () => this.#writeOnLoop(begin(), position, this.#writer.clock.monotonicMs()),
       offLoop: () => this.#pinned((file) => file.writeLater(begin(), position)),
     }
-    this.#enqueue(change, write.buffers)
+    this.#enqueue(change, write.buffers, needsSpace)
     return write
   }
 
@@ -180,14 +188,14 @@ export class LogFile {
   }
 
   /** `copies` go back to the pool when the change is done. */
-  #enqueue(change: Change, copies: readonly Buffer[]): void {
+  #enqueue(change: Change, copies: readonly Buffer[], needsSpace = true): void {
     const writer = this.#writer
     writer.enqueue(change, () => {
       this.#queuedChanges -= 1
       if (this.#queuedChanges === 0) this.#tail = null
       this.#tail?.release(copies)
       for (const copy of copies) {
-        writer.budget.release(copy.length)
+        writer.budget.release(copy.length, needsSpace)
         writer.buffers.give(copy)
       }
       this.#releaseIfClosed()

@@ -1,14 +1,12 @@
-import { DiskError } from '../../io/index.ts'
 import type { Clock, Disk } from '../../io/index.ts'
+import { FreeSpace, noSpace } from './free-space.ts'
+import type { Reserve } from './reserve.ts'
 
 /** At most this many bytes wait in memory for one log dir. */
 const QUEUED_BYTES_MAX = 64 * 1024 * 1024
 /** Bytes and inodes left free for the file system's own needs. */
 const SPARE_BYTES = 64 * 1024
 const SPARE_FILES = 16
-/** With this much free space, one measurement stays valid for a while. */
-const ROOMY_BYTES = 1024 * 1024 * 1024
-const ROOMY_FOR_MS = 100
 
 /**
  * Refuses a write before it is queued if memory or disk have no room for it. The caller can handle
@@ -16,36 +14,47 @@ const ROOMY_FOR_MS = 100
  */
 export class WriteBudget {
   readonly #disk: Disk
-  readonly #clock: Clock
+  readonly #free: FreeSpace
+  readonly #reserve: Reserve | null
   readonly #dirPath: string
   #queuedBytes = 0
-  #roomyUntilMs = -Infinity
+  /** The part of the queued bytes that will take disk space. */
+  #promisedBytes = 0
 
-  constructor(disk: Disk, clock: Clock, dirPath: string) {
+  constructor(disk: Disk, clock: Clock, dirPath: string, reserve: Reserve | null) {
     this.#disk = disk
-    this.#clock = clock
+    this.#free = new FreeSpace(disk, clock, dirPath)
+    this.#reserve = reserve
     this.#dirPath = dirPath
   }
 
+  /**
+   * Call before writing records or creating a partition, which may not use the reserve. Throws
+   * DiskError NO_SPACE.
+   */
+  checkRoomForData(sizeBytes: number, path: string): void {
+    this.#reserve?.checkRoom(this.#promisedBytes + sizeBytes, path)
+  }
+
   /** Counts `sizeBytes` as queued, or throws DiskError NO_SPACE. */
-  reserve(sizeBytes: number, path: string): void {
-    const neededBytes = this.#queuedBytes + sizeBytes
-    if (neededBytes > QUEUED_BYTES_MAX) {
+  reserve(sizeBytes: number, path: string, needsSpace = true): void {
+    if (this.#queuedBytes + sizeBytes > QUEUED_BYTES_MAX) {
       throw noSpace(path, `the device is slow, and ${this.#queuedBytes} bytes wait for it`)
     }
-    const nowMs = this.#clock.monotonicMs()
-    if (nowMs >= this.#roomyUntilMs) {
-      const { freeBytes } = this.#disk.space(this.#dirPath)
-      if (freeBytes >= ROOMY_BYTES) this.#roomyUntilMs = nowMs + ROOMY_FOR_MS
+    if (needsSpace) {
+      const neededBytes = this.#promisedBytes + sizeBytes
+      const freeBytes = this.#free.bytes() + (this.#reserve?.heldBytes ?? 0)
       if (freeBytes < neededBytes + SPARE_BYTES) {
         throw noSpace(path, `${freeBytes} bytes are free, and ${neededBytes} are to be written`)
       }
+      this.#promisedBytes = neededBytes
     }
-    this.#queuedBytes = neededBytes
+    this.#queuedBytes += sizeBytes
   }
 
-  release(sizeBytes: number): void {
+  release(sizeBytes: number, needsSpace = true): void {
     this.#queuedBytes -= sizeBytes
+    if (needsSpace) this.#promisedBytes -= sizeBytes
   }
 
   /** Throws DiskError NO_SPACE unless a new file fits, even if each queued job creates one too. */
@@ -55,8 +64,4 @@ export class WriteBudget {
     if (freeFiles >= queuedJobs + SPARE_FILES) return
     throw noSpace(path, `the file system has room for ${freeFiles} more files (inodes)`)
   }
-}
-
-function noSpace(path: string, reason: string): DiskError {
-  return new DiskError('NO_SPACE', 'write to', path, new Error(reason))
 }

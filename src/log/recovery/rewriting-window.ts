@@ -25,6 +25,6 @@ export class RewritingWindow extends FileWindow {
   /** Writes the window's bytes before `position`. Call it with the position where the scan ended. */
   rewriteUpTo(position: number): void {
     const passed = this.bytes.subarray(0, position - this.start)
-    if (passed.length > 0) this.#file.overwrite(passed, this.start)
+    if (passed.length > 0) this.#file.rewrite(passed, this.start)
   }
 }

@@ -144,12 +144,22 @@ function appendRun(
     if (segment.mustRoll(question, log.config)) break
     sizeBytes = question.sizeBytes
   }
+  if (sizeBytes > start.sizeBytes) checkRoom(log, sizeBytes)
   writeBatches(log, segment, buffer.subarray(start.position, start.position + sizeBytes))
   for (const header of headers.slice(first, next)) {
     enterBatch(log, segment, header, header.baseOffset, buffer)
   }
   noteDirty(log, start.baseOffset, sizeBytes)
   return next
+}
+
+/** Only the metadata log may use the reserve, because every deletion begins with a record there. */
+function checkRoom({ env, listed, path }: LogState, sizeBytes: number): void {
+  try {
+    if (listed) env.writer.budget.checkRoomForData(sizeBytes, path)
+  } catch (error) {
+    throw env.health.failed(error)
+  }
 }
 
 interface Incoming {
@@ -166,6 +176,7 @@ interface Incoming {
  */
 function prepare(log: LogState, incoming: Incoming): Segment {
   const { env, config } = log
+  checkRoom(log, incoming.sizeBytes)
   try {
     let segment = activeSegment(log)
     const question = { ...incoming, nowMs: env.clock.wallMs() }

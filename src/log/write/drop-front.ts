@@ -7,7 +7,7 @@
  */
 import { LogError } from '../errors.ts'
 import { saveCleanEnd } from '../flush/log-flush.ts'
-import { checkUsable, segmentAt } from '../log-state.ts'
+import { activeSegment, checkUsable, segmentAt } from '../log-state.ts'
 import type { LogState } from '../log-state.ts'
 import { deleteSegments, rollTo, segmentsBelow } from './roll.ts'
 
@@ -18,6 +18,7 @@ import { deleteSegments, rollTo, segmentsBelow } from './roll.ts'
 export async function deleteBefore(log: LogState, offset: number): Promise<number> {
   moveStart(log, offset)
   const { logStart } = log
+  rollIfAllDeleted(log)
   // If the disk was full, try once more, and let NO_SPACE reach the caller.
   if (!(await commitStart(log))) await log.env.checkpoints.write('logStart')
   return logStart
@@ -49,6 +50,22 @@ export async function dropSegments(log: LogState, count: number): Promise<number
 export function checkpointStart(log: LogState, offset: number): Promise<void> {
   log.checkpointStart = offset > 0 ? offset : null
   return log.env.checkpoints.save(log.name, 'logStart')
+}
+
+/**
+ * Only whole segments give space back, and the active one never does. So when space is needed and
+ * all its records are deleted, a new one takes its place. Throws LogError.
+ */
+function rollIfAllDeleted(log: LogState): void {
+  const { env, listed, logStart, logEnd, backlog } = log
+  if (!listed || log.phase !== 'open' || logStart < logEnd || backlog.isHalfCut) return
+  try {
+    if (activeSegment(log).sizeBytes > 0 && env.reserve?.isDiskNearlyFull) rollTo(log, logEnd)
+  } catch (error) {
+    // The older segments can go even without a new one.
+    const failure = env.health.failed(error)
+    if (failure.code !== 'NO_SPACE') throw failure
+  }
 }
 
 function moveStart(log: LogState, offset: number): void {

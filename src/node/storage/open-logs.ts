@@ -50,6 +50,7 @@ export async function openLogs(io: Io, options: OpenLogsOptions): Promise<LogMan
     producerExpirationMs: () => metadata.settings.get('producer.id.expiration.ms'),
     highWatermarkIntervalMs: config.settings.get('replica.high.watermark.checkpoint.interval.ms'),
     journalBytes: config.settings.get('log.flush.journal.bytes'),
+    reserveBytes: config.settings.get('log.dir.reserve.bytes'),
     scrubIntervalMs: config.settings.get('log.scrub.interval.ms'),
     scrubBytesPerSecond: config.settings.get('log.scrub.bytes.per.second'),
     cleaner: {

@@ -6,6 +6,7 @@
 import { assert, readInt64 } from '../../base/index.ts'
 import type { Telemetry } from '../../io/index.ts'
 import { LogError } from '../../log/index.ts'
+import type { FollowerAppendResult } from '../../log/index.ts'
 import { errorName, isRetriable } from '../../protocol/index.ts'
 import { BATCH_PREFIX_SIZE, verifyBatch, wholeBatches } from '../../records/index.ts'
 import { remedyFor, repairFor, truncationOffset } from './follower-rules.ts'
@@ -215,12 +216,28 @@ export class Follower {
       if (this.#beginsBefore(records)) {
         return this.#beginWith(Buffer.from(records), highWatermark, logStartOffset)
       }
-      const result = log.appendFollower(records)
+      let result: FollowerAppendResult
+      try {
+        result = log.appendFollower(records)
+      } catch (error) {
+        // A full disk gets space back only if deletions go on, and they stop at the high watermark.
+        const isFull = error instanceof LogError && error.code === 'NO_SPACE'
+        if (isFull) this.#adoptOffsets(highWatermark, logStartOffset, 0)
+        throw error
+      }
       if (result.kind === 'refused') return this.#refuseRecords(result.message)
       if (isEmpty && log.config.cleanupCompact) replica.firstCopyFrom = this.leaderId
       this.#noteGaps(records, logEnd, highWatermark)
       replica.traffic.replicatedIn += sizeBytes
     }
+    this.#adoptOffsets(highWatermark, logStartOffset, sizeBytes)
+    return 'ok'
+  }
+
+  /** Takes over the leader's high watermark and log start, after appending `sizeBytes`. */
+  #adoptOffsets(highWatermark: number, logStartOffset: number, sizeBytes: number): void {
+    const { replica } = this
+    const { log } = replica
     this.#leaderHighWatermark = highWatermark
     if (log.logEnd >= highWatermark) replica.firstCopyFrom = null
     const end = Math.min(highWatermark, log.logEnd)
@@ -228,7 +245,6 @@ export class Follower {
     if (logStartOffset > log.logStart) {
       log.deleteRecordsBefore(logStartOffset).catch((error: unknown) => this.#failed(error))
     }
-    return 'ok'
   }
 
   /** Call this after appending `records` at `offset`. See {@link LocalReplica.copiedReplacingEnd}. */

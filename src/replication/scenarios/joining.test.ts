@@ -115,3 +115,18 @@ test('a batch that is sent again after a flush has failed is acknowledged once i
   }
   expect(codes).toEqual([errorCodes.KAFKA_STORAGE_ERROR, 0])
 })
+
+test('a follower whose full disk refuses records still deletes what its leader has deleted', async () => {
+  const [one, , three] = (await start()) as [TestBroker, TestBroker, TestBroker]
+  const { world } = cluster
+  for (const value of ['a', 'b']) await world.settle(cluster.produce(one, value))
+  const effect = { kind: 'fail', code: 'NO_SPACE', afterBytes: 0 } as const
+  three.machine.volume.inject({ operations: ['write'], path: /\.log$/u, times: Infinity, effect })
+  await pass(1_000)
+  void cluster.produce(one, 'c')
+  await pass(1_000)
+  await world.settle(one.partition().log.deleteRecordsBefore(2))
+  await pass(5_000)
+  const { logStart, logEnd } = three.partition().log
+  expect([logStart, logEnd]).toEqual([2, 2])
+})

@@ -88,6 +88,7 @@ function defaults(brokerCount: number): Config {
     'transaction.remove.expired.transaction.cleanup.interval.ms': EXPIRY_CHECK_MS,
     // In memory, the commit journal and the no-op records would only cost space and CPU time.
     'log.flush.journal.bytes': 0,
+    'log.dir.reserve.bytes': 0,
     'metadata.max.idle.interval.ms': 0,
   }
 }

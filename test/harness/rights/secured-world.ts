@@ -53,6 +53,7 @@ export class SecuredWorld {
       'controller.quorum.voters': `1@${listenersOf(1).CONTROLLER}`,
       'log.dirs': '/data',
       'log.flush.journal.bytes': 0,
+      'log.dir.reserve.bytes': 0,
       'http.listener': '',
       ...changes,
     }

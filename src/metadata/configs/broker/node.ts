@@ -81,6 +81,10 @@ export const nodeConfigs = {
     max: 2 ** 31,
     doc: 'Maximum size of the commit journal of each log directory; 0 disables it. The journal makes new records of many partitions durable with one flush. Specific to Highwater.',
   }),
+  'log.dir.reserve.bytes': long(64 * 1024 * 1024, {
+    min: 0,
+    doc: 'Space that each log directory holds back, so that the node can start and delete data on a full disk; at most a sixteenth of the file system, and 0 holds none. Specific to Highwater.',
+  }),
   'log.scrub.interval.ms': long(604_800_000, {
     min: -1,
     importance: 'MEDIUM',

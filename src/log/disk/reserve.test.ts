@@ -1,0 +1,139 @@
+import { expect, test } from 'vitest'
+import { World } from '../../../sim/index.ts'
+import { writeDurably } from '../../io/index.ts'
+import { LogError } from '../errors.ts'
+import { LogManager } from '../log-manager.ts'
+import type { PartitionLog } from '../partition-log.ts'
+import { batch, EPOCH, SMALL } from '../test-support.ts'
+
+const KIB = 1024
+const DIR = '/log'
+const FILE = `${DIR}/highwater.reserve`
+const RESERVE_BYTES = 128 * KIB
+const TOPIC_ID = 'AAAAAAAAAAAAAAAAAAAAAQ'
+const CONFIG = { ...SMALL, segmentBytes: 1024 * 1024 * KIB, fileDeleteDelayMs: 0 }
+
+/** A log manager on a simulated disk of 2 MiB, with one partition and the metadata log. */
+async function start(reserveBytes = RESERVE_BYTES, machine = new World({ seed: 1 }).machine('a')) {
+  const { world, volume } = machine
+  volume.capacityBytes = 2048 * KIB
+  const { io } = machine.process('node')
+  const options = { dirs: [DIR], clusterId: 'c', nodeId: 1, format: true, reserveBytes }
+  const logs = await world.settle(LogManager.open(io, { ...options, configOf: () => CONFIG }))
+  const log = await world.settle(logs.openOrCreate('t', 0, TOPIC_ID, CONFIG))
+  const metadata = await world.settle(
+    logs.openUnlisted(DIR, '__cluster_metadata', 0, TOPIC_ID, CONFIG),
+  )
+  const pass = (): Promise<void> => world.run({ forMs: 3_000 })
+  await pass()
+  return {
+    world,
+    machine,
+    volume,
+    logs,
+    log,
+    metadata,
+    pass,
+    disk: io.disk,
+    held: () => io.disk.stat(FILE)?.sizeBytes ?? null,
+    /** As another program would. */
+    takeAllFreeSpace: () => void (volume.capacityBytes = volume.usedBytes),
+  }
+}
+
+/** False if the log refuses the batch for lack of space. */
+function append(log: PartitionLog, valueBytes = 10 * KIB): boolean {
+  try {
+    return log.append(batch({ valueBytes }), EPOCH).kind === 'appended'
+  } catch (error) {
+    if (error instanceof LogError && error.code === 'NO_SPACE') return false
+    throw error
+  }
+}
+
+function fill(log: PartitionLog): void {
+  for (const valueBytes of [50 * KIB, KIB]) while (append(log, valueBytes));
+  log.highWatermark = log.logEnd
+}
+
+test('records and new partitions stop before the reserve, and the error names the way out', async () => {
+  const { world, logs, log, held, pass } = await start()
+  fill(log)
+  await pass()
+  expect(() => log.append(batch({ valueBytes: KIB }), EPOCH)).toThrow(/Delete or trim a topic/)
+  const created = world.settle(logs.openOrCreate('u', 0, TOPIC_ID, CONFIG))
+  await expect(created).rejects.toMatchObject({ code: 'NO_SPACE' })
+  expect(held()).toBe(RESERVE_BYTES)
+})
+
+test('a program that keeps filling the disk gets only what each write has left over', async () => {
+  const { world, logs, metadata, held, takeAllFreeSpace, pass } = await start()
+  for (let i = 0; i < 5; i++) {
+    takeAllFreeSpace()
+    expect(append(metadata, 4 * KIB)).toBe(true)
+    takeAllFreeSpace()
+    await world.settle(writeDurably(logs.diskOf(DIR), DIR, `file-${i}`, 'text'))
+    await pass()
+  }
+  expect(held()).toBeGreaterThan(0)
+})
+
+test('free space goes back into the reserve before records get any', async () => {
+  const { volume, log, metadata, held, takeAllFreeSpace, pass } = await start()
+  for (let round = 0; round < 2; round++) {
+    takeAllFreeSpace()
+    expect(append(metadata, 100 * KIB)).toBe(true)
+    volume.capacityBytes += 512 * KIB
+    expect(append(log)).toBe(false)
+    await pass()
+    expect([held(), append(log)]).toEqual([RESERVE_BYTES, true])
+  }
+})
+
+test('records do not use the reserve up where the file system reports more than it gives', async () => {
+  const { volume, log, held, pass } = await start()
+  const effect = { kind: 'fail', code: 'NO_SPACE', afterBytes: 0 } as const
+  volume.inject({ operations: ['write'], path: /reserve/, times: Infinity, effect })
+  volume.inject({ operations: ['write'], path: /\.log$/, effect })
+  expect(append(log)).toBe(true)
+  await pass()
+  expect([append(log), held()]).toEqual([false, RESERVE_BYTES - 8 * KIB])
+})
+
+test('a write fails as before when the reserve is used up', async () => {
+  const { logs, metadata, takeAllFreeSpace } = await start()
+  takeAllFreeSpace()
+  expect(append(metadata, 2 * RESERVE_BYTES)).toBe(false)
+  expect([append(metadata), logs.dirs[0]?.failure]).toEqual([true, null])
+})
+
+test('deleting all records gives their space back, also that of the active segment', async () => {
+  const { world, log, takeAllFreeSpace, pass } = await start()
+  fill(log)
+  takeAllFreeSpace()
+  await world.settle(log.deleteRecordsBefore(log.logEnd))
+  await pass()
+  expect(append(log, 1024 * KIB)).toBe(true)
+})
+
+test('a reserve that somebody has removed comes back when the disk is found full', async () => {
+  const { volume, disk, metadata, held, takeAllFreeSpace, pass } = await start()
+  disk.removeFile(FILE)
+  takeAllFreeSpace()
+  expect(append(metadata)).toBe(false)
+  volume.capacityBytes += 512 * KIB
+  await pass()
+  expect(held()).toBe(RESERVE_BYTES)
+})
+
+test.each([
+  [64 * KIB, 64 * KIB],
+  [1024 * KIB, RESERVE_BYTES],
+  [0, null],
+])('the reserve outlives a clean stop, and a setting of %i makes it %s', async (setting, size) => {
+  const { world, machine, logs, held } = await start()
+  await world.settle(logs.close())
+  expect(held()).toBe(RESERVE_BYTES)
+  await start(setting, machine)
+  expect(held()).toBe(size)
+})

@@ -1,0 +1,226 @@
+/**
+ * The *reserve* of a log dir is the way out of a full disk. Starting a node and deleting data both
+ * need to write: metadata records, checkpoints, an empty segment. The file `highwater.reserve`
+ * holds space for that, which no other program can take.
+ *
+ * - A write that finds the disk full *draws* on the reserve: the file shrinks a little, and the
+ *   write is repeated (`drawing-disk.ts`). A program that keeps filling the disk gets only crumbs.
+ * - Records and new partitions ask {@link Reserve.checkRoom} first, so they stop before that point.
+ * - The file grows back as soon as there is room.
+ *
+ * Its content means nothing, so it is never synced. It outlives a clean stop, because a disk can
+ * also fill up while the node is down.
+ */
+import { DiskError } from '../../io/index.ts'
+import type { Clock, Disk, Entropy, Telemetry, Timer } from '../../io/index.ts'
+import { RESERVE } from '../names.ts'
+import { FreeSpace, noSpace } from './free-space.ts'
+
+/** The reserve takes at most this share of its file system. */
+const SHARE_MAX = 1 / 16
+/** Records leave this much free, so that routine writes need not draw on the reserve. */
+const SPARE_BYTES = 128 * 1024
+/** With less room for records than this, the next large fetch of a follower may not fit. */
+const LOW_BYTES = 16 * 1024 * 1024
+/** A new reserve grows by one step per interval, so that a start does not pay for all of it. */
+const STEP_BYTES = 1024 * 1024
+const INTERVAL_MS = 1000
+
+export interface ReserveOptions {
+  readonly disk: Disk
+  readonly clock: Clock
+  readonly entropy: Entropy
+  readonly telemetry: Telemetry
+  /** Path of the log dir. */
+  readonly path: string
+  /** 0 removes an existing reserve. */
+  readonly sizeBytesMax: number
+  /** Gets the errors of background writes, except for a full disk. */
+  readonly onError: (error: unknown) => void
+}
+
+export class Reserve {
+  /** What writes can still draw. */
+  heldBytes = 0
+  readonly #options: ReserveOptions
+  readonly #path: string
+  readonly #free: FreeSpace
+  #wantedBytes = 0
+  /** A write has drawn on the reserve, and the file has not grown back yet. */
+  #isDrawn = false
+  #isKeptUp = false
+  #timer: Timer | null = null
+  /** The last change of the file off the loop. These run one at a time. Never rejects. */
+  #changes: Promise<unknown> = Promise.resolve()
+
+  constructor(options: ReserveOptions) {
+    this.#options = options
+    this.#path = `${options.path}/${RESERVE}`
+    this.#free = new FreeSpace(options.disk, options.clock, options.path)
+  }
+
+  /** Finds the file, and changes nothing. Call it under the log dir's lock. Throws DiskError. */
+  open(): void {
+    const { disk, path, sizeBytesMax } = this.#options
+    this.heldBytes = this.#fileBytes()
+    if (sizeBytesMax === 0) return
+    this.#wantedBytes = Math.min(sizeBytesMax, Math.floor(disk.space(path).totalBytes * SHARE_MAX))
+  }
+
+  /** From now on, brings the file to its size in the background. */
+  keepUp(): void {
+    this.#isKeptUp = true
+    this.#adjustAfter(0)
+  }
+
+  /** Ends the background work. Writes can still draw. */
+  async stop(): Promise<void> {
+    this.#isKeptUp = false
+    this.#timer?.cancel()
+    await this.#changes
+  }
+
+  /** Throws DiskError NO_SPACE unless `sizeBytes` fit on the disk beside the whole reserve. */
+  checkRoom(sizeBytes: number, path: string): void {
+    if (this.#hasRoom(sizeBytes)) return
+    const reason = `the disk is full, except for the reserve for deleting data. Delete or trim a topic, lower its retention, or add space`
+    throw noSpace(path, reason)
+  }
+
+  /** True if records are refused, or will be soon. Throws DiskError. */
+  get isDiskNearlyFull(): boolean {
+    return !this.#hasRoom(LOW_BYTES)
+  }
+
+  /** Frees `sizeBytes`, or what is left. Returns false if that cannot help. Throws DiskError. */
+  draw(sizeBytes: number): boolean {
+    if (!this.#canHelp()) return false
+    this.#noteDrawn()
+    this.heldBytes = Math.max(0, this.heldBytes - sizeBytes)
+    const file = this.#options.disk.open(this.#path, 'write')
+    try {
+      file.truncate(this.heldBytes)
+    } finally {
+      file.close()
+    }
+    return true
+  }
+
+  /** Like {@link draw}, off the loop. */
+  drawLater(sizeBytes: number): Promise<boolean> {
+    return this.#inTurn(async () => {
+      if (!this.#canHelp()) return false
+      this.#noteDrawn()
+      await this.#shrinkTo(Math.max(0, this.heldBytes - sizeBytes))
+      return true
+    })
+  }
+
+  #hasRoom(sizeBytes: number): boolean {
+    if (this.#wantedBytes === 0) return true
+    // Under a quota, the file system reports free space that it does not give. So after a draw,
+    // only the regrown file proves that there is room.
+    if (this.#isDrawn) return false
+    const missingBytes = Math.max(0, this.#wantedBytes - this.heldBytes)
+    return this.#free.bytes() >= sizeBytes + missingBytes + SPARE_BYTES
+  }
+
+  #fileBytes(): number {
+    return this.#options.disk.stat(this.#path)?.sizeBytes ?? 0
+  }
+
+  /** An operator who needs space may have removed the file. */
+  #noticeLoss(): void {
+    this.heldBytes = Math.min(this.heldBytes, this.#fileBytes())
+    this.#adjustAfter(INTERVAL_MS)
+  }
+
+  #canHelp(): boolean {
+    const { disk, path } = this.#options
+    this.#noticeLoss()
+    if (this.heldBytes === 0) return false
+    const { freeFiles, freeBytes } = disk.space(path)
+    const lacksOnlyInodes = freeFiles === 0 && freeBytes >= SPARE_BYTES
+    // The file has one inode to give. Keep it for a start, which must replace files.
+    return !lacksOnlyInodes || !this.#isKeptUp
+  }
+
+  #noteDrawn(): void {
+    if (this.#isDrawn) return
+    this.#isDrawn = true
+    const { path, telemetry } = this.#options
+    const message = `The disk of ${path} is full. The node refuses records, and uses its reserve so that you can delete or trim a topic, or lower its retention`
+    telemetry.log('warn', 'log.reserve.drawn', message, { dir: path })
+    this.#adjustAfter(INTERVAL_MS)
+  }
+
+  #adjustAfter(delayMs: number): void {
+    if (!this.#isKeptUp || this.#timer !== null) return
+    if (this.heldBytes === this.#wantedBytes && !this.#isDrawn) return
+    this.#timer = this.#options.clock.after(delayMs, () => void this.#adjust())
+  }
+
+  /** Takes one step towards the wanted size. */
+  async #adjust(): Promise<void> {
+    const { path, telemetry, onError } = this.#options
+    const hasChanged = await this.#inTurn(() => this.#step()).catch((error: unknown) => {
+      onError(error)
+      return false
+    })
+    if (this.#isDrawn && hasChanged && this.heldBytes === this.#wantedBytes) {
+      this.#isDrawn = false
+      const message = `The reserve of ${path} is whole again`
+      telemetry.log('info', 'log.reserve.restored', message, { dir: path })
+    }
+    this.#timer = null
+    // Records wait for a drawn reserve, so that one grows without a pause.
+    this.#adjustAfter(this.#isDrawn && hasChanged ? 0 : INTERVAL_MS)
+  }
+
+  /** Returns false if the disk has no room for the step. */
+  async #step(): Promise<boolean> {
+    const { disk, path, entropy } = this.#options
+    this.#noticeLoss()
+    const position = this.heldBytes
+    if (position >= this.#wantedBytes) {
+      await this.#shrinkTo(this.#wantedBytes)
+      return true
+    }
+    const sizeBytes = Math.min(STEP_BYTES, this.#wantedBytes - position)
+    const { freeBytes, freeFiles = Infinity } = disk.space(path)
+    if (freeBytes < sizeBytes + SPARE_BYTES || (position === 0 && freeFiles < 2)) return false
+    try {
+      const file = await disk.openLater(this.#path, 'create')
+      // Zeros would take no space on a file system that compresses.
+      await file.writeLater([entropy.randomBytes(sizeBytes)], position).finally(() => file.close())
+      // After a draw on the loop meanwhile, the write has left a hole.
+      if (this.heldBytes === position) {
+        this.heldBytes += sizeBytes
+        return true
+      }
+    } catch (error) {
+      if (!(error instanceof DiskError) || error.code !== 'NO_SPACE') throw error
+    }
+    await this.#shrinkTo(this.heldBytes)
+    return false
+  }
+
+  async #shrinkTo(sizeBytes: number): Promise<void> {
+    const { disk } = this.#options
+    this.heldBytes = sizeBytes
+    if (sizeBytes === 0) return disk.removeLater(this.#path)
+    const file = await disk.openLater(this.#path, 'write')
+    try {
+      // A draw on the loop may lower `heldBytes` meanwhile.
+      while (file.size() > this.heldBytes) await file.truncateLater(this.heldBytes)
+    } finally {
+      file.close()
+    }
+  }
+
+  #inTurn<T>(change: () => Promise<T>): Promise<T> {
+    const done = this.#changes.then(change)
+    this.#changes = done.catch(() => undefined)
+    return done
+  }
+}
