@@ -1,5 +1,6 @@
 /** A small network of hosts on this machine: one network namespace per host, joined by a bridge in a namespace of its own. Needs root and iproute2. */
 import { randomInt } from 'node:crypto'
+import { setTimeout as sleep } from 'node:timers/promises'
 import type { Place } from './cluster.ts'
 import { hasProgram, run, runOk } from './processes.ts'
 
@@ -63,6 +64,19 @@ export class HostNetwork {
   /** Nothing gets from one host to another; the other direction stays. */
   async block(from: number, to: number): Promise<void> {
     await ip('-n', this.#space(from), 'route', 'add', 'blackhole', `${PREFIX}${to}/32`)
+  }
+
+  /** For a while nothing gets between the host and the other hosts. Clients still reach it. Needs nftables. */
+  async separateFor(durationMs: number, host: number): Promise<void> {
+    const nft = (stdin: string): Promise<unknown> =>
+      runOk('ip', ['netns', 'exec', this.#space(host), 'nft', '-f', '-'], { stdin })
+    const spared = `{ ${PREFIX}${host}, ${PREFIX}${HUB}, 127.0.0.1 }`
+    await nft(`table ip cut {
+      chain input { type filter hook input priority 0; ip saddr != ${spared} drop; }
+      chain output { type filter hook output priority 0; ip daddr != ${spared} drop; }
+    }\n`)
+    await sleep(durationMs)
+    await nft('delete table ip cut\n')
   }
 
   /** Everything as at the beginning. */

@@ -86,9 +86,13 @@ export class Load {
     return Number(acknowledgedAtMs)
   }
 
+  get wholeLog(): string {
+    return this.#child.stderr
+  }
+
   /** What librdkafka logged, but that the broker was down. */
   get log(): string {
-    const lines = this.#child.stderr.split('\n').filter((line) => !/\|(FAIL|ERROR)\|/.test(line))
+    const lines = this.wholeLog.split('\n').filter((line) => !/\|(FAIL|ERROR)\|/.test(line))
     return lines.slice(-20).join('\n')
   }
 
