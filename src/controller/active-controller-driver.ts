@@ -59,6 +59,8 @@ export interface Operation<T, D extends Decision<T> = Decision<T>> {
   /** Names the operation in the node's log; null logs nothing. */
   readonly name: string | null
   readonly principal: string
+  /** The response must be current even if the decision has no records. */
+  readonly needsProof?: boolean
   readonly decide: (image: MetadataImage, context: ControllerContext) => D
   /** Builds the response when the append fails: lost leadership, full disk or too many records. */
   readonly refuse: (error: ApiError) => T
@@ -143,6 +145,7 @@ export class ActiveController {
     try {
       const step = divisible ? RECORDS_PER_BATCH : Math.max(records.length, 1)
       for (let i = 0; i < records.length; i += step) this.#write(records.slice(i, i + step))
+      if (records.length === 0 && operation.needsProof === true) this.#proveLeadership()
       if (decision.upgradesQuorum === true) this.#upgradeQuorum(operation.principal)
       operation.appended?.(decision, this.#quorum.nextOffset - 1)
       // Wait even without records: the response may depend on earlier, uncommitted decisions.
@@ -152,6 +155,14 @@ export class ActiveController {
     }
     if (records.length > 0) this.#report(operation, records.length)
     return response
+  }
+
+  /**
+   * Another controller may have taken over unnoticed, and then "exists already" or "nothing to
+   * change" may be false. The commit of any record rules that out.
+   */
+  #proveLeadership(): void {
+    if (this.#quorum.voters.length > 1) this.#write([metadataRecord('noOp', {})])
   }
 
   #upgradeQuorum(principal: string): void {

@@ -174,6 +174,7 @@ export class Controller implements ClusterController {
     return this.#run({
       name: what.request.name.replace(/Request$/, ''),
       principal: what.asker === 'client' ? info.session.principal : what.asker,
+      needsProof: what.asker === 'client',
       decide: (image, context) => what.decide(image, request, context, info),
       refuse: (error) => what.refuse(request, error),
     })

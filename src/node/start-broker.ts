@@ -130,6 +130,7 @@ function makeBroker(
     image: () => metadata.image,
     settings: () => metadata.settings,
     brokerEpoch: () => lifecycle.epoch,
+    unfencedMs: () => lifecycle.unfencedMs,
     alterPartition: (request) => controller.ask(controllerRequests.alterPartition, request),
     assignReplicasToDirs: (request) =>
       controller.ask(controllerRequests.assignReplicasToDirs, request),

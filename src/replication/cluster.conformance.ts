@@ -133,6 +133,7 @@ export class TestBroker {
       image: () => this.image,
       settings: () => settings,
       brokerEpoch: () => this.brokerEpoch,
+      unfencedMs: () => io.clock.monotonicMs(),
       alterPartition: (request) => this.#cluster.controller.alterPartition(io, request),
       assignReplicasToDirs: () => Promise.reject(new Error('Nobody wants to know')),
       connectTo: (id) =>

@@ -30,6 +30,8 @@ const env: LeaderEnv = {
   clock: io.clock,
   brokers: { epochOf: () => 7, isActive: () => true },
   lagMsMax: () => 30_000,
+  sessionMs: () => 9_000,
+  unfencedMs: () => io.clock.monotonicMs(),
   throttle: new ReplicationThrottle(() => Infinity),
   propose: () => {},
 }

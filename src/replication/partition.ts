@@ -28,6 +28,8 @@ import type { TopicPolicy, TopicProduceRules } from './policy.ts'
  * seconds.
  */
 const RECOVERY_WAIT_MS = 500
+/** How long a consumer's fetch beyond the log end waits for the leader's confirmation. */
+const CONFIRM_MS_MAX = 1_000
 
 export class Partition {
   readonly replica: LocalReplica
@@ -144,6 +146,11 @@ export class Partition {
     })
   }
 
+  /** True if this node leads as far as it knows, but may have been replaced. See `Tenure`. */
+  get isInDoubt(): boolean {
+    return this.#leader?.tenure.isInDoubt ?? false
+  }
+
   /**
    * Becomes leader once any running truncation has finished. If this node already leads that epoch,
    * only applies the newer metadata. Throws LogError.
@@ -254,9 +261,26 @@ export class Partition {
    */
   fetch(spec: FetchSpec): FetchOutcome | Promise<FetchOutcome> {
     const refusal = this.#refuse(spec)
+    const isEpochWrong = this.checkEpoch(spec.currentLeaderEpoch) !== 0
+    if (spec.offset > this.log.logEnd && !isEpochWrong) {
+      return this.#beyondEnd(spec, refusal ?? failedFetch(errorCodes.OFFSET_OUT_OF_RANGE))
+    }
     if (refusal !== null) return refusal
     const end = spec.readCommitted ? this.lastStableOffset : this.highWatermark
     return readReplica(this.replica, spec, end, true)
+  }
+
+  /**
+   * A consumer that hears "beyond the end" moves its position, and skips or repeats records. It may
+   * have that position from a newer leader, so only the current one may give `verdict`.
+   */
+  #beyondEnd(spec: FetchSpec, verdict: FetchOutcome): FetchOutcome | Promise<FetchOutcome> {
+    const outcomeOf = (isSafe: boolean): FetchOutcome =>
+      isSafe ? verdict : failedFetch(errorCodes.NOT_LEADER_OR_FOLLOWER)
+    // A consumer that names the current epoch knows that it asks a follower, and turns to the leader.
+    if (this.#leader === null) return outcomeOf(spec.currentLeaderEpoch !== -1)
+    const isConfirmed = this.#leader.tenure.confirm(CONFIRM_MS_MAX)
+    return isConfirmed instanceof Promise ? isConfirmed.then(outcomeOf) : outcomeOf(isConfirmed)
   }
 
   /**
@@ -278,6 +302,7 @@ export class Partition {
       if (spec.offset < logStart || spec.offset > logEnd) {
         return failedFetch(errorCodes.OFFSET_OUT_OF_RANGE)
       }
+      if (isLate) leader.readAgain(follower)
       const errorCode = isLate ? 0 : leader.fetched(follower)
       if (errorCode !== 0) return failedFetch(errorCode)
       if (leader.mustHoldBack(follower.nodeId)) return emptyFetch(this.replica)

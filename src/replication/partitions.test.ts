@@ -74,6 +74,7 @@ async function setup({ leader = 1, others = [] as readonly number[] } = {}) {
     image: () => image,
     settings: () => settings,
     brokerEpoch: () => 1,
+    unfencedMs: () => io.clock.monotonicMs(),
     alterPartition: nobody,
     assignReplicasToDirs,
     connectTo: nobody,

@@ -50,6 +50,8 @@ export interface PartitionsOptions {
   settings(): BrokerSettings
   /** The epoch of this broker's registration; -1 until it has registered. */
   brokerEpoch(): number
+  /** When this broker sent the last heartbeat to which the controller answered "not fenced". */
+  unfencedMs(): number
   /** Asks the controller for a change of in-sync sets. */
   alterPartition(request: AlterPartition): Promise<AlteredPartition>
   /** Tells the controller which log dirs hold the replicas. */
@@ -105,6 +107,8 @@ export class Partitions {
         options.settings().get('leader.replication.throttled.rate'),
       ),
       lagMsMax: () => options.settings().get('replica.lag.time.max.ms'),
+      sessionMs: () => options.settings().get('broker.session.timeout.ms'),
+      unfencedMs: () => options.unfencedMs(),
       propose: (leader, proposal) => this.#isrChanges.propose(leader, proposal),
     }
   }

@@ -126,9 +126,15 @@ export class Reading {
     return this.#replica === null ? partition.readers : partition.replica.followers
   }
 
-  /** True if more records have become visible since the read. */
-  hasMore({ partition, seenEnd }: Read): boolean {
-    return partition !== null && partition.isUsable && this.#endOf(partition) > seenEnd
+  /**
+   * True if the request must not wait: more records have become visible since the read, or the
+   * leader needs this follower's next fetch.
+   */
+  isDue({ partition, seenEnd }: Read): boolean {
+    if (partition === null || !partition.isUsable) return false
+    if (this.#endOf(partition) > seenEnd) return true
+    const replica = this.#replica
+    return replica !== null && partition.leader?.state.awaitsNextFetch(replica.nodeId) === true
   }
 
   async #runLater(first?: Promise<Read>): Promise<Read[]> {
@@ -275,7 +281,8 @@ export class Reading {
     if (this.#replica === null) return partition.fetch(spec)
     const { nodeId, brokerEpoch } = this.#replica
     const { fetchOffset, logStartOffset: logStart } = target
-    const follower = { nodeId, brokerEpoch, fetchOffset, logStart }
+    const connection = this.#context.session
+    const follower = { nodeId, brokerEpoch, fetchOffset, logStart, connection }
     return partition.fetchForFollower(spec, follower, this.#isLate)
   }
 }

@@ -185,6 +185,21 @@ describe('Produce', () => {
     expect(await send(6)).toMatchObject({ errorCode: 0, baseOffset: 1 })
   })
 
+  test('a known producer hears of a gap only if the node has not caused it by a refusal', async () => {
+    await createTopic('known-producer')
+    const send = async (baseSequence: number, value = 'a') => {
+      const records = batchOf([value], { producerId: 9, producerEpoch: 0, baseSequence })
+      return (await produce('known-producer', { records }))?.errorCode
+    }
+    const { MESSAGE_TOO_LARGE, NOT_ENOUGH_REPLICAS, OUT_OF_ORDER_SEQUENCE_NUMBER } = errorCodes
+    expect(await send(0)).toBe(0)
+    expect(await send(1, 'a'.repeat(2_000_000))).toBe(MESSAGE_TOO_LARGE)
+    expect([await send(2), await send(3)]).toEqual([NOT_ENOUGH_REPLICAS, NOT_ENOUGH_REPLICAS])
+    expect([await send(1), await send(4)]).toEqual([0, NOT_ENOUGH_REPLICAS])
+    expect([await send(2), await send(3), await send(4)]).toEqual([0, 0, 0])
+    expect(await send(6)).toBe(OUT_OF_ORDER_SEQUENCE_NUMBER)
+  })
+
   test('a topic id of zero names no topic', async () => {
     const { responses } = await client.send(
       ProduceRequest,

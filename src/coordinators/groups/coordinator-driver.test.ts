@@ -124,8 +124,9 @@ describe('leadership', () => {
     groups.shards.onElected(0, 2)
     const beat = { groupId: 'g', generationId: 1, memberId: 'm', groupInstanceId: null }
     expect(await groups.heartbeat(beat, context(4))).toEqual({ errorCode: 0 })
-    const listed = await groups.listGroups({ statesFilter: [], typesFilter: [] }, context(5))
-    expect(listed).toEqual({ errorCode: COORDINATOR_LOAD_IN_PROGRESS, groups: [] })
+    const listed = groups.listGroups({ statesFilter: [], typesFilter: [] }, context(5))
+    await bench.clock.advance(5_000)
+    expect(await listed).toEqual({ errorCode: COORDINATOR_LOAD_IN_PROGRESS, groups: [] })
     read()
     await settle()
     expect(groups.shards.phaseOf(0)).toBe('active')
@@ -167,8 +168,9 @@ describe('leadership', () => {
     await bench.groups.commitOffsets(commitOf(topics), context(8))
     log.readError = new ShardLogError(NOT_LEADER_OR_FOLLOWER, 'Busy')
     await bench.elect(0, 2)
-    const listed = await bench.groups.listGroups({ statesFilter: [], typesFilter: [] }, context(5))
-    expect(listed).toEqual({ errorCode: COORDINATOR_LOAD_IN_PROGRESS, groups: [] })
+    const listed = bench.groups.listGroups({ statesFilter: [], typesFilter: [] }, context(5))
+    await bench.clock.advance(5_000)
+    expect(await listed).toEqual({ errorCode: COORDINATOR_LOAD_IN_PROGRESS, groups: [] })
     log.readError = null
     await bench.elect(0, 2)
     expect(bench.groups.shards.phaseOf(0)).toBe('active')
@@ -190,13 +192,12 @@ describe('leadership', () => {
     )
     expect(waiting.length).toBeGreaterThan(4)
     const listing = { statesFilter: [], typesFilter: [] }
-    const early = await bench.groups.listGroups(listing, context(5))
-    expect(early.errorCode).toBe(COORDINATOR_LOAD_IN_PROGRESS)
+    const early = bench.groups.listGroups(listing, context(5))
     bench.groups.shards.onResigned(9)
     await settle()
     expect(bench.groups.shards.phaseOf(8)).toBe('active')
     expect(bench.groups.shards.phaseOf(9)).toBeNull()
-    expect(await bench.groups.listGroups(listing, context(5))).toEqual({ errorCode: 0, groups: [] })
+    expect(await early).toEqual({ errorCode: 0, groups: [] })
   })
 
   it('is over for good when the coordinator closes', async () => {

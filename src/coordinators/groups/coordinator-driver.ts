@@ -48,8 +48,8 @@ const ALL_GROUP_OPERATIONS = (1 << 3) | (1 << 6) | (1 << 8) | (1 << 10) | (1 << 
  * Serves the group and offset APIs for the `__consumer_offsets` partitions that this node leads.
  *
  * Each API method resolves with a response for the caller's version and never rejects. The error is
- * NOT_COORDINATOR if another node coordinates the group, and COORDINATOR_LOAD_IN_PROGRESS while its
- * partition is loading. Requests for one group are handled in call order.
+ * NOT_COORDINATOR if another node may coordinate the group, and COORDINATOR_LOAD_IN_PROGRESS if its
+ * partition takes long to load. Requests for one group are handled in call order.
  */
 export class GroupCoordinator {
   readonly #options: GroupCoordinatorOptions
@@ -123,11 +123,11 @@ export class GroupCoordinator {
 
   async heartbeat(request: api.Heartbeat, _context: CallContext): Promise<api.HeartbeatAnswer> {
     if (request.groupId === '') return { errorCode: errorCodes.INVALID_GROUP_ID }
-    const outcome = await this.shards.handle<api.HeartbeatAnswer>(request.groupId, (id) => ({
-      kind: 'heartbeat',
-      request: id,
-      call: request,
-    }))
+    const outcome = await this.shards.handle<api.HeartbeatAnswer>(
+      request.groupId,
+      (id) => ({ kind: 'heartbeat', request: id, call: request }),
+      0,
+    )
     if (outcome.ok) return outcome.response
     // No session expires during loading, and each member gets a full session timeout afterwards.
     const isLoading = outcome.errorCode === errorCodes.COORDINATOR_LOAD_IN_PROGRESS
@@ -177,14 +177,12 @@ export class GroupCoordinator {
     const topics = committingTopics(request, apiVersion, this.#options.topics())
     const hasAny = topics.some(({ partitions }) => partitions.some(({ refusal }) => refusal === 0))
     if (!hasAny) return failedCommit(topics, 0)
-    const outcome = await this.shards.handle<api.OffsetCommitAnswer>(request.groupId, (id) => ({
-      kind: 'commit',
-      request: id,
-      call: request,
-      topics,
-      producer,
-      apiVersion,
-    }))
+    const outcome = await this.shards.handle<api.OffsetCommitAnswer>(
+      request.groupId,
+      (id) => ({ kind: 'commit', request: id, call: request, topics, producer, apiVersion }),
+      // A transaction could end while its offsets wait for the shard.
+      producer === undefined ? undefined : 0,
+    )
     return outcome.ok ? outcome.response : failedCommit(topics, outcome.errorCode)
   }
 
@@ -288,7 +286,7 @@ export class GroupCoordinator {
    * loading, because the list would be incomplete.
    */
   async listGroups(request: api.List, _context: CallContext): Promise<api.ListAnswer> {
-    if (this.shards.isClosed) return { errorCode: errorCodes.COORDINATOR_NOT_AVAILABLE, groups: [] }
+    if (!this.shards.canList) return { errorCode: errorCodes.COORDINATOR_NOT_AVAILABLE, groups: [] }
     const states = new Set(request.statesFilter.map((state) => state.trim().toLowerCase()))
     const types = new Set(request.typesFilter.map((type) => type.trim().toLowerCase()))
     const outcomes = await Promise.all(

@@ -73,7 +73,9 @@ export function fakeTelemetry(lines: LogLine[] = []): Telemetry {
 
 export class FakeLog implements ShardLog {
   currentEpoch = 1
+  isInDoubt = false
   open = (): Promise<void> => Promise.resolve()
+  confirm: ShardLog['confirm'] = () => true
   batchBytesMax = 1_000_000
   logStart = 0
   logEnd = 0

@@ -86,8 +86,8 @@ export interface Answer<Response> {
   readonly to: RequestId
   readonly response: Response
   /**
-   * Delays the response until this decision's records and all earlier ones are committed. If that
-   * fails, the client gets the error instead.
+   * Delays the response until this decision's records and all earlier ones are committed, and it is
+   * certain that no other node had taken over. If that fails, the client gets the error instead.
    */
   readonly whenCommitted: boolean
 }

@@ -169,13 +169,27 @@ describe('loading', () => {
     expect(bench.shard.state?.words).toEqual(['2:c'])
   })
 
-  it('sends callers away until it is done', async () => {
+  it('holds requests until it is done, and keeps their order', async () => {
     const bench = new Bench()
     bench.log.preload(batchOf('a'))
-    const loading = bench.load()
-    expect(await bench.read()).toEqual(failed(COORDINATOR_LOAD_IN_PROGRESS))
-    await loading
-    expect(await bench.read()).toEqual(told('0:a'))
+    const asked = [await bench.write('b'), await bench.read()]
+    expect(asked).toEqual([{ outcome: null }, { outcome: null }])
+    await bench.load()
+    await settle()
+    expect(asked).toEqual([written, told('0:a 1:b')])
+    expect(bench.clock.timerCount).toBe(0)
+  })
+
+  it('sends held requests away if it takes long, or if the shard resigns', async () => {
+    const bench = new Bench()
+    const early = await bench.write('a')
+    await bench.clock.advance(4_000)
+    const late = await bench.write('b')
+    await bench.clock.advance(1_000)
+    bench.shard.resign()
+    await settle()
+    expect([early, late]).toEqual([failed(COORDINATOR_LOAD_IN_PROGRESS), failed(NOT_COORDINATOR)])
+    expect(bench.log.logEnd).toBe(0)
   })
 
   it('knows the ends of transactions', async () => {
@@ -232,10 +246,10 @@ describe('loading', () => {
     bench.log.readError = new ShardLogError(NOT_LEADER_OR_FOLLOWER, 'Busy')
     await bench.load()
     await bench.clock.advance(3_000)
-    expect(await bench.read()).toEqual(failed(COORDINATOR_LOAD_IN_PROGRESS))
+    const asked = await bench.read()
     bench.log.readError = null
     await bench.clock.advance(1_000)
-    expect(await bench.read()).toEqual(told('0:a'))
+    expect(asked).toEqual(told('0:a'))
   })
 
   it('is not tried again after the resignation', async () => {

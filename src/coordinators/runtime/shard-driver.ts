@@ -7,6 +7,9 @@
  * A shard serves one leader epoch. When the epoch ends, all waiting requests fail. A commit in a
  * later epoch never acknowledges them, because the log may hold other records at the same offsets
  * by then (KAFKA-20634).
+ *
+ * The epoch may also end without this node's knowledge. A commit proves that it had not. So a
+ * decision without records asks the log for that proof, and a shard in doubt answers nothing.
  */
 import type { Clock, Telemetry, Timer } from '../../io/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
@@ -25,10 +28,10 @@ import { TimerSet } from './timers.ts'
 const RELOAD_MS = 1_000
 
 /**
- * - `loading`: replaying the log.
+ * - `loading`: replaying the log. Requests wait briefly, then get COORDINATOR_LOAD_IN_PROGRESS.
  * - `active`: serving requests.
  * - `failed`: the log could not be read or committed, or leadership was lost. If a reload is
- *   scheduled, clients get COORDINATOR_LOAD_IN_PROGRESS meanwhile.
+ *   scheduled, requests are treated as during `loading`.
  * - `resigned`: stopped permanently.
  */
 export type ShardPhase = 'loading' | 'active' | 'failed' | 'resigned'
@@ -43,7 +46,10 @@ export interface ShardOptions {
   readonly name: string
   /** The epoch in which this node was elected. */
   readonly epoch: number
-  /** How long an answer waits for its commit (`offsets.commit.timeout.ms`). */
+  /**
+   * How long an answer waits for its commit (`offsets.commit.timeout.ms`), and a request for the
+   * end of loading.
+   */
   readonly commitTimeoutMs: number
   /** Compression of the batches that the shard writes (`offsets.topic.compression.codec`). */
   readonly codec: Codec
@@ -61,6 +67,8 @@ export class Shard<State, Event, FollowUp, Response> {
   readonly #unanswered = new Map<RequestId, (outcome: Outcome<Response>) => void>()
   /** Events passed to {@link tell} during loading. */
   #queuedEvents: Event[] = []
+  /** Requests that wait for the end of loading, oldest first. Each function handles its request. */
+  readonly #held = new Set<() => void>()
   #deadline: Timer | null = null
   /** Set while a reload is scheduled. */
   #reload: Timer | null = null
@@ -144,6 +152,7 @@ export class Shard<State, Event, FollowUp, Response> {
       })
       if (error instanceof ShardLogError) this.#loadLater()
     }
+    this.#releaseHeld()
   }
 
   /** Schedules a reload. A log error can be temporary: the log may be busy or under repair. */
@@ -178,9 +187,17 @@ export class Shard<State, Event, FollowUp, Response> {
    * Handles one request. Resolves with the machine's response or an error code; never rejects.
    *
    * @param event builds the event from the id that the shard gives the request
+   * @param holdMsMax how long the request may wait for the end of loading. Loading usually takes
+   *   milliseconds, and some clients give up at the first COORDINATOR_LOAD_IN_PROGRESS.
    */
-  handle<R extends Response>(event: (request: RequestId) => Event): Promise<Outcome<R>> {
-    const refusal = this.#refusal()
+  handle<R extends Response>(
+    event: (request: RequestId) => Event,
+    holdMsMax = this.#options.commitTimeoutMs,
+  ): Promise<Outcome<R>> {
+    if (this.#isLoading && holdMsMax > 0) {
+      return new Promise((resolve) => this.#hold(holdMsMax, () => resolve(this.handle(event, 0))))
+    }
+    const refusal = this.#refusal() || (this.isInDoubt ? errorCodes.NOT_COORDINATOR : 0)
     if (refusal !== 0) return Promise.resolve({ ok: false, errorCode: refusal })
     const request = this.#nextRequest++
     return new Promise((resolve) => {
@@ -209,9 +226,30 @@ export class Shard<State, Event, FollowUp, Response> {
     return new Promise((resolve) => this.#afterCommit(errorCode, resolve))
   }
 
+  /** True if another node may have taken over. The shard then refuses all requests. */
+  get isInDoubt(): boolean {
+    return this.#log.isInDoubt
+  }
+
   /** Stops the shard permanently. Waiting requests fail with NOT_COORDINATOR. */
   resign(): void {
     this.#reset('resigned')
+    this.#releaseHeld()
+  }
+
+  #hold(holdMsMax: number, handle: () => void): void {
+    const release = (): void => {
+      timer.cancel()
+      this.#held.delete(release)
+      handle()
+    }
+    const timer = this.#options.clock.after(holdMsMax, release)
+    this.#held.add(release)
+  }
+
+  #releaseHeld(): void {
+    // A request can make the shard load again. The others then keep waiting.
+    for (const release of this.#held) if (!this.#isLoading) release()
   }
 
   get #isLoading(): boolean {
@@ -245,11 +283,11 @@ export class Shard<State, Event, FollowUp, Response> {
       else this.#timers.schedule(key, delayMs, event)
     }
     for (const { to, response, whenCommitted } of decision.answers) {
-      if (whenCommitted) {
-        this.#afterCommit(errorCode, (code) =>
-          this.#settle(to, code === 0 ? { ok: true, response } : { ok: false, errorCode: code }),
-        )
-      } else this.#settle(to, { ok: true, response })
+      const settle = (code: number): void =>
+        this.#settle(to, code === 0 ? { ok: true, response } : { ok: false, errorCode: code })
+      if (!whenCommitted) settle(0)
+      else if (decision.records.length > 0) this.#afterCommit(errorCode, settle)
+      else this.#afterProof(settle)
     }
     for (const message of decision.emitted) this.#onEmitted(message)
     const { followUp } = decision
@@ -366,6 +404,18 @@ export class Shard<State, Event, FollowUp, Response> {
     const deadlineMs = this.#options.clock.monotonicMs() + this.#options.commitTimeoutMs
     this.#commits.add({ offsetEnd: this.#appliedEnd, deadlineMs, done })
     if (this.#deadline === null) this.#armDeadline()
+  }
+
+  /** Like {@link #afterCommit}, but also waits for the proof that this node coordinates right now. */
+  #afterProof(done: (errorCode: number) => void): void {
+    const proof = this.#log.confirm(this.#options.commitTimeoutMs)
+    const doneIf = (isConfirmed: boolean): void =>
+      done(isConfirmed ? 0 : errorCodes.COORDINATOR_NOT_AVAILABLE)
+    this.#afterCommit(0, (errorCode) => {
+      if (errorCode !== 0) done(errorCode)
+      else if (proof instanceof Promise) void proof.then(doneIf)
+      else doneIf(proof)
+    })
   }
 
   #armDeadline(): void {

@@ -12,6 +12,13 @@ export interface ShardLog {
   open(): Promise<void>
   /** The epoch in which this node leads the partition right now; -1 when it does not lead it. */
   readonly currentEpoch: number
+  /** True if the partition may have a newer leader that this node has not heard of. */
+  readonly isInDoubt: boolean
+  /**
+   * Whether this node certainly leads the partition now. Finding out may take a round trip; the
+   * answer is false if that takes longer than `waitMsMax`.
+   */
+  confirm(waitMsMax: number): boolean | Promise<boolean>
   /** First offset that can be read (inclusive). */
   readonly logStart: number
   /** Exclusive. Only the shard appends, so it moves only by {@link append}. */

@@ -46,8 +46,9 @@ export class ShardSet<State, Event, FollowUp, Response> {
     this.#slices = new Slices(options.clock)
   }
 
-  get isClosed(): boolean {
-    return this.#isClosed
+  /** False if a list of what all shards hold could lack something that no other node lists. */
+  get canList(): boolean {
+    return !this.#isClosed && ![...this.#shards.values()].some((shard) => shard.isInDoubt)
   }
 
   /** The partition whose leader coordinates `key`: a group id or a transactional id. */
@@ -92,6 +93,11 @@ export class ShardSet<State, Event, FollowUp, Response> {
     return this.#shards.get(partition)?.phase ?? null
   }
 
+  /** True if this node has the shard of `key`, but may have been replaced as its coordinator. */
+  isInDoubt(key: string): boolean {
+    return this.#shards.get(this.partitionFor(key))?.isInDoubt ?? false
+  }
+
   values(): Iterable<Shard<State, Event, FollowUp, Response>> {
     return this.#shards.values()
   }
@@ -100,8 +106,9 @@ export class ShardSet<State, Event, FollowUp, Response> {
   handle<R extends Response>(
     key: string,
     event: (request: RequestId) => Event,
+    holdMsMax?: number,
   ): Promise<Outcome<R>> {
-    return this.#handleIn<R>(this.partitionFor(key), event)
+    return this.#handleIn<R>(this.partitionFor(key), event, holdMsMax)
   }
 
   /**
@@ -128,9 +135,10 @@ export class ShardSet<State, Event, FollowUp, Response> {
   #handleIn<R extends Response>(
     partition: number,
     event: (request: RequestId) => Event,
+    holdMsMax?: number,
   ): Promise<Outcome<R>> {
     const shard = this.#shards.get(partition)
-    if (shard !== undefined) return shard.handle<R>(event)
+    if (shard !== undefined) return shard.handle<R>(event, holdMsMax)
     const { COORDINATOR_NOT_AVAILABLE, NOT_COORDINATOR } = errorCodes
     const errorCode = this.#isClosed ? COORDINATOR_NOT_AVAILABLE : NOT_COORDINATOR
     return Promise.resolve({ ok: false, errorCode })

@@ -124,7 +124,7 @@ export class TransactionCoordinator {
 
   /** Returns this node's transactional ids, or an error code if the list would be incomplete. */
   async list(): Promise<Array<[id: string, txn: Transaction]> | number> {
-    if (this.shards.isClosed) return errorCodes.COORDINATOR_NOT_AVAILABLE
+    if (!this.shards.canList) return errorCodes.COORDINATOR_NOT_AVAILABLE
     const outcomes = await Promise.all(
       Array.from(this.shards.values(), (shard) =>
         shard.handle<Described>((request) => ({ kind: 'describe', request, ids: null })),
@@ -145,10 +145,11 @@ export class TransactionCoordinator {
     let freshProducerId = -1
     for (;;) {
       const waitMs = deadlineMs - clock.monotonicMs()
-      const outcome = await this.shards.handle<Reply | NeedsProducerId>(id, (request) => ({
-        ...event,
-        attempt: { request, waitMs, freshProducerId },
-      }))
+      const outcome = await this.shards.handle<Reply | NeedsProducerId>(
+        id,
+        (request) => ({ ...event, attempt: { request, waitMs, freshProducerId } }),
+        waitMs,
+      )
       if (!outcome.ok) return refusal(outcome.errorCode)
       const { response } = outcome
       if (response.kind === 'needsProducerId') {

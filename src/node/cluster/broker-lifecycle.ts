@@ -60,8 +60,7 @@ export class BrokerLifecycle {
   #timer: Timer | null = null
   #onAnswer: (answer: Answer) => void = () => {}
   #lastError = 0
-  /** Monotonic; see {@link isInTouch}. */
-  #inTouchEndMs = -Infinity
+  #unfencedMs = -Infinity
 
   constructor(options: LifecycleOptions) {
     this.#options = options
@@ -72,9 +71,18 @@ export class BrokerLifecycle {
     return this.#epoch
   }
 
+  /**
+   * When this broker sent the last heartbeat that the controller accepted (monotonic). -Infinity if
+   * there was none, or if the answer was "fenced".
+   */
+  get unfencedMs(): number {
+    return this.#unfencedMs
+  }
+
   /** True if the controller has accepted a recent heartbeat, and said that the broker is unfenced. */
   get isInTouch(): boolean {
-    return this.#options.clock.monotonicMs() < this.#inTouchEndMs
+    const { clock, heartbeatIntervalMs } = this.#options
+    return clock.monotonicMs() < this.#unfencedMs + IN_TOUCH_HEARTBEATS * heartbeatIntervalMs
   }
 
   /**
@@ -205,8 +213,7 @@ export class BrokerLifecycle {
       cordonedLogDirs: null,
     })
     if (answer.errorCode === errorCodes.NONE) {
-      this.#inTouchEndMs =
-        answer.isFenced === false ? sentMs + IN_TOUCH_HEARTBEATS * heartbeatIntervalMs : -Infinity
+      this.#unfencedMs = answer.isFenced === false ? sentMs : -Infinity
     }
     if (answer.errorCode === errorCodes.STALE_BROKER_EPOCH && !this.#isClosed) {
       await this.#registerAgain()

@@ -38,6 +38,14 @@ export class PartitionShardLog implements ShardLog {
     return this.#opened?.leader?.epoch ?? -1
   }
 
+  get isInDoubt(): boolean {
+    return this.#opened?.isInDoubt ?? false
+  }
+
+  confirm(waitMsMax: number): boolean | Promise<boolean> {
+    return this.#partition.leader?.tenure.confirm(waitMsMax) ?? false
+  }
+
   get logStart(): number {
     const { log } = this.#partition
     try {

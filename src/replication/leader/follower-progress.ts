@@ -17,6 +17,12 @@ export interface FollowerProgress {
   /** The leader's log end at the last fetch. */
   leaderEndThen: number
   lastCaughtUpMs: number
+  /** The connection of the last fetch; null before the first one. */
+  connection: object | null
+  /** When the leader last read the log for a fetch on that connection. */
+  lastReadMs: number
+  /** The follower still followed this leader at this time. */
+  confirmedMs: number
 }
 
 /** The fields of a fetch that show the follower's progress. */
@@ -26,6 +32,8 @@ export interface FollowerFetch {
   readonly brokerEpoch: number
   readonly fetchOffset: number
   readonly logStart: number
+  /** Any object that stands for the connection on which the request came. */
+  readonly connection: object
 }
 
 /**
@@ -41,6 +49,9 @@ export function unseenFollower(nodeId: number, isInSync: boolean, nowMs: number)
     lastFetchMs: -Infinity,
     leaderEndThen: -1,
     lastCaughtUpMs: isInSync ? nowMs : -Infinity,
+    connection: null,
+    lastReadMs: -Infinity,
+    confirmedMs: -Infinity,
   }
 }
 
@@ -66,6 +77,11 @@ export function noteFetch(
   follower.brokerEpoch = fetch.brokerEpoch
   follower.leaderEndThen = Math.max(leaderEnd, follower.leaderEndThen)
   follower.lastFetchMs = nowMs
+  // The time of arrival proves nothing, because the network may have held the request for long. But
+  // a follower sends a fetch only after the answer to its previous one on that connection.
+  if (fetch.connection === follower.connection) follower.confirmedMs = follower.lastReadMs
+  follower.connection = fetch.connection
+  follower.lastReadMs = nowMs
 }
 
 /** True for a follower that is at the leader's log end, or was lately. */

@@ -24,12 +24,37 @@ function leaderOf(
 }
 
 function fetchOf(nodeId: number, fetchOffset: number, brokerEpoch = 100 + nodeId) {
-  return { nodeId, fetchOffset, brokerEpoch, logStart: 0 }
+  return { nodeId, fetchOffset, brokerEpoch, logStart: 0, connection: allActive }
 }
 
 function ends(logEnd: number, highWatermark = 0, ackedEnd = logEnd) {
   return { logEnd, ackedEnd, highWatermark }
 }
+
+describe('the time up to which nobody else can have led', () => {
+  test('is when the leader answered the fetch before the last, of the slowest follower', () => {
+    const state = leaderOf()
+    for (const nodeId of [2, 3]) state.fetched(fetchOf(nodeId, 0), 0, 100)
+    expect(state.undisputedMs).toBe(-Infinity)
+    state.readAgain(fetchOf(2, 0), 600)
+    state.fetched(fetchOf(2, 0), 0, 20_000)
+    state.fetched(fetchOf(3, 0), 0, 20_000)
+    expect(state.undisputedMs).toBe(100)
+    state.fetched(fetchOf(3, 0), 0, 20_001)
+    expect(state.undisputedMs).toBe(600)
+  })
+
+  test('does not move with the first fetch on another connection, which may be as old', () => {
+    const state = leaderOf({ isr: [1, 2] })
+    state.fetched(fetchOf(2, 0), 0, 100)
+    const other = { ...fetchOf(2, 0), connection: {} }
+    state.fetched(other, 0, 101)
+    state.readAgain(fetchOf(2, 0), 500)
+    expect(state.undisputedMs).toBe(-Infinity)
+    state.fetched(other, 0, 700)
+    expect(state.undisputedMs).toBe(101)
+  })
+})
 
 describe('the high watermark', () => {
   test('waits for all in sync', () => {

@@ -43,6 +43,8 @@ export class LeaderState {
   #replicaCount: number
   #minInsyncReplicas: number
   #followers: FollowerProgress[] = []
+  /** See {@link askFollowers}. */
+  #askedMs = -Infinity
 
   constructor(
     nodeId: number,
@@ -72,12 +74,25 @@ export class LeaderState {
   }
 
   /**
-   * No other replica can have led before this time, because every follower in the maximal ISR has
-   * fetched since. Infinity if there is no such follower.
+   * No other replica can have led before this time, because every follower in the maximal ISR still
+   * followed this leader then. Infinity if there is no such follower.
    */
   get undisputedMs(): number {
     const rivals = this.#followers.filter(({ nodeId }) => this.isr.isMaximalMember(nodeId))
-    return Math.min(...rivals.map(({ lastFetchMs }) => lastFetchMs))
+    return Math.min(...rivals.map(({ confirmedMs }) => confirmedMs))
+  }
+
+  /**
+   * Notes that somebody waits for {@link undisputedMs} to reach `nowMs`. A follower that owes its
+   * part lags, as if it lacked a record.
+   */
+  askFollowers(nowMs: number): void {
+    this.#askedMs = nowMs
+  }
+
+  /** True if the follower's fetch must be answered at once, because its next one is awaited. */
+  awaitsNextFetch(nodeId: number): boolean {
+    return (this.#follower(nodeId)?.confirmedMs ?? Infinity) < this.#askedMs
   }
 
   /** `min.insync.replicas`, or the number of replicas if that is less. */
@@ -134,6 +149,12 @@ export class LeaderState {
     return 0
   }
 
+  /** Notes that a fetch which has waited reads the log again, just before its answer. */
+  readAgain({ nodeId, connection }: FollowerFetch, nowMs: number): void {
+    const follower = this.#follower(nodeId)
+    if (follower?.connection === connection) follower.lastReadMs = nowMs
+  }
+
   /**
    * Computes the high watermark: the smallest acknowledged end in the maximal ISR and among the
    * followers that are about to join it. It never falls within an epoch, and does not move while
@@ -169,7 +190,7 @@ export class LeaderState {
     const kept = this.isr.committed.filter((id) => {
       const follower = this.#follower(id)
       if (follower === null) return id === this.nodeId
-      return isCaughtUp(follower, logEnd, nowMs, lagMsMax)
+      return isCaughtUp(follower, this.awaitsNextFetch(id) ? Infinity : logEnd, nowMs, lagMsMax)
     })
     if (kept.length === this.isr.committed.length) return null
     return this.#propose('shrink', kept)

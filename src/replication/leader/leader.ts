@@ -6,7 +6,6 @@
  * durable end, so the high watermark means "on the disks of all in-sync replicas". Without it, the
  * page cache counts, as in Kafka.
  */
-import type { Clock } from '../../io/index.ts'
 import { LogError } from '../../log/index.ts'
 import type { AppendOptions, AppendResult } from '../../log/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
@@ -20,6 +19,8 @@ import type { BrokerRegister, LeaderAssignment } from './leader-state.ts'
 import type { LocalReplica } from '../local-replica.ts'
 import type { TopicPolicy } from '../policy.ts'
 import { nearestReplica } from './read-replica.ts'
+import { Tenure } from './tenure.ts'
+import type { TenureEnv } from './tenure.ts'
 import type { ReplicationThrottle } from '../throttle.ts'
 
 /**
@@ -43,9 +44,8 @@ export type AppendOutcome =
   | { readonly ok: false; readonly errorCode: number; readonly message: string }
 
 /** What a leader needs of its node. */
-export interface LeaderEnv {
+export interface LeaderEnv extends TenureEnv {
   readonly nodeId: number
-  readonly clock: Clock
   readonly brokers: BrokerRegister
   /** `replica.lag.time.max.ms` */
   lagMsMax(): number
@@ -58,6 +58,7 @@ export interface LeaderEnv {
 export class Leader {
   readonly replica: LocalReplica
   readonly state: LeaderState
+  readonly tenure: Tenure
   readonly #env: LeaderEnv
   readonly #repairDeadlineMs: number
   readonly #gaps = new DoubtedGaps()
@@ -89,6 +90,7 @@ export class Leader {
       env.brokers,
       startedMs,
     )
+    this.tenure = new Tenure(this.state, env, () => replica.followers.notify(Infinity))
     this.#advance()
     if (replica.highWatermark >= this.state.epochStart) return
     this.#recovering = new Promise((resolve) => {
@@ -140,6 +142,7 @@ export class Leader {
   resign(isSucceeded: boolean): void {
     if (this.#isOver) return
     this.#isOver = true
+    this.tenure.end()
     if (!isSucceeded) this.replica.failWaiters('leadershipLost')
   }
 
@@ -206,6 +209,11 @@ export class Leader {
     if (proposal !== null) this.#env.propose(this, proposal)
     this.#advance()
     return 0
+  }
+
+  /** See {@link LeaderState.readAgain}. */
+  readAgain(fetch: FollowerFetch): void {
+    this.state.readAgain(fetch, this.#env.clock.monotonicMs())
   }
 
   /** The smallest log start among live replicas, as far as the leader knows. Throws LogError. */
@@ -338,6 +346,7 @@ export class Leader {
   #advance(): void {
     const { replica, state } = this
     const { logEnd, ackEnd: ackedEnd } = replica.log
+    this.tenure.update()
     if (ackedEnd < logEnd) this.#awaitLog()
     replica.durable.advance(ackedEnd)
     const before = replica.highWatermark

@@ -1,11 +1,14 @@
 /**
- * Keeps an idempotent producer's batches in order where the log cannot.
+ * An idempotent producer has several batches in flight. When the node refuses one, the next ones
+ * must get an error that clients simply retry. The log alone would answer wrongly in two ways:
  *
- * A log accepts any sequence number from a producer that it does not know. Suppose that a node
- * refuses sequence 0 because it is not the leader yet, and accepts sequence 4 a moment later. Then
- * records 0 to 3 can never be appended, and librdkafka reports them as delivered. So the node
- * remembers what it has just refused, and later batches wait until the producer has sent that
- * again.
+ * - It accepts any sequence number from a producer that it does not know. If sequence 4 gets in
+ *   after 0 was refused, records 0 to 3 can never be appended, and librdkafka reports them as
+ *   delivered.
+ * - It reports the gap to a producer that it knows. librdkafka then takes a new epoch, and sends
+ *   what has timed out on other partitions again, where the log cannot recognize it as a duplicate.
+ *
+ * So the node remembers what it has just refused, for whatever reason.
  */
 import type { Clock } from '../../io/index.ts'
 import { LogError } from '../../log/index.ts'
@@ -70,16 +73,22 @@ export class RefusedBatches {
     this.#dropOld()
     const { topic, topicId, index } = partition
     const keys = [keyOf(topic, index, header), keyOf(topicId, index, header)]
-    if (checksOrder(partition, header)) {
-      // Another leader may have accepted the refused batch meanwhile. The log knows.
-      for (const key of keys) this.#refused.delete(key)
-    } else if (keys.some((key) => this.#hasEarlier(key, header))) {
-      const message = `Cannot append to ${partition.replica.name} yet: producer ${header.producerId} must first resend an earlier batch that was refused`
-      // Not OUT_OF_ORDER_SEQUENCE_NUMBER: that is fatal for librdkafka if it has no earlier batch
-      // left.
-      return { ok: false, errorCode: errorCodes.NOT_ENOUGH_REPLICAS, message }
-    }
-    return partition.append(batch, acks)
+    const followsRefused = keys.some((key) => this.#hasEarlier(key, header))
+    // A log that checks the order gets the batch: another leader may have taken the refused one.
+    if (followsRefused && !checksOrder(partition, header)) return notYet(partition, header)
+    const outcome = partition.append(batch, acks)
+    if (outcome.ok) for (const key of keys) this.#forgetUpTo(key, header)
+    const isGap = !outcome.ok && outcome.errorCode === errorCodes.OUT_OF_ORDER_SEQUENCE_NUMBER
+    return isGap && followsRefused ? notYet(partition, header) : outcome
+  }
+
+  /** The log has this batch, and therefore all before it. Later ones still have to come again. */
+  #forgetUpTo(key: string, batch: Batch): void {
+    const later = this.#refused
+      .get(key)
+      ?.filter(({ baseSequence }) => isSequenceBehind(batch.baseSequence, baseSequence))
+    if (later === undefined || later.length === 0) this.#refused.delete(key)
+    else this.#refused.set(key, later)
   }
 
   #hasEarlier(key: string, batch: Batch): boolean {
@@ -103,6 +112,12 @@ export class RefusedBatches {
 
 function keyOf(topic: string, index: number, { producerId }: Batch): string {
   return `${producerId} ${index} ${topic}`
+}
+
+/** All clients retry this error, and none concludes from it that its sequence numbers are wrong. */
+function notYet({ replica }: Partition, { producerId }: Batch): AppendOutcome {
+  const message = `Cannot append to ${replica.name} yet: producer ${producerId} must first resend an earlier batch that was refused`
+  return { ok: false, errorCode: errorCodes.NOT_ENOUGH_REPLICAS, message }
 }
 
 function checksOrder({ log }: Partition, { producerId }: Batch): boolean {

@@ -183,7 +183,7 @@ class Group {
     const isWaiting = this.#soup.some((one) => one.kind === 'fetch' && one.fetch.nodeId === id)
     if (isWaiting && this.#prng.int(0, 9) > 0) return
     if (this.#rules.isFlushed) replica.durableEnd = log.length
-    const fetch = { nodeId: id, brokerEpoch, fetchOffset: log.length, logStart: 0 }
+    const fetch = { nodeId: id, brokerEpoch, fetchOffset: log.length, logStart: 0, connection: {} }
     const epoch = metadata.leaderEpoch
     const request = ++replica.request
     this.#soup.push({ kind: 'fetch', to: metadata.leader, epoch, lastEpoch, request, fetch })

@@ -52,6 +52,7 @@ class Bench {
     const connection = await this.connect(brokerId)
     const partition = {
       partition: 0,
+      currentLeaderEpoch: call.leaderEpoch ?? -1,
       fetchOffset: call.offset ?? 0,
       partitionMaxBytes: call.partitionMaxBytes ?? 1_000_000,
     }
@@ -110,6 +111,7 @@ class Bench {
 interface FetchCall {
   readonly offset?: number
   readonly rackId?: string
+  readonly leaderEpoch?: number
   readonly replicaId?: number
   readonly partitionMaxBytes?: number
   readonly minBytes?: number
@@ -134,9 +136,13 @@ describe('fetching from the nearest replica (KIP-392)', () => {
     const read = await bench.fetch(2, { rackId: 'b' })
     expect(read).toMatchObject({ errorCode: 0, highWatermark: 3 })
     expect(read.records?.length).toBeGreaterThan(0)
-    expect((await bench.fetch(2, { rackId: 'b', offset: 4 })).errorCode).toBe(
+    const beyond = { rackId: 'b', offset: 4 }
+    const { leaderEpoch } = bench.cluster.controller.partition()
+    expect((await bench.fetch(2, { ...beyond, leaderEpoch })).errorCode).toBe(
       errorCodes.OFFSET_OUT_OF_RANGE,
     )
+    // Without an epoch, the consumer may take this node for the leader and reset its position.
+    expect((await bench.fetch(2, beyond)).errorCode).toBe(errorCodes.NOT_LEADER_OR_FOLLOWER)
   })
 
   test('without a selector nobody is sent away', async () => {

@@ -124,7 +124,7 @@ class Fetching {
     if (bytes > 0 && reading.isCutShort) isUrgent = true
     if (isUrgent || !isReadable || bytes >= minBytes) return this.#response(reads)
     // Records may have arrived during the disk reads, before we listened for them.
-    const isLate = reads.some((read) => reading.hasMore(read))
+    const isLate = reads.some((read) => reading.isDue(read))
     const lists = reads.flatMap(({ partition }) =>
       partition === null ? [] : [reading.waitersOf(partition)],
     )

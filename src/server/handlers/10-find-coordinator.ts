@@ -56,7 +56,12 @@ async function find(
   const partition = image.topics.byName(topic)?.partitions[shards.partitionFor(key)]
   const node = partition === undefined ? undefined : image.cluster.broker(partition.leader)
   const endpoint = node === undefined || node.fenced ? undefined : endpointOf(node, listenerName)
-  if (node === undefined || endpoint === undefined || broker.isLost(node.id))
+  if (
+    node === undefined ||
+    endpoint === undefined ||
+    broker.isLost(node.id) ||
+    shards.isInDoubt(key)
+  )
     return refusal(key, errorCodes.COORDINATOR_NOT_AVAILABLE)
   const { host, port } = endpoint
   return { key, nodeId: node.id, host, port, errorCode: 0, errorMessage: null }

@@ -1,0 +1,97 @@
+/**
+ * Tells whether this node still leads a partition. A leader that is cut off learns late that it was
+ * replaced. Until then its records cannot be committed, but nothing stops it from answering with
+ * what it has in memory. There are two defences:
+ *
+ * - A *confirmation* is a proof. Only a member of the ISR can take over, so nobody had done that at
+ *   a given time if all members fetched from this leader afterwards. It costs one round trip, and
+ *   needs no controller (like Raft's ReadIndex: Ongaro's thesis, section 6.4).
+ * - *Doubt* is free, and limits how long a former leader goes on. It begins when neither the
+ *   followers nor the controller have been heard for some time.
+ */
+import type { Clock } from '../../io/index.ts'
+import type { LeaderState } from './leader-state.ts'
+
+/**
+ * Doubt begins after this part of a broker's session. With Kafka's defaults that is 6 s, and the
+ * controller replaces a silent leader after 7 s at the earliest.
+ */
+const SESSION_SHARE = 2 / 3
+
+export interface TenureEnv {
+  readonly clock: Clock
+  /** `broker.session.timeout.ms` */
+  sessionMs(): number
+  /** When this broker sent the last heartbeat to which the controller answered "not fenced". */
+  unfencedMs(): number
+}
+
+interface Question {
+  readonly askedMs: number
+  readonly answer: (isConfirmed: boolean) => void
+}
+
+/** One instance per leader epoch. */
+export class Tenure {
+  readonly #state: LeaderState
+  readonly #env: TenureEnv
+  readonly #wakeFollowers: () => void
+  /** Oldest first. Allocated on demand, because most partitions are never asked. */
+  #questions: Set<Question> | null = null
+  #isOver = false
+
+  /** @param wakeFollowers answers the fetches of followers that wait for records */
+  constructor(state: LeaderState, env: TenureEnv, wakeFollowers: () => void) {
+    this.#state = state
+    this.#env = env
+    this.#wakeFollowers = wakeFollowers
+  }
+
+  /** True if another node may have taken over, as far as this one can tell without asking. */
+  get isInDoubt(): boolean {
+    const state = this.#state
+    const env = this.#env
+    const recentMs = env.clock.monotonicMs() - SESSION_SHARE * env.sessionMs()
+    if (env.unfencedMs() >= recentMs) return false
+    // Below min.insync.replicas, replicas outside the ISR may be elected too (KIP-966).
+    return state.isUnderMinIsr || state.undisputedMs < recentMs
+  }
+
+  /**
+   * Resolves with true once it is certain that this node led at the time of the call, and with false
+   * if its role ends or `waitMsMax` passes first. Returns the answer itself if it needs no wait.
+   */
+  confirm(waitMsMax: number): boolean | Promise<boolean> {
+    if (this.#isOver || this.isInDoubt) return false
+    if (this.#state.undisputedMs === Infinity) return true
+    const { clock } = this.#env
+    return new Promise((resolve) => {
+      const answer = (isConfirmed: boolean): void => {
+        timer.cancel()
+        this.#questions?.delete(question)
+        resolve(isConfirmed)
+      }
+      const timer = clock.after(waitMsMax, () => answer(false))
+      const question = { askedMs: clock.monotonicMs(), answer }
+      this.#questions ??= new Set()
+      this.#questions.add(question)
+      this.#state.askFollowers(question.askedMs)
+      this.#wakeFollowers()
+    })
+  }
+
+  /** Call it after a follower's fetch, and after a change of the ISR. */
+  update(): void {
+    if (this.#questions === null || this.#questions.size === 0) return
+    const { undisputedMs } = this.#state
+    for (const { askedMs, answer } of this.#questions) {
+      if (askedMs > undisputedMs) return
+      answer(true)
+    }
+  }
+
+  end(): void {
+    this.#isOver = true
+    for (const { answer } of this.#questions ?? []) answer(false)
+  }
+}
