@@ -69,6 +69,11 @@ export class SimClient {
     return { kind: connection === null ? 'notSent' : 'unsure' }
   }
 
+  /** Resolves with true if there is a connection to the node. */
+  async connect(nodeId: number): Promise<boolean> {
+    return (await this.#connected(nodeId)) !== null
+  }
+
   sleep(delayMs: number): Promise<void> {
     return new Promise((resolve) => this.process.io.clock.after(delayMs, resolve))
   }

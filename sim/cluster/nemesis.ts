@@ -12,6 +12,7 @@ const SYNCING: readonly DiskOperation[] = ['sync', 'syncDirectory']
 
 /** A node that is dead leaves the in-sync sets within this time, or its disk is kept. */
 const OUT_OF_SYNC_MS_MAX = 20_000
+const DEPOSED_MS = 20_000
 
 /** Does harm to the cluster, and takes it away again. */
 export class Nemesis {
@@ -56,6 +57,18 @@ export class Nemesis {
     const node = this.#prng.pick(this.#cluster.nodes)
     this.#world.note(`nemesis: ${kind} ${node.id}`)
     this.#do(kind, node)
+  }
+
+  /** Cuts a node off from the others for longer than any session. Clients still reach it. */
+  depose(nodeId: number): void {
+    const { nodes } = this.#cluster
+    const side = nodes.filter(({ id }) => id === nodeId)
+    this.#world.note(`nemesis: depose ${nodeId}`)
+    this.#partition(
+      side.map(({ machine }) => machine),
+      others(nodes, side),
+      DEPOSED_MS,
+    )
   }
 
   /** What happens over a longer time may have failed: throws that. */
@@ -177,10 +190,10 @@ export class Nemesis {
     node.isHeld = false
   }
 
-  #partition(side: readonly Machine[], other: readonly Machine[]): void {
+  #partition(side: readonly Machine[], other: readonly Machine[], forMs = this.#cutMs()): void {
     const { network } = this.#world
     network.partition(side, other)
-    this.#until(this.#cutMs(), () => {
+    this.#until(forMs, () => {
       for (const a of side) {
         for (const b of other) {
           network.unblock(a, b)

@@ -82,7 +82,7 @@ export type ClusterPlan = Pick<ClusterProfile, 'nodes' | 'disk'>
 
 export const LOG_DIR = '/data'
 export const KAFKA_PORT = 9092
-const CONTROLLER_PORT = 9093
+export const CONTROLLER_PORT = 9093
 /** The fraction of seeds that also run transactions. Such a seed costs more than twice as much. */
 const TRANSACTION_SHARE = 0.07
 

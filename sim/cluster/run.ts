@@ -93,6 +93,7 @@ export class ClusterRun {
     isTransacting?.catch((error: unknown) => (failure = error))
     // Faults begin when there is something that they can hurt.
     await this.#until(() => this.shadow.targets().length > 0 || failure !== null, WHOLE_MS_MAX)
+    await this.#deposeCoordinator()
     const startMs = this.world.nowMs
     for (let faults = 0; !this.workload.isDone;) {
       await this.#sleep(this.#nemesis.gapMs())
@@ -113,6 +114,14 @@ export class ClusterRun {
     this.#isOver = true
     await isWatching
     this.#compare()
+  }
+
+  async #deposeCoordinator(): Promise<void> {
+    const { faults, transactions: plan } = this.#profile
+    const witness = this.transactions?.witness
+    if (witness === undefined || faults === 0 || plan?.deposesCoordinator !== true) return
+    await this.#until(() => witness.coordinatorId >= 0, WHOLE_MS_MAX)
+    this.#nemesis.depose(witness.coordinatorId)
   }
 
   /** Starts nodes again that are gone, as service managers would. */

@@ -44,8 +44,6 @@ export const consume = defineOperation({
     if (reply.kind !== 'answer') return
     const fetched = fetchedOf(reply.answer)
     const errorCode = typeof fetched === 'number' ? fetched : fetched.errorCode
-    // A leader that does not know yet that it is none may have less than others know.
-    if (errorCode === errorCodes.OFFSET_OUT_OF_RANGE) return
     if (errorCode === errorCodes.CORRUPT_MESSAGE && shadow.mayRot) return
     if (typeof fetched === 'number' || errorCode !== 0) {
       checkTrouble('Fetch', errorCode)

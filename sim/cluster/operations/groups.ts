@@ -77,10 +77,13 @@ export const commitOffset = defineOperation({
   },
 })
 
-/** Nobody else may commit meanwhile, but a coordinator that is none any more may answer with what was true once. */
+/**
+ * Nobody commits meanwhile, so the answer must be the last commit. That holds for any node that
+ * answers, also for one that has not heard that it was replaced.
+ */
 export const fetchOffset = defineOperation({
   name: 'fetch offset',
-  weight: 1,
+  weight: 3,
   request: OffsetFetchRequest,
   response: OffsetFetchResponse,
   sample({ shadow, prng }): Omit<Input, 'offset'> | null {
@@ -88,14 +91,17 @@ export const fetchOffset = defineOperation({
     if (input !== null) input.committed.isBusy = true
     return input
   },
-  nodeId: ({ coordinatorId }) => coordinatorId,
+  nodeId: ({ coordinatorId }, sampling) =>
+    sampling.prng.chance(0.5) ? anyNode(sampling) : coordinatorId,
   build: ({ target, group }) => offsetFetchOf(target, group),
-  predict(_shadow, { committed }, reply) {
+  predict(shadow, { committed }, reply) {
     committed.isBusy = false
     if (reply.kind !== 'answer') return
     const { errorCode, offset } = fetchedOffset(reply.answer)
-    if (errorCode === 0) committed.seenAnyTime(offset)
-    else checkTrouble('OffsetFetch', errorCode)
+    if (errorCode !== 0) checkTrouble('OffsetFetch', errorCode)
+    // The deletion of a topic takes its offsets along.
+    else if (shadow.mayDelete) committed.seenAnyTime(offset)
+    else committed.seen(offset, false)
   },
 })
 

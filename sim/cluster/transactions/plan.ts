@@ -18,6 +18,11 @@ export interface TransactionPlan {
   readonly nodeProperties: Readonly<Record<string, string>>
   /** At the end all nodes restart, and must rebuild the same state from their logs. */
   readonly checksReplay: boolean
+  /**
+   * The first fault cuts the group coordinator off until it is replaced. Random faults rarely do
+   * that: most cuts are short, and the other nodes have their own troubles.
+   */
+  readonly deposesCoordinator: boolean
 }
 
 /**
@@ -34,6 +39,7 @@ export function drawTransactions(seed: number, share: number): TransactionPlan |
     upgradeAfter: prng.pick([0, 0, 10, Infinity]),
     topicConfigs: prng.chance(0.5) ? { 'segment.ms': '3000' } : {},
     checksReplay: prng.chance(0.3),
+    deposesCoordinator: seed % 4 === 2,
     nodeProperties: {},
   }
   if (prng.chance(0.7)) return plan

@@ -31,11 +31,7 @@ export async function fetchCommitted(
     api: [kafka.FetchRequest, kafka.FetchResponse],
     version: 12,
     request: { maxWaitMs, minBytes, isolationLevel: READ_COMMITTED, topics },
-    pick({ responses }) {
-      const found = responses[0]?.partitions[0]
-      // A former leader that has lost its disk answers this. Ask the current one.
-      return found?.errorCode === kafka.errorCodes.OFFSET_OUT_OF_RANGE ? undefined : found
-    },
+    pick: ({ responses }) => responses[0]?.partitions[0],
   })
   expectOneOf('Fetch', fetched.errorCode)
   const records = fetched.records ?? Buffer.alloc(0)

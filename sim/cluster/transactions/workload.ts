@@ -1,5 +1,6 @@
 /**
- * Transactional applications and a read_committed consumer, which run beside the other clients.
+ * Transactional applications, an idempotent producer, a read_committed consumer and a witness of
+ * group offsets, which run beside the other clients.
  *
  * At all times, consumers see nothing of a transaction that was not committed. After the faults,
  * every transaction ends, the last stable offset reaches the high watermark, and each transaction
@@ -12,6 +13,8 @@ import type { ClusterProfile } from '../profile.ts'
 import { clientOf } from '../workload.ts'
 import { Application } from './application.ts'
 import { Ledger } from './ledger.ts'
+import { OffsetWitness } from './offset-witness.ts'
+import { Pipeline } from './pipeline.ts'
 import { FIRST, PARTITIONS, TOPIC } from './plan.ts'
 import type { TransactionPlan } from './plan.ts'
 import {
@@ -27,15 +30,19 @@ import { Router } from './router.ts'
 
 /** About this many transactions of each application are spread over the run. */
 const TRANSACTIONS_EACH = 14
+const WITNESS_PAUSE_MS = 500
 
 export class TransactionWorkload {
   readonly ledger = new Ledger()
   readonly clients: SimClient[] = []
+  readonly witness: OffsetWitness
   readonly #plan: TransactionPlan
   readonly #prng: Prng
   readonly #reader: Router
   readonly #applications: readonly Application[]
+  readonly #pipeline: Pipeline
   readonly #pauseMs: number
+  #begunCount = 0
   #isUpgraded = false
   #isStopped = false
   #onEnding = (): void => {}
@@ -53,6 +60,8 @@ export class TransactionWorkload {
       return new Router(client, nodeIds)
     }
     this.#reader = routerOf('reader')
+    this.#pipeline = new Pipeline(routerOf('pipeline'), this.ledger, world.prng('pipeline'), FIRST)
+    this.witness = new OffsetWitness(routerOf('witness'), nodeIds)
     const shared = {
       ledger: this.ledger,
       prng: this.#prng,
@@ -76,6 +85,8 @@ export class TransactionWorkload {
     // The first application stays with TV1, as librdkafka does.
     await Promise.all([
       this.#read(),
+      this.#produce(),
+      this.#watchOffsets(),
       ...this.#applications.map((one, index) => this.#work(one, index > 0)),
     ])
   }
@@ -134,9 +145,24 @@ export class TransactionWorkload {
 
   async #work(application: Application, knowsTv2: boolean): Promise<void> {
     while (!this.#isStopped) {
+      this.#begunCount += 1
       await application.transact(knowsTv2 && this.#isUpgraded ? 'tv2' : 'tv1')
       // Without a pause, the next transaction races with the markers of this one.
       if (this.#prng.chance(0.5)) await this.#pause(4)
+    }
+  }
+
+  async #produce(): Promise<void> {
+    while (!this.#isStopped || this.#pipeline.hasOpenBatches) {
+      await this.#pipeline.send()
+      await this.#pause(this.#pipeline.hasOpenBatches ? 0.2 : 1)
+    }
+  }
+
+  async #watchOffsets(): Promise<void> {
+    while (!this.#isStopped) {
+      await this.witness.look()
+      await this.#reader.client.sleep(WITNESS_PAUSE_MS)
     }
   }
 
@@ -145,7 +171,7 @@ export class TransactionWorkload {
     const prng = this.#prng
     const positions = PARTITIONS.map((partition) => ({ partition, offset: 0 }))
     while (!this.#isStopped) {
-      if (!this.#isUpgraded && this.ledger.entries.length >= this.#plan.upgradeAfter) {
+      if (!this.#isUpgraded && this.#begunCount >= this.#plan.upgradeAfter) {
         await upgradeToTv2(this.#reader)
         this.#isUpgraded = true
       }

@@ -57,6 +57,8 @@ import { readBeyondStableOffset } from './88-read-beyond-stable-offset.ts'
 import { abortsOfOneSegment } from './89-aborts-of-one-segment.ts'
 import { snapshotLosesTransaction } from './90-snapshot-loses-transaction.ts'
 import { abortedOffsetsStayPending } from './91-aborted-offsets-stay-pending.ts'
+import { deposedCoordinatorAnswers } from './93-deposed-coordinator-answers.ts'
+import { gapAfterARefusal } from './94-gap-after-a-refusal.ts'
 import { liveOffsetsDifferFromLog } from './92-live-offsets-differ-from-log.ts'
 import { sessionNeverEnds } from './session-never-ends.ts'
 import { deletedUserLogsIn } from './deleted-user-logs-in.ts'
@@ -124,6 +126,8 @@ export const exhibits: readonly Exhibit[] = [
   snapshotLosesTransaction,
   abortedOffsetsStayPending,
   liveOffsetsDifferFromLog,
+  deposedCoordinatorAnswers,
+  gapAfterARefusal,
   sessionNeverEnds,
   deletedUserLogsIn,
   allowHidesDeny,

@@ -1,0 +1,21 @@
+import type { Exhibit } from '../exhibit.ts'
+
+export const deposedCoordinatorAnswers: Exhibit = {
+  name: 'deposed-coordinator-answers',
+  title: 'A group coordinator that was replaced without knowing it serves old offsets',
+  source: 'Highwater at 2f6ef72',
+  profile: 'transactions',
+  seeds: 60,
+  patches: [
+    {
+      file: 'src/node/storage/partition-shard-log.ts',
+      find: 'return this.#opened?.isInDoubt ?? false',
+      replace: 'return false',
+    },
+    {
+      file: 'src/node/storage/partition-shard-log.ts',
+      find: 'return this.#partition.leader?.tenure.confirm(waitMsMax) ?? false',
+      replace: 'return waitMsMax > 0',
+    },
+  ],
+}

@@ -1,0 +1,16 @@
+import type { Exhibit } from '../exhibit.ts'
+
+export const gapAfterARefusal: Exhibit = {
+  name: 'gap-after-a-refusal',
+  title: 'A leader with a full disk refuses one batch, and reports a gap to the next',
+  source: 'Highwater at 2f6ef72',
+  profile: 'transactions',
+  seeds: 60,
+  patches: [
+    {
+      file: 'src/replication/leader/refused-batches.ts',
+      find: 'return isGap && followsRefused ? notYet(partition, header) : outcome',
+      replace: 'return outcome',
+    },
+  ],
+}
