@@ -149,6 +149,33 @@ describe('a partition leader', () => {
       expect(await fetchAt(scene, leader, 5)).toBe(NOT_LEADER_OR_FOLLOWER)
       expect(await fetchAt(scene, leader, 0)).toBe(0)
     }))
+
+  test('in doubt serves its records, but does not say that they are all', () =>
+    play({ nodes: 3, properties }, async (scene) => {
+      const producer = await scene.producer('a', 'tv1')
+      expect(await producer.send(FIRST, 'one')).toBe(0)
+      const old = scene.leaderOf(FIRST)
+      cutOff(scene, old)
+      await scene.sleep(9_500)
+      const { OFFSET_NOT_AVAILABLE } = kafka.errorCodes
+      expect([await fetchAt(scene, old, 0), await fetchAt(scene, old, 1)]).toEqual([
+        0,
+        OFFSET_NOT_AVAILABLE,
+      ])
+      const list = [kafka.ListOffsetsRequest, kafka.ListOffsetsResponse] as const
+      const latest = [{ name: TOPIC, partitions: [{ partitionIndex: 0, timestamp: -1 }] }]
+      const listed = await ask(scene, old, list, { replicaId: -1, topics: latest }, 7)
+      expect(listed.topics[0]?.partitions[0]?.errorCode).toBe(OFFSET_NOT_AVAILABLE)
+      const producers = [kafka.DescribeProducersRequest, kafka.DescribeProducersResponse] as const
+      const described = await ask(
+        scene,
+        old,
+        producers,
+        { topics: [{ name: TOPIC, partitionIndexes: [0] }] },
+        0,
+      )
+      expect(described.topics[0]?.partitions[0]?.errorCode).toBe(NOT_LEADER_OR_FOLLOWER)
+    }))
 })
 
 test('a controller that is cut off does not answer from its own metadata', () =>

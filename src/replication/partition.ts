@@ -28,8 +28,6 @@ import type { TopicPolicy, TopicProduceRules } from './policy.ts'
  * seconds.
  */
 const RECOVERY_WAIT_MS = 500
-/** How long a consumer's fetch beyond the log end waits for the leader's confirmation. */
-const CONFIRM_MS_MAX = 1_000
 
 export class Partition {
   readonly replica: LocalReplica
@@ -144,6 +142,11 @@ export class Partition {
       const timer = clock.after(Math.ceil(waitMs), resolve)
       void recovering.then(() => timer.cancel()).then(resolve)
     })
+  }
+
+  /** True if more may be committed than this leader knows of, by an earlier leader or a later one. */
+  get isEndUnknown(): boolean {
+    return this.isRecovering || this.isInDoubt
   }
 
   /** True if this node leads as far as it knows, but may have been replaced. See `Tenure`. */
@@ -261,26 +264,9 @@ export class Partition {
    */
   fetch(spec: FetchSpec): FetchOutcome | Promise<FetchOutcome> {
     const refusal = this.#refuse(spec)
-    const isEpochWrong = this.checkEpoch(spec.currentLeaderEpoch) !== 0
-    if (spec.offset > this.log.logEnd && !isEpochWrong) {
-      return this.#beyondEnd(spec, refusal ?? failedFetch(errorCodes.OFFSET_OUT_OF_RANGE))
-    }
     if (refusal !== null) return refusal
     const end = spec.readCommitted ? this.lastStableOffset : this.highWatermark
     return readReplica(this.replica, spec, end, true)
-  }
-
-  /**
-   * A consumer that hears "beyond the end" moves its position, and skips or repeats records. It may
-   * have that position from a newer leader, so only the current one may give `verdict`.
-   */
-  #beyondEnd(spec: FetchSpec, verdict: FetchOutcome): FetchOutcome | Promise<FetchOutcome> {
-    const outcomeOf = (isSafe: boolean): FetchOutcome =>
-      isSafe ? verdict : failedFetch(errorCodes.NOT_LEADER_OR_FOLLOWER)
-    // A consumer that names the current epoch knows that it asks a follower, and turns to the leader.
-    if (this.#leader === null) return outcomeOf(spec.currentLeaderEpoch !== -1)
-    const isConfirmed = this.#leader.tenure.confirm(CONFIRM_MS_MAX)
-    return isConfirmed instanceof Promise ? isConfirmed.then(outcomeOf) : outcomeOf(isConfirmed)
   }
 
   /**

@@ -24,6 +24,8 @@ const REPLICA_STATE_SINCE = 15
 const PARTITION_BYTES_MAX = 8 * 1024 * 1024
 /** Response size limit while memory is short. The first batch is sent even if it is larger. */
 const SHORT_BYTES = 64 * 1024
+/** How long a fetch beyond the log end waits for the proof that this node still leads. */
+const CONFIRM_MS_MAX = 1_000
 const RACK_AWARE = /(^|\.)RackAwareReplicaSelector$/
 
 /** The follower that fetches. */
@@ -211,27 +213,35 @@ export class Reading {
    * Any replica may serve its committed records. But consumers stop when they hear that there are
    * no more, and jump after OFFSET_OUT_OF_RANGE, so only a replica that knows may say either.
    */
-  #checkEnd(read: Read): Read {
+  #checkEnd(read: Read): Read | Promise<Read> {
     const { target, partition, outcome } = read
     if (this.#replica !== null || partition === null || outcome.records.length > 0) return read
     const isReadCommitted = this.#request.isolationLevel === READ_COMMITTED
     const end = isReadCommitted ? outcome.lastStableOffset : outcome.highWatermark
     const isAtEnd =
       outcome.errorCode === 0 && outcome.divergingEpoch === null && target.fetchOffset >= end
-    if (isAtEnd && partition.isRecovering) {
+    if (isAtEnd && partition.isEndUnknown) {
       return { ...read, outcome: failedFetch(errorCodes.OFFSET_NOT_AVAILABLE) }
     }
-    const isBeyond = outcome.errorCode === errorCodes.OFFSET_OUT_OF_RANGE
-    const mayLackRecords = isAtEnd || isBeyond || outcome.divergingEpoch !== null
-    return mayLackRecords && this.#isLaggingFollower(partition)
-      ? notRead(target, errorCodes.NOT_LEADER_OR_FOLLOWER)
-      : read
+    const makesJump =
+      outcome.errorCode === errorCodes.OFFSET_OUT_OF_RANGE || outcome.divergingEpoch !== null
+    if (!isAtEnd && !makesJump) return read
+    const readIf = (knows: boolean): Read =>
+      knows ? read : notRead(target, errorCodes.NOT_LEADER_OR_FOLLOWER)
+    const { leader } = partition
+    if (leader === null) {
+      // A consumer that names no epoch may take a follower for the leader, and believe it.
+      return readIf(this.#isInSync(partition) && (isAtEnd || target.currentLeaderEpoch !== -1))
+    }
+    if (isAtEnd || target.fetchOffset < partition.log.logStart) return read
+    // The consumer may have its position from a newer leader, of which this one has not heard.
+    const isConfirmed = leader.tenure.confirm(CONFIRM_MS_MAX)
+    return isConfirmed instanceof Promise ? isConfirmed.then(readIf) : readIf(isConfirmed)
   }
 
-  #isLaggingFollower({ leader, topicId, index }: Partition): boolean {
-    if (leader !== null) return false
+  #isInSync({ topicId, index }: Partition): boolean {
     const image = this.#broker.image().topics.byId(topicId)?.partitions[index]
-    return image?.isr.includes(this.#broker.nodeId) !== true
+    return image?.isr.includes(this.#broker.nodeId) === true
   }
 
   /** Falls back to a local follower replica if the consumer's version allows that. */

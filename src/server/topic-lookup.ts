@@ -67,7 +67,7 @@ export function withPartition<T>(
 
 /**
  * As {@link findPartition}, for a request whose answer depends on the high watermark. Waits briefly
- * for a new leader to recover it; the caller must still check `isRecovering`.
+ * for a new leader to recover it; the caller must still check `isEndUnknown`.
  */
 export function findRecovered(
   broker: Broker,

@@ -92,7 +92,7 @@ function answerFrom(
   if (typeof found === 'number') return { partitionIndex, errorCode: found }
   const fenced = found.checkEpoch(asked.currentLeaderEpoch)
   if (fenced !== 0) return { partitionIndex, errorCode: fenced }
-  if (found.isRecovering && needsHighWatermark(view, timestamp)) {
+  if (found.isEndUnknown && needsHighWatermark(view, timestamp)) {
     const { LEADER_NOT_AVAILABLE, OFFSET_NOT_AVAILABLE } = errorCodes
     const errorCode = apiVersion < NOT_AVAILABLE_SINCE ? LEADER_NOT_AVAILABLE : OFFSET_NOT_AVAILABLE
     return { partitionIndex, errorCode }

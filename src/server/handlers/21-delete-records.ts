@@ -93,7 +93,7 @@ async function deleteUpTo(
   if (typeof found === 'number') return refuse(found)
   const { cleanupCompact, cleanupDelete } = found.log.config
   if (cleanupCompact && !cleanupDelete) return refuse(errorCodes.POLICY_VIOLATION)
-  if (found.isRecovering && (offset === HIGH_WATERMARK || offset > found.highWatermark)) {
+  if (found.isEndUnknown && (offset === HIGH_WATERMARK || offset > found.highWatermark)) {
     return refuse(errorCodes.LEADER_NOT_AVAILABLE)
   }
   const target = offset === HIGH_WATERMARK ? found.highWatermark : offset

@@ -49,6 +49,7 @@ function refusal(partitionIndex: number, errorCode: number): Answer {
 
 function answerFor(found: FoundPartition, partitionIndex: number): Answer {
   if (typeof found === 'number') return refusal(partitionIndex, found)
+  if (found.isInDoubt) return refusal(partitionIndex, errorCodes.NOT_LEADER_OR_FOLLOWER)
   const activeProducers = found.log
     .activeProducers()
     .map(({ lastTimestampMs, ...producer }) => ({ ...producer, lastTimestamp: lastTimestampMs }))
