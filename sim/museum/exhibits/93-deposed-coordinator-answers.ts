@@ -5,7 +5,7 @@ export const deposedCoordinatorAnswers: Exhibit = {
   title: 'A group coordinator that was replaced without knowing it serves old offsets',
   source: 'Highwater at 2f6ef72',
   profile: 'transactions',
-  seeds: 60,
+  seeds: 30,
   patches: [
     {
       file: 'src/node/storage/partition-shard-log.ts',

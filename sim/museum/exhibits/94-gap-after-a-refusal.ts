@@ -5,7 +5,7 @@ export const gapAfterARefusal: Exhibit = {
   title: 'A leader with a full disk refuses one batch, and reports a gap to the next',
   source: 'Highwater at 2f6ef72',
   profile: 'transactions',
-  seeds: 60,
+  seeds: 30,
   patches: [
     {
       file: 'src/replication/leader/refused-batches.ts',

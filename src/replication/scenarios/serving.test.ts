@@ -254,7 +254,7 @@ describe('a new leader whose high watermark has not reached the start of its epo
   test('sends no consumer to a follower, which knows no more', async () => {
     const bench = await failOver({ racks: ['a', 'b', 'c'], nodeCount: 3, properties: RACKS })
     const { leader } = bench.cluster.broker(2).partition()
-    leader?.fetched({ nodeId: 3, brokerEpoch: -1, fetchOffset: 2, logStart: 0 })
+    leader?.fetched({ nodeId: 3, brokerEpoch: -1, fetchOffset: 2, logStart: 0, connection: {} })
     expect((await bench.fetch(2, { rackId: 'c', offset: 2 })).preferredReadReplica).toBe(-1)
   })
 
@@ -274,7 +274,7 @@ describe('a new leader whose high watermark has not reached the start of its epo
     const bench = await failOver()
     const { world } = bench.cluster
     const { leader } = bench.cluster.broker(2).partition()
-    const follower = { nodeId: 3, brokerEpoch: -1, fetchOffset: 3, logStart: 0 }
+    const follower = { nodeId: 3, brokerEpoch: -1, fetchOffset: 3, logStart: 0, connection: {} }
     world.schedule(
       100,
       'fetch',
