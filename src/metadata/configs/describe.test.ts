@@ -143,12 +143,17 @@ describe('describeBrokerConfigs', () => {
 
   it('lists for the default of all brokers only what is set there', () => {
     const rows = describeDefaultBrokerConfigs(
-      map({ 'log.retention.ms': '8', 'listener.name.a.max.connections': '2', unknown: '1' }),
+      map({
+        'log.retention.ms': '8',
+        'listener.name.a.max.connections': '2',
+        'no.such': '1',
+        MIIEvQIBADANBg: '',
+      }),
     )
     expect(rows.map(({ name, value, source }) => [name, value, source])).toEqual([
       ['log.retention.ms', '8', 3],
       ['listener.name.a.max.connections', '2', 3],
-      ['unknown', null, 3],
+      ['no.such', null, 3],
     ])
     expect(describeDefaultBrokerConfigs(map({ 'log.retention.ms': '8' }), ['log.dirs'])).toEqual([])
   })

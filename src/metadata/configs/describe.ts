@@ -5,7 +5,12 @@ import { BrokerSettings } from './broker-settings.ts'
 import type { SourcedValue } from './broker-settings.ts'
 import { isSensitive } from './definition.ts'
 import type { ConfigDefinition, ConfigType } from './definition.ts'
-import { documentWithReason, whyIneffectiveOnBroker, whyIneffectiveOnTopic } from './ineffective.ts'
+import {
+  documentWithReason,
+  mayBeTornSecret,
+  whyIneffectiveOnBroker,
+  whyIneffectiveOnTopic,
+} from './ineffective.ts'
 import { configSources } from './source.ts'
 import type { ConfigSource } from './source.ts'
 import { synonymsOfBrokerKey, synonymsOfTopicKey } from './synonyms.ts'
@@ -153,7 +158,7 @@ function brokerRows(name: string, broker: BrokerSettings): ConfigRow[] {
 function unknownBrokerRows(name: string, broker: BrokerSettings): ConfigRow[] {
   const synonyms = broker.textsOf(name).map(({ source }) => ({ name, value: null, source }))
   const source = synonyms[0]?.source
-  if (source === undefined || !isDynamic(source)) return []
+  if (source === undefined || !isDynamic(source) || mayBeTornSecret(name)) return []
   const facts = { readOnly: true, sensitive: true, type: UNKNOWN_TYPE, documentation: '' }
   return [{ name, value: null, source, synonyms, ...facts }]
 }

@@ -53,3 +53,9 @@ test('a note on thousands of keys looks only at the first', () => {
   expect(noteOnIneffective(values, () => `${asked++}`)).toMatch(/key\.19 \(19\) and more$/)
   expect(asked).toBe(21)
 })
+
+test('a note does not repeat a line of a pasted private key', () => {
+  expect(
+    noteOnIneffective([['MIIEvQIBADANBg', '']], (key) => whyIneffectiveOnBroker(key, null)),
+  ).toBe('Without effect in this version: a name that may be part of a secret (no such key)')
+})

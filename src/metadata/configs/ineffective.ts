@@ -60,6 +60,11 @@ function noSuchKey(key: string, known: readonly string[]): string {
   return near === undefined ? 'no such key' : `no such key, did you mean ${near}?`
 }
 
+/** In a properties file without backslashes, each line of a private key or password becomes a key. */
+export function mayBeTornSecret(key: string): boolean {
+  return topicConfig(key) === undefined && !/^[a-z]+(\.[\w-]+)+$/.test(key) && !brokerConfig(key)
+}
+
 /** One sentence that names the values for which `why` has a reason; null if there are none. */
 export function noteOnIneffective(
   values: Iterable<readonly [key: string, text: string]>,
@@ -70,7 +75,7 @@ export function noteOnIneffective(
     const reason = why(key, text)
     if (reason === undefined) continue
     if (named.length === NAMED_MAX) return `${WITHOUT_EFFECT}${named.join(', ')} and more`
-    named.push(`${key} (${reason})`)
+    named.push(`${mayBeTornSecret(key) ? 'a name that may be part of a secret' : key} (${reason})`)
   }
   return named.length === 0 ? null : WITHOUT_EFFECT + named.join(', ')
 }
