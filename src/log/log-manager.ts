@@ -10,6 +10,7 @@ import { LogDir } from './dirs/log-dir.ts'
 import type { LogDirOptions } from './dirs/log-dir.ts'
 import type { LogDeps, LogDirStatus, LogManagerOptions, UncleanableLog } from './manager-options.ts'
 import { partitionDirName } from './names.ts'
+import type { TopicPartition } from './names.ts'
 import type { PartitionLog } from './partition-log.ts'
 import { Scrubber } from './damage/scrubber.ts'
 import type { ScrubStatus } from './damage/scrubber.ts'
@@ -61,6 +62,7 @@ export class LogManager {
     const manager = new LogManager(deps, options)
     try {
       await manager.#openDirs(deps)
+      manager.#catalog.findMissing()
     } catch (error) {
       for (const dir of manager.#dirs) await dir.giveBack()
       throw error
@@ -152,6 +154,16 @@ export class LogManager {
   /** Renames a stray that has this partition's name but another topic id. Rejects with LogError. */
   makeWayFor(topic: string, partition: number, topicId: Uuid): Promise<void> {
     return this.#catalog.makeWayFor({ topic, partition }, topicId)
+  }
+
+  /** The partitions that had checkpointed records at the start, but no directory in any log dir. */
+  missing(): TopicPartition[] {
+    return this.#catalog.missing()
+  }
+
+  /** Removes the checkpoint lines of a {@link missing} partition. Rejects with LogError. */
+  forgetMissing(which: TopicPartition): Promise<void> {
+    return this.#catalog.forgetMissing(which)
   }
 
   /** Resolves when no partition is being created, deleted or renamed. */

@@ -18,6 +18,11 @@ export interface LogManagerOptions {
   readonly dirs: readonly string[]
   /** `metadata.log.dir`. Unless it is one of `dirs`, it gets no new partitions. */
   readonly metadataDir?: string
+  /**
+   * Asked before recovery cuts a metadata log that was closed cleanly. If true, opening that log
+   * fails with UNREADABLE instead.
+   */
+  readonly isOnlyMetadataCopy?: () => boolean
   readonly clusterId: string
   readonly nodeId: number
   /** Write a missing `meta.properties` instead of refusing with NOT_FORMATTED. */

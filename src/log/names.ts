@@ -109,6 +109,14 @@ export function parseMovedDirName(name: string): (TopicPartition & { readonly fa
   return parsed === null ? null : { ...parsed, fate: match?.[2] as Fate }
 }
 
+/** True if {@link movedDirName} makes `moved` from the partition directory `name`. */
+export function wasMovedFrom(moved: string, name: string): boolean {
+  const [after, before] = [parseMovedDirName(moved), parsePartitionDirName(name)]
+  if (after === null || before?.partition !== after.partition) return false
+  const isCut = moved.length === NAME_LENGTH_MAX || moved.length === SHORT_NAME_LENGTH_MAX
+  return isCut ? before.topic.startsWith(after.topic) : before.topic === after.topic
+}
+
 /** Topic and partition of a directory made by {@link partitionDirName}; null for any other name. */
 export function parsePartitionDirName(name: string): TopicPartition | null {
   const dash = name.lastIndexOf('-')
@@ -118,10 +126,16 @@ export function parsePartitionDirName(name: string): TopicPartition | null {
   return partition <= INT32_MAX ? { topic: name.slice(0, dash), partition } : null
 }
 
+/** Like {@link parsePartitionDirName}, but null for what no replica of a topic can be named. */
+export function replicaOfDirName(name: string): TopicPartition | null {
+  const which = parsePartitionDirName(name)
+  return which !== null && isTopicName(which.topic) && name !== METADATA_PARTITION ? which : null
+}
+
 /**
  * False for a name that no topic can have (org.apache.kafka.common.internals.Topic): a directory
  * with such a name is not a log.
  */
-export function isTopicName(topic: string): boolean {
+function isTopicName(topic: string): boolean {
   return /^[a-zA-Z0-9._-]{1,249}$/.test(topic)
 }

@@ -143,6 +143,12 @@ describe('dumpProducerSnapshot', () => {
 })
 
 describe('dumpCheckpoint', () => {
+  it('takes an empty file, as Apache Kafka creates them', () => {
+    const path = join(dir, 'cleaner-offset-checkpoint')
+    writeFileSync(path, '')
+    expect(kinds(dumpCheckpoint(path))).toEqual(['empty'])
+  })
+
   it('reads both forms', () => {
     const epochs = write('leader-epoch-checkpoint', '0\n1\n4 100\n')
     expect([...dumpCheckpoint(epochs)][1]).toEqual({ kind: 'epoch', epoch: 4, startOffset: 100 })

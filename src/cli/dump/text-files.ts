@@ -9,7 +9,10 @@ import type { Item } from './item.ts'
  * partition and offset.
  */
 export function* dumpCheckpoint(path: string): Generator<Item> {
-  const [version = '', count = '', ...lines] = readFileSync(path, 'utf8').split('\n')
+  const text = readFileSync(path, 'utf8')
+  // Apache Kafka creates each checkpoint file empty.
+  if (text === '') return yield { kind: 'empty' }
+  const [version = '', count = '', ...lines] = text.split('\n')
   const entries = lines.filter((line) => line.trim() !== '')
   yield { kind: 'checkpoint', version: Number(version), entries: Number(count) }
   if (version.trim() !== '0') yield problem(`found version '${version}', known is 0`)

@@ -15,13 +15,7 @@ import { KeyedQueue } from '../tasks/keyed-queue.ts'
 import type { LogDir } from './log-dir.ts'
 import type { LogManagerOptions } from '../manager-options.ts'
 import { moveDir } from './move-dir.ts'
-import {
-  isTopicName,
-  METADATA_PARTITION,
-  parseMovedDirName,
-  parsePartitionDirName,
-  partitionDirName,
-} from '../names.ts'
+import { parseMovedDirName, partitionDirName, replicaOfDirName, wasMovedFrom } from '../names.ts'
 import type { TopicPartition } from '../names.ts'
 import type { PartitionLog } from '../partition-log.ts'
 import { writePartitionMetadata } from './partition-metadata.ts'
@@ -43,6 +37,8 @@ export class Catalog {
    * different records at the same offsets.
    */
   readonly #names = new Map<LogDir, Set<string>>()
+  /** Partitions whose directories are gone, with the log dir that has their checkpoint lines. */
+  readonly #missing = new Map<string, LogDir>()
   /** A failed log dir could not be listed, so it may hold any partition. */
   #hasUnknownDir = false
   #isClosed = false
@@ -70,18 +66,40 @@ export class Catalog {
     const deleted: string[] = []
     for (const name of this.#directoriesIn(dir)) {
       const fate = parseMovedDirName(name)?.fate
-      if (fate === 'delete') deleted.push(`${dir.path}/${name}`)
+      if (fate === 'delete') deleted.push(name)
       else if (fate !== undefined) dir.noteStray(name)
-      const which = parsePartitionDirName(name)
-      if (which === null || !isTopicName(which.topic) || name === METADATA_PARTITION) continue
+      const which = replicaOfDirName(name)
+      if (which === null) continue
       names.add(name)
       if (dir.failure === null) this.#addFound(new StoredLog(dir, which, 'found', this.#options))
     }
     if (deleted.length === 0 || dir.failure !== null) return
     await dir.syncEntries().then(
-      () => dir.trash.add(deleted, 0),
+      () => this.#finishDeletions(dir, deleted),
       (error: unknown) => dir.health.syncFailed(error),
     )
+  }
+
+  /**
+   * Call it after the last {@link addDir}. The lines of a missing partition are the only evidence of
+   * the loss, so they stay until somebody has acted on it.
+   */
+  findMissing(): void {
+    for (const dir of this.#names.keys()) {
+      for (const name of dir.checkpoints.foundNames()) {
+        if (this.#homeOf(name) !== undefined || dir.checkpoints.endOf(name) === 0) continue
+        dir.checkpoints.keep(name)
+        this.#missing.set(name, dir)
+      }
+    }
+  }
+
+  missing(): TopicPartition[] {
+    return [...this.#missing.keys()].flatMap((name) => replicaOfDirName(name) ?? [])
+  }
+
+  forgetMissing(which: TopicPartition): Promise<void> {
+    return this.#run(which, (name) => this.#forgetMissing(name))
   }
 
   /** Removes the logs of a failed log dir from the catalog, and rejects their waiting callers. */
@@ -118,8 +136,10 @@ export class Catalog {
       // Make the rename durable before deleting any file. Otherwise a power cut could restore the
       // old directory name, and the log in it would lack some segments.
       await this.#release(home, name)
-      home.trash.add([`${home.path}/${moved}`], config.fileDeleteDelayMs)
-      await home.checkpoints.remove(name)
+      // Until the lines are gone, the renamed directory shows that the partition was not lost.
+      await home.checkpoints
+        .remove(name)
+        .finally(() => home.trash.add([`${home.path}/${moved}`], config.fileDeleteDelayMs))
     })
   }
 
@@ -173,6 +193,22 @@ export class Catalog {
     }
   }
 
+  /** A crash may have left checkpoint lines, which would pass for those of a lost partition. */
+  async #finishDeletions(dir: LogDir, deleted: readonly string[]): Promise<void> {
+    const isDeleted = (name: string): boolean =>
+      this.#names.get(dir)?.has(name) !== true && deleted.some((it) => wasMovedFrom(it, name))
+    const names = [...dir.checkpoints.foundNames()].filter(isDeleted)
+    // A full disk must not stop the start. The next write of the checkpoints drops the lines.
+    await Promise.allSettled(names.map((name) => dir.checkpoints.remove(name)))
+    const paths = deleted.map((name) => `${dir.path}/${name}`)
+    dir.trash.add(paths, 0)
+  }
+
+  async #forgetMissing(name: string): Promise<void> {
+    await this.#missing.get(name)?.checkpoints.remove(name)
+    this.#missing.delete(name)
+  }
+
   #addFound(stored: StoredLog): void {
     const { home, name } = stored
     const other = this.#logs.get(name)
@@ -191,6 +227,12 @@ export class Catalog {
     const failedDirs = [...this.#names].filter(([dir]) => dir.failure !== null)
     if (this.#hasUnknownDir || failedDirs.some(([, names]) => names.has(name))) {
       throw new LogError('FAILED', `Cannot create ${name}: it may be in a log dir that has failed`)
+    }
+    const lostIn = this.#missing.get(name)
+    if (lostIn !== undefined) {
+      const message = `${lostIn.path}/${name} is gone, although it had records up to offset ${lostIn.checkpoints.endOf(name)}. A new log starts at 0`
+      lostIn.telemetry.log('error', 'log.lost', message, { partition: name })
+      await this.#forgetMissing(name)
     }
     await this.#clearTheWay(which, name)
     const dir = this.#homeOf(name) ?? this.#emptiestDir()
@@ -270,7 +312,10 @@ export class Catalog {
       const message = `Renamed ${path} to ${moved}: it was in the way of a new partition, and is no replica of this node`
       dir.telemetry.log('warn', 'log.stray', message)
     }
-    this.#strays.get(name)?.home.forgetStray(name)
+    // An operator may have removed the stray. Its lines would pass for those of the new partition.
+    const home = this.#strays.get(name)?.home
+    if (home?.failure === null) await home.checkpoints.remove(name)
+    home?.forgetStray(name)
     this.#strays.delete(name)
   }
 
@@ -279,6 +324,8 @@ export class Catalog {
    */
   async #setAside(dir: LogDir, which: TopicPartition, name: string): Promise<string> {
     this.#names.get(dir)?.add(name)
+    // Lines that claim records go first. Without their directory they would look like a loss.
+    if (dir.checkpoints.endOf(name) > 0) await dir.checkpoints.remove(name)
     const moved = await moveDir(dir, which, 'stray')
     this.#strays.delete(name)
     dir.forgetStray(name)

@@ -13,6 +13,14 @@ export function encodeCheckpoint(lines: readonly string[]): string {
 }
 
 /**
+ * Apache Kafka creates each checkpoint file empty, and fills it when it first has something to
+ * record. Such a file says as little as a missing one.
+ */
+export function isUnwritten(text: string): boolean {
+  return text === ''
+}
+
+/**
  * The words of each entry; null when the text is not a whole checkpoint with `words` words to a
  * line.
  */

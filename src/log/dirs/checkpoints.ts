@@ -5,12 +5,12 @@
  * here, and opening the log after a crash acts on what it finds. Each file is replaced atomically,
  * and callers that ask at the same time share one write.
  *
- * A start calls `load`, and then `keep` for each partition directory that it finds. Opening a log
- * calls `track`. A write drops the lines of all other names.
+ * A start calls `load`, and then `keep` for each partition directory that it finds or misses.
+ * Opening a log calls `track`. A write drops the lines of all other names.
  */
 import { writeDurably } from '../../io/index.ts'
 import type { AwaitedDisk, Clock, Telemetry, Timer } from '../../io/index.ts'
-import { decodeOffsets, encodeCheckpoint } from './checkpoint-text.ts'
+import { decodeOffsets, encodeCheckpoint, isUnwritten } from './checkpoint-text.ts'
 import type { DirHealth } from './dir-health.ts'
 import { CLEAN_ENDS, HIGH_WATERMARKS, LOG_STARTS, RECOVERY_POINTS } from '../names.ts'
 import { SharedTask } from '../tasks/shared-task.ts'
@@ -92,7 +92,9 @@ export class Checkpoints {
       const path = `${this.#host.path}/${FILE_NAMES[kind]}`
       if (!disk.exists(path)) continue
       this.#hasCleanEnds ||= kind === 'cleanEnd'
-      const found = decodeOffsets(disk.readFile(path).toString('utf8'))
+      const text = disk.readFile(path).toString('utf8')
+      if (isUnwritten(text)) continue
+      const found = decodeOffsets(text)
       this.#files[kind].found = found
       if (found !== null) continue
       const message = `Cannot read ${path}: it is not a checkpoint; going on without it`
@@ -110,6 +112,17 @@ export class Checkpoints {
     if (log === null) return this.#files[kind].found?.get(name) ?? null
     if (kind === 'cleanEnd') return log.compaction.cleanEnd
     return kind === 'logStart' ? log.checkpointStart : log[kind]
+  }
+
+  /** The partitions that the files named at the start, without those removed since. */
+  foundNames(): Set<string> {
+    return new Set(KINDS.flatMap((kind) => [...(this.#files[kind].found?.keys() ?? [])]))
+  }
+
+  /** The offset that a partition's log is known to have reached; 0 if it has no lines. */
+  endOf(name: string): number {
+    const kinds = ['recoveryPoint', 'highWatermark', 'logStart'] as const
+    return Math.max(...kinds.map((kind) => this.offsetOf(name, kind) ?? 0))
   }
 
   /** Keeps the lines of a partition unchanged until its log is opened. */

@@ -249,7 +249,10 @@ export class LogDir implements LogEnv, LogDirStatus {
       // recovery verifies them in full after a crash. After a clean stop it trusts them.
       await this.checkpoints.write('recoveryPoint')
     } else {
-      throw new LogError('NOT_FORMATTED', `Cannot use log dir ${path}: it has no meta.properties`)
+      throw new LogError(
+        'NOT_FORMATTED',
+        `Cannot use log dir ${path}: it has no meta.properties. If its volume is missing, mount it. If it is new, run 'highwater format --ignore-formatted'`,
+      )
     }
     await syncAncestors(disk, path)
     const directoryId = randomUuid((size) => entropy.randomBytes(size))

@@ -72,6 +72,12 @@ export class StoredLog {
     return this.opened?.config ?? this.#options.configOf(this.topic)
   }
 
+  /** True if the checkpoints show that a node has had a log with this name open here. */
+  get wasServed(): boolean {
+    const { checkpoints } = this.home
+    return this.#hasRecoveryPoint || checkpoints.offsetOf(this.name, 'highWatermark') !== null
+  }
+
   /**
    * False while a crash may have left something that this process has to recover. True for a stray,
    * which this process never recovers.
@@ -205,6 +211,7 @@ export class StoredLog {
     this.#checkUsable()
     if (topicId !== null && this.topicId === null) await this.#restoreId(topicId)
     const configOf = (): LogConfig => config ?? this.#options.configOf(this.topic)
+    const knownEnd = this.#knownEnd
     const loaded = await loadLog({
       env: home,
       path,
@@ -213,11 +220,30 @@ export class StoredLog {
       listed: this.#origin !== 'unlisted',
       isClean: this.#isClean,
       isNewDirectory: !this.#hasRecoveryPoint,
+      mustStayWhole: () =>
+        this.#origin === 'unlisted' &&
+        this.#isClean &&
+        this.#options.isOnlyMetadataCopy?.() === true,
     })
     this.opened = new PartitionLog(this, loaded, configOf)
+    if (this.opened.logEnd < knownEnd) this.#reportLostEnd(this.opened.logEnd, knownEnd)
     this.#checkUsable()
     if (this.opened.damage.length > 0) home.damaged(name)
     return this.opened
+  }
+
+  /** How far the checkpoints say that the log has reached. */
+  get #knownEnd(): number {
+    const { checkpoints } = this.home
+    // An embedded log truncates below its high watermark at will, and checkpoints that only later.
+    const isEmbedded = this.#options.topicIdOf === undefined
+    if (isEmbedded) return checkpoints.offsetOf(this.name, 'recoveryPoint') ?? 0
+    return checkpoints.endOf(this.name)
+  }
+
+  #reportLostEnd(logEnd: number, knownEnd: number): void {
+    const message = `${this.dir} ends at offset ${logEnd}, but had reached ${knownEnd}: it is an older copy, or has lost files or unflushed records. Unless it copies them from a leader, new records get the offsets from ${logEnd} on again`
+    this.home.telemetry.log('warn', 'log.lost', message, { partition: this.name, logEnd, knownEnd })
   }
 
   /**

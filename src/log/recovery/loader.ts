@@ -3,6 +3,7 @@ import { Backlog } from '../flush/backlog.ts'
 import type { LogConfig } from '../config.ts'
 import { DirectorySync } from '../flush/directory-sync.ts'
 import { EpochFile } from '../epochs/epoch-file.ts'
+import { LogError } from '../errors.ts'
 import { examine } from '../damage/examine.ts'
 import { GroupCommit } from '../flush/group-commit.ts'
 import { HotRange } from '../read/hot-range.ts'
@@ -29,7 +30,7 @@ import { syncEnd } from '../write/truncate.ts'
 import { WrittenEnd } from '../flush/written-end.ts'
 import { CompactionState } from '../compaction/state.ts'
 import { hasContiguousMark } from '../dirs/contiguous-mark.ts'
-import { INDEX_SUFFIX, offsetFileName } from '../names.ts'
+import { CLEAN_SHUTDOWN, INDEX_SUFFIX, offsetFileName } from '../names.ts'
 
 /**
  * An index below this size never counts as preallocated. If `segment.index.bytes` is that small, an
@@ -55,6 +56,8 @@ export interface LoadRequest extends Pick<LogState, 'path' | 'name' | 'listed'> 
   readonly isClean: boolean
   /** The directory's own name may not be durable yet, so the first flush must sync it. */
   readonly isNewDirectory: boolean
+  /** Asked before a cut. If true, the load fails with UNREADABLE, and the records stay. */
+  readonly mustStayWhole?: () => boolean
 }
 
 export interface LoadedLog {
@@ -161,6 +164,7 @@ async function recoverRecords(log: LogState, request: LoadRequest): Promise<Reco
     hasCheckpoint: !listed || env.checkpoints.hasRecoveryPoints,
     isContiguous: !isClean && isContiguous(log),
     aside,
+    beforeCut: (offset, reason) => checkMayCut(request, offset, reason),
     mayBeLost: !isClean,
     producersFrom,
     hasEpochs,
@@ -184,6 +188,12 @@ async function recoverRecords(log: LogState, request: LoadRequest): Promise<Reco
   if (recovered.outcome.cut !== null) await syncEnd(log)
   log.recoveryPoint = log.durableEnd = Math.min(recoveryPoint, log.logEnd)
   return recovered
+}
+
+function checkMayCut(request: LoadRequest, offset: number, reason: string): void {
+  if (request.mustStayWhole?.() !== true) return
+  const message = `Cannot open ${request.path}: it was closed cleanly, but is damaged at offset ${offset} (${reason}), and no other node has a copy. Restore it from a backup. To go on without the records from that offset on, remove ${request.env.path}/${CLEAN_SHUTDOWN}`
+  throw new LogError('UNREADABLE', message)
 }
 
 /**

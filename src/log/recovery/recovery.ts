@@ -58,6 +58,8 @@ export interface Findings {
   readonly isContiguous: boolean
   /** Set when segments that recovery takes out must be kept instead of deleted. */
   readonly aside: KeptAside | null
+  /** Called before any record is removed from the end. It may throw to prevent that. */
+  readonly beforeCut: (offset: number, reason: string) => void
   /** The loaded producer state already includes the batches below this offset. */
   readonly producersFrom: number
   /**
@@ -175,6 +177,7 @@ class Recovery {
     const dropped = log.segments.slice(index)
     const first = dropped[0]
     if (first === undefined) return
+    this.#findings.beforeCut(offsetEnd, reason)
     log.segments = log.segments.slice(0, index)
     const { aside, fileSizes } = this.#findings
     const sizeBytes = dropped.reduce((sum, segment) => sum + (fileSizes.get(segment) ?? 0), 0)
@@ -391,12 +394,14 @@ class Recovery {
   }
 
   #noteTornTail(segment: Segment, end: number, scan: ScanEnd): void {
+    const reason = scan.problem ?? 'bytes behind the last batch'
+    this.#findings.beforeCut(scan.offsetEnd, reason)
     this.#cut = {
       offset: scan.offsetEnd,
       segmentBaseOffset: segment.baseOffset,
       position: segment.sizeBytes,
       sizeBytes: end - segment.sizeBytes,
-      reason: scan.problem ?? 'bytes behind the last batch',
+      reason,
     }
     this.torn = segment
   }

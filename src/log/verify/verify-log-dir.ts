@@ -5,7 +5,7 @@
  */
 import { DiskError } from '../../io/index.ts'
 import type { Disk } from '../../io/index.ts'
-import { decodeOffsets } from '../dirs/checkpoint-text.ts'
+import { decodeOffsets, isUnwritten } from '../dirs/checkpoint-text.ts'
 import { LogError } from '../errors.ts'
 import { readMetaProperties } from '../dirs/meta-properties.ts'
 import {
@@ -47,9 +47,10 @@ export async function* verifyLogDir(
   const maps = new Map<string, Map<string, number>>()
   for (const name of [RECOVERY_POINTS, LOG_STARTS, HIGH_WATERMARKS, CLEAN_ENDS]) {
     const file = `${dir}/${name}`
-    const offsets = disk.exists(file) ? decodeOffsets(disk.readFile(file).toString('utf8')) : null
+    const text = disk.exists(file) ? disk.readFile(file).toString('utf8') : ''
+    const offsets = decodeOffsets(text)
     if (offsets !== null) maps.set(name, offsets)
-    else if (disk.exists(file)) {
+    else if (!isUnwritten(text)) {
       yield { severity: 'derived', file, message: 'it is no checkpoint of offsets' }
     }
   }

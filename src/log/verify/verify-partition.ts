@@ -1,7 +1,7 @@
 /** Verifies one partition's directory without changing it. */
 import { DiskError } from '../../io/index.ts'
 import type { Disk } from '../../io/index.ts'
-import { decodeEpochs } from '../dirs/checkpoint-text.ts'
+import { decodeEpochs, isUnwritten } from '../dirs/checkpoint-text.ts'
 import { LeaderEpochs } from '../epochs/leader-epochs.ts'
 import {
   CLEANED_SUFFIX,
@@ -128,10 +128,11 @@ function* bounds(
   }
 }
 
-/** Returns null for a malformed file, and empty epochs for a missing one. */
+/** Returns null for a malformed file, and empty epochs for a missing or empty one. */
 function readEpochs(disk: Disk, dir: string): LeaderEpochs | null {
   const path = `${dir}/${LEADER_EPOCHS}`
-  if (!disk.exists(path)) return new LeaderEpochs()
-  const entries = decodeEpochs(disk.readFile(path).toString('utf8'))
+  const text = disk.exists(path) ? disk.readFile(path).toString('utf8') : ''
+  if (isUnwritten(text)) return new LeaderEpochs()
+  const entries = decodeEpochs(text)
   return entries === null ? null : new LeaderEpochs(entries)
 }

@@ -1,0 +1,64 @@
+/** The partition directories of a log dir, for tools that work without a LogManager. */
+import type { Uuid } from '../../base/index.ts'
+import { DiskError } from '../../io/index.ts'
+import type { AwaitedDisk, Entropy } from '../../io/index.ts'
+import {
+  movedDirName,
+  parseMovedDirName,
+  replicaOfDirName,
+  SHORT_NAME_LENGTH_MAX,
+} from '../names.ts'
+import type { Fate, TopicPartition } from '../names.ts'
+import { contentOf } from '../recovery/partition-dir.ts'
+import type { DirContent } from '../recovery/partition-dir.ts'
+import { readPartitionMetadata } from './partition-metadata.ts'
+
+export interface PartitionDir extends TopicPartition {
+  readonly logDir: string
+  readonly name: string
+  /** Null if the directory has the plain name of its partition. */
+  readonly fate: Exclude<Fate, 'delete'> | null
+  readonly topicId: Uuid | null
+  readonly content: DirContent
+  readonly sizeBytes: number
+}
+
+/** Sorted by name. Skips what a running node is deleting. Throws DiskError. */
+export function listPartitionDirs(disk: AwaitedDisk, logDir: string): PartitionDir[] {
+  const names = disk.list(logDir).flatMap(({ name, kind }) => (kind === 'directory' ? name : []))
+  return names.sort().flatMap((name) => {
+    const moved = parseMovedDirName(name)
+    const which = moved ?? replicaOfDirName(name)
+    const fate = moved?.fate ?? null
+    if (which === null || fate === 'delete') return []
+    const path = `${logDir}/${name}`
+    try {
+      const [topicId, content] = [readPartitionMetadata(disk, path), contentOf(disk, path)]
+      return { ...which, logDir, name, fate, topicId, content, sizeBytes: sizeOf(disk, path) }
+    } catch (error) {
+      if (error instanceof DiskError && error.code === 'NOT_FOUND') return []
+      throw error
+    }
+  })
+}
+
+/**
+ * Renames the directory to `…-delete` first. If the removal is interrupted, the rest cannot pass for
+ * a log, and the node's next start removes it. Rejects with DiskError.
+ */
+export async function removePartitionDir(
+  { disk, entropy }: { readonly disk: AwaitedDisk; readonly entropy: Entropy },
+  dir: PartitionDir,
+): Promise<void> {
+  const id = entropy.randomBytes(16).toString('hex')
+  const moved = `${dir.logDir}/${movedDirName(dir, id, 'delete', SHORT_NAME_LENGTH_MAX)}`
+  await disk.renameLater(`${dir.logDir}/${dir.name}`, moved)
+  await disk.syncDirectory(dir.logDir)
+  await disk.removeLater(moved)
+}
+
+/** The bytes of the files directly in the directory. A log has no others. */
+function sizeOf(disk: AwaitedDisk, path: string): number {
+  const files = disk.list(path).filter(({ kind }) => kind === 'file')
+  return files.reduce((sum, { name }) => sum + (disk.stat(`${path}/${name}`)?.sizeBytes ?? 0), 0)
+}
