@@ -1,4 +1,6 @@
 export { readFormatNode } from './storage/format-node.ts'
+export { deleteStrays, findStrays } from './storage/strays.ts'
+export type { Stray, StrayReason } from './storage/strays.ts'
 export { fromEnvironment } from './config/environment.ts'
 export { ConfigError, fromCommandLine, fromFile } from './config/server-properties.ts'
 export type { PropertySource } from './config/server-properties.ts'

@@ -10,6 +10,7 @@ import type { KafkaServer } from '../server/index.ts'
 import type { BrokerLifecycle } from './cluster/broker-lifecycle.ts'
 import type { BrokerWatch } from './cluster/broker-watch.ts'
 import type { Identity } from './storage/identity.ts'
+import type { LastRun } from './storage/last-run.ts'
 import type { Leadership } from './cluster/leadership.ts'
 import type { MetadataFollower } from './cluster/metadata-follower.ts'
 import type { NodeConfig } from './config/node-config.ts'
@@ -33,6 +34,7 @@ export interface NodeCore {
   readonly buffers: BufferPool
   readonly logs: LogManager
   readonly metadata: MetadataFollower
+  readonly lastRun: LastRun
   readonly policies: TopicPolicies
   readonly quorum: Quorum
   /** The local controller. It is never active on a node without the controller role. */

@@ -5,9 +5,7 @@
 import { randomUuid } from '../base/index.ts'
 import { controllerRequests } from '../controller/index.ts'
 import type { ClusterController } from '../controller/index.ts'
-import type { Io } from '../io/index.ts'
 import { endpointOf } from '../metadata/index.ts'
-import type { LogDirStatus } from '../log/index.ts'
 import { FetchSessions, Partitions, RefusedBatches } from '../replication/index.ts'
 import { NodeConnection, RpcError } from '../rpc/index.ts'
 import {
@@ -29,6 +27,7 @@ import type { NodeCore } from './node-core.ts'
 import { registrationRequest } from './cluster/registration.ts'
 import type { RemoteController } from './remote/remote-controller.ts'
 import { checkController } from './security/authorizer-checks.ts'
+import { declareLostReplicas, removeDeletedTopics, reportStrays } from './storage/reconcile.ts'
 
 const CONNECT_MS_MAX = 2_000
 
@@ -84,8 +83,10 @@ export async function startBroker(
   if (core.authorizer !== null) await checkController(core, controller)
   await lifecycle.register()
   teardown.push(() => leave(core, lifecycle))
+  await declareLostReplicas(core, broker.partitions)
+  removeDeletedTopics(core)
   metadata.follow(broker)
-  void logs.idle().then(() => reportStrays(io, logs.dirs))
+  void logs.idle().then(() => reportStrays(core))
   await lifecycle.join()
   metadata.onChange(() => {
     // A stopping broker waits until the others' heartbeats show that they saw its handover.
@@ -214,17 +215,6 @@ async function nextProducerIds(
   })
   const { errorCode, producerIdStart, producerIdLen } = answer
   return errorCode === 0 ? { firstId: producerIdStart, count: producerIdLen } : null
-}
-
-const STRAYS_SHOWN = 5
-
-function reportStrays(io: Io, dirs: readonly LogDirStatus[]): void {
-  const strays = dirs.flatMap(({ path, strays: names }) => names.map((name) => `${path}/${name}`))
-  if (strays.length === 0) return
-  const shown = strays.slice(0, STRAYS_SHOWN).join(', ')
-  const more = strays.length > STRAYS_SHOWN ? ', ...' : ''
-  const message = `Left alone ${strays.length} partition directories that are no replicas of this node, and are neither read nor removed: ${shown}${more}`
-  io.telemetry.log('warn', 'log.stray', message, { count: strays.length })
 }
 
 function clientListeners({ listeners }: NodeConfig): NodeConfig['listeners']['listeners'] {

@@ -24,8 +24,10 @@ import { openHttp } from './http-port.ts'
 import { ConsoleUsers } from './security/console-users.ts'
 import { ControllerRegistration } from './cluster/controller-registration.ts'
 import { EventLog } from './reports/event-log.ts'
+import { checkEvidence } from './storage/evidence.ts'
 import { formatNewNode } from './storage/first-start.ts'
 import { establishIdentity } from './storage/identity.ts'
+import { LastRun } from './storage/last-run.ts'
 import { Leadership } from './cluster/leadership.ts'
 import { MetadataFollower } from './cluster/metadata-follower.ts'
 import { startQuorum } from './cluster/metadata-quorum.ts'
@@ -113,6 +115,7 @@ async function assemble(
   teardown.push(() => security.tls.close())
   for (const use of tlsUses(config)) await security.tls.add(use)
   checkOwnPrincipals(io.telemetry, config, security)
+  checkEvidence(io, config)
   await formatNewNode(io, config, security, refusal)
   const failed = Promise.withResolvers<Error>()
   const core = await startCore(io, config, security, teardown, failed.resolve)
@@ -205,7 +208,8 @@ async function startCore(
     // controller compares it with the last registration.
     return logs.close({ brokerEpoch: epoch >= 0 ? epoch : (logs.previousBrokerEpoch ?? -1) })
   })
-  const shared = { config, security, identity, logs, metadata, leadership, onFailure }
+  const lastRun = new LastRun(io.disk, { ...identity, config, logs }, metadata)
+  const shared = { config, security, identity, logs, metadata, lastRun, leadership, onFailure }
   const quorum = await startQuorum(io, shared)
   teardown.push(() => quorum.close())
   const controller = new Controller(io, quorum, metadata, {

@@ -9,7 +9,12 @@ import { Slices } from '../io/index.ts'
 import type { Clock, Telemetry, Timer } from '../io/index.ts'
 import { LogError } from '../log/index.ts'
 import type { LogManager, PartitionLog } from '../log/index.ts'
-import { configResourceTypes, COORDINATOR_TOPICS, TRANSACTIONS_TOPIC } from '../metadata/index.ts'
+import {
+  configResourceTypes,
+  COORDINATOR_TOPICS,
+  directoryIds,
+  TRANSACTIONS_TOPIC,
+} from '../metadata/index.ts'
 import type {
   BrokerSettings,
   ConfigResource,
@@ -157,9 +162,16 @@ export class Partitions {
   }
 
   /**
-   * Keeps, but stops managing, logs that the metadata does not assign to this node. A partition
-   * that was deleted or moved while the node was down looks the same as a copy that an operator has
-   * restored. So the node deletes a log only when it sees the metadata change itself.
+   * Tells the controller that this node's replica has lost its data. It may lead again once it has
+   * reported a log dir for it. Call it before {@link start}.
+   */
+  declareLost(topicId: Uuid, index: number): void {
+    this.#directories.note(topicId, index, directoryIds.LOST)
+  }
+
+  /**
+   * Keeps, but stops managing, logs that the metadata does not assign to this node. They may be
+   * copies that an operator has restored. `node/storage/last-run.ts` knows those that are not.
    */
   #leaveOthers(topics: TopicsImage): void {
     const { logs, nodeId } = this.#options

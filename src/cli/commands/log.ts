@@ -7,6 +7,7 @@ import type { Finding } from '../../log/index.ts'
 import { examples, failPartly, printJson, printText, withFormat } from '../command-kit.ts'
 import type { Format, FormatOptions } from '../command-kit.ts'
 import { UsageError } from '../failure.ts'
+import { registerStrays } from './log-strays.ts'
 
 interface VerifyOptions extends FormatOptions {
   readonly json?: boolean
@@ -25,6 +26,7 @@ export function register(program: Command): void {
     .option('--json', 'the same as --format json')
     .addHelpText('after', HELP)
     .action((dirs: string[], options: VerifyOptions) => verify(dirs, options))
+  registerStrays(log)
 }
 
 const HELP = `

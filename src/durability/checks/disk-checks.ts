@@ -125,6 +125,6 @@ function strays(brokers: readonly BrokerFacts[]): Finding[] {
     severity: 'note',
     problem: 'Partition directories lie in log directories and are no replicas of their node',
     advice:
-      "Nothing reads or removes them. Look into them ('highwater dump'), get back what you miss ('Directories that are no replicas' in docs/recovery.md), and remove them",
+      "Nothing reads or removes them. Look into them ('highwater dump'), get back what you miss ('Directories that are no replicas' in docs/recovery.md), and remove them ('highwater log strays')",
   })
 }

@@ -18,8 +18,9 @@ const rows = table
 test('the table has its rows', () => {
   expect(rows.length).toBeGreaterThanOrEqual(25)
   // A row that names no test would not match the pattern, and so escape the check below.
-  const body = table.split('|---|---|---|\n')[1]?.split('\n\n')[0]
-  expect(body?.split('\n')).toHaveLength(rows.length)
+  const bodies = table.split('| test |\n|---|---|---|\n').slice(1)
+  const lines = bodies.flatMap((body) => body.split('\n\n')[0]?.split('\n'))
+  expect(lines).toHaveLength(rows.length)
 })
 
 test.each(rows)('$found: has its test', ({ file, name }) => {

@@ -1,9 +1,10 @@
 import type { Io } from '../../io/index.ts'
 import type { LogManager } from '../../log/index.ts'
 import { openMetadataLog, Quorum } from '../../quorum/index.ts'
+import { checkMetadataEnd } from '../storage/evidence.ts'
 import type { Identity } from '../storage/identity.ts'
+import type { LastRun } from '../storage/last-run.ts'
 import type { Leadership } from './leadership.ts'
-import type { MetadataFollower } from './metadata-follower.ts'
 import type { NodeConfig } from '../config/node-config.ts'
 import type { NodeSecurity } from '../security/node-security.ts'
 
@@ -12,26 +13,28 @@ export interface StartQuorumOptions {
   readonly security: NodeSecurity
   readonly identity: Identity
   readonly logs: LogManager
-  readonly metadata: MetadataFollower
+  /** Gets the committed records, and passes them on to the node's metadata. */
+  readonly lastRun: LastRun
   readonly leadership: Leadership
   onFailure(error: Error): void
 }
 
 /**
  * Opens the metadata log; a sole voter leads when this resolves. Rejects with QuorumError,
- * LogError.
+ * LogError, ConfigError.
  */
 export async function startQuorum(io: Io, options: StartQuorumOptions): Promise<Quorum> {
-  const { config, identity, logs, metadata, leadership } = options
+  const { config, identity, logs, lastRun, leadership } = options
   const { settings } = config
   const directoryId = logs.dirs.find(({ path }) => path === config.metadataLogDir)?.directoryId
   const log = await openMetadataLog(logs, config.metadataLogDir, {
     segmentBytes: settings.get('metadata.log.segment.bytes'),
     segmentMs: settings.get('metadata.log.segment.ms'),
   })
+  checkMetadataEnd(io.disk, config, log.logEnd, logs.previousBrokerEpoch)
   const [listenerName] = config.listeners.controllerNames
   const disk = logs.diskOf(config.metadataLogDir)
-  return Quorum.start({ ...io, disk, security: options.security.toControllers }, log, metadata, {
+  return Quorum.start({ ...io, disk, security: options.security.toControllers }, log, lastRun, {
     ...identity,
     directoryId: directoryId ?? '',
     staticVoters: config.staticVoters,

@@ -21,7 +21,7 @@ const KEPT = 1_000
  * damage and repair, unclean starts and failed directories.
  */
 const NOTABLE =
-  /^(broker\.|console\.|controller\.(active|resigned)$|isr\.(expand|shrink)$|log\.(cut|damaged|dir\.failed|rebuilt|repair\.failed|repaired|truncated)$|partition\.|quorum\.(leader|failed|truncated)$|disk\.)/
+  /^(broker\.|console\.|controller\.(active|resigned)$|isr\.(expand|shrink)$|log\.(cut|damaged|dir\.failed|lost|rebuilt|repair\.failed|repaired|truncated)$|partition\.|quorum\.(leader|failed|truncated)$|disk\.)/
 
 /** Keeps the latest notable log lines, which the node serves over HTTP. */
 export class EventLog {

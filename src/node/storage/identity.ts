@@ -33,7 +33,7 @@ export function storedIdentity(disk: Disk, config: NodeConfig): DirectoryIdentit
   return dirs.map((dir) => readIdentity(disk, dir)).find((identity) => identity !== null)
 }
 
-function allDirectories({ logDirs, metadataLogDir }: NodeConfig): string[] {
+export function allDirectories({ logDirs, metadataLogDir }: NodeConfig): string[] {
   return [...new Set([...logDirs, metadataLogDir])]
 }
 

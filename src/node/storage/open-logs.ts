@@ -3,6 +3,7 @@ import type { Io } from '../../io/index.ts'
 import { LogManager } from '../../log/index.ts'
 import type { CleanerSettings } from '../../log/index.ts'
 import type { BrokerSettings } from '../../metadata/index.ts'
+import { isOnlyVoter } from './evidence.ts'
 import type { Identity } from './identity.ts'
 import type { MetadataFollower } from '../cluster/metadata-follower.ts'
 import type { NodeConfig } from '../config/node-config.ts'
@@ -32,6 +33,7 @@ export async function openLogs(io: Io, options: OpenLogsOptions): Promise<LogMan
     metadataDir: config.metadataLogDir,
     ...identity,
     format: false,
+    isOnlyMetadataCopy: () => isOnlyVoter(io.disk, config),
     buffers,
     configOf: (topic) => {
       const partition = metadata.image.topics.byName(topic)?.partitions[0]

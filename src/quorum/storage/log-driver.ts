@@ -6,6 +6,7 @@ import { LOG_CONFIG_DEFAULTS } from '../../log/index.ts'
 import type { LogConfig, LogManager, PartitionLog } from '../../log/index.ts'
 import type { CommittedBatch } from '../../metadata/index.ts'
 import { lastOffsetOf, offsetEndOf, wholeBatches } from '../../records/index.ts'
+import type { BatchHeader } from '../../records/index.ts'
 import { QuorumError } from '../error.ts'
 import { foldFacts, METADATA_BATCH_SIZE_MAX, readMetadataRecords } from './metadata-batch.ts'
 import type { EpochStart, LogShape } from '../core/log-shape.ts'
@@ -150,14 +151,15 @@ function unknownEpoch({ dir }: MetadataLog, offset: number): QuorumError {
 
 /** The batches of a chunk, decoded. Throws MetadataError or QuorumError `DAMAGED`. */
 export function committedBatches(buffer: Buffer): CommittedBatch[] {
-  const batches: CommittedBatch[] = []
-  for (const header of wholeBatches(buffer)) {
-    batches.push({
-      offsetLast: lastOffsetOf(header),
-      epoch: header.leaderEpoch,
-      timestampMs: header.maxTimestamp,
-      records: readMetadataRecords(buffer, header),
-    })
+  return Array.from(wholeBatches(buffer), (header) => committedBatch(buffer, header))
+}
+
+/** Decodes one batch. Throws MetadataError or QuorumError `DAMAGED`. */
+export function committedBatch(buffer: Buffer, header: BatchHeader): CommittedBatch {
+  return {
+    offsetLast: lastOffsetOf(header),
+    epoch: header.leaderEpoch,
+    timestampMs: header.maxTimestamp,
+    records: readMetadataRecords(buffer, header),
   }
-  return batches
 }

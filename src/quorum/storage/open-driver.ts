@@ -26,6 +26,8 @@ export async function examine(deps: SnapshotDeps, log: MetadataLog): Promise<Fou
   const snapshots = new Snapshots(deps, log.dir)
   const snapshot = snapshots.newest(log.logStart)
   if (snapshot !== null && !goesOnFrom(log, snapshot)) {
+    const message = `The metadata log in ${log.dir} does not continue its snapshot at ${snapshot.id.offsetEnd}: the node stopped while it installed that, or segments are lost. It goes on from the snapshot`
+    deps.telemetry.log('warn', 'quorum.truncated', message)
     await log.truncateFully(snapshot.id.offsetEnd)
   }
   const from = snapshot?.id.offsetEnd ?? log.logStart

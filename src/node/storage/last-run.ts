@@ -1,0 +1,125 @@
+/**
+ * What a broker knew when it last ran, and which topics the cluster has deleted. It listens to the
+ * metadata log while the broker catches up.
+ *
+ * That a topic is missing from the metadata proves nothing: the controllers may have lost their
+ * log, and then this broker has the last copy of the records.
+ */
+import type { Uuid } from '../../base/index.ts'
+import { DiskError } from '../../io/index.ts'
+import type { Disk } from '../../io/index.ts'
+import type { LogManager, StoredLog, TopicPartition } from '../../log/index.ts'
+import { emptyImage, MetadataError } from '../../metadata/index.ts'
+import type {
+  CommittedBatch,
+  MetadataImage,
+  MetadataRecord,
+  Provenance,
+} from '../../metadata/index.ts'
+import { QuorumError, readStoredImage } from '../../quorum/index.ts'
+import type { MetadataListener } from '../../quorum/index.ts'
+import type { NodeConfig } from '../config/node-config.ts'
+
+export class LastRun implements MetadataListener {
+  readonly #nodeId: number
+  readonly #listener: MetadataListener
+  /** The metadata that was on disk at the start. Empty if it is unknown or not needed. */
+  #before: MetadataImage
+  /** Null once nobody will ask any more. */
+  #deleted: Set<Uuid> | null
+
+  /** Call it before the quorum starts, which may replace the log by the leader's snapshot. */
+  constructor(
+    disk: Disk,
+    node: { readonly nodeId: number; readonly config: NodeConfig; readonly logs: LogManager },
+    listener: MetadataListener,
+  ) {
+    const { nodeId, config, logs } = node
+    const [anyLog] = logs.list()
+    const hasPast = anyLog !== undefined || logs.missing().length > 0
+    // Nothing changes while the only controller is down.
+    const isAlone = config.standsAlone || (config.isController && config.staticVoters.length === 1)
+    const isNeeded = config.isBroker && hasPast
+    this.#nodeId = nodeId
+    this.#listener = listener
+    this.#before = isNeeded && !isAlone ? imageOnDisk(disk, config.metadataLogDir) : emptyImage
+    this.#deleted = isNeeded ? new Set() : null
+  }
+
+  get image(): MetadataImage {
+    return this.#listener.image
+  }
+
+  load(batches: readonly CommittedBatch[]): void {
+    for (const { records } of this.#deleted === null ? [] : batches) {
+      for (const record of records) {
+        if (record.type === 'removeTopic') this.#deleted?.add(record.value.topicId)
+      }
+    }
+    this.#listener.load(batches)
+  }
+
+  /**
+   * A snapshot has no records of deletions. It proves them only if it continues the history that
+   * this node knows: it is later, and has the registration of the node's last run.
+   */
+  loadSnapshot(records: Iterable<MetadataRecord>, provenance: Provenance): void {
+    this.#listener.loadSnapshot(records, provenance)
+    const [before, after] = [this.#before, this.image]
+    const lastRun = before.cluster.broker(this.#nodeId)?.incarnationId
+    if (lastRun === undefined || provenance.offsetLast <= before.provenance.offsetLast) return
+    if (after.cluster.broker(this.#nodeId)?.incarnationId !== lastRun) return
+    for (const { id } of before.topics) {
+      if (after.topics.byId(id) === undefined) this.#deleted?.add(id)
+    }
+  }
+
+  /**
+   * True if the log's topic was deleted, and the directory is the one that this node wrote. A backup
+   * that an operator has put back after the deletion fails the second test: when a node deletes a
+   * log, it has the record of the deletion on disk, and removes the log's checkpoint lines.
+   *
+   * @throws DiskError
+   */
+  isOfDeletedTopic(log: StoredLog): boolean {
+    if (this.#deleted === null || this.#deleted.size === 0) return false
+    const { topics } = this.image
+    const { topicId } = log
+    if (topicId === null || !this.#deleted.has(topicId)) return false
+    if (topics.byId(topicId) !== undefined) return false
+    if (this.#wasReplica(log, topicId)) return true
+    // Checkpoint lines have no topic id, so they may belong to a later topic with this name.
+    return log.wasServed && topics.byName(log.topic) === undefined
+  }
+
+  /** False if this node is known to have got the replica only since its last run. */
+  mayHaveHeld(which: TopicPartition, topicId: Uuid): boolean {
+    return (
+      this.#before.cluster.broker(this.#nodeId) === undefined || this.#wasReplica(which, topicId)
+    )
+  }
+
+  /** Frees the memory. From now on the running broker sees each deletion itself. */
+  forget(): void {
+    this.#before = emptyImage
+    this.#deleted = null
+  }
+
+  #wasReplica({ topic, partition }: TopicPartition, topicId: Uuid): boolean {
+    const known = this.#before.topics.byName(topic)
+    const replicas = known?.id === topicId ? known.partitions[partition]?.replicas : undefined
+    return replicas?.includes(this.#nodeId) === true
+  }
+}
+
+/** The quorum reports files that cannot be read, or replaces them. Here they only prove nothing. */
+function imageOnDisk(disk: Disk, metadataLogDir: string): MetadataImage {
+  try {
+    return readStoredImage(disk, metadataLogDir)
+  } catch (error) {
+    if ([DiskError, MetadataError, QuorumError].some((kind) => error instanceof kind)) {
+      return emptyImage
+    }
+    throw error
+  }
+}

@@ -1,0 +1,122 @@
+/**
+ * Compares a broker's log dirs with the current metadata, after it has registered and before it
+ * starts its replicas. docs/recovery.md lists the cases.
+ */
+import type { Uuid } from '../../base/index.ts'
+import { DiskError } from '../../io/index.ts'
+import { LogError, partitionDirName } from '../../log/index.ts'
+import type { StoredLog, TopicPartition } from '../../log/index.ts'
+import { directoryIds, LOG_DIRECTORIES_SINCE } from '../../metadata/index.ts'
+import type { MetadataImage, PartitionImage } from '../../metadata/index.ts'
+import type { Partitions } from '../../replication/index.ts'
+import type { NodeCore } from '../node-core.ts'
+import { someOf } from '../reports/some-of.ts'
+
+const WITHOUT_LEADER =
+  "A partition is copied from its leader. If no other replica is in sync, it stays without a leader until the data is back and this node restarts, or until 'highwater topic elect-leaders TOPIC:PARTITION --unclean --accept-data-loss'"
+
+/**
+ * A replica whose directory is gone must not lead with an empty log: it would give out offsets
+ * again, and its followers would cut their records. So the broker declares it lost, as if its disk
+ * were gone (KIP-858). Resolves when the metadata says so.
+ */
+export async function declareLostReplicas(core: NodeCore, partitions: Partitions): Promise<void> {
+  const { logs, metadata, identity, lastRun } = core
+  const { image } = metadata
+  const missing = logs.missing()
+  const lost = missing.flatMap((which) => {
+    const topicId = image.topics.byName(which.topic)?.id
+    if (topicId === undefined || !lastRun.mayHaveHeld(which, topicId)) return []
+    const isHere = directoryOf(image.topics.partition(topicId, which.partition), identity.nodeId)
+    return isHere === undefined ? [] : [{ ...which, topicId }]
+  })
+  const canDeclare = image.features.metadataVersion >= LOG_DIRECTORIES_SINCE
+  if (canDeclare) {
+    for (const { topicId, partition } of lost) partitions.declareLost(topicId, partition)
+    await metadata.when(({ topics }) =>
+      lost.every(({ topicId, partition }) => {
+        const directory = directoryOf(topics.partition(topicId, partition), identity.nodeId)
+        return directory === undefined || directory === directoryIds.LOST
+      }),
+    )
+  }
+  // Without the declaration the lines stay, and the creation of the new log reports them.
+  const kept = new Set(canDeclare ? [] : lost.map(nameOf))
+  const forgotten = missing.filter((which) => !kept.has(nameOf(which)))
+  await Promise.all(forgotten.map((which) => logs.forgetMissing(which).catch(ignoreDiskTrouble)))
+  reportLostReplicas(core)
+}
+
+/** Deletes the logs of topics that were deleted while the broker was down. */
+export function removeDeletedTopics({ io, logs, lastRun }: NodeCore): void {
+  const isDeleted = (log: StoredLog): boolean => {
+    try {
+      return lastRun.isOfDeletedTopic(log)
+    } catch (error) {
+      ignoreDiskTrouble(error)
+      return false
+    }
+  }
+  const deleted = [...logs.list()].filter(isDeleted)
+  lastRun.forget()
+  if (deleted.length === 0) return
+  for (const { topic, partition, topicId } of deleted) {
+    logs.delete(topic, partition, topicId ?? undefined).catch(ignoreDiskTrouble)
+  }
+  const names = someOf(deleted.map(({ name }) => name))
+  const message = `Deleting ${deleted.length} partition directories, because their topics were deleted: ${names}`
+  io.telemetry.log('info', 'log.deleted', message, { count: deleted.length })
+}
+
+export function reportStrays({ io, logs }: NodeCore): void {
+  const strays = logs.dirs.flatMap(({ path, strays: names }) => names.map((it) => `${path}/${it}`))
+  if (strays.length === 0) return
+  const message = `Left alone ${strays.length} partition directories that are no replicas of this node, and are neither read nor removed: ${someOf(strays)}. 'highwater log strays' lists and deletes them`
+  io.telemetry.log('warn', 'log.stray', message, { count: strays.length })
+}
+
+/** Reports, at every start, the replicas that the metadata places where this node has nothing. */
+function reportLostReplicas({ io, logs, metadata, identity }: NodeCore): void {
+  // A failed log dir has been reported, and may be the one that holds them.
+  if (logs.dirs.some(({ failure }) => failure !== null)) return
+  const usable = new Set<Uuid | null>([directoryIds.MIGRATING, directoryIds.UNASSIGNED])
+  for (const { directoryId } of logs.dirs) usable.add(directoryId)
+  const lost = [...replicasOf(metadata.image, identity.nodeId)].filter(
+    ({ topic, partition, directory }) =>
+      !usable.has(directory) && logs.get(topic, partition) === null,
+  )
+  for (const [directory, replicas] of Map.groupBy(lost, (replica) => replica.directory)) {
+    const cause =
+      directory === directoryIds.LOST
+        ? 'their directories are gone, although this node had checkpointed records in them'
+        : `they were in the log dir with directory.id ${directory}, which is not mounted, was replaced, or was taken out of log.dirs`
+    const message = `${replicas.length} replicas of this node are missing (${someOf(replicas.map(nameOf))}): ${cause}. ${WITHOUT_LEADER}`
+    io.telemetry.log('error', 'log.lost', message, { count: replicas.length })
+  }
+}
+
+function* replicasOf(
+  { topics }: MetadataImage,
+  nodeId: number,
+): Generator<TopicPartition & { readonly directory: Uuid }> {
+  for (const { name: topic, partitions } of topics) {
+    for (const image of partitions) {
+      const directory = directoryOf(image, nodeId)
+      if (directory !== undefined) yield { topic, partition: image.index, directory }
+    }
+  }
+}
+
+/** The id of the log dir in which the metadata has this node's replica; undefined if it has none. */
+function directoryOf(partition: PartitionImage | undefined, nodeId: number): Uuid | undefined {
+  return partition?.directories[partition.replicas.indexOf(nodeId)]
+}
+
+function nameOf({ topic, partition }: TopicPartition): string {
+  return partitionDirName(topic, partition)
+}
+
+/** What a full or failing disk prevents now is tried again at the next start. */
+function ignoreDiskTrouble(error: unknown): void {
+  if (!(error instanceof LogError || error instanceof DiskError)) throw error
+}

@@ -1,0 +1,146 @@
+/**
+ * Finds and deletes the partition directories that are no replicas of their node, by the metadata
+ * log on its disk: `highwater log strays`. All functions fail with ConfigError, QuorumError,
+ * MetadataError or DiskError.
+ */
+import { DiskError } from '../../io/index.ts'
+import type { Disk, Io } from '../../io/index.ts'
+import { listPartitionDirs, LOCK, removePartitionDir, surveyLogDir } from '../../log/index.ts'
+import type { PartitionDir } from '../../log/index.ts'
+import type { MetadataImage } from '../../metadata/index.ts'
+import { readIdentity, readStoredImage, surveyMetadataLog } from '../../quorum/index.ts'
+import { ConfigError } from '../config/server-properties.ts'
+
+export type StrayReason =
+  | 'unknown-topic'
+  | 'other-topic-id'
+  | 'not-assigned'
+  | 'set-aside'
+  | 'unfinished-move'
+  | 'not-a-log'
+
+export interface Stray extends PartitionDir {
+  readonly reason: StrayReason
+}
+
+export interface StrayDeletion {
+  readonly stray: Stray
+  /** Why it stays; null if it was deleted. */
+  readonly refusal: string | null
+}
+
+/** Neither locks nor writes. One of the log dirs must hold the node's metadata log. */
+export function findStrays(disk: Disk, logDirs: readonly string[]): Stray[] {
+  return examine(disk, logDirs).strays
+}
+
+/**
+ * Deletes the strays that `choose` returns, where that is safe. A node never uses a `…-stray`
+ * directory again, so those can go while it runs. It may take any other back at any time.
+ */
+export async function deleteStrays(
+  io: Pick<Io, 'disk' | 'entropy'>,
+  logDirs: readonly string[],
+  choose: (strays: readonly Stray[]) => readonly Stray[],
+): Promise<StrayDeletion[]> {
+  const { disk } = io
+  // Check before locking, which creates a file.
+  nodeIdOf(disk, logDirs)
+  const unlocks: Array<(() => void) | null> = []
+  try {
+    for (const dir of logDirs) unlocks.push(tryLock(disk, dir))
+    const { strays, registeredEpoch } = examine(disk, logDirs)
+    const doubt = unlocks.includes(null)
+      ? 'its node is running: stop it first'
+      : whyMetadataMayLag(disk, logDirs, registeredEpoch)
+    const deletions = choose(strays).map((stray) => ({ stray, refusal: refusalOf(stray, doubt) }))
+    for (const { stray, refusal } of deletions) {
+      if (refusal === null) await removePartitionDir(io, stray)
+    }
+    return deletions
+  } finally {
+    for (const unlock of unlocks) unlock?.()
+  }
+}
+
+function examine(
+  disk: Disk,
+  logDirs: readonly string[],
+): { readonly strays: Stray[]; readonly registeredEpoch: number } {
+  const nodeId = nodeIdOf(disk, logDirs)
+  // List first: a running node writes a topic's record before it creates the directories.
+  const dirs = logDirs.flatMap((logDir) => listPartitionDirs(disk, logDir))
+  const image = readStoredImage(disk, metadataLogDirOf(disk, logDirs))
+  const strays = dirs.flatMap((dir) => {
+    const reason = reasonOf(dir, image, nodeId)
+    return reason === null ? [] : { ...dir, reason }
+  })
+  return { strays, registeredEpoch: image.cluster.broker(nodeId)?.epoch ?? -1 }
+}
+
+/** Null for a replica of the node. */
+function reasonOf(
+  dir: PartitionDir,
+  { topics }: MetadataImage,
+  nodeId: number,
+): StrayReason | null {
+  if (dir.content === 'other') return 'not-a-log'
+  if (dir.fate !== null) return dir.fate === 'stray' ? 'set-aside' : 'unfinished-move'
+  const topic = topics.byName(dir.topic)
+  if (topic === undefined) return 'unknown-topic'
+  if (dir.topicId !== null && dir.topicId !== topic.id) return 'other-topic-id'
+  return topic.partitions[dir.partition]?.replicas.includes(nodeId) === true ? null : 'not-assigned'
+}
+
+function refusalOf({ reason }: Stray, doubt: string | null): string | null {
+  if (reason === 'not-a-log') return 'it holds no log, so it is not for this command to delete'
+  return reason === 'set-aside' ? null : doubt
+}
+
+/** A metadata log that lacks its end would make real replicas look like strays. */
+function whyMetadataMayLag(
+  disk: Disk,
+  logDirs: readonly string[],
+  registeredEpoch: number,
+): string | null {
+  const isCurrent = logDirs.every((dir) => {
+    const { brokerEpoch } = surveyLogDir(disk, dir).lastStop
+    return brokerEpoch !== null && brokerEpoch <= registeredEpoch
+  })
+  return isCurrent
+    ? null
+    : 'the metadata log may lack its end: start the node, and stop it cleanly once it is ready'
+}
+
+function nodeIdOf(disk: Disk, logDirs: readonly string[]): number {
+  const owners = logDirs.map((dir) => {
+    const identity = readIdentity(disk, dir)
+    if (identity !== null) return identity
+    throw new ConfigError(`Cannot look for strays in ${dir}: it has no meta.properties`)
+  })
+  const names = new Set(owners.map((it) => `node ${it.nodeId} of cluster ${it.clusterId}`))
+  if (owners[0] !== undefined && names.size === 1) return owners[0].nodeId
+  throw new ConfigError(
+    `Cannot look for strays: found the log dirs of ${[...names].join(' and ')}, wanted those of one node`,
+  )
+}
+
+function metadataLogDirOf(disk: Disk, logDirs: readonly string[]): string {
+  const found = logDirs.filter((dir) => surveyMetadataLog(disk, dir).hasRecords)
+  if (found[0] !== undefined && found.length === 1) return found[0]
+  throw new ConfigError(
+    found.length === 0
+      ? `Cannot tell replicas from strays: there is no metadata log in ${logDirs.join(', ')}. Name the node's metadata.log.dir too`
+      : `Cannot tell replicas from strays: ${found.join(' and ')} each have a metadata log. Move the unused one away`,
+  )
+}
+
+/** Null if another process has the lock. */
+function tryLock(disk: Disk, logDir: string): (() => void) | null {
+  try {
+    return disk.lock(`${logDir}/${LOCK}`)
+  } catch (error) {
+    if (error instanceof DiskError && error.code === 'LOCKED') return null
+    throw error
+  }
+}
