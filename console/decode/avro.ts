@@ -1,46 +1,140 @@
-/** Avro, by avsc. In JSON, a union is an object that names its branch, as in Avro's own JSON encoding. */
+/**
+ * Avro. avsc reads and writes the bytes, and this file converts its values to JSON and back.
+ * The JSON is Avro's own JSON encoding, where a union names its branch, except for logical types.
+ */
 import avro from 'avsc'
 import { Buffer } from 'buffer'
-import { parse, stringify } from 'lossless-json'
+import { LosslessNumber, parse, stringify } from 'lossless-json'
 import type { Schema } from '../state/contract.ts'
-import { exactNumber } from './bytes.ts'
+import { logicalOf } from './avro-logical.ts'
+import type { Annotation, Logical } from './avro-logical.ts'
 import type { Codec } from './codec.ts'
+import { atScale, doubleText, floatText, objectText, parseDecimal } from './values.ts'
 
-/** avsc's own long is a JavaScript number, which has only 53 bits. */
-const exactLong = avro.types.LongType.__with({
-  fromBuffer: (buffer: Buffer) => buffer.readBigInt64LE(0),
-  toBuffer(value: bigint) {
-    const buffer = Buffer.alloc(8)
-    buffer.writeBigInt64LE(value, 0)
-    return buffer
-  },
-  fromJSON: BigInt,
-  toJSON: String,
-  isValid: (value: unknown) => typeof value === 'bigint',
-  compare: (a: bigint, b: bigint) => Math.sign(Number(a - b)),
-})
+type Fields = Record<string, unknown>
 
-export function avroCodec({ text, references }: Schema): Codec {
-  const options = {
-    registry: {},
-    wrapUnions: true,
-    typeHook: (schema: unknown) =>
-      schema === 'long' || (schema as { type?: unknown } | null)?.type === 'long'
-        ? exactLong
-        : undefined,
-  }
-  const compile = (source: string): avro.Type =>
-    avro.Type.forSchema(JSON.parse(source) as avro.Schema, options)
-  for (const reference of references) compile(reference)
-  const type = compile(text)
+const { ArrayType, LongType, MapType, RecordType, WrappedUnionType } = avro.types
+
+/** Each use of a logical type in a schema has an avsc type of its own. */
+const logicals = new WeakMap<avro.Type, Logical>()
+
+export function avroCodec(schema: Schema): Codec {
+  // Reading needs no defaults, and avsc refuses a whole schema for one that is invalid.
+  const reader = compile(schema, (key, value) => (key === 'default' ? undefined : value))
   return {
-    decode: (bytes) => stringify(type.fromBuffer(Buffer.from(bytes)), printable) ?? 'null',
-    encode: (json) =>
-      type.toBuffer(type.fromString(JSON.stringify(parse(json, null, exactNumber)))),
+    decode: (bytes) => show(reader, reader.fromBuffer(Buffer.from(bytes))),
+    encode(json) {
+      const writer = compile(schema)
+      return writer.toBuffer(take(writer, parse(json), writer.name ?? 'the value'))
+    },
   }
 }
 
-function printable(_key: string, value: unknown): unknown {
-  if (Buffer.isBuffer(value)) return value.toString('latin1')
-  return typeof value === 'number' && !Number.isFinite(value) ? String(value) : value
+function compile(
+  { text, references }: Schema,
+  reviver?: (key: string, value: unknown) => unknown,
+): avro.Type {
+  const options = { registry: {}, wrapUnions: true, typeHook }
+  const typeOf = (source: string): avro.Type =>
+    avro.Type.forSchema(JSON.parse(source, reviver) as avro.Schema, options)
+  for (const reference of references) typeOf(reference)
+  return typeOf(text)
+}
+
+function typeHook(schema: avro.Schema, options: object): avro.Type | undefined {
+  const annotation = (typeof schema === 'string' ? { type: schema } : schema) as Annotation
+  const logical = logicalOf(annotation)
+  if (logical === null) return annotation.type === 'long' ? exactLong() : undefined
+  const below = { ...annotation, logicalType: undefined }
+  const type = avro.Type.forSchema(below as avro.Schema, options)
+  logicals.set(type, logical)
+  return type
+}
+
+/** avsc's own long is a JavaScript number, which has only 53 bits. */
+function exactLong(): avro.Type {
+  return LongType.__with({
+    fromBuffer: (buffer: Buffer) => buffer.readBigInt64LE(0),
+    toBuffer(value: bigint) {
+      const buffer = Buffer.alloc(8)
+      buffer.writeBigInt64LE(value, 0)
+      return buffer
+    },
+    fromJSON: BigInt,
+    toJSON: String,
+    isValid: (value: unknown) => typeof value === 'bigint' && BigInt.asIntN(64, value) === value,
+    compare: (a: bigint, b: bigint) => Math.sign(Number(a - b)),
+  })
+}
+
+/** The JSON of a value that avsc has read. */
+function show(type: avro.Type, value: unknown): string {
+  const meaning = logicals.get(type)?.show(value)
+  if (meaning) return meaning
+  if (type instanceof ArrayType)
+    return `[${(value as unknown[]).map((item) => show(type.itemsType, item)).join()}]`
+  if (Buffer.isBuffer(value)) return JSON.stringify(value.toString('latin1'))
+  if (typeof value === 'bigint') return String(value)
+  if (typeof value === 'number')
+    return type.typeName === 'float' ? floatText(value) : doubleText(value)
+  if (typeof value !== 'object' || value === null) return JSON.stringify(value)
+  return objectText(
+    Object.entries(value).map(([name, item]) => [name, show(partOf(type, name) ?? type, item)]),
+  )
+}
+
+/** The type of a record's field, a map's value or a union's branch. */
+function partOf(type: avro.Type, name: string): avro.Type | undefined {
+  if (type instanceof MapType) return type.valuesType as avro.Type
+  if (type instanceof RecordType) return type.fields.find((it) => it.name === name)?.type
+  return type instanceof WrappedUnionType
+    ? type.types.find(({ branchName }) => branchName === name)
+    : undefined
+}
+
+/** The value that avsc writes for some JSON. Throws rather than round a number or drop a field. */
+function take(type: avro.Type, given: unknown, path: string): unknown {
+  if (type instanceof ArrayType && Array.isArray(given))
+    return given.map((item, index) => take(type.itemsType, item, `${path}.${index}`))
+  const isObject = given instanceof Object && Object.getPrototypeOf(given) === Object.prototype
+  const value = isObject ? takeParts(type, given as Fields, path) : takeSimple(type, given)
+  if (value === undefined || !type.isValid(value))
+    throw new Error(`${path} cannot hold ${stringify(given)}`)
+  return value
+}
+
+function takeParts(type: avro.Type, given: Fields, path: string): Fields {
+  const entries = Object.entries(given).map(([name, item]) => {
+    const part = partOf(type, name)
+    if (part === undefined) throw new Error(`${path} cannot hold a field "${name}"`)
+    return [name, take(part, item, `${path}.${name}`)] as const
+  })
+  return Object.fromEntries(entries)
+}
+
+/** Undefined if the type cannot hold it. */
+function takeSimple(type: avro.Type, given: unknown): unknown {
+  const isNumber = given instanceof LosslessNumber
+  if (!isNumber && typeof given !== 'string') return given
+  const text = String(given)
+  const logical = logicals.get(type)
+  const meant = logical?.take(text) ?? null
+  if (meant !== null) return meant
+  const { typeName } = type
+  // A date or time can also be given as its integer, and a long as a string.
+  if (typeName === 'abstract:long' || (typeName === 'int' && isNumber)) {
+    const decimal = parseDecimal(text)
+    const whole = decimal && atScale(decimal, 0)
+    return whole === null ? undefined : typeName === 'int' ? Number(whole) : whole
+  }
+  if (typeName === 'float' || typeName === 'double') {
+    const stored = typeName === 'float' ? Math.fround(Number(text)) : Number(text)
+    return (isNumber ? Number.isFinite(stored) : /^(NaN|-?Infinity)$/.test(text))
+      ? stored
+      : undefined
+  }
+  if (isNumber || logical) return undefined
+  if (typeName !== 'bytes' && typeName !== 'fixed') return text
+  const bytes = Buffer.from(text, 'latin1')
+  return bytes.toString('latin1') === text ? bytes : undefined
 }

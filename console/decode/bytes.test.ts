@@ -1,5 +1,6 @@
 import fc from 'fast-check'
 import { expect, it } from 'vitest'
+import { unescapeJson } from '../state/contract.ts'
 import { fromHex, indentJson, toText } from './bytes.ts'
 
 it('indents JSON as JSON.stringify does', () => {
@@ -17,4 +18,17 @@ it('keeps digits, the order of keys, and duplicate keys', () => {
 
 it('accepts half a character only at the end of a preview', () => {
   expect([toText(fromHex('61 c3'), true), toText(fromHex('61 c3'))]).toEqual(['a', null])
+})
+
+it('shows escaped characters of JSON as themselves, and keeps its meaning', () => {
+  const escaped = (text: string): string =>
+    text.replaceAll(/[^]/g, (it) => `\\u${it.charCodeAt(0).toString(16).padStart(4, '0')}`)
+  const unit = fc.constantFrom('\\', '"', '/', 'u', '0', 'ü', '\n', '😀', '\ud83d')
+  fc.assert(
+    fc.property(fc.string({ unit }), (text) => {
+      for (const json of [`"${escaped(text)}"`, JSON.stringify(text)])
+        expect(JSON.parse(unescapeJson(json))).toBe(text)
+    }),
+  )
+  expect(unescapeJson(`"${escaped('ü😀')}\\/"`)).toBe('"ü😀/"')
 })

@@ -17,6 +17,11 @@ export function toHex(bytes: Uint8Array, separator = ' '): string {
   return Array.from(bytes, (byte) => byte.toString(16).padStart(2, '0')).join(separator)
 }
 
+/** 16 bytes as a UUID. */
+export function toUuid(bytes: Uint8Array): string {
+  return toHex(bytes, '').replace(/(.{8})(.{4})(.{4})(.{4})/, '$1-$2-$3-$4-')
+}
+
 export function fromHex(text: string): Uint8Array {
   const digits = text.replaceAll(/\s/g, '')
   if (/[^\da-f]/i.test(digits) || digits.length % 2 === 1) {
@@ -61,11 +66,4 @@ export function indentJson(json: string): string {
     if (token === ',') return token + newline()
     return token === ':' ? ': ' : token.trim()
   })
-}
-
-/** A JSON number. An integer that is too large for a JavaScript number stays text. */
-export function exactNumber(literal: string): number | string {
-  return /^-?\d+$/.test(literal) && !Number.isSafeInteger(Number(literal))
-    ? literal
-    : Number(literal)
 }

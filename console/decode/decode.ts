@@ -1,6 +1,7 @@
 /** Chooses how to show a key or value. The automatic order is: registry frame, JSON, text, hex. */
 import { read } from '../state/calls.ts'
-import type { Bytes, Schema } from '../state/contract.ts'
+import { spellingsOf, unescapeJson } from '../state/contract.ts'
+import type { Bytes, Message, Schema } from '../state/contract.ts'
 import { session } from '../state/live.ts'
 import { fromBase64, isJson, toHex, toText } from './bytes.ts'
 import { readFrame, writeFrame } from './frame.ts'
@@ -45,24 +46,30 @@ function schemaById(id: number | string): Promise<Schema> {
 export function decodePlain(field: Bytes, format = ''): Decoded {
   const bytes = fromBase64(field.base64)
   if (format === 'text') return { format, text: new TextDecoder().decode(bytes) }
-  const text = format === 'hex' || bytes[0] === 0 ? null : toText(bytes, bytes.length < field.size)
+  const isCut = bytes.length < field.size
+  const text = format === 'hex' || bytes[0] === 0 ? null : toText(bytes, isCut)
   if (text === null) return { format: 'hex', text: toHex(bytes) }
-  return isJson(text) ? { format: 'JSON', text, isJson: true } : { format: 'text', text }
+  if (isJson(text)) return { format: 'JSON', text: unescapeJson(text), isJson: true }
+  const beginsAsJson = isCut && /^\s*(\{\s*"|\[\s*[{"])/.test(text)
+  return { format: 'text', text: beginsAsJson ? unescapeJson(text) : text }
 }
 
 /** Null if no schema applies. Never rejects. */
 export async function decodeBySchema(
-  field: Bytes,
-  idHeader: Bytes | null,
+  message: Message,
+  part: 'key' | 'value',
   { format, schemaText }: Decoding,
 ): Promise<Decoded | null> {
+  const field = message[part]
+  if (field === null) return null
+  const idHeader = message.headers.findLast(({ key }) => key === `__${part}_schema_id`)?.value
   const bytes = fromBase64(field.base64)
-  const frame = readFrame(bytes, idHeader && fromBase64(idHeader.base64))
+  const frame = readFrame(bytes, idHeader ? fromBase64(idHeader.base64) : null)
   const decode = async (schema: Schema, payload: Uint8Array): Promise<Decoded> => {
     if (bytes.length < field.size) throw new Error('only the beginning is loaded')
     const text =
       schema.type === 'JSON'
-        ? new TextDecoder().decode(payload)
+        ? unescapeJson(new TextDecoder().decode(payload))
         : ((await runJob({ schema, bytes: payload, isFramed: payload !== bytes })) as string)
     return { format: NAMES[schema.type], text, isJson: isJson(text) }
   }
@@ -77,6 +84,20 @@ export async function decodeBySchema(
   } catch (error) {
     return { ...decodePlain(field), problem: `Not decoded: ${(error as Error).message}` }
   }
+}
+
+/** Whether a schema shows the text in the key or the value. Null if not, and one of them could not be decoded. */
+export async function showsText(
+  message: Message,
+  decoding: Decoding,
+  search: string,
+): Promise<boolean | null> {
+  const parts = [
+    await decodeBySchema(message, 'key', AUTOMATIC),
+    await decodeBySchema(message, 'value', decoding),
+  ]
+  if (spellingsOf(search).some((it) => parts.some((part) => part?.text.includes(it)))) return true
+  return parts.some((part) => part?.problem) ? null : false
 }
 
 /** JSON text as a registry frame. With a JSON Schema, only the syntax is checked. */

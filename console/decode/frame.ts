@@ -1,5 +1,5 @@
 /** How Confluent's serializers say which schema a key or value has. Pure. */
-import { toHex } from './bytes.ts'
+import { toUuid } from './bytes.ts'
 
 export interface Frame {
   /** A number, or a GUID. */
@@ -15,7 +15,7 @@ export interface Frame {
  */
 export function readFrame(bytes: Uint8Array, header: Uint8Array | null): Frame | null {
   if (header?.[0] === 1 && header.length >= 17) {
-    const id = toHex(header.subarray(1, 17), '').replace(/(.{8})(.{4})(.{4})(.{4})/, '$1-$2-$3-$4-')
+    const id = toUuid(header.subarray(1, 17))
     return { id, payload: Uint8Array.from([...header.subarray(17), ...bytes]) }
   }
   if (bytes[0] !== 0 || bytes.length < 5) return null

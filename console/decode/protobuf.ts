@@ -1,9 +1,15 @@
-/** Protobuf, by protobufjs. 64-bit integers are strings in JSON, as in Protobuf's own JSON mapping. */
-import { parse } from 'lossless-json'
+/**
+ * Protobuf. protobufjs reads and writes the bytes, and this file converts its values to JSON and back.
+ * As in Protobuf's own JSON mapping, 64-bit integers are strings and bytes are base64.
+ */
+import { LosslessNumber, parse } from 'lossless-json'
 import protobuf from 'protobufjs'
 import type { Schema } from '../state/contract.ts'
-import { exactNumber } from './bytes.ts'
+import { toBase64, toHex } from './bytes.ts'
 import type { Codec } from './codec.ts'
+import { CONFLUENT_TYPES, MEANINGS } from './protobuf-known.ts'
+import type { Fields } from './protobuf-known.ts'
+import { doubleText, floatText, objectText } from './values.ts'
 
 const AS_JSON = { longs: String, enums: String, bytes: String, json: true }
 const PARSING = { keepCase: true }
@@ -13,8 +19,9 @@ export function protobufCodec({ text, references }: Schema): Codec {
   const imports = [...references, text].flatMap(
     (source) => protobuf.parse(source, root, PARSING).imports ?? [],
   )
-  // A registry does not list Google's well-known types as references.
+  // A registry does not list Google's and Confluent's well-known types as references.
   for (const name of new Set(imports)) root.addJSON(protobuf.common.get(name)?.nested ?? {})
+  if (root.lookup('.confluent.type.Decimal') === null) protobuf.parse(CONFLUENT_TYPES, root)
   // Indexes count the messages of the main file alone.
   const main = protobuf.parse(text, PARSING)
   const typeAt = (indexes: readonly number[]): protobuf.Type => {
@@ -32,11 +39,12 @@ export function protobufCodec({ text, references }: Schema): Codec {
     decode(bytes, isFramed) {
       const reader = protobuf.Reader.create(bytes)
       const type = typeAt(isFramed ? readIndexes(reader) : [0])
-      return JSON.stringify(type.toObject(type.decode(reader), AS_JSON))
+      reader.discardUnknown = false
+      return showMessage(type, type.decode(reader) as unknown as Fields)
     },
     encode(json) {
       const type = typeAt([0])
-      const given = parse(json, null, exactNumber) as Record<string, unknown>
+      const given = take(type, parse(json), type.name) as Fields
       const bytes = type.encode(type.fromObject(given)).finish()
       checkKept(given, type.toObject(type.decode(bytes), { ...AS_JSON, defaults: true }), type.name)
       return Uint8Array.from([0, ...bytes])
@@ -51,12 +59,79 @@ function readIndexes(reader: protobuf.Reader): number[] {
   return indexes.length === 0 ? [0] : indexes
 }
 
+function showMessage(type: protobuf.Type, message: Fields): string {
+  const unknown = (message['$unknowns'] ?? []) as Uint8Array[]
+  const meaning = unknown.length === 0 && MEANINGS.get(type.fullName)?.show(message)
+  if (meaning) return meaning
+  // Protobuf does not store a 0, a false or the first value of an enum, unless the field is optional.
+  const entries = type.fieldsArray
+    .filter((field) => !field.hasPresence || Object.hasOwn(message, field.name))
+    .filter((field) => message[field.name] !== null)
+    .map((field): [string, string] => [field.name, showField(field, message[field.name])])
+  if (unknown.length > 0)
+    entries.push(['(not in the schema)', `"${unknown.map((bytes) => toHex(bytes)).join(' ')}"`])
+  return objectText(entries)
+}
+
+function showField(field: protobuf.Field, value: unknown): string {
+  if (field.repeated) return `[${(value as unknown[]).map((it) => showOne(field, it)).join()}]`
+  if (!(field instanceof protobuf.MapField)) return showOne(field, value)
+  const { keyType } = field
+  const nameOf = (key: string): string =>
+    keyType.endsWith('64') ? String(protobuf.util.longFromKey(key, /^(u|f)/.test(keyType))) : key
+  return objectText(
+    Object.entries(value as Fields).map(([key, it]) => [nameOf(key), showOne(field, it)]),
+  )
+}
+
+function showOne({ type, resolvedType }: protobuf.FieldBase, value: unknown): string {
+  if (value === null) return 'null'
+  if (resolvedType instanceof protobuf.Type) return showMessage(resolvedType, value as Fields)
+  if (resolvedType) return JSON.stringify(resolvedType.valuesById[value as number] ?? value)
+  if (type === 'float') return floatText(value as number)
+  if (type === 'double') return doubleText(value as number)
+  if (type === 'bytes') return `"${toBase64(value as Uint8Array)}"`
+  return JSON.stringify(type.endsWith('64') ? String(value as bigint) : value)
+}
+
+/** Turns parsed JSON into what protobufjs takes. `type` is null for all but messages. */
+function take(type: protobuf.Type | null, given: unknown, path: string): unknown {
+  const isNumber = given instanceof LosslessNumber
+  const meaning = type && MEANINGS.get(type.fullName)
+  if (meaning && (isNumber || typeof given === 'string')) {
+    const message = meaning.take(String(given))
+    if (message === null) throw new Error(`${path} cannot hold "${String(given)}"`)
+    return message
+  }
+  if (isNumber) return exactNumber(given.value)
+  if (Array.isArray(given)) return given.map((it, index) => take(type, it, `${path}.${index}`))
+  if (typeof given !== 'object' || given === null) return given
+  return mapValues(given, (name, value) => {
+    const field = type?.fieldsArray.find((it) => it.name === name)?.resolve()
+    const inner = field?.resolvedType instanceof protobuf.Type ? field.resolvedType : null
+    return field?.map && value?.constructor === Object
+      ? mapValues(value, (key, it) => take(inner, it, `${path}.${name}.${key}`))
+      : take(inner, value, `${path}.${name}`)
+  })
+}
+
+function mapValues(object: object, convert: (name: string, value: unknown) => unknown): Fields {
+  return Object.fromEntries(Object.entries(object).map(([name, it]) => [name, convert(name, it)]))
+}
+
+/** An integer that is too large for a JavaScript number stays text. */
+function exactNumber(literal: string): number | string {
+  return /^-?\d+$/.test(literal) && !Number.isSafeInteger(Number(literal))
+    ? literal
+    : Number(literal)
+}
+
 /** protobufjs silently drops unknown fields and bends values of the wrong type. This throws instead. */
 function checkKept(given: unknown, kept: unknown, path: string): void {
   if (given === null) return
   if (typeof given === 'object' && typeof kept === 'object' && kept !== null) {
     for (const [key, value] of Object.entries(given))
-      checkKept(value, (kept as Record<string, unknown>)[key], `${path}.${key}`)
+      checkKept(value, (kept as Fields)[key], `${path}.${key}`)
     return
   }
   const isSameNumber =

@@ -2,6 +2,7 @@
 import { useEffect, useMemo, useState } from 'preact/hooks'
 import { decodeBySchema, decodePlain } from '../decode/decode.ts'
 import type { Decoded, Decoding } from '../decode/decode.ts'
+import { spellingsOf } from '../state/contract.ts'
 import type { Message } from '../state/contract.ts'
 import { visible } from '../state/format.ts'
 
@@ -22,10 +23,8 @@ export function useDecoded({ message, part, decoding }: ContentProps): Decoded |
   const plain = useMemo(() => field && decodePlain(field, decoding.format), [field, decoding])
   const [better, setBetter] = useState<{ replaces: Decoded | null; decoded: Decoded } | null>(null)
   useEffect(() => {
-    if (field === null) return undefined
     let isCurrent = true
-    const header = message.headers.findLast(({ key }) => key === `__${part}_schema_id`)
-    void decodeBySchema(field, header?.value ?? null, decoding).then((decoded) => {
+    void decodeBySchema(message, part, decoding).then((decoded) => {
       if (decoded && isCurrent) setBetter({ replaces: plain, decoded })
     })
     return () => void (isCurrent = false)
@@ -46,7 +45,7 @@ export function Absent({ message, part }: ContentProps) {
 export function Excerpt(props: ContentProps) {
   const text = useDecoded(props)?.text
   if (!text) return <Absent {...props} />
-  const start = Math.max(0, text.indexOf(props.search) - CONTEXT_CHARS)
+  const start = Math.max(0, text.indexOf(spellingIn(text, props.search)) - CONTEXT_CHARS)
   const end = start + EXCERPT_CHARS
   return (
     <>
@@ -57,7 +56,12 @@ export function Excerpt(props: ContentProps) {
   )
 }
 
-export function Highlighted({ text, search }: { text: string; search: string }) {
+function spellingIn(text: string, search: string): string {
+  return spellingsOf(search).find((it) => text.includes(it)) ?? search
+}
+
+export function Highlighted({ text, search: given }: { text: string; search: string }) {
+  const search = spellingIn(text, given)
   const pieces = search === '' ? [text] : text.split(search)
   if (pieces.length > MARKS_MAX) pieces.push(pieces.splice(MARKS_MAX).join(search))
   return (

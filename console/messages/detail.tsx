@@ -8,6 +8,7 @@ import { Table } from '../parts/table.tsx'
 import { Mark, Problem, Time } from '../parts/text.tsx'
 import { read, useTask } from '../state/calls.ts'
 import type { Task } from '../state/calls.ts'
+import { SHOWN_BYTES_MAX } from '../state/contract.ts'
 import type { Bytes, Message } from '../state/contract.ts'
 import { number, size, visible } from '../state/format.ts'
 import { href, setParams } from '../state/route.ts'
@@ -15,7 +16,6 @@ import { Absent, Highlighted, useDecoded } from './content.tsx'
 import type { ContentProps } from './content.tsx'
 import { TransactionNote } from './transaction.tsx'
 
-const SHOWN_BYTES_MAX = 300_000
 const HEADER_BYTES_MAX = 3_000
 const HEADERS_MAX = 200
 
@@ -71,7 +71,7 @@ export function Detail({
             rows={message.headers.slice(0, HEADERS_MAX)}
             empty="No headers."
             columns={[
-              ['Header', (it) => visible(it.key.slice(0, HEADER_BYTES_MAX)), 'code'],
+              ['Header', (it) => headerName(it.key), 'code'],
               ['Value', (it) => headerText(it.value), 'code'],
             ]}
           />
@@ -91,6 +91,10 @@ export function Detail({
 /** @param bytes a multiple of 3, which base64 writes as 4 characters */
 function cut(field: Bytes, bytes: number): Bytes {
   return { ...field, base64: field.base64.slice(0, (bytes / 3) * 4) }
+}
+
+function headerName(name: string): string {
+  return visible(name.slice(0, HEADER_BYTES_MAX)) + (name.length > HEADER_BYTES_MAX ? '…' : '')
 }
 
 function headerText(value: Bytes | null) {

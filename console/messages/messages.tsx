@@ -1,12 +1,13 @@
 /** Browse, search and follow the messages of a topic. */
 import { useEffect, useMemo } from 'preact/hooks'
-import { AUTOMATIC } from '../decode/decode.ts'
+import { AUTOMATIC, showsText } from '../decode/decode.ts'
 import type { Decoding } from '../decode/decode.ts'
 import { ParamInput, Search, Select } from '../parts/controls.tsx'
 import { PositionInput, usePosition } from '../parts/position.tsx'
 import { Table } from '../parts/table.tsx'
 import { Lead, Problem, Time } from '../parts/text.tsx'
 import type { OfTopic } from '../parts/topic-frame.tsx'
+import { read } from '../state/calls.ts'
 import type { Message, PartitionEnds } from '../state/contract.ts'
 import { count, number, size } from '../state/format.ts'
 import { session, useLive } from '../state/live.ts'
@@ -92,10 +93,15 @@ function Results({
     partition: useNumberParam('partition'),
     from: usePosition(),
     search: useParam('q'),
+    format: decoding.format,
+    hasRegistry: session.value?.hasRegistry,
   }
   const { partition, search } = query
   const open = useParam('open')
-  const reader = useMemo(() => new Reader(query), [JSON.stringify(query)])
+  const reader = useMemo(
+    () => new Reader(query, { read, matches: (it) => showsText(it, decoding, search) }),
+    [JSON.stringify(query), decoding],
+  )
   const reading = useStore(reader.state)
   const { value: ends = NO_ENDS, error } = useLive('ends', { topic, partition })
   useEffect(() => {

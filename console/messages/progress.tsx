@@ -13,7 +13,8 @@ interface Props {
 }
 
 export function Progress({ reader, reading, ends, search }: Props) {
-  const { messages, dropped, scanned, left, offsetsPerMs, isBusy, problem } = reading
+  const { messages, dropped, scanned, left, unsettled, undecoded, offsetsPerMs, isBusy, problem } =
+    reading
   const behind = reader.behind(ends)
   const uncommitted = ends.reduce((sum, it) => sum + it.uncommitted, 0)
   const action = `${search ? 'Search' : 'Show'} ${reader.isNewestFirst ? 'older' : 'newer'} ones`
@@ -24,6 +25,12 @@ export function Progress({ reader, reading, ends, search }: Props) {
       {dropped > 0 && `The list keeps the last ${messages.length}. `}
       {behind > 0 && `Up to ${number(behind)} arrived since. `}
       {left > 0 && `Up to ${number(left)} not read yet. `}
+      {!isBusy &&
+        unsettled > 0 &&
+        messages.length > 0 &&
+        `The list may lack records of ${count(unsettled, 'partition')}. `}
+      {undecoded > 0 &&
+        `${count(undecoded, 'record')} could not be decoded: only the bytes were searched. `}
       {isBusy &&
         search &&
         offsetsPerMs > 0 &&

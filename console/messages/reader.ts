@@ -2,16 +2,32 @@
  * Holds the reading position in a topic, and the messages found so far. A position moves only
  * together with the messages of the same answer. So a failed request loses and repeats nothing.
  */
-import { read } from '../state/calls.ts'
-import type { Message, PartitionEnds, Position, Range, Scan } from '../state/contract.ts'
-import { PAGE_ROWS } from '../state/route.ts'
+import type { read } from '../state/calls.ts'
+import type {
+  Message,
+  PartitionEnds,
+  Position,
+  Range,
+  Rest,
+  Scan,
+  ScanQuery,
+} from '../state/contract.ts'
 import { Store } from '../state/store.ts'
+import { nextPage } from './merge.ts'
+import type { Page } from './merge.ts'
 
-export interface ReaderQuery {
-  readonly topic: string
+export interface ReaderQuery extends Pick<
+  ScanQuery,
+  'topic' | 'search' | 'format' | 'hasRegistry'
+> {
   readonly partition: number | null
   readonly from: Position
-  readonly search: string
+}
+
+export interface ReaderSource {
+  readonly read: typeof read
+  /** Decodes a candidate, and tells whether it matches the search. Null if it cannot be decoded. */
+  matches(candidate: Message): Promise<boolean | null>
 }
 
 export interface Reading {
@@ -19,6 +35,10 @@ export interface Reading {
   /** Records looked at, and offsets that "more" would still look at. */
   readonly scanned: number
   readonly left: number
+  /** Partitions that may have messages which belong between those in the list. */
+  readonly unsettled: number
+  /** Records of which only the bytes were searched, because their schema did not decode them. */
+  readonly undecoded: number
   /** Messages that were removed from the list to keep the page fast. */
   readonly dropped: number
   readonly offsetsPerMs: number
@@ -26,7 +46,12 @@ export interface Reading {
   readonly problem: string | null
 }
 
-export const KEPT_MAX = 500
+const PAGE_MESSAGES = 50
+const KEPT_MAX = 500
+/** Most candidates turn out not to match, so a scan fetches many at once. */
+const CANDIDATES_PER_SCAN = 1_000
+/** A scan shares its limit among its partitions, and a small share wastes most of a fetch. */
+const PARTITIONS_PER_SCAN = 10
 const RETRY_MS = 500
 
 export class Reader {
@@ -34,6 +59,8 @@ export class Reader {
     messages: [],
     scanned: 0,
     left: 0,
+    unsettled: 0,
+    undecoded: 0,
     dropped: 0,
     offsetsPerMs: 0,
     isBusy: true,
@@ -41,20 +68,33 @@ export class Reader {
   })
   readonly isNewestFirst: boolean
   readonly #query: ReaderQuery
+  readonly #source: ReaderSource
   /** What existed at the start and was not read yet. Null before the first answer. */
-  #backlog: Range[] | null = null
+  #backlog: Rest[] | null = null
+  /** Messages from the backlog that are on no finished page. */
+  #found: Message[] = []
+  /** The page that is being filled. It is shown at once, and changes until no range is unsettled. */
+  #page: Page = { messages: [], unsettled: [] }
+  /** Finished pages and followed messages, in the order in which they were found. */
+  #listed: Message[] = []
+  #listedEver = 0
+  #scanned = 0
+  #undecoded = 0
+  #offsetsPerMs = 0
+  #hasCandidates = false
   /** For each partition, the offset at which following continues. */
   readonly #tail = new Map<number, number>()
   #ends: readonly PartitionEnds[] = []
   #isCatchingUp = false
   #search = new AbortController()
 
-  constructor(query: ReaderQuery) {
+  constructor(query: ReaderQuery, source: ReaderSource) {
     this.#query = query
+    this.#source = source
     this.isNewestFirst = query.from.kind === 'end'
   }
 
-  /** Reads on until it has found a page of messages, has reached the end, or is stopped. */
+  /** Reads on until it has the next page of messages, has reached the end, or is stopped. */
   async more(): Promise<void> {
     this.stop()
     this.#search = new AbortController()
@@ -62,15 +102,11 @@ export class Reader {
     this.#update({ isBusy: true, problem: null })
     try {
       this.#backlog ??= await this.#begin(signal)
-      for (let wanted = PAGE_ROWS; wanted > 0 && this.#backlog.length > 0;) {
-        const scan = await this.#scan(this.#backlog, this.isNewestFirst, wanted, signal)
-        this.#backlog = scan.rest
-        wanted = scan.problem === null ? wanted - scan.messages.length : 0
-        this.#update({ left: sizeOf(scan.rest) })
-      }
+      await this.#fillPage(signal)
     } catch (error) {
       if (!signal.aborted) this.#update({ problem: (error as Error).message })
     }
+    this.#finishPage()
     this.#update({ isBusy: false })
   }
 
@@ -91,10 +127,11 @@ export class Reader {
     while (this.behind(this.#ends) > 0) {
       const ranges = this.#newRanges(this.#ends)
       try {
-        const { rest } = await this.#scan(ranges, false, KEPT_MAX)
+        const { messages, rest, failures } = await this.#scan(ranges, false, KEPT_MAX)
         for (const { partition, to } of ranges) this.#tail.set(partition, to)
         for (const { partition, from } of rest) this.#tail.set(partition, from)
-        this.#update({})
+        this.#list(messages)
+        this.#update({ problem: failures[0]?.problem ?? null })
       } catch (error) {
         this.#update({ problem: (error as Error).message })
       }
@@ -106,10 +143,41 @@ export class Reader {
 
   async #begin(signal: AbortSignal): Promise<Range[]> {
     const from: Position = this.isNewestFirst ? { kind: 'start' } : this.#query.from
-    const ranges = await read('ranges', { ...this.#query, from }, signal)
+    const ranges = await this.#source.read('ranges', { ...this.#query, from }, signal)
     for (const { partition, to } of ranges) this.#tail.set(partition, to)
-    this.#update({ left: sizeOf(ranges) })
-    return ranges
+    return ranges.filter((it) => it.from < it.to)
+  }
+
+  /** A partition that fails is left for the next try, and does not hold up the others. */
+  async #fillPage(signal: AbortSignal): Promise<void> {
+    const failed = new Set<number>()
+    for (;;) {
+      const backlog = this.#backlog ?? []
+      this.#page = nextPage(this.#found, backlog, PAGE_MESSAGES, this.isNewestFirst)
+      this.#update({})
+      const open = this.#page.unsettled.filter(({ partition }) => !failed.has(partition))
+      if (open.length === 0) return
+      const unread = open.filter(({ reachedMs }) => reachedMs === undefined)
+      const turn = new Set(unread.length > 0 ? unread : open.slice(0, PARTITIONS_PER_SCAN))
+      const limit = this.#hasCandidates ? CANDIDATES_PER_SCAN : PAGE_MESSAGES
+      const scan = await this.#scan([...turn], this.isNewestFirst, limit, signal)
+      this.#backlog = [...backlog.filter((it) => !turn.has(it)), ...scan.rest]
+      this.#found.push(...scan.messages)
+      for (const { partition } of scan.failures) failed.add(partition)
+      if (scan.failures[0]) this.#update({ problem: scan.failures[0].problem })
+    }
+  }
+
+  #finishPage(): void {
+    const shown = new Set(this.#page.messages)
+    this.#found = this.#found.filter((it) => !shown.has(it))
+    this.#page = { ...this.#page, messages: [] }
+    this.#list([...shown])
+  }
+
+  #list(messages: readonly Message[]): void {
+    this.#listedEver += messages.length
+    this.#listed = [...this.#listed, ...messages]
   }
 
   /** The largest first. A partition that was unknown at the start is read from its beginning. */
@@ -128,33 +196,49 @@ export class Reader {
       .sort((a, b) => sizeOf([b]) - sizeOf([a]))
   }
 
+  /** Returns the scan without the candidates that do not match. */
   async #scan(
-    ranges: Range[],
+    ranges: Rest[],
     isBackward: boolean,
     limit: number,
     signal?: AbortSignal,
   ): Promise<Scan> {
-    const { topic, search } = this.#query
     const direction = isBackward ? 'backward' : 'forward'
     const startedMs = performance.now()
-    const scan = await read('scan', { topic, search, ranges, direction, limit }, signal)
-    const { messages, scanned, dropped } = this.state.value
-    const progress = sizeOf(ranges) - sizeOf(scan.rest)
-    // Messages stay in the order in which they were found, so those found first are dropped first.
-    const all = [...messages, ...scan.messages]
-    const kept = all.slice(-Math.max(KEPT_MAX, scan.messages.length))
-    this.#update({
-      messages: kept,
-      dropped: dropped + all.length - kept.length,
-      scanned: scanned + scan.scanned,
-      offsetsPerMs: progress / (performance.now() - startedMs),
-      problem: scan.problem,
-    })
-    return scan
+    const query = { ...this.#query, ranges, direction, limit } as const
+    const scan = await this.#source.read('scan', query, signal)
+    const messages: Message[] = []
+    let undecoded = 0
+    for (const message of scan.messages) {
+      const matches = message.isCandidate ? await this.#source.matches(message) : true
+      signal?.throwIfAborted()
+      if (matches) messages.push(message)
+      if (matches === null) undecoded += 1
+    }
+    this.#hasCandidates = messages.length < scan.messages.length
+    this.#scanned += scan.scanned
+    this.#undecoded += undecoded
+    this.#offsetsPerMs = (sizeOf(ranges) - sizeOf(scan.rest)) / (performance.now() - startedMs)
+    return { ...scan, messages }
   }
 
   #update(change: Partial<Reading>): void {
-    this.state.set({ ...this.state.value, ...change })
+    const page = this.#page.messages
+    // Those found first are dropped first.
+    this.#listed = this.#listed.slice(page.length - KEPT_MAX)
+    // A message that waits for a later page counts as not read.
+    const waiting = this.#found.length - page.length
+    this.state.set({
+      ...this.state.value,
+      messages: [...this.#listed, ...page],
+      scanned: this.#scanned - waiting,
+      left: sizeOf(this.#backlog ?? []) + waiting,
+      unsettled: this.#page.unsettled.length,
+      undecoded: this.#undecoded,
+      offsetsPerMs: this.#offsetsPerMs,
+      dropped: this.#listedEver - this.#listed.length,
+      ...change,
+    })
   }
 }
 

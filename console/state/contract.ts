@@ -1,1 +1,2 @@
 export type * from '../../src/console/contract/index.ts'
+export * from '../../src/console/contract/text.ts'

@@ -13,6 +13,14 @@ const AVRO =
   '{"type":"record","name":"A","fields":[{"name":"id","type":"long"},{"name":"item","type":["null","string"]}]}'
 const PROTO =
   'syntax = "proto3"; package p; import "b.proto"; message A { int64 id = 1; } message Second { B b = 1; }'
+const BILL = JSON.stringify({
+  type: 'record',
+  name: 'Bill',
+  fields: [
+    { name: 'sum', type: { type: 'bytes', logicalType: 'decimal', precision: 9, scale: 2 } },
+    { name: 'state', type: { type: 'enum', name: 'State', symbols: ['NEW', 'PAID'] } },
+  ],
+})
 const SCHEMAS: Readonly<Record<string, object>> = {
   '/schemas/ids/1': { schema: AVRO },
   '/schemas/guids/11111111-1111-1111-1111-111111111111': { schema: AVRO },
@@ -21,6 +29,7 @@ const SCHEMAS: Readonly<Record<string, object>> = {
     schema: PROTO,
     references: [{ subject: 'b', version: 1 }],
   },
+  '/schemas/ids/3': { schema: BILL },
   '/subjects/b/versions/1': {
     schema: 'syntax = "proto3"; package p; message B { string item = 1; }',
   },
@@ -135,6 +144,42 @@ export const contentChecks: Checks = {
     await tab.page.fill('textarea', 'syntax = "proto3"; message Own { int64 own = 1; }')
     await tab.press('Tab')
     await soon(async () => assert.deepEqual(await values(), ['{"own":"9007199254740993"}']))
+  },
+
+  async 'search finds a decimal, an enum and escaped text as the page shows them'({ site, tab }) {
+    await site.create('bills')
+    await site.send('bills', [
+      { value: hex('000000000304303902') },
+      { value: String.raw`{"name":"M\u00fcller"}` },
+      { value: hex('0000000009ff') },
+      ...Array.from({ length: 2_000 }, () => ({ value: hex('0000000003020100') })),
+    ])
+    const paid = '{"sum":123.45,"state":"PAID"}'
+    for (const [search, wanted] of [
+      ['123.45', paid],
+      ['Müller', '{"name":"Müller"}'],
+      ['PAID', paid],
+    ] as const) {
+      await tab.go(`messages?topic=bills&q=${encodeURIComponent(search)}`)
+      await tab.sees(`1 found with "${search}" in 2,003 records. 1 record could not be decoded`)
+      await soon(async () => assert.equal((await tab.cells('Messages'))[0]?.[4], wanted))
+    }
+  },
+
+  async 'the newest messages are the newest of all twelve partitions'({ site, tab }) {
+    await site.create('wide', 12)
+    const nowMs = Date.now()
+    const records = Array.from({ length: 240 }, (_, index) => ({
+      partition: Math.floor(index / 20),
+      timestamp: String(nowMs + index),
+      value: String(index),
+    }))
+    await site.send('wide', records)
+    await tab.go('messages?topic=wide')
+    await tab.sees('Show older ones')
+    const wanted = records.slice(-50).map(({ value }) => value)
+    const shown = (await tab.cells('Messages')).map((row) => row[4])
+    assert.deepEqual(shown, wanted.toReversed())
   },
 
   async 'Avro and Protobuf are produced with exact 64-bit numbers, or refused'({ site, tab }) {

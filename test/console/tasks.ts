@@ -7,7 +7,7 @@ export const taskChecks: Checks = {
     await tab.go('overview')
     await tab.jump('m', 'Messages')
     await tab.use('orders', 'link')
-    await tab.sees('249 not read yet')
+    await tab.sees('250 not read yet')
     await tab.press('/', ...'zebra'.split(''), 'Escape')
     await tab.sees('1 found with "zebra" in 300 records')
     await tab.press('j', 'Enter')

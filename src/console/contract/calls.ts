@@ -53,12 +53,23 @@ export interface Range {
   to: number
 }
 
+/** What a scan has left of a range. */
+export interface Rest extends Range {
+  /** The timestamp of the last record that was looked at. Absent before the first. */
+  reachedMs?: number | undefined
+}
+
 export interface ScanQuery {
   topic: string
-  ranges: Range[]
+  ranges: Rest[]
   direction: 'forward' | 'backward'
-  /** Text that the key, the value or a header must contain. */
+  /** Text that the page must show in the key, the value or a header. */
   search: string
+  /** How the page shows values: `text`, `hex`, `AVRO` or `PROTOBUF`. Otherwise it chooses by itself. */
+  format?: string | undefined
+  /** Whether the page decodes the frames of a schema registry. */
+  hasRegistry?: boolean | undefined
+  /** The ranges share it equally, and each gets at least one. A large message counts as several. */
   limit: number
 }
 
@@ -67,9 +78,9 @@ export interface Scan {
   /** How many records were looked at. Offsets do not tell: markers and compaction leave gaps. */
   scanned: number
   /** Pass these to the next scan to continue. */
-  rest: Range[]
-  /** Why some ranges could not be read. They stay in `rest`. */
-  problem: string | null
+  rest: Rest[]
+  /** The partitions that could not be read. They stay in `rest`. */
+  failures: Array<{ partition: number; problem: string }>
 }
 
 /** The first bytes of a key or value, and its whole size. */
@@ -89,6 +100,8 @@ export interface Message {
   headerCount: number
   /** Null: it was not sent in a transaction. */
   transaction: Transaction | null
+  /** It needs a schema, so only the page can tell whether it matches the search. */
+  isCandidate?: true
 }
 
 /** `pending`: this transaction or an earlier one was still open when the record was read. */

@@ -42,9 +42,13 @@ export const ranges: Endpoint<MessageCalls['ranges']> = {
 export const scan: Endpoint<MessageCalls['scan']> = {
   query: v.object({
     topic: topicName,
-    ranges: v.array(v.object({ partition: int32, from: natural, to: natural })),
+    ranges: v.array(
+      v.object({ partition: int32, from: natural, to: natural, reachedMs: v.optional(v.number()) }),
+    ),
     direction: v.picklist(['forward', 'backward']),
     search: v.string(),
+    format: v.optional(v.string()),
+    hasRegistry: v.optional(v.boolean()),
     limit: rowLimit,
   }),
   async run(context, query) {

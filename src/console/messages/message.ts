@@ -1,5 +1,4 @@
-/** Turns records into messages for the page, and searches in them. Pure. */
-import type { RecordView } from '../../records/index.ts'
+/** Turns records into messages for the page. Pure. */
 import type { Bytes, Message } from '../contract/index.ts'
 import type { ChunkRecord } from './chunk.ts'
 
@@ -25,10 +24,4 @@ export function messageOf(partition: number, record: ChunkRecord, limits: typeof
 
 function bytesOf(buffer: Buffer | null, limit: number): Bytes | null {
   return buffer && { base64: buffer.subarray(0, limit).toString('base64'), size: buffer.length }
-}
-
-/** Whether the key, the value or a header contains the text. Avro and Protobuf store strings as UTF-8, so it finds those too. */
-export function contains({ key, value, headers }: RecordView, text: string): boolean {
-  const has = (field: Buffer | string | null): boolean => field?.includes(text) === true
-  return text === '' || has(key) || has(value) || headers.some((it) => has(it.key) || has(it.value))
 }

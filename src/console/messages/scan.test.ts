@@ -75,3 +75,64 @@ it('crosses a gap of a billion offsets in one backward scan', async () => {
   })
   expect(scan).toMatchObject({ messages: [{ offset: 0 }], scanned: 1, rest: [] })
 })
+
+/** Each partition has the same records. */
+function sourceOf(values: readonly Buffer[]): ScanSource {
+  const all = values.map((value, offset) => ({
+    offset,
+    timestampMs: offset,
+    key: null,
+    value,
+    headers: [],
+  }))
+  return {
+    isOver: () => false,
+    read: ({ from, to }) => Promise.resolve({ records: all.slice(from, to), next: to }),
+  }
+}
+
+const NEWEST = { topic: 't', direction: 'backward', search: '', limit: 50 } as const
+
+it.each([12, 60])('gives each of %i partitions its turn', async (length) => {
+  const source = sourceOf(Array.from({ length: 20 }, () => Buffer.from('x')))
+  const ranges = Array.from({ length }, (_, partition) => ({ partition, from: 0, to: 20 }))
+  const { messages } = await scanRanges(source, { ...NEWEST, ranges })
+  expect(messages.filter(({ offset }) => offset === 19)).toHaveLength(length)
+})
+
+const FRAME = Buffer.from('0000000001f2c001', 'hex')
+
+it.each([
+  ['match', 'Müller 😀', String.raw`{"a":"M\u00FCller \ud83d\ude00"}`, {}],
+  ['match', 'a/b', String.raw`{"a":"a\/b"}`, {}],
+  ['nothing', 'ü', String.raw`{"a":"\\u00fc"}`, {}],
+  ['match', '"a": 1', '{"a":1}', {}],
+  ['match', String.raw`\u001b`, '\u001b', {}],
+  ['match', 'f2 c0', FRAME, {}],
+  ['match', '41 42', 'AB', { format: 'hex' }],
+  ['nothing', '41 42', 'AB', {}],
+  ['candidate', '12345', FRAME, { hasRegistry: true }],
+  ['nothing', '12345', FRAME, {}],
+  ['candidate', 'PAID', '\u0002', { format: 'AVRO' }],
+])('finds a %s for %s (%#)', async (wanted, search, value, shown) => {
+  const ranges = [{ partition: 0, from: 0, to: 1 }]
+  const source = sourceOf([Buffer.from(value)])
+  const [found] = (await scanRanges(source, { ...NEWEST, ...shown, ranges, search })).messages
+  expect(found ? (found.isCandidate ? 'candidate' : 'match') : 'nothing').toBe(wanted)
+})
+
+it.each(['forward', 'backward'] as const)(
+  'sends large candidates whole, but few at a time: %s',
+  async (direction) => {
+    const source = sourceOf(Array.from({ length: 40 }, () => Buffer.alloc(120_000, 1)))
+    const query = { ...NEWEST, direction, search: 'PAID', format: 'AVRO' }
+    const offsets: number[] = []
+    for (let ranges = [{ partition: 0, from: 0, to: 40 }]; ranges.length > 0;) {
+      const { messages, rest } = await scanRanges(source, { ...query, ranges })
+      expect(messages.map(({ value }) => value?.base64.length)).toEqual(Array(5).fill(160_000))
+      offsets.push(...messages.map(({ offset }) => offset))
+      ranges = rest
+    }
+    expect(new Set(offsets).size).toBe(40)
+  },
+)

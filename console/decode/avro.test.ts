@@ -1,0 +1,91 @@
+/** The bytes are worked out from Avro's specification, not by the library under test. */
+import { expect, it } from 'vitest'
+import { avroCodec } from './avro.ts'
+import { fromHex, toHex } from './bytes.ts'
+
+const codecOf = (schema: unknown) =>
+  avroCodec({ type: 'AVRO', text: JSON.stringify(schema), references: [] })
+const logical = (type: string, logicalType: string) => ({ type, logicalType })
+const fixed = (size: number, more: object) => ({ ...more, type: 'fixed', name: 'F', size })
+const record = (...fields: object[]) => ({ type: 'record', name: 'R', fields })
+const MONEY = { ...logical('bytes', 'decimal'), precision: 5, scale: 2 }
+
+it.each([
+  ['123.45', MONEY, '04 3039'],
+  ['-0.01', MONEY, '02 ff'],
+  ['1.28', MONEY, '04 0080'],
+  ['0.00', MONEY, '02 00'],
+  ['-123.45', fixed(4, MONEY), 'ffffcfc7'],
+  ['18446744073709551617', { ...MONEY, precision: 20, scale: undefined }, '12 010000000000000001'],
+  ['123.45', logical('bytes', 'big-decimal'), '08 04 3039 04'],
+  ['5E+3', logical('bytes', 'big-decimal'), '06 02 05 05'],
+  ['{"bytes":123.45}', ['null', MONEY], '02 04 3039'],
+  [
+    '{"k":[123.45]}',
+    { type: 'map', values: { type: 'array', items: MONEY } },
+    '02026b020430390000',
+  ],
+  [
+    '{"a":0.01,"b":0.02}',
+    record({ name: 'a', type: fixed(1, MONEY) }, { name: 'b', type: 'F' }),
+    '01 02',
+  ],
+  ['"1969-12-31"', logical('int', 'date'), '01'],
+  ['"00:00:01.000"', logical('int', 'time-millis'), 'd00f'],
+  ['"00:00:00.001000"', logical('long', 'time-micros'), 'd00f'],
+  ['"1970-01-01T00:00:01.000Z"', logical('long', 'timestamp-millis'), 'd00f'],
+  ['"1969-12-31T23:59:59.999999Z"', logical('long', 'timestamp-micros'), '01'],
+  ['"1970-04-15T05:59:59.254740993Z"', logical('long', 'timestamp-nanos'), '8280808080808020'],
+  ['"1970-01-01T00:00:01.000"', logical('long', 'local-timestamp-millis'), 'd00f'],
+  ['"P1M2DT0.003S"', fixed(12, { logicalType: 'duration' }), '01000000 02000000 03000000'],
+  [
+    '"00112233-4455-6677-8899-aabbccddeeff"',
+    fixed(16, { logicalType: 'uuid' }),
+    '00112233445566778899aabbccddeeff',
+  ],
+  ['0.1', 'float', 'cdcccc3d'],
+  ['-0', 'double', '0000000000000080'],
+  ['"-Infinity"', 'float', '000080ff'],
+  ['{"isLosslessNumber":true}', record({ name: 'isLosslessNumber', type: 'boolean' }), '01'],
+  // What a logical type cannot express, or an invalid one, is shown as the type below it.
+  ['9223372036854775807', logical('long', 'timestamp-millis'), 'feffffffffffffffff01'],
+  ['-1', logical('int', 'time-millis'), '01'],
+  ['"09"', { ...MONEY, scale: 6 }, '04 3039'],
+  ['"a"', logical('string', 'date'), '02 61'],
+])('shows and produces %s (%#)', (json, schema, hex) => {
+  const codec = codecOf(schema)
+  expect(codec.decode(fromHex(hex), true)).toBe(json)
+  expect(toHex(codec.encode(json))).toBe(toHex(fromHex(hex)))
+})
+
+it.each([
+  ['"123.45"', MONEY, '04 3039'],
+  ['1.5', MONEY, '04 0096'],
+  ['1e2', MONEY, '04 2710'],
+  ['1000', logical('long', 'timestamp-millis'), 'd00f'],
+  ['"1970-01-01T01:00:01+01:00"', logical('long', 'timestamp-millis'), 'd00f'],
+  ['{}', record({ name: 'a', type: MONEY, default: '09' }), '04 3039'],
+])('also takes %s', (json, schema, hex) => {
+  expect(toHex(codecOf(schema).encode(json))).toBe(toHex(fromHex(hex)))
+})
+
+it.each([
+  ['1.234', MONEY],
+  ['1234.5', MONEY],
+  ['"abc"', MONEY],
+  ['9.99', fixed(1, MONEY)],
+  ['"2023-02-29"', logical('int', 'date')],
+  ['"1970-01-01T00:00:00.0001Z"', logical('long', 'timestamp-millis')],
+  ['"1970-01-01T00:00:00"', logical('long', 'timestamp-millis')],
+  ['"€"', 'bytes'],
+  ['1e39', 'float'],
+  ['true', 'long'],
+  ['{"b":1}', record({ name: 'a', type: 'int', default: 0 })],
+])('refuses to store something else for %s', (json, schema) => {
+  expect(() => codecOf(schema).encode(json)).toThrow(/cannot hold/)
+})
+
+it('reads a record whose schema has an invalid default', () => {
+  const schema = record({ name: 'a', type: ['string', 'null'], default: null })
+  expect(codecOf(schema).decode(fromHex('02'), true)).toBe('{"a":null}')
+})
