@@ -23,12 +23,17 @@ interface Meaning {
 export const CONFLUENT_TYPES =
   'syntax = "proto3"; package confluent.type; message Decimal { bytes value = 1; uint32 precision = 2; int32 scale = 3; }'
 
+/** The digits of a 64-bit integer, which protobufjs keeps in an object. */
+export function longText(long: unknown): string {
+  return String(long)
+}
+
 const NANOS = 1_000_000_000n
 
 const timestamp: Meaning = {
   show(message) {
-    const { seconds, nanos } = message as { seconds: bigint; nanos: number }
-    const text = timeText(BigInt(String(seconds)) * NANOS + BigInt(nanos), 9)
+    const { seconds, nanos } = message as { seconds: unknown; nanos: number }
+    const text = timeText(BigInt(longText(seconds)) * NANOS + BigInt(nanos), 9)
     return text && nanos >= 0 && nanos < NANOS ? `"${text.replace(/\.0+$|(000)+$/, '')}Z"` : null
   },
   take(text) {

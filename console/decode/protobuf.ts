@@ -7,7 +7,7 @@ import protobuf from 'protobufjs'
 import type { Schema } from '../state/contract.ts'
 import { toBase64, toHex } from './bytes.ts'
 import type { Codec } from './codec.ts'
-import { CONFLUENT_TYPES, MEANINGS } from './protobuf-known.ts'
+import { CONFLUENT_TYPES, longText, MEANINGS } from './protobuf-known.ts'
 import type { Fields } from './protobuf-known.ts'
 import { doubleText, floatText, objectText } from './values.ts'
 
@@ -40,7 +40,7 @@ export function protobufCodec({ text, references }: Schema): Codec {
       const reader = protobuf.Reader.create(bytes)
       const type = typeAt(isFramed ? readIndexes(reader) : [0])
       reader.discardUnknown = false
-      return showMessage(type, type.decode(reader) as unknown as Fields)
+      return showMessage(type, type.decode(reader))
     },
     encode(json) {
       const type = typeAt([0])
@@ -78,7 +78,7 @@ function showField(field: protobuf.Field, value: unknown): string {
   if (!(field instanceof protobuf.MapField)) return showOne(field, value)
   const { keyType } = field
   const nameOf = (key: string): string =>
-    keyType.endsWith('64') ? String(protobuf.util.longFromKey(key, /^(u|f)/.test(keyType))) : key
+    keyType.endsWith('64') ? longText(protobuf.util.longFromKey(key, /^[uf]/.test(keyType))) : key
   return objectText(
     Object.entries(value as Fields).map(([key, it]) => [nameOf(key), showOne(field, it)]),
   )
@@ -91,7 +91,7 @@ function showOne({ type, resolvedType }: protobuf.FieldBase, value: unknown): st
   if (type === 'float') return floatText(value as number)
   if (type === 'double') return doubleText(value as number)
   if (type === 'bytes') return `"${toBase64(value as Uint8Array)}"`
-  return JSON.stringify(type.endsWith('64') ? String(value as bigint) : value)
+  return JSON.stringify(type.endsWith('64') ? longText(value) : value)
 }
 
 /** Turns parsed JSON into what protobufjs takes. `type` is null for all but messages. */

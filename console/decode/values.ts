@@ -83,9 +83,9 @@ export function doubleText(value: number): string {
 
 /** JSON for a 32-bit float, with the fewest digits that give the same float: 0.1, and not 0.10000000149011612. */
 export function floatText(value: number): string {
-  for (let digits = 1; value !== 0 && digits <= 9; digits++) {
+  for (let digits = 1; digits <= 9; digits++) {
     const short = Number(value.toPrecision(digits))
-    if (Math.fround(short) === value) return doubleText(short)
+    if (Object.is(Math.fround(short), value)) return doubleText(short)
   }
   return doubleText(value)
 }

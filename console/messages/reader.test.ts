@@ -30,7 +30,7 @@ function readerOf(topic: number[][], { isHurried, failing, matches, ...query }: 
     name === 'ranges' ? Promise.resolve(ranges) : scanRanges(source, request as ScanQuery)
   return new Reader(
     { topic: 't', partition: null, from: { kind: 'end' }, search: '', ...query },
-    { read: read as ReaderSource['read'], matches: matches ?? (() => Promise.resolve(true)) },
+    { read, matches: matches ?? (() => Promise.resolve(true)) },
   )
 }
 

@@ -23,17 +23,32 @@ export function GroupPanel() {
   )
 }
 
-function Details({ group, state, lag, members, partitions }: Group & { group: string }) {
+function Details({
+  group,
+  state,
+  lag,
+  uncounted,
+  topics,
+  members,
+  partitions,
+}: Group & { group: string }) {
   const samples = useHistory(lag)
-  const behind = count(lag ?? 0, 'record')
+  const behind = `${uncounted > 0 ? 'at least ' : ''}${count(lag ?? 0, 'record')}`
   return (
     <>
       <Lead
         title={`Group ${visible(group)} ${lag === null ? 'has no known lag' : `is ${behind} behind`}.`}
       >
         <p class="soft">
-          State: {stateText(state)}. Outlook: {outlook(lag, samples)}.
+          State: {stateText(state)}. Outlook: {outlook({ lag, uncounted }, samples)}.
         </p>
+        {uncounted > 0 && (
+          <p>
+            The lag leaves out {count(uncounted, 'partition')} without a commit or a known high
+            watermark. Without a commit, a consumer starts where its <code>auto.offset.reset</code>{' '}
+            says.
+          </p>
+        )}
       </Lead>
       <div class="columns">
         <Chart title="Lag" samples={samples} />
@@ -52,10 +67,7 @@ function Details({ group, state, lag, members, partitions }: Group & { group: st
         </section>
       </div>
       <IfAllowed>
-        <MoveOffsets
-          group={group}
-          topics={[...new Set(partitions.rows.map(({ topic }) => topic))]}
-        />
+        <MoveOffsets group={group} topics={topics} />
       </IfAllowed>
       <h2>Partitions</h2>
       <div class="controls">
@@ -74,7 +86,7 @@ function Details({ group, state, lag, members, partitions }: Group & { group: st
             'number',
           ],
           ['High watermark', (it) => number(it.end), 'number'],
-          ['Lag', (it) => (it.committed === null ? '–' : number(it.lag)), 'number'],
+          ['Lag', (it) => (it.committed === null && it.end === 0 ? '–' : number(it.lag)), 'number'],
           ['Consumer', (it) => visible(it.clientId ?? '–'), 'code'],
           partitions.rows.some((it) => it.problem) && [
             'Problem',

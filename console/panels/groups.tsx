@@ -2,8 +2,8 @@ import { Line } from '../parts/chart.tsx'
 import { Choice, Search } from '../parts/controls.tsx'
 import { More, Table } from '../parts/table.tsx'
 import type { Column } from '../parts/table.tsx'
-import { Lead, Loaded } from '../parts/text.tsx'
-import type { GroupRow } from '../state/contract.ts'
+import { Lead, Loaded, Unknown } from '../parts/text.tsx'
+import type { GroupRow, Lag } from '../state/contract.ts'
 import { count, duration, number, visible } from '../state/format.ts'
 import { rateOf, useHistory } from '../state/history.ts'
 import type { Sample } from '../state/history.ts'
@@ -16,11 +16,13 @@ const COLUMNS: Array<Column<GroupRow>> = [
   ['Type', (it) => it.type],
   [
     'Topics',
-    ({ topics }) => (topics.length > 3 ? count(topics.length, 'topic') : topics.join(', ')),
+    ({ topics, problem }) =>
+      problem ? 'unknown' : topics.length > 3 ? count(topics.length, 'topic') : topics.join(', '),
   ],
-  ['Lag', (it) => (it.topics.length === 0 ? 'nothing committed' : number(it.lag)), 'number'],
-  ['Lag over time', (it) => <LagLine lag={it.lag} />, 'picture'],
+  ['Lag', lagText, 'number'],
+  ['Lag over time', (it) => <LagLine {...it} />, 'picture'],
 ]
+const PROBLEM: Column<GroupRow> = ['Why unknown', (it) => visible(it.problem ?? ''), 'prose']
 
 export function Groups() {
   const query = useListQuery()
@@ -49,13 +51,14 @@ export function Groups() {
         />
       </div>
       <Loaded live={live}>
-        {({ rows, total }) => (
+        {({ rows, total, unknown }) => (
           <>
+            <Unknown reasons={unknown} />
             <Table
               label="Groups"
               rows={rows}
               keyOf={(it) => it.group}
-              columns={COLUMNS}
+              columns={[...COLUMNS, rows.some((it) => it.problem) && PROBLEM]}
               empty={
                 <>
                   No group found. Start one with <code>highwater consume TOPIC --group NAME</code>.
@@ -70,20 +73,26 @@ export function Groups() {
   )
 }
 
-function LagLine({ lag }: Pick<GroupRow, 'lag'>) {
-  const samples = useHistory(lag)
+function lagText({ lag, uncounted, topics, problem }: GroupRow): string {
+  if (problem === null && topics.length === 0) return 'nothing committed'
+  return lag !== null && uncounted > 0 ? `${number(lag)} or more` : number(lag)
+}
+
+function LagLine(row: Lag) {
+  const samples = useHistory(row.lag)
   return (
     <div class="trend">
       <Line samples={samples} />
-      <span>{outlook(lag, samples)}</span>
+      <span>{outlook(row, samples)}</span>
     </div>
   )
 }
 
 /** When the group will have caught up, if it goes on as in the last seconds. */
-export function outlook(lag: number | null, samples: readonly Sample[]): string {
+export function outlook({ lag, uncounted }: Lag, samples: readonly Sample[]): string {
   const rate = rateOf(samples)
   if (lag === null) return '–'
+  if (uncounted > 0) return `unknown in ${count(uncounted, 'partition')}`
   if (lag === 0) return 'caught up'
   if (rate === null) return 'measuring'
   if (rate < 0) return `done in ${duration(Math.ceil(lag / -rate) * 1_000)}`

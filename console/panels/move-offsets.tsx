@@ -46,24 +46,39 @@ function Preview({ group, moves }: { group: string; moves: OffsetMove[] }) {
   const task = useTask<Done>()
   const total = (sign: number): string =>
     count(
-      moves.reduce((sum, it) => sum + Math.max(0, sign * (it.offset - it.current)), 0),
+      moves.reduce(
+        (sum, it) => sum + Math.max(0, sign * (it.offset - (it.current ?? it.offset))),
+        0,
+      ),
       'record',
     )
+  const uncommitted = moves.filter(({ current }) => current === null).length
   return (
     <>
       <p>
         The group would skip {total(1)} and read {total(-1)} again, in{' '}
         {count(moves.length, 'partition')}.
+        {uncommitted > 0 &&
+          ` These figures leave out ${count(uncommitted, 'partition')} without a commit, which would get one.`}
       </p>
       <Table
         label="Planned offsets"
         rows={moves.slice(0, PAGE_ROWS)}
         columns={[
           ['Partition', (it) => `${it.topic}-${it.partition}`, 'code'],
-          ['Now', (it) => number(it.current), 'number'],
+          [
+            'Now',
+            (it) => (it.current === null ? 'nothing committed' : number(it.current)),
+            'number',
+          ],
           ['After the move', (it) => number(it.offset), 'number'],
         ]}
       />
+      {moves.length > PAGE_ROWS && (
+        <p class="soft">
+          {PAGE_ROWS} of {number(moves.length)} shown. The move applies to all.
+        </p>
+      )}
       {!task.result && (
         <p>
           <button

@@ -1,5 +1,5 @@
 import { Table } from '../parts/table.tsx'
-import { Lead, Loaded, Mark, Time } from '../parts/text.tsx'
+import { Lead, Loaded, Mark, Time, Unknown } from '../parts/text.tsx'
 import type { NodeRow } from '../state/contract.ts'
 import { count, duration, number, size } from '../state/format.ts'
 import { useLive } from '../state/live.ts'
@@ -22,6 +22,7 @@ export function Nodes() {
               </p>
             </Lead>
             <NodeTable rows={rows} />
+            <Unknown reasons={gapsOf(rows)} />
             <h2>Log directories</h2>
             <Table
               label="Log directories"
@@ -45,6 +46,15 @@ export function Nodes() {
       }}
     </Loaded>
   )
+}
+
+/** What the tables leave out. */
+function gapsOf(rows: readonly NodeRow[]): string[] {
+  const silent = rows.filter(({ address, version }) => address !== null && version === null)
+  const gaps = silent.map(({ id }) => `The log directories of node ${id} are unknown`)
+  return rows.some(({ roles }) => roles.includes('active controller'))
+    ? gaps
+    : ['No controller answers, so nodes that are only controllers are not listed', ...gaps]
 }
 
 export function NodeTable({

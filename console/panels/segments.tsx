@@ -122,7 +122,7 @@ function Cached({ cachedBytes, sizeBytes }: Segment) {
   )
 }
 
-function Contents({ batches, epochs }: LogFiles) {
+function Contents({ batches, epochs, hasOlderEpochs }: LogFiles) {
   return (
     <div class="columns wide-left">
       <section>
@@ -143,7 +143,7 @@ function Contents({ batches, epochs }: LogFiles) {
         />
       </section>
       <section>
-        <h2>Leader epochs</h2>
+        <h2>{hasOlderEpochs ? `The newest ${epochs.length} leader epochs` : 'Leader epochs'}</h2>
         <Table
           label="Leader epochs"
           rows={epochs}

@@ -16,13 +16,14 @@ const COLUMNS: Array<Column<TopicRow>> = [
   ['Topic', (it) => <TopicLink topic={it.topic} />],
   ['State', (it) => <State {...it} />, 'word'],
   ['Partitions', (it) => number(it.partitions), 'number'],
-  ['Replicas', (it) => it.replicas, 'number'],
+  ['Replicas', (it) => [...new Set(it.replicas)].join(' to '), 'number'],
   ['Records, at most', (it) => number(it.size?.records ?? null), 'number'],
   ['Size of one copy', (it) => size(it.size?.bytes ?? null), 'number'],
   ['Records/s', (it) => <Rate appended={it.size?.appended ?? null} />, 'number'],
   [
     'Own settings',
-    (it) => (it.overrides.length === 0 ? '–' : it.overrides.map((text) => <div>{text}</div>)),
+    ({ overrides }) =>
+      overrides?.length === 0 ? '–' : (overrides?.map((text) => <div>{text}</div>) ?? 'unknown'),
     'code',
   ],
 ]

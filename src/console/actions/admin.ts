@@ -1,7 +1,6 @@
-/** Creating a topic, changing a setting, flushing. */
+/** Creating a topic, and flushing. */
 import * as v from 'valibot'
 import { checkError } from '../../client/index.ts'
-import { alterConfigs, alterTopicConfigs } from '../../client/admin/index.ts'
 import type { ClusterClient } from '../../client/index.ts'
 import { flushNodes } from '../../durability/index.ts'
 import { CreateTopicsRequest, CreateTopicsResponse } from '../../protocol/index.ts'
@@ -37,32 +36,6 @@ export async function create(
   checkError(topics[0]?.errorCode ?? -1, `create topic '${name}'`, topics[0]?.errorMessage)
 }
 
-export const configure: Endpoint<Changes['configure']> = {
-  query: v.object({ topics: v.array(topicName), key: v.string(), value: v.nullable(v.string()) }),
-  async run({ cluster, client }, { topics, key, value }) {
-    const changes = [{ name: key, value }]
-    if (topics.length === 0) {
-      const warning = await alterConfigs(client, { kind: 'broker', name: '' }, changes, false)
-      // The sentence goes into the log, and a broker's setting can be a secret.
-      return doneWith(warning, `${value === null ? 'Reset' : 'Set'} ${key} on all brokers`)
-    }
-    const warning = await alterTopicConfigs(
-      client,
-      topics.map((name) => ({ target: { kind: 'topic', name }, changes })),
-    )
-    cluster.topics.forget()
-    const where = topics.length > 3 ? `${topics.length} topics` : topics.join(', ')
-    return doneWith(
-      warning,
-      `${value === null ? `Reset ${key}` : `Set ${key}=${value}`} on ${where}`,
-    )
-  },
-}
-
-function doneWith(warning: string | null, done: string): { done: string } {
-  return { done: warning === null ? done : `${done}. ${warning}` }
-}
-
 export const flush: Endpoint<Changes['flush']> = {
   query: v.object({ topic: v.nullable(topicName) }),
   async run({ cluster, client }, { topic }) {
@@ -76,6 +49,7 @@ export const flush: Endpoint<Changes['flush']> = {
       FLUSH_TIMEOUT_MS,
     )
     cluster.readings.forget()
+    if (flushed.size === 0) throw new Error(`Cannot flush. ${missingTexts(missing).join('. ')}`)
     const done = `Flushed ${topic ?? 'all topics'} on ${flushed.size} of ${nodes.brokers.length} nodes`
     return { done: [done, ...missingTexts(missing)].join('. ') }
   },

@@ -1,54 +1,92 @@
 /** Moving a group's offsets in two steps. The second step commits exactly what the preview showed. */
 import * as v from 'valibot'
-import { checkError, partitionName } from '../../client/index.ts'
+import { KafkaError, partitionName } from '../../client/index.ts'
+import type { ClusterClient, TopicPartition } from '../../client/index.ts'
 import { askCoordinator, committedOffsets, describeGroup } from '../../client/admin/index.ts'
-import { commitOffsets, logEnds, outsider, resolveOffsets } from '../../client/offsets/index.ts'
-import type { Changes, Questions } from '../contract/index.ts'
-import { BadRequest, int32, natural, position, topicName } from '../core/endpoint.ts'
+import {
+  commitOffsets,
+  logEnds,
+  outsider,
+  partitionsOf,
+  resolveOffsets,
+} from '../../client/offsets/index.ts'
+import type { Changes, OffsetMove, Questions } from '../contract/index.ts'
+import { BadRequest, int32, namesOf, natural, position, topicName } from '../core/endpoint.ts'
 import type { Endpoint } from '../core/endpoint.ts'
 import { checkGroupsExist } from '../views/groups.ts'
 
+/** Plans every partition of a topic. In one that is left without a commit, a consumer would start where its `auto.offset.reset` says. */
 export const planOffsets: Endpoint<Questions['planOffsets']> = {
   query: v.object({ group: v.string(), topic: v.string(), to: position }),
   async run({ client }, { group, topic: only, to }) {
     await checkGroupsExist(client)
-    const all = await committedOffsets(client, group, null)
-    const committed = all.filter(({ topic }) => only === '' || topic === only)
-    if (committed.length === 0) {
+    const committed = await committedOffsets(client, group, null)
+    const topics = only === '' ? topicsOf(committed) : [only]
+    if (topics.length === 0) {
       throw new BadRequest(`Cannot move offsets: group '${group}' has committed none`)
     }
-    const ends = await logEnds(client, committed)
-    const targets = await resolveOffsets(client, committed, to, ends)
-    return committed.map(({ topic, partition, offset: current }) => {
-      const name = partitionName({ topic, partition })
+    const now = new Map(committed.map((it) => [partitionName(it), it.offset]))
+    const partitions = await partitionsOf(client, topics, null)
+    const ends = await logEnds(client, partitions)
+    const targets = await resolveOffsets(client, partitions, to, ends)
+    return partitions.map((it) => {
+      const name = partitionName(it)
       const { start = 0, end = 0 } = ends.get(name) ?? {}
       const offset = Math.min(Math.max(targets.get(name) ?? start, start), end)
-      return { topic, partition, current, offset }
+      return { ...it, current: now.get(name) ?? null, offset }
     })
   },
 }
 
-const move = v.object({ topic: topicName, partition: int32, current: natural, offset: natural })
+const move = v.object({
+  topic: topicName,
+  partition: int32,
+  current: v.nullable(natural),
+  offset: natural,
+})
 
 export const moveOffsets: Endpoint<Changes['moveOffsets']> = {
   query: v.object({ group: v.string(), moves: v.pipe(v.array(move), v.minLength(1)) }),
   async run({ client }, { group, moves }) {
     const action = `move the offsets of group '${group}'`
-    const { members } = await describeGroup(client, group)
-    if (members.length > 0) {
-      const names = members.map(({ clientId, host }) => `${clientId} on ${host}`)
-      throw new BadRequest(`Cannot ${action}: stop its members first: ${names.join(', ')}`)
-    }
-    const committed = await committedOffsets(client, group, moves)
-    const now = new Map(committed.map((it) => [partitionName(it), it.offset]))
-    if (moves.some((it) => now.get(partitionName(it)) !== it.current)) {
-      throw new BadRequest(`Cannot ${action}: they changed after the preview; preview again`)
-    }
+    const obstacle = await obstacleOf(client, group, moves)
+    if (obstacle !== null) throw new BadRequest(`Cannot ${action}: ${obstacle}`)
+    // A commit replaces the metadata that the consumer has stored with its offset.
+    const needed = moves.filter(({ current, offset }) => current !== offset)
+    const name = JSON.stringify(group)
+    if (needed.length === 0) return { done: `The offsets of group ${name} are there already` }
     const results = await askCoordinator(client, group, (node) =>
-      commitOffsets(node, outsider(group), moves),
+      commitOffsets(node, outsider(group), needed),
     )
-    for (const result of results)
-      checkError(result.errorCode, `${action} in ${partitionName(result)}`)
-    return { done: `Moved the offsets of group ${JSON.stringify(group)}` }
+    const moved = results.filter(({ errorCode }) => errorCode === 0)
+    const where = `${moved.length} partition${moved.length === 1 ? '' : 's'} of ${namesOf(topicsOf(moved))}`
+    const done = `Moved the offsets of group ${name} in ${where}`
+    const refused = results.find(({ errorCode }) => errorCode !== 0)
+    if (refused === undefined) return { done }
+    const error = new KafkaError(refused.errorCode, `${action} in ${partitionName(refused)}`)
+    throw moved.length === 0 ? error : new BadRequest(`${error.message}. ${done}`)
   },
+}
+
+/** Why the move would not last, or would not do what the preview showed. Null if nothing is in its way. */
+async function obstacleOf(
+  client: ClusterClient,
+  group: string,
+  moves: readonly OffsetMove[],
+): Promise<string | null> {
+  await checkGroupsExist(client)
+  const { members } = await describeGroup(client, group)
+  if (members.length > 0) {
+    const names = members.map(({ clientId, host }) => `${clientId} on ${host}`)
+    return `stop its members first: ${names.join(', ')}`
+  }
+  // An offset in an open transaction would replace the moved one later.
+  const committed = await committedOffsets(client, group, moves, { requireStable: true })
+  const now = new Map(committed.map((it) => [partitionName(it), it.offset]))
+  const isSame = moves.every((it) => (now.get(partitionName(it)) ?? null) === it.current)
+  return isSame ? null : 'they changed after the preview; preview again'
+}
+
+function topicsOf(partitions: readonly TopicPartition[]): string[] {
+  return [...new Set(partitions.map(({ topic }) => topic))]
 }

@@ -41,9 +41,11 @@ export const produce: Endpoint<Changes['produce']> = {
     const headers = query.headers.map((it) => ({ key: it.key, value: decode(it.value) }))
     const record = { key, value: decode(query.value), headers }
     const offset = await sendRecord(client, metadata, partition, record, acks)
-    const where = offset === null ? 'without waiting for an answer' : `at offset ${offset}`
     return {
-      done: `Produced a record to ${topic}-${partition} ${where}`,
+      done:
+        offset === null
+          ? `Sent a record to ${topic}-${partition}. With acks=0, no broker confirms it`
+          : `Produced a record to ${topic}-${partition} at offset ${offset}`,
       partition,
       offset,
       survival: hasSettings(facts)

@@ -42,7 +42,8 @@ export type Position =
 export interface OffsetMove {
   topic: string
   partition: number
-  current: number
+  /** Null: the group has committed nothing here. */
+  current: number | null
   offset: number
 }
 

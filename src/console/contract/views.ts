@@ -13,7 +13,10 @@ export interface Views {
   topics: { query: ListQuery; value: Listed<TopicRow> }
   replicas: { query: ListQuery & { topic: string }; value: TopicReplicas }
   ends: { query: { topic: string; partition: number | null }; value: readonly PartitionEnds[] }
-  groups: { query: ListQuery & { sort: 'name' | 'lag' }; value: Listed<GroupRow> }
+  groups: {
+    query: ListQuery & { sort: 'name' | 'lag' }
+    value: Listed<GroupRow> & { unknown: readonly string[] }
+  }
   group: { query: ListQuery & { group: string }; value: Group }
   nodes: { query: NoQuery; value: readonly NodeRow[] }
   segments: { query: SegmentsQuery; value: Segments }
@@ -105,13 +108,14 @@ export interface Plug {
 export interface TopicRow {
   topic: string
   partitions: number
-  replicas: number
+  /** The fewest and the most replicas that a partition has. */
+  replicas: readonly [min: number, max: number]
   offline: number
   underReplicated: number
   /** Summed over the leaders. `appended` is the sum of the log ends. */
   size: { bytes: number; records: number; appended: number } | null
   /** `key=value` of each setting that the topic overrides. */
-  overrides: readonly string[]
+  overrides: readonly string[] | null
 }
 
 export interface Replica {
@@ -154,17 +158,26 @@ export interface PartitionEnds {
   durableEnds: ReadonlyArray<number | null>
 }
 
-export interface GroupRow {
+export interface Lag {
+  /** The sum over the partitions whose lag is known. */
+  lag: number | null
+  /** Partitions that may hold unread records besides: they have no commit, or no leader answers. */
+  uncounted: number
+}
+
+export interface GroupRow extends Lag {
   group: string
   state: string
   type: string
   topics: readonly string[]
-  lag: number | null
+  /** Why its offsets are unknown; null if they are known. */
+  problem: string | null
 }
 
-export interface Group {
+export interface Group extends Lag {
   state: string
-  lag: number | null
+  /** All that it reads, whatever `partitions` leaves out. */
+  topics: readonly string[]
   members: ReadonlyArray<{ memberId: string; clientId: string; host: string; partitions: number }>
   partitions: Listed<{
     topic: string
@@ -213,7 +226,9 @@ export interface LogFacts {
   dir: string
   logEnd: number
   durableEnd: number
+  /** The newest first. */
   epochs: ReadonlyArray<{ epoch: number; startOffset: number }>
+  hasOlderEpochs: boolean
   damage: ReadonlyArray<{ offset: number; offsetEnd: number; problem: string }>
 }
 

@@ -65,15 +65,7 @@ export class Cluster {
     this.nodes = this.#share(1_000, (client) => this.#findNodes(client))
     this.topics = this.#share(500, (client) => this.#readTopics(client))
     this.quorum = this.#share(2_000, tryQuorum)
-    this.findings = this.#share(2_000, async (client) =>
-      findingsOf(
-        await gatherSetup(
-          client,
-          await this.routeAddresses(),
-          (await this.topics.get()).filter(hasSettings),
-        ),
-      ),
-    )
+    this.findings = this.#share(2_000, (client) => this.#check(client))
     this.readings = this.#share(400, (client) => this.#readAllReplicas(client))
   }
 
@@ -166,6 +158,12 @@ export class Cluster {
     return topics
   }
 
+  async #check(client: ClusterClient): Promise<Findings> {
+    const topics = await this.topics.get()
+    const facts = await gatherSetup(client, await this.routeAddresses(), topics.filter(hasSettings))
+    return findingsOf({ ...facts, unknown: [...facts.unknown, ...hiddenTexts(topics)] })
+  }
+
   async #readAllReplicas(client: ClusterClient): Promise<AllReadings> {
     const { racks } = await this.nodes.get()
     const readings = await this.readReplicas(client, null)
@@ -203,6 +201,10 @@ export async function topicFacts(client: ClusterClient, topic: string): Promise<
 /** Without a topic's settings, the console says nothing about what it survives. */
 export function hasSettings({ areSettingsHidden }: TopicFacts): boolean {
   return areSettingsHidden !== true
+}
+
+export function hiddenTexts(topics: readonly TopicFacts[]): string[] {
+  return topics.every(hasSettings) ? [] : ['Topics whose settings you may not read are left out']
 }
 
 export function missingTexts(missing: ReadonlyMap<number, string>): string[] {

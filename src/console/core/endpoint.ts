@@ -87,3 +87,8 @@ export function firstOf<Row>(rows: readonly Row[], limit: number): Listed<Row> {
 export function matches(text: string, search: string): boolean {
   return text.toLowerCase().includes(search.toLowerCase())
 }
+
+/** For a sentence: a few topics by name, many by their number. */
+export function namesOf(topics: readonly string[]): string {
+  return topics.length > 3 ? `${topics.length} topics` : topics.join(', ')
+}

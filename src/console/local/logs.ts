@@ -86,7 +86,9 @@ export async function logFacts(
   const log = await node.logs.get(topic, partition)?.open()
   if (log === undefined) return null
   const { dir, logEnd, durableEnd, damage } = log
-  return { dir, logEnd, durableEnd, damage, epochs: newestEpochs(log) }
+  const epochs = newestEpochs(log)
+  const hasOlderEpochs = (epochs.at(-1)?.startOffset ?? 0) > log.logStart
+  return { dir, logEnd, durableEnd, damage, epochs, hasOlderEpochs }
 }
 
 /** The leader epochs that have records, the newest first. Each begins where the one before it ends. */

@@ -3,7 +3,7 @@ import * as v from 'valibot'
 import { EVERYTHING, exposureOf, forecast, NO_RACK, sumOf } from '../../durability/index.ts'
 import type { Racks } from '../../durability/index.ts'
 import type { Views } from '../contract/index.ts'
-import { hasSettings, missingTexts } from '../core/cluster.ts'
+import { hasSettings, hiddenTexts, missingTexts } from '../core/cluster.ts'
 import { firstOf, int32, listQuery, matches } from '../core/endpoint.ts'
 import type { Endpoint } from '../core/endpoint.ts'
 
@@ -51,9 +51,6 @@ export const plug: Endpoint<Views['plug']> = {
       cluster.readings.get(),
     ])
     const { missing } = readings
-    const hidden = topics.every(hasSettings)
-      ? []
-      : ['Topics whose settings you may not read are left out']
     const now = {
       topics: topics.filter(hasSettings),
       racks,
@@ -71,7 +68,7 @@ export const plug: Endpoint<Views['plug']> = {
         ...it,
         ...forecast(now, kind, new Set(it.nodes)).total,
       })),
-      unknown: [...missingTexts(missing), ...hidden],
+      unknown: [...missingTexts(missing), ...hiddenTexts(topics)],
     }
   },
 }

@@ -8,29 +8,37 @@ import {
   listGroups,
   outOfRangeText,
   totalLag,
+  unknownLags,
 } from '../../client/admin/index.ts'
+import type { PartitionLag } from '../../client/admin/index.ts'
 import type { ClusterClient } from '../../client/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
-import type { Views } from '../contract/index.ts'
+import type { Lag, Views } from '../contract/index.ts'
 import { BadRequest, firstOf, listQuery, matches } from '../core/endpoint.ts'
 import type { Endpoint } from '../core/endpoint.ts'
+
+const OFFSETS_TOPIC = '__consumer_offsets'
 
 export const groups: Endpoint<Views['groups']> = {
   query: v.object({ ...listQuery, sort: v.picklist(['name', 'lag']) }),
   everyMs: 1_000,
   async run({ client }, { search, limit, sort }) {
-    const all = (await listGroups(client)).filter(({ group }) => matches(group, search))
+    const unknown = await leaderlessTexts(client)
+    const listed = await listGroups(client, ({ message }) =>
+      unknown.push(`The list may lack groups: ${message}`),
+    )
+    const all = listed.filter(({ group }) => matches(group, search))
     // Only sorting by lag needs the offsets of groups that the page does not show.
     const lags = await lagOfGroups(client, sort === 'lag' ? all : all.slice(0, limit))
-    const rows = lags.map(({ group, state, type, partitions }) => ({
+    const rows = lags.map(({ group, state, type, partitions, failure }) => ({
       group,
       state,
       type,
-      topics: [...new Set(partitions.map(({ topic }) => topic))],
-      lag: totalLag(partitions),
+      ...summaryOf(partitions),
+      problem: failure ?? null,
     }))
     if (sort === 'lag') rows.sort((a, b) => (b.lag ?? -1) - (a.lag ?? -1))
-    return { rows: rows.slice(0, limit), total: all.length }
+    return { rows: rows.slice(0, limit), total: all.length, unknown }
   },
 }
 
@@ -46,17 +54,35 @@ export const group: Endpoint<Views['group']> = {
       .map((it) => ({ ...it, problem: outOfRangeText(it) }))
     return {
       state,
-      lag: totalLag(lags),
+      ...summaryOf(lags),
       members: members.map((it) => ({ ...it, partitions: it.partitions.length })),
       partitions: firstOf(rows, limit),
     }
   },
 }
 
+function summaryOf(partitions: readonly PartitionLag[]): Lag & { topics: string[] } {
+  return {
+    topics: [...new Set(partitions.map(({ topic }) => topic))],
+    lag: totalLag(partitions),
+    uncounted: unknownLags(partitions),
+  }
+}
+
+/** No broker lists the groups in a partition of the offsets topic that has no leader. */
+async function leaderlessTexts(client: ClusterClient): Promise<string[]> {
+  const { topics } = await client.metadata([OFFSETS_TOPIC])
+  return topics[0]?.partitions.some(({ leaderId }) => leaderId < 0)
+    ? [`The list may lack groups: a partition of ${OFFSETS_TOPIC} has no leader`]
+    : []
+}
+
 /** Asking for a group's coordinator creates the offsets topic, and looking must change nothing. Throws BadRequest. */
 export async function checkGroupsExist(client: ClusterClient): Promise<void> {
-  const { topics } = await client.metadata(['__consumer_offsets'])
+  const { topics } = await client.metadata([OFFSETS_TOPIC])
+  if (topics[0]?.partitions.length) return
+  // If the user may not see that topic, any group proves that it exists.
   const isHidden = topics[0]?.errorCode === errorCodes.TOPIC_AUTHORIZATION_FAILED
-  if (!isHidden && !topics[0]?.partitions.length)
-    throw new BadRequest('Cannot find the group: the cluster has no groups yet')
+  if (isHidden && (await listGroups(client, () => {})).length > 0) return
+  throw new BadRequest('Cannot find the group: the cluster lists no groups')
 }

@@ -1,32 +1,47 @@
 /** The settings of one topic, or of all brokers side by side. */
 import * as v from 'valibot'
+import { orMissing } from '../../client/index.ts'
 import { describeConfigs } from '../../client/admin/index.ts'
 import type { ConfigValue } from '../../client/admin/index.ts'
 import { brokerConfig, formatConfig, topicConfig } from '../../metadata/index.ts'
 import type { ConfigDefinition } from '../../metadata/index.ts'
 import type { Settings, Views } from '../contract/index.ts'
 import { missingTexts } from '../core/cluster.ts'
-import type { Endpoint } from '../core/endpoint.ts'
+import type { Context, Endpoint } from '../core/endpoint.ts'
 
 export const settings: Endpoint<Views['settings']> = {
   query: v.object({ topic: v.string() }),
   everyMs: 2_000,
-  async run({ cluster, client }, { topic }) {
+  async run(context, { topic }) {
     if (topic !== '') {
-      const values = await describeConfigs(client, { kind: 'topic', name: topic }, true)
+      const values = await describeConfigs(context.client, { kind: 'topic', name: topic }, true)
       return { owners: [topic], rows: rowsOf([values], topicConfig), unknown: [] }
     }
-    const { brokers, down, missing } = await cluster.nodes.get()
-    const ids = brokers.map(({ id }) => id).filter((id) => !down.has(id))
-    const lists = await Promise.all(
-      ids.map((id) => describeConfigs(client, { kind: 'broker', name: String(id) }, true)),
-    )
+    const { answers, missing } = await describeBrokers(context)
+    if (answers.size === 0) throw new Error(missingTexts(missing).join('. '))
     return {
-      owners: ids.map((id) => `node ${id}`),
-      rows: rowsOf(lists, brokerConfig),
-      unknown: missingTexts(new Map([...missing].filter(([id]) => down.has(id)))),
+      owners: Array.from(answers.keys(), (id) => `node ${id}`),
+      rows: rowsOf([...answers.values()], brokerConfig),
+      unknown: missingTexts(missing),
     }
   },
+}
+
+/** The settings of each broker. A broker that does not tell them is in `missing`, with the reason. */
+export async function describeBrokers({
+  cluster,
+  client,
+}: Context): Promise<{ answers: Map<number, ConfigValue[]>; missing: Map<number, string> }> {
+  const { brokers, down } = await cluster.nodes.get()
+  const missing = new Map(Array.from(down, (id) => [id, 'it is down']))
+  const asked = brokers
+    .filter(({ id }) => !down.has(id))
+    .map(async ({ id }) => {
+      const described = describeConfigs(client, { kind: 'broker', name: String(id) }, true)
+      const values = await orMissing(described, ({ message }) => missing.set(id, message))
+      return values === null ? [] : [[id, values] as const]
+    })
+  return { answers: new Map((await Promise.all(asked)).flat()), missing }
 }
 
 function rowsOf(

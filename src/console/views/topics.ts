@@ -50,6 +50,11 @@ function underReplicated({ partitions }: TopicFacts): number {
   return partitions.filter(({ inSync, replicas }) => inSync.length < replicas.length).length
 }
 
+function replicasOf({ partitions }: TopicFacts): TopicRow['replicas'] {
+  const counts = new Set(partitions.map(({ replicas }) => replicas.length))
+  return [Math.min(...counts), Math.max(...counts)]
+}
+
 async function rowsOf({ cluster, client }: Context, shown: TopicFacts[]): Promise<TopicRow[]> {
   const names = shown.map(({ topic }) => topic)
   const [configs, { answers }] = await Promise.all([
@@ -57,19 +62,23 @@ async function rowsOf({ cluster, client }: Context, shown: TopicFacts[]): Promis
       client,
       shown.filter(hasSettings).map(({ topic }) => topic),
       null,
+      // A topic that was deleted or hidden meanwhile has unknown settings.
+      () => {},
     ),
     cluster.askAll<LogSize[]>(`/console/node/sizes?topic=${names.join('&topic=')}`),
   ])
   return shown.map((facts) => ({
     topic: facts.topic,
     partitions: facts.partitions.length,
-    replicas: facts.partitions[0]?.replicas.length ?? 0,
+    replicas: replicasOf(facts),
     offline: offline(facts),
     underReplicated: underReplicated(facts),
     size: sizeOf(facts, answers),
-    overrides: (configs.get(facts.topic) ?? [])
-      .filter(({ source }) => source === 'topic')
-      .map(({ name, value }) => `${name}=${value ?? ''}`),
+    overrides:
+      configs
+        .get(facts.topic)
+        ?.filter(({ source }) => source === 'topic')
+        .map(({ name, value }) => `${name}=${value ?? ''}`) ?? null,
   }))
 }
 

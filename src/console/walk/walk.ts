@@ -61,7 +61,9 @@ export const startWalk: Endpoint<Changes['walk']> = {
     try {
       await prepareTopic(context, settings)
       latest = await send(context, settings)
-      return { done: `Sent a record to ${WALK_TOPIC} with acks=${settings.acks}` }
+      const { error } = latest.record
+      const sent = `Sent a record to ${WALK_TOPIC} with acks=${settings.acks}`
+      return { done: error === null ? sent : `${sent}, and got an error: ${error}` }
     } finally {
       isSending = false
     }

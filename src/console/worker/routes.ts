@@ -1,5 +1,6 @@
 /** Every endpoint of the contract. The table that holds a call decides what access it needs. */
-import { configure, createTopic, flush } from '../actions/admin.ts'
+import { createTopic, flush } from '../actions/admin.ts'
+import { configure } from '../actions/configure.ts'
 import { moveOffsets, planOffsets } from '../actions/offsets.ts'
 import { produce } from '../actions/produce.ts'
 import type { Changes, MessageCalls, Questions, Views } from '../contract/index.ts'

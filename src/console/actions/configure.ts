@@ -1,0 +1,59 @@
+/** Changes one setting, of some topics or of all brokers, and says where the change does not apply. */
+import * as v from 'valibot'
+import { KafkaError, orMissing } from '../../client/index.ts'
+import type { ClusterClient } from '../../client/index.ts'
+import { alterConfigs, alterTopicConfigs } from '../../client/admin/index.ts'
+import type { ConfigChange } from '../../client/admin/index.ts'
+import type { Changes } from '../contract/index.ts'
+import { BadRequest, namesOf, topicName } from '../core/endpoint.ts'
+import type { Context, Endpoint } from '../core/endpoint.ts'
+import { describeBrokers } from '../views/settings.ts'
+
+export const configure: Endpoint<Changes['configure']> = {
+  query: v.object({ topics: v.array(topicName), key: v.string(), value: v.nullable(v.string()) }),
+  async run(context, { topics, key, value }) {
+    const change = { name: key, value }
+    if (topics.length === 0) return { done: await configureBrokers(context, change) }
+    const { refused, warning } = await configureTopics(context.client, topics, change)
+    context.cluster.topics.forget()
+    const changed = topics.filter((topic) => !refused.has(topic))
+    const done = `${value === null ? `Reset ${key}` : `Set ${key}=${value}`} on ${namesOf(changed)}`
+    const [reason] = refused.values()
+    if (reason === undefined) return { done: warning === null ? done : `${done}. ${warning}` }
+    throw new BadRequest(changed.length === 0 ? reason : `${reason}. ${done}`)
+  },
+}
+
+/** The sentence goes into the log, and a broker's setting can be a secret. So it leaves out the value. */
+async function configureBrokers(context: Context, change: ConfigChange): Promise<string> {
+  const warning = await alterConfigs(context.client, { kind: 'broker', name: '' }, [change], false)
+  const { answers } = await describeBrokers(context)
+  const exceptions = [...answers]
+    .filter(([, values]) => values.some((it) => it.name === change.name && it.source === 'broker'))
+    .map(([id]) => `Node ${id} keeps the value that is set for it alone`)
+  const done = `${change.value === null ? 'Reset' : 'Set'} ${change.name} on all brokers`
+  return [done, ...(warning === null ? [] : [warning]), ...exceptions].join('. ')
+}
+
+/** Returns the topics that refused the change, with the reason, and the node's warning if it has no effect. */
+async function configureTopics(
+  client: ClusterClient,
+  topics: readonly string[],
+  change: ConfigChange,
+): Promise<{ refused: Map<string, string>; warning: string | null }> {
+  const alter = (names: readonly string[]): Promise<string | null> =>
+    alterTopicConfigs(
+      client,
+      names.map((name) => ({ target: { kind: 'topic', name }, changes: [change] })),
+    )
+  const refused = new Map<string, string>()
+  try {
+    return { refused, warning: await alter(topics) }
+  } catch (error) {
+    if (!(error instanceof KafkaError) || topics.length === 1) throw error
+    // The error names only the first refusal. Making the same change again does no harm.
+    for (const topic of topics)
+      await orMissing(alter([topic]), ({ message }) => refused.set(topic, message))
+    return { refused, warning: null }
+  }
+}
