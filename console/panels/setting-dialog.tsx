@@ -16,8 +16,11 @@ export function SettingDialog({ row, topic, onClose }: Props & { onClose: () => 
   return (
     <Dialog title={row.key} onClose={onClose}>
       <p>{row.doc}</p>
-      {row.isReadOnly ? (
-        <p class="soft">To change it, edit the node's configuration and restart the node.</p>
+      {row.isReadOnly && !isOverridden(row, topic) ? (
+        !topic &&
+        !row.withoutEffect && (
+          <p class="soft">To change it, edit the node's configuration and restart the node.</p>
+        )
       ) : (
         <IfAllowed action="change it">
           <Editor row={row} topic={topic} />
@@ -27,7 +30,13 @@ export function SettingDialog({ row, topic, onClose }: Props & { onClose: () => 
   )
 }
 
-function Editor({ row: { key, values, isSecret }, topic }: Props) {
+/** Whether it has a value that this dialog can remove. One in a file or for a single node is out of its reach. */
+function isOverridden({ values }: Props['row'], topic: string): boolean {
+  return values.some(({ source }) => source === (topic ? 'topic' : 'all brokers'))
+}
+
+function Editor({ row, topic }: Props) {
+  const { key, values, isSecret, isReadOnly } = row
   const [text, setText] = useState(values[0]?.value ?? '')
   const [confirmation, setConfirmation] = useState('')
   const task = useTask<Done>()
@@ -57,10 +66,14 @@ function Editor({ row: { key, values, isSecret }, topic }: Props) {
             onChange={setConfirmation}
           />
         )}
-        <button class="primary" disabled={isLocked}>
+        <button class="primary" disabled={isLocked || isReadOnly}>
           Set
         </button>
-        <button type="button" disabled={isLocked} onClick={() => apply(null)}>
+        <button
+          type="button"
+          disabled={isLocked || !isOverridden(row, topic)}
+          onClick={() => apply(null)}
+        >
           Remove override
         </button>
       </div>

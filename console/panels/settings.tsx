@@ -78,9 +78,15 @@ function differsFromFile({ key, values, isSecret }: Row, file: Properties | unde
 
 function sentenceOf({ rows, owners }: Settings): string {
   const set = `${count(rows.filter(isSet).length, 'setting is', 'settings are')} set; the others have their defaults.`
-  return owners.length < 2
-    ? set
-    : `${set} ${count(rows.filter(differs).length, 'differs', 'differ')} between nodes.`
+  const idle = rows.filter((row) => isSet(row) && row.withoutEffect !== null).length
+  return [
+    set,
+    idle > 0 && `${count(idle, 'is', 'are')} set without effect.`,
+    owners.length > 1 &&
+      `${count(rows.filter(differs).length, 'differs', 'differ')} between nodes.`,
+  ]
+    .filter(Boolean)
+    .join(' ')
 }
 
 function SettingTable({
@@ -92,7 +98,8 @@ function SettingTable({
   file,
 }: Settings & { topic: string; showsAll: boolean; file: Properties | undefined }) {
   const search = useParam('q').toLowerCase()
-  const [open, setOpen] = useState<Row | null>(null)
+  const [openKey, setOpenKey] = useState<string | null>(null)
+  const open = rows.find(({ key }) => key === openKey)
   const rank = (row: Row): number => 2 * Number(differsFromFile(row, file)) + Number(differs(row))
   const shown = rows
     .filter((row) =>
@@ -123,7 +130,7 @@ function SettingTable({
     [
       'Setting',
       (row) => (
-        <button class="link mono" onClick={() => setOpen(row)}>
+        <button class="link mono" onClick={() => setOpenKey(row.key)}>
           {row.key}
         </button>
       ),
@@ -141,6 +148,11 @@ function SettingTable({
       'word',
     ],
     ['Default', (row) => row.byDefault ?? '–', 'code'],
+    shown.some((row) => row.withoutEffect) && [
+      'Effect',
+      (row) => row.withoutEffect && `none: ${row.withoutEffect}`,
+      'prose',
+    ],
     file !== undefined && ['In your file', inFile, 'code'],
   ]
   return (
@@ -160,7 +172,7 @@ function SettingTable({
         empty="No setting found. Search for one, or show the defaults too."
       />
       <Unknown reasons={unknown} />
-      {open && <SettingDialog row={open} topic={topic} onClose={() => setOpen(null)} />}
+      {open && <SettingDialog row={open} topic={topic} onClose={() => setOpenKey(null)} />}
     </>
   )
 }

@@ -100,6 +100,21 @@ export const taskChecks: Checks = {
     await tab.sees('Set retention.ms=86400000 on orders')
   },
 
+  async 'keyboard: a key without effect says so, and flush.before.ack can be set'({ site, tab }) {
+    await tab.go('settings?q=num.io.threads')
+    await tab.sees('none: one event loop')
+    await site.create('flushed')
+    await tab.go('settings?topic=flushed&q=flush.before.ack')
+    await tab.use('flush.before.ack')
+    assert.ok(await tab.page.getByRole('button', { name: 'Remove override' }).isDisabled())
+    await tab.page.getByLabel('Value for flushed').fill('true')
+    await tab.use('Set')
+    await tab.sees('Set flush.before.ack=true on flushed')
+    await tab.sees('1 setting is set')
+    await tab.use('Remove override')
+    await tab.sees('Reset flush.before.ack on flushed')
+  },
+
   async 'keyboard: pull plugs, and apply the cure'({ site, tab }) {
     await site.create('lonely', [3], { 'flush.before.ack': 'false', 'min.insync.replicas': '1' })
     await site.send('lonely', [{ value: 'a' }, { value: 'b' }])

@@ -277,6 +277,8 @@ export interface Settings {
     byDefault: string | null
     isSecret: boolean
     isReadOnly: boolean
+    /** Why the value changes nothing; null if it has an effect. */
+    withoutEffect: string | null
     doc: string
   }>
   unknown: readonly string[]

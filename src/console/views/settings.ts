@@ -3,7 +3,12 @@ import * as v from 'valibot'
 import { orMissing } from '../../client/index.ts'
 import { describeConfigs } from '../../client/admin/index.ts'
 import type { ConfigValue } from '../../client/admin/index.ts'
-import { brokerConfig, formatConfig, topicConfig } from '../../metadata/index.ts'
+import {
+  brokerConfig,
+  formatConfig,
+  reasonInDocumentation,
+  topicConfig,
+} from '../../metadata/index.ts'
 import type { ConfigDefinition } from '../../metadata/index.ts'
 import type { Settings, Views } from '../contract/index.ts'
 import { missingTexts } from '../core/cluster.ts'
@@ -59,6 +64,7 @@ function rowsOf(
     byDefault: defaultOf(definitionOf(key)),
     isSecret: isSensitive,
     isReadOnly: readOnly,
+    withoutEffect: reasonInDocumentation(documentation) ?? null,
     doc: documentation ?? '',
   }))
 }

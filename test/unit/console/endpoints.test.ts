@@ -167,6 +167,19 @@ test('a setting for all brokers names those that keep their own', async () => {
   })
 })
 
+test("a key without effect is marked, and Highwater's own keys can be changed", async () => {
+  expect(await change('configure', { topics: [], key: 'num.io.threads', value: '9' })).toEqual({
+    done: expect.stringMatching(/^Set num.io.threads on all brokers. Without effect.*event loop/),
+  })
+  const has = (row: object) => ({ rows: expect.arrayContaining([expect.objectContaining(row)]) })
+  expect(await view('settings', { topic: '' })).toMatchObject(
+    has({ key: 'num.io.threads', withoutEffect: expect.stringContaining('event loop') }),
+  )
+  expect(await view('settings', { topic: 'orders' })).toMatchObject(
+    has({ key: 'flush.before.ack', isReadOnly: false, withoutEffect: null }),
+  )
+})
+
 test('a record sent with acks=0 is not called produced', async () => {
   expect(
     await change('produce', { ...RECORD, acks: '0', topic: 'orders', partition: 2 }),
