@@ -154,11 +154,11 @@ export const contentChecks: Checks = {
       { value: hex('0000000009ff') },
       ...Array.from({ length: 2_000 }, () => ({ value: hex('0000000003020100') })),
     ])
-    const paid = '{"sum":123.45,"state":"PAID"}'
     for (const [search, wanted] of [
-      ['123.45', paid],
+      ['123.45', '{"sum":123.45,"state":"PAID"}'],
       ['Müller', '{"name":"Müller"}'],
-      ['PAID', paid],
+      // The list shows a value from shortly before its match.
+      ['PAID', '…um":123.45,"state":"PAID"}'],
     ] as const) {
       await tab.go(`messages?topic=bills&q=${encodeURIComponent(search)}`)
       await tab.sees(`1 found with "${search}" in 2,003 records. 1 record could not be decoded`)
