@@ -4,7 +4,7 @@
  */
 import { createPrivateKey } from 'node:crypto'
 import { Asn1 } from '../asn1.ts'
-import { decrypt, hasValidMac } from './pkcs12-ciphers.ts'
+import { decrypt, hasValidMac } from './password-ciphers.ts'
 import { StoreError, WRONG_PASSWORD } from './store.ts'
 import type { Store } from './store.ts'
 

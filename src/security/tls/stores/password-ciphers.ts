@@ -1,4 +1,4 @@
-/** The password-based encryption and the checksum of PKCS12 files (RFC 7292, RFC 8018). */
+/** The password-based encryption of keys and PKCS12 files, and their checksum (RFC 7292, RFC 8018). */
 import { createDecipheriv, createHmac, getCipherInfo, hash, pbkdf2Sync } from 'node:crypto'
 import { createRequire } from 'node:module'
 import type Forge from 'node-forge'
@@ -23,14 +23,26 @@ const PBES2_CIPHERS = {
   '2.16.840.1.101.3.4.1.2': 'aes-128-cbc',
   '2.16.840.1.101.3.4.1.22': 'aes-192-cbc',
   '2.16.840.1.101.3.4.1.42': 'aes-256-cbc',
+  '1.3.14.3.2.7': 'des-cbc',
   '1.2.840.113549.3.7': 'des-ede3-cbc',
 }
 /** What Java 8 and OpenSSL 1 write. */
 const OLD_CIPHERS = {
+  '1.2.840.113549.1.12.1.1': { cipher: 'rc4', keyBytes: 16 },
+  '1.2.840.113549.1.12.1.2': { cipher: 'rc4', keyBytes: 5 },
   '1.2.840.113549.1.12.1.3': { cipher: 'des-ede3-cbc', keyBytes: 24 },
+  '1.2.840.113549.1.12.1.4': { cipher: 'des-ede-cbc', keyBytes: 16 },
   '1.2.840.113549.1.12.1.5': { cipher: 'rc2', keyBytes: 16 },
   '1.2.840.113549.1.12.1.6': { cipher: 'rc2', keyBytes: 5 },
 }
+/** PBES1. The first is the default of `openssl pkcs8` before OpenSSL 1.1. */
+const PBES1_SCHEMES: Readonly<Record<string, { cipher: string; hashName: string }>> = {
+  '1.2.840.113549.1.5.3': { cipher: 'des-cbc', hashName: 'md5' },
+  '1.2.840.113549.1.5.6': { cipher: 'rc2', hashName: 'md5' },
+  '1.2.840.113549.1.5.10': { cipher: 'des-cbc', hashName: 'sha1' },
+  '1.2.840.113549.1.5.11': { cipher: 'rc2', hashName: 'sha1' },
+}
+const DES_KEY_BYTES = 8
 const PURPOSES = { key: 1, iv: 2, mac: 3 }
 
 interface Derivation {
@@ -52,12 +64,27 @@ export function hasValidMac(mac: Asn1, content: Buffer, password: string): boole
 export function decrypt(algorithm: Asn1, data: Buffer, password: string): Buffer {
   const parameters = algorithm.child(1)
   if (algorithm.child(0).oid === PBES2) return decryptPbes2(parameters, data, password)
+  const pbes1 = PBES1_SCHEMES[algorithm.child(0).oid]
+  if (pbes1 !== undefined) {
+    const [salt, iterations] = [parameters.child(0).octets, parameters.child(1).integer]
+    const derived = pbkdf1({ hashName: pbes1.hashName, password, salt, iterations })
+    return decipher(pbes1.cipher, derived.subarray(0, 8), derived.subarray(8, 16), data)
+  }
   const { cipher, keyBytes } = known(OLD_CIPHERS, algorithm)
   const [salt, iterations] = [parameters.child(0).octets, parameters.child(1).integer]
   const derivation = { hashName: 'sha1', password, salt, iterations }
   const key = derive(derivation, PURPOSES.key, keyBytes)
   const iv = derive(derivation, PURPOSES.iv, 8)
-  return cipher === 'rc2' ? decipherRc2(key, iv, data) : decipher(cipher, key, iv, data)
+  return decipher(cipher, key, iv, data)
+}
+
+/** @param header the cipher and IV of a PEM key's DEK-Info (RFC 1423). The IV is also the salt. */
+export function decryptTraditional(header: string, data: Buffer, password: string): Buffer {
+  const [cipher = '', hex = ''] = header.split(',')
+  if (cipher !== 'DES-CBC') throw unsupported(cipher)
+  const iv = Buffer.from(hex, 'hex')
+  const derived = pbkdf1({ hashName: 'md5', password, salt: iv, iterations: 1 })
+  return decipher('des-cbc', derived.subarray(0, DES_KEY_BYTES), iv, data)
 }
 
 function decryptPbes2(parameters: Asn1, data: Buffer, password: string): Buffer {
@@ -66,17 +93,21 @@ function decryptPbes2(parameters: Asn1, data: Buffer, password: string): Buffer 
   const hashName = hmac === undefined ? 'sha1' : known(HASHES, hmac)
   const cipher = known(PBES2_CIPHERS, scheme)
   const [salt, iterations] = [pbkdf2.child(0).octets, pbkdf2.child(1).integer]
-  const keyBytes = getCipherInfo(cipher)?.keyLength ?? 0
+  const keyBytes = getCipherInfo(cipher)?.keyLength ?? DES_KEY_BYTES
   const key = pbkdf2Sync(password, salt, iterations, keyBytes, hashName)
   return decipher(cipher, key, scheme.child(1).octets, data)
 }
 
+/** Node's OpenSSL has RC2, RC4 and DES only behind a command line flag. */
 function decipher(name: string, key: Buffer, iv: Buffer, data: Buffer): Buffer {
+  if (name === 'rc2') return decipherRc2(key, iv, data)
+  if (name === 'rc4') return decipherRc4(key, data)
+  // Triple DES with three equal keys is DES.
+  if (name === 'des-cbc') return decipher('des-ede3-cbc', Buffer.concat([key, key, key]), iv, data)
   const cipher = createDecipheriv(name, key, iv)
   return Buffer.concat([cipher.update(data), cipher.final()])
 }
 
-/** Node's OpenSSL has RC2 only behind a command line flag. */
 function decipherRc2(key: Buffer, iv: Buffer, data: Buffer): Buffer {
   const { rc2, util } = createRequire(import.meta.url)('node-forge') as typeof Forge
   const cipher = rc2.createDecryptionCipher(key.toString('latin1'), key.length * 8)
@@ -84,6 +115,30 @@ function decipherRc2(key: Buffer, iv: Buffer, data: Buffer): Buffer {
   cipher.update(util.createBuffer(data.toString('latin1')))
   cipher.finish()
   return Buffer.from(cipher.output.getBytes(), 'latin1')
+}
+
+function decipherRc4(key: Buffer, data: Buffer): Buffer {
+  const state = Buffer.from(Array.from({ length: 256 }, (_, index) => index))
+  let other = 0
+  /** Moves `other` on, swaps the two entries, and returns their sum. */
+  const mix = (index: number, addend: number): number => {
+    const first = state.readUInt8(index)
+    other = (other + first + addend) & 0xff
+    const second = state.readUInt8(other)
+    state[index] = second
+    state[other] = first
+    return (first + second) & 0xff
+  }
+  for (let index = 0; index < state.length; index++) mix(index, key.readUInt8(index % key.length))
+  other = 0
+  return Buffer.from(data.map((byte, index) => byte ^ state.readUInt8(mix((index + 1) & 0xff, 0))))
+}
+
+/** RFC 8018, section 5.1. */
+function pbkdf1({ hashName, password, salt, iterations }: Derivation): Buffer {
+  let digest: Buffer = Buffer.concat([Buffer.from(password), salt])
+  for (let round = 0; round < iterations; round++) digest = hash(hashName, digest, 'buffer')
+  return digest
 }
 
 /** The key derivation of RFC 7292, appendix B.2. */
@@ -119,5 +174,11 @@ function known<T>(table: Readonly<Record<string, T>>, algorithm: Asn1): T {
   const { oid } = algorithm.child(0)
   const found = table[oid]
   if (found !== undefined) return found
-  throw new StoreError(`its algorithm ${oid} is not supported; convert the store to PEM`)
+  throw unsupported(oid)
+}
+
+function unsupported(algorithm: string): StoreError {
+  return new StoreError(
+    `its algorithm ${algorithm} is not supported; convert it to PEM with AES, with openssl and its legacy provider`,
+  )
 }
