@@ -13,6 +13,7 @@ export {
 export { parseDuration } from './duration.ts'
 export { Prng } from './prng.ts'
 export { formatSize, isoTime } from './readable.ts'
+export { withoutSecrets } from './secrets.ts'
 export {
   isUuid,
   METADATA_TOPIC_ID,

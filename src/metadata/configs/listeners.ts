@@ -1,3 +1,4 @@
+import { withoutSecrets } from '../../base/index.ts'
 import type { BrokerSettings } from './broker-settings.ts'
 import type { ConfigProblem } from './value.ts'
 
@@ -106,7 +107,7 @@ class Planner {
           this.#add(
             key,
             pair,
-            `found '${pair}', wanted NAME:PROTOCOL, the protocol one of ${known}`,
+            `found '${withoutSecrets(pair)}', wanted NAME:PROTOCOL, the protocol one of ${known}`,
           )
         }
       }
@@ -124,9 +125,17 @@ class Planner {
       const listener = this.#parseOne(key, item)
       if (listener === null) continue
       if (listeners.some(({ name }) => name === listener.name)) {
-        this.#add(key, item, `found '${item}', but ${listener.name} stands there twice`)
+        this.#add(
+          key,
+          item,
+          `found '${withoutSecrets(item)}', but ${listener.name} stands there twice`,
+        )
       } else if (key === 'listeners' && listeners.some((other) => collide(other, listener))) {
-        this.#add(key, item, `found '${item}', but another listener has port ${listener.port}`)
+        this.#add(
+          key,
+          item,
+          `found '${withoutSecrets(item)}', but another listener has port ${listener.port}`,
+        )
       } else {
         listeners.push(listener)
       }
@@ -141,14 +150,18 @@ class Planner {
       this.#add(
         key,
         item,
-        `found '${item}', wanted NAME://host:port, the port from 0 to ${PORT_MAX}`,
+        `found '${withoutSecrets(item)}', wanted NAME://host:port, the port from 0 to ${PORT_MAX}`,
       )
       return null
     }
     const name = upper(match[1] ?? '')
     const securityProtocol = this.#protocols.get(name)
     if (securityProtocol === undefined) {
-      this.#add(key, item, `found '${item}', but listener.security.protocol.map has no ${name}`)
+      this.#add(
+        key,
+        item,
+        `found '${withoutSecrets(item)}', but listener.security.protocol.map has no ${name}`,
+      )
       return null
     }
     return { name, host: (match[2] ?? '').replace(/^\[|\]$/g, ''), port, securityProtocol }
@@ -161,7 +174,7 @@ class Planner {
       const { name, host } = listener
       if (isEverywhere(listener)) {
         const hint = 'wanted an address that clients can reach'
-        this.#add(key, host, `found '${host}', ${hint}`)
+        this.#add(key, host, `found '${withoutSecrets(host)}', ${hint}`)
       }
       if (!names.includes(name)) {
         this.#add(key, name, `found '${name}', wanted one of listeners, ${names.join(', ')}`)

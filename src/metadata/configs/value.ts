@@ -1,4 +1,4 @@
-import { INT64_MAX, INT64_MIN, unreachable } from '../../base/index.ts'
+import { INT64_MAX, INT64_MIN, unreachable, withoutSecrets } from '../../base/index.ts'
 import { isSensitive } from './definition.ts'
 import type { ConfigDefinition } from './definition.ts'
 
@@ -16,11 +16,14 @@ export type Parsed<T> =
   | { readonly ok: false; readonly problem: ConfigProblem }
 
 const SHOWN_LENGTH_MAX = 100
+/** A request can carry a long value, and the search for secrets takes quadratic time. */
+const SEARCHED_LENGTH_MAX = 1_000
 
 /** How a value appears in messages: quoted, shortened, and never if it is secret. */
 export function shown(definition: ConfigDefinition, text: string): string {
   if (isSensitive(definition)) return 'a secret'
-  return text.length > SHOWN_LENGTH_MAX ? `'${text.slice(0, SHOWN_LENGTH_MAX)}…'` : `'${text}'`
+  const safe = withoutSecrets(text.slice(0, SEARCHED_LENGTH_MAX))
+  return safe.length > SHOWN_LENGTH_MAX ? `'${safe.slice(0, SHOWN_LENGTH_MAX)}…'` : `'${safe}'`
 }
 
 /**

@@ -2,6 +2,7 @@
  * Reads the `ssl.*` keys of a listener or a client (DefaultSslEngineFactory in Apache Kafka). The
  * functions throw {@link SecurityConfigError}.
  */
+import { withoutSecrets } from '../../base/index.ts'
 import type { TlsClientOptions, TlsOptions, TlsServerOptions } from '../../io/index.ts'
 import type { KeyLookup } from '../../metadata/index.ts'
 import { SecurityConfigError } from '../config-error.ts'
@@ -66,7 +67,9 @@ function readTls(lookup: KeyLookup, stores: StoreReader): TlsOptions {
   for (const [key, harmless] of Object.entries(UNSUPPORTED)) {
     const value = lookup(key)?.trim()
     if (!value || harmless.test(value)) continue
-    throw new SecurityConfigError(`Cannot set ${key}: Highwater does not support '${value}'`)
+    throw new SecurityConfigError(
+      `Cannot set ${key}: Highwater does not support '${withoutSecrets(value)}'`,
+    )
   }
   const identity = readIdentity(lookup, stores)
   return { identity, trusted: readTrusted(lookup, stores), ...readCiphers(lookup) }
@@ -120,6 +123,6 @@ function choice<const T extends string>(lookup: KeyLookup, key: string, allowed:
   const found = allowed.find((one) => one.toLowerCase() === value.toLowerCase())
   if (found !== undefined) return found
   throw new SecurityConfigError(
-    `Cannot set ${key}: found '${value}', wanted one of ${allowed.join(', ')}`,
+    `Cannot set ${key}: found '${withoutSecrets(value)}', wanted one of ${allowed.join(', ')}`,
   )
 }

@@ -1,3 +1,4 @@
+import { withoutSecrets } from '../../../base/index.ts'
 import { brokerConfigNames } from '../broker/broker-configs.ts'
 import type { BrokerConfigName } from '../broker/broker-configs.ts'
 import { foreignKey } from './foreign-keys.ts'
@@ -52,7 +53,11 @@ export function checkOtherKeys(
   const warnings: ConfigProblem[] = []
   const withoutEffect: string[] = []
   const unknown: string[] = []
+  /** The number of entries that may be lines of a secret, by where they stand. */
+  const strays = new Map<string, number>()
+  let place = 'at the start'
   for (const [key, text] of properties) {
+    if (isOwn(key)) place = `after ${key}`
     if (/^config\.providers(\.|$)/.test(key)) continue
     const name = named(key, variables)
     const reason = isOwn(key) ? refuseProvided(key, text, properties) : refuseForeign(key, text)
@@ -71,9 +76,11 @@ export function checkOtherKeys(
         errors.push(problem(key, `Cannot set ${name}: ${why}`))
       } else if (near !== undefined) {
         warnings.push(problem(key, `Ignoring ${name}: no such key, did you mean ${near}?`))
-      } else unknown.push(name)
+      } else if (variables.has(key) || looksLikeSetting(key, text)) unknown.push(name)
+      else strays.set(place, (strays.get(place) ?? 0) + 1)
     }
   }
+  for (const [where, count] of strays) warnings.push(problem('', warnOfStrays(where, count)))
   if (unknown.length > 0) {
     const what = unknown.length === 1 ? 'no such key' : 'no such keys'
     warnings.push(problem(unknown.join(), `Ignoring ${unknown.join(', ')}: ${what}`))
@@ -83,6 +90,19 @@ export function checkOtherKeys(
     warnings.push(problem(withoutEffect.join(), `Without effect in this version: ${names}`))
   }
   return { errors, refusals, warnings }
+}
+
+/** In a properties file, each line of a pasted key or password becomes a key, mostly without a value. */
+function looksLikeSetting(key: string, text: string): boolean {
+  return /^[a-z]+(\.[\w-]+)*$/.test(key) && !/^[\s=]*$/.test(text)
+}
+
+function warnOfStrays(where: string, count: number): string {
+  const what =
+    count === 1
+      ? `1 entry ${where} that is no setting`
+      : `${count} entries ${where} that are no settings`
+  return `Ignoring ${what}. The text is not shown, because it may be a secret. In a value of several lines, each line but the last must end in a backslash`
 }
 
 function refuseForeign(key: string, text: string): string | null {
@@ -122,7 +142,7 @@ function isOfZooKeeper(properties: ReadonlyMap<string, string>): boolean {
 /** Without this refusal, each such broker would start an empty cluster at its old address. */
 function refuseZooKeeper(name: string, value: string): string {
   return (
-    `Cannot start with ${name} and without process.roles: found the configuration of a broker whose cluster is kept by ZooKeeper (${value}). ` +
+    `Cannot start with ${name} and without process.roles: found the configuration of a broker whose cluster is kept by ZooKeeper (${withoutSecrets(value)}). ` +
     'Highwater, like Apache Kafka since 4.0, keeps the metadata itself, and would begin a new, empty cluster here. ' +
     'To keep the old cluster, migrate it to KRaft with Apache Kafka 3.9 first. ' +
     'For a new cluster remove zookeeper.connect; one of several nodes also needs process.roles, node.id and controller.quorum.bootstrap.servers'
