@@ -68,7 +68,8 @@ async function adminRoutes(
     clock: core.io.clock,
     metrics: core.io.telemetry.metrics,
     health() {
-      const reason = whyNotReady()
+      // A node without keys still serves its other listeners, the quorum and the console.
+      const reason = whyNotReady() ?? core.security.sasl.whyNotReady()
       return { isReady: reason === null, reason }
     },
     node: () => nodeReport(core),

@@ -13,6 +13,8 @@ export interface ClientMechanism {
   readonly mechanism: string
   /** Runs one login. `send` delivers a message and resolves with the server's reply. */
   logIn(send: (message: Buffer) => Promise<Buffer>): Promise<void>
+  /** Fetches or renews the credential if that is due, so that a later login need not wait. */
+  keepFresh?(): Promise<void>
 }
 
 export interface ClientSasl extends ClientMechanism {

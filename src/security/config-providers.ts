@@ -5,6 +5,7 @@
 import { basename, join, resolve, sep } from 'node:path'
 import type { Io } from '../io/index.ts'
 import type { KeyLookup } from '../metadata/index.ts'
+import { readNamedFile } from './named-file.ts'
 import { parseProperties } from './properties.ts'
 
 type ProviderIo = Pick<Io, 'disk' | 'environment'>
@@ -54,7 +55,8 @@ function provide(
     const allowed = listOf(provider('param.allowed.paths'))
     const isWithin = (dir: string): boolean =>
       join(resolve(file), sep).startsWith(join(resolve(dir), sep))
-    if (allowed.length === 0 || allowed.some(isWithin)) return io.disk.readFile(file).toString()
+    if (allowed.length === 0 || allowed.some(isWithin))
+      return readNamedFile(io.disk, file).toString()
     throw new Error(`${file} is not in the provider's param.allowed.paths`)
   }
   switch (provider('class')?.trim() ?? '') {

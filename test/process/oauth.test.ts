@@ -17,6 +17,7 @@ import { NodeConnection } from '../../src/rpc/index.ts'
 import { readClientSecurity } from '../../src/security/index.ts'
 import { SigningKeys } from '../../src/security/sasl/oauth/signing-keys.ts'
 import { readTokenCheck } from '../../src/security/sasl/oauth/token-check.ts'
+import { readTokenSource } from '../../src/security/sasl/oauth/token-source.ts'
 import { startInProcess } from '../harness/in-process-node.ts'
 import { freePorts, temporaryFolder } from '../harness/processes.ts'
 import { RawClient } from '../harness/sasl/raw-client.ts'
@@ -40,6 +41,11 @@ function fileWith(name: string, content: string): string {
   return `file:${join(folder, name)}`
 }
 
+function lookupOf(keysUrl: string): (key: string) => string | undefined {
+  return (key) => ({ [JWKS]: keysUrl, 'sasl.oauthbearer.expected.audience': 'kafka' })[key]
+}
+
+const PATIENT = { timeout: 20_000 }
 let skippedMs = 0
 const clock = {
   ...nodeClock,
@@ -103,6 +109,149 @@ test.each([
   expect(node.log.join()).not.toContain(await token)
 })
 
+const ANY_AUDIENCE = 'sasl.oauthbearer.allow.unverified.audience'
+
+test.each([
+  [{}, 'shop', 'refused'],
+  [{}, [], 'refused'],
+  [{}, undefined, 'accepted'],
+  [{ [ANY_AUDIENCE]: 'true' }, 'shop', 'accepted'],
+  [{ [ANY_AUDIENCE]: 'true', 'sasl.oauthbearer.expected.audience': 'kafka' }, 'shop', 'refused'],
+  [{ 'sasl.oauthbearer.expected.audience': 'kafka' }, undefined, 'refused'],
+])('with %j, a token for the audience %j is %s', async (settings, aud, kind) => {
+  const keys: Record<string, string> = { ...settings, [JWKS]: `file:${join(folder, 'keys')}` }
+  const check = readTokenCheck((key) => keys[key], { ...io, clock })
+  expect((await check(await tokenOf({ aud }))).kind).toBe(kind)
+})
+
+test('a node that checks no issuer or no audience starts, and warns unless that is allowed', async () => {
+  const warningsOf = async (settings: object): Promise<string> => {
+    const own = await startInProcess({
+      ...SETTINGS,
+      'sasl.oauthbearer.expected.issuer': '',
+      'sasl.oauthbearer.expected.audience': '',
+      ...settings,
+    })
+    await own.stop()
+    return own.log.filter((line) => line.includes('sasl.oauthbearer')).join('\n')
+  }
+  expect(await warningsOf({})).toMatch(/^warn .* IN .*expected.issuer.*\n.*expected.audience/)
+  const allowed = { 'sasl.oauthbearer.allow.unverified.issuer': 'true', [ANY_AUDIENCE]: 'true' }
+  expect(await warningsOf(allowed)).toBe('')
+  expect(node.log.join()).not.toContain('expected.')
+})
+
+test.each([
+  ['only a thumbprint', { x5t: 'second' }, {}],
+  ['no name of its key', {}, {}],
+  ['a key that may also sign', { kid: 'new' }, { key_ops: ['sign', 'verify'] }],
+])('a token with %s is accepted', async (_what, header, more) => {
+  const keys = [
+    { ...(await exportJWK(pairs.old.publicKey)), kid: 'old', x5t: 'first' },
+    { ...(await exportJWK(pairs.new.publicKey)), kid: 'new', x5t: 'second', ...more },
+  ]
+  const check = readTokenCheck(lookupOf(fileWith('two-keys', JSON.stringify({ keys }))), {
+    ...io,
+    clock,
+  })
+  const kindOf = async (claims: object, { privateKey } = pairs.new): Promise<string> => {
+    const token = new SignJWT({ ...CLAIMS, ...claims })
+    return (
+      await check(await token.setProtectedHeader({ alg: 'ES256', ...header }).sign(privateKey))
+    ).kind
+  }
+  expect(await kindOf({})).toBe('accepted')
+  expect(await kindOf({ aud: 'shop' })).toBe('refused')
+  expect(await kindOf({}, await generateKeyPair('ES256'))).toBe('refused')
+})
+
+test.each([
+  ['an empty set', []],
+  [
+    'a set of keys for encryption',
+    [
+      { kty: 'RSA', use: 'enc' },
+      { kty: 'EC', key_ops: ['deriveKey'] },
+    ],
+  ],
+])('%s does not replace good keys', async (_what, keys) => {
+  const provider = await startProvider(await keySetOf('old'))
+  const quiet = { ...io, clock, telemetry: { ...io.telemetry, log: () => {} } }
+  const check = readTokenCheck(lookupOf(provider.url), quiet)
+  expect((await check(await tokenOf())).kind).toBe('accepted')
+  provider.body = JSON.stringify({ keys })
+  skippedMs += 3_600_000
+  expect((await check(await tokenOf())).kind).toBe('accepted')
+  expect(provider.requests).toHaveLength(2)
+})
+
+test('a node without keys serves its other listeners, and is not ready until it has them', async () => {
+  const provider = await startProvider('not JSON')
+  const [http] = await freePorts(1)
+  const own = await startInProcess(
+    {
+      ...SETTINGS,
+      listeners: 'IN://127.0.0.1:0,OPEN://127.0.0.1:0',
+      'listener.security.protocol.map': 'IN:SASL_PLAINTEXT,OPEN:PLAINTEXT',
+      [`listener.name.in.${JWKS}`]: provider.url,
+      'http.listener': `127.0.0.1:${http}`,
+    },
+    { clock },
+  )
+  onTestFinished(() => own.stop())
+  const health = async (what: string): Promise<string> => {
+    const response = await fetch(`http://127.0.0.1:${http}/health/${what}`)
+    return `${response.status} ${await response.text()}`
+  }
+  expect(await health('ready')).toMatch(/^503 .*listener IN .*jwks.endpoint.url/)
+  expect(await health('live')).toMatch(/^200/)
+  const client = await RawClient.connect(io.network, '127.0.0.1', own.port('OPEN'))
+  expect(await client.metadata()).toBe(3)
+  await expect.poll(() => own.log.join(), PATIENT).toContain('sasl.keys_unavailable')
+  provider.body = await keySetOf('old')
+  await expect.poll(() => health('ready'), PATIENT).toMatch(/^200/)
+})
+
+test('a token is renewed in the background, and used while it is valid', async () => {
+  const requests: PromiseWithResolvers<string>[] = []
+  let nowMs = 0
+  const tokens = readTokenSource(
+    (key) => (key === 'sasl.oauthbearer.token.endpoint.url' ? 'http://127.0.0.1/' : undefined),
+    new Map(Object.entries({ clientId: 'a', clientSecret: 'b' })),
+    {
+      ...io,
+      clock: { ...clock, monotonicMs: () => nowMs },
+      fetchText: () => {
+        const request = Promise.withResolvers<string>()
+        requests.push(request)
+        return request.promise
+      },
+    },
+  )
+  /** What a login gets while the provider is silent. Then the provider answers. */
+  const at = async (seconds: number, answer: object = {}): Promise<string> => {
+    nowMs = seconds * 1000
+    const result = await Promise.race([tokens().catch(() => 'fails'), setImmediate('waits')])
+    requests.at(-1)?.resolve(JSON.stringify(answer))
+    await setImmediate()
+    return `${result} ${requests.length}`
+  }
+  expect(await at(0, { access_token: 'first', expires_in: 600 })).toBe('waits 1')
+  expect(await at(299)).toBe('first 1')
+  expect(await at(300)).toBe('first 2')
+  expect(await at(301)).toBe('first 2')
+  expect(await at(599)).toBe('first 3')
+  expect(await at(600)).toBe('waits 4')
+  expect(await at(600)).toBe('fails 4')
+  // Without expires_in, the token's own claim says how long it lives.
+  const second = await tokenOf()
+  expect(await at(601, { access_token: second })).toBe('waits 5')
+  expect(await at(900)).toBe(`${second} 5`)
+  tokens.onRefused?.()
+  expect(await at(900, { access_token: 'third' })).toBe(`${second} 6`)
+  expect(await at(901)).toBe('third 6')
+})
+
 test('a client that overlooks the refusal gets 34, and none may act as another user', async () => {
   expect(await (await logIn('bad')).client.metadata()).toBe(34)
   expect((await logIn(await tokenOf(), 'a=root')).errorCode).toBe(58)
@@ -129,7 +278,7 @@ test('keys at a URL follow a rotation, survive an outage, and are asked for once
     clock: { ...clock, monotonicMs: () => nowMs },
     telemetry: { ...io.telemetry, log: () => {} },
   }
-  const check = readTokenCheck((key) => (key === JWKS ? provider.url : undefined), still)
+  const check = readTokenCheck(lookupOf(provider.url), still)
   const after = async (pauseMs: number, kid: KeyId): Promise<string> => {
     nowMs += pauseMs
     return `${(await check(await tokenOf({}, kid))).kind} ${provider.requests.length}`
@@ -300,6 +449,8 @@ test('nodes log in to each other with tokens, and the console takes them too', a
       { clock, clusterId: 'MkU3OEVBNTcwNTJENDM2Qk' },
     )
     onTestFinished(() => started.stop())
+    // The only controller has nobody to log in to, and still gets a token for the day it must.
+    await expect.poll(() => provider.requests.length, PATIENT).toBeGreaterThan(0)
   }
   expect(provider.requests).toContain(`Basic ${btoa('node:s')} grant_type=client_credentials`)
   const statusWith = async (claims: object): Promise<number> => {

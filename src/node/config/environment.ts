@@ -4,6 +4,7 @@
  * `___` for `-`. `HIGHWATER_…` means the same and wins over `KAFKA_…`.
  */
 import { readBitnami } from './bitnami.ts'
+import { readJavaOptions } from './java-options.ts'
 import type { PropertySource } from './server-properties.ts'
 
 export type Environment = Readonly<Record<string, string | undefined>>
@@ -87,5 +88,13 @@ export function fromEnvironment(
     }
   }
   const clusterId = CLUSTER_ID_NAMES.map((name) => environment[name]?.trim()).find(Boolean)
-  return { origin: 'environment', properties, variables, clusterId, warnings: bitnami.warnings }
+  const java = readJavaOptions(environment['KAFKA_OPTS'])
+  return {
+    origin: 'environment',
+    properties,
+    variables,
+    clusterId,
+    javaProperties: java.properties,
+    warnings: [...bitnami.warnings, ...java.warnings],
+  }
 }

@@ -3,7 +3,7 @@
  * what is allowed.
  */
 import { resolve, sep } from 'node:path'
-import { ZERO_UUID } from '../../base/index.ts'
+import { withoutSecrets, ZERO_UUID } from '../../base/index.ts'
 import { checkBrokerConfigs, nameVariables, planListeners } from '../../metadata/index.ts'
 import type { BrokerSettings, ListenerPlan, Variables } from '../../metadata/index.ts'
 import type { HostPort, Voter, VoterEndpoint, VoterSet } from '../../quorum/index.ts'
@@ -17,6 +17,8 @@ export interface NodeConfig {
   readonly settings: BrokerSettings
   /** The configured values, as text. */
   readonly properties: ReadonlyMap<string, string>
+  /** What `KAFKA_OPTS` sets with `-D`. */
+  readonly javaProperties: ReadonlyMap<string, string>
   readonly listeners: ListenerPlan
   /** `log.dirs`, absolute. */
   readonly logDirs: readonly string[]
@@ -97,6 +99,7 @@ function readMerged(sources: readonly PropertySource[], variables: Variables): N
   return {
     settings,
     properties,
+    javaProperties: new Map(sources.flatMap(({ javaProperties = [] }) => [...javaProperties])),
     listeners: plan,
     logDirs,
     metadataLogDir,
@@ -152,7 +155,7 @@ function readVoter(text: string, { controllerNames }: ListenerPlan): Voter {
   const match = /^(\d+)@(?:[\w.%-]+:\/\/)?(\[[^\]]+\]|[^:]+):(\d+)$/.exec(text.trim())
   if (match === null) {
     throw new ConfigError(
-      `Cannot set controller.quorum.voters: found '${text}', wanted id@host:port`,
+      `Cannot set controller.quorum.voters: found '${withoutSecrets(text)}', wanted id@host:port`,
     )
   }
   const [, id, host = '', port] = match
@@ -176,7 +179,7 @@ function readServer(text: string): HostPort {
   const match = /^(?:[\w.%-]+:\/\/)?(\[[^\]]+\]|[^:]+):(\d+)$/.exec(text.trim())
   if (match === null) {
     throw new ConfigError(
-      `Cannot set controller.quorum.bootstrap.servers: found '${text}', wanted host:port`,
+      `Cannot set controller.quorum.bootstrap.servers: found '${withoutSecrets(text)}', wanted host:port`,
     )
   }
   return { host: (match[1] ?? '').replace(/^\[|\]$/g, ''), port: Number(match[2]) }
@@ -275,7 +278,7 @@ export function httpAddress(
   const port = Number(match?.[2] ?? -1)
   if (match === null || port > 65_535) {
     throw new ConfigError(
-      `Cannot set http.listener: found '${text}', wanted host:port, or nothing to switch it off; https://host:port turns TLS on`,
+      `Cannot set http.listener: found '${withoutSecrets(text)}', wanted host:port, or nothing to switch it off; https://host:port turns TLS on`,
     )
   }
   return {

@@ -11,6 +11,8 @@ export interface PropertySource {
   readonly variables?: ReadonlyMap<string, string>
   /** The cluster id that a new node is formatted with. It is no configuration key. */
   readonly clusterId?: string | undefined
+  /** What `KAFKA_OPTS` sets with `-D`. These are no configuration keys either. */
+  readonly javaProperties?: ReadonlyMap<string, string>
   /** Warnings about ignored input, one line each. */
   readonly warnings?: readonly string[]
 }
@@ -36,10 +38,14 @@ export function fromFile(text: string): PropertySource {
 /** @param settings texts of the form `key=value`. Throws {@link ConfigError} on any other. */
 export function fromCommandLine(settings: readonly string[]): PropertySource {
   const properties = new Map<string, string>()
-  for (const setting of settings) {
+  for (const [index, setting] of settings.entries()) {
     const at = setting.indexOf('=')
-    if (at <= 0)
-      throw new ConfigError(`Cannot read --set ${setting}: it must have the form key=value`)
+    if (at <= 0) {
+      // The text may be the second half of a password with a blank.
+      const place =
+        index === 0 ? 'the first --set' : `the --set after ${[...properties.keys()].at(-1)}`
+      throw new ConfigError(`Cannot read ${place}: it must have the form key=value`)
+    }
     properties.set(setting.slice(0, at).trim(), setting.slice(at + 1).trim())
   }
   return { origin: 'command line', properties }

@@ -5,11 +5,12 @@ import type { ClientSasl } from '../../rpc/index.ts'
 import { SecurityConfigError } from '../../security/index.ts'
 import {
   jaasKeyOf,
+  jaasOf,
   readClientSasl,
   readMechanism,
   scramMechanism,
 } from '../../security/sasl/index.ts'
-import type { SaslSettings } from '../../security/sasl/index.ts'
+import type { JaasFile, SaslSettings } from '../../security/sasl/index.ts'
 import type { NodeConfig } from '../config/node-config.ts'
 
 const LOG_EVERY_MS = 60_000
@@ -25,15 +26,16 @@ const TO_CONTROLLERS = 'sasl.mechanism.controller.protocol'
 export function readNodeLogin(
   io: Io,
   config: NodeConfig,
+  jaasFile: JaasFile,
   name: string,
   own: SaslSettings | undefined,
 ): ClientSasl | null {
   const { listeners, isBroker, standsAlone } = config
   if (name === listeners.controllerNames[0] && !standsAlone)
-    return read(io, config, name, TO_CONTROLLERS, own)
+    return read(io, config, jaasFile, name, TO_CONTROLLERS, own)
   if (name !== listeners.interBrokerName || !isBroker) return null
   try {
-    return read(io, config, name, TO_BROKERS, own)
+    return read(io, config, jaasFile, name, TO_BROKERS, own)
   } catch (error) {
     // A standalone node has no peers. Only its web console would use the login.
     if (standsAlone && error instanceof SecurityConfigError) return null
@@ -44,6 +46,7 @@ export function readNodeLogin(
 function read(
   io: Io,
   { settings, isController }: NodeConfig,
+  jaasFile: JaasFile,
   name: string,
   key: typeof TO_BROKERS | typeof TO_CONTROLLERS,
   own: SaslSettings | undefined,
@@ -60,12 +63,17 @@ function read(
     )
   }
   const lookup = settings.lookup(name, mechanism)
+  const jaas = jaasOf(name, mechanism, settings, jaasFile)
+  const chosen: Record<string, string | undefined> = {
+    'sasl.mechanism': mechanism,
+    'sasl.jaas.config': jaas?.text,
+  }
   const log = new LogLimiter(io.telemetry, io.clock, LOG_EVERY_MS)
   return {
     ...readClientSasl(
-      (it) => (it === 'sasl.mechanism' ? mechanism : lookup(it)),
+      (it) => chosen[it] ?? lookup(it),
       io,
-      jaasKeyOf(name, mechanism),
+      jaas?.name ?? jaasKeyOf(name, mechanism),
     ),
     // The code that connects retries silently.
     onFailure: ({ message }) => log.log('warn', 'sasl.login_failed', message, { listener: name }),

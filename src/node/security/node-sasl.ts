@@ -1,17 +1,19 @@
 /** A node's SASL: who may log in on each listener, and how the node logs in to other nodes. */
 import { present } from '../../base/index.ts'
-import type { Io } from '../../io/index.ts'
+import type { Io, Timer } from '../../io/index.ts'
 import type { BrokerSettings, MetadataImage } from '../../metadata/index.ts'
 import type { ClientSasl } from '../../rpc/index.ts'
 import { SecurityConfigError } from '../../security/index.ts'
 import {
   isPlainPassword,
+  JaasFile,
   loginOf,
   readSaslSettings,
   refuseCustomClass,
   scramMechanism,
   ScramPasswords,
   ScramUsers,
+  tokenWarnings,
   usesSasl,
 } from '../../security/sasl/index.ts'
 import type { Login, Offer, SaslSettings } from '../../security/sasl/index.ts'
@@ -20,6 +22,8 @@ import type { ListenerSasl } from '../../server/index.ts'
 import type { NodeConfig } from '../config/node-config.ts'
 import { ConfigError } from '../config/server-properties.ts'
 import { readNodeLogin } from './node-login.ts'
+
+const KEEP_FRESH_MS = 1_000
 
 interface Metadata {
   readonly image: MetadataImage
@@ -30,6 +34,7 @@ interface Metadata {
 export class NodeSasl {
   readonly #io: Io
   readonly #config: NodeConfig
+  readonly #jaasFile: JaasFile
   readonly #listeners = new Map<string, SaslSettings>()
   readonly #clients = new Map<string, ClientSasl | null>()
   /** The newest settings, even if they were invalid. */
@@ -38,11 +43,14 @@ export class NodeSasl {
   #scramUsers: ScramUsers | null = null
   #scramPasswords: ScramPasswords | null = null
   #report: LoginReport | null = null
+  #timer: Timer | null = null
+  #isClosed = false
 
   /** Throws ConfigError. */
   constructor(io: Io, config: NodeConfig) {
     this.#io = io
     this.#config = config
+    this.#jaasFile = new JaasFile(io.disk, config.javaProperties)
     this.#settings = config.settings
     const hasAuthorizer = config.settings.get('authorizer.class.name') !== ''
     for (const [name, protocol] of config.listeners.protocols) {
@@ -53,16 +61,34 @@ export class NodeSasl {
         }
         if (!usesSasl(protocol)) continue
         if (listens) this.#listeners.set(name, this.#read(name, config.settings))
-        this.#clients.set(name, readNodeLogin(io, config, name, this.#listeners.get(name)))
+        this.#clients.set(
+          name,
+          readNodeLogin(io, config, this.#jaasFile, name, this.#listeners.get(name)),
+        )
       } catch (error) {
         if (!(error instanceof SecurityConfigError)) throw error
         throw new ConfigError(`Listener ${name}: ${error.message}`)
       }
     }
+    this.#keepFresh()
   }
 
   get isUsed(): boolean {
     return this.#listeners.size > 0
+  }
+
+  /** Names a listener on which nobody can log in with a token yet; null if there is none. */
+  whyNotReady(): string | null {
+    for (const [name, { offers }] of this.#listeners) {
+      if (offers.some(({ signingKeys }) => signingKeys?.isLoaded === false))
+        return `listener ${name} has got no keys from sasl.oauthbearer.jwks.endpoint.url yet`
+    }
+    return null
+  }
+
+  close(): void {
+    this.#isClosed = true
+    this.#timer?.cancel()
   }
 
   /**
@@ -72,6 +98,7 @@ export class NodeSasl {
   startServing(metadata: Metadata, clusterId: string): void {
     const problem = this.#apply(metadata.settings)
     if (problem !== null) throw new ConfigError(problem)
+    this.#warnOfTokenSettings()
     this.#scramUsers = new ScramUsers(metadata.image.scram, clusterId)
     metadata.onChange(() => {
       const { scram } = metadata.image
@@ -141,6 +168,33 @@ export class NodeSasl {
     return null
   }
 
+  /**
+   * Fetches keys and tokens before a login needs them, and goes on doing so. A failover makes new
+   * connections, and must not depend on the identity provider at that moment.
+   */
+  #keepFresh(): void {
+    this.#timer?.cancel()
+    const offers = [...this.#listeners.values()].flatMap((listener) => listener.offers)
+    const keys = offers.flatMap(({ signingKeys }) => signingKeys ?? [])
+    const peers = this.#config.standsAlone ? [] : [...this.#clients.values()]
+    const logins = peers.flatMap((login) => (login?.keepFresh === undefined ? [] : login))
+    if (this.#isClosed || keys.length + logins.length === 0) return
+    for (const one of keys) one.keepFresh()
+    for (const login of logins)
+      login.keepFresh?.().catch((error: Error) => login.onFailure?.(error))
+    this.#timer = this.#io.clock.after(KEEP_FRESH_MS, () => this.#keepFresh())
+  }
+
+  #warnOfTokenSettings(): void {
+    for (const [name, { offers }] of this.#listeners) {
+      if (offers.every(({ mechanism }) => mechanism !== 'OAUTHBEARER')) continue
+      for (const warning of tokenWarnings(this.#settings.lookup(name, 'OAUTHBEARER'))) {
+        const fields = { listener: name }
+        this.#io.telemetry.log('warn', 'sasl.token_settings', `Listener ${name} ${warning}`, fields)
+      }
+    }
+  }
+
   #offers(): Offer[] {
     return [...this.#listeners].flatMap(([name, { offers }]) =>
       this.#scramUsers !== null || this.#isOfController(name) ? offers : [],
@@ -154,7 +208,14 @@ export class NodeSasl {
   #read(name: string, settings: BrokerSettings): SaslSettings {
     const scramUsers = (): ScramUsers =>
       present(this.#scramUsers, 'SCRAM began before the users were loaded')
-    return readSaslSettings(name, settings, this.#io, scramUsers, this.#listeners.get(name))
+    return readSaslSettings(
+      name,
+      settings,
+      this.#io,
+      this.#jaasFile,
+      scramUsers,
+      this.#listeners.get(name),
+    )
   }
 
   /** Returns the reason if the settings are invalid. */
@@ -164,6 +225,7 @@ export class NodeSasl {
     this.#settings = settings
     if (typeof changed === 'string') return changed
     for (const [name, listener] of changed) this.#listeners.set(name, listener)
+    if (changed.size > 0) this.#keepFresh()
     return null
   }
 

@@ -1,9 +1,11 @@
 export { readClientSasl } from './client-settings.ts'
+export { JaasFile } from './jaas-file.ts'
 export { readMechanism, refuseCustomClass } from './keys.ts'
-export { jaasKeyOf, readSaslSettings, usesSasl } from './listener-settings.ts'
+export { jaasKeyOf, jaasOf, readSaslSettings, usesSasl } from './listener-settings.ts'
 export type { Offer, SaslSettings } from './listener-settings.ts'
 export { loginOf, NO_BYTES } from './mechanism.ts'
 export type { Login, Mechanism, ServerStep, Verdict } from './mechanism.ts'
+export { tokenWarnings } from './oauth/token-check.ts'
 export { isPlainPassword } from './plain.ts'
 export { readScramArgument } from './scram-argument.ts'
 export {

@@ -1,6 +1,6 @@
 import { getProperties } from 'properties-file'
 import { expect, test } from 'vitest'
-import { parseJaas } from './jaas.ts'
+import { formatJaas, parseJaas, parseJaasFile } from './jaas.ts'
 
 test.each([
   ['M REQUIRED;', {}],
@@ -29,4 +29,21 @@ test.each([
 ])('refuses %j without quoting it', (text, reason) => {
   expect(parseJaas(text)).toContain(reason)
   expect(parseJaas(text)).not.toContain('canary')
+})
+
+test('an entry that is written as text reads back', () => {
+  const entry = { module: 'a.M', options: new Map([['user_a b', '"\\1\r\n;é\'']]) }
+  expect(parseJaas(formatJaas(entry))).toEqual(entry)
+})
+
+test.each([
+  ['# canary\nA { M required; };', 'line 1. Comments begin with //'],
+  ['A {\n M required a="canary"\n};', 'entry at line 2, the semicolon'],
+  ['A {\n M required\n a=1canary; };', 'at line 3. A value needs quotes'],
+  ['A { M required a="canary"; }', 'semicolon after }'],
+  ['A { M required a="canary";', 'does not end in };'],
+  ['canary {};\ncanary {};', 'line 2 has the name of an earlier one'],
+])('refuses the file %j without quoting it', (text, reason) => {
+  expect(parseJaasFile(text)).toContain(reason)
+  expect(parseJaasFile(text)).not.toContain('canary')
 })

@@ -1,6 +1,7 @@
 /**
- * Parses a `sasl.jaas.config` value: `LoginModule flag key=value ... ;`. The tokens are those of
- * Java's StreamTokenizer, as Apache Kafka sets it up (JaasConfig). The text holds passwords, so no
+ * Parses a `sasl.jaas.config` value, `LoginModule flag key=value ... ;`, and a JAAS file, which has
+ * such entries in sections: `Name { entry ... };`. The tokens are those of Java's StreamTokenizer, as
+ * Apache Kafka (JaasConfig) and the JDK (ConfigFile) set it up. The text holds passwords, so no
  * error message quotes any part of it.
  */
 
@@ -10,8 +11,11 @@ export interface JaasEntry {
   readonly options: ReadonlyMap<string, string>
 }
 
+export type JaasSections = ReadonlyMap<string, readonly JaasEntry[]>
+
 interface Token {
-  readonly kind: 'text' | '=' | ';' | 'other'
+  /** False for a sign, such as `=`. */
+  readonly isText: boolean
   readonly text: string
   /** Counts characters from 1. */
   readonly position: number
@@ -21,7 +25,7 @@ const TOKEN = new RegExp(
   [
     // A single slash starts a comment too.
     String.raw`(?<skipped>[\0- ]+|/\*[^]*?(?:\*/|$)|/[^\r\n]*)`,
-    String.raw`(?<word>[A-Za-z_$\xa0-\uffff][\w$.\xa0-\uffff-]*)`,
+    String.raw`(?<word>[A-Za-z_$*\xa0-\uffff][\w$*.\xa0-\uffff-]*)`,
     // A line end closes an open quote.
     String.raw`(?<quote>["'])(?<quoted>(?:\\[^]|(?!\k<quote>)[^\\\r\n])*)\k<quote>?`,
     '[^]',
@@ -40,28 +44,101 @@ const ESCAPES: Readonly<Record<string, string>> = {
 }
 const FLAGS = ['required', 'requisite', 'sufficient', 'optional']
 
+const MISSING_SEMICOLON =
+  'the semicolon at its end is missing. Also check that quotes are closed, and that values with a slash are in quotes'
+
 /** Returns the entry, or what is wrong with the text. */
 export function parseJaas(text: string): JaasEntry | string {
-  const tokens = tokenize(text)
-  const [module, flag] = tokens
-  if (module?.kind !== 'text') return 'it must begin with the name of a login module'
-  if (flag?.kind !== 'text' || !FLAGS.includes(flag.text.toLowerCase())) {
+  const tokens = new Tokens(text)
+  const entry = takeEntry(tokens, (position) => `character ${position}`)
+  if (entry === MISSING_SEMICOLON)
+    return `${entry}. In a properties file, each line but the last must end in a backslash`
+  if (typeof entry === 'string' || tokens.isAtEnd) return entry
+  return 'found text after the semicolon, wanted one login module'
+}
+
+/** Returns the sections by name, or what is wrong with the text. */
+export function parseJaasFile(text: string): JaasSections | string {
+  const tokens = new Tokens(text)
+  const lineOf = (position = tokens.position): string =>
+    `line ${text.slice(0, position).split('\n').length}`
+  const sections = new Map<string, JaasEntry[]>()
+  while (!tokens.isAtEnd) {
+    const name = tokens.takeText()
+    if (name === undefined || !tokens.takeSign('{'))
+      return `wanted the name of a section and { at ${lineOf()}. Comments begin with // or /*`
+    if (sections.has(name)) return `the section at ${lineOf()} has the name of an earlier one`
+    const entries: JaasEntry[] = []
+    while (!tokens.takeSign('}')) {
+      if (tokens.isAtEnd) return 'the last section does not end in };'
+      const { position } = tokens
+      const entry = takeEntry(tokens, lineOf)
+      if (typeof entry === 'string') return `in the entry at ${lineOf(position)}, ${entry}`
+      entries.push(entry)
+    }
+    if (!tokens.takeSign(';')) return `wanted a semicolon after } before ${lineOf()}`
+    sections.set(name, entries)
+  }
+  return sections
+}
+
+/** The text from which {@link parseJaas} reads this entry. */
+export function formatJaas({ module, options }: JaasEntry): string {
+  const octal = (sign: string): string => `\\${sign.charCodeAt(0).toString(8).padStart(3, '0')}`
+  const quoted = (text: string): string => `"${text.replaceAll(/["\\\r\n]/g, octal)}"`
+  const pairs = [...options].map(([key, value]) => ` ${quoted(key)}=${quoted(value)}`)
+  return `${quoted(module)} required${pairs.join('')};`
+}
+
+function takeEntry(tokens: Tokens, placeOf: (position: number) => string): JaasEntry | string {
+  const module = tokens.takeText()
+  if (module === undefined) return 'it must begin with the name of a login module'
+  if (!FLAGS.includes(tokens.takeText()?.toLowerCase() ?? '')) {
     return `the name of the login module must be followed by one of ${FLAGS.join(', ')}`
   }
   const options = new Map<string, string>()
-  let index = 2
-  for (; tokens[index]?.kind !== ';'; index += 3) {
-    const [key, equals, value] = tokens.slice(index, index + 3)
-    if (key === undefined) {
-      return 'the semicolon at its end is missing. Also check that quotes are closed, that values with a slash are in quotes, and that each line but the last ends in a backslash'
+  while (!tokens.takeSign(';')) {
+    if (tokens.isAtEnd || tokens.takeSign('}')) return MISSING_SEMICOLON
+    const { position } = tokens
+    const key = tokens.takeText()
+    const value = tokens.takeSign('=') ? tokens.takeText() : undefined
+    if (key === undefined || value === undefined) {
+      return `wanted key="value" at ${placeOf(position)}. A value needs quotes if it begins with a digit or has special characters`
     }
-    if (key.kind !== 'text' || equals?.kind !== '=' || value?.kind !== 'text') {
-      return `wanted key="value" at character ${key.position}. A value needs quotes if it begins with a digit or has special characters`
-    }
-    options.set(key.text, value.text)
+    options.set(key, value)
   }
-  if (index + 1 < tokens.length) return 'found text after the semicolon, wanted one login module'
-  return { module: module.text, options }
+  return { module, options }
+}
+
+/** A `take` method moves on only if the next token is what it asks for. */
+class Tokens {
+  readonly #tokens: readonly Token[]
+  readonly #endPosition: number
+  #index = 0
+
+  constructor(text: string) {
+    this.#tokens = tokenize(text)
+    this.#endPosition = text.length
+  }
+
+  get isAtEnd(): boolean {
+    return this.#index === this.#tokens.length
+  }
+
+  get position(): number {
+    return this.#tokens[this.#index]?.position ?? this.#endPosition
+  }
+
+  takeText(): string | undefined {
+    return this.#tokens[this.#index]?.isText ? this.#tokens[this.#index++]?.text : undefined
+  }
+
+  takeSign(sign: string): boolean {
+    const token = this.#tokens[this.#index]
+    const isNext = token?.isText === false && token.text === sign
+    if (isNext) this.#index += 1
+    return isNext
+  }
 }
 
 function tokenize(text: string): Token[] {
@@ -69,10 +146,8 @@ function tokenize(text: string): Token[] {
     const { skipped, word, quoted } = match.groups ?? {}
     const position = match.index + 1
     if (skipped !== undefined) return []
-    if (word !== undefined) return [{ kind: 'text', text: word, position }]
-    if (quoted !== undefined) return [{ kind: 'text', text: unescaped(quoted), position }]
-    const [sign] = match
-    return [{ kind: sign === '=' || sign === ';' ? sign : 'other', text: sign, position }]
+    if (quoted !== undefined) return [{ isText: true, text: unescaped(quoted), position }]
+    return [{ isText: word !== undefined, text: match[0], position }]
   })
 }
 

@@ -8,6 +8,7 @@ import type {
 } from '../../metadata/index.ts'
 import { SecurityConfigError } from '../config-error.ts'
 import { parseJaas } from './jaas.ts'
+import type { JaasEntry } from './jaas.ts'
 import { MECHANISMS } from './mechanism.ts'
 import type { Mechanism } from './mechanism.ts'
 
@@ -34,14 +35,14 @@ const BUILT_IN = {
 }
 const LOGIN_MODULES = ['PlainLoginModule', 'ScramLoginModule', 'OAuthBearerLoginModule']
 
-function isOneOf(className: string, names: readonly string[]): boolean {
-  return names.includes(className.replace(/^org\.apache\.kafka\..*\./, ''))
+function withoutKafkaPackage(className: string): string {
+  return className.replace(/^org\.apache\.kafka\..*\./, '')
 }
 
 /** A custom class may refuse clients that we would accept, so it must not be ignored. */
 export function refuseCustomClass(lookup: KeyLookup, key: keyof typeof BUILT_IN): void {
   const found = lookup(key)?.trim() ?? ''
-  if (found === '' || isOneOf(found, BUILT_IN[key])) return
+  if (found === '' || BUILT_IN[key].includes(withoutKafkaPackage(found))) return
   throw new SecurityConfigError(
     `Cannot set ${key}: found '${found}', but Highwater runs no Java classes. Built in are Apache Kafka's ${BUILT_IN[key].join(', ')}`,
   )
@@ -68,17 +69,22 @@ export function readMechanism(key: string, text = 'GSSAPI'): Mechanism {
   )
 }
 
+/** Which of Apache Kafka's login modules the entry names. Refuses any other. */
+export function loginModuleOf(key: string, { module }: JaasEntry): string {
+  const name = withoutKafkaPackage(module)
+  if (LOGIN_MODULES.includes(name)) return name
+  throw new SecurityConfigError(
+    `Cannot read ${key}: Highwater runs no Java classes. Built in are Apache Kafka's ${LOGIN_MODULES.join(', ')}`,
+  )
+}
+
 /** Returns the options of a JAAS entry. */
 export function readJaas(key: string, text: string): ReadonlyMap<string, string> {
   const refusal = (reason: string): Error =>
     new SecurityConfigError(`Cannot read ${key}: ${reason}`)
   const entry = parseJaas(text)
   if (typeof entry === 'string') throw refusal(entry)
-  if (!isOneOf(entry.module, LOGIN_MODULES)) {
-    throw refusal(
-      `Highwater runs no Java classes. Built in are Apache Kafka's ${LOGIN_MODULES.join(', ')}`,
-    )
-  }
+  loginModuleOf(key, entry)
   for (const [name, value] of entry.options) {
     // Otherwise the placeholder itself would be the password.
     if (/^\$\{[\w.-]+:.*\}$/.test(value))

@@ -3,6 +3,8 @@ import type { Io } from '../../io/index.ts'
 import { listenerPrefix } from '../../metadata/index.ts'
 import type { BrokerSettings } from '../../metadata/index.ts'
 import { SecurityConfigError } from '../config-error.ts'
+import { JAAS_FILE_PROPERTY } from './jaas-file.ts'
+import type { JaasFile, NamedJaas } from './jaas-file.ts'
 import { readJaas, readMechanism, readSetting, refuseCustomClass } from './keys.ts'
 import type { Mechanism, ServerStep } from './mechanism.ts'
 import { bearerServer } from './oauth/bearer.ts'
@@ -45,6 +47,18 @@ export function jaasKeyOf(listenerName: string, mechanism: Mechanism): string {
   return `${listenerPrefix(listenerName)}${mechanism.toLowerCase()}.sasl.jaas.config`
 }
 
+/** The entry of a listener and mechanism. Its key wins over the file. Throws SecurityConfigError. */
+export function jaasOf(
+  listenerName: string,
+  mechanism: Mechanism,
+  settings: BrokerSettings,
+  file: JaasFile,
+): NamedJaas | null {
+  const name = jaasKeyOf(listenerName, mechanism)
+  const [entry] = settings.textsOf(name)
+  return entry === undefined ? file.entryOf(listenerName) : { name, text: entry.text }
+}
+
 /**
  * Throws {@link SecurityConfigError}.
  *
@@ -54,13 +68,14 @@ export function readSaslSettings(
   listenerName: string,
   settings: BrokerSettings,
   io: Io,
+  jaasFile: JaasFile,
   scramUsers: () => ScramUsers,
   previous?: SaslSettings,
 ): SaslSettings {
   const readOffer = (mechanism: Mechanism): Offer => {
     const lookup = settings.lookup(listenerName, mechanism)
     refuseCustomClass(lookup, 'sasl.server.callback.handler.class')
-    const jaas = readListenerJaas(listenerName, mechanism, settings)
+    const jaas = readListenerJaas(listenerName, mechanism, settings, jaasFile)
     const reauthMs = readSetting(lookup, 'connections.max.reauth.ms')
     const common = { mechanism, sessionMsMax: reauthMs > 0 ? reauthMs : Infinity }
     const scram = scramMechanism(mechanism)
@@ -93,11 +108,11 @@ function readListenerJaas(
   listenerName: string,
   mechanism: Mechanism,
   settings: BrokerSettings,
+  file: JaasFile,
 ): ReadonlyMap<string, string> {
-  const key = jaasKeyOf(listenerName, mechanism)
-  const [entry] = settings.textsOf(key)
-  if (entry !== undefined) return readJaas(key, entry.text)
+  const entry = jaasOf(listenerName, mechanism, settings, file)
+  if (entry !== null) return readJaas(entry.name, entry.text)
   throw new SecurityConfigError(
-    `Cannot offer ${mechanism} without ${key}. A node reads neither sasl.jaas.config without this prefix nor a JAAS file`,
+    `Cannot offer ${mechanism} without ${jaasKeyOf(listenerName, mechanism)}, or a section KafkaServer in the JAAS file that KAFKA_OPTS names with -D${JAAS_FILE_PROPERTY}. A listener does not read sasl.jaas.config without this prefix`,
   )
 }

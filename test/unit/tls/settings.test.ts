@@ -3,6 +3,7 @@ import { createPrivateKey, X509Certificate } from 'node:crypto'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { readServerTls, StoreReader } from '../../../src/security/tls/index.ts'
 import { nodeProperties } from '../../../src/testing/local/node-config.ts'
+import { World } from '../../../src/world/index.ts'
 import type { Settings } from '../../harness/broker.ts'
 import { app, ca, otherCa, server } from './nodes.ts'
 import type { Identity } from './pki.ts'
@@ -12,13 +13,12 @@ const encrypted = (type: 'pkcs8' | 'sec1', cipher: string): string =>
   key.export({ format: 'pem', type, cipher, passphrase: 'canary' }).toString()
 const pemOf = ({ certificate }: Identity): string => new X509Certificate(certificate).toString()
 const INLINE = { 'ssl.keystore.key': server.key, 'ssl.keystore.certificate.chain': pemOf(server) }
-const FILE = { 'ssl.keystore.location': 'store' }
+const FILE = { 'ssl.keystore.location': '/store' }
 
 function read(settings: Settings, file = '') {
-  return readServerTls(
-    (name) => settings[name],
-    new StoreReader({ readFile: () => Buffer.from(file) }),
-  )
+  const { disk } = new World({ seed: 1 }).machine('node').process('test').io
+  disk.writeFile('/store', Buffer.from(file))
+  return readServerTls((name) => settings[name], new StoreReader(disk))
 }
 
 test.each<[string, (pem: string) => string]>([
@@ -43,7 +43,7 @@ test.each<[string, (pem: string) => string]>([
     for (const source of [
       FILE,
       { 'ssl.keystore.key': text, 'ssl.keystore.certificate.chain': chain },
-      { 'ssl.key.pem': text, 'ssl.certificate.location': 'store' },
+      { 'ssl.key.pem': text, 'ssl.certificate.location': '/store' },
     ]) {
       expect(read({ ...shared, ...source }, chain + text)).toMatchObject({
         identity,
@@ -64,6 +64,7 @@ test.each<[string, Settings]>([
   ],
   ['Cannot set both', { ...FILE, ...INLINE }],
   ['wanted a path', { 'ssl.keystore.location': server.key }],
+  ['must end in a backslash', { ...INLINE, 'ssl.keystore.key': '-----BEGIN PRIVATE KEY-----' }],
   ['the key has no certificate', { 'ssl.keystore.key': server.key }],
   ['without its private key', { ...INLINE, 'ssl.keystore.key': '' }],
   ['no certificate belongs', { ...INLINE, 'ssl.keystore.key': app.key }],
@@ -83,6 +84,13 @@ test.each<[string, Settings]>([
 ])('bad settings are refused without showing a secret: %s', (reason, settings) => {
   expect(() => read(settings, 'canary')).toThrow(reason)
   expect(() => read(settings, 'canary')).not.toThrow(/canary|BEGIN/)
+})
+
+test('a path that is a key in base64 is not repeated', () => {
+  const settings = { 'ssl.keystore.location': btoa(server.key) }
+  expect(() => read(settings)).toThrow(
+    /^Cannot set ssl.keystore.location: found PEM, wanted a path$/,
+  )
 })
 
 test('a test cluster says that it has no TLS and no SASL', () => {

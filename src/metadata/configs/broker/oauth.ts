@@ -9,7 +9,7 @@ export const oauthConfigs = {
   }),
   'sasl.oauthbearer.jwks.endpoint.refresh.ms': long(3_600_000, {
     importance: 'LOW',
-    doc: 'Age at which the public keys are loaded again.',
+    doc: 'Age by which the public keys have been loaded again.',
   }),
   'sasl.oauthbearer.expected.issuer': text(null, {
     importance: 'HIGH',
@@ -17,7 +17,13 @@ export const oauthConfigs = {
   }),
   'sasl.oauthbearer.expected.audience': list([], {
     importance: 'HIGH',
-    doc: 'If set, the aud claim of a token must contain one of these.',
+    doc: 'If set, the aud claim of a token must contain one of these. If not, a token must have no aud claim.',
+  }),
+  'sasl.oauthbearer.allow.unverified.audience': bool(false, {
+    doc: 'Accepts a token for any audience while sasl.oauthbearer.expected.audience is not set.',
+  }),
+  'sasl.oauthbearer.allow.unverified.issuer': bool(false, {
+    doc: 'Turns off the warning that sasl.oauthbearer.expected.issuer is not set.',
   }),
   'sasl.oauthbearer.sub.claim.name': text('sub', {
     importance: 'LOW',

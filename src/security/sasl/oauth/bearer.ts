@@ -38,10 +38,12 @@ export function bearerServer(check: TokenCheck): ServerStep {
 export function bearerClient(tokens: TokenSource, extensions: readonly string[]): ClientMechanism {
   return {
     mechanism: 'OAUTHBEARER',
+    keepFresh: async () => void (await tokens.keepFresh?.()),
     async logIn(send) {
       const fields = ['n,,', `auth=Bearer ${await tokens()}`, ...extensions, SEPARATOR]
       const reply = await send(Buffer.from(fields.join(SEPARATOR)))
       if (reply.equals(NO_BYTES)) return
+      tokens.onRefused?.()
       // The server sends its error code after the client has acknowledged the refusal.
       await send(Buffer.from(SEPARATOR))
       throw new Error('the server refused the token')

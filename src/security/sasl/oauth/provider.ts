@@ -1,10 +1,16 @@
 /** What the users of an identity provider's two endpoints, for keys and for tokens, share. */
+import { fileURLToPath } from 'node:url'
 import type { Io, WebRequest } from '../../../io/index.ts'
 import type { KeyLookup } from '../../../metadata/index.ts'
 import { SecurityConfigError } from '../../config-error.ts'
+import { readNamedFile } from '../../named-file.ts'
 
 /** Half of the time that a connection has for its login. */
 const TIMEOUT_MS = 5_000
+/** The pause after a failed request, if logins fail meanwhile. */
+export const URGENT_RETRY_MS = 1_000
+/** The same while the old keys or the old token still serve. */
+export const RETRY_MS = 10_000
 
 /** Throws SecurityConfigError. The message does not quote the URL, which may hold a password. */
 export function readEndpoint(lookup: KeyLookup, key: string): URL {
@@ -29,6 +35,10 @@ export async function askProvider(
 ): Promise<string> {
   if (fetchText === undefined) throw new Error('a simulated node can use only file: URLs')
   return fetchText({ url, timeoutMs: TIMEOUT_MS, ...content })
+}
+
+export function readFileAt({ disk }: Pick<Io, 'disk'>, url: URL): string {
+  return readNamedFile(disk, fileURLToPath(url)).toString()
 }
 
 /** Returns an empty object for invalid JSON, because the parser's error would quote the text. */

@@ -1,23 +1,34 @@
 /** Gets a client's token: from a file, or by the client credentials grant (RFC 6749, section 4.4). */
-import { fileURLToPath } from 'node:url'
 import type { Io } from '../../../io/index.ts'
 import type { KeyLookup } from '../../../metadata/index.ts'
 import { SecurityConfigError } from '../../config-error.ts'
-import { askProvider, parseObject, readEndpoint } from './provider.ts'
+import {
+  askProvider,
+  parseObject,
+  readEndpoint,
+  readFileAt,
+  RETRY_MS,
+  URGENT_RETRY_MS,
+} from './provider.ts'
 
-export type TokenSource = () => Promise<string>
+export interface TokenSource {
+  (): Promise<string>
+  /** Renews the token if that is due. Rejects while the provider fails, even if the old token is valid. */
+  keepFresh?(): Promise<unknown>
+  /** Tells the source that a server has refused its token. */
+  onRefused?(): void
+}
+
 type TokenIo = Pick<Io, 'clock' | 'disk' | 'fetchText'>
 
 const ENDPOINT = 'sasl.oauthbearer.token.endpoint.url'
 const CLIENT_ID = 'sasl.oauthbearer.client.credentials.client.id'
 const CLIENT_SECRET = 'sasl.oauthbearer.client.credentials.client.secret'
 
-/** A token is reused for this share of its life, so that a re-authentication gets a newer one. */
-const REUSED_SHARE = 0.5
-/** Also bounds how long we keep trying a token that the cluster no longer accepts. */
-const REUSED_MS_MAX = 60_000
-/** Nodes reconnect many times a second. They must not ask a failing provider that often. */
-const RETRY_MS = 1_000
+/** A token is renewed after this share of its life. The rest is the outage that it outlasts. */
+const RENEWED_SHARE = 0.5
+/** The life that we assume if the provider does not tell it. */
+const UNKNOWN_LIFE_MS = 60_000
 
 /** Reads Java's keys, the JAAS options or librdkafka's keys. Throws SecurityConfigError. */
 export function readTokenSource(
@@ -27,8 +38,7 @@ export function readTokenSource(
 ): TokenSource {
   const url = readEndpoint(lookup, ENDPOINT)
   // Read the file for each login: another program replaces it before the token expires.
-  if (url.protocol === 'file:')
-    return async () => io.disk.readFile(fileURLToPath(url)).toString().trim()
+  if (url.protocol === 'file:') return async () => readFileAt(io, url).trim()
   const id = lookup(CLIENT_ID) ?? jaas.get('clientId') ?? lookup('sasl.oauthbearer.client.id')
   const secret =
     lookup(CLIENT_SECRET) ?? jaas.get('clientSecret') ?? lookup('sasl.oauthbearer.client.secret')
@@ -48,26 +58,52 @@ export function readTokenSource(
   return reusing(io, () => askProvider(io, url, { headers, body }))
 }
 
+/** Keeps a token while it is valid, and renews it in the background. Only a call without one waits. */
 function reusing({ clock }: TokenIo, ask: () => Promise<string>): TokenSource {
-  let current: Promise<string> | null = null
-  let staleAtMs = Infinity
+  let kept = { token: '', endMs: -Infinity }
+  /** The newest request. It may have failed or still run. */
+  let renewal: Promise<string> | null = null
+  /** When that request ended; Infinity while it runs. */
+  let triedAtMs = -Infinity
+  let pauseMs = 0
   const renew = async (): Promise<string> => {
-    staleAtMs = Infinity
+    const askedAtMs = clock.monotonicMs()
+    triedAtMs = Infinity
     try {
-      const { access_token: token, expires_in: seconds } = parseObject(await ask())
-      if (typeof token !== 'string') throw new Error('the response has no access_token')
-      const lifeMs = (Number(seconds) || 0) * 1000
-      staleAtMs = clock.monotonicMs() + Math.min(lifeMs * REUSED_SHARE, REUSED_MS_MAX)
+      const { token, lifeMs } = readGrant(await ask(), clock.wallMs())
+      kept = { token, endMs: askedAtMs + lifeMs }
+      pauseMs = Math.max(lifeMs * RENEWED_SHARE, URGENT_RETRY_MS)
       return token
     } catch (error) {
-      staleAtMs = clock.monotonicMs() + RETRY_MS
+      pauseMs = RETRY_MS
       throw new Error(`got no token from ${ENDPOINT}: ${(error as Error).message}`, {
         cause: error,
       })
+    } finally {
+      triedAtMs = clock.monotonicMs()
     }
   }
-  return () => {
-    if (current === null || clock.monotonicMs() >= staleAtMs) current = renew()
-    return current
+  const current = async (): Promise<string> => {
+    const nowMs = clock.monotonicMs()
+    const isValid = nowMs < kept.endMs
+    if (renewal === null || nowMs - triedAtMs >= (isValid ? pauseMs : URGENT_RETRY_MS)) {
+      renewal = renew()
+      // Nobody waits for it while the old token is valid.
+      renewal.catch(() => {})
+    }
+    return isValid ? kept.token : renewal
   }
+  return Object.assign(current, {
+    keepFresh: () => current().then(() => renewal),
+    onRefused: () => void (pauseMs = Math.min(pauseMs, RETRY_MS)),
+  })
+}
+
+/** Reads the provider's response. Without `expires_in`, a JSON Web Token tells its own life. */
+function readGrant(response: string, wallMs: number): { token: string; lifeMs: number } {
+  const { access_token: token, expires_in: seconds } = parseObject(response)
+  if (typeof token !== 'string') throw new Error('the response has no access_token')
+  const { exp } = parseObject(Buffer.from(token.split('.')[1] ?? '', 'base64url').toString())
+  const lives = [Number(seconds ?? Number.NaN) * 1000, Number(exp) * 1000 - wallMs]
+  return { token, lifeMs: lives.find(Number.isFinite) ?? UNKNOWN_LIFE_MS }
 }

@@ -4,13 +4,14 @@ import type { KeyObject } from 'node:crypto'
 import { DiskError } from '../../../io/index.ts'
 import type { Disk, TlsOptions } from '../../../io/index.ts'
 import { SecurityConfigError } from '../../config-error.ts'
+import { readNamedFile } from '../../named-file.ts'
 import { JKS_HEADER, readJks } from './jks.ts'
 import { readPem } from './pem.ts'
 import { readPkcs12 } from './pkcs12.ts'
 import { StoreError } from './store.ts'
 import type { Store } from './store.ts'
 
-export type StoreFiles = Pick<Disk, 'readFile'>
+export type StoreFiles = Pick<Disk, 'stat' | 'open'>
 type Identity = NonNullable<TlsOptions['identity']>
 
 /** The value is a path if the key ends in `.location`, and otherwise PEM text. */
@@ -83,9 +84,10 @@ export class StoreReader {
     const { key, value } = source
     if (!isFile(source)) return Buffer.from(value)
     // The disk's error would quote the text, which may be a private key.
-    if (isPem(value)) throw new SecurityConfigError(`Cannot set ${key}: found PEM, wanted a path`)
+    if (isPem(value) || isPem(Buffer.from(value, 'base64')))
+      throw new SecurityConfigError(`Cannot set ${key}: found PEM, wanted a path`)
     try {
-      return this.#files.readFile(value)
+      return readNamedFile(this.#files, value)
     } catch (error) {
       if (!(error instanceof DiskError)) throw error
       throw new SecurityConfigError(`${error.message} (see ${key})`)
