@@ -1,5 +1,7 @@
+import { once } from 'node:events'
 import { connect } from 'node:net'
-import { describe, expect, it } from 'vitest'
+import type { Socket } from 'node:net'
+import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import { serveHttp } from './http.ts'
 
 const HOST = '127.0.0.1'
@@ -45,5 +47,68 @@ describe('serveHttp()', () => {
     await new Promise((done) => setTimeout(done, 50))
     await server.close()
     socket.destroy()
+  })
+})
+
+describe('connections that hold a place', () => {
+  const GET = 'GET / HTTP/1.1\r\nHost: a\r\n\r\n'
+  /** Bodies that have no end: one flows, the other sends a line and then waits. */
+  const bodies: Record<string, () => ReadableStream> = {
+    '/flood': () => new ReadableStream({ pull: (it) => it.enqueue(new Uint8Array(1 << 20)) }),
+    '/events': () => new ReadableStream({ start: (it) => it.enqueue(Buffer.from('event\n')) }),
+  }
+
+  async function start(limits: { headMs: number; stallMs: number; connectionsMax: number }) {
+    const server = await serveHttp({ host: HOST, port: 0, limits }, async () => async (request) => {
+      await request.text()
+      return new Response(bodies[new URL(request.url).pathname]?.() ?? 'fine')
+    })
+    onTestFinished(() => server.close())
+    const open = async (text = ''): Promise<Socket> => {
+      const socket = connect(server.port, HOST).on('error', () => {})
+      onTestFinished(() => void socket.destroy())
+      await once(socket, 'connect')
+      socket.write(text)
+      return socket
+    }
+    return { open, url: `http://${HOST}:${server.port}/` }
+  }
+
+  /** Keeps sending `drip`, which also reveals a close to a socket that reads nothing. */
+  async function closed(socket: Socket, drip: string): Promise<void> {
+    const timer = setInterval(() => socket.write(drip), 20)
+    await new Promise((resolve) => socket.once('close', resolve))
+    clearInterval(timer)
+  }
+
+  it('closes those whose peer makes no progress, and keeps a response that only waits', async () => {
+    const { open } = await start({ headMs: 500, stallMs: 100, connectionsMax: 100 })
+    const events = await vi.waitFor(async () => {
+      const socket = await open(GET.replace('/', '/events'))
+      await once(socket, 'data', { signal: AbortSignal.timeout(1_000) })
+      return socket
+    }, 20_000)
+    await Promise.all([
+      closed((await open()).resume(), ''),
+      closed((await open('GET / HTTP/1.1\r\nA: ')).resume(), 'a'),
+      closed((await open(`${GET}GET / HTTP/1.1\r\nA: `)).resume(), 'a'),
+      closed(
+        (await open('POST / HTTP/1.1\r\nHost: a\r\nContent-Length: 99999\r\n\r\n')).resume(),
+        'a',
+      ),
+      closed(await open(GET.replace('/', '/flood')), '\r\n'),
+    ])
+    expect(events.resume().closed).toBe(false)
+  }, 30_000)
+
+  it('makes room for a new one by closing the oldest that has no request', async () => {
+    const { open, url } = await start({ headMs: 60_000, stallMs: 60_000, connectionsMax: 3 })
+    const events = await open(GET.replace('/', '/events'))
+    await once(events, 'data')
+    const [older, newer] = [(await open()).resume(), (await open()).resume()]
+    const evicted = closed(older, '')
+    expect(await (await fetch(url)).text()).toBe('fine')
+    await evicted
+    expect([events.closed, newer.closed]).toEqual([false, false])
   })
 })

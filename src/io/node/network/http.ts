@@ -4,6 +4,8 @@ import type { Server as NetServer, Socket } from 'node:net'
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import type { TlsServerOptions } from '../../tls.ts'
 import { remoteHostOf } from './connection.ts'
+import { defaultHttpLimits, HttpConnections } from './http-connections.ts'
+import type { HttpLimits } from './http-connections.ts'
 import { acceptTls } from './tls-server.ts'
 import { bindAll } from './bind.ts'
 import { networkError } from '../errors.ts'
@@ -30,13 +32,10 @@ interface HttpOptions {
   readonly port: number
   /** For HTTPS. Read for each connection, because certificates can be replaced. */
   readonly tls?: { readonly options: TlsServerOptions } | null
+  readonly limits?: HttpLimits
 }
 
 const peers = new WeakMap<Socket, HttpPeer>()
-
-/** An HTTPS connection has this long for its handshake and the head of its first request. */
-const FIRST_REQUEST_MS = 10_000
-const deadlines = new WeakMap<Socket, NodeJS.Timeout>()
 
 /** How long {@link HttpServer.close} waits for requests under way. */
 const CLOSE_MS = 1_000
@@ -54,18 +53,11 @@ export async function serveHttp(
   options: HttpOptions,
   load: () => Promise<HttpHandler>,
 ): Promise<HttpServer> {
-  const open = new Set<Socket>()
-  const busy = new Set<Socket>()
+  const connections = new HttpConnections(options.limits ?? defaultHttpLimits())
   let http: Promise<Server> | null = null
-  const track = (socket: Socket): void => {
-    open.add(socket)
-    socket.once('close', () => open.delete(socket))
-    // Until the HTTP server has taken the socket over, a reset must not end the process.
-    socket.on('error', () => socket.destroy())
-  }
   const serve = (socket: Socket, peer: HttpPeer): void => {
     peers.set(socket, peer)
-    http ??= load().then((handler) => httpServer(handler, busy))
+    http ??= load().then((handler) => httpServer(handler, connections))
     http.then(
       (server) => server.emit('connection', socket),
       () => socket.destroy(),
@@ -73,13 +65,17 @@ export async function serveHttp(
   }
   const accept = (raw: Socket): void => {
     if (refuseIfOutOfFiles(raw) !== null) return
-    track(raw)
+    connections.add(raw)
     const host = remoteHostOf(raw)
     if (!options.tls) return serve(raw, { host, isTls: false, certificate: null })
-    shakeHands(raw, options.tls.options, (socket, certificate) => {
-      open.delete(raw)
-      track(socket)
-      serve(socket, { host, isTls: true, certificate })
+    acceptTls(raw, options.tls.options, {
+      // `acceptTls` closes the socket, and the client learns the reason from TLS itself.
+      fail: () => {},
+      secure(socket, certificate) {
+        socket.disableRenegotiation()
+        connections.replace(raw, socket)
+        serve(socket, { host, isTls: true, certificate })
+      },
     })
   }
   const make = (): NetServer => createServer({ noDelay: true }, accept)
@@ -88,31 +84,12 @@ export async function serveHttp(
       throw networkError(`serve HTTP on ${options.host}:${options.port}`, error)
     },
   )
-  return { host, port, close: () => close(servers, open, busy) }
-}
-
-function shakeHands(
-  raw: Socket,
-  tls: TlsServerOptions,
-  onSecure: (socket: Socket, certificate: Buffer | null) => void,
-): void {
-  const deadline = setTimeout(() => raw.destroy(), FIRST_REQUEST_MS).unref()
-  raw.once('close', () => clearTimeout(deadline))
-  acceptTls(raw, tls, {
-    // `acceptTls` closes the socket, and the client learns the reason from TLS itself.
-    fail: () => {},
-    secure(socket, certificate) {
-      socket.disableRenegotiation()
-      deadlines.set(socket, deadline)
-      onSecure(socket, certificate)
-    },
-  })
+  return { host, port, close: () => close(servers, connections) }
 }
 
 export type HttpHandler = (request: Request, peer?: HttpPeer) => Response | Promise<Response>
 
-/** @param busy collects the sockets that have a request in progress */
-async function httpServer(handle: HttpHandler, busy: Set<Socket>): Promise<Server> {
+async function httpServer(handle: HttpHandler, connections: HttpConnections): Promise<Server> {
   await loadNodeModules()
   const { createAdaptorServer } = await import('@hono/node-server')
   // Without further options the adaptor makes a plain HTTP/1.1 server. It never listens:
@@ -121,11 +98,7 @@ async function httpServer(handle: HttpHandler, busy: Set<Socket>): Promise<Serve
     fetch: (request, { incoming }) => handle(request, peers.get(incoming.socket)),
     overrideGlobalObjects: false,
   }) as Server
-  server.on('request', ({ socket }, response) => {
-    clearTimeout(deadlines.get(socket))
-    busy.add(socket)
-    response.once('close', () => busy.delete(socket))
-  })
+  server.on('request', (request, response) => connections.onRequest(request, response))
   return server
 }
 
@@ -141,20 +114,12 @@ async function loadNodeModules(): Promise<void> {
   await nextTurn()
 }
 
-async function close(
-  listeners: readonly NetServer[],
-  open: ReadonlySet<Socket>,
-  busy: ReadonlySet<Socket>,
-): Promise<void> {
-  const timer = setTimeout(() => destroyAll(open), CLOSE_MS)
+async function close(listeners: readonly NetServer[], connections: HttpConnections): Promise<void> {
+  const timer = setTimeout(() => connections.closeAll(), CLOSE_MS)
   const closed = listeners.map(
     (listener) => new Promise<void>((resolve) => listener.close(() => resolve())),
   )
-  destroyAll([...open].filter((socket) => !busy.has(socket)))
+  connections.closeIdle()
   await Promise.all(closed)
   clearTimeout(timer)
-}
-
-function destroyAll(sockets: Iterable<Socket>): void {
-  for (const socket of sockets) socket.destroy()
 }
