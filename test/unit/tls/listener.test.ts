@@ -22,6 +22,7 @@ import {
 } from './nodes.ts'
 import { breakOffEverywhere, clientHello, isAnswered } from './ping.ts'
 import { EXPIRED, issue, storeFiles } from './pki.ts'
+import type { Identity } from './pki.ts'
 
 const counted = (node: InProcessNode, result: string) =>
   node.metric('highwater_tls_handshakes_total', { result })
@@ -48,6 +49,26 @@ test.each(['required', 'requested'])(
       .poll(() => counted(node, 'certificate'), POLL)
       .toBe(clientAuth === 'required' ? 6 : 4)
     expect(failures(node)).toEqual([expect.stringMatching(/127.0.0.1.*trust store/)])
+  },
+)
+
+test.each([
+  ['TLSv1.2', 'ECDHE-ECDSA-AES128-GCM-SHA256'],
+  ['TLSv1.3', 'TLS_AES_128_GCM_SHA256'],
+  ['TLSv1.3', 'TLS_AES_256_GCM_SHA384'],
+  ['TLSv1.3', 'TLS_CHACHA20_POLY1305_SHA256'],
+] as const)(
+  'an alert tells a client why its certificate is refused (%s, %s)',
+  async (maxVersion, ciphers) => {
+    const node = await startSsl({ 'ssl.client.auth': 'required' })
+    const alertFor = (who: Identity | null): Promise<string> =>
+      new Promise((resolve) => {
+        const socket = open(node, who, { maxVersion, ciphers }).resume()
+        socket.once('error', ({ message }) => resolve(message)).once('close', () => resolve('none'))
+      })
+    expect(await alertFor(issue(ca, 'CN=app', EXPIRED))).toContain('alert certificate expired')
+    expect(await alertFor(stranger)).toContain('alert unknown ca')
+    expect(await alertFor(null)).toMatch(/alert (certificate required|handshake failure)/)
   },
 )
 

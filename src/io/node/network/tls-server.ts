@@ -7,6 +7,7 @@ import type { Duplex } from 'node:stream'
 import type { Server, TLSSocket } from 'node:tls'
 import type { TlsClientOptions, TlsFailure, TlsServerOptions } from '../../tls.ts'
 import { tlsReason } from '../errors.ts'
+import { ALERTS, forgetSecret, rememberSecret, sendAlert } from './tls-alert.ts'
 import { connectionOptions, secureContextOf } from './tls-context.ts'
 
 export interface HandshakeOutcome {
@@ -19,23 +20,32 @@ const NO_CERTIFICATE: TlsFailure = {
   reason: 'the client sent no certificate, but ssl.client.auth is required',
 }
 
-const CERTIFICATE_PROBLEMS: Readonly<Record<string, string>> = {
-  CERT_HAS_EXPIRED: 'has expired',
-  CERT_NOT_YET_VALID: 'is not valid yet',
-  INVALID_PURPOSE: 'lacks the extended key usage clientAuth',
+/** OpenSSL's verdicts on a certificate: what the log says, and what the client is told. */
+const CERTIFICATE_PROBLEMS: Readonly<Record<string, { text: string; alert: number }>> = {
+  CERT_HAS_EXPIRED: { text: 'has expired', alert: ALERTS.certificateExpired },
+  CERT_NOT_YET_VALID: { text: 'is not valid yet', alert: ALERTS.badCertificate },
+  INVALID_PURPOSE: {
+    text: 'lacks the extended key usage clientAuth',
+    alert: ALERTS.unsupportedCertificate,
+  },
 }
+const UNTRUSTED = { text: 'does not pass the trust store', alert: ALERTS.unknownCa }
 
 const servers = new WeakMap<TlsServerOptions, Server>()
 const outcomes = new WeakMap<Socket, HandshakeOutcome>()
 
 /** Runs the handshake on an accepted socket. The caller sets the deadline. */
 export function acceptTls(raw: Socket, options: TlsServerOptions, outcome: HandshakeOutcome): void {
-  // Node's events name only the TLS socket. `_parent` is the socket below it.
-  const outcomeOf = (socket: TLSSocket) => outcomes.get(Reflect.get(socket, '_parent') as Socket)
+  const outcomeOf = (socket: TLSSocket) => outcomes.get(rawOf(socket) as Socket)
   const server = servers.get(options) ?? makeServer(options, outcomeOf)
   servers.set(options, server)
   outcomes.set(raw, outcome)
   server.emit('connection', raw)
+}
+
+/** Node's events name only the TLS socket. This is the socket below it; null for a stream in memory. */
+function rawOf(socket: TLSSocket): Socket | null {
+  return (Reflect.get(socket, '_parent') as Socket | undefined) ?? null
 }
 
 function makeServer(
@@ -45,7 +55,8 @@ function makeServer(
   const { clientAuth, trusted } = options
   const server = process.getBuiltinModule('node:tls').createServer({
     requestCert: clientAuth !== 'none',
-    rejectUnauthorized: clientAuth === 'required',
+    // Node would close the connection without an alert. The handler below refuses instead.
+    rejectUnauthorized: false,
   })
   // `tls.Server` drops `allowPartialTrustChain` and takes no ready context, so replace its own.
   // If Node renames this field, the server has no key and every handshake fails.
@@ -54,29 +65,34 @@ function makeServer(
     outcomeOf(socket)?.fail(failure)
     socket.destroy()
   }
-  server.on('tlsClientError', (error, socket) => fail(socket, failureOf(error, socket)))
+  const refuse = (socket: TLSSocket, failure: TlsFailure, alert: number): void => {
+    const raw = rawOf(socket)
+    if (raw !== null && !socket.destroyed) sendAlert(socket, raw, alert)
+    fail(socket, failure)
+  }
+  if (clientAuth !== 'none') server.on('keylog', rememberSecret)
+  server.on('tlsClientError', (error, socket) => fail(socket, failureOf(error)))
   server.on('secureConnection', (socket) => {
     // Node 20 and 22 report bad bytes that came with the handshake even on a destroyed socket.
     socket.on('error', () => {})
     const certificate = socket.getPeerX509Certificate()?.raw ?? null
-    if (certificate !== null && !socket.authorized) fail(socket, badCertificate(socket))
-    else if (certificate === null && clientAuth === 'required') fail(socket, NO_CERTIFICATE)
-    else outcomeOf(socket)?.secure(socket, certificate)
+    if (certificate !== null && !socket.authorized) {
+      const code = String(socket.authorizationError)
+      const { text, alert } = CERTIFICATE_PROBLEMS[code] ?? UNTRUSTED
+      const reason = `the client's certificate ${text} (${code})`
+      refuse(socket, { kind: 'certificate', reason }, alert)
+    } else if (certificate === null && clientAuth === 'required') {
+      const isOld = socket.getProtocol() === 'TLSv1.2'
+      refuse(socket, NO_CERTIFICATE, isOld ? ALERTS.handshakeFailure : ALERTS.certificateRequired)
+    } else outcomeOf(socket)?.secure(socket, certificate)
+    forgetSecret(socket)
   })
   return server
 }
 
-function failureOf(error: NodeJS.ErrnoException, socket: TLSSocket): TlsFailure {
-  if (socket.authorizationError) return badCertificate(socket)
-  if (error.code === 'ERR_SSL_PEER_DID_NOT_RETURN_A_CERTIFICATE') return NO_CERTIFICATE
+function failureOf(error: NodeJS.ErrnoException): TlsFailure {
   const closed = 'the client closed the connection; perhaps it does not trust our certificate'
   return { kind: 'protocol', reason: error.code === 'ECONNRESET' ? closed : tlsReason(error) }
-}
-
-function badCertificate(socket: TLSSocket): TlsFailure {
-  const code = String(socket.authorizationError)
-  const problem = CERTIFICATE_PROBLEMS[code] ?? 'does not pass the trust store'
-  return { kind: 'certificate', reason: `the client's certificate ${problem} (${code})` }
 }
 
 /**
