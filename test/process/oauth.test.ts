@@ -204,6 +204,8 @@ test('a node without keys serves its other listeners, and is not ready until it 
     return `${response.status} ${await response.text()}`
   }
   expect(await health('ready')).toMatch(/^503 .*listener IN .*jwks.endpoint.url/)
+  const headers = { Authorization: `Bearer ${await tokenOf()}` }
+  expect((await fetch(`http://127.0.0.1:${http}/`, { headers })).status).toBe(503)
   expect(await health('live')).toMatch(/^200/)
   const client = await RawClient.connect(io.network, '127.0.0.1', own.port('OPEN'))
   expect(await client.metadata()).toBe(3)
@@ -250,6 +252,11 @@ test('a token is renewed in the background, and used while it is valid', async (
   tokens.onRefused?.()
   expect(await at(900, { access_token: 'third' })).toBe(`${second} 6`)
   expect(await at(901)).toBe('third 6')
+})
+
+test('a file with more than a token is refused, before an HTTP header can quote it', async () => {
+  const tokens = readTokenSource(() => fileWith('two-lines', 'canary\ncanary'), new Map(), io)
+  await expect(tokens()).rejects.toThrow(/^(?!.*canary).*one token/s)
 })
 
 test('a client that overlooks the refusal gets 34, and none may act as another user', async () => {

@@ -160,12 +160,14 @@ export class NodeSasl {
   }
 
   /** For the HTTP port: accepts a token that one of the node's listeners would accept. */
-  async checkToken(token: string): Promise<Login | null> {
+  async checkToken(token: string): Promise<Login | 'busy' | null> {
+    let lacksKeys = false
     for (const { checkToken } of this.#offers()) {
       const verdict = await checkToken?.(token)
       if (verdict?.kind === 'accepted') return verdict.login
+      lacksKeys ||= verdict?.kind === 'unavailable'
     }
-    return null
+    return lacksKeys ? 'busy' : null
   }
 
   /**

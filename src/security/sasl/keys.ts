@@ -1,4 +1,5 @@
 /** Reads single SASL keys. Each function throws {@link SecurityConfigError}. */
+import { withoutSecrets } from '../../base/index.ts'
 import { brokerConfigs, parseConfig } from '../../metadata/index.ts'
 import type {
   BrokerConfigName,
@@ -44,7 +45,7 @@ export function refuseCustomClass(lookup: KeyLookup, key: keyof typeof BUILT_IN)
   const found = lookup(key)?.trim() ?? ''
   if (found === '' || BUILT_IN[key].includes(withoutKafkaPackage(found))) return
   throw new SecurityConfigError(
-    `Cannot set ${key}: found '${found}', but Highwater runs no Java classes. Built in are Apache Kafka's ${BUILT_IN[key].join(', ')}`,
+    `Cannot set ${key}: found '${withoutSecrets(found)}', but Highwater runs no Java classes. Built in are Apache Kafka's ${BUILT_IN[key].join(', ')}`,
   )
 }
 
@@ -63,7 +64,7 @@ export function readSetting<K extends BrokerConfigName>(
 export function readMechanism(key: string, text = 'GSSAPI'): Mechanism {
   const mechanism = MECHANISMS.find((name) => name === text.trim())
   if (mechanism !== undefined) return mechanism
-  const found = text === 'GSSAPI' ? "GSSAPI (Kafka's default)" : `'${text}'`
+  const found = text === 'GSSAPI' ? "GSSAPI (Kafka's default)" : `'${withoutSecrets(text)}'`
   throw new SecurityConfigError(
     `Cannot use ${key}: found ${found}, wanted one of ${MECHANISMS.join(', ')}`,
   )

@@ -1,4 +1,5 @@
 /** Reads the TLS versions and cipher suites of a configuration. */
+import { withoutSecrets } from '../../base/index.ts'
 import type { TlsOptions, TlsVersion } from '../../io/index.ts'
 import type { KeyLookup } from '../../metadata/index.ts'
 import { SecurityConfigError } from '../config-error.ts'
@@ -19,7 +20,7 @@ export function readCiphers(lookup: KeyLookup): Pick<TlsOptions, 'versions' | 'c
   const isKnown = (name: string): boolean => [...VERSIONS, ...OLD_VERSIONS].includes(name)
   if (enabled.length === 0 || !named.every(isKnown)) {
     throw new SecurityConfigError(
-      `Cannot set ssl.enabled.protocols: found '${named.join()}', wanted TLSv1.2, TLSv1.3 or both`,
+      `Cannot set ssl.enabled.protocols: found '${withoutSecrets(named.join())}', wanted TLSv1.2, TLSv1.3 or both`,
     )
   }
   const ciphers = listOf('ssl.cipher.suites').map(openSslName)
@@ -42,6 +43,6 @@ function openSslName(suite: string): string {
     .replaceAll('_', '-')
   if (SUITE_OF_1_2.test(name)) return name
   throw new SecurityConfigError(
-    `Cannot set ssl.cipher.suites: found '${suite}', wanted a suite with AES or ChaCha20, such as TLS_AES_256_GCM_SHA384 or TLS_ECDHE_RSA_WITH_AES_256_GCM_SHA384`,
+    `Cannot set ssl.cipher.suites: found '${withoutSecrets(suite)}', wanted a suite with AES or ChaCha20, such as TLS_AES_256_GCM_SHA384 or TLS_ECDHE_RSA_WITH_AES_256_GCM_SHA384`,
   )
 }

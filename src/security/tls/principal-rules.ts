@@ -1,4 +1,5 @@
 /** `ssl.principal.mapping.rules` (KIP-371; SslPrincipalMapper in Apache Kafka). */
+import { withoutSecrets } from '../../base/index.ts'
 import { SecurityConfigError } from '../config-error.ts'
 import { subjectOf } from './subject.ts'
 
@@ -85,6 +86,6 @@ function compile(pattern: string): RegExp {
 
 function refusal(found: string, wanted: string): SecurityConfigError {
   return new SecurityConfigError(
-    `Cannot set ssl.principal.mapping.rules: found '${found}', wanted ${wanted}`,
+    `Cannot set ssl.principal.mapping.rules: found '${withoutSecrets(found)}', wanted ${wanted}`,
   )
 }

@@ -73,7 +73,7 @@ export class HttpGuard {
     const { users, authorizer, admitsAnonymous } = this.#options
     const session = await logIn(users, header, peer)
     if (session === null) return this.#fail(peer)
-    if (session === 'busy') return this.#putOff(peer)
+    if (session === 'busy') return this.#putOff(peer, header)
     const visitor = visitorOf(session, authorizer)
     if (session.proof !== 'none') {
       const refusal = refusalOf(visitor, 'DESCRIBE', 'CLUSTER')
@@ -93,8 +93,10 @@ export class HttpGuard {
     return challenge(peer, 'the credentials are wrong or have expired')
   }
 
-  async #putOff({ host }: HttpPeer): Promise<Response> {
-    const reason = 'too many passwords are waiting to be checked'
+  async #putOff({ host }: HttpPeer, header: string | null): Promise<Response> {
+    const reason = /^bearer/i.test(header ?? '')
+      ? "the identity provider's keys are not loaded"
+      : 'too many passwords are waiting to be checked'
     this.#log.log(
       'warn',
       'http.login_busy',

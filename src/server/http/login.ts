@@ -10,7 +10,8 @@ type Login = Pick<Session, 'principal' | 'proof' | 'expiresAtMs'>
 export interface Users {
   /** `busy`: too many checks are waiting, so this one was not made. */
   checkPassword(user: string, password: string, host: string): Promise<Login | 'busy' | null>
-  checkToken(token: string): Promise<Login | null>
+  /** `busy`: the node has not got the identity provider's keys yet. */
+  checkToken(token: string): Promise<Login | 'busy' | null>
   principalOf(certificate: Buffer): string | null
 }
 

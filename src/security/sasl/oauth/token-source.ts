@@ -38,7 +38,7 @@ export function readTokenSource(
 ): TokenSource {
   const url = readEndpoint(lookup, ENDPOINT)
   // Read the file for each login: another program replaces it before the token expires.
-  if (url.protocol === 'file:') return async () => readFileAt(io, url).trim()
+  if (url.protocol === 'file:') return async () => checked(readFileAt(io, url).trim())
   const id = lookup(CLIENT_ID) ?? jaas.get('clientId') ?? lookup('sasl.oauthbearer.client.id')
   const secret =
     lookup(CLIENT_SECRET) ?? jaas.get('clientSecret') ?? lookup('sasl.oauthbearer.client.secret')
@@ -105,5 +105,11 @@ function readGrant(response: string, wallMs: number): { token: string; lifeMs: n
   if (typeof token !== 'string') throw new Error('the response has no access_token')
   const { exp } = parseObject(Buffer.from(token.split('.')[1] ?? '', 'base64url').toString())
   const lives = [Number(seconds ?? Number.NaN) * 1000, Number(exp) * 1000 - wallMs]
-  return { token, lifeMs: lives.find(Number.isFinite) ?? UNKNOWN_LIFE_MS }
+  return { token: checked(token), lifeMs: lives.find(Number.isFinite) ?? UNKNOWN_LIFE_MS }
+}
+
+/** Other text would break the login's message, and `fetch` quotes a header that it refuses. */
+function checked(token: string): string {
+  if (/^[!-~]+$/.test(token)) return token
+  throw new Error(`wanted one token from ${ENDPOINT}, without blanks or line ends`)
 }
