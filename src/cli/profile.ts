@@ -81,9 +81,21 @@ export function parseContexts(text: string): Omit<ContextFile, 'path'> {
   return { current, contexts: new Map(read) }
 }
 
-/** The text that {@link parseContexts} reads. */
-export function formatContexts({ current, contexts }: Omit<ContextFile, 'path'>): string {
-  return `${JSON.stringify({ current, contexts: Object.fromEntries(contexts) }, null, 2)}\n`
+/**
+ * The text that {@link parseContexts} reads.
+ *
+ * @param before the file's valid text so far; the fields that a user has added to it are kept
+ */
+export function formatContexts(
+  { current, contexts }: Omit<ContextFile, 'path'>,
+  before = '{}',
+): string {
+  const file = JSON.parse(before) as { readonly contexts?: Readonly<Record<string, object>> }
+  const entries = [...contexts].map(([name, { bootstrap, commandConfig }]) => [
+    name,
+    { ...file.contexts?.[name], bootstrap, commandConfig },
+  ])
+  return `${JSON.stringify({ ...file, current, contexts: Object.fromEntries(entries) as unknown }, null, 2)}\n`
 }
 
 function isObject(value: unknown): value is Readonly<Record<string, unknown>> {

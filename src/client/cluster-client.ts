@@ -36,6 +36,12 @@ export interface ClientIo extends Pick<Io, 'clock' | 'network' | 'entropy'> {
 /** The key types of FindCoordinator. */
 const KEY_TYPES = { group: 0, 'transactional id': 1 } as const
 
+/** The topics in which the coordinators keep their state. */
+const STATE_TOPICS = {
+  group: '__consumer_offsets',
+  'transactional id': '__transaction_state',
+} as const
+
 export class ClusterClient {
   /** Timeout for connecting, for each request, and for all retries of one operation together. */
   readonly timeoutMs: number
@@ -151,6 +157,15 @@ export class ClusterClient {
   /** A connection to the coordinator of a transactional id. */
   transactionCoordinator(transactionalId: string): Promise<NodeConnection> {
     return this.#findCoordinator('transactional id', transactionalId, '')
+  }
+
+  /**
+   * True if the cluster has never had a group, or a transactional id. Asking for a coordinator would
+   * then create the internal topic, and fix its partitions and replicas, which a mere look must not.
+   */
+  async hasNone(kind: keyof typeof KEY_TYPES): Promise<boolean> {
+    const { topics } = await this.metadata([STATE_TOPICS[kind]])
+    return topics[0]?.errorCode === errorCodes.UNKNOWN_TOPIC_OR_PARTITION
   }
 
   async #findCoordinator(

@@ -1,9 +1,10 @@
-import { existsSync, mkdirSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { dirname, resolve } from 'node:path'
 import type { Command } from 'commander'
 import { parseBootstrap } from '../../client/index.ts'
 import {
   examples,
+  note,
   printJson,
   printTable,
   printText,
@@ -20,6 +21,7 @@ import {
   userFilePath,
 } from '../profile.ts'
 import type { Context } from '../profile.ts'
+import { decodeText } from '../text/decode.ts'
 
 interface SetOptions extends FormatOptions {
   readonly commandConfig?: string
@@ -126,8 +128,15 @@ function set(name: string, bootstrap: string, { format, commandConfig }: SetOpti
       ? { bootstrap }
       : { bootstrap, commandConfig: resolve(commandConfig) }
   change((contents) => {
+    // The file is dropped on purpose: its password must not go to other servers unasked.
+    const dropped = commandConfig === undefined && contents.contexts.get(name)?.commandConfig
+    if (dropped)
+      note(`context '${name}' no longer uses ${dropped}: add --command-config to keep it`)
+    if (contents.current === null && contents.contexts.size === 0) {
+      contents.current = name
+      note(`'${name}' is your first context, so commands now use it when none is named`)
+    }
     contents.contexts.set(name, context)
-    contents.current ??= name
   })
   if (format === 'json') printJson({ name, ...context })
   else printText(`Set context '${name}'`)
@@ -172,5 +181,6 @@ function change(edit: (contents: Contents) => void): void {
   const contents = { current: known?.current ?? null, contexts: new Map(known?.contexts) }
   edit(contents)
   mkdirSync(dirname(path), { recursive: true })
-  writeFileSync(path, formatContexts(contents))
+  const before = known === null ? undefined : decodeText(readFileSync(path))
+  writeFileSync(path, formatContexts(contents, before))
 }

@@ -102,14 +102,18 @@ export function askCoordinator<T>(
 }
 
 /** Throws KafkaError GROUP_ID_NOT_FOUND if the group does not exist. */
-export function describeGroup(client: ClusterClient, group: string): Promise<GroupDescription> {
+export async function describeGroup(
+  client: ClusterClient,
+  group: string,
+): Promise<GroupDescription> {
+  const action = `describe group '${group}'`
+  if (await client.hasNone('group')) throw new KafkaError(errorCodes.GROUP_ID_NOT_FOUND, action)
   return askCoordinator(client, group, async (node) => {
     const classic = await describeClassic(node, group)
     const isMissing = classic === null || classic.state === 'Dead'
     if (!isMissing) return classic
     const modern = await describeModern(node, group)
     if (modern !== null) return modern
-    const action = `describe group '${group}'`
     throw new KafkaError(errorCodes.GROUP_ID_NOT_FOUND, action)
   })
 }

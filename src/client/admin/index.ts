@@ -39,7 +39,15 @@ export { describeQuorum, tryQuorum } from './quorum.ts'
 export type { QuorumEndpoint, QuorumReplica, QuorumState } from './quorum.ts'
 export { alterReassignments, listReassignments } from './reassignments.ts'
 export type { Reassignment, ReassignmentAnswer } from './reassignments.ts'
-export { clearThrottles, copyOf, findThrottles, hasThrottles, setThrottle } from './throttle.ts'
+export {
+  clearThrottles,
+  copyOf,
+  findThrottles,
+  hasThrottles,
+  releaseThrottle,
+  setThrottle,
+  undoThrottle,
+} from './throttle.ts'
 export { describeTopics, selectedPartitions } from './topic-partitions.ts'
 export type { PartitionState, TopicState } from './topic-partitions.ts'
 export { addVoter, findVoter, removeVoter, unregisterController } from './voters.ts'

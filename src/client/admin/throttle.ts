@@ -1,6 +1,8 @@
 /**
  * Throttles reassignments with the same keys that Kafka's own tool sets (KIP-73). Topic keys list
  * the throttled sending and receiving replicas. Broker keys set the rate in bytes per second.
+ *
+ * Operators and other tools set these keys too, so a command removes only its own part of them.
  */
 import {
   alterConfigs,
@@ -8,10 +10,13 @@ import {
   describeConfigs,
   describeTopicConfigs,
 } from './configs.ts'
-import type { ConfigTarget, TargetChanges } from './configs.ts'
+import type { ConfigChange, ConfigTarget, ConfigValue, TargetChanges } from './configs.ts'
 import type { ClusterClient } from '../cluster-client.ts'
-import { byTopic } from '../partitions.ts'
+import { orMissing } from '../partial.ts'
+import type { OnMissing } from '../partial.ts'
+import { byTopic, partitionName } from '../partitions.ts'
 import type { TopicPartition } from '../partitions.ts'
+import { listReassignments } from './reassignments.ts'
 import type { Reassignment } from './reassignments.ts'
 
 const TOPIC_KEYS = [
@@ -22,6 +27,9 @@ const BROKER_KEYS = [
   'leader.replication.throttled.rate',
   'follower.replication.throttled.rate',
 ] as const
+
+/** A list of throttled replicas holds this, or pairs `partition:broker`. */
+const ALL_REPLICAS = '*'
 
 /** Where data is copied from and to. */
 export interface Copy extends TopicPartition {
@@ -34,21 +42,156 @@ export function copyOf({ topic, partition, replicas, adding }: Reassignment): Co
   return { topic, partition, sources, targets: adding }
 }
 
-/** Throws KafkaError. */
+/** What {@link setThrottle} has changed. */
+export interface ThrottleChanges {
+  readonly added: readonly Listed[]
+  /** The former rates, by broker id. */
+  readonly rates: ReadonlyMap<number, readonly ConfigChange[]>
+}
+
+/** One entry of a topic's list of throttled replicas. */
+interface Listed {
+  readonly topic: string
+  readonly key: string
+  readonly pair: string
+}
+
+/** Adds the copies to their topics' lists, and sets the rate of their brokers. Throws KafkaError. */
 export async function setThrottle(
   client: ClusterClient,
   copies: readonly Copy[],
   bytesPerSecond: number,
-): Promise<void> {
-  await alterTopicConfigs(client, throttledReplicas(copies))
-  const { brokers } = await client.metadata([])
-  const involved = new Set(copies.flatMap(({ sources, targets }) => [...sources, ...targets]))
-  const value = String(bytesPerSecond)
-  // Skip brokers that are down: they neither send nor receive.
-  for (const { nodeId } of brokers.filter((broker) => involved.has(broker.nodeId))) {
-    const changes = BROKER_KEYS.map((name) => ({ name, value }))
-    await alterConfigs(client, brokerTarget(nodeId), changes, false)
+): Promise<ThrottleChanges> {
+  const wanted = throttledReplicas(copies).flatMap(({ target, changes }) =>
+    listedIn(target.name, changes),
+  )
+  const before = await readLists(client, topicsOf(copies))
+  const known = new Set(before.map(nameOf))
+  const added = wanted.filter(
+    (it) => !known.has(nameOf(it)) && !known.has(nameOf({ ...it, pair: ALL_REPLICAS })),
+  )
+  await writeLists(client, added, [...before, ...added])
+  const involved = copies.flatMap(({ sources, targets }) => [...sources, ...targets])
+  const rates = new Map<number, ConfigChange[]>()
+  for (const id of await running(client, involved)) {
+    rates.set(id, await ratesOf(client, id))
+    await alterConfigs(client, brokerTarget(id), allTo(BROKER_KEYS, String(bytesPerSecond)), false)
   }
+  return { added, rates }
+}
+
+/**
+ * Takes back what {@link setThrottle} has changed. Returns false if it has left the rates, because
+ * other replicas are moving and may depend on them. Throws KafkaError.
+ */
+export async function undoThrottle(
+  client: ClusterClient,
+  { added, rates }: ThrottleChanges,
+): Promise<boolean> {
+  const names = new Set(added.map(nameOf))
+  const listed = await readLists(client, topicsOf(added))
+  await writeLists(
+    client,
+    added,
+    listed.filter((it) => !names.has(nameOf(it))),
+  )
+  if ((await listReassignments(client)).length > 0) return false
+  for (const id of await running(client, [...rates.keys()])) {
+    await alterConfigs(client, brokerTarget(id), rates.get(id) ?? [], false)
+  }
+  return true
+}
+
+/**
+ * Removes the partitions from their topics' lists, and the rates of those of their brokers that no
+ * list names any more. Throws KafkaError.
+ */
+export async function releaseThrottle(
+  client: ClusterClient,
+  partitions: readonly TopicPartition[],
+): Promise<void> {
+  const names = new Set(partitions.map(partitionName))
+  const isReleased = ({ topic, pair }: Listed): boolean =>
+    names.has(partitionName({ topic, partition: Number.parseInt(pair, 10) }))
+  const removed = (await readLists(client, topicsOf(partitions))).filter(isReleased)
+  if (removed.length === 0) return
+  const { topics } = await client.metadata(null)
+  let isComplete = true
+  const listed = await readLists(
+    client,
+    topics.map(({ name }) => name ?? ''),
+    () => {
+      isComplete = false
+    },
+  )
+  const left = listed.filter((it) => !isReleased(it))
+  await writeLists(client, removed, left)
+  // A list that the user may not read can name any broker.
+  if (!isComplete || left.some(({ pair }) => pair === ALL_REPLICAS)) return
+  const brokerOf = ({ pair }: Listed): number => Number(pair.split(':')[1])
+  const needed = new Set(left.map(brokerOf))
+  for (const id of await running(client, removed.map(brokerOf))) {
+    if (!needed.has(id))
+      await alterConfigs(client, brokerTarget(id), allTo(BROKER_KEYS, null), false)
+  }
+}
+
+async function readLists(
+  client: ClusterClient,
+  topics: readonly string[],
+  onMissing?: OnMissing,
+): Promise<Listed[]> {
+  const configs = await describeTopicConfigs(client, topics, TOPIC_KEYS, onMissing)
+  return [...configs].flatMap(([topic, values]) => listedIn(topic, values))
+}
+
+/** Writes the lists in which an entry has `changed`, and deletes those that are empty. */
+async function writeLists(
+  client: ClusterClient,
+  changed: readonly Listed[],
+  all: readonly Listed[],
+): Promise<void> {
+  const allByTopic = Map.groupBy(all, ({ topic }) => topic)
+  const targets = [...Map.groupBy(changed, ({ topic }) => topic)].map(([topic, entries]) => ({
+    target: { kind: 'topic', name: topic } as const,
+    changes: [...new Set(entries.map(({ key }) => key))].map((name) => {
+      const list = allByTopic.get(topic)?.filter(({ key }) => key === name) ?? []
+      return { name, value: list.map(({ pair }) => pair).join(',') || null }
+    }),
+  }))
+  await alterTopicConfigs(client, targets)
+}
+
+function listedIn(topic: string, lists: readonly ConfigChange[]): Listed[] {
+  return lists.flatMap(({ name: key, value }) =>
+    (value?.match(/[^\s,]+/g) ?? []).map((pair) => ({ topic, key, pair })),
+  )
+}
+
+function nameOf({ topic, key, pair }: Listed): string {
+  return `${topic} ${key} ${pair}`
+}
+
+function topicsOf(items: readonly { readonly topic: string }[]): string[] {
+  return [...new Set(items.map(({ topic }) => topic))]
+}
+
+/** Leaves out the brokers that are down: they neither send nor receive, and cannot be configured. */
+async function running(client: ClusterClient, ids: readonly number[]): Promise<number[]> {
+  const { brokers } = await client.metadata([])
+  return brokers.map(({ nodeId }) => nodeId).filter((id) => ids.includes(id))
+}
+
+/** The rates that are set for this one broker; null where none is. */
+async function ratesOf(client: ClusterClient, id: number): Promise<ConfigChange[]> {
+  const values = await describeConfigs(client, brokerTarget(id))
+  const own = (key: string): ConfigValue | undefined =>
+    values.find(({ name, source }) => name === key && source === 'broker')
+  return BROKER_KEYS.map((name) => ({ name, value: own(name)?.value ?? null }))
+}
+
+function allTo(keys: readonly string[], value: string | null): ConfigChange[] {
+  return keys.map((name) => ({ name, value }))
 }
 
 /** Builds each topic's lists of throttled replicas. */
@@ -79,40 +222,42 @@ export function hasThrottles({ topics, brokers }: Throttles): boolean {
   return topics.length > 0 || brokers.length > 0
 }
 
-/** Finds all replication throttles, including those that other tools have set. */
-export async function findThrottles(client: ClusterClient): Promise<Throttles> {
+/**
+ * Finds all replication throttles, including those that other tools have set.
+ *
+ * @param onMissing is told of each topic and broker whose configuration cannot be read
+ */
+export async function findThrottles(
+  client: ClusterClient,
+  onMissing?: OnMissing,
+): Promise<Throttles> {
   const { topics, brokers } = await client.metadata(null)
-  const names = topics.map(({ name }) => name ?? '')
-  const configs = await describeTopicConfigs(client, names, TOPIC_KEYS)
-  const throttled = names.filter((name) =>
-    configs.get(name)?.some(({ source, value }) => source === 'topic' && value !== ''),
+  const listed = await readLists(
+    client,
+    topics.map(({ name }) => name ?? ''),
+    onMissing,
   )
-  const rates = await Promise.all(
+  const limited = await Promise.all(
     brokers.map(async ({ nodeId }) => {
-      const values = await describeConfigs(client, brokerTarget(nodeId))
-      const isSet = values.some(
-        ({ name, source }) => BROKER_KEYS.some((key) => key === name) && source === 'broker',
-      )
-      return isSet ? [nodeId] : []
+      const rates = await orMissing(ratesOf(client, nodeId), onMissing)
+      return rates?.some(({ value }) => value !== null) ? [nodeId] : []
     }),
   )
-  return { topics: throttled, brokers: rates.flat() }
+  return { topics: topicsOf(listed), brokers: limited.flat() }
 }
 
 /** Removes all throttles that {@link findThrottles} finds, and returns them. Throws KafkaError. */
 export async function clearThrottles(client: ClusterClient): Promise<Throttles> {
   const throttles = await findThrottles(client)
-  const unset = (keys: readonly string[]): TargetChanges['changes'] =>
-    keys.map((name) => ({ name, value: null }))
   await alterTopicConfigs(
     client,
     throttles.topics.map((name) => ({
       target: { kind: 'topic', name },
-      changes: unset(TOPIC_KEYS),
+      changes: allTo(TOPIC_KEYS, null),
     })),
   )
   for (const id of throttles.brokers)
-    await alterConfigs(client, brokerTarget(id), unset(BROKER_KEYS), false)
+    await alterConfigs(client, brokerTarget(id), allTo(BROKER_KEYS, null), false)
   return throttles
 }
 

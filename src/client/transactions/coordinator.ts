@@ -87,11 +87,13 @@ export interface TransactionDescription extends Omit<TransactionSummary, 'coordi
 }
 
 /** @throws KafkaError TRANSACTIONAL_ID_NOT_FOUND if the id is unknown or has expired */
-export function describeTransaction(
+export async function describeTransaction(
   client: ClusterClient,
   transactionalId: string,
 ): Promise<TransactionDescription> {
   const action = `describe transactional id '${transactionalId}'`
+  if (await client.hasNone('transactional id'))
+    throw new KafkaError(errorCodes.TRANSACTIONAL_ID_NOT_FOUND, action)
   return withRetries(client, async () => {
     const node = await client.transactionCoordinator(transactionalId)
     const answer = await node.send(DescribeTransactionsRequest, DescribeTransactionsResponse, {

@@ -2,7 +2,7 @@ import type { Command } from 'commander'
 import { askCoordinator, committedOffsets } from '../../../client/admin/index.ts'
 import { checkError } from '../../../client/index.ts'
 import type { ClusterClient, TopicSelection } from '../../../client/index.ts'
-import { OffsetDeleteRequest, OffsetDeleteResponse } from '../../../protocol/index.ts'
+import { errorCodes, OffsetDeleteRequest, OffsetDeleteResponse } from '../../../protocol/index.ts'
 import { examples, runCommand, withCommon } from '../../command-kit.ts'
 import type { CommonOptions } from '../../command-kit.ts'
 import { UsageError } from '../../failure.ts'
@@ -42,6 +42,8 @@ async function deleteOffsets(
   group: string,
   { topic: selections, format }: DeleteOptions,
 ): Promise<void> {
+  if (await client.hasNone('group'))
+    checkError(errorCodes.GROUP_ID_NOT_FOUND, `delete offsets of group '${group}'`)
   const committed = await committedOffsets(client, group, null)
   const topics = selections.map(({ topic, partitions }) => {
     const known = committed.filter((item) => item.topic === topic)

@@ -31,14 +31,17 @@ async function deleteGroups(
   names: readonly string[],
   { format }: CommonOptions,
 ): Promise<void> {
+  const hasNone = await client.hasNone('group')
   const outcomes = await askAboutEach(names, async (name) => {
-    const result = await askCoordinator(client, name, async (node) => {
-      const draft = { groupsNames: [name] }
-      const { results } = await node.send(DeleteGroupsRequest, DeleteGroupsResponse, draft)
-      const errorCode = results[0]?.errorCode ?? errorCodes.UNKNOWN_SERVER_ERROR
-      if (isRetriable(errorCode)) checkError(errorCode, `delete group '${name}'`)
-      return results[0]
-    })
+    const result = hasNone
+      ? { errorCode: errorCodes.GROUP_ID_NOT_FOUND, errorMessage: null }
+      : await askCoordinator(client, name, async (node) => {
+          const draft = { groupsNames: [name] }
+          const { results } = await node.send(DeleteGroupsRequest, DeleteGroupsResponse, draft)
+          const errorCode = results[0]?.errorCode ?? errorCodes.UNKNOWN_SERVER_ERROR
+          if (isRetriable(errorCode)) checkError(errorCode, `delete group '${name}'`)
+          return results[0]
+        })
     return {
       name,
       errorCode: result?.errorCode ?? errorCodes.UNKNOWN_SERVER_ERROR,

@@ -116,7 +116,9 @@ async function plan(
   group: string,
   { topic: selections, to, shift }: ResetOptions,
 ): Promise<Move[]> {
-  const committed = await committedOffsets(client, group, null)
+  const committed = (await client.hasNone('group'))
+    ? []
+    : await committedOffsets(client, group, null)
   const current = new Map(committed.map((item) => [partitionName(item), item.offset]))
   const wholeTopics = byTopic(committed).map(({ topic }) => ({ topic, partitions: null }))
   const partitions = await selected(client, selections ?? wholeTopics)

@@ -1,15 +1,15 @@
 import type { Command } from 'commander'
 import {
   alterReassignments,
-  clearThrottles,
   listReassignments,
+  releaseThrottle,
   selectedPartitions,
 } from '../../../client/admin/index.ts'
 import type { ReassignmentAnswer } from '../../../client/admin/index.ts'
 import { partitionName } from '../../../client/index.ts'
 import type { ClusterClient, TopicPartition, TopicSelection } from '../../../client/index.ts'
 import { errorCodes } from '../../../protocol/index.ts'
-import { examples, printText, runCommand, withCommon } from '../../command-kit.ts'
+import { examples, noteMissing, printText, runCommand, withCommon } from '../../command-kit.ts'
 import type { CommonOptions } from '../../command-kit.ts'
 import { UsageError } from '../../failure.ts'
 import { printOutcomes } from '../../outcomes.ts'
@@ -48,11 +48,11 @@ async function cancel(
   const partitions = await chosen(client, selections, options)
   const changes = partitions.map(({ topic, partition }) => ({ topic, partition, replicas: null }))
   const answers = changes.length === 0 ? [] : await alterReassignments(client, changes)
-  // With no reassignment left, a throttle only slows replicas that are catching up. Remove all
-  // throttles, whoever set them.
-  if ((await listReassignments(client)).length === 0) await clearThrottles(client)
   printOutcomes(options.format, 'partitions', answers.map(outcomeOf))
   if (options.format === 'text' && answers.length === 0) printText('Nothing is moving')
+  // Without its move, a partition's throttle only slows replicas that are catching up.
+  const cancelled = answers.filter(({ errorCode }) => errorCode === errorCodes.NONE)
+  await releaseThrottle(client, cancelled).catch(noteMissing)
 }
 
 async function chosen(

@@ -2,11 +2,10 @@ import { Option } from 'commander'
 import type { Command } from 'commander'
 import {
   alterReassignments,
-  clearThrottles,
-  copyOf,
   listReassignments,
   selectedPartitions,
   setThrottle,
+  undoThrottle,
 } from '../../../client/admin/index.ts'
 import type { ReassignmentAnswer } from '../../../client/admin/index.ts'
 import { KafkaError, partitionName } from '../../../client/index.ts'
@@ -77,14 +76,13 @@ async function start(client: ClusterClient, file: string, options: StartOptions)
       `${others.length} partitions are moving already; wait for them, or use --additional`,
     )
   }
-  if (options.throttle !== undefined) {
-    const copies = moves.map(({ replicas, from, ...rest }) => ({
-      ...rest,
-      sources: from,
-      targets: replicas.filter((id) => !from.includes(id)),
-    }))
-    await setThrottle(client, [...others.map(copyOf), ...copies], options.throttle)
-  }
+  const copies = moves.map(({ replicas, from, ...rest }) => ({
+    ...rest,
+    sources: from,
+    targets: replicas.filter((id) => !from.includes(id)),
+  }))
+  const throttle =
+    options.throttle === undefined ? null : await setThrottle(client, copies, options.throttle)
   const answers = await alterReassignments(client, plan)
   const started = moves.filter((move) => answerOf(answers, move)?.errorCode === 0)
   const outcomes = moves.map((move) => outcomeOf(move, answerOf(answers, move)))
@@ -92,7 +90,10 @@ async function start(client: ClusterClient, file: string, options: StartOptions)
   const waitMs = options.wait === true ? Infinity : options.wait
   const left = waitMs === false ? null : await untilMoved(client, started, waitMs)
   const isOver = started.length === 0 || left?.length === 0
-  if (options.throttle !== undefined && others.length === 0 && isOver) await clearThrottles(client)
+  if (throttle !== null && isOver && !(await undoThrottle(client, throttle)))
+    note(
+      'the brokers keep their rate, because other replicas are moving: highwater reassign status',
+    )
   if (left !== null && left.length > 0) {
     note(`${left.length} partitions are still moving: highwater reassign status`)
     failPartly()

@@ -73,7 +73,7 @@ async function status(
   const moving = await withProgress(client, reassignments)
   const elsewhere = plan === null ? [] : await notAsPlanned(client, plan, moving)
   if (elsewhere.length > 0) failPartly()
-  const throttles = await findThrottles(client)
+  const throttles = await findThrottles(client, ({ message }) => note(message))
   if (format === 'json') return printJson({ moving, elsewhere, throttles })
   if (moving.length > 0) await printMoving(moving)
   else printText(plan === null ? 'Nothing is moving' : 'Nothing of the plan is moving')

@@ -20,7 +20,7 @@ export function register(reassign: Command): void {
       .description('Change how fast the replicas that are moving are copied')
       .argument(
         '<rate>',
-        `bytes per second for each broker, such as 50MB; ${NONE}: take the throttle away`,
+        `bytes per second for each broker, such as 50MB; ${NONE}: take every throttle away, whoever set it`,
         (text) => (text === NONE ? null : rateArgument(text)),
       ),
   )

@@ -3,6 +3,7 @@ import type { Command } from 'commander'
 import { KafkaError } from '../../../client/index.ts'
 import type { ClusterClient } from '../../../client/index.ts'
 import { deleteCredential, listUsers, setPassword } from '../../../client/security/index.ts'
+import type { Credential } from '../../../client/security/index.ts'
 import { errorCodes } from '../../../protocol/index.ts'
 import {
   allowsIterations,
@@ -106,7 +107,9 @@ async function create(client: ClusterClient, name: string, options: UserOptions)
     throw new KafkaError(errorCodes.DUPLICATE_RESOURCE, action, detail)
   }
   const mechanisms = options.mechanism ? [options.mechanism] : SCRAM_MECHANISMS
-  await store(client, name, mechanisms, { iterations: SCRAM_ITERATIONS_MIN, ...options }, 'Created')
+  const iterations = options.iterations ?? SCRAM_ITERATIONS_MIN
+  const credentials = mechanisms.map((mechanism) => ({ mechanism, iterations }))
+  await store(client, name, credentials, options, 'Created')
 }
 
 async function update(client: ClusterClient, name: string, options: UserOptions): Promise<void> {
@@ -114,8 +117,13 @@ async function update(client: ClusterClient, name: string, options: UserOptions)
   if (known === undefined)
     throw new KafkaError(errorCodes.RESOURCE_NOT_FOUND, `update user '${name}'`, NO_USER)
   const mechanisms = options.mechanism ? [options.mechanism] : known.map((it) => it.mechanism)
-  const iterations = Math.max(...known.map((it) => it.iterations))
-  await store(client, name, mechanisms, { iterations, ...options }, 'Updated')
+  const most = Math.max(...known.map((it) => it.iterations))
+  const credentials = mechanisms.map((mechanism) => ({
+    mechanism,
+    iterations:
+      options.iterations ?? known.find((it) => it.mechanism === mechanism)?.iterations ?? most,
+  }))
+  await store(client, name, credentials, options, 'Updated')
   for (const { mechanism } of known) {
     if (!mechanisms.includes(mechanism)) note(`The old password still works with ${mechanism.name}`)
   }
@@ -124,15 +132,14 @@ async function update(client: ClusterClient, name: string, options: UserOptions)
 async function store(
   client: ClusterClient,
   name: string,
-  wanted: readonly ScramMechanism[],
-  options: UserOptions & { readonly iterations: number },
+  wanted: readonly Credential[],
+  options: UserOptions,
   done: string,
 ): Promise<void> {
-  const { iterations, generate, format } = options
+  const { generate, format } = options
   const password = await readPassword(options, client.io.entropy)
-  for (const mechanism of wanted)
-    await setPassword(client, name, { mechanism, iterations }, password)
-  const mechanisms = wanted.map((mechanism) => mechanism.name)
+  for (const credential of wanted) await setPassword(client, name, credential, password)
+  const mechanisms = wanted.map(({ mechanism }) => mechanism.name)
   if (format === 'json') return printJson({ name, mechanisms, ...(generate && { password }) })
   const summary = `${done} user '${name}' (${mechanisms.join(', ')})`
   if (generate) note(`${summary}. Keep the password: it cannot be shown again`)

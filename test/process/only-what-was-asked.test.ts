@@ -1,0 +1,145 @@
+/** A command changes only what it was asked to change. */
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
+import { describeConfigs } from '../../src/client/admin/index.ts'
+import type { ConfigKind } from '../../src/client/admin/index.ts'
+import { ClusterClient, parseBootstrap } from '../../src/client/index.ts'
+import { listUsers } from '../../src/client/security/index.ts'
+import { nodeFetchJsonAs, nodeIo } from '../../src/io/index.ts'
+import type { TestCluster } from '../../src/testing/index.ts'
+import { MAIN } from '../harness/command.ts'
+import { run, temporaryFolder } from '../harness/processes.ts'
+import type { Finished } from '../harness/processes.ts'
+import { startTeams } from '../harness/teams.ts'
+import { startTestCluster } from '../harness/test-cluster.ts'
+
+const home = temporaryFolder('home')
+let kafka: TestCluster
+let client: ClusterClient
+
+beforeAll(async () => {
+  kafka = await startTestCluster({ brokers: 3, config: { 'default.replication.factor': 1 } })
+  const io = { ...nodeIo(), fetchJson: nodeFetchJsonAs(undefined) }
+  client = new ClusterClient(io, parseBootstrap(kafka.bootstrap), 30_000, 'test')
+})
+afterAll(async () => {
+  await client.close()
+  await kafka.close()
+})
+
+function hw(line: string, stdin = ''): Promise<Finished> {
+  const env = {
+    HIGHWATER_BOOTSTRAP: kafka.bootstrap,
+    XDG_CONFIG_HOME: home,
+    NODE_OPTIONS: undefined,
+  }
+  return run(process.execPath, [MAIN, ...line.split(' ')], {
+    timeoutMs: 60_000,
+    cwd: home,
+    stdin,
+    env,
+  })
+}
+
+async function ok(line: string, stdin?: string): Promise<void> {
+  const { code, stderr } = await hw(line, stdin)
+  expect(code, `${line}: ${stderr}`).toBe(0)
+}
+
+it('looking at groups, transactions or a missing topic creates no topic', async () => {
+  // A test cluster has its offsets topic from the start, so this needs a new node.
+  const teams = await startTeams()
+  onTestFinished(() => teams.stop())
+  await teams.admin('topic create t')
+  expect((await teams.admin('group reset-offsets g -t t --to start')).code).toBe(0)
+  for (const line of [
+    'group describe g',
+    'group delete g',
+    'group delete-offsets g -t t:0',
+    'txn describe x',
+    'consume missing -G g -e',
+  ]) {
+    expect((await teams.admin(line)).stderr, line).toMatch(/NOT_FOUND|UNKNOWN_TOPIC/)
+  }
+  const { stdout } = await teams.admin('topic list --internal --format json')
+  expect(JSON.parse(stdout)).toMatchObject({ topics: [{ name: 't' }] })
+})
+
+describe("reassign leaves an operator's throttles as they were", () => {
+  const LIST = 'leader.replication.throttled.replicas'
+  const RATE = 'leader.replication.throttled.rate'
+  const OPERATORS = [[`${LIST}=1:1`], [`${LIST}=0:1`], [`${RATE}=123456789`], []]
+  const plan = (replicas: number[]): string =>
+    JSON.stringify({ partitions: [{ topic: 'moved', partition: 0, replicas }] })
+
+  async function throttlesOf(kind: ConfigKind, name: string): Promise<string[]> {
+    const values = await describeConfigs(client, { kind, name })
+    return values
+      .filter((it) => it.name.includes('throttled') && it.source === kind)
+      .map((it) => `${it.name}=${it.value}`)
+  }
+  const throttles = (): Promise<string[][]> =>
+    Promise.all([
+      throttlesOf('topic', 'moved'),
+      throttlesOf('topic', 'other'),
+      throttlesOf('broker', '1'),
+      throttlesOf('broker', '2'),
+    ])
+
+  beforeAll(async () => {
+    await ok(`topic create moved -p 2 -r 1 -c ${LIST}=1:1`)
+    await ok(`topic create other -r 1 -c ${LIST}=0:1`)
+    await ok('reassign start - --wait 50s', plan([1]))
+    await ok(`config set broker 1 ${RATE}=123456789`)
+  })
+
+  it('after start --wait', async () => {
+    await expect.poll(throttles).toEqual(OPERATORS)
+    await ok('reassign start - --throttle 50MB --wait 50s', plan([1, 2]))
+    await expect.poll(throttles).toEqual(OPERATORS)
+  })
+
+  it('after cancel', async () => {
+    // The move cannot end, because its new broker is cut off from the leader.
+    const cut = kafka.cut(kafka.broker(3), kafka.broker(1))
+    await ok('reassign start - --throttle 123456789', plan([1, 2, 3]))
+    await expect.poll(() => throttlesOf('topic', 'moved')).toContain(`${LIST}=1:1,0:1,0:2`)
+    await ok('reassign cancel moved:0')
+    cut.end()
+    const [moved, other] = OPERATORS
+    await expect
+      .poll(throttles)
+      .toEqual([moved, other, expect.arrayContaining([`${RATE}=123456789`]), []])
+  })
+})
+
+it("user update keeps each mechanism's iterations", async () => {
+  const iterations = async (): Promise<unknown> =>
+    (await listUsers(client))
+      .get('u')
+      ?.map((it) => it.iterations)
+      .sort((a, b) => a - b)
+  await ok('user create u --generate')
+  await expect.poll(iterations).toEqual([4096, 4096])
+  await ok('user update u --generate --mechanism SCRAM-SHA-512 --iterations 5000')
+  await expect.poll(iterations).toEqual([4096, 5000])
+  await ok('user update u --generate')
+  expect(await iterations()).toEqual([4096, 5000])
+})
+
+it('context set keeps the rest of the file, and redirects no command', async () => {
+  const path = join(home, 'highwater', 'config.json')
+  const file = {
+    comment: 'mine',
+    current: null,
+    contexts: { dev: { bootstrap: 'a:1', owner: 'me' } },
+  }
+  mkdirSync(join(home, 'highwater'))
+  writeFileSync(path, JSON.stringify(file))
+  await ok('context set prod b:2')
+  expect(JSON.parse(readFileSync(path, 'utf8'))).toEqual({
+    ...file,
+    contexts: { ...file.contexts, prod: { bootstrap: 'b:2' } },
+  })
+})
