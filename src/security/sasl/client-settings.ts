@@ -48,7 +48,7 @@ export function readClientSasl(
   const password = jaas.get('password') ?? lookup('sasl.password') ?? ''
   if (user === '' || password === '') {
     throw new SecurityConfigError(
-      `Cannot log in with ${mechanism}: wanted username="..." and password="..." in ${jaasKey}`,
+      `Cannot log in with ${mechanism}: wanted username="..." and password="..." in ${jaasKey}${jaasKey === 'sasl.jaas.config' ? ', or sasl.username and sasl.password' : ''}`,
     )
   }
   const scram = scramMechanism(mechanism)
