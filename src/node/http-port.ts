@@ -24,7 +24,6 @@ export async function openHttp(core: NodeCore, sources: HttpSources): Promise<Ht
   const { io, config, security, authorizer } = core
   const { consoleUsers, whyNotReady, kafka } = sources
   const { settings } = config
-  core.teardown.push(() => security.sasl.close())
   const address = httpAddress(settings)
   if (address === null) return null
   const tls = address.isTls ? await security.tls.serve('HTTP') : null

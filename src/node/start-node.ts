@@ -113,6 +113,7 @@ async function assemble(
 ): Promise<RunningNode> {
   const security = nodeSecurity(io, config)
   teardown.push(() => security.tls.close())
+  teardown.push(() => security.sasl.close())
   for (const use of tlsUses(config)) await security.tls.add(use)
   checkOwnPrincipals(io.telemetry, config, security)
   checkEvidence(io, config)
