@@ -22,6 +22,9 @@ async function run(job: Job): Promise<Reply> {
   }
 }
 
+/** The page matches replies to jobs by their order. */
+let queue = Promise.resolve()
+
 addEventListener('message', ({ data }: MessageEvent<Job>) => {
-  void run(data).then((reply) => postMessage(reply))
+  queue = queue.then(async () => postMessage(await run(data)))
 })

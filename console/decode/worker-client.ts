@@ -1,4 +1,7 @@
-/** Runs jobs in the decoder worker, one at a time. A job that takes too long ends the worker, so no message can freeze the page. */
+/**
+ * Runs jobs in the decoder worker, which answers them in order. A job that takes too long ends the
+ * worker, so no message can freeze the page.
+ */
 import type { Job, Reply } from './codec.ts'
 
 /** The worker's file name, which the bundler fills in. */
@@ -6,33 +9,51 @@ declare const DECODER_FILE: string
 
 const JOB_MS_MAX = 10_000
 
+/** The jobs that were sent and not answered. A search sends many at once, to save round trips. */
+const waiting: Array<{ readonly job: Job; readonly resolve: (reply: Reply) => void }> = []
 let worker: Worker | null = null
-let queue: Promise<unknown> = Promise.resolve()
+let timer: number | undefined
 
 export async function runJob(job: Job): Promise<string | Uint8Array> {
-  const turn = queue.then(() => send(job))
-  queue = turn
-  const reply = await turn
+  const { promise, resolve } = Promise.withResolvers<Reply>()
+  if (waiting.push({ job, resolve }) === 1) watchFirst()
+  send(job)
+  const reply = await promise
   if ('error' in reply) throw new Error(reply.error)
   return reply.result
 }
 
-function send(job: Job): Promise<Reply> {
-  const current = (worker ??= new Worker(`console/page/${DECODER_FILE}`, { type: 'module' }))
-  const { promise, resolve } = Promise.withResolvers<Reply>()
-  const listening = new AbortController()
-  const { signal } = listening
-  const giveUp = (error: string): void => {
-    current.terminate()
-    worker = null
-    resolve({ error })
-  }
-  const timer = setTimeout(() => giveUp('the decoder took too long'), JOB_MS_MAX)
-  current.addEventListener('message', ({ data }: MessageEvent<Reply>) => resolve(data), { signal })
-  current.addEventListener('error', () => giveUp('the decoder did not load'), { signal })
-  current.postMessage(job, [])
-  return promise.finally(() => {
-    clearTimeout(timer)
-    listening.abort()
+function send(job: Job): void {
+  worker ??= start()
+  worker.postMessage(job, [])
+}
+
+function start(): Worker {
+  const started = new Worker(`console/page/${DECODER_FILE}`, { type: 'module' })
+  started.addEventListener('message', ({ data }: MessageEvent<Reply>) => {
+    if (started === worker) answerFirst(data)
   })
+  started.addEventListener('error', () => {
+    if (started === worker) giveUp(waiting.length, 'the decoder did not load')
+  })
+  return started
+}
+
+function answerFirst(reply: Reply): void {
+  waiting.shift()?.resolve(reply)
+  watchFirst()
+}
+
+function watchFirst(): void {
+  clearTimeout(timer)
+  if (waiting.length > 0)
+    timer = window.setTimeout(() => giveUp(1, 'the decoder took too long'), JOB_MS_MAX)
+}
+
+/** Fails the first jobs, and passes the others to a new worker. */
+function giveUp(jobs: number, error: string): void {
+  worker?.terminate()
+  worker = null
+  for (let left = jobs; left > 0; left--) answerFirst({ error })
+  for (const { job } of waiting) send(job)
 }

@@ -207,17 +207,14 @@ export class Reader {
     const startedMs = performance.now()
     const query = { ...this.#query, ranges, direction, limit } as const
     const scan = await this.#source.read('scan', query, signal)
-    const messages: Message[] = []
-    let undecoded = 0
-    for (const message of scan.messages) {
-      const matches = message.isCandidate ? await this.#source.matches(message) : true
-      signal?.throwIfAborted()
-      if (matches) messages.push(message)
-      if (matches === null) undecoded += 1
-    }
+    const verdicts = await Promise.all(
+      scan.messages.map(async (it) => !it.isCandidate || this.#source.matches(it)),
+    )
+    signal?.throwIfAborted()
+    const messages = scan.messages.filter((_, index) => verdicts[index])
     this.#hasCandidates = messages.length < scan.messages.length
     this.#scanned += scan.scanned
-    this.#undecoded += undecoded
+    this.#undecoded += verdicts.filter((it) => it === null).length
     this.#offsetsPerMs = (sizeOf(ranges) - sizeOf(scan.rest)) / (performance.now() - startedMs)
     return { ...scan, messages }
   }

@@ -68,6 +68,10 @@ function isSet({ values }: Row): boolean {
   return values.some(({ source }) => source !== 'default')
 }
 
+function isIdle(row: Row): boolean {
+  return isSet(row) && row.withoutEffect !== null
+}
+
 function differs({ values }: Row): boolean {
   return new Set(values.map(({ value }) => value)).size > 1
 }
@@ -78,7 +82,7 @@ function differsFromFile({ key, values, isSecret }: Row, file: Properties | unde
 
 function sentenceOf({ rows, owners }: Settings): string {
   const set = `${count(rows.filter(isSet).length, 'setting is', 'settings are')} set; the others have their defaults.`
-  const idle = rows.filter((row) => isSet(row) && row.withoutEffect !== null).length
+  const idle = rows.filter(isIdle).length
   return [
     set,
     idle > 0 && `${count(idle, 'is', 'are')} set without effect.`,
@@ -100,7 +104,8 @@ function SettingTable({
   const search = useParam('q').toLowerCase()
   const [openKey, setOpenKey] = useState<string | null>(null)
   const open = rows.find(({ key }) => key === openKey)
-  const rank = (row: Row): number => 2 * Number(differsFromFile(row, file)) + Number(differs(row))
+  const rank = (row: Row): number =>
+    4 * Number(differsFromFile(row, file)) + 2 * Number(isIdle(row)) + Number(differs(row))
   const shown = rows
     .filter((row) =>
       search ? row.key.includes(search) : showsAll || isSet(row) || file?.has(row.key),
@@ -136,7 +141,20 @@ function SettingTable({
       ),
       'code',
     ],
-    ['Value', values, 'code'],
+    [
+      'Value',
+      (row) => (
+        <>
+          {values(row)}
+          {row.withoutEffect && (
+            <div>
+              <Mark tone={isSet(row) ? 'warn' : 'calm'}>no effect: {row.withoutEffect}</Mark>
+            </div>
+          )}
+        </>
+      ),
+      'code',
+    ],
     [
       'Set by',
       (row) =>
@@ -148,11 +166,6 @@ function SettingTable({
       'word',
     ],
     ['Default', (row) => row.byDefault ?? '–', 'code'],
-    shown.some((row) => row.withoutEffect) && [
-      'Effect',
-      (row) => row.withoutEffect && `none: ${row.withoutEffect}`,
-      'prose',
-    ],
     file !== undefined && ['In your file', inFile, 'code'],
   ]
   return (

@@ -102,7 +102,7 @@ export const taskChecks: Checks = {
 
   async 'keyboard: a key without effect says so, and flush.before.ack can be set'({ site, tab }) {
     await tab.go('settings?q=num.io.threads')
-    await tab.sees('none: one event loop')
+    await tab.sees('no effect: one event loop')
     await site.create('flushed')
     await tab.go('settings?topic=flushed&q=flush.before.ack')
     await tab.use('flush.before.ack')
