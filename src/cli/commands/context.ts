@@ -127,17 +127,19 @@ function set(name: string, bootstrap: string, { format, commandConfig }: SetOpti
     commandConfig === undefined
       ? { bootstrap }
       : { bootstrap, commandConfig: resolve(commandConfig) }
+  const notes: string[] = []
   change((contents) => {
     // The file is dropped on purpose: its password must not go to other servers unasked.
     const dropped = commandConfig === undefined && contents.contexts.get(name)?.commandConfig
     if (dropped)
-      note(`context '${name}' no longer uses ${dropped}: add --command-config to keep it`)
+      notes.push(`context '${name}' no longer uses ${dropped}: add --command-config to keep it`)
     if (contents.current === null && contents.contexts.size === 0) {
       contents.current = name
-      note(`'${name}' is your first context, so commands now use it when none is named`)
+      notes.push(`'${name}' is your first context, so commands now use it when none is named`)
     }
     contents.contexts.set(name, context)
   })
+  for (const it of notes) note(it)
   if (format === 'json') printJson({ name, ...context })
   else printText(`Set context '${name}'`)
 }
