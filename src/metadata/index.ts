@@ -56,10 +56,12 @@ export {
   metadataVersionName,
   registeredRanges,
   supportedFeatures,
+  supportOf,
   TRANSACTION_VERSION,
   UNREGISTER_CONTROLLER_SINCE,
 } from './features.ts'
 export { NEWEST_RECORD_VERSIONS_SINCE } from './records/version.ts'
+export { topicRefusal, unknownTopicSetting } from './topic-support.ts'
 export { COORDINATOR_TOPICS, OFFSETS_TOPIC, TRANSACTIONS_TOPIC } from './internal-topics.ts'
 export type { FeatureRange } from './features.ts'
 export { AclsEditor, noAcls, patternKey, patternTypes } from './image/acls.ts'

@@ -1,6 +1,7 @@
 /**
  * - `LOG_DIR_FAILED`: a write or flush in the metadata log dir failed; the node must stop.
  * - `DAMAGED`: quorum-state, a snapshot or the log is invalid.
+ * - `UNSUPPORTED`: the metadata has a record, level or setting that this version does not know.
  * - `NO_VOTERS`: neither the log nor the configuration names any controller.
  * - `NOT_VOTER`: the only voter is this node with another directory id, and no peer is known.
  * - `ALREADY_FORMATTED`: the directory to format is formatted.
@@ -15,6 +16,7 @@
 export type QuorumErrorCode =
   | 'LOG_DIR_FAILED'
   | 'DAMAGED'
+  | 'UNSUPPORTED'
   | 'NO_VOTERS'
   | 'NOT_VOTER'
   | 'ALREADY_FORMATTED'

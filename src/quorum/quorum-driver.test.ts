@@ -208,8 +208,8 @@ describe('a failing metadata log dir', () => {
     const node = await setup()
     const { quorum, failures } = await node.start()
     const unknownType = Buffer.from([1, 99, 0])
-    expect(await codeOf(node.run(quorum.propose([unknownType])))).toBe('DAMAGED')
-    expect(failures).toEqual(['DAMAGED'])
+    expect(await codeOf(node.run(quorum.propose([unknownType])))).toBe('UNSUPPORTED')
+    expect(failures).toEqual(['UNSUPPORTED'])
   })
 })
 

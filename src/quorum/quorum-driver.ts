@@ -5,6 +5,7 @@
 import { assert } from '../base/index.ts'
 import { DiskError, sleep } from '../io/index.ts'
 import { LogError } from '../log/index.ts'
+import { MetadataError } from '../metadata/index.ts'
 import { errorCodes } from '../protocol/index.ts'
 import { Delivery } from './delivery-driver.ts'
 import type { MetadataListener } from './delivery-driver.ts'
@@ -66,6 +67,8 @@ export class Quorum {
   #failure: QuorumError | null = null
   #started = false
   #isLoading = true
+  /** Bytes that were delivered and that the snapshot keeper has not counted yet. */
+  #uncountedBytes = 0
   #logged = ''
 
   private constructor(
@@ -121,8 +124,8 @@ export class Quorum {
    * see {@link whenCaughtUp}.
    *
    * @param log as {@link openMetadataLog} gives it
-   * @throws QuorumError `LOG_DIR_FAILED`, `DAMAGED`, `NO_VOTERS`, `NOT_VOTER`, `NO_SPACE`;
-   *   MetadataError
+   * @throws QuorumError `LOG_DIR_FAILED`, `DAMAGED`, `UNSUPPORTED`, `NO_VOTERS`, `NOT_VOTER`,
+   *   `NO_SPACE`
    */
   static async start(
     deps: QuorumDeps,
@@ -317,13 +320,37 @@ export class Quorum {
   async #start(snapshot: FoundSnapshot | null): Promise<void> {
     this.#checkVoters()
     if (snapshot !== null) await this.#delivery.loadSnapshot(snapshot)
+    await this.#checkBeforeElection()
     const election = readElection(this.#deps.disk, this.#log.dir)
     this.#replica.feed({ kind: 'started', election })
     await this.#replica.idle()
-    const { voters, self } = this.#state
-    if (voters.length === 1 && isVoter(voters, self)) await this.whenCommitted()
+    if (this.#isSoleVoter) await this.whenCommitted()
     if (this.#failure !== null) throw this.#failure
     this.#started = true
+  }
+
+  get #isSoleVoter(): boolean {
+    const { voters, self } = this.#state
+    return voters.length === 1 && isVoter(voters, self)
+  }
+
+  /**
+   * A sole voter is going to commit its whole log, so the listener can have it now. Metadata that
+   * the node refuses then stays as it was found, without a new epoch.
+   */
+  async #checkBeforeElection(): Promise<void> {
+    if (!this.#isSoleVoter || this.#options.refusalOf === undefined) return
+    this.#delivery.upTo(this.#log.logEnd)
+    await this.#delivery.idle()
+    this.#acceptsImage()
+    if (this.#failure !== null) throw this.#failure
+  }
+
+  /** Ends the quorum if the node refuses the listener's image. */
+  #acceptsImage(): boolean {
+    const refusal = this.#options.refusalOf?.(this.#listener.image, this.kraftVersion) ?? null
+    if (refusal !== null) this.#fail(new QuorumError('UNSUPPORTED', refusal))
+    return refusal === null
   }
 
   /** Throws if this node is not a voter and knows no peer to ask. */
@@ -401,18 +428,21 @@ export class Quorum {
   #tellLeadership(): void {
     const { role, self, epoch } = this.#state
     if (role.name !== 'leader' || this.#delivery.offset <= role.epochStart) return
-    this.#tell({ leaderId: self.id, epoch, isSelf: true })
+    if (this.#acceptsImage()) this.#tell({ leaderId: self.id, epoch, isSelf: true })
   }
 
   #onDelivered(sizeBytes: number): void {
-    this.#keeper.count(sizeBytes)
+    this.#uncountedBytes += sizeBytes
     this.#tellLeadership()
     this.#wakeCaughtUp()
   }
 
   #wakeCaughtUp(): void {
-    if (!this.isCaughtUp) return
+    if (!this.isCaughtUp || !this.#acceptsImage()) return
     this.#isLoading = false
+    // A snapshot waits for an accepted image, because it drops what this version cannot read.
+    if (this.#uncountedBytes > 0) this.#keeper.count(this.#uncountedBytes)
+    this.#uncountedBytes = 0
     for (const { resolve } of this.#catchingUp.splice(0)) resolve()
   }
 
@@ -455,6 +485,10 @@ function failureOf(error: unknown): QuorumError {
   if (error instanceof LogError || error instanceof DiskError) {
     const message = `Cannot go on without the metadata log dir: ${messageOf(error)}`
     return new QuorumError('LOG_DIR_FAILED', message, error)
+  }
+  if (error instanceof MetadataError && error.code === 'UNSUPPORTED_RECORD') {
+    const message = `${error.message}. Newer software has written it: use a version that knows it`
+    return new QuorumError('UNSUPPORTED', message, error)
   }
   return new QuorumError('DAMAGED', `Cannot follow the metadata log: ${messageOf(error)}`, error)
 }

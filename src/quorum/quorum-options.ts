@@ -1,5 +1,6 @@
 /** The options for starting a quorum, and its notifications about the leader. */
 import type { Uuid } from '../base/index.ts'
+import type { MetadataImage } from '../metadata/index.ts'
 import type { QuorumError } from './error.ts'
 import type { Found } from './storage/open-driver.ts'
 import { initialState } from './core/quorum.ts'
@@ -62,6 +63,12 @@ export interface QuorumOptions {
   readonly fetchBytesMax?: number
   /** `controller.quorum.fetch.snapshot.max.bytes`. Default 1 MiB. */
   readonly snapshotBytesMax?: number
+  /**
+   * Why the node must not run with this metadata; null if it may. A refusal ends the quorum with
+   * `UNSUPPORTED`. It is asked often, whenever the listener's image is current, and before the node
+   * counts as caught up or as leader. A sole voter asks before it writes anything.
+   */
+  readonly refusalOf?: (image: MetadataImage, kraftVersion: number) => string | null
   /** See {@link LeaderChange}. Must not throw. */
   readonly onLeaderChange?: (change: LeaderChange) => void
   /** Called once when the metadata log failed after the start: the node must stop. */

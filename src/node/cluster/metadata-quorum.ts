@@ -7,6 +7,7 @@ import type { LastRun } from '../storage/last-run.ts'
 import type { Leadership } from './leadership.ts'
 import type { NodeConfig } from '../config/node-config.ts'
 import type { NodeSecurity } from '../security/node-security.ts'
+import { SupportCheck } from './support-check.ts'
 
 export interface StartQuorumOptions {
   readonly config: NodeConfig
@@ -32,6 +33,7 @@ export async function startQuorum(io: Io, options: StartQuorumOptions): Promise<
     segmentMs: settings.get('metadata.log.segment.ms'),
   })
   checkMetadataEnd(io.disk, config, log.logEnd, logs.previousBrokerEpoch)
+  const support = new SupportCheck(io, config, identity.nodeId)
   const [listenerName] = config.listeners.controllerNames
   const disk = logs.diskOf(config.metadataLogDir)
   return Quorum.start({ ...io, disk, security: options.security.toControllers }, log, lastRun, {
@@ -56,6 +58,7 @@ export async function startQuorum(io: Io, options: StartQuorumOptions): Promise<
       snapshotAfterBytes: settings.get('metadata.log.max.record.bytes.between.snapshots'),
       retainedBytes: settings.get('metadata.max.retention.bytes'),
     },
+    refusalOf: (image, kraftVersion) => support.refusalOf(image, kraftVersion),
     onLeaderChange: (change) => leadership.changed(change),
     onFailure: (error) => options.onFailure(error),
   })
