@@ -37,6 +37,7 @@ import type {
 } from './messages.ts'
 import { Partition } from './partition.ts'
 import type { TopicPolicy } from './policy.ts'
+import { RefusedTopics } from './refused-topics.ts'
 import { Repairs } from './repair/repair-driver.ts'
 import type { RepairCounts } from './repair/repair-driver.ts'
 import { isThrottledReplica, ReplicationThrottle } from './throttle.ts'
@@ -75,6 +76,7 @@ export class Partitions {
   readonly #isrChanges: IsrChanges
   readonly #directories: DirectoryAssignments
   readonly #repairs: Repairs
+  readonly #refused: RefusedTopics
   readonly #leaderEnv: LeaderEnv
   /** Passes opens and deletions on to the logs in their order, a few per turn of the loop. */
   readonly #slices: Slices
@@ -101,6 +103,7 @@ export class Partitions {
     this.#isrChanges = new IsrChanges(options)
     this.#directories = new DirectoryAssignments(options)
     this.#repairs = new Repairs(options)
+    this.#refused = new RefusedTopics(options)
     this.#leaderEnv = {
       nodeId,
       clock,
@@ -292,7 +295,8 @@ export class Partitions {
   }
 
   #reconfigure(topic: TopicImage): void {
-    for (const index of this.#byTopic.get(topic.id)?.keys() ?? []) {
+    const affected = this.#refused.has(topic.name) ? topic.partitions : this.#byTopic.get(topic.id)
+    for (const index of affected?.keys() ?? []) {
       const image = topic.partitions[index]
       if (image !== undefined) this.#tryRefresh(topic, image)
     }
@@ -306,6 +310,7 @@ export class Partitions {
       if (isKnown || before?.replicas.includes(nodeId) === true) this.#leave(topic, image.index)
       return
     }
+    if (this.#refused.has(topic.name)) return this.#refuse(topic, image)
     if (partition === undefined) {
       const { logs } = this.#options
       logs.makeWayFor(topic.name, image.index, topic.id).catch(ignoreLogError)
@@ -321,11 +326,21 @@ export class Partitions {
     this.#assign(partition, image, policy)
   }
 
+  /** Stops serving a replica and keeps its files. Another in-sync replica takes over. */
+  #refuse(topic: TopicImage, { index, isr }: PartitionImage): void {
+    const log = this.#close(topic, index)?.log
+    log?.configure({ ...log.config, cleanupDelete: false, cleanupCompact: false })
+    const canLeave = isr.length > 1 && isr.includes(this.#options.nodeId)
+    if (canLeave) this.#directories.note(topic.id, index, directoryIds.LOST)
+    this.#refused.report(topic.name)
+  }
+
   #openIfReplicated(topic: TopicImage, image: PartitionImage): void {
     const { nodeId, telemetry } = this.#options
     const { index, leader, replicas } = image
     if (leader < 0 || replicas.length < 2 || !replicas.includes(nodeId)) return
     if (this.#byTopic.get(topic.id)?.has(index) || this.#opening.has(keyOf(topic, index))) return
+    if (this.#refused.has(topic.name)) return
     this.#open(topic, image).catch((error: unknown) => {
       if (!(error instanceof LogError)) throw error
       if (error.code === 'CLOSED') return
@@ -342,8 +357,10 @@ export class Partitions {
     const { logs, nodeId } = this.#options
     if (this.#isClosed || !image.replicas.includes(nodeId))
       return Promise.reject(gone(topic, image))
+    const refusal = this.#refused.reasonOf(topic.name)
+    if (refusal !== null) return Promise.reject(new LogError('UNREADABLE', refusal))
     const config = this.#options.policyOf(topic.name, image).log
-    // #leave and close() withdraw an open by removing its entry.
+    // #close and close() withdraw an open by removing its entry.
     const finish = (): boolean => this.#opening.get(key) === opening && this.#opening.delete(key)
     const opening: Promise<Partition> = new Promise<PartitionLog>((resolve) => {
       this.#slices.do(() => resolve(logs.openOrCreate(topic.name, image.index, topic.id, config)))
@@ -420,12 +437,18 @@ export class Partitions {
   /** Closes and deletes a replica that is no longer assigned to this node. */
   #leave(topic: TopicImage, index: number): void {
     const { logs } = this.#options
+    this.#close(topic, index)
+    this.#slices.do(() => void logs.delete(topic.name, index, topic.id).catch(ignoreLogError))
+  }
+
+  /** Ends a replica's role, or withdraws its open. Returns the partition if it was open. */
+  #close(topic: TopicImage, index: number): Partition | undefined {
     const partitions = this.#byTopic.get(topic.id)
     const partition = partitions?.get(index)
     partitions?.delete(index)
     this.#opening.delete(keyOf(topic, index))
     void partition?.close()
-    this.#slices.do(() => void logs.delete(topic.name, index, topic.id).catch(ignoreLogError))
+    return partition
   }
 }
 

@@ -226,7 +226,6 @@ describe('values that other software has stored', () => {
   const FOREIGN = [
     [TOPIC, 'orders', 'from.the.future', '1', 'segment.ms'],
     [TOPIC, 'orders', 'segment.bytes', '1000', 'segment.ms'],
-    [TOPIC, 'orders', 'remote.storage.enable', 'true', 'segment.ms'],
     [TOPIC, 'orders', 'remote.copy.lag.ms', '5', 'segment.ms'],
     [BROKER, '1', 'from.the.future', '1', 'log.roll.ms'],
     [BROKER, '1', 'listeners', 'A://:1', 'log.roll.ms'],
@@ -264,6 +263,15 @@ describe('values that other software has stored', () => {
       'from.the.future': '1',
       [other]: '7',
     })
+  })
+
+  it('remote.storage.enable=true blocks no other key, and cannot simply be removed', () => {
+    const key = 'remote.storage.enable'
+    const base = applyRecords(image, [config(TOPIC, 'orders', key, 'true')])
+    expect(edit(TOPIC, 'orders', [['segment.ms', SET, '7']], base).error).toBe('NONE')
+    const repeated = { [key]: 'true', 'segment.ms': '7' }
+    expect(replace(TOPIC, 'orders', repeated, base)).toEqual(repeated)
+    expect(edit(TOPIC, 'orders', [[key, DELETE, null]], base).error).toBe('INVALID_CONFIG')
   })
 
   it('an unknown topic key cannot get another value', () => {

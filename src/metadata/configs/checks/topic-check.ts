@@ -1,3 +1,4 @@
+import { isTiered } from '../../topic-support.ts'
 import type { BrokerSettings } from '../broker-settings.ts'
 import { closestKey } from './suggest.ts'
 import { resolveTopicConfig } from '../topic-settings.ts'
@@ -17,10 +18,9 @@ export function checkTopicConfigs(
   broker: BrokerSettings,
   stored: ReadonlyMap<string, string> = new Map(),
 ): ConfigProblem[] {
-  const isChanged = (key: string): boolean => overrides.get(key) !== stored.get(key)
   const problems: ConfigProblem[] = []
   for (const [key, text] of overrides) {
-    if (!isChanged(key)) continue
+    if (text === stored.get(key)) continue
     const definition = topicConfig(key)
     if (definition === undefined) {
       problems.push({ key, value: text, message: unknownKey(key) })
@@ -29,7 +29,7 @@ export function checkTopicConfigs(
     const parsed = parseConfig(key, definition, text)
     if (!parsed.ok) problems.push(parsed.problem)
   }
-  return problems.length > 0 ? problems : checkTogether(overrides, broker, isChanged)
+  return problems.length > 0 ? problems : checkTogether(overrides, broker, stored)
 }
 
 function unknownKey(key: string): string {
@@ -42,8 +42,9 @@ function unknownKey(key: string): string {
 function checkTogether(
   overrides: ReadonlyMap<string, string>,
   broker: BrokerSettings,
-  isChanged: (key: string) => boolean,
+  stored: ReadonlyMap<string, string>,
 ): ConfigProblem[] {
+  const isChanged = (key: string): boolean => overrides.get(key) !== stored.get(key)
   const problems: ConfigProblem[] = []
   const add = (key: string, message: string): void => {
     const value = overrides.get(key) ?? null
@@ -59,9 +60,16 @@ function checkTogether(
       `${found}, wanted at most max.compaction.lag.ms, ${maxCompactionLagMs}`,
     )
   }
-  const isTiered = overrides.get('remote.storage.enable')?.trim().toLowerCase() === 'true'
-  if (isTiered && isChanged('remote.storage.enable')) {
+  if (isTiered(overrides) && isChanged('remote.storage.enable')) {
     add('remote.storage.enable', "found 'true', wanted false: there is no remote storage")
+  }
+  // Brokers would start the logs at their first local segments. Apache Kafka has the same rule.
+  const dropsRemote = resolveTopicConfig('remote.log.delete.on.disable', overrides, broker)
+  if (!isTiered(overrides) && isTiered(stored) && !dropsRemote) {
+    add(
+      'remote.storage.enable',
+      'the records in remote storage would be lost. To give them up, also set remote.log.delete.on.disable=true',
+    )
   }
   return problems
 }

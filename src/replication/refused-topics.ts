@@ -1,0 +1,38 @@
+import type { Telemetry } from '../io/index.ts'
+import { topicRefusal } from '../metadata/index.ts'
+import type { MetadataImage } from '../metadata/index.ts'
+
+interface RefusedTopicsEnv {
+  readonly telemetry: Telemetry
+  image(): MetadataImage
+}
+
+/** The topics whose replicas this broker must not open, such as tiered ones. */
+export class RefusedTopics {
+  readonly #env: RefusedTopicsEnv
+  /** The settings whose refusal has been logged. A change of them makes a new object. */
+  readonly #reported = new WeakSet<object>()
+
+  constructor(env: RefusedTopicsEnv) {
+    this.#env = env
+  }
+
+  /** Why the topic is refused, and the way out. Null if it is not. */
+  reasonOf(topic: string): string | null {
+    const refusal = topicRefusal(this.#env.image().configs.ofTopic(topic))
+    return refusal && `Cannot lead or follow the topic ${topic}: ${refusal}`
+  }
+
+  has(topic: string): boolean {
+    return this.reasonOf(topic) !== null
+  }
+
+  /** Logs the reason once for all partitions of the topic. */
+  report(topic: string): void {
+    const settings = this.#env.image().configs.ofTopic(topic)
+    const reason = this.reasonOf(topic)
+    if (reason === null || this.#reported.has(settings)) return
+    this.#reported.add(settings)
+    this.#env.telemetry.log('error', 'replica.refused', reason, { topic })
+  }
+}
