@@ -53,7 +53,7 @@
         </dependency>
       </dependencies>
     </profile>
-    <!-- Brokers of the newest release, whose tools are not on Maven Central. The test jars hold LocalTieredStorage. -->
+    <!-- Brokers of the newest release, whose tools are not on Maven Central. The fixtures hold LocalTieredStorage. -->
     <profile>
       <id>newest</id>
       <properties>
@@ -64,13 +64,13 @@
           <groupId>org.apache.kafka</groupId>
           <artifactId>kafka-storage</artifactId>
           <version>${kafka.version}</version>
-          <classifier>test</classifier>
+          <classifier>test-fixtures</classifier>
         </dependency>
         <dependency>
           <groupId>org.apache.kafka</groupId>
           <artifactId>kafka-clients</artifactId>
           <version>${kafka.version}</version>
-          <classifier>test</classifier>
+          <classifier>test-fixtures</classifier>
         </dependency>
       </dependencies>
     </profile>

@@ -3,10 +3,14 @@ import { kafkaJars, newestVersion } from '../../harness/apache.ts'
 import type { Suite } from '../../harness/suite.ts'
 import type { ToolHost } from '../tools/tool-host.ts'
 import { defaultLevelsCheck } from './default-levels.ts'
+import { mixedChecks } from './mixed.ts'
+import { tieredCheck } from './tiered.ts'
 
 /** Runs the checks. */
 export async function newestChecks(suite: Suite, host: ToolHost): Promise<void> {
   const fetch = async (): Promise<void> => void (await kafkaJars('newest'))
   if (!(await suite.attempt(`fetch Apache Kafka ${newestVersion}`, fetch))) return
   await defaultLevelsCheck(suite, host)
+  await mixedChecks(suite, host)
+  await tieredCheck(suite, host)
 }

@@ -12,6 +12,7 @@ const classes = {
   consumerGroups: 'org.apache.kafka.tools.consumer.group.ConsumerGroupCommand',
   consoleProducer: 'org.apache.kafka.tools.ConsoleProducer',
   consoleConsumer: 'org.apache.kafka.tools.consumer.ConsoleConsumer',
+  shareConsumer: 'org.apache.kafka.tools.consumer.ConsoleShareConsumer',
   producerPerformance: 'org.apache.kafka.tools.ProducerPerformance',
   consumerPerformance: 'org.apache.kafka.tools.ConsumerPerformance',
   endToEndLatency: 'org.apache.kafka.tools.EndToEndLatency',
