@@ -5,8 +5,6 @@ import { HighwaterNode } from '../harness/highwater.ts'
 import { run } from '../harness/processes.ts'
 import type { Finished } from '../harness/processes.ts'
 
-const SLOW = 120_000
-
 let node: HighwaterNode
 
 function highwater(line: string): Promise<Finished> {
@@ -28,35 +26,31 @@ beforeAll(async () => {
   }
   node = await HighwaterNode.create({ settings })
   await node.start()
-}, SLOW)
+})
 
 afterAll(() => node.stop())
 
-test('feature list shows the levels that can be raised', { timeout: SLOW }, async () => {
+test('feature list shows the levels that can be raised', async () => {
   const list = await said('feature list')
   expect(list).toMatch(/^eligible\.leader\.replicas\.version +0 +0 +1$/m)
   expect(list).toMatch(/^metadata\.version +30 \(4\.3-IV0\) +7 \(3\.3-IV3\) +33 \(4\.4-IV2\)$/m)
 })
 
-test(
-  'a DENY for a range needs an upgrade, and then keeps the client out',
-  { timeout: SLOW },
-  async () => {
-    await said('topic create orders')
-    const deny = 'acl create --deny User:* --operation all --topic orders --host'
-    expect(await said(`${deny} 127.0.0.0/33`, 2)).toContain('wanted a range such as 10.0.0.0/8')
-    expect(await said(`${deny} 127.0.0.0/8`, 1)).toContain(
-      "'highwater feature upgrade metadata.version=4.4-IV1'",
-    )
-    await said('feature upgrade metadata.version=4.4')
-    await said('acl create --allow User:* --operation all --topic orders --host 127.0.0.0/24')
-    expect(await said('topic list')).toContain('orders')
-    await said(`${deny} 127.0.0.0/8`)
-    expect(await said('topic list')).not.toContain('orders')
-  },
-)
+test('a DENY for a range needs an upgrade, and then keeps the client out', async () => {
+  await said('topic create orders')
+  const deny = 'acl create --deny User:* --operation all --topic orders --host'
+  expect(await said(`${deny} 127.0.0.0/33`, 2)).toContain('wanted a range such as 10.0.0.0/8')
+  expect(await said(`${deny} 127.0.0.0/8`, 1)).toContain(
+    "'highwater feature upgrade metadata.version=4.4-IV1'",
+  )
+  await said('feature upgrade metadata.version=4.4')
+  await said('acl create --allow User:* --operation all --topic orders --host 127.0.0.0/24')
+  expect(await said('topic list')).toContain('orders')
+  await said(`${deny} 127.0.0.0/8`)
+  expect(await said('topic list')).not.toContain('orders')
+})
 
-test('quorum unregister refuses a voter and an unknown controller', { timeout: SLOW }, async () => {
+test('quorum unregister refuses a voter and an unknown controller', async () => {
   await said('feature upgrade metadata.version=4.4')
   expect(await said('quorum unregister 1', 2)).toContain('it still votes')
   expect(await said('quorum unregister 9', 1)).toContain('Controller 9 is not registered')

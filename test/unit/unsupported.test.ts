@@ -3,7 +3,7 @@ import { afterEach, describe, expect, test, vi } from 'vitest'
 import { present } from '../../src/base/index.ts'
 import { MetricRegistry } from '../../src/io/index.ts'
 import type { Disk, Telemetry } from '../../src/io/index.ts'
-import { encodeRecord, metadataRecord } from '../../src/metadata/index.ts'
+import { directoryIds, encodeRecord, metadataRecord } from '../../src/metadata/index.ts'
 import { SupportCheck } from '../../src/node/cluster/support-check.ts'
 import { fromCommandLine, startNode } from '../../src/node/index.ts'
 import type { RunningNode } from '../../src/node/index.ts'
@@ -46,6 +46,11 @@ class Scene {
 
   sleep(ms: number): Promise<void> {
     return new Promise((resolve) => this.#client.clock.after(ms, resolve))
+  }
+
+  /** Waits until it is so, at most until the scenario's simulated time runs out. */
+  async until(isSo: () => boolean): Promise<void> {
+    while (!isSo()) await this.sleep(100)
   }
 
   io(id: number) {
@@ -266,12 +271,12 @@ describe('a node that is not the only voter', () => {
     const { metadata } = await scene.start(1)
     await scene.format(2)
     await scene.start(2, 'controller')
-    await metadata.when(({ cluster }) => cluster.controllers.has(2))
+    await scene.until(() => metadata.image.cluster.controllers.has(2))
     const upgrade = { feature: 'metadata.version', maxVersionLevel: 33, upgradeType: 1 }
     expect(await scene.errors(1, 'UpdateFeatures', upgrade)).toEqual([])
     expect(await scene.errors(1, 'UnregisterController', { controllerId: 2 })).toEqual([])
     expect(metadata.image.cluster.controllers.has(2)).toBe(false)
-    await metadata.when(({ cluster }) => cluster.controllers.has(2))
+    await scene.until(() => metadata.image.cluster.controllers.has(2))
   })
 })
 
@@ -290,7 +295,8 @@ describe('a tiered topic', () => {
     const batch = buildBatch([{ key: null, value: null }], { baseOffset: 5, leaderEpoch: 0 })
     disk.writeFile('/data/topic-0/00000000000000000005.log', batch)
     disk.writeFile('/data/log-start-offset-checkpoint', Buffer.from('0\n1\ntopic 0 0\n'))
-    const ofTopic = () => Object.entries(scene.files(1)).filter(([path]) => OF_TOPIC.test(path))
+    const ofTopic = () =>
+      new Map(Object.entries(scene.files(1)).filter(([path]) => OF_TOPIC.test(path)))
     const before = ofTopic()
 
     const node = await scene.start(1)
@@ -300,7 +306,7 @@ describe('a tiered topic', () => {
     expect(await scene.errors(1, 'DescribeLogDirs', { topics: null })).toEqual([])
     expect(await scene.errors(1, 'CreateTopics', { name: 'other' })).toEqual([])
     expect(await scene.errors(1, 'Produce', { name: 'other' })).toEqual([])
-    await scene.sleep(60_000)
+    await scene.sleep(25_000)
     await node.stop()
     expect(ofTopic()).toEqual(before)
     expect(scene.lines('replica.refused')).toEqual([
@@ -322,7 +328,7 @@ describe('a tiered topic', () => {
       const before = segments()
 
       await controller.write(TIERED, setting('retention.ms', '1'))
-      await scene.sleep(60_000)
+      await scene.sleep(25_000)
       for (const id of [2, 3]) expect(await scene.errors(id, 'Produce')).toHaveLength(1)
       expect(segments()).toEqual(before)
       expect(scene.lines('replica.refused')).toHaveLength(2)
@@ -330,11 +336,41 @@ describe('a tiered topic', () => {
       expect(partition()?.isr).toHaveLength(1)
 
       await controller.write(setting('remote.storage.enable', null), setting('retention.ms', null))
-      await metadata.when(() => partition()?.isr.length === 2)
+      await scene.until(() => partition()?.isr.length === 2)
       const connection = await scene.connect(partition()?.leader ?? -1)
       expect(valuesIn(await ask(connection, 'ListOffsets'), /^offset$/)).toEqual([1])
     },
   )
+
+  scenario('gets no log on a broker, which does not report it as lost data', async (scene) => {
+    const controller = new NewerController(scene)
+    await controller.start()
+    const [node] = await Promise.all([scene.start(2), scene.start(3)])
+    const topicId = 'bTIE0c12SJKpE9Kdr0FUAg'
+    const replicas = [2, 3]
+    const records = [
+      metadataRecord('topic', { name: 'topic', topicId }),
+      metadataRecord('partition', {
+        topicId,
+        partitionId: 0,
+        leader: 2,
+        leaderEpoch: 0,
+        partitionEpoch: 0,
+        replicas,
+        isr: replicas,
+        addingReplicas: [],
+        removingReplicas: [],
+        directories: replicas.map(() => directoryIds.UNASSIGNED),
+      }),
+    ]
+    await controller.write(...records.map((record) => encodeRecord(record, 30)), TIERED)
+    await node.stop()
+    await scene.start(2)
+    await scene.sleep(25_000)
+    expect(Object.keys(scene.files(2)).filter((path) => path.includes('/topic-0'))).toEqual([])
+    expect(scene.lines('replica.refused')).toHaveLength(3)
+    expect(scene.lines('log.lost')).toEqual([])
+  })
 
   scenario('stays tiered, unless the operator gives up its remote records', async (scene) => {
     await scene.fill()

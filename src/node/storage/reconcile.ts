@@ -6,7 +6,7 @@ import type { Uuid } from '../../base/index.ts'
 import { DiskError } from '../../io/index.ts'
 import { LogError, partitionDirName } from '../../log/index.ts'
 import type { StoredLog, TopicPartition } from '../../log/index.ts'
-import { directoryIds, LOG_DIRECTORIES_SINCE } from '../../metadata/index.ts'
+import { directoryIds, LOG_DIRECTORIES_SINCE, topicRefusal } from '../../metadata/index.ts'
 import type { MetadataImage, PartitionImage } from '../../metadata/index.ts'
 import type { Partitions } from '../../replication/index.ts'
 import type { NodeCore } from '../node-core.ts'
@@ -83,7 +83,10 @@ function reportLostReplicas({ io, logs, metadata, identity }: NodeCore): void {
   for (const { directoryId } of logs.dirs) usable.add(directoryId)
   const lost = [...replicasOf(metadata.image, identity.nodeId)].filter(
     ({ topic, partition, directory }) =>
-      !usable.has(directory) && logs.get(topic, partition) === null,
+      !usable.has(directory) &&
+      logs.get(topic, partition) === null &&
+      // The broker has given up the replicas of a refused topic, and says so itself.
+      topicRefusal(metadata.image.configs.ofTopic(topic)) === null,
   )
   for (const [directory, replicas] of Map.groupBy(lost, (replica) => replica.directory)) {
     const cause =
