@@ -117,7 +117,10 @@ function readMerged(sources: readonly PropertySource[], variables: Variables): N
       ...sources.flatMap((source) => source.warnings ?? []),
       ...warnings.map(({ message }) => message),
     ],
-    refusals: [...refusals.map(({ message }) => message), ...checkNesting(logDirs, metadataLogDir)],
+    refusals: [
+      ...refusals.map(({ message }) => message),
+      ...(isBroker ? checkNesting(logDirs, metadataLogDir) : []),
+    ],
   }
 }
 
@@ -138,8 +141,8 @@ export function directoriesOf(
 }
 
 /**
- * Refuses nested log dirs. Apache Kafka does not start if a log dir has a folder that is not a
- * partition, so nesting would prevent a switch back to it.
+ * Refuses nested log dirs. A broker of Apache Kafka does not start if a log dir has a folder that is
+ * not a partition, so nesting would prevent a switch back to it. Its controllers do not look there.
  */
 function checkNesting(logDirs: readonly string[], metadataLogDir: string): string[] {
   return [...new Set([...logDirs, metadataLogDir])].flatMap((dir) => {

@@ -58,6 +58,17 @@ describe('the place of the metadata log', () => {
     await expectRefusal(node, /\/a was formatted for the metadata log/, SWAPPED)
   })
 
+  test('a node that is only a controller may have it below log.dirs', async () => {
+    const nested = { 'metadata.log.dir': '/a/meta' }
+    const [controller, broker] = await cluster(['controller', 'broker'], nested)
+    for (let i = 0; i < 2; i++) {
+      await controller.start()
+      expect(controller.warnings).toEqual([])
+      await controller.stop()
+    }
+    await expect(broker.start()).rejects.toThrow('lies in the log directory /a')
+  })
+
   test('a second metadata log is reported, and the configured one is used', async () => {
     const node = await used(standalone(TWO_DIRS))
     node.restore('/b/__cluster_metadata-0', node.files(METADATA))

@@ -58,6 +58,16 @@ describe('a partition whose directory is gone', () => {
     expect([await node.produce('t'), node.warnings]).toEqual([1, []])
   })
 
+  test('starts empty if the operator creates an empty directory for it', async () => {
+    const node = await used()
+    node.disk.removeTree('/a/t-0')
+    await node.start()
+    await node.stop()
+    node.disk.makeDirectory('/a/t-0')
+    await node.start()
+    expect(await node.produce('t')).toBe(0)
+  })
+
   test('is copied from its leader', async () => {
     const [, two, three] = await replicated()
     await three.stop()
