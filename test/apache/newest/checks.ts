@@ -3,6 +3,7 @@ import { kafkaJars, newestVersion } from '../../harness/apache.ts'
 import type { Suite } from '../../harness/suite.ts'
 import type { ToolHost } from '../tools/tool-host.ts'
 import { defaultLevelsCheck } from './default-levels.ts'
+import { groupsCheck } from './groups.ts'
 import { mixedChecks } from './mixed.ts'
 import { tieredCheck } from './tiered.ts'
 
@@ -13,4 +14,5 @@ export async function newestChecks(suite: Suite, host: ToolHost): Promise<void> 
   await defaultLevelsCheck(suite, host)
   await mixedChecks(suite, host)
   await tieredCheck(suite, host)
+  await groupsCheck(suite, host)
 }
