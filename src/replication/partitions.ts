@@ -277,7 +277,7 @@ export class Partitions {
       for (const image of topic.partitions) {
         const isOpen = this.#byTopic.get(topic.id)?.has(image.index) === true
         if (image.leader < 0 && !isOpen) this.#tryRefresh(topic, image)
-        else this.#openIfReplicated(topic, image)
+        else this.#openIfNeeded(topic, image)
       }
     }
   }
@@ -318,7 +318,7 @@ export class Partitions {
       const stored = image.leader < 0 ? logs.get(topic.name, image.index) : null
       if (stored !== null)
         this.#noteDirectory(topic.id, stored.logDir, image, () => stored.belongsTo(topic.id))
-      this.#openIfReplicated(topic, image)
+      this.#openIfNeeded(topic, image)
       return
     }
     if (!partition.isUsable) return
@@ -335,12 +335,14 @@ export class Partitions {
     this.#refused.report(topic.name)
   }
 
-  #openIfReplicated(topic: TopicImage, image: PartitionImage): void {
+  /** A partition with one replica waits for its first use, unless its high watermark lags. */
+  #openIfNeeded(topic: TopicImage, image: PartitionImage): void {
     const { nodeId, telemetry } = this.#options
     const { index, leader, replicas } = image
-    if (leader < 0 || replicas.length < 2 || !replicas.includes(nodeId)) return
+    if (leader < 0 || !replicas.includes(nodeId)) return
     if (this.#byTopic.get(topic.id)?.has(index) || this.#opening.has(keyOf(topic, index))) return
     if (this.#refused.has(topic.name)) return
+    if (replicas.length < 2 && !this.#hasUncommittedEnd(topic.name, index)) return
     this.#open(topic, image).catch((error: unknown) => {
       if (!(error instanceof LogError)) throw error
       if (error.code === 'CLOSED') return
@@ -348,6 +350,20 @@ export class Partitions {
       const message = `Cannot open ${name}: ${error.message}`
       telemetry.log('error', 'replica.open.failed', message, { partition: name })
     })
+  }
+
+  /**
+   * True if background recovery has found records above the checkpointed high watermark. Retention
+   * and compaction stop there, and only a leader moves it.
+   */
+  #hasUncommittedEnd(topic: string, index: number): boolean {
+    try {
+      const log = this.#options.logs.get(topic, index)?.opened ?? null
+      return log !== null && log.highWatermark < log.logEnd
+    } catch (error) {
+      ignoreLogError(error)
+      return false
+    }
   }
 
   #open(topic: TopicImage, image: PartitionImage): Promise<Partition> {

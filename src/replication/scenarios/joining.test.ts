@@ -130,3 +130,14 @@ test('a follower whose full disk refuses records still deletes what its leader h
   const { logStart, logEnd } = three.partition().log
   expect([logStart, logEnd]).toEqual([2, 2])
 })
+
+test('after a crash, retention gets past the checkpointed high watermark of an unused single replica', async () => {
+  const [one] = (await start({ nodeCount: 1 })) as [TestBroker]
+  const { world } = cluster
+  await world.settle(Promise.resolve(one.open(0)))
+  await world.settle(cluster.produce(one, 'a'))
+  cluster.crash(one, false)
+  await world.settle(one.start())
+  await pass(60_000)
+  expect(one.logs?.get('t', 0)?.opened?.highWatermark).toBe(1)
+})

@@ -25,7 +25,11 @@ beforeEach(async ({ skip }) => {
     console.warn('SKIPPED: a full disk. This machine does not let us mount a small file system.')
     skip()
   }
-  const settings = { 'log.segment.delete.delay.ms': '0', 'log.retention.check.interval.ms': '100' }
+  const settings = {
+    'log.segment.delete.delay.ms': '0',
+    'log.retention.check.interval.ms': '100',
+    'replica.lag.time.max.ms': '1000',
+  }
   node = await HighwaterNode.create({ logDir: join(mounted, 'data'), settings })
   await node.start()
   await reserveIsWhole()
@@ -69,8 +73,8 @@ function takeTheLastBlock(): void {
 test('a node starts on a full disk and deletes data, time after time', async () => {
   const ways = [
     ['kill', 'delete'],
-    ['kill', 'trim', '--before', 'end', '--execute'],
-    ['stop', 'alter', '--set', 'retention.ms=1'],
+    ['stop', 'trim', '--before', 'end', '--execute'],
+    ['kill', 'alter', '--set', 'retention.ms=1'],
   ] as const
   for (const [end, command, ...flags] of ways) {
     const topic = `to-${command}`
