@@ -6,7 +6,7 @@ export const journalOutlivesItsTopic: Exhibit = {
     'A topic is deleted and made again under its name: a crash writes the records of the old one from the journal into the new one',
   source: 'KIP-516',
   profile: 'storage',
-  seeds: 60,
+  seeds: 300,
   patches: [
     {
       file: 'src/log/dirs/catalog.ts',
