@@ -134,12 +134,12 @@ export class Tab {
   }
 
   async tabTo(target: Locator): Promise<void> {
-    await target.waitFor()
+    await target.and(this.page.locator(':not(:disabled)')).waitFor()
     for (let stop = 0; stop < TAB_STOPS_MAX; stop++) {
       if ((await target.and(this.page.locator(':focus')).count()) > 0) return
       await this.press('Tab')
     }
-    assert.fail('the Tab key does not reach the control')
+    assert.fail(`the Tab key does not reach ${String(target)}`)
   }
 
   /** Runs axe in light colours on a desktop, and in dark colours at 400 px. */
