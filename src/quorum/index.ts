@@ -14,7 +14,12 @@ export type { FormatFlags, FormatNode } from './format/format-plan.ts'
 export { formatDirectories, readBootstrapRecords, readIdentity } from './format/format-driver.ts'
 export type { FormatDeps, FormatOptions, FormattedDirectory } from './format/format-driver.ts'
 export { METADATA_LOG, METADATA_LOG_DIRECTORY, openMetadataLog } from './storage/log-driver.ts'
-export { readStoredImage, readStoredVoters, surveyMetadataLog } from './storage/stored-driver.ts'
+export {
+  isStoredLogWhole,
+  readStoredImage,
+  readStoredVoters,
+  surveyMetadataLog,
+} from './storage/stored-driver.ts'
 export type { MetadataFiles } from './storage/stored-driver.ts'
 export { METADATA_BATCH_SIZE_MAX } from './storage/metadata-batch.ts'
 export { judgeNewVoter } from './format/new-voter.ts'

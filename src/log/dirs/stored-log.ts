@@ -74,8 +74,8 @@ export class StoredLog {
 
   /** True if the checkpoints show that a node has had a log with this name open here. */
   get wasServed(): boolean {
-    const { checkpoints } = this.home
-    return this.#hasRecoveryPoint || checkpoints.offsetOf(this.name, 'highWatermark') !== null
+    // Not the high watermark: Apache Kafka leaves that line when it deletes a log dir's last log.
+    return this.#hasRecoveryPoint
   }
 
   /**

@@ -2,8 +2,9 @@
  * What a broker knew when it last ran, and which topics the cluster has deleted. It listens to the
  * metadata log while the broker catches up.
  *
- * That a topic is missing from the metadata proves nothing: the controllers may have lost their
- * log, and then this broker has the last copy of the records.
+ * Only a RemoveTopic record proves a deletion. That a topic is missing from the metadata or from a
+ * snapshot does not: the controllers may have lost their log or been restored from a backup, and
+ * then this broker has the last copy of the records.
  */
 import type { Uuid } from '../../base/index.ts'
 import { DiskError } from '../../io/index.ts'
@@ -59,19 +60,8 @@ export class LastRun implements MetadataListener {
     this.#listener.load(batches)
   }
 
-  /**
-   * A snapshot has no records of deletions. It proves them only if it continues the history that
-   * this node knows: it is later, and has the registration of the node's last run.
-   */
   loadSnapshot(records: Iterable<MetadataRecord>, provenance: Provenance): void {
     this.#listener.loadSnapshot(records, provenance)
-    const [before, after] = [this.#before, this.image]
-    const lastRun = before.cluster.broker(this.#nodeId)?.incarnationId
-    if (lastRun === undefined || provenance.offsetLast <= before.provenance.offsetLast) return
-    if (after.cluster.broker(this.#nodeId)?.incarnationId !== lastRun) return
-    for (const { id } of before.topics) {
-      if (after.topics.byId(id) === undefined) this.#deleted?.add(id)
-    }
   }
 
   /**

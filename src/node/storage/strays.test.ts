@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest'
+import { wholeBatches } from '../../records/index.ts'
 import { cluster, standalone } from './nodes.conformance.ts'
 import type { TestNode } from './nodes.conformance.ts'
 import { deleteStrays, findStrays } from './strays.ts'
@@ -83,3 +84,23 @@ test('the log dirs must be those of one node, with its metadata log', async () =
   await node.format({ 'log.dirs': '/c', 'node.id': '2' })
   expect(() => findStrays(node.disk, ['/a', '/c'])).toThrow('wanted those of one node')
 })
+
+test.each([8, 30])(
+  'no replica is deleted if the metadata log is damaged before its topic, at byte %i of a batch',
+  async (at) => {
+    const node = standalone()
+    await node.start()
+    await node.create('t', [1])
+    await node.produce('t')
+    await node.stop()
+    const folder = '/a/__cluster_metadata-0'
+    const files = node.files(folder)
+    const segment = files.get('00000000000000000000.log') as Buffer
+    const name = segment.indexOf('\x02t')
+    const batch = [...wholeBatches(segment)].findLast(({ position }) => position < name)
+    segment[(batch?.position ?? 0) + at]! ^= 0x40
+    node.restore(folder, files)
+    expect(findStrays(node.disk, ['/a']).map((it) => it.name)).toEqual(['t-0'])
+    expect(await deleted(node)).toEqual([])
+  },
+)

@@ -8,7 +8,12 @@ import type { Disk, Io } from '../../io/index.ts'
 import { listPartitionDirs, LOCK, removePartitionDir, surveyLogDir } from '../../log/index.ts'
 import type { PartitionDir } from '../../log/index.ts'
 import type { MetadataImage } from '../../metadata/index.ts'
-import { readIdentity, readStoredImage, surveyMetadataLog } from '../../quorum/index.ts'
+import {
+  isStoredLogWhole,
+  readIdentity,
+  readStoredImage,
+  surveyMetadataLog,
+} from '../../quorum/index.ts'
 import { ConfigError } from '../config/server-properties.ts'
 
 export type StrayReason =
@@ -103,6 +108,9 @@ function whyMetadataMayLag(
   logDirs: readonly string[],
   registeredEpoch: number,
 ): string | null {
+  if (!isStoredLogWhole(disk, metadataLogDirOf(disk, logDirs))) {
+    return "the metadata log cannot be read to its end: see 'highwater log verify'"
+  }
   const isCurrent = logDirs.every((dir) => {
     const { brokerEpoch } = surveyLogDir(disk, dir).lastStop
     return brokerEpoch !== null && brokerEpoch <= registeredEpoch

@@ -73,6 +73,22 @@ export function readStoredImage(disk: Disk, logDir: string): MetadataImage {
   return loader.image
 }
 
+/** False if {@link readStoredImage} stops before the end of the files, at damage or at a gap. */
+export function isStoredLogWhole(disk: Disk, logDir: string): boolean {
+  const dir = `${logDir}/${METADATA_LOG_DIRECTORY}`
+  let readEnd = newestSnapshot(disk, dir)?.id.offsetEnd ?? 0
+  for (const [, header] of soundBatches(disk, dir, readEnd)) readEnd = offsetEndOf(header)
+  return namesIn(disk, dir)
+    .filter((name) => SEGMENT.test(name))
+    .every((name) => {
+      let readBytes = 0
+      for (const [, header] of batchesIn(disk, `${dir}/${name}`)) {
+        if (offsetEndOf(header) <= readEnd) readBytes += header.sizeBytes
+      }
+      return readBytes === disk.stat(`${dir}/${name}`)?.sizeBytes
+    })
+}
+
 /** Sorted, which for segments and snapshots means by offset. */
 function namesIn(disk: Disk, dir: string): string[] {
   const entries = disk.stat(dir) === null ? [] : disk.list(dir)
