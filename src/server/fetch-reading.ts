@@ -79,6 +79,8 @@ export class Reading {
   readonly #pace: Pace
   readonly #bytesMax: number
   #readBytes = 0
+  /** All partitions share one time limit for proofs, because they are read one after another. */
+  #confirmEndMs: number | null = null
   /** The byte limit of the partition that is being read. */
   #askedBytes = 0
   /** The client has disconnected, so the remaining partitions are skipped. */
@@ -235,7 +237,9 @@ export class Reading {
     }
     if (isAtEnd || target.fetchOffset < partition.log.logStart) return read
     // The consumer may have its position from a newer leader, of which this one has not heard.
-    const isConfirmed = leader.tenure.confirm(CONFIRM_MS_MAX)
+    const nowMs = this.#broker.io.clock.monotonicMs()
+    this.#confirmEndMs ??= nowMs + CONFIRM_MS_MAX
+    const isConfirmed = leader.tenure.confirm(Math.max(0, this.#confirmEndMs - nowMs))
     return isConfirmed instanceof Promise ? isConfirmed.then(readIf) : readIf(isConfirmed)
   }
 
