@@ -93,7 +93,8 @@ async function goneAndBackCheck(suite: Suite, cluster: Cluster, tools: Tools): P
     })
     suite.note(`from node ${id} to node ${other}`)
     expectEqual('the same offsets', await committed(tools), before)
-    const rest = [...replicated, ...GROUP, '--max-messages', '2000']
+    // The first consumer commits nothing for a partition whose leader had not answered it yet.
+    const rest = [...replicated, ...GROUP, '--from-beginning', '--max-messages', '2000']
     await tools.run('consoleConsumer', rest)
     const lags = (await committed(tools)).map((row) => row.split(' ').at(-1))
     expectEqual('all read', lags, Array(6).fill('0'))
