@@ -2,6 +2,8 @@
  * The seeds that every test run checks. They run in processes of the lowest priority, so they use
  * the time in which other tests wait. `npm test` has a third worker for this file, which only waits.
  * Each profile has one process, because every process spends ten seconds of CPU on warming up.
+ *
+ * `npm test` must end within ten minutes, so `.ci/run` checks the later seeds with `SEEDS=later`.
  */
 import { execFile } from 'node:child_process'
 import { constants, setPriority } from 'node:os'
@@ -13,10 +15,16 @@ const MAIN = join(import.meta.dirname, 'main.ts')
 /** On two cores the seeds end only after all other tests. */
 const TIMEOUT_MS = 3_600_000
 
-test.concurrent.for([
-  ['storage', 1, 1000],
-  ['cluster', 1, 500],
-] as const)(
+const FIRST = [
+  ['storage', 1, 600],
+  ['cluster', 1, 300],
+] as const
+const LATER = [
+  ['storage', 601, 1000],
+  ['cluster', 301, 500],
+] as const
+
+test.concurrent.for([...(process.env['SEEDS'] === 'later' ? LATER : FIRST)])(
   '%s: seeds %i to %i',
   { timeout: TIMEOUT_MS },
   async ([profile, first, last], { expect, signal }) => {
