@@ -14,6 +14,8 @@ import type { Producers } from './producers.ts'
  * batch, but a client may retry its last five.
  */
 const RECALL_BYTES = 4 * 1024 * 1024
+/** Each segment costs an open, however small it is. */
+const RECALL_SEGMENTS_MAX = 64
 
 /** Replaces the producer state by what it was at `offsetEnd`. */
 export function* reloadProducers(log: LogState, offsetEnd: number): Steps<void> {
@@ -74,15 +76,14 @@ export function* loadSnapshot(
  * producer is known, as in Kafka.
  */
 function* recall(log: LogState, producers: Producers, offset: number): Steps<void> {
-  const segment = segmentAt(log, offset)
-  if (segment === null) return
-  const position = yield* positionIn(log, segment, offset)
-  const missing = RECALL_BYTES - position
-  const before = segmentAt(log, segment.baseOffset - 1)
-  if (missing > 0 && before !== null) {
-    yield* recallFrom(producers, before, before.sizeBytes - missing, before.sizeBytes)
+  let segment = segmentAt(log, offset)
+  let bytesLeft = RECALL_BYTES
+  for (let count = 0; segment !== null && bytesLeft > 0 && count < RECALL_SEGMENTS_MAX; count++) {
+    const end = count === 0 ? yield* positionIn(log, segment, offset) : segment.sizeBytes
+    yield* recallFrom(producers, segment, end - bytesLeft, end)
+    bytesLeft -= end
+    segment = segmentAt(log, segment.baseOffset - 1)
   }
-  yield* recallFrom(producers, segment, position - RECALL_BYTES, position)
 }
 
 function* recallFrom(

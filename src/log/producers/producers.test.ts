@@ -186,24 +186,30 @@ describe('the first batch of a producer', () => {
 })
 
 describe('what is remembered', () => {
-  test('the last five batches of each producer, over a clean stop and over a crash, wherever the segments end', async () => {
-    const config = { ...SMALL, segmentBytes: 900 }
-    for (const again of [restart, crash]) {
-      let log = await open({ config })
-      for (let i = 0; i < 9; i++) for (const id of [1, 2]) log.append(numbered(id, i), EPOCH)
-      log = await again({ config })
-      for (let i = 4; i < 9; i++) {
-        for (const id of [1, 2])
-          expect(log.append(numbered(id, i), EPOCH), `${id} ${i}`).toMatchObject({
-            kind: 'duplicate',
-            baseOffset: i * 2 + id - 1,
-          })
+  test.each([900, 200])(
+    'the last five batches of each producer, over a clean stop and over a crash, in segments of %i bytes',
+    async (segmentBytes) => {
+      const config = { ...SMALL, segmentBytes }
+      for (const again of [restart, crash]) {
+        let log = await open({ config })
+        for (let i = 0; i < 9; i++) for (const id of [1, 2]) log.append(numbered(id, i), EPOCH)
+        log = await again({ config })
+        for (let i = 4; i < 9; i++) {
+          for (const id of [1, 2])
+            expect(log.append(numbered(id, i), EPOCH), `${id} ${i}`).toMatchObject({
+              kind: 'duplicate',
+              baseOffset: i * 2 + id - 1,
+            })
+        }
+        expect(log.append(numbered(1, 3), EPOCH)).toEqual(refused('outOfOrderSequence'))
+        expect(log.append(numbered(1, 9), EPOCH)).toMatchObject({
+          kind: 'appended',
+          baseOffset: 18,
+        })
+        await manager.close()
       }
-      expect(log.append(numbered(1, 3), EPOCH)).toEqual(refused('outOfOrderSequence'))
-      expect(log.append(numbered(1, 9), EPOCH)).toMatchObject({ kind: 'appended', baseOffset: 18 })
-      await manager.close()
-    }
-  })
+    },
+  )
 
   test('what was cut off is forgotten, what was in front of it is known again', async () => {
     const log = await open({ config: { ...SMALL, segmentBytes: 500 } })

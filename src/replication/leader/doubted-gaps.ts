@@ -33,7 +33,7 @@ export class DoubtedGaps {
     return false
   }
 
-  /** Call this when the log accepts a batch from the producer. A later gap starts a new wait. */
+  /** Call this when the log appends a batch from the producer. A later gap starts a new wait. */
   taken(producerId: number): void {
     this.#sinceMs.delete(producerId)
   }

@@ -175,9 +175,9 @@ export class Leader {
       }
       return { ok: false, errorCode: errorOfRefusal[result.reason], message: result.message }
     }
-    this.#gaps.taken(batch.header.producerId)
     const offsetEnd = result.lastOffset + 1
     if (result.kind === 'appended') {
+      this.#gaps.taken(batch.header.producerId)
       this.#unseenBytes += batch.buffer.length
       replica.traffic.recordsIn += batch.header.recordCount
       replica.traffic.bytesIn += batch.buffer.length
