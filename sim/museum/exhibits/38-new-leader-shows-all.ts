@@ -4,8 +4,8 @@ export const newLeaderShowsAll: Exhibit = {
   name: 'new-leader-shows-all',
   title: 'A new leader shows consumers its whole log at once',
   source: 'KIP-392',
-  profile: 'cluster',
-  seeds: 700,
+  profile: 'transactions',
+  seeds: 200,
   patches: [
     {
       file: 'src/replication/leader/leader.ts',
