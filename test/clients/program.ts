@@ -8,12 +8,8 @@
  */
 import { Child, run as runProcess } from '../harness/processes.ts'
 import type { ClientContext } from './context.ts'
-import {
-  installConfluentKafka,
-  installFranzGo,
-  installOrReport,
-  type Installed,
-} from './install.ts'
+import { installConfluentKafka, installFranzGo } from './install.ts'
+import { installOrReport, type Installed } from '../harness/install.ts'
 import { transactionChecks } from './transactions/checks.ts'
 import { externalProcessor } from './transactions/processor.ts'
 

@@ -9,7 +9,7 @@ import { join } from 'node:path'
 import kafkajs from 'kafkajs'
 
 import { codecs } from '../clients/context.ts'
-import { installFromDebian, installOrReport, type Installed } from '../clients/install.ts'
+import { installFromDebian, installOrReport, type Installed } from '../harness/install.ts'
 import { expectEqual } from '../clients/records.ts'
 import { installNode, NODES, userPath } from '../harness/nodes.ts'
 import { hasProgram, runOk, temporaryFolder } from '../harness/processes.ts'

@@ -6,7 +6,8 @@
  */
 import { parseArgs } from 'node:util'
 
-import { installKcat, installOrReport } from '../clients/install.ts'
+import { installKcat } from '../clients/install.ts'
+import { installOrReport } from '../harness/install.ts'
 import { installNode, installNpm, NODES, userPath, whyNoOtherNodes } from '../harness/nodes.ts'
 import { projectRoot, runOk } from '../harness/processes.ts'
 import { runSuite, type Suite } from '../harness/suite.ts'

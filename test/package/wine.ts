@@ -6,7 +6,7 @@ import { spawnSync } from 'node:child_process'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 
-import { installFromDebian, installOrReport, type Installed } from '../clients/install.ts'
+import { installFromDebian, installOrReport, type Installed } from '../harness/install.ts'
 import { installNodeForWindows } from '../harness/nodes.ts'
 import { hasProgram, onEnd, run, runOk, temporaryFolder } from '../harness/processes.ts'
 import type { Suite } from '../harness/suite.ts'

@@ -4,7 +4,8 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises'
 
-import { installConfluentKafka, installOrReport } from '../clients/install.ts'
+import { installConfluentKafka } from '../clients/install.ts'
+import { installOrReport } from '../harness/install.ts'
 import { randomNumbers } from '../harness/random.ts'
 import { describeError } from '../harness/suite.ts'
 import type { Suite } from '../harness/suite.ts'

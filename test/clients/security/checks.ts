@@ -6,7 +6,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 
 import { ApiVersionsRequest, ApiVersionsResponse } from '../../../src/protocol/index.ts'
 import type { Suite } from '../../harness/suite.ts'
-import { installOrReport } from '../install.ts'
+import { installOrReport } from '../../harness/install.ts'
 import { expectEqual } from '../records.ts'
 import { PARTITIONS, type Exchange, type SecuredClient } from './client.ts'
 import { clientKinds } from './clients.ts'

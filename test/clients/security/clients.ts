@@ -6,8 +6,8 @@ import {
   installFranzGo,
   installKafkaPython,
   installKcat,
-  type Installed,
 } from '../install.ts'
+import type { Installed } from '../../harness/install.ts'
 import { securedKafkajs } from '../kafkajs/secured.ts'
 import { externalClient, type SecuredClient } from './client.ts'
 import { securedKcat } from './kcat.ts'
