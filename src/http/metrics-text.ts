@@ -1,24 +1,44 @@
+/** The scrape: all metrics in Prometheus's text format 0.0.4. */
 import { assert } from '../base/index.ts'
-import type { Metric, Metrics, Sample } from '../io/index.ts'
+import type { Clock, Metric, Metrics, Sample } from '../io/index.ts'
+import { inTurns } from './reporting.ts'
 
-/**
- * Renders all metrics in Prometheus text format 0.0.4. Yields line by line, because ten thousand
- * partitions take too long for one event loop turn.
- */
+/** A disk that hangs must not cost the scrape, whose other metrics tell of the trouble. */
+const REFRESH_MS_MAX = 500
+const NEEDS_ESCAPE = /["\\\n]/
+
+/** Collects and renders over many turns of the event loop, and returns the text in pieces. */
+export async function scrape(metrics: Metrics, clock: Clock): Promise<Buffer[]> {
+  await refresh(metrics, clock)
+  const chunks: Buffer[] = []
+  for await (const chunk of inTurns(metricsLines(metrics), clock)) {
+    if (chunk.length > 0) chunks.push(chunk)
+  }
+  return chunks
+}
+
+async function refresh(metrics: Metrics, clock: Clock): Promise<void> {
+  const late = Promise.withResolvers<void>()
+  const timer = clock.after(REFRESH_MS_MAX, late.resolve)
+  const refreshed = Promise.all(Array.from(metrics.all(), async (metric) => metric.refresh?.()))
+  await Promise.race([refreshed, late.promise]).finally(() => timer.cancel())
+}
+
+/** Yields line by line, and an empty string for a collector's step without a sample. */
 export function* metricsLines(metrics: Metrics): Generator<string> {
   for (const metric of metrics.all()) {
     yield `# HELP ${metric.name} ${escapeHelp(metric.help)}\n# TYPE ${metric.name} ${metric.kind}\n`
-    for (const sample of metric.collect()) yield `${sampleLine(metric, sample)}\n`
+    for (const sample of metric.collect()) yield sample === null ? '' : sampleLine(metric, sample)
   }
 }
 
-function sampleLine(metric: Metric, { labels = {}, value, suffix = '' }: Sample): string {
-  const { name, labels: declared = [] } = metric
-  const pairs = Object.entries(labels).map(([key, text]) => {
-    assert(declared.includes(key), 'a metric declares the labels of its samples')
-    return `${key}="${escapeLabel(text)}"`
-  })
-  return `${name}${suffix}${pairs.length === 0 ? '' : `{${pairs.join(',')}}`} ${numberText(value)}`
+function sampleLine(metric: Metric, { labels, value, suffix = '' }: Sample): string {
+  let pairs = ''
+  for (const key in labels) {
+    assert(metric.labels?.includes(key) === true, 'a metric declares the labels of its samples')
+    pairs += `${pairs === '' ? '{' : ','}${key}="${escapeLabel(labels[key] ?? '')}"`
+  }
+  return `${metric.name}${suffix}${pairs}${pairs === '' ? '' : '}'} ${numberText(value)}\n`
 }
 
 function numberText(value: number): string {
@@ -32,5 +52,5 @@ function escapeHelp(text: string): string {
 }
 
 function escapeLabel(text: string): string {
-  return escapeHelp(text).replaceAll('"', '\\"')
+  return NEEDS_ESCAPE.test(text) ? escapeHelp(text).replaceAll('"', '\\"') : text
 }

@@ -58,6 +58,41 @@ describe('the routes', () => {
     expect(clock.turns).toBeGreaterThan(1_000)
   })
 
+  it('let it run during the steps of a collector that give no sample', async () => {
+    const clock = slowClock()
+    const metrics = new MetricRegistry()
+    const collect = () => [...Array.from({ length: 10_000 }, () => null), { value: 7 }]
+    metrics.register({ name: 'm', help: 'h', kind: 'gauge', collect })
+    const text = await (await get({ clock, metrics }, '/metrics')).text()
+    expect(text).toBe('# HELP m h\n# TYPE m gauge\nm 7\n')
+    expect(clock.turns).toBeGreaterThan(1_000)
+  })
+
+  it('wait for the refresh of a metric, but not for one that hangs', async () => {
+    const clock: ServedNode['clock'] = {
+      ...slowClock(),
+      after(_delayMs, callback) {
+        const handle = setImmediate(callback)
+        return { cancel: () => clearImmediate(handle) }
+      },
+    }
+    const metrics = new MetricRegistry()
+    let value = 0
+    const metric = { help: 'h', kind: 'gauge', collect: () => [{ value }] } as const
+    metrics.register({ ...metric, name: 'hangs', refresh: () => new Promise(() => {}) })
+    const refresh = async (): Promise<void> => void (value = await Promise.resolve(3))
+    metrics.register({ ...metric, name: 'm', refresh })
+    expect(await (await get({ clock, metrics }, '/metrics')).text()).toContain('\nm 3\n')
+  })
+
+  it('escape the values of labels', async () => {
+    const metrics = new MetricRegistry()
+    const collect = () => [{ labels: { a: 'x"', b: '\\', c: '\n' }, value: 1 }]
+    metrics.register({ name: 'm', help: 'h', kind: 'gauge', labels: ['a', 'b', 'c'], collect })
+    const text = await (await get({ metrics }, '/metrics')).text()
+    expect(text).toContain(String.raw`m{a="x\"",b="\\",c="\n"} 1`)
+  })
+
   it('show flushes as a histogram that adds up', async () => {
     const metrics = new MetricRegistry()
     const buckets = FLUSH_BUCKETS_MS.map(() => 1).concat(2)

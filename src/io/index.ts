@@ -10,7 +10,7 @@ export type { WebRequest } from './fetch-text.ts'
 export { waitingForHeldFiles } from './held-files.ts'
 export type { Io } from './io.ts'
 export { LogLimiter } from './log-limiter.ts'
-export { MetricRegistry } from './metric-registry.ts'
+export { MetricRegistry, samplesOf } from './metric-registry.ts'
 export { isLoopback, NetworkError, tlsOf } from './network.ts'
 export type {
   Connection,
@@ -29,7 +29,15 @@ export type {
   TlsServerOptions,
   TlsVersion,
 } from './tls.ts'
-export type { LogFields, LogLevel, Metric, Metrics, Sample, Telemetry } from './telemetry.ts'
+export type {
+  LogFields,
+  LogLevel,
+  Metric,
+  Metrics,
+  Sample,
+  Samples,
+  Telemetry,
+} from './telemetry.ts'
 export { Budget, Pace, Turns } from './turns.ts'
 export type { TurnSource } from './turns.ts'
 export {

@@ -1,5 +1,5 @@
 import { assert } from '../base/index.ts'
-import type { Metric, Metrics } from './telemetry.ts'
+import type { Metric, Metrics, Sample } from './telemetry.ts'
 
 /** The plain list behind every {@link Metrics}. */
 export class MetricRegistry implements Metrics {
@@ -16,4 +16,10 @@ export class MetricRegistry implements Metrics {
   all(): Iterable<Metric> {
     return this.#metrics.values()
   }
+}
+
+/** The samples of one metric, collected without yielding. None if it is not registered. */
+export function samplesOf(metrics: Metrics, name: string): Sample[] {
+  const metric = [...metrics.all()].find((one) => one.name === name)
+  return [...(metric?.collect() ?? [])].filter((sample) => sample !== null)
 }

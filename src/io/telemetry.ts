@@ -31,8 +31,22 @@ export interface Metric {
   readonly kind: 'counter' | 'gauge' | 'histogram' | 'summary'
   /** The labels that its samples may have. */
   readonly labels?: readonly string[]
-  collect(): Iterable<Sample>
+  /**
+   * Fetches what {@link collect} must not wait for, such as the free space of a disk. A scrape calls
+   * it first, and goes on without it if it takes long. It must not reject.
+   */
+  refresh?(): Promise<void>
+  collect(): Samples
 }
+
+/**
+ * A scrape may yield the event loop after each item, so a collector that visits many partitions or
+ * groups is a generator. It yields null for a step of work that gives no sample.
+ *
+ * Anything may change between two items, and another scrape may run meanwhile. So keep sums in
+ * local variables, and never yield the same labels twice.
+ */
+export type Samples = Iterable<Sample | null>
 
 export interface Sample {
   readonly labels?: Readonly<Record<string, string>>

@@ -106,7 +106,9 @@ export class SimulatedNode {
         io.telemetry.log(level, event, message, fields)
       },
     }
-    return (this.#running = await startNode({ ...io, telemetry }, [source], givenUp))
+    // A node with an `http.listener` has all its metrics. No real port is bound.
+    const serveHttp: Io['serveHttp'] = async (address) => ({ ...address, close: async () => {} })
+    return (this.#running = await startNode({ ...io, telemetry, serveHttp }, [source], givenUp))
   }
 
   kill(): void {

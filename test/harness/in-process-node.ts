@@ -1,5 +1,5 @@
 /** A node in this process on the real disk and network, for tests that need real TLS sockets. */
-import { MetricRegistry, nodeIo } from '../../src/io/index.ts'
+import { MetricRegistry, nodeIo, samplesOf } from '../../src/io/index.ts'
 import type { Clock, Io, Telemetry } from '../../src/io/index.ts'
 import { fromCommandLine, startNode } from '../../src/node/index.ts'
 import type { Settings } from './broker.ts'
@@ -52,7 +52,7 @@ export function sampleOf(
   name: string,
   wanted: Settings,
 ): number | undefined {
-  return [...metrics.all()]
-    .flatMap((metric) => (metric.name === name ? [...metric.collect()] : []))
-    .find(({ labels }) => Object.entries(wanted).every(([key, it]) => labels?.[key] === it))?.value
+  return samplesOf(metrics, name).find(({ labels }) =>
+    Object.entries(wanted).every(([key, it]) => labels?.[key] === it),
+  )?.value
 }

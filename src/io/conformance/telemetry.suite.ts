@@ -1,6 +1,7 @@
 import { describe, expect } from 'vitest'
 import { conforms } from './harness.fixture.ts'
 import type { MakeHarness } from './harness.fixture.ts'
+import { samplesOf } from '../metric-registry.ts'
 import type { Metric } from '../telemetry.ts'
 
 /** What every {@link Telemetry} must do. */
@@ -25,7 +26,10 @@ export function telemetryConformance(name: string, make: MakeHarness): void {
       const { metrics } = io.telemetry
       const read = (): [string, number][] =>
         [...metrics.all()].flatMap((each) =>
-          [...each.collect()].map((sample): [string, number] => [each.name, sample.value]),
+          samplesOf(metrics, each.name).map((sample): [string, number] => [
+            each.name,
+            sample.value,
+          ]),
         )
       const removeOne = metrics.register(metric('one'))
       metrics.register(metric('two'))

@@ -4,7 +4,9 @@
  */
 import type { Sample } from '../../io/index.ts'
 import type { Partition } from '../../replication/index.ts'
+import { byPartition } from './collecting.ts'
 import { registerDurabilityMetrics } from './durability-metrics.ts'
+import { registerExporterMetrics } from './exporter-metrics.ts'
 import { registerJournalMetrics } from './journal-metrics.ts'
 import { registerCleanerMetrics } from './cleaner-metrics.ts'
 import { registerDamageMetrics } from './damage-metrics.ts'
@@ -22,6 +24,7 @@ export function registerBrokerMetrics(broker: Broker): void {
   registerDurabilityMetrics(broker, byPartition)
   registerTransactionMetrics(broker, byPartition)
   registerCluster(broker)
+  registerExporterMetrics(broker)
   registerReplicationMetrics(broker)
   registerJournalMetrics(broker)
   registerDamageMetrics(broker)
@@ -88,41 +91,10 @@ function registerOffsets(broker: Broker): void {
     labels: ['topic', 'partition'],
     collect: () => byPartition(broker, (p) => p.log.sizeBytes),
   })
-  metrics.register({
-    name: 'kafka_topic_partition_current_offset',
-    help: 'High watermark of partitions in use',
-    kind: 'gauge',
-    labels: ['topic', 'partition'],
-    collect: () => byPartition(broker, (p) => p.highWatermark),
-  })
-  metrics.register({
-    name: 'kafka_topic_partition_oldest_offset',
-    help: 'Log start offset of partitions in use',
-    kind: 'gauge',
-    labels: ['topic', 'partition'],
-    collect: () => byPartition(broker, (p) => p.log.logStart),
-  })
 }
 
 function registerCluster(broker: Broker): void {
   const { metrics } = broker.io.telemetry
-  metrics.register({
-    name: 'kafka_brokers',
-    help: 'Brokers that are alive',
-    kind: 'gauge',
-    collect: () => [{ value: broker.image().cluster.aliveBrokers().length }],
-  })
-  metrics.register({
-    name: 'kafka_topic_partitions',
-    help: 'Partitions, by topic',
-    kind: 'gauge',
-    labels: ['topic'],
-    collect: () =>
-      Array.from(broker.image().topics, ({ name, partitions }) => ({
-        labels: { topic: name },
-        value: partitions.length,
-      })),
-  })
   metrics.register({
     name: 'kafka_controller_kafkacontroller_activecontrollercount',
     help: '1 on the active controller',
@@ -150,21 +122,6 @@ function residentBytes(): number {
   } catch {
     return Number.NaN
   }
-}
-
-function* byPartition(
-  broker: Broker,
-  figure: (partition: Partition) => number | null,
-): Iterable<Sample> {
-  for (const partition of usable(broker)) {
-    const value = figure(partition)
-    if (value === null) continue
-    yield { labels: { topic: partition.topic, partition: String(partition.index) }, value }
-  }
-}
-
-function* usable(broker: Broker): Iterable<Partition> {
-  for (const partition of broker.partitions.active()) if (partition.isUsable) yield partition
 }
 
 function* sumByTopic(broker: Broker, figure: PartitionFigure): Iterable<Sample> {

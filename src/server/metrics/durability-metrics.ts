@@ -1,5 +1,5 @@
 /** Flush and durability metrics, by open partition and by log dir. Computed during a scrape. */
-import type { Metrics, Sample } from '../../io/index.ts'
+import type { Metrics, Sample, Samples } from '../../io/index.ts'
 import { FLUSH_BUCKETS_MS } from '../../log/index.ts'
 import type { LogDirStatus } from '../../log/index.ts'
 import type { Partition } from '../../replication/index.ts'
@@ -38,10 +38,7 @@ export function registerDurabilityMetrics(broker: Broker, byPartition: ByPartiti
 }
 
 /** Takes one sample per partition, and skips those whose figure is null. */
-type ByPartition = (
-  broker: Broker,
-  figure: (partition: Partition) => number | null,
-) => Iterable<Sample>
+type ByPartition = (broker: Broker, figure: (partition: Partition) => number | null) => Samples
 
 /** Registers the metrics of the log dirs. Call once. */
 export function registerLogDirMetrics(metrics: Metrics, dirs: () => readonly LogDirStatus[]): void {

@@ -1,15 +1,12 @@
 /** Metrics of the transaction coordinator, and of the transactions in this node's partitions. */
-import type { Sample } from '../../io/index.ts'
+import type { Samples } from '../../io/index.ts'
 import type { Partition } from '../../replication/index.ts'
 import type { Broker } from '../services.ts'
 
 /** A transaction counts as late this long after the longest possible timeout (KIP-664). */
 const LATE_AFTER_MS = 5 * 60_000
 
-type ByPartition = (
-  broker: Broker,
-  figure: (partition: Partition) => number | null,
-) => Iterable<Sample>
+type ByPartition = (broker: Broker, figure: (partition: Partition) => number | null) => Samples
 
 export function registerTransactionMetrics(broker: Broker, byPartition: ByPartition): void {
   const { metrics } = broker.io.telemetry

@@ -32,7 +32,7 @@ const SECTIONS: readonly Section[] = [
   {
     title: 'Brokers and topics',
     text: 'On brokers. A partition is *in use*, and has samples, while its log is open. One with a single replica opens at its first use. Leaders count the records and bytes.',
-    files: ['server/metrics/broker-metrics.ts'],
+    files: ['server/metrics/broker-metrics.ts', 'server/metrics/exporter-metrics.ts'],
   },
   {
     title: 'Requests and connections',
