@@ -32,12 +32,13 @@ export async function installOrReport(
 export const cache = join(projectRoot, '.cache')
 export const INSTALL_TIMEOUT_MS = 600_000
 
-/** Installs the Debian packages that `program` needs, unless it is there. */
+/** Installs the Debian packages that `program` needs, unless it is there and `hasTheRest` that they bring. */
 export async function installFromDebian(
   program: string,
   packages: readonly string[],
+  hasTheRest = true,
 ): Promise<Installed> {
-  if (await hasProgram(program)) return { command: [program] }
+  if (hasTheRest && (await hasProgram(program))) return { command: [program] }
   if (!(await hasProgram('apt-get'))) return { missing: `no ${program} and no apt-get here` }
   if (process.getuid?.() !== 0) {
     return { missing: `no ${program} here, and only root may install it` }

@@ -12,7 +12,7 @@ import { codecs } from '../clients/context.ts'
 import { installFromDebian, installOrReport, type Installed } from '../harness/install.ts'
 import { expectEqual } from '../clients/records.ts'
 import { installNode, NODES, userPath } from '../harness/nodes.ts'
-import { hasProgram, runOk, temporaryFolder } from '../harness/processes.ts'
+import { runOk, temporaryFolder } from '../harness/processes.ts'
 import type { Suite } from '../harness/suite.ts'
 import { InstalledNode } from './checks.ts'
 import { pack, Project } from './project.ts'
@@ -95,10 +95,10 @@ async function logOpens(project: Project): Promise<void> {
   expectEqual('the check value of CRC-32C', printed, 'arm64 e3069283\n')
 }
 
-async function installQemu(): Promise<Installed> {
+function installQemu(): Promise<Installed> {
   const hasLibraries = existsSync(join(LIBRARIES, 'lib', 'libstdc++.so.6'))
-  if (hasLibraries && (await hasProgram(QEMU))) return { command: [QEMU] }
-  return installFromDebian(QEMU, ['qemu-user', 'libc6-arm64-cross', 'libstdc++6-arm64-cross'])
+  const packages = ['qemu-user', 'libc6-arm64-cross', 'libstdc++6-arm64-cross']
+  return installFromDebian(QEMU, packages, hasLibraries)
 }
 
 /** A PATH on which `node` is this version for arm64, in the emulator. */

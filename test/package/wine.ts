@@ -35,8 +35,7 @@ export async function checkWine(suite: Suite): Promise<void> {
 }
 
 async function installWine(): Promise<Installed> {
-  if ((await hasProgram('wine')) && (await hasProgram('ld'))) return { command: ['wine'] }
-  return installFromDebian('wine', ['wine', 'wine64', 'binutils'])
+  return installFromDebian('wine', ['wine', 'wine64', 'binutils'], await hasProgram('ld'))
 }
 
 async function smokeTestPasses(suite: Suite, tarball: string): Promise<void> {
