@@ -22,6 +22,7 @@ const FIRST = [
 const LATER = [
   ['storage', 51, 1000],
   ['cluster', 21, 500],
+  ['outage', 21, 100],
   ['slow', 1, 30],
 ] as const
 

@@ -8,7 +8,7 @@ import { drawOutage } from './profile.ts'
 import { runOutage } from './run.ts'
 import type { OutageRun } from './run.ts'
 
-allHold(outage, 1, 100)
+allHold(outage, 1, 20)
 
 test('the checker reports a last leader whose disk has lost its records', async () => {
   /** Deletes each partition that has durable records from its leader's disk. */
