@@ -18,6 +18,10 @@ export interface ServedNode {
   readonly logs: LogManager
   readonly rules: AccessRules
   image(): MetadataImage
+  /** The image has all that the leader of the quorum is known to have committed. */
+  isMetadataCurrent(): boolean
+  /** Null on a controller, and until the broker starts. Then -1 until it has registered. */
+  brokerEpoch(): number | null
   /** Null on a controller, and until the broker starts. */
   partitions(): Partitions | null
   certificates(): readonly SeenCertificate[]
@@ -73,7 +77,8 @@ export interface Call<Query extends string> {
   readonly param: (name: string) => string
   /** All values of a query parameter; null if it has none. */
   readonly query: (name: Query) => readonly string[] | null
-  /** These two last from call to call. */
+  /** These last from call to call. */
+  readonly inSync: { whyNot(node: ServedNode): string | null }
   readonly stopwatch: Stopwatch
   readonly topicsVersion: TopicsVersion
 }

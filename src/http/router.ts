@@ -2,6 +2,7 @@
 import { Hono } from 'hono'
 import { isConsolePath, refusalOf, whyForeign, whyNoChanges, whyNoMessages } from './access.ts'
 import type { Visitor, VisitorHandler } from './access.ts'
+import { InSyncLatch } from './in-sync.ts'
 import { errorResponse } from './route.ts'
 import type { Call, ServedNode, Who } from './route.ts'
 import { ROUTES } from './routes.ts'
@@ -14,7 +15,12 @@ interface Visited {
 
 export function routerOf(node: ServedNode): VisitorHandler {
   const [plain, strict] = [plainApp(), strictApp(node)]
-  const lasting = { node, stopwatch: new Stopwatch(), topicsVersion: new TopicsVersion() }
+  const lasting = {
+    node,
+    inSync: new InSyncLatch(),
+    stopwatch: new Stopwatch(),
+    topicsVersion: new TopicsVersion(),
+  }
   // Hono decodes a path before it matches it, and the guard does not. With a single router,
   // `/%63onsole/…` would reach the console without the console's login.
   const appOf = (path: string): Hono<Visited> => (isStrict(path) ? strict : plain)

@@ -30,6 +30,15 @@ export const ROUTES: readonly Route[] = [
       return Response.json({ status: 'not ready', reason }, { status: 503 })
     },
   }),
+  get('/health/in-sync', {
+    who: ['anybody'],
+    doc: '200 with `{"status":"in sync"}` once this start has [caught up](../operations/cluster.md#rolling-restart), and from then on for as long as the node is ready. Otherwise 503 with `{"status":"not in sync","reason":"…"}`.',
+    answer({ node, inSync }) {
+      const reason = inSync.whyNot(node)
+      if (reason === null) return { status: 'in sync' }
+      return Response.json({ status: 'not in sync', reason }, { status: 503 })
+    },
+  }),
   get('/metrics', {
     who: ['reader'],
     doc: "The [metrics](metrics.md), in Prometheus's text format 0.0.4.",

@@ -14,6 +14,8 @@ export function servedNode(parts: Partial<ServedNode> = {}): ServedNode {
     logs: null as never,
     rules: { access: 'full', boundHost: '127.0.0.1', ownNames: [] },
     image: missing,
+    isMetadataCurrent: () => true,
+    brokerEpoch: () => null,
     partitions: () => null,
     certificates: () => [],
     events: () => [],

@@ -102,6 +102,8 @@ function servedNode(
     logs,
     rules: { access: config.settings.get('console.access'), ...hostRules(core, http) },
     image: () => metadata.image,
+    isMetadataCurrent: () => core.quorum.isCaughtUp,
+    brokerEpoch: () => membership.lifecycle?.epoch ?? null,
     partitions: () => membership.partitions,
     certificates: () => security.tls.certificates(),
     events: (after) => events.since(after),

@@ -4,7 +4,7 @@
  */
 import { present } from '../base/index.ts'
 import { sleep } from '../io/index.ts'
-import type { Disk, Io, Telemetry } from '../io/index.ts'
+import type { Disk, HttpHandler, Io, Telemetry } from '../io/index.ts'
 import { NodeConnection } from '../rpc/index.ts'
 import type { NodeConnectionOptions } from '../rpc/index.ts'
 import { World } from '../world/index.ts'
@@ -78,6 +78,7 @@ export class SimulatedNode {
   #starts = 0
   #process: SimProcess | undefined
   #running: RunningNode | undefined
+  #http: (() => Promise<HttpHandler>) | undefined
 
   constructor({ world, log }: TestWorld, id: number, disk: VolumeOptions = {}) {
     this.id = id
@@ -107,13 +108,24 @@ export class SimulatedNode {
       },
     }
     // A node with an `http.listener` has all its metrics. No real port is bound.
-    const serveHttp: Io['serveHttp'] = async (address) => ({ ...address, close: async () => {} })
+    const serveHttp: Io['serveHttp'] = ({ host, port }, load) => {
+      let handler: Promise<HttpHandler> | undefined
+      this.#http = () => (handler ??= load())
+      return Promise.resolve({ host, port, close: () => Promise.resolve() })
+    }
     return (this.#running = await startNode({ ...io, telemetry, serveHttp }, [source], givenUp))
+  }
+
+  /** Asks a node that has `http.listener`. No simulated time passes. Null while the port is closed. */
+  async get(path: string): Promise<Response | null> {
+    const handle = await this.#http?.()
+    return handle?.(new Request(`http://localhost${path}`)) ?? null
   }
 
   kill(): void {
     this.#process?.kill()
     this.#running = undefined
+    this.#http = undefined
   }
 
   /** Every file below `path` with its content, by its path from there. */

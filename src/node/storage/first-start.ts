@@ -135,10 +135,12 @@ async function serveHealth(
 ): Promise<HttpServer | null> {
   const address = httpAddress(settings)
   if (address === null) return null
-  const handle = ({ url }: Request): Response =>
-    new URL(url).pathname === '/health/live'
-      ? Response.json({ status: 'live' })
-      : Response.json({ status: 'not ready', reason: reason() }, { status: 503 })
+  const handle = ({ url }: Request): Response => {
+    const { pathname } = new URL(url)
+    if (pathname === '/health/live') return Response.json({ status: 'live' })
+    const status = pathname === '/health/in-sync' ? 'not in sync' : 'not ready'
+    return Response.json({ status, reason: reason() }, { status: 503 })
+  }
   const tls = address.isTls ? await security.tls.serve('HTTP') : null
   return serveHttp({ ...address, tls }, () => Promise.resolve(handle))
 }

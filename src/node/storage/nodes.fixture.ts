@@ -85,6 +85,12 @@ export class TestNode extends SimulatedNode {
     await this.pass(1_000)
   }
 
+  /** Begins a start, and lets no time pass. */
+  async begin(): Promise<void> {
+    void this.launch(this.#source())
+    await this.#settle(Promise.resolve())
+  }
+
   /** Stops the node in the middle of a start that waits for a quorum. */
   async startAndGiveUp(): Promise<void> {
     const givenUp = this.#world.sleep(5_000)
