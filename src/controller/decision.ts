@@ -96,6 +96,8 @@ export interface RequestInfo {
   /** Who asks. A node's own requests have no client address. */
   readonly session: Pick<Session, 'principal'> & Partial<Pick<Session, 'clientHost'>>
   readonly clientId?: string
+  /** The client has sent the request to a controller's listener, so no broker has checked it. */
+  readonly skipsBroker?: boolean
   /** Charges partitions to the client's mutation quota. False: refuse them. Absent: no quota. */
   readonly admit?: (partitionCount: number) => boolean
 }

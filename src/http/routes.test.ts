@@ -102,6 +102,7 @@ describe('the routes', () => {
         path: '/d',
         directoryId: null,
         holdsPartitions: true,
+        isCordoned: false,
         failure: null,
         flushTimes,
         journalFigures: null,

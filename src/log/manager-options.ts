@@ -19,6 +19,8 @@ export interface LogManagerOptions {
   readonly dirs: readonly string[]
   /** `metadata.log.dir`. Unless it is one of `dirs`, it gets no new partitions. */
   readonly metadataDir?: string
+  /** The entries of `dirs` that get a new partition only if no other one works. Default: none. */
+  readonly cordonedDirs?: () => readonly string[]
   /**
    * Asked before recovery cuts a metadata log that was closed cleanly. If true, opening that log
    * fails with UNREADABLE instead.
@@ -114,6 +116,8 @@ export interface LogDirStatus {
   readonly directoryId: Uuid | null
   /** False for a log dir that holds only the metadata log. */
   readonly holdsPartitions: boolean
+  /** The log dir takes no new replicas (KIP-1066). */
+  readonly isCordoned: boolean
   /** The failure that took the log dir offline; null while it works. */
   readonly failure: LogError | null
   /** How long flushes of records took since the start. */

@@ -14,6 +14,10 @@ export const METADATA_VERSION_LATEST = 33
 
 /** The first metadata.version that records the log dirs of brokers and replicas (KIP-858). */
 export const LOG_DIRECTORIES_SINCE = 17
+/** The first metadata.version with cordoned log dirs, which take no new replicas (KIP-1066). */
+export const CORDONED_DIRS_SINCE = 30
+/** The broker key that names them. */
+export const CORDONED_LOG_DIRS = 'cordoned.log.dirs'
 /** The first metadata.version that allows a range of addresses as the host of an ACL. */
 export const ADDRESS_RANGES_SINCE = 32
 /** The first metadata.version with UnregisterControllerRecord (KIP-1312). */

@@ -44,6 +44,8 @@ export { MetadataError } from './error.ts'
 export type { MetadataErrorCode } from './error.ts'
 export {
   ADDRESS_RANGES_SINCE,
+  CORDONED_DIRS_SINCE,
+  CORDONED_LOG_DIRS,
   defaultFeatureLevels,
   LOG_DIRECTORIES_SINCE,
   METADATA_VERSION,

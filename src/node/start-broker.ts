@@ -16,6 +16,7 @@ import type { Broker, ListenerAddress, ProducerIdBlock, QuorumAdmin } from '../s
 import { timingOf } from '../silence/index.ts'
 import { warnOfUnreachable } from './config/addresses.ts'
 import { BrokerLifecycle } from './cluster/broker-lifecycle.ts'
+import { BrokerCordon } from './cluster/cordon.ts'
 import type { ClusterAccess } from './remote/cluster-access.ts'
 import { makeCoordinators } from './coordinators.ts'
 import { httpAddress, serverSettings } from './config/node-config.ts'
@@ -42,6 +43,7 @@ export async function startBroker(
   reportUncleanStart(core)
   const ports = new Map<string, number>()
   const incarnationId = randomUuid((size) => io.entropy.randomBytes(size))
+  const cordon = new BrokerCordon(core)
   const lifecycle = new BrokerLifecycle({
     ...io,
     nodeId: identity.nodeId,
@@ -60,11 +62,12 @@ export async function startBroker(
       logs.dirs.flatMap(({ directoryId, failure, holdsPartitions }) =>
         directoryId === null || failure === null || !holdsPartitions ? [] : [directoryId],
       ),
+    cordonedDirs: () => cordon.directoryIds(),
     heartbeatIntervalMs: timingOf(config.settings).heartbeatMs,
     registrationTimeoutMs: config.settings.get('initial.broker.registration.timeout.ms'),
   })
   membership.lifecycle = lifecycle
-  const broker = makeBroker(core, controller, voters, lifecycle)
+  const broker = makeBroker(core, controller, voters, lifecycle, cordon)
   membership.partitions = broker.partitions
   membership.coordinators = broker.coordinators
   teardown.push(() => broker.partitions.close())
@@ -84,6 +87,7 @@ export async function startBroker(
   removeDeletedTopics(core)
   metadata.follow(broker)
   void logs.idle().then(() => reportStrays(core))
+  cordon.watch(() => lifecycle.beat())
   await lifecycle.join()
   metadata.onChange(() => {
     // A stopping broker waits until the others' heartbeats show that they saw its handover.
@@ -116,6 +120,7 @@ function makeBroker(
   controller: RemoteController,
   voters: QuorumAdmin,
   lifecycle: BrokerLifecycle,
+  cordon: BrokerCordon,
 ): Broker {
   const { io, config, identity, logs, metadata, policies, buffers, quorum, watch } = core
   const { nodeId } = identity
@@ -169,6 +174,7 @@ function makeBroker(
       tls.isUsed || sasl.isUsed
         ? async (changes) => sasl.check(changes) ?? tls.check(changes)
         : null,
+    cordon,
     logs,
     partitions,
     fetchSessions: new FetchSessions(

@@ -7,6 +7,7 @@ import {
   whyIneffectiveOnTopic,
 } from '../metadata/index.ts'
 import { errorCodes } from '../protocol/index.ts'
+import { withCordon } from './cordon-change.ts'
 import { splitForeign } from './foreign-brokers.ts'
 import type { RequestContext } from './handler.ts'
 import { inRequestOrder, resourceKeyOf } from './resource-order.ts'
@@ -45,7 +46,11 @@ export async function changeConfigs<R extends Resource>(
   const notes = new Map(
     change.addsNotes ? own.map((it) => [resourceKeyOf(it), noteOn(services, it, change)]) : [],
   )
-  const { responses } = await askWithSecurityCheck(services, { ...request, resources: own }, change)
+  const { responses } = await askWithSecurityCheck(
+    services,
+    { ...request, resources: own },
+    withCordon(services, change),
+  )
   const noted = responses.map((response) => {
     const message = notes.get(resourceKeyOf(response)) ?? null
     if (response.errorCode !== errorCodes.NONE || message === null) return response

@@ -8,6 +8,7 @@ export { ProducerIds } from './producer-ids.ts'
 export type { ProducerIdBlock } from './producer-ids.ts'
 export type {
   Broker,
+  Cordon,
   ListenerAddress,
   NodeServices,
   QuorumAdmin,

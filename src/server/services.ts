@@ -55,6 +55,14 @@ export interface ListenerAddress {
   readonly security?: ListenerSecurity
 }
 
+/** The log dirs of this broker that take no new replicas (KIP-1066). */
+export interface Cordon {
+  /** What is wrong with `cordoned.log.dirs` in these settings, or null. */
+  problemOf(settings: BrokerSettings): string | null
+  /** True if the broker's registration shows the present cordon. */
+  readonly isKnownToController: boolean
+}
+
 /** The services that handlers can use on every node, whatever its roles. */
 export interface NodeServices {
   readonly io: Io
@@ -77,6 +85,8 @@ export interface NodeServices {
   readonly checkSecurity?:
     | ((changes: ReadonlyMap<string, string | null>) => Promise<string | null>)
     | null
+  /** Only on a broker. */
+  readonly cordon?: Cordon
   /** The APIs served on the listeners that use these services. */
   readonly served: readonly { readonly api: Api }[]
 }

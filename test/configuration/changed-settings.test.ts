@@ -94,10 +94,11 @@ test('a command changes only what it was asked to change', async () => {
 
 test('the commands, the log and doctor say that a key has no effect', async () => {
   const NOTE = 'Without effect in this version:'
-  const CORDONED = 'cordoned.log.dirs (new replicas still go to every log directory)'
+  const FETCHERS =
+    'num.replica.fetchers (a follower fetches from each leader over one or two connections)'
   const LOCAL = 'local.retention.ms (there is no remote storage)'
-  expect(await hw('config set broker 1 cordoned.log.dirs=* log.cleaner.threads=2')).toBe(
-    `0: Accepted cordoned.log.dirs, log.cleaner.threads of broker 1\nhighwater: ${NOTE} ${CORDONED}\n`,
+  expect(await hw('config set broker 1 num.replica.fetchers=2 log.cleaner.threads=2')).toBe(
+    `0: Accepted num.replica.fetchers, log.cleaner.threads of broker 1\nhighwater: ${NOTE} ${FETCHERS}\n`,
   )
   expect(await hw('topic create c -c local.retention.ms=5')).toBe(
     `0: Created topic 'c'\nhighwater: ${NOTE} ${LOCAL}\n`,
@@ -109,11 +110,11 @@ test('the commands, the log and doctor say that a key has no effect', async () =
     findings: Finding[]
   }
   expect(findings.find(({ check }) => check === 'settings-without-effect')?.evidence).toEqual([
-    `broker 1: ${CORDONED}`,
+    `broker 1: ${FETCHERS}`,
     `topic c: ${LOCAL}`,
   ])
   const logged = [
-    `warn config.ignored: ${NOTE} ${CORDONED}`,
+    `warn config.ignored: ${NOTE} ${FETCHERS}`,
     `warn config.ignored: ${NOTE} ${LOCAL}, set on topic c`,
   ]
   expect(warnings()).toEqual(logged)

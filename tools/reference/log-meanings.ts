@@ -136,6 +136,9 @@ export const MEANINGS: Readonly<Record<string, Meaning>> = {
     `Wait for \`log.repaired\`, and check the disk. Without another replica, see ${RECOVERY}.`,
   ],
   'log.deleted': ['The node deletes the partitions of topics that were deleted while it was down.'],
+  'log.dir.cordoned': [
+    'These log directories take no new replicas, or none is cordoned any more. Logged at each start, and when `cordoned.log.dirs` changes.',
+  ],
   'log.dir.failed': [
     'A write, a flush or an assertion failed. The log directory is offline until a restart, and nothing on it is acknowledged.',
     'Repair or replace the disk, or report the bug if the message names one. Then restart the node.',

@@ -10,6 +10,7 @@ export {
   targetText,
 } from './configs.ts'
 export type { ConfigChange, ConfigKind, ConfigTarget, ConfigValue } from './configs.ts'
+export { cordonBroker, isBrokerCordoned, uncordonBroker } from './cordon.ts'
 export { brokerSettings, topicSettings } from './effective-configs.ts'
 export type { Setting, Settings } from './effective-configs.ts'
 export {

@@ -20,6 +20,8 @@ export interface LogDir {
   /** Size of the volume; null if the broker does not report it. */
   readonly totalBytes: number | null
   readonly usableBytes: number | null
+  /** The directory takes no new replicas (KIP-1066). Always false on older brokers. */
+  readonly isCordoned: boolean
   readonly replicas: readonly LogDirReplica[]
 }
 
@@ -39,21 +41,24 @@ export async function describeLogDirs(
         }))
   const answer = await node.send(DescribeLogDirsRequest, DescribeLogDirsResponse, { topics: asked })
   checkError(answer.errorCode, `describe the log directories of broker ${brokerId}`)
-  return answer.results.map(({ errorCode, logDir, topics, totalBytes, usableBytes }) => ({
-    path: logDir,
-    error: errorCode === 0 ? null : errorName(errorCode),
-    totalBytes: totalBytes < 0 ? null : totalBytes,
-    usableBytes: usableBytes < 0 ? null : usableBytes,
-    replicas: topics
-      .flatMap(({ name, partitions }) =>
-        partitions.map(({ partitionIndex, partitionSize, offsetLag, isFutureKey }) => ({
-          topic: name,
-          partition: partitionIndex,
-          sizeBytes: partitionSize,
-          offsetLag,
-          isFuture: isFutureKey,
-        })),
-      )
-      .sort(comparePartitions),
-  }))
+  return answer.results.map(
+    ({ errorCode, logDir, topics, totalBytes, usableBytes, isCordoned }) => ({
+      path: logDir,
+      error: errorCode === 0 ? null : errorName(errorCode),
+      totalBytes: totalBytes < 0 ? null : totalBytes,
+      usableBytes: usableBytes < 0 ? null : usableBytes,
+      isCordoned,
+      replicas: topics
+        .flatMap(({ name, partitions }) =>
+          partitions.map(({ partitionIndex, partitionSize, offsetLag, isFutureKey }) => ({
+            topic: name,
+            partition: partitionIndex,
+            sizeBytes: partitionSize,
+            offsetLag,
+            isFuture: isFutureKey,
+          })),
+        )
+        .sort(comparePartitions),
+    }),
+  )
 }

@@ -2,7 +2,7 @@
  * BrokerHeartbeat (BrokerHeartbeatManager and ReplicationControlManager in Apache Kafka, KIP-631):
  * fenced, alive, leaving, gone.
  */
-import { applyRecords, metadataRecord } from '../../metadata/index.ts'
+import { applyRecords, CORDONED_DIRS_SINCE, metadataRecord } from '../../metadata/index.ts'
 import type { BrokerImage, MetadataImage, MetadataRecord } from '../../metadata/index.ts'
 import { BrokerHeartbeatApi, errorCodes } from '../../protocol/index.ts'
 import type { BrokerHeartbeatRequest, BrokerHeartbeatResponse } from '../../protocol/index.ts'
@@ -21,9 +21,6 @@ export interface HeartbeatDecision extends Decision<Response> {
   /** The broker's new state; null if it is not registered with this epoch. */
   readonly state: BrokerState | null
 }
-
-/** The first metadata.version with cordoned directories, which take no new replicas. */
-const CORDONED_SINCE = 30
 
 /**
  * @param registeredOffset offset of the broker's newest registration record. The broker is caught
@@ -114,7 +111,7 @@ function* directoryRecords(
     if (logDirs.length > 0) yield metadataRecord('brokerRegistrationChange', change)
   }
   const isNoted = cordonedLogDirs === null || sameSet(cordonedLogDirs, cordonedDirectories)
-  if (!isNoted && image.features.metadataVersion >= CORDONED_SINCE) {
+  if (!isNoted && image.features.metadataVersion >= CORDONED_DIRS_SINCE) {
     const change = { brokerId: id, brokerEpoch: epoch, cordonedLogDirs }
     yield metadataRecord('brokerRegistrationChange', change)
   }

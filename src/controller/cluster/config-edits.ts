@@ -62,7 +62,8 @@ export function definitionOf(resourceType: number, name: string): ConfigDefiniti
     : brokerConfig(withoutListenerPrefix(name) ?? name)
 }
 
-function itemsOf(text: string | null): string[] {
+/** The entries of a list value. */
+export function itemsOf(text: string | null): string[] {
   const items = (text ?? '').split(',').map((item) => item.trim())
   return items.filter((item) => item !== '')
 }

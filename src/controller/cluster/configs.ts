@@ -16,18 +16,27 @@ import type {
   AlterConfigsResponse,
   IncrementalAlterConfigsRequest,
 } from '../../protocol/index.ts'
+import { cordonChangeError } from '../brokers/cordon.ts'
 import { ELR_FEATURE, MIN_IN_SYNC_REPLICAS } from './activation.ts'
 import { clearEligible } from '../partitions/partition-change.ts'
 import { definitionOf, editConfigs } from './config-edits.ts'
 import type { ConfigChanges } from './config-edits.ts'
 import { errorFields, noError, splitRepeated } from '../decision.ts'
-import type { ApiError, ControllerContext, Decision, RequestOf, ResponseOf } from '../decision.ts'
+import type {
+  ApiError,
+  ControllerContext,
+  Decision,
+  RequestInfo,
+  RequestOf,
+  ResponseOf,
+} from '../decision.ts'
 import { topicNameProblem } from '../topics/topic-names.ts'
 
 type LegacyRequest = RequestOf<typeof AlterConfigsRequest>
 type IncrementalRequest = RequestOf<typeof IncrementalAlterConfigsRequest>
 /** IncrementalAlterConfigs answers in the same shape. */
 type Response = ResponseOf<typeof AlterConfigsResponse>
+type Route = Pick<RequestInfo, 'skipsBroker'>
 type Values = ReadonlyMap<string, string>
 
 /** The limit of a string in the protocol and in a record. Repeated APPENDs can reach it. */
@@ -38,8 +47,9 @@ export function incrementalAlterConfigs(
   image: MetadataImage,
   request: IncrementalRequest,
   context: ControllerContext,
+  route: Route = {},
 ): Decision<Response> {
-  return alter(image, request, context, ({ resourceType, configs }, current) =>
+  return alter(image, request, context, route, ({ resourceType, configs }, current) =>
     editConfigs(resourceType, current, configs),
   )
 }
@@ -49,8 +59,9 @@ export function alterConfigs(
   image: MetadataImage,
   request: LegacyRequest,
   context: ControllerContext,
+  route: Route = {},
 ): Decision<Response> {
-  return alter(image, request, context, ({ resourceType, configs }, current) =>
+  return alter(image, request, context, route, ({ resourceType, configs }, current) =>
     replaceConfigs(resourceType, current, configs),
   )
 }
@@ -94,6 +105,7 @@ function alter<R extends NamedResource>(
   image: MetadataImage,
   request: { readonly resources: readonly R[]; readonly validateOnly: boolean },
   context: ControllerContext,
+  route: Route,
   changesOf: (resource: R, current: Values) => ConfigChanges | ApiError,
 ): Decision<Response> {
   const { unique, repeated } = splitRepeated(
@@ -108,7 +120,9 @@ function alter<R extends NamedResource>(
     const current = image.configs.of(type, name)
     const changes = changesOf(resource, current)
     const error =
-      'code' in changes ? changes : changesError(image, { type, name }, current, changes, context)
+      'code' in changes
+        ? changes
+        : changesError(image, { type, name }, current, changes, context, route)
     responses.push(answer(resource, error))
     if (error === null && !('code' in changes)) {
       records.push(...changeRecords(image, { type, name }, current, changes))
@@ -127,6 +141,7 @@ function changesError(
   current: Values,
   changes: ConfigChanges,
   context: ControllerContext,
+  { skipsBroker = false }: Route,
 ): ApiError | null {
   for (const [key, value] of changes) {
     if (value !== null && Buffer.byteLength(value) > VALUE_SIZE_MAX) return tooLong(key)
@@ -135,7 +150,10 @@ function changesError(
     case configResourceTypes.TOPIC:
       return topicError(image, resource.name, current, changes, context)
     case configResourceTypes.BROKER:
-      return brokerError(image, resource.name, current, changes)
+      return (
+        brokerError(image, resource.name, current, changes) ??
+        cordonChangeError(image, current, changes, skipsBroker)
+      )
     default:
       return invalidRequest(`Resources of type ${resource.type} have no configuration here`)
   }

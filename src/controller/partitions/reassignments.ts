@@ -82,7 +82,7 @@ function alterOne(
   }
   if (replicas === null) return cancel(image, topic, partition, context)
   // Brokers that are down are accepted: the old replicas serve until the new ones are in sync.
-  const problem = replicasProblem(image.cluster, replicas)
+  const problem = replicasProblem(image.cluster, replicas, partition.replicas)
   if (problem !== null) {
     const message = `The manual assignment of partition ${partitionIndex} ${problem}.`
     return refuse(errorCodes.INVALID_REPLICA_ASSIGNMENT, message)

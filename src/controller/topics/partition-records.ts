@@ -5,6 +5,7 @@ import type { Uuid } from '../../base/index.ts'
 import { partitionRecord } from '../../metadata/index.ts'
 import type { BrokerImage, ClusterImage, MetadataRecord } from '../../metadata/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
+import { isCordoned } from '../brokers/cordon.ts'
 import type { ApiError } from '../decision.ts'
 import { placeReplicas } from './placement.ts'
 import type { UsableBroker } from './placement.ts'
@@ -31,29 +32,31 @@ export function placeAssignments(
     .map(({ id, rack, fenced }) => ({ id, rack, fenced }))
   const placement = placeReplicas(brokers, partitionCount, replicationFactor, random)
   if (placement.ok) return placement
+  const why = withCordons(cluster, placement.message)
   return refuse(
     errorCodes.INVALID_REPLICATION_FACTOR,
-    `Unable to replicate the partition ${replicationFactor} time(s): ${placement.message}`,
+    `Unable to replicate the partition ${replicationFactor} time(s): ${why}`,
   )
+}
+
+/** The placer sees no cordoned broker, so its reason alone would mislead. */
+function withCordons({ brokers }: ClusterImage, reason: string): string {
+  const ids = [...brokers.values()].filter(isCordoned).map(({ id }) => id)
+  if (ids.length === 0) return reason
+  if (ids.length === brokers.size) return 'All brokers are cordoned.'
+  return `${reason} That does not count the cordoned broker(s) ${ids.sort((a, b) => a - b).join(', ')}.`
 }
 
 /**
  * False during a controlled shutdown or if all directories are cordoned. A fenced broker takes
  * replicas, because it may return.
  */
-function takesReplicas({
-  fenced,
-  inControlledShutdown,
-  directories,
-  cordonedDirectories,
-}: BrokerImage): boolean {
-  if (inControlledShutdown && !fenced) return false
-  const isCordoned = (id: Uuid): boolean => cordonedDirectories?.includes(id) === true
-  return directories.length === 0 || !directories.every(isCordoned)
+function takesReplicas(broker: BrokerImage): boolean {
+  return (broker.fenced || !broker.inControlledShutdown) && !isCordoned(broker)
 }
 
 /**
- * Checks an assignment that the client chose: known brokers, none twice, one length for all, an
+ * Checks an assignment that the client chose: known brokers, none twice or cordoned, one length for all, an
  * active broker in each.
  *
  * @param firstIndex number of the first partition, for the message
@@ -79,14 +82,22 @@ export function checkAssignments(
 
 /**
  * What is wrong with a list of replicas, or null. Its brokers must be registered, but may be down.
+ *
+ * @param present the partition's replicas so far. Only those may be on a cordoned broker.
  */
 export function replicasProblem(
   cluster: ClusterImage,
   brokerIds: readonly number[],
+  present: readonly number[] = [],
 ): string | null {
   if (brokerIds.length === 0) return 'has an empty replica list'
-  const unknown = brokerIds.find((id) => cluster.broker(id) === undefined)
-  if (unknown !== undefined) return `names broker ${unknown}, which is not registered`
+  for (const id of brokerIds) {
+    const broker = cluster.broker(id)
+    if (broker === undefined) return `names broker ${id}, which is not registered`
+    if (isCordoned(broker) && !present.includes(id)) {
+      return `names broker ${id}, whose log directories are all cordoned`
+    }
+  }
   const twice = brokerIds.find((id, i) => brokerIds.indexOf(id) !== i)
   return twice === undefined ? null : `names broker ${twice} more than once`
 }

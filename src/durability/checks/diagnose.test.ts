@@ -26,7 +26,9 @@ function broker(id: number, more: Partial<BrokerFacts> = {}): BrokerFacts {
     ['default.replication.factor', setting('default.replication.factor', '3')],
     ['auto.create.topics.enable', setting('auto.create.topics.enable', 'true')],
   ])
-  const logDirs = [{ path: '/d', error: null, totalBytes: 100, usableBytes: 50, replicas: [] }]
+  const logDirs = [
+    { path: '/d', error: null, totalBytes: 100, usableBytes: 50, isCordoned: false, replicas: [] },
+  ]
   const known = { settings, logDirs, http: http(id) }
   return { id, host: `h${id}`, port: 9092, rack: `r${id}`, isFenced: false, ...known, ...more }
 }
@@ -61,7 +63,15 @@ const withLogDir = (more: object): Pick<ClusterFacts, 'brokers'> => ({
     two,
     broker(3, {
       logDirs: [
-        { path: '/d', error: null, totalBytes: 100, usableBytes: 50, replicas: [], ...more },
+        {
+          path: '/d',
+          error: null,
+          totalBytes: 100,
+          usableBytes: 50,
+          isCordoned: false,
+          replicas: [],
+          ...more,
+        },
       ],
     }),
   ],

@@ -359,7 +359,10 @@ export class Catalog {
     return [...this.#names].find(([, names]) => names.has(name))?.[0]
   }
 
-  /** The working log dir with the fewest partitions. A stalled one is the last choice. */
+  /**
+   * The working log dir with the fewest partitions. A stalled one comes later, and a cordoned one
+   * last: the controller may have assigned the replica just before the cordon.
+   */
   #emptiestDir(): LogDir {
     const load = (dir: LogDir): number =>
       dir.writer.device.isStalled(dir.clock.monotonicMs())
@@ -367,7 +370,7 @@ export class Catalog {
         : (this.#names.get(dir)?.size ?? 0)
     const [best] = [...this.#names.keys()]
       .filter(({ failure, path }) => failure === null && this.#options.dirs.includes(path))
-      .sort((a, b) => load(a) - load(b))
+      .sort((a, b) => Number(a.isCordoned) - Number(b.isCordoned) || load(a) - load(b))
     if (best !== undefined) return best
     throw new LogError('FAILED', 'Cannot create a partition: every log dir has failed')
   }

@@ -150,6 +150,13 @@ export class LogDir implements LogEnv, LogDirStatus {
     return this.health.failure
   }
 
+  /** A log dir outside `dirs` may hold old partitions, and is cordoned when all others are. */
+  get isCordoned(): boolean {
+    const { dirs, cordonedDirs } = this.#options
+    const cordoned = cordonedDirs?.() ?? []
+    return cordoned.includes(this.path) || cordoned.length === dirs.length
+  }
+
   get holdsFiles(): boolean {
     return this.#rawDisk.holdsFiles === true
   }

@@ -12,7 +12,6 @@ const broker = new BrokerSettings(
 )
 
 test.each([
-  ['cordoned.log.dirs', /every log directory/],
   ['log.remote.copy.lag.ms', /no remote storage/],
   ['errors.deadletterqueue.topic.name.prefix', /does not have/],
   ['log.retention.msec', /did you mean log\.retention\.ms\?/],

@@ -57,7 +57,6 @@ const KEYS_BY_REASON: Readonly<Record<string, readonly (BrokerConfigName | Topic
     'replication.quota.window.num',
     'replication.quota.window.size.seconds',
   ],
-  'new replicas still go to every log directory': ['cordoned.log.dirs'],
   'replicas cannot move between log directories': [
     'num.replica.alter.log.dirs.threads',
     'replica.alter.log.dirs.io.max.bytes.per.second',

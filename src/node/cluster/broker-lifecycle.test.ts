@@ -88,6 +88,7 @@ function setup(): Setup {
       },
     },
     registration: () => ({}) as never,
+    cordonedDirs: () => null,
     offlineDirs: () => [],
     heartbeatIntervalMs: 2_000,
     registrationTimeoutMs: 5_000,

@@ -26,6 +26,8 @@ export interface LifecycleOptions {
   registration(): RequestOf<typeof BrokerRegistrationRequest>
   /** Directories that have failed since the start. */
   offlineDirs(): Uuid[]
+  /** Directories that take no new replicas; null: the metadata.version has no cordons. */
+  cordonedDirs(): Uuid[] | null
   readonly heartbeatIntervalMs: number
   /** `initial.broker.registration.timeout.ms` */
   readonly registrationTimeoutMs: number
@@ -210,7 +212,7 @@ export class BrokerLifecycle {
       wantFence: this.#wantFence,
       wantShutDown: this.#wantShutDown,
       offlineLogDirs: this.#options.offlineDirs(),
-      cordonedLogDirs: null,
+      cordonedLogDirs: this.#options.cordonedDirs(),
     })
     if (answer.errorCode === errorCodes.NONE) {
       this.#unfencedMs = answer.isFenced === false ? sentMs : -Infinity

@@ -2,13 +2,15 @@
  * A node's configuration, read and checked. A mistake stops the start with the key, the value and
  * what is allowed.
  */
-import { isAbsolute, posix, relative, resolve, sep } from 'node:path'
+import { isAbsolute, relative, sep } from 'node:path'
 import { withoutSecrets, ZERO_UUID } from '../../base/index.ts'
 import { checkBrokerConfigs, nameVariables, planListeners } from '../../metadata/index.ts'
 import type { BrokerSettings, ListenerPlan, Variables } from '../../metadata/index.ts'
 import type { HostPort, Voter, VoterEndpoint, VoterSet } from '../../quorum/index.ts'
 import { authorizerProblem } from '../../security/acls/index.ts'
 import type { ServerSettings } from '../../server/index.ts'
+import { absolute } from './absolute-path.ts'
+import { cordonProblem } from './cordoned-dirs.ts'
 import { allProperties, ConfigError, variablesOf } from './server-properties.ts'
 import type { PropertySource } from './server-properties.ts'
 
@@ -119,6 +121,7 @@ function readMerged(sources: readonly PropertySource[], variables: Variables): N
     refusals: [
       ...refusals.map(({ message }) => message),
       ...checkDrives(settings),
+      ...(isBroker ? checkCordon(settings, logDirs) : []),
       ...(isBroker ? checkNesting(logDirs, metadataLogDir) : []),
     ],
   }
@@ -139,14 +142,6 @@ export function directoriesOf(
 }
 
 /**
- * A path that begins with one slash stays so on Windows too. It may be a path of the simulated
- * disk, which knows neither drives nor backslashes; a real one leads to the same place either way.
- */
-function absolute(dir: string): string {
-  return /^\/(?![/\\])/.test(dir) ? posix.resolve(dir) : resolve(dir)
-}
-
-/**
  * In a properties file a backslash begins an escape, so `C:\kafka\logs` arrives as `C:kafkalogs`.
  * Windows would look for that below the working directory.
  */
@@ -161,6 +156,11 @@ function checkDrives(settings: BrokerSettings): string[] {
           `Cannot set ${key}: found ${JSON.stringify(dir)}, wanted a slash after the drive. In a properties file, write C:/data or C:\\\\data`,
       ),
   )
+}
+
+function checkCordon(settings: BrokerSettings, logDirs: readonly string[]): string[] {
+  const problem = cordonProblem(settings, logDirs)
+  return problem === null ? [] : [`Cannot set cordoned.log.dirs: ${problem}`]
 }
 
 /**

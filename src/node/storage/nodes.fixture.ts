@@ -64,14 +64,14 @@ export class TestNode extends SimulatedNode {
   }
 
   /** As `highwater format --ignore-formatted`. */
-  async format(changes: Settings = {}): Promise<void> {
+  async format(changes: Settings = {}, releaseVersion: string | null = null): Promise<void> {
     const plan = planFormat(readFormatNode([this.#source(changes)]), {
       clusterId: CLUSTER_ID,
       standalone: false,
       noInitialControllers: false,
       initialControllers: null,
       ignoreFormatted: true,
-      releaseVersion: null,
+      releaseVersion,
       features: [],
     })
     if (typeof plan === 'string') throw new Error(plan)

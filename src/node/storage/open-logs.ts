@@ -7,6 +7,7 @@ import type { BrokerSettings } from '../../metadata/index.ts'
 import { isOnlyVoter } from './evidence.ts'
 import type { Identity } from './identity.ts'
 import type { MetadataFollower } from '../cluster/metadata-follower.ts'
+import { cordonedDirs } from '../config/cordoned-dirs.ts'
 import type { NodeConfig } from '../config/node-config.ts'
 import type { TopicPolicies } from '../config/topic-policies.ts'
 
@@ -32,6 +33,7 @@ export async function openLogs(io: Io, options: OpenLogsOptions): Promise<LogMan
   const logs = await LogManager.open(io, {
     dirs: config.logDirs,
     metadataDir: config.metadataLogDir,
+    cordonedDirs: () => cordonedDirs(metadata, config.logDirs),
     ...identity,
     format: false,
     isOnlyMetadataCopy: () => isOnlyVoter(io.disk, config),

@@ -1,5 +1,6 @@
 /** The APIs that change configurations. */
 import { controllerRequests, editConfigs, replaceConfigs } from '../../controller/index.ts'
+import type { ControllerRequest } from '../../controller/index.ts'
 import { configResourceTypes } from '../../metadata/index.ts'
 import { AlterConfigsApi, IncrementalAlterConfigsApi } from '../../protocol/index.ts'
 import type { AlterConfigsResponse } from '../../protocol/index.ts'
@@ -11,7 +12,6 @@ import { inRequestOrder } from '../resource-order.ts'
 import { serveAllowed } from '../rights.ts'
 import type { Asking, Rights } from '../rights.ts'
 import type { ControllerServices, NodeServices } from '../services.ts'
-import { decided } from './controller-requests.ts'
 import { checkResource } from './describe-configs.ts'
 
 type Altered = Draft<typeof AlterConfigsResponse>
@@ -68,9 +68,23 @@ export const incrementalAlterConfigs = defineHandler(IncrementalAlterConfigsApi,
 
 /** The same two on a controller, without a broker's checks and notes. */
 export const controllerConfigHandlers: readonly Handler<ControllerServices>[] = [
-  decided(controllerRequests.alterConfigs, altering({ removesOthers: true })),
-  decided(controllerRequests.incrementalAlterConfigs, altering({ removesOthers: false })),
+  onController(controllerRequests.alterConfigs, altering({ removesOthers: true })),
+  onController(controllerRequests.incrementalAlterConfigs, altering({ removesOthers: false })),
 ]
+
+function onController<Request, Response>(
+  what: ControllerRequest<Request, Response>,
+  rights: Rights<NoInfer<Request>, NoInfer<Response>>,
+): Handler<ControllerServices> {
+  return defineHandler(what, {
+    rights,
+    handle: ({ controller }: ControllerServices, request, context) =>
+      controller.ask(what, request, {
+        ...context,
+        skipsBroker: context.session.proof !== 'envelope',
+      }),
+  })
+}
 
 function altering<Request extends Change>({
   removesOthers,

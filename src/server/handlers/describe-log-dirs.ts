@@ -86,7 +86,13 @@ async function describe(
   if (dir.failure !== null) {
     return { errorCode: errorCodes.KAFKA_STORAGE_ERROR, logDir: dir.path, topics: [] }
   }
-  return { errorCode: 0, logDir: dir.path, topics, ...roomOf(broker, dir) }
+  return {
+    errorCode: 0,
+    logDir: dir.path,
+    topics,
+    isCordoned: dir.isCordoned,
+    ...roomOf(broker, dir),
+  }
 }
 
 /** Opens the log if needed. Returns null if it was deleted meanwhile or its log dir has failed. */

@@ -9,6 +9,7 @@ import { registerDurabilityMetrics } from './durability-metrics.ts'
 import { registerExporterMetrics } from './exporter-metrics.ts'
 import { registerJournalMetrics } from './journal-metrics.ts'
 import { registerCleanerMetrics } from './cleaner-metrics.ts'
+import { registerCordonMetrics } from './cordon-metrics.ts'
 import { registerDamageMetrics } from './damage-metrics.ts'
 import { registerReplicationMetrics } from './replication-metrics.ts'
 import { registerTransactionMetrics } from './transaction-metrics.ts'
@@ -29,6 +30,7 @@ export function registerBrokerMetrics(broker: Broker): void {
   registerJournalMetrics(broker)
   registerDamageMetrics(broker)
   registerCleanerMetrics(broker)
+  registerCordonMetrics(broker)
   metrics.register({
     name: 'kafka_log_logmanager_offlinelogdirectorycount',
     help: 'Log directories that failed',

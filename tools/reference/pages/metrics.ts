@@ -50,6 +50,11 @@ const SECTIONS: readonly Section[] = [
     files: ['server/metrics/durability-metrics.ts', 'server/metrics/journal-metrics.ts'],
   },
   {
+    title: 'Cordons',
+    text: 'On brokers. A [cordoned](../operations/disks.md#cordon-a-log-dir-or-a-broker) log directory takes no new replicas.',
+    files: ['server/metrics/cordon-metrics.ts'],
+  },
+  {
     title: 'Damage and repair',
     text: 'On brokers. [Recovery](../operations/recovery.md) says what to do about damage.',
     files: ['server/metrics/damage-metrics.ts'],

@@ -39,7 +39,10 @@ const PRESENT: readonly (readonly [feature: string, notes: string])[] = [
     'KRaft controllers',
     'static voters, or voters that change; [feature levels](../operations/apache-kafka.md#feature-levels) up to those of Kafka 4.4',
   ],
-  ['several log dirs', 'A failed one takes only its own partitions offline.'],
+  [
+    '[several log dirs](../operations/disks.md)',
+    'A failed one takes only its own partitions offline. A cordoned one takes no new replicas.',
+  ],
   [
     '[settings](settings.md)',
     "Kafka's keys, also at run time. Some have no effect, and the node says so.",
@@ -88,10 +91,6 @@ const MISSING: readonly Missing[] = [
     feature: 'moves between log dirs',
     outcome: 'A reassignment with `log_dirs` is refused. Move the replica to another broker.',
     apiKeys: [34],
-  },
-  {
-    feature: 'cordoned log dirs',
-    outcome: '`cordoned.log.dirs` has no effect: new replicas go to every log dir.',
   },
   {
     feature: 'changing listeners at run time',

@@ -1,7 +1,12 @@
 import type { Command } from 'commander'
 import { InvalidArgumentError } from 'commander'
 import { formatSize } from '../../../base/index.ts'
-import { brokersWith, describeLogDirs, listBrokers } from '../../../client/admin/index.ts'
+import {
+  brokersWith,
+  describeLogDirs,
+  isBrokerCordoned,
+  listBrokers,
+} from '../../../client/admin/index.ts'
 import type { Broker, LogDir } from '../../../client/admin/index.ts'
 import { formatAddress, mayPass } from '../../../client/index.ts'
 import type { ClusterClient } from '../../../client/index.ts'
@@ -83,12 +88,16 @@ async function withLogDirs(client: ClusterClient, broker: Broker): Promise<Descr
 async function printBroker(broker: Described, showsReplicas: boolean): Promise<void> {
   const { id, rack, isFenced, logDirs } = broker
   const where = `${formatAddress(broker)}, ${rack === null ? 'no rack' : `rack ${rack}`}`
-  printText(`Broker ${id}, ${isFenced ? 'fenced' : 'up'}, ${where}`)
+  const cordon = isBrokerCordoned(logDirs ?? []) ? ', cordoned' : ''
+  printText(`Broker ${id}, ${isFenced ? 'fenced' : 'up'}${cordon}, ${where}`)
   if (logDirs === null) return
   await printTable(
     [
       { title: 'log dir', cell: ({ path }) => path },
-      { title: 'state', cell: ({ error }) => error ?? 'online' },
+      {
+        title: 'state',
+        cell: ({ error, isCordoned }) => error ?? (isCordoned ? 'cordoned' : 'online'),
+      },
       { title: 'replicas', align: 'right', cell: ({ replicas }) => replicas.length },
       { title: 'size', align: 'right', cell: (dir) => formatSize(sizeOf(dir)) },
       { title: 'free', align: 'right', cell: ({ usableBytes }) => sizeText(usableBytes) },
@@ -125,5 +134,5 @@ function toJson({ logDirs, ...broker }: Described, showsReplicas = false): unkno
     const counts = { ...rest, replicaCount: replicas.length, sizeBytes: sizeOf(dir) }
     return showsReplicas ? { ...counts, replicas } : counts
   })
-  return { ...broker, logDirs: dirs ?? null }
+  return { ...broker, isCordoned: logDirs && isBrokerCordoned(logDirs), logDirs: dirs ?? null }
 }

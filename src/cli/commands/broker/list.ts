@@ -1,8 +1,19 @@
 import type { Command } from 'commander'
-import { listBrokers } from '../../../client/admin/index.ts'
-import type { ClusterClient } from '../../../client/index.ts'
+import { describeLogDirs, isBrokerCordoned, listBrokers } from '../../../client/admin/index.ts'
+import type { Broker } from '../../../client/admin/index.ts'
+import { ClusterClient, KafkaError, mayPass, UnreachableError } from '../../../client/index.ts'
+import { RpcError } from '../../../rpc/index.ts'
 import { examples, printJson, printTable, runCommand, withCommon } from '../../command-kit.ts'
 import type { CommonOptions } from '../../command-kit.ts'
+
+/** The list must also come soon when a broker cannot be reached from here. */
+const ASKING_MS_MAX = 2_000
+
+interface Listed extends Broker {
+  /** Both are null if the broker is fenced, cannot be reached, or does not tell this user. */
+  readonly isCordoned: boolean | null
+  readonly cordonedLogDirs: readonly string[] | null
+}
 
 export function register(broker: Command): void {
   withCommon(
@@ -22,16 +33,50 @@ export function register(broker: Command): void {
 }
 
 async function list(client: ClusterClient, { format }: CommonOptions): Promise<void> {
-  const brokers = await listBrokers(client)
+  const registered = await listBrokers(client)
+  const brokers = await Promise.all(registered.map((broker) => withCordon(client, broker)))
   if (format === 'json') return printJson({ brokers })
-  await printTable(
+  const hasCordons = brokers.some((broker) => cordonText(broker) !== null)
+  await printTable<Listed>(
     [
       { title: 'broker', align: 'right', cell: ({ id }) => id },
       { title: 'host', cell: ({ host }) => host },
       { title: 'port', align: 'right', cell: ({ port }) => port },
       { title: 'rack', cell: ({ rack }) => rack },
       { title: 'state', cell: ({ isFenced }) => (isFenced ? 'fenced' : 'up') },
+      ...(hasCordons ? [{ title: 'cordoned', cell: cordonText }] : []),
     ],
     brokers,
   )
+}
+
+/** Only the broker itself tells clients of its cordon. */
+async function withCordon(
+  { io, security, timeoutMs }: ClusterClient,
+  broker: Broker,
+): Promise<Listed> {
+  const unknown = { ...broker, isCordoned: null, cordonedLogDirs: null }
+  if (broker.isFenced) return unknown
+  const client = new ClusterClient(
+    io,
+    [broker],
+    Math.min(timeoutMs, ASKING_MS_MAX),
+    'highwater-cli',
+    security,
+  )
+  try {
+    const dirs = await describeLogDirs(client, broker.id, [])
+    const cordonedLogDirs = dirs.filter(({ isCordoned }) => isCordoned).map(({ path }) => path)
+    return { ...broker, isCordoned: isBrokerCordoned(dirs), cordonedLogDirs }
+  } catch (error) {
+    const isRefusal = [KafkaError, RpcError, UnreachableError].some((kind) => error instanceof kind)
+    if (isRefusal || mayPass(error)) return unknown
+    throw error
+  } finally {
+    await client.close()
+  }
+}
+
+function cordonText({ isCordoned, cordonedLogDirs }: Listed): string | null {
+  return isCordoned === true ? 'all log dirs' : cordonedLogDirs?.join(', ') || null
 }

@@ -37,7 +37,7 @@ export const nodeConfigs = {
   }),
   'cordoned.log.dirs': list([], {
     update: 'per-broker',
-    doc: 'Log directories that take no new replicas, or * for all.',
+    doc: 'Log directories that take no new replicas, or * for all. A broker whose log directories are all cordoned gets no new replicas. Needs metadata.version 4.3-IV0.',
   }),
   'log.dir.failure.timeout.ms': long(30_000, {
     min: 1,

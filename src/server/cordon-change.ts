@@ -1,0 +1,80 @@
+/**
+ * A broker's part in a change of its `cordoned.log.dirs` (KIP-1066). It checks the paths, which the
+ * controller does not know. Unlike Apache Kafka it also holds the answer back until the controller
+ * has heard of the change, so that a topic which is created after the answer obeys it.
+ */
+import { errorFields } from '../controller/index.ts'
+import { sleep } from '../io/index.ts'
+import { BrokerSettings, configResourceTypes, CORDONED_LOG_DIRS } from '../metadata/index.ts'
+import { errorCodes } from '../protocol/index.ts'
+import type { Cordon, NodeServices } from './services.ts'
+import type { ConfigChange } from './tls/checked-change.ts'
+
+interface Named {
+  readonly resourceType: number
+  readonly resourceName: string
+}
+
+const LOOK_INTERVAL_MS = 10
+const WAIT_MS_MAX = 10_000
+
+/** The same change, with the check before it and the wait after it. */
+export function withCordon<R extends Named>(
+  services: NodeServices,
+  change: ConfigChange<R>,
+): ConfigChange<R> {
+  const { nodeId, cordon } = services
+  if (cordon === undefined) return change
+  const isOwn = ({ resourceType, resourceName }: Named): boolean =>
+    resourceType === configResourceTypes.BROKER && resourceName === String(nodeId)
+  const refusal = (code: number, message: string) => ({
+    resourceType: configResourceTypes.BROKER,
+    resourceName: String(nodeId),
+    ...errorFields({ code, message }),
+  })
+
+  const ask: ConfigChange<R>['ask'] = async (resources, validateOnly) => {
+    const own = resources.find(isOwn)
+    const current = services.image().configs.ofBroker(nodeId)
+    const changes = own && change.changesOf(own, current)
+    const value = changes && !('code' in changes) ? changes.get(CORDONED_LOG_DIRS) : undefined
+    if (value === undefined) return change.ask(resources, validateOnly)
+
+    // AlterConfigs repeats the stored value, whatever it is.
+    const isNew = value !== null && value !== current.get(CORDONED_LOG_DIRS)
+    const problem = isNew ? problemOf(cordon, value) : null
+    if (problem !== null) {
+      const others = resources.filter((resource) => !isOwn(resource))
+      const { responses } = await change.ask(others, validateOnly)
+      return { responses: [refusal(errorCodes.INVALID_REQUEST, problem), ...responses] }
+    }
+
+    const { responses } = await change.ask(resources, validateOnly)
+    const isStored = !validateOnly && responses.find(isOwn)?.errorCode === errorCodes.NONE
+    if (!isStored || (await becomesKnown(services, cordon, value))) return { responses }
+    const message = `${CORDONED_LOG_DIRS} is stored, but the controller has not confirmed it yet`
+    const late = refusal(errorCodes.REQUEST_TIMED_OUT, message)
+    return { responses: responses.map((response) => (isOwn(response) ? late : response)) }
+  }
+  return { ...change, ask }
+}
+
+function problemOf(cordon: Cordon, value: string): string | null {
+  const problem = cordon.problemOf(new BrokerSettings(new Map([[CORDONED_LOG_DIRS, value]])))
+  return problem && `Cannot set ${CORDONED_LOG_DIRS}: ${problem}`
+}
+
+async function becomesKnown(
+  services: NodeServices,
+  cordon: Cordon,
+  value: string | null,
+): Promise<boolean> {
+  const { clock } = services.io
+  const endMs = clock.monotonicMs() + WAIT_MS_MAX
+  for (;;) {
+    const applied = services.image().configs.ofBroker(services.nodeId).get(CORDONED_LOG_DIRS)
+    if ((applied ?? null) === value && cordon.isKnownToController) return true
+    if (clock.monotonicMs() >= endMs) return false
+    await sleep(clock, LOOK_INTERVAL_MS)
+  }
+}
