@@ -4,6 +4,7 @@ import { entropyConformance } from '../src/io/conformance/entropy.suite.ts'
 import type { Harness } from '../src/io/conformance/harness.fixture.ts'
 import { networkConformance } from '../src/io/conformance/network.suite.ts'
 import { telemetryConformance } from '../src/io/conformance/telemetry.suite.ts'
+import { usageConformance } from '../src/io/conformance/usage.suite.ts'
 import { World } from './index.ts'
 
 let seed = 1
@@ -29,3 +30,4 @@ diskConformance('The simulation', make)
 entropyConformance('The simulation', make)
 networkConformance('The simulation', make)
 telemetryConformance('The simulation', make)
+usageConformance('The simulation', make)

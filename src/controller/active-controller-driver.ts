@@ -31,6 +31,7 @@ import type { ApiError, ControllerContext, Decision } from './decision.ts'
 import { Hearing } from './brokers/hearing.ts'
 import { Liveness } from './brokers/liveness.ts'
 import { checkBatch } from './invariants.ts'
+import { isUncleanElection } from './partitions/elections.ts'
 
 export interface ControllerOptions {
   readonly clusterId: string
@@ -95,6 +96,8 @@ export class ActiveController {
   readonly hearing: Hearing
   /** When the last record was appended. */
   lastWriteMs: number
+  /** The leaders that this leadership has elected although they may lack committed records. */
+  uncleanElectionCount = 0
   readonly #deps: ControllerDeps
   readonly #quorum: DecisionLog
   readonly #options: ControllerOptions
@@ -221,6 +224,7 @@ export class ActiveController {
     check(records, delta)
     this.#quorum.append(values)
     this.#image = delta.image
+    this.uncleanElectionCount += delta.topics.partitions.filter(isUncleanElection).length
     this.lastWriteMs = this.#deps.clock.monotonicMs()
   }
 

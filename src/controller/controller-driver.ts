@@ -64,6 +64,8 @@ export class Controller implements ClusterController {
   #again: Timer | null = null
   /** The last image that {@link checkInvariants} has seen. */
   #checked: MetadataImage | null = null
+  /** Of the leaderships that have ended. */
+  #pastUncleanElections = 0
 
   /**
    * @param metadata what the quorum's listener has folded so far; read anew with each leadership
@@ -88,6 +90,11 @@ export class Controller implements ClusterController {
 
   get isActive(): boolean {
     return this.#leadership !== null
+  }
+
+  /** The unclean leader elections that this process has made. */
+  get uncleanElectionCount(): number {
+    return this.#pastUncleanElections + (this.#leadership?.active.uncleanElectionCount ?? 0)
   }
 
   /** The costly checks, for the simulator. Throws AssertionError. */
@@ -148,6 +155,7 @@ export class Controller implements ClusterController {
     if (this.#leadership === null) return
     const { epoch, active, housekeeping } = this.#leadership
     this.#leadership = null
+    this.#pastUncleanElections += active.uncleanElectionCount
     active.stop()
     housekeeping.stop()
     telemetry.log(

@@ -56,6 +56,8 @@ export interface Disk {
    */
   lock(path: string): () => void
   space(path: string): DiskSpace
+  /** {@link space} off the event loop, because a network file system asks its server. */
+  spaceLater(path: string): Promise<DiskSpace>
   /** How many files may stay open permanently. Absent or Infinity if no limit is known. */
   readonly filesMax?: number
   /** For the operator, if a sync may not survive a power cut here. Otherwise absent or null. */

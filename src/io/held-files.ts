@@ -61,6 +61,7 @@ export function waitingForHeldFiles(disk: Disk, pauses: Pauses): Disk {
     syncDirectory: (path) => disk.syncDirectory(path),
     lock: (path) => disk.lock(path),
     space: (path) => disk.space(path),
+    spaceLater: (path) => disk.spaceLater(path),
     get filesMax() {
       return disk.filesMax ?? Infinity
     },

@@ -3,11 +3,21 @@ export type { AwaitedDisk, AwaitedFile } from './awaited-disk.ts'
 export { nextTurn, sleep } from './clock.ts'
 export type { Clock, Timer } from './clock.ts'
 export { DiskError } from './disk.ts'
-export type { DirectoryEntry, Disk, DiskErrorCode, DiskFile, FileStat, OpenMode } from './disk.ts'
+export type {
+  DirectoryEntry,
+  Disk,
+  DiskErrorCode,
+  DiskFile,
+  DiskSpace,
+  FileStat,
+  OpenMode,
+} from './disk.ts'
 export type { Entropy } from './entropy.ts'
 export type { FetchJson } from './fetch-json.ts'
 export type { WebRequest } from './fetch-text.ts'
 export { waitingForHeldFiles } from './held-files.ts'
+export { Histogram, LATENCY_BUCKETS_MS } from './histogram.ts'
+export type { HistogramFigures } from './histogram.ts'
 export type { Io } from './io.ts'
 export { LogLimiter } from './log-limiter.ts'
 export { MetricRegistry, samplesOf } from './metric-registry.ts'
@@ -40,6 +50,7 @@ export type {
 } from './telemetry.ts'
 export { Budget, Pace, Turns } from './turns.ts'
 export type { TurnSource } from './turns.ts'
+export type { Usage } from './usage.ts'
 export {
   keepThreadsForOthers,
   keepYoungGenerationSmall,
@@ -51,6 +62,7 @@ export {
   nodeFetchJson,
   nodeFetchJsonAs,
   nodeIo,
+  nodeUsage,
   openFilesMax,
   returnMemoryWhenIdle,
   saveCompileCache,

@@ -5,6 +5,7 @@ import type { FetchText } from './fetch-text.ts'
 import type { ListenOptions, Network } from './network.ts'
 import type { HttpHandler, HttpServer } from './node/network/http.ts'
 import type { Telemetry } from './telemetry.ts'
+import type { Usage } from './usage.ts'
 
 /** The five seams: a node's only access to the outside world. */
 export interface Io {
@@ -13,6 +14,8 @@ export interface Io {
   readonly network: Network
   readonly entropy: Entropy
   readonly telemetry: Telemetry
+  /** The process's own figures, which telemetry reports. If absent, a node has no metrics of them. */
+  readonly usage?: Usage
   /** Runs PBKDF2 on the thread pool. If absent, as in the simulator, callers compute it at once. */
   readonly pbkdf2?: (
     password: string,

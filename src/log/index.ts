@@ -47,6 +47,7 @@ export type {
   RefusedAppend,
   TimestampedOffset,
 } from './results.ts'
+export type { LogExtent } from './dirs/extent.ts'
 export type { StoredLog } from './dirs/stored-log.ts'
 export type { Finding } from './verify/finding.ts'
 export { verifyLogDir } from './verify/verify-log-dir.ts'

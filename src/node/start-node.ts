@@ -20,7 +20,7 @@ import {
   startAuthorizer,
 } from '../security/node/index.ts'
 import { QuotaLedger } from '../security/quotas/index.ts'
-import { controllerHandlers, KafkaServer } from '../server/index.ts'
+import { controllerHandlers, KafkaServer, registerNodeMetrics } from '../server/index.ts'
 import type { NodeServices } from '../server/index.ts'
 import { withOwnName } from './config/addresses.ts'
 import { BrokerWatch } from './cluster/broker-watch.ts'
@@ -37,7 +37,7 @@ import { LastRun } from './storage/last-run.ts'
 import { Leadership } from './cluster/leadership.ts'
 import { MetadataFollower } from './cluster/metadata-follower.ts'
 import { startQuorum } from './cluster/metadata-quorum.ts'
-import { readNodeConfig, serverSettings } from './config/node-config.ts'
+import { httpAddress, readNodeConfig, serverSettings } from './config/node-config.ts'
 import type { NodeConfig } from './config/node-config.ts'
 import type { Membership, NodeCore } from './node-core.ts'
 import { openLogs } from './storage/open-logs.ts'
@@ -119,6 +119,7 @@ async function assemble(
   const { identity, quorum, logs } = core
   const access = openClusterAccess(core)
   registerAsController(core, access)
+  if (httpAddress(config.settings) !== null) registerNodeMetrics(core)
 
   let phase: 'starting' | 'serving' | 'stopping' = 'starting'
   const whyNotReady = (): string | null => {

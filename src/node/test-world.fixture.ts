@@ -93,7 +93,7 @@ export class SimulatedNode {
   }
 
   get metrics(): Telemetry['metrics'] {
-    return present(this.#process, `Node ${this.id} was started`).telemetry.metrics
+    return this.process.telemetry.metrics
   }
 
   /** Starts the node in a new process, as `startNode` does. */
@@ -120,6 +120,11 @@ export class SimulatedNode {
   async get(path: string): Promise<Response | null> {
     const handle = await this.#http?.()
     return handle?.(new Request(`http://localhost${path}`)) ?? null
+  }
+
+  /** The process that was last started. */
+  get process(): SimProcess {
+    return present(this.#process, `Node ${this.id} was started`)
   }
 
   kill(): void {

@@ -10,6 +10,8 @@ import { errorCodes } from '../protocol/index.ts'
 import { Delivery } from './delivery-driver.ts'
 import type { MetadataListener } from './delivery-driver.ts'
 import { messageOf, QuorumError } from './error.ts'
+import { figuresOf } from './figures.ts'
+import type { QuorumFigures } from './figures.ts'
 import { isFullDisk, readElection } from './storage/files-driver.ts'
 import type { MetadataLog } from './storage/log-driver.ts'
 import {
@@ -186,6 +188,10 @@ export class Quorum {
   /** When this node, as leader, last heard another one (monotonic); null if it cannot say. */
   heardMs(nodeId: number): number | null {
     return heardMs(this.#state, nodeId)
+  }
+  get figures(): QuorumFigures {
+    const { records, peers } = this.#replica
+    return figuresOf(this.#state, { records, traffic: peers.traffic })
   }
   /** The error that stopped the quorum; null while it runs. */
   get failure(): QuorumError | null {

@@ -13,6 +13,7 @@ import { errorCodes } from '../protocol/index.ts'
 import { offsetEndOf, readBatchHeader, wholeBatches } from '../records/index.ts'
 import type { BatchHeader } from '../records/index.ts'
 import type { Delivery } from './delivery-driver.ts'
+import { RecordCounts } from './figures.ts'
 import { checkAgainstLog, checkState } from './invariants.ts'
 import { DiskRoom } from './storage/disk-room-driver.ts'
 import { isFullDisk, writeElection } from './storage/files-driver.ts'
@@ -68,6 +69,7 @@ export class Replica {
   readonly #delivery: Delivery
   readonly #events: ReplicaEvents
   readonly peers: Peers
+  readonly records = new RecordCounts()
   readonly #fetcher: SnapshotFetcher
   readonly #room: DiskRoom
   readonly #queue: QuorumEvent[] = []
@@ -171,6 +173,7 @@ export class Replica {
     assert(appended.kind === 'appended', 'A batch without a producer is never refused')
     const [{ facts }] = this.#describe(batch, [checked.header]) as [AppendedBatch]
     const own = { epoch, offsetEnd: appended.lastOffset + 1, facts }
+    this.records.noteAppended(log.end, own.offsetEnd, this.#deps.clock.monotonicMs())
     this.#takeNow({ kind: 'appended', batches: [own] })
   }
 
@@ -220,8 +223,10 @@ export class Replica {
       event.kind === 'synced'
         ? { kind: 'synced', durableEnd: Math.min(this.#log.durableEnd, before.log.end) }
         : event
-    const { state, effects } = step(before, now, this.#moment())
+    const moment = this.#moment()
+    const { state, effects } = step(before, now, moment)
     this.#state = state
+    this.records.follow(state, moment.nowMs)
     this.#events.onStep(before)
     return effects
   }
@@ -317,6 +322,7 @@ export class Replica {
       try {
         const result = this.#log.appendFollower(fetched)
         if (result.kind === 'refused') problem = result.message
+        this.records.fetched += this.#log.logEnd - this.#state.log.end
         this.#room.found()
       } catch (error) {
         if (!isFullDisk(error)) throw error

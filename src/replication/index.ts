@@ -6,6 +6,7 @@ export type { FetchNews, FetchTarget, SessionPartitions } from './requests/sessi
 export { awaitBytes } from './requests/waiting.ts'
 export type { Acks } from './leader/leader.ts'
 export { awaitLogStart } from './requests/log-start-wait.ts'
+export type { TopicTraffic } from './local-replica.ts'
 export { Partition } from './partition.ts'
 export { emptyFetch, failedFetch } from './requests/partition-read.ts'
 export type { FetchOutcome } from './requests/partition-read.ts'

@@ -12,6 +12,21 @@ export interface Throttled {
 /** Nearly all replicas share this object. */
 export const UNTHROTTLED: Throttled = { asLeader: false, asFollower: false }
 
+/**
+ * Totals for metrics. The local replicas of a topic share them, so that they do not fall when one
+ * replica moves away. A request counts once for each partition in it.
+ */
+export class TopicTraffic {
+  recordsIn = 0
+  bytesIn = 0
+  /** Sent to consumers, not to followers. */
+  bytesOut = 0
+  produces = 0
+  failedProduces = 0
+  fetches = 0
+  failedFetches = 0
+}
+
 /** The state of a replica that outlives role changes: log, high watermark and waiting requests. */
 export class LocalReplica {
   readonly topic: string
@@ -31,8 +46,7 @@ export class LocalReplica {
   readonly followers = new DataWaiters()
   /** DeleteRecords requests that wait for the followers to move their log start. */
   readonly starts = new DataWaiters()
-  /** Totals since this node opened the partition, for metrics. */
-  readonly traffic = { recordsIn: 0, bytesIn: 0, bytesOut: 0 }
+  readonly traffic: TopicTraffic
   /** Whether the topic's configuration throttles this replica in each role; see throttle.ts. */
   throttled = UNTHROTTLED
   /**
@@ -47,7 +61,8 @@ export class LocalReplica {
   copiedReplacingEnd = 0
   #highWatermark: number
 
-  constructor(log: PartitionLog, topicId: Uuid) {
+  constructor(log: PartitionLog, topicId: Uuid, traffic = new TopicTraffic()) {
+    this.traffic = traffic
     this.topic = log.topic
     this.topicId = topicId
     this.index = log.partition

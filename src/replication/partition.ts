@@ -13,6 +13,7 @@ import { Leader } from './leader/leader.ts'
 import type { Acks, AppendOutcome, LeaderEnv } from './leader/leader.ts'
 import type { LeaderAssignment } from './leader/leader-state.ts'
 import { LocalReplica } from './local-replica.ts'
+import type { TopicTraffic } from './local-replica.ts'
 import {
   divergence,
   emptyFetch,
@@ -44,8 +45,8 @@ export class Partition {
   /** Resolves when the truncation has finished and the next role has started. */
   #resting: Promise<void> | null = null
 
-  constructor(log: PartitionLog, topicId: Uuid, policy: TopicPolicy) {
-    this.replica = new LocalReplica(log, topicId)
+  constructor(log: PartitionLog, topicId: Uuid, policy: TopicPolicy, traffic?: TopicTraffic) {
+    this.replica = new LocalReplica(log, topicId, traffic)
     this.#policy = policy
     // Half the size of an arrow function, which also keeps its scope.
     log.onStartMoved = this.#startMoved.bind(this)
@@ -84,7 +85,7 @@ export class Partition {
     return this.replica.readers
   }
 
-  get traffic(): LocalReplica['traffic'] {
+  get traffic(): TopicTraffic {
     return this.replica.traffic
   }
 

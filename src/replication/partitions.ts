@@ -33,7 +33,7 @@ import { IsrChanges } from './leader/isr-driver.ts'
 import type { LeaderEnv } from './leader/leader.ts'
 import { isVouchedFor } from './leader/tenure.ts'
 import { Vigil } from './leader/vigil.ts'
-import { UNTHROTTLED } from './local-replica.ts'
+import { TopicTraffic, UNTHROTTLED } from './local-replica.ts'
 import type {
   AlteredPartition,
   AlterPartition,
@@ -86,6 +86,7 @@ export interface UnopenedReplica {
 export class Partitions {
   readonly #options: PartitionsOptions
   readonly #byTopic = new Map<Uuid, Map<number, Partition>>()
+  readonly #traffic = new Map<Uuid, TopicTraffic>()
   readonly #fetchers: Fetchers
   readonly #isrChanges: IsrChanges
   readonly #directories: DirectoryAssignments
@@ -155,6 +156,16 @@ export class Partitions {
     for (const partitions of this.#byTopic.values()) yield* partitions.values()
   }
 
+  /** The partition if it is open. Unlike {@link get}, this opens and changes nothing. */
+  peek(topicId: Uuid, index: number): Partition | undefined {
+    return this.#byTopic.get(topicId)?.get(index)
+  }
+
+  /** Undefined until a partition of the topic has been open here. */
+  trafficOf(topicId: Uuid): Readonly<TopicTraffic> | undefined {
+    return this.#traffic.get(topicId)
+  }
+
   /** While this is true, no partition {@link Partition.isInDoubt}. */
   get isVouchedFor(): boolean {
     return isVouchedFor(this.#leaderEnv)
@@ -181,6 +192,11 @@ export class Partitions {
 
   unopened(): UnopenedReplica[] {
     return [...this.#unopened.values()]
+  }
+
+  /** True if the last attempt to open the replica's log has failed. */
+  isUnopened(topic: TopicImage, index: number): boolean {
+    return this.#unopened.size > 0 && this.#unopened.has(keyOf(topic, index))
   }
 
   /** Counts of the ISR changes that this node has proposed. */
@@ -489,7 +505,9 @@ export class Partitions {
 
   #add(log: PartitionLog, topicId: Uuid, image: PartitionImage): Partition {
     const policy = this.#options.policyOf(log.topic, image)
-    const partition = new Partition(log, topicId, policy)
+    const traffic = this.#traffic.get(topicId) ?? new TopicTraffic()
+    this.#traffic.set(topicId, traffic)
+    const partition = new Partition(log, topicId, policy, traffic)
     this.#assign(partition, image, policy)
     const partitions = this.#byTopic.get(topicId) ?? new Map<number, Partition>()
     this.#byTopic.set(topicId, partitions.set(image.index, partition))
@@ -543,6 +561,7 @@ export class Partitions {
   #remove(topic: TopicImage): void {
     for (const { index } of topic.partitions) this.#leave(topic, index)
     this.#byTopic.delete(topic.id)
+    this.#traffic.delete(topic.id)
   }
 
   /** Closes and deletes a replica that is no longer assigned to this node. */

@@ -3,5 +3,10 @@ export { ConnectionCache } from './connection-cache.ts'
 export { FrameReader } from './frame-reader.ts'
 export type { FrameProblem } from './frame-reader.ts'
 export { NodeConnection, RpcError } from './node-connection.ts'
-export type { NodeConnectionOptions, RpcErrorCode, SendOptions } from './node-connection.ts'
+export type {
+  ConnectionTraffic,
+  NodeConnectionOptions,
+  RpcErrorCode,
+  SendOptions,
+} from './node-connection.ts'
 export type { ClientMechanism, ClientSasl, ClientSecurity } from './client-security.ts'

@@ -59,6 +59,15 @@ export interface NodeConnectionOptions {
   readonly responseBytesMax?: number
   /** The pool for large responses. {@link NodeConnection.sendTaking} returns buffers to it. */
   readonly buffers?: BufferPool
+  /** The connection adds to these totals, which several may share. */
+  readonly traffic?: ConnectionTraffic
+}
+
+export interface ConnectionTraffic {
+  requests: number
+  responses: number
+  bytesOut: number
+  bytesIn: number
 }
 
 export interface SendOptions {
@@ -116,6 +125,7 @@ export class NodeConnection {
       options.buffers ?? null,
     )
     connection.onData((chunk) => {
+      if (options.traffic) options.traffic.bytesIn += chunk.length
       const problem = reader.push(chunk, (frame) => this.#onFrame(frame))
       if (problem !== null) this.#fail(new RpcError('BAD_RESPONSE', problem.message))
     })
@@ -284,6 +294,11 @@ export class NodeConnection {
 
   #write(frame: Buffer[], waiting: Waiting | null): void {
     if (waiting !== null) this.#waiting.push(waiting)
+    const { traffic } = this.#options
+    if (traffic) {
+      traffic.requests += 1
+      for (const { length } of frame) traffic.bytesOut += length
+    }
     this.#connection.write(frame)
   }
 
@@ -350,6 +365,7 @@ export class NodeConnection {
   }
 
   #onFrame(frame: Buffer): void {
+    if (this.#options.traffic) this.#options.traffic.responses += 1
     try {
       const opened = openResponse(frame)
       const [waiting] = this.#waiting

@@ -149,6 +149,16 @@ export class Reading {
     return replica !== null && partition.leader?.state.awaitsNextFetch(replica.nodeId) === true
   }
 
+  /** Counts a read that is part of the response. One that is dropped for a wait does not count. */
+  count({ partition, outcome }: Read): void {
+    if (partition === null) return
+    const { traffic } = partition
+    traffic.fetches += 1
+    // As in Kafka, a wrong offset or epoch and a failed log dir are expected, and no failures.
+    if (outcome.errorCode === errorCodes.CORRUPT_MESSAGE) traffic.failedFetches += 1
+    if (this.#replica === null) traffic.bytesOut += outcome.records.length
+  }
+
   /** Lets the partition rest in the session if, after this read, the fetcher knows all about it. */
   restIfQuiet(read: Read, session: SessionPartitions): void {
     const { target, partition, outcome, preferredReplica } = read

@@ -77,6 +77,10 @@ function limitsOf(
   }
 }
 
+function connectionCountOf(listeners: readonly Listener[]): number {
+  return listeners.reduce((sum, { connectionCount }) => sum + connectionCount, 0)
+}
+
 /**
  * The listeners of one node and what they share: metrics, turns of the loop and the memory budget.
  */
@@ -118,9 +122,22 @@ export class KafkaServer {
       name: 'kafka_server_socketservermetrics_connection_count',
       help: 'Open connections of clients',
       kind: 'gauge',
-      collect: () => [
-        { value: this.#listeners.reduce((sum, { connectionCount }) => sum + connectionCount, 0) },
-      ],
+      collect: () => [{ value: connectionCountOf(this.#listeners) }],
+    })
+    io.telemetry.metrics.register({
+      name: 'kafka_server_socket_server_metrics_connection_count',
+      help: "The same by listener, in the spelling of Strimzi's dashboards",
+      kind: 'gauge',
+      labels: ['listener'],
+      collect: () =>
+        // A console's private port has the name of another listener.
+        Array.from(
+          Map.groupBy(this.#listeners, ({ name }) => name),
+          ([listener, named]) => ({
+            labels: { listener },
+            value: connectionCountOf(named),
+          }),
+        ),
     })
   }
 

@@ -119,7 +119,8 @@ interface BoundTag extends BoundField {
   readonly tag: number
 }
 
-function fieldOf(entry: Shape[string]): Field {
+/** An entry of a shape, whether it was declared with options or without. */
+export function fieldOf(entry: Shape[string]): Field {
   return (isType(entry as Type) ? { type: entry, options: {} } : entry) as Field
 }
 

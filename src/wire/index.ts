@@ -1,4 +1,4 @@
-export { array, field, nullable, struct } from './composites.ts'
+export { array, field, fieldOf, nullable, struct } from './composites.ts'
 export { message } from './message.ts'
 export type { Decoded, Draft, Message, MessageInfo } from './message.ts'
 export {

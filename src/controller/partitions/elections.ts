@@ -69,6 +69,17 @@ export function isDirectoryOnline(
   return hasDirectory(cluster, brokerId, directory)
 }
 
+/** True if this change of a partition gives it a leader that was neither in sync nor eligible. */
+export function isUncleanElection(change: {
+  readonly before?: PartitionImage | undefined
+  readonly partition: PartitionImage
+}): boolean {
+  const { before, partition } = change
+  const { leader, leaderRecovering } = partition
+  if (before === undefined || leader < 0 || leader === before.leader) return false
+  return leaderRecovering && !before.isr.includes(leader) && !before.elr.includes(leader)
+}
+
 /**
  * A broker that registered before metadata.version 17 lists no directories. All count as online
  * until it registers again (KAFKA-16162).

@@ -298,4 +298,10 @@ function names(make: MakeHarness): void {
     expect(freeBytes).toBeGreaterThan(0)
     expect(totalBytes).toBeGreaterThanOrEqual(freeBytes)
   })
+
+  conforms(make, 'spaceLater() measures the same', async ({ io: { disk }, root }) => {
+    const { freeBytes, totalBytes } = await disk.spaceLater(root)
+    expect(totalBytes).toBe(disk.space(root).totalBytes)
+    expect(freeBytes).toBeGreaterThan(0)
+  })
 }

@@ -1,10 +1,14 @@
 import type { Clock, Timer } from '../clock.ts'
+import { Histogram, LATENCY_BUCKETS_MS } from '../histogram.ts'
 
 /** The longest delay that `setTimeout` takes; it runs longer ones at once. */
 const DELAY_MS_MAX = 2 ** 31 - 1
 
 /** A delay from here on gets one more millisecond, which saves the second wake-up after an early one. */
 const LONG_MS = 100
+
+/** How late the timers of this thread have run. */
+export const timerDelays = new Histogram(LATENCY_BUCKETS_MS)
 
 /**
  * A timer that never fires early: Node's own may, by up to a millisecond, because it counts from
@@ -16,7 +20,7 @@ class NodeTimer implements Timer {
   #handle: NodeJS.Timeout
 
   constructor(delayMs: number, callback: () => void) {
-    this.#dueMs = performance.now() + delayMs
+    this.#dueMs = performance.now() + Math.max(0, delayMs)
     this.#callback = callback
     this.#handle = this.#arm(delayMs < LONG_MS ? delayMs : delayMs + 1)
   }
@@ -26,10 +30,15 @@ class NodeTimer implements Timer {
       () => {
         const leftMs = this.#dueMs - performance.now()
         if (leftMs > 0) this.#handle = this.#arm(leftMs)
-        else this.#callback()
+        else this.#run(-leftMs)
       },
       Math.min(Math.max(0, Math.ceil(delayMs)), DELAY_MS_MAX),
     ).unref()
+  }
+
+  #run(lateMs: number): void {
+    timerDelays.add(lateMs)
+    this.#callback()
   }
 
   cancel(): void {

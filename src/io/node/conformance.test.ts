@@ -7,6 +7,7 @@ import { entropyConformance } from '../conformance/entropy.suite.ts'
 import type { Harness } from '../conformance/harness.fixture.ts'
 import { networkConformance } from '../conformance/network.suite.ts'
 import { telemetryConformance } from '../conformance/telemetry.suite.ts'
+import { usageConformance } from '../conformance/usage.suite.ts'
 import { nodeIo } from './index.ts'
 
 function make(): Harness {
@@ -26,3 +27,4 @@ diskConformance('Node', make)
 entropyConformance('Node', make)
 networkConformance('Node', make)
 telemetryConformance('Node', make)
+usageConformance('Node', make)

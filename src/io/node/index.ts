@@ -8,6 +8,7 @@ import { nodeDisk } from './disk/disk.ts'
 import { nodeEntropy } from './entropy.ts'
 import { nodeFetchText } from './fetch-text.ts'
 import { memoryBytesMax } from './process/limits.ts'
+import { nodeUsage } from './process/usage.ts'
 import { nodeNetwork } from './network/network.ts'
 import { nodeTelemetry } from './telemetry.ts'
 import type { NodeTelemetryOptions } from './telemetry.ts'
@@ -23,6 +24,7 @@ export { returnMemoryWhenIdle } from './process/idle-memory.ts'
 export { openFilesMax } from './process/limits.ts'
 export type { NodeTelemetryOptions } from './telemetry.ts'
 export { keepThreadsForOthers } from './process/threads.ts'
+export { nodeUsage } from './process/usage.ts'
 export { linearRegExp } from './process/linear-regexp.ts'
 export { keepYoungGenerationSmall } from './process/young-generation.ts'
 
@@ -43,6 +45,7 @@ export function nodeIo(options: NodeIoOptions = {}): Io {
     network,
     entropy: nodeEntropy,
     telemetry,
+    usage: nodeUsage,
     pbkdf2: promisify(pbkdf2),
     fetchText: nodeFetchText,
     environment: process.env,

@@ -4,6 +4,8 @@ import { DiskError, nextTurn } from '../../io/index.ts'
 import type { LogConfig } from '../config.ts'
 import { LogError } from '../errors.ts'
 import { loadLog } from '../recovery/loader.ts'
+import { closedExtent } from './extent.ts'
+import type { LogExtent } from './extent.ts'
 import type { LogDir } from './log-dir.ts'
 import { closedError } from '../log-state.ts'
 import type { LogManagerOptions } from '../manager-options.ts'
@@ -37,6 +39,8 @@ export class StoredLog {
   readonly #origin: Origin
   #topicId: Uuid | null = null
   #opening: Promise<PartitionLog> | null = null
+  /** Kept until the log opens, because nothing changes its files before. */
+  #closedExtent: LogExtent | null = null
   #isClosed = false
 
   constructor(home: LogDir, which: TopicPartition, origin: Origin, options: LogManagerOptions) {
@@ -68,6 +72,18 @@ export class StoredLog {
 
   get config(): LogConfig {
     return this.opened?.config ?? this.#options.configOf(this.topic)
+  }
+
+  /**
+   * The log's offsets and size, without opening it. Null if they are not known: the log cannot be
+   * used, or waits for its recovery after a crash.
+   */
+  get extent(): LogExtent | null {
+    const { opened, home } = this
+    if (opened !== null) return opened.isUsable ? opened : null
+    if (!this.#isClean || this.#isClosed || home.failure !== null) return null
+    if (this.#opening === null) this.#closedExtent ??= closedExtent(home, this.name)
+    return this.#closedExtent
   }
 
   /** True if the checkpoints show that a node has had a log with this name open here. */
@@ -231,6 +247,7 @@ export class StoredLog {
         this.#options.isOnlyMetadataCopy?.() === true,
     })
     this.opened = new PartitionLog(this, loaded, config === undefined ? configOf : null)
+    this.#closedExtent = null
     if (this.opened.logEnd < knownEnd) this.#reportLostEnd(this.opened.logEnd, knownEnd)
     this.#checkUsable()
     if (this.opened.damage.length > 0) home.damaged(name)

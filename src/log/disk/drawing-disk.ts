@@ -60,6 +60,7 @@ export function drawingDisk(disk: Disk, reserve: Reserve): Disk {
     syncDirectory: (path) => disk.syncDirectory(path),
     lock: (path) => disk.lock(path),
     space: (path) => disk.space(path),
+    spaceLater: (path) => disk.spaceLater(path),
   }
 }
 

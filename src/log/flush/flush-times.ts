@@ -1,4 +1,6 @@
 /** How long the flushes of one log dir took: a histogram, plain numbers. */
+import { Histogram } from '../../io/index.ts'
+import type { HistogramFigures } from '../../io/index.ts'
 
 /**
  * Upper bounds of the buckets in milliseconds, inclusive; above the last one there is one more
@@ -8,28 +10,21 @@ export const FLUSH_BUCKETS_MS: readonly number[] = [
   0.1, 0.25, 0.5, 1, 2.5, 5, 10, 25, 50, 100, 250, 500, 1000, 2500, 10_000,
 ]
 
-export interface FlushFigures {
-  readonly count: number
-  readonly sumMs: number
-  /** By bucket of {@link FLUSH_BUCKETS_MS}, and one for all above; not cumulative. */
-  readonly buckets: readonly number[]
+export interface FlushFigures extends HistogramFigures {
   /** Wall time at the end of the last flush; null if there was none. */
   readonly lastAtMs: number | null
 }
 
-export class FlushTimes implements FlushFigures {
-  count = 0
-  sumMs = 0
-  readonly buckets: number[] = Array.from({ length: FLUSH_BUCKETS_MS.length + 1 }, () => 0)
+export class FlushTimes extends Histogram implements FlushFigures {
   lastAtMs: number | null = null
+
+  constructor() {
+    super(FLUSH_BUCKETS_MS)
+  }
 
   /** Records a successful flush. */
   note(durationMs: number, atMs: number): void {
-    let index = 0
-    while (durationMs > (FLUSH_BUCKETS_MS[index] ?? Infinity)) index += 1
-    this.buckets[index] = (this.buckets[index] ?? 0) + 1
-    this.count += 1
-    this.sumMs += durationMs
+    this.add(durationMs)
     this.lastAtMs = atMs
   }
 }

@@ -23,7 +23,7 @@ import {
   VoteResponse,
 } from '../../protocol/index.ts'
 import { ConnectionCache, NodeConnection, RpcError } from '../../rpc/index.ts'
-import type { ClientSecurity } from '../../rpc/index.ts'
+import type { ClientSecurity, ConnectionTraffic } from '../../rpc/index.ts'
 import type { Address, FailureReason, HostPort, Outgoing, QuorumEvent } from '../core/state.ts'
 import {
   noNews,
@@ -63,6 +63,8 @@ type Lane = 'fetch' | 'snapshot' | 'other'
 const PRE_VOTE_SINCE = 2
 
 export class Peers {
+  /** The totals of all connections. */
+  readonly traffic: ConnectionTraffic = { requests: 0, responses: 0, bytesOut: 0, bytesIn: 0 }
   readonly #deps: PeersDeps
   readonly #options: PeersOptions
   readonly #report: (event: QuorumEvent) => void
@@ -94,8 +96,18 @@ export class Peers {
     const { clock, network, security } = this.#deps
     const { nodeId, requestTimeoutMs: timeoutMs } = this.#options
     const clientId = `raft-client-${nodeId}`
+    const { traffic } = this
     return this.#connections.get(`${host}:${port} ${lane}`, () =>
-      NodeConnection.connect({ network, clock, security, host, port, clientId, timeoutMs }),
+      NodeConnection.connect({
+        network,
+        clock,
+        security,
+        host,
+        port,
+        clientId,
+        timeoutMs,
+        traffic,
+      }),
     )
   }
 

@@ -39,7 +39,7 @@ const EMPTY = Buffer.alloc(0)
 /**
  * Reads up to `offsetEndMax`.
  *
- * @param isConsumer count the bytes as consumer traffic, and list aborted transactions if asked
+ * @param isConsumer read ahead, and list aborted transactions if asked
  */
 export function readReplica(
   replica: LocalReplica,
@@ -61,11 +61,9 @@ export function readReplica(
         ? spec.readAhead.read(log, spec.offset, options)
         : log.read(spec.offset, options)
     if (result instanceof Promise) {
-      return result
-        .then((late) => fetched(replica, late, offsetEndMax, isConsumer))
-        .catch(storageError)
+      return result.then((late) => fetched(replica, late, offsetEndMax)).catch(storageError)
     }
-    return fetched(replica, result, offsetEndMax, isConsumer)
+    return fetched(replica, result, offsetEndMax)
   } catch (error) {
     return storageError(error)
   }
@@ -114,15 +112,9 @@ export function storageError(error: unknown): FetchOutcome {
   throw error
 }
 
-function fetched(
-  replica: LocalReplica,
-  result: ReadResult,
-  offsetEndMax: number,
-  isConsumer: boolean,
-): FetchOutcome {
+function fetched(replica: LocalReplica, result: ReadResult, offsetEndMax: number): FetchOutcome {
   switch (result.kind) {
     case 'batches': {
-      if (isConsumer) replica.traffic.bytesOut += result.buffer.length
       const hasMore = result.buffer.length > 0 && result.offsetEnd < offsetEndMax
       const aborted =
         result.abortedTransactions && arrangeAborted(result.abortedTransactions, result.buffer)

@@ -87,7 +87,7 @@ export class Dispatcher<Services extends NodeServices> implements Dispatch {
           )
     const answer = (handled: unknown): Answer => {
       const response = meter === null ? handled : meter.finish(handled)
-      this.#metrics.observe(api, clock.monotonicMs() - startedMs)
+      this.#metrics.observe(api, version, response, clock.monotonicMs() - startedMs)
       if (handler.keepsNoBytes === true) origin.memory.holdFrame(frame)
       if (response === null) return null
       const { correlationId } = header

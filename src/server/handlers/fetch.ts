@@ -236,6 +236,7 @@ class Fetching {
     const { sessionId, partitions: session, isFull } = this.#plan
     for (const read of reads) {
       const { target, outcome } = read
+      reading.count(read)
       const hasNews = session?.mustTell(target, newsOf(read)) ?? true
       if (session !== null) reading.restIfQuiet(read, session)
       if (!hasNews && !isFull) continue

@@ -64,6 +64,15 @@ const errorOfRefusal: Readonly<Record<Refusal['kind'], number>> = {
   unsupportedFormat: errorCodes.INVALID_RECORD,
 }
 
+/** The refusals that Kafka leaves out of its count of failed produce requests. */
+const EXPECTED_ERRORS: ReadonlySet<number> = new Set([
+  errorCodes.NOT_LEADER_OR_FOLLOWER,
+  errorCodes.MESSAGE_TOO_LARGE,
+  errorCodes.RECORD_LIST_TOO_LARGE,
+  errorCodes.CORRUPT_MESSAGE,
+  errorCodes.KAFKA_STORAGE_ERROR,
+])
+
 /**
  * A request yields after decompressing this many bytes, even if it has time left. The reason is
  * that lz4 frees its memory only between event loop turns.
@@ -220,6 +229,11 @@ class Producing {
   #resultOf(topic: TopicData, data: PartitionData, found: FoundPartition): PartitionResult {
     const result = this.#produceTo(topic, data, found)
     if (result.errorCode !== 0) this.#rememberRefused(topic, data)
+    if (typeof found !== 'number') {
+      found.traffic.produces += 1
+      if (result.errorCode !== 0 && !EXPECTED_ERRORS.has(result.errorCode))
+        found.traffic.failedProduces += 1
+    }
     return result
   }
 

@@ -1,10 +1,11 @@
 /**
- * The metrics of a node, under the names that Kafka dashboards already use (the JMX exporter's and
- * kafka_exporter's). Rooms keep plain numbers; everything here runs only during a scrape.
+ * The metrics of a broker, under the names that Kafka dashboards already use. Rooms keep plain
+ * numbers; everything here runs only during a scrape.
  */
-import type { Sample } from '../../io/index.ts'
-import type { Partition } from '../../replication/index.ts'
-import { byPartition } from './collecting.ts'
+import type { Samples } from '../../io/index.ts'
+import type { LogExtent } from '../../log/index.ts'
+import type { TopicTraffic } from '../../replication/index.ts'
+import { byReplica } from './collecting.ts'
 import { registerDurabilityMetrics } from './durability-metrics.ts'
 import { registerExporterMetrics } from './exporter-metrics.ts'
 import { registerJournalMetrics } from './journal-metrics.ts'
@@ -15,129 +16,116 @@ import { registerReplicationMetrics } from './replication-metrics.ts'
 import { registerTransactionMetrics } from './transaction-metrics.ts'
 import type { Broker } from '../services.ts'
 
-type PartitionFigure = (partition: Partition) => number
-
 /** Registers them all. Call once. */
 export function registerBrokerMetrics(broker: Broker): void {
-  const { metrics } = broker.io.telemetry
   registerTraffic(broker)
-  registerOffsets(broker)
-  registerDurabilityMetrics(broker, byPartition)
-  registerTransactionMetrics(broker, byPartition)
-  registerCluster(broker)
+  registerRequests(broker)
+  registerLogs(broker)
+  registerDurabilityMetrics(broker)
+  registerTransactionMetrics(broker)
   registerExporterMetrics(broker)
   registerReplicationMetrics(broker)
   registerJournalMetrics(broker)
   registerDamageMetrics(broker)
   registerCleanerMetrics(broker)
   registerCordonMetrics(broker)
-  metrics.register({
-    name: 'kafka_log_logmanager_offlinelogdirectorycount',
-    help: 'Log directories that failed',
-    kind: 'gauge',
-    collect: () => [{ value: broker.logs.dirs.filter(({ failure }) => failure !== null).length }],
-  })
-  metrics.register({
-    name: 'process_resident_memory_bytes',
-    help: 'Resident memory',
-    kind: 'gauge',
-    collect: () => [{ value: residentBytes() }],
-  })
 }
 
 function registerTraffic(broker: Broker): void {
   const { metrics } = broker.io.telemetry
   metrics.register({
     name: 'kafka_server_brokertopicmetrics_messagesin_total',
-    help: 'Records appended, by topic',
+    help: 'Records appended as leader, by topic',
     kind: 'counter',
     labels: ['topic'],
-    collect: () => sumByTopic(broker, (p) => p.traffic.recordsIn),
+    collect: () => byTopic(broker, 'recordsIn'),
   })
   metrics.register({
     name: 'kafka_server_brokertopicmetrics_bytesin_total',
-    help: 'Bytes appended, by topic',
+    help: 'Bytes appended as leader, by topic',
     kind: 'counter',
     labels: ['topic'],
-    collect: () => sumByTopic(broker, (p) => p.traffic.bytesIn),
+    collect: () => byTopic(broker, 'bytesIn'),
   })
   metrics.register({
     name: 'kafka_server_brokertopicmetrics_bytesout_total',
-    help: 'Bytes read by consumers, by topic',
+    help: 'Bytes sent to consumers, by topic',
     kind: 'counter',
     labels: ['topic'],
-    collect: () => sumByTopic(broker, (p) => p.traffic.bytesOut),
+    collect: () => byTopic(broker, 'bytesOut'),
   })
 }
 
-function registerOffsets(broker: Broker): void {
+function registerRequests(broker: Broker): void {
+  const { metrics } = broker.io.telemetry
+  metrics.register({
+    name: 'kafka_server_brokertopicmetrics_totalproducerequests_total',
+    help: 'Produce requests, counted once for each partition in them',
+    kind: 'counter',
+    labels: ['topic'],
+    collect: () => byTopic(broker, 'produces'),
+  })
+  metrics.register({
+    name: 'kafka_server_brokertopicmetrics_failedproducerequests_total',
+    help: 'Those that were refused, for example for too few in-sync replicas or an invalid record',
+    kind: 'counter',
+    labels: ['topic'],
+    collect: () => byTopic(broker, 'failedProduces'),
+  })
+  metrics.register({
+    name: 'kafka_server_brokertopicmetrics_totalfetchrequests_total',
+    help: 'Fetch requests of consumers and followers, counted once for each partition that was read',
+    kind: 'counter',
+    labels: ['topic'],
+    collect: () => byTopic(broker, 'fetches'),
+  })
+  metrics.register({
+    name: 'kafka_server_brokertopicmetrics_failedfetchrequests_total',
+    help: 'Those that met damaged records',
+    kind: 'counter',
+    labels: ['topic'],
+    collect: () => byTopic(broker, 'failedFetches'),
+  })
+}
+
+function registerLogs(broker: Broker): void {
   const { metrics } = broker.io.telemetry
   metrics.register({
     name: 'kafka_log_log_logendoffset',
-    help: 'Log end offset of partitions in use',
+    help: 'Log end offset of each replica on this broker',
     kind: 'gauge',
     labels: ['topic', 'partition'],
-    collect: () => byPartition(broker, (p) => p.log.logEnd),
+    collect: () => byExtent(broker, 'logEnd'),
   })
   metrics.register({
     name: 'kafka_log_log_logstartoffset',
-    help: 'Log start offset of partitions in use',
+    help: 'Log start offset of each replica on this broker',
     kind: 'gauge',
     labels: ['topic', 'partition'],
-    collect: () => byPartition(broker, (p) => p.log.logStart),
+    collect: () => byExtent(broker, 'logStart'),
   })
   metrics.register({
     name: 'kafka_log_log_size',
-    help: 'Bytes on disk of partitions in use',
+    help: 'Bytes of records of each replica on this broker',
     kind: 'gauge',
     labels: ['topic', 'partition'],
-    collect: () => byPartition(broker, (p) => p.log.sizeBytes),
+    collect: () => byExtent(broker, 'sizeBytes'),
   })
 }
 
-function registerCluster(broker: Broker): void {
-  const { metrics } = broker.io.telemetry
-  metrics.register({
-    name: 'kafka_controller_kafkacontroller_activecontrollercount',
-    help: '1 on the active controller',
-    kind: 'gauge',
-    collect: () => [{ value: broker.quorum.leaderId === broker.nodeId ? 1 : 0 }],
-  })
-  metrics.register({
-    name: 'kafka_controller_kafkacontroller_globalpartitioncount',
-    help: 'Partitions of the cluster',
-    kind: 'gauge',
-    collect: () => [{ value: broker.image().topics.partitionCount }],
-  })
-  metrics.register({
-    name: 'kafka_controller_kafkacontroller_offlinepartitionscount',
-    help: 'Partitions without a leader',
-    kind: 'gauge',
-    collect: () => [{ value: countPartitions(broker, ({ leader }) => leader < 0) }],
-  })
-}
-
-/** NaN if the process cannot open the file that holds the value; other metrics show the cause. */
-function residentBytes(): number {
-  try {
-    return process.memoryUsage.rss()
-  } catch {
-    return Number.NaN
+function* byTopic(broker: Broker, total: keyof TopicTraffic): Samples {
+  for (const { id, name } of broker.image().topics) {
+    const traffic = broker.partitions.trafficOf(id)
+    yield traffic === undefined ? null : { labels: { topic: name }, value: traffic[total] }
   }
 }
 
-function* sumByTopic(broker: Broker, figure: PartitionFigure): Iterable<Sample> {
-  const sums = new Map<string, number>()
-  for (const partition of broker.partitions.active()) {
-    sums.set(partition.topic, (sums.get(partition.topic) ?? 0) + figure(partition))
-  }
-  for (const [topic, value] of sums) yield { labels: { topic }, value }
-}
-
-type PartitionImage = NonNullable<ReturnType<ReturnType<Broker['image']>['topics']['partition']>>
-
-function countPartitions(broker: Broker, matches: (partition: PartitionImage) => boolean): number {
-  let count = 0
-  for (const { partitions } of broker.image().topics) count += partitions.filter(matches).length
-  return count
+function byExtent(broker: Broker, figure: keyof LogExtent): Samples {
+  const { logs } = broker
+  return byReplica(broker, ({ index }, { name }) => {
+    const stored = logs.get(name, index)
+    if (stored !== null) return stored.extent?.[figure] ?? null
+    // A replica that nobody has used has no log yet. But a failed log dir may hold one.
+    return logs.dirs.every(({ failure }) => failure === null) ? 0 : null
+  })
 }

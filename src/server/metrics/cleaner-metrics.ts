@@ -1,17 +1,20 @@
 /** Metrics about compaction, with the names that the JMX exporter gives to Apache Kafka's. */
-import type { Metrics, Sample } from '../../io/index.ts'
+import type { Metrics, Samples } from '../../io/index.ts'
+import type { PartitionLog } from '../../log/index.ts'
 import type { Broker } from '../services.ts'
+import { byOpenLog } from './collecting.ts'
 
 type CleanerFigures = NonNullable<Broker['logs']['cleaner']>['figures']
 
 /** Registers them all. Call once. */
-export function registerCleanerMetrics({ io, logs }: Broker): void {
+export function registerCleanerMetrics(broker: Broker): void {
+  const { io, logs } = broker
   const figures = logs.cleaner?.figures
   if (figures === undefined) return
   const { metrics } = io.telemetry
   registerBacklog(io, figures)
   registerRounds(metrics, figures)
-  registerUncleanable(metrics, logs)
+  registerUncleanable(broker)
 }
 
 function registerBacklog(io: Broker['io'], figures: CleanerFigures): void {
@@ -78,36 +81,43 @@ function registerRounds(metrics: Metrics, figures: CleanerFigures): void {
   })
 }
 
-function registerUncleanable(metrics: Metrics, logs: Broker['logs']): void {
-  const perDir = (valueOf: (dirtyBytes: number) => number): Sample[] =>
-    logs.dirs.map(({ path }) => {
-      const here = logs.uncleanable().filter(({ logDir }) => logDir === path)
-      const value = here.reduce((sum, { dirtyBytes }) => sum + valueOf(dirtyBytes), 0)
-      return { labels: { logdirectory: path }, value }
-    })
+function registerUncleanable(broker: Broker): void {
+  const { metrics } = broker.io.telemetry
   metrics.register({
     name: 'kafka_log_logcleanermanager_uncleanable_partitions_count',
     help: 'Partitions whose compaction fails',
     kind: 'gauge',
     labels: ['logdirectory'],
-    collect: () => perDir(() => 1),
+    collect: () => perDir(broker, () => 1),
   })
   metrics.register({
     name: 'kafka_log_logcleanermanager_uncleanable_bytes',
     help: 'Dirty bytes of the partitions whose compaction fails',
     kind: 'gauge',
     labels: ['logdirectory'],
-    collect: () => perDir((bytes) => bytes),
+    collect: () => perDir(broker, (bytes) => bytes),
   })
   metrics.register({
     name: 'highwater_log_uncleanable',
     help: '1 for each partition whose compaction fails',
     kind: 'gauge',
     labels: ['topic', 'partition'],
-    collect: () =>
-      logs.uncleanable().map(({ topic, partition }) => ({
-        labels: { topic, partition: String(partition) },
-        value: 1,
-      })),
+    collect: () => byOpenLog(broker, (log) => (uncleanableBytes(log) === null ? null : 1)),
   })
+}
+
+function* perDir({ logs }: Broker, valueOf: (dirtyBytes: number) => number): Samples {
+  const sums = new Map(logs.dirs.map(({ path }) => [path, 0]))
+  for (const { opened, logDir } of logs.list()) {
+    const dirtyBytes = opened?.isUsable === true ? uncleanableBytes(opened) : null
+    if (dirtyBytes !== null) sums.set(logDir, (sums.get(logDir) ?? 0) + valueOf(dirtyBytes))
+    yield null
+  }
+  for (const [logdirectory, value] of sums) yield { labels: { logdirectory }, value }
+}
+
+/** The dirty bytes of a log whose last compaction has failed; null for any other log. */
+function uncleanableBytes(log: PartitionLog): number | null {
+  const status = log.compactionFailure === null ? null : log.compaction
+  return status === null || status.problem === null ? null : status.dirtyBytes
 }

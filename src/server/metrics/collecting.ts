@@ -1,16 +1,90 @@
-/** What collectors share. All of it takes one step for each partition: see `Samples`. */
-import type { Samples } from '../../io/index.ts'
+/**
+ * What collectors share. The walks over partitions take one step for each (see `Samples`). They
+ * follow one image of the metadata, which never changes, so they meet no partition twice.
+ */
+import type { HistogramFigures, Sample, Samples } from '../../io/index.ts'
+import type { PartitionLog } from '../../log/index.ts'
+import type { MetadataImage, PartitionImage, TopicImage } from '../../metadata/index.ts'
 import type { Partition } from '../../replication/index.ts'
 import type { Broker } from '../services.ts'
 
-/** One sample for each partition in use, unless its figure is null. */
-export function* byPartition(
+export const MS_PER_SECOND = 1000
+
+/** A number for one partition. Null gives no sample. */
+export type PartitionFigure = (partition: PartitionImage, topic: TopicImage) => number | null
+
+/** The sample of a metric without labels; none if the value is not known. */
+export function single(value: number | null | undefined): Sample[] {
+  return value === null || value === undefined ? [] : [{ value }]
+}
+
+/** One sample for each partition that has a replica on this broker, whether it is open or not. */
+export function* byReplica(broker: Broker, figure: PartitionFigure): Samples {
+  for (const topic of broker.image().topics) {
+    for (const image of topic.partitions) {
+      const value = image.replicas.includes(broker.nodeId) ? figure(image, topic) : null
+      if (value === null) yield null
+      else yield { labels: { topic: topic.name, partition: String(image.index) }, value }
+    }
+  }
+}
+
+/** One sample for each partition in use. */
+export function byPartition(
   broker: Broker,
   figure: (partition: Partition) => number | null,
 ): Samples {
-  for (const partition of broker.partitions.active()) {
-    const value = partition.isUsable ? figure(partition) : null
-    const { topic, index } = partition
-    yield value === null ? null : { labels: { topic, partition: String(index) }, value }
+  return byReplica(broker, ({ index }, { id }) => {
+    const partition = broker.partitions.peek(id, index)
+    return partition?.isUsable === true ? figure(partition) : null
+  })
+}
+
+/** One sample for each open log. Background work also opens those of idle partitions. */
+export function byOpenLog(broker: Broker, figure: (log: PartitionLog) => number | null): Samples {
+  return byReplica(broker, ({ index }, topic) => {
+    const log = openLogOf(broker, topic, index)
+    return log === null ? null : figure(log)
+  })
+}
+
+/** Null if the replica's log is not open, or cannot be used. */
+export function openLogOf(broker: Broker, topic: TopicImage, index: number): PartitionLog | null {
+  const log = broker.logs.get(topic.name, index)?.opened
+  return log?.isUsable === true ? log : null
+}
+
+/** One sample: how many partitions of the cluster match. */
+export function* countPartitions(
+  { topics }: MetadataImage,
+  matches: (partition: PartitionImage, topic: TopicImage) => boolean,
+): Samples {
+  let value = 0
+  for (const topic of topics) {
+    for (const partition of topic.partitions) {
+      if (matches(partition, topic)) value += 1
+      yield null
+    }
   }
+  yield { value }
+}
+
+/** The series of one histogram, in seconds. They are taken at once, so that they add up. */
+export function histogramSamples(
+  { buckets, sumMs, count }: HistogramFigures,
+  boundsMs: readonly number[],
+  labels: Sample['labels'] = {},
+): Sample[] {
+  let value = 0
+  const cumulative = buckets.map((inBucket, index) => {
+    value += inBucket
+    const boundMs = boundsMs[index]
+    const le = boundMs === undefined ? '+Inf' : String(boundMs / MS_PER_SECOND)
+    return { labels: { ...labels, le }, value, suffix: '_bucket' }
+  })
+  return [
+    ...cumulative,
+    { labels, value: sumMs / MS_PER_SECOND, suffix: '_sum' },
+    { labels, value: count, suffix: '_count' },
+  ]
 }

@@ -1,7 +1,8 @@
 /** Metrics about damaged records, their repair, and about the scrub that looks for them. */
-import type { Sample } from '../../io/index.ts'
+import type { Samples } from '../../io/index.ts'
 import type { PartitionLog } from '../../log/index.ts'
 import type { Broker } from '../services.ts'
+import { byOpenLog } from './collecting.ts'
 
 type Damage = PartitionLog['damage'][number]
 
@@ -81,11 +82,8 @@ function registerScrub(broker: Broker): void {
   })
 }
 
-function* damaged(broker: Broker, value: (damage: readonly Damage[]) => number): Iterable<Sample> {
-  for (const { topic, partition, damage } of broker.logs.opened()) {
-    if (damage.length === 0) continue
-    yield { labels: { topic, partition: String(partition) }, value: value(damage) }
-  }
+function damaged(broker: Broker, value: (damage: readonly Damage[]) => number): Samples {
+  return byOpenLog(broker, ({ damage }) => (damage.length === 0 ? null : value(damage)))
 }
 
 function sum(values: readonly number[]): number {

@@ -1,14 +1,9 @@
-/** Flush and durability metrics, by open partition and by log dir. Computed during a scrape. */
-import type { Metrics, Sample, Samples } from '../../io/index.ts'
-import { FLUSH_BUCKETS_MS } from '../../log/index.ts'
-import type { LogDirStatus } from '../../log/index.ts'
-import type { Partition } from '../../replication/index.ts'
+/** Flush and durability metrics of the partitions in use. Computed during a scrape. */
 import type { Broker } from '../services.ts'
+import { byPartition, MS_PER_SECOND } from './collecting.ts'
 
-const MS_PER_SECOND = 1000
-
-/** Registers them all. Call once. `byPartition` samples partitions in use. */
-export function registerDurabilityMetrics(broker: Broker, byPartition: ByPartition): void {
+/** Registers them all. Call once. */
+export function registerDurabilityMetrics(broker: Broker): void {
   const { metrics } = broker.io.telemetry
   metrics.register({
     name: 'highwater_durability_durable_end',
@@ -34,43 +29,4 @@ export function registerDurabilityMetrics(broker: Broker, byPartition: ByPartiti
         log.flushedAtMs === null ? null : log.flushedAtMs / MS_PER_SECOND,
       ),
   })
-  registerLogDirMetrics(metrics, () => broker.logs.dirs)
-}
-
-/** Takes one sample per partition, and skips those whose figure is null. */
-type ByPartition = (broker: Broker, figure: (partition: Partition) => number | null) => Samples
-
-/** Registers the metrics of the log dirs. Call once. */
-export function registerLogDirMetrics(metrics: Metrics, dirs: () => readonly LogDirStatus[]): void {
-  metrics.register({
-    name: 'kafka_log_logmanager_logdirectoryoffline',
-    help: '1 for a log directory that has failed',
-    kind: 'gauge',
-    labels: ['logdirectory'],
-    collect: () =>
-      dirs().map(({ path, failure }) => ({
-        labels: { logdirectory: path },
-        value: failure === null ? 0 : 1,
-      })),
-  })
-  metrics.register({
-    name: 'highwater_durability_flush_seconds',
-    help: 'How long flushes of data took, by log directory',
-    kind: 'histogram',
-    labels: ['logdirectory', 'le'],
-    collect: () => dirs().flatMap((dir) => [...histogramOf(dir)]),
-  })
-}
-
-function* histogramOf({ path, flushTimes }: LogDirStatus): Generator<Sample> {
-  const labels = { logdirectory: path }
-  let count = 0
-  for (const [index, inBucket] of flushTimes.buckets.entries()) {
-    count += inBucket
-    const boundMs = FLUSH_BUCKETS_MS[index]
-    const le = boundMs === undefined ? '+Inf' : String(boundMs / MS_PER_SECOND)
-    yield { labels: { ...labels, le }, value: count, suffix: '_bucket' }
-  }
-  yield { labels, value: flushTimes.sumMs / MS_PER_SECOND, suffix: '_sum' }
-  yield { labels, value: flushTimes.count, suffix: '_count' }
 }

@@ -2,17 +2,22 @@
  * Metrics of replication, under the names of Kafka's JMX exporter where Kafka has them. Everything
  * here runs only during a scrape.
  */
-import type { Sample } from '../../io/index.ts'
-import type { PartitionImage } from '../../metadata/index.ts'
+import { isDirectoryOnline } from '../../controller/index.ts'
+import type { Samples } from '../../io/index.ts'
 import { topicSettings } from '../../metadata/index.ts'
+import type { PartitionImage, TopicImage } from '../../metadata/index.ts'
 import { recordsLost, recordsOnFewerDisks } from '../../replication/index.ts'
 import type { Partition } from '../../replication/index.ts'
 import type { Broker } from '../services.ts'
+import { byReplica, countPartitions } from './collecting.ts'
+
+type Condition = (partition: PartitionImage, topic: TopicImage, broker: Broker) => boolean
 
 /** Registers them all. Call once. */
 export function registerReplicationMetrics(broker: Broker): void {
   registerReplicas(broker)
   registerInSyncSets(broker)
+  registerPartitions(broker)
   registerLags(broker)
   registerExposure(broker)
 }
@@ -23,27 +28,25 @@ function registerReplicas(broker: Broker): void {
     name: 'kafka_server_replicamanager_leadercount',
     help: 'Partitions that this node leads',
     kind: 'gauge',
-    collect: () => [{ value: count(led(broker)) }],
+    collect: () => countLed(broker, () => true),
   })
   metrics.register({
     name: 'kafka_server_replicamanager_partitioncount',
     help: 'Partitions of the cluster that this node has a replica of',
     kind: 'gauge',
-    collect: () => [
-      { value: countWhere(all(broker), ({ image }) => image.replicas.includes(broker.nodeId)) },
-    ],
+    collect: () => countLocal(broker, () => true),
   })
   metrics.register({
     name: 'kafka_server_replicamanager_reassigningpartitions',
     help: 'Led partitions that get other replicas',
     kind: 'gauge',
-    collect: () => [{ value: countWhere(led(broker), isReassigning) }],
+    collect: () => countLed(broker, isReassigning),
   })
   metrics.register({
     name: 'kafka_server_replicamanager_offlinereplicacount',
     help: 'Replicas of this node whose log cannot be used',
     kind: 'gauge',
-    collect: () => [{ value: countWhere(broker.partitions.active(), ({ isUsable }) => !isUsable) }],
+    collect: () => countLocal(broker, isOffline),
   })
 }
 
@@ -53,23 +56,19 @@ function registerInSyncSets(broker: Broker): void {
     name: 'kafka_server_replicamanager_underreplicatedpartitions',
     help: 'Led partitions with replicas out of sync',
     kind: 'gauge',
-    collect: () => [{ value: countWhere(led(broker), isUnderReplicated) }],
+    collect: () => countLed(broker, isUnderReplicated),
   })
   metrics.register({
     name: 'kafka_server_replicamanager_underminisrpartitioncount',
     help: 'Led partitions with fewer replicas in sync than min.insync.replicas',
     kind: 'gauge',
-    collect: () => [
-      { value: countWhere(led(broker), ({ image, minIsr }) => image.isr.length < minIsr) },
-    ],
+    collect: () => countLed(broker, isUnderMinIsr),
   })
   metrics.register({
     name: 'kafka_server_replicamanager_atminisrpartitioncount',
     help: 'Led partitions with just as many replicas in sync as min.insync.replicas',
     kind: 'gauge',
-    collect: () => [
-      { value: countWhere(led(broker), ({ image, minIsr }) => image.isr.length === minIsr) },
-    ],
+    collect: () => countLed(broker, isAtMinIsr),
   })
   metrics.register({
     name: 'kafka_server_replicamanager_isrexpands_total',
@@ -91,6 +90,36 @@ function registerInSyncSets(broker: Broker): void {
   })
 }
 
+/** As in Kafka, every replica has a sample, and only the leader's is not 0. */
+function registerPartitions(broker: Broker): void {
+  const { metrics } = broker.io.telemetry
+  const byLed = (figure: (...args: Parameters<Condition>) => number | boolean): Samples =>
+    byReplica(broker, (partition, topic) =>
+      partition.leader === broker.nodeId ? Number(figure(partition, topic, broker)) : 0,
+    )
+  metrics.register({
+    name: 'kafka_cluster_partition_replicascount',
+    help: 'Replication factor of a partition on its leader; 0 on followers',
+    kind: 'gauge',
+    labels: ['topic', 'partition'],
+    collect: () => byLed(replicationFactor),
+  })
+  metrics.register({
+    name: 'kafka_cluster_partition_underminisr',
+    help: '1 on the leader of a partition with fewer replicas in sync than min.insync.replicas',
+    kind: 'gauge',
+    labels: ['topic', 'partition'],
+    collect: () => byLed(isUnderMinIsr),
+  })
+  metrics.register({
+    name: 'kafka_cluster_partition_atminisr',
+    help: '1 on the leader of a partition with just as many replicas in sync as min.insync.replicas',
+    kind: 'gauge',
+    labels: ['topic', 'partition'],
+    collect: () => byLed(isAtMinIsr),
+  })
+}
+
 function registerLags(broker: Broker): void {
   const { metrics } = broker.io.telemetry
   metrics.register({
@@ -98,7 +127,7 @@ function registerLags(broker: Broker): void {
     help: 'Committed records that the most backward replica of this node has not fetched',
     kind: 'gauge',
     labels: ['clientid'],
-    collect: () => [{ labels: { clientid: 'Replica' }, value: maxFollowerLag(broker) }],
+    collect: () => maxFollowerLag(broker),
   })
   metrics.register({
     name: 'highwater_replication_follower_lag',
@@ -127,86 +156,105 @@ function registerExposure(broker: Broker): void {
   })
 }
 
-interface Surveyed {
-  readonly image: PartitionImage
-  readonly minIsr: number
+function countLocal(broker: Broker, matches: Condition): Samples {
+  return countPartitions(
+    broker.image(),
+    (one, topic) => one.replicas.includes(broker.nodeId) && matches(one, topic, broker),
+  )
 }
 
-function isReassigning({ image }: Surveyed): boolean {
-  return image.addingReplicas.length + image.removingReplicas.length > 0
+function countLed(broker: Broker, matches: Condition): Samples {
+  return countPartitions(
+    broker.image(),
+    (one, topic) => one.leader === broker.nodeId && matches(one, topic, broker),
+  )
 }
 
-function isUnderReplicated({ image }: Surveyed): boolean {
-  return image.isr.length < image.replicas.length - image.addingReplicas.length
+function isReassigning({ addingReplicas, removingReplicas }: PartitionImage): boolean {
+  return addingReplicas.length + removingReplicas.length > 0
 }
 
-function* all(broker: Broker): Generator<Surveyed> {
-  const { topics, configs } = broker.image()
-  for (const topic of topics) {
-    const settings = topicSettings(configs.ofTopic(topic.name), broker.brokerSettings())
-    for (const image of topic.partitions) {
-      yield { image, minIsr: Math.min(settings.minInsyncReplicas, image.replicas.length) }
+function replicationFactor({ replicas, addingReplicas }: PartitionImage): number {
+  return replicas.length - addingReplicas.length
+}
+
+function isUnderReplicated(partition: PartitionImage): boolean {
+  return partition.isr.length < replicationFactor(partition)
+}
+
+function isUnderMinIsr(partition: PartitionImage, topic: TopicImage, broker: Broker): boolean {
+  return partition.isr.length < minIsr(partition, topic, broker)
+}
+
+function isAtMinIsr(partition: PartitionImage, topic: TopicImage, broker: Broker): boolean {
+  return partition.isr.length === minIsr(partition, topic, broker)
+}
+
+function minIsr({ replicas }: PartitionImage, { name }: TopicImage, broker: Broker): number {
+  const settings = topicSettings(broker.image().configs.ofTopic(name), broker.brokerSettings())
+  return Math.min(settings.minInsyncReplicas, replicas.length)
+}
+
+/** For a replica that is not open, the metadata tells whether its log dir has failed. */
+function isOffline(partition: PartitionImage, topic: TopicImage, broker: Broker): boolean {
+  const { partitions, nodeId } = broker
+  const open = partitions.peek(topic.id, partition.index)
+  if (open !== undefined) return !open.isUsable
+  if (partitions.isUnopened(topic, partition.index)) return true
+  return !isDirectoryOnline(broker.image().cluster, partition, nodeId)
+}
+
+/** Takes one step for each partition, and yields what `visit` returns for those in use. */
+function* visitUsable(broker: Broker, visit: (partition: Partition) => Samples | void): Samples {
+  for (const { id, partitions } of broker.image().topics) {
+    for (const { index } of partitions) {
+      const partition = broker.partitions.peek(id, index)
+      if (partition?.isUsable === true) yield* visit(partition) ?? []
+      yield null
     }
   }
 }
 
-function* led(broker: Broker): Generator<Surveyed> {
-  for (const surveyed of all(broker)) if (surveyed.image.leader === broker.nodeId) yield surveyed
+function* maxFollowerLag(broker: Broker): Samples {
+  let value = 0
+  yield* visitUsable(broker, ({ follower }) => {
+    value = Math.max(value, follower?.lag ?? 0)
+  })
+  yield { labels: { clientid: 'Replica' }, value }
 }
 
-function* usable(broker: Broker): Generator<Partition> {
-  for (const partition of broker.partitions.active()) if (partition.isUsable) yield partition
+function followersOfLed(broker: Broker): Samples {
+  return visitUsable(broker, ({ leader, log, topic, index }) =>
+    leader?.state.followers.map(({ nodeId, ackedEnd }) => ({
+      labels: { topic, partition: String(index), follower: String(nodeId) },
+      value: log.logEnd - Math.max(ackedEnd, log.logStart),
+    })),
+  )
 }
 
-function maxFollowerLag(broker: Broker): number {
-  let lag = 0
-  for (const { follower } of usable(broker)) lag = Math.max(lag, follower?.lag ?? 0)
-  return lag
-}
-
-function* followersOfLed(broker: Broker): Generator<Sample> {
-  for (const { leader, log, topic, index } of usable(broker)) {
-    for (const { nodeId, ackedEnd } of leader?.state.followers ?? []) {
-      const labels = { topic, partition: String(index), follower: String(nodeId) }
-      yield { labels, value: log.logEnd - Math.max(ackedEnd, log.logStart) }
-    }
-  }
-}
-
-function* exposureByPartition(broker: Broker): Generator<Sample> {
-  for (const { leader, log, topic, index, highWatermark } of usable(broker)) {
-    if (leader === null) continue
+function exposureByPartition(broker: Broker): Samples {
+  return visitUsable(broker, ({ leader, log, topic, index, highWatermark }) => {
+    if (leader === null) return []
     const ends = leader.replicaEnds()
-    for (const disks of [1, 2]) {
-      if (disks > 1 + leader.state.followers.length) continue
-      const labels = { topic, partition: String(index), fewer_than_disks: String(disks) }
-      yield { labels, value: recordsOnFewerDisks(ends, disks, log.logStart, highWatermark) }
-    }
-  }
+    return (leader.state.followers.length === 0 ? [1] : [1, 2]).map((disks) => ({
+      labels: { topic, partition: String(index), fewer_than_disks: String(disks) },
+      value: recordsOnFewerDisks(ends, disks, log.logStart, highWatermark),
+    }))
+  })
 }
 
-function* exposureByRack(broker: Broker): Generator<Sample> {
+function* exposureByRack(broker: Broker): Samples {
   const { cluster } = broker.image()
   const rackOf = (id: number): string => cluster.broker(id)?.rack ?? ''
   const lost = new Map<string, number>()
   for (const { id } of cluster.brokers.values()) lost.set(rackOf(id), 0)
-  for (const { leader, log, highWatermark } of usable(broker)) {
-    if (leader === null) continue
+  yield* visitUsable(broker, ({ leader, log, highWatermark }) => {
+    if (leader === null) return
     const ends = leader.replicaEnds()
     for (const [rack, before] of lost) {
       const losesPower = (id: number): boolean => rackOf(id) === rack
       lost.set(rack, before + recordsLost(ends, losesPower, log.logStart, highWatermark))
     }
-  }
+  })
   for (const [rack, value] of lost) yield { labels: { rack }, value }
-}
-
-function count(items: Iterable<unknown>): number {
-  return countWhere(items, () => true)
-}
-
-function countWhere<T>(items: Iterable<T>, matches: (item: T) => boolean): number {
-  let found = 0
-  for (const item of items) if (matches(item)) found += 1
-  return found
 }

@@ -1,13 +1,17 @@
-import type { Metrics, Sample } from '../../io/index.ts'
+import { Histogram, LATENCY_BUCKETS_MS } from '../../io/index.ts'
+import type { Metrics, Sample, Samples } from '../../io/index.ts'
+import { errorName } from '../../protocol/index.ts'
 import type { Api } from '../../protocol/index.ts'
+import { histogramSamples } from './collecting.ts'
+import { ErrorCounts } from './error-counts.ts'
 
 interface ApiFigures {
-  readonly name: string
-  count: number
-  totalMs: number
+  readonly labels: { readonly request: string }
+  readonly times: Histogram
+  readonly errors: ErrorCounts
 }
 
-/** Counts and times of requests by API: plain numbers on the hot path, read during a scrape. */
+/** Times and errors of requests by API: plain numbers on the hot path, read during a scrape. */
 export class RequestMetrics {
   readonly #figures = new Map<number, ApiFigures>()
 
@@ -17,30 +21,52 @@ export class RequestMetrics {
       help: 'Requests answered, by API',
       kind: 'counter',
       labels: ['request'],
-      collect: () => this.#collect((figures) => figures.count),
+      collect: () => this.#collect(({ labels, times }) => [{ labels, value: times.count }]),
     })
     metrics.register({
       name: 'kafka_network_requestmetrics_totaltimems_sum',
       help: 'Milliseconds from the last byte of a request to its answer, added up by API',
       kind: 'counter',
       labels: ['request'],
-      collect: () => this.#collect((figures) => figures.totalMs),
+      collect: () => this.#collect(({ labels, times }) => [{ labels, value: times.sumMs }]),
+    })
+    metrics.register({
+      name: 'highwater_request_seconds',
+      help: 'Time from the last byte of a request to its answer, by API',
+      kind: 'histogram',
+      labels: ['request', 'le'],
+      collect: () =>
+        this.#collect(({ labels, times }) => histogramSamples(times, LATENCY_BUCKETS_MS, labels)),
+    })
+    metrics.register({
+      name: 'kafka_network_requestmetrics_errors_total',
+      help: 'Error codes in responses, by API and code',
+      kind: 'counter',
+      labels: ['request', 'error'],
+      collect: () =>
+        this.#collect(({ labels, errors }) =>
+          errors
+            .entries()
+            .map(([code, value]) => ({ labels: { ...labels, error: errorName(code) }, value })),
+        ),
     })
   }
 
-  observe(api: Api, elapsedMs: number): void {
-    let figures = this.#figures.get(api.key)
-    if (figures === undefined) {
-      figures = { name: api.name, count: 0, totalMs: 0 }
-      this.#figures.set(api.key, figures)
-    }
-    figures.count += 1
-    figures.totalMs += elapsedMs
+  /** @param response the draft; null if the request gets no response */
+  observe(api: Api, version: number, response: unknown, elapsedMs: number): void {
+    const figures = this.#figures.get(api.key) ?? this.#begin(api)
+    figures.times.add(elapsedMs)
+    if (response !== null) figures.errors.add(response, version)
   }
 
-  *#collect(value: (figures: ApiFigures) => number): Iterable<Sample> {
-    for (const figures of this.#figures.values()) {
-      yield { labels: { request: figures.name }, value: value(figures) }
-    }
+  #begin({ key, name, response }: Api): ApiFigures {
+    const times = new Histogram(LATENCY_BUCKETS_MS)
+    const figures = { labels: { request: name }, times, errors: new ErrorCounts(response.shape) }
+    this.#figures.set(key, figures)
+    return figures
+  }
+
+  *#collect(samplesOf: (figures: ApiFigures) => readonly Sample[]): Samples {
+    for (const figures of this.#figures.values()) yield* samplesOf(figures)
   }
 }

@@ -1,14 +1,12 @@
 /** Metrics of the transaction coordinator, and of the transactions in this node's partitions. */
-import type { Samples } from '../../io/index.ts'
-import type { Partition } from '../../replication/index.ts'
+import type { PartitionLog } from '../../log/index.ts'
 import type { Broker } from '../services.ts'
+import { byOpenLog, countPartitions, openLogOf } from './collecting.ts'
 
 /** A transaction counts as late this long after the longest possible timeout (KIP-664). */
 const LATE_AFTER_MS = 5 * 60_000
 
-type ByPartition = (broker: Broker, figure: (partition: Partition) => number | null) => Samples
-
-export function registerTransactionMetrics(broker: Broker, byPartition: ByPartition): void {
+export function registerTransactionMetrics(broker: Broker): void {
   const { metrics } = broker.io.telemetry
   registerCoordinator(broker)
   metrics.register({
@@ -21,12 +19,12 @@ export function registerTransactionMetrics(broker: Broker, byPartition: ByPartit
     name: 'kafka_server_replicamanager_partitionswithlatetransactionscount',
     help: 'Led partitions with a transaction that should have timed out',
     kind: 'gauge',
-    collect: () => [
-      {
-        value: [...broker.partitions.active()].filter((one) => hasLateTransaction(broker, one))
-          .length,
-      },
-    ],
+    collect: () =>
+      countPartitions(
+        broker.image(),
+        ({ leader, index }, topic) =>
+          leader === broker.nodeId && hasLateTransaction(broker, openLogOf(broker, topic, index)),
+      ),
   })
   metrics.register({
     name: 'kafka_cluster_partition_laststableoffsetlag',
@@ -34,7 +32,7 @@ export function registerTransactionMetrics(broker: Broker, byPartition: ByPartit
     kind: 'gauge',
     labels: ['topic', 'partition'],
     collect: () =>
-      byPartition(broker, ({ log }) =>
+      byOpenLog(broker, (log) =>
         log.firstUnstableOffset === null ? null : log.highWatermark - log.lastStableOffset,
       ),
   })
@@ -77,8 +75,8 @@ function registerCoordinator({ io, transactions }: Broker): void {
   })
 }
 
-function hasLateTransaction(broker: Broker, { isUsable, leader, log }: Partition): boolean {
-  if (!isUsable || leader === null || log.firstUnstableOffset === null) return false
+function hasLateTransaction(broker: Broker, log: PartitionLog | null): boolean {
+  if (log === null || log.firstUnstableOffset === null) return false
   const timeoutMs = broker.brokerSettings().get('transaction.max.timeout.ms')
   const lateMs = broker.io.clock.wallMs() - timeoutMs - LATE_AFTER_MS
   return log

@@ -1,4 +1,5 @@
 /** One node on its simulated machine. It does for the node what `highwater start` does. */
+import { nodeUsage } from '../../io/index.ts'
 import { LogError } from '../../log/index.ts'
 import {
   defaultFeatureLevels,
@@ -90,6 +91,8 @@ export class NodeProcess {
       ...stage.ioOf(process),
       storageClock: stage.time.storageClockOf(process),
       telemetry: stage.story.telemetryOf(this.name),
+      // The node runs in the test's process, so that is the one to report.
+      usage: nodeUsage,
       ...(this.#http && { serveHttp: this.#http.serverFor(process) }),
     }
     try {

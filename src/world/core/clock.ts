@@ -1,3 +1,4 @@
+import { Histogram, LATENCY_BUCKETS_MS } from '../../io/index.ts'
 import type { Clock, Timer } from '../../io/index.ts'
 import type { Actor } from './timeline.ts'
 
@@ -10,6 +11,8 @@ const ROUNDING_MS = 0.001
 
 /** A process's Clock. It reads the machine's clocks, and its timers die with the process. */
 export class SimClock implements Clock {
+  /** How late the timers have run. Long delays come from a frozen process. */
+  readonly timerDelays = new Histogram(LATENCY_BUCKETS_MS)
   readonly #process: Actor
   readonly #late: () => number
   readonly #timerLabel: string
@@ -34,7 +37,12 @@ export class SimClock implements Clock {
   after(delayMs: number, callback: () => void): Timer {
     const { world, machine } = this.#process
     const trueMs = Math.max(0, delayMs) / machine.clockRate + ROUNDING_MS + this.#late()
-    const event = world.schedule(trueMs, this.#timerLabel, callback, this.#process)
+    const dueMs = machine.monotonicMs + Math.max(0, delayMs)
+    const run = (): void => {
+      this.timerDelays.add(Math.max(0, machine.monotonicMs - dueMs))
+      callback()
+    }
+    const event = world.schedule(trueMs, this.#timerLabel, run, this.#process)
     return {
       cancel: () => {
         event.isCancelled = true

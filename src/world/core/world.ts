@@ -6,6 +6,8 @@
 import type { Prng } from '../../base/index.ts'
 import type { Io } from '../../io/index.ts'
 import { diskOf } from '../disk/disk.ts'
+import { DiskGate } from '../disk/disk-gate.ts'
+import { simUsage } from './usage.ts'
 import { Volume } from '../disk/volume.ts'
 import type { VolumeOptions } from '../disk/volume.ts'
 import type { SimNetworkOptions } from '../network/medium.ts'
@@ -159,12 +161,15 @@ export class SimProcess implements Actor {
     this.name = name
     this.machine = machine
     this.telemetry = new SimTelemetry(this)
+    const clock = new SimClock(this)
+    const gate = new DiskGate(this, machine.volume)
     this.io = {
-      clock: new SimClock(this),
-      disk: diskOf(this, machine.volume),
+      clock,
+      disk: diskOf(gate),
       network: world.network.of(this),
       entropy: simEntropy(world.prng(`entropy ${name}`)),
       telemetry: this.telemetry,
+      usage: simUsage(clock, gate),
     }
   }
 

@@ -1,17 +1,25 @@
 import { DiskError, waitingForHeldFiles } from '../../io/index.ts'
-import type { DirectoryEntry, Disk, DiskFile, FileStat, OpenMode } from '../../io/index.ts'
-import type { Actor, Owned } from '../core/timeline.ts'
+import type {
+  DirectoryEntry,
+  Disk,
+  DiskFile,
+  DiskSpace,
+  FileStat,
+  OpenMode,
+} from '../../io/index.ts'
+import type { Owned } from '../core/timeline.ts'
 import { SimDiskFile } from './disk-file.ts'
-import { DiskGate } from './disk-gate.ts'
+import type { DiskGate } from './disk-gate.ts'
 import type { FileNode } from './names.ts'
 import { Violation } from '../violation.ts'
 import type { Place, Volume } from './volume.ts'
 
 /** The Disk seam of one process, on the volume of its machine. */
-export function diskOf(process: Actor, volume: Volume): Disk {
+export function diskOf(gate: DiskGate): Disk {
+  const { process, volume } = gate
   const { world, name } = process
   const { heldFiles, mayStopLoops } = volume
-  const disk = new SimDisk(process, volume)
+  const disk = new SimDisk(gate)
   if (heldFiles === null) return disk
   return waitingForHeldFiles(disk, {
     sleep: (delayMs) =>
@@ -28,9 +36,9 @@ class SimDisk implements Disk {
   readonly #gate: DiskGate
   readonly #volume: Volume
 
-  constructor(process: Actor, volume: Volume) {
-    this.#gate = new DiskGate(process, volume)
-    this.#volume = volume
+  constructor(gate: DiskGate) {
+    this.#gate = gate
+    this.#volume = gate.volume
   }
 
   open(path: string, mode: OpenMode): DiskFile {
@@ -176,11 +184,17 @@ class SimDisk implements Disk {
     })
   }
 
-  space(path: string): { freeBytes: number; totalBytes: number } {
-    return this.#gate.now('space', 'measure', path, () => {
-      const { capacityBytes, usedBytes } = this.#volume
-      return { freeBytes: Math.max(0, capacityBytes - usedBytes), totalBytes: capacityBytes }
-    })
+  space(path: string): DiskSpace {
+    return this.#gate.now('space', 'measure', path, () => this.#space())
+  }
+
+  spaceLater(path: string): Promise<DiskSpace> {
+    return this.#gate.later('space', 'measure', path, () => this.#space())
+  }
+
+  #space(): DiskSpace {
+    const { capacityBytes, usedBytes } = this.#volume
+    return { freeBytes: Math.max(0, capacityBytes - usedBytes), totalBytes: capacityBytes }
   }
 
   #open(path: string, mode: OpenMode): DiskFile {

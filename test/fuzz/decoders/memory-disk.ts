@@ -80,6 +80,10 @@ export class MemoryDisk implements Disk {
   space(): ReturnType<Disk['space']> {
     return { freeBytes: 2 ** 40, totalBytes: 2 ** 40 }
   }
+
+  async spaceLater(): ReturnType<Disk['spaceLater']> {
+    return this.space()
+  }
 }
 
 class MemoryFile implements DiskFile {

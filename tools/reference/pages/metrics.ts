@@ -1,4 +1,5 @@
 /** The page of metrics, from the object literals that the code passes to `metrics.register`. */
+import { LATENCY_BUCKETS_MS } from '../../../src/io/histogram.ts'
 import { FLUSH_BUCKETS_MS } from '../../../src/log/flush/flush-times.ts'
 import { code, table } from '../markdown.ts'
 import {
@@ -30,8 +31,28 @@ const HERE = 'tools/reference/pages/metrics.ts'
 
 const SECTIONS: readonly Section[] = [
   {
+    title: 'Cluster',
+    text: 'Only the active controller counts, and the other nodes report 0. So scrape the controllers too, and add up all nodes. Every node has the first three; nodes with the controller role have all.',
+    files: ['server/metrics/controller-metrics.ts'],
+  },
+  {
+    title: 'Metadata quorum',
+    text: 'On every node. *Recent* means the last 30 to 60 seconds, or the time since the last scrape if that is longer.',
+    files: ['server/metrics/quorum-metrics.ts'],
+  },
+  {
+    title: 'Process',
+    text: 'On every node. There are no `jvm_` metrics: the panels of a Kafka dashboard that show them stay empty.',
+    files: ['server/metrics/process-metrics.ts'],
+  },
+  {
+    title: 'Log directories',
+    text: 'On every node, also for the directory of the metadata log. A failed directory has no samples of its space. If a disk does not answer within half a second, the scrape reports its last known space.',
+    files: ['server/metrics/log-dir-metrics.ts'],
+  },
+  {
     title: 'Brokers and topics',
-    text: 'On brokers. A partition is *in use*, and has samples, while its log is open. One with a single replica opens at its first use. Leaders count the records and bytes.',
+    text: 'On brokers. Idle partitions have samples too, and a scrape does not open their logs. After a crash, a log has no offsets and no size until it is recovered.',
     files: ['server/metrics/broker-metrics.ts', 'server/metrics/exporter-metrics.ts'],
   },
   {
@@ -46,7 +67,7 @@ const SECTIONS: readonly Section[] = [
   },
   {
     title: 'Durability',
-    text: 'On brokers. [Durability](../concepts/durability.md) explains flushes and the commit journal. A log directory without a journal has no samples of it.',
+    text: 'On brokers, for the partitions in use: one with a single replica has no samples before its first use. [Durability](../concepts/durability.md) explains flushes and the commit journal. A log directory without a journal has no samples of it.',
     files: ['server/metrics/durability-metrics.ts', 'server/metrics/journal-metrics.ts'],
   },
   {
@@ -136,6 +157,17 @@ const ALERTS: Readonly<Record<string, readonly [healthy: string, otherwise: stri
 const NOTES: Readonly<Record<string, string>> = {
   kafka_network_requestmetrics_requests_total:
     '`request` is the name of the API, such as `Produce`.',
+  highwater_request_seconds: `A Fetch includes its wait for records. The buckets end at ${LATENCY_BUCKETS_MS.join(', ')} ms.`,
+  kafka_network_requestmetrics_errors_total:
+    '`error` is a name such as `NOT_ENOUGH_REPLICAS`, or `NONE` for success. Each partition or other item of a response counts. A series appears with its first count.',
+  highwater_event_loop_delay_seconds:
+    'Up to 2.5 ms is the precision of timers. The buckets are those of `highwater_request_seconds`.',
+  kafka_server_raftmetrics_current_state:
+    'It is `leader`, `follower` or, for a node that is no voter, `observer`. Without a leader it is `unattached`, `prospective`, `candidate` or `resigned`, and `failed` after a failure of the metadata log.',
+  kafka_server_brokertopicmetrics_failedproducerequests_total:
+    'As in Kafka, a wrong leader, a batch that is corrupt or too large, a failed disk and a timeout do not count. `kafka_network_requestmetrics_errors_total` has them all.',
+  kafka_server_brokertopicmetrics_totalfetchrequests_total:
+    'A partition without news in a fetch session is not read, so the rate is lower than in Kafka.',
   kafka_server_replicafetchermanager_maxlag: '`clientid` is always `Replica`.',
   kafka_log_logmanager_logdirectoryoffline: 'Nothing on it is acknowledged until a restart.',
   highwater_durability_flush_seconds: `The buckets end at ${FLUSH_BUCKETS_MS.join(', ')} ms.`,

@@ -12,6 +12,7 @@ import {
   renameSync,
   rm,
   rmdirSync,
+  statfs,
   statfsSync,
   statSync,
   unlinkSync,
@@ -20,7 +21,7 @@ import {
 import type { Dirent, StatsFs, Stats } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { DiskError } from '../../disk.ts'
-import type { DirectoryEntry, Disk, DiskFile, FileStat, OpenMode } from '../../disk.ts'
+import type { DirectoryEntry, Disk, DiskFile, DiskSpace, FileStat, OpenMode } from '../../disk.ts'
 import { waitingForHeldFiles } from '../../held-files.ts'
 import { NodeDiskFile } from './disk-file.ts'
 import { diskError } from '../errors.ts'
@@ -65,17 +66,8 @@ const plainDisk: Disk = {
   removeLater,
   syncDirectory,
   lock: (path) => lockFile(path),
-  space: (path) =>
-    attempt('measure', path, () => {
-      const figures = statfsSync(path)
-      const blockBytes = blockSize(figures)
-      return {
-        freeBytes: figures.bavail * blockBytes,
-        totalBytes: figures.blocks * blockBytes,
-        // btrfs and others allocate inodes on demand, and report 0 free of 0.
-        ...(figures.files > 0 && { freeFiles: figures.ffree }),
-      }
-    }),
+  space: (path) => attempt('measure', path, () => spaceOf(statfsSync(path))),
+  spaceLater: (path) => later<StatsFs>('measure', path, (done) => statfs(path, done)).then(spaceOf),
   get filesMax() {
     return logFilesMax()
   },
@@ -117,6 +109,16 @@ function later<T>(
       else resolve(result)
     })
   })
+}
+
+function spaceOf(figures: StatsFs): DiskSpace {
+  const blockBytes = blockSize(figures)
+  return {
+    freeBytes: figures.bavail * blockBytes,
+    totalBytes: figures.blocks * blockBytes,
+    // btrfs and others allocate inodes on demand, and report 0 free of 0.
+    ...(figures.files > 0 && { freeFiles: figures.ffree }),
+  }
 }
 
 function fileStat(path: string): FileStat | null {

@@ -1,0 +1,65 @@
+/** Counts the error codes in responses, wherever their schema has one. */
+import { fieldOf } from '../../wire/index.ts'
+import type { Shape } from '../../wire/index.ts'
+
+const CODE_FIELDS = ['errorCode', 'partitionErrorCode']
+
+/** Where a struct has error codes in one version. */
+interface Places {
+  /** The field with its own code. */
+  readonly code: string | null
+  /** Its arrays whose elements have codes. */
+  readonly arrays: ReadonlyArray<{ readonly name: string; readonly places: Places }>
+}
+
+type Struct = Readonly<Record<string, unknown>>
+
+/** The counts of one API. As in Kafka, each partition or other item of a response counts. */
+export class ErrorCounts {
+  readonly #shape: Shape
+  readonly #placesByVersion: Places[] = []
+  /** Apart from the map, because nearly all codes are 0. */
+  #successes = 0
+  readonly #errors = new Map<number, number>()
+
+  constructor(responseShape: Shape) {
+    this.#shape = responseShape
+  }
+
+  /** Takes the draft of a response. Allocates only for the first one of a version. */
+  add(response: unknown, version: number): void {
+    const places = (this.#placesByVersion[version] ??= placesIn(this.#shape, version))
+    this.#visit(response as Struct, places)
+  }
+
+  /** The codes that have occurred, with their counts. */
+  entries(): Array<readonly [code: number, count: number]> {
+    return this.#successes === 0 ? [...this.#errors] : [[0, this.#successes], ...this.#errors]
+  }
+
+  #visit(struct: Struct, places: Places): void {
+    if (places.code !== null) {
+      const code = (struct[places.code] as number | undefined) ?? 0
+      if (code === 0) this.#successes += 1
+      else this.#errors.set(code, (this.#errors.get(code) ?? 0) + 1)
+    }
+    for (const array of places.arrays) {
+      const elements = struct[array.name] as readonly Struct[] | null | undefined
+      if (elements) for (const element of elements) this.#visit(element, array.places)
+    }
+  }
+}
+
+function placesIn(shape: Shape, version: number): Places {
+  let code: string | null = null
+  const arrays = []
+  for (const [name, entry] of Object.entries(shape)) {
+    const { type, options } = fieldOf(entry)
+    if (version < (options.since ?? 0) || version > (options.until ?? Infinity)) continue
+    if (CODE_FIELDS.includes(name)) code = name
+    if (type.element?.fields === undefined) continue
+    const places = placesIn(type.element.fields, version)
+    if (places.code !== null || places.arrays.length > 0) arrays.push({ name, places })
+  }
+  return { code, arrays }
+}

@@ -1,0 +1,78 @@
+/** Metrics of a node's log dirs, including the one that holds the metadata log. */
+import { DiskError } from '../../io/index.ts'
+import type { Disk, DiskSpace, Io, Metrics, Sample } from '../../io/index.ts'
+import { FLUSH_BUCKETS_MS } from '../../log/index.ts'
+import type { LogDirStatus } from '../../log/index.ts'
+import { histogramSamples, single } from './collecting.ts'
+import { SlowReading } from './readings.ts'
+
+/** Registers failures and flush times. Call once. */
+export function registerLogDirMetrics(metrics: Metrics, dirs: () => readonly LogDirStatus[]): void {
+  metrics.register({
+    name: 'kafka_log_logmanager_offlinelogdirectorycount',
+    help: 'Log directories that failed',
+    kind: 'gauge',
+    collect: () => single(dirs().filter(({ failure }) => failure !== null).length),
+  })
+  metrics.register({
+    name: 'kafka_log_logmanager_logdirectoryoffline',
+    help: '1 for a log directory that has failed',
+    kind: 'gauge',
+    labels: ['logdirectory'],
+    collect: () =>
+      dirs().map(({ path, failure }) => ({
+        labels: { logdirectory: path },
+        value: failure === null ? 0 : 1,
+      })),
+  })
+  metrics.register({
+    name: 'highwater_durability_flush_seconds',
+    help: 'How long flushes of data took, by log directory',
+    kind: 'histogram',
+    labels: ['logdirectory', 'le'],
+    collect: () =>
+      dirs().flatMap(({ path, flushTimes }) =>
+        histogramSamples(flushTimes, FLUSH_BUCKETS_MS, { logdirectory: path }),
+      ),
+  })
+}
+
+/** Registers the free and the total space. Call once. */
+export function registerSpaceMetrics({ disk, telemetry }: Io, dirs: readonly LogDirStatus[]): void {
+  const { metrics } = telemetry
+  const measured = dirs.map((dir) => ({ dir, space: new SlowReading(() => spaceOf(disk, dir)) }))
+  const refresh = async (): Promise<void> => {
+    await Promise.all(measured.map(({ space }) => space.refresh()))
+  }
+  const byDir = (figure: 'freeBytes' | 'totalBytes'): Sample[] =>
+    measured.flatMap(({ dir, space }) =>
+      space.value === null || dir.failure !== null
+        ? []
+        : { labels: { logdirectory: dir.path }, value: space.value[figure] },
+    )
+  metrics.register({
+    name: 'highwater_log_dir_free_bytes',
+    help: 'Bytes that the node may still write on the file system of a log directory',
+    kind: 'gauge',
+    labels: ['logdirectory'],
+    refresh,
+    collect: () => byDir('freeBytes'),
+  })
+  metrics.register({
+    name: 'highwater_log_dir_total_bytes',
+    help: 'Size of the file system of a log directory',
+    kind: 'gauge',
+    labels: ['logdirectory'],
+    refresh,
+    collect: () => byDir('totalBytes'),
+  })
+}
+
+async function spaceOf(disk: Disk, { path, failure }: LogDirStatus): Promise<DiskSpace | null> {
+  try {
+    return failure === null ? await disk.spaceLater(path) : null
+  } catch (error) {
+    if (error instanceof DiskError) return null
+    throw error
+  }
+}

@@ -1,0 +1,30 @@
+/** The metrics that every node has, whatever its roles. */
+import type { Controller } from '../../controller/index.ts'
+import type { Io } from '../../io/index.ts'
+import type { LogManager } from '../../log/index.ts'
+import type { MetadataImage } from '../../metadata/index.ts'
+import type { Quorum } from '../../quorum/index.ts'
+import { registerControllerMetrics } from './controller-metrics.ts'
+import { registerLogDirMetrics, registerSpaceMetrics } from './log-dir-metrics.ts'
+import { registerProcessMetrics } from './process-metrics.ts'
+import { registerQuorumMetrics } from './quorum-metrics.ts'
+
+interface MeasuredNode {
+  readonly io: Io
+  readonly logs: LogManager
+  readonly quorum: Quorum
+  readonly controller: Controller
+  readonly config: { readonly isController: boolean }
+  readonly metadata: { readonly image: MetadataImage }
+}
+
+/** Registers them all. Call once. */
+export function registerNodeMetrics(node: MeasuredNode): void {
+  const { io, logs, quorum, controller, config, metadata } = node
+  const { metrics } = io.telemetry
+  registerControllerMetrics(metrics, controller, () => metadata.image, config)
+  registerQuorumMetrics(io, quorum)
+  registerLogDirMetrics(metrics, () => logs.dirs)
+  registerSpaceMetrics(io, logs.dirs)
+  registerProcessMetrics(io)
+}

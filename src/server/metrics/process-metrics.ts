@@ -1,0 +1,114 @@
+/** Metrics of the process and its event loop, under the names that Prometheus's clients use. */
+import { LATENCY_BUCKETS_MS } from '../../io/index.ts'
+import type { Io, Metrics, Sample, Usage } from '../../io/index.ts'
+import { histogramSamples, MS_PER_SECOND, single } from './collecting.ts'
+import { RecentQuotient, SlowReading } from './readings.ts'
+
+/** Registers them all. Call once. */
+export function registerProcessMetrics(io: Io): void {
+  const { usage, telemetry } = io
+  if (usage === undefined) return
+  registerLoop(io, usage)
+  registerCpuAndMemory(io, usage)
+  registerFiles(telemetry.metrics, usage)
+}
+
+function registerLoop({ clock, telemetry: { metrics } }: Io, usage: Usage): void {
+  const idleShare = new RecentQuotient(clock, () => {
+    const { busyMs = 0, idleMs = 0 } = usage.loopTimes() ?? {}
+    return [idleMs, busyMs + idleMs]
+  })
+  metrics.register({
+    name: 'highwater_event_loop_delay_seconds',
+    help: "How late the node's timers have run",
+    kind: 'histogram',
+    labels: ['le'],
+    collect: () => histogramSamples(usage.timerDelays, LATENCY_BUCKETS_MS),
+  })
+  metrics.register({
+    name: 'highwater_event_loop_busy_seconds_total',
+    help: 'Time in which the event loop has worked. A rate near 1 means that the node is overloaded',
+    kind: 'counter',
+    collect: () => inSeconds(usage.loopTimes()?.busyMs),
+  })
+  // Kafka has a pool of threads for each of these two jobs. Here the event loop does both.
+  metrics.register({
+    name: 'kafka_network_socketserver_networkprocessoravgidle_percent',
+    help: 'Share of the recent time in which the event loop was idle, from 0 to 1',
+    kind: 'gauge',
+    collect: () => single(idleShare.value()),
+  })
+  metrics.register({
+    name: 'kafka_server_kafkarequesthandlerpool_requesthandleravgidle_percent',
+    help: 'The same share, because the event loop also handles the requests',
+    kind: 'gauge',
+    collect: () => single(idleShare.value()),
+  })
+}
+
+function registerCpuAndMemory(io: Io, usage: Usage): void {
+  const { metrics } = io.telemetry
+  metrics.register({
+    name: 'process_start_time_seconds',
+    help: 'When the process started, in seconds since 1970',
+    kind: 'gauge',
+    collect: () => inSeconds(usage.startedMs),
+  })
+  metrics.register({
+    name: 'process_cpu_seconds_total',
+    help: 'User and system time of all threads',
+    kind: 'counter',
+    collect: () => inSeconds(usage.cpuMs()),
+  })
+  metrics.register({
+    name: 'process_resident_memory_bytes',
+    help: 'Resident memory',
+    kind: 'gauge',
+    collect: () => single(usage.residentBytes() ?? Number.NaN),
+  })
+  metrics.register({
+    name: 'nodejs_heap_size_used_bytes',
+    help: 'Memory of JavaScript objects, garbage included',
+    kind: 'gauge',
+    collect: () => single(usage.heapUsedBytes()),
+  })
+  metrics.register({
+    name: 'highwater_memory_limit_bytes',
+    help: "The container's memory limit, or else the machine's memory",
+    kind: 'gauge',
+    collect: () => single(io.memoryBytesMax),
+  })
+}
+
+function registerFiles(metrics: Metrics, usage: Usage): void {
+  const openFiles = new SlowReading(() => usage.countOpenFiles())
+  metrics.register({
+    name: 'process_open_fds',
+    help: 'Open files and sockets, on Linux and macOS',
+    kind: 'gauge',
+    refresh: () => openFiles.refresh(),
+    collect: () => single(openFiles.value),
+  })
+  metrics.register({
+    name: 'process_max_fds',
+    help: 'Limit of open files and sockets, except on Windows',
+    kind: 'gauge',
+    collect: () => single(usage.openFilesMax()),
+  })
+  metrics.register({
+    name: 'kafka_server_kafkaserver_linux_disk_read_bytes',
+    help: 'Bytes read from storage devices since the start, on Linux. Reads of the page cache do not count',
+    kind: 'gauge',
+    collect: () => single(usage.deviceBytes()?.read),
+  })
+  metrics.register({
+    name: 'kafka_server_kafkaserver_linux_disk_write_bytes',
+    help: 'Bytes written for storage devices since the start, on Linux',
+    kind: 'gauge',
+    collect: () => single(usage.deviceBytes()?.written),
+  })
+}
+
+function inSeconds(timeMs: number | undefined): Sample[] {
+  return timeMs === undefined ? [] : [{ value: timeMs / MS_PER_SECOND }]
+}

@@ -1,0 +1,131 @@
+/** Metrics of the metadata quorum, under the names of Kafka's JMX exporter where Kafka has them. */
+import type { Io, Metrics } from '../../io/index.ts'
+import type { Quorum } from '../../quorum/index.ts'
+import { MS_PER_SECOND, single } from './collecting.ts'
+import { RecentQuotient } from './readings.ts'
+
+/** Kafka's value for an id or an offset that is not known. */
+const UNKNOWN = -1
+
+/** Registers them all. Call once. */
+export function registerQuorumMetrics(io: Io, quorum: Quorum): void {
+  const { metrics } = io.telemetry
+  registerElection(metrics, quorum)
+  registerProgress(metrics, quorum)
+  registerRates(io, quorum)
+  registerTraffic(metrics, quorum)
+}
+
+function registerElection(metrics: Metrics, quorum: Quorum): void {
+  metrics.register({
+    name: 'kafka_server_raftmetrics_current_state',
+    help: "1, with this node's role in the quorum as a label",
+    kind: 'gauge',
+    labels: ['current_state'],
+    collect: () => [{ labels: { current_state: quorum.figures.role }, value: 1 }],
+  })
+  metrics.register({
+    name: 'kafka_server_raftmetrics_current_leader',
+    help: "Node id of the quorum's leader; -1 if this node knows none",
+    kind: 'gauge',
+    collect: () => single(quorum.leaderId ?? UNKNOWN),
+  })
+  metrics.register({
+    name: 'kafka_server_raftmetrics_current_epoch',
+    help: 'Epoch of the quorum, which grows with each election',
+    kind: 'gauge',
+    collect: () => single(quorum.epoch),
+  })
+  metrics.register({
+    name: 'kafka_server_raftmetrics_current_vote',
+    help: 'Node id for which this node has voted in this epoch; -1 for none',
+    kind: 'gauge',
+    collect: () => single(quorum.figures.votedId ?? UNKNOWN),
+  })
+  metrics.register({
+    name: 'kafka_server_raftmetrics_number_of_voters',
+    help: 'Voters of the quorum, alive or not',
+    kind: 'gauge',
+    collect: () => single(quorum.voters.length),
+  })
+}
+
+function registerProgress(metrics: Metrics, quorum: Quorum): void {
+  metrics.register({
+    name: 'kafka_server_raftmetrics_high_watermark',
+    help: 'High watermark of the metadata log; -1 if this node knows none',
+    kind: 'gauge',
+    collect: () => single(quorum.figures.highWatermark ?? UNKNOWN),
+  })
+  metrics.register({
+    name: 'kafka_server_raftmetrics_log_end_offset',
+    help: "End of this node's metadata log",
+    kind: 'gauge',
+    collect: () => single(quorum.nextOffset),
+  })
+  metrics.register({
+    name: 'highwater_quorum_voter_lag',
+    help: "Metadata records that a voter lacks; only the quorum's leader has samples",
+    kind: 'gauge',
+    labels: ['voter'],
+    collect: () =>
+      Array.from(quorum.figures.voterLags, ([id, value]) => ({
+        labels: { voter: String(id) },
+        value,
+      })),
+  })
+}
+
+function registerRates({ clock, telemetry: { metrics } }: Io, quorum: Quorum): void {
+  const { records } = quorum.figures
+  const seconds = (): number => clock.monotonicMs() / MS_PER_SECOND
+  const appendRate = new RecentQuotient(clock, () => [records.appended, seconds()])
+  const fetchRate = new RecentQuotient(clock, () => [records.fetched, seconds()])
+  const commitMs = new RecentQuotient(clock, () => [records.commitMs, records.commits])
+  metrics.register({
+    name: 'kafka_server_raftmetrics_append_records_rate',
+    help: 'Metadata records per second that this node has recently appended as leader',
+    kind: 'gauge',
+    collect: () => single(appendRate.value()),
+  })
+  metrics.register({
+    name: 'kafka_server_raftmetrics_fetch_records_rate',
+    help: 'Metadata records per second that this node has recently copied from the leader',
+    kind: 'gauge',
+    collect: () => single(fetchRate.value()),
+  })
+  metrics.register({
+    name: 'kafka_server_raftmetrics_commit_latency_avg',
+    help: "Milliseconds from append to commit, averaged over this leader's recent batches; NaN without any",
+    kind: 'gauge',
+    collect: () => single(commitMs.value()),
+  })
+}
+
+function registerTraffic(metrics: Metrics, quorum: Quorum): void {
+  const { traffic } = quorum.figures
+  metrics.register({
+    name: 'kafka_server_raftchannelmetrics_request_total',
+    help: 'Requests that this node has sent to voters',
+    kind: 'counter',
+    collect: () => single(traffic.requests),
+  })
+  metrics.register({
+    name: 'kafka_server_raftchannelmetrics_response_total',
+    help: 'Responses to those requests',
+    kind: 'counter',
+    collect: () => single(traffic.responses),
+  })
+  metrics.register({
+    name: 'kafka_server_raftchannelmetrics_outgoing_byte_total',
+    help: 'Bytes of those requests',
+    kind: 'counter',
+    collect: () => single(traffic.bytesOut),
+  })
+  metrics.register({
+    name: 'kafka_server_raftchannelmetrics_incoming_byte_total',
+    help: 'Bytes of those responses',
+    kind: 'counter',
+    collect: () => single(traffic.bytesIn),
+  })
+}

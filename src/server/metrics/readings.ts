@@ -1,0 +1,59 @@
+/** Values that a collector cannot simply read. Only scrapes update them, so they need no timer. */
+import type { Clock } from '../../io/index.ts'
+
+/** Kafka averages over two windows of this length (`metrics.sample.window.ms`). */
+const WINDOW_MS = 30_000
+
+type Totals = readonly [dividend: number, divisor: number]
+
+/**
+ * The quotient of two growing totals over the recent past, for Kafka's gauges of rates and
+ * averages. It covers the last 30 to 60 seconds, or more if scrapes are rarer.
+ */
+export class RecentQuotient {
+  readonly #clock: Clock
+  readonly #read: () => Totals
+  #older: Totals
+  #newer: Totals
+  #newerMs: number
+
+  constructor(clock: Clock, read: () => Totals) {
+    this.#clock = clock
+    this.#read = read
+    this.#older = this.#newer = read()
+    this.#newerMs = clock.monotonicMs()
+  }
+
+  /** NaN if the divisor has not grown, as in Kafka. */
+  value(): number {
+    const totals = this.#read()
+    const nowMs = this.#clock.monotonicMs()
+    if (nowMs - this.#newerMs >= WINDOW_MS) {
+      this.#older = this.#newer
+      this.#newer = totals
+      this.#newerMs = nowMs
+    }
+    return (totals[0] - this.#older[0]) / (totals[1] - this.#older[1])
+  }
+}
+
+/**
+ * The last result of a call that runs off the event loop. At most one runs at a time, so a device
+ * that hangs takes one thread of the pool, and not one for each scrape.
+ */
+export class SlowReading<T> {
+  /** Null until a call has given a value. */
+  value: T | null = null
+  readonly #read: () => Promise<T | null>
+  #running: Promise<void> | null = null
+
+  constructor(read: () => Promise<T | null>) {
+    this.#read = read
+  }
+
+  refresh(): Promise<void> {
+    return (this.#running ??= this.#read()
+      .then((value) => void (this.value = value))
+      .finally(() => (this.#running = null)))
+  }
+}
