@@ -1,5 +1,6 @@
 export { askGate, findPartition, findRecovered, withPartition } from './lookup.ts'
 export type { FoundPartition, LeadingNode, TopicGate, TopicRef } from './lookup.ts'
+export type { ConnectTo } from './peer-calls.ts'
 export { MarkerSender } from './transactions/marker-sender.ts'
 export { MarkerWriter } from './transactions/marker-writer.ts'
 export { POSTPONED, UNVERIFIED, Verifier } from './transactions/verifier.ts'

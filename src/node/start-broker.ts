@@ -11,7 +11,12 @@ import { endpointOf } from '../metadata/index.ts'
 import { FetchSessions, Partitions, RefusedBatches } from '../replication/index.ts'
 import { NodeConnection, RpcError } from '../rpc/index.ts'
 import { checkController } from '../security/node/index.ts'
-import { handlers, ProducerIds, registerBrokerMetrics } from '../server/index.ts'
+import {
+  handlers,
+  ProducerIds,
+  registerBrokerMetrics,
+  registerExporterMetrics,
+} from '../server/index.ts'
 import type { Broker, ListenerAddress, ProducerIdBlock, QuorumAdmin } from '../server/index.ts'
 import { timingOf } from '../silence/index.ts'
 import { warnOfUnreachable } from './config/addresses.ts'
@@ -94,7 +99,10 @@ export async function startBroker(
     const brokers = [...metadata.image.cluster.brokers.values()]
     if (brokers.some((broker) => broker.inControlledShutdown && !broker.fenced)) lifecycle.beat()
   })
-  if (httpAddress(config.settings) !== null) registerBrokerMetrics(broker)
+  if (httpAddress(config.settings) !== null) {
+    registerBrokerMetrics(broker)
+    teardown.push(registerExporterMetrics(broker, (brokerId) => connectTo(core, brokerId, 'lag')))
+  }
   return addresses.map(({ name, host, port }) => ({ name, host, port: ports.get(name) ?? port }))
 }
 

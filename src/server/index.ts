@@ -1,4 +1,5 @@
 export { registerBrokerMetrics } from './metrics/broker-metrics.ts'
+export { registerExporterMetrics } from './metrics/exporter/index.ts'
 export { registerNodeMetrics } from './metrics/node-metrics.ts'
 export { controllerHandlers, handlers } from './handlers/index.ts'
 export { KafkaServer } from './kafka-server.ts'

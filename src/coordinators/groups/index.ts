@@ -1,3 +1,5 @@
+export { consumedTopics, groupSizes } from './census.ts'
+export type { ConsumedTopic } from './census.ts'
 export { groupConfig } from './config.ts'
 export type { GroupCoordinator } from './kind.ts'
 export { groupCoordinator } from './machine.ts'

@@ -157,6 +157,13 @@ export class Coordinator<S extends Step, Options extends CoordinatorOptions = Co
     return Array.from(this.#shards.values(), ({ state }) => state).filter((one) => one !== null)
   }
 
+  /** Like {@link states}, without the shards that another node may have taken over. */
+  statesBeyondDoubt(): Array<S['state']> {
+    return [...this.#shards.values()].flatMap((shard) =>
+      shard.state === null || shard.isInDoubt ? [] : [shard.state],
+    )
+  }
+
   /**
    * Starts a shard for a partition that this node now leads. Ignores an older epoch, and also the
    * current epoch unless its shard has failed.

@@ -7,7 +7,6 @@ import type { LogExtent } from '../../log/index.ts'
 import type { TopicTraffic } from '../../replication/index.ts'
 import { byReplica } from './collecting.ts'
 import { registerDurabilityMetrics } from './durability-metrics.ts'
-import { registerExporterMetrics } from './exporter-metrics.ts'
 import { registerJournalMetrics } from './journal-metrics.ts'
 import { registerCleanerMetrics } from './cleaner-metrics.ts'
 import { registerCordonMetrics } from './cordon-metrics.ts'
@@ -23,7 +22,6 @@ export function registerBrokerMetrics(broker: Broker): void {
   registerLogs(broker)
   registerDurabilityMetrics(broker)
   registerTransactionMetrics(broker)
-  registerExporterMetrics(broker)
   registerReplicationMetrics(broker)
   registerJournalMetrics(broker)
   registerDamageMetrics(broker)

@@ -53,7 +53,12 @@ const SECTIONS: readonly Section[] = [
   {
     title: 'Brokers and topics',
     text: 'On brokers. Idle partitions have samples too, and a scrape does not open their logs. After a crash, a log has no offsets and no size until it is recovered.',
-    files: ['server/metrics/broker-metrics.ts', 'server/metrics/exporter-metrics.ts'],
+    files: ['server/metrics/broker-metrics.ts'],
+  },
+  {
+    title: 'Topics and groups',
+    text: "With the names of kafka_exporter. Each series comes from one broker, so scrape all and add them up. A partition's offsets come from its leader, a group's series from its coordinator, and the rest from the live broker with the lowest id. A broker that may have been replaced in that role reports nothing. [Lag](../operations/monitoring.md#lag) says how fresh it is.",
+    files: ['server/metrics/exporter/topic-metrics.ts', 'server/metrics/exporter/group-metrics.ts'],
   },
   {
     title: 'Requests and connections',
@@ -258,9 +263,9 @@ Names that begin with \`kafka_\` are those that dashboards know from the JMX exp
 
 ## What to alert on
 
-${table(['metric', 'healthy', 'otherwise'], alerts)}
+[Monitoring](../operations/monitoring.md) has ready alert rules and a dashboard. For rules of your own:
 
-No metric has the free space of a disk or the lag of a consumer group. \`highwater broker describe\` and \`highwater group describe\` show them.
+${table(['metric', 'healthy', 'otherwise'], alerts)}
 
 ${SECTIONS.map((section) => renderSection(section, metrics)).join('\n\n')}
 `

@@ -1,0 +1,133 @@
+/** kafka_exporter's metrics of brokers, topics and partitions. */
+import type { Samples } from '../../../io/index.ts'
+import type { MetadataImage, PartitionImage, TopicImage } from '../../../metadata/index.ts'
+import type { Broker } from '../../services.ts'
+import { ledOffsets } from './led-offsets.ts'
+
+/** Null: the partition has no sample. */
+type Figure = (partition: PartitionImage, topic: TopicImage) => number | null
+
+export function registerTopicMetrics(broker: Broker): void {
+  registerCluster(broker)
+  registerReplicas(broker)
+  registerOffsets(broker)
+}
+
+function registerCluster(broker: Broker): void {
+  const { metrics } = broker.io.telemetry
+  metrics.register({
+    name: 'kafka_brokers',
+    help: 'Brokers that are alive',
+    kind: 'gauge',
+    collect: () => ifReporter(broker, ({ cluster }) => [{ value: cluster.aliveBrokers().length }]),
+  })
+  metrics.register({
+    name: 'kafka_broker_info',
+    help: '1 for each broker that is alive, with its first advertised address',
+    kind: 'gauge',
+    labels: ['id', 'address'],
+    collect: () => ifReporter(broker, brokerInfos),
+  })
+  metrics.register({
+    name: 'kafka_topic_partitions',
+    help: 'Partitions, by topic',
+    kind: 'gauge',
+    labels: ['topic'],
+    collect: () => ifReporter(broker, partitionCounts),
+  })
+}
+
+function registerReplicas(broker: Broker): void {
+  const { metrics } = broker.io.telemetry
+  const reported = (figure: Figure) => ifReporter(broker, (image) => byPartition(image, figure))
+  metrics.register({
+    name: 'kafka_topic_partition_leader',
+    help: 'Id of the leader; no sample without one',
+    kind: 'gauge',
+    labels: ['topic', 'partition'],
+    collect: () => reported(({ leader }) => (leader < 0 ? null : leader)),
+  })
+  metrics.register({
+    name: 'kafka_topic_partition_leader_is_preferred',
+    help: '1 if the first replica leads',
+    kind: 'gauge',
+    labels: ['topic', 'partition'],
+    collect: () => reported(({ leader, replicas }) => Number(leader === replicas[0])),
+  })
+  metrics.register({
+    name: 'kafka_topic_partition_replicas',
+    help: 'Replicas',
+    kind: 'gauge',
+    labels: ['topic', 'partition'],
+    collect: () => reported(({ replicas }) => replicas.length),
+  })
+  metrics.register({
+    name: 'kafka_topic_partition_in_sync_replica',
+    help: 'Replicas that are in sync',
+    kind: 'gauge',
+    labels: ['topic', 'partition'],
+    collect: () => reported(({ isr }) => isr.length),
+  })
+  metrics.register({
+    name: 'kafka_topic_partition_under_replicated_partition',
+    help: '1 if a replica is out of sync, also one that a reassignment is adding',
+    kind: 'gauge',
+    labels: ['topic', 'partition'],
+    collect: () => reported(({ isr, replicas }) => Number(isr.length < replicas.length)),
+  })
+}
+
+function registerOffsets(broker: Broker): void {
+  const { metrics } = broker.io.telemetry
+  const led = (which: 'highWatermark' | 'logStart') =>
+    byPartition(broker.image(), (image, topic) => ledOffsets(broker, topic, image)?.[which] ?? null)
+  metrics.register({
+    name: 'kafka_topic_partition_current_offset',
+    help: 'High watermark, from the leader',
+    kind: 'gauge',
+    labels: ['topic', 'partition'],
+    collect: () => led('highWatermark'),
+  })
+  metrics.register({
+    name: 'kafka_topic_partition_oldest_offset',
+    help: 'Log start offset, from the leader',
+    kind: 'gauge',
+    labels: ['topic', 'partition'],
+    collect: () => led('logStart'),
+  })
+}
+
+/**
+ * The live broker with the lowest id speaks for the cluster. If it is cut off, it falls silent
+ * before the controller fences it and the next one takes over.
+ */
+function ifReporter(broker: Broker, samplesOf: (image: MetadataImage) => Samples): Samples {
+  const image = broker.image()
+  const isFirst = image.cluster.aliveBrokers()[0]?.id === broker.nodeId
+  return isFirst && broker.partitions.isVouchedFor ? samplesOf(image) : []
+}
+
+function* brokerInfos({ cluster }: MetadataImage): Samples {
+  for (const { id, endpoints } of cluster.aliveBrokers()) {
+    const [first] = endpoints
+    if (first === undefined) continue
+    const host = first.host.includes(':') ? `[${first.host}]` : first.host
+    yield { labels: { id: String(id), address: `${host}:${first.port}` }, value: 1 }
+  }
+}
+
+function* partitionCounts({ topics }: MetadataImage): Samples {
+  for (const { name, partitions } of topics) {
+    yield { labels: { topic: name }, value: partitions.length }
+  }
+}
+
+function* byPartition({ topics }: MetadataImage, figure: Figure): Samples {
+  for (const topic of topics) {
+    for (const partition of topic.partitions) {
+      const value = figure(partition, topic)
+      if (value === null) yield null
+      else yield { labels: { topic: topic.name, partition: String(partition.index) }, value }
+    }
+  }
+}
