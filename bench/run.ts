@@ -21,6 +21,7 @@ import { neighboursCase } from './cases/neighbours.ts'
 import { openCase } from './cases/open.ts'
 import { produceCase } from './cases/produce.ts'
 import { recoveryCase } from './cases/recovery.ts'
+import { scrapeCase } from './cases/scrape.ts'
 import { startCase } from './cases/start.ts'
 import { testingCase } from './cases/testing.ts'
 import { tlsCase } from './cases/tls.ts'
@@ -50,6 +51,7 @@ const CASES: Readonly<Record<string, Case>> = {
   tls: tlsCase,
   neighbours: neighboursCase,
   idle: idleCase,
+  scrape: scrapeCase,
   java: withApache(javaCase),
   cluster: withApache(clusterCase),
   transactions: withApache(transactionsCase),
