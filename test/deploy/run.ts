@@ -5,10 +5,13 @@
 import { parseArgs } from 'node:util'
 
 import { runSuite, type Suite } from '../harness/suite.ts'
+import { monitoring } from './monitoring/index.ts'
 
 type Part = (suite: Suite, options: { readonly isLong: boolean }) => Promise<void>
 
-const PARTS: Record<string, Part> = {}
+const PARTS: Record<string, Part> = {
+  monitoring,
+}
 
 const { values: options } = parseArgs({
   options: {

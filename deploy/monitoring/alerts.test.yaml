@@ -1,0 +1,279 @@
+# promtool test rules alerts.test.yaml
+# In each test the alert is quiet at first, and fires after a fault that begins at minute 30.
+rule_files:
+  - alerts.yaml
+tests:
+  - interval: 1m
+    input_series:
+      - series: up{job="highwater", instance="a:9644"}
+        values: 1x29 0x60
+      - series: up{job="highwater", instance="b:9644"}
+        values: 1x90
+      - series: up{job="other", instance="c:9100"}
+        values: 0x90
+    alert_rule_test:
+      - { alertname: HighwaterNodeDown, eval_time: 31m, exp_alerts: [] }
+      - alertname: HighwaterNodeDown
+        eval_time: 33m
+        exp_alerts:
+          - exp_labels: { severity: critical, job: highwater, instance: 'a:9644' }
+            exp_annotations:
+              summary: Prometheus cannot scrape a:9644.
+              runbook_url: docs/operations/runbook.md#highwaternodedown
+
+  - interval: 1m
+    input_series:
+      - series: kafka_controller_kafkacontroller_activecontrollercount{job="highwater", instance="a:9644"}
+        values: 1x9 0x80
+      - series: kafka_controller_kafkacontroller_activecontrollercount{job="highwater", instance="b:9644"}
+        values: 0x9 1x19 0x60
+    alert_rule_test:
+      - { alertname: HighwaterNoActiveController, eval_time: 29m, exp_alerts: [] }
+      - alertname: HighwaterNoActiveController
+        eval_time: 32m
+        exp_alerts:
+          - exp_labels: { severity: critical, job: highwater }
+            exp_annotations:
+              summary: The cluster has 0 active controllers instead of one.
+              runbook_url: docs/operations/runbook.md#highwaternoactivecontroller
+
+  - interval: 1m
+    input_series:
+      - series: kafka_controller_kafkacontroller_offlinepartitionscount{job="highwater", instance="a:9644"}
+        values: 0x29 4x60
+      - series: kafka_controller_kafkacontroller_offlinepartitionscount{job="highwater", instance="b:9644"}
+        values: 0x90
+    alert_rule_test:
+      - { alertname: HighwaterOfflinePartitions, eval_time: 29m, exp_alerts: [] }
+      - alertname: HighwaterOfflinePartitions
+        eval_time: 32m
+        exp_alerts:
+          - exp_labels: { severity: critical, job: highwater }
+            exp_annotations:
+              summary: 4 partitions have no leader.
+              runbook_url: docs/operations/runbook.md#highwaterofflinepartitions
+
+  - interval: 1m
+    input_series:
+      - series: kafka_server_replicamanager_underminisrpartitioncount{job="highwater", instance="a:9644"}
+        values: 0x29 2x60
+      - series: kafka_server_replicamanager_underminisrpartitioncount{job="highwater", instance="b:9644"}
+        values: 0x29 3x60
+    alert_rule_test:
+      - { alertname: HighwaterTooFewInSyncReplicas, eval_time: 29m, exp_alerts: [] }
+      - alertname: HighwaterTooFewInSyncReplicas
+        eval_time: 32m
+        exp_alerts:
+          - exp_labels: { severity: critical, job: highwater }
+            exp_annotations:
+              summary: 5 partitions refuse writes with acks=all.
+              runbook_url: docs/operations/runbook.md#highwatertoofewinsyncreplicas
+
+  - interval: 1m
+    input_series:
+      - series: kafka_server_replicamanager_underreplicatedpartitions{job="highwater", instance="a:9644"}
+        values: 0x4 6x9 0x14 6x60
+    alert_rule_test:
+      - { alertname: HighwaterUnderReplicatedPartitions, eval_time: 14m, exp_alerts: [] }
+      - alertname: HighwaterUnderReplicatedPartitions
+        eval_time: 46m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: highwater }
+            exp_annotations:
+              summary: 6 partitions have a replica that is out of sync.
+              runbook_url: docs/operations/runbook.md#highwaterunderreplicatedpartitions
+
+  - interval: 1m
+    input_series:
+      - series: kafka_controller_controllerstats_uncleanleaderelections_total{job="highwater", instance="a:9644"}
+        values: 2x19 0x9 1x60
+    alert_rule_test:
+      - { alertname: HighwaterUncleanElection, eval_time: 29m, exp_alerts: [] }
+      - alertname: HighwaterUncleanElection
+        eval_time: 31m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: highwater }
+            exp_annotations:
+              summary: A replica that was not in sync has become a leader. Records may be lost.
+              runbook_url: docs/operations/runbook.md#highwateruncleanelection
+
+  - interval: 1m
+    input_series:
+      - series: kafka_log_logmanager_logdirectoryoffline{job="highwater", instance="a:9644", logdirectory="/data"}
+        values: 0x29 1x60
+    alert_rule_test:
+      - { alertname: HighwaterLogDirFailed, eval_time: 29m, exp_alerts: [] }
+      - alertname: HighwaterLogDirFailed
+        eval_time: 31m
+        exp_alerts:
+          - exp_labels:
+              { severity: critical, job: highwater, instance: 'a:9644', logdirectory: '/data' }
+            exp_annotations:
+              summary: /data on a:9644 has failed.
+              runbook_url: docs/operations/runbook.md#highwaterlogdirfailed
+
+  - interval: 1m
+    input_series:
+      - series: highwater_log_dir_free_bytes{job="highwater", instance="a:9644", logdirectory="/data"}
+        values: 16x29 14x60
+      - series: highwater_log_dir_total_bytes{job="highwater", instance="a:9644", logdirectory="/data"}
+        values: 100x90
+    alert_rule_test:
+      - { alertname: HighwaterDiskSpaceLow, eval_time: 29m, exp_alerts: [] }
+      - alertname: HighwaterDiskSpaceLow
+        eval_time: 41m
+        exp_alerts:
+          - exp_labels:
+              { severity: warning, job: highwater, instance: 'a:9644', logdirectory: '/data' }
+            exp_annotations:
+              summary: /data on a:9644 has 14% free.
+              runbook_url: docs/operations/runbook.md#highwaterdiskspacelow
+
+  - interval: 1m
+    input_series:
+      - series: highwater_log_dir_free_bytes{job="highwater", instance="a:9644", logdirectory="/data"}
+        values: 6x29 4x60
+      - series: highwater_log_dir_total_bytes{job="highwater", instance="a:9644", logdirectory="/data"}
+        values: 100x90
+    alert_rule_test:
+      - { alertname: HighwaterDiskAlmostFull, eval_time: 29m, exp_alerts: [] }
+      - alertname: HighwaterDiskAlmostFull
+        eval_time: 32m
+        exp_alerts:
+          - exp_labels:
+              { severity: critical, job: highwater, instance: 'a:9644', logdirectory: '/data' }
+            exp_annotations:
+              summary: /data on a:9644 has 4% free.
+              runbook_url: docs/operations/runbook.md#highwaterdiskalmostfull
+
+  - interval: 1m
+    input_series:
+      - series: highwater_log_damaged_ranges{job="highwater", instance="a:9644", topic="orders", partition="0"}
+        values: _x10 1 1 stale _x17 1x60
+    alert_rule_test:
+      - { alertname: HighwaterDamagedLog, eval_time: 11m, exp_alerts: [] }
+      - alertname: HighwaterDamagedLog
+        eval_time: 36m
+        exp_alerts:
+          - exp_labels:
+              {
+                severity: critical,
+                job: highwater,
+                instance: 'a:9644',
+                topic: orders,
+                partition: '0',
+              }
+            exp_annotations:
+              summary: orders-0 on a:9644 is damaged and not repaired.
+              runbook_url: docs/operations/runbook.md#highwaterdamagedlog
+
+  - interval: 1m
+    input_series:
+      - series: highwater_log_uncleanable{job="highwater", instance="a:9644", topic="orders", partition="0"}
+        values: _x30 1x60
+    alert_rule_test:
+      - { alertname: HighwaterUncleanablePartition, eval_time: 29m, exp_alerts: [] }
+      - alertname: HighwaterUncleanablePartition
+        eval_time: 61m
+        exp_alerts:
+          - exp_labels:
+              {
+                severity: warning,
+                job: highwater,
+                instance: 'a:9644',
+                topic: orders,
+                partition: '0',
+              }
+            exp_annotations:
+              summary: orders-0 on a:9644 cannot be compacted.
+              runbook_url: docs/operations/runbook.md#highwateruncleanablepartition
+
+  - interval: 1m
+    input_series:
+      - series: highwater_event_loop_busy_seconds_total{job="highwater", instance="a:9644"}
+        values: 0+48x29 1449+57x60
+    alert_rule_test:
+      - { alertname: HighwaterEventLoopBusy, eval_time: 29m, exp_alerts: [] }
+      - alertname: HighwaterEventLoopBusy
+        eval_time: 46m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: highwater, instance: 'a:9644' }
+            exp_annotations:
+              summary: The event loop of a:9644 is busy 95% of the time.
+              runbook_url: docs/operations/runbook.md#highwatereventloopbusy
+
+  - interval: 1m
+    input_series:
+      - series: process_open_fds{job="highwater", instance="a:9644"}
+        values: 700x29 900x60
+      - series: process_max_fds{job="highwater", instance="a:9644"}
+        values: 1000x90
+    alert_rule_test:
+      - { alertname: HighwaterTooManyOpenFiles, eval_time: 29m, exp_alerts: [] }
+      - alertname: HighwaterTooManyOpenFiles
+        eval_time: 36m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: highwater, instance: 'a:9644' }
+            exp_annotations:
+              summary: a:9644 uses 90% of its file descriptors.
+              runbook_url: docs/operations/runbook.md#highwatertoomanyopenfiles
+
+  - interval: 1m
+    input_series:
+      - series: highwater_tls_certificate_expiry_timestamp_seconds{job="highwater", instance="a:9644", subject="CN=a"}
+        values: 1211400x90
+    alert_rule_test:
+      - { alertname: HighwaterCertificateExpiring, eval_time: 29m, exp_alerts: [] }
+      - alertname: HighwaterCertificateExpiring
+        eval_time: 42m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: highwater, instance: 'a:9644', subject: 'CN=a' }
+            exp_annotations:
+              summary: The certificate CN=a on a:9644 expires within 14 days, or has expired.
+              runbook_url: docs/operations/runbook.md#highwatercertificateexpiring
+
+  - interval: 1m
+    input_series:
+      - series: highwater_tls_reload_refused{job="highwater", instance="a:9644", listener="SSL"}
+        values: 0x29 1x60
+    alert_rule_test:
+      - { alertname: HighwaterCertificateRefused, eval_time: 29m, exp_alerts: [] }
+      - alertname: HighwaterCertificateRefused
+        eval_time: 36m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: highwater, instance: 'a:9644', listener: SSL }
+            exp_annotations:
+              summary: The listener SSL on a:9644 refuses its new certificates.
+              runbook_url: docs/operations/runbook.md#highwatercertificaterefused
+
+  - interval: 1m
+    input_series:
+      - series: kafka_consumergroup_lag{job="highwater", instance="a:9644", consumergroup="billing", topic="orders", partition="0"}
+        values: 5000x29 5100+100x7 stale
+      - series: kafka_consumergroup_lag{job="highwater", instance="b:9644", consumergroup="billing", topic="orders", partition="0"}
+        values: _x39 6000+100x50
+      - series: kafka_consumergroup_lag{job="highwater", instance="a:9644", consumergroup="small", topic="orders", partition="0"}
+        values: 0+10x90
+    alert_rule_test:
+      - { alertname: HighwaterLagGrowing, eval_time: 29m, exp_alerts: [] }
+      - alertname: HighwaterLagGrowing
+        eval_time: 46m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: highwater, consumergroup: billing, topic: orders }
+            exp_annotations:
+              summary: The group billing is 6700 records behind in orders, and falls further back.
+              runbook_url: docs/operations/runbook.md#highwaterlaggrowing
+
+  - interval: 1m
+    input_series:
+      - series: kafka_server_replicamanager_partitionswithlatetransactionscount{job="highwater", instance="a:9644"}
+        values: 0x29 2x60
+    alert_rule_test:
+      - { alertname: HighwaterStuckTransaction, eval_time: 29m, exp_alerts: [] }
+      - alertname: HighwaterStuckTransaction
+        eval_time: 36m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: highwater, instance: 'a:9644' }
+            exp_annotations:
+              summary: 2 partitions on a:9644 have a transaction that should have timed out.
+              runbook_url: docs/operations/runbook.md#highwaterstucktransaction

@@ -1,0 +1,156 @@
+# Prometheus alert rules for one Highwater cluster, scraped as the job "highwater".
+# docs/operations/monitoring.md says how to use them. Test: promtool test rules alerts.test.yaml
+groups:
+  - name: highwater-cluster
+    rules:
+      - alert: HighwaterNodeDown
+        expr: up{job="highwater"} == 0
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: 'Prometheus cannot scrape {{ $labels.instance }}.'
+          runbook_url: docs/operations/runbook.md#highwaternodedown
+
+      - alert: HighwaterNoActiveController
+        expr: sum by (job) (kafka_controller_kafkacontroller_activecontrollercount{job="highwater"}) != 1
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: 'The cluster has {{ $value }} active controllers instead of one.'
+          runbook_url: docs/operations/runbook.md#highwaternoactivecontroller
+
+      - alert: HighwaterOfflinePartitions
+        expr: sum by (job) (kafka_controller_kafkacontroller_offlinepartitionscount{job="highwater"}) > 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: '{{ $value }} partitions have no leader.'
+          runbook_url: docs/operations/runbook.md#highwaterofflinepartitions
+
+      - alert: HighwaterTooFewInSyncReplicas
+        expr: sum by (job) (kafka_server_replicamanager_underminisrpartitioncount{job="highwater"}) > 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: '{{ $value }} partitions refuse writes with acks=all.'
+          runbook_url: docs/operations/runbook.md#highwatertoofewinsyncreplicas
+
+      # Long enough for a rolling restart of a small cluster.
+      - alert: HighwaterUnderReplicatedPartitions
+        expr: sum by (job) (kafka_server_replicamanager_underreplicatedpartitions{job="highwater"}) > 0
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $value }} partitions have a replica that is out of sync.'
+          runbook_url: docs/operations/runbook.md#highwaterunderreplicatedpartitions
+
+      - alert: HighwaterUncleanElection
+        expr: sum by (job) (increase(kafka_controller_controllerstats_uncleanleaderelections_total{job="highwater"}[15m])) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: 'A replica that was not in sync has become a leader. Records may be lost.'
+          runbook_url: docs/operations/runbook.md#highwateruncleanelection
+
+  - name: highwater-storage
+    rules:
+      - alert: HighwaterLogDirFailed
+        expr: kafka_log_logmanager_logdirectoryoffline{job="highwater"} == 1
+        labels: { severity: critical }
+        annotations:
+          summary: '{{ $labels.logdirectory }} on {{ $labels.instance }} has failed.'
+          runbook_url: docs/operations/runbook.md#highwaterlogdirfailed
+
+      - alert: HighwaterDiskSpaceLow
+        expr: highwater_log_dir_free_bytes{job="highwater"} / highwater_log_dir_total_bytes{job="highwater"} < 0.15
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.logdirectory }} on {{ $labels.instance }} has {{ $value | humanizePercentage }} free.'
+          runbook_url: docs/operations/runbook.md#highwaterdiskspacelow
+
+      - alert: HighwaterDiskAlmostFull
+        expr: highwater_log_dir_free_bytes{job="highwater"} / highwater_log_dir_total_bytes{job="highwater"} < 0.05
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: '{{ $labels.logdirectory }} on {{ $labels.instance }} has {{ $value | humanizePercentage }} free.'
+          runbook_url: docs/operations/runbook.md#highwaterdiskalmostfull
+
+      # A repair from another replica usually takes seconds.
+      - alert: HighwaterDamagedLog
+        expr: highwater_log_damaged_ranges{job="highwater"} > 0
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: '{{ $labels.topic }}-{{ $labels.partition }} on {{ $labels.instance }} is damaged and not repaired.'
+          runbook_url: docs/operations/runbook.md#highwaterdamagedlog
+
+      - alert: HighwaterUncleanablePartition
+        expr: highwater_log_uncleanable{job="highwater"} > 0
+        for: 30m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.topic }}-{{ $labels.partition }} on {{ $labels.instance }} cannot be compacted.'
+          runbook_url: docs/operations/runbook.md#highwateruncleanablepartition
+
+  - name: highwater-node
+    rules:
+      - alert: HighwaterEventLoopBusy
+        expr: rate(highwater_event_loop_busy_seconds_total{job="highwater"}[5m]) > 0.9
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: 'The event loop of {{ $labels.instance }} is busy {{ $value | humanizePercentage }} of the time.'
+          runbook_url: docs/operations/runbook.md#highwatereventloopbusy
+
+      - alert: HighwaterTooManyOpenFiles
+        expr: process_open_fds{job="highwater"} / process_max_fds{job="highwater"} > 0.8
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.instance }} uses {{ $value | humanizePercentage }} of its file descriptors.'
+          runbook_url: docs/operations/runbook.md#highwatertoomanyopenfiles
+
+      - alert: HighwaterCertificateExpiring
+        expr: highwater_tls_certificate_expiry_timestamp_seconds{job="highwater"} - time() < 14 * 86400
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: 'The certificate {{ $labels.subject }} on {{ $labels.instance }} expires within 14 days, or has expired.'
+          runbook_url: docs/operations/runbook.md#highwatercertificateexpiring
+
+      - alert: HighwaterCertificateRefused
+        expr: highwater_tls_reload_refused{job="highwater"} == 1
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: 'The listener {{ $labels.listener }} on {{ $labels.instance }} refuses its new certificates.'
+          runbook_url: docs/operations/runbook.md#highwatercertificaterefused
+
+  - name: highwater-clients
+    rules:
+      # Above 1,000 records, and higher than ten minutes ago. When a coordinator moves,
+      # `max_over_time` bridges a scrape without a sample, and `max` counts two samples as one.
+      - alert: HighwaterLagGrowing
+        expr: |
+          sum by (job, consumergroup, topic) (
+            max by (job, consumergroup, topic, partition) (
+              max_over_time(kafka_consumergroup_lag{job="highwater"}[2m])))
+          > clamp_min(
+            sum by (job, consumergroup, topic) (
+              max by (job, consumergroup, topic, partition) (
+                max_over_time(kafka_consumergroup_lag{job="highwater"}[2m] offset 10m))),
+            1000)
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: 'The group {{ $labels.consumergroup }} is {{ $value }} records behind in {{ $labels.topic }}, and falls further back.'
+          runbook_url: docs/operations/runbook.md#highwaterlaggrowing
+
+      - alert: HighwaterStuckTransaction
+        expr: kafka_server_replicamanager_partitionswithlatetransactionscount{job="highwater"} > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $value }} partitions on {{ $labels.instance }} have a transaction that should have timed out.'
+          runbook_url: docs/operations/runbook.md#highwaterstucktransaction

@@ -1,0 +1,210 @@
+/** A real Prometheus watches three nodes, and sees real faults. */
+import assert from 'node:assert/strict'
+import { readFileSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+
+import { askCoordinator } from '../../../src/client/admin/index.ts'
+import type { PartitionLag } from '../../../src/client/admin/index.ts'
+import { checkError } from '../../../src/client/index.ts'
+import { commitOffsets, outsider } from '../../../src/client/offsets/index.ts'
+import { fetchValues, produce, TestClient } from '../../harness/client.ts'
+import { HighwaterCluster } from '../../harness/cluster.ts'
+import { MAIN } from '../../harness/command.ts'
+import { installFromDebian, installOrReport } from '../../harness/install.ts'
+import { freePorts, runOk } from '../../harness/processes.ts'
+import { eventually } from '../../harness/suite.ts'
+import type { Suite } from '../../harness/suite.ts'
+import { issue, makeCa, storeFiles } from '../../harness/tls/pki.ts'
+import { Prometheus } from './prometheus.ts'
+import { checkShipped, dashboardQueries } from './shipped.ts'
+
+const GROUP = 'billing "EU"\\ü'
+const PATIENCE_MS = 60_000
+/** These depend on the machine that runs the test. */
+const OF_THE_MACHINE = /Disk|EventLoop/
+/** The names in Strimzi's dashboard for kafka_exporter, its variables included. */
+const EXPORTER_NAMES = [
+  'kafka_broker_info',
+  'kafka_cluster_partition_atminisr',
+  'kafka_cluster_partition_underminisr',
+  'kafka_consumergroup_current_offset',
+  'kafka_consumergroup_lag',
+  'kafka_topic_partition_current_offset',
+  'kafka_topic_partition_in_sync_replica',
+  'kafka_topic_partition_leader_is_preferred',
+  'kafka_topic_partition_oldest_offset',
+  'kafka_topic_partition_replicas',
+  'kafka_topic_partition_under_replicated_partition',
+  'kafka_topic_partitions',
+]
+
+interface Scene {
+  readonly cluster: HighwaterCluster
+  readonly client: TestClient
+  readonly prometheus: Prometheus
+  /** The HTTP ports, in the order of the nodes. */
+  readonly targets: readonly URL[]
+}
+
+export async function monitoring(suite: Suite): Promise<void> {
+  const install = () => installFromDebian('promtool', ['prometheus'])
+  if ((await installOrReport(suite, 'monitoring', install)) === undefined) return
+  const ca = makeCa('ca')
+  const ports = await freePorts(3)
+  // Node 3 has a certificate that expires soon.
+  const targets = ports.map((port, at) => new URL(`http${at === 2 ? 's' : ''}://127.0.0.1:${port}`))
+  const cluster = await HighwaterCluster.create({
+    settingsOf: (id) => ({
+      'http.listener': id === 3 ? `https://127.0.0.1:${ports[2]}` : `127.0.0.1:${ports[id - 1]}`,
+      ...(id === 3 && storeFiles(issue(ca, 'CN=node-3', { days: 5 }), ca)),
+      // A node that waits for a busy machine must stay in sync.
+      'broker.session.timeout.ms': '9000',
+    }),
+  })
+  const client = new TestClient(cluster.bootstrap)
+  const [prometheus] = await Promise.all([
+    Prometheus.start(targets, ca.certificate),
+    cluster.start(),
+  ])
+  try {
+    const scene = { cluster, client, prometheus, targets }
+    await prepare(scene)
+    await checkShipped(suite, await prometheus.rules())
+    await checkHealthy(suite, scene)
+    await checkFaults(suite, scene)
+  } finally {
+    await client.close()
+    await prometheus.stop()
+    await Promise.all(cluster.nodes.map((node) => node.kill()))
+  }
+}
+
+/** Node 1 coordinates the group, and has the only replica of `single`. */
+async function prepare(scene: Scene): Promise<void> {
+  const { client } = scene
+  const rotated = [0, 1, 2].map((first) => [0, 1, 2].map((at) => 1 + ((first + at) % 3)))
+  await client.createTopic('__consumer_offsets', { assignments: [[1, 2, 3]] })
+  await client.createTopic('orders', { assignments: rotated })
+  const configs = { 'min.insync.replicas': '3' }
+  await client.createTopic('strict', { assignments: [[2, 3, 1]], configs })
+  await client.createTopic('single', {
+    assignments: [[1]],
+    configs: { 'min.insync.replicas': '1' },
+  })
+  await client.mustWrite('single', 'precious')
+  for (const partition of [0, 1, 2]) await write(scene, partition, 10 * (partition + 1))
+  const commits = [0, 1, 2].map((partition) => ({ topic: 'orders', partition, offset: 4 }))
+  await askCoordinator(client, GROUP, async (node) => {
+    const results = await commitOffsets(node, outsider(GROUP), commits)
+    for (const { errorCode } of results) checkError(errorCode, 'commit')
+  })
+}
+
+async function checkHealthy(suite: Suite, scene: Scene): Promise<void> {
+  const { client, prometheus } = scene
+  const queries = dashboardQueries()
+  await suite.check(
+    `monitoring: all ${queries.length} queries of the dashboard have data`,
+    async () => {
+      for (const query of queries) {
+        await until(query, async () => {
+          await client.mustWrite('orders', 'traffic')
+          await client.read('strict')
+          const series = await prometheus.query(query)
+          assert.ok(series.some(({ value }) => Number.isFinite(value)))
+        })
+      }
+    },
+  )
+  await suite.check("monitoring: kafka_exporter's series come once each", async () => {
+    for (const name of EXPORTER_NAMES) {
+      await until(name, async () => {
+        const copies = await prometheus.query(`count without (instance) (${name})`)
+        assert.ok(copies.length > 0)
+        // These two are Kafka's own, and 0 on followers.
+        if (!name.startsWith('kafka_cluster')) assert.ok(copies.every(({ value }) => value === 1))
+      })
+    }
+  })
+  await suite.check('monitoring: the lag is that of `group describe`', () => compareLag(scene, 1))
+  await suite.check('monitoring: a healthy cluster only warns of its certificate', () =>
+    until('quiet alerts', async () => {
+      const rules = await prometheus.rules()
+      const active = rules.filter(({ alerts }) => alerts.length > 0).map(({ name }) => name)
+      assert.ok(rules.every(({ health }) => health === 'ok'))
+      assert.deepEqual(
+        active.filter((name) => !OF_THE_MACHINE.test(name)),
+        ['HighwaterCertificateExpiring'],
+      )
+    }),
+  )
+}
+
+async function checkFaults(suite: Suite, scene: Scene): Promise<void> {
+  const { cluster, client } = scene
+  const fires = (name: string, summary: string, meanwhile?: () => Promise<unknown>) =>
+    suite.check(`monitoring: ${name} fires`, () =>
+      until(name, async () => {
+        await meanwhile?.()
+        const rule = (await scene.prometheus.rules()).find((one) => one.name === name)
+        const firing = rule?.alerts.filter(({ state }) => state === 'firing') ?? []
+        const summaries = firing.map(({ annotations }) => annotations['summary']).join('\n')
+        assert.ok(summaries.includes(summary), `found '${summaries}', wanted '${summary}'`)
+      }),
+    )
+  await fires('HighwaterCertificateExpiring', 'CN=node-3')
+  await fires('HighwaterLagGrowing', GROUP, () => write(scene, 1, 100))
+
+  const segment = join(cluster.node(1).logDir, 'single-0', '00000000000000000000.log')
+  writeFileSync(segment, readFileSync(segment, 'latin1').replace('precious', 'prec1ous'), 'latin1')
+  const single = await client.state('single')
+  await fires('HighwaterDamagedLog', 'single-0', async () =>
+    Promise.allSettled([fetchValues(await client.node(1), single)]),
+  )
+
+  await cluster.node(1).kill()
+  await fires('HighwaterNodeDown', scene.targets[0]?.host ?? '')
+  await fires('HighwaterOfflinePartitions', '1 partitions')
+  await fires('HighwaterTooFewInSyncReplicas', '1 partitions')
+  await fires('HighwaterUnderReplicatedPartitions', '5 partitions')
+  await suite.check('monitoring: the lag is that of `group describe` at the next coordinator', () =>
+    compareLag(scene, 2),
+  )
+
+  await cluster.node(2).kill()
+  await fires('HighwaterNoActiveController', 'has 0 active')
+}
+
+async function compareLag({ cluster, prometheus, targets }: Scene, nodeId: number): Promise<void> {
+  const command = [MAIN, 'group', 'describe', GROUP, '--format', 'json']
+  const env = { HIGHWATER_BOOTSTRAP: `127.0.0.1:${cluster.node(3).port}` }
+  const { stdout } = await runOk(process.execPath, command, { env })
+  const { groups } = JSON.parse(stdout) as { groups: Array<{ partitions: PartitionLag[] }> }
+  const instance = targets[nodeId - 1]?.host
+  const described = groups[0]?.partitions.map(({ partition, lag }) =>
+    [instance, GROUP, partition, lag].join(),
+  )
+  assert.equal(described?.length, 3)
+  await until('the same lag', async () => {
+    const scraped = (await prometheus.query('kafka_consumergroup_lag')).map(({ labels, value }) =>
+      [labels['instance'], labels['consumergroup'], labels['partition'], value].join(),
+    )
+    assert.deepEqual(scraped.toSorted(), described)
+  })
+}
+
+async function write({ client }: Scene, partition: number, count: number): Promise<void> {
+  await until('acknowledgements', async () => {
+    const { topicId, partitions } = await client.topic('orders')
+    const leader = await client.node(partitions[partition]?.leaderId ?? -1)
+    const writes = Array.from({ length: count }, () =>
+      produce(leader, { name: 'orders', topicId }, 'order', { partition }),
+    )
+    for (const errorCode of await Promise.all(writes)) checkError(errorCode, 'write')
+  })
+}
+
+/** Repeats `check` until it does not throw. */
+async function until(what: string, check: () => Promise<void>): Promise<void> {
+  await eventually(what, () => check().then(() => true), PATIENCE_MS)
+}
