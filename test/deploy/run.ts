@@ -6,11 +6,13 @@ import { parseArgs } from 'node:util'
 
 import { runSuite, type Suite } from '../harness/suite.ts'
 import { monitoring } from './monitoring/index.ts'
+import { upgradeChecks } from './upgrade.ts'
 
 type Part = (suite: Suite, options: { readonly isLong: boolean }) => Promise<void>
 
 const PARTS: Record<string, Part> = {
   monitoring,
+  upgrade: upgradeChecks,
 }
 
 const { values: options } = parseArgs({

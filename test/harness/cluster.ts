@@ -54,9 +54,9 @@ export class ClusterNode {
     return this.#child?.running === true
   }
 
-  /** Starts the process without waiting for anything. */
-  launch(): void {
-    const [file = '', ...args] = [...this.#command, this.#program, 'start', ...this.#args]
+  /** Starts the process without waiting for anything. `program` may be another version's. */
+  launch(program = this.#program): void {
+    const [file = '', ...args] = [...this.#command, program, 'start', ...this.#args]
     this.#child = new Child(file, args, {
       env: { NODE_OPTIONS: undefined },
     })

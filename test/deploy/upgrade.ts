@@ -1,0 +1,192 @@
+/**
+ * docs/operations/upgrade.md, under the load of exactly-once-load.py: three nodes that an earlier
+ * commit has formatted and run get this version one by one, and then the earlier one again.
+ */
+import assert from 'node:assert/strict'
+import { readdirSync, rmSync } from 'node:fs'
+import { join } from 'node:path'
+
+import {
+  healthOf,
+  lookAtCluster,
+  problemsOf,
+  updateFeatures,
+} from '../../src/client/admin/index.ts'
+import { METADATA_VERSION, METADATA_VERSION_LATEST } from '../../src/metadata/index.ts'
+import { CLUSTER_ID } from '../../src/node/test-world.fixture.ts'
+import { TestClient } from '../harness/client.ts'
+import { HighwaterCluster } from '../harness/cluster.ts'
+import type { ClusterNode } from '../harness/cluster.ts'
+import { MAIN } from '../harness/command.ts'
+import { installOrReport } from '../harness/install.ts'
+import { freePorts, projectRoot, runOk } from '../harness/processes.ts'
+import { eventually } from '../harness/suite.ts'
+import type { Suite } from '../harness/suite.ts'
+import { fewCoordinators } from '../harness/transactions.ts'
+import { Load } from '../soak/kill-load.ts'
+import { runRounds } from '../soak/rounds.ts'
+import type { RoundsOptions, Scene } from '../soak/rounds.ts'
+import { installCommit } from './earlier-version.ts'
+
+const COMMIT = '2f6ef72'
+const NODES = 3
+/** Each node there, and each node back. */
+const RESTARTS_PER_TRIP = 2 * NODES
+const PATIENCE_MS = 90_000
+
+/** So each version opens closed and compacted segments, and metadata snapshots, of the other. */
+const SETTINGS = {
+  ...fewCoordinators,
+  'group.initial.rebalance.delay.ms': '500',
+  'log.roll.ms': '2000',
+  'log.cleaner.backoff.ms': '500',
+  'metadata.log.max.record.bytes.between.snapshots': '4096',
+}
+
+export async function upgradeChecks(
+  suite: Suite,
+  { isLong }: { readonly isLong: boolean },
+): Promise<void> {
+  const name = `a rolling upgrade from ${COMMIT}, and the way back, lose and repeat nothing`
+  if (!suite.wants(name)) return
+  const [earlier] = (await installOrReport(suite, name, () => installCommit(COMMIT))) ?? []
+  if (earlier === undefined) return
+  const options: RoundsOptions = {
+    rounds: RESTARTS_PER_TRIP * (isLong ? 5 : 1),
+    secondsMax: isLong ? 900 : 300,
+    rate: isLong ? 2_000 : 300,
+    seed: Date.now() % 1_000_000,
+  }
+  await runRounds(suite, options, {
+    name,
+    create: async (python, random) => {
+      const httpPorts = await freePorts(NODES)
+      const cluster = await startEarlier(earlier, httpPorts)
+      const script = join(projectRoot, 'test', 'soak', 'exactly-once-load.py')
+      const { rate, seed } = options
+      const load = new Load(python, cluster.bootstrap, { rate, seed, script })
+      return new Trips(cluster, load, earlier, random)
+    },
+  })
+}
+
+async function startEarlier(
+  program: string,
+  httpPorts: readonly number[],
+): Promise<HighwaterCluster> {
+  const cluster = await HighwaterCluster.create({
+    nodes: NODES,
+    program,
+    settings: SETTINGS,
+    settingsOf: (id) => ({ 'http.listener': `127.0.0.1:${httpPorts[id - 1]}` }),
+  })
+  const formats = cluster.nodes.map(({ logDir, properties }) => {
+    // The harness has formatted it with this version.
+    rmSync(logDir, { recursive: true })
+    const settings = [...properties].flatMap((pair) => ['--set', pair.join('=')])
+    return runOk(process.execPath, [program, 'format', '--cluster-id', CLUSTER_ID, ...settings])
+  })
+  await Promise.all(formats)
+  await cluster.start()
+  return cluster
+}
+
+async function secondsOf(work: Promise<unknown>): Promise<string> {
+  const startMs = performance.now()
+  await work
+  return `${((performance.now() - startMs) / 1000).toFixed(1)} s`
+}
+
+/** Each round restarts one node with the other version. */
+class Trips implements Scene {
+  readonly calmMsMax = 500
+  readonly load: Load
+  readonly #cluster: HighwaterCluster
+  readonly #client: TestClient
+  readonly #earlier: string
+  readonly #random: () => number
+  readonly #notes: string[] = []
+  #isUpgrading = false
+  /** The nodes that have yet to get the version. */
+  #waiting: ClusterNode[] = []
+  #counts: Record<string, unknown> = {}
+
+  constructor(cluster: HighwaterCluster, load: Load, earlier: string, random: () => number) {
+    this.load = load
+    this.#cluster = cluster
+    this.#client = new TestClient(cluster.bootstrap, 10_000)
+    this.#earlier = earlier
+    this.#random = random
+  }
+
+  prepare(): Promise<void> {
+    return this.#whenHealthy()
+  }
+
+  async round(): Promise<void> {
+    if (this.#waiting.length === 0) {
+      this.#isUpgrading = !this.#isUpgrading
+      this.#waiting = [...this.#cluster.nodes]
+    }
+    const [node] = this.#waiting.splice(Math.floor(this.#random() * this.#waiting.length), 1)
+    assert(node)
+    const stop = await secondsOf(node.stop())
+    node.launch(this.#isUpgrading ? MAIN : this.#earlier)
+    const start = await secondsOf(node.ready())
+    const inSync = await secondsOf(this.#whenHealthy())
+    // Every worker commits a transaction in every mix of versions.
+    const commits = await secondsOf(this.load.nextAck())
+    this.#notes.push(
+      `node ${node.id} ${this.#isUpgrading ? 'upgraded' : 'back'}: stop ${stop}, start ${start}, in sync ${inSync}, commits ${commits}`,
+    )
+    if (this.#isUpgrading) await this.#checkNewLevel()
+  }
+
+  async stop(): Promise<void> {
+    this.load.say('counts')
+    this.#counts = await this.load.answer()
+    await this.#cluster.stop()
+  }
+
+  notes(): string[] {
+    return [...this.#notes, JSON.stringify(this.#counts)]
+  }
+
+  judge(): void {
+    const { sent, acknowledged, aborts } = this.#counts
+    assert.equal(acknowledged, sent, 'every write is acknowledged')
+    assert(Number(aborts) > 0, 'some transactions are aborted')
+    for (const { id, logDir } of this.#cluster.nodes) {
+      const files = readdirSync(logDir, { recursive: true, encoding: 'utf8' })
+      const hasSnapshot = files.some((file) => /__cluster_metadata-0.*\.checkpoint$/.test(file))
+      assert(hasSnapshot, `node ${id} has a snapshot of the metadata`)
+    }
+  }
+
+  lastWords(): string {
+    return this.#cluster.lastWords()
+  }
+
+  async close(): Promise<void> {
+    this.#client.close()
+    await Promise.all(this.#cluster.nodes.map((node) => node.kill()))
+  }
+
+  /** As `highwater cluster health --wait`. */
+  async #whenHealthy(): Promise<void> {
+    const look = async (): Promise<true> => {
+      const health = healthOf(await lookAtCluster(this.#client), NODES)
+      assert(health.isHealthy, problemsOf(health).join(' '))
+      return true
+    }
+    await eventually('a healthy cluster', look, PATIENCE_MS)
+  }
+
+  /** A level that only this version knows is on offer when all nodes run it, and not before. */
+  async #checkNewLevel(): Promise<void> {
+    const levels = [{ name: METADATA_VERSION, level: METADATA_VERSION_LATEST }]
+    const dryRun = (): Promise<void> => updateFeatures(this.#client, levels, 'upgrade', true)
+    if (this.#waiting.length > 0) await assert.rejects(dryRun(), /INVALID_UPDATE_VERSION/)
+    else await eventually('the new level', () => dryRun().then(() => true), PATIENCE_MS)
+  }
+}
