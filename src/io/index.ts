@@ -19,6 +19,8 @@ export { waitingForHeldFiles } from './held-files.ts'
 export { Histogram, LATENCY_BUCKETS_MS } from './histogram.ts'
 export type { HistogramFigures } from './histogram.ts'
 export type { Io } from './io.ts'
+export { isThreshold, LOGGERS, loggerOf, LogLevels, ROOT_LOGGER, THRESHOLDS } from './log-levels.ts'
+export type { LogLevel, Threshold } from './log-levels.ts'
 export { LogLimiter } from './log-limiter.ts'
 export { MetricRegistry, samplesOf } from './metric-registry.ts'
 export { isLoopback, NetworkError, tlsOf } from './network.ts'
@@ -39,15 +41,7 @@ export type {
   TlsServerOptions,
   TlsVersion,
 } from './tls.ts'
-export type {
-  LogFields,
-  LogLevel,
-  Metric,
-  Metrics,
-  Sample,
-  Samples,
-  Telemetry,
-} from './telemetry.ts'
+export type { LogFields, Metric, Metrics, Sample, Samples, Telemetry } from './telemetry.ts'
 export { Budget, Pace, Turns } from './turns.ts'
 export type { TurnSource } from './turns.ts'
 export type { Usage } from './usage.ts'

@@ -1,5 +1,6 @@
 import type { Clock } from './clock.ts'
-import type { LogFields, LogLevel, Telemetry } from './telemetry.ts'
+import type { LogLevel } from './log-levels.ts'
+import type { LogFields, Telemetry } from './telemetry.ts'
 
 /**
  * Maximum number of tracked keys. Further keys share one window, so that an attacker with many

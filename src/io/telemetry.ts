@@ -1,3 +1,5 @@
+import type { LogLevel, LogLevels } from './log-levels.ts'
+
 /** A node's log lines and metrics. */
 export interface Telemetry {
   /**
@@ -5,12 +7,11 @@ export interface Telemetry {
    * the sentence for people. Describe a new event in tools/reference/log-meanings.ts.
    */
   log(level: LogLevel, event: string, message: string, fields?: LogFields): void
-  /** The lowest level that is written. If absent, every line is written. */
-  readonly level?: LogLevel
+  /** Which lines are written. If absent, all are. */
+  readonly levels?: LogLevels
   readonly metrics: Metrics
 }
 
-export type LogLevel = 'debug' | 'info' | 'warn' | 'error'
 export type LogFields = Readonly<Record<string, string | number | boolean | null | undefined>>
 
 /** A registry of metrics. Rooms keep plain numbers, which are read only on demand. */

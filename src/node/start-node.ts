@@ -50,6 +50,7 @@ import { openBufferPool } from './spare-buffers.ts'
 import { startBroker } from './start-broker.ts'
 import { Teardown } from './teardown.ts'
 import { TopicPolicies } from './config/topic-policies.ts'
+import { withLevels } from './reports/node-log.ts'
 import { reportWhileWaiting, waitingReason } from './reports/waiting.ts'
 
 /**
@@ -65,7 +66,7 @@ export async function startNode(
   givenUp: Promise<unknown> = new Promise(() => {}),
 ): Promise<RunningNode> {
   const events = new EventLog(seams.clock)
-  const logging: Io = { ...seams, telemetry: events.over(telemetry) }
+  const logging: Io = { ...seams, telemetry: events.over(withLevels(telemetry, sources)) }
   const io: Io = { ...logging, network: loggingTlsFailures(logging) }
   const startedMs = io.clock.monotonicMs()
   const config = readNodeConfig(withProvidedValues(sources, io))

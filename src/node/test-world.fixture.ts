@@ -96,6 +96,11 @@ export class SimulatedNode {
     return this.process.telemetry.metrics
   }
 
+  /** The last lines since the last start, with their fields. */
+  get lines(): SimProcess['telemetry']['lines'] {
+    return present(this.#process, `Node ${this.id} was started`).telemetry.lines
+  }
+
   /** Starts the node in a new process, as `startNode` does. */
   async launch(source: PropertySource, givenUp?: Promise<unknown>): Promise<RunningNode> {
     const { io } = (this.#process = this.machine.process(`node ${this.#starts++}`))

@@ -3,6 +3,7 @@ import { errorMessage } from '../protocol/index.ts'
 import type { Api } from '../protocol/index.ts'
 import type { Session } from '../security/index.ts'
 import type { AnswerMemory } from './connections/answer-memory.ts'
+import type { UnsupportedLog } from './connections/unsupported-requests.ts'
 import type { Broker, NodeServices } from './services.ts'
 import type { Throttle } from './quotas/throttle.ts'
 import type { Rights, TopicGates } from './rights.ts'
@@ -18,6 +19,8 @@ export interface Origin {
   readonly memory: AnswerMemory
   /** The delays that quotas impose on the connection. Null until a required login is done. */
   readonly throttle: Throttle | null
+  /** Where to report a request that is refused because of its client's age. */
+  readonly unsupported: UnsupportedLog
 }
 
 /** What a handler may know of the request besides its body. */

@@ -5,6 +5,7 @@ import type { Handler, Origin } from './handler.ts'
 import { Listener } from './connections/listener.ts'
 import type { ListenerLimits } from './connections/listener.ts'
 import { MemoryBudget } from './connections/memory-budget.ts'
+import { UnsupportedLog } from './connections/unsupported-requests.ts'
 import type { QuotaLedger } from '../security/quotas/index.ts'
 import { ConnectionRates } from './quotas/connection-rates.ts'
 import { registerQuotaMetrics } from './metrics/quota-metrics.ts'
@@ -90,6 +91,7 @@ export class KafkaServer {
   readonly #metrics: RequestMetrics
   readonly #turns: Turns
   readonly #rates: ConnectionRates
+  readonly #unsupported: UnsupportedLog
   readonly budget: MemoryBudget
   #isServing = false
   #startServing: () => void = () => {}
@@ -104,6 +106,7 @@ export class KafkaServer {
     this.budget = new MemoryBudget(requestMemoryBytesMax(node))
     this.#turns = new Turns(io.clock, 'requests')
     this.#rates = new ConnectionRates(node)
+    this.#unsupported = new UnsupportedLog(io)
     registerQuotaMetrics(node, this.#rates)
     io.telemetry.metrics.register({
       name: 'highwater_tls_handshakes_total',
@@ -191,6 +194,7 @@ export class KafkaServer {
 
   #listener(address: ListenerAddress, newDispatch: () => Dispatch, ready: Promise<void>): Listener {
     const { io, buffers } = this.#node
+    const [turns, unsupported] = [this.#turns, this.#unsupported]
     return new Listener({
       security: { protocol: 'PLAINTEXT', tls: null },
       ...address,
@@ -198,8 +202,9 @@ export class KafkaServer {
       io,
       limits: limitsOf(this.#node, address, this.#rates),
       budget: this.budget,
-      turns: this.#turns,
+      turns,
       buffers,
+      unsupported,
       newStart: () => {
         const dispatch = newDispatch()
         return (frame, client, memory) => {
@@ -207,7 +212,7 @@ export class KafkaServer {
           const { session } = client
           // Otherwise all logins would share the quota of the user ANONYMOUS.
           const throttle = client.isStranger ? null : client.throttle
-          return dispatch.start(frame, { session, turns: this.#turns, onceGone, memory, throttle })
+          return dispatch.start(frame, { session, turns, onceGone, memory, throttle, unsupported })
         }
       },
     })

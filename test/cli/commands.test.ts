@@ -341,6 +341,39 @@ describe('start', () => {
     expect(shell.stdout).toBe('')
     await shell.stop()
   })
+
+  it('takes log levels from the environment and the flag, and `config` changes them', async () => {
+    const [kafka, http, controller] = await freePorts(3)
+    const ports = `--kafka-port ${kafka} --http-port ${http} --controller-port ${controller}`
+    const start = [
+      'start',
+      '--nodes',
+      '1',
+      '--data',
+      temporaryFolder('levels'),
+      ...ports.split(' '),
+    ]
+    const refused = await hw([...start, '--log-level', 'qourum=debug'])
+    expect(refused).toMatchObject({ code: 2, stderr: expect.stringContaining("logger 'qourum'") })
+
+    const env = {
+      KAFKA_LOG4J_ROOT_LOGLEVEL: 'WARN',
+      KAFKA_LOG4J_LOGGERS: 'kafka.raft=ERROR,kafka.controller=ERROR,kafka.producer.async=INFO',
+    }
+    const args = [MAIN, ...start, '--log-level', 'quorum=debug']
+    const node = new Child(process.execPath, args, options({ env }))
+    await node.waitForOutput(/^Highwater is ready/m, 30_000)
+    const atController = ['-b', `127.0.0.1:${controller}`]
+    await ok(['config', 'set', 'broker-logger', '1', 'group=trace', ...atController])
+    const table = await ok(['config', 'describe', 'broker-logger', '1', '-b', `127.0.0.1:${kafka}`])
+    await node.stop()
+    for (const row of ['root +WARN', 'controller +ERROR', 'quorum +DEBUG', 'group +TRACE']) {
+      expect(table).toMatch(new RegExp(`^${row}`, 'm'))
+    }
+    expect(node.stderr).toContain("no logger 'kafka.producer.async'")
+    expect(node.stderr).toMatch(/"level":"(info|debug)".*"event":"quorum\./)
+    expect(node.stderr).not.toMatch(/"level":"(info|debug)".*"event":"(?!quorum\.)/)
+  })
 })
 
 describe('group', () => {

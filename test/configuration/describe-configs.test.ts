@@ -65,9 +65,13 @@ test('everything that ListConfigResources names can be described', async () => {
   }
 })
 
-test('a node describes the level of its own log only', async () => {
+test('a node describes the levels of its own log only', async () => {
   const { configs } = await describeConfigs(BROKER_LOGGER, '7')
-  expect(configs).toMatchObject([{ name: 'root', value: 'ERROR', readOnly: true }])
+  for (const name of ['root', 'quorum']) {
+    expect(configs).toContainEqual(
+      expect.objectContaining({ name, value: 'ERROR', readOnly: false }),
+    )
+  }
   expect((await describeConfigs(BROKER_LOGGER, '7', ['other'])).configs).toEqual([])
   expect((await describeConfigs(BROKER_LOGGER, '8')).errorCode).toBe(errorCodes.INVALID_REQUEST)
 })

@@ -44,6 +44,10 @@ export const MEANINGS: Readonly<Record<string, Meaning>> = {
     'A setting is unknown or has no effect here. Logged at each start, and when the value is set.',
     'Correct or remove the setting.',
   ],
+  'config.log_levels': [
+    'Somebody has changed [log levels](../operations/logs.md#while-a-node-runs) of this node.',
+    'Set them back when you have seen enough. A restart does that too.',
+  ],
   'connection.refused': [
     'The listener closed a new connection, because too many are open.',
     'Look for a client that leaks connections, or raise the limit that the message names.',
@@ -286,6 +290,10 @@ export const MEANINGS: Readonly<Record<string, Meaning>> = {
     "Change the setting, or move the topic's replicas to Apache Kafka's brokers.",
   ],
   'request.failed': ['A bug failed a request, and the listener closed that connection.', BUG],
+  'request.unsupported': [
+    'A client used an API, a version or a record format that the node does not serve.',
+    'Find the [client](../operations/logs.md#refused-clients) by its id and address, and upgrade or configure it.',
+  ],
   'sasl.keys_unavailable': [
     "The node cannot load the identity provider's keys. It is an error while it has none, because then no token is accepted.",
     'Check `sasl.oauthbearer.jwks.endpoint.url` and the provider.',

@@ -5,11 +5,19 @@ import type { Command } from 'commander'
 import {
   keepThreadsForOthers,
   keepYoungGenerationSmall,
+  LOGGERS,
   nodeIo,
   returnMemoryWhenIdle,
   saveCompileCache,
 } from '../../io/index.ts'
-import { fromCommandLine, fromEnvironment, StartGivenUp, startNode } from '../../node/index.ts'
+import type { Threshold } from '../../io/index.ts'
+import {
+  fromCommandLine,
+  fromEnvironment,
+  readLogLevels,
+  StartGivenUp,
+  startNode,
+} from '../../node/index.ts'
 import type { PropertySource, RunningNode } from '../../node/index.ts'
 import { collect } from '../collect.ts'
 import { UsageError } from '../failure.ts'
@@ -22,6 +30,7 @@ interface StartOptions {
   readonly config?: string
   readonly set?: readonly string[]
   readonly logFormat?: 'json' | 'text'
+  readonly logLevel?: readonly string[]
   readonly nodes?: string
   readonly data?: string
   readonly kafkaPort?: string
@@ -37,6 +46,7 @@ Examples:
   $ highwater start                                      Kafka on 127.0.0.1:9092, data in ./data
   $ highwater start --config server.properties           a production configuration, as it is
   $ highwater start --set log.dirs=/srv/log --set auto.create.topics.enable=false
+  $ highwater start --log-level warn,quorum=debug        little, but all of the metadata quorum
   $ highwater start --nodes 3 --data ./data              a cluster on this machine: Kafka on 9092-9094, HTTP on 9644-9646
   $ KAFKA_LOG_RETENTION_HOURS=24 highwater start         environment variables as in Kafka's images
 `
@@ -56,6 +66,11 @@ export function register(program: Command): void {
         '--log-format <format>',
         'of the log on stderr; default: text on a terminal, else json',
       ).choices(['json', 'text']),
+    )
+    .option(
+      '--log-level <levels>',
+      'debug, info, warn or error, for all or as logger=level; a list with commas; wins over the environment (default: info)',
+      collect,
     )
     .option(
       '--nodes <count>',
@@ -121,6 +136,8 @@ async function runLocalCluster(
   const { planLocalCluster } = await import('../local-cluster/plan.ts')
   const { prepareLocalCluster } = await import('../local-cluster/prepare.ts')
   const { superviseLocalCluster } = await import('../local-cluster/supervise.ts')
+  // A mistake is reported once, and before anything is formatted.
+  logLevelsOf(options)
   const dataDir = resolve(data)
   const plan = planLocalCluster({
     nodes: Number(nodes),
@@ -131,8 +148,17 @@ async function runLocalCluster(
   })
   // A stop waits for this: a cluster with only some directories formatted could not start again.
   await prepareLocalCluster(dataDir, plan)
-  const logFormat = options.logFormat ?? (process.stderr.isTTY ? 'text' : 'json')
-  process.exitCode = await superviseLocalCluster(plan, set, logFormat, stopped)
+  const format = options.logFormat ?? (process.stderr.isTTY ? 'text' : 'json')
+  const logging = { format, levels: options.logLevel ?? [] }
+  process.exitCode = await superviseLocalCluster(plan, set, logging, stopped)
+}
+
+function logLevelsOf({ logLevel = [] }: StartOptions): ReadonlyMap<string, Threshold> {
+  const { levels, problems } = readLogLevels(logLevel.join(','))
+  if (problems.length === 0) return levels
+  throw new UsageError(
+    `Cannot use --log-level: ${problems.join('; ')}. The loggers are ${LOGGERS.join(', ')}`,
+  )
 }
 
 function readPort(option: string, text: string): number {
@@ -150,7 +176,8 @@ function sourcesOf(options: StartOptions): PropertySource[] {
   }
   const dirs = data === undefined ? [] : [`log.dirs=${data}`]
   const surroundings = { hasFile: config !== undefined, exists: existsSync }
-  const sources = [fromEnvironment(process.env, surroundings), fromCommandLine([...dirs, ...set])]
+  const commandLine = { ...fromCommandLine([...dirs, ...set]), logLevels: logLevelsOf(options) }
+  const sources = [fromEnvironment(process.env, surroundings), commandLine]
   return config === undefined ? sources : [readServerProperties(config), ...sources]
 }
 

@@ -5,7 +5,11 @@ import { printErr, printOut } from '../output.ts'
 import { bootstrapOf } from './plan.ts'
 import type { LocalNode } from './plan.ts'
 
-type LogFormat = 'json' | 'text'
+interface Logging {
+  readonly format: 'json' | 'text'
+  /** The values of `--log-level`. */
+  readonly levels: readonly string[]
+}
 
 interface NodeProcess {
   readonly node: LocalNode
@@ -27,14 +31,14 @@ interface NodeProcess {
 export async function superviseLocalCluster(
   nodes: readonly LocalNode[],
   extra: readonly string[],
-  logFormat: LogFormat,
+  logging: Logging,
   stopped: Promise<unknown>,
 ): Promise<number> {
   let isStopping = false
   let isReady = false
   const others = (): boolean =>
     isReady && !isStopping && processes.some(({ child }) => isRunning(child))
-  const processes = nodes.map((node) => startNode(node, extra, logFormat, others))
+  const processes = nodes.map((node) => startNode(node, extra, logging, others))
   for (const { node, child } of processes) {
     const where = `Kafka port ${node.kafkaPort}, HTTP port ${node.httpPort}`
     printOut(`Starting node ${node.id}: ${where}, process ${child.pid}\n`)
@@ -71,12 +75,13 @@ function firstToFail(processes: readonly NodeProcess[]): Promise<LocalNode | nul
 function startNode(
   node: LocalNode,
   extra: readonly string[],
-  logFormat: LogFormat,
+  { format, levels }: Logging,
   othersGoOn: () => boolean,
 ): NodeProcess {
   const settings = [...node.properties].map(([key, value]) => `${key}=${value}`)
   const args = [...settings, ...extra].flatMap((setting) => ['--set', setting])
-  args.push('--log-format', logFormat, '--stop-with-stdin')
+  args.push(...levels.flatMap((level) => ['--log-level', level]))
+  args.push('--log-format', format, '--stop-with-stdin')
   const entry = process.argv[1] as string
   const child = spawn(process.execPath, [...process.execArgv, entry, 'start', ...args], {
     stdio: 'pipe',
@@ -98,8 +103,9 @@ function startNode(
     void gone.then(() => resolve(false))
   })
   onLines(child.stderr, (line) => {
-    // While the cluster starts or stops, routine lines would bury the addresses. A JSON log keeps them all.
-    const isRoutine = !othersGoOn() && /^\S+ INFO /.test(line)
+    // While the cluster starts or stops, routine lines would bury the addresses. A JSON log
+    // keeps them all, and so does one whose levels the user has chosen.
+    const isRoutine = levels.length === 0 && !othersGoOn() && /^\S+ INFO /.test(line)
     if (!isRoutine) printErr(`[${name}] ${line}\n`)
   })
   return { node, child, ready, gone }

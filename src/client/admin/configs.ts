@@ -1,4 +1,4 @@
-/** Reading and changing the configuration of topics and brokers. */
+/** Reading and changing the configuration of topics and brokers, and the log levels of nodes. */
 import { topicConfig } from '../../metadata/index.ts'
 import {
   DescribeConfigsRequest,
@@ -12,8 +12,9 @@ import type { ClusterClient } from '../cluster-client.ts'
 import { ArgumentError, checkError, KafkaError } from '../errors.ts'
 import { reportMissing } from '../partial.ts'
 import type { OnMissing } from '../partial.ts'
+import { brokerOrController } from './quorum.ts'
 
-const resourceTypes = { topic: 2, broker: 4 } as const
+const resourceTypes = { topic: 2, broker: 4, 'broker-logger': 8 } as const
 export type ConfigKind = keyof typeof resourceTypes
 
 export interface ConfigTarget {
@@ -28,13 +29,17 @@ const ALL_BROKERS = 'default'
 /** Throws ArgumentError. */
 export function configTarget(kind: ConfigKind, name: string): ConfigTarget {
   if (kind === 'topic') return { kind, name }
-  if (name === ALL_BROKERS) return { kind, name: '' }
   if (/^\d{1,10}$/.test(name)) return { kind, name }
+  if (kind === 'broker-logger') {
+    throw new ArgumentError(`Cannot configure the loggers of '${name}': wanted the id of one node`)
+  }
+  if (name === ALL_BROKERS) return { kind, name: '' }
   throw new ArgumentError(`Cannot configure broker '${name}': wanted its id, or '${ALL_BROKERS}'`)
 }
 
 export function targetText({ kind, name }: ConfigTarget): string {
   if (kind === 'topic') return `topic '${name}'`
+  if (kind === 'broker-logger') return `the loggers of node ${name}`
   return name === '' ? 'all brokers' : `broker ${name}`
 }
 
@@ -77,7 +82,7 @@ export async function describeConfigs(
   target: ConfigTarget,
   documentation = false,
 ): Promise<ConfigValue[]> {
-  const node = await nodeFor(client, target)
+  const node = await (ownerOf(client, target) ?? client.any())
   const values = await describeAt(node, [target], { keys: null, documentation })
   return values.get(target.name) ?? []
 }
@@ -156,9 +161,13 @@ function valueOf(entry: ConfigEntry): ConfigValue {
   return { name, value, source, isDefault, isSensitive, readOnly, documentation }
 }
 
-/** Only the broker itself knows its configuration file, so the request must go to that broker. */
-function nodeFor(client: ClusterClient, { kind, name }: ConfigTarget): Promise<NodeConnection> {
-  return kind === 'broker' && name !== '' ? client.node(Number(name)) : client.any()
+/** Only a node itself knows its configuration file and its loggers. Null: any node will do. */
+function ownerOf(
+  client: ClusterClient,
+  { kind, name }: ConfigTarget,
+): Promise<NodeConnection> | null {
+  if (kind === 'broker-logger') return brokerOrController(client, Number(name))
+  return kind === 'broker' && name !== '' ? client.node(Number(name)) : null
 }
 
 export interface ConfigChange {
@@ -185,8 +194,7 @@ export async function alterConfigs(
   changes: readonly ConfigChange[],
   validateOnly: boolean,
 ): Promise<string | null> {
-  const isOneBroker = target.kind === 'broker' && target.name !== ''
-  const node = isOneBroker ? await client.node(Number(target.name)) : await client.controller()
+  const node = await (ownerOf(client, target) ?? client.controller())
   return alterAt(node, [{ target, changes }], validateOnly)
 }
 

@@ -139,15 +139,33 @@ const CONTROLLERS = 2
 async function leaderOrBroker(client: ClusterClient): Promise<NodeConnection> {
   const node = await client.any()
   if (node.versionOf(MetadataRequest) !== null) return node
-  const answer = await node.send(DescribeClusterRequest, DescribeClusterResponse, {
-    includeClusterAuthorizedOperations: false,
-    endpointType: CONTROLLERS,
-  })
-  checkError(answer.errorCode, 'find the active controller', answer.errorMessage)
+  const answer = await describeControllers(node, 'find the active controller')
   const leader = answer.brokers.find(({ brokerId }) => brokerId === answer.controllerId)
   // The leader is not listed until it has registered. Try this node, which refuses if it is not the
   // leader.
   return leader === undefined ? node : client.at(leader)
+}
+
+/** The broker with this id, or the controller if the bootstrap servers are controllers. */
+export async function brokerOrController(
+  client: ClusterClient,
+  id: number,
+): Promise<NodeConnection> {
+  const node = await client.any()
+  if (node.versionOf(MetadataRequest) !== null) return client.node(id)
+  const { brokers } = await describeControllers(node, `find controller ${id}`)
+  const listed = brokers.find(({ brokerId }) => brokerId === id)
+  // Without a quorum a controller cannot register. Try this node, which refuses if it is another.
+  return listed === undefined ? node : client.at(listed)
+}
+
+async function describeControllers(node: NodeConnection, action: string) {
+  const answer = await node.send(DescribeClusterRequest, DescribeClusterResponse, {
+    includeClusterAuthorizedOperations: false,
+    endpointType: CONTROLLERS,
+  })
+  checkError(answer.errorCode, action, answer.errorMessage)
+  return answer
 }
 
 /**

@@ -1,4 +1,5 @@
-import type { LogFields, LogLevel } from '../telemetry.ts'
+import type { LogLevel } from '../log-levels.ts'
+import type { LogFields } from '../telemetry.ts'
 
 /** ANSI colour numbers. */
 const COLOURS: Readonly<Record<LogLevel, number>> = { debug: 90, info: 32, warn: 33, error: 31 }

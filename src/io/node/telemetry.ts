@@ -1,11 +1,13 @@
 import { isatty } from 'node:tty'
+import { LogLevels } from '../log-levels.ts'
+import type { LogLevel } from '../log-levels.ts'
 import { MetricRegistry } from '../metric-registry.ts'
-import type { LogFields, LogLevel, Telemetry } from '../telemetry.ts'
+import type { LogFields, Telemetry } from '../telemetry.ts'
 import { oneLine, prettyLine } from './pretty-line.ts'
 import { writeToStderr } from './stderr.ts'
 
 export interface NodeTelemetryOptions {
-  /** The least level that is written; 'info' by default. */
+  /** The least level that is written at first; 'info' by default. */
   readonly level?: LogLevel
   /**
    * 'json': a line of JSON for each event; 'pretty': text for people. By default 'pretty' when
@@ -16,17 +18,16 @@ export interface NodeTelemetryOptions {
   readonly write?: (line: string) => void
 }
 
-const RANK: Readonly<Record<LogLevel, number>> = { debug: 20, info: 30, warn: 40, error: 50 }
-
 /** Log lines to stderr, so that stdout belongs to what a command prints. */
 export function nodeTelemetry(options: NodeTelemetryOptions = {}): Telemetry {
-  const { level = 'info', write } = options
+  const { write } = options
+  const levels = new LogLevels(options.level ?? 'info')
   const format = options.format ?? (isatty(2) ? 'pretty' : 'json')
   const log = format === 'pretty' ? prettyLog(write) : jsonLog(write)
   return {
-    level,
-    log: (lineLevel, event, message, fields = {}) => {
-      if (RANK[lineLevel] >= RANK[level]) log(lineLevel, event, message, fields)
+    levels,
+    log: (level, event, message, fields = {}) => {
+      if (levels.writes(level, event)) log(level, event, message, fields)
     },
     metrics: new MetricRegistry(),
   }

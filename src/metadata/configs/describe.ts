@@ -1,3 +1,5 @@
+import { LOGGERS, ROOT_LOGGER } from '../../io/index.ts'
+import type { LogLevels } from '../../io/index.ts'
 import { brokerConfig, brokerConfigNames, brokerConfigs } from './broker/broker-configs.ts'
 import type { BrokerConfigName } from './broker/broker-configs.ts'
 import { withoutListenerPrefix } from './broker/listener-keys.ts'
@@ -199,19 +201,21 @@ export function describeDefaultBrokerConfigs(
     .map((row) => ({ ...row, synonyms: row.synonyms.filter((it) => it.source === source) }))
 }
 
-/** A node has one logger. Kafka's tools know it as `root`, with its level in capitals (KIP-412). */
-export function describeLoggers(level: string, names: readonly string[] | null): ConfigRow[] {
-  const root: ConfigRow = {
-    name: 'root',
-    value: level.toUpperCase(),
-    readOnly: true,
+/** Each logger with the level in effect. Kafka gives them all the same source (KIP-412). */
+export function describeLoggers(levels: LogLevels, names: readonly string[] | null): ConfigRow[] {
+  return LOGGERS.filter((name) => names?.includes(name) ?? true).map((name) => ({
+    name,
+    value: levels.get(name),
+    readOnly: false,
     source: configSources.DYNAMIC_BROKER_LOGGER_CONFIG,
     sensitive: false,
     synonyms: [],
     type: TYPE_NUMBERS.STRING,
-    documentation: 'The least level that this node writes to its log.',
-  }
-  return names === null || names.includes(root.name) ? [root] : []
+    documentation:
+      name === ROOT_LOGGER
+        ? 'The least level that this node logs, unless a logger has its own.'
+        : `The least level that this node logs of the events whose names begin with "${name}."`,
+  }))
 }
 
 function brokerRow(name: BrokerConfigName, candidates: readonly SourcedValue[]): ConfigRow {

@@ -5,6 +5,7 @@
  */
 import { readBitnami } from './bitnami.ts'
 import { readJavaOptions } from './java-options.ts'
+import { readLog4jVariables } from './log-levels.ts'
 import type { Environment, PropertySource } from './server-properties.ts'
 
 /** The first is that of Apache Kafka's and Confluent's images, the others are bitnami's. */
@@ -88,12 +89,14 @@ export function fromEnvironment(
   }
   const clusterId = CLUSTER_ID_NAMES.map((name) => environment[name]?.trim()).find(Boolean)
   const java = readJavaOptions(environment['KAFKA_OPTS'])
+  const log4j = readLog4jVariables(environment)
   return {
     origin: 'environment',
     properties,
     variables,
     clusterId,
     javaProperties: java.properties,
-    warnings: [...bitnami.warnings, ...java.warnings],
+    logLevels: log4j.levels,
+    warnings: [...bitnami.warnings, ...java.warnings, ...log4j.problems],
   }
 }

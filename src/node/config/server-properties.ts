@@ -2,6 +2,7 @@
  * Where a node's configuration comes from. Later sources win: file, environment (`environment.ts`),
  * `--set`.
  */
+import type { Threshold } from '../../io/index.ts'
 import { parseProperties } from '../../security/index.ts'
 
 export type Environment = Readonly<Record<string, string | undefined>>
@@ -15,6 +16,8 @@ export interface PropertySource {
   readonly clusterId?: string | undefined
   /** What `KAFKA_OPTS` sets with `-D`. These are no configuration keys either. */
   readonly javaProperties?: ReadonlyMap<string, string>
+  /** The levels to start with, by logger. */
+  readonly logLevels?: ReadonlyMap<string, Threshold>
   /** Warnings about ignored input, one line each. */
   readonly warnings?: readonly string[]
 }

@@ -21,10 +21,10 @@ export class EventLog {
     this.#clock = clock
   }
 
-  /** Wraps `telemetry` so that its notable lines are also recorded here. */
+  /** Wraps `telemetry` so that its notable lines are also recorded here, whatever the log levels. */
   over(telemetry: Telemetry): Telemetry {
     return {
-      level: telemetry.level ?? 'debug',
+      ...(telemetry.levels && { levels: telemetry.levels }),
       metrics: telemetry.metrics,
       log: (level, event, message, fields = {}) => {
         telemetry.log(level, event, message, fields)

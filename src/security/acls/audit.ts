@@ -42,7 +42,7 @@ export class Audit {
     const { principal, clientHost: host } = caller
     const result = isAllowed ? 'allowed' : 'denied'
     this.#totals[result] += 1
-    const logsGrants = (this.#telemetry.level ?? 'debug') === 'debug'
+    const logsGrants = this.#telemetry.levels?.writes('debug', 'authorizer') ?? true
     if (!(isAllowed ? logsGrants : this.#mayLogDenial(principal))) return
     const resource = name.slice(0, NAME_LENGTH_MAX)
     const why = typeof reason === 'string' ? reason : `the ACL ${quoted(formatAcl(reason))} applies`

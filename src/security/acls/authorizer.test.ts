@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { present, Prng } from '../../base/index.ts'
-import { MetricRegistry } from '../../io/index.ts'
+import { LogLevels, MetricRegistry } from '../../io/index.ts'
 import { applyRecords, emptyImage, metadataRecord } from '../../metadata/index.ts'
 import { addressBytes, canonicalAddress } from '../ip-address.ts'
 import { operations, permissionTypes, resourceTypes } from './acl.ts'
@@ -34,7 +34,7 @@ function setUp({ allowsWithoutAcl = false, isLoaded = true } = {}) {
   const audit = new Audit(
     { monotonicMs: () => state.nowMs },
     {
-      level: 'info',
+      levels: new LogLevels('info'),
       metrics: state.metrics,
       log: (_level, _event, line) => state.lines.push(line),
     },

@@ -11,6 +11,7 @@ import {
 import type { Refusal, RequestFrame } from '../../protocol/index.ts'
 import { Reader, WireError } from '../../wire/index.ts'
 import type { Exchange } from './client-connection.ts'
+import { UnsupportedRequest } from './unsupported-requests.ts'
 import { Staged } from '../handler.ts'
 import type { Handler, Origin, RequestContext } from '../handler.ts'
 import type { RequestMetrics } from '../metrics/request-metrics.ts'
@@ -64,7 +65,7 @@ export class Dispatcher<Services extends NodeServices> implements Dispatch {
     const { header, version, api } = request
     const handler = this.#handlers.get(header.apiKey)
     if (handler === undefined)
-      throw new WireError(`Cannot serve ${api.name}: it is not served here`)
+      throw new UnsupportedRequest(header, `Cannot serve ${api.name}: it is not served here`)
     const context: RequestContext = {
       ...origin,
       apiVersion: version,
@@ -173,9 +174,8 @@ function inTurns(
  * ApiVersions itself (KIP-511).
  */
 function refuse({ header, api, message }: Refusal): Exchange {
-  if (header === undefined || api === undefined || api.key !== ApiVersionsRequest.key) {
-    throw new WireError(message)
-  }
+  if (header === undefined) throw new WireError(message)
+  if (api?.key !== ApiVersionsRequest.key) throw new UnsupportedRequest(header, message)
   const [minVersion, maxVersion] = api.advertised
   const response = encodeResponse(ApiVersionsResponse, 0, header.correlationId, {
     errorCode: errorCodes.UNSUPPORTED_VERSION,

@@ -19,6 +19,8 @@ import { ClientConnection } from './client-connection.ts'
 import type { ClientConnectionOptions } from './client-connection.ts'
 import type { FrameProblem } from '../../rpc/index.ts'
 import type { MemoryBudget } from './memory-budget.ts'
+import { UnsupportedRequest } from './unsupported-requests.ts'
+import type { UnsupportedLog } from './unsupported-requests.ts'
 import type { Admission } from '../quotas/connection-rates.ts'
 import { WaitingConnections } from '../quotas/waiting-connections.ts'
 import { Authenticator } from '../sasl/authenticator.ts'
@@ -61,6 +63,7 @@ export interface ListenerOptions {
   readonly budget: MemoryBudget
   readonly turns: Turns
   readonly buffers: BufferPool
+  readonly unsupported: UnsupportedLog
   /** Makes the function that starts the requests of one connection. */
   newStart(): ClientConnectionOptions['start']
 }
@@ -191,6 +194,9 @@ export class Listener {
   }
 
   #onProblem(client: ClientConnection, problem: FrameProblem | Error): void {
+    if (problem instanceof UnsupportedRequest) {
+      return this.#options.unsupported.note(client.session, problem.header, problem.message)
+    }
     const { remoteHost, remotePort } = client
     const message = `${problem.message}; closing the connection from ${remoteHost}:${remotePort}`
     if (problem instanceof Error && !(problem instanceof WireError)) {

@@ -1,13 +1,15 @@
 /** The APIs that change configurations. */
 import { controllerRequests, editConfigs, replaceConfigs } from '../../controller/index.ts'
-import type { ControllerRequest } from '../../controller/index.ts'
+import type { RequestInfo } from '../../controller/index.ts'
 import { configResourceTypes } from '../../metadata/index.ts'
 import { AlterConfigsApi, IncrementalAlterConfigsApi } from '../../protocol/index.ts'
 import type { AlterConfigsResponse } from '../../protocol/index.ts'
+import type { Operation } from '../../security/acls/index.ts'
 import type { Draft } from '../../wire/index.ts'
 import { changeConfigs, takesNotes } from '../config-changes.ts'
 import { defineHandler } from '../handler.ts'
-import type { Handler } from '../handler.ts'
+import type { Handler, RequestContext } from '../handler.ts'
+import { alterWithLoggers, isOfLoggers } from '../loggers.ts'
 import { inRequestOrder } from '../resource-order.ts'
 import { serveAllowed } from '../rights.ts'
 import type { Asking, Rights } from '../rights.ts'
@@ -53,50 +55,58 @@ export const alterConfigs = defineHandler(AlterConfigsApi, {
 export const incrementalAlterConfigs = defineHandler(IncrementalAlterConfigsApi, {
   rights: altering({ removesOthers: false }),
   handle: (services: NodeServices, request, context) =>
-    changeConfigs(services, request, {
-      addsNotes: takesNotes(context, INCREMENTAL_FLEXIBLE_SINCE),
-      changesOf: ({ resourceType, configs }, current) =>
-        editConfigs(resourceType, current, configs),
-      ask: (resources, validateOnly) =>
-        services.controller.ask(
-          controllerRequests.incrementalAlterConfigs,
-          { ...request, resources, validateOnly },
-          context,
-        ),
-    }),
+    alterWithLoggers(services, request, context, (rest) =>
+      changeConfigs(services, rest, {
+        addsNotes: takesNotes(context, INCREMENTAL_FLEXIBLE_SINCE),
+        changesOf: ({ resourceType, configs }, current) =>
+          editConfigs(resourceType, current, configs),
+        ask: (resources, validateOnly) =>
+          services.controller.ask(
+            controllerRequests.incrementalAlterConfigs,
+            { ...request, resources, validateOnly },
+            context,
+          ),
+      }),
+    ),
 })
 
 /** The same two on a controller, without a broker's checks and notes. */
 export const controllerConfigHandlers: readonly Handler<ControllerServices>[] = [
-  onController(controllerRequests.alterConfigs, altering({ removesOthers: true })),
-  onController(controllerRequests.incrementalAlterConfigs, altering({ removesOthers: false })),
+  defineHandler(AlterConfigsApi, {
+    rights: altering({ removesOthers: true }),
+    handle: ({ controller }: ControllerServices, request, context) =>
+      controller.ask(controllerRequests.alterConfigs, request, infoOf(context)),
+  }),
+  defineHandler(IncrementalAlterConfigsApi, {
+    // Apache Kafka's controllers ask for this right, and its brokers for ALTER_CONFIGS.
+    rights: altering({ removesOthers: false, forLoggers: 'CLUSTER_ACTION' }),
+    handle: (services: ControllerServices, request, context) =>
+      alterWithLoggers(services, request, context, (rest) =>
+        services.controller.ask(controllerRequests.incrementalAlterConfigs, rest, infoOf(context)),
+      ),
+  }),
 ]
 
-function onController<Request, Response>(
-  what: ControllerRequest<Request, Response>,
-  rights: Rights<NoInfer<Request>, NoInfer<Response>>,
-): Handler<ControllerServices> {
-  return defineHandler(what, {
-    rights,
-    handle: ({ controller }: ControllerServices, request, context) =>
-      controller.ask(what, request, {
-        ...context,
-        skipsBroker: context.session.proof !== 'envelope',
-      }),
-  })
+function infoOf(context: RequestContext): RequestInfo {
+  return { ...context, skipsBroker: context.session.proof !== 'envelope' }
 }
 
 function altering<Request extends Change>({
   removesOthers,
+  forLoggers = 'ALTER_CONFIGS',
 }: {
   readonly removesOthers: boolean
+  readonly forLoggers?: Operation
 }): Rights<Request, Altered> {
   return async (request, guard) => {
     const { responses } = await serveAllowed(request, guard, ['resources', 'responses'], (item) => {
       const resource = item as ChangedResource
       return (
-        checkResource(guard.access, 'ALTER_CONFIGS', resource) ||
-        checkLogins(guard, resource, removesOthers)
+        checkResource(
+          guard.access,
+          isOfLoggers(resource) ? forLoggers : 'ALTER_CONFIGS',
+          resource,
+        ) || checkLogins(guard, resource, removesOthers)
       )
     })
     return { responses: inRequestOrder(request.resources, responses) }

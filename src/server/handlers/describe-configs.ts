@@ -17,6 +17,7 @@ import type { DescribeConfigsRequest, DescribeConfigsResponse } from '../../prot
 import type { Access, Operation } from '../../security/acls/index.ts'
 import type { Decoded, Draft } from '../../wire/index.ts'
 import { defineHandler } from '../handler.ts'
+import { levelsOf } from '../loggers.ts'
 import { resourceKeyOf } from '../resource-order.ts'
 import { serveAllowed } from '../rights.ts'
 import type { NodeServices } from '../services.ts'
@@ -94,7 +95,7 @@ function rowsOf(
       return describeBrokerConfigs(services.brokerSettings(), names)
     case configResourceTypes.BROKER_LOGGER:
       if (resourceName !== String(services.nodeId)) return errorCodes.INVALID_REQUEST
-      return describeLoggers(services.io.telemetry.level ?? 'debug', names)
+      return describeLoggers(levelsOf(services.io), names)
     default:
       return errorCodes.INVALID_REQUEST
   }

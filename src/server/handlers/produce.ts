@@ -218,6 +218,13 @@ class Producing {
     return refuse(result, errorCode, message ?? undefined)
   }
 
+  #noteOldClient({ kind, message }: Refusal): void {
+    const { unsupported, session, apiVersion, clientId } = this.#context
+    const lacksZstd = kind === 'unsupportedCompression' && apiVersion < ZSTD_SINCE
+    if (kind !== 'unsupportedFormat' && !lacksZstd) return
+    unsupported.note(session, { apiKey: ProduceApi.key, apiVersion, clientId }, message)
+  }
+
   #rememberRefused({ name, topicId }: TopicData, { index, records }: PartitionData): void {
     if (records === null || records.length < BATCH_HEADER_SIZE) return
     // A remembered batch holds up its producer id, so only the topic's writers may leave one.
@@ -264,6 +271,7 @@ class Producing {
         batchIndex: error.index,
         batchIndexErrorMessage: error.message,
       }))
+      this.#noteOldClient(checked.refusal)
       return this.#refuse(result, errorOfRefusal[kind], message)
     }
     const { header } = checked.batch

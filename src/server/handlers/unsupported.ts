@@ -11,11 +11,10 @@ import { needs, readGroup } from '../rights.ts'
 export const unsupported: readonly Handler[] = [
   defineHandler(ConsumerGroupHeartbeatApi, {
     rights: needs(readGroup),
-    handle: (_broker, request) =>
-      ConsumerGroupHeartbeatApi.refuse(
-        request,
-        errorCodes.UNSUPPORTED_VERSION,
-        'Highwater does not support group.protocol=consumer: use group.protocol=classic',
-      ),
+    handle(_broker, request, { unsupported: log, session, apiVersion, clientId }) {
+      const why = 'Highwater does not support group.protocol=consumer: use group.protocol=classic'
+      log.note(session, { apiKey: ConsumerGroupHeartbeatApi.key, apiVersion, clientId }, why)
+      return ConsumerGroupHeartbeatApi.refuse(request, errorCodes.UNSUPPORTED_VERSION, why)
+    },
   }),
 ]

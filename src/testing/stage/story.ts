@@ -1,5 +1,5 @@
 /** Remembers what the test did and what the nodes reported, for error messages. */
-import { MetricRegistry } from '../../io/index.ts'
+import { LogLevels, MetricRegistry } from '../../io/index.ts'
 import type { Clock, Telemetry } from '../../io/index.ts'
 import { COORDINATOR_TOPICS, OFFSETS_TOPIC } from '../../metadata/index.ts'
 
@@ -43,7 +43,7 @@ export class Story {
 
   telemetryOf(nodeName: string): Telemetry {
     return {
-      level: 'info',
+      levels: new LogLevels('info'),
       metrics: new MetricRegistry(),
       log: (level, event, message) => {
         const isInternal = COORDINATOR_TOPICS.some((topic) => message.includes(topic))

@@ -99,6 +99,23 @@ async function configChecks(suite: Suite, tools: Tools): Promise<void> {
     expect('its source', shown.includes('DYNAMIC_DEFAULT_BROKER_CONFIG'), shown)
     await tools.run('configs', ['--alter', ...defaults, '--delete-config', 'message.max.bytes'])
   })
+  await suite.check('ConfigCommand: describe and change log levels', async () => {
+    const [id] = columns(await tools.run('cluster', ['list-endpoints']), /unfenced/)
+    const loggers = ['--entity-type', 'broker-loggers', '--entity-name', id ?? '']
+    const levels = async (): Promise<Map<string, string>> => {
+      const rows = (await describe(loggers)).matchAll(/^ +(\S+)=([A-Z]+) sensitive=false/gm)
+      return new Map(Array.from(rows, ([, name = '', level = '']) => [name, level]))
+    }
+    const before = await levels()
+    const root = before.get('root')
+    const [name] = [...before].find(([it, level]) => it !== 'root' && level === root) ?? ['none']
+    await tools.run('configs', ['--alter', ...loggers, '--add-config', `${name}=TRACE`])
+    expectEqual('the new level', (await levels()).get(name), 'TRACE')
+    await tools.run('configs', ['--alter', ...loggers, '--delete-config', name])
+    expectEqual("the root's level", (await levels()).get(name), root)
+    const bad = await tools.attempt('configs', ['--alter', ...loggers, '--add-config', 'root=LOUD'])
+    expect('a bad level', `${bad.stdout}${bad.stderr}`.includes('InvalidConfig'), bad)
+  })
 }
 
 async function offsetChecks(suite: Suite, tools: Tools): Promise<void> {

@@ -1,4 +1,5 @@
 /** The page of log events: names, levels and fields from the code, meanings from `log-meanings.ts`. */
+import { loggerOf, LOGGERS, ROOT_LOGGER } from '../../../src/io/index.ts'
 import { NOTABLE } from '../../../src/node/reports/event-log.ts'
 import { logCallsIn } from '../log-calls.ts'
 import type { LogCall } from '../log-calls.ts'
@@ -43,6 +44,8 @@ function cellsOf({ event, levels, fields, meaning }: Event): string[] {
 export function render(): string {
   const calls = Map.groupBy(logCallsIn(productSources()), ({ event }) => event)
   checkDescribed(calls.keys(), Object.keys({ ...MEANINGS, ...FAMILIES }), MEANINGS_FILE)
+  const loggers = new Set([ROOT_LOGGER, ...[...calls.keys()].map(loggerOf)])
+  checkDescribed(loggers, LOGGERS, 'LOGGERS of src/io/log-levels.ts')
   const events = [...calls]
     .flatMap(([event, itsCalls]) => eventsOf(event, itsCalls))
     .toSorted((a, b) => (a.event < b.event ? -1 : 1))
@@ -66,9 +69,9 @@ A node writes its log to stderr, one line for each event: as text on a terminal,
 
 | key | holds |
 |---|---|
-| \`level\` | \`error\`, \`warn\` or \`info\`. \`highwater start\` does not write the events of level \`debug\`. |
+| \`level\` | \`error\`, \`warn\`, \`info\` or \`debug\`. A node writes \`debug\` only if you [set its log levels](../operations/logs.md) so. |
 | \`time\` | UTC in JSON, local time in text |
-| \`event\` | a name from the tables below. Match on this, not on the message. |
+| \`event\` | a name from the tables below. Match on this, not on the message. Its first part is the event's logger. |
 | the event's fields | those of its row. An event with several causes may have only some of them. |
 | \`msg\` | a sentence for people. Control characters are escaped, so a client cannot forge a line. |
 

@@ -32,7 +32,7 @@ const PRESENT: readonly (readonly [feature: string, notes: string])[] = [
     'in-sync replicas, racks, reassignment with throttles, preferred and unclean elections',
   ],
   [
-    'eligible leader replicas (KIP-966)',
+    '[eligible leader replicas](../concepts/durability.md#eligible-leader-replicas) (KIP-966)',
     'Off in a new cluster, unlike in Apache Kafka. With them, only the last leader may lead after a power cut of all nodes.',
   ],
   [
@@ -47,6 +47,7 @@ const PRESENT: readonly (readonly [feature: string, notes: string])[] = [
     '[settings](settings.md)',
     "Kafka's keys, also at run time. Some have no effect, and the node says so.",
   ],
+  ['[log levels](../operations/logs.md)', 'at the start and at run time, with loggers of its own'],
   [
     '[security](../operations/security.md)',
     'TLS, client certificates, SASL (PLAIN, SCRAM, OAUTHBEARER), ACLs, quotas',
@@ -95,10 +96,6 @@ const MISSING: readonly Missing[] = [
   {
     feature: 'changing listeners at run time',
     outcome: 'The change is refused. Edit the file and restart the node.',
-  },
-  {
-    feature: 'changing log levels at run time',
-    outcome: '`kafka-configs --entity-type broker-loggers` can only show the level.',
   },
   {
     feature: 'Kerberos',

@@ -4,6 +4,7 @@ import { join } from 'node:path'
 
 import { OLD_NAMES } from '../../../src/node/config/bitnami.ts'
 import { fromEnvironment, NOT_KEYS } from '../../../src/node/config/environment.ts'
+import { JAVA_LOGGERS } from '../../../src/node/config/log-levels.ts'
 import { code, table } from '../markdown.ts'
 import { codes } from './values.ts'
 
@@ -19,6 +20,16 @@ const VARIABLES: readonly Variable[] = [
     ['KAFKA_OPTS'],
     'a node',
     '`-Djava.security.auth.login.config` in it names a [JAAS file](../operations/security/sasl.md#a-jaas-file). Other options of Java do nothing; the log names those for TLS, proxies, logins, agents and JMX.',
+  ],
+  [
+    ['KAFKA_LOG4J_ROOT_LOGLEVEL'],
+    'a node',
+    'The [log level](../operations/logs.md#at-the-start) to start with, such as `WARN`.',
+  ],
+  [
+    ['KAFKA_LOG4J_LOGGERS'],
+    'a node',
+    `The levels of single loggers, such as \`quorum=DEBUG,group=WARN\`. These loggers of Apache Kafka stand for ours: ${javaLoggers()}.`,
   ],
   [
     ['NODE_EXTRA_CA_CERTS'],
@@ -86,6 +97,10 @@ A node passes over these in silence: ${codes(passedOver)}, and those that Kubern
 Of several in a row, the first that is set counts.
 
 ${table(['variable', 'read by', 'what it does'], rows)}`
+}
+
+function javaLoggers(): string {
+  return Array.from(JAVA_LOGGERS, ([name, ours]) => `${code(name)} for ${codes(ours)}`).join('; ')
 }
 
 function bitnamiDefaults(): string {

@@ -1,4 +1,5 @@
 /** Keys that belong neither to a topic nor to the declarations of a broker. */
+import { LOGGERS } from '../../../src/io/index.ts'
 import { CLIENT_QUOTAS, IP_QUOTA, valueProblem } from '../../../src/security/quotas/entities.ts'
 import type { QuotaKey } from '../../../src/security/quotas/entities.ts'
 import { code, table } from '../markdown.ts'
@@ -42,5 +43,7 @@ ${table(['key', 'for', 'values', 'limits'], [...CLIENT_QUOTAS, IP_QUOTA as Quota
 
 ## Loggers and other resources
 
-A node has one logger, \`root\`. DescribeConfigs shows its level, \`INFO\`, which cannot be changed. Groups and client metrics have no settings: a request to describe or change them gets INVALID_REQUEST.`
+Each logger has a [level](../operations/logs.md), which is \`INFO\` at first: ${LOGGERS.map(code).join(', ')}.
+
+Groups and client metrics have no settings: a request to describe or change them gets INVALID_REQUEST.`
 }

@@ -21,7 +21,13 @@ export function register(config: Command): void {
       .argument('<key...>', 'the keys to set back to their defaults'),
   )
     .option('--dry-run', 'only check whether it could be done')
-    .addHelpText('after', examples('highwater config delete topic orders retention.ms'))
+    .addHelpText(
+      'after',
+      examples(
+        'highwater config delete topic orders retention.ms',
+        'highwater config delete broker-logger 1 quorum',
+      ),
+    )
     .action((kind: ConfigKind, name: string, keys: string[], options: DeleteOptions) =>
       runCommand(options, (client) => {
         const changes = keys.map((name) => ({ name, value: null }))

@@ -37,6 +37,7 @@ export function register(config: Command): void {
         'highwater config describe topic orders --all --docs',
         'highwater config describe broker 1 --all',
         'highwater config describe broker default',
+        'highwater config describe broker-logger 1',
       ),
     )
     .action((kind: ConfigKind, name: string, options: DescribeOptions) =>

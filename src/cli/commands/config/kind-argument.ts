@@ -1,6 +1,10 @@
 import { Argument } from 'commander'
 
-/** The argument that selects topic or broker configuration. */
+/** The argument that selects what is configured. */
 export function kindArgument(): Argument {
-  return new Argument('<kind>', 'topic or broker').choices(['topic', 'broker'])
+  return new Argument('<kind>', "what to configure; broker-logger is a node's log levels").choices([
+    'topic',
+    'broker',
+    'broker-logger',
+  ])
 }

@@ -30,6 +30,7 @@ export function register(config: Command): void {
         'highwater config set topic orders retention.ms=86400000 cleanup.policy=compact,delete',
         'highwater config set broker default log.retention.ms=3600000',
         'highwater config set broker 1 --file users.properties',
+        'highwater config set broker-logger 1 root=warn quorum=debug',
       ),
     )
     .action((kind: ConfigKind, name: string, pairs: string[], options: SetOptions) =>
@@ -47,7 +48,11 @@ async function set(
   const given = parsePairs(pairs)
   const fromFile = file === undefined ? new Map<string, string>() : await readSettingsFile(file)
   for (const [key] of given) fromFile.delete(key)
-  const changes = [...fromFile, ...given].map(([name, value]) => ({ name, value }))
+  const changes = [...fromFile, ...given].map(([name, value]) => ({
+    name,
+    // The protocol has levels only in capitals.
+    value: kind === 'broker-logger' ? value.toUpperCase() : value,
+  }))
   if (changes.length === 0)
     throw new UsageError('Cannot set nothing: wanted key=value, or --file with some settings')
   const target = configTarget(kind, name)

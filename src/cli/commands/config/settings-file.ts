@@ -1,6 +1,7 @@
 /** Reads the file of `config set --file`. It may hold secrets, so no error quotes it. */
 import { readFileSync } from 'node:fs'
 import { buffer } from 'node:stream/consumers'
+import { LOGGERS } from '../../../io/index.ts'
 import { brokerConfig, topicConfig } from '../../../metadata/index.ts'
 import { parseProperties } from '../../../security/index.ts'
 import { UsageError } from '../../failure.ts'
@@ -24,5 +25,5 @@ export async function readSettingsFile(path: string): Promise<Map<string, string
 
 function looksLikeKey(key: string): boolean {
   const isKnown = (brokerConfig(key) ?? topicConfig(key)) !== undefined
-  return isKnown || /^(?!user_)[\w-]+(\.[\w-]+)+$/.test(key)
+  return isKnown || LOGGERS.includes(key) || /^(?!user_)[\w-]+(\.[\w-]+)+$/.test(key)
 }

@@ -1,0 +1,51 @@
+/**
+ * Logs the requests that a node refuses because their client is too old or too new. Such a client
+ * often sees only a closed connection, so the line is all that leads an operator to it.
+ */
+import { LogLimiter } from '../../io/index.ts'
+import type { Io } from '../../io/index.ts'
+import { apis } from '../../protocol/index.ts'
+import type { Session } from '../../security/index.ts'
+import { WireError } from '../../wire/index.ts'
+
+const LOG_EVERY_MS = 60_000
+/** A client may send an id of 32 KiB. */
+const CLIENT_ID_BYTES_MAX = 256
+
+interface Header {
+  readonly apiKey: number
+  readonly apiVersion: number
+  readonly clientId: string | null
+}
+
+/** A request with a sound header, to which no answer exists that its client could read. */
+export class UnsupportedRequest extends WireError {
+  readonly header: Header
+
+  constructor(header: Header, message: string) {
+    super(message)
+    this.header = header
+  }
+}
+
+export class UnsupportedLog {
+  readonly #limiter: LogLimiter
+
+  constructor({ telemetry, clock }: Io) {
+    this.#limiter = new LogLimiter(telemetry, clock, LOG_EVERY_MS)
+  }
+
+  /** Writes at most one line a minute for each address and client id. */
+  note({ listenerName: listener, clientHost: host }: Session, header: Header, why: string): void {
+    const clientId = shortId(header)
+    const api = apis.get(header.apiKey)?.name ?? String(header.apiKey)
+    const message = `Refused the client ${JSON.stringify(clientId)} at ${host}: ${why}`
+    const fields = { clientId, host, listener, api, version: header.apiVersion }
+    this.#limiter.log('warn', 'request.unsupported', message, fields, `${host} ${clientId}`)
+  }
+}
+
+/** A copy, because a slice would keep the whole id in memory. */
+function shortId({ clientId }: Header): string {
+  return Buffer.from(clientId ?? '').toString('utf8', 0, CLIENT_ID_BYTES_MAX)
+}

@@ -1,0 +1,118 @@
+/**
+ * The configuration resource BROKER_LOGGER (KIP-412; RuntimeLoggerManager in Apache Kafka). Each
+ * node answers for itself. A change is not stored, and lasts until the node stops.
+ */
+import { present } from '../base/index.ts'
+import { errorFields } from '../controller/index.ts'
+import { isThreshold, LOGGERS, ROOT_LOGGER, THRESHOLDS } from '../io/index.ts'
+import type { Io, LogLevels, Threshold } from '../io/index.ts'
+import { configResourceTypes } from '../metadata/index.ts'
+import { errorCodes } from '../protocol/index.ts'
+import type { AlterConfigsResponse, IncrementalAlterConfigsRequest } from '../protocol/index.ts'
+import type { Decoded, Draft } from '../wire/index.ts'
+import type { RequestContext } from './handler.ts'
+import { inRequestOrder } from './resource-order.ts'
+import type { NodeServices } from './services.ts'
+
+type Request = Decoded<typeof IncrementalAlterConfigsRequest>
+type Response = Draft<typeof AlterConfigsResponse>
+type Resource = Request['resources'][number]
+type Change = Resource['configs'][number]
+
+interface Refusal {
+  readonly code: number
+  readonly message: string
+}
+
+const ACCEPTED = { code: errorCodes.NONE, message: null }
+const SET = 0
+const DELETE = 1
+
+/** Performs the request's changes of loggers here, and leaves its other resources to `alterRest`. */
+export async function alterWithLoggers(
+  services: NodeServices,
+  request: Request,
+  { session }: RequestContext,
+  alterRest: (rest: Request) => Response | Promise<Response>,
+): Promise<Response> {
+  const loggers = request.resources.filter(isOfLoggers)
+  if (loggers.length === 0) return alterRest(request)
+  const isRepeated = loggers.filter((it) => it.resourceName === String(services.nodeId)).length > 1
+  const own = loggers.map((resource) => {
+    const { resourceType, resourceName, configs } = resource
+    const refusal = refusalOf(resource, services.nodeId, isRepeated)
+    if (refusal === null && !request.validateOnly) apply(services, configs, session.principal)
+    return { resourceType, resourceName, ...errorFields(refusal ?? ACCEPTED) }
+  })
+  const resources = request.resources.filter((resource) => !isOfLoggers(resource))
+  const rest = resources.length === 0 ? [] : (await alterRest({ ...request, resources })).responses
+  return { responses: inRequestOrder(request.resources, [...own, ...rest]) }
+}
+
+export function levelsOf({ telemetry }: Io): LogLevels {
+  return present(telemetry.levels, "A node's telemetry has levels")
+}
+
+export function isOfLoggers({ resourceType }: Pick<Resource, 'resourceType'>): boolean {
+  return resourceType === configResourceTypes.BROKER_LOGGER
+}
+
+function refusalOf(
+  { resourceName, configs }: Resource,
+  nodeId: number,
+  isRepeated: boolean,
+): Refusal | null {
+  if (resourceName !== String(nodeId)) {
+    return invalidRequest(`Cannot change the loggers of node '${resourceName}' at node ${nodeId}`)
+  }
+  if (isRepeated) return invalidRequest('The resource is named more than once')
+  if (new Set(configs.map(({ name }) => name)).size < configs.length) {
+    return invalidRequest('A logger is named more than once')
+  }
+  for (const change of configs) {
+    const refusal = refusalOfChange(change)
+    if (refusal !== null) return refusal
+  }
+  return null
+}
+
+function refusalOfChange({ name, configOperation, value }: Change): Refusal | null {
+  if (configOperation !== SET && configOperation !== DELETE) {
+    return invalidRequest('Cannot append to a log level or subtract from it: set or delete it')
+  }
+  if (configOperation === SET && value === null) return invalidRequest('Cannot set a level to null')
+  if (!LOGGERS.includes(name)) {
+    return invalidConfig(`There is no logger '${name}': the loggers are ${LOGGERS.join(', ')}`)
+  }
+  if (configOperation === DELETE) {
+    return name === ROOT_LOGGER ? invalidRequest(`Cannot delete the level of ${name}`) : null
+  }
+  if (isThreshold(value ?? '')) return null
+  return invalidConfig(`Cannot set ${name} to '${value}': the levels are ${THRESHOLDS.join(', ')}`)
+}
+
+function apply({ io }: NodeServices, changes: readonly Change[], principal: string): void {
+  const logLevels = levelsOf(io)
+  if (changes.length === 0) return
+  const texts = changes.map(({ name, configOperation, value }) =>
+    configOperation === SET ? `${name} to ${value}` : `${name} to that of ${ROOT_LOGGER}`,
+  )
+  const message = `${JSON.stringify(principal)} sets the log level of ${texts.join(', ')}`
+  const tell = (): void => io.telemetry.log('warn', 'config.log_levels', message, { principal })
+  // The line must also explain why a log falls silent, so the old levels count as well as the new.
+  const isToldBefore = logLevels.writes('warn', 'config')
+  if (isToldBefore) tell()
+  for (const { name, configOperation, value } of changes) {
+    if (configOperation === SET) logLevels.set(name, value as Threshold)
+    else logLevels.unset(name)
+  }
+  if (!isToldBefore) tell()
+}
+
+function invalidRequest(message: string): Refusal {
+  return { code: errorCodes.INVALID_REQUEST, message }
+}
+
+function invalidConfig(message: string): Refusal {
+  return { code: errorCodes.INVALID_CONFIG, message }
+}
