@@ -7,6 +7,7 @@ import { readdirSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 
 import {
+  alterConfigs,
   healthOf,
   lookAtCluster,
   problemsOf,
@@ -91,6 +92,16 @@ async function startEarlier(
   return cluster
 }
 
+async function whenInSync({ id, properties }: ClusterNode): Promise<void> {
+  const url = `http://${properties.get('http.listener')}/health/in-sync`
+  const probe = async (): Promise<true> => {
+    const response = await fetch(url)
+    assert(response.ok, await response.text())
+    return true
+  }
+  await eventually(`node ${id} in sync`, probe, PATIENCE_MS)
+}
+
 async function secondsOf(work: Promise<unknown>): Promise<string> {
   const startMs = performance.now()
   await work
@@ -133,13 +144,15 @@ class Trips implements Scene {
     const stop = await secondsOf(node.stop())
     node.launch(this.#isUpgrading ? MAIN : this.#earlier)
     const start = await secondsOf(node.ready())
-    const inSync = await secondsOf(this.#whenHealthy())
+    const inSync = await secondsOf(this.#isUpgrading ? whenInSync(node) : this.#whenHealthy())
     // Every worker commits a transaction in every mix of versions.
     const commits = await secondsOf(this.load.nextAck())
     this.#notes.push(
       `node ${node.id} ${this.#isUpgrading ? 'upgraded' : 'back'}: stop ${stop}, start ${start}, in sync ${inSync}, commits ${commits}`,
     )
-    if (this.#isUpgrading) await this.#checkNewLevel()
+    if (!this.#isUpgrading) return
+    await this.#checkNewLevel()
+    if (this.#waiting.length === 0) await this.#useAndUndo(node)
   }
 
   async stop(): Promise<void> {
@@ -180,6 +193,14 @@ class Trips implements Scene {
       return true
     }
     await eventually('a healthy cluster', look, PATIENCE_MS)
+  }
+
+  /** Leaves the traces of what only this version can do. The earlier one must cope with them. */
+  async #useAndUndo({ id }: ClusterNode): Promise<void> {
+    const broker = { kind: 'broker', name: String(id) } as const
+    for (const value of ['*', null]) {
+      await alterConfigs(this.#client, broker, [{ name: 'cordoned.log.dirs', value }], false)
+    }
   }
 
   /** A level that only this version knows is on offer when all nodes run it, and not before. */
