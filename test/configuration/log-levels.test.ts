@@ -1,7 +1,10 @@
 /** Log levels of running nodes: the resource BROKER_LOGGER. */
 import { expect, test } from 'vitest'
 
+import { alterConfigs, describeConfigs } from '../../src/client/admin/index.ts'
+import { ClusterClient } from '../../src/client/index.ts'
 import { configResourceTypes } from '../../src/metadata/index.ts'
+import { CLUSTER_ID, sourceOf, TestWorld } from '../../src/node/test-world.fixture.ts'
 import * as m from '../../src/protocol/index.ts'
 import type { NodeConnection } from '../../src/rpc/index.ts'
 import { ask, grant } from '../harness/rights/requests.ts'
@@ -144,3 +147,32 @@ scenario(
     expect((await levelsAt(await world.admin(1, 'CONTROLLER')))['root']).toBe('WARN')
   },
 )
+
+test('the client reaches any controller, also while the quorum has no leader', async () => {
+  const world = new TestWorld()
+  const start = (id: number) => {
+    const source = sourceOf({
+      'node.id': String(id),
+      'process.roles': 'controller',
+      listeners: `CONTROLLER://m${id}:9093`,
+      'controller.listener.names': 'CONTROLLER',
+      'controller.quorum.voters': '1@m1:9093,2@m2:9093,3@m3:9093',
+    })
+    return world.node(id).launch({ ...source, clusterId: CLUSTER_ID })
+  }
+  const io = { ...world.io, fetchJson: () => Promise.reject(new Error('It needs no HTTP')) }
+  const client = new ClusterClient(io, [{ host: 'm1', port: 9093 }], 10_000, 'test')
+  const change = async (name: string, value: string): Promise<string | null | undefined> => {
+    const target = { kind: 'broker-logger', name } as const
+    await alterConfigs(client, target, [{ name: 'quorum', value }], false)
+    return (await describeConfigs(client, target)).find((it) => it.name === 'quorum')?.value
+  }
+  await world.run(async () => {
+    await Promise.all([1, 2, 3].map(start))
+    await world.until(() => world.node(1).running.metadata.image.cluster.controllers.size === 3)
+    expect(await change('2', 'WARN')).toBe('WARN')
+    for (const id of [2, 3]) world.node(id).kill()
+    await world.sleep(10_000)
+    expect(await change('1', 'TRACE')).toBe('TRACE')
+  })
+})

@@ -139,7 +139,8 @@ const CONTROLLERS = 2
 async function leaderOrBroker(client: ClusterClient): Promise<NodeConnection> {
   const node = await client.any()
   if (node.versionOf(MetadataRequest) !== null) return node
-  const answer = await describeControllers(node, 'find the active controller')
+  const answer = await describeControllers(node)
+  checkError(answer.errorCode, 'find the active controller', answer.errorMessage)
   const leader = answer.brokers.find(({ brokerId }) => brokerId === answer.controllerId)
   // The leader is not listed until it has registered. Try this node, which refuses if it is not the
   // leader.
@@ -153,19 +154,18 @@ export async function brokerOrController(
 ): Promise<NodeConnection> {
   const node = await client.any()
   if (node.versionOf(MetadataRequest) !== null) return client.node(id)
-  const { brokers } = await describeControllers(node, `find controller ${id}`)
+  const { brokers } = await describeControllers(node)
   const listed = brokers.find(({ brokerId }) => brokerId === id)
-  // Without a quorum a controller cannot register. Try this node, which refuses if it is another.
+  // The list lacks a controller that has not registered, and is empty for a user without ALTER on
+  // the cluster. Try this node, which refuses if it is another.
   return listed === undefined ? node : client.at(listed)
 }
 
-async function describeControllers(node: NodeConnection, action: string) {
-  const answer = await node.send(DescribeClusterRequest, DescribeClusterResponse, {
+function describeControllers(node: NodeConnection) {
+  return node.send(DescribeClusterRequest, DescribeClusterResponse, {
     includeClusterAuthorizedOperations: false,
     endpointType: CONTROLLERS,
   })
-  checkError(answer.errorCode, action, answer.errorMessage)
-  return answer
 }
 
 /**

@@ -175,7 +175,9 @@ function inTurns(
  */
 function refuse({ header, api, message }: Refusal): Exchange {
   if (header === undefined) throw new WireError(message)
-  if (api?.key !== ApiVersionsRequest.key) throw new UnsupportedRequest(header, message)
+  if (api === undefined || api.key !== ApiVersionsRequest.key) {
+    throw new UnsupportedRequest(header, message)
+  }
   const [minVersion, maxVersion] = api.advertised
   const response = encodeResponse(ApiVersionsResponse, 0, header.correlationId, {
     errorCode: errorCodes.UNSUPPORTED_VERSION,
