@@ -14,7 +14,7 @@ export type { ConfigDefinition, ConfigType } from './configs/definition.ts'
 export {
   describeBrokerConfigs,
   describeDefaultBrokerConfigs,
-  describeLoggers,
+  describeLogger,
   describeTopicConfigs,
 } from './configs/describe.ts'
 export type { ConfigRow, ConfigSynonym } from './configs/describe.ts'

@@ -6,7 +6,8 @@ import { present } from '../base/index.ts'
 import { errorFields } from '../controller/index.ts'
 import { isThreshold, LOGGERS, ROOT_LOGGER, THRESHOLDS } from '../io/index.ts'
 import type { Io, LogLevels, Threshold } from '../io/index.ts'
-import { configResourceTypes } from '../metadata/index.ts'
+import { configResourceTypes, describeLogger } from '../metadata/index.ts'
+import type { ConfigRow } from '../metadata/index.ts'
 import { errorCodes } from '../protocol/index.ts'
 import type { AlterConfigsResponse, IncrementalAlterConfigsRequest } from '../protocol/index.ts'
 import type { Decoded, Draft } from '../wire/index.ts'
@@ -27,6 +28,21 @@ interface Refusal {
 const ACCEPTED = { code: errorCodes.NONE, message: null }
 const SET = 0
 const DELETE = 1
+
+/** @param names null: all loggers */
+export function describeLoggers(
+  { io }: NodeServices,
+  names: readonly string[] | null,
+): ConfigRow[] {
+  return LOGGERS.filter((name) => names?.includes(name) ?? true).map((name) => {
+    const scope = name === ROOT_LOGGER ? 'unless a logger has its own' : `for the events ${name}.*`
+    return describeLogger(
+      name,
+      levelsOf(io).get(name),
+      `The least level that this node logs, ${scope}.`,
+    )
+  })
+}
 
 /** Performs the request's changes of loggers here, and leaves its other resources to `alterRest`. */
 export async function alterWithLoggers(
@@ -49,7 +65,7 @@ export async function alterWithLoggers(
   return { responses: inRequestOrder(request.resources, [...own, ...rest]) }
 }
 
-export function levelsOf({ telemetry }: Io): LogLevels {
+function levelsOf({ telemetry }: Io): LogLevels {
   return present(telemetry.levels, "A node's telemetry has levels")
 }
 

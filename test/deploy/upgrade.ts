@@ -181,7 +181,7 @@ class Trips implements Scene {
   }
 
   async close(): Promise<void> {
-    this.#client.close()
+    await this.#client.close()
     await Promise.all(this.#cluster.nodes.map((node) => node.kill()))
   }
 

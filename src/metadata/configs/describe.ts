@@ -1,5 +1,3 @@
-import { LOGGERS, ROOT_LOGGER } from '../../io/index.ts'
-import type { LogLevels } from '../../io/index.ts'
 import { brokerConfig, brokerConfigNames, brokerConfigs } from './broker/broker-configs.ts'
 import type { BrokerConfigName } from './broker/broker-configs.ts'
 import { withoutListenerPrefix } from './broker/listener-keys.ts'
@@ -201,21 +199,18 @@ export function describeDefaultBrokerConfigs(
     .map((row) => ({ ...row, synonyms: row.synonyms.filter((it) => it.source === source) }))
 }
 
-/** Each logger with the level in effect. Kafka gives them all the same source (KIP-412). */
-export function describeLoggers(levels: LogLevels, names: readonly string[] | null): ConfigRow[] {
-  return LOGGERS.filter((name) => names?.includes(name) ?? true).map((name) => ({
+/** A logger with the level in effect. Kafka gives all loggers the same source (KIP-412). */
+export function describeLogger(name: string, level: string, documentation: string): ConfigRow {
+  return {
     name,
-    value: levels.get(name),
+    value: level,
     readOnly: false,
     source: configSources.DYNAMIC_BROKER_LOGGER_CONFIG,
     sensitive: false,
     synonyms: [],
     type: TYPE_NUMBERS.STRING,
-    documentation:
-      name === ROOT_LOGGER
-        ? 'The least level that this node logs, unless a logger has its own.'
-        : `The least level that this node logs of the events whose names begin with "${name}."`,
-  }))
+    documentation,
+  }
 }
 
 function brokerRow(name: BrokerConfigName, candidates: readonly SourcedValue[]): ConfigRow {

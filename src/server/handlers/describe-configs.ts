@@ -8,7 +8,6 @@ import {
   configResourceTypes,
   describeBrokerConfigs,
   describeDefaultBrokerConfigs,
-  describeLoggers,
   describeTopicConfigs,
 } from '../../metadata/index.ts'
 import type { ConfigRow } from '../../metadata/index.ts'
@@ -17,7 +16,7 @@ import type { DescribeConfigsRequest, DescribeConfigsResponse } from '../../prot
 import type { Access, Operation } from '../../security/acls/index.ts'
 import type { Decoded, Draft } from '../../wire/index.ts'
 import { defineHandler } from '../handler.ts'
-import { levelsOf } from '../loggers.ts'
+import { describeLoggers } from '../loggers.ts'
 import { resourceKeyOf } from '../resource-order.ts'
 import { serveAllowed } from '../rights.ts'
 import type { NodeServices } from '../services.ts'
@@ -95,7 +94,7 @@ function rowsOf(
       return describeBrokerConfigs(services.brokerSettings(), names)
     case configResourceTypes.BROKER_LOGGER:
       if (resourceName !== String(services.nodeId)) return errorCodes.INVALID_REQUEST
-      return describeLoggers(levelsOf(services.io), names)
+      return describeLoggers(services, names)
     default:
       return errorCodes.INVALID_REQUEST
   }
