@@ -1,4 +1,4 @@
-export { askGate, findPartition, findRecovered, withPartition } from './lookup.ts'
+export { askGate, findPartition, findRecovered, findWritable, withPartition } from './lookup.ts'
 export type { FoundPartition, LeadingNode, TopicGate, TopicRef } from './lookup.ts'
 export type { ConnectTo } from './peer-calls.ts'
 export { MarkerSender } from './transactions/marker-sender.ts'

@@ -55,6 +55,18 @@ export function findPartition(
   return found.then((opened) => gate?.(image.name) || asLeader(opened), errorOfOpen)
 }
 
+/** As {@link findPartition}, for an append. Also waits while the log changes its log dir. */
+export function findWritable(
+  node: LeadingNode,
+  topic: TopicRef,
+  index: number,
+  gate?: TopicGate,
+): FoundPartition | Promise<FoundPartition> {
+  const found = findPartition(node, topic, index, gate)
+  const pause = typeof found === 'number' || found instanceof Promise ? null : found.log.pause
+  return pause?.then(() => findPartition(node, topic, index, gate)) ?? found
+}
+
 /** Calls `use` with the result of {@link findPartition}: at once, or when the log is open. */
 export function withPartition<T>(
   node: LeadingNode,

@@ -15,7 +15,8 @@
  * - NOT_FOUND: the path is not one of the log dirs.
  * - EXISTS: never thrown. It stays in this type because programs may name it.
  * - INVALID: the file system rejects the partition's name.
- * - BUSY: another program holds a partition's directory, so that it cannot be renamed.
+ * - BUSY: another program holds a partition's directory, so that it cannot be renamed. Or the log
+ *   pauses at the end of a move, and the refused batch is not in it.
  * - TOO_LARGE: a key or a segment is too large for compaction.
  *
  * Only in the embedded log:

@@ -11,6 +11,7 @@ export type { FlushFigures } from './flush/flush-times.ts'
 export { LogManager } from './log-manager.ts'
 export type {
   CleanerSettings,
+  FutureLog,
   JournalFigures,
   LogDeps,
   LogDirStatus,
@@ -22,7 +23,7 @@ export { listPartitionDirs, removePartitionDir } from './dirs/partition-dirs.ts'
 export type { PartitionDir } from './dirs/partition-dirs.ts'
 export { surveyLogDir } from './dirs/survey.ts'
 export type { LogDirSurvey } from './dirs/survey.ts'
-export { LOCK, parseMovedDirName, parsePartitionDirName } from './names.ts'
+export { canMove, LOCK, parseMovedDirName, parsePartitionDirName } from './names.ts'
 export type { Fate } from './names.ts'
 export { Pacer } from './tasks/pacer.ts'
 export { PartitionLog } from './partition-log.ts'

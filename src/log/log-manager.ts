@@ -9,7 +9,14 @@ import { LogError } from './errors.ts'
 import { Housekeeping } from './housekeeping.ts'
 import { LogDir } from './dirs/log-dir.ts'
 import type { LogDirOptions } from './dirs/log-dir.ts'
-import type { LogDeps, LogDirStatus, LogManagerOptions, UncleanableLog } from './manager-options.ts'
+import type {
+  LogDeps,
+  LogDirStatus,
+  LogManagerOptions,
+  MissingLog,
+  UncleanableLog,
+} from './manager-options.ts'
+import { Moves } from './moves/moves.ts'
 import { META_PROPERTIES } from './names.ts'
 import type { PartitionLog } from './partition-log.ts'
 import { ReadAhead } from './read/read-ahead.ts'
@@ -21,6 +28,7 @@ import { Cleaner } from './compaction/cleaner.ts'
 const FILES_PER_DIR_MIN = 2
 const FILES_MAX = 500
 const CLOSING_AT_ONCE = 8
+const ONE_MOVE_AT_FULL_SPEED = { movesAtOnce: 1, bytesPerSecond: Infinity }
 const DAY_MS = 24 * 60 * 60 * 1000
 
 export class LogManager {
@@ -30,6 +38,8 @@ export class LogManager {
   readonly cleaner: Cleaner | null
   /** For the reads of consumers. */
   readonly readAhead: ReadAhead
+  /** Moves logs between the log dirs. */
+  readonly moves: Moves
   readonly #options: LogManagerOptions
   readonly #dirs: LogDir[] = []
   readonly #catalog: Catalog
@@ -42,6 +52,8 @@ export class LogManager {
     this.#options = options
     this.readAhead = new ReadAhead(deps.clock, deps.memoryBytesMax)
     this.#catalog = new Catalog(options)
+    const { moveSettings = () => ONE_MOVE_AT_FULL_SPEED } = options
+    this.moves = new Moves(this.#catalog, this.#dirs, moveSettings)
     this.#housekeeping = new Housekeeping(deps, {
       logs: () => this.list(),
       retentionCheckIntervalMs: options.retentionCheckIntervalMs ?? 5 * 60 * 1000,
@@ -66,6 +78,7 @@ export class LogManager {
     const manager = new LogManager(deps, options)
     try {
       await manager.#openDirs(deps)
+      await manager.#catalog.finishMoves()
       manager.#catalog.findMissing()
     } catch (error) {
       for (const dir of manager.#dirs) await dir.giveBack()
@@ -177,8 +190,11 @@ export class LogManager {
     return this.#catalog.makeWayFor({ topic, partition }, topicId)
   }
 
-  /** The partitions that had checkpointed records at the start, but no directory in any log dir. */
-  missing(): TopicPartition[] {
+  /**
+   * The partitions that have no directory in any log dir, although the start found checkpointed
+   * records of them, or the traces of a move.
+   */
+  missing(): MissingLog[] {
     return this.#catalog.missing()
   }
 
@@ -221,6 +237,7 @@ export class LogManager {
     if (this.#isClosed) return
     this.#isClosed = true
     await Promise.all([
+      this.moves.stop(),
       this.#catalog.close(),
       this.#housekeeping.stop(),
       this.#scrubber.stop(),
@@ -263,6 +280,7 @@ export class LogManager {
     this.#scrubber.start()
     for (const dir of this.#dirs) if (!this.#isClosed && dir.failure === null) dir.reserve?.keepUp()
     this.cleaner?.start()
+    this.moves.resume()
   }
 
   #dirAt(path: string): LogDir {
@@ -278,6 +296,7 @@ export class LogManager {
 
   #onFailure(dir: LogDir, error: LogError): void {
     this.#catalog.dropDir(dir, error)
+    this.moves.dropDir(dir)
     for (const { home, opened } of this.#unlisted.values()) if (home === dir) opened?.refuse(error)
     this.#options.onDirFailure?.(dir, error)
   }

@@ -1,5 +1,5 @@
 /** What a LogManager takes, and what it tells about its log dirs. */
-import type { BufferPool, Uuid } from '../base/index.ts'
+import type { BufferPool, TopicPartition, Uuid } from '../base/index.ts'
 import type { Clock, Disk, Entropy, Telemetry } from '../io/index.ts'
 import type { LogConfig } from './config.ts'
 import type { LogError } from './errors.ts'
@@ -64,6 +64,8 @@ export interface LogManagerOptions {
   readonly reserveBytes?: number
   /** Without this, no log is compacted. */
   readonly cleaner?: CleanerOptions
+  /** For moves between log dirs. By default they run one at a time, without a throttle. */
+  readonly moveSettings?: () => MoveSettings
   /** `log.scrub.interval.ms`; -1 (default) disables the scrub. */
   readonly scrubIntervalMs?: number
   /** `log.scrub.bytes.per.second`; default 8 MiB. */
@@ -100,6 +102,26 @@ export interface CleanerSettings {
   readonly mapBytes: number
   /** `log.cleaner.io.buffer.load.factor` */
   readonly mapLoadFactor: number
+}
+
+export interface MoveSettings {
+  /** `num.replica.alter.log.dirs.threads`, at least 1. */
+  readonly movesAtOnce: number
+  /** `replica.alter.log.dirs.io.max.bytes.per.second`, for all moves together. */
+  readonly bytesPerSecond: number
+}
+
+/** The copy that a move is making. */
+export interface FutureLog extends TopicPartition {
+  readonly logDir: string
+  readonly sizeBytes: number
+  /** About how many offsets it lacks. */
+  readonly offsetLag: number
+}
+
+export interface MissingLog extends TopicPartition {
+  /** Set if a move has left a directory of the partition; null if that names no topic. */
+  readonly topicId?: Uuid | null
 }
 
 export interface UncleanableLog {

@@ -68,7 +68,7 @@ export function offsetsOf(names: readonly string[], suffix: string): number[] {
 /**
  * - `delete`: the partition was deleted, and its files are removed soon.
  * - `stray`: not a replica of this node. It was renamed to make way for one, and is kept.
- * - `future`: Apache Kafka's copy of a replica that it was moving between log dirs.
+ * - `future`: the copy of a replica that moves here from another log dir.
  */
 export type Fate = 'delete' | 'stray' | 'future'
 
@@ -98,6 +98,25 @@ export function parseMovedDirName(name: string): (TopicPartition & { readonly fa
   const match = /^(.+)\.[0-9a-f]{32}-(delete|stray|future)$/.exec(name)
   const parsed = parsePartitionDirName(match?.[1] ?? '')
   return parsed === null ? null : { ...parsed, fate: match?.[2] as Fate }
+}
+
+/** "move" in ASCII. Apache Kafka reads no meaning into the ids of these names. */
+const MOVE_ID_PREFIX = '6d6f7665'
+
+/** The id that a move gives to its `-future` directory, and at its commit to the source's. */
+export function newMoveId(random: Buffer): string {
+  return MOVE_ID_PREFIX + random.toString('hex').slice(MOVE_ID_PREFIX.length)
+}
+
+/** The id in a name made by {@link movedDirName}, if {@link newMoveId} has made it; else null. */
+export function moveIdOf(name: string): string | null {
+  const id = /\.([0-9a-f]{32})-[a-z]+$/.exec(name)?.[1]
+  return id?.startsWith(MOVE_ID_PREFIX) === true ? id : null
+}
+
+/** False if the name of the partition's `-future` directory would be too long (KAFKA-4893). */
+export function canMove(which: TopicPartition): boolean {
+  return movedDirName(which, '0'.repeat(32), 'future', Infinity).length <= NAME_LENGTH_MAX
 }
 
 /** Returns a test for the partition directories from which {@link movedDirName} makes these names. */

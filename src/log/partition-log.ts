@@ -12,7 +12,9 @@ import { scrubLog } from './damage/examine.ts'
 import type { LoadedLog } from './recovery/loader.ts'
 import { seal, whenDurable } from './flush/log-flush.ts'
 import { activeSegment, closedError, dirtyBytesOf, sizeOf, watchChanges } from './log-state.ts'
-import type { LogState } from './log-state.ts'
+import type { LogEnv, LogState } from './log-state.ts'
+import type { Pause } from './moves/pause.ts'
+import { relocate } from './moves/relocate.ts'
 import { rescanProducers, needsRescan } from './damage/rescan-producers.ts'
 import { describeProducer } from './producers/producer-entry.ts'
 import { readBatches } from './read/read.ts'
@@ -52,13 +54,19 @@ type ConfigOf = (topic: string) => LogConfig
  *
  * Unless {@link isUsable}, reading its offsets, and every operation on its records, fails with
  * LogError FAILED or CLOSED.
+ *
+ * It stays the same object when the log moves to another log dir. In the {@link pause} before that,
+ * appends fail with LogError BUSY, and all other changes wait.
+ *
+ * The file is long because it is the log's whole interface. The work is done elsewhere.
  */
 export class PartitionLog {
   readonly topic: string
   readonly partition: number
   /** What recovery found and did when the log was opened. */
   readonly recovery: RecoveryOutcome
-  readonly #state: LogState
+  #state: LogState
+  #pause: Pause | null = null
   /** Null once the log has a configuration of its own. */
   #configOf: ConfigOf | null
   /** The number of running repairs and rescans, which may still complete the producer state. */
@@ -88,6 +96,14 @@ export class PartitionLog {
   /** False after the log was closed or deleted, or its log dir has failed. */
   get isUsable(): boolean {
     return this.#state.phase === 'open' && this.#state.env.health.failure === null
+  }
+
+  /**
+   * Resolves when appends may go on after a move between log dirs, or when a request has waited
+   * long enough for that. Null if there is nothing to wait for.
+   */
+  get pause(): Promise<void> | null {
+    return this.#pause?.patience ?? null
   }
 
   /** What {@link configure} set last; until then, the topic's current configuration. */
@@ -175,22 +191,22 @@ export class PartitionLog {
 
   /**
    * Appends as leader: stamps offset and epoch into the batch and writes it. After LogError
-   * NO_SPACE or TOO_MANY_FILES nothing was appended, and the caller may try again.
+   * NO_SPACE, TOO_MANY_FILES or BUSY nothing was appended, and the caller may try again.
    */
   append(batch: CheckedBatch, options: AppendOptions): AppendResult {
-    return appendLeader(this.#log, batch, options)
+    return appendLeader(this.#writable, batch, options)
   }
 
   /**
    * Appends as many batches without sequence numbers as one write takes. Returns how many (≥ 1).
    */
   appendTogether(batches: readonly Buffer[], options: AppendOptions): number {
-    return appendTogether(this.#log, batches, options)
+    return appendTogether(this.#writable, batches, options)
   }
 
   /** Appends as follower: checks the fetched batches and keeps their offsets and epochs. */
   appendFollower(batches: Buffer): FollowerAppendResult {
-    return appendFollower(this.#log, batches)
+    return appendFollower(this.#writable, batches)
   }
 
   /** True if {@link appendFollower} would take the batches if the log ended at `logEnd`. */
@@ -218,6 +234,7 @@ export class PartitionLog {
    */
   read(offset: number, options: ReadOptions): ReadResult | Promise<ReadResult> {
     const log = this.#log
+    if (this.#pause?.isRenaming) return this.#pause.ended.then(() => this.read(offset, options))
     const { swap, swaps } = log.compaction
     if (swap !== null && offset < swap.offsetEnd) {
       return swap.done.then(() => this.read(offset, options))
@@ -307,16 +324,19 @@ export class PartitionLog {
 
   /** Removes all batches that reach `offset` or beyond. Append nothing until it resolves. */
   truncateTo(offset: number): Promise<void> {
+    if (this.#pause !== null) return this.#pause.ended.then(() => this.truncateTo(offset))
     return truncateEnd(this.#log, Math.max(offset, 0))
   }
 
   /** Removes everything and starts the log at `offset`. Append nothing until it resolves. */
   truncateFully(offset: number): Promise<void> {
+    if (this.#pause !== null) return this.#pause.ended.then(() => this.truncateFully(offset))
     return restartAt(this.#log, Math.max(offset, 0))
   }
 
   /** Makes a truncation durable that a killed process may have left in the page cache only. */
   confirmEnd(): Promise<void> {
+    if (this.#pause !== null) return this.#pause.ended.then(() => this.confirmEnd())
     const log = this.#log
     return log.lock.run('flush', () => syncEnd(log))
   }
@@ -326,12 +346,13 @@ export class PartitionLog {
    * In the metadata log, only the deletion of whole segments is durable.
    */
   deleteRecordsBefore(offset: number): Promise<number> {
+    if (this.#pause !== null) return this.#pause.ended.then(() => this.deleteRecordsBefore(offset))
     return deleteBefore(this.#log, Math.min(offset, this.highWatermark))
   }
 
   /** Starts a new segment, unless the active one is empty. */
   roll(): void {
-    const log = this.#log
+    const log = this.#writable
     if (activeSegment(log).sizeBytes === 0) return
     try {
       rollTo(log, log.ends.logEnd)
@@ -349,6 +370,7 @@ export class PartitionLog {
 
   /** Replaces damaged batches with those of another replica, once they prove to be the same. */
   repair(damage: LogDamage, fetch: FetchBatches): Promise<RepairOutcome> {
+    if (this.#pause !== null) return this.#pause.ended.then(() => this.repair(damage, fetch))
     return this.#mend(repairDamage(this.#log, damage, fetch))
   }
 
@@ -399,23 +421,51 @@ export class PartitionLog {
 
   /** Runs one round of compaction. Rejects with LogError or RecordsError. */
   async compact(options: RoundOptions): Promise<RoundResult> {
+    if (this.#pause !== null) return this.#pause.ended.then(() => this.compact(options))
     return compact(this.#log, options)
   }
 
   /** Applies `retention.ms` and `retention.bytes`. Returns how many segments were deleted. */
   async retain(nowMs: number): Promise<number> {
+    if (this.#pause !== null) return this.#pause.ended.then(() => this.retain(nowMs))
     this.#log.config = this.config
     return retain(this.#log, nowMs)
   }
 
   /** Checks the whole log as fast as `mayRead` allows. Returns what was wrong with its indexes. */
   async scrub(mayRead: (sizeBytes: number) => Promise<void>): Promise<string[]> {
+    if (this.#pause !== null) return this.#pause.ended.then(() => this.scrub(mayRead))
     return scrubLog(this.#log, mayRead)
   }
 
   /** Forgets the producers that have been silent since `seenMsMin` (monotonic). */
   expireProducers(seenMsMin: number): void {
     this.#state.producers.expire(seenMsMin)
+  }
+
+  /** For a move, which copies the files. */
+  get state(): LogState {
+    return this.#state
+  }
+
+  pauseFor(pause: Pause): void {
+    this.#pause = pause
+  }
+
+  /** Closes the files, and goes on with those in this log dir. Only in a pause. */
+  continueIn(env: LogEnv): void {
+    this.#state = relocate(this.#state, env)
+  }
+
+  /** Ends the pause. */
+  resume(): void {
+    const pause = this.#pause
+    this.#pause = null
+    pause?.end()
+    // Closing the files has ended a running repair or rescan.
+    if (pause?.isRenaming !== true || !this.isUsable) return
+    if (needsRescan(this.#state)) void this.#mend(Promise.resolve())
+    if (this.damage.length > 0) this.#state.env.damaged(this.#state.name)
   }
 
   /** Rejects everybody who waits for a flush. */
@@ -455,6 +505,11 @@ export class PartitionLog {
     return this.#state
   }
 
+  get #writable(): LogState {
+    if (this.#pause === null) return this.#log
+    throw new LogError('BUSY', `Cannot append to ${this.#log.name} now: it changes its log dir`)
+  }
+
   #unusable(): LogError {
     return this.#state.env.health.failure ?? closedError(this.#state.name)
   }
@@ -471,7 +526,10 @@ export class PartitionLog {
     try {
       return await repair
     } finally {
-      this.#rescan ??= new SharedTask(() => rescanProducers(this.#state))
+      this.#rescan ??= new SharedTask(async () => {
+        while (this.#pause !== null) await this.#pause.ended
+        await rescanProducers(this.#state)
+      })
       await this.#rescan.request()
       this.#mending -= 1
     }
@@ -479,11 +537,15 @@ export class PartitionLog {
 
   async #search<T>(steps: (log: LogState) => Steps<T>): Promise<T> {
     for (;;) {
+      while (this.#pause?.isRenaming) await this.#pause.ended
       const log = this.#log
       const { segments } = log
       try {
-        return await runLater(restartAtTruncation(log, () => steps(log)))
+        const found = await runLater(restartAtTruncation(log, () => steps(log)))
+        if (log === this.#state) return found
       } catch (error) {
+        // The log has moved under the search.
+        if (log !== this.#state) continue
         if (error instanceof RecordsError) throw new LogError('UNREADABLE', error.message, error)
         const failure = log.env.health.failed(error)
         // If a segment was deleted or swapped under the search, search the current ones.

@@ -35,6 +35,7 @@ const GONE: ReadonlySet<number> = new Set([
 
 export class DirectoryAssignments {
   readonly #env: DirectoriesEnv
+  readonly #onSettled: (placed: Placed) => void
   /** Assignments that the controller has not confirmed yet, by partition. */
   readonly #waiting = new Map<string, Placed>()
   #retryCount = 0
@@ -42,8 +43,10 @@ export class DirectoryAssignments {
   #isAsking = false
   #isClosed = false
 
-  constructor(env: DirectoriesEnv) {
+  /** @param onSettled called when the newest report for a replica needs no repeating */
+  constructor(env: DirectoriesEnv, onSettled: (placed: Placed) => void) {
     this.#env = env
+    this.#onSettled = onSettled
   }
 
   /** Queues a report for a replica whose log dir differs from the one in the metadata. */
@@ -85,7 +88,7 @@ export class DirectoryAssignments {
           for (const { partitionIndex, errorCode } of partitions) {
             const key = `${topicId}/${partitionIndex}`
             const isSettled = errorCode === 0 || GONE.has(errorCode)
-            if (isSettled && this.#waiting.get(key) === asked.get(key)) this.#waiting.delete(key)
+            if (isSettled) this.#settle(key, asked.get(key))
             isDone &&= isSettled
           }
         }
@@ -95,6 +98,12 @@ export class DirectoryAssignments {
       if (error instanceof AssertionError) throw error
       return this.#failed(error instanceof Error ? error.message : String(error))
     }
+  }
+
+  #settle(key: string, asked: Placed | undefined): void {
+    if (asked === undefined || this.#waiting.get(key) !== asked) return
+    this.#waiting.delete(key)
+    this.#onSettled(asked)
   }
 
   #failed(why: string): false {

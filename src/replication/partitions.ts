@@ -8,11 +8,12 @@ import type { Uuid } from '../base/index.ts'
 import { Budget, Turns } from '../io/index.ts'
 import type { Clock, Telemetry, Timer } from '../io/index.ts'
 import { LogError } from '../log/index.ts'
-import type { LogManager, PartitionLog } from '../log/index.ts'
+import type { LogManager, PartitionLog, StoredLog } from '../log/index.ts'
 import {
   configResourceTypes,
   COORDINATOR_TOPICS,
   directoryIds,
+  LOG_DIRECTORIES_SINCE,
   TRANSACTIONS_TOPIC,
 } from '../metadata/index.ts'
 import type {
@@ -126,7 +127,11 @@ export class Partitions {
       ),
     })
     this.#isrChanges = new IsrChanges(options)
-    this.#directories = new DirectoryAssignments(options)
+    this.#directories = new DirectoryAssignments(options, ({ topicId, index, directoryId }) => {
+      const topic = options.image().topics.byId(topicId)?.name
+      if (topic !== undefined)
+        void options.logs.moves.confirm({ topic, partition: index }, directoryId)
+    })
     this.#repairs = new Repairs(options)
     this.#refused = new RefusedTopics(options)
     const { doubtMs, dropsEarly } = timingOf(options.settings())
@@ -238,6 +243,9 @@ export class Partitions {
    * process, which may have had other disks.
    */
   start(image: MetadataImage): void {
+    const { moves } = this.#options.logs
+    moves.onMoved = (log) => this.#moved(log)
+    for (const log of moves.unconfirmed()) this.#moved(log)
     this.#leaveOthers(image.topics)
     this.#scheduleCheck()
     for (const topic of image.topics) {
@@ -544,6 +552,28 @@ export class Partitions {
     const directoryId = dir?.failure === null ? dir.directoryId : null
     if (directoryId === null || directoryId === recorded || !isOurs()) return
     this.#directories.note(topicId, image.index, directoryId)
+  }
+
+  /**
+   * Reports even the log dir that the image names: the replica may have moved there and back, and
+   * the first report may still arrive.
+   */
+  #moved(log: StoredLog): void {
+    const { logs, nodeId } = this.#options
+    const { topics, features } = this.#options.image()
+    const topic = topics.byName(log.topic)
+    const { directoryId, failure } = log.home
+    if (failure !== null) this.onDirFailure()
+    const isHere = topic?.partitions[log.partition]?.replicas.includes(nodeId) === true
+    if (!isHere || directoryId === null || features.metadataVersion < LOG_DIRECTORIES_SINCE) {
+      return void logs.moves.confirm(log, null)
+    }
+    try {
+      if (this.#refused.has(topic.name) || !log.belongsTo(topic.id)) return
+      this.#directories.note(topic.id, log.partition, directoryId)
+    } catch (error) {
+      ignoreLogError(error)
+    }
   }
 
   #setThrottles({ replica }: Partition, { isr }: PartitionImage): void {

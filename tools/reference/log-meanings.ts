@@ -192,6 +192,19 @@ export const MEANINGS: Readonly<Record<string, Meaning>> = {
     "No replica could supply damaged records. The message has each replica's answer. The node tries again.",
     `Start the other replicas. If none has the records, see ${RECOVERY}.`,
   ],
+  'log.move.cancelled': [
+    'A move between log dirs has ended early: it was cancelled, the replica was deleted, or the node stops.',
+  ],
+  'log.move.failed': [
+    'A replica cannot move to another log dir. Unless its own log dir has failed, it serves on where it is.',
+    'Remove the cause that the message names, and ask for the move again.',
+  ],
+  'log.move.finished': ['A replica now lives in the log dir `to`.'],
+  'log.move.slow': [
+    'A replica has paused for the last bytes of its move, but a disk was too slow. It serves on, and the move tries again.',
+    'If it repeats, check both disks, or cancel the move.',
+  ],
+  'log.move.started': ['A replica is being copied to the log dir `to`, or waits for its turn.'],
   'log.repaired': ['Damaged records were replaced by those of the broker `from`.'],
   'log.reserve.drawn': [
     'The disk is full. The node refuses records, and uses its reserve for everything else.',

@@ -200,6 +200,8 @@ export class Shard<S extends Step> {
     if (this.#isLoading && holdMsMax > 0) {
       return new Promise((resolve) => this.#hold(holdMsMax, () => resolve(this.handle(decide, 0))))
     }
+    const pause = holdMsMax > 0 ? this.#log.pause : null
+    if (pause) return pause.then(() => this.handle(decide, 0))
     const refusal = this.#refusal() || (this.isInDoubt ? errorCodes.NOT_COORDINATOR : 0)
     if (refusal !== 0) return Promise.resolve({ ok: false, errorCode: refusal })
     const request = this.#nextRequest++

@@ -14,6 +14,8 @@ export interface ShardLog {
   readonly currentEpoch: number
   /** True if the partition may have a newer leader that this node has not heard of. */
   readonly isInDoubt: boolean
+  /** Set while appends would be refused for a moment. Resolves within seconds. */
+  readonly pause?: Promise<void> | null
   /**
    * Whether this node certainly leads the partition now. Finding out may take a round trip; the
    * answer is false if that takes longer than `waitMsMax`.

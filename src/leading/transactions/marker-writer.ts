@@ -8,8 +8,8 @@ import { errorCodes } from '../../protocol/index.ts'
 import { buildEndTransactionMarker, readBatchHeader } from '../../records/index.ts'
 import { PendingAcks } from '../../replication/index.ts'
 import type { Partition } from '../../replication/index.ts'
-import { withPartition } from '../lookup.ts'
-import type { LeadingNode } from '../lookup.ts'
+import { findWritable } from '../lookup.ts'
+import type { FoundPartition, LeadingNode } from '../lookup.ts'
 import { hasOpenTransaction } from './verifier.ts'
 import type { Verifier } from './verifier.ts'
 
@@ -47,7 +47,7 @@ export class MarkerWriter {
     const { producerId, producerEpoch } = marker
     if (producerId < 0 || !Number.isSafeInteger(producerId)) return errorCodes.INVALID_REQUEST
     if (producerEpoch < 0) return errorCodes.INVALID_PRODUCER_EPOCH
-    return withPartition(this.#node, { name: topic }, partition, undefined, (found) => {
+    const append = (found: FoundPartition): number | Promise<number> => {
       if (typeof found === 'number') return found
       if (isLateCopy(found, marker)) return errorCodes.INVALID_PRODUCER_EPOCH
       // A TV2 marker needs no help: its higher epoch makes the log refuse late batches.
@@ -56,7 +56,9 @@ export class MarkerWriter {
       return topic === OFFSETS_TOPIC
         ? this.#appendToOffsets(found, batch)
         : this.#append(found, batch)
-    })
+    }
+    const found = findWritable(this.#node, { name: topic }, partition)
+    return found instanceof Promise ? found.then(append) : append(found)
   }
 
   /** The group coordinator appends the marker, because it must also apply it to its offsets. */

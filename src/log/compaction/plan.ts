@@ -47,7 +47,12 @@ export function* planCompaction(log: LogState, now: Circumstances): Steps<Compac
   const isRemovalDue = now.isFullyReplicated && now.nowMs >= compaction.removalDueMs
   const isWanted = dirtyRatio > config.minCleanableDirtyRatio || overdueMs > 0 || isRemovalDue
   const isPossible = offsetEnd >= cleanEnd && clean.length + dirty.length > 0
-  return { isDue: isWanted && isPossible, offsetEnd, dirtyRatio, overdueMs }
+  return {
+    isDue: isWanted && isPossible && !compaction.isSuspended,
+    offsetEnd,
+    dirtyRatio,
+    overdueMs,
+  }
 }
 
 /**

@@ -17,6 +17,8 @@ export class CompactionState {
   failure: { readonly message: string; readonly atMs: number } | null = null
   /** The cleaner or a repair is writing new segments. Only one of them may at a time. */
   isRewriting = false
+  /** The log is being copied to another log dir, so the cleaner begins no round. */
+  isSuspended = false
   /** Counts the swaps of segments, so that a reader can tell that one began while it waited. */
   swaps = 0
   /** The running swap. Reads below its `offsetEnd` must wait until it is `done`. */

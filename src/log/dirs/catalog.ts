@@ -5,7 +5,7 @@
  * files, checkpoint lines or unfinished work of an older log with the same name. Names that differ
  * only in letter case count as one here, because many file systems take them for one. The commit
  * point of a deletion is the rename to `…-delete`: the next start removes all directories with that
- * suffix.
+ * suffix, except for the markers of moves (`moves/traces.ts`).
  *
  * All promises reject with LogError.
  */
@@ -15,7 +15,8 @@ import type { LogConfig } from '../config.ts'
 import { LogError } from '../errors.ts'
 import { KeyedQueue } from '../tasks/keyed-queue.ts'
 import type { LogDir } from './log-dir.ts'
-import type { LogManagerOptions } from '../manager-options.ts'
+import type { LogManagerOptions, MissingLog } from '../manager-options.ts'
+import { Traces } from '../moves/traces.ts'
 import { moveDir } from './move-dir.ts'
 import { movedFrom, parseMovedDirName, replicaOfDirName } from '../names.ts'
 import type { PartitionLog } from '../partition-log.ts'
@@ -24,8 +25,13 @@ import { StoredLog } from './stored-log.ts'
 
 /** The blocks that a partition's directory and its small files take. */
 const NEW_PARTITION_BYTES = 16 * 1024
+/** Requests may name partitions that never come. The oldest wishes are forgotten. */
+const PREFERRED_MAX = 100_000
 
 export class Catalog {
+  readonly traces = new Traces()
+  /** Called when a log is deleted, or turns out to be no replica. */
+  onUnlisted: (stored: StoredLog) => void = () => {}
   readonly #options: LogManagerOptions
   readonly #operations = new KeyedQueue()
   /** The replicas of this node, by directory name. */
@@ -40,6 +46,8 @@ export class Catalog {
   readonly #names = new Map<LogDir, Set<string>>()
   /** Partitions whose directories are gone, with the log dir that has their checkpoint lines. */
   readonly #missing = new Map<string, LogDir>()
+  /** Where logs that do not exist yet are to be created. */
+  readonly #preferred = new Map<string, LogDir>()
   /** A failed log dir could not be listed, so it may hold any partition. */
   #hasUnknownDir = false
   #isClosed = false
@@ -66,6 +74,7 @@ export class Catalog {
     this.#names.set(dir, names)
     const deleted: string[] = []
     for (const name of this.#directoriesIn(dir)) {
+      if (this.traces.add(dir, name)) continue
       const fate = parseMovedDirName(name)?.fate
       if (fate === 'delete') deleted.push(name)
       else if (fate !== undefined) dir.noteStray(name)
@@ -82,22 +91,36 @@ export class Catalog {
     )
   }
 
+  /** Call it after the last {@link addDir}: a move has left its traces in two log dirs. */
+  async finishMoves(): Promise<void> {
+    const isTaken = (name: string): boolean => this.#homeOf(name) !== undefined
+    for (const { dir, name, ...which } of await this.traces.finishCommitted(isTaken)) {
+      this.#names.get(dir)?.add(name)
+      if (dir.failure === null) this.#addFound(new StoredLog(dir, which, 'found', this.#options))
+    }
+    this.traces.judgeFutures((name) => this.get(name))
+  }
+
   /**
-   * Call it after the last {@link addDir}. The lines of a missing partition are the only evidence of
+   * Call it after {@link finishMoves}. The lines of a missing partition are the only evidence of
    * the loss, so they stay until somebody has acted on it.
    */
   findMissing(): void {
     for (const dir of this.#names.keys()) {
       for (const name of dir.checkpoints.foundNames()) {
         if (this.#homeOf(name) !== undefined || dir.checkpoints.endOf(name) === 0) continue
+        if (this.traces.has(name)) continue
         dir.checkpoints.keep(name)
         this.#missing.set(name, dir)
       }
     }
   }
 
-  missing(): TopicPartition[] {
-    return [...this.#missing.keys()].flatMap((name) => replicaOfDirName(name) ?? [])
+  missing(): MissingLog[] {
+    return [
+      ...[...this.#missing.keys()].flatMap((name) => replicaOfDirName(name) ?? []),
+      ...this.traces.missing((name) => this.#logs.has(name)),
+    ]
   }
 
   forgetMissing(which: TopicPartition): Promise<void> {
@@ -133,6 +156,7 @@ export class Catalog {
       if (stored === undefined || (topicId !== undefined && !stored.belongsTo(topicId))) return
       const { home, config } = stored
       this.#logs.delete(name)
+      this.onUnlisted(stored)
       await stored.abandon()
       const moved = await moveDir(home, which, 'delete').catch((error: unknown) => {
         this.#listAsStray(stored)
@@ -145,6 +169,7 @@ export class Catalog {
       await home.checkpoints
         .remove(name)
         .finally(() => home.trash.add([`${home.path}/${moved}`], config.fileDeleteDelayMs))
+      if (this.traces.has(name)) await this.traces.release(name, undefined)
     })
   }
 
@@ -164,6 +189,57 @@ export class Catalog {
         await this.#clearTheWay(name)
       }
     })
+  }
+
+  prefer(name: string, dir: LogDir): void {
+    this.#preferred.delete(name)
+    this.#preferred.set(name, dir)
+    const [oldest = name] = this.#preferred.keys()
+    if (this.#preferred.size > PREFERRED_MAX) this.#preferred.delete(oldest)
+  }
+
+  /** Runs the switch of a move while the log can be neither deleted nor set aside. */
+  alone<T>(stored: StoredLog, work: () => Promise<T>): Promise<T> {
+    return this.#run(stored, (name) => {
+      stored.home.health.check()
+      if (this.#logs.get(name) !== stored) throw closedError(name)
+      return work()
+    })
+  }
+
+  /** Removes the lines of a move's copy, unless a new log with this name has taken them over. */
+  forgetCopy(name: string, dir: LogDir): Promise<void> {
+    return this.#operations.run(name.toLowerCase(), async () => {
+      if (this.#homeOf(name) !== dir) await dir.checkpoints.remove(name)
+    })
+  }
+
+  /** Gives a log to the target of its move. Call it in {@link alone}, when the commit is durable. */
+  rehome(stored: StoredLog, target: LogDir, marker: string): void {
+    const { home: source, name } = stored
+    this.traces.add(source, marker)
+    this.#names.get(source)?.delete(name)
+    this.#names.get(target)?.add(name)
+    stored.home = target
+    if (target.failure === null) this.#logs.set(name, stored)
+    else this.#logs.delete(name)
+  }
+
+  /**
+   * Removes what moves have left of a log, if it is in the log dir with this id; with null, in any
+   * case. Never rejects: the next start finds what stays.
+   */
+  async releaseTraces(which: TopicPartition, directoryId: Uuid | null): Promise<void> {
+    if (!this.traces.has(partitionName(which))) return
+    try {
+      await this.#run(which, async (name) => {
+        const home = this.#homeOf(name)
+        if (directoryId !== null && home?.directoryId !== directoryId) return
+        await this.traces.release(name, home)
+      })
+    } catch (error) {
+      if (!(error instanceof LogError)) throw error
+    }
   }
 
   /** Resolves when no operation is running. Never rejects. */
@@ -241,7 +317,8 @@ export class Catalog {
       await this.#forgetMissing(name)
     }
     await this.#clearTheWay(name)
-    const dir = this.#homeOf(name) ?? this.#emptiestDir()
+    if (this.traces.has(name)) await this.traces.release(name, undefined)
+    const dir = this.#homeOf(name) ?? this.#takePreferred(name) ?? this.#emptiestDir()
     const stored = new StoredLog(dir, which, 'created', this.#options)
     this.#names.get(dir)?.add(stored.name)
     await dir.checkpoints.remove(name)
@@ -282,6 +359,7 @@ export class Catalog {
 
   #listAsStray(stored: StoredLog): void {
     this.#logs.delete(stored.name)
+    this.onUnlisted(stored)
     this.#strays.set(stored.name, stored)
     stored.home.noteStray(stored.name)
   }
@@ -353,6 +431,12 @@ export class Catalog {
   async #release(dir: LogDir, name: string): Promise<void> {
     await dir.health.synced(dir.syncEntries())
     this.#names.get(dir)?.delete(name)
+  }
+
+  #takePreferred(name: string): LogDir | undefined {
+    const dir = this.#preferred.get(name)
+    this.#preferred.delete(name)
+    return dir?.failure === null && !dir.isCordoned ? dir : undefined
   }
 
   #homeOf(name: string): LogDir | undefined {

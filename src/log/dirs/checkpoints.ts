@@ -144,6 +144,15 @@ export class Checkpoints {
     return () => void this.#logs.set(log.name, before)
   }
 
+  /** Durably gives lines to a log that is about to move here. Rejects with LogError. */
+  async add(log: CheckpointedLog): Promise<void> {
+    this.track(log)
+    this.#hasCleanEnds ||= log.compaction.cleanEnd !== null
+    const writes = this.#usedKinds.map((kind) => this.save(log.name, kind))
+    await Promise.allSettled(writes)
+    await Promise.all(writes)
+  }
+
   /**
    * Removes a partition's lines, durably, so that a new log with this name inherits nothing. Writes
    * nothing if it has none. Rejects with LogError; the next call then tries again.

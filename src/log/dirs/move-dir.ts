@@ -6,25 +6,41 @@ import type { LogDir } from './log-dir.ts'
 import { movedDirName, SHORT_NAME_LENGTH_MAX } from '../names.ts'
 import type { Fate } from '../names.ts'
 
-/** Renames a partition's directory, without a sync. Returns the new name. Rejects with LogError. */
-export function moveDir(dir: LogDir, which: TopicPartition, fate: Fate): Promise<string> {
-  const from = `${dir.path}/${partitionName(which.topic, which.partition)}`
-  const id = dir.entropy.randomBytes(16).toString('hex')
-  const renameTo = async (name: string): Promise<string> => {
-    dir.health.check()
-    await dir.disk.renameLater(from, `${dir.path}/${name}`).catch((error: unknown) => {
-      if (!dir.holdsFiles || !(error instanceof DiskError) || error.code !== 'DENIED') throw error
-      // A shell that stands in the directory is enough for this. The log dir itself is sound.
-      const message = `${error.message}. A program seems to use the directory, so it stays for now`
-      dir.telemetry.log('warn', 'log.remove.failed', message)
-      throw new LogError('BUSY', message, error)
-    })
-    return name
-  }
+/**
+ * Renames a partition's directory, without a sync. Returns the new name. Rejects with LogError.
+ *
+ * @param moveId makes it the marker of that move, whose name must not be cut
+ */
+export function moveDir(
+  dir: LogDir,
+  which: TopicPartition,
+  fate: Fate,
+  moveId?: string,
+): Promise<string> {
+  const from = partitionName(which.topic, which.partition)
+  const id = moveId ?? dir.entropy.randomBytes(16).toString('hex')
   const move = (): Promise<string> =>
-    renameTo(movedDirName(which, id, fate)).catch((error: unknown) => {
-      if (!(error instanceof DiskError) || error.code !== 'NAME_TOO_LONG') throw error
-      return renameTo(movedDirName(which, id, fate, SHORT_NAME_LENGTH_MAX))
+    rename(dir, from, movedDirName(which, id, fate)).catch((error: unknown) => {
+      const isTooLong = error instanceof DiskError && error.code === 'NAME_TOO_LONG'
+      if (!isTooLong || moveId !== undefined) throw error
+      return rename(dir, from, movedDirName(which, id, fate, SHORT_NAME_LENGTH_MAX))
     })
   return dir.partitionMoves.run(() => dir.health.guard(move))
+}
+
+/** Renames a directory of the log dir, without a sync. Rejects with LogError. */
+export async function renameIn(dir: LogDir, from: string, to: string): Promise<void> {
+  await dir.health.guard(() => rename(dir, from, to))
+}
+
+async function rename(dir: LogDir, from: string, to: string): Promise<string> {
+  dir.health.check()
+  await dir.disk.renameLater(`${dir.path}/${from}`, `${dir.path}/${to}`).catch((error: unknown) => {
+    if (!dir.holdsFiles || !(error instanceof DiskError) || error.code !== 'DENIED') throw error
+    // A shell that stands in the directory is enough for this. The log dir itself is sound.
+    const message = `${error.message}. A program seems to use the directory, so it stays for now`
+    dir.telemetry.log('warn', 'log.remove.failed', message)
+    throw new LogError('BUSY', message, error)
+  })
+  return to
 }

@@ -31,8 +31,8 @@ export class StoredLog {
   readonly partition: number
   /** `topic-partition` */
   readonly name: string
-  /** The log dir that holds the directory. */
-  readonly home: LogDir
+  /** The log dir that holds the directory. Only the catalog changes it, after a move. */
+  home: LogDir
   /** The log, once it is open. */
   opened: PartitionLog | null = null
   readonly #options: LogManagerOptions

@@ -23,6 +23,8 @@ interface QueuedWrite {
  */
 export class LogFile {
   readonly path: string
+  /** For a move between log dirs, which raises it. Every change lowers it to its position. */
+  copiedBytes = 0
   readonly #writer: DirWriter
   readonly #cached: CachedFile
   #queuedChanges = 0
@@ -137,6 +139,7 @@ export class LogFile {
   /** Returns false, without writing, when the write must be queued. */
   #writeNow(bytes: Buffer, position: number): boolean {
     this.#checkOpen()
+    if (position < this.copiedBytes) this.copiedBytes = position
     const writer = this.#writer
     const nowMs = writer.clock.monotonicMs()
     if (writer.mustQueue(nowMs)) return false
@@ -186,6 +189,7 @@ export class LogFile {
   /** Makes a change after which the content ends at `end`. */
   #resize(end: number, change: Change): void {
     this.#checkOpen()
+    if (end < this.copiedBytes) this.copiedBytes = end
     if (!this.#writer.mustQueue()) {
       change.onLoop()
       return

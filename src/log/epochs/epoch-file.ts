@@ -47,6 +47,14 @@ export class EpochFile {
     return true
   }
 
+  /** The same file in another directory. */
+  continuedIn(disk: AwaitedDisk, dirPath: string): EpochFile {
+    const next = new EpochFile(disk, dirPath, this.#epochs)
+    next.#saved = this.#saved
+    next.#savedEpochMax = this.#savedEpochMax
+    return next
+  }
+
   markStale(): void {
     this.#saved = null
   }

@@ -52,6 +52,15 @@ export function settle(log: LogState): Promise<void> {
   return log.lock.run('flush', () => log.env.health.guard(() => syncEverything(log)))
 }
 
+/** Settles the log while nothing else works on it, and makes it independent of the journal. */
+export function settleAlone(log: LogState): Promise<void> {
+  const { health, journal } = log.env
+  return log.lock.run('end', async () => {
+    await health.guard(() => syncEverything(log))
+    await journal?.release(log)
+  })
+}
+
 /**
  * Settles the log, and leaves its files as Apache Kafka leaves them at a clean stop. The caller
  * holds the log's lock in mode `end`.

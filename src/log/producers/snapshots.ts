@@ -44,6 +44,18 @@ export class Snapshots {
     return this.#files.at(-1)?.offset ?? -1
   }
 
+  /** A snapshot that is written anew is another object. */
+  get files(): readonly { readonly offset: number }[] {
+    return this.#files
+  }
+
+  /** The same snapshots in a directory that has the same files. */
+  continuedIn(writer: DirWriter, dirPath: string): Snapshots {
+    const next = new Snapshots(writer, dirPath, [])
+    next.#files = this.#files.map((file) => ({ ...file }))
+    return next
+  }
+
   /**
    * Writes the producer state at `offset`, without a sync. Does nothing if the newest snapshot is
    * at that offset. To replace a snapshot, {@link remove} it first.

@@ -223,6 +223,22 @@ export class EntryFile {
     return low + countUpTo(block, Math.floor(block.length / size), size, target, keyAt)
   }
 
+  /** Takes over what `other` knows, because its file was copied to this path. */
+  continueFrom(other: EntryFile): void {
+    this.#stored = other.#stored
+    this.#pending = other.#pending === null ? null : Buffer.from(other.#pending)
+    this.#pendingCount = other.#pendingCount
+    this.#unsynced = other.#unsynced
+    this.#isOnDisk = other.#isOnDisk
+    this.#isNew = other.#isNew
+    this.#hasTail = other.#hasTail
+  }
+
+  /** For a move, which copies the bytes. */
+  get logFile(): LogFile {
+    return this.#file
+  }
+
   close(): void {
     this.#file.close()
   }

@@ -1,4 +1,5 @@
 import type { DirWriter } from '../disk/dir-writer.ts'
+import type { LogFile } from '../disk/log-file.ts'
 import type { EntryFile } from './entry-file.ts'
 import type { IndexContents } from './index-builder.ts'
 import { INDEX_SUFFIX, TIME_INDEX_SUFFIX, TXN_INDEX_SUFFIX } from '../names.ts'
@@ -178,6 +179,23 @@ export class SegmentIndexes {
   /** Syncs the files that changed. Call {@link spill} first. */
   sync(): Promise<void>[] {
     return this.#usedFiles().map((file) => file.sync())
+  }
+
+  /** All three, whether they exist or not. */
+  get files(): LogFile[] {
+    return [this.offsets, this.times, this.txns].map(({ file }) => file.logFile)
+  }
+
+  /** See {@link EntryFile.continueFrom}. */
+  continueFrom(other: SegmentIndexes): void {
+    this.offsetsTrusted = other.offsetsTrusted
+    this.timesTrusted = other.timesTrusted
+    this.largest = other.largest
+    this.#indexedPosition = other.#indexedPosition
+    this.offsets.file.continueFrom(other.offsets.file)
+    this.times.continueFrom(other.times)
+    this.txns.file.continueFrom(other.txns.file)
+    this.#dropAbsentTxns()
   }
 
   close(): void {

@@ -236,6 +236,21 @@ export class Segment {
     return paths.map((path) => path + DELETED_SUFFIX)
   }
 
+  /** The segment that takes this one's place, in a directory that has the same files. */
+  continuedIn(writer: DirWriter, dirPath: string): Segment {
+    const next = new Segment(writer, dirPath, this.baseOffset)
+    next.sizeBytes = this.sizeBytes
+    next.onDisk = this.onDisk
+    next.surveyed = this.surveyed
+    next.damage = this.damage
+    next.durability.syncedBytes = this.durability.syncedBytes
+    next.durability.isEndSynced = this.durability.isEndSynced
+    next.#jitterMs = this.#jitterMs
+    next.#firstTimestamp = this.#firstTimestamp
+    next.indexes.continueFrom(this.indexes)
+    return next
+  }
+
   /** Closes the files for good. Readers that still use them get LogError CLOSED. */
   close(): void {
     this.log.close()

@@ -41,6 +41,12 @@ export class TimeIndex {
     this.#lastTimestamp ??= last?.timestampMs ?? -1
   }
 
+  /** See {@link EntryFile.continueFrom}. */
+  continueFrom(other: TimeIndex): void {
+    this.file.continueFrom(other.file)
+    this.#lastTimestamp = other.#lastTimestamp
+  }
+
   reset(): void {
     this.file.reset()
     this.#lastTimestamp = -1

@@ -56,13 +56,10 @@ const KEYS_BY_REASON: Readonly<Record<string, readonly (BrokerConfigName | Topic
   'replication throttles have a fixed window': [
     'replication.quota.window.num',
     'replication.quota.window.size.seconds',
-  ],
-  'replicas cannot move between log directories': [
-    'num.replica.alter.log.dirs.threads',
-    'replica.alter.log.dirs.io.max.bytes.per.second',
     'alter.log.dirs.replication.quota.window.num',
     'alter.log.dirs.replication.quota.window.size.seconds',
   ],
+  'new replicas still go to every log directory': ['cordoned.log.dirs'],
   'two-phase commit is not served': ['transaction.two.phase.commit.enable'],
   'only classic groups are served': [
     'group.coordinator.rebalance.protocols',

@@ -111,15 +111,15 @@ export class TestNode extends SimulatedNode {
 
   /** One partition for each list of replicas. */
   async create(name: string, ...assignments: readonly number[][]): Promise<void> {
-    await this.#ask((to) => createTopics(to, [{ name, assignments }]))
+    await this.ask((to) => createTopics(to, [{ name, assignments }]))
   }
 
   async delete(name: string): Promise<void> {
-    await this.#ask((to) => deleteTopics(to, [{ name }]))
+    await this.ask((to) => deleteTopics(to, [{ name }]))
   }
 
   async electUnclean(topic: string): Promise<void> {
-    await this.#ask((to) => electLeaders(to, 'unclean', [{ topic, partition: 0 }]))
+    await this.ask((to) => electLeaders(to, 'unclean', [{ topic, partition: 0 }]))
   }
 
   /** The offset of the new record, or the name of the error. */
@@ -130,7 +130,7 @@ export class TestNode extends SimulatedNode {
     })
     const topicData = [{ name, topicId, partitionData: [{ index, records }] }]
     const request = { transactionalId: null, acks: -1, timeoutMs: 10_000, topicData }
-    const { responses } = await this.#ask((to) => to.send(ProduceRequest, ProduceResponse, request))
+    const { responses } = await this.ask((to) => to.send(ProduceRequest, ProduceResponse, request))
     const { errorCode, baseOffset } = present(responses[0]?.partitionResponses[0], 'It answers')
     return errorCode === 0 ? baseOffset : errorName(errorCode)
   }
@@ -144,7 +144,8 @@ export class TestNode extends SimulatedNode {
     }
   }
 
-  async #ask<T>(send: (connection: NodeConnection) => Promise<T>): Promise<T> {
+  /** Sends over a connection of its own. */
+  async ask<T>(send: (connection: NodeConnection) => Promise<T>): Promise<T> {
     const connection = await this.#settle(this.#world.connectTo(this.id, { timeoutMs: 30_000 }))
     const answer = await this.#settle(send(connection))
     connection.close()

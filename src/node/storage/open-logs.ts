@@ -61,6 +61,13 @@ export async function openLogs(io: Io, options: OpenLogsOptions): Promise<LogMan
     reserveBytes: config.settings.get('log.dir.reserve.bytes'),
     scrubIntervalMs: config.settings.get('log.scrub.interval.ms'),
     scrubBytesPerSecond: config.settings.get('log.scrub.bytes.per.second'),
+    moveSettings: () => ({
+      movesAtOnce: Math.max(
+        1,
+        config.settings.get('num.replica.alter.log.dirs.threads') ?? config.logDirs.length,
+      ),
+      bytesPerSecond: metadata.settings.get('replica.alter.log.dirs.io.max.bytes.per.second'),
+    }),
     cleaner: {
       settings: () => cleanerSettings(metadata.settings),
       isFullyReplicated: (topic, index) => {

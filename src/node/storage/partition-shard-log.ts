@@ -42,6 +42,10 @@ export class PartitionShardLog implements ShardLog {
     return this.#opened?.isInDoubt ?? false
   }
 
+  get pause(): Promise<void> | null {
+    return this.#opened?.log.pause ?? null
+  }
+
   confirm(waitMsMax: number): boolean | Promise<boolean> {
     return this.#partition.leader?.tenure.confirm(waitMsMax) ?? false
   }

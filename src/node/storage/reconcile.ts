@@ -27,7 +27,10 @@ export async function declareLostReplicas(core: NodeCore, partitions: Partitions
   const missing = logs.missing()
   const lost = missing.flatMap((which) => {
     const topicId = image.topics.byName(which.topic)?.id
-    if (topicId === undefined || !lastRun.mayHaveHeld(which, topicId)) return []
+    if (topicId === undefined) return []
+    // The traces of a move name their topic. Checkpoint lines may be those of an earlier one.
+    const wasHeld = which.topicId ? which.topicId === topicId : lastRun.mayHaveHeld(which, topicId)
+    if (!wasHeld) return []
     const isHere = directoryOf(image.topics.partition(topicId, which.partition), identity.nodeId)
     return isHere === undefined ? [] : [{ ...which, topicId }]
   })
@@ -45,6 +48,8 @@ export async function declareLostReplicas(core: NodeCore, partitions: Partitions
   const kept = new Set(canDeclare ? [] : lost.map(nameOf))
   const forgotten = missing.filter((which) => !kept.has(nameOf(which)))
   await Promise.all(forgotten.map((which) => logs.forgetMissing(which).catch(ignoreDiskTrouble)))
+  const needed = new Set(lost.map(nameOf))
+  for (const which of missing) if (!needed.has(nameOf(which))) void logs.moves.confirm(which, null)
   reportLostReplicas(core)
 }
 
@@ -92,7 +97,7 @@ function reportLostReplicas({ io, logs, metadata, identity }: NodeCore): void {
   for (const [directory, replicas] of Map.groupBy(lost, (replica) => replica.directory)) {
     const cause =
       directory === directoryIds.LOST
-        ? 'their directories are gone, although this node had checkpointed records in them'
+        ? 'their directories are gone, although this node had checkpointed records in them or was moving them between log dirs'
         : `they were in the log dir with directory.id ${directory}, which is not mounted, was replaced, or was taken out of log.dirs`
     const message = `${replicas.length} replicas of this node are missing (${someOf(replicas.map(nameOf))}): ${cause}. ${WITHOUT_LEADER}`
     io.telemetry.log('error', 'log.lost', message, { count: replicas.length })

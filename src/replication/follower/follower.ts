@@ -159,10 +159,14 @@ export class Follower {
     try {
       if (this.replica.log.logEnd !== fetchOffset) return 'ok'
       if (answer.divergingEpoch.epoch >= 0) return this.#diverged(answer.divergingEpoch)
-      return this.#append(answer)
+      const { pause } = this.replica.log
+      if (pause === null || (answer.records?.length ?? 0) === 0) return this.#append(answer)
+      // The log is about to change its log dir. Fetch these records again afterwards.
+      this.#occupy(pause)
+      return 'busy'
     } catch (error) {
-      // Nothing was appended, and the full disk may have space again later.
-      if (error instanceof LogError && error.code === 'NO_SPACE') return 'later'
+      // Nothing was appended. Later the full disk may have space again, or the pause may be over.
+      if (error instanceof LogError && ['NO_SPACE', 'BUSY'].includes(error.code)) return 'later'
       this.#failed(error)
       return 'failed'
     }

@@ -1,8 +1,9 @@
 /** DescribeLogDirs (35): the replicas and the free space in each log dir (KIP-113, KIP-827). */
-import type { Uuid } from '../../base/index.ts'
+import type { TopicPartition, Uuid } from '../../base/index.ts'
 import { DiskError } from '../../io/index.ts'
 import { LogError } from '../../log/index.ts'
-import type { LogDirStatus, StoredLog } from '../../log/index.ts'
+import type { FutureLog, LogDirStatus, StoredLog } from '../../log/index.ts'
+import { directoryIds } from '../../metadata/index.ts'
 import { DescribeLogDirsApi, errorCodes } from '../../protocol/index.ts'
 import type { DescribeLogDirsResponse } from '../../protocol/index.ts'
 import type { Draft } from '../../wire/index.ts'
@@ -20,19 +21,21 @@ export const describeLogDirs = defineHandler(DescribeLogDirsApi, {
     const asked: Asked =
       topics === null ? null : new Map(topics.map((t) => [t.topic, new Set(t.partitions)]))
     await placeAll(broker, asked)
-    const byDir = new Map<string, Map<string, StoredLog[]>>()
-    for (const log of broker.logs.list()) {
-      if (asked !== null && asked.get(log.topic)?.has(log.partition) !== true) continue
-      const dir = byDir.get(log.logDir) ?? new Map<string, StoredLog[]>()
-      byDir.set(log.logDir, dir)
-      const ofTopic = dir.get(log.topic) ?? []
-      dir.set(log.topic, ofTopic)
-      ofTopic.push(log)
-    }
+    const isAsked = ({ topic, partition }: TopicPartition): boolean =>
+      asked === null || asked.get(topic)?.has(partition) === true
+    // Both lists in one turn, so that a replica which ends its move meanwhile is in one of them.
+    const copies = [...broker.logs.list(), ...broker.logs.moves.futures()].filter(isAsked)
+    const byDir = Map.groupBy(copies, ({ logDir }) => logDir)
     const results: DirAnswer[] = []
     for (const dir of broker.logs.dirs) {
       if (!dir.holdsPartitions) continue
-      results.push(await describe(broker, dir, byDir.get(dir.path) ?? new Map()))
+      results.push(
+        await describe(
+          broker,
+          dir,
+          Map.groupBy(byDir.get(dir.path) ?? [], ({ topic }) => topic),
+        ),
+      )
     }
     return { errorCode: 0, results }
   },
@@ -51,33 +54,51 @@ async function placeAll(broker: Broker, asked: Asked): Promise<void> {
     if (asked !== null && ofTopic === undefined) continue
     for (const { index } of partitions) {
       if (ofTopic?.has(index) === false || broker.logs.get(name, index) !== null) continue
-      await place(broker, id, index)
+      await placeReplica(broker, id, index)
     }
   }
 }
 
-/** Checks the newest metadata first: a log created for a removed replica would never be deleted. */
-async function place(broker: Broker, topicId: Uuid, index: number): Promise<void> {
+/**
+ * Opens a replica, and creates its log if need be. Returns false if that is impossible.
+ *
+ * It checks the newest metadata first: a log created for a removed replica would never be deleted.
+ * And an empty log in place of a lost one would pass for it, and could become the leader.
+ */
+export async function placeReplica(broker: Broker, topicId: Uuid, index: number): Promise<boolean> {
   const topic = broker.image().topics.byId(topicId)
   const partition = topic?.partitions[index]
-  if (topic === undefined || partition?.replicas.includes(broker.nodeId) !== true) return
+  if (topic === undefined || partition?.replicas.includes(broker.nodeId) !== true) return false
+  const directory = partition.directories[partition.replicas.indexOf(broker.nodeId)]
+  if (broker.logs.get(topic.name, index) === null && isGone(broker, directory)) return false
   try {
     await broker.partitions.get(topic, partition)
+    return true
   } catch (error) {
-    // A log that cannot be created is left out of the response.
     if (!(error instanceof LogError)) throw error
+    return false
   }
+}
+
+/** True if the metadata places a replica in a log dir that this broker cannot use, or in none. */
+function isGone({ logs }: Broker, directory: Uuid | undefined): boolean {
+  if (directory === directoryIds.UNASSIGNED || directory === directoryIds.MIGRATING) return false
+  return !logs.dirs.some((dir) => dir.directoryId === directory && dir.failure === null)
 }
 
 async function describe(
   broker: Broker,
   dir: LogDirStatus,
-  logs: ReadonlyMap<string, StoredLog[]>,
+  logs: ReadonlyMap<string, (StoredLog | FutureLog)[]>,
 ): Promise<DirAnswer> {
   const topics: Array<DirAnswer['topics'][number]> = []
   for (const [name, partitions] of logs) {
     const answers: PartitionAnswer[] = []
     for (const log of partitions) {
+      if ('offsetLag' in log) {
+        answers.push(futureAnswer(log))
+        continue
+      }
       const sizeBytes = await sizeOf(log)
       if (sizeBytes !== null) answers.push(partitionAnswer(log.partition, sizeBytes))
     }
@@ -108,6 +129,10 @@ async function sizeOf(log: StoredLog): Promise<number | null> {
 function partitionAnswer(partitionIndex: number, partitionSize: number): PartitionAnswer {
   // The lag is how far the log ends below its own high watermark, which it never does.
   return { partitionIndex, partitionSize, offsetLag: 0, isFutureKey: false }
+}
+
+function futureAnswer({ partition, sizeBytes, offsetLag }: FutureLog): PartitionAnswer {
+  return { partitionIndex: partition, partitionSize: sizeBytes, offsetLag, isFutureKey: true }
 }
 
 function roomOf(broker: Broker, dir: LogDirStatus): { totalBytes: number; usableBytes: number } {

@@ -2,6 +2,7 @@
 import type { Handler } from '../handler.ts'
 import type { Broker, ControllerServices, NodeServices } from '../services.ts'
 import { alterConfigs, controllerConfigHandlers, incrementalAlterConfigs } from './alter-configs.ts'
+import { alterReplicaLogDirs } from './alter-replica-log-dirs.ts'
 import { apiVersions, outsideLogin } from './connecting.ts'
 import { clusterAdminHandlers, fromNodes } from './controller-requests.ts'
 import { deleteRecords } from './delete-records.ts'
@@ -40,6 +41,7 @@ export const handlers = byKey<Broker>([
   deleteRecords,
   describeProducers,
   describeLogDirs,
+  alterReplicaLogDirs,
   metadata,
   describeTopicPartitions,
   describeCluster,

@@ -6,7 +6,7 @@
  * for the high watermark.
  */
 import { Pace } from '../../io/index.ts'
-import { askGate, findPartition } from '../../leading/index.ts'
+import { askGate, findWritable } from '../../leading/index.ts'
 import type { FoundPartition, TopicRef } from '../../leading/index.ts'
 import { errorCodes, errorMessage, ProduceApi } from '../../protocol/index.ts'
 import type { ProduceRequest, ProduceResponse } from '../../protocol/index.ts'
@@ -123,7 +123,7 @@ class Producing {
   #topicIndex = 0
   #turnBytes = 0
   #isGone = false
-  /** Resolves when the partition whose log is being opened has its result. */
+  /** Resolves when the partition whose log is being opened or moved has its result. */
   #opening: Promise<unknown> | null = null
   /** True if the response must tell the client the current leader of some partition. */
   #needsLeaderHints = false
@@ -151,7 +151,7 @@ class Producing {
         if (this.#turnBytes >= TURN_BYTES || !this.#pace.mayGoOn()) return false
         const data = topic.partitionData[results.length] as PartitionData
         const found = isAcks(this.#request.acks)
-          ? findPartition(this.#broker, this.#refOf(topic), data.index, this.#context.useGate)
+          ? findWritable(this.#broker, this.#refOf(topic), data.index, this.#context.useGate)
           : errorCodes.INVALID_REQUIRED_ACKS
         if (found instanceof Promise) {
           this.#opening = found.then((opened) => results.push(this.#resultOf(topic, data, opened)))

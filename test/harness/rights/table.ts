@@ -106,6 +106,7 @@ export const cases: readonly Case[] = [
   each('DescribeCluster', []),
   each('DescribeCluster', ['ALTER CLUSTER'], { at: 'controller', fields: { endpointType: 2 } }),
   each('DescribeLogDirs', ['DESCRIBE CLUSTER'], { since: 3 }),
+  each('AlterReplicaLogDirs', ['ALTER CLUSTER']),
   each('DescribeUserScramCredentials', ['DESCRIBE CLUSTER']),
   each('DescribeAcls DescribeQuorum ListPartitionReassignments', ['DESCRIBE CLUSTER'], {
     at: 'both',

@@ -89,11 +89,6 @@ const MISSING: readonly Missing[] = [
       '`remote.storage.enable=true` is refused. A broker leaves [an existing tiered topic](../operations/apache-kafka.md#tiered-topics) alone.',
   },
   {
-    feature: 'moves between log dirs',
-    outcome: 'A reassignment with `log_dirs` is refused. Move the replica to another broker.',
-    apiKeys: [34],
-  },
-  {
     feature: 'changing listeners at run time',
     outcome: 'The change is refused. Edit the file and restart the node.',
   },

@@ -13,7 +13,7 @@ export const brokerReplicationConfigs = {
   }),
   'num.replica.alter.log.dirs.threads': int(null, {
     importance: 'HIGH',
-    doc: 'Replicas that move between log directories of this broker at the same time.',
+    doc: 'Replicas that move between log directories of this broker at the same time. By default as many as it has log directories.',
   }),
   'replica.lag.time.max.ms': long(30_000, {
     importance: 'HIGH',
@@ -76,6 +76,6 @@ export const brokerReplicationConfigs = {
   'replica.alter.log.dirs.io.max.bytes.per.second': long(INT64_MAX, {
     min: 0,
     update: CLUSTER,
-    doc: 'Maximum bytes per second that replicas moving between log directories may copy.',
+    doc: 'Maximum bytes per second that replicas moving between log directories may copy, all together.',
   }),
 }

@@ -1,0 +1,269 @@
+/**
+ * The `…-future` directory of a move: a copy of a log's files, byte for byte, in another log dir.
+ *
+ * The log goes on while it is copied, and the copy takes no lock. Each file remembers the lowest
+ * position that has changed (`LogFile.copiedBytes`), and the next pass copies from there. So
+ * appends, truncations, repairs and rebuilt indexes need no rules of their own.
+ *
+ * All promises reject with LogError.
+ */
+import type { Uuid } from '../../base/index.ts'
+import { DiskError, writeWholeFile } from '../../io/index.ts'
+import type { AwaitedFile } from '../../io/index.ts'
+import type { Catalog } from '../dirs/catalog.ts'
+import type { LogDir } from '../dirs/log-dir.ts'
+import { encodePartitionMetadata } from '../dirs/partition-metadata.ts'
+import type { LogFile } from '../disk/log-file.ts'
+import { LogError } from '../errors.ts'
+import { checkUsable, offsetEndOfSegment } from '../log-state.ts'
+import type { LogState } from '../log-state.ts'
+import { LEADER_EPOCHS, offsetFileName, PARTITION_METADATA, SNAPSHOT_SUFFIX } from '../names.ts'
+import type { Segment } from '../segments/segment.ts'
+
+export const CHUNK_BYTES_MAX = 1024 * 1024
+/** A sync of much more would hold up the flushes of the target's own logs. */
+const UNSYNCED_BYTES_MAX = 16 * 1024 * 1024
+
+/** Waits until up to `sizeBytes` may be copied, and returns how many. Rejects to end the pass. */
+export type Allowance = (sizeBytes: number) => Promise<number>
+
+interface Copied {
+  /** A LogFile or a snapshot. Compaction makes a new one with an old name. */
+  readonly source: object
+  sizeBytes: number
+}
+
+export class FutureCopy {
+  readonly path: string
+  readonly #log: LogState
+  readonly #target: LogDir
+  /** By file name. */
+  readonly #copied = new Map<string, Copied>()
+  #chunk: Buffer | null = null
+
+  constructor(log: LogState, target: LogDir, path: string) {
+    this.path = path
+    this.#log = log
+    this.#target = target
+  }
+
+  /** The bytes of records that the copy has. */
+  get sizeBytes(): number {
+    return this.#log.segments.reduce((sum, segment) => sum + this.#copiedOf(segment), 0)
+  }
+
+  /** How many offsets the copy lacks. Within a segment it is estimated from the bytes. */
+  get offsetLag(): number {
+    return this.#log.segments.reduce((sum, segment) => {
+      const { sizeBytes, baseOffset } = segment
+      const share = sizeBytes === 0 ? 0 : 1 - this.#copiedOf(segment) / sizeBytes
+      return sum + Math.ceil(share * (offsetEndOfSegment(this.#log, segment) - baseOffset))
+    }, 0)
+  }
+
+  /** True if no segment, index or snapshot has changed since the last pass. Not during a pass. */
+  get isCurrent(): boolean {
+    const sources = this.#sources()
+    return (
+      sources.size === this.#copied.size &&
+      [...sources].every(([name, source]) => this.#copied.get(name)?.source === source) &&
+      this.#log.segments.flatMap(filesOf).every((file) => file.copiedBytes === Infinity)
+    )
+  }
+
+  /** Makes the directory durable, with the topic id, without which Apache Kafka would not start. */
+  async create(topicId: Uuid): Promise<void> {
+    const { disk, health } = this.#target
+    await health.guard(() => disk.makeDirectoryLater(this.path))
+    await this.#writeSmallFile(PARTITION_METADATA, encodePartitionMetadata(topicId))
+    await health.synced(disk.syncDirectory(this.path))
+    await health.synced(this.#target.syncEntries())
+  }
+
+  /** One pass: copies and syncs what has changed since the last one. One at a time. */
+  async catchUp(allowance: Allowance): Promise<void> {
+    const log = this.#log
+    const sources = this.#sources()
+    for (const [name, { source }] of this.#copied) {
+      if (sources.get(name) !== source) await this.#remove(name)
+    }
+    for (const segment of log.segments) {
+      try {
+        for (const file of filesOf(segment)) await this.#copyFile(segment, file, allowance)
+      } catch (error) {
+        // The next pass removes the copy of a segment that has left the log meanwhile.
+        const isClosed = error instanceof LogError && error.code === 'CLOSED'
+        if (!isClosed || !segment.retired) throw error
+      }
+    }
+    for (const snapshot of log.snapshots.files) {
+      const name = offsetFileName(snapshot.offset, SNAPSHOT_SUFFIX)
+      if (this.#copied.get(name)?.source === snapshot) continue
+      await allowance(0)
+      await this.#copySmallFile(name)
+      this.#copied.set(name, { source: snapshot, sizeBytes: 0 })
+    }
+  }
+
+  /** Adds the epochs, and makes all names durable. Call it after the last pass over a settled log. */
+  async finish(): Promise<void> {
+    const { disk, health } = this.#target
+    await this.#copySmallFile(LEADER_EPOCHS)
+    await health.synced(disk.syncDirectory(this.path))
+  }
+
+  #sources(): Map<string, object> {
+    const { segments, snapshots } = this.#log
+    return new Map<string, object>([
+      ...segments.flatMap(filesOf).map((file) => [nameOf(file), file] as const),
+      ...snapshots.files.map((one) => [offsetFileName(one.offset, SNAPSHOT_SUFFIX), one] as const),
+    ])
+  }
+
+  #copiedOf({ log: file, sizeBytes }: Segment): number {
+    const copied = this.#copied.get(nameOf(file))
+    return copied?.source === file ? Math.min(copied.sizeBytes, file.copiedBytes, sizeBytes) : 0
+  }
+
+  async #copyFile(segment: Segment, file: LogFile, allowance: Allowance): Promise<void> {
+    const name = nameOf(file)
+    const known = this.#copied.get(name)
+    const copied = known?.source === file ? known : { source: file, sizeBytes: 0 }
+    if (segment.retired || (copied === known && file.copiedBytes === Infinity)) return
+    checkUsable(this.#log)
+    const end = this.#sizeOf(segment, file)
+    copied.sizeBytes = Math.min(copied.sizeBytes, file.copiedBytes, end ?? 0)
+    // Before the first wait, so that every change from now on lowers it again.
+    file.copiedBytes = Infinity
+    this.#copied.set(name, copied)
+    const { disk, health } = this.#target
+    await health.guard(async () => {
+      const path = `${this.path}/${name}`
+      if (end === null) return disk.removeLater(path)
+      const output = await disk.openLater(path, 'create')
+      try {
+        if (output.size() > copied.sizeBytes) await output.truncateLater(copied.sizeBytes)
+        await this.#copyBytes(file, output, copied, end, allowance)
+        await health.synced(output.sync())
+      } finally {
+        output.close()
+      }
+    })
+  }
+
+  async #copyBytes(
+    file: LogFile,
+    output: AwaitedFile,
+    copied: Copied,
+    end: number,
+    allowance: Allowance,
+  ): Promise<void> {
+    const { health, writer } = this.#target
+    // A read does not see a queued overwrite.
+    await this.#sourceWritten()
+    for (let syncedBytes = copied.sizeBytes; copied.sizeBytes < end;) {
+      const position = copied.sizeBytes
+      const sizeBytes = await allowance(Math.min(end - position, CHUNK_BYTES_MAX))
+      if (this.#chunk === null || this.#chunk.length < sizeBytes) {
+        this.#chunk = Buffer.allocUnsafeSlow(sizeBytes)
+      }
+      const chunk = this.#chunk.subarray(0, sizeBytes)
+      const count = await file.readLater(chunk, position).catch((error: unknown) => {
+        throw this.#readFailure(error)
+      })
+      if (file.copiedBytes < position + sizeBytes) return
+      if (count < sizeBytes) {
+        const message = `Cannot copy ${file.path}: it ends at byte ${position + count}, but had ${end}`
+        throw new LogError('UNREADABLE', message)
+      }
+      writer.budget.checkRoomForData(sizeBytes, this.path)
+      await output.writeLater([chunk], position)
+      copied.sizeBytes += sizeBytes
+      if (copied.sizeBytes - syncedBytes < UNSYNCED_BYTES_MAX) continue
+      await health.synced(output.sync())
+      syncedBytes = copied.sizeBytes
+    }
+  }
+
+  /** Null if the file does not exist. A preallocated end of the records is left out. */
+  #sizeOf(segment: Segment, file: LogFile): number | null {
+    if (file === segment.log) return segment.onDisk ? segment.sizeBytes : null
+    try {
+      return file.size()
+    } catch (error) {
+      throw this.#readFailure(error)
+    }
+  }
+
+  async #copySmallFile(name: string): Promise<void> {
+    await this.#sourceWritten()
+    let bytes: Buffer
+    try {
+      bytes = this.#log.env.disk.readFile(`${this.#log.path}/${name}`)
+    } catch (error) {
+      if (error instanceof DiskError && error.code === 'NOT_FOUND') return this.#remove(name)
+      throw this.#readFailure(error)
+    }
+    await this.#writeSmallFile(name, bytes)
+  }
+
+  async #writeSmallFile(name: string, bytes: Buffer): Promise<void> {
+    const { disk, health, writer } = this.#target
+    const path = `${this.path}/${name}`
+    await health.guard(async () => {
+      writer.budget.checkRoomForData(bytes.length, path)
+      await writeWholeFile(disk, path, bytes, { sync: true })
+    })
+  }
+
+  async #remove(name: string): Promise<void> {
+    const { disk, health } = this.#target
+    await health.guard(() => disk.removeLater(`${this.path}/${name}`))
+    this.#copied.delete(name)
+  }
+
+  async #sourceWritten(): Promise<void> {
+    const { health, writer } = this.#log.env
+    await health.synced(writer.written())
+    checkUsable(this.#log)
+  }
+
+  /** As for every read, an I/O error leaves the log dir online. */
+  #readFailure(error: unknown): LogError {
+    const isIo = error instanceof DiskError && error.code === 'IO'
+    return isIo
+      ? new LogError('UNREADABLE', error.message, error)
+      : this.#log.env.health.failed(error)
+  }
+}
+
+/**
+ * Removes a future directory with its checkpoint lines. With `keepsIntent` the directory stays with
+ * only its topic id, so that the next start, ours or Apache Kafka's, begins the move again.
+ */
+export function removeFuture(
+  catalog: Catalog,
+  { dir, name, path }: { readonly dir: LogDir; readonly name: string; readonly path: string },
+  { keepsIntent = false } = {},
+): Promise<void> {
+  const { disk, health } = dir
+  return health.guard(async () => {
+    health.check()
+    // The files go first, because on a full disk the checkpoints need their room.
+    for (const entry of disk.exists(path) ? disk.list(path) : []) {
+      if (entry.name !== PARTITION_METADATA) await disk.removeLater(`${path}/${entry.name}`)
+    }
+    await catalog.forgetCopy(name, dir)
+    if (keepsIntent) return health.synced(disk.syncDirectory(path))
+    await disk.removeLater(path)
+    await health.synced(dir.syncEntries())
+  })
+}
+
+function filesOf(segment: Segment): LogFile[] {
+  return [segment.log, ...segment.indexes.files]
+}
+
+function nameOf({ path }: LogFile): string {
+  return path.slice(path.lastIndexOf('/') + 1)
+}

@@ -1,0 +1,220 @@
+/** One move of a log into another log dir, from its future directory to its end. */
+import type { Uuid } from '../../base/index.ts'
+import type { Timer } from '../../io/index.ts'
+import type { Catalog } from '../dirs/catalog.ts'
+import type { LogDir } from '../dirs/log-dir.ts'
+import type { StoredLog } from '../dirs/stored-log.ts'
+import { LogError } from '../errors.ts'
+import { checkUsable } from '../log-state.ts'
+import type { FutureLog } from '../manager-options.ts'
+import { movedDirName, newMoveId } from '../names.ts'
+import type { PartitionLog } from '../partition-log.ts'
+import { CHUNK_BYTES_MAX, FutureCopy, removeFuture } from './future-copy.ts'
+import { checkNameIsFree, ignoreTruncation, SwitchOver } from './switch-over.ts'
+
+/** The log pauses when a pass took less than this. */
+const SHORT_PASS_MS = 250
+/** The first pause is shorter than the time after which a leader gives up a silent follower. */
+const PAUSE_MS_FIRST = 1000
+const PAUSE_MS_MAX = 8000
+const RETRY_MS = 250
+/** A throttled move copies this many chunks a second, so that a new rate applies soon. */
+const CHUNKS_PER_SECOND = 10
+
+export interface MoveHost {
+  readonly catalog: Catalog
+  /** This move's share of the throttle. */
+  bytesPerSecond(): number
+  /** The log now belongs to the target, even if that has just failed. */
+  moved(stored: StoredLog): void
+}
+
+export class Move {
+  readonly stored: StoredLog
+  readonly target: LogDir
+  readonly #host: MoveHost
+  readonly #log: PartitionLog
+  readonly #source: LogDir
+  readonly #id: string
+  readonly #copy: FutureCopy
+  #switch: SwitchOver | null = null
+  /** `stop`: the next start begins the move again. */
+  #interruption: 'cancel' | 'stop' | null = null
+  #sleep: { readonly timer: Timer; readonly wake: () => void } | null = null
+  /** When the throttle allows the next chunk (monotonic). */
+  #dueMs = 0
+
+  constructor(host: MoveHost, stored: StoredLog, log: PartitionLog, target: LogDir) {
+    this.stored = stored
+    this.target = target
+    this.#host = host
+    this.#log = log
+    this.#source = stored.home
+    this.#id = newMoveId(target.entropy.randomBytes(16))
+    const path = `${target.path}/${movedDirName(stored, this.#id, 'future')}`
+    this.#copy = new FutureCopy(log.state, target, path)
+  }
+
+  get isInterrupted(): boolean {
+    return this.#interruption !== null
+  }
+
+  /** Null once the copy has become the log, or is being removed. */
+  get future(): FutureLog | null {
+    if (this.stored.home === this.target || this.isInterrupted) return null
+    const { topic, partition } = this.stored
+    const { sizeBytes, offsetLag } = this.#copy
+    return { topic, partition, logDir: this.target.path, sizeBytes, offsetLag }
+  }
+
+  /** Creates the future directory. Rejects with LogError, and then leaves nothing behind. */
+  async begin(topicId: Uuid): Promise<void> {
+    const { target, stored } = this
+    const { sizeBytes } = this.#log
+    checkNameIsFree(target, stored.name)
+    await target.health.guard(async () =>
+      target.writer.budget.checkRoomForData(sizeBytes, target.path),
+    )
+    try {
+      await this.#copy.create(topicId)
+    } catch (error) {
+      await this.#cleanUp()
+      throw error
+    }
+    const { partition, from, to } = this.#names
+    const message = `${partition} moves from ${from} to ${to}, with ${sizeBytes} bytes`
+    target.telemetry.log('info', 'log.move.started', message, { partition, from, to })
+  }
+
+  /** Makes {@link run} end soon. It comes too late once the directories are being renamed. */
+  interrupt(why: 'cancel' | 'stop'): void {
+    this.#interruption ??= why
+    this.#sleep?.timer.cancel()
+    this.#sleep?.wake()
+  }
+
+  /** Copies the log and switches to the copy, or removes it. Never rejects. */
+  async run(): Promise<void> {
+    const startedMs = this.target.clock.monotonicMs()
+    // Compaction would replace segments that are already copied. Apache Kafka suspends it, too.
+    const { compaction } = this.#log.state
+    compaction.isSuspended = true
+    try {
+      await this.#copyAndSwitch()
+      const tookMs = Math.round(this.target.clock.monotonicMs() - startedMs)
+      const { partition, from, to } = this.#names
+      const message = `${partition} has moved from ${from} to ${to} in ${tookMs} ms`
+      this.target.telemetry.log('info', 'log.move.finished', message, { partition, from, to })
+    } catch (error) {
+      if (!(error instanceof LogError)) throw error
+      this.#reportEnd(error)
+      if (this.#switch?.mayBeCommitted !== true) await this.#cleanUp()
+    } finally {
+      compaction.isSuspended = false
+    }
+  }
+
+  async #copyAndSwitch(): Promise<void> {
+    const { stored, target } = this
+    const parts = {
+      catalog: this.#host.catalog,
+      stored,
+      log: this.#log,
+      target,
+      copy: this.#copy,
+      id: this.#id,
+      checkWanted: () => this.#checkWanted(),
+    }
+    for (let pauseMsMax = PAUSE_MS_FIRST; ;) {
+      await this.#catchUp()
+      const startedMs = target.clock.monotonicMs()
+      this.#switch = new SwitchOver(parts)
+      try {
+        if (await this.#switch.run(pauseMsMax)) return
+      } finally {
+        if (stored.home === target) this.#host.moved(stored)
+      }
+      const tookMs = target.clock.monotonicMs() - startedMs
+      if (tookMs >= pauseMsMax) {
+        this.#reportSlow(pauseMsMax)
+        pauseMsMax = Math.min(2 * pauseMsMax, PAUSE_MS_MAX)
+      }
+      // The log must serve much longer than it pauses.
+      await this.#rest(Math.max(RETRY_MS, 4 * Math.min(tookMs, PAUSE_MS_MAX)))
+    }
+  }
+
+  /** Copies until so little is left that the log may pause for it. */
+  async #catchUp(): Promise<void> {
+    const { clock } = this.target
+    for (let passes = 1; ; passes++) {
+      this.#checkWanted()
+      const startedMs = clock.monotonicMs()
+      await this.#log.flush().catch(ignoreTruncation)
+      await this.#copy.catchUp((sizeBytes) => this.#allow(sizeBytes))
+      if (clock.monotonicMs() - startedMs < SHORT_PASS_MS) return
+      if (passes > 1 && this.#log.sizeBytes - this.#copy.sizeBytes <= CHUNK_BYTES_MAX) return
+    }
+  }
+
+  async #allow(sizeBytes: number): Promise<number> {
+    const { clock } = this.target
+    const waitMs = this.#dueMs - clock.monotonicMs()
+    if (waitMs >= 1) await this.#rest(waitMs)
+    this.#checkWanted()
+    const rate = Math.max(1, this.#host.bytesPerSecond())
+    const allowed = Math.min(sizeBytes, Math.ceil(rate / CHUNKS_PER_SECOND))
+    this.#dueMs = Math.max(this.#dueMs, clock.monotonicMs()) + (allowed * 1000) / rate
+    return allowed
+  }
+
+  async #rest(delayMs: number): Promise<void> {
+    this.#checkWanted()
+    const { promise, resolve: wake } = Promise.withResolvers<void>()
+    this.#sleep = { timer: this.target.clock.after(delayMs, wake), wake }
+    await promise
+    this.#sleep = null
+  }
+
+  #checkWanted(): void {
+    this.target.health.check()
+    checkUsable(this.#log.state)
+    if (this.isInterrupted) throw new LogError('CLOSED', 'it was cancelled')
+  }
+
+  async #cleanUp(): Promise<void> {
+    const keepsIntent = this.#interruption === 'stop'
+    const future = { dir: this.target, name: this.stored.name, path: this.#copy.path }
+    try {
+      await removeFuture(this.#host.catalog, future, { keepsIntent })
+    } catch (error) {
+      if (!(error instanceof LogError)) throw error
+      if (error.code === 'FAILED') return
+      const message = `Cannot remove ${this.#copy.path}: ${error.message}`
+      this.target.telemetry.log('warn', 'log.remove.failed', message)
+    }
+  }
+
+  #reportEnd({ code, message }: LogError): void {
+    const { telemetry } = this.target
+    const { partition, from, to } = this.#names
+    const until = this.#interruption === 'stop' ? ' until the next start' : ''
+    if (code === 'CLOSED') {
+      const text = `${partition} no longer moves from ${from} to ${to}${until}`
+      telemetry.log('info', 'log.move.cancelled', text, { partition, from, to })
+    } else {
+      const text = `${partition} cannot move from ${from} to ${to}: ${message}`
+      telemetry.log('warn', 'log.move.failed', text, { partition, from, to })
+    }
+  }
+
+  #reportSlow(pauseMs: number): void {
+    const { partition, from, to } = this.#names
+    const message = `${partition} did not get its last bytes from ${from} to ${to} within ${pauseMs} ms. It serves on, and the move tries again`
+    this.target.telemetry.log('warn', 'log.move.slow', message, { partition, from, to })
+  }
+
+  get #names(): { readonly partition: string; readonly from: string; readonly to: string } {
+    return { partition: this.stored.name, from: this.#source.path, to: this.target.path }
+  }
+}

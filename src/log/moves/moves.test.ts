@@ -1,0 +1,280 @@
+/** What may happen while a log moves between log dirs. */
+import { expect, test } from 'vitest'
+import { sleep } from '../../io/index.ts'
+import { buildBatch, readBatchHeader } from '../../records/index.ts'
+import { BY_COORDINATOR, EPOCH, marker, numbered, readAll } from '../logs.fixture.ts'
+import type { PartitionLog } from '../partition-log.ts'
+import { CONFIG, contentsOf, Scene, T0, TOPIC_ID } from './moving.fixture.ts'
+
+/** Runs `work` when about half of a log of 20 batches is copied, slowly. */
+function halfway(work: (scene: Scene, log: PartitionLog) => Promise<void>): Promise<void> {
+  const scene = new Scene()
+  return scene.run(async () => {
+    const { moves } = await scene.start()
+    const log = await scene.log()
+    scene.append(log, 20)
+    scene.bytesPerSecond = 500
+    await moves.request(T0, '/b')
+    await scene.until(() => (moves.futures()[0]?.offsetLag ?? 0) <= 10)
+    await work(scene, log)
+  })
+}
+
+/** The log must have the same contents after the move, and after a power cut. */
+async function expectArrival(scene: Scene, log: PartitionLog): Promise<void> {
+  const ended = scene.moveEnd()
+  const before = await contentsOf(log)
+  scene.bytesPerSecond = Infinity
+  expect([await ended, log.logDir]).toEqual(['log.move.finished', '/b'])
+  expect(await contentsOf(log)).toEqual(before)
+  scene.crash('powerCut')
+  await scene.start()
+  expect(await contentsOf(await scene.log())).toEqual(before)
+}
+
+test.each<[string, (scene: Scene, log: PartitionLog) => Promise<unknown>]>([
+  ['appends', async (scene, log) => scene.append(log, 9)],
+  ['a deletion from the front', (_, log) => log.deleteRecordsBefore(6)],
+  ['a new beginning', (_, log) => log.truncateFully(50)],
+  [
+    'other records in place of copied ones',
+    (scene, log) => log.truncateTo(5).then(() => scene.append(log, 15, 100)),
+  ],
+])('the copy follows %s', (_, change) =>
+  halfway(async (scene, log) => {
+    await change(scene, log)
+    await expectArrival(scene, log)
+  }),
+)
+
+test('the copy follows a repair of bytes that it has already', async () => {
+  const scene = new Scene()
+  await scene.run(async () => {
+    const { moves } = await scene.start()
+    const log = await scene.log()
+    scene.append(log, 20)
+    const good = await readAll(log)
+    await sleep(scene.io.clock, 120_000)
+    scene.machine.volume.flipBit('/a/t-0/00000000000000000000.log', 70, 3)
+    await log.scrub(async () => {})
+    await scene.move('/b')
+    // The damage has moved with the log.
+    expect(log.damage).toMatchObject([{ offset: 0, file: '/b/t-0/00000000000000000000.log' }])
+    scene.bytesPerSecond = 500
+    await moves.request(T0, '/a')
+    await scene.until(() => (moves.futures()[0]?.offsetLag ?? 0) <= 10)
+    for (const damage of log.damage) await log.repair(damage, async (at) => good[at] as Buffer)
+    expect(await scene.moveEnd()).toBe('log.move.finished')
+    expect([log.logDir, await readAll(log)]).toEqual(['/a', good])
+  })
+})
+
+test('the copy follows a compaction that was running, and the log keeps its right to gaps', async () => {
+  const scene = new Scene()
+  const config = { ...CONFIG, cleanupCompact: true }
+  await scene.run(async () => {
+    const { moves } = await scene.start({ configOf: () => config })
+    const log = await scene.log(config)
+    for (let count = 0; count < 30; count++) {
+      const buffer = buildBatch([{ key: Buffer.from([count % 3]), value: Buffer.alloc(20) }], {
+        timestampMs: 1,
+      })
+      log.append({ buffer, header: readBatchHeader(buffer, 0) }, EPOCH)
+    }
+    log.highWatermark = 30
+    await sleep(scene.io.clock, 6000)
+    const circumstances = { nowMs: 2, isFullyReplicated: true }
+    const { isDue, offsetEnd } = await log.planCompaction(circumstances)
+    scene.bytesPerSecond = 1000
+    await moves.request(T0, '/b')
+    await scene.until(() => (moves.futures()[0]?.offsetLag ?? 0) <= 15)
+    expect([isDue, (await log.planCompaction(circumstances)).isDue]).toEqual([true, false])
+    const limits = { mapBytes: 1 << 16, mapLoadFactor: 0.9, chunkBytes: 4096 }
+    await log.compact({ ...circumstances, ...limits, offsetEnd, throttle: async () => {} })
+    expect((await readAll(log)).length).toBeLessThan(15)
+    await expectArrival(scene, log)
+    expect(scene.disk.readFile('/b/cleaner-offset-checkpoint').toString()).toContain(
+      `t 0 ${offsetEnd}`,
+    )
+  })
+})
+
+test('aborted and open transactions move with the log', () =>
+  halfway(async (scene, log) => {
+    const leaderEpoch = log.latestEpoch
+    log.append(numbered(8, 0, { transactional: true }), { leaderEpoch })
+    log.append(marker(8, false), { ...BY_COORDINATOR, leaderEpoch })
+    log.append(numbered(9, 0, { transactional: true }), { leaderEpoch })
+    log.highWatermark = 23
+    await expectArrival(scene, log)
+    const moved = await scene.log()
+    const options = {
+      maxBytes: 1000,
+      offsetEndMax: 22,
+      minOneBatch: true,
+      abortedTransactions: true,
+    }
+    expect(await moved.read(20, options)).toMatchObject({
+      abortedTransactions: [{ producerId: 8, firstOffset: 20 }],
+    })
+    expect([moved.highWatermark, moved.lastStableOffset]).toEqual([23, 22])
+  }))
+
+test('reads, searches and changes that meet the switch succeed', () =>
+  halfway(async (scene, log) => {
+    const before = await readAll(log)
+    await scene.until(() => log.pause !== null)
+    expect(() => scene.append(log, 1)).toThrow('it changes its log dir')
+    const cut = log.truncateTo(18)
+    while (log.pause !== null) {
+      const options = { maxBytes: 1, offsetEndMax: 18, minOneBatch: true }
+      const [read, found] = await Promise.all([log.read(1, options), log.offsetForTimestamp(0)])
+      expect([read, found]).toMatchObject([{ buffer: before[1] }, { offset: 0 }])
+      await sleep(scene.io.clock, 0.1)
+    }
+    await cut
+    expect([log.logDir, await readAll(log)]).toEqual(['/b', before.slice(0, 18)])
+  }))
+
+test('no journal replays old records into a log that has moved there and back', async () => {
+  const scene = new Scene()
+  const config = { ...CONFIG, segmentBytes: 100_000 }
+  await scene.run(async () => {
+    const manager = await scene.start({ journalBytes: 128 * 1024 })
+    const log = await scene.log(config)
+    while ((manager.dirs[0]?.journalFigures?.commits ?? 0) < 5) {
+      scene.append(log, 1)
+      await log.flush()
+    }
+    await scene.move('/b')
+    await log.truncateTo(log.logEnd - 3)
+    await scene.move('/a')
+    const before = await contentsOf(log)
+    scene.crash('powerCut')
+    await scene.start()
+    expect(await contentsOf(await scene.log())).toEqual(before)
+  })
+})
+
+test('the throttle sets the pace, and a new rate applies at once', () =>
+  halfway(async (scene) => {
+    const { moves } = scene.manager
+    const [first] = moves.futures()
+    await sleep(scene.io.clock, 1000)
+    expect((moves.futures()[0]?.sizeBytes ?? 0) - (first?.sizeBytes ?? 0)).toBeLessThanOrEqual(550)
+    scene.bytesPerSecond = 0
+    await sleep(scene.io.clock, 60_000)
+    expect(moves.futures()).toMatchObject([{ ...T0, logDir: '/b' }])
+    scene.bytesPerSecond = Infinity
+    await sleep(scene.io.clock, 2000)
+    expect(scene.manager.get('t', 0)?.logDir).toBe('/b')
+  }))
+
+test('the same request changes nothing, and one for the present log dir cancels', () =>
+  halfway(async (scene, log) => {
+    const { moves } = scene.manager
+    await moves.request(T0, '/b')
+    expect(moves.futures()[0]?.sizeBytes).toBeGreaterThan(0)
+    await moves.request(T0, '/a')
+    expect([moves.futures(), scene.directories(), log.logDir]).toEqual([[], ['/a/t-0'], '/a'])
+  }))
+
+test('a deletion ends the move, and a new log in the target keeps its checkpoint lines', () =>
+  halfway(async (scene) => {
+    const { manager } = scene
+    manager.moves.prefer(T0, '/b')
+    void manager.delete('t', 0)
+    const log = await scene.log()
+    scene.append(log, 3)
+    await sleep(scene.io.clock, 1000)
+    await log.deleteRecordsBefore(2)
+    expect(scene.directories()).toEqual(['/b/t-0'])
+    scene.crash('powerCut')
+    await scene.start()
+    expect((await scene.log()).logStart).toBe(2)
+  }))
+
+test('a stop leaves an empty future with the topic id, and the next start moves the log', () =>
+  halfway(async (scene, log) => {
+    const before = await contentsOf(log)
+    await scene.manager.close()
+    const future = scene.disk.list('/b').find(({ name }) => name.endsWith('-future'))?.name
+    expect(scene.disk.list(`/b/${future}`)).toMatchObject([{ name: 'partition.metadata' }])
+    scene.crash('kill')
+    await scene.start()
+    expect(await scene.moveEnd()).toBe('log.move.finished')
+    expect(await contentsOf(await scene.log())).toEqual(before)
+  }))
+
+test('a future of Apache Kafka begins the move again, and by itself never becomes the log', async () => {
+  const scene = new Scene()
+  const future = `/b/t-0.${'c'.repeat(32)}-future`
+  await scene.run(async () => {
+    await scene.start()
+    scene.append(await scene.log(), 6)
+    await scene.manager.close()
+    scene.disk.makeDirectory(future)
+    for (const name of ['partition.metadata', '00000000000000000000.log']) {
+      scene.disk.writeFile(`${future}/${name}`, scene.disk.readFile(`/a/t-0/${name}`))
+    }
+    const alone = await scene.start({ dirs: ['/b'] })
+    expect([alone.get('t', 0), alone.missing()]).toEqual([null, [{ ...T0, topicId: TOPIC_ID }]])
+    await alone.close()
+    await scene.start()
+    expect(await scene.moveEnd()).toBe('log.move.finished')
+    expect(await scene.log()).toMatchObject({ logDir: '/b', logEnd: 6 })
+    expect(scene.directories()).toEqual(['/a/t-0-delete', '/b/t-0'])
+  })
+})
+
+test('the source stays until the controller knows the log dir in which the log is', () =>
+  halfway(async (scene) => {
+    const { moves, dirs } = scene.manager
+    await scene.moveEnd()
+    await moves.confirm(T0, dirs[0]?.directoryId ?? '')
+    await sleep(scene.io.clock, 100_000)
+    expect([scene.directories(), moves.unconfirmed().length]).toEqual([
+      ['/a/t-0-delete', '/b/t-0'],
+      1,
+    ])
+    await moves.confirm(T0, dirs[1]?.directoryId ?? '')
+    await sleep(scene.io.clock, 1000)
+    expect([scene.directories(), moves.unconfirmed()]).toEqual([['/b/t-0'], []])
+  }))
+
+test.each([
+  ['is full', { operations: ['write'], path: /-future/, code: 'NO_SPACE' }, [true, true]],
+  ['fails', { operations: ['sync'], path: /-future/, code: 'IO' }, [true, false]],
+  [
+    'is fine, but the source is full',
+    { operations: ['rename'], path: /^\/a\/t-0$/, code: 'NO_SPACE' },
+    [true, true],
+  ],
+] as const)('the log serves on in its source if the target %s', (_, { code, ...where }, online) =>
+  halfway(async (scene, log) => {
+    scene.machine.volume.inject({ ...where, effect: { kind: 'fail', code } })
+    expect(await scene.moveEnd()).toBe('log.move.failed')
+    await sleep(scene.io.clock, 1000)
+    expect(scene.manager.dirs.map(({ failure }) => failure === null)).toEqual(online)
+    if (online[1]) expect(scene.directories()).toEqual(['/a/t-0'])
+    scene.append(log, 6)
+    await log.flush()
+    const before = await contentsOf(log)
+    scene.crash('powerCut')
+    await scene.start()
+    expect(await contentsOf(await scene.log())).toEqual(before)
+  }),
+)
+
+test('a target that stalls in the pause holds appends for a second', () =>
+  halfway(async (scene, log) => {
+    await scene.until(() => log.pause !== null)
+    const effect = { kind: 'delay', delayMs: 60_000 } as const
+    scene.machine.volume.inject({ operations: ['syncDirectory'], path: /-future$/, effect })
+    await sleep(scene.io.clock, 1010)
+    scene.append(log, 2)
+    await log.flush()
+    expect(log.logDir).toBe('/a')
+    await expectArrival(scene, log)
+    expect(scene.telemetry.lines.map(({ event }) => event)).toContain('log.move.slow')
+  }))

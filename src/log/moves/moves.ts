@@ -1,0 +1,181 @@
+/** The moves of logs between the log dirs of a node (KIP-113): at most one for each partition. */
+import { partitionName, present } from '../../base/index.ts'
+import type { TopicPartition, Uuid } from '../../base/index.ts'
+import type { Catalog } from '../dirs/catalog.ts'
+import type { LogDir } from '../dirs/log-dir.ts'
+import type { StoredLog } from '../dirs/stored-log.ts'
+import { LogError } from '../errors.ts'
+import type { FutureLog, MoveSettings } from '../manager-options.ts'
+import { KeyedQueue } from '../tasks/keyed-queue.ts'
+import { removeFuture } from './future-copy.ts'
+import { Move } from './move.ts'
+import type { MoveHost } from './move.ts'
+import type { Trace } from './traces.ts'
+
+interface Entry {
+  readonly move: Move
+  /** Lets the move run. */
+  readonly start: () => void
+  readonly ended: Promise<void>
+}
+
+export class Moves {
+  /**
+   * Called when a log has changed its log dir. Tell the controller, and then call {@link confirm}.
+   */
+  onMoved: (log: StoredLog) => void = () => {}
+  readonly #catalog: Catalog
+  readonly #dirs: readonly LogDir[]
+  readonly #settings: () => MoveSettings
+  readonly #host: MoveHost
+  readonly #requests = new KeyedQueue()
+  readonly #entries = new Map<string, Entry>()
+  readonly #waiting = new Set<Entry>()
+  #isStopped = false
+
+  constructor(catalog: Catalog, dirs: readonly LogDir[], settings: () => MoveSettings) {
+    this.#catalog = catalog
+    this.#dirs = dirs
+    this.#settings = settings
+    this.#host = {
+      catalog,
+      bytesPerSecond: () => settings().bytesPerSecond / this.#runningCount,
+      moved: (stored) => this.onMoved(stored),
+    }
+    catalog.onUnlisted = ({ name }) => this.#interrupt(name, 'cancel')
+  }
+
+  /** The copies that are being made, or wait for their turn. */
+  futures(): FutureLog[] {
+    return [...this.#entries.values()].flatMap(({ move }) => move.future ?? [])
+  }
+
+  /**
+   * Begins to move a log, in place of any other move of it. For its present log dir that only
+   * cancels. Resolves when the move would be taken up again after a restart.
+   *
+   * Rejects with LogError NOT_FOUND (no such log dir), CLOSED (no such log), FAILED, NO_SPACE or
+   * INVALID (the name is taken or too long).
+   */
+  async request(which: TopicPartition, logDir: string): Promise<void> {
+    const target = this.#dirAt(logDir)
+    const name = partitionName(which)
+    await this.#requests.run(name, () => this.#begin(name, target))
+  }
+
+  /** Chooses the log dir of a log that does not exist yet. Throws LogError NOT_FOUND. */
+  prefer(which: TopicPartition, logDir: string): void {
+    this.#catalog.prefer(partitionName(which), this.#dirAt(logDir))
+  }
+
+  /** The logs that have moved, and for which {@link confirm} was not called yet. */
+  unconfirmed(): StoredLog[] {
+    return this.#catalog.traces.movedNames().flatMap((name) => this.#catalog.get(name) ?? [])
+  }
+
+  /**
+   * The controller knows that the log is in this log dir, or no longer needs to know. Removes the
+   * copies that it has left behind. Never rejects.
+   */
+  confirm(which: TopicPartition, directoryId: Uuid | null): Promise<void> {
+    return this.#catalog.releaseTraces(which, directoryId)
+  }
+
+  /** Begins the moves again that a stop or a crash has interrupted, ours or Apache Kafka's. */
+  resume(): void {
+    for (const future of this.#catalog.traces.takeInterrupted()) {
+      const resumed = this.#requests.run(future.name, () => this.#resume(future))
+      resumed.catch((error: unknown) => {
+        if (!(error instanceof LogError)) throw error
+        if (error.code === 'CLOSED') return
+        const message = `${future.name} cannot go on moving to ${future.dir.path}: ${error.message}`
+        future.dir.telemetry.log('warn', 'log.move.failed', message, { partition: future.name })
+      })
+    }
+  }
+
+  /** Ends the moves from and to a failed log dir. */
+  dropDir(dir: LogDir): void {
+    for (const [name, { move }] of this.#entries) {
+      if (move.target === dir || move.stored.home === dir) this.#interrupt(name, 'cancel')
+    }
+  }
+
+  /** Resolves when no move touches the disk any more. */
+  async stop(): Promise<void> {
+    this.#isStopped = true
+    for (const name of this.#entries.keys()) this.#interrupt(name, 'stop')
+    await this.#requests.idle()
+    await Promise.all([...this.#entries.values()].map(({ ended }) => ended))
+  }
+
+  get #runningCount(): number {
+    return this.#entries.size - this.#waiting.size
+  }
+
+  async #resume(future: Trace): Promise<void> {
+    const { name, dir, topicId } = future
+    if (this.#isStopped) return
+    await removeFuture(this.#catalog, future)
+    if (topicId !== null && this.#catalog.get(name)?.belongsTo(topicId))
+      await this.#begin(name, dir)
+  }
+
+  async #begin(name: string, target: LogDir): Promise<void> {
+    target.health.check()
+    const earlier = this.#entries.get(name)
+    if (earlier?.move.target === target && !earlier.move.isInterrupted) return
+    this.#interrupt(name, 'cancel')
+    await earlier?.ended
+    const stored = this.#catalog.get(name)
+    if (stored?.home === target) return
+    if (stored === null || this.#isStopped) {
+      throw new LogError('CLOSED', `Cannot move ${name}: this node does not serve it`)
+    }
+    const move = new Move(this.#host, stored, await stored.open(), target)
+    await move.begin(present(stored.topicId ?? undefined, 'an open replica has a topic id'))
+    this.#enqueue(move)
+    if (this.#isStopped) this.#interrupt(name, 'stop')
+    else if (this.#catalog.get(name) !== stored) this.#interrupt(name, 'cancel')
+  }
+
+  #enqueue(move: Move): void {
+    const { name } = move.stored
+    const { promise: turn, resolve: start } = Promise.withResolvers<void>()
+    const ended = turn.then(async () => {
+      await move.run()
+      this.#entries.delete(name)
+      this.#startWaiting()
+    })
+    const entry = { move, start, ended }
+    this.#entries.set(name, entry)
+    this.#waiting.add(entry)
+    this.#startWaiting()
+  }
+
+  #startWaiting(): void {
+    for (const entry of this.#waiting) {
+      if (this.#runningCount >= this.#settings().movesAtOnce) return
+      this.#waiting.delete(entry)
+      entry.start()
+    }
+  }
+
+  #interrupt(name: string, why: 'cancel' | 'stop'): void {
+    const entry = this.#entries.get(name)
+    if (entry === undefined) return
+    entry.move.interrupt(why)
+    // It needs no turn to clean up.
+    this.#waiting.delete(entry)
+    entry.start()
+  }
+
+  #dirAt(path: string): LogDir {
+    const dir = this.#dirs.find((one) => one.path === path && one.holdsPartitions)
+    if (dir !== undefined) return dir
+    throw new LogError(
+      'NOT_FOUND',
+      `Cannot move a replica to ${path}: it is not one of the log dirs`,
+    )
+  }
+}

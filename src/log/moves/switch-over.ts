@@ -1,0 +1,176 @@
+/**
+ * The end of a move: the log pauses, the last bytes are copied, and the copy takes its place.
+ *
+ * 1. The source is settled, and needs its journal no more. The copy gets the rest, and its log dir
+ *    the checkpoint lines. All of that is durable. If it takes too long, the log goes on in the source.
+ * 2. The commit point: the source is renamed to `…-delete`, with the id of the `…-future` directory.
+ * 3. The copy gets the partition's name. A start that finds both of step 2 does the same (traces.ts).
+ *
+ * Nothing is appended from step 1 until step 3 is durable, so both copies have the same records
+ * whenever it is in doubt which of them counts.
+ */
+import { sleep } from '../../io/index.ts'
+import type { Catalog } from '../dirs/catalog.ts'
+import type { LogDir } from '../dirs/log-dir.ts'
+import { moveDir } from '../dirs/move-dir.ts'
+import type { StoredLog } from '../dirs/stored-log.ts'
+import { LogError } from '../errors.ts'
+import { settleAlone, whenDurable } from '../flush/log-flush.ts'
+import type { LogState } from '../log-state.ts'
+import type { PartitionLog } from '../partition-log.ts'
+import type { FutureCopy } from './future-copy.ts'
+import { Pause } from './pause.ts'
+
+/** After the commit, a step that lacks disk space or a file descriptor is retried for 30 seconds. */
+const RETRIES = 300
+const RETRY_MS = 100
+
+export interface SwitchParts {
+  readonly catalog: Catalog
+  readonly stored: StoredLog
+  readonly log: PartitionLog
+  readonly target: LogDir
+  readonly copy: FutureCopy
+  /** The id in the name of the future directory. */
+  readonly id: string
+  /** Throws LogError if the move was cancelled. */
+  readonly checkWanted: () => void
+}
+
+/** One attempt. */
+export class SwitchOver {
+  /** True once the source may have been renamed. From then on nobody may remove the copy. */
+  mayBeCommitted = false
+  readonly #parts: SwitchParts
+  readonly #source: LogDir
+  #preparing: Promise<unknown> = Promise.resolve()
+
+  constructor(parts: SwitchParts) {
+    this.#parts = parts
+    this.#source = parts.stored.home
+  }
+
+  /** Returns false if the log has changed or the time was too short. Rejects with LogError. */
+  async run(pauseMsMax: number): Promise<boolean> {
+    const { catalog, stored } = this.#parts
+    const isDone = await catalog.alone(stored, async () => {
+      if (!(await this.#whilePaused(pauseMsMax))) return false
+      // The next start removes the lines if this fails.
+      await Promise.allSettled([this.#source.checkpoints.remove(stored.name)])
+      return true
+    })
+    await this.#preparing
+    return isDone
+  }
+
+  async #whilePaused(pauseMsMax: number): Promise<boolean> {
+    const { log, target, copy, checkWanted } = this.#parts
+    const { state } = log
+    checkWanted()
+    checkNameIsFree(target, state.name)
+    if (!isAtRest(state)) return false
+    const pause = new Pause(target.clock, pauseMsMax)
+    log.pauseFor(pause)
+    try {
+      const before = fingerprintOf(state)
+      const preparing = this.#prepare(state, pause)
+      this.#preparing = preparing
+      if ((await Promise.race([preparing, pause.patience])) !== true) return false
+      checkWanted()
+      // Work that began before the pause, such as retention or a repair, may have changed the log.
+      const isSame = copy.isCurrent && fingerprintOf(state) === before
+      if (!isSame || !isAtRest(state)) return false
+      // A flush that was asked for before the pause has nothing left to do, but may not have ended.
+      if (!state.lock.isFree('end')) return false
+      pause.isRenaming = true
+      await this.#commit()
+      await this.#takeName()
+      return true
+    } finally {
+      log.resume()
+    }
+  }
+
+  /** Step 1. Returns false if the pause has ended meanwhile. */
+  async #prepare(state: LogState, pause: Pause): Promise<boolean> {
+    const { target, copy } = this.#parts
+    const { name, ends, compaction } = state
+    await whenDurable(state, ends.logEnd).catch(ignoreTruncation)
+    await settleAlone(state)
+    if (pause.patience === null) return false
+    await copy.catchUp(async (sizeBytes) => sizeBytes)
+    await copy.finish()
+    if (pause.patience === null) return false
+    // The journal may have frames of a log that had this name earlier.
+    await target.journal?.invalidate(name)
+    if (pause.patience === null) return false
+    const { logStart, highWatermark, logEnd } = ends
+    await target.checkpoints.add({
+      name,
+      ends: { checkpointStart: logStart || null, highWatermark, recoveryPoint: logEnd },
+      compaction: { cleanEnd: compaction.cleanEnd },
+    })
+    return true
+  }
+
+  /** Step 2. If the source cannot be renamed, the log goes on there. */
+  async #commit(): Promise<void> {
+    const { catalog, stored, log, target, id } = this.#parts
+    const source = this.#source
+    target.health.check()
+    // Close the files: Windows renames no directory with open ones.
+    log.continueIn(source)
+    await source.health.synced(source.writer.written())
+    this.mayBeCommitted = true
+    const marker = await moveDir(source, stored, 'delete', id).catch((error: unknown) => {
+      this.mayBeCommitted = source.failure !== null
+      throw error
+    })
+    await insist(source, () => source.health.synced(source.syncEntries()))
+    log.continueIn(target)
+    catalog.rehome(stored, target, marker)
+  }
+
+  /** Step 3. */
+  async #takeName(): Promise<void> {
+    const { stored, target, copy } = this.#parts
+    const { disk, health } = target
+    await insist(target, () => health.guard(() => disk.renameLater(copy.path, stored.dir)))
+    await insist(target, () => health.synced(target.syncEntries()))
+  }
+}
+
+/** Throws LogError if the log dir has something with this name, in any spelling that counts there. */
+export function checkNameIsFree({ disk, path }: LogDir, name: string): void {
+  if (!disk.exists(`${path}/${name}`)) return
+  throw new LogError('INVALID', `${path}/${name} exists already. Move it away first`)
+}
+
+/** False during a truncation, a deletion from the front or a compaction. */
+function isAtRest({ lock, backlog, compaction }: LogState): boolean {
+  return lock.isFree('start') && !backlog.isHalfCut && !compaction.isRewriting
+}
+
+/** What the checkpoint lines depend on. A high watermark that lags does no harm. */
+function fingerprintOf({ ends, compaction }: LogState): string {
+  return [ends.logStart, ends.logEnd, ends.truncations, compaction.cleanEnd].join()
+}
+
+/** Runs a step after the commit. If it cannot succeed, only a start can bring order to the log dir. */
+async function insist(dir: LogDir, step: () => Promise<void>): Promise<void> {
+  for (let retries = 0; ; retries++) {
+    dir.health.check()
+    try {
+      return await step()
+    } catch (error) {
+      if (!(error instanceof LogError)) throw error
+      const mayPass = error.code === 'NO_SPACE' || error.code === 'TOO_MANY_FILES'
+      if (!mayPass || retries === RETRIES) throw dir.health.fail(error)
+    }
+    await sleep(dir.clock, RETRY_MS)
+  }
+}
+
+export function ignoreTruncation(error: unknown): void {
+  if (!(error instanceof LogError) || error.code !== 'TRUNCATED') throw error
+}

@@ -1,0 +1,200 @@
+/**
+ * The directories that moves leave in the log dirs, and what a start concludes from them.
+ *
+ * - A *future* (`…-future`) is the copy. By itself it proves nothing: it may be half made or stale.
+ * - A *marker* is the source after the commit: a `…-delete` directory with the id of its future. It
+ *   stays until the controller knows the new log dir. Until then the metadata still names the old
+ *   one, and without the marker a start that lacks the new one would create an empty log.
+ *
+ * | the start finds | it concludes |
+ * |---|---|
+ * | the log and a future | not committed: the move begins again |
+ * | a future and its marker | committed: the future becomes the log |
+ * | the log and a marker | finished: the controller is told |
+ * | a future or a marker alone | the log is in a log dir that is missing: both stay as they are |
+ *
+ * Call the methods that change something in the catalog's queue for that name.
+ */
+import { partitionName } from '../../base/index.ts'
+import type { TopicPartition, Uuid } from '../../base/index.ts'
+import { DiskError } from '../../io/index.ts'
+import type { LogDir } from '../dirs/log-dir.ts'
+import { renameIn } from '../dirs/move-dir.ts'
+import { readPartitionMetadata } from '../dirs/partition-metadata.ts'
+import { LogError } from '../errors.ts'
+import type { MissingLog } from '../manager-options.ts'
+import { moveIdOf, movedDirName, parseMovedDirName, SHORT_NAME_LENGTH_MAX } from '../names.ts'
+import type { Fate } from '../names.ts'
+
+export interface Trace extends TopicPartition {
+  /** `topic-partition` */
+  readonly name: string
+  readonly dir: LogDir
+  readonly entry: string
+  readonly path: string
+  /** Null for a future of Apache Kafka. */
+  readonly moveId: string | null
+  readonly topicId: Uuid | null
+}
+
+/** What the traces need to know of a log. */
+interface Found {
+  readonly home: LogDir
+  belongsTo(topicId: Uuid): boolean
+}
+
+export class Traces {
+  /** By partition. A log that moves again before the controller has answered has several. */
+  readonly #markers = new Map<string, Trace[]>()
+  /** Those that the start has found. */
+  #futures: Trace[] = []
+  #interrupted: Trace[] = []
+
+  /** Takes a directory of a log dir if it is a future or a marker. Returns false for any other. */
+  add(dir: LogDir, entry: string): boolean {
+    const moved = parseMovedDirName(entry)
+    const moveId = moveIdOf(entry)
+    const isMarker = moved?.fate === 'delete' && moveId !== null
+    if (moved === null || !(isMarker || moved.fate === 'future')) return false
+    const { topic, partition } = moved
+    const [name, path] = [partitionName(moved), `${dir.path}/${entry}`]
+    const trace = {
+      topic,
+      partition,
+      name,
+      dir,
+      entry,
+      path,
+      moveId,
+      topicId: topicIdIn(dir, path),
+    }
+    if (isMarker) this.#markers.set(name, [...(this.#markers.get(name) ?? []), trace])
+    else this.#futures.push(trace)
+    return true
+  }
+
+  /**
+   * Gives the committed futures their partitions' names, and returns them.
+   *
+   * @param isTaken true if a log dir has a directory with this name
+   */
+  async finishCommitted(isTaken: (name: string) => boolean): Promise<Trace[]> {
+    const finished: Trace[] = []
+    for (const future of this.#futures) {
+      const { name, dir, entry, moveId } = future
+      const marker = this.#markers.get(name)?.find((one) => one.moveId === moveId)
+      if (marker === undefined || isTaken(name)) continue
+      await unlessLogError(async () => {
+        // A killed process may have left the commit in the page cache.
+        await marker.dir.health.synced(marker.dir.syncEntries())
+        await renameIn(dir, entry, name)
+        finished.push(future)
+        await dir.syncEntries().catch((error: unknown) => {
+          throw dir.health.fail(dir.health.failed(error))
+        })
+        const message = `${name} has moved from ${marker.dir.path} to ${dir.path}: the start has finished the switch`
+        dir.telemetry.log('info', 'log.move.finished', message, { partition: name })
+      })
+    }
+    this.#futures = this.#futures.filter((future) => !finished.includes(future))
+    return finished
+  }
+
+  /** Sorts the other futures into interrupted moves and strays. */
+  judgeFutures(logOf: (name: string) => Found | null): void {
+    for (const future of this.#futures) {
+      const { name, dir, entry } = future
+      const log = logOf(name)
+      if (log !== null && isCopyOf(log, future)) this.#interrupted.push(future)
+      else dir.noteStray(entry)
+      // It may be committed, and then these are the lines of the log.
+      if (log === null) dir.checkpoints.keep(name)
+    }
+    this.#futures = this.#futures.filter(({ name }) => logOf(name) === null)
+  }
+
+  takeInterrupted(): Trace[] {
+    const interrupted = this.#interrupted
+    this.#interrupted = []
+    return interrupted
+  }
+
+  /** The partitions that have markers. */
+  movedNames(): string[] {
+    return [...this.#markers.keys()]
+  }
+
+  has(name: string): boolean {
+    return this.#markers.has(name) || this.#futures.some((future) => future.name === name)
+  }
+
+  /** The partitions of which only traces are here. */
+  missing(hasLog: (name: string) => boolean): MissingLog[] {
+    return [...[...this.#markers.values()].flat(), ...this.#futures]
+      .filter(({ name }) => !hasLog(name))
+      .map(({ topic, partition, topicId }) => ({ topic, partition, topicId }))
+  }
+
+  /**
+   * Removes the partition's markers, and sets its futures aside, so that none of them can become
+   * the log any more. Skips failed log dirs. Rejects with LogError.
+   *
+   * @param home the log dir that has the log, if one does
+   */
+  async release(name: string, home: LogDir | undefined): Promise<void> {
+    // A killed process may have left the log's new name in the page cache.
+    if (home !== undefined) await home.health.synced(home.syncEntries())
+    for (const marker of this.#markers.get(name) ?? []) {
+      const entry = await retire(marker, 'delete', home)
+      if (entry !== null) marker.dir.trash.add([`${marker.dir.path}/${entry}`], 0)
+    }
+    this.#markers.delete(name)
+    for (const future of this.#futures.filter((one) => one.name === name)) {
+      const entry = await retire(future, 'stray', home)
+      if (entry !== null) future.dir.noteStray(entry)
+    }
+    this.#futures = this.#futures.filter((one) => one.name !== name)
+  }
+}
+
+/** A future of ours without a topic id is one whose creation or removal was interrupted. */
+function isCopyOf(log: Found, { dir, topicId, moveId }: Trace): boolean {
+  if (log.home === dir || dir.failure !== null) return false
+  try {
+    return moveId !== null || (topicId !== null && log.belongsTo(topicId))
+  } catch (error) {
+    if (error instanceof LogError) return false
+    throw error
+  }
+}
+
+/** Durably renames a trace to an ordinary name of this fate. Null if there is nothing to rename. */
+async function retire(trace: Trace, fate: Fate, home: LogDir | undefined): Promise<string | null> {
+  const { dir, name, path } = trace
+  const { disk, health, checkpoints, entropy } = dir
+  if (dir.failure !== null) return null
+  // Without their directory the lines would look like a loss.
+  if (dir !== home) await checkpoints.remove(name)
+  const id = entropy.randomBytes(16).toString('hex')
+  const entry = disk.exists(path) ? movedDirName(trace, id, fate, SHORT_NAME_LENGTH_MAX) : null
+  if (entry !== null) await renameIn(dir, trace.entry, entry)
+  await health.synced(dir.syncEntries())
+  return entry
+}
+
+function topicIdIn({ disk }: LogDir, path: string): Uuid | null {
+  try {
+    return readPartitionMetadata(disk, path)
+  } catch (error) {
+    if (error instanceof DiskError) return null
+    throw error
+  }
+}
+
+async function unlessLogError(work: () => Promise<void>): Promise<void> {
+  try {
+    await work()
+  } catch (error) {
+    if (!(error instanceof LogError)) throw error
+  }
+}

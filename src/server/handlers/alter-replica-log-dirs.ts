@@ -1,0 +1,89 @@
+/**
+ * AlterReplicaLogDirs (34): moves replicas between the log dirs of this broker (KIP-113). The answer
+ * says that a move has begun; DescribeLogDirs shows how far it is.
+ */
+import { partitionName } from '../../base/index.ts'
+import type { TopicPartition } from '../../base/index.ts'
+import { Pace } from '../../io/index.ts'
+import { canMove, LogError } from '../../log/index.ts'
+import { AlterReplicaLogDirsApi, errorCodes } from '../../protocol/index.ts'
+import { defineHandler } from '../handler.ts'
+import { onCluster } from '../rights.ts'
+import type { Broker } from '../services.ts'
+import { placeReplica } from './describe-log-dirs.ts'
+
+/** Each one takes a few syncs, and may have to open its log. */
+const REQUESTS_AT_ONCE = 8
+
+interface Wish extends TopicPartition {
+  readonly path: string
+}
+
+export const alterReplicaLogDirs = defineHandler(AlterReplicaLogDirsApi, {
+  answersAtLength: true,
+  rights: onCluster('ALTER'),
+  async handle(broker, { dirs }, { turns }) {
+    // As in Apache Kafka, the last log dir that names a partition counts.
+    const wishes = new Map<string, Wish>()
+    const pace = new Pace(turns)
+    for (const { path, topics } of dirs) {
+      for (const { name: topic, partitions } of topics) {
+        await pace.map(partitions, (partition) => {
+          wishes.set(partitionName(topic, partition), { topic, partition, path })
+        })
+      }
+    }
+    const answers = [...wishes.values()].map((wish) => ({ wish, errorCode: 0 }))
+    const open = answers.values()
+    const work = async (): Promise<void> => {
+      for (const answer of open) {
+        if (!pace.mayGoOn()) await pace.rest()
+        answer.errorCode = await alter(broker, answer.wish)
+      }
+    }
+    await Promise.all(Array.from({ length: REQUESTS_AT_ONCE }, work))
+    const byTopic = Map.groupBy(answers, ({ wish }) => wish.topic)
+    const results = Array.from(byTopic, ([topicName, ofTopic]) => ({
+      topicName,
+      partitions: ofTopic.map(({ wish, errorCode }) => ({
+        partitionIndex: wish.partition,
+        errorCode,
+      })),
+    }))
+    return { results }
+  },
+})
+
+/** The checks come in the order of `ReplicaManager.alterReplicaLogDirs` in Apache Kafka. */
+async function alter(broker: Broker, wish: Wish): Promise<number> {
+  const { logs, nodeId } = broker
+  const { topic: name, partition: index, path } = wish
+  if (!canMove(wish)) return errorCodes.INVALID_TOPIC_EXCEPTION
+  const dir = logs.dirs.find((one) => one.path === path && one.holdsPartitions)
+  if (dir === undefined) return errorCodes.LOG_DIR_NOT_FOUND
+  if (dir.failure !== null) return errorCodes.KAFKA_STORAGE_ERROR
+  // A replica may stay in a cordoned log dir, so a move out of it can still be cancelled.
+  if (dir.isCordoned && logs.get(name, index)?.logDir !== path) {
+    return errorCodes.INVALID_REPLICA_ASSIGNMENT
+  }
+  const topic = broker.image().topics.byName(name)
+  const partition = topic?.partitions[index]
+  const isHere = partition?.replicas.includes(nodeId) === true
+  // A reassignment asks before the replica comes, and asks again until it is here.
+  if (!isHere || logs.get(name, index) === null) logs.moves.prefer(wish, path)
+  if (topic === undefined || partition === undefined) return errorCodes.UNKNOWN_TOPIC_OR_PARTITION
+  if (!isHere) return errorCodes.REPLICA_NOT_AVAILABLE
+  if (!(await placeReplica(broker, topic.id, index))) return errorCodes.KAFKA_STORAGE_ERROR
+  try {
+    await logs.moves.request(wish, path)
+    return 0
+  } catch (error) {
+    if (!(error instanceof LogError)) throw error
+    if (error.code === 'CLOSED') return errorCodes.REPLICA_NOT_AVAILABLE
+    // The response has no place for the reason.
+    const fields = { partition: partitionName(wish), to: path }
+    const message = `${fields.partition} cannot move to ${path}: ${error.message}`
+    broker.io.telemetry.log('warn', 'log.move.failed', message, fields)
+    return errorCodes.KAFKA_STORAGE_ERROR
+  }
+}
