@@ -15,6 +15,8 @@ export interface Outcome {
   readonly virtualMs: number
   readonly events: number
   readonly starts: number
+  /** How often something has happened that only some seeds have. The report sums them. */
+  readonly counts?: Readonly<Record<string, number>>
   /** Null if all checks passed. */
   readonly failure: Error | null
   readonly lastLines: readonly string[]
@@ -97,6 +99,7 @@ class SeedsRun<Profile extends { readonly operations: number; readonly faults: n
   #seeds = 0
   #virtualMs = 0
   #starts = 0
+  readonly #counts = new Map<string, number>()
 
   constructor(simulation: Simulation<Profile>, options: SeedsOptions) {
     this.#simulation = simulation
@@ -116,6 +119,8 @@ class SeedsRun<Profile extends { readonly operations: number; readonly faults: n
     print(
       `${this.#simulation.name}: ${this.#seeds} seeds, ${this.#failures.length} failed; ${Math.round(virtualSeconds)} virtual seconds in ${cpuSeconds.toFixed(1)} CPU seconds (${Math.round(virtualSeconds / cpuSeconds)} to 1), ${this.#starts} starts of a node`,
     )
+    const counts = [...this.#counts].map(([what, sum]) => `${sum} ${what}`)
+    if (counts.length > 0) print(`  ${counts.join(', ')}`)
     return { seeds: this.#seeds, failures: this.#failures }
   }
 
@@ -124,6 +129,9 @@ class SeedsRun<Profile extends { readonly operations: number; readonly faults: n
     this.#seeds += 1
     this.#virtualMs += outcome.virtualMs
     this.#starts += outcome.starts
+    for (const [what, count] of Object.entries(outcome.counts ?? {})) {
+      this.#counts.set(what, (this.#counts.get(what) ?? 0) + count)
+    }
     if (outcome.failure === null) return
     this.#failures.push(seed)
     await this.#report(seed, outcome)

@@ -1,3 +1,4 @@
+import type { Telemetry } from '../../src/io/index.ts'
 import { startNode } from '../../src/node/index.ts'
 import type { PropertySource, RunningNode } from '../../src/node/index.ts'
 import { checkInvariants, reportAssertions } from '../cluster/invariants.ts'
@@ -12,6 +13,8 @@ export class ClusterOfOne {
   #process: SimProcess | null = null
   #node: RunningNode | null = null
   starts = 0
+  /** How often the node has logged each event of a move. */
+  readonly counts: Record<string, number> = {}
   /** Called when the node reports a fatal error. */
   onGiveUp: (error: Error) => void = () => {}
 
@@ -41,7 +44,9 @@ export class ClusterOfOne {
     return new Promise((resolve) => {
       const process = this.machine.start('highwater', async ({ io }) => {
         try {
-          const node = await startNode(io, [this.#source])
+          const node = await startNode({ ...io, telemetry: this.#counting(io.telemetry) }, [
+            this.#source,
+          ])
           this.#node = node
           process.afterStep = () => checkInvariants(node)
           void node.failed.then((error) => this.#giveUp(process, node, error))
@@ -93,6 +98,20 @@ export class ClusterOfOne {
   powerCut(): void {
     this.machine.powerCut()
     this.#node = null
+  }
+
+  #counting(telemetry: Telemetry): Telemetry {
+    return {
+      metrics: telemetry.metrics,
+      log: (level, event, message, fields) => {
+        if (event.startsWith('log.move.')) {
+          const byStart = message.includes('the start has finished') ? ' by a start' : ''
+          const what = `moves ${event.slice('log.move.'.length)}${byStart}`
+          this.counts[what] = (this.counts[what] ?? 0) + 1
+        }
+        telemetry.log(level, event, message, fields)
+      },
+    }
   }
 
   /** Stops a node that reports a fatal error, as `highwater start` does. */

@@ -1,4 +1,5 @@
 import type { Simulation } from '../seeds.ts'
+import { withMoves } from './mover.ts'
 import { describeProfile, drawProfile } from './profile.ts'
 import type { Profile } from './profile.ts'
 import { runProfile } from './run.ts'
@@ -6,7 +7,7 @@ import { runProfile } from './run.ts'
 /** One node and its disk. */
 export const storage: Simulation<Profile> = {
   name: 'storage',
-  draw: drawProfile,
+  draw: (seed, bounds) => withMoves(drawProfile(seed, bounds)),
   describe: describeProfile,
   run: runProfile,
 }

@@ -28,6 +28,7 @@ export class Nemesis {
   #undo: (() => void)[] = []
   /** The power is cut after this many more responses. 0: no such cut is armed. */
   #answersLeft = 0
+  #aimedCount = 0
 
   constructor(world: World, cluster: ClusterOfOne, shadow: Shadow, profile: Profile) {
     this.#world = world
@@ -39,6 +40,7 @@ export class Nemesis {
     shadow.mayStandStill = profile.faultKinds.some(
       (kind) => kind === 'pause' || kind === 'slowDisk',
     )
+    shadow.movesReplicas = profile.moveGapMs !== null
     shadow.mayJumpClocks = profile.faultKinds.includes('clockJump')
   }
 
@@ -67,6 +69,21 @@ export class Nemesis {
     const kind = this.#prng.pick(this.#profile.faultKinds)
     this.#world.note(`nemesis: ${kind}`)
     await this.#do(kind)
+  }
+
+  /** Sometimes arms one of the run's faults for a disk call of the move that is about to begin. */
+  aimAtMove(prng: Prng): void {
+    const kinds = this.#profile.faultKinds.flatMap((kind) => AIMED[kind] ?? [])
+    if (kinds.length === 0 || this.#aimedCount >= this.#profile.faults || !prng.chance(0.3)) return
+    this.#aimedCount += 1
+    const kind = prng.pick(kinds)
+    const effect =
+      kind === 'fail' ? { kind, code: 'IO' as const } : { kind, when: prng.pick(MOMENTS) }
+    const { nthMax, ...where } = prng.pick(OF_A_MOVE)
+    this.#world.note(`nemesis: ${kind} in a move`)
+    this.#undo.push(
+      this.#cluster.machine.volume.inject({ ...where, nth: prng.int(1, nthMax), effect }),
+    )
   }
 
   /** Ends all faults that are still active. */
@@ -146,6 +163,18 @@ export class Nemesis {
 }
 
 const MOMENTS = ['before', 'midway', 'after'] as const
+const AIMED: Partial<Record<FaultKind, 'kill' | 'powerCut' | 'fail'>> = {
+  killInCall: 'kill',
+  powerCutInCall: 'powerCut',
+  writeError: 'fail',
+  syncError: 'fail',
+}
+/** The writes of the copy, the renames of the switch, and the syncs of the log dirs between them. */
+const OF_A_MOVE = [
+  { operations: [...WRITING, ...SYNCING], path: /-future/, nthMax: 30 },
+  { operations: ['rename'], path: /^\/data\/.\/[^/]+(-\d+|-future|-delete)$/, nthMax: 3 },
+  { operations: ['syncDirectory'], path: /^\/data\/.$/, nthMax: 12 },
+] as const
 const EXCUSES_ERRORS: ReadonlySet<FaultKind> = new Set(['writeError', 'syncError', 'noSpace'])
 const FAILS_STARTS: ReadonlySet<FaultKind> = new Set([
   ...EXCUSES_ERRORS,

@@ -50,6 +50,9 @@ export function checkExcuse(
   if (STOPPING_CODES.has(errorCode) && shadow.isStopping) return
   if (STORAGE_CODES.has(errorCode) && (shadow.mayFailStorage || topic?.mayBeGone === true)) return
   if (STANDSTILL_CODES.has(errorCode) && shadow.mayStandStill) return
+  // A replica refuses records if the pause at the end of its move is over time.
+  if (errorCode === errorCodes.KAFKA_STORAGE_ERROR && shadow.movesReplicas && shadow.mayStandStill)
+    return
   throw new Violation(
     'unclear error',
     `${operation}${topic === null ? '' : ` on ${topic.name}`} was answered with ${errorName(errorCode)} (${errorCode})`,

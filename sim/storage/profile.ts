@@ -5,7 +5,7 @@
  * response. The disk then keeps, drops or tears unsynced data (see src/world/disk). Writes and
  * syncs fail, and the disk fills up or stalls. The node is paused, its wall clock jumps, and
  * connections are reset. Index files are damaged before a start, but no other stored bytes. The
- * file system may have the rules of macOS or Windows.
+ * file system may have the rules of macOS or Windows. Replicas may move between two log dirs.
  *
  * Checks. The node keeps the promise of its {@link FlushMode}.
  */
@@ -55,6 +55,8 @@ export interface Profile {
   readonly compacts: boolean
   /** All topics have `preallocate=true`. */
   readonly preallocates: boolean
+  /** The longest pause between two requests to move a replica. Null: none moves (mover.ts). */
+  readonly moveGapMs: number | null
   readonly network: SimNetworkOptions
   readonly disk: VolumeOptions
   readonly clients: number
@@ -92,6 +94,7 @@ export function drawProfile(seed: number, bounds: ProfileBounds = {}): Profile {
     ),
     compacts,
     preallocates: world.prng('preallocation').chance(0.25),
+    moveGapMs: null,
     network: {
       splitChance: prng.pick([0, 0.2, 0.8]),
       cutChance: calm ? 0 : prng.pick([0, 0, 0.002, 0.01]),
@@ -113,7 +116,7 @@ export function drawProfile(seed: number, bounds: ProfileBounds = {}): Profile {
 export function describeProfile(profile: Profile): string {
   const { flush, logDirs, clients, operations, faults, faultKinds, properties } = profile
   const settings = [...properties].map(([key, value]) => `${key}=${value}`).join(' ')
-  return `flush=${JSON.stringify(flush)} dirs=${logDirs.length} preallocate=${profile.preallocates} clients=${clients} operations=${operations} faults=${faults} (${faultKinds.join(' ')}) network=${JSON.stringify(profile.network)} disk=${JSON.stringify(profile.disk)} ${settings}`
+  return `flush=${JSON.stringify(flush)} dirs=${logDirs.length} moveGapMs=${profile.moveGapMs} preallocate=${profile.preallocates} clients=${clients} operations=${operations} faults=${faults} (${faultKinds.join(' ')}) network=${JSON.stringify(profile.network)} disk=${JSON.stringify(profile.disk)} ${settings}`
 }
 
 function drawFlush(prng: Prng): FlushMode {

@@ -11,6 +11,7 @@ import type { SimClient } from '../client.ts'
 import type { Workload } from '../workload.ts'
 import { ClusterOfOne } from './cluster-of-one.ts'
 import { checkLogDirectory } from './log-directory.ts'
+import { Mover } from './mover.ts'
 import { Nemesis } from './nemesis.ts'
 import { describeProducers } from './producer-state.ts'
 import type { Profile } from './profile.ts'
@@ -32,7 +33,7 @@ export async function runProfile(profile: Profile, options: RunOptions = {}): Pr
   const run = new StorageRun(profile, options.trace ?? new Trace(0))
   options.sabotage?.(run)
   const failure = await run.toEnd()
-  return outcomeOf(run.world, run.cluster.starts, failure)
+  return { ...outcomeOf(run.world, run.cluster.starts, failure), counts: run.cluster.counts }
 }
 
 export class StorageRun {
@@ -46,6 +47,7 @@ export class StorageRun {
   afterCleanStop: () => void = () => {}
   readonly #profile: Profile
   readonly #nemesis: Nemesis
+  readonly #mover: Mover | null
   readonly inspector: SimClient
   readonly #clerk: SimProcess
 
@@ -66,6 +68,9 @@ export class StorageRun {
     const machine = this.world.machine('inspector')
     this.inspector = clientOf(machine.process('inspector'))
     this.#clerk = machine.process('clerk')
+    this.#mover = this.shadow.movesReplicas
+      ? new Mover(this.world, this.cluster, this.shadow, this.#nemesis)
+      : null
   }
 
   /** Runs the seed. Resolves with its failure, or null. */
@@ -78,6 +83,8 @@ export class StorageRun {
     const isWorking = this.workload.run()
     let failure: unknown = null
     isWorking.catch((error: unknown) => (failure = error))
+    const isMoving = this.#mover?.run(this.#profile.moveGapMs ?? 0, () => this.workload.isDone)
+    isMoving?.catch((error: unknown) => (failure = error))
     for (let faults = 0; !this.workload.isDone;) {
       await this.#sleep(this.#nemesis.gapMs())
       if (failure !== null) throw failure
@@ -85,6 +92,7 @@ export class StorageRun {
       await this.#watch()
     }
     await isWorking
+    await isMoving
     await this.#epilogue()
   }
 
@@ -141,6 +149,7 @@ export class StorageRun {
     // The node recovers idle partitions in the background. Until then it cannot write the clean
     // shutdown file.
     await this.#sleep(RECOVERED_MS)
+    await this.#mover?.checkAllEnd()
     const problem = await this.cluster.stop()
     if (problem !== null) throw problem
     if (!this.cluster.isClean) throw new Violation('clean stop', 'a log dir bears no mark of it')

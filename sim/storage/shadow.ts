@@ -50,6 +50,8 @@ export class Shadow {
   hasBadIndexes = false
   /** The node or its disk may stall for longer than a request's timeout. */
   mayStandStill = false
+  /** Replicas move between log dirs. */
+  movesReplicas = false
   /** The node's clock may be far from that of its clients. */
   mayJumpClocks = false
   /** All topics are compacted. */

@@ -17,6 +17,8 @@ import { snapshotOfAnotherHistory } from './20-snapshot-of-another-history.ts'
 import { sealedEndNotFlushed } from './21-sealed-end-not-flushed.ts'
 import { twinsShareADirectory } from './22-twins-share-a-directory.ts'
 import { heldFileEndsTheNode } from './23-held-file-ends-the-node.ts'
+import { movedBeforeTheFlush } from './24-moved-before-the-flush.ts'
+import { moveLeftHalfSwitched } from './25-move-left-half-switched.ts'
 import { followerCutsToHighWatermark } from './31-follower-cuts-to-high-watermark.ts'
 import { divergenceNotSeen } from './32-divergence-not-seen.ts'
 import { followerSpeaksBeforeItsDisk } from './35-follower-speaks-before-its-disk.ts'
@@ -87,6 +89,8 @@ export const exhibits: readonly Exhibit[] = [
   sealedEndNotFlushed,
   twinsShareADirectory,
   heldFileEndsTheNode,
+  movedBeforeTheFlush,
+  moveLeftHalfSwitched,
   followerCutsToHighWatermark,
   divergenceNotSeen,
   followerSpeaksBeforeItsDisk,

@@ -1,0 +1,19 @@
+import type { Exhibit } from '../exhibit.ts'
+import { losesPower } from '../needs.ts'
+
+export const movedBeforeTheFlush: Exhibit = {
+  name: 'moved-before-the-flush',
+  title:
+    'A replica switches to its copy in another log dir before that is flushed: a power cut takes records that were on disk',
+  source: 'KIP-113',
+  profile: 'storage',
+  needs: (run) => run.moveGapMs !== null && run.flush.kind === 'beforeAck' && losesPower(run),
+  seeds: 300,
+  patches: [
+    {
+      file: 'src/log/moves/future-copy.ts',
+      find: 'await this.#copyBytes(file, output, copied, end, allowance)\n        await health.synced(output.sync())',
+      replace: 'await this.#copyBytes(file, output, copied, end, allowance)',
+    },
+  ],
+}

@@ -1,0 +1,18 @@
+import type { Exhibit } from '../exhibit.ts'
+
+export const moveLeftHalfSwitched: Exhibit = {
+  name: 'move-left-half-switched',
+  title:
+    'A crash comes between the two renames of a move between log dirs, and the start does not finish it: the replica is in neither',
+  source: 'KIP-858',
+  profile: 'storage',
+  needs: (run) => run.moveGapMs !== null && run.faultKinds.includes('killInCall'),
+  seeds: 300,
+  patches: [
+    {
+      file: 'src/log/moves/traces.ts',
+      find: 'if (marker === undefined || isTaken(name)) continue',
+      replace: 'if (marker === undefined || name !== "") continue',
+    },
+  ],
+}
