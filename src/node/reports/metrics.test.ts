@@ -4,7 +4,12 @@ import { present } from '../../base/index.ts'
 import { scrape } from '../../http/metrics-text.ts'
 import type { Sample } from '../../io/index.ts'
 import { LogError } from '../../log/index.ts'
-import { FetchRequest, FetchResponse } from '../../protocol/index.ts'
+import {
+  AlterPartitionReassignmentsRequest,
+  AlterPartitionReassignmentsResponse,
+  FetchRequest,
+  FetchResponse,
+} from '../../protocol/index.ts'
 import { NodeConnection } from '../../rpc/index.ts'
 import { cluster, standalone } from '../storage/nodes.fixture.ts'
 import type { TestNode } from '../storage/nodes.fixture.ts'
@@ -35,6 +40,11 @@ async function seriesOf(node: TestNode): Promise<Series> {
 
 function scraped(node: TestNode): Promise<Series> {
   return node.machine.world.settle(seriesOf(node))
+}
+
+function ask<T>(node: TestNode, send: (connection: NodeConnection) => Promise<T>): Promise<T> {
+  const to = { host: `m${node.id}`, port: 9092, clientId: 'test', timeoutMs: 10_000 }
+  return node.machine.world.settle(NodeConnection.connect({ ...node.io, ...to }).then(send))
 }
 
 /** Scrapes the nodes. The result adds up a name or a whole series; undefined if no node has it. */
@@ -201,13 +211,28 @@ test('a fetch that waits for more records counts its bytes once', async () => {
   const topicId = present(node.running.metadata.image.topics.byName('t'), 'It exists').id
   const partitions = [{ partition: 0, fetchOffset: 0, partitionMaxBytes: 10_000 }]
   const request = { maxWaitMs: 100, minBytes: 5_000, topics: [{ topicId, partitions }] }
-  const to = { ...node.io, host: 'm1', port: 9092, clientId: 'test', timeoutMs: 10_000 }
-  await node.machine.world.settle(
-    NodeConnection.connect(to).then((open) => open.send(FetchRequest, FetchResponse, request)),
-  )
+  await ask(node, (connection) => connection.send(FetchRequest, FetchResponse, request))
   const sum = await summed(node)
   expect(sum(`${TOPICS}bytesout_total`)).toBe(sum(`${TOPICS}bytesin_total`))
   expect(sum(`${TOPICS}totalfetchrequests_total`)).toBe(1)
+})
+
+test("a topic's counters do not fall when one of its replicas moves away", async () => {
+  const [one, two] = await cluster(['broker,controller', 'broker'], HTTP)
+  await one.start({}, [two])
+  await one.create('t', [1], [1])
+  for (const index of [0, 1]) await one.produce('t', index)
+  const topics = [{ name: 't', partitions: [{ partitionIndex: 1, replicas: [2] }] }]
+  await ask(one, (connection) =>
+    connection.send(AlterPartitionReassignmentsRequest, AlterPartitionReassignmentsResponse, {
+      timeoutMs: 10_000,
+      topics,
+    }),
+  )
+  await one.pass(5_000)
+  const sum = await summed(one)
+  expect(sum(`${REPLICAS}partitioncount`)).toBe(1)
+  expect(sum(`${TOPICS}messagesin_total`)).toBe(2)
 })
 
 test('a process that stood still shows as a delay of the event loop', async () => {
