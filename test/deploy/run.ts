@@ -7,12 +7,14 @@ import { parseArgs } from 'node:util'
 import { runSuite, type Suite } from '../harness/suite.ts'
 import { monitoring } from './monitoring/index.ts'
 import { upgradeChecks } from './upgrade.ts'
+import { chart } from './chart/index.ts'
 
 type Part = (suite: Suite, options: { readonly isLong: boolean }) => Promise<void>
 
 const PARTS: Record<string, Part> = {
   monitoring,
   upgrade: upgradeChecks,
+  chart,
 }
 
 const { values: options } = parseArgs({

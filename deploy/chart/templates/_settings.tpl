@@ -1,0 +1,80 @@
+{{/*
+The keys that make the pods one cluster, as a voter has them. `settings` cannot change these.
+Kubernetes fills in $(POD_NAME) and $(POD_INDEX).
+*/}}
+{{- define "highwater.ownSettings" -}}
+{{- $domain := include "highwater.domain" . }}
+{{- $host := printf "$(POD_NAME).%s" $domain }}
+{{- $between := ternary "SSL" "PLAINTEXT" (ne .Values.tls.secret "") }}
+{{- $voters := list }}
+{{- range until (int .Values.voters) }}
+  {{- $voters = append $voters (printf "%d@%s-%d.%s:9093" . $.Release.Name . $domain) }}
+{{- end }}
+{{- $bound := "CLIENT://:9092,BROKER://:9094" }}
+{{- $advertised := printf "CLIENT://%s:9092,BROKER://%s:9094" $host $host }}
+{{- $protocols := printf "CLIENT:%s,BROKER:%s" (.Values.clientProtocol | default $between) $between }}
+{{- range .Values.extraListeners }}
+  {{- $bound = printf "%s,%s://:%d" $bound .name (int .port) }}
+  {{- $advertised = printf "%s,%s://%s" $advertised .name (replace "{id}" "$(POD_INDEX)" .advertised) }}
+  {{- $protocols = printf "%s,%s:%s" $protocols .name .protocol }}
+{{- end }}
+node.id: $(POD_INDEX)
+process.roles: broker,controller
+controller.quorum.voters: {{ join "," $voters }}
+controller.listener.names: CONTROLLER
+inter.broker.listener.name: BROKER
+listeners: {{ $bound }},CONTROLLER://:9093
+advertised.listeners: {{ $advertised }},CONTROLLER://{{ $host }}:9093
+listener.security.protocol.map: {{ $protocols }},CONTROLLER:{{ $between }}
+log.dirs: /var/lib/kafka/data
+http.listener: {{ include "highwater.httpScheme" . }}://:9644
+{{- end }}
+
+{{/* These follow `voters` and not `replicas`, so that scaling restarts no pod. */}}
+{{- define "highwater.defaultSettings" -}}
+{{- $copies := min 3 .Values.voters }}
+{{- $inSync := min 2 .Values.voters }}
+default.replication.factor: {{ $copies }}
+min.insync.replicas: {{ $inSync }}
+offsets.topic.replication.factor: {{ $copies }}
+transaction.state.log.replication.factor: {{ $copies }}
+transaction.state.log.min.isr: {{ $inSync }}
+{{- if .Values.tls.secret }}
+ssl.keystore.type: PEM
+ssl.keystore.location: {{ printf "/etc/highwater/tls/%s" .Values.tls.keystore | quote }}
+ssl.truststore.type: PEM
+ssl.truststore.location: {{ printf "/etc/highwater/tls/%s" .Values.tls.truststore | quote }}
+listener.name.broker.ssl.client.auth: required
+listener.name.controller.ssl.client.auth: required
+{{- end }}
+{{- end }}
+
+{{/* The variable of a key. HIGHWATER_… wins over any KAFKA_… that the image or `env` sets. */}}
+{{- define "highwater.variable" -}}
+HIGHWATER_{{ . | upper | replace "_" "__" | replace "-" "___" | replace "." "_" }}
+{{- end }}
+
+{{/* All settings, as entries of a container's `env`. */}}
+{{- define "highwater.settingsEnv" -}}
+{{- range $key, $value := include "highwater.ownSettings" . | fromYaml }}
+- name: {{ include "highwater.variable" $key }}
+  value: {{ $value | quote }}
+{{- end }}
+{{- $settings := include "highwater.defaultSettings" . | fromYaml }}
+{{- range $key, $value := .Values.settings }}
+  {{- $_ := set $settings $key $value }}
+{{- end }}
+{{- range $key, $value := $settings }}
+{{- if not (hasKey $.Values.secretSettings $key) }}
+{{- /* Helm would print a large number as 1e+09, and Kubernetes would expand $(…) and $$. */}}
+{{- $text := ternary $value (toJson $value) (kindIs "string" $value) }}
+- name: {{ include "highwater.variable" $key }}
+  value: {{ replace "$" "$$" $text | toJson }}
+{{- end }}
+{{- end }}
+{{- range $key, $source := .Values.secretSettings }}
+- name: {{ include "highwater.variable" $key }}
+  valueFrom:
+    secretKeyRef: {{ toJson $source }}
+{{- end }}
+{{- end }}

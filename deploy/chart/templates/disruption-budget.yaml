@@ -1,0 +1,11 @@
+# Draining hosts takes one node at a time, and waits until it is in sync again.
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: {{ .Release.Name | quote }}
+  namespace: {{ .Release.Namespace | quote }}
+  labels: {{- include "highwater.labels" . | nindent 4 }}
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels: {{- include "highwater.selector" . | nindent 6 }}

@@ -1,0 +1,101 @@
+# docs/operations/kubernetes.md explains how to run a cluster with this chart.
+
+image:
+  # Required: where you have pushed the image of deploy/image/Dockerfile.
+  repository: ''
+  # Default: the chart's appVersion.
+  tag: ''
+  pullPolicy: IfNotPresent
+  # Names of Secrets.
+  pullSecrets: []
+
+# The number of nodes. Decommission a broker before you lower it.
+replicas: 3
+# The first 1, 3 or 5 nodes are controllers too. Fixed at the installation.
+voters: 3
+# Default: derived from the namespace and the name of the release. Fixed at the installation.
+clusterId: ''
+clusterDomain: cluster.local
+
+# One volume for each node. Fixed at the installation.
+storage:
+  size: 20Gi
+  # Default: the default storage class.
+  className: ''
+
+# Keys of server.properties, such as `log.retention.hours: 24`. With three or more voters, topics
+# have three replicas and min.insync.replicas=2, unless you say otherwise here.
+settings: {}
+# The same from Secrets: `ssl.key.password: { name: my-secret, key: password }`.
+secretSettings: {}
+
+tls:
+  # A Secret that turns TLS on for all Kafka listeners. Nodes then log in with their certificate.
+  secret: ''
+  # Its entries, in PEM: the key together with its certificate, and the trusted CAs.
+  keystore: tls-combined.pem
+  truststore: ca.crt
+  # Also serve HTTPS on port 9644.
+  http: false
+# The protocol of port 9092. Default: SSL with tls.secret, else PLAINTEXT.
+clientProtocol: ''
+# Listeners for clients outside Kubernetes. {id} stands for the node's id.
+#   - { name: OUTSIDE, port: 9095, protocol: SSL, advertised: 'kafka-{id}.example.com:9095' }
+extraListeners: []
+
+# json or text.
+logFormat: json
+
+metrics:
+  # The annotations prometheus.io/scrape, port and scheme on each pod.
+  annotations: false
+  # For the Prometheus operator.
+  podMonitor:
+    enabled: false
+    labels: {}
+    # Further fields of its endpoint, such as interval, basicAuth or tlsConfig.
+    endpoint: {}
+
+# There is no CPU limit, because a throttled node looks like a silent one to its peers.
+resources:
+  requests:
+    cpu: 500m
+    memory: 1Gi
+  limits:
+    memory: 2Gi
+
+# A new pod has a new address, and for this long its peers may get the old one from the cluster's
+# DNS. Until then the pod does not count as ready, so that the next one is not stopped.
+dnsCacheSeconds: 30
+# A stopping node hands over its leaderships and flushes.
+terminationGracePeriodSeconds: 120
+
+# Never put two nodes on one host. With false that is only preferred, as a test cluster needs.
+oneNodePerHost: true
+topologySpreadConstraints: []
+nodeSelector: {}
+tolerations: []
+priorityClassName: ''
+
+podLabels: {}
+podAnnotations: {}
+# Added to the pod and its container, in the form that Kubernetes has for them.
+env: []
+volumes: []
+volumeMounts: []
+
+# These meet the Pod Security Standard "restricted". Any user id works. Where the platform assigns
+# one, set the three ids to null.
+podSecurityContext:
+  runAsNonRoot: true
+  runAsUser: 1000
+  runAsGroup: 1000
+  fsGroup: 1000
+  fsGroupChangePolicy: OnRootMismatch
+  seccompProfile:
+    type: RuntimeDefault
+securityContext:
+  allowPrivilegeEscalation: false
+  readOnlyRootFilesystem: true
+  capabilities:
+    drop: [ALL]

@@ -1,0 +1,51 @@
+/** What the chart makes of values: refusals, and the parts that no pod shows. */
+import assert from 'node:assert/strict'
+
+import type { ControlPlane } from './control-plane.ts'
+import { BASE_VALUES } from './release.ts'
+import type { Release } from './release.ts'
+
+const OUTSIDE = { name: 'OUTSIDE', port: 9095, protocol: 'PLAINTEXT', advertised: 'k{id}:9095' }
+const WRONG: readonly (readonly [object, RegExp])[] = [
+  [{ image: { repository: '' } }, /without image\.repository/],
+  [{ replica: 5 }, /'replica' not allowed/],
+  [{ voters: 2 }, /voters.*must be one of 1, 3, 5/],
+  [{ replicas: 2 }, /Cannot run 3 voters in 2 replicas/],
+  [{ settings: { 'node.id': 7 } }, /Cannot set node\.id: the chart decides it/],
+  [{ settings: { 'log.flush.interval.ms': 2 ** 63 } }, /put it in quotes/],
+  [{ clientProtocol: 'SASL_SSL' }, /without tls\.secret/],
+  [{ extraListeners: [{ ...OUTSIDE, port: 9094 }] }, /another one has that name or port/],
+  [{ extraListeners: [{ ...OUTSIDE, advertised: 'k:9095' }] }, /put \{id\} into it/],
+]
+
+export async function refusesWrongValues(plane: ControlPlane): Promise<void> {
+  for (const [values, message] of WRONG) {
+    const { code, stderr } = await plane.helm('template', 'kafka', { ...BASE_VALUES, ...values })
+    assert.match(stderr, message)
+    assert.equal(code, 1)
+  }
+}
+
+export async function rendersMonitoring(plane: ControlPlane): Promise<void> {
+  const render = async (values: object): Promise<string> =>
+    (await plane.helm('template', 'kafka', { ...BASE_VALUES, ...values })).stdout
+  const podMonitor = { enabled: true, labels: { team: 'a' }, endpoint: { interval: '15s' } }
+  const monitored = await render({ metrics: { annotations: true, podMonitor } })
+  assert.match(
+    monitored,
+    /kind: PodMonitor[^]*team: a[^]*interval: 15s\s+path: \/metrics\s+port: http/,
+  )
+  assert.match(monitored, /prometheus\.io\/port: "9644"/)
+  assert.doesNotMatch(await render({}), /PodMonitor|prometheus\.io/)
+}
+
+export async function refusesFixedValues({ kubernetes, name, values }: Release): Promise<void> {
+  const changes = [
+    [{ voters: 1 }, /Cannot change voters from 3 to 1/],
+    [{ clusterId: 'other' }, /Cannot change clusterId from \w{22} to other/],
+  ] as const
+  for (const [change, message] of changes) {
+    const { stderr } = await kubernetes.plane.helm('upgrade', name, { ...values, ...change })
+    assert.match(stderr, message)
+  }
+}
