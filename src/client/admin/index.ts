@@ -37,6 +37,15 @@ export {
 export type { GroupLag, OutOfRange, PartitionLag } from './lag.ts'
 export { describeLogDirs } from './log-dirs.ts'
 export type { LogDir } from './log-dirs.ts'
+export {
+  listLogDirMoves,
+  logDirsOf,
+  moveToLogDirs,
+  placesOf,
+  proposeLogDirs,
+} from './log-dir-moves.ts'
+export type { LogDirMove, LogDirs, ReplicaDir } from './log-dir-moves.ts'
+export { endThrottle, holdThrottle, heldRate } from './held-throttle.ts'
 export { deleteRecords, electLeaders } from './partitions.ts'
 export type { ElectionResult } from './partitions.ts'
 export { describeQuorum, tryQuorum } from './quorum.ts'
@@ -52,6 +61,8 @@ export {
   setThrottle,
   undoThrottle,
 } from './throttle.ts'
+export type { Copy } from './throttle.ts'
+export { releaseLogDirThrottle, setLogDirThrottle } from './throttle-rates.ts'
 export { describeTopics, selectedPartitions } from './topic-partitions.ts'
 export type { PartitionState, TopicState } from './topic-partitions.ts'
 export { addPartitions, createTopic, createTopics, deleteTopics } from './topics.ts'

@@ -52,17 +52,22 @@ export interface ReassignmentAnswer extends PartitionAnswer {
 /**
  * Starts or cancels reassignments, and returns the results sorted by partition. Throws KafkaError
  * if the whole request fails.
+ *
+ * @param keepsFactor makes a cluster that knows KIP-860 refuse another replication factor
  */
 export async function alterReassignments(
   client: ClusterClient,
   changes: readonly Change[],
+  { keepsFactor = false } = {},
 ): Promise<ReassignmentAnswer[]> {
   const node = await client.controller()
+  const canRefuse = (node.versionOf(AlterPartitionReassignmentsRequest) ?? 0) >= 1
   const answer = await node.send(
     AlterPartitionReassignmentsRequest,
     AlterPartitionReassignmentsResponse,
     {
       timeoutMs: client.timeoutMs,
+      allowReplicationFactorChange: !(keepsFactor && canRefuse),
       topics: byTopic(changes).map(({ topic, items }) => ({
         name: topic,
         partitions: items.map(({ partition, replicas }) => ({

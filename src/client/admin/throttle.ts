@@ -6,26 +6,25 @@
  */
 import { byTopic, partitionName } from '../../base/index.ts'
 import type { TopicPartition } from '../../base/index.ts'
-import {
-  alterConfigs,
-  alterTopicConfigs,
-  describeConfigs,
-  describeTopicConfigs,
-} from './configs.ts'
-import type { ConfigChange, ConfigTarget, ConfigValue, TargetChanges } from './configs.ts'
+import { alterConfigs, alterTopicConfigs, describeTopicConfigs } from './configs.ts'
+import type { ConfigChange, TargetChanges } from './configs.ts'
 import type { ClusterClient } from '../cluster-client.ts'
 import { orMissing } from '../partial.ts'
 import type { OnMissing } from '../partial.ts'
 import { listReassignments } from './reassignments.ts'
 import type { Reassignment } from './reassignments.ts'
+import {
+  allTo,
+  brokerTarget,
+  ratesOf,
+  REPLICATION_RATES,
+  running,
+  throttleKeysOf,
+} from './throttle-rates.ts'
 
 const TOPIC_KEYS = [
   'leader.replication.throttled.replicas',
   'follower.replication.throttled.replicas',
-] as const
-const BROKER_KEYS = [
-  'leader.replication.throttled.rate',
-  'follower.replication.throttled.rate',
 ] as const
 
 /** A list of throttled replicas holds this, or pairs `partition:broker`. */
@@ -50,7 +49,7 @@ export interface ThrottleChanges {
 }
 
 /** One entry of a topic's list of throttled replicas. */
-interface Listed {
+export interface Listed {
   readonly topic: string
   readonly key: string
   readonly pair: string
@@ -62,22 +61,32 @@ export async function setThrottle(
   copies: readonly Copy[],
   bytesPerSecond: number,
 ): Promise<ThrottleChanges> {
-  const wanted = throttledReplicas(copies).flatMap(({ target, changes }) =>
-    listedIn(target.name, changes),
-  )
   const before = await readLists(client, topicsOf(copies))
-  const known = new Set(before.map(nameOf))
-  const added = wanted.filter(
-    (it) => !known.has(nameOf(it)) && !known.has(nameOf({ ...it, pair: ALL_REPLICAS })),
-  )
+  const added = missingEntries(copies, before)
   await writeLists(client, added, [...before, ...added])
-  const involved = copies.flatMap(({ sources, targets }) => [...sources, ...targets])
   const rates = new Map<number, ConfigChange[]>()
-  for (const id of await running(client, involved)) {
+  for (const id of await running(client, brokersOf(copies))) {
     rates.set(id, await ratesOf(client, id))
-    await alterConfigs(client, brokerTarget(id), allTo(BROKER_KEYS, String(bytesPerSecond)), false)
+    await alterConfigs(
+      client,
+      brokerTarget(id),
+      allTo(REPLICATION_RATES, String(bytesPerSecond)),
+      false,
+    )
   }
   return { added, rates }
+}
+
+/** The entries that the copies need, and that the lists do not cover yet. */
+export function missingEntries(copies: readonly Copy[], listed: readonly Listed[]): Listed[] {
+  const known = new Set(listed.map(nameOf))
+  return throttledReplicas(copies)
+    .flatMap(({ target, changes }) => listedIn(target.name, changes))
+    .filter((it) => !known.has(nameOf(it)) && !known.has(nameOf({ ...it, pair: ALL_REPLICAS })))
+}
+
+export function brokersOf(copies: readonly Copy[]): number[] {
+  return [...new Set(copies.flatMap(({ sources, targets }) => [...sources, ...targets]))]
 }
 
 /**
@@ -132,11 +141,11 @@ export async function releaseThrottle(
   const needed = new Set(left.map(brokerOf))
   for (const id of await running(client, removed.map(brokerOf))) {
     if (!needed.has(id))
-      await alterConfigs(client, brokerTarget(id), allTo(BROKER_KEYS, null), false)
+      await alterConfigs(client, brokerTarget(id), allTo(REPLICATION_RATES, null), false)
   }
 }
 
-async function readLists(
+export async function readLists(
   client: ClusterClient,
   topics: readonly string[],
   onMissing?: OnMissing,
@@ -146,7 +155,7 @@ async function readLists(
 }
 
 /** Writes the lists in which an entry has `changed`, and deletes those that are empty. */
-async function writeLists(
+export async function writeLists(
   client: ClusterClient,
   changed: readonly Listed[],
   all: readonly Listed[],
@@ -168,30 +177,12 @@ function listedIn(topic: string, lists: readonly ConfigChange[]): Listed[] {
   )
 }
 
-function nameOf({ topic, key, pair }: Listed): string {
+export function nameOf({ topic, key, pair }: Listed): string {
   return `${topic} ${key} ${pair}`
 }
 
 function topicsOf(items: readonly { readonly topic: string }[]): string[] {
   return [...new Set(items.map(({ topic }) => topic))]
-}
-
-/** Leaves out the brokers that are down: they neither send nor receive, and cannot be configured. */
-async function running(client: ClusterClient, ids: readonly number[]): Promise<number[]> {
-  const { brokers } = await client.metadata([])
-  return brokers.map(({ nodeId }) => nodeId).filter((id) => ids.includes(id))
-}
-
-/** The rates that are set for this one broker; null where none is. */
-async function ratesOf(client: ClusterClient, id: number): Promise<ConfigChange[]> {
-  const values = await describeConfigs(client, brokerTarget(id))
-  const own = (key: string): ConfigValue | undefined =>
-    values.find(({ name, source }) => name === key && source === 'broker')
-  return BROKER_KEYS.map((name) => ({ name, value: own(name)?.value ?? null }))
-}
-
-function allTo(keys: readonly string[], value: string | null): ConfigChange[] {
-  return keys.map((name) => ({ name, value }))
 }
 
 /** Builds each topic's lists of throttled replicas. */
@@ -223,7 +214,7 @@ export function hasThrottles({ topics, brokers }: Throttles): boolean {
 }
 
 /**
- * Finds all replication throttles, including those that other tools have set.
+ * Finds all throttles of replication and of moves between log dirs, including those that other tools have set.
  *
  * @param onMissing is told of each topic and broker whose configuration cannot be read
  */
@@ -239,8 +230,8 @@ export async function findThrottles(
   )
   const limited = await Promise.all(
     brokers.map(async ({ nodeId }) => {
-      const rates = await orMissing(ratesOf(client, nodeId), onMissing)
-      return rates?.some(({ value }) => value !== null) ? [nodeId] : []
+      const keys = await orMissing(throttleKeysOf(client, nodeId), onMissing)
+      return keys !== null && keys.length > 0 ? [nodeId] : []
     }),
   )
   return { topics: topicsOf(listed), brokers: limited.flat() }
@@ -256,11 +247,9 @@ export async function clearThrottles(client: ClusterClient): Promise<Throttles> 
       changes: allTo(TOPIC_KEYS, null),
     })),
   )
-  for (const id of throttles.brokers)
-    await alterConfigs(client, brokerTarget(id), allTo(BROKER_KEYS, null), false)
+  for (const id of throttles.brokers) {
+    const keys = await throttleKeysOf(client, id)
+    await alterConfigs(client, brokerTarget(id), allTo(keys, null), false)
+  }
   return throttles
-}
-
-function brokerTarget(id: number): ConfigTarget {
-  return { kind: 'broker', name: String(id) }
 }
