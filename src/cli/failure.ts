@@ -9,6 +9,16 @@ export class UsageError extends Error {
   readonly code = 'USAGE'
 }
 
+/** Reports a RangeError of a planner as a usage error, because the request caused it. */
+export function orUsageError<T>(plan: () => T): T {
+  try {
+    return plan()
+  } catch (error) {
+    if (error instanceof RangeError) throw new UsageError(error.message)
+    throw error
+  }
+}
+
 /**
  * Expected errors, for which the message is enough. Any other error is a bug and prints its stack.
  */

@@ -20,7 +20,7 @@ export class Progress {
     const format =
       total === null
         ? `{value} ${unit}`
-        : `{bar} {percentage}%  {value}/{total} ${unit}  {eta_formatted}`
+        : `{bar} {percentage}%  {value}/{total} ${unit}  {eta_formatted}  {detail}`
     const bar = new SingleBar({
       format,
       fps: REFRESH_PER_SECOND,
@@ -28,8 +28,17 @@ export class Progress {
       hideCursor: true,
       clearOnComplete: true,
     })
-    bar.start(total ?? Number.MAX_SAFE_INTEGER, 0)
+    bar.start(total ?? Number.MAX_SAFE_INTEGER, 0, { detail: '' })
     return new Progress(bar)
+  }
+
+  get isShown(): boolean {
+    return this.#bar !== null
+  }
+
+  /** Shows words of our own beside the bar. They are not escaped. */
+  detail(text: string): void {
+    this.#bar?.update({ detail: text })
   }
 
   add(count: number): void {

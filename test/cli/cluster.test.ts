@@ -198,7 +198,13 @@ describe.skipIf(process.platform !== 'linux')('a cluster of one command', () => 
     const file = join(home, 'plan.json')
     writeFileSync(file, JSON.stringify(planned))
     await ok(['reassign', 'start', file, '--throttle', '50MB', '--wait', '20s'])
-    const done = { moving: [], elsewhere: [], throttles: { topics: [], brokers: [] } }
+    const done = {
+      moving: [],
+      logDirMoves: [],
+      elsewhere: [],
+      misplaced: [],
+      throttles: { topics: [], brokers: [] },
+    }
     expect(await json(['reassign', 'status', file])).toEqual(done)
     const start = ['reassign', 'start', '-', '--wait', '20s']
     await ok(start, JSON.stringify(planned.rollback))

@@ -82,7 +82,7 @@ export const commands: readonly CommandEntry[] = [
   },
   {
     name: 'reassign',
-    summary: 'Move replicas to other brokers',
+    summary: 'Move replicas to other brokers or log dirs',
     load: () => import('./reassign.ts'),
   },
   {

@@ -9,7 +9,7 @@ export function register(program: Command): void {
   const reassign = program
     .command('reassign')
     .description(
-      "Move replicas to other brokers: plan it, start it, watch it; files as of Kafka's own tool",
+      "Move replicas to other brokers or log dirs: plan it, start it, watch it; files as of Kafka's own tool",
     )
   for (const module of [plan, start, status, throttle, cancel]) module.register(reassign)
 }

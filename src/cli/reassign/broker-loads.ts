@@ -1,4 +1,4 @@
-/** Tracks each broker's rack and its planned number of replicas, in total and per topic. */
+/** Tracks each broker's rack, its planned bytes, and its number of replicas in total and per topic. */
 import { partitionName } from '../../base/index.ts'
 import type { TopicPartition } from '../../base/index.ts'
 
@@ -6,6 +6,8 @@ export interface PlanBroker {
   readonly id: number
   /** A broker without a rack counts as its own rack. */
   readonly rack: string | null
+  /** It keeps its replicas and gets no others, because it is cordoned or down. */
+  readonly isClosed?: boolean
 }
 
 /** A partition's current and planned replicas. */
@@ -14,17 +16,22 @@ export interface Draft extends TopicPartition {
   to: number[]
   /** How many replicas it should have. */
   readonly wanted: number
+  /** The size of one replica, or 0 if the partition is spread by count. */
+  readonly weightBytes: number
 }
 
 export class BrokerLoads {
+  /** The brokers that take replicas. */
+  readonly open: readonly number[]
   readonly #racks: ReadonlyMap<number, string>
   readonly #counts = new Map<number, number>()
+  readonly #bytes = new Map<number, number>()
   readonly #topicCounts = new Map<string, Map<number, number>>()
 
   constructor(brokers: readonly PlanBroker[]) {
     // The leading newline keeps a made-up rack name apart from real ones.
     this.#racks = new Map(brokers.map(({ id, rack }) => [id, rack ?? `\n${id}`]))
-    for (const { id } of brokers) this.#counts.set(id, 0)
+    this.open = brokers.filter(({ isClosed }) => !isClosed).map(({ id }) => id)
   }
 
   has(id: number): boolean {
@@ -39,16 +46,20 @@ export class BrokerLoads {
     return this.#counts.get(id) ?? 0
   }
 
-  topicCount({ topic }: TopicPartition, id: number): number {
+  bytes(id: number): number {
+    return this.#bytes.get(id) ?? 0
+  }
+
+  topicCount(topic: string, id: number): number {
     return this.#topicCounts.get(topic)?.get(id) ?? 0
   }
 
-  /** The broker ids, least loaded first. */
-  byLoad(): number[] {
-    return [...this.#counts.keys()].sort((a, b) => this.count(a) - this.count(b) || a - b)
+  /** Positive if `a` is the more loaded broker, by the measure that spreads this partition. */
+  compare({ weightBytes }: Draft, a: number, b: number): number {
+    return (weightBytes > 0 ? this.bytes(a) - this.bytes(b) : 0) || this.count(a) - this.count(b)
   }
 
-  add(draft: TopicPartition, id: number): void {
+  add(draft: Draft, id: number): void {
     this.#change(draft, id, 1)
   }
 
@@ -59,49 +70,55 @@ export class BrokerLoads {
     this.#change(draft, to, 1)
   }
 
-  /** The racks that hold no replica of the partition, or null if every rack has one. */
+  /** The racks that could take a replica of the partition and have none; null if there are none. */
   racksWithout({ to }: Draft): ReadonlySet<string> | null {
-    const unused = new Set(this.#racks.values())
+    const unused = new Set(this.open.map((id) => this.rackOf(id)))
     for (const id of to) unused.delete(this.rackOf(id))
     return unused.size === 0 ? null : unused
   }
 
   /** The partition's replicas that share a rack with another of its replicas. */
   crowded({ to }: Draft): number[] {
-    return to.filter((id) =>
-      to.some((other) => other !== id && this.rackOf(other) === this.rackOf(id)),
+    return to.filter((id) => this.#hasOtherIn(this.rackOf(id), to, id))
+  }
+
+  /** Whether the replica on `from` can go to `next`, and the partition then spans as many racks. */
+  canMove({ to }: Draft, from: number, next: number): boolean {
+    if (!to.includes(from) || to.includes(next)) return false
+    return (
+      !this.#hasOtherIn(this.rackOf(next), to, from) ||
+      this.#hasOtherIn(this.rackOf(from), to, from)
     )
   }
 
-  /** Whether the partition still spans as many racks after a move from `from` to `next`. */
-  keepsRacks({ to }: Draft, from: number, next: number): boolean {
-    const rack = this.rackOf(next)
-    const rest = to.filter((id) => id !== from).map((id) => this.rackOf(id))
-    return !rest.includes(rack) || rest.includes(this.rackOf(from))
-  }
-
   /**
-   * Chooses the broker for a new replica: the one with the fewest replicas, then with the fewest of
-   * this topic.
+   * Chooses the broker for a new replica: the least loaded one, then the one with the fewest
+   * replicas of this topic.
    *
    * @param racks the allowed racks, or null for any
    */
   leastLoaded(draft: Draft, racks: ReadonlySet<string> | null): number {
-    const candidates = [...this.#racks.keys()].filter(
+    const candidates = this.open.filter(
       (id) => !draft.to.includes(id) && (racks === null || racks.has(this.rackOf(id))),
     )
-    const better = (a: number, b: number): number =>
-      this.count(a) - this.count(b) ||
-      this.topicCount(draft, a) - this.topicCount(draft, b) ||
+    if (candidates.length === 0) {
+      const why = 'every other broker has a replica of it, is cordoned or is down'
+      throw new RangeError(`Cannot place ${partitionName(draft)}: ${why}`)
+    }
+    const compare = (a: number, b: number): number =>
+      this.compare(draft, a, b) ||
+      this.topicCount(draft.topic, a) - this.topicCount(draft.topic, b) ||
       a - b
-    const [best] = candidates.sort(better)
-    if (best === undefined)
-      throw new RangeError(`Cannot place ${partitionName(draft)}: no broker is left`)
-    return best
+    return candidates.reduce((best, id) => (compare(id, best) < 0 ? id : best))
   }
 
-  #change({ topic }: TopicPartition, id: number, by: number): void {
+  #hasOtherIn(rack: string, replicas: readonly number[], id: number): boolean {
+    return replicas.some((other) => other !== id && this.rackOf(other) === rack)
+  }
+
+  #change({ topic, weightBytes }: Draft, id: number, by: number): void {
     this.#counts.set(id, this.count(id) + by)
+    this.#bytes.set(id, this.bytes(id) + by * weightBytes)
     const counts = this.#topicCounts.get(topic) ?? new Map<number, number>()
     this.#topicCounts.set(topic, counts)
     counts.set(id, (counts.get(id) ?? 0) + by)

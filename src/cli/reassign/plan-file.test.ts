@@ -27,6 +27,12 @@ describe('a plan', () => {
     expect(parsePlan(text)).toEqual([plan[1]])
   })
 
+  it('keeps the log dirs that it names', () => {
+    const text = one('"topic":"t","partition":0,"replicas":[1,2],"log_dirs":["any","/b"]')
+    expect(parsePlan(text)[0]?.logDirs).toEqual([null, '/b'])
+    expect(JSON.stringify(planAsJson(parsePlan(text)))).toBe(text)
+  })
+
   it('needs no version', () => {
     expect(parsePlan(JSON.stringify({ partitions: plan }))).toEqual(plan)
   })
@@ -46,7 +52,9 @@ describe('a plan', () => {
     [one('"topic":"t","partition":-1,"replicas":[1]'), 'wanted the number'],
     [one('"topic":"t","partition":0,"replicas":[]'), 'wanted replicas'],
     [one('"topic":"t","partition":0,"replicas":[1,1]'), 'different'],
-    [one('"topic":"t","partition":0,"replicas":[1],"log_dirs":["/data"]'), 'cannot be chosen'],
+    [one('"topic":"t","partition":0,"replicas":[1,2],"log_dirs":["/data"]'), 'for each replica'],
+    [one('"topic":"t","partition":0,"replicas":[1],"log_dirs":"/data"'), 'wanted log_dirs'],
+    [one('"topic":"t","partition":0,"replicas":[1],"log_dirs":[1]'), 'found [1]'],
     [
       `{"version":1,"partitions":[${'{"topic":"t","partition":0,"replicas":[1]},'.repeat(2).slice(0, -1)}]}`,
       't-0 stands in it twice',

@@ -1,14 +1,17 @@
 /**
  * Plans as files, in the form that Kafka's own tool reads and writes:
- * `{"version":1,"partitions":[{"topic","partition","replicas"}]}`.
+ * `{"version":1,"partitions":[{"topic","partition","replicas","log_dirs"}]}`.
  */
-import { readFileSync } from 'node:fs'
+import { readFileSync, writeFileSync } from 'node:fs'
 import { buffer } from 'node:stream/consumers'
 import { partitionName } from '../../base/index.ts'
 import { UsageError } from '../failure.ts'
 import { decodeText } from '../text/decode.ts'
 import { parseJson } from '../text/json-lines.ts'
 import type { Placement } from './planner.ts'
+
+/** Stands in `log_dirs` for a replica whose broker chooses. */
+const ANY = 'any'
 
 /** @param path `-`: stdin; rejects with UsageError */
 export async function readPlan(path: string): Promise<Placement[]> {
@@ -17,6 +20,15 @@ export async function readPlan(path: string): Promise<Placement[]> {
     return parsePlan(decodeText(bytes))
   } catch (error) {
     throw new UsageError(`Cannot read the plan ${path}: ${(error as Error).message}`)
+  }
+}
+
+/** Never overwrites: the file may hold the only way back from an earlier run. Throws UsageError. */
+export function writePlan(path: string, placements: readonly Placement[]): void {
+  try {
+    writeFileSync(path, `${JSON.stringify(planAsJson(placements))}\n`, { flag: 'wx' })
+  } catch (error) {
+    throw new UsageError(`Cannot write the plan ${path}: ${(error as Error).message}`)
   }
 }
 
@@ -50,9 +62,14 @@ function placementOf(value: unknown, index: number): Placement {
   const isList = Array.isArray(replicas) && replicas.length > 0 && replicas.every(isId)
   if (!isList || new Set(replicas).size !== replicas.length)
     throw wrong('replicas', 'replicas, a list of different broker ids')
-  if (Array.isArray(logDirs) && logDirs.some((dir) => dir !== 'any'))
-    throw new Error(`${what}: log directories cannot be chosen, wanted "any"`)
-  return { topic, partition, replicas }
+  if ([logDirs ?? ANY].flat().every((dir) => dir === ANY)) return { topic, partition, replicas }
+  if (!Array.isArray(logDirs) || logDirs.length !== replicas.length || !logDirs.every(isPath))
+    throw wrong('log_dirs', `log_dirs, a list with a path or "${ANY}" for each replica`)
+  return { topic, partition, replicas, logDirs: logDirs.map((dir) => (dir === ANY ? null : dir)) }
+}
+
+function isPath(value: unknown): value is string {
+  return typeof value === 'string' && value !== ''
 }
 
 function asObject(value: unknown, what: string): Readonly<Record<string, unknown>> {
@@ -68,12 +85,13 @@ function isId(value: unknown): value is number {
 /** What {@link parsePlan} reads, before JSON.stringify. */
 export function planAsJson(placements: readonly Placement[]): {
   readonly version: 1
-  readonly partitions: readonly Placement[]
+  readonly partitions: readonly object[]
 } {
-  const partitions = placements.map(({ topic, partition, replicas }) => ({
+  const partitions = placements.map(({ topic, partition, replicas, logDirs = [] }) => ({
     topic,
     partition,
     replicas,
+    ...(logDirs.some((dir) => dir !== null) && { log_dirs: logDirs.map((dir) => dir ?? ANY) }),
   }))
   return { version: 1, partitions }
 }

@@ -1,7 +1,8 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import { planMoves } from './planner.ts'
-import type { Move, Placement } from './planner.ts'
+import { partitionName } from '../../base/index.ts'
+import { copyBytesOf, planEvacuation, planMoves, targetsOf } from './planner.ts'
+import type { Move, Placement, Sizes } from './planner.ts'
 
 interface Cluster {
   readonly placements: readonly Placement[]
@@ -18,9 +19,24 @@ function topic(name: string, ...replicas: number[][]): Placement[] {
 
 /** What is there when the plan is done. */
 function after(placements: readonly Placement[], moves: readonly Move[]): Placement[] {
-  return placements.map(
-    (it) => moves.find((move) => move.topic === it.topic && move.partition === it.partition) ?? it,
+  const byName = new Map(moves.map((move) => [partitionName(move), move]))
+  return placements.map((it) => byName.get(partitionName(it)) ?? it)
+}
+
+function sizesOf(placements: readonly Placement[], sizeAt: (index: number) => number): Sizes {
+  return new Map(placements.map((it, index) => [partitionName(it), sizeAt(index)]))
+}
+
+function bytes(placements: readonly Placement[], sizes: Sizes, ids: readonly number[]): number[] {
+  return ids.map((id) =>
+    placements
+      .filter(({ replicas }) => replicas.includes(id))
+      .reduce((sum, it) => sum + (sizes.get(partitionName(it)) ?? 0), 0),
   )
+}
+
+function gapOf(loads: readonly number[]): number {
+  return Math.max(...loads) - Math.min(...loads)
 }
 
 /** Replicas that are copied: the cost of a plan. */
@@ -77,11 +93,60 @@ describe('planMoves', () => {
     expect(() => planMoves(topic('t', [1, 2, 3]), brokers(1, 2))).toThrow('there are 2 brokers')
   })
 
+  it('gives a new broker its share of each topic', () => {
+    const placements = ['a', 'b', 'c', 'd'].flatMap((name) => topic(name, [1], [2], [3]))
+    const moved = planMoves(placements, brokers(1, 2, 3, 4)).map((move) => move.topic)
+    expect(new Set(moved).size).toBe(3)
+  })
+
   it('makes new brokers preferred leaders, too', () => {
     const placements = topic('t', [1, 2], [1, 2], [1, 2], [1, 2], [2, 1], [2, 1], [2, 1], [2, 1])
     const moves = planMoves(placements, brokers(1, 2, 3, 4))
     const leaders = after(placements, moves).map(({ replicas }) => replicas[0])
     expect([3, 4].map((id) => leaders.filter((it) => it === id).length)).toEqual([2, 2])
+  })
+})
+
+describe('planMoves by bytes', () => {
+  it('parts large partitions that counts would leave together', () => {
+    const placements = topic('t', [1], [1], [2], [2])
+    const sizes = sizesOf(placements, (index) => (index < 2 ? 1000 : 100))
+    expect(planMoves(placements, brokers(1, 2))).toEqual([])
+    const done = after(placements, planMoves(placements, brokers(1, 2), null, sizes))
+    expect(bytes(done, sizes, [1, 2])).toEqual([1100, 1100])
+  })
+
+  it('does not copy a large partition for a small gain', () => {
+    const placements = topic('t', [1], [1], [2])
+    const sizes = sizesOf(placements, (index) => (index < 2 ? 1000 : 900))
+    expect(planMoves(placements, brokers(1, 2), null, sizes)).toEqual([])
+  })
+
+  it('spreads empty partitions by count', () => {
+    const placements = topic('t', [1], [2], [1], [1], [1], [1])
+    const sizes = sizesOf(placements, (index) => (index < 2 ? 1000 : 0))
+    const moves = planMoves(placements, brokers(1, 2), null, sizes)
+    expect(counts(after(placements, moves), [1, 2])).toEqual([3, 3])
+    expect(copyBytesOf(moves, sizes)).toBe(0)
+  })
+
+  it('fills a new broker in each rack from 10,000 partitions, and copies little else', () => {
+    const placements = Array.from({ length: 10_000 }, (_, index) => ({
+      topic: `t${index % 700}`,
+      partition: Math.floor(index / 700),
+      replicas: [0, 1, 2].map((rack) => 3 * ((index + rack) % 3) + rack),
+    }))
+    const sizes = sizesOf(placements, (index) => ((index * 7919) % 1000) ** 3)
+    const all = Array.from({ length: 12 }, (_, id) => ({ id, rack: `r${id % 3}` }))
+    const moves = planMoves(placements, all, null, sizes)
+    const loads = bytes(
+      after(placements, moves),
+      sizes,
+      all.map(({ id }) => id),
+    )
+    const total = loads.reduce((sum, load) => sum + load, 0)
+    expect(gapOf(loads)).toBeLessThanOrEqual((0.05 * total) / 12)
+    expect(copyBytesOf(moves, sizes)).toBeLessThanOrEqual((1.01 * total) / 4)
   })
 })
 
@@ -117,20 +182,85 @@ describe('planMoves, whatever the cluster', () => {
         return { placements, brokers }
       })
 
+  /** Of very different orders, and often 0. */
+  const someSizes = fc.array(
+    fc.integer({ min: -30, max: 100 }).map((it) => Math.max(it, 0) ** 3),
+    { minLength: 32, maxLength: 32 },
+  )
+
   it('ends with whole partitions on the given brokers, in as many racks as can be, and is done then', () => {
     fc.assert(
+      fc.property(
+        cluster(true),
+        fc.option(someSizes, { freq: 2 }),
+        ({ placements, brokers }, list) => {
+          const sizes = sizesOf(placements, (index) => list?.[index] ?? 0)
+          const done = after(placements, planMoves(placements, brokers, null, sizes))
+          const racks = new Map(brokers.map(({ id, rack }) => [id, rack]))
+          const rackCount = new Set(racks.values()).size
+          for (const [index, { replicas }] of done.entries()) {
+            expect(replicas).toHaveLength(placements[index]?.replicas.length ?? 0)
+            expect(new Set(replicas).size).toBe(replicas.length)
+            expect(replicas.every((id) => racks.has(id))).toBe(true)
+            const used = new Set(replicas.map((id) => racks.get(id))).size
+            expect(used).toBe(Math.min(replicas.length, rackCount))
+          }
+          expect(planMoves(done, brokers, null, sizes)).toEqual([])
+        },
+      ),
+    )
+  })
+
+  it('without racks evens out bytes as far as the largest partition allows, and never widens the gap', () => {
+    fc.assert(
+      fc.property(cluster(false), someSizes, ({ placements, brokers }, list) => {
+        const ids = brokers.map(({ id }) => id)
+        const sizes = sizesOf(placements, (index) => list[index] ?? 0)
+        const loads = bytes(
+          after(placements, planMoves(placements, brokers, null, sizes)),
+          sizes,
+          ids,
+        )
+        const mean = loads.reduce((sum, load) => sum + load, 0) / ids.length
+        // Nearly empty partitions are spread by count, and are up to 1% of all bytes.
+        const slack = 0.01 * mean * ids.length
+        const limit = Math.max(0.05 * mean, Math.max(...sizes.values()) / 0.75)
+        expect(gapOf(loads)).toBeLessThanOrEqual(limit + slack)
+        if (placements.every(({ replicas }) => replicas.every((id) => ids.includes(id))))
+          expect(gapOf(loads)).toBeLessThanOrEqual(gapOf(bytes(placements, sizes, ids)) + 2 * slack)
+      }),
+    )
+  })
+
+  it('gives a closed broker no replica, and without racks takes none from it', () => {
+    fc.assert(
+      fc.property(cluster(false), fc.option(someSizes), ({ placements, brokers }, list) => {
+        const sizes = sizesOf(placements, (index) => list?.[index] ?? 0)
+        const all = [...brokers, { id: 8, rack: null }].map((it) => ({
+          ...it,
+          isClosed: it.id === 2,
+        }))
+        for (const { from, replicas } of planMoves(placements, all, null, sizes))
+          expect(replicas.includes(2)).toBe(from.includes(2))
+      }),
+    )
+  })
+
+  it('evacuates a broker with one copy for each of its replicas, and loses no rack that it could keep', () => {
+    fc.assert(
       fc.property(cluster(true), ({ placements, brokers }) => {
-        const done = after(placements, planMoves(placements, brokers))
-        const racks = new Map(brokers.map(({ id, rack }) => [id, rack]))
-        const rackCount = new Set(racks.values()).size
-        for (const [index, { replicas }] of done.entries()) {
-          expect(replicas).toHaveLength(placements[index]?.replicas.length ?? 0)
-          expect(new Set(replicas).size).toBe(replicas.length)
-          expect(replicas.every((id) => racks.has(id))).toBe(true)
-          const used = new Set(replicas.map((id) => racks.get(id))).size
-          expect(used).toBe(Math.min(replicas.length, rackCount))
+        const others = [1, 3, 4, 5, 6, 7].map((id) => ({ id, rack: brokers[id - 1]?.rack ?? 'a' }))
+        const racksOf = (ids: readonly number[]): number =>
+          new Set(others.filter(({ id }) => ids.includes(id)).map(({ rack }) => rack)).size
+        const moves = planEvacuation(placements, 2, others)
+        const held = placements.filter(({ replicas }) => replicas.includes(2))
+        expect(moves.map(partitionName)).toEqual(held.map(partitionName))
+        for (const move of moves) {
+          expect(move.from.filter((id) => !move.replicas.includes(id))).toEqual([2])
+          expect(targetsOf(move)).toHaveLength(1)
+          const possible = Math.min(racksOf(move.from) + 1, racksOf(others.map(({ id }) => id)))
+          expect(racksOf(move.replicas)).toBe(possible)
         }
-        expect(planMoves(done, brokers)).toEqual([])
       }),
     )
   })

@@ -7,18 +7,22 @@
  * 2. Place missing replicas: prefer a rack that the partition does not use, then the least loaded
  *    broker.
  * 3. If a partition has two replicas in one rack and none in another, move one of them.
- * 4. While a broker has at least two replicas more than another, move one between them, unless the
- *    partition would then span fewer racks.
+ * 4. Even out the brokers by bytes or by count (`balance.ts`), without a partition spanning fewer
+ *    racks.
  * 5. Balance the preferred leaders (first replicas) of the partitions that change anyway.
  */
-import { comparePartitions } from '../../base/index.ts'
+import { comparePartitions, partitionName } from '../../base/index.ts'
 import type { TopicPartition } from '../../base/index.ts'
+import type { Copy } from '../../client/admin/index.ts'
+import { balance } from './balance.ts'
 import { BrokerLoads } from './broker-loads.ts'
 import type { Draft, PlanBroker } from './broker-loads.ts'
 
 export interface Placement extends TopicPartition {
   /** Ids of brokers, the preferred leader first. */
   readonly replicas: readonly number[]
+  /** The log dir of each replica, or null where its broker chooses. Absent if none is named. */
+  readonly logDirs?: ReadonlyArray<string | null>
 }
 
 /** A partition whose replicas change from `from` to `replicas`. */
@@ -26,35 +30,102 @@ export interface Move extends Placement {
   readonly from: readonly number[]
 }
 
+/** The size of one replica in bytes, by partition name. */
+export type Sizes = ReadonlyMap<string, number>
+
+/** Partitions below this share of the average size hardly matter for bytes, and are spread by count. */
+const NEARLY_EMPTY = 0.01
+
 /**
  * @param brokers the brokers that may hold replicas
  * @param replicas the replication factor, or null to keep each partition's
+ * @param sizes given to balance bytes instead of counts
  * @returns the partitions that change, sorted
- * @throws RangeError if there are fewer brokers than replicas
+ * @throws RangeError if there are too few brokers for the replicas
  */
 export function planMoves(
   placements: readonly Placement[],
   brokers: readonly PlanBroker[],
   replicas: number | null = null,
+  sizes: Sizes = new Map(),
 ): Move[] {
-  const drafts = placements.toSorted(comparePartitions).map((it) => draftOf(it, replicas))
+  const drafts = draftsOf(placements, replicas, sizes)
   const most = drafts.reduce((max, { wanted }) => Math.max(max, wanted), 0)
   if (most > brokers.length)
     throw new RangeError(`Cannot place ${most} replicas: there are ${brokers.length} brokers`)
   const loads = new BrokerLoads(brokers)
   for (const draft of drafts) keep(draft, loads)
-  for (const draft of drafts) fill(draft, loads)
-  for (const draft of drafts) spreadOverRacks(draft, loads)
+  for (const draft of largestFirst(drafts)) fill(draft, loads)
+  for (const draft of largestFirst(drafts)) spreadOverRacks(draft, loads)
   balance(drafts, loads)
+  return movesOf(drafts, loads)
+}
+
+/**
+ * Finds another broker for each replica on broker `id`, and changes no other partition.
+ *
+ * @param others the brokers that stay
+ * @param sizes given to fill the brokers by bytes instead of counts
+ * @throws RangeError if a partition has no broker to go to
+ */
+export function planEvacuation(
+  placements: readonly Placement[],
+  id: number,
+  others: readonly PlanBroker[],
+  sizes: Sizes = new Map(),
+): Move[] {
+  const drafts = draftsOf(placements, null, sizes)
+  const loads = new BrokerLoads(others)
+  for (const draft of drafts) {
+    if (draft.from.includes(id)) keep(draft, loads)
+    else for (const holder of draft.to) loads.add(draft, holder)
+  }
+  for (const draft of largestFirst(drafts)) fill(draft, loads)
+  return movesOf(drafts, loads)
+}
+
+/** The brokers that get a copy. */
+export function targetsOf({ from, replicas }: Move): number[] {
+  return replicas.filter((id) => !from.includes(id))
+}
+
+export function copyOfMove(move: Move): Copy {
+  const { topic, partition, from: sources } = move
+  return { topic, partition, sources, targets: targetsOf(move) }
+}
+
+/** How many bytes the moves copy between brokers. */
+export function copyBytesOf(moves: readonly Move[], sizes: Sizes): number {
+  return moves.reduce(
+    (sum, move) => sum + targetsOf(move).length * (sizes.get(partitionName(move)) ?? 0),
+    0,
+  )
+}
+
+function draftsOf(placements: readonly Placement[], wanted: number | null, sizes: Sizes): Draft[] {
+  const sizeOf = (it: Placement): number => sizes.get(partitionName(it)) ?? 0
+  const meanBytes = placements.reduce((sum, it) => sum + sizeOf(it), 0) / placements.length
+  return placements.toSorted(comparePartitions).map((it) => ({
+    topic: it.topic,
+    partition: it.partition,
+    from: it.replicas,
+    to: [...it.replicas],
+    wanted: wanted ?? it.replicas.length,
+    weightBytes: sizeOf(it) < NEARLY_EMPTY * meanBytes ? 0 : sizeOf(it),
+  }))
+}
+
+/** In this order, small partitions even out what large ones leave uneven. */
+function largestFirst(drafts: readonly Draft[]): Draft[] {
+  return drafts.toSorted((a, b) => b.weightBytes - a.weightBytes)
+}
+
+function movesOf(drafts: readonly Draft[], loads: BrokerLoads): Move[] {
   const moved = drafts.filter(
     ({ from, to }) => to.some((id, index) => id !== from[index]) || to.length !== from.length,
   )
-  spreadLeaders(moved, drafts)
+  spreadLeaders(moved, drafts, loads.open)
   return moved.map(({ topic, partition, from, to }) => ({ topic, partition, from, replicas: to }))
-}
-
-function draftOf({ topic, partition, replicas: from }: Placement, replicas: number | null): Draft {
-  return { topic, partition, from, to: [...from], wanted: replicas ?? from.length }
 }
 
 function keep(draft: Draft, loads: BrokerLoads): void {
@@ -91,71 +162,19 @@ function spreadOverRacks(draft: Draft, loads: BrokerLoads): void {
     const [first] = crowded
     if (first === undefined || unused === null) return
     const victim = crowded.reduce(
-      (worst, id) => (loads.count(id) >= loads.count(worst) ? id : worst),
+      (worst, id) => (loads.compare(draft, id, worst) >= 0 ? id : worst),
       first,
     )
     loads.move(draft, victim, loads.leastLoaded(draft, unused))
   }
 }
 
-function balance(drafts: readonly Draft[], loads: BrokerLoads): void {
-  const held = new Map<number, Set<Draft>>()
-  const holdersOf = (id: number): Set<Draft> => {
-    const known = held.get(id) ?? new Set()
-    held.set(id, known)
-    return known
-  }
-  for (const draft of drafts) for (const id of draft.to) holdersOf(id).add(draft)
-  for (;;) {
-    const step = nextStep(loads, holdersOf)
-    if (step === null) return
-    loads.move(step.draft, step.from, step.to)
-    holdersOf(step.from).delete(step.draft)
-    holdersOf(step.to).add(step.draft)
-  }
-}
-
-interface Step {
-  readonly draft: Draft
-  readonly from: number
-  readonly to: number
-}
-
-/**
- * Finds a move from the most to the least loaded broker, or for the next pair if racks forbid it.
- */
-function nextStep(loads: BrokerLoads, holdersOf: (id: number) => ReadonlySet<Draft>): Step | null {
-  const byLoad = loads.byLoad()
-  for (const from of byLoad.toReversed()) {
-    for (const to of byLoad) {
-      if (loads.count(from) - loads.count(to) < 2) break
-      const draft = bestToMove(loads, holdersOf(from), from, to)
-      if (draft !== null) return { draft, from, to }
-    }
-  }
-  return null
-}
-
-function bestToMove(
-  loads: BrokerLoads,
-  drafts: ReadonlySet<Draft>,
-  from: number,
-  to: number,
-): Draft | null {
-  let best: Draft | null = null
-  let bestScore = -Infinity
-  for (const draft of drafts) {
-    if (draft.to.includes(to) || !loads.keepsRacks(draft, from, to)) continue
-    // Prefer a move that adds no copying to the plan, then the most unevenly spread topic.
-    const isFree = !draft.from.includes(from) || draft.from.includes(to)
-    const score = (isFree ? 1e9 : 0) + loads.topicCount(draft, from) - loads.topicCount(draft, to)
-    if (score > bestScore) [best, bestScore] = [draft, score]
-  }
-  return best
-}
-
 /** Balances preferred leaders. Counts the leaders of `all` partitions, but changes only `moved`. */
-function spreadLeaders(moved: readonly Draft[], all: readonly Draft[]): void {
+function spreadLeaders(
+  moved: readonly Draft[],
+  all: readonly Draft[],
+  open: readonly number[],
+): void {
   const counts = new Map<number, number>()
   const countOf = (id: number): number => counts.get(id) ?? 0
   for (const { to } of all) counts.set(to[0] ?? -1, countOf(to[0] ?? -1) + 1)
@@ -166,7 +185,9 @@ function spreadLeaders(moved: readonly Draft[], all: readonly Draft[]): void {
     for (const draft of moved) {
       const [leader] = draft.to
       if (leader === undefined) continue
-      const next = draft.to.reduce((best, id) => (countOf(id) < countOf(best) ? id : best), leader)
+      const next = draft.to
+        .filter((id) => open.includes(id))
+        .reduce((best, id) => (countOf(id) < countOf(best) ? id : best), leader)
       if (countOf(leader) - countOf(next) < 2) continue
       draft.to = [next, ...draft.to.filter((id) => id !== next)]
       counts.set(leader, countOf(leader) - 1).set(next, countOf(next) + 1)

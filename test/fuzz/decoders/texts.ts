@@ -81,7 +81,7 @@ const reassignment: Target = {
   isText: true,
   seeds: () => [
     Buffer.from(
-      '{"version":1,"partitions":[{"topic":"t","partition":0,"replicas":[1,2],"log_dirs":["any","any"]}]}',
+      '{"version":1,"partitions":[{"topic":"t","partition":0,"replicas":[1,2],"log_dirs":["any","/data"]}]}',
     ),
   ],
   read(input) {

@@ -3,18 +3,29 @@ import { partitionName } from '../../../base/index.ts'
 import type { TopicPartition } from '../../../base/index.ts'
 import {
   alterReassignments,
+  listLogDirMoves,
   listReassignments,
+  moveToLogDirs,
+  releaseLogDirThrottle,
   releaseThrottle,
   selectedPartitions,
 } from '../../../client/admin/index.ts'
-import type { ReassignmentAnswer } from '../../../client/admin/index.ts'
+import type { LogDirMove, ReassignmentAnswer } from '../../../client/admin/index.ts'
 import type { ClusterClient, TopicSelection } from '../../../client/index.ts'
 import { errorCodes } from '../../../protocol/index.ts'
-import { examples, noteMissing, printText, runCommand, withCommon } from '../../command-kit.ts'
+import {
+  examples,
+  note,
+  noteMissing,
+  printText,
+  runCommand,
+  withCommon,
+} from '../../command-kit.ts'
 import type { CommonOptions } from '../../command-kit.ts'
 import { UsageError } from '../../failure.ts'
 import { printOutcomes } from '../../outcomes.ts'
 import type { Outcome } from '../../outcomes.ts'
+import { oneLine } from '../../output.ts'
 import { readPlan } from '../../reassign/plan-file.ts'
 import { topicSelection } from '../../topic-selection.ts'
 
@@ -47,36 +58,81 @@ async function cancel(
   options: CancelOptions,
 ): Promise<void> {
   const partitions = await chosen(client, selections, options)
-  const changes = partitions.map(({ topic, partition }) => ({ topic, partition, replicas: null }))
+  const dirAnswers = await cancelLogDirMoves(client, partitions)
+  const changes = (partitions ?? (await listReassignments(client))).map(({ topic, partition }) => ({
+    topic,
+    partition,
+    replicas: null,
+  }))
   const answers = changes.length === 0 ? [] : await alterReassignments(client, changes)
-  printOutcomes(options.format, 'partitions', answers.map(outcomeOf))
-  if (options.format === 'text' && answers.length === 0) printText('Nothing is moving')
+  const inDirs = new Set(dirAnswers.map(partitionName))
+  const outcomes = [
+    ...answers.filter((it) => !(isStill(it) && inDirs.has(partitionName(it)))).map(outcomeOf),
+    ...dirAnswers.map(dirOutcomeOf),
+  ]
+  printOutcomes(options.format, 'partitions', outcomes)
+  if (options.format === 'text' && outcomes.length === 0) printText('Nothing is moving')
   // Without its move, a partition's throttle only slows replicas that are catching up.
   const cancelled = answers.filter(({ errorCode }) => errorCode === errorCodes.NONE)
   await releaseThrottle(client, cancelled).catch(noteMissing)
+  const brokers = dirAnswers.map(({ broker }) => broker)
+  await releaseLogDirThrottle(client, brokers).catch(noteMissing)
 }
 
+type DirAnswer = LogDirMove & { readonly errorCode: number }
+
+/** A request for the dir in which a replica is cancels its move. */
+async function cancelLogDirMoves(
+  client: ClusterClient,
+  partitions: readonly TopicPartition[] | null,
+): Promise<DirAnswer[]> {
+  const moves = await listLogDirMoves(client, null, partitions, ({ message }) =>
+    note(oneLine(message)),
+  )
+  const back = moves.flatMap((it) => (it.from === null ? [] : { ...it, logDir: it.from }))
+  return moveToLogDirs(client, back)
+}
+
+/** Null: all. */
 async function chosen(
   client: ClusterClient,
   selections: readonly TopicSelection[],
   { all, file }: CancelOptions,
-): Promise<readonly TopicPartition[]> {
+): Promise<readonly TopicPartition[] | null> {
   const ways = [selections.length > 0, all === true, file !== undefined].filter(Boolean)
   if (ways.length !== 1)
     throw new UsageError('Cannot cancel: name topics, or use --file, or --all; one of them')
-  if (all) return listReassignments(client)
+  if (all) return null
   return file === undefined ? selectedPartitions(client, selections) : readPlan(file)
 }
 
-function outcomeOf({ topic, partition, errorCode, errorMessage }: ReassignmentAnswer): Outcome {
+function isStill({ errorCode }: ReassignmentAnswer): boolean {
+  return errorCode === errorCodes.NO_REASSIGNMENT_IN_PROGRESS
+}
+
+function outcomeOf(answer: ReassignmentAnswer): Outcome {
+  const { topic, partition, errorCode, errorMessage } = answer
   const name = partitionName(topic, partition)
-  const isStill = errorCode === errorCodes.NO_REASSIGNMENT_IN_PROGRESS
   return {
     name,
-    errorCode: isStill ? errorCodes.NONE : errorCode,
+    errorCode: isStill(answer) ? errorCodes.NONE : errorCode,
     errorMessage,
     action: `cancel the move of ${name}`,
-    done: isStill ? `${name} was not moving` : `Cancelled the move of ${name}`,
-    details: { topic, partition, cancelled: !isStill },
+    done: isStill(answer) ? `${name} was not moving` : `Cancelled the move of ${name}`,
+    details: { topic, partition, cancelled: !isStill(answer) },
+  }
+}
+
+function dirOutcomeOf({ topic, partition, broker, logDir, errorCode }: DirAnswer): Outcome {
+  const name = partitionName(topic, partition)
+  const isCordoned = errorCode === errorCodes.INVALID_REPLICA_ASSIGNMENT
+  const advice = `its log dir is cordoned; first run highwater broker uncordon ${broker} --log-dir ${logDir}`
+  return {
+    name,
+    errorCode,
+    errorMessage: isCordoned ? advice : null,
+    action: `cancel the move of ${name} on broker ${broker}`,
+    done: `Cancelled the move of ${name} on broker ${broker}: it stays in ${logDir}`,
+    details: { topic, partition, broker, logDir, cancelled: true },
   }
 }

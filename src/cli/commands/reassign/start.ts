@@ -4,11 +4,16 @@ import { partitionName } from '../../../base/index.ts'
 import {
   alterReassignments,
   listReassignments,
+  logDirsOf,
+  moveToLogDirs,
+  proposeLogDirs,
+  releaseLogDirThrottle,
   selectedPartitions,
+  setLogDirThrottle,
   setThrottle,
   undoThrottle,
 } from '../../../client/admin/index.ts'
-import type { ReassignmentAnswer } from '../../../client/admin/index.ts'
+import type { LogDirMove, Reassignment } from '../../../client/admin/index.ts'
 import { KafkaError } from '../../../client/index.ts'
 import type { ClusterClient } from '../../../client/index.ts'
 import { errorCodes } from '../../../protocol/index.ts'
@@ -23,13 +28,24 @@ import {
 import type { CommonOptions } from '../../command-kit.ts'
 import { printOutcomes } from '../../outcomes.ts'
 import type { Outcome } from '../../outcomes.ts'
-import { readPlan } from '../../reassign/plan-file.ts'
+import { oneLine } from '../../output.ts'
+import {
+  logDirMovesOf,
+  misplacedOf,
+  misplacedText,
+  namedDirs,
+  withPresentDirs,
+} from '../../reassign/log-dir-plan.ts'
+import { readPlan, writePlan } from '../../reassign/plan-file.ts'
+import { copyOfMove } from '../../reassign/planner.ts'
 import type { Move, Placement } from '../../reassign/planner.ts'
-import { untilMoved } from '../../reassign/wait.ts'
+import { countOf, untilMoved } from '../../reassign/wait.ts'
 import { rateArgument } from './rate-argument.ts'
 
 interface StartOptions extends CommonOptions {
   readonly throttle?: number
+  readonly logDirThrottle?: number
+  readonly saveRollback?: string
   readonly additional?: true
   /** Milliseconds to wait; true means no limit. */
   readonly wait: number | boolean
@@ -47,6 +63,12 @@ export function register(reassign: Command): void {
       'bytes per second that each broker may copy; it stays until reassign throttle none, or the end of --wait',
       rateArgument,
     )
+    .option(
+      '--log-dir-throttle <rate>',
+      'the same for copies between the log dirs of a broker',
+      rateArgument,
+    )
+    .option('--save-rollback <file>', 'first write the plan that undoes this one, into a new file')
     .option('--additional', 'although other replicas are moving')
     .addOption(
       new Option('-w, --wait [duration]', 'until all have moved; give up after the duration')
@@ -57,6 +79,7 @@ export function register(reassign: Command): void {
       'after',
       examples(
         'highwater reassign start plan.json --throttle 50MB --wait',
+        'highwater reassign start disks.json --log-dir-throttle 100MB --save-rollback back.json --wait',
         'highwater reassign plan --format json | highwater reassign start -',
         'jq .rollback plan.json | highwater reassign start -              undo it',
       ),
@@ -67,8 +90,7 @@ export function register(reassign: Command): void {
 }
 
 async function start(client: ClusterClient, file: string, options: StartOptions): Promise<void> {
-  const plan = await readPlan(file)
-  const moves = await movesOf(client, plan)
+  const moves = await movesOf(client, await readPlan(file))
   const others = await listReassignments(client)
   if (others.length > 0 && !options.additional) {
     throw new KafkaError(
@@ -77,32 +99,32 @@ async function start(client: ClusterClient, file: string, options: StartOptions)
       `${others.length} partitions are moving already; wait for them, or use --additional`,
     )
   }
-  const copies = moves.map(({ replicas, from, ...rest }) => ({
-    ...rest,
-    sources: from,
-    targets: replicas.filter((id) => !from.includes(id)),
-  }))
+  const wantedDirs = namedDirs(moves)
+  const logDirs = await logDirsOf(client, brokersOf(wantedDirs), moves, () => {})
+  const dirMoves = logDirMovesOf(wantedDirs, logDirs)
+  if (options.saveRollback !== undefined)
+    writePlan(options.saveRollback, await rollbackOf(client, moves, others))
+
+  const { throttle: rate, logDirThrottle: dirRate } = options
   const throttle =
-    options.throttle === undefined ? null : await setThrottle(client, copies, options.throttle)
-  const answers = await alterReassignments(client, plan)
-  const started = moves.filter((move) => answerOf(answers, move)?.errorCode === 0)
-  const outcomes = moves.map((move) => outcomeOf(move, answerOf(answers, move)))
-  if (options.format === 'text') printOutcomes('text', 'partitions', outcomes)
+    rate === undefined ? null : await setThrottle(client, moves.map(copyOfMove), rate)
+  if (dirRate !== undefined) await setLogDirThrottle(client, brokersOf(dirMoves), dirRate)
+  const started = await request(client, moves, dirMoves, others)
+  if (options.format === 'text') printOutcomes('text', 'partitions', started.outcomes)
+
   const waitMs = options.wait === true ? Infinity : options.wait
-  const left = waitMs === false ? null : await untilMoved(client, started, waitMs)
-  const isOver = started.length === 0 || left?.length === 0
+  const left = waitMs === false ? null : await finish(client, started, waitMs)
+  const isOver = started.partitions.length === 0 || left?.moving.size === 0
   if (throttle !== null && isOver && !(await undoThrottle(client, throttle)))
     note(
       'the brokers keep their rate, because other replicas are moving: highwater reassign status',
     )
-  if (left !== null && left.length > 0) {
-    note(`${left.length} partitions are still moving: highwater reassign status`)
-    failPartly()
-  }
+  if (dirRate !== undefined && (left !== null || started.logDirMoves.length === 0))
+    await releaseLogDirThrottle(client, brokersOf(dirMoves))
   if (options.format === 'json') {
-    const moving = new Set(left?.map(partitionName))
-    const isFinished = (name: string): boolean | null => (left === null ? null : !moving.has(name))
-    const withEnd = outcomes.map((it) => ({
+    const isFinished = (name: string): boolean | null =>
+      left === null ? null : !left.moving.has(name) && !left.misplaced.has(name)
+    const withEnd = started.outcomes.map((it) => ({
       ...it,
       details: { ...it.details, finished: isFinished(it.name) },
     }))
@@ -118,22 +140,111 @@ async function movesOf(client: ClusterClient, plan: readonly Placement[]): Promi
   return plan.map((it) => ({ ...it, from: current.get(partitionName(it)) ?? [] }))
 }
 
-function answerOf(
-  answers: readonly ReassignmentAnswer[],
-  { topic, partition }: Move,
-): ReassignmentAnswer | undefined {
-  return answers.find((answer) => answer.topic === topic && answer.partition === partition)
+/** The present replicas and their log dirs, without those that a reassignment is still adding. */
+async function rollbackOf(
+  client: ClusterClient,
+  moves: readonly Move[],
+  others: readonly Reassignment[],
+): Promise<Placement[]> {
+  const adding = new Map(others.map((it) => [partitionName(it), it.adding]))
+  const present = moves.map((it) => ({
+    ...it,
+    replicas: it.from.filter((id) => !adding.get(partitionName(it))?.includes(id)),
+  }))
+  const ids = present.flatMap(({ replicas }) => replicas)
+  const logDirs = await logDirsOf(client, ids, moves, ({ message }) =>
+    note(oneLine(`the rollback lacks the log dirs of a broker: ${message}`)),
+  )
+  return withPresentDirs(present, logDirs)
 }
 
-function outcomeOf(move: Move, answer: ReassignmentAnswer | undefined): Outcome {
+function brokersOf(replicas: ReadonlyArray<{ readonly broker: number }>): number[] {
+  return [...new Set(replicas.map(({ broker }) => broker))]
+}
+
+interface Started {
+  /** One for each partition of the plan. */
+  readonly outcomes: readonly Outcome[]
+  /** What the cluster has accepted. */
+  readonly partitions: readonly Move[]
+  readonly logDirMoves: readonly LogDirMove[]
+}
+
+async function request(
+  client: ClusterClient,
+  moves: readonly Move[],
+  dirMoves: readonly LogDirMove[],
+  others: readonly Reassignment[],
+): Promise<Started> {
+  // A broker that knows the dir beforehand creates a new replica there, and saves a second copy.
+  const newReplicas = dirMoves.filter(({ from }) => from === null)
+  await proposeLogDirs(client, newReplicas)
+  const moving = new Set(others.map((it) => partitionName(it)))
+  const needsController = (it: Move): boolean => !isOnlyDirs(it) || moving.has(partitionName(it))
+  const answers = await alterReassignments(client, moves.filter(needsController))
+  const answerOf = new Map(answers.map((it) => [partitionName(it), it]))
+  const errorOf = (move: Move): number =>
+    needsController(move)
+      ? (answerOf.get(partitionName(move))?.errorCode ?? errorCodes.UNKNOWN_SERVER_ERROR)
+      : errorCodes.NONE
+  const partitions = moves.filter((move) => errorOf(move) === errorCodes.NONE)
+  const names = new Set(partitions.map((it) => partitionName(it)))
+  const asked = dirMoves.filter((it) => names.has(partitionName(it)))
+  const dirAnswers = await moveToLogDirs(client, asked)
+  const dirAnswersOf = Map.groupBy(dirAnswers, (it) => partitionName(it))
+  const outcomes = moves.map((move) => {
+    const name = partitionName(move)
+    const errorMessage = answerOf.get(name)?.errorMessage ?? null
+    return outcomeOf(move, { errorCode: errorOf(move), errorMessage }, dirAnswersOf.get(name) ?? [])
+  })
+  const logDirMoves = dirAnswers.filter(({ errorCode }) => errorCode === errorCodes.NONE)
+  return { outcomes, partitions, logDirMoves }
+}
+
+function isOnlyDirs({ from, replicas, logDirs }: Move): boolean {
+  return logDirs !== undefined && from.join() === replicas.join()
+}
+
+function outcomeOf(
+  move: Move,
+  answer: Pick<Outcome, 'errorCode' | 'errorMessage'>,
+  dirAnswers: ReadonlyArray<LogDirMove & { readonly errorCode: number }>,
+): Outcome {
   const { topic, partition, from, replicas } = move
   const name = partitionName(move)
+  const refused = dirAnswers.find(({ errorCode }) => errorCode !== errorCodes.NONE)
+  const steps = [
+    ...(isOnlyDirs(move) ? [] : [`${from.join(',')} -> ${replicas.join(',')}`]),
+    ...dirAnswers.map((it) => `on broker ${it.broker} ${it.from ?? 'new'} -> ${it.logDir}`),
+  ]
+  const logDirMoves = dirAnswers.map(({ broker, from, logDir }) => ({ broker, from, logDir }))
   return {
     name,
-    errorCode: answer?.errorCode ?? errorCodes.UNKNOWN_SERVER_ERROR,
-    errorMessage: answer?.errorMessage ?? null,
-    action: `move ${name}`,
-    done: `Moving ${name}: ${from.join(',')} -> ${replicas.join(',')}`,
-    details: { topic, partition, from, replicas },
+    ...(refused === undefined
+      ? { ...answer, action: `move ${name}` }
+      : {
+          errorCode: refused.errorCode,
+          errorMessage: null,
+          action: `move ${name} to ${refused.logDir} on broker ${refused.broker}`,
+        }),
+    done: steps.length === 0 ? `${name} is in its place` : `Moving ${name}: ${steps.join('; ')}`,
+    details: { topic, partition, from, replicas, ...(move.logDirs && { logDirMoves }) },
   }
+}
+
+/** Waits, and returns the names of the partitions that are not done. These fail the command. */
+async function finish(
+  client: ClusterClient,
+  { partitions, logDirMoves }: Started,
+  waitMs: number,
+): Promise<Record<'moving' | 'misplaced', ReadonlySet<string>>> {
+  const left = await untilMoved(client, { partitions, logDirMoves, waitMs, say: note })
+  const moving = new Set([...left.reassignments, ...left.logDirMoves].map(partitionName))
+  if (moving.size > 0) note(`${moving.size} partitions are still moving: highwater reassign status`)
+  // A move between log dirs also ends when somebody cancels it, or when its disk fails.
+  const ended = logDirMoves.filter((it) => !moving.has(partitionName(it)))
+  const misplaced = misplacedOf(ended, await logDirsOf(client, brokersOf(ended), ended, () => {}))
+  for (const it of misplaced) note(oneLine(misplacedText(it)))
+  if (countOf(left) + misplaced.length > 0) failPartly()
+  return { moving, misplaced: new Set(misplaced.map(partitionName)) }
 }

@@ -3,13 +3,13 @@ import type { Command } from 'commander'
 import { formatSize, partitionName } from '../../../base/index.ts'
 import type { TopicPartition } from '../../../base/index.ts'
 import {
-  describeLogDirs,
   findThrottles,
   hasThrottles,
+  listLogDirMoves,
+  logDirsOf,
   selectedPartitions,
 } from '../../../client/admin/index.ts'
-import type { Reassignment } from '../../../client/admin/index.ts'
-import { mayPass } from '../../../client/index.ts'
+import type { LogDirMove } from '../../../client/admin/index.ts'
 import type { ClusterClient } from '../../../client/index.ts'
 import {
   durationArgument,
@@ -23,9 +23,14 @@ import {
   withCommon,
 } from '../../command-kit.ts'
 import type { CommonOptions } from '../../command-kit.ts'
+import { oneLine } from '../../output.ts'
+import { misplacedOf, misplacedText, namedDirs } from '../../reassign/log-dir-plan.ts'
+import type { Misplaced } from '../../reassign/log-dir-plan.ts'
 import { readPlan } from '../../reassign/plan-file.ts'
 import type { Placement } from '../../reassign/planner.ts'
-import { untilMoved } from '../../reassign/wait.ts'
+import { withProgress } from '../../reassign/sizes.ts'
+import type { Moving } from '../../reassign/sizes.ts'
+import { countOf, untilMoved } from '../../reassign/wait.ts'
 
 interface StatusOptions extends CommonOptions {
   /** Milliseconds to wait; true means no limit. */
@@ -56,12 +61,6 @@ export function register(reassign: Command): void {
     )
 }
 
-interface Moving extends Reassignment {
-  /** Sum over all new replicas; null if one of their brokers is unreachable. */
-  readonly copiedBytes: number | null
-  readonly totalBytes: number | null
-}
-
 async function status(
   client: ClusterClient,
   file: string | undefined,
@@ -69,20 +68,28 @@ async function status(
 ): Promise<void> {
   const plan = file === undefined ? null : await readPlan(file)
   const waitMs = wait === true ? Infinity : wait === false ? 0 : wait
-  const reassignments = await untilMoved(client, plan, waitMs)
-  if (wait !== false && reassignments.length > 0) failPartly()
-  const moving = await withProgress(client, reassignments)
-  const elsewhere = plan === null ? [] : await notAsPlanned(client, plan, moving)
-  if (elsewhere.length > 0) failPartly()
-  const throttles = await findThrottles(client, ({ message }) => note(message))
-  if (format === 'json') return printJson({ moving, elsewhere, throttles })
+  const noteError = ({ message }: Error): void => note(oneLine(message))
+  const found = await listLogDirMoves(client, null, plan, noteError)
+  const left = await untilMoved(client, { partitions: plan, logDirMoves: found, waitMs, say: note })
+  if (wait !== false && countOf(left) > 0) failPartly()
+  const { logDirMoves } = left
+  const { moving } = await withProgress(client, left.reassignments)
+  const elsewhere = await notAsPlanned(client, plan ?? [], moving)
+  const misplaced = await inOtherDirs(client, plan ?? [], [...moving, ...elsewhere])
+  if (elsewhere.length + misplaced.length > 0) failPartly()
+  const throttles = await findThrottles(client, noteError)
+  if (format === 'json') return printJson({ moving, logDirMoves, elsewhere, misplaced, throttles })
   if (moving.length > 0) await printMoving(moving)
-  else printText(plan === null ? 'Nothing is moving' : 'Nothing of the plan is moving')
+  if (moving.length > 0 && logDirMoves.length > 0) printText('')
+  if (logDirMoves.length > 0) await printLogDirMoves(logDirMoves)
+  if (countOf(left) === 0)
+    printText(plan === null ? 'Nothing is moving' : 'Nothing of the plan is moving')
   for (const it of elsewhere) {
     const [found, wanted] = [it.replicas.join(','), it.wanted.join(',')]
     printText(`${partitionName(it)} is on ${found} and not moving; the plan says ${wanted}`)
   }
-  if (hasThrottles(throttles) && moving.length === 0)
+  for (const it of misplaced) printText(oneLine(misplacedText(it)))
+  if (hasThrottles(throttles) && countOf(left) === 0)
     note('replication is still throttled: highwater reassign throttle none')
 }
 
@@ -104,46 +111,32 @@ function sizeText(sizeBytes: number | null): string | null {
   return sizeBytes === null ? null : formatSize(sizeBytes)
 }
 
-/**
- * Estimates progress in bytes: a new replica is complete when it is as large as the largest one.
- */
-async function withProgress(
-  client: ClusterClient,
-  reassignments: readonly Reassignment[],
-): Promise<Moving[]> {
-  const ids = [...new Set(reassignments.flatMap(({ replicas }) => replicas))]
-  const sizes = new Map(
-    await Promise.all(
-      ids.map(async (id) => [id, await replicaSizes(client, id, reassignments)] as const),
-    ),
+async function printLogDirMoves(moves: readonly LogDirMove[]): Promise<void> {
+  await printTable(
+    [
+      { title: 'partition', cell: (it) => partitionName(it) },
+      { title: 'broker', align: 'right', cell: ({ broker }) => broker },
+      { title: 'from', cell: ({ from }) => from },
+      { title: 'to', cell: ({ logDir }) => logDir },
+      { title: 'copied', align: 'right', cell: ({ copiedBytes }) => formatSize(copiedBytes) },
+      { title: 'of', align: 'right', cell: ({ totalBytes }) => formatSize(totalBytes) },
+    ],
+    moves,
   )
-  return reassignments.map((it) => {
-    const sizeOn = (id: number): number => sizes.get(id)?.get(partitionName(it)) ?? 0
-    const isKnown = it.adding.every((id) => sizes.get(id) !== null)
-    const most = Math.max(0, ...it.replicas.map(sizeOn))
-    const copiedBytes = it.adding.reduce((sum, id) => sum + sizeOn(id), 0)
-    return {
-      ...it,
-      copiedBytes: isKnown ? copiedBytes : null,
-      totalBytes: isKnown ? most * it.adding.length : null,
-    }
-  })
 }
 
-/** Returns replica sizes by partition name, or null if the broker is unreachable. */
-async function replicaSizes(
+/** @param unsettled the partitions that may still lack a replica that the plan names */
+async function inOtherDirs(
   client: ClusterClient,
-  brokerId: number,
-  partitions: readonly TopicPartition[],
-): Promise<Map<string, number> | null> {
-  try {
-    const dirs = await describeLogDirs(client, brokerId, partitions)
-    const replicas = dirs.flatMap((dir) => dir.replicas)
-    return new Map(replicas.map((it) => [partitionName(it), it.sizeBytes]))
-  } catch (error) {
-    if (mayPass(error)) return null
-    throw error
-  }
+  plan: readonly Placement[],
+  unsettled: readonly TopicPartition[],
+): Promise<Misplaced[]> {
+  const wanted = namedDirs(plan)
+  const ids = wanted.map(({ broker }) => broker)
+  const names = new Set(unsettled.map(partitionName))
+  return misplacedOf(wanted, await logDirsOf(client, ids, wanted, () => {})).filter(
+    (it) => it.found !== null || !names.has(partitionName(it)),
+  )
 }
 
 interface Elsewhere extends TopicPartition {

@@ -1,17 +1,31 @@
 import type { Command } from 'commander'
-import { formatSize } from '../../../base/index.ts'
+import { formatSize, partitionName } from '../../../base/index.ts'
 import {
   clearThrottles,
   copyOf,
+  listLogDirMoves,
   listReassignments,
+  setLogDirThrottle,
   setThrottle,
 } from '../../../client/admin/index.ts'
 import type { ClusterClient } from '../../../client/index.ts'
-import { examples, printJson, printText, runCommand, withCommon } from '../../command-kit.ts'
+import {
+  examples,
+  noteMissing,
+  printJson,
+  printText,
+  runCommand,
+  withCommon,
+} from '../../command-kit.ts'
 import type { CommonOptions } from '../../command-kit.ts'
+import { UsageError } from '../../failure.ts'
 import { rateArgument } from './rate-argument.ts'
 
 const NONE = 'none'
+
+interface ThrottleOptions extends CommonOptions {
+  readonly logDirs?: true
+}
 
 export function register(reassign: Command): void {
   withCommon(
@@ -24,26 +38,47 @@ export function register(reassign: Command): void {
         (text) => (text === NONE ? null : rateArgument(text)),
       ),
   )
+    .option('--log-dirs', 'the rate is for moves between log dirs, not between brokers')
     .addHelpText(
       'after',
-      examples('highwater reassign throttle 100MB', 'highwater reassign throttle none'),
+      examples(
+        'highwater reassign throttle 100MB',
+        'highwater reassign throttle 200MB --log-dirs',
+        'highwater reassign throttle none',
+      ),
     )
-    .action((rate: number | null, options: CommonOptions) =>
+    .action((rate: number | null, options: ThrottleOptions) =>
       runCommand(options, (client) =>
         rate === null ? clear(client, options) : set(client, rate, options),
       ),
     )
 }
 
-async function set(client: ClusterClient, rate: number, { format }: CommonOptions): Promise<void> {
-  const moving = await listReassignments(client)
-  await setThrottle(client, moving.map(copyOf), rate)
-  if (format === 'json') return printJson({ bytesPerSecond: rate, partitions: moving.length })
-  if (moving.length === 0) return printText('Nothing is moving')
-  printText(`${moving.length} partitions are copied with at most ${formatSize(rate)}/s`)
+async function set(client: ClusterClient, rate: number, options: ThrottleOptions): Promise<void> {
+  const partitions = await (options.logDirs ? throttleLogDirs : throttleReplication)(client, rate)
+  if (options.format === 'json') return printJson({ bytesPerSecond: rate, partitions })
+  if (partitions === 0) return printText('Nothing is moving')
+  printText(`${partitions} partitions are copied with at most ${formatSize(rate)}/s`)
 }
 
-async function clear(client: ClusterClient, { format }: CommonOptions): Promise<void> {
+/** Returns how many partitions are moving. */
+async function throttleReplication(client: ClusterClient, rate: number): Promise<number> {
+  const moving = await listReassignments(client)
+  await setThrottle(client, moving.map(copyOf), rate)
+  return moving.length
+}
+
+/** Returns how many partitions are moving. */
+async function throttleLogDirs(client: ClusterClient, rate: number): Promise<number> {
+  const moves = await listLogDirMoves(client, null, null, noteMissing)
+  const brokers = moves.map(({ broker }) => broker)
+  await setLogDirThrottle(client, brokers, rate)
+  return new Set(moves.map(partitionName)).size
+}
+
+async function clear(client: ClusterClient, { format, logDirs }: ThrottleOptions): Promise<void> {
+  if (logDirs)
+    throw new UsageError(`Cannot use --log-dirs with ${NONE}, which takes every throttle away`)
   const { topics, brokers } = await clearThrottles(client)
   if (format === 'json') return printJson({ bytesPerSecond: null, topics, brokers })
   printText(`Took the throttle from ${topics.length} topics and ${brokers.length} brokers`)

@@ -1,0 +1,46 @@
+/** How large partitions are, and how much of them has been copied. */
+import { partitionName } from '../../base/index.ts'
+import { logDirsOf, placesOf } from '../../client/admin/index.ts'
+import type { LogDirs, Reassignment } from '../../client/admin/index.ts'
+import type { ClusterClient } from '../../client/index.ts'
+import type { Sizes } from './planner.ts'
+
+/** A partition is as large as its largest replica. */
+export function sizesIn(logDirs: LogDirs): Sizes {
+  const sizes = new Map<string, number>()
+  for (const replica of [...logDirs.values()].flat().flatMap(({ replicas }) => replicas)) {
+    const name = partitionName(replica)
+    sizes.set(name, Math.max(sizes.get(name) ?? 0, replica.sizeBytes))
+  }
+  return sizes
+}
+
+export interface Moving extends Reassignment {
+  /** Sum over all new replicas; null if one of their brokers is unreachable. */
+  readonly copiedBytes: number | null
+  readonly totalBytes: number | null
+}
+
+/**
+ * Estimates progress in bytes: a new replica is complete when it is as large as the largest one.
+ *
+ * @returns also the brokers of these partitions that do not answer
+ */
+export async function withProgress(
+  client: ClusterClient,
+  reassignments: readonly Reassignment[],
+): Promise<{ moving: Moving[]; silent: number[] }> {
+  const ids = [...new Set(reassignments.flatMap(({ replicas }) => replicas))]
+  const logDirs = await logDirsOf(client, ids, reassignments, () => {})
+  const [placeOf, sizes] = [placesOf(logDirs), sizesIn(logDirs)]
+  const moving = reassignments.map((it) => {
+    if (!it.adding.every((id) => logDirs.has(id)))
+      return { ...it, copiedBytes: null, totalBytes: null }
+    return {
+      ...it,
+      copiedBytes: it.adding.reduce((sum, id) => sum + (placeOf(it, id)?.sizeBytes ?? 0), 0),
+      totalBytes: (sizes.get(partitionName(it)) ?? 0) * it.adding.length,
+    }
+  })
+  return { moving, silent: ids.filter((id) => !logDirs.has(id)) }
+}
