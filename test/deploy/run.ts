@@ -8,6 +8,7 @@ import { runSuite, type Suite } from '../harness/suite.ts'
 import { monitoring } from './monitoring/index.ts'
 import { upgradeChecks } from './upgrade.ts'
 import { chart } from './chart/index.ts'
+import { decommission } from './decommission.ts'
 
 type Part = (suite: Suite, options: { readonly isLong: boolean }) => Promise<void>
 
@@ -15,6 +16,7 @@ const PARTS: Record<string, Part> = {
   monitoring,
   upgrade: upgradeChecks,
   chart,
+  decommission,
 }
 
 const { values: options } = parseArgs({

@@ -27,8 +27,8 @@ export function register(broker: Command): void {
     .addHelpText(
       'after',
       examples(
-        'highwater reassign plan --remove 3 --format json > plan.json      first its replicas',
         'highwater broker unregister 3',
+        'highwater broker decommission 3      moves its replicas first',
       ),
     )
     .action((id: number, options: UnregisterOptions) =>
@@ -61,7 +61,7 @@ async function checkUnused(client: ClusterClient, id: number): Promise<void> {
     ...(broker?.isFenced === false ? ['it is up (stop it first)'] : []),
     ...(replicas > 0
       ? [
-          `${replicas} partitions have a replica on it (move them: highwater reassign plan --remove ${id})`,
+          `${replicas} partitions have a replica on it (move them: highwater broker decommission ${id})`,
         ]
       : []),
   ]

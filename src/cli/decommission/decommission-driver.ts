@@ -1,0 +1,226 @@
+/**
+ * Takes a broker out of a cluster: cordon, move, wait, unregister. Each round surveys the cluster
+ * anew and takes the step that follows from it. So a run may end after any request, and the next
+ * run goes on from there.
+ */
+import { formatSize, partitionName } from '../../base/index.ts'
+import {
+  alterReassignments,
+  copyOf,
+  cordonBroker,
+  describeLogDirs,
+  endThrottle,
+  heldRate,
+  holdThrottle,
+  listBrokers,
+  listReassignments,
+  unregisterBroker,
+} from '../../client/admin/index.ts'
+import {
+  ArgumentError,
+  Backoff,
+  checkError,
+  KafkaError,
+  mayPass,
+  orMissing,
+} from '../../client/index.ts'
+import type { ClusterClient } from '../../client/index.ts'
+import { errorCodes } from '../../protocol/index.ts'
+import { copyOfMove } from '../reassign/planner.ts'
+import { untilMoved } from '../reassign/wait.ts'
+import { isRunning, nextSteps, someOf, survey } from './survey.ts'
+import type { Steps, Survey } from './survey.ts'
+
+/** Partitions that move at once. A topic's list of throttled replicas must fit into 32 KiB. */
+const MOVES_MAX = 500
+/** Lets every broker learn of the last change before the next survey asks one of them. */
+const SETTLE_MS = 500
+/** An Apache Kafka broker reports its cordon with a heartbeat, by default every 2 s. */
+const CORDON_MS = 3_000
+/** How long errors may last that a new controller or a restart can cause. */
+const PATIENCE_MS = 60_000
+
+/** How a broker answers if its version, or the cluster's metadata.version, knows no cordon. */
+const NO_CORDON: readonly number[] = [
+  errorCodes.UNSUPPORTED_VERSION,
+  errorCodes.INVALID_CONFIG,
+  errorCodes.INVALID_REQUEST,
+]
+
+export interface DecommissionOptions {
+  /** Bytes per second. Null: none, or that of an earlier run. */
+  readonly throttle: number | null
+  readonly balancesBytes: boolean
+  /** How long to wait for somebody to stop the empty broker. */
+  readonly stopWaitMs: number
+  /** Takes a line of progress. */
+  readonly say: (line: string) => void
+  readonly signal: AbortSignal
+}
+
+/** An `empty` broker still runs, and would register again if it were unregistered. */
+export type Ending = 'unregistered' | 'empty' | 'interrupted'
+
+export class Decommission {
+  /** How many partitions this run has begun to move. */
+  moved = 0
+  readonly warnings: string[] = []
+  readonly #client: ClusterClient
+  readonly #id: number
+  readonly #options: DecommissionOptions
+  /** No survey before this time proves the broker empty. Null until the cordon has been tried. */
+  #closedMs: number | null = null
+  #hasSetRate = false
+  #hasUnregistered = false
+  #stopEndMs: number | null = null
+
+  constructor(client: ClusterClient, id: number, options: DecommissionOptions) {
+    this.#client = client
+    this.#id = id
+    this.#options = options
+  }
+
+  /** Throws UsageError if the broker cannot be emptied, and KafkaError. */
+  async run(): Promise<Ending> {
+    const backoff = new Backoff(this.#client, Math.max(PATIENCE_MS, this.#client.timeoutMs))
+    while (!this.#options.signal.aborted) {
+      try {
+        const ending = await this.#round()
+        if (ending !== null) return ending
+        backoff.reset()
+        await this.#client.pause(SETTLE_MS)
+      } catch (error) {
+        if (mayPass(error) && (await backoff.pause())) continue
+        await orMissing(this.#endIdleThrottle(), () => {})
+        throw error
+      }
+    }
+    return 'interrupted'
+  }
+
+  /** After a failure, the throttle stays only for moves that go on. */
+  async #endIdleThrottle(): Promise<void> {
+    const moving = await listReassignments(this.#client)
+    if (!moving.some(({ replicas }) => replicas.includes(this.#id)))
+      await endThrottle(this.#client, this.#id)
+  }
+
+  /** Takes one step. Returns null if another round must look at the result. */
+  async #round(): Promise<Ending | null> {
+    const beganMs = this.#client.nowMs()
+    const found = await survey(this.#client, this.#id, this.#options.balancesBytes)
+    const steps = nextSteps(found)
+    const isGone = this.#hasUnregistered && found.broker === undefined
+    // A dead broker cannot be cordoned. It gets new replicas until it is unregistered.
+    if (this.#closedMs === null && !isGone)
+      return isRunning(found) ? this.#cordon() : this.#unregister()
+    if (steps.underway.length + steps.moves.length > 0) return this.#move(found, steps)
+    await endThrottle(this.#client, this.#id)
+    if (!isRunning(found)) return isGone ? 'unregistered' : this.#unregister()
+    if (beganMs < (this.#closedMs ?? 0)) return null
+    await this.#checkDisks()
+    return this.#awaitStop()
+  }
+
+  async #cordon(): Promise<null> {
+    try {
+      await cordonBroker(this.#client, this.#id)
+      this.#closedMs = this.#client.nowMs() + CORDON_MS
+      this.#options.say(`broker ${this.#id} is cordoned: it gets no new replicas`)
+    } catch (error) {
+      // It has gone down since the survey.
+      if (error instanceof ArgumentError) return null
+      if (!(error instanceof KafkaError && NO_CORDON.includes(error.errorCode))) throw error
+      const warning = `${error.message}; new topics can land on it until it is unregistered`
+      this.warnings.push(warning)
+      this.#options.say(warning)
+      this.#closedMs = this.#client.nowMs()
+    }
+    return null
+  }
+
+  async #move(found: Survey, { underway, moves: all }: Steps): Promise<null> {
+    const [client, id, { throttle, say, signal }] = [this.#client, this.#id, this.#options]
+    const moves = all.slice(0, Math.max(MOVES_MAX - underway.length, 0))
+    // Once our rate is set, `reassign throttle` may change it, and later rounds keep to that.
+    const rate = (this.#hasSetRate ? null : throttle) ?? (await heldRate(client, id)) ?? throttle
+    if (rate !== null) {
+      await holdThrottle(client, id, [...underway.map(copyOf), ...moves.map(copyOfMove)], rate)
+      this.#hasSetRate = true
+    }
+    // A broker that lags behind the controller shows the old and the new replicas of a finished
+    // move together. A plan made from that would add a replica.
+    const answers = await alterReassignments(client, moves, { keepsFactor: true })
+    this.moved += answers.filter(({ errorCode }) => errorCode === errorCodes.NONE).length
+    for (const it of answers) {
+      const isOutdated = it.errorCode === errorCodes.INVALID_REPLICATION_FACTOR
+      const errorCode = isOutdated ? errorCodes.REPLICA_NOT_AVAILABLE : it.errorCode
+      checkError(errorCode, `move ${partitionName(it)}`, it.errorMessage)
+    }
+    const partitions = [...underway, ...moves]
+    const leftBytes = found.held.reduce(
+      (sum, it) => sum + (found.sizes.get(partitionName(it)) ?? 0),
+      0,
+    )
+    const pace = rate === null ? '' : `, at most ${formatSize(rate)}/s for each broker`
+    say(
+      `broker ${id} has ${found.held.length} replicas (${formatSize(leftBytes)}); moving ${partitions.length}${pace}`,
+    )
+    await untilMoved(client, { partitions, logDirMoves: [], waitMs: Infinity, say, signal })
+    return null
+  }
+
+  /** The list of topics leaves out those that the user may not describe. The broker's disks do not. */
+  async #checkDisks(): Promise<void> {
+    const dirs = await describeLogDirs(this.#client, this.#id)
+    const names = dirs.flatMap(({ replicas }) => replicas.map(partitionName))
+    if (names.length === 0) return
+    throw new KafkaError(
+      errorCodes.UNKNOWN_TOPIC_OR_PARTITION,
+      `empty broker ${this.#id}`,
+      `it holds ${someOf(names)}, which the cluster does not show there; you need DESCRIBE on all topics`,
+    )
+  }
+
+  async #awaitStop(): Promise<Ending | null> {
+    const [client, { stopWaitMs, say, signal }] = [this.#client, this.#options]
+    if (this.#stopEndMs === null && stopWaitMs > 0)
+      say(`broker ${this.#id} is empty; waiting until it is stopped`)
+    this.#stopEndMs ??= client.nowMs() + stopWaitMs
+    while (client.nowMs() < this.#stopEndMs && !signal.aborted) {
+      const brokers = await listBrokers(client)
+      if (!brokers.some(({ id, isFenced }) => id === this.#id && !isFenced)) return null
+      await client.pause(SETTLE_MS)
+    }
+    return signal.aborted ? 'interrupted' : 'empty'
+  }
+
+  /** Older clusters do not list a broker that is down, so this is tried even if it seems gone. */
+  async #unregister(): Promise<null> {
+    try {
+      await unregisterBroker(this.#client, this.#id)
+    } catch (error) {
+      const isUnknown =
+        error instanceof KafkaError && error.errorCode === errorCodes.BROKER_ID_NOT_REGISTERED
+      if (!isUnknown) throw error
+    }
+    this.#hasUnregistered = true
+    return null
+  }
+}
+
+/**
+ * Cancels the moves away from the broker, and ends their throttle. Returns how many it has
+ * cancelled. Throws KafkaError.
+ */
+export async function cancelDecommission(client: ClusterClient, id: number): Promise<number> {
+  const leaving = (await listReassignments(client)).filter(({ removing }) => removing.includes(id))
+  const changes = leaving.map((it) => ({ ...it, replicas: null }))
+  const answers = (await alterReassignments(client, changes)).filter(
+    ({ errorCode }) => errorCode !== errorCodes.NO_REASSIGNMENT_IN_PROGRESS,
+  )
+  for (const it of answers)
+    checkError(it.errorCode, `cancel the move of ${partitionName(it)}`, it.errorMessage)
+  await endThrottle(client, id)
+  return answers.length
+}

@@ -1,0 +1,156 @@
+/** What the cluster says about a broker that is to leave, and the moves that follow from it. */
+import { formatSize, partitionName } from '../../base/index.ts'
+import {
+  describeTopics,
+  isBrokerCordoned,
+  listBrokers,
+  listReassignments,
+  logDirsOf,
+} from '../../client/admin/index.ts'
+import type { Broker, LogDirs, PartitionState, Reassignment } from '../../client/admin/index.ts'
+import type { ClusterClient } from '../../client/index.ts'
+import { orUsageError, UsageError } from '../failure.ts'
+import { copyBytesOf, planEvacuation, targetsOf } from '../reassign/planner.ts'
+import type { Move, Sizes } from '../reassign/planner.ts'
+import { sizesIn } from '../reassign/sizes.ts'
+
+export interface Survey {
+  readonly id: number
+  /** Undefined if it is not registered. It may have replicas all the same. */
+  readonly broker: Broker | undefined
+  readonly others: readonly Broker[]
+  readonly partitions: readonly PartitionState[]
+  readonly reassignments: readonly Reassignment[]
+  /** The partitions that have a replica on it. */
+  readonly held: readonly PartitionState[]
+  /** Of the brokers that are up. */
+  readonly logDirs: LogDirs
+  readonly sizes: Sizes
+  /** Whether the sizes decide where replicas go. */
+  readonly balancesBytes: boolean
+}
+
+export async function survey(
+  client: ClusterClient,
+  id: number,
+  balancesBytes: boolean,
+): Promise<Survey> {
+  const brokers = await listBrokers(client)
+  const reassignments = await listReassignments(client)
+  const partitions = (await describeTopics(client, null)).flatMap((topic) => topic.partitions)
+  const held = partitions.filter(({ replicas }) => replicas.includes(id))
+  const up = brokers.filter(({ isFenced }) => !isFenced).map((broker) => broker.id)
+  const logDirs = new Map([
+    ...(await logDirsOf(
+      client,
+      up.filter((it) => it !== id),
+      balancesBytes ? partitions : held,
+    )),
+    // It may have died a moment ago. Only sizes are missing then.
+    ...(await logDirsOf(
+      client,
+      up.filter((it) => it === id),
+      held,
+      () => {},
+    )),
+  ])
+  return {
+    id,
+    broker: brokers.find((broker) => broker.id === id),
+    others: brokers.filter((broker) => broker.id !== id),
+    partitions,
+    reassignments,
+    held,
+    logDirs,
+    sizes: sizesIn(logDirs),
+    balancesBytes,
+  }
+}
+
+export function isRunning({ broker }: Survey): boolean {
+  return broker?.isFenced === false
+}
+
+export interface Steps {
+  /** The reassignments under way of partitions that the broker holds. */
+  readonly underway: readonly Reassignment[]
+  /** The moves for its other partitions. */
+  readonly moves: readonly Move[]
+}
+
+/** Pure. Throws UsageError with the cause if the broker cannot be emptied. */
+export function nextSteps(found: Survey): Steps {
+  const { id, others, logDirs } = found
+  const moving = new Map(found.reassignments.map((it) => [partitionName(it), it]))
+  // A partition that is moving counts where it will be.
+  const placements = found.partitions.map((it) => {
+    const { replicas = it.replicas, removing = [] } = moving.get(partitionName(it)) ?? {}
+    return { ...it, replicas: replicas.filter((replica) => !removing.includes(replica)) }
+  })
+  const underway = found.reassignments.filter(({ replicas }) => replicas.includes(id))
+  const staying = placements.filter(({ replicas }) => replicas.includes(id))
+  refuse(id, [
+    tooFewBrokers(staying, others.length),
+    withoutLeader(found.held),
+    arriving(underway, id),
+  ])
+  const brokers = others.map((broker) => {
+    const dirs = logDirs.get(broker.id)
+    return { ...broker, isClosed: dirs === undefined || isBrokerCordoned(dirs) }
+  })
+  const sizes = found.balancesBytes ? found.sizes : new Map()
+  const moves = orUsageError(() => planEvacuation(placements, id, brokers, sizes)).filter(
+    (it) => !moving.has(partitionName(it)),
+  )
+  refuse(
+    id,
+    others.map((broker) => tooFull(found, broker.id, moves)),
+  )
+  return { underway, moves }
+}
+
+function refuse(id: number, causes: ReadonlyArray<string | null>): void {
+  const found = causes.filter((cause) => cause !== null)
+  if (found.length > 0)
+    throw new UsageError(`Cannot decommission broker ${id}: ${found.join('; and ')}`)
+}
+
+function tooFewBrokers(partitions: readonly PartitionState[], remaining: number): string | null {
+  if (remaining === 0) return 'it is the only broker'
+  const topics = partitions.filter(({ replicas }) => replicas.length > remaining)
+  if (topics.length === 0) return null
+  const names = someOf([...new Set(topics.map(({ topic }) => topic))])
+  return `${remaining} brokers would remain, too few for the replicas of ${names} (add a broker, or lower their number: highwater reassign plan TOPIC --replicas ${remaining})`
+}
+
+function withoutLeader(partitions: readonly PartitionState[]): string | null {
+  const names = partitions.filter(({ leader }) => leader < 0).map(partitionName)
+  if (names.length === 0) return null
+  return `there is no leader to copy from for ${someOf(names)} (start a broker that has the records, or give them up: highwater topic elect-leaders --unclean, or topic delete)`
+}
+
+/** Such a move may never end, for example if the broker is dead. */
+function arriving(underway: readonly Reassignment[], id: number): string | null {
+  const names = underway.filter(({ adding }) => adding.includes(id)).map(partitionName)
+  if (names.length === 0) return null
+  return `a reassignment is bringing it ${someOf(names)} (wait for that, or: highwater reassign cancel)`
+}
+
+function tooFull({ logDirs, sizes }: Survey, id: number, moves: readonly Move[]): string | null {
+  const dirs = logDirs.get(id)?.filter(({ error, isCordoned }) => error === null && !isCordoned)
+  const freeBytes = dirs?.reduce((sum, { usableBytes }) => sum + (usableBytes ?? Infinity), 0) ?? 0
+  const arrivals = moves.filter((move) => targetsOf(move).includes(id))
+  const neededBytes = copyBytesOf(
+    arrivals.map((move) => ({ ...move, replicas: [id] })),
+    sizes,
+  )
+  if (neededBytes <= freeBytes) return null
+  return `broker ${id} would get ${formatSize(neededBytes)}, but has only ${formatSize(freeBytes)} free`
+}
+
+const NAMES_MAX = 5
+
+export function someOf(names: readonly string[]): string {
+  const more = names.length > NAMES_MAX ? ` and ${names.length - NAMES_MAX} more` : ''
+  return names.slice(0, NAMES_MAX).join(', ') + more
+}
