@@ -59,7 +59,6 @@ const KEYS_BY_REASON: Readonly<Record<string, readonly (BrokerConfigName | Topic
     'alter.log.dirs.replication.quota.window.num',
     'alter.log.dirs.replication.quota.window.size.seconds',
   ],
-  'new replicas still go to every log directory': ['cordoned.log.dirs'],
   'two-phase commit is not served': ['transaction.two.phase.commit.enable'],
   'only classic groups are served': [
     'group.coordinator.rebalance.protocols',
