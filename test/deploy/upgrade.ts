@@ -8,6 +8,7 @@ import { join } from 'node:path'
 
 import {
   alterConfigs,
+  describeLogDirs,
   healthOf,
   lookAtCluster,
   problemsOf,
@@ -15,12 +16,16 @@ import {
 } from '../../src/client/admin/index.ts'
 import { METADATA_VERSION, METADATA_VERSION_LATEST } from '../../src/metadata/index.ts'
 import { CLUSTER_ID } from '../../src/node/test-world.fixture.ts'
+import {
+  AlterReplicaLogDirsRequest,
+  AlterReplicaLogDirsResponse,
+} from '../../src/protocol/index.ts'
 import { TestClient } from '../harness/client.ts'
 import { HighwaterCluster } from '../harness/cluster.ts'
 import type { ClusterNode } from '../harness/cluster.ts'
 import { MAIN } from '../harness/command.ts'
 import { installOrReport } from '../harness/install.ts'
-import { freePorts, projectRoot, runOk } from '../harness/processes.ts'
+import { freePorts, projectRoot, runOk, temporaryFolder } from '../harness/processes.ts'
 import { eventually } from '../harness/suite.ts'
 import type { Suite } from '../harness/suite.ts'
 import { fewCoordinators } from '../harness/transactions.ts'
@@ -75,11 +80,16 @@ async function startEarlier(
   program: string,
   httpPorts: readonly number[],
 ): Promise<HighwaterCluster> {
+  const dataDir = temporaryFolder('upgrade')
   const cluster = await HighwaterCluster.create({
     nodes: NODES,
+    dataDir,
     program,
     settings: SETTINGS,
-    settingsOf: (id) => ({ 'http.listener': `127.0.0.1:${httpPorts[id - 1]}` }),
+    settingsOf: (id) => ({
+      'http.listener': `127.0.0.1:${httpPorts[id - 1]}`,
+      'log.dirs': `${dataDir}/node-${id},${dataDir}/second-${id}`,
+    }),
   })
   const formats = cluster.nodes.map(({ logDir, properties }) => {
     // The harness has formatted it with this version.
@@ -100,6 +110,32 @@ async function whenInSync({ id, properties }: ClusterNode): Promise<void> {
     return true
   }
   await eventually(`node ${id} in sync`, probe, PATIENCE_MS)
+}
+
+/** Moves each of the broker's replicas to its other log dir, and waits for the end. */
+async function swapLogDirs(client: TestClient, id: number): Promise<void> {
+  const dirs = await describeLogDirs(client, id, null)
+  const swapped = dirs.map(({ path }, index) => ({
+    path,
+    replicas: dirs[1 - index]?.replicas ?? [],
+  }))
+  const node = await client.node(id)
+  await node.send(AlterReplicaLogDirsRequest, AlterReplicaLogDirsResponse, {
+    dirs: swapped.map(({ path, replicas }) => ({
+      path,
+      topics: Array.from(
+        Map.groupBy(replicas, ({ topic }) => topic),
+        ([name, ofTopic]) => ({ name, partitions: ofTopic.map(({ partition }) => partition) }),
+      ),
+    })),
+  })
+  const namesIn = (some: typeof swapped): string[][] =>
+    some.map(({ replicas }) => replicas.map((it) => `${it.topic}-${it.partition}`).toSorted())
+  const look = async (): Promise<true> => {
+    assert.deepEqual(namesIn(await describeLogDirs(client, id, null)), namesIn(swapped))
+    return true
+  }
+  await eventually(`the moves on node ${id}`, look, PATIENCE_MS)
 }
 
 async function secondsOf(work: Promise<unknown>): Promise<string> {
@@ -197,6 +233,7 @@ class Trips implements Scene {
 
   /** Leaves the traces of what only this version can do. The earlier one must cope with them. */
   async #useAndUndo({ id }: ClusterNode): Promise<void> {
+    await swapLogDirs(this.#client, id)
     const broker = { kind: 'broker', name: String(id) } as const
     for (const value of ['*', null]) {
       await alterConfigs(this.#client, broker, [{ name: 'cordoned.log.dirs', value }], false)
