@@ -3,6 +3,13 @@ export { deleteStrays, findStrays } from './storage/strays.ts'
 export type { Stray, StrayReason } from './storage/strays.ts'
 export { readLogLevels } from './config/log-levels.ts'
 export { fromEnvironment } from './config/environment.ts'
+export {
+  existsInImage,
+  imageDefaults,
+  isInImage,
+  mountedConfigFile,
+  withSecretFiles,
+} from './config/image.ts'
 export { ConfigError, fromCommandLine, fromFile } from './config/server-properties.ts'
 export type { PropertySource } from './config/server-properties.ts'
 export { StartGivenUp, startNode } from './start-node.ts'

@@ -1,22 +1,17 @@
-import { existsSync, readFileSync } from 'node:fs'
+import { readFileSync } from 'node:fs'
 import type { Command } from 'commander'
 import { nodeIo } from '../../io/index.ts'
 import type { Io } from '../../io/index.ts'
 import { metadataRecord, metadataVersionName } from '../../metadata/index.ts'
 import type { MetadataRecord } from '../../metadata/index.ts'
-import {
-  fromCommandLine,
-  fromEnvironment,
-  readFormatNode,
-  withProvidedValues,
-} from '../../node/index.ts'
+import { fromCommandLine, readFormatNode, withProvidedValues } from '../../node/index.ts'
 import { formatDirectories, planFormat } from '../../quorum/index.ts'
 import { readScramArgument, SCRAM_SINCE } from '../../security/sasl/index.ts'
 import { collect } from '../collect.ts'
 import { examples, printJson, printText, tellingFailure, withFormat } from '../command-kit.ts'
 import type { FormatOptions } from '../command-kit.ts'
 import { UsageError } from '../failure.ts'
-import { readServerProperties } from '../server-properties-file.ts'
+import { nodeSources } from '../node-sources.ts'
 import { decodeSecretText } from '../text/decode.ts'
 
 interface Options extends FormatOptions {
@@ -69,19 +64,15 @@ export function register(program: Command): void {
 
 async function format(options: Options): Promise<void> {
   const { initialControllers, config, set = [] } = options
-  const environment = fromEnvironment(process.env, {
-    hasFile: config !== undefined,
-    exists: existsSync,
-  })
-  const clusterId = options.clusterId ?? environment.clusterId
+  const sources = nodeSources(config, fromCommandLine(set))
+  const clusterId = options.clusterId ?? sources.find((source) => source.clusterId)?.clusterId
   if (clusterId === undefined) {
     throw new UsageError(
       "Cannot format without --cluster-id or CLUSTER_ID: 'highwater cluster id' makes one",
     )
   }
-  const files = config === undefined ? [] : [readServerProperties(config)]
   const io = nodeIo()
-  const node = readFormatNode(withProvidedValues([...files, environment, fromCommandLine(set)], io))
+  const node = readFormatNode(withProvidedValues(sources, io))
   if (node.standsAlone && initialControllers !== undefined) {
     throw new UsageError(
       'Cannot format a node of a cluster without process.roles: give its configuration by --config, --set or the environment',

@@ -1,4 +1,3 @@
-import { existsSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { Option } from 'commander'
 import type { Command } from 'commander'
@@ -11,18 +10,12 @@ import {
   saveCompileCache,
 } from '../../io/index.ts'
 import type { Threshold } from '../../io/index.ts'
-import {
-  fromCommandLine,
-  fromEnvironment,
-  readLogLevels,
-  StartGivenUp,
-  startNode,
-} from '../../node/index.ts'
+import { fromCommandLine, readLogLevels, StartGivenUp, startNode } from '../../node/index.ts'
 import type { PropertySource, RunningNode } from '../../node/index.ts'
 import { collect } from '../collect.ts'
 import { UsageError } from '../failure.ts'
+import { nodeSources } from '../node-sources.ts'
 import { printOut } from '../output.ts'
-import { readServerProperties } from '../server-properties-file.ts'
 import { outliveReader } from '../stdout.ts'
 import { onStopSignal } from '../stop-signal.ts'
 
@@ -175,10 +168,8 @@ function sourcesOf(options: StartOptions): PropertySource[] {
     )
   }
   const dirs = data === undefined ? [] : [`log.dirs=${data}`]
-  const surroundings = { hasFile: config !== undefined, exists: existsSync }
   const commandLine = { ...fromCommandLine([...dirs, ...set]), logLevels: logLevelsOf(options) }
-  const sources = [fromEnvironment(process.env, surroundings), commandLine]
-  return config === undefined ? sources : [readServerProperties(config), ...sources]
+  return nodeSources(config, commandLine)
 }
 
 /** The one line that says where the node is. */

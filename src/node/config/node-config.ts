@@ -28,6 +28,8 @@ export interface NodeConfig {
   readonly nodeId: number | null
   /** `CLUSTER_ID` of the environment; it counts only for a node that is not formatted. */
   readonly clusterId: string | null
+  /** In the container image, what stands in for {@link clusterId} on a node of a cluster. */
+  readonly defaultClusterId: string | null
   /**
    * True when neither roles nor voters are configured: then the node is a cluster of its own and
    * formats itself. A configured node must be formatted by hand or with {@link clusterId}: a
@@ -106,6 +108,7 @@ function readMerged(sources: readonly PropertySource[], variables: Variables): N
     metadataLogDir,
     nodeId: nodeId < 0 ? null : nodeId,
     clusterId: sources.findLast(({ clusterId }) => clusterId !== undefined)?.clusterId ?? null,
+    defaultClusterId: sources.find((it) => it.defaultClusterId)?.defaultClusterId ?? null,
     standsAlone,
     isBroker,
     isController,

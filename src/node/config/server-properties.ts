@@ -1,6 +1,6 @@
 /**
- * Where a node's configuration comes from. Later sources win: file, environment (`environment.ts`),
- * `--set`.
+ * Where a node's configuration comes from. Later sources win: the container image (`image.ts`),
+ * file, environment (`environment.ts`), `--set`.
  */
 import type { Threshold } from '../../io/index.ts'
 import { parseProperties } from '../../security/index.ts'
@@ -8,12 +8,14 @@ import { parseProperties } from '../../security/index.ts'
 export type Environment = Readonly<Record<string, string | undefined>>
 
 export interface PropertySource {
-  readonly origin: 'file' | 'environment' | 'command line'
+  readonly origin: 'image' | 'file' | 'environment' | 'command line'
   readonly properties: ReadonlyMap<string, string>
   /** For values from the environment: the variable that set each key. */
   readonly variables?: ReadonlyMap<string, string>
   /** The cluster id that a new node is formatted with. It is no configuration key. */
   readonly clusterId?: string | undefined
+  /** Formats a new node of a cluster if no source has a {@link clusterId}. */
+  readonly defaultClusterId?: string
   /** What `KAFKA_OPTS` sets with `-D`. These are no configuration keys either. */
   readonly javaProperties?: ReadonlyMap<string, string>
   /** The levels to start with, by logger. */

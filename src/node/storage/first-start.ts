@@ -60,7 +60,8 @@ export async function formatNewNode(
   security: NodeSecurity,
   givenUp: Promise<Error>,
 ): Promise<void> {
-  const { clusterId, standsAlone, isController, settings } = config
+  const { standsAlone, isController, settings } = config
+  const clusterId = config.clusterId ?? config.defaultClusterId
   if (clusterId === null || standsAlone || storedIdentity(io.disk, config) !== undefined) return
   const plan = planFormat(formatNodeOf(settings), { ...NO_FLAGS, clusterId })
   if (typeof plan === 'string') {

@@ -17,6 +17,11 @@ const VARIABLES: readonly Variable[] = [
     'The id with which a new node is [formatted](../operations/configuration.md#formatting-with-cluster_id).',
   ],
   [
+    ['HIGHWATER_IMAGE_DEFAULTS'],
+    '`start`, `format`',
+    '`true` turns on [the defaults of the container image](../operations/deploy.md#defaults), which sets it.',
+  ],
+  [
     ['KAFKA_OPTS'],
     'a node',
     '`-Djava.security.auth.login.config` in it names a [JAAS file](../operations/security/sasl.md#a-jaas-file). Other options of Java do nothing; the log names those for TLS, proxies, logins, agents and JMX.',

@@ -1,0 +1,32 @@
+/** Gathers a node's configuration, in the same way for `start` and `format`. */
+import { existsSync, readFileSync } from 'node:fs'
+import {
+  existsInImage,
+  fromEnvironment,
+  imageDefaults,
+  isInImage,
+  mountedConfigFile,
+  withSecretFiles,
+} from '../node/index.ts'
+import type { PropertySource } from '../node/index.ts'
+import { readServerProperties } from './server-properties-file.ts'
+
+type Exists = (path: string) => boolean
+
+/** Later sources win. Throws ConfigError. */
+export function nodeSources(
+  file: string | undefined,
+  commandLine: PropertySource,
+): PropertySource[] {
+  const given = (path: string | undefined, environment: NodeJS.ProcessEnv, exists: Exists) => [
+    ...(path === undefined ? [] : [readServerProperties(path)]),
+    fromEnvironment(environment, { hasFile: path !== undefined, exists }),
+    commandLine,
+  ]
+  if (!isInImage(process.env)) return given(file, process.env, existsSync)
+  const readText = (path: string): string => readFileSync(path, 'utf8')
+  const exists = existsInImage(existsSync, readText)
+  const environment = withSecretFiles(process.env, readText)
+  const sources = given(file ?? mountedConfigFile(exists), environment, exists)
+  return [imageDefaults(sources, exists), ...sources]
+}
