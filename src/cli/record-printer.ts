@@ -18,10 +18,11 @@ export class RecordPrinter {
 
   /**
    * @param format `text`, `json` or a format string
+   * @param nullText stands for a key or value that is null
    * @throws UsageError
    */
-  constructor(format: string, showsNull: boolean, countMax: number) {
-    this.#write = writerFor(format, showsNull ? 'NULL' : '', process.stdout.isTTY)
+  constructor(format: string, nullText: string, countMax: number) {
+    this.#write = writerFor(format, nullText, process.stdout.isTTY)
     this.#left = countMax
   }
 

@@ -81,7 +81,7 @@ async function consume(
   noteTimes(options.offset, [range.from, range.to])
   const printer = new RecordPrinter(
     options.format,
-    options.null === true,
+    options.null ? 'NULL' : '',
     options.count ?? Infinity,
   )
   if (options.count === 0) return

@@ -120,4 +120,9 @@ export const commands: readonly CommandEntry[] = [
     summary: 'Names for clusters, instead of --bootstrap',
     load: () => import('./context.ts'),
   },
+  {
+    name: 'kafka-script',
+    summary: "Stand in for one of Kafka's scripts, such as kafka-topics",
+    load: () => import('./kafka-script.ts'),
+  },
 ]

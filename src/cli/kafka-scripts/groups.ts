@@ -1,0 +1,104 @@
+/** `kafka-consumer-groups`. The output of `--list` and `--describe` is that of ConsumerGroupCommand. */
+import { partitionName } from '../../base/index.ts'
+import { committedOffsets, describeGroup, groupLag, listGroups } from '../../client/admin/index.ts'
+import { KafkaError } from '../../client/index.ts'
+import type { ClusterClient } from '../../client/index.ts'
+import { errorCodes } from '../../protocol/index.ts'
+import { oneLine } from '../output.ts'
+import { missing, unsupported } from './arguments.ts'
+import type { Arguments } from './arguments.ts'
+import { option } from './form.ts'
+import type { Step, Task } from './form.ts'
+
+const TITLES =
+  'GROUP TOPIC PARTITION CURRENT-OFFSET LOG-END-OFFSET LAG CONSUMER-ID HOST CLIENT-ID'.split(' ')
+const COLUMN_WIDTH_MIN = 15
+
+export function listConsumerGroups(): Task {
+  return async (client) => (await groupNames(client)).map(oneLine)
+}
+
+async function groupNames(client: ClusterClient): Promise<string[]> {
+  const groups = await listGroups(client)
+  // A group that only commits offsets has no protocol.
+  return groups.filter((it) => ['consumer', ''].includes(it.protocolType)).map((it) => it.group)
+}
+
+export function describeConsumerGroups(args: Arguments): Task {
+  const named = args.has('--all-groups') ? null : groupsOf(args)
+  // It names the default view.
+  args.has('--offsets')
+  return async (client) => {
+    const lines: string[] = []
+    for (const group of named ?? (await groupNames(client))) {
+      try {
+        lines.push('', ...aligned([TITLES, ...(await offsetRows(client, group))]))
+      } catch (error) {
+        const isMissing =
+          error instanceof KafkaError && error.errorCode === errorCodes.GROUP_ID_NOT_FOUND
+        if (!isMissing) throw error
+        // Kafka's tool exits with 0 here.
+        lines.push('', oneLine(`Error: Consumer group '${group}' does not exist.`))
+      }
+    }
+    return lines
+  }
+}
+
+async function offsetRows(client: ClusterClient, group: string): Promise<string[][]> {
+  const { members } = await describeGroup(client, group)
+  const owners = new Map(
+    members.flatMap(({ memberId, partitions }) =>
+      partitions.map((partition) => [partitionName(partition), memberId]),
+    ),
+  )
+  const partitions = await groupLag(client, members, await committedOffsets(client, group, null))
+  return partitions.map(({ topic, partition, committed, end, lag, host, clientId }) => {
+    const owner = owners.get(partitionName(topic, partition))
+    const cells = [group, topic, partition, committed, end, lag, owner, host, clientId]
+    return cells.map((cell) => oneLine(String(cell ?? '-')))
+  })
+}
+
+function aligned(rows: readonly string[][]): string[] {
+  const widths = TITLES.map((_, column) =>
+    rows.reduce((width, row) => Math.max(width, row[column]?.length ?? 0), COLUMN_WIDTH_MIN),
+  )
+  return rows.map((row) =>
+    row
+      .map((cell, column) => cell.padEnd(widths[column] ?? 0))
+      .join(' ')
+      .trimEnd(),
+  )
+}
+
+export function deleteConsumerGroups(args: Arguments): Step {
+  return ['group', 'delete', '--', ...groupsOf(args)]
+}
+
+export function resetOffsets(args: Arguments): Step {
+  const group = args.required('--group')
+  const topics = args.values('--topic')
+  if (!args.has('--all-topics') && topics.length === 0) missing('--topic or --all-topics')
+  const time = args.value('--to-datetime')
+  const offset = args.integer('--to-offset')
+  // Ours would count from the end.
+  if (offset !== undefined && offset < 0) unsupported('a negative --to-offset')
+  const targets = [
+    ...(args.has('--to-earliest') ? ['--to=start'] : []),
+    ...(args.has('--to-latest') ? ['--to=end'] : []),
+    ...option('--to', offset),
+    ...option('--to', time && `@${time}`),
+    ...option('--shift', args.integer('--shift-by')),
+  ]
+  if (targets.length !== 1)
+    missing('one of --to-earliest, --to-latest, --to-offset, --to-datetime and --shift-by')
+  const executes = !args.has('--dry-run') && args.has('--execute')
+  const options = [...topics.map((topic) => `--topic=${topic}`), ...targets]
+  return ['group', 'reset-offsets', ...options, ...(executes ? ['--execute'] : []), '--', group]
+}
+
+function groupsOf(args: Arguments): string[] {
+  const groups = args.values('--group')
+  return groups.length > 0 ? groups : missing('--group')
+}
