@@ -9,6 +9,9 @@ import { monitoring } from './monitoring/index.ts'
 import { upgradeChecks } from './upgrade.ts'
 import { chart } from './chart/index.ts'
 import { decommission } from './decommission.ts'
+import { compose } from './compose.ts'
+import { image } from './image.ts'
+import { systemd } from './systemd.ts'
 
 type Part = (suite: Suite, options: { readonly isLong: boolean }) => Promise<void>
 
@@ -17,6 +20,9 @@ const PARTS: Record<string, Part> = {
   upgrade: upgradeChecks,
   chart,
   decommission,
+  image,
+  compose,
+  systemd,
 }
 
 const { values: options } = parseArgs({

@@ -1,0 +1,26 @@
+# docker compose -f deploy/compose/one-node.yaml up --wait
+# Programs on the host connect to localhost:9092, other services of this file to highwater:19092.
+name: highwater
+
+services:
+  highwater:
+    build:
+      context: ../..
+      dockerfile: deploy/image/Dockerfile
+    environment:
+      KAFKA_ADVERTISED_LISTENERS: HOST://localhost:9092,INTERNAL://highwater:19092
+      KAFKA_LISTENER_SECURITY_PROTOCOL_MAP: HOST:PLAINTEXT,INTERNAL:PLAINTEXT
+      KAFKA_INTER_BROKER_LISTENER_NAME: INTERNAL
+    ports:
+      - 127.0.0.1:9092:9092
+      - 127.0.0.1:9644:9644
+    volumes:
+      - data:/var/lib/kafka/data
+    read_only: true
+    cap_drop: [ALL]
+    security_opt: ['no-new-privileges:true']
+    restart: unless-stopped
+    stop_grace_period: 2m
+
+volumes:
+  data:

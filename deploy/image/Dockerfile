@@ -1,0 +1,41 @@
+# From the root of the checkout:  docker build -f deploy/image/Dockerfile -t highwater .
+# docs/operations/deploy.md describes the image.
+
+# Debian with Node.js and npm, or another base that has those, bash and nc.
+ARG BASE=docker.io/library/node:24-bookworm-slim
+
+FROM ${BASE} AS build
+# For a mirror of npm's registry: --build-arg NPM_CONFIG_REGISTRY
+ARG NPM_CONFIG_REGISTRY
+WORKDIR /build
+COPY package.json package-lock.json .npmrc ./
+COPY toolchain toolchain
+RUN npm ci --ignore-scripts --workspaces=false
+COPY . .
+# Only the command and the console are built. The optional dependencies stay: they are the native codecs.
+# npm would also keep TypeScript, 30 MB that a dependency names as an optional peer.
+RUN node_modules/.bin/tsdown --filter server --no-dts \
+ && node tools/bundle-console.ts dist/console/page \
+ && npm prune --ignore-scripts --workspaces=false --omit=dev \
+ && rm -rf node_modules/typescript node_modules/@typescript \
+ && mkdir /highwater \
+ && mv package.json LICENSE bin dist node_modules /highwater \
+ && mv deploy/image/bin /highwater/image
+
+FROM ${BASE}
+# Health checks of existing compose files call nc.
+RUN command -v nc || { apt-get update \
+ && apt-get install -y --no-install-recommends netcat-openbsd \
+ && rm -rf /var/lib/apt/lists/*; }
+COPY --from=build /highwater /opt/highwater
+RUN sh /opt/highwater/image/install
+
+ENV HIGHWATER_IMAGE_DEFAULTS=true \
+    PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin:/opt/kafka/bin
+# The user of Apache Kafka's and Confluent's images, so that their volumes stay writable.
+USER 1000:1000
+VOLUME /var/lib/kafka/data
+EXPOSE 9092 9644
+HEALTHCHECK --interval=5s --timeout=5s --start-period=2m CMD ["highwater-health"]
+ENTRYPOINT ["/opt/highwater/image/entrypoint"]
+CMD ["start"]

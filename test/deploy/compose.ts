@@ -1,0 +1,78 @@
+/** The files of `deploy/compose`: their nodes run from the image. Prometheus and Grafana do not run. */
+import assert from 'node:assert/strict'
+import { existsSync, readFileSync } from 'node:fs'
+import { join } from 'node:path'
+
+import { projectRoot } from '../harness/processes.ts'
+import type { Suite } from '../harness/suite.ts'
+import type { Image } from './image/build.ts'
+import { prepareEngine, Project } from './image/engine.ts'
+import type { Services } from './image/engine.ts'
+
+const FOLDER = join(projectRoot, 'deploy', 'compose')
+const NODES = ['highwater-1', 'highwater-2', 'highwater-3']
+
+export async function compose(suite: Suite): Promise<void> {
+  const engine = await prepareEngine(suite)
+  if (engine === undefined) return
+  const one = await engine.read(join(FOLDER, 'one-node.yaml'))
+  const three = await engine.read(join(FOLDER, 'three-nodes.yaml'))
+  await suite.check('compose: one node serves the host and other services', () =>
+    oneNode(engine.image, one),
+  )
+  await suite.check('compose: three nodes form a cluster, and take writes without one', () =>
+    threeNodes(engine.image, three),
+  )
+  await suite.check('compose: the mounted files exist', () => {
+    const mounts = Object.values(three).flatMap(({ volumes = [] }) => volumes)
+    const files = mounts.filter(({ type }) => type === 'bind').map(({ source }) => source)
+    assert.ok(files.includes(join(projectRoot, 'deploy', 'monitoring', 'dashboard.json')))
+    assert.deepEqual(
+      files.filter((file) => !existsSync(file)),
+      [],
+    )
+  })
+}
+
+/** Runs a shell command in the service `client`, and returns its output. */
+async function inClient(project: Project, script: string): Promise<string> {
+  const { code, stdout, stderr } = await project.run('client', ['sh', '-ec', script])
+  assert.equal(code, 0, stdout + stderr)
+  return stdout
+}
+
+function oneNode(image: Image, services: Services): Promise<void> {
+  return Project.use(image, { ...services, client: {} }, async (project) => {
+    await project.start('highwater')
+    await project.whenHealthy('highwater')
+    const write = ['kcat', '-b', 'localhost:9092', '-P', '-t', 'orders']
+    await project.onHost('highwater', write, { stdin: 'first\n' })
+    assert.equal(
+      await inClient(project, 'highwater consume orders -e -b highwater:19092'),
+      'first\n',
+    )
+  })
+}
+
+function threeNodes(image: Image, services: Services): Promise<void> {
+  const client = { environment: { HIGHWATER_BOOTSTRAP: 'highwater-1:19092' } }
+  return Project.use(image, { ...services, client }, async (project) => {
+    for (const node of NODES) await project.start(node)
+    for (const node of NODES) await project.whenHealthy(node)
+    await inClient(project, 'highwater cluster health --nodes 3 --wait 1m')
+    await inClient(project, 'echo first | highwater produce orders')
+
+    const targets = readFileSync(join(FOLDER, 'prometheus.yaml'), 'utf8').match(/[\w-]+:9\d+/g)
+    assert.equal(targets?.length, NODES.length)
+    const scrape = `for (const target of ${JSON.stringify(targets)}) console.log((await fetch('http://' + target + '/metrics')).status)`
+    assert.equal((await project.run('client', ['node', '-e', scrape])).stdout, '200\n200\n200\n')
+
+    assert.equal(await project.stop('highwater-3'), 0)
+    await inClient(project, 'echo second | highwater produce orders')
+    await project.start('highwater-3')
+    await project.whenHealthy('highwater-3')
+    const topics = 'kafka-topics --bootstrap-server highwater-3:19092 --describe --topic orders'
+    assert.match(await inClient(project, topics), /Isr: \d,\d,\d\t/)
+    assert.equal(await inClient(project, 'highwater consume orders -e'), 'first\nsecond\n')
+  })
+}

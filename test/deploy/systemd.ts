@@ -1,0 +1,97 @@
+/** `deploy/systemd/highwater.service`, as far as it can be judged without a running systemd. */
+import assert from 'node:assert/strict'
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
+
+import { MAIN } from '../harness/command.ts'
+import { installFromDebian, installOrReport } from '../harness/install.ts'
+import { Child, freePorts, projectRoot, runOk, temporaryFolder } from '../harness/processes.ts'
+import type { Suite } from '../harness/suite.ts'
+
+const UNIT = join(projectRoot, 'deploy', 'systemd', 'highwater.service')
+/** In tenths, on systemd's scale from 0 (safe) to 10. */
+const EXPOSURE_MAX = 20
+
+export async function systemd(suite: Suite): Promise<void> {
+  for (const [program, name] of Object.entries({
+    'systemd-analyze': 'systemd',
+    strace: 'strace',
+  })) {
+    if (!(await installOrReport(suite, name, () => installFromDebian(program, [name])))) return
+  }
+  await suite.check('systemd: the unit is valid, and its exposure is low', async () => {
+    // An unknown key is only a warning.
+    const { stderr } = await runOk('systemd-analyze', ['verify', UNIT])
+    assert.doesNotMatch(stderr, /highwater\.service/)
+    const flags = ['--offline=true', `--threshold=${EXPOSURE_MAX}`]
+    const { stdout } = await runOk('systemd-analyze', ['security', ...flags, UNIT])
+    suite.note(/Overall exposure.*?: [\d.]+/.exec(stdout)?.[0] ?? stdout)
+  })
+  await suite.check('systemd: the unit allows the calls and sockets that a node uses', async () => {
+    const trace = await traceNode()
+    const used = new Set(trace.match(/(?<=^\d+ +)\w+(?=\()/gm))
+    assert.ok(used.has('fdatasync'))
+    const allowed = await allowedCalls()
+    // SQLite keeps the owner of its files only if it runs as root, as this test may.
+    if (process.getuid?.() === 0) used.delete('fchown')
+    assert.deepEqual(
+      [...used].filter((call) => !allowed.has(call)),
+      [],
+    )
+    const families = settingsOf('RestrictAddressFamilies').flat()
+    const sockets = trace.match(/(?<= socket\()AF_\w+/g) ?? []
+    assert.deepEqual(
+      sockets.filter((family) => !families.includes(family)),
+      [],
+    )
+  })
+}
+
+/** The words of each line of the unit that sets the key. */
+function settingsOf(key: string): string[][] {
+  const lines = readFileSync(UNIT, 'utf8').match(new RegExp(`(?<=^${key}=).*`, 'gm')) ?? []
+  return lines.map((line) => line.split(' '))
+}
+
+async function allowedCalls(): Promise<Set<string>> {
+  const { stdout } = await runOk('systemd-analyze', ['syscall-filter'])
+  const groups = new Map(
+    stdout.split('\n\n').map((block) => {
+      const [name = '', ...members] = block.match(/(?<=^ *)[@\w][\w-]*$/gm) ?? []
+      return [name, members]
+    }),
+  )
+  const expand = (name: string): string[] => groups.get(name)?.flatMap(expand) ?? [name]
+  const allowed = new Set<string>()
+  for (const words of settingsOf('SystemCallFilter')) {
+    const calls = words.flatMap((word) => expand(word.replace('~', '')))
+    for (const call of calls) {
+      if (words[0]?.startsWith('~')) allowed.delete(call)
+      else allowed.add(call)
+    }
+  }
+  return allowed
+}
+
+/** The system calls of a node that starts, takes a record, is scraped, and stops. */
+async function traceNode(): Promise<string> {
+  const folder = temporaryFolder('trace')
+  const [kafka, http] = (await freePorts(2)).map((port) => `localhost:${port}`)
+  const settings = [`listeners=PLAINTEXT://${kafka}`, `http.listener=${http}`]
+  const start = ['start', '--stop-with-stdin', `--data=${folder}/data`]
+  const node = new Child('strace', [
+    '--follow-forks',
+    `--output=${folder}/trace`,
+    process.execPath,
+    MAIN,
+    ...start,
+    ...settings.map((setting) => `--set=${setting}`),
+  ])
+  await node.waitForOutput(/Highwater is ready/, 120_000)
+  const produce = ['produce', 'orders', '-z', 'lz4', `--bootstrap=${kafka}`]
+  await runOk(process.execPath, [MAIN, ...produce], { stdin: 'first\n' })
+  assert.equal((await fetch(`http://${http}/metrics`)).status, 200)
+  node.endStdin()
+  assert.equal((await node.ended).code, 0)
+  return readFileSync(join(folder, 'trace'), 'utf8')
+}
