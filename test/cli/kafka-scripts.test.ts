@@ -74,6 +74,10 @@ test('kafka-configs', async () => {
   await lines(
     'kafka-configs --alter --user u --add-config SCRAM-SHA-256=[iterations=4097,password=p]',
   )
+  await lines('kafka-configs --alter --broker-logger 1 --add-config root=WARN')
+  expect(
+    await lines('kafka-configs --describe --entity-type broker-loggers --entity-name 1'),
+  ).toContain('  root=WARN sensitive=false')
   expect((await listUsers(client)).get('u')).toMatchObject([{ iterations: 4097 }])
 })
 

@@ -1,4 +1,4 @@
-/** `kafka-configs`, for topics, brokers and SCRAM users. The output is that of ConfigCommand. */
+/** `kafka-configs`, for topics, brokers, their loggers and SCRAM users. The output is that of ConfigCommand. */
 import { alterConfigs, configTarget, describeConfigs } from '../../client/admin/index.ts'
 import type { ConfigTarget, ConfigValue } from '../../client/admin/index.ts'
 import { setPassword } from '../../client/security/index.ts'
@@ -18,7 +18,7 @@ interface Entity {
 
 function entityOf(args: Arguments): Entity {
   if (args.has('--broker-defaults')) return { type: 'broker', name: null }
-  for (const type of ['topic', 'broker', 'user']) {
+  for (const type of ['topic', 'broker', 'broker-logger', 'user']) {
     const name = args.value(`--${type}`)
     if (name !== undefined) return { type, name }
   }
@@ -28,7 +28,8 @@ function entityOf(args: Arguments): Entity {
 
 function targetOf({ type, name }: Entity): ConfigTarget {
   if (type === 'broker') return configTarget(type, name ?? 'default')
-  if (type === 'topic') return configTarget(type, name ?? missing('--entity-name'))
+  if (type === 'topic' || type === 'broker-logger')
+    return configTarget(type, name ?? missing('--entity-name'))
   return unsupported(`this form for ${type}s`)
 }
 
@@ -81,13 +82,14 @@ export function describeEntity(args: Arguments): Task {
   const entity = entityOf(args)
   const target = targetOf(entity)
   const showsAll = args.has('--all')
+  const showsEach = showsAll || target.kind === 'broker-logger'
   const [heading, ownSource] =
     entity.name === null
       ? ['Default configs for brokers in the cluster', 'all brokers']
       : [`${showsAll ? 'All' : 'Dynamic'} configs for ${entity.type} ${entity.name}`, entity.type]
   return async (client) => {
     const all = await describeConfigs(client, target)
-    const shown = all.filter(({ source }) => showsAll || source === ownSource)
+    const shown = all.filter(({ source }) => showsEach || source === ownSource)
     return [`${heading} are:`, ...shown.map(configLine)]
   }
 }
