@@ -16,6 +16,7 @@ import { apacheCluster, clusterSettings, type Cluster } from './cluster/nodes.ts
 import { clusterChecks } from './cluster/checks.ts'
 import { dumpChecks, type MortalBroker } from './directory/dump.ts'
 import { exchangeChecks, leavingCheck } from './directory/exchange.ts'
+import { moveHandoverCheck } from './directory/moves.ts'
 import { exactlyOnceChecks } from './exactly-once/checks.ts'
 import { groupChecks } from './single-node/groups.ts'
 import { mixedQuorumChecks } from './mixed/quorum.ts'
@@ -102,6 +103,7 @@ async function runAll(suite: Suite): Promise<void> {
   if (chosen('exchange')) {
     await exchangeChecks(suite, host, peerOf)
     if (!options.apache) await leavingCheck(suite, host)
+    if (!options.apache && options.long) await moveHandoverCheck(suite, host)
   }
   if (chosen('cluster')) await clusterChecks(suite, await ownCluster(), host)
   if (chosen('quorum') && !options.apache) await mixedQuorumChecks(suite, host)

@@ -47,10 +47,10 @@ export class EpochFile {
     return true
   }
 
-  /** The same file in another directory. */
+  /** The same file in another directory. It counts as stale: the copy may predate the last save. */
   continuedIn(disk: AwaitedDisk, dirPath: string): EpochFile {
     const next = new EpochFile(disk, dirPath, this.#epochs)
-    next.#saved = this.#saved
+    next.markStale()
     next.#savedEpochMax = this.#savedEpochMax
     return next
   }

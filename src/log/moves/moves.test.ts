@@ -2,6 +2,7 @@
 import { expect, test } from 'vitest'
 import { sleep } from '../../io/index.ts'
 import { buildBatch, readBatchHeader } from '../../records/index.ts'
+import { settle } from '../flush/log-flush.ts'
 import { BY_COORDINATOR, EPOCH, marker, numbered, readAll } from '../logs.fixture.ts'
 import type { PartitionLog } from '../partition-log.ts'
 import { CONFIG, contentsOf, Scene, T0, TOPIC_ID } from './moving.fixture.ts'
@@ -134,6 +135,23 @@ test('reads, searches and changes that meet the switch succeed', () =>
     }
     await cut
     expect([log.logDir, await readAll(log)]).toEqual(['/b', before.slice(0, 18)])
+  }))
+
+test('an epoch that begins in the pause is known after a power cut', () =>
+  halfway(async (scene, log) => {
+    await scene.until(() => log.pause !== null)
+    const effect = { kind: 'delay', delayMs: 700 } as const
+    scene.machine.volume.inject({ operations: ['syncDirectory'], path: /-future$/, effect })
+    await sleep(scene.io.clock, 300)
+    // The source saves it after the copy has got its epoch file.
+    log.assignEpoch(9)
+    await settle(log.state)
+    expect(await scene.moveEnd()).toBe('log.move.finished')
+    scene.append(log, 1)
+    await sleep(scene.io.clock, 10_000)
+    scene.crash('powerCut')
+    await scene.start()
+    expect((await scene.log()).epochAt(20)).toBe(9)
   }))
 
 test('no journal replays old records into a log that has moved there and back', async () => {
