@@ -1,5 +1,6 @@
 /** The scrape: all metrics in Prometheus's text format 0.0.4. */
 import { assert } from '../base/index.ts'
+import { Budget } from '../io/index.ts'
 import type { Clock, Metric, Metrics, Sample } from '../io/index.ts'
 import { inTurns } from './reporting.ts'
 
@@ -15,6 +16,15 @@ export async function scrape(metrics: Metrics, clock: Clock): Promise<Buffer[]> 
     if (chunk.length > 0) chunks.push(chunk)
   }
   return chunks
+}
+
+/** A fast reader's socket takes megabytes without a pause, and writing them holds the loop too. */
+export async function* paced(chunks: readonly Buffer[], clock: Clock): AsyncGenerator<Buffer> {
+  const budget = new Budget(clock, 'background')
+  for (const chunk of chunks) {
+    if (budget.isSpent()) await budget.rest()
+    yield chunk
+  }
 }
 
 async function refresh(metrics: Metrics, clock: Clock): Promise<void> {

@@ -6,7 +6,7 @@ import { seesTopic } from './access.ts'
 import { whileAdmitted } from './live-login.ts'
 import { flushLogs, logEnds, logFacts, logSizes } from './local-logs.ts'
 import type { LogFacts, LogSize } from './local-logs.ts'
-import { scrape } from './metrics-text.ts'
+import { paced, scrape } from './metrics-text.ts'
 import { durabilityJson, inTurns, nodeReport, seesEvent } from './reporting.ts'
 import type { NodeEvent, NodeReport } from './reports.ts'
 import { asBroker, errorResponse, get, post } from './route.ts'
@@ -49,7 +49,7 @@ export const ROUTES: readonly Route[] = [
         'Content-Type': 'text/plain; version=0.0.4; charset=utf-8',
         'Content-Length': String(chunks.reduce((sum, { length }) => sum + length, 0)),
       }
-      return new Response(ReadableStream.from(chunks), { headers })
+      return new Response(ReadableStream.from(paced(chunks, node.clock)), { headers })
     },
   }),
   get('/api/node', {
