@@ -129,17 +129,24 @@ export async function scaleDown(release: Release): Promise<void> {
     await client.createTopic('moved', { assignments: [[3]] })
     await client.mustWrite('moved', 'kept')
   })
-  const plan = join(temporaryFolder('plan'), 'plan.json')
-  writeFileSync(
-    plan,
-    await release.highwater(['reassign', 'plan', '--remove', '3', '--format', 'json']),
-  )
-  await release.highwater(['reassign', 'start', plan, '--wait'])
+  await release.highwater(['broker', 'decommission', '3'])
   await release.helm('upgrade', { replicas: 3 })
   await release.whenRolledOut()
-  await release.highwater(['broker', 'unregister', '3'])
+  await release.highwater(['broker', 'decommission', '3'])
   await release.whenHealthy()
   assert.deepEqual(await release.withClient((client) => client.read('moved')), ['kept'])
+}
+
+export async function installSingleNode({ kubernetes }: Release): Promise<void> {
+  const release = new Release(kubernetes, 'single')
+  await release.helm('install', { replicas: 1, voters: 1 })
+  await release.whenRolledOut()
+  await release.withClient(async (client) => {
+    await client.createTopic('orders')
+    await client.mustWrite('orders', 'alone')
+  })
+  await release.helm('upgrade', { replicas: 0 })
+  await release.whenRolledOut()
 }
 
 /** Stops the first release, to free the hosts. */

@@ -3,6 +3,7 @@ import { Suite } from '../../harness/suite.ts'
 import type { CheckResult } from '../../harness/suite.ts'
 import {
   installBeforeNamesResolve,
+  installSingleNode,
   installWithTls,
   rollUnderLoad,
   rollWithWrongProbe,
@@ -57,6 +58,7 @@ const STEPS: readonly Step[] = [
   { name: 'scales up by a broker, and restarts no voter', run: scaleUp, isBase: true },
   { name: 'starts after a full stop, with a partition that has no leader', run: killAllAndStart },
   { name: 'scales down after a decommission', run: scaleDown },
+  { name: 'runs as a single node', run: installSingleNode, isLong: true },
   { name: 'runs with TLS, an authorizer and another listener', run: installWithTls, isLong: true },
 ]
 
