@@ -5,24 +5,24 @@
 import { parseArgs } from 'node:util'
 
 import { runSuite, type Suite } from '../harness/suite.ts'
-import { monitoring } from './monitoring/index.ts'
-import { upgradeChecks } from './upgrade.ts'
 import { chart } from './chart/index.ts'
-import { decommission } from './decommission.ts'
 import { compose } from './compose.ts'
+import { decommission } from './decommission.ts'
 import { image } from './image.ts'
+import { monitoring } from './monitoring/index.ts'
 import { systemd } from './systemd.ts'
+import { upgrade } from './upgrade.ts'
 
 type Part = (suite: Suite, options: { readonly isLong: boolean }) => Promise<void>
 
 const PARTS: Record<string, Part> = {
-  monitoring,
-  upgrade: upgradeChecks,
-  chart,
-  decommission,
   image,
   compose,
   systemd,
+  chart,
+  monitoring,
+  upgrade,
+  decommission,
 }
 
 const { values: options } = parseArgs({

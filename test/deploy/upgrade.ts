@@ -49,7 +49,7 @@ const SETTINGS = {
   'metadata.log.max.record.bytes.between.snapshots': '4096',
 }
 
-export async function upgradeChecks(
+export async function upgrade(
   suite: Suite,
   { isLong }: { readonly isLong: boolean },
 ): Promise<void> {

@@ -176,6 +176,14 @@ programs.${name}().then(async () => {
   })
 })
 
+it('has the files that an installation on a server needs', () => {
+  const deploy = readdirSync(join(project, 'node_modules', 'highwater', 'deploy'), {
+    recursive: true,
+  })
+  const needed = [join('systemd', 'highwater.service'), join('monitoring', 'alerts.yaml')]
+  expect(deploy).toEqual(expect.arrayContaining(needed))
+})
+
 describe('the command', () => {
   it('dumps what an embedded log has written', async () => {
     await node('program.mjs', 'dumped')
