@@ -145,7 +145,7 @@ async function printDryRun(
   found: Survey,
   { moves, underway }: Steps,
   advice: Advice,
-  { format }: CommonOptions,
+  { format, throttle }: DecommissionOptions,
 ): Promise<void> {
   const { id, sizes } = found
   const copyBytes = copyBytesOf(moves, sizes)
@@ -162,9 +162,10 @@ async function printDryRun(
     await printMoves(moves, sizes)
     printText('')
   }
+  const pace = throttle === undefined ? '' : ` with at most ${formatSize(throttle)}/s for each broker`
   const work = [
     isRunning(found) ? `cordon broker ${id}` : `unregister broker ${id}, which is down`,
-    `move ${moves.length} replicas (${formatSize(copyBytes)})`,
+    `move ${moves.length} replicas (${formatSize(copyBytes)})${pace}`,
     ...(underway.length > 0 ? [`wait for ${underway.length} that are moving already`] : []),
     ...(isRunning(found) ? ['unregister it once it is stopped'] : []),
   ]
