@@ -7,7 +7,6 @@ import {
   cordonBroker,
   describeConfigs,
   describeLogDirs,
-  uncordonBroker,
 } from '../../src/client/admin/index.ts'
 import { TestClient } from '../harness/client.ts'
 import { MAIN } from '../harness/command.ts'
@@ -85,8 +84,8 @@ it('a plan moves a replica to another log dir, and its rollback undoes that', as
 it("a throttled move out of a cordoned dir is shown and cancelled, and the operator's rate returns", async () => {
   const [here = ''] = await dirs()
   await alterConfigs(client, { kind: 'broker', name: '1' }, [{ name: RATE, value: '999' }], false)
-  const before = await settings()
   await cordonBroker(client, 1, [here])
+  const before = await settings()
   const planned = await ok('reassign plan t --empty-cordoned-dirs --format json')
   expect(JSON.parse(planned)).toMatchObject({ rollback: { partitions: [{ log_dirs: [here] }] } })
 
@@ -97,7 +96,6 @@ it("a throttled move out of a cordoned dir is shown and cancelled, and the opera
     throttles: { brokers: [1] },
   })
 
-  await uncordonBroker(client, 1)
   expect(await ok('reassign cancel --all')).toContain(`it stays in ${here}`)
   expect(await settings()).toEqual(before)
   expect(await hw('reassign status -', planned)).toMatchObject({

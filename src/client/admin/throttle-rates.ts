@@ -76,10 +76,19 @@ export async function overrideRates(
     return `highwater.before.${owner}.${key}.${value ?? UNSET}`
   })
   const changes = [...allTo(keys, String(bytesPerSecond)), ...allTo(memos, 'true')]
+  await change(client, id, changes)
+}
+
+/** A broker may answer before it shows the change, and the next step must not read old memos. */
+async function change(
+  client: ClusterClient,
+  id: number,
+  changes: readonly ConfigChange[],
+): Promise<void> {
   await alterConfigs(client, brokerTarget(id), changes, false)
-  // Apache Kafka answers before it shows the change, and restoreRates must not miss the memos.
   const backoff = new Backoff(client, client.timeoutMs)
-  const isShown = (shown: OwnSettings): boolean => memos.every((memo) => shown.has(memo))
+  const isShown = (shown: OwnSettings): boolean =>
+    changes.every(({ name, value }) => shown.has(name) === (value !== null))
   while (!isShown(await ownSettings(client, id)) && (await backoff.pause()));
 }
 
@@ -97,7 +106,7 @@ export async function restoreRates(
       { name, value: null },
       ...(needed.includes(former.name) ? [] : [former]),
     ])
-  if (changes.length > 0) await alterConfigs(client, brokerTarget(id), changes, false)
+  if (changes.length > 0) await change(client, id, changes)
   return changes.length > 0
 }
 

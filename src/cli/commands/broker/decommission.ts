@@ -162,7 +162,8 @@ async function printDryRun(
     await printMoves(moves, sizes)
     printText('')
   }
-  const pace = throttle === undefined ? '' : ` with at most ${formatSize(throttle)}/s for each broker`
+  const pace =
+    throttle === undefined ? '' : ` with at most ${formatSize(throttle)}/s for each broker`
   const work = [
     isRunning(found) ? `cordon broker ${id}` : `unregister broker ${id}, which is down`,
     `move ${moves.length} replicas (${formatSize(copyBytes)})${pace}`,

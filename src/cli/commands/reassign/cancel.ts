@@ -125,6 +125,7 @@ function outcomeOf(answer: ReassignmentAnswer): Outcome {
 
 function dirOutcomeOf({ topic, partition, broker, logDir, errorCode }: DirAnswer): Outcome {
   const name = partitionName(topic, partition)
+  // Apache Kafka takes a cancellation for a move into the present dir.
   const isCordoned = errorCode === errorCodes.INVALID_REPLICA_ASSIGNMENT
   const advice = `its log dir is cordoned; first run highwater broker uncordon ${broker} --log-dir ${logDir}`
   return {
