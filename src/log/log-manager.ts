@@ -78,7 +78,7 @@ export class LogManager {
     const manager = new LogManager(deps, options)
     try {
       await manager.#openDirs(deps)
-      await manager.#catalog.finishMoves()
+      await manager.#catalog.finishChanges()
       manager.#catalog.findMissing()
     } catch (error) {
       for (const dir of manager.#dirs) await dir.giveBack()
@@ -270,7 +270,7 @@ export class LogManager {
       const dir = new LogDir(deps, options, path)
       await dir.open()
       this.#dirs.push(dir)
-      await this.#catalog.addDir(dir)
+      this.#catalog.addDir(dir)
     }
     if (this.#dirs.every((dir) => dir.failure !== null)) this.#dirs[0]?.health.check()
   }

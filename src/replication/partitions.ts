@@ -243,9 +243,7 @@ export class Partitions {
    * process, which may have had other disks.
    */
   start(image: MetadataImage): void {
-    const { moves } = this.#options.logs
-    moves.onMoved = (log) => this.#moved(log)
-    for (const log of moves.unconfirmed()) this.#moved(log)
+    this.#reportMoves(image)
     this.#leaveOthers(image.topics)
     this.#scheduleCheck()
     for (const topic of image.topics) {
@@ -552,6 +550,21 @@ export class Partitions {
     const directoryId = dir?.failure === null ? dir.directoryId : null
     if (directoryId === null || directoryId === recorded || !isOurs()) return
     this.#directories.note(topicId, image.index, directoryId)
+  }
+
+  /** From now on, and for the moves of which the last process could not tell the controller. */
+  #reportMoves({ topics, features }: MetadataImage): void {
+    const { logs, nodeId } = this.#options
+    logs.moves.onMoved = (log) => this.#moved(log)
+    for (const log of logs.moves.unconfirmed()) this.#moved(log)
+    if (features.metadataVersion < LOG_DIRECTORIES_SINCE) return
+    // The target of such a move may have failed since the start looked for lost replicas.
+    for (const { topicId, partition } of logs.missing()) {
+      const image = topicId ? topics.partition(topicId, partition) : undefined
+      const directory = image?.directories[image.replicas.indexOf(nodeId)]
+      if (!topicId || directory === undefined || directory === directoryIds.LOST) continue
+      this.declareLost(topicId, partition)
+    }
   }
 
   /**

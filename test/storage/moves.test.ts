@@ -2,6 +2,7 @@
 import { expect, test } from 'vitest'
 import { cluster, standalone } from '../../src/node/storage/nodes.fixture.ts'
 import type { TestNode } from '../../src/node/storage/nodes.fixture.ts'
+import { deleteStrays } from '../../src/node/storage/strays.ts'
 import {
   AlterReplicaLogDirsRequest,
   AlterReplicaLogDirsResponse,
@@ -131,6 +132,11 @@ test.each([
     expect([await node.produce('t'), await copies(node)]).toEqual(['NOT_LEADER_OR_FOLLOWER', []])
     expect(await move(node, alone)).toBe('KAFKA_STORAGE_ERROR')
     await node.stop()
+    const deletions = await node.machine.world.settle(
+      deleteStrays(node.io, [alone, '/m'], (all) => all),
+    )
+    const refusals = alone === '/b' ? [expect.stringContaining('the last copy')] : []
+    expect(deletions.map(({ refusal }) => refusal)).toEqual(refusals)
 
     await node.start()
     expect(await node.produce('t')).toBe(2)

@@ -46,6 +46,8 @@ export class Catalog {
   readonly #names = new Map<LogDir, Set<string>>()
   /** Partitions whose directories are gone, with the log dir that has their checkpoint lines. */
   readonly #missing = new Map<string, LogDir>()
+  /** The `…-delete` directories that the start has found, until {@link finishChanges}. */
+  readonly #deleted = new Map<LogDir, string[]>()
   /** Where logs that do not exist yet are to be created. */
   readonly #preferred = new Map<string, LogDir>()
   /** A failed log dir could not be listed, so it may hold any partition. */
@@ -68,8 +70,8 @@ export class Catalog {
     return this.#strays.values()
   }
 
-  /** Lists the partitions of a log dir at the start, and finishes interrupted deletions. */
-  async addDir(dir: LogDir): Promise<void> {
+  /** Lists the partitions of a log dir at the start. */
+  addDir(dir: LogDir): void {
     const names = new Set<string>()
     this.#names.set(dir, names)
     const deleted: string[] = []
@@ -84,25 +86,33 @@ export class Catalog {
       names.add(stored.name)
       if (dir.failure === null) this.#addFound(stored)
     }
-    if (deleted.length === 0 || dir.failure !== null) return
-    await dir.syncEntries().then(
-      () => this.#finishDeletions(dir, deleted),
-      (error: unknown) => dir.health.syncFailed(error),
-    )
+    if (deleted.length > 0) this.#deleted.set(dir, deleted)
   }
 
-  /** Call it after the last {@link addDir}: a move has left its traces in two log dirs. */
-  async finishMoves(): Promise<void> {
+  /**
+   * Finishes interrupted moves and deletions. Call it after the last {@link addDir}: a move has left
+   * its traces in two log dirs.
+   */
+  async finishChanges(): Promise<void> {
     const isTaken = (name: string): boolean => this.#homeOf(name) !== undefined
     for (const { dir, name, ...which } of await this.traces.finishCommitted(isTaken)) {
       this.#names.get(dir)?.add(name)
       if (dir.failure === null) this.#addFound(new StoredLog(dir, which, 'found', this.#options))
     }
     this.traces.judgeFutures((name) => this.get(name))
+    // Only now, because a write of the checkpoints drops the lines that nobody has claimed yet.
+    for (const [dir, deleted] of this.#deleted) {
+      if (dir.failure !== null) continue
+      await dir.syncEntries().then(
+        () => this.#finishDeletions(dir, deleted),
+        (error: unknown) => dir.health.syncFailed(error),
+      )
+    }
+    this.#deleted.clear()
   }
 
   /**
-   * Call it after {@link finishMoves}. The lines of a missing partition are the only evidence of
+   * Call it after {@link finishChanges}. The lines of a missing partition are the only evidence of
    * the loss, so they stay until somebody has acted on it.
    */
   findMissing(): void {
@@ -169,7 +179,7 @@ export class Catalog {
       await home.checkpoints
         .remove(name)
         .finally(() => home.trash.add([`${home.path}/${moved}`], config.fileDeleteDelayMs))
-      if (this.traces.has(name)) await this.traces.release(name, undefined)
+      if (this.traces.has(name)) await this.traces.release(name, 'deleted')
     })
   }
 
@@ -235,7 +245,7 @@ export class Catalog {
       await this.#run(which, async (name) => {
         const home = this.#homeOf(name)
         if (directoryId !== null && home?.directoryId !== directoryId) return
-        await this.traces.release(name, home)
+        await this.traces.release(name, home ?? 'unknown')
       })
     } catch (error) {
       if (!(error instanceof LogError)) throw error
@@ -278,7 +288,8 @@ export class Catalog {
   async #finishDeletions(dir: LogDir, deleted: readonly string[]): Promise<void> {
     const wasDeleted = movedFrom(deleted)
     const names = [...dir.checkpoints.foundNames()].filter(
-      (name) => this.#names.get(dir)?.has(name) !== true && wasDeleted(name),
+      (name) =>
+        this.#names.get(dir)?.has(name) !== true && !this.traces.has(name) && wasDeleted(name),
     )
     // A full disk must not stop the start. The next write of the checkpoints drops the lines.
     await Promise.allSettled(names.map((name) => dir.checkpoints.remove(name)))
@@ -317,7 +328,7 @@ export class Catalog {
       await this.#forgetMissing(name)
     }
     await this.#clearTheWay(name)
-    if (this.traces.has(name)) await this.traces.release(name, undefined)
+    if (this.traces.has(name)) await this.traces.release(name, 'unknown')
     const dir = this.#homeOf(name) ?? this.#takePreferred(name) ?? this.#emptiestDir()
     const stored = new StoredLog(dir, which, 'created', this.#options)
     this.#names.get(dir)?.add(stored.name)

@@ -107,6 +107,8 @@ export class Move {
       this.target.telemetry.log('info', 'log.move.finished', message, { partition, from, to })
     } catch (error) {
       if (!(error instanceof LogError)) throw error
+      // A new request must not take this move for a running one while it cleans up.
+      this.#interruption ??= 'cancel'
       this.#reportEnd(error)
       if (this.#switch?.mayBeCommitted !== true) await this.#cleanUp()
     } finally {

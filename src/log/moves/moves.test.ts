@@ -245,6 +245,53 @@ test('a future of Apache Kafka begins the move again, and by itself never become
   })
 })
 
+test.each(['t-0', 'u-0'])(
+  'the lines of a committed future outlive a start that finishes the deletion of %s',
+  async (deleted) => {
+    const scene = new Scene()
+    const { world, volume } = scene.machine
+    await scene.run(async () => {
+      const { moves } = await scene.start()
+      const log = await scene.log()
+      scene.append(log, 3)
+      await log.deleteRecordsBefore(2)
+      await moves.request(T0, '/b')
+    })
+    volume.inject({
+      operations: ['rename'],
+      path: /-future$/,
+      effect: { kind: 'kill', when: 'before' },
+    })
+    await world.run({ forMs: 10_000, until: () => scene.process.isDead })
+    scene.disk.makeDirectory(`/b/${deleted}.${'d'.repeat(32)}-delete`)
+    scene.disk.writeFile('/b/replication-offset-checkpoint', Buffer.from('0\n2\nt 0 3\nu 0 1\n'))
+    for (const dirs of [['/b'], ['/a', '/b']]) {
+      await scene.run(() => scene.start({ dirs }))
+      scene.crash('kill')
+    }
+    const log = await scene.run(() => scene.start().then(() => scene.log()))
+    expect(log).toMatchObject({ logDir: '/b', logStart: 2, highWatermark: 3 })
+  },
+)
+
+test('a request after a failed move begins a new one, also while the old one cleans up', () =>
+  halfway(async (scene, log) => {
+    const { volume } = scene.machine
+    volume.inject({
+      operations: ['write'],
+      path: /-future/,
+      effect: { kind: 'fail', code: 'NO_SPACE' },
+    })
+    volume.inject({
+      operations: ['syncDirectory'],
+      path: /^\/b$/,
+      effect: { kind: 'delay', delayMs: 500 },
+    })
+    expect(await scene.moveEnd()).toBe('log.move.failed')
+    await scene.manager.moves.request(T0, '/b')
+    await expectArrival(scene, log)
+  }))
+
 test('the source stays until the controller knows the log dir in which the log is', () =>
   halfway(async (scene) => {
     const { moves, dirs } = scene.manager

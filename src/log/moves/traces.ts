@@ -100,15 +100,15 @@ export class Traces {
     return finished
   }
 
-  /** Sorts the other futures into interrupted moves and strays. */
+  /** Sorts the other futures into those without a log, interrupted moves and strays. */
   judgeFutures(logOf: (name: string) => Found | null): void {
     for (const future of this.#futures) {
       const { name, dir, entry } = future
       const log = logOf(name)
-      if (log !== null && isCopyOf(log, future)) this.#interrupted.push(future)
-      else dir.noteStray(entry)
-      // It may be committed, and then these are the lines of the log.
+      // Without a log it may be committed, and then these are the lines of the log.
       if (log === null) dir.checkpoints.keep(name)
+      else if (isCopyOf(log, future)) this.#interrupted.push(future)
+      else dir.noteStray(entry)
     }
     this.#futures = this.#futures.filter(({ name }) => logOf(name) === null)
   }
@@ -136,23 +136,21 @@ export class Traces {
   }
 
   /**
-   * Removes the partition's markers, and sets its futures aside, so that none of them can become
-   * the log any more. Skips failed log dirs. Rejects with LogError.
+   * Renames the partition's markers and futures, so that none of them can become the log any more.
+   * Skips failed log dirs. Rejects with LogError.
    *
-   * @param home the log dir that has the log, if one does
+   * @param where the log dir that has the log. If that is `unknown`, a trace may be the last copy
+   * of the records, and is kept as a stray.
    */
-  async release(name: string, home: LogDir | undefined): Promise<void> {
+  async release(name: string, where: LogDir | 'deleted' | 'unknown'): Promise<void> {
+    const home = typeof where === 'string' ? undefined : where
     // A killed process may have left the log's new name in the page cache.
     if (home !== undefined) await home.health.synced(home.syncEntries())
-    for (const marker of this.#markers.get(name) ?? []) {
-      const entry = await retire(marker, 'delete', home)
-      if (entry !== null) marker.dir.trash.add([`${marker.dir.path}/${entry}`], 0)
-    }
+    const fate = where === 'unknown' ? 'stray' : 'delete'
+    for (const marker of this.#markers.get(name) ?? []) await retire(marker, fate, home)
     this.#markers.delete(name)
-    for (const future of this.#futures.filter((one) => one.name === name)) {
-      const entry = await retire(future, 'stray', home)
-      if (entry !== null) future.dir.noteStray(entry)
-    }
+    for (const future of this.#futures)
+      if (future.name === name) await retire(future, 'stray', home)
     this.#futures = this.#futures.filter((one) => one.name !== name)
   }
 }
@@ -168,18 +166,20 @@ function isCopyOf(log: Found, { dir, topicId, moveId }: Trace): boolean {
   }
 }
 
-/** Durably renames a trace to an ordinary name of this fate. Null if there is nothing to rename. */
-async function retire(trace: Trace, fate: Fate, home: LogDir | undefined): Promise<string | null> {
+/** Durably renames a trace to an ordinary name of this fate. */
+async function retire(trace: Trace, fate: Fate, home: LogDir | undefined): Promise<void> {
   const { dir, name, path } = trace
   const { disk, health, checkpoints, entropy } = dir
-  if (dir.failure !== null) return null
+  if (dir.failure !== null) return
   // Without their directory the lines would look like a loss.
   if (dir !== home) await checkpoints.remove(name)
   const id = entropy.randomBytes(16).toString('hex')
   const entry = disk.exists(path) ? movedDirName(trace, id, fate, SHORT_NAME_LENGTH_MAX) : null
   if (entry !== null) await renameIn(dir, trace.entry, entry)
   await health.synced(dir.syncEntries())
-  return entry
+  if (entry === null) return
+  if (fate === 'delete') dir.trash.add([`${dir.path}/${entry}`], 0)
+  else dir.noteStray(entry)
 }
 
 function topicIdIn({ disk }: LogDir, path: string): Uuid | null {

@@ -3,6 +3,7 @@
  * log on its disk: `highwater log strays`. All functions fail with ConfigError, QuorumError,
  * MetadataError or DiskError.
  */
+import { partitionName } from '../../base/index.ts'
 import { DiskError } from '../../io/index.ts'
 import type { Disk, Io } from '../../io/index.ts'
 import { listPartitionDirs, LOCK, removePartitionDir, surveyLogDir } from '../../log/index.ts'
@@ -15,6 +16,9 @@ import {
   surveyMetadataLog,
 } from '../../quorum/index.ts'
 import { ConfigError } from '../config/server-properties.ts'
+
+const LAST_COPY =
+  'it may be the last copy of a replica of this node: see docs/internals/log-dir-moves.md'
 
 export type StrayReason =
   | 'unknown-topic'
@@ -54,11 +58,14 @@ export async function deleteStrays(
   const unlocks: Array<(() => void) | null> = []
   try {
     for (const dir of logDirs) unlocks.push(tryLock(disk, dir))
-    const { strays, registeredEpoch } = examine(disk, logDirs)
+    const { strays, lastCopies, registeredEpoch } = examine(disk, logDirs)
     const doubt = unlocks.includes(null)
       ? 'its node is running: stop it first'
       : whyMetadataMayLag(disk, logDirs, registeredEpoch)
-    const deletions = choose(strays).map((stray) => ({ stray, refusal: refusalOf(stray, doubt) }))
+    const deletions = choose(strays).map((stray) => ({
+      stray,
+      refusal: lastCopies.has(pathOf(stray)) ? LAST_COPY : refusalOf(stray, doubt),
+    }))
     for (const { stray, refusal } of deletions) {
       if (refusal === null) await removePartitionDir(io, stray)
     }
@@ -71,7 +78,12 @@ export async function deleteStrays(
 function examine(
   disk: Disk,
   logDirs: readonly string[],
-): { readonly strays: Stray[]; readonly registeredEpoch: number } {
+): {
+  readonly strays: Stray[]
+  /** The paths of the futures whose replica has no log in these log dirs. */
+  readonly lastCopies: ReadonlySet<string>
+  readonly registeredEpoch: number
+} {
   const nodeId = nodeIdOf(disk, logDirs)
   // List first: a running node writes a topic's record before it creates the directories.
   const dirs = logDirs.flatMap((logDir) => listPartitionDirs(disk, logDir))
@@ -80,7 +92,23 @@ function examine(
     const reason = reasonOf(dir, image, nodeId)
     return reason === null ? [] : { ...dir, reason }
   })
-  return { strays, registeredEpoch: image.cluster.broker(nodeId)?.epoch ?? -1 }
+  const isReplica = (dir: PartitionDir): boolean =>
+    reasonOf({ ...dir, fate: null }, image, nodeId) === null
+  const served = new Set(
+    dirs.filter((dir) => dir.fate === null && isReplica(dir)).map((dir) => partitionName(dir)),
+  )
+  const last = dirs.filter(
+    (dir) => dir.fate === 'future' && isReplica(dir) && !served.has(partitionName(dir)),
+  )
+  return {
+    strays,
+    lastCopies: new Set(last.map(pathOf)),
+    registeredEpoch: image.cluster.broker(nodeId)?.epoch ?? -1,
+  }
+}
+
+function pathOf({ logDir, name }: PartitionDir): string {
+  return `${logDir}/${name}`
 }
 
 /** Null for a replica of the node. */
