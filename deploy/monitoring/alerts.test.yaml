@@ -23,6 +23,38 @@ tests:
 
   - interval: 1m
     input_series:
+      - series: up{job="highwater", instance="a:9644"}
+        values: 1x29 stale
+      - series: up{job="other", instance="c:9100"}
+        values: 1x90
+    alert_rule_test:
+      - { alertname: HighwaterNoTargets, eval_time: 31m, exp_alerts: [] }
+      - alertname: HighwaterNoTargets
+        eval_time: 33m
+        exp_alerts:
+          - exp_labels: { severity: critical, job: highwater }
+            exp_annotations:
+              summary: Prometheus knows no node, so no other alert can fire.
+              runbook_url: docs/operations/runbook.md#highwaternotargets
+
+  - interval: 1m
+    input_series:
+      - series: kafka_controller_kafkacontroller_fencedbrokercount{job="highwater", instance="a:9644"}
+        values: 0x29 1x60
+      - series: kafka_controller_kafkacontroller_fencedbrokercount{job="highwater", instance="b:9644"}
+        values: 0x90
+    alert_rule_test:
+      - { alertname: HighwaterBrokerFenced, eval_time: 34m, exp_alerts: [] }
+      - alertname: HighwaterBrokerFenced
+        eval_time: 36m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: highwater }
+            exp_annotations:
+              summary: 1 registered brokers do not serve.
+              runbook_url: docs/operations/runbook.md#highwaterbrokerfenced
+
+  - interval: 1m
+    input_series:
       - series: kafka_controller_kafkacontroller_activecontrollercount{job="highwater", instance="a:9644"}
         values: 1x9 0x80
       - series: kafka_controller_kafkacontroller_activecontrollercount{job="highwater", instance="b:9644"}

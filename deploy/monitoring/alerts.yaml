@@ -11,6 +11,23 @@ groups:
           summary: 'Prometheus cannot scrape {{ $labels.instance }}.'
           runbook_url: docs/operations/runbook.md#highwaternodedown
 
+      # Where targets are discovered, as in Kubernetes, a node that is gone has no `up` at all.
+      - alert: HighwaterNoTargets
+        expr: absent(up{job="highwater"})
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: 'Prometheus knows no node, so no other alert can fire.'
+          runbook_url: docs/operations/runbook.md#highwaternotargets
+
+      - alert: HighwaterBrokerFenced
+        expr: sum by (job) (kafka_controller_kafkacontroller_fencedbrokercount{job="highwater"}) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $value }} registered brokers do not serve.'
+          runbook_url: docs/operations/runbook.md#highwaterbrokerfenced
+
       - alert: HighwaterNoActiveController
         expr: sum by (job) (kafka_controller_kafkacontroller_activecontrollercount{job="highwater"}) != 1
         for: 1m

@@ -35,6 +35,7 @@ test.for<[string, Environment, string[]]>([
   ['/bitnami/kafka/data', { KAFKA_CFG_NODE_ID: '0' }, ['/bitnami']],
   ['/bitnami/kafka/data', { KAFKA_CFG_NODE_ID: '0' }, ['/bitnami/kafka/data']],
   ['/var/lib/kafka/data', { KAFKA_CFG_NODE_ID: '0' }, ['/bitnami/kafka/config']],
+  ['/bitnami/kafka/data', {}, ['/bitnami']],
   ['/tmp/kafka-logs', {}, ['/tmp/kafka-logs']],
   ['/var/lib/kafka/data', {}, ['/tmp/kafka-logs', '/var/lib/kafka/data/meta.properties']],
 ])('the data lies in %s with %j and the paths %j', ([dir, environment, paths]) => {

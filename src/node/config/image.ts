@@ -19,6 +19,7 @@ const DATA_DIR = '/var/lib/kafka/data'
 /** Where Apache Kafka's image writes without `log.dirs`. Here they exist only as mounted volumes. */
 const APACHE_DATA_DIRS = ['/tmp/kafka-logs', '/tmp/kraft-combined-logs']
 
+const BITNAMI_VOLUME = '/bitnami/kafka'
 const BITNAMI_MOUNT = /^\S+ \/bitnami(\/kafka(\/data)?)? /m
 
 /** The default of Apache Kafka's image, on which compose files without `CLUSTER_ID` rely. */
@@ -44,7 +45,7 @@ export function isInImage(environment: Environment): boolean {
  */
 export function existsInImage(exists: Exists, readText: (path: string) => string): Exists {
   return (path) =>
-    path === '/bitnami/kafka' ? BITNAMI_MOUNT.test(readText('/proc/self/mounts')) : exists(path)
+    path === BITNAMI_VOLUME ? BITNAMI_MOUNT.test(readText('/proc/self/mounts')) : exists(path)
 }
 
 /** The `server.properties` that was mounted where one of the other images looks for it. */
@@ -98,5 +99,6 @@ export function imageDefaults(sources: readonly PropertySource[], exists: Exists
 
 function dataDir(exists: Exists): string {
   if (exists(`${DATA_DIR}/meta.properties`)) return DATA_DIR
+  if (exists(BITNAMI_VOLUME)) return `${BITNAMI_VOLUME}/data`
   return APACHE_DATA_DIRS.find((dir) => exists(dir)) ?? DATA_DIR
 }

@@ -122,7 +122,7 @@ async function pathsOf(programs: readonly string[]): Promise<string[]> {
 }
 
 function hashOfInputs(): string {
-  const rules = readFileSync(join(projectRoot, `${DOCKERFILE}.dockerignore`), 'utf8')
+  const rules = readFileSync(join(projectRoot, '.dockerignore'), 'utf8')
   const included = [...(rules.match(/(?<=^!).*/gm) ?? []), 'deploy/image']
   const patterns = included.flatMap((path) => [path, `${path}/**`])
   const hash = createHash('sha256').update(readFileSync(import.meta.filename))
