@@ -12,6 +12,7 @@ import {
   endThrottle,
   heldRate,
   holdThrottle,
+  isBrokerCordoned,
   listBrokers,
   listReassignments,
   unregisterBroker,
@@ -26,6 +27,7 @@ import {
 } from '../../client/index.ts'
 import type { ClusterClient } from '../../client/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
+import { UsageError } from '../failure.ts'
 import { copyOfMove } from '../reassign/planner.ts'
 import { untilMoved } from '../reassign/wait.ts'
 import { isRunning, nextSteps, someOf, survey } from './survey.ts'
@@ -37,7 +39,7 @@ const MOVES_MAX = 500
 const SETTLE_MS = 500
 /** An Apache Kafka broker reports its cordon with a heartbeat, by default every 2 s. */
 const CORDON_MS = 3_000
-/** How long errors may last that a new controller or a restart can cause. */
+/** How long errors and obstacles may last that a new controller or a restart can cause. */
 const PATIENCE_MS = 60_000
 
 /** How a broker answers if its version, or the cluster's metadata.version, knows no cordon. */
@@ -73,6 +75,8 @@ export class Decommission {
   #hasSetRate = false
   #hasUnregistered = false
   #stopEndMs: number | null = null
+  /** The brokers whose rate other moves still need. */
+  #keepingRate: readonly number[] = []
 
   constructor(client: ClusterClient, id: number, options: DecommissionOptions) {
     this.#client = client
@@ -83,19 +87,35 @@ export class Decommission {
   /** Throws UsageError if the broker cannot be emptied, and KafkaError. */
   async run(): Promise<Ending> {
     const backoff = new Backoff(this.#client, Math.max(PATIENCE_MS, this.#client.timeoutMs))
+    let isWaiting = false
     while (!this.#options.signal.aborted) {
       try {
         const ending = await this.#round()
-        if (ending !== null) return ending
+        if (ending !== null) {
+          if (this.#keepingRate.length > 0) this.#warn(keptRateText(this.#id, this.#keepingRate))
+          return ending
+        }
         backoff.reset()
+        isWaiting = false
         await this.#client.pause(SETTLE_MS)
       } catch (error) {
-        if (mayPass(error) && (await backoff.pause())) continue
+        // An obstacle that was not there at the start is most likely a broker that restarts.
+        const hasBegun = this.#closedMs !== null || this.#hasUnregistered
+        const isObstacle = hasBegun && error instanceof UsageError
+        if (isObstacle && !isWaiting)
+          this.#options.say(`waiting for this to pass: ${error.message}`)
+        isWaiting ||= isObstacle
+        if ((isObstacle || mayPass(error)) && (await backoff.pause())) continue
         await orMissing(this.#endIdleThrottle(), () => {})
         throw error
       }
     }
     return 'interrupted'
+  }
+
+  #warn(warning: string): void {
+    this.warnings.push(warning)
+    this.#options.say(warning)
   }
 
   /** After a failure, the throttle stays only for moves that go on. */
@@ -115,7 +135,7 @@ export class Decommission {
     if (this.#closedMs === null && !isGone)
       return isRunning(found) ? this.#cordon() : this.#unregister()
     if (steps.underway.length + steps.moves.length > 0) return this.#move(found, steps)
-    await endThrottle(this.#client, this.#id)
+    this.#keepingRate = await endThrottle(this.#client, this.#id)
     if (!isRunning(found)) return isGone ? 'unregistered' : this.#unregister()
     if (beganMs < (this.#closedMs ?? 0)) return null
     await this.#checkDisks()
@@ -131,9 +151,7 @@ export class Decommission {
       // It has gone down since the survey.
       if (error instanceof ArgumentError) return null
       if (!(error instanceof KafkaError && NO_CORDON.includes(error.errorCode))) throw error
-      const warning = `${error.message}; new topics can land on it until it is unregistered`
-      this.warnings.push(warning)
-      this.#options.say(warning)
+      this.#warn(`${error.message}; new topics can land on it until it is unregistered`)
       this.#closedMs = this.#client.nowMs()
     }
     return null
@@ -209,11 +227,24 @@ export class Decommission {
   }
 }
 
+function keptRateText(id: number, brokerIds: readonly number[]): string {
+  return `the rate stays on broker ${brokerIds.join(', ')}, because other replicas are moving there; afterwards, this puts the former one back: highwater broker decommission ${id} --cancel`
+}
+
 /**
- * Cancels the moves away from the broker, and ends their throttle. Returns how many it has
- * cancelled. Throws KafkaError.
+ * Cancels all moves away from the broker, whoever began them, and ends its throttle. Returns how
+ * many it has cancelled. Throws KafkaError, and UsageError if nothing shows a decommission.
  */
-export async function cancelDecommission(client: ClusterClient, id: number): Promise<number> {
+export async function cancelDecommission(
+  client: ClusterClient,
+  id: number,
+  say: (line: string) => void,
+): Promise<number> {
+  if (await isInService(client, id)) {
+    throw new UsageError(
+      `Cannot cancel the decommission of broker ${id}: it is up, is not cordoned, and has no throttle of one. To cancel moves: highwater reassign cancel`,
+    )
+  }
   const leaving = (await listReassignments(client)).filter(({ removing }) => removing.includes(id))
   const changes = leaving.map((it) => ({ ...it, replicas: null }))
   const answers = (await alterReassignments(client, changes)).filter(
@@ -221,6 +252,13 @@ export async function cancelDecommission(client: ClusterClient, id: number): Pro
   )
   for (const it of answers)
     checkError(it.errorCode, `cancel the move of ${partitionName(it)}`, it.errorMessage)
-  await endThrottle(client, id)
+  const keepingRate = await endThrottle(client, id)
+  if (keepingRate.length > 0) say(keptRateText(id, keepingRate))
   return answers.length
+}
+
+async function isInService(client: ClusterClient, id: number): Promise<boolean> {
+  const isUp = (await listBrokers(client)).some((it) => it.id === id && !it.isFenced)
+  if (!isUp || (await heldRate(client, id)) !== null) return false
+  return !isBrokerCordoned(await describeLogDirs(client, id, []))
 }

@@ -1,23 +1,32 @@
 /** Decommissions brokers of whole clusters in simulated time. test/deploy has the real command. */
 import { expect, it } from 'vitest'
+import { present } from '../../base/index.ts'
 import {
   alterConfigs,
   alterReassignments,
   createTopic,
   describeConfigs,
   describeTopics,
+  endThrottle,
+  heldRate,
+  holdThrottle,
   listBrokers,
   listReassignments,
+  logDirsOf,
+  moveToLogDirs,
+  setThrottle,
+  throttleReassignments,
 } from '../../client/admin/index.ts'
 import type { ConfigTarget } from '../../client/admin/index.ts'
 import { ClusterClient } from '../../client/index.ts'
 import { cluster } from '../../node/storage/nodes.fixture.ts'
 import type { TestNode } from '../../node/storage/nodes.fixture.ts'
+import { errorCodes } from '../../protocol/index.ts'
 import type { NodeConnection } from '../../rpc/index.ts'
 import { adviceOn } from './advice.ts'
 import { cancelDecommission, Decommission } from './decommission-driver.ts'
 import type { DecommissionOptions, Ending } from './decommission-driver.ts'
-import { survey } from './survey.ts'
+import { nextSteps, survey } from './survey.ts'
 
 const LEAVING = 3
 const LIST = 'leader.replication.throttled.replicas'
@@ -208,7 +217,7 @@ it('can be interrupted and cancelled, and says what else needs care', async () =
   expect(lines.at(-1)).toContain('moving 2, at most 4.9 KiB/s')
   expect(await run(settingsOf(client))).toContain(`1 ${RATE}=5000`)
 
-  expect(await run(cancelDecommission(client, LEAVING))).toBe(1)
+  expect(await run(cancelDecommission(client, LEAVING, () => {}))).toBe(1)
   cut.end()
   expect(await run(listReassignments(client))).toEqual([])
   expect((await replicas()).sort()).toEqual(['1', '3'])
@@ -221,4 +230,84 @@ it('can be interrupted and cancelled, and says what else needs care', async () =
   first.io.clock.after(5_000, () => leaving.kill())
   expect(await decommission({ stopWaitMs: Infinity })).toBe('unregistered')
   expect(lines.at(-1)).toBe('broker 3 is empty; waiting until it is stopped')
+})
+
+it('refuses to give up a rack for a broker that is down, until that is unregistered', async () => {
+  const { first, client, run } = await start()
+  await first.create('t', [1, 2, 3])
+  const real = await run(survey(client, LEAVING, false))
+  const dirs = real.logDirs.get(1) ?? []
+  const inRack = (id: number, rack: string) => ({ ...present(real.broker, 'It is up'), id, rack })
+  const up = [inRack(1, 'a'), inRack(2, 'b'), inRack(4, 'a')]
+  const found = {
+    ...real,
+    broker: inRack(3, 'c'),
+    logDirs: new Map(up.map(({ id }) => [id, dirs])),
+  }
+  const withDown = (rack: string) => [...up, { ...inRack(5, rack), isFenced: true }]
+
+  const refusal = /broker 5 is down, and without it t-0 would span fewer racks.*unregister 5/
+  expect(() => nextSteps({ ...found, others: withDown('c') })).toThrow(refusal)
+  expect(() => nextSteps({ ...found, broker: undefined, others: withDown('c') })).toThrow(refusal)
+  for (const others of [up, withDown('a')])
+    expect(nextSteps({ ...found, others }).moves).toMatchObject([{ replicas: [1, 2, 4] }])
+})
+
+it("leaves somebody else's move alone, with its throttle", async () => {
+  const { nodes, first, leaving, client, run } = await start()
+  await first.create('t', [3])
+  const cut = cutOff(leaving, nodes[1])
+  const t0 = { topic: 't', partition: 0 }
+  await run(alterReassignments(client, [{ ...t0, replicas: [2] }]))
+  await expect(run(cancelDecommission(client, LEAVING, () => {}))).rejects.toThrow('not cordoned')
+  expect(await run(listReassignments(client))).toHaveLength(1)
+
+  const ours = [{ topic: 't', partition: 1, sources: [1], targets: [2] }]
+  await run(holdThrottle(client, 8, ours, 5_000))
+  await run(holdThrottle(client, 9, ours, 5_000))
+  await run(setThrottle(client, [{ ...t0, sources: [3], targets: [2] }], 6_000))
+  // Broker 1 takes no part in the move.
+  await run(throttleReassignments(client, 7_000))
+  expect(await run(heldRate(client, 9))).toBe(7_000)
+  const rates = async (): Promise<string[]> =>
+    (await run(settingsOf(client))).filter((line) => line.includes(` ${RATE}=`))
+  expect(await rates()).toEqual([1, 2, 3].map((id) => `${id} ${RATE}=7000`))
+
+  expect(await run(endThrottle(client, 8))).toEqual([])
+  expect(await run(endThrottle(client, 9))).toEqual([2])
+  expect(await rates()).toEqual([`2 ${RATE}=7000`, `3 ${RATE}=7000`])
+  await run(alterReassignments(client, [{ ...t0, replicas: null }]))
+  cut.end()
+  expect(await run(endThrottle(client, 9))).toEqual([])
+  expect(await rates()).toEqual([`3 ${RATE}=7000`])
+})
+
+it('does not give up at once when a broker goes down after the run has begun', async () => {
+  const { nodes, first, client, connect, run, decommission, replicas, lines } = await start()
+  await first.create('t', [3, 1])
+  const stop = new AbortController()
+  const watched = connect()
+  let isDown = false
+  watched.before = async () => {
+    if (isDown || lines.length === 0) return
+    isDown = true
+    nodes[1].kill()
+    await client.pause(5_000)
+    first.io.clock.after(3_000, () => stop.abort())
+  }
+  expect(await decommission({ signal: stop.signal }, watched)).toBe('interrupted')
+  expect(lines.filter((line) => line.startsWith('waiting for this to pass'))).toHaveLength(1)
+
+  // A plan that names its log dirs does not wait for it.
+  const beganMs = client.nowMs()
+  await run(logDirsOf(client, [2], [], () => {}))
+  const wanted = [{ topic: 't', partition: 0, broker: 2, logDir: '/a' }]
+  expect(await run(moveToLogDirs(client, wanted))).toMatchObject([
+    { errorCode: errorCodes.BROKER_NOT_AVAILABLE },
+  ])
+  expect(client.nowMs() - beganMs).toBeLessThan(client.timeoutMs / 2)
+
+  await nodes[1].start()
+  expect(await decommission()).toBe('empty')
+  expect(await replicas()).toEqual(['1,2'])
 })

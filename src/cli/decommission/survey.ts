@@ -10,6 +10,7 @@ import {
 import type { Broker, LogDirs, PartitionState, Reassignment } from '../../client/admin/index.ts'
 import type { ClusterClient } from '../../client/index.ts'
 import { orUsageError, UsageError } from '../failure.ts'
+import { BrokerLoads } from '../reassign/broker-loads.ts'
 import { copyBytesOf, planEvacuation, targetsOf } from '../reassign/planner.ts'
 import type { Move, Sizes } from '../reassign/planner.ts'
 import { sizesIn } from '../reassign/sizes.ts'
@@ -102,10 +103,10 @@ export function nextSteps(found: Survey): Steps {
   const moves = orUsageError(() => planEvacuation(placements, id, brokers, sizes)).filter(
     (it) => !moving.has(partitionName(it)),
   )
-  refuse(
-    id,
-    others.map((broker) => tooFull(found, broker.id, moves)),
-  )
+  refuse(id, [
+    ...others.map((broker) => tooFull(found, broker.id, moves)),
+    ...others.filter(({ isFenced }) => isFenced).map((down) => rackLost(found, down.id, moves)),
+  ])
   return { underway, moves }
 }
 
@@ -134,6 +135,26 @@ function arriving(underway: readonly Reassignment[], id: number): string | null 
   const names = underway.filter(({ adding }) => adding.includes(id)).map(partitionName)
   if (names.length === 0) return null
   return `a reassignment is bringing it ${someOf(names)} (wait for that, or: highwater reassign cancel)`
+}
+
+/** A broker that is only restarting must not cost partitions a rack for good. */
+function rackLost(
+  { broker, others }: Survey,
+  downId: number,
+  moves: readonly Move[],
+): string | null {
+  const loads = new BrokerLoads(broker === undefined ? others : [broker, ...others])
+  // The rack of an unregistered broker is unknown, and counts as one that no other broker has.
+  const racksOf = (ids: readonly number[]): Set<string> =>
+    new Set(ids.map((id) => loads.rackOf(id)))
+  const names = moves
+    .filter(({ from, replicas }) => {
+      const racks = racksOf(replicas)
+      return racks.size < racksOf(from).size && !racks.has(loads.rackOf(downId))
+    })
+    .map(partitionName)
+  if (names.length === 0) return null
+  return `broker ${downId} is down, and without it ${someOf(names)} would span fewer racks (start it, or if it is gone for good: highwater broker unregister ${downId} --force)`
 }
 
 function tooFull({ logDirs, sizes }: Survey, id: number, moves: readonly Move[]): string | null {

@@ -1,6 +1,13 @@
 import { describe, expect, it } from 'vitest'
 import type { LogDir, LogDirs, ReplicaDir } from '../../client/admin/index.ts'
-import { logDirMovesOf, misplacedOf, planEmptyingDirs, planOfDirs } from './log-dir-plan.ts'
+import {
+  dirsToAsk,
+  logDirMovesOf,
+  misplacedOf,
+  planEmptyingDirs,
+  planOfDirs,
+  withPresentDirs,
+} from './log-dir-plan.ts'
 
 const GIB = 1024 ** 3
 
@@ -52,6 +59,19 @@ describe('the log dirs of a plan', () => {
     [wanted(0, '/cordoned'), 'is cordoned'],
   ])('are refused: %j', (replicas, message) => {
     expect(() => logDirMovesOf(replicas, logDirs)).toThrow(message)
+  })
+
+  it('are named for the way back only where a broker has a choice', () => {
+    const both = new Map([...logDirs, [2, [dir('/only', { 0: 100 })]]])
+    const [back] = withPresentDirs([{ topic: 't', partition: 0, replicas: [1, 2] }], both)
+    expect(back?.logDirs).toEqual(['/a', null])
+  })
+
+  it('are skipped on a broker that is down, unless they are all that the move is about', () => {
+    const move = { topic: 't', partition: 0, replicas: [1, 2], logDirs: ['/a', '/b'] }
+    const [up, down] = [wanted(0, '/a'), wanted(0, '/b', 2)]
+    expect(dirsToAsk([{ ...move, from: [1, 3] }], [1, 3])).toEqual({ asked: up, skipped: down })
+    expect(dirsToAsk([{ ...move, from: [1, 2] }], [1, 3]).asked).toEqual([...up, ...down])
   })
 
   it('are met by a replica that is there or on its way', () => {

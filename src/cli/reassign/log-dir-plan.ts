@@ -4,7 +4,7 @@ import { isBrokerCordoned, placesOf } from '../../client/admin/index.ts'
 import type { LogDir, LogDirMove, LogDirs, ReplicaDir } from '../../client/admin/index.ts'
 import { KafkaError } from '../../client/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
-import type { Placement } from './planner.ts'
+import type { Move, Placement } from './planner.ts'
 
 /** The replicas for which the plan names a log dir. */
 export function namedDirs(plan: readonly Placement[]): ReplicaDir[] {
@@ -16,12 +16,35 @@ export function namedDirs(plan: readonly Placement[]): ReplicaDir[] {
   )
 }
 
-/** Names the log dir in which each replica is now, as far as its broker has said. */
+/** Whether the move leaves the partition on its brokers, and only names their log dirs. */
+export function isOnlyDirs({ from, replicas, logDirs }: Move): boolean {
+  return logDirs !== undefined && from.join() === replicas.join()
+}
+
+/**
+ * Sorts the named dirs into those to ask for and those to skip. A move between brokers goes on
+ * without the dir of a broker that is down. A move that is only about dirs cannot.
+ */
+export function dirsToAsk(
+  moves: readonly Move[],
+  upIds: readonly number[],
+): Record<'asked' | 'skipped', ReplicaDir[]> {
+  const between = namedDirs(moves.filter((it) => !isOnlyDirs(it)))
+  const isUp = ({ broker }: ReplicaDir): boolean => upIds.includes(broker)
+  return {
+    asked: [...namedDirs(moves.filter(isOnlyDirs)), ...between.filter(isUp)],
+    skipped: between.filter((it) => !isUp(it)),
+  }
+}
+
+/** Names the log dir in which each replica is now, if its broker has said so and has a choice. */
 export function withPresentDirs(plan: readonly Placement[], logDirs: LogDirs): Placement[] {
   const placeOf = placesOf(logDirs)
   return plan.map((it) => ({
     ...it,
-    logDirs: it.replicas.map((id) => placeOf(it, id)?.logDir ?? null),
+    logDirs: it.replicas.map((id) =>
+      logDirs.get(id)?.length === 1 ? null : (placeOf(it, id)?.logDir ?? null),
+    ),
   }))
 }
 

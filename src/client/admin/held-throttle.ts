@@ -7,14 +7,26 @@
  */
 import { INT32_MAX } from '../../base/index.ts'
 import type { ClusterClient } from '../cluster-client.ts'
+import { orMissing } from '../partial.ts'
+import type { OnMissing } from '../partial.ts'
+import { listReassignments } from './reassignments.ts'
 import {
+  changeOverriddenRates,
   overriddenRate,
   overrideRates,
   REPLICATION_RATES,
   restoreRates,
   running,
 } from './throttle-rates.ts'
-import { brokersOf, missingEntries, nameOf, readLists, writeLists } from './throttle.ts'
+import {
+  brokersOf,
+  copyOf,
+  missingEntries,
+  nameOf,
+  readLists,
+  setThrottle,
+  writeLists,
+} from './throttle.ts'
 import type { Copy, Listed } from './throttle.ts'
 
 /** Throttles these copies in place of those of the last call. Throws KafkaError. */
@@ -29,13 +41,40 @@ export async function holdThrottle(
   await replaceEntries(client, leavingId, copies)
 }
 
-/** Ends the throttle, except on brokers that are down. Returns false if there was none. */
-export async function endThrottle(client: ClusterClient, leavingId: number): Promise<boolean> {
-  let wasHeld = await replaceEntries(client, leavingId, [])
+/**
+ * Ends the throttle, except on brokers that are down. A broker also keeps its rate until a later
+ * call if replicas are still moving there, because they may depend on it. Returns those brokers.
+ */
+export async function endThrottle(client: ClusterClient, leavingId: number): Promise<number[]> {
+  await replaceEntries(client, leavingId, [])
+  const busy = brokersOf((await listReassignments(client)).map(copyOf))
+  const keeping: number[] = []
   for (const id of await running(client, null)) {
-    if (await restoreRates(client, ownerOf(leavingId), id)) wasHeld = true
+    if (!(await restoreRates(client, ownerOf(leavingId), id, busy.includes(id)))) keeping.push(id)
   }
-  return wasHeld
+  return keeping.sort((a, b) => a - b)
+}
+
+/**
+ * Throttles all reassignments under way, and returns their number. Throws KafkaError.
+ *
+ * @param onMissing is told of each broker that takes no part in them and does not answer
+ */
+export async function throttleReassignments(
+  client: ClusterClient,
+  bytesPerSecond: number,
+  onMissing?: OnMissing,
+): Promise<number> {
+  const copies = (await listReassignments(client)).map(copyOf)
+  if (copies.length === 0) return 0
+  await setThrottle(client, copies, bytesPerSecond)
+  // A held throttle has one rate, also on brokers whose moves are over: `heldRate` may ask any.
+  const busy = brokersOf(copies)
+  for (const id of await running(client, null)) {
+    if (!busy.includes(id))
+      await orMissing(changeOverriddenRates(client, id, bytesPerSecond), onMissing)
+  }
+  return copies.length
 }
 
 /** The throttle's present rate in bytes per second, or null if there is no throttle. */
@@ -51,12 +90,11 @@ function ownerOf(leavingId: number): string {
   return `decommission-${leavingId}`
 }
 
-/** Returns whether there were entries before. */
 async function replaceEntries(
   client: ClusterClient,
   leavingId: number,
   copies: readonly Copy[],
-): Promise<boolean> {
+): Promise<void> {
   const [opening, closing] = [`${INT32_MAX - 1}:${leavingId}`, `${INT32_MAX}:${leavingId}`]
   const needed = new Set(copies.map(({ topic }) => topic))
   const names = (await client.metadata(null)).topics.map(({ name }) => name ?? '')
@@ -81,7 +119,6 @@ async function replaceEntries(
     return [...mark(opening), ...list, ...mark(closing)]
   })
   await writeLists(client, [...old, ...added], [...others, ...added])
-  return old.length > 0
 }
 
 function listsOf(entries: readonly Listed[]): Listed[][] {

@@ -45,7 +45,7 @@ export {
   proposeLogDirs,
 } from './log-dir-moves.ts'
 export type { LogDirMove, LogDirs, ReplicaDir } from './log-dir-moves.ts'
-export { endThrottle, holdThrottle, heldRate } from './held-throttle.ts'
+export { endThrottle, holdThrottle, throttleReassignments, heldRate } from './held-throttle.ts'
 export { deleteRecords, electLeaders } from './partitions.ts'
 export type { ElectionResult } from './partitions.ts'
 export { describeQuorum, tryQuorum } from './quorum.ts'

@@ -142,16 +142,19 @@ const NOT_YET: readonly number[] = [
 
 /**
  * Like {@link proposeLogDirs}, but asks again, for at most the client's timeout, while a broker has
- * not learnt of a new replica. Returns the answers sorted by partition.
+ * not learnt of a new replica. Does not wait for a broker that is down. Returns the answers sorted by partition.
  */
 export async function moveToLogDirs<T extends ReplicaDir>(
   client: ClusterClient,
   wanted: readonly T[],
 ): Promise<Array<Answered<T>>> {
   const backoff = new Backoff(client, client.timeoutMs)
-  const isEarly = ({ errorCode }: Answered<T>): boolean => NOT_YET.includes(errorCode)
   let answers = await proposeLogDirs(client, wanted)
-  while (answers.some(isEarly) && (await backoff.pause())) {
+  while (answers.some(({ errorCode }) => NOT_YET.includes(errorCode))) {
+    const { brokers } = await client.metadata([])
+    const isEarly = ({ broker, errorCode }: Answered<T>): boolean =>
+      NOT_YET.includes(errorCode) && brokers.some(({ nodeId }) => nodeId === broker)
+    if (!answers.some(isEarly) || !(await backoff.pause())) break
     const again = await proposeLogDirs(client, answers.filter(isEarly))
     answers = [...answers.filter((it) => !isEarly(it)), ...again]
   }

@@ -92,22 +92,38 @@ async function change(
   while (!isShown(await ownSettings(client, id)) && (await backoff.pause()));
 }
 
-/** Puts back each rate that no other owner overrides. Returns false if the owner had none. */
+/**
+ * Puts back each rate that no other owner overrides. Returns false if that is left to a later call.
+ *
+ * @param isInUse whether moves depend on the present rates, which then stay with one memo each
+ */
 export async function restoreRates(
   client: ClusterClient,
   owner: string,
   id: number,
+  isInUse = false,
 ): Promise<boolean> {
   const memos = memosIn(await ownSettings(client, id))
   const needed = memos.filter((it) => it.owner !== owner).map(({ former }) => former.name)
-  const changes = memos
-    .filter((it) => it.owner === owner)
-    .flatMap(({ name, former }) => [
-      { name, value: null },
-      ...(needed.includes(former.name) ? [] : [former]),
-    ])
+  const own = memos.filter((it) => it.owner === owner)
+  const ending = own.filter(({ former }) => !isInUse || needed.includes(former.name))
+  const changes = ending.flatMap(({ name, former }) => [
+    { name, value: null },
+    ...(needed.includes(former.name) ? [] : [former]),
+  ])
   if (changes.length > 0) await change(client, id, changes)
-  return changes.length > 0
+  return ending.length === own.length
+}
+
+/** Changes the rates of replication that any owner overrides on this broker. */
+export async function changeOverriddenRates(
+  client: ClusterClient,
+  id: number,
+  bytesPerSecond: number,
+): Promise<void> {
+  const memos = memosIn(await ownSettings(client, id))
+  const keys = REPLICATION_RATES.filter((key) => memos.some(({ former }) => former.name === key))
+  if (keys.length > 0) await change(client, id, allTo(keys, String(bytesPerSecond)))
 }
 
 /** The present value of a rate that the owner overrides on this broker, or null. */

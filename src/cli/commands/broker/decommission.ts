@@ -71,7 +71,7 @@ export function register(broker: Command): void {
     .addOption(
       new Option(
         '--cancel',
-        'after an interrupted run: cancel its moves and end its throttle',
+        'after an interrupted run: cancel all moves away from the broker, and end its throttle',
       ).conflicts(['throttle', 'balance', 'waitForStop', 'dryRun']),
     )
     .addHelpText('after', HELP)
@@ -122,7 +122,7 @@ async function decommission(
 
 /**
  * Refuses an id of which the cluster knows nothing. All that a finished run can leave is the rate
- * of a broker that was down at its end.
+ * of a broker that was down at its end, or busy with other moves.
  */
 async function checkUnfinished(client: ClusterClient, { id, others }: Survey): Promise<void> {
   if ((await heldRate(client, id)) !== null) return
@@ -174,7 +174,7 @@ async function printDryRun(
 }
 
 async function cancel(client: ClusterClient, id: number, { format }: CommonOptions): Promise<void> {
-  const cancelled = await cancelDecommission(client, id)
+  const cancelled = await cancelDecommission(client, id, note)
   if (format === 'json') return printJson({ id, cancelled })
   printText(
     `Cancelled ${cancelled} moves away from broker ${id}. To let it take replicas again: highwater broker uncordon ${id}`,

@@ -30,10 +30,11 @@ import { printOutcomes } from '../../outcomes.ts'
 import type { Outcome } from '../../outcomes.ts'
 import { oneLine } from '../../output.ts'
 import {
+  dirsToAsk,
+  isOnlyDirs,
   logDirMovesOf,
   misplacedOf,
   misplacedText,
-  namedDirs,
   withPresentDirs,
 } from '../../reassign/log-dir-plan.ts'
 import { readPlan, writePlan } from '../../reassign/plan-file.ts'
@@ -99,7 +100,12 @@ async function start(client: ClusterClient, file: string, options: StartOptions)
       `${others.length} partitions are moving already; wait for them, or use --additional`,
     )
   }
-  const wantedDirs = namedDirs(moves)
+  const upIds = (await client.metadata([])).brokers.map(({ nodeId }) => nodeId)
+  const { asked: wantedDirs, skipped } = dirsToAsk(moves, upIds)
+  for (const id of brokersOf(skipped))
+    note(
+      `broker ${id} is down, so its log dirs in the plan are left out; start the plan again when it is back`,
+    )
   const logDirs = await logDirsOf(client, brokersOf(wantedDirs), moves, () => {})
   const dirMoves = logDirMovesOf(wantedDirs, logDirs)
   if (options.saveRollback !== undefined)
@@ -199,10 +205,6 @@ async function request(
   })
   const logDirMoves = dirAnswers.filter(({ errorCode }) => errorCode === errorCodes.NONE)
   return { outcomes, partitions, logDirMoves }
-}
-
-function isOnlyDirs({ from, replicas, logDirs }: Move): boolean {
-  return logDirs !== undefined && from.join() === replicas.join()
 }
 
 function outcomeOf(

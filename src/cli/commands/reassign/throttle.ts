@@ -2,15 +2,14 @@ import type { Command } from 'commander'
 import { formatSize, partitionName } from '../../../base/index.ts'
 import {
   clearThrottles,
-  copyOf,
   listLogDirMoves,
-  listReassignments,
   setLogDirThrottle,
-  setThrottle,
+  throttleReassignments,
 } from '../../../client/admin/index.ts'
 import type { ClusterClient } from '../../../client/index.ts'
 import {
   examples,
+  note,
   noteMissing,
   printJson,
   printText,
@@ -19,6 +18,7 @@ import {
 } from '../../command-kit.ts'
 import type { CommonOptions } from '../../command-kit.ts'
 import { UsageError } from '../../failure.ts'
+import { oneLine } from '../../output.ts'
 import { rateArgument } from './rate-argument.ts'
 
 const NONE = 'none'
@@ -62,10 +62,8 @@ async function set(client: ClusterClient, rate: number, options: ThrottleOptions
 }
 
 /** Returns how many partitions are moving. */
-async function throttleReplication(client: ClusterClient, rate: number): Promise<number> {
-  const moving = await listReassignments(client)
-  await setThrottle(client, moving.map(copyOf), rate)
-  return moving.length
+function throttleReplication(client: ClusterClient, rate: number): Promise<number> {
+  return throttleReassignments(client, rate, ({ message }) => note(oneLine(message)))
 }
 
 /** Returns how many partitions are moving. */
