@@ -75,6 +75,7 @@ export class Move {
     await target.health.guard(async () =>
       target.writer.budget.checkRoomForData(sizeBytes, target.path),
     )
+    await this.#syncSourceName()
     try {
       await this.#copy.create(topicId)
     } catch (error) {
@@ -114,6 +115,15 @@ export class Move {
     } finally {
       compaction.isSuspended = false
     }
+  }
+
+  /** A power cut must not keep the future and take a new log, which would then count as lost. */
+  #syncSourceName(): Promise<void> {
+    const { state } = this.#log
+    return state.lock.run('flush', () => {
+      checkUsable(state)
+      return state.env.health.synced(state.directory.sync())
+    })
   }
 
   async #copyAndSwitch(): Promise<void> {

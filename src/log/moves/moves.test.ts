@@ -274,6 +274,19 @@ test.each(['t-0', 'u-0'])(
   },
 )
 
+test('a power cut never leaves the future of a new log without that log', async () => {
+  for (let seed = 1; seed <= 8; seed++) {
+    const scene = new Scene(seed)
+    await scene.run(async () => {
+      const { moves } = await scene.start()
+      await scene.log()
+      await moves.request(T0, '/b')
+      scene.crash('powerCut')
+      expect((await scene.start()).missing()).toEqual([])
+    })
+  }
+})
+
 test('a request after a failed move begins a new one, also while the old one cleans up', () =>
   halfway(async (scene, log) => {
     const { volume } = scene.machine
