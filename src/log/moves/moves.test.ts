@@ -139,9 +139,9 @@ test('reads, searches and changes that meet the switch succeed', () =>
 
 test('an epoch that begins in the pause is known after a power cut', () =>
   halfway(async (scene, log) => {
-    await scene.until(() => log.pause !== null)
     const effect = { kind: 'delay', delayMs: 700 } as const
     scene.machine.volume.inject({ operations: ['syncDirectory'], path: /-future$/, effect })
+    await scene.until(() => log.pause !== null)
     await sleep(scene.io.clock, 300)
     // The source saves it after the copy has got its epoch file.
     log.assignEpoch(9)
@@ -344,11 +344,23 @@ test.each([
   }),
 )
 
+test('a rename that stalls holds requests for five seconds, and refuses appends until it ends', () =>
+  halfway(async (scene, log) => {
+    const effect = { kind: 'delay', delayMs: 8000 } as const
+    scene.machine.volume.inject({ operations: ['rename'], path: /-future$/, effect })
+    await scene.until(() => log.pause !== null)
+    const startedMs = scene.io.clock.monotonicMs()
+    await log.pause
+    expect(scene.io.clock.monotonicMs() - startedMs).toBeCloseTo(5000, -1)
+    expect(() => scene.append(log, 1)).toThrow('it changes its log dir')
+    expect(await scene.moveEnd()).toBe('log.move.finished')
+  }))
+
 test('a target that stalls in the pause holds appends for a second', () =>
   halfway(async (scene, log) => {
-    await scene.until(() => log.pause !== null)
     const effect = { kind: 'delay', delayMs: 60_000 } as const
     scene.machine.volume.inject({ operations: ['syncDirectory'], path: /-future$/, effect })
+    await scene.until(() => log.pause !== null)
     await sleep(scene.io.clock, 1010)
     scene.append(log, 2)
     await log.flush()

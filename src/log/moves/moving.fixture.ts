@@ -85,7 +85,10 @@ export class Scene {
   }
 
   async until(isSo: () => boolean): Promise<void> {
-    while (!isSo()) await sleep(this.io.clock, 1)
+    for (let waitedMs = 0; !isSo(); waitedMs++) {
+      if (waitedMs === 70_000) throw new Error('It does not happen')
+      await sleep(this.io.clock, 1)
+    }
   }
 
   /** Waits for the event that ends the next move, and returns its name. */

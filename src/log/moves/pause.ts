@@ -1,25 +1,35 @@
 import type { Clock, Timer } from '../../io/index.ts'
 
+/** The renames cannot be given up. Requests wait this much longer for them. */
+const RENAMES_MS_MAX = 4000
+
 /** The time in which a log takes no changes, because it is about to switch to another log dir. */
 export class Pause {
   /** True while the directories are renamed. Reads must wait then, too. */
   isRenaming = false
+  /** Resolves when the switch should be given up, unless the renames have begun. */
+  readonly overdue: Promise<void>
   /**
-   * What requests wait for: resolves when the pause ends or its time is up, and is null afterwards.
+   * What requests wait for: resolves when the pause ends or they have waited long enough, and is
+   * null afterwards.
    */
   patience: Promise<void> | null
   readonly #ended = Promise.withResolvers<void>()
-  readonly #timer: Timer
+  readonly #timers: readonly Timer[]
   readonly #endPatience: () => void
 
   constructor(clock: Clock, durationMsMax: number) {
-    const { promise, resolve } = Promise.withResolvers<void>()
-    this.patience = promise
+    const [overdue, patience] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()]
+    this.overdue = overdue.promise
+    this.patience = patience.promise
     this.#endPatience = () => {
       this.patience = null
-      resolve()
+      patience.resolve()
     }
-    this.#timer = clock.after(durationMsMax, this.#endPatience)
+    this.#timers = [
+      clock.after(durationMsMax, overdue.resolve),
+      clock.after(durationMsMax + RENAMES_MS_MAX, this.#endPatience),
+    ]
   }
 
   get ended(): Promise<void> {
@@ -27,7 +37,7 @@ export class Pause {
   }
 
   end(): void {
-    this.#timer.cancel()
+    for (const timer of this.#timers) timer.cancel()
     this.#ended.resolve()
     this.#endPatience()
   }

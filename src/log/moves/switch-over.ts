@@ -75,7 +75,7 @@ export class SwitchOver {
       const before = fingerprintOf(state)
       const preparing = this.#prepare(state, pause)
       this.#preparing = preparing
-      if ((await Promise.race([preparing, pause.patience])) !== true) return false
+      if ((await Promise.race([preparing, pause.overdue])) !== true) return false
       checkWanted()
       // Work that began before the pause, such as retention or a repair, may have changed the log.
       const isSame = copy.isCurrent && fingerprintOf(state) === before
