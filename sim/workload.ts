@@ -34,6 +34,10 @@ export class Workload<Shadow> {
     return this.#left === 0
   }
 
+  get isPaused(): boolean {
+    return this.#isPaused
+  }
+
   async run(): Promise<void> {
     await Promise.all(this.clients.map((client) => this.#loop(client)))
   }

@@ -9,6 +9,7 @@ import type { SimClient } from '../client.ts'
 import { World } from '../index.ts'
 import { ONLY_NODE } from '../operation.ts'
 import { Violation } from '../violation.ts'
+import type { Workload } from '../workload.ts'
 import type { ClusterOfOne } from './cluster-of-one.ts'
 import type { Nemesis } from './nemesis.ts'
 import { checkExcuse, UNKNOWN_TOPIC_CODES } from './operation.ts'
@@ -53,14 +54,15 @@ export class Mover {
     this.#prng = world.prng('mover')
   }
 
-  async run(gapMsMax: number, isOver: () => boolean): Promise<void> {
+  async run(gapMsMax: number, workload: Workload<Shadow>): Promise<void> {
     for (let moves = 0; moves < MOVES_MAX;) {
       await this.#client.sleep(this.#prng.float() * gapMsMax)
-      if (isOver()) return
+      if (workload.isDone) return
       const target = pickPartition(this.#shadow, this.#prng)
       if (target === null || !this.#cluster.isUp) continue
       moves += 1
-      this.#nemesis.aimAtMove(this.#prng)
+      // After a restart the node must come back, so no new fault may come until it has.
+      if (!workload.isPaused) this.#nemesis.aimAtMove(this.#prng)
       if (this.#prng.chance(0.15)) await this.#ask('__consumer_offsets', this.#prng.int(0, 1))
       else await this.#ask(target.topic.name, target.index)
     }

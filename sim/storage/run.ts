@@ -83,7 +83,7 @@ export class StorageRun {
     const isWorking = this.workload.run()
     let failure: unknown = null
     isWorking.catch((error: unknown) => (failure = error))
-    const isMoving = this.#mover?.run(this.#profile.moveGapMs ?? 0, () => this.workload.isDone)
+    const isMoving = this.#mover?.run(this.#profile.moveGapMs ?? 0, this.workload)
     isMoving?.catch((error: unknown) => (failure = error))
     for (let faults = 0; !this.workload.isDone;) {
       await this.#sleep(this.#nemesis.gapMs())
