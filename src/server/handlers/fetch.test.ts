@@ -37,6 +37,7 @@ beforeEach(() => {
 
 /** A partition with two batches. */
 const partition = {
+  traffic: { fetches: 0, bytesOut: 0 },
   isUsable: true,
   leader: {},
   highWatermark: 2,
