@@ -1,6 +1,5 @@
 /** The scrape: all metrics in Prometheus's text format 0.0.4. */
 import { assert } from '../base/index.ts'
-import { Budget } from '../io/index.ts'
 import type { Clock, Metric, Metrics, Sample } from '../io/index.ts'
 import { inTurns } from './reporting.ts'
 
@@ -8,23 +7,13 @@ import { inTurns } from './reporting.ts'
 const REFRESH_MS_MAX = 500
 const NEEDS_ESCAPE = /["\\\n]/
 
-/** Collects and renders over many turns of the event loop, and returns the text in pieces. */
-export async function scrape(metrics: Metrics, clock: Clock): Promise<Buffer[]> {
+/**
+ * Collects and renders over many turns of the event loop, and yields the text in pieces. Send each
+ * at once: megabytes that are kept for seconds make V8 collect the whole heap, in one long pause.
+ */
+export async function* scrape(metrics: Metrics, clock: Clock): AsyncGenerator<Buffer> {
   await refresh(metrics, clock)
-  const chunks: Buffer[] = []
-  for await (const chunk of inTurns(metricsLines(metrics), clock)) {
-    if (chunk.length > 0) chunks.push(chunk)
-  }
-  return chunks
-}
-
-/** A fast reader's socket takes megabytes without a pause, and writing them holds the loop too. */
-export async function* paced(chunks: readonly Buffer[], clock: Clock): AsyncGenerator<Buffer> {
-  const budget = new Budget(clock, 'background')
-  for (const chunk of chunks) {
-    if (budget.isSpent()) await budget.rest()
-    yield chunk
-  }
+  yield* inTurns(metricsLines(metrics), clock)
 }
 
 async function refresh(metrics: Metrics, clock: Clock): Promise<void> {

@@ -68,6 +68,18 @@ describe('the routes', () => {
     expect(clock.turns).toBeGreaterThan(1_000)
   })
 
+  it('are collected only as fast as they are read, so that no scrape keeps its text', async () => {
+    const metrics = new MetricRegistry()
+    let collected = 0
+    function* collect() {
+      for (; collected < 10_000; collected++) yield { value: 1 }
+    }
+    metrics.register({ name: 'm', help: 'h', kind: 'gauge', collect })
+    const response = await get({ clock: slowClock(), metrics }, '/metrics')
+    await response.body?.getReader().read()
+    expect(collected).toBeLessThan(100)
+  })
+
   it('wait for the refresh of a metric, but not for one that hangs', async () => {
     const clock: ServedNode['clock'] = {
       ...slowClock(),

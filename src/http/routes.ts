@@ -6,7 +6,7 @@ import { seesTopic } from './access.ts'
 import { whileAdmitted } from './live-login.ts'
 import { flushLogs, logEnds, logFacts, logSizes } from './local-logs.ts'
 import type { LogFacts, LogSize } from './local-logs.ts'
-import { paced, scrape } from './metrics-text.ts'
+import { scrape } from './metrics-text.ts'
 import { durabilityJson, inTurns, nodeReport, seesEvent } from './reporting.ts'
 import type { NodeEvent, NodeReport } from './reports.ts'
 import { asBroker, errorResponse, get, post } from './route.ts'
@@ -42,14 +42,9 @@ export const ROUTES: readonly Route[] = [
   get('/metrics', {
     who: ['reader'],
     doc: "The [metrics](metrics.md), in Prometheus's text format 0.0.4.",
-    async answer({ node }) {
-      // Joining megabytes would hold the event loop too, so the pieces go out one by one.
-      const chunks = await scrape(node.metrics, node.clock)
-      const headers = {
-        'Content-Type': 'text/plain; version=0.0.4; charset=utf-8',
-        'Content-Length': String(chunks.reduce((sum, { length }) => sum + length, 0)),
-      }
-      return new Response(ReadableStream.from(paced(chunks, node.clock)), { headers })
+    answer({ node }) {
+      const headers = { 'Content-Type': 'text/plain; version=0.0.4; charset=utf-8' }
+      return new Response(ReadableStream.from(scrape(node.metrics, node.clock)), { headers })
     },
   }),
   get('/api/node', {

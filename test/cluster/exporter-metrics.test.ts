@@ -91,7 +91,7 @@ class Scene extends TestWorld {
 
   async scrape(id: number): Promise<string> {
     const { metrics, io } = this.node(id)
-    return Buffer.concat(await scrape(metrics, io.clock)).toString()
+    return Buffer.concat(await Array.fromAsync(scrape(metrics, io.clock))).toString()
   }
 
   /** Scrapes every node, and returns the values with these labels, sorted by their partition. */

@@ -29,7 +29,7 @@ const UNCLEAN = 'kafka_controller_controllerstats_uncleanleaderelections_total'
 type Series = ReadonlyMap<string, number>
 
 async function seriesOf(node: TestNode): Promise<Series> {
-  const text = Buffer.concat(await scrape(node.metrics, node.io.clock)).toString()
+  const text = Buffer.concat(await Array.fromAsync(scrape(node.metrics, node.io.clock))).toString()
   const series = new Map<string, number>()
   for (const [, key = '', value] of text.matchAll(/^([a-z].*) (\S+)$/gm)) {
     if (series.has(key)) throw new Error(`Prometheus would refuse the second ${key}`)
