@@ -74,7 +74,7 @@ async function buildTarball(): Promise<string> {
   const dist = join(projectRoot, 'dist')
   const wasBuilt = existsSync(dist)
   const tarball = await pack()
-  if (!wasBuilt) rmSync(dist, { recursive: true })
+  if (!wasBuilt) rmSync(dist, { recursive: true, force: true })
   return tarball
 }
 

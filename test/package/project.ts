@@ -8,9 +8,10 @@ const INSTALL_TIMEOUT_MS = 600_000
 
 let tarball: Promise<string> | undefined
 
-/** Returns the path of the package's tarball. The first call builds it. */
+/** Returns the path of the package's tarball. The first call builds it, unless `TEST_TARBALL` names one. */
 export function pack(): Promise<string> {
-  return (tarball ??= buildTarball())
+  const given = process.env['TEST_TARBALL']
+  return (tarball ??= given === undefined ? buildTarball() : Promise.resolve(given))
 }
 
 async function buildTarball(): Promise<string> {

@@ -3,20 +3,17 @@ import { readdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { beforeAll, describe, expect, it } from 'vitest'
 import { Child, freePorts, projectRoot, runOk, temporaryFolder } from '../harness/processes.ts'
+import { pack } from './project.ts'
 
 const EXAMPLES = ['kv', 'pages', 'cache', 'outbox']
 const MINUTES = 60_000
 
-let home = ''
 let project = ''
 
 beforeAll(async () => {
-  home = temporaryFolder('package')
-  await runOk('npm', ['pack', '--pack-destination', home], { timeoutMs: 3 * MINUTES })
-  const tarball = readdirSync(home).find((name) => name.endsWith('.tgz')) ?? ''
   project = temporaryFolder('project')
   write('package.json', JSON.stringify({ name: 'empty', private: true }))
-  const args = ['install', '--no-audit', '--no-fund', '--ignore-scripts', join(home, tarball)]
+  const args = ['install', '--no-audit', '--no-fund', '--ignore-scripts', await pack()]
   await runOk('npm', args, { cwd: project, timeoutMs: 3 * MINUTES })
 }, 6 * MINUTES)
 
