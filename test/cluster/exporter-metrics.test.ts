@@ -1,4 +1,5 @@
 /** kafka_exporter's metrics, as a dashboard sees them that adds up all nodes. */
+import { text as textOf } from 'node:stream/consumers'
 import { afterEach, expect, test, vi } from 'vitest'
 
 import {
@@ -91,7 +92,7 @@ class Scene extends TestWorld {
 
   async scrape(id: number): Promise<string> {
     const { metrics, io } = this.node(id)
-    return Buffer.concat(await Array.fromAsync(scrape(metrics, io.clock))).toString()
+    return textOf(scrape(metrics, io.clock))
   }
 
   /** Scrapes every node, and returns the values with these labels, sorted by their partition. */

@@ -1,4 +1,5 @@
 /** What whole nodes report at /metrics, read the way a dashboard reads it: summed over the nodes. */
+import { text as textOf } from 'node:stream/consumers'
 import { describe, expect, test, vi } from 'vitest'
 import { present } from '../../base/index.ts'
 import { scrape } from '../../http/metrics-text.ts'
@@ -29,7 +30,7 @@ const UNCLEAN = 'kafka_controller_controllerstats_uncleanleaderelections_total'
 type Series = ReadonlyMap<string, number>
 
 async function seriesOf(node: TestNode): Promise<Series> {
-  const text = Buffer.concat(await Array.fromAsync(scrape(node.metrics, node.io.clock))).toString()
+  const text = await textOf(scrape(node.metrics, node.io.clock))
   const series = new Map<string, number>()
   for (const [, key = '', value] of text.matchAll(/^([a-z].*) (\S+)$/gm)) {
     if (series.has(key)) throw new Error(`Prometheus would refuse the second ${key}`)
