@@ -17,6 +17,7 @@ export {
 export type { ConsoleUser } from './delegation.ts'
 export type { LogFacts, LogSize } from './local-logs.ts'
 export type { DurabilityReport, NodeEvent, NodeReport, ReplicaDurability } from './reports.ts'
+export type { ShareGroupReport, SharePartitionReport } from './reports.ts'
 export { asBroker } from './route.ts'
 export type { ServedNode, WebConsole } from './route.ts'
 export { WATCH_MS } from './stopwatch.ts'

@@ -75,6 +75,23 @@ function durabilityOf(partition: Partition): ReplicaDurability {
   }
 }
 
+/** The text of a `ShareGroupReport`, in pieces. */
+export function* shareGroupJson(
+  node: ServedNode,
+  groupId: string,
+  visitor: Visitor | null,
+): Generator<string> {
+  const { clusterId, nodeId } = node
+  yield `${JSON.stringify({ clusterId, nodeId }).slice(0, -1)},"partitions":[`
+  let separator = ''
+  for (const partition of node.sharePartitions(groupId)) {
+    if (!seesTopic(visitor, partition.topic)) continue
+    yield separator + JSON.stringify(partition)
+    separator = ','
+  }
+  yield ']}'
+}
+
 /** These events name no topic and no group. */
 const ABOUT_NODES = /^(broker|controller|quorum)\./
 

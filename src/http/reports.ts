@@ -80,6 +80,35 @@ export interface LeaderKnowledge {
   readonly minIsr: number
 }
 
+export interface ShareGroupReport {
+  readonly clusterId: string
+  readonly nodeId: number
+  readonly partitions: readonly SharePartitionReport[]
+}
+
+/** What the leader of a partition remembers of one share group. The counts are in records. */
+export interface SharePartitionReport {
+  readonly topic: string
+  readonly partition: number
+  readonly leaderEpoch: number
+  /** All records below this offset are done. */
+  readonly startOffset: number
+  /** Locked by a member now. */
+  readonly inFlight: number
+  /** The members that have those records. */
+  readonly holders: readonly { readonly memberId: string; readonly records: number }[]
+  /** Released or timed out, and waiting to be delivered again. */
+  readonly waiting: number
+  /** When the leader loaded the group's state, in milliseconds since 1970. */
+  readonly sinceMs: number
+  /** Deliveries since `sinceMs` that were not a record's first. */
+  readonly redelivered: number
+  /** Rejected, or out of deliveries, since `sinceMs`. */
+  readonly dead: number
+  /** Why the last dead letter could not be written; null if none is failing. */
+  readonly deadLetterProblem: string | null
+}
+
 /** Something that people want to know after an incident. */
 export interface NodeEvent {
   /** Counts from 1 with each start of the node. */

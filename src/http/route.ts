@@ -5,7 +5,7 @@ import type { MetadataImage } from '../metadata/index.ts'
 import type { Partitions } from '../replication/index.ts'
 import type { SeenCertificate } from '../security/risks/index.ts'
 import type { AccessRules, Visitor } from './access.ts'
-import type { NodeEvent } from './reports.ts'
+import type { NodeEvent, SharePartitionReport } from './reports.ts'
 import type { Stopwatch } from './stopwatch.ts'
 import type { TopicsVersion } from './topics-version.ts'
 
@@ -24,6 +24,8 @@ export interface ServedNode {
   brokerEpoch(): number | null
   /** Null on a controller, and until the broker starts. */
   partitions(): Partitions | null
+  /** The partitions that this node leads and has loaded for the share group. */
+  sharePartitions(groupId: string): Iterable<SharePartitionReport>
   certificates(): readonly SeenCertificate[]
   /** The notable events with a number above `after`. */
   events(after: number): readonly NodeEvent[]

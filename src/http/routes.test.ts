@@ -3,6 +3,7 @@ import { MetricRegistry } from '../io/index.ts'
 import { FLUSH_BUCKETS_MS } from '../log/index.ts'
 import type { Partitions } from '../replication/index.ts'
 import { registerLogDirMetrics } from '../server/metrics/log-dir-metrics.ts'
+import type { Visitor } from './access.ts'
 import type { DurabilityReport } from './reports.ts'
 import type { ServedNode } from './route.ts'
 import { routerOf } from './router.ts'
@@ -46,6 +47,25 @@ describe('the routes', () => {
     expect(await (await get({}, '/api/durability')).json()).toMatchObject({ replicas: [] })
     const all = (await (await get(parts, '/api/durability')).json()) as DurabilityReport
     expect(all.replicas.map(({ topic }) => topic)).toEqual(['a', 'b&', 'c'])
+  })
+
+  it("report a share group's partitions, as far as the visitor may describe them", async () => {
+    const sharePartitions = (group: string) =>
+      ['open', 'hidden'].map((topic) => ({ topic, holders: [{ memberId: group }] }) as never)
+    const allows = (_: string, __: string, name?: string): boolean => name !== 'hidden'
+    const visitor = { session: { principal: 'User:ann' }, access: { may: allows, has: allows } }
+    const ask = async (query: string) =>
+      routerOf(servedNode({ sharePartitions }))(
+        new Request(`http://node/api/share-group${query}`),
+        visitor as unknown as Visitor,
+      )
+    expect(await (await ask('?group=a%26b')).json()).toEqual({
+      clusterId: 'c',
+      nodeId: 4,
+      partitions: [{ topic: 'open', holders: [{ memberId: 'a&b' }] }],
+    })
+    const refused = await Promise.all(['?group=hidden', '', '?group=a&group=b'].map(ask))
+    expect(refused.map(({ status }) => status)).toEqual([403, 400, 400])
   })
 
   it('let the event loop run while they report ten thousand partitions', async () => {

@@ -2,15 +2,15 @@
  * Every route of a node: who may call it, and what it answers. The first entry that matches wins.
  * The routers, the guard and docs/reference/http.md all follow from this list.
  */
-import { seesTopic } from './access.ts'
+import { refusalOf, seesTopic } from './access.ts'
 import { whileAdmitted } from './live-login.ts'
 import { flushLogs, logEnds, logFacts, logSizes } from './local-logs.ts'
 import type { LogFacts, LogSize } from './local-logs.ts'
 import { scrape } from './metrics-text.ts'
-import { durabilityJson, inTurns, nodeReport, seesEvent } from './reporting.ts'
+import { durabilityJson, inTurns, nodeReport, seesEvent, shareGroupJson } from './reporting.ts'
 import type { NodeEvent, NodeReport } from './reports.ts'
 import { asBroker, errorResponse, get, post } from './route.ts'
-import type { Call, Route } from './route.ts'
+import type { Call, Route, ServedNode } from './route.ts'
 import type { Sightings } from './stopwatch.ts'
 
 const SOME_TOPICS = { topic: 'only this topic; may be repeated' }
@@ -56,11 +56,20 @@ export const ROUTES: readonly Route[] = [
     who: ['reader'],
     query: SOME_TOPICS,
     doc: "A `DurabilityReport`, with this node's replicas of the topics that the caller may describe.",
+    answer: ({ node, query, visitor }) =>
+      streamJson(node, durabilityJson(node, query('topic'), visitor)),
+  }),
+  get('/api/share-group', {
+    who: ['reader'],
+    query: { group: "the share group's id; 400 without it" },
+    doc: 'A `ShareGroupReport`, with the partitions that this node leads, that members have fetched lately, and whose topics the caller may describe. 403 without DESCRIBE on the group.',
     answer({ node, query, visitor }) {
-      // The console asks for megabytes again and again. A stream also spreads the writing over turns.
-      const chunks = inTurns(durabilityJson(node, query('topic'), visitor), node.clock)
-      const headers = { 'Content-Type': 'application/json' }
-      return new Response(ReadableStream.from(chunks), { headers })
+      const [group, ...others] = query('group') ?? []
+      if (!group || others.length > 0)
+        return errorResponse(400, 'Cannot read group: wanted the id of one share group')
+      const refusal = refusalOf(visitor, 'DESCRIBE', 'GROUP', group)
+      if (refusal !== null) return errorResponse(403, `Cannot serve the request: ${refusal}`)
+      return streamJson(node, shareGroupJson(node, group, visitor))
     },
   }),
   get('/api/events', {
@@ -172,6 +181,12 @@ export const ROUTES: readonly Route[] = [
     answer: ({ param, stopwatch }): Sightings => stopwatch.sightingsOf(Number(param('offset'))),
   }),
 ]
+
+/** The console asks for megabytes again and again. A stream also spreads the writing over turns. */
+function streamJson({ clock }: ServedNode, pieces: Iterable<string>): Response {
+  const headers = { 'Content-Type': 'application/json' }
+  return new Response(ReadableStream.from(inTurns(pieces, clock)), { headers })
+}
 
 async function ask({ node, request, visitor }: Call<never>): Promise<Response> {
   return (await node.console()).ask(request, visitor)

@@ -17,6 +17,7 @@ export function servedNode(parts: Partial<ServedNode> = {}): ServedNode {
     isMetadataCurrent: () => true,
     brokerEpoch: () => null,
     partitions: () => null,
+    sharePartitions: () => [],
     certificates: () => [],
     events: () => [],
     whyNotReady: () => null,

@@ -105,6 +105,7 @@ function servedNode(
     isMetadataCurrent: () => core.quorum.isCaughtUp,
     brokerEpoch: () => membership.lifecycle?.epoch ?? null,
     partitions: () => membership.partitions,
+    sharePartitions: () => [],
     certificates: () => security.tls.certificates(),
     events: (after) => events.since(after),
     // A node without keys still serves its other listeners, the quorum and the console.

@@ -1,3 +1,5 @@
+export { gatherQueue, readQueue } from './gather-queue.ts'
+export type { GatheredQueue, QueueRow } from './gather-queue.ts'
 export { gatherReplicas } from './gather-replicas.ts'
 export type { ReplicaRow } from './gather-replicas.ts'
 export { findHttpNodes, getJson, readEvents, readReplicasOfAll } from './node-http.ts'
