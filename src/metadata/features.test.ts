@@ -54,6 +54,10 @@ describe('features', () => {
     expect(defaultFeatureLevels(20).get('kraft.version')).toBeUndefined()
     expect(defaultFeatureLevels(21).get('kraft.version')).toBe(1)
     expect(defaultFeatureLevels(30).get('metadata.version')).toBe(30)
+    const levelsOf = (name: string, versions: number[]) =>
+      versions.map((version) => defaultFeatureLevels(version).get(name))
+    expect(levelsOf('group.version', [21, 22])).toEqual([undefined, 1])
+    expect(levelsOf('share.version', [27, 28, 30, 31])).toEqual([undefined, 1, 1, 2])
   })
 
   it.each([
@@ -65,9 +69,9 @@ describe('features', () => {
     ['transaction.version', 3, 'unknown'],
     ['eligible.leader.replicas.version', 1, 'implemented'],
     ['group.version', 0, 'implemented'],
-    ['group.version', 1, 'tolerated'],
+    ['group.version', 1, 'implemented'],
     ['group.version', 2, 'unknown'],
-    ['share.version', 2, 'tolerated'],
+    ['share.version', 2, 'implemented'],
     ['share.version', 3, 'unknown'],
     ['streams.version', 1, 'tolerated'],
     ['constructor', 1, 'unknown'],
@@ -76,9 +80,9 @@ describe('features', () => {
   })
 
   it('are claimed up to a tolerated level that the cluster has, and never up to an unknown one', () => {
-    const levels = { 'metadata.version': 34, 'share.version': 1, 'group.version': 2, other: 1 }
+    const levels = { 'metadata.version': 34, 'streams.version': 1, 'group.version': 2, other: 1 }
     const ranges = registeredRanges(Object.entries(levels))
-    expect(ranges).toEqual(new Map([...supportedFeatures, ['share.version', { min: 0, max: 1 }]]))
+    expect(ranges).toEqual(new Map([...supportedFeatures, ['streams.version', { min: 0, max: 1 }]]))
     expect(ranges.get('metadata.version')).toEqual({ min: 7, max: 33 })
   })
 })

@@ -34,6 +34,14 @@ export const KRAFT_VERSION_1_SINCE = 21
 /** 1: a newer format of the transaction log. 2: clients may use the protocol of KIP-890. */
 export const TRANSACTION_VERSION = 'transaction.version'
 
+/** 1: consumer groups (KIP-848). */
+export const GROUP_VERSION = 'group.version'
+
+/** 1: share groups (KIP-932). */
+export const SHARE_VERSION = 'share.version'
+/** The share.version with dead-letter topics (KIP-1191). Apache Kafka 4.3 does not start at it. */
+export const DEAD_LETTERS_SINCE = 2
+
 /** Levels of one feature, both inclusive. */
 export interface FeatureRange {
   readonly min: number
@@ -70,8 +78,8 @@ interface Feature {
    * requests and keeps its records. It never turns one on. `consequence` is for the operator.
    */
   readonly tolerated?: { readonly max: number; readonly consequence: string }
-  /** The level of a new cluster whose metadata.version is at least `since`. Default: 0. */
-  readonly initial?: { readonly level: number; readonly since: number }
+  /** A new cluster gets the last level whose `since` its metadata.version reaches. Default: 0. */
+  readonly initial?: ReadonlyArray<{ readonly level: number; readonly since: number }>
 }
 
 const OFF: FeatureRange = { min: 0, max: 0 }
@@ -88,28 +96,20 @@ const features: ReadonlyMap<string, Feature> = new Map(
     },
     [KRAFT_VERSION]: {
       implemented: { min: 0, max: 1 },
-      initial: { level: 1, since: KRAFT_VERSION_1_SINCE },
+      initial: [{ level: 1, since: KRAFT_VERSION_1_SINCE }],
     },
-    [TRANSACTION_VERSION]: { implemented: { min: 0, max: 2 }, initial: { level: 2, since: 24 } },
-    'group.version': {
-      implemented: OFF,
-      tolerated: {
-        max: 1,
-        consequence:
-          'consumers with group.protocol=consumer cannot join a group that it coordinates',
-      },
-    },
+    [TRANSACTION_VERSION]: { implemented: { min: 0, max: 2 }, initial: [{ level: 2, since: 24 }] },
+    [GROUP_VERSION]: { implemented: { min: 0, max: 1 }, initial: [{ level: 1, since: 22 }] },
     // Opt-in here, while Apache Kafka enables it for new clusters from level 26. With it, only the
     // last leader may lead after a power cut of all nodes, although with flush.before.ack every
     // in-sync replica has all committed records.
     'eligible.leader.replicas.version': { implemented: { min: 0, max: 1 } },
-    'share.version': {
-      implemented: OFF,
-      tolerated: {
-        max: 2,
-        consequence:
-          'share consumers get no records if it coordinates their group or leads one of their partitions',
-      },
+    [SHARE_VERSION]: {
+      implemented: { min: 0, max: DEAD_LETTERS_SINCE },
+      initial: [
+        { level: 1, since: 28 },
+        { level: DEAD_LETTERS_SINCE, since: 31 },
+      ],
     },
     'streams.version': {
       implemented: OFF,
@@ -166,7 +166,8 @@ export function registeredRanges(finalized: Levels): Map<string, FeatureRange> {
 export function defaultFeatureLevels(metadataVersion: number): Map<string, number> {
   const levels = new Map([[METADATA_VERSION, metadataVersion]])
   for (const [name, { initial }] of features) {
-    if (initial !== undefined && metadataVersion >= initial.since) levels.set(name, initial.level)
+    const reached = initial?.findLast(({ since }) => metadataVersion >= since)
+    if (reached !== undefined) levels.set(name, reached.level)
   }
   return levels
 }

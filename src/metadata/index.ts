@@ -14,6 +14,7 @@ export type { ConfigDefinition, ConfigType } from './configs/definition.ts'
 export {
   describeBrokerConfigs,
   describeDefaultBrokerConfigs,
+  describeGroupConfigs,
   describeLogger,
   describeTopicConfigs,
 } from './configs/describe.ts'
@@ -29,6 +30,10 @@ export type { Listener, ListenerPlan, SecurityProtocol } from './configs/listene
 export { configSources } from './configs/source.ts'
 export type { ConfigSource } from './configs/source.ts'
 export { closestKey } from './configs/checks/suggest.ts'
+export { checkGroupConfigs } from './configs/checks/group-check.ts'
+export { DEAD_LETTER_TOPIC, groupConfig, groupConfigNames } from './configs/group/group-configs.ts'
+export { GroupSettings, groupSettings, shareOffsetReset } from './configs/group/group-settings.ts'
+export type { OffsetReset } from './configs/group/offset-reset.ts'
 export { checkTopicConfigs } from './configs/checks/topic-check.ts'
 export { asksForFlush, followsFlushedTopics } from './configs/transaction-flush.ts'
 export type { FlushFacts } from './configs/transaction-flush.ts'
@@ -46,7 +51,9 @@ export {
   ADDRESS_RANGES_SINCE,
   CORDONED_DIRS_SINCE,
   CORDONED_LOG_DIRS,
+  DEAD_LETTERS_SINCE,
   defaultFeatureLevels,
+  GROUP_VERSION,
   LOG_DIRECTORIES_SINCE,
   METADATA_VERSION,
   METADATA_VERSION_DEFAULT,
@@ -57,6 +64,7 @@ export {
   metadataVersionLevel,
   metadataVersionName,
   registeredRanges,
+  SHARE_VERSION,
   supportedFeatures,
   supportOf,
   TRANSACTION_VERSION,

@@ -31,7 +31,7 @@ export function makeCoordinators(
   const named = {
     groups: groupCoordinator({
       ...optionsFor(core, partitions, coordinatorTopics.group),
-      config: groupConfig(settings),
+      config: groupConfig(metadata),
       commitTimeoutMs: settings.get('offsets.commit.timeout.ms'),
       codec: CODECS[settings.get('offsets.topic.compression.codec')] ?? 'uncompressed',
       entropy: io.entropy,

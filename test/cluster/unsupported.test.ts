@@ -181,7 +181,7 @@ describe('a single node', () => {
 
   scenario('keeps tolerated levels, warns of them, and refuses their requests', async (scene) => {
     await scene.fill()
-    const levels = { 'group.version': 1, 'share.version': 2, 'streams.version': 1 }
+    const levels = { 'streams.version': 1 }
     scene.write(...Object.entries(levels).map((pair) => level(...pair)))
     await scene.start(1)
     expect(
@@ -191,9 +191,8 @@ describe('a single node', () => {
         .match(/\w+\.version=\d/g)
         ?.sort(),
     ).toEqual(Object.entries(levels).map((pair) => pair.join('=')))
-    expect(await scene.errors(1, 'ConsumerGroupHeartbeat')).toEqual([35])
     const connection = await scene.connectTo(1)
-    for (const api of ['ShareGroupHeartbeat', 'ShareFetch', 'StreamsGroupHeartbeat']) {
+    for (const api of ['StreamsGroupHeartbeat', 'StreamsGroupDescribe']) {
       expect(connection.versionOf(apiNamed(api).request)).toBeNull()
     }
     const { finalizedFeatures, supportedFeatures } = present(connection.apiVersions, 'It has said')

@@ -96,12 +96,12 @@ describe('registerBroker', () => {
   })
 
   it('refuses a broker that lacks a finalized feature', () => {
-    const share = { name: 'share.version', featureLevel: 1 }
-    const image = applyRecords(clusterOf(0), [metadataRecord('featureLevel', share)])
+    const streams = { name: 'streams.version', featureLevel: 1 }
+    const image = applyRecords(clusterOf(0), [metadataRecord('featureLevel', streams)])
     expect(errorName(register(image).response.errorCode)).toBe('UNSUPPORTED_VERSION')
     const features = [
       ...requestOf().features,
-      { name: 'share.version', minSupportedVersion: 0, maxSupportedVersion: 1 },
+      { name: 'streams.version', minSupportedVersion: 0, maxSupportedVersion: 1 },
     ]
     expect(register(image, { features }).response.errorCode).toBe(0)
   })

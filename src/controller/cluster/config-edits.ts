@@ -3,6 +3,7 @@ import {
   brokerConfig,
   configResourceTypes,
   formatConfig,
+  groupConfig,
   topicConfig,
   withoutListenerPrefix,
 } from '../../metadata/index.ts'
@@ -57,9 +58,9 @@ export function editConfigs(
 
 /** Undefined for a key that this version does not know. */
 export function definitionOf(resourceType: number, name: string): ConfigDefinition | undefined {
-  return resourceType === configResourceTypes.TOPIC
-    ? topicConfig(name)
-    : brokerConfig(withoutListenerPrefix(name) ?? name)
+  if (resourceType === configResourceTypes.TOPIC) return topicConfig(name)
+  if (resourceType === configResourceTypes.GROUP) return groupConfig(name)
+  return brokerConfig(withoutListenerPrefix(name) ?? name)
 }
 
 /** The entries of a list value. */

@@ -285,3 +285,45 @@ describe('values that other software has stored', () => {
     expect(edit(BROKER, '01', [['log.roll.ms', SET, '7']]).error).toBe('INVALID_REQUEST')
   })
 })
+
+describe('the settings of a group', () => {
+  const DEAD_LETTERS = 'errors.deadletterqueue.topic.name'
+  const ofGroup = ({ after }: Outcome) => Object.fromEntries(after.configs.of(GROUP, 'jobs'))
+
+  it('are stored for a group that does not exist yet, and taken away again', () => {
+    const set = edit(GROUP, 'jobs', [['share.auto.offset.reset', SET, 'earliest']])
+    expect(ofGroup(set)).toEqual({ 'share.auto.offset.reset': 'earliest' })
+    const removed = edit(GROUP, 'jobs', [['share.auto.offset.reset', DELETE, null]], set.after)
+    expect(ofGroup(removed)).toEqual({})
+  })
+
+  it.each([
+    ['share.auto.offset.reset', 'none'],
+    ['share.record.lock.duration.ms', '14999'],
+    ['consumer.session.timeout.ms', '60001'],
+    ['consumer.session.timeout', '50000'],
+    ['streams.session.timeout.ms', '50000'],
+    ['constructor', '1'],
+    [DEAD_LETTERS, '__jobs'],
+  ])('refuse %s=%s, and with it the whole change', (key, value) => {
+    const edits: Edit[] = [
+      ['share.delivery.count.limit', SET, '3'],
+      [key, SET, value],
+    ]
+    expect(edit(GROUP, 'jobs', edits)).toMatchObject({ error: 'INVALID_CONFIG', records: [] })
+  })
+
+  it('take a dead-letter topic only at a share.version that writes to it', () => {
+    const at = (featureLevel: number): string => {
+      const level = metadataRecord('featureLevel', { name: 'share.version', featureLevel })
+      return edit(GROUP, 'jobs', [[DEAD_LETTERS, SET, 'dlq.a']], applyRecords(image, [level])).error
+    }
+    expect([at(1), at(2)]).toEqual(['INVALID_CONFIG', 'NONE'])
+  })
+
+  it('keep what Apache Kafka has stored for a streams group', () => {
+    const stored = applyRecords(image, [config(GROUP, 'jobs', 'streams.num.standby.replicas', '1')])
+    const outcome = edit(GROUP, 'jobs', [['share.delivery.count.limit', SET, '3']], stored)
+    expect(Object.keys(ofGroup(outcome))).toHaveLength(2)
+  })
+})

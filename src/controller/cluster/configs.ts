@@ -1,13 +1,15 @@
 /**
- * AlterConfigs and IncrementalAlterConfigs for topics and brokers (ConfigurationControlManager in
- * Apache Kafka). Each resource succeeds or fails on its own.
+ * AlterConfigs and IncrementalAlterConfigs for topics, brokers and groups
+ * (ConfigurationControlManager in Apache Kafka). Each resource succeeds or fails on its own.
  */
 import { INT16_MAX } from '../../base/index.ts'
 import {
   checkDynamicBrokerConfigs,
+  checkGroupConfigs,
   checkTopicConfigs,
   configResourceTypes,
   metadataRecord,
+  SHARE_VERSION,
 } from '../../metadata/index.ts'
 import type { ConfigResource, MetadataImage, MetadataRecord } from '../../metadata/index.ts'
 import { errorCodes, errorMessage } from '../../protocol/index.ts'
@@ -154,6 +156,8 @@ function changesError(
         brokerError(image, resource.name, current, changes) ??
         cordonChangeError(image, current, changes, skipsBroker)
       )
+    case configResourceTypes.GROUP:
+      return groupError(image, resource.name, current, changes, context)
     default:
       return invalidRequest(`Resources of type ${resource.type} have no configuration here`)
   }
@@ -179,12 +183,29 @@ function topicError(
     const code = errorCodes.UNKNOWN_TOPIC_OR_PARTITION
     return { code, message: errorMessage(code) }
   }
+  return configError(checkTopicConfigs(changed(current, changes), broker, current))
+}
+
+/** The group need not exist, so that its first member already finds its settings. */
+function groupError(
+  { features }: MetadataImage,
+  name: string,
+  current: Values,
+  changes: ConfigChanges,
+  { broker }: ControllerContext,
+): ApiError | null {
+  if (name === '') return invalidRequest('There is no default resource for groups')
+  const cluster = { broker, shareVersion: features.level(SHARE_VERSION) }
+  return configError(checkGroupConfigs(changed(current, changes), current, cluster))
+}
+
+function changed(current: Values, changes: ConfigChanges): Values {
   const values = new Map(current)
   for (const [key, value] of changes) {
     if (value === null) values.delete(key)
     else values.set(key, value)
   }
-  return configError(checkTopicConfigs(values, broker, current))
+  return values
 }
 
 function brokerError(

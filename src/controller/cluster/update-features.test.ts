@@ -78,13 +78,13 @@ describe('updateFeatures', () => {
   })
 
   it('keeps and lowers a tolerated level, but does not raise it', () => {
-    const features = [{ name: 'share.version', minSupportedVersion: 0, maxSupportedVersion: 2 }]
+    const features = [{ name: 'streams.version', minSupportedVersion: 0, maxSupportedVersion: 2 }]
     const image = applyRecords(emptyImage, [
-      metadataRecord('featureLevel', { name: 'share.version', featureLevel: 1 }),
+      metadataRecord('featureLevel', { name: 'streams.version', featureLevel: 1 }),
       brokerRecord(1, { features }),
     ])
     const to = (level: number, kind: number) =>
-      update(image, level, kind, { feature: 'share.version' })
+      update(image, level, kind, { feature: 'streams.version' })
     expect(
       [to(2, UPGRADE), to(1, UPGRADE), to(0, SAFE_DOWNGRADE)].map(({ error }) => error),
     ).toEqual(['INVALID_UPDATE_VERSION', 'NONE', 'NONE'])
@@ -151,7 +151,7 @@ describe('updateFeatures', () => {
     ['metadata.version', 6],
     ['metadata.version', -1],
     ['kraft.version', 0],
-    ['group.version', 1],
+    ['group.version', 2],
     ['made.up', 1],
   ])('refuses %s %i', (feature, level) => {
     expect(update(imageOf(), level, UPGRADE, { feature }).error).toBe('INVALID_UPDATE_VERSION')

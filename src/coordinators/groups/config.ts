@@ -1,4 +1,5 @@
-import type { BrokerSettings } from '../../metadata/index.ts'
+import { groupSettings } from '../../metadata/index.ts'
+import type { BrokerSettings, GroupSettings, MetadataImage } from '../../metadata/index.ts'
 
 /** Settings of the group coordinator (org.apache.kafka.coordinator.group.GroupCoordinatorConfig). */
 export interface GroupConfig {
@@ -19,9 +20,20 @@ export interface GroupConfig {
   readonly offsetsRetentionMs: number
   /** `offsets.retention.check.interval.ms` */
   readonly offsetsRetentionCheckIntervalMs: number
+  /** A group's settings as they are now. */
+  readonly settingsOf: (groupId: string) => GroupSettings
+  /** The level that the cluster has now. */
+  readonly featureLevel: (feature: string) => number
 }
 
-export function groupConfig(settings: BrokerSettings): GroupConfig {
+/** A node's view of the cluster. Both parts change while it runs. */
+interface Cluster {
+  readonly image: MetadataImage
+  readonly settings: BrokerSettings
+}
+
+export function groupConfig(cluster: Cluster): GroupConfig {
+  const { settings } = cluster
   return {
     sessionTimeoutMsMin: settings.get('group.min.session.timeout.ms'),
     sessionTimeoutMsMax: settings.get('group.max.session.timeout.ms'),
@@ -30,5 +42,7 @@ export function groupConfig(settings: BrokerSettings): GroupConfig {
     offsetMetadataLengthMax: settings.get('offset.metadata.max.bytes'),
     offsetsRetentionMs: settings.get('offsets.retention.minutes') * 60_000,
     offsetsRetentionCheckIntervalMs: settings.get('offsets.retention.check.interval.ms'),
+    settingsOf: (groupId) => groupSettings(cluster.image, cluster.settings, groupId),
+    featureLevel: (feature) => cluster.image.features.level(feature),
   }
 }

@@ -1,7 +1,7 @@
 /** Runs the group state machine without a shard. The test controls time, the log and commits. */
 import { deepStrictEqual } from 'node:assert/strict'
 import { assert, ZERO_UUID } from '../../base/index.ts'
-import { BrokerSettings } from '../../metadata/index.ts'
+import { BrokerSettings, emptyImage } from '../../metadata/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
 import { fakeTopics } from '../runtime/fakes.fixture.ts'
 import type { Action, Decide, DraftRecord, Machine } from '../runtime/index.ts'
@@ -22,7 +22,10 @@ import type { CommitAnswer } from './offsets/commit.ts'
 import { deleteOffsets } from './offsets/delete.ts'
 import { fetchOffsets } from './offsets/fetch.ts'
 
-export const defaultGroupConfig = groupConfig(new BrokerSettings(new Map()))
+export const defaultGroupConfig = {
+  ...groupConfig({ image: emptyImage, settings: new BrokerSettings(new Map()) }),
+  featureLevel: (_feature: string): number => 1,
+}
 
 export const CONTEXT = { clientId: 'client', session: { clientHost: '127.0.0.1' }, apiVersion: 9 }
 

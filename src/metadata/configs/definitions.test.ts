@@ -1,13 +1,15 @@
 import { describe, expect, it } from 'vitest'
 import { brokerConfigs } from './broker/broker-configs.ts'
 import type { ConfigDefinition, ConfigDefinitions, KeyOrigin } from './definition.ts'
+import { groupConfigs } from './group/group-configs.ts'
 import { synonymsOfTopicKey } from './synonyms.ts'
 import { topicConfigNames, topicConfigs } from './topic/topic-configs.ts'
 import { formatConfig, parseConfig } from './value.ts'
 
 const topic = topicConfigs as unknown as ConfigDefinitions
 const broker = brokerConfigs as unknown as ConfigDefinitions
-const all = [...Object.entries(topic), ...Object.entries(broker)]
+const group = groupConfigs as unknown as ConfigDefinitions
+const all = [...Object.entries(topic), ...Object.entries(broker), ...Object.entries(group)]
 
 /** What `kafka-configs --describe --all` lists for a topic of Apache Kafka 4.3.1. */
 const APACHE_TOPIC_CONFIGS = `cleanup.policy compression.gzip.level compression.lz4.level compression.type

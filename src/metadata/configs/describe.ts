@@ -5,10 +5,14 @@ import { BrokerSettings } from './broker-settings.ts'
 import type { SourcedValue } from './broker-settings.ts'
 import { isSensitive } from './definition.ts'
 import type { ConfigDefinition, ConfigType } from './definition.ts'
+import { groupConfig, groupConfigNames, groupConfigs } from './group/group-configs.ts'
+import type { GroupConfigDefinition, GroupConfigName } from './group/group-configs.ts'
+import { GroupSettings } from './group/group-settings.ts'
 import {
   documentWithReason,
   mayBeTornSecret,
   whyIneffectiveOnBroker,
+  whyIneffectiveOnGroup,
   whyIneffectiveOnTopic,
 } from './ineffective.ts'
 import { configSources } from './source.ts'
@@ -83,13 +87,19 @@ export function describeTopicConfigs(
     .map((name) => topicRow(name, overrides, broker))
   const unknown = [...overrides]
     .filter(([name]) => topicConfig(name) === undefined && (wanted === null || wanted.has(name)))
-    .map(([name, text]) => unknownTopicRow(name, text))
+    .map(([name, text]) =>
+      unknownRow(name, text, configSources.TOPIC_CONFIG, whyIneffectiveOnTopic),
+    )
   return [...known.filter(isListed), ...unknown]
 }
 
 /** A key that other software has stored. It can be removed, but not set. */
-function unknownTopicRow(name: string, value: string): ConfigRow {
-  const source = configSources.TOPIC_CONFIG
+function unknownRow(
+  name: string,
+  value: string,
+  source: ConfigSource,
+  whyIneffective: (key: string, text: string) => string | undefined,
+): ConfigRow {
   return {
     name,
     value,
@@ -98,7 +108,7 @@ function unknownTopicRow(name: string, value: string): ConfigRow {
     sensitive: false,
     synonyms: [{ name, value, source }],
     type: UNKNOWN_TYPE,
-    documentation: documentWithReason('', whyIneffectiveOnTopic(name, value)),
+    documentation: documentWithReason('', whyIneffective(name, value)),
   }
 }
 
@@ -125,6 +135,33 @@ function topicRow(
   const value = formatConfig(definition, resolveTopicConfig(name, overrides, broker))
   const source = inherited[0]?.source ?? configSources.DEFAULT_CONFIG
   return { ...row(name, definition, value, synonyms, readOnly), source }
+}
+
+/** The configuration of a group, which need not exist. Parameters as in {@link describeTopicConfigs}. */
+export function describeGroupConfigs(
+  overrides: ReadonlyMap<string, string>,
+  broker: BrokerSettings,
+  names: readonly string[] | null = null,
+): ConfigRow[] {
+  const settings = new GroupSettings(overrides, broker)
+  const unknown = [...overrides]
+    .filter(([name]) => groupConfig(name) === undefined)
+    .map(([name, text]) =>
+      unknownRow(name, text, configSources.GROUP_CONFIG, whyIneffectiveOnGroup),
+    )
+  const rows = [...groupConfigNames.map((name) => groupRow(name, settings, broker)), ...unknown]
+  const wanted = names === null ? null : new Set(names)
+  return rows.filter(({ name }) => wanted === null || wanted.has(name))
+}
+
+function groupRow(name: GroupConfigName, group: GroupSettings, broker: BrokerSettings): ConfigRow {
+  const definition = groupConfigs[name] as GroupConfigDefinition
+  const value = formatConfig(definition, group.get(name))
+  const own =
+    group.own(name) === undefined ? [] : [{ name, value, source: configSources.GROUP_CONFIG }]
+  const inherited = definition.broker ? broker.candidates([definition.broker.fallback]) : []
+  const synonyms = [...own, ...inherited.map((it) => asSynonym(definition, it))]
+  return row(name, definition, value, synonyms, false)
 }
 
 /**

@@ -4,6 +4,7 @@ import { listenerOf, withoutListenerPrefix } from './broker/listener-keys.ts'
 import type { BrokerSettings } from './broker-settings.ts'
 import { foreignKey } from './checks/foreign-keys.ts'
 import { closestKey } from './checks/suggest.ts'
+import { groupConfig, groupConfigNames } from './group/group-configs.ts'
 import { planListeners } from './listeners.ts'
 import { topicConfig, topicConfigNames } from './topic/topic-configs.ts'
 import { parseConfig } from './value.ts'
@@ -22,6 +23,14 @@ export function whyIneffectiveOnTopic(key: string, text: string): string | undef
   // Other software may have stored it.
   if (!parseConfig(key, definition, text).ok) return `wanted ${definition.wanted}`
   return whyWithoutEffect(key)
+}
+
+/** Why a group's value changes nothing; undefined if it has an effect. */
+export function whyIneffectiveOnGroup(key: string, text: string): string | undefined {
+  if (key.startsWith('streams.')) return 'Highwater does not serve streams groups'
+  const definition = groupConfig(key)
+  if (definition === undefined) return noSuchKey(key, groupConfigNames)
+  return parseConfig(key, definition, text).ok ? undefined : `wanted ${definition.wanted}`
 }
 
 /**

@@ -6,6 +6,7 @@ export const configSources = {
   STATIC_BROKER_CONFIG: 4,
   DEFAULT_CONFIG: 5,
   DYNAMIC_BROKER_LOGGER_CONFIG: 6,
+  GROUP_CONFIG: 8,
 } as const
 
 export type ConfigSource = (typeof configSources)[keyof typeof configSources]

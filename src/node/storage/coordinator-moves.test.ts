@@ -2,6 +2,7 @@
 import { expect, test } from 'vitest'
 import { groupCoordinator, groupRequests } from '../../coordinators/groups/index.ts'
 import type { GroupCoordinator } from '../../coordinators/groups/index.ts'
+import { defaultGroupConfig } from '../../coordinators/groups/machine.fixture.ts'
 import { fakeTopics } from '../../coordinators/runtime/fakes.fixture.ts'
 import { errorCodes } from '../../protocol/index.ts'
 import { TestCluster } from '../../replication/cluster.fixture.ts'
@@ -16,15 +17,7 @@ function coordinatorOn(broker: TestBroker): GroupCoordinator {
   if (io === undefined) throw new Error('The broker is not up')
   return groupCoordinator({
     ...io,
-    config: {
-      sessionTimeoutMsMin: 10,
-      sessionTimeoutMsMax: 60_000,
-      initialRebalanceDelayMs: 0,
-      groupSizeMax: 100,
-      offsetMetadataLengthMax: 4096,
-      offsetsRetentionMs: 1e9,
-      offsetsRetentionCheckIntervalMs: 600_000,
-    },
+    config: defaultGroupConfig,
     commitTimeoutMs: 5_000,
     codec: 'uncompressed',
     partitionCount: () => 1,

@@ -8,6 +8,7 @@ import {
   configResourceTypes,
   describeBrokerConfigs,
   describeDefaultBrokerConfigs,
+  describeGroupConfigs,
   describeTopicConfigs,
 } from '../../metadata/index.ts'
 import type { ConfigRow } from '../../metadata/index.ts'
@@ -95,6 +96,11 @@ function rowsOf(
     case configResourceTypes.BROKER_LOGGER:
       if (resourceName !== String(services.nodeId)) return errorCodes.INVALID_REQUEST
       return describeLoggers(services, names)
+    case configResourceTypes.GROUP: {
+      if (resourceName === '') return errorCodes.INVALID_REQUEST
+      const overrides = image.configs.of(resourceType, resourceName)
+      return describeGroupConfigs(overrides, services.brokerSettings(), names)
+    }
     default:
       return errorCodes.INVALID_REQUEST
   }

@@ -27,7 +27,7 @@ export const listConfigResources = defineHandler(ListConfigResourcesApi, {
 })
 
 function resourcesOf(broker: Broker, resourceType: number): Listed[] {
-  const { topics, cluster } = broker.image()
+  const { topics, cluster, configs } = broker.image()
   const named = (names: Iterable<string>): Listed[] =>
     Array.from(names, (resourceName) => ({ resourceName, resourceType }))
   switch (resourceType) {
@@ -36,7 +36,10 @@ function resourcesOf(broker: Broker, resourceType: number): Listed[] {
     case configResourceTypes.BROKER:
     case configResourceTypes.BROKER_LOGGER:
       return named(cluster.aliveBrokers().map(({ id }) => String(id)))
-    case configResourceTypes.GROUP:
+    case configResourceTypes.GROUP: {
+      const resources = Array.from(configs.resources(), ({ resource }) => resource)
+      return named(resources.filter(({ type }) => type === resourceType).map(({ name }) => name))
+    }
     case configResourceTypes.CLIENT_METRICS:
     default:
       return []

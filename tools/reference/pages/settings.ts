@@ -1,15 +1,15 @@
 /** docs/reference/settings.md. What a key does is the `doc` of its declaration. */
 import { environmentVariables } from '../settings/environment.ts'
-import { brokerKeys, listenerKeys, ownKeys, topicKeys } from '../settings/keys.ts'
+import { brokerKeys, groupKeys, listenerKeys, ownKeys, topicKeys } from '../settings/keys.ts'
 import { otherResources, providerKeys } from '../settings/other-resources.ts'
 import { ignoredKeys, keysWithoutEffect, refusedKeys } from '../settings/unused-keys.ts'
 
 export function render(): string {
   return `# Settings
 
-Every key of a topic and of a node, and the environment variables. [Configuration](../operations/configuration.md) says how to set them, and which value wins.
+Every key of a topic, a group and a node, and the environment variables. [Configuration](../operations/configuration.md) says how to set them, and which value wins.
 
-- [Topic keys](#topic-keys), [broker keys](#broker-keys), [keys for one listener](#keys-for-one-listener), [providers of values](#providers-of-values)
+- [Topic keys](#topic-keys), [group keys](#group-keys), [broker keys](#broker-keys), [keys for one listener](#keys-for-one-listener), [providers of values](#providers-of-values)
 - [Quotas](#quotas), [loggers and other resources](#loggers-and-other-resources)
 - [Keys without effect](#keys-without-effect), [keys that are ignored](#keys-that-are-ignored), [keys that are refused](#keys-that-are-refused)
 - [Environment variables](#environment-variables)
@@ -23,6 +23,12 @@ Names, types and defaults are Apache Kafka's, but for the defaults of \`log.dir\
 All change while the cluster runs: \`highwater config set topic NAME key=value\`. A topic without a value of its own takes that of the broker key; of several, the first that is set.
 
 ${topicKeys()}
+
+## Group keys
+
+These tune one consumer group (KIP-848) or share group, also before it exists: \`highwater config set group NAME key=value\`. They stay when the group is deleted. The range of a number is set by the broker's \`min\` and \`max\` keys; if those change, a stored value outside them counts as the nearest bound.
+
+${groupKeys()}
 
 ## Broker keys
 

@@ -2,7 +2,7 @@
 import { present } from '../../../src/base/index.ts'
 import { cleanerConfigs } from '../../../src/metadata/configs/broker/cleaner.ts'
 import { diskConfigs } from '../../../src/metadata/configs/broker/disk.ts'
-import { groupConfigs } from '../../../src/metadata/configs/broker/groups.ts'
+import { groupCoordinatorConfigs } from '../../../src/metadata/configs/broker/groups.ts'
 import { isPerListener } from '../../../src/metadata/configs/broker/listener-keys.ts'
 import { logConfigs } from '../../../src/metadata/configs/broker/log.ts'
 import { networkConfigs } from '../../../src/metadata/configs/broker/network.ts'
@@ -17,6 +17,7 @@ import { quorumConfigs } from '../../../src/metadata/configs/broker/quorum.ts'
 import { quotaConfigs } from '../../../src/metadata/configs/broker/quotas.ts'
 import { brokerReplicationConfigs } from '../../../src/metadata/configs/broker/replication.ts'
 import { securityConfigs } from '../../../src/metadata/configs/broker/security.ts'
+import { shareConfigs } from '../../../src/metadata/configs/broker/share.ts'
 import { sslConfigs } from '../../../src/metadata/configs/broker/ssl.ts'
 import { topicDefaultConfigs } from '../../../src/metadata/configs/broker/topics.ts'
 import { transactionConfigs } from '../../../src/metadata/configs/broker/transactions.ts'
@@ -32,6 +33,9 @@ import {
 import {
   brokerConfig,
   brokerConfigNames,
+  brokerConfigs,
+  groupConfig,
+  groupConfigNames,
   topicConfig,
   topicConfigNames,
 } from '../../../src/metadata/index.ts'
@@ -61,7 +65,8 @@ const BROKER_SUBJECTS: readonly Subject[] = [
   ['Segments, retention and timestamps', logConfigs],
   ['Compaction', cleanerConfigs, 'concepts/compaction.md'],
   ['Replication', brokerReplicationConfigs, 'operations/cluster.md'],
-  ['Groups and their offsets', { ...groupConfigs, ...offsetConfigs }],
+  ['Groups and their offsets', { ...groupCoordinatorConfigs, ...offsetConfigs }],
+  ['Share groups', shareConfigs],
   ['Producers and transactions', transactionConfigs, 'concepts/transactions.md'],
   ['Windows of quotas', quotaConfigs, 'operations/security/quotas.md'],
   ['TLS', sslConfigs, 'operations/security/tls.md'],
@@ -103,6 +108,22 @@ export function topicKeys(): string {
       meaningOf(definition),
     ]
   })
+}
+
+export function groupKeys(): string {
+  const rows = groupConfigNames.map((key) => {
+    const definition = present(groupConfig(key), key)
+    const { broker } = definition
+    const bounds = broker && [broker.min, broker.max].map((it) => brokerConfigs[it].defaultValue)
+    return [
+      code(key),
+      bounds === undefined ? valuesOf(definition) : `int, ${bounds.join(' to ')}`,
+      defaultOf(key, definition),
+      broker === undefined ? '' : code(broker.fallback),
+      meaningOf(definition),
+    ]
+  })
+  return table(['key', 'values', 'default', 'broker key', 'what it does'], rows)
 }
 
 export function brokerKeys(): string {

@@ -1,7 +1,7 @@
 import type { ConfigDefinition, ValueOf } from '../definition.ts'
 import { cleanerConfigs } from './cleaner.ts'
 import { diskConfigs } from './disk.ts'
-import { groupConfigs } from './groups.ts'
+import { groupCoordinatorConfigs } from './groups.ts'
 import { logConfigs } from './log.ts'
 import { networkConfigs } from './network.ts'
 import { httpConfigs, metadataLogConfigs, nodeConfigs } from './node.ts'
@@ -11,6 +11,7 @@ import { quotaConfigs } from './quotas.ts'
 import { brokerReplicationConfigs } from './replication.ts'
 import { oauthConfigs } from './oauth.ts'
 import { securityConfigs } from './security.ts'
+import { shareConfigs } from './share.ts'
 import { sslConfigs } from './ssl.ts'
 import { topicDefaultConfigs } from './topics.ts'
 import { transactionConfigs } from './transactions.ts'
@@ -30,7 +31,8 @@ export const brokerConfigs = {
   ...logConfigs,
   ...cleanerConfigs,
   ...brokerReplicationConfigs,
-  ...groupConfigs,
+  ...groupCoordinatorConfigs,
+  ...shareConfigs,
   ...offsetConfigs,
   ...transactionConfigs,
   ...quotaConfigs,

@@ -2,7 +2,7 @@ import { INT32_MAX } from '../../../base/index.ts'
 import { int, list, text } from '../definition.ts'
 
 /** Consumer groups. */
-export const groupConfigs = {
+export const groupCoordinatorConfigs = {
   'group.min.session.timeout.ms': int(6000, {
     doc: 'Shortest session timeout that a member of a classic group may ask for.',
   }),
@@ -62,6 +62,19 @@ export const groupConfigs = {
   'group.consumer.max.heartbeat.interval.ms': int(15_000, {
     min: 1,
     doc: 'Longest heartbeat interval that can be set for a consumer group.',
+  }),
+  'group.consumer.assignment.interval.ms': int(1000, {
+    min: 0,
+    update: 'cluster-wide',
+    doc: 'Shortest time between two assignments of a consumer group.',
+  }),
+  'group.consumer.min.assignment.interval.ms': int(0, {
+    min: 0,
+    doc: 'Shortest assignment interval that can be set for a consumer group.',
+  }),
+  'group.consumer.max.assignment.interval.ms': int(15_000, {
+    min: 0,
+    doc: 'Longest assignment interval that can be set for a consumer group.',
   }),
   'group.consumer.max.size': int(INT32_MAX, {
     min: 1,

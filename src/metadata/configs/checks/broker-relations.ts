@@ -86,6 +86,16 @@ const CONTRADICTIONS = [
     'brokers will be fenced between two heartbeats',
   ],
   ['group.min.session.timeout.ms', 'group.max.session.timeout.ms', 'no consumer can join a group'],
+  [
+    'group.consumer.heartbeat.interval.ms',
+    'group.consumer.session.timeout.ms',
+    'consumers will be removed between two heartbeats',
+  ],
+  [
+    'group.share.heartbeat.interval.ms',
+    'group.share.session.timeout.ms',
+    'share consumers will be removed between two heartbeats',
+  ],
 ] as const
 
 /** Startup warnings for {@link CONTRADICTIONS}. */

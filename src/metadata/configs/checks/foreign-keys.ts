@@ -13,14 +13,14 @@ export type ForeignKey =
   | { readonly treatment: 'refuse'; readonly reason: string }
 
 /**
- * Keys of Apache Kafka 4.4: tiered storage, share groups, groups of Kafka Streams, Java's metrics,
- * delegation tokens, and what SASL and TLS need.
+ * Keys of Apache Kafka 4.4: tiered storage, groups of Kafka Streams, the threads and classes behind
+ * other groups, Java's metrics, delegation tokens, and what SASL and TLS need.
  */
 const OTHER_FEATURES = `
   remote. rlmm.config. rsm.config. follower.fetch.last.tiered.offset.enable share.
   group.share. group.streams. group.consumer. metric.reporters metrics. kafka.metrics.
   telemetry.max.bytes delegation.token. sasl. ssl.engine.factory.class security.providers
-  log.initial.task.delay.ms errors.deadletterqueue.
+  log.initial.task.delay.ms
   controller.performance. internal. unstable.`
 
 /** Keys of Apache Kafka before 4.0: the names in KafkaConfig from 0.10 to 3.9. */

@@ -1,0 +1,137 @@
+/**
+ * The keys that one group can be given (org.apache.kafka.coordinator.group.GroupConfig). Those of
+ * streams groups are missing, because Highwater does not serve such groups.
+ */
+import { brokerConfigs } from '../broker/broker-configs.ts'
+import type { BrokerConfigName, BrokerConfigValue } from '../broker/broker-configs.ts'
+import { bool, choice, int, text } from '../definition.ts'
+import type { ConfigDefinition, ValueOf } from '../definition.ts'
+import { parseOffsetReset } from './offset-reset.ts'
+
+type NumberKey = {
+  [K in BrokerConfigName]: BrokerConfigValue<K> extends number ? K : never
+}[BrokerConfigName]
+
+/** The broker keys that give a group's key its default and its bounds. */
+export interface BrokerKeys {
+  readonly fallback: NumberKey
+  readonly min: NumberKey
+  readonly max: NumberKey
+}
+
+export type GroupConfigDefinition<T = unknown> = ConfigDefinition<T> & {
+  readonly broker?: BrokerKeys
+}
+
+function bounded(broker: BrokerKeys, doc: string): GroupConfigDefinition<number> {
+  return { ...int(brokerConfigs[broker.fallback].defaultValue, { min: 0, doc }), broker }
+}
+
+export const DEAD_LETTER_TOPIC = 'errors.deadletterqueue.topic.name'
+
+export const groupConfigs = {
+  'consumer.session.timeout.ms': bounded(
+    {
+      fallback: 'group.consumer.session.timeout.ms',
+      min: 'group.consumer.min.session.timeout.ms',
+      max: 'group.consumer.max.session.timeout.ms',
+    },
+    'Time without a heartbeat after which a member is removed from the consumer group.',
+  ),
+  'consumer.heartbeat.interval.ms': bounded(
+    {
+      fallback: 'group.consumer.heartbeat.interval.ms',
+      min: 'group.consumer.min.heartbeat.interval.ms',
+      max: 'group.consumer.max.heartbeat.interval.ms',
+    },
+    'Heartbeat interval given to the members of the consumer group.',
+  ),
+  'consumer.assignment.interval.ms': bounded(
+    {
+      fallback: 'group.consumer.assignment.interval.ms',
+      min: 'group.consumer.min.assignment.interval.ms',
+      max: 'group.consumer.max.assignment.interval.ms',
+    },
+    'Shortest time between two assignments of the consumer group.',
+  ),
+  'share.session.timeout.ms': bounded(
+    {
+      fallback: 'group.share.session.timeout.ms',
+      min: 'group.share.min.session.timeout.ms',
+      max: 'group.share.max.session.timeout.ms',
+    },
+    'Time without a heartbeat after which a member is removed from the share group.',
+  ),
+  'share.heartbeat.interval.ms': bounded(
+    {
+      fallback: 'group.share.heartbeat.interval.ms',
+      min: 'group.share.min.heartbeat.interval.ms',
+      max: 'group.share.max.heartbeat.interval.ms',
+    },
+    'Heartbeat interval given to the members of the share group.',
+  ),
+  'share.assignment.interval.ms': bounded(
+    {
+      fallback: 'group.share.assignment.interval.ms',
+      min: 'group.share.min.assignment.interval.ms',
+      max: 'group.share.max.assignment.interval.ms',
+    },
+    'Shortest time between two assignments of the share group.',
+  ),
+  'share.record.lock.duration.ms': bounded(
+    {
+      fallback: 'group.share.record.lock.duration.ms',
+      min: 'group.share.min.record.lock.duration.ms',
+      max: 'group.share.max.record.lock.duration.ms',
+    },
+    'How long a member may hold a record before another can get it.',
+  ),
+  'share.delivery.count.limit': bounded(
+    {
+      fallback: 'group.share.delivery.count.limit',
+      min: 'group.share.min.delivery.count.limit',
+      max: 'group.share.max.delivery.count.limit',
+    },
+    'How often the group is given a record before it gives the record up.',
+  ),
+  'share.partition.max.record.locks': bounded(
+    {
+      fallback: 'group.share.partition.max.record.locks',
+      min: 'group.share.min.partition.max.record.locks',
+      max: 'group.share.max.partition.max.record.locks',
+    },
+    'How many records of one partition the group may have in flight.',
+  ),
+  'share.auto.offset.reset': {
+    ...text('latest', {
+      wanted: 'earliest, latest, or by_duration: and a time such as PT1H or P7D',
+      doc: 'Where the group begins in a partition that it has not read yet.',
+    }),
+    allows: (value: string) => parseOffsetReset(value) !== null,
+  },
+  'share.isolation.level': choice('read_uncommitted', ['read_committed', 'read_uncommitted'], {
+    doc: 'With read_committed the group gets no records of open or aborted transactions.',
+  }),
+  'share.renew.acknowledge.enable': bool(true, {
+    doc: 'Lets a member renew the lock on a record.',
+  }),
+  [DEAD_LETTER_TOPIC]: text('', {
+    pattern: /^(?!__)[\w.-]{0,249}$/,
+    wanted: 'the name of a topic that does not begin with __',
+    doc: 'The topic that gets a dead letter for each record that the share group gives up. Empty: none.',
+  }),
+  'errors.deadletterqueue.copy.record.enable': bool(false, {
+    doc: "Gives a dead letter the record's key and value, and not only headers that say where it is.",
+  }),
+}
+
+export type GroupConfigName = keyof typeof groupConfigs
+export type GroupConfigValue<K extends GroupConfigName> = ValueOf<(typeof groupConfigs)[K]>
+
+export const groupConfigNames = Object.keys(groupConfigs) as readonly GroupConfigName[]
+
+/** The declaration of a group's key; undefined: there is no such key. */
+export function groupConfig(name: string): GroupConfigDefinition | undefined {
+  if (!Object.hasOwn(groupConfigs, name)) return undefined
+  return groupConfigs[name as GroupConfigName] as GroupConfigDefinition
+}
