@@ -16,11 +16,15 @@ import { WAIT_MS } from '../harness/test-cluster.ts'
 import { ca, server } from '../security/tls/nodes.fixture.ts'
 import { storeFiles } from '../harness/tls/pki.ts'
 
-/** A node reads these only for transactions and moves between log dirs, or when it talks to other nodes. */
+/** A node reads these only for groups, transactions and moves between log dirs, or when it talks to other nodes. */
 const NOT_NEEDED_HERE = [
   'leader.replication.throttled.rate',
   'follower.replication.throttled.rate',
   'replica.alter.log.dirs.io.max.bytes.per.second',
+  'group.consumer.assignment.interval.ms',
+  'group.share.assignment.interval.ms',
+  'errors.deadletterqueue.topic.name.prefix',
+  'errors.deadletterqueue.auto.create.topics.enable',
   'transaction.partition.verification.enable',
   'ssl.protocol',
   'ssl.endpoint.identification.algorithm',

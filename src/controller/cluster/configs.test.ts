@@ -125,7 +125,8 @@ describe('incrementalAlterConfigs', () => {
     [BROKER, '9', [['message.max.bytes', SET, '1']], 'BROKER_ID_NOT_REGISTERED'],
     [BROKER, '', [['node.id', SET, '1']], 'INVALID_REQUEST'],
     [BROKER, '', [['message.max.bytes', SET, 'x']], 'INVALID_REQUEST'],
-    [GROUP, 'g', [['x', SET, '1']], 'INVALID_REQUEST'],
+    [GROUP, '', [['x', SET, '1']], 'INVALID_REQUEST'],
+    [configResourceTypes.CLIENT_METRICS, 'm', [['x', SET, '1']], 'INVALID_REQUEST'],
   ])('refuses %i %j %j', (type, name, edits, error) => {
     const outcome = edit(type, name, edits)
     expect(outcome.error).toBe(error)

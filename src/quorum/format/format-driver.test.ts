@@ -51,10 +51,11 @@ describe('formatDirectories', () => {
     expect(facts.voters).toMatchObject([
       { id: 1, directoryId: directory?.directoryId, endpoints: [FORMAT.standalone] },
     ])
-    expect(levels(readBootstrapRecords(node.disk, '/data'))).toEqual(
+    expect(levels(readBootstrapRecords(node.disk, '/data')).toSorted()).toEqual(
       [...defaultFeatureLevels(30)]
         .filter(([name]) => name !== 'kraft.version')
-        .map(([name, level]) => `${name}=${level}`),
+        .map(([name, level]) => `${name}=${level}`)
+        .toSorted(),
     )
   })
 

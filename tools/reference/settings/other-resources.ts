@@ -45,5 +45,5 @@ ${table(['key', 'for', 'values', 'limits'], [...CLIENT_QUOTAS, IP_QUOTA as Quota
 
 Each logger has a [level](../operations/logs.md), which is \`INFO\` at first: ${LOGGERS.map(code).join(', ')}.
 
-Groups and client metrics have no settings: a request to describe or change them gets INVALID_REQUEST.`
+Client metrics have no settings: a request to describe or change them gets INVALID_REQUEST.`
 }

@@ -58,10 +58,8 @@ describe('checkBrokerConfigs', () => {
   })
 
   it('ignores the keys of features that Highwater lacks, and says so', () => {
-    // The first two stand in every configuration that Apache Kafka 4.3 comes with.
     const props = {
-      'share.coordinator.state.topic.replication.factor': '1',
-      'share.coordinator.state.topic.min.isr': '1',
+      'group.streams.max.size': '10',
       'remote.log.storage.system.enable': 'false',
     }
     expect(errors(props)).toEqual([])

@@ -7,68 +7,46 @@ const APACHE = `alter.config.policy.class.name client.quota.callback.class
   controller.performance.always.log.threshold.ms controller.performance.sample.period.ms
   create.topic.policy.class.name delegation.token.expiry.check.interval.ms
   delegation.token.expiry.time.ms delegation.token.max.lifetime.ms delegation.token.secret.key
-  follower.fetch.last.tiered.offset.enable group.consumer.assignment.interval.ms
-  group.consumer.max.assignment.interval.ms group.consumer.min.assignment.interval.ms
-  group.consumer.regex.refresh.interval.ms group.share.assignment.interval.ms
-  group.share.assignors group.share.delivery.count.limit group.share.heartbeat.interval.ms
-  group.share.initialize.retry.interval.ms group.share.max.assignment.interval.ms
-  group.share.max.delivery.count.limit group.share.max.heartbeat.interval.ms
-  group.share.max.partition.max.record.locks group.share.max.record.lock.duration.ms
-  group.share.max.session.timeout.ms group.share.max.share.sessions group.share.max.size
-  group.share.min.assignment.interval.ms group.share.min.delivery.count.limit
-  group.share.min.heartbeat.interval.ms group.share.min.partition.max.record.locks
-  group.share.min.record.lock.duration.ms group.share.min.session.timeout.ms
-  group.share.partition.max.record.locks group.share.persister.class.name
-  group.share.record.lock.duration.ms group.share.session.timeout.ms
+  follower.fetch.last.tiered.offset.enable group.consumer.regex.refresh.interval.ms
+  group.share.initialize.retry.interval.ms group.share.persister.class.name
   group.streams.assignment.interval.ms group.streams.heartbeat.interval.ms
   group.streams.initial.rebalance.delay.ms group.streams.max.assignment.interval.ms
   group.streams.max.heartbeat.interval.ms group.streams.max.session.timeout.ms
-  group.streams.max.size group.streams.max.standby.replicas
-  group.streams.min.assignment.interval.ms group.streams.min.heartbeat.interval.ms
-  group.streams.min.session.timeout.ms group.streams.num.standby.replicas
-  group.streams.session.timeout.ms internal.metadata.delete.delay.millis
-  internal.metadata.log.segment.bytes internal.metadata.max.batch.size.in.bytes
-  kafka.metrics.polling.interval.secs kafka.metrics.reporters log.initial.task.delay.ms
-  metric.reporters metrics.num.samples metrics.recording.level metrics.sample.window.ms
-  remote.fetch.max.wait.ms remote.list.offsets.request.timeout.ms
-  remote.log.index.file.cache.total.size.bytes remote.log.index.file.cache.ttl.ms
-  remote.log.manager.copier.thread.pool.size remote.log.manager.copy.max.bytes.per.second
-  remote.log.manager.copy.quota.window.num remote.log.manager.copy.quota.window.size.seconds
-  remote.log.manager.expiration.thread.pool.size remote.log.manager.fetch.max.bytes.per.second
-  remote.log.manager.fetch.quota.window.num remote.log.manager.fetch.quota.window.size.seconds
-  remote.log.manager.follower.thread.pool.size remote.log.manager.task.interval.ms
-  remote.log.manager.task.retry.backoff.max.ms remote.log.manager.task.retry.backoff.ms
-  remote.log.manager.task.retry.jitter remote.log.manager.thread.pool.size
-  remote.log.metadata.custom.metadata.max.bytes remote.log.metadata.manager.class.name
-  remote.log.metadata.manager.class.path remote.log.metadata.manager.impl.prefix
-  remote.log.metadata.manager.listener.name remote.log.reader.max.pending.tasks
-  remote.log.reader.threads remote.log.storage.manager.class.name
-  remote.log.storage.manager.class.path remote.log.storage.manager.impl.prefix
-  remote.log.storage.system.enable sasl.kerberos.kinit.cmd sasl.kerberos.min.time.before.relogin
-  sasl.kerberos.principal.to.local.rules sasl.kerberos.service.name
-  sasl.kerberos.ticket.renew.jitter sasl.kerberos.ticket.renew.window.factor
-  sasl.login.connect.timeout.ms sasl.login.read.timeout.ms sasl.login.refresh.window.factor
-  sasl.login.refresh.window.jitter sasl.login.retry.backoff.max.ms sasl.login.retry.backoff.ms
-  sasl.oauthbearer.assertion.algorithm sasl.oauthbearer.assertion.claim.aud
-  sasl.oauthbearer.assertion.claim.exp.seconds sasl.oauthbearer.assertion.claim.iss
-  sasl.oauthbearer.assertion.claim.jti.include sasl.oauthbearer.assertion.claim.nbf.seconds
-  sasl.oauthbearer.assertion.claim.sub sasl.oauthbearer.assertion.file
-  sasl.oauthbearer.assertion.private.key.file sasl.oauthbearer.assertion.private.key.passphrase
-  sasl.oauthbearer.assertion.template.file
- 
+  group.streams.max.size group.streams.max.standby.replicas group.streams.min.assignment.interval.ms
+  group.streams.min.heartbeat.interval.ms group.streams.min.session.timeout.ms
+  group.streams.num.standby.replicas group.streams.session.timeout.ms
+  internal.metadata.delete.delay.millis internal.metadata.log.segment.bytes
+  internal.metadata.max.batch.size.in.bytes kafka.metrics.polling.interval.secs
+  kafka.metrics.reporters log.initial.task.delay.ms metric.reporters metrics.num.samples
+  metrics.recording.level metrics.sample.window.ms remote.fetch.max.wait.ms
+  remote.list.offsets.request.timeout.ms remote.log.index.file.cache.total.size.bytes
+  remote.log.index.file.cache.ttl.ms remote.log.manager.copier.thread.pool.size
+  remote.log.manager.copy.max.bytes.per.second remote.log.manager.copy.quota.window.num
+  remote.log.manager.copy.quota.window.size.seconds remote.log.manager.expiration.thread.pool.size
+  remote.log.manager.fetch.max.bytes.per.second remote.log.manager.fetch.quota.window.num
+  remote.log.manager.fetch.quota.window.size.seconds remote.log.manager.follower.thread.pool.size
+  remote.log.manager.task.interval.ms remote.log.manager.task.retry.backoff.max.ms
+  remote.log.manager.task.retry.backoff.ms remote.log.manager.task.retry.jitter
+  remote.log.manager.thread.pool.size remote.log.metadata.custom.metadata.max.bytes
+  remote.log.metadata.manager.class.name remote.log.metadata.manager.class.path
+  remote.log.metadata.manager.impl.prefix remote.log.metadata.manager.listener.name
+  remote.log.reader.max.pending.tasks remote.log.reader.threads
+  remote.log.storage.manager.class.name remote.log.storage.manager.class.path
+  remote.log.storage.manager.impl.prefix remote.log.storage.system.enable sasl.kerberos.kinit.cmd
+  sasl.kerberos.min.time.before.relogin sasl.kerberos.principal.to.local.rules
+  sasl.kerberos.service.name sasl.kerberos.ticket.renew.jitter
+  sasl.kerberos.ticket.renew.window.factor sasl.login.connect.timeout.ms sasl.login.read.timeout.ms
+  sasl.login.refresh.window.factor sasl.login.refresh.window.jitter sasl.login.retry.backoff.max.ms
+  sasl.login.retry.backoff.ms sasl.oauthbearer.assertion.algorithm
+  sasl.oauthbearer.assertion.claim.aud sasl.oauthbearer.assertion.claim.exp.seconds
+  sasl.oauthbearer.assertion.claim.iss sasl.oauthbearer.assertion.claim.jti.include
+  sasl.oauthbearer.assertion.claim.nbf.seconds sasl.oauthbearer.assertion.claim.sub
+  sasl.oauthbearer.assertion.file sasl.oauthbearer.assertion.private.key.file
+  sasl.oauthbearer.assertion.private.key.passphrase sasl.oauthbearer.assertion.template.file
   sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms
-  sasl.oauthbearer.jwks.endpoint.retry.backoff.ms
-  sasl.oauthbearer.scope.claim.name
-  security.providers share.coordinator.append.linger.ms
-  share.coordinator.cached.buffer.max.bytes
-  share.coordinator.cold.partition.snapshot.interval.ms share.coordinator.load.buffer.size
-  share.coordinator.snapshot.update.records.per.snapshot
-  share.coordinator.state.topic.compression.codec share.coordinator.state.topic.min.isr
-  share.coordinator.state.topic.num.partitions share.coordinator.state.topic.prune.interval.ms
-  share.coordinator.state.topic.replication.factor share.coordinator.state.topic.segment.bytes
-  share.coordinator.threads share.coordinator.write.timeout.ms
-  share.fetch.purgatory.purge.interval.requests ssl.engine.factory.class telemetry.max.bytes
-  unstable.api.versions.enable unstable.feature.versions.enable`
+  sasl.oauthbearer.jwks.endpoint.retry.backoff.ms sasl.oauthbearer.scope.claim.name
+  security.providers ssl.engine.factory.class telemetry.max.bytes unstable.api.versions.enable
+  unstable.feature.versions.enable`
 
 /** What KafkaConfig of 0.10.2, 1.1, 2.8 or 3.9 has and that of 4.3.1 has not. */
 const REMOVED = `advertised.host.name advertised.port auto.include.jmx.reporter broker.id.generation.enable
