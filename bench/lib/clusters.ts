@@ -60,7 +60,10 @@ export async function startApacheCluster(settings: Settings): Promise<Cluster> {
     nodes.push(node)
   }
   await Promise.all(nodes.map((node) => node.format(clusterId)))
-  for (const node of nodes) node.launch(APACHE_HEAP_MIB)
+  for (const node of nodes) {
+    node.runsLong = true
+    node.launch(APACHE_HEAP_MIB)
+  }
   for (const { child } of nodes) await child.waitForOutput(/Kafka Server started/, 120_000)
   return {
     name: 'Apache Kafka',

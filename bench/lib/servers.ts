@@ -152,6 +152,7 @@ const KAFKA_FLOOR_NAMES = {
 
 export async function startApache(settings: Settings = {}): Promise<Node> {
   const node = await ApacheNode.create(settings)
+  node.runsLong = true
   await node.start()
   return {
     name: 'Apache Kafka',

@@ -114,6 +114,8 @@ export class ApacheNode implements Broker {
   readonly logDir: string
   /** its server.properties */
   readonly configFile: string
+  /** For measurements: the JVM gets all its compilers. A check ends before the second one pays. */
+  runsLong = false
   readonly #jars: string
   #child: Child | undefined
 
@@ -189,6 +191,7 @@ export class ApacheNode implements Broker {
   /** Starts the process without waiting for anything. */
   launch(heapMib = BROKER_HEAP_MIB): void {
     const flags = [`-Xmx${heapMib}m`, '-XX:+UseSerialGC', '-Dlevel=INFO']
+    if (!this.runsLong) flags.push('-XX:TieredStopAtLevel=1')
     this.#child = new Child('java', javaArgs(flags, 'kafka.Kafka', [this.configFile], this.#jars))
   }
 
