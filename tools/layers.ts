@@ -82,9 +82,9 @@ function allowedFor(room: string): readonly string[] {
   return may === '*' ? rooms.slice(0, index) : (may ?? [])
 }
 
-/** Every folder of the group coordinator but `offsets/` is a kind of group. */
+/** Every folder of the group coordinator is a kind of group, but for three that all kinds share. */
 function groupKindOf(file: string): string | undefined {
-  return /^src\/coordinators\/groups\/(?!offsets\/)([^/]+)\//.exec(file)?.[1]
+  return /^src\/coordinators\/groups\/(?!(?:offsets|assignment|epochs)\/)([^/]+)\//.exec(file)?.[1]
 }
 
 function checkImport(file: string, room: string, specifier: string): void {

@@ -1,0 +1,150 @@
+/**
+ * A group as the assignors work on it. The partitions of all its topics are numbered through, topic
+ * after topic. Such a number is a *slot*.
+ */
+import type { Uuid } from '../../../base/index.ts'
+import { NO_PARTITIONS } from './assignment.ts'
+import type { AssignableTopic, Assignment, Subscriber, TopicLookup } from './assignment.ts'
+
+export interface Topic {
+  /** Its place in {@link Roster.topics}. */
+  readonly index: number
+  readonly facts: AssignableTopic
+  /** The slot of partition 0. */
+  readonly first: number
+  /** The slots that may be assigned, ascending. */
+  readonly slots: readonly number[]
+  /** The subscription that last named it, while the roster is made. */
+  namedBy: readonly Topic[] | null
+}
+
+export interface Member {
+  readonly subscriber: Subscriber
+  /** The topics of its subscription that exist. Members may share this list. */
+  readonly topics: readonly Topic[]
+  /** The slots of its last target that it may keep. */
+  readonly held: readonly number[]
+  /** Whether `held` is all of its last target. */
+  readonly holdsAll: boolean
+  /** Its new slots, in any order. The assignor fills this. */
+  readonly slots: number[]
+}
+
+export class Roster {
+  readonly members: readonly Member[]
+  readonly topics: Topic[] = []
+  readonly #topicOf: TopicLookup
+  readonly #byName = new Map<string, Topic | null>()
+  readonly #byId = new Map<Uuid, Topic>()
+  readonly #bySlot: Topic[] = []
+
+  constructor(subscribers: readonly Subscriber[], topicOf: TopicLookup) {
+    this.#topicOf = topicOf
+    const resolved = new Map<readonly string[], readonly Topic[]>()
+    let names: readonly string[] = []
+    let topics: readonly Topic[] = []
+    this.members = subscribers.map((subscriber) => {
+      if (!isSameList(subscriber.topics, names)) {
+        names = subscriber.topics
+        topics = resolved.get(names) ?? this.#resolve(names)
+        resolved.set(names, topics)
+        for (const topic of topics) topic.namedBy = topics
+      }
+      return this.#memberOf(subscriber, topics)
+    })
+  }
+
+  get slotCount(): number {
+    return this.#bySlot.length
+  }
+
+  topicAt(slot: number): Topic {
+    return this.#bySlot[slot] as Topic
+  }
+
+  /** What an assignor returns, once it has filled the slots of all members. */
+  targets(): Assignment[] {
+    return this.members.map(({ subscriber, held, holdsAll, slots }) => {
+      sortAscending(slots)
+      return holdsAll && isSameList(slots, held) ? subscriber.target : this.#assignmentOf(slots)
+    })
+  }
+
+  #resolve(names: readonly string[]): Topic[] {
+    const topics: Topic[] = []
+    for (const name of names) {
+      let topic = this.#byName.get(name)
+      if (topic === undefined) this.#byName.set(name, (topic = this.#add(name)))
+      if (topic === null || topic.namedBy === topics) continue
+      topic.namedBy = topics
+      topics.push(topic)
+    }
+    return topics
+  }
+
+  #add(name: string): Topic | null {
+    const facts = this.#topicOf(name)
+    if (facts === undefined) return null
+    const slots: number[] = []
+    const topic = { index: this.topics.length, facts, first: this.slotCount, slots, namedBy: null }
+    for (let partition = 0; partition < facts.partitionCount; partition++) {
+      if (isAssignable(facts, partition)) slots.push(topic.first + partition)
+      this.#bySlot.push(topic)
+    }
+    this.topics.push(topic)
+    this.#byId.set(facts.id, topic)
+    return topic
+  }
+
+  #memberOf(subscriber: Subscriber, topics: readonly Topic[]): Member {
+    const held: number[] = []
+    let count = 0
+    subscriber.target.forEach((partitions, topicId) => {
+      count += partitions.length
+      const topic = this.#byId.get(topicId)
+      if (topic?.namedBy !== topics) return
+      for (const partition of partitions) {
+        if (isAssignable(topic.facts, partition)) held.push(topic.first + partition)
+      }
+    })
+    sortAscending(held)
+    return { subscriber, topics, held, holdsAll: held.length === count, slots: [] }
+  }
+
+  #assignmentOf(slots: readonly number[]): Assignment {
+    if (slots.length === 0) return NO_PARTITIONS
+    const assignment = new Map<Uuid, readonly number[]>()
+    for (let from = 0, end = 0; from < slots.length; from = end) {
+      const { facts, first } = this.topicAt(slots[from] as number)
+      while (end < slots.length && (slots[end] as number) < first + facts.partitionCount) end++
+      assignment.set(
+        facts.id,
+        slots.slice(from, end).map((slot) => slot - first),
+      )
+    }
+    return assignment
+  }
+}
+
+export function slotsOf(topics: readonly Topic[]): number[] {
+  const all: number[] = []
+  for (const { slots } of topics) for (const slot of slots) all.push(slot)
+  return all
+}
+
+function isAssignable({ partitionCount, assignable }: AssignableTopic, partition: number): boolean {
+  return partition >= 0 && partition < partitionCount && (assignable?.has(partition) ?? true)
+}
+
+function isSameList<T>(a: readonly T[], b: readonly T[]): boolean {
+  return a === b || (a.length === b.length && a.every((item, index) => item === b[index]))
+}
+
+/** Most lists are in order already, and looking is much cheaper than sorting. */
+function sortAscending(slots: number[]): void {
+  for (let index = 1; index < slots.length; index++) {
+    if ((slots[index - 1] as number) > (slots[index] as number)) {
+      return void slots.sort((a, b) => a - b)
+    }
+  }
+}
