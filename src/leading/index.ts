@@ -1,6 +1,7 @@
 export { askGate, findPartition, findRecovered, findWritable, withPartition } from './lookup.ts'
 export type { FoundPartition, LeadingNode, TopicGate, TopicRef } from './lookup.ts'
 export type { ConnectTo } from './peer-calls.ts'
+export { ShareStateClient } from './share-state/client.ts'
 export { MarkerSender } from './transactions/marker-sender.ts'
 export { MarkerWriter } from './transactions/marker-writer.ts'
 export { POSTPONED, UNVERIFIED, Verifier } from './transactions/verifier.ts'

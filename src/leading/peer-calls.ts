@@ -16,6 +16,8 @@ export type ConnectTo = (brokerId: number) => Promise<NodeConnection>
 
 /** An API whose request carries many calls, and whose response identifies each result by a key. */
 export interface BatchedApi<Call, Key, Result> {
+  /** The calls that are made in one go share a request, even while connections are idle. */
+  readonly gathers?: boolean
   keyOf(call: Call): Key
   /** Rejects with RpcError. */
   send(connection: NodeConnection, calls: readonly Call[]): Promise<ReadonlyMap<Key, Result>>
@@ -69,6 +71,7 @@ export class PeerCalls<Call, Key, Result> {
   }
 
   async #drain(peer: Peer<Call, Result>, lane: string): Promise<void> {
+    if (this.#api.gathers === true) await Promise.resolve()
     while (peer.queue.length > 0) {
       const batch = this.#takeBatch(peer)
       const calls = Array.from(batch.values(), ({ call }) => call)

@@ -22,6 +22,8 @@ interface TopicLayout {
 export const OFFSETS_TOPIC = '__consumer_offsets'
 /** Where the transaction coordinator stores the state of each transactional id. */
 export const TRANSACTIONS_TOPIC = '__transaction_state'
+/** Where the share coordinator stores which records share groups have done (KIP-932). */
+export const SHARE_STATE_TOPIC = '__share_group_state'
 
 /** By what a coordinator's keys name. */
 export const coordinatorTopics = {
@@ -50,6 +52,21 @@ export const coordinatorTopics = {
         'min.insync.replicas': String(settings.get('transaction.state.log.min.isr')),
         'segment.bytes': String(settings.get('transaction.state.log.segment.bytes')),
         'unclean.leader.election.enable': 'false',
+      },
+    }),
+  },
+  'share partition': {
+    name: SHARE_STATE_TOPIC,
+    keyType: 2,
+    layout: (settings) => ({
+      partitionCount: settings.get('share.coordinator.state.topic.num.partitions'),
+      replicationFactor: settings.get('share.coordinator.state.topic.replication.factor'),
+      configs: {
+        'cleanup.policy': 'delete',
+        'compression.type': 'producer',
+        'min.insync.replicas': String(settings.get('share.coordinator.state.topic.min.isr')),
+        'retention.ms': '-1',
+        'segment.bytes': String(settings.get('share.coordinator.state.topic.segment.bytes')),
       },
     }),
   },

@@ -76,6 +76,7 @@ export {
   COORDINATOR_TOPICS,
   coordinatorTopics,
   OFFSETS_TOPIC,
+  SHARE_STATE_TOPIC,
   TRANSACTIONS_TOPIC,
 } from './coordinator-topics.ts'
 export type { CoordinatorTopic } from './coordinator-topics.ts'

@@ -3,6 +3,7 @@ import { partitionName } from '../base/index.ts'
 import { groupConfig, groupCoordinator } from '../coordinators/groups/index.ts'
 import { ShardLogError } from '../coordinators/runtime/index.ts'
 import type { CoordinatorOptions } from '../coordinators/runtime/index.ts'
+import { shareCoordinator, shareStateConfig } from '../coordinators/share-state/index.ts'
 import { transactionConfig, transactionCoordinator } from '../coordinators/transactions/index.ts'
 import type { MarkerJob } from '../coordinators/transactions/index.ts'
 import { coordinatorTopics, TRANSACTION_VERSION } from '../metadata/index.ts'
@@ -43,6 +44,13 @@ export function makeCoordinators(
       codec: 'uncompressed',
       nextProducerId: () => producerIds.next(),
       sendMarkers,
+    }),
+    shareCoordinator: shareCoordinator({
+      ...optionsFor(core, partitions, coordinatorTopics['share partition']),
+      config: shareStateConfig(settings),
+      commitTimeoutMs: settings.get('share.coordinator.write.timeout.ms'),
+      codec:
+        CODECS[settings.get('share.coordinator.state.topic.compression.codec')] ?? 'uncompressed',
     }),
   }
   return { ...named, coordinators: Object.values(named) }

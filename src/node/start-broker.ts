@@ -5,7 +5,7 @@
 import { randomUuid } from '../base/index.ts'
 import { controllerRequests } from '../controller/index.ts'
 import type { ClusterController } from '../controller/index.ts'
-import { MarkerSender, MarkerWriter, Verifier } from '../leading/index.ts'
+import { MarkerSender, MarkerWriter, ShareStateClient, Verifier } from '../leading/index.ts'
 import type { LeadingNode } from '../leading/index.ts'
 import { endpointOf } from '../metadata/index.ts'
 import { FetchSessions, Partitions, RefusedBatches } from '../replication/index.ts'
@@ -162,6 +162,13 @@ function makeBroker(
   const sender: MarkerSender = new MarkerSender(node, markers, connect)
   core.teardown.push(() => sender.close())
   core.teardown.push(() => verifier.close())
+  const shareStates = new ShareStateClient(
+    node,
+    coordinators.shareCoordinator,
+    (brokerId) => connectTo(core, brokerId, 'share-state'),
+    (name) => controller.ensureTopic(name),
+  )
+  core.teardown.push(() => shareStates.close())
   const { tls, sasl } = core.security
   return {
     io,
@@ -193,6 +200,7 @@ function makeBroker(
     ...coordinators,
     verifier,
     markers,
+    shareStates,
     isLost: (brokerId) => watch.isLost(brokerId),
     hasJustLeft: (brokerId) => watch.hasJustLeft(brokerId),
   }

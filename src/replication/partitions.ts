@@ -14,6 +14,7 @@ import {
   COORDINATOR_TOPICS,
   directoryIds,
   LOG_DIRECTORIES_SINCE,
+  SHARE_STATE_TOPIC,
   TRANSACTIONS_TOPIC,
 } from '../metadata/index.ts'
 import type {
@@ -294,9 +295,9 @@ export class Partitions {
     else this.#changes.do(() => this.#fetchers.prune())
   }
 
-  /** With transactions, their policy depends on other topics: see `node/config/topic-policies.ts`. */
+  /** Their policy may depend on other topics: see `metadata/configs/transaction-flush.ts`. */
   #reconfigureCoordinatorTopics({ topics }: MetadataImage): void {
-    if (topics.byName(TRANSACTIONS_TOPIC) === undefined) return
+    if (!topics.byName(TRANSACTIONS_TOPIC) && !topics.byName(SHARE_STATE_TOPIC)) return
     for (const name of COORDINATOR_TOPICS) {
       const topic = topics.byName(name)
       if (topic !== undefined) this.#reconfigure(topic)

@@ -2,6 +2,7 @@ import type { BufferPool } from '../base/index.ts'
 import type { ClusterController, RequestInfo } from '../controller/index.ts'
 import type { GroupCoordinator } from '../coordinators/groups/index.ts'
 import type { AnyCoordinator } from '../coordinators/runtime/index.ts'
+import type { ShareCoordinator, ShareStateCalls } from '../coordinators/share-state/index.ts'
 import type { TransactionCoordinator } from '../coordinators/transactions/index.ts'
 import type { Io } from '../io/index.ts'
 import type { MarkerWriter, Verifier } from '../leading/index.ts'
@@ -117,10 +118,13 @@ export interface Broker extends NodeServices {
   readonly producerIds: ProducerIds
   readonly groups: GroupCoordinator
   readonly transactions: TransactionCoordinator
+  readonly shareCoordinator: ShareCoordinator
   /** All coordinators, including the ones above. */
   readonly coordinators: readonly AnyCoordinator[]
   readonly verifier: Verifier
   readonly markers: MarkerWriter
+  /** Calls the share coordinator on whichever broker it is. */
+  readonly shareStates: ShareStateCalls
   /**
    * True if our connection to the broker has just broken. Clients are not sent there, even if the
    * metadata still lists it as alive.

@@ -1,7 +1,7 @@
 import { COORDINATOR_TOPICS } from '../metadata/index.ts'
 
 /** Topics that the cluster itself writes; clients may read them. */
-const INTERNAL_TOPICS: ReadonlySet<string> = new Set([...COORDINATOR_TOPICS, '__share_group_state'])
+const INTERNAL_TOPICS: ReadonlySet<string> = new Set(COORDINATOR_TOPICS)
 
 export function isInternalTopic(name: string): boolean {
   return INTERNAL_TOPICS.has(name)

@@ -43,6 +43,7 @@ export class Site {
       nodes,
       settings: {
         'transaction.state.log.num.partitions': '1',
+        'share.coordinator.state.topic.num.partitions': '1',
         'offsets.topic.num.partitions': '3',
         'group.initial.rebalance.delay.ms': '0',
       },

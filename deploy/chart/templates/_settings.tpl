@@ -39,6 +39,8 @@ min.insync.replicas: {{ $inSync }}
 offsets.topic.replication.factor: {{ $copies }}
 transaction.state.log.replication.factor: {{ $copies }}
 transaction.state.log.min.isr: {{ $inSync }}
+share.coordinator.state.topic.replication.factor: {{ $copies }}
+share.coordinator.state.topic.min.isr: {{ $inSync }}
 {{- if .Values.tls.secret }}
 ssl.keystore.type: PEM
 ssl.keystore.location: {{ printf "/etc/highwater/tls/%s" .Values.tls.keystore | quote }}

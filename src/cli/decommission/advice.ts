@@ -9,6 +9,7 @@ const FACTOR_KEYS: Readonly<Record<string, string | null>> = {
   'default.replication.factor': null,
   'offsets.topic.replication.factor': '__consumer_offsets',
   'transaction.state.log.replication.factor': '__transaction_state',
+  'share.coordinator.state.topic.replication.factor': '__share_group_state',
 }
 
 export interface Advice {

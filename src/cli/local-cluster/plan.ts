@@ -70,6 +70,8 @@ export function replicationSettings(nodes: number): Array<[key: string, value: s
     ['offsets.topic.replication.factor', String(replicas)],
     ['transaction.state.log.replication.factor', String(replicas)],
     ['transaction.state.log.min.isr', insync],
+    ['share.coordinator.state.topic.replication.factor', String(replicas)],
+    ['share.coordinator.state.topic.min.isr', insync],
   ]
 }
 

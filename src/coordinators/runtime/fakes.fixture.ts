@@ -135,6 +135,10 @@ export class FakeLog implements ShardLog {
     return new Promise((resolve, reject) => this.#waiting.push({ offsetEnd, resolve, reject }))
   }
 
+  deleteBefore(offset: number): void {
+    this.logStart = Math.max(this.logStart, offset)
+  }
+
   /** Moves the high watermark. */
   async commit(offsetEnd: number = this.logEnd): Promise<void> {
     this.highWatermark = offsetEnd

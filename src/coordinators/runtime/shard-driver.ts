@@ -241,6 +241,12 @@ export class Shard<S extends Step> {
     return new Promise((resolve) => this.#afterCommit(errorCode, resolve))
   }
 
+  /** For a log that is not compacted. The records from `offset` on must give the same state. */
+  deleteBefore(offset: number): void {
+    assert(offset <= this.#committedEnd, 'Only committed records replace older ones')
+    this.#log.deleteBefore(offset)
+  }
+
   /** True if another node may have taken over. The shard then refuses all requests. */
   get isInDoubt(): boolean {
     return this.#log.isInDoubt

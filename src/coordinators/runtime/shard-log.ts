@@ -42,6 +42,11 @@ export interface ShardLog {
   append(batch: Buffer): AppendedBatch
   /** Like {@link AppendedBatch.committed}, for records that were already in the log. */
   whenCommitted(offsetEnd: number): Promise<void>
+  /**
+   * Deletes the records below `offset` in the background, once the later ones are on disk. A log
+   * that cannot do so keeps them.
+   */
+  deleteBefore(offset: number): void
 }
 
 export interface AppendedBatch {

@@ -2,7 +2,13 @@
 import { describeTopics, topicSettings } from '../../client/admin/index.ts'
 import type { Setting, Settings, TopicState } from '../../client/admin/index.ts'
 import type { ClusterClient } from '../../client/index.ts'
-import { asksForFlush, COORDINATOR_TOPICS, followsFlushedTopics } from '../../metadata/index.ts'
+import {
+  asksForFlush,
+  COORDINATOR_TOPICS,
+  followsFlushedTopics,
+  SHARE_STATE_TOPIC,
+  TRANSACTIONS_TOPIC,
+} from '../../metadata/index.ts'
 import type { FlushFacts } from '../../metadata/index.ts'
 import type { TopicFacts } from './topic-facts.ts'
 
@@ -69,7 +75,8 @@ function withTransactionFlush(
   return topics.map((it) => {
     if (cause === undefined || it.flushBeforeAck === null) return it
     if (!followsFlushedTopics(it.topic, facts)) return it
-    const origin = `for transactions, because topic ${cause} sets it`
+    const isShared = it.topic === SHARE_STATE_TOPIC || !facts.exists(TRANSACTIONS_TOPIC)
+    const origin = `for ${isShared ? 'share groups' : 'transactions'}, because topic ${cause} sets it`
     return { ...it, flushBeforeAck: { key: FLUSH_BEFORE_ACK, value: 'true', origin } }
   })
 }

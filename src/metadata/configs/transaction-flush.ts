@@ -1,5 +1,8 @@
-/** When the coordinators' topics flush for the sake of transactions. Brokers and tools share this rule. */
-import { COORDINATOR_TOPICS, TRANSACTIONS_TOPIC } from '../coordinator-topics.ts'
+/**
+ * When the coordinators' topics flush for the sake of transactions and share groups. Brokers and
+ * tools share this rule.
+ */
+import { OFFSETS_TOPIC, SHARE_STATE_TOPIC, TRANSACTIONS_TOPIC } from '../coordinator-topics.ts'
 
 export interface FlushFacts {
   exists(topic: string): boolean
@@ -9,15 +12,16 @@ export interface FlushFacts {
 
 /**
  * A power cut would tear a transaction if its data survived, but its outcome or its offsets did
- * not. So in a cluster that uses transactions, the coordinators' topics flush as soon as any topic
- * {@link asksForFlush}, unless they have a setting of their own. True if `topic` is such a topic.
+ * not. And a share group would get accepted records again if they survived, but its state did not,
+ * or the note in `__consumer_offsets` that it has state. So in a cluster that uses either, the
+ * topics concerned flush as soon as any topic {@link asksForFlush}, unless they have a setting of
+ * their own. True if `topic` is such a topic.
  */
 export function followsFlushedTopics(topic: string, facts: FlushFacts): boolean {
-  return (
-    COORDINATOR_TOPICS.includes(topic) &&
-    facts.exists(TRANSACTIONS_TOPIC) &&
-    facts.ownSettingOf(topic) === undefined
+  const isConcerned = [TRANSACTIONS_TOPIC, SHARE_STATE_TOPIC].some(
+    (state) => (topic === state || topic === OFFSETS_TOPIC) && facts.exists(state),
   )
+  return isConcerned && facts.ownSettingOf(topic) === undefined
 }
 
 /** True if the topic itself sets `flush.before.ack=true`. */

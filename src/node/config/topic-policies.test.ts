@@ -6,6 +6,7 @@ import {
   emptyImage,
   metadataRecord,
   OFFSETS_TOPIC,
+  SHARE_STATE_TOPIC,
   TRANSACTIONS_TOPIC,
 } from '../../metadata/index.ts'
 import type { MetadataImage } from '../../metadata/index.ts'
@@ -55,4 +56,17 @@ test('a change of one topic does not read the settings of all others', () => {
   const reads = vi.spyOn(changed.configs, 'ofTopic')
   expect(flushesOffsets(policies, changed)).toBe(false)
   expect(reads.mock.calls.length).toBeLessThan(10)
+})
+
+test('share groups make their state and the offsets follow a topic that flushes', () => {
+  const created = metadataRecord('topic', { ...transactions, name: SHARE_STATE_TOPIC })
+  const flushes = (image: MetadataImage): boolean[] =>
+    [SHARE_STATE_TOPIC, OFFSETS_TOPIC].map(
+      (topic) =>
+        new TopicPolicies().of(image, settings, topic, { replicas: [1, 2] }).log.flushBeforeAck,
+    )
+  const shared = applyRecords(emptyImage, [created])
+  expect(flushes(shared)).toEqual([false, false])
+  expect(flushes(withFlush(emptyImage, ['jobs'], 'true'))).toEqual([false, false])
+  expect(flushes(withFlush(shared, ['jobs'], 'true'))).toEqual([true, true])
 })

@@ -6,6 +6,7 @@ import {
   emptyImage,
   flushesBeforeAck,
   followsFlushedTopics,
+  SHARE_STATE_TOPIC,
   topicSettings,
 } from '../../metadata/index.ts'
 import type {
@@ -22,6 +23,7 @@ const NO_LIMIT = 2 ** 62
 /**
  * A new coordinator replays the active segment, which the cleaner cannot reach. With Kafka's 100 MiB
  * that takes seconds, so the coordinators' logs roll at this size if `segment.bytes` is larger.
+ * Pruning `__share_group_state` frees only whole segments too.
  */
 const COORDINATOR_SEGMENT_BYTES = 4 * 1024 * 1024
 
@@ -44,8 +46,9 @@ export class TopicPolicies {
     const settings = topicSettings(image.configs.ofTopic(topic), broker)
     const racks = partition.replicas.map((id) => image.cluster.broker(id)?.rack ?? null)
     const flushBeforeAck =
-      flushesBeforeAck(settings, racks) || this.#protectsTransactions(image, topic)
-    if (COORDINATOR_TOPICS.includes(topic) && settings.cleanupCompact) {
+      flushesBeforeAck(settings, racks) || this.#followsFlushedTopics(image, topic)
+    const isShrunk = settings.cleanupCompact || topic === SHARE_STATE_TOPIC
+    if (isShrunk && COORDINATOR_TOPICS.includes(topic)) {
       const segmentBytesMax = Math.max(COORDINATOR_SEGMENT_BYTES, settings.maxMessageBytes)
       const segmentBytes = Math.min(settings.segmentBytes, segmentBytesMax)
       return policyOf({ ...settings, segmentBytes }, flushBeforeAck)
@@ -57,7 +60,7 @@ export class TopicPolicies {
     return policy
   }
 
-  #protectsTransactions({ topics, configs }: MetadataImage, topic: string): boolean {
+  #followsFlushedTopics({ topics, configs }: MetadataImage, topic: string): boolean {
     const facts: FlushFacts = {
       exists: (name) => topics.byName(name) !== undefined,
       ownSettingOf: (name) => configs.ofTopic(name).get('flush.before.ack'),

@@ -119,6 +119,17 @@ export class PartitionShardLog implements ShardLog {
     })
   }
 
+  deleteBefore(offset: number): void {
+    const { log, leader } = this.#partition
+    log
+      .flush()
+      .then(() => (this.#partition.leader === leader ? log.deleteRecordsBefore(offset) : null))
+      .catch((error: unknown) => {
+        // The log has reported its failure, and the next pruning deletes these records too.
+        if (!(error instanceof LogError)) throw error
+      })
+  }
+
   #lost(outcome: Exclude<CommitOutcome, 'committed'>): ShardLogError {
     const { topic, index } = this.#partition
     const errorCode =

@@ -7,6 +7,7 @@ import { assert, readInt64 } from '../../base/index.ts'
 import type { Telemetry } from '../../io/index.ts'
 import { LogError } from '../../log/index.ts'
 import type { FollowerAppendResult } from '../../log/index.ts'
+import { SHARE_STATE_TOPIC } from '../../metadata/index.ts'
 import { errorName, isRetriable } from '../../protocol/index.ts'
 import { BATCH_PREFIX_SIZE, verifyBatch, wholeBatches } from '../../records/index.ts'
 import { remedyFor, repairFor, truncationOffset } from './follower-rules.ts'
@@ -258,8 +259,18 @@ export class Follower {
     const end = Math.min(highWatermark, log.logEnd)
     if (end > replica.highWatermark) replica.raiseHighWatermark(end, sizeBytes)
     if (logStartOffset > log.logStart) {
-      log.deleteRecordsBefore(logStartOffset).catch((error: unknown) => this.#failed(error))
+      this.#deleteBefore(logStartOffset).catch((error: unknown) => this.#failed(error))
     }
+  }
+
+  /**
+   * The share coordinator deletes records that later ones have replaced. Those must be on disk
+   * first, or a power cut would leave neither.
+   */
+  #deleteBefore(offset: number): Promise<unknown> {
+    const { log, topic } = this.replica
+    if (topic !== SHARE_STATE_TOPIC) return log.deleteRecordsBefore(offset)
+    return log.flush().then(() => (this.#isOver ? null : log.deleteRecordsBefore(offset)))
   }
 
   /** Call this after appending `records` at `offset`. See {@link LocalReplica.copiedReplacingEnd}. */

@@ -1,6 +1,6 @@
 /**
- * FindCoordinator (10): which broker serves a group or a transactional id. Until version 3 one key,
- * from 4 on many, each with its own error (KIP-699).
+ * FindCoordinator (10): which broker serves a group, a transactional id or a share-partition. Until
+ * version 3 one key, from 4 on many, each with its own error (KIP-699).
  */
 import { Pace } from '../../io/index.ts'
 import { coordinatorTopics, endpointOf } from '../../metadata/index.ts'
@@ -16,6 +16,10 @@ type Coordinator = NonNullable<Draft<typeof FindCoordinatorResponse>['coordinato
 
 const GROUP = coordinatorTopics.group.keyType
 const TRANSACTION = coordinatorTopics['transactional id'].keyType
+const SHARE = coordinatorTopics['share partition'].keyType
+const SHARE_SINCE = 6
+const SHARE_KEY = /.:[\w-]{22}:\d{1,10}$/s
+const SHARE_KEY_WANTED = `Key type ${SHARE} needs version ${SHARE_SINCE}, and a key such as group:topicId:partition`
 /** From this version on, a request has many keys and each gets its own error code. */
 const BATCHED_SINCE = 4
 
@@ -31,7 +35,9 @@ export const findCoordinator = defineHandler(FindCoordinatorApi, {
   async handle(broker, request, { apiVersion, session, turns }) {
     const keys = apiVersion >= BATCHED_SINCE ? request.coordinatorKeys : [request.key]
     const coordinators = await new Pace(turns).map(keys, (key) =>
-      find(broker, request.keyType, key, session.listenerName),
+      request.keyType === SHARE && (apiVersion < SHARE_SINCE || !SHARE_KEY.test(key))
+        ? refusal(key, errorCodes.INVALID_REQUEST, SHARE_KEY_WANTED)
+        : find(broker, request.keyType, key, session.listenerName),
     )
     if (apiVersion >= BATCHED_SINCE) return { coordinators }
     const [only] = coordinators
@@ -53,7 +59,7 @@ async function find(
 ): Promise<Coordinator> {
   const coordinator = broker.coordinators.find(({ topic }) => topic.keyType === keyType)
   if (coordinator === undefined) {
-    const message = `Highwater has coordinators only for consumer groups and transactions, not for key type ${keyType}`
+    const message = `Highwater has coordinators only for groups, transactions and share-partitions, not for key type ${keyType}`
     return refusal(key, errorCodes.INVALID_REQUEST, message)
   }
   const topic = coordinator.topic.name

@@ -23,6 +23,7 @@ import { offsetHandlers } from './offsets.ts'
 import { produce } from './produce.ts'
 import { quorumAdminHandlers, quorumForwarders, quorumHandlers } from './quorum.ts'
 import { describeAcls, describeClientQuotas, describeUserScramCredentials } from './security.ts'
+import { shareStateHandlers } from './share-state.ts'
 import { topicHandlers } from './topics.ts'
 import { transactionAdminHandlers } from './transaction-admin.ts'
 import { transactionHandlers } from './transactions.ts'
@@ -50,6 +51,7 @@ export const handlers = byKey<Broker>([
   ...offsetHandlers,
   ...transactionHandlers,
   ...transactionAdminHandlers,
+  ...shareStateHandlers,
   alterConfigs,
   incrementalAlterConfigs,
   listConfigResources,

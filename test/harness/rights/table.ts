@@ -93,6 +93,11 @@ export const cases: readonly Case[] = [
   each('WriteTxnMarkers', ['CLUSTER_ACTION CLUSTER'], { fields: { name: 'absent' } }),
   each('WriteTxnMarkers', ['ALTER CLUSTER'], { fields: { name: 'absent' } }),
 
+  each(
+    'InitializeShareGroupState ReadShareGroupState WriteShareGroupState DeleteShareGroupState ReadShareGroupStateSummary',
+    ['CLUSTER_ACTION CLUSTER'],
+  ),
+
   each('DescribeConfigs', ['DESCRIBE_CONFIGS TOPIC'], { at: 'both' }),
   each('DescribeConfigs', ['DESCRIBE_CONFIGS GROUP'], { fields: OF_GROUP }),
   each('DescribeConfigs', ['DESCRIBE_CONFIGS CLUSTER'], { fields: OF_BROKERS }),

@@ -26,6 +26,7 @@ export function securedSettings(listeners: Partial<Listeners>, users: readonly s
     'super.users': 'User:ANONYMOUS',
     'offsets.topic.num.partitions': '1',
     'transaction.state.log.num.partitions': '1',
+    'share.coordinator.state.topic.num.partitions': '1',
   }
 }
 

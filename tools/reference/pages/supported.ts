@@ -69,7 +69,7 @@ const MISSING: readonly Missing[] = [
     feature: 'share groups',
     detail: 'KIP-932',
     outcome: 'A share consumer gets no records.',
-    apiKeys: [76, 77, 78, 79, 83, 84, 85, 86, 87, 90, 91, 92],
+    apiKeys: [76, 77, 78, 79, 90, 91, 92],
   },
   {
     feature: 'streams groups',

@@ -125,7 +125,7 @@ export const shareConfigs = {
   'share.coordinator.state.topic.segment.bytes': int(104_857_600, {
     min: 1,
     importance: 'HIGH',
-    doc: 'The segment.bytes with which __share_group_state is created.',
+    doc: 'The segment.bytes with which __share_group_state is created. To free the disk soon, a node closes its segments at 4 MiB even if this is larger.',
   }),
   'share.coordinator.state.topic.compression.codec': int(0, {
     importance: 'HIGH',

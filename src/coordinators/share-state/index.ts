@@ -1,0 +1,14 @@
+export type { StateBatch } from './batches.ts'
+export { shareCoordinator } from './machine.ts'
+export { shareKeyOf } from './records.ts'
+export type { SharePartitionKey } from './records.ts'
+export { shareStateRequests } from './requests.ts'
+export type {
+  ShareStateCalls,
+  StateAnswer,
+  StateCall,
+  StateRequest,
+  StateResult,
+} from './requests.ts'
+export { shareStateConfig } from './state.ts'
+export type { ShareCoordinator } from './state.ts'

@@ -1,0 +1,43 @@
+/** The share coordinator, and its state machine for one `__share_group_state` partition. */
+import type { Uuid } from '../../base/index.ts'
+import { coordinatorTopics } from '../../metadata/index.ts'
+import { Coordinator } from '../runtime/index.ts'
+import type { Machine } from '../runtime/index.ts'
+import { keepPruned } from './pruning.ts'
+import { snapshotRecord } from './records.ts'
+import { ShareStates, ShareStateStep } from './state.ts'
+import type { ShareCoordinator, ShareStateOptions } from './state.ts'
+
+export function shareCoordinator(options: ShareStateOptions): ShareCoordinator {
+  return new Coordinator(
+    {
+      topic: coordinatorTopics['share partition'],
+      machine: shareStateMachine(options),
+      onEmitted: (offset, shard) => shard.deleteBefore(offset),
+    },
+    options,
+  )
+}
+
+function shareStateMachine(options: ShareStateOptions): Machine<ShareStateStep> {
+  return {
+    blank: () => new ShareStates(),
+    apply: (state, record) => state.apply(record),
+    step: (state, nowMs) => new ShareStateStep(state, nowMs, options.config, options.topics()),
+    // Topics may have been deleted while this partition had no leader.
+    loaded: (step) => forgetTopics(step, (topicId) => step.topics.byId(topicId) === undefined),
+    topicsDeleted(step, topics) {
+      const deleted = new Set(topics.map(({ id }) => id))
+      forgetTopics(step, (topicId) => deleted.has(topicId))
+    },
+    checkInvariants: (state) => state.checkInvariants(),
+  }
+}
+
+function forgetTopics(step: ShareStateStep, isDeleted: (topicId: Uuid) => boolean): void {
+  step.isDivisible = true
+  for (const { key } of step.state.stored.values()) {
+    if (isDeleted(key.topicId)) step.append(snapshotRecord(key, null))
+  }
+  keepPruned(step)
+}

@@ -1,0 +1,207 @@
+/**
+ * What brokers ask of the share coordinator (APIs 83 to 87), for one share-partition at a time.
+ * Rules: org.apache.kafka.coordinator.share.ShareCoordinatorShard.
+ */
+import { errorCodes, errorMessage } from '../../protocol/index.ts'
+import { hasPartition } from '../runtime/index.ts'
+import { mergeBatches } from './batches.ts'
+import type { StateBatch } from './batches.ts'
+import { keepPruned } from './pruning.ts'
+import { shareKeyOf, snapshotRecord, updateRecord } from './records.ts'
+import type { SharePartitionKey, Snapshot, Update } from './records.ts'
+import { NO_STATE, updated } from './state.ts'
+import type { ShareCoordinator, ShareStateStep, Stored } from './state.ts'
+
+/** So many fit into a snapshot of 1 MB. A leader has at most 10,000 records in flight. */
+const BATCHES_MAX = 40_000
+/** A record's key has an int16 for the length. */
+const GROUP_ID_BYTES_MAX = 32_767
+const ARCHIVED = 4
+/** An epoch that is not checked, or a start offset that is not given. */
+const NONE = -1
+
+export interface StateResult {
+  readonly errorCode: number
+  readonly errorMessage: string | null
+}
+
+/** An entry of {@link shareStateRequests}. */
+export interface StateRequest<Call extends SharePartitionKey, Result extends StateResult> {
+  (coordinator: ShareCoordinator, call: Call): Promise<Result>
+  refuse(errorCode: number, errorMessage?: string): Result
+}
+
+type Decided<Values> = Values | StateResult
+
+/**
+ * Each call is a step of its own, and is answered when all that the step has seen is committed.
+ *
+ * @param blank the values of a refusal
+ */
+function stateRequest<Call, Values extends object>(
+  blank: Values,
+  decide: (step: ShareStateStep, call: Call & SharePartitionKey, known?: Stored) => Decided<Values>,
+): StateRequest<Call & SharePartitionKey, Values & StateResult> {
+  const refuse = (errorCode: number, message?: string) => ({
+    ...blank,
+    ...refusal(errorCode, message),
+  })
+  const serve = async (coordinator: ShareCoordinator, call: Call & SharePartitionKey) => {
+    const problem = problemOfKey(call)
+    if (problem !== null) return refuse(errorCodes.INVALID_REQUEST, problem)
+    const key = shareKeyOf(call)
+    const outcome = await coordinator.handle<Decided<Values>>(key, (step, request) => {
+      const decided = hasPartition(step.topics.byId(call.topicId), call.partition)
+        ? decide(step, call, step.state.stored.get(key))
+        : refusal(errorCodes.UNKNOWN_TOPIC_OR_PARTITION)
+      if (step.records.length > 0) keepPruned(step)
+      step.answerWhenCommitted(request, decided)
+    })
+    if (!outcome.ok) return refuse(outcome.errorCode)
+    return { errorCode: 0, errorMessage: null, ...blank, ...outcome.response }
+  }
+  return Object.assign(serve, { refuse })
+}
+
+function refusal(errorCode: number, message = errorMessage(errorCode)): StateResult {
+  return { errorCode, errorMessage: message }
+}
+
+function invalid(message: string): StateResult {
+  return refusal(errorCodes.INVALID_REQUEST, message)
+}
+
+const UNINITIALIZED = invalid('The group has no state for this partition.')
+
+function problemOfKey({ groupId, partition }: SharePartitionKey): string | null {
+  if (partition < 0) return `Cannot use partition ${partition}: allowed are 0 and above.`
+  const sizeBytes = Buffer.byteLength(groupId)
+  if (sizeBytes > 0 && sizeBytes <= GROUP_ID_BYTES_MAX) return null
+  return `Cannot use a group id of ${sizeBytes} bytes: allowed are 1 to ${GROUP_ID_BYTES_MAX}.`
+}
+
+function isStartOffset(offset: number): boolean {
+  return Number.isSafeInteger(offset) && offset >= NONE
+}
+
+function isOlder(epoch: number, stored: number): boolean {
+  return epoch !== NONE && epoch < stored
+}
+
+/** Replaces whatever state there is. Earlier leaders of the partition stay fenced. */
+const initialize = stateRequest(
+  {},
+  (step, call: SharePartitionKey & Pick<Snapshot, 'stateEpoch' | 'startOffset'>, known) => {
+    const { stateEpoch, startOffset } = call
+    const before = known?.value ?? NO_STATE
+    if (!isStartOffset(startOffset)) return invalid(`Cannot start at offset ${startOffset}.`)
+    if (isOlder(stateEpoch, before.stateEpoch)) return refusal(errorCodes.FENCED_STATE_EPOCH)
+    appendSnapshot(step, call, {
+      ...before,
+      stateEpoch: Math.max(stateEpoch, before.stateEpoch),
+      startOffset,
+      deliveryCompleteCount: startOffset === NONE ? -1 : 0,
+      stateBatches: [],
+    })
+    return {}
+  },
+)
+
+/** Stores a new leader's epoch first, so that its predecessors can change nothing behind its back. */
+const read = stateRequest(
+  { stateEpoch: 0, startOffset: NONE, stateBatches: [] as readonly StateBatch[] },
+  (step, { leaderEpoch }: SharePartitionKey & Pick<Update, 'leaderEpoch'>, known) => {
+    if (known === undefined) return UNINITIALIZED
+    const { value } = known
+    if (isOlder(leaderEpoch, value.leaderEpoch)) return refusal(errorCodes.FENCED_LEADER_EPOCH)
+    if (leaderEpoch > value.leaderEpoch) {
+      appendUpdate(step, known, { ...value, leaderEpoch, stateBatches: [] })
+    }
+    const { stateEpoch, startOffset, stateBatches } = value
+    return { stateEpoch, startOffset, stateBatches }
+  },
+)
+
+type Write = SharePartitionKey & Omit<Update, 'snapshotEpoch'> & Pick<Snapshot, 'stateEpoch'>
+
+const write = stateRequest({}, (step, call: Write, known) => {
+  if (known === undefined) return UNINITIALIZED
+  const { value } = known
+  if (isOlder(call.leaderEpoch, value.leaderEpoch)) return refusal(errorCodes.FENCED_LEADER_EPOCH)
+  // A higher epoch is of a state that was deleted, together with its group.
+  if (call.stateEpoch !== NONE && call.stateEpoch !== value.stateEpoch) {
+    return refusal(errorCodes.FENCED_STATE_EPOCH)
+  }
+  const problem = problemOfWrite(call, value)
+  if (problem !== null) return invalid(problem)
+  const startOffset = Math.max(call.startOffset, value.startOffset)
+  appendUpdate(step, known, {
+    snapshotEpoch: value.snapshotEpoch,
+    leaderEpoch: Math.max(call.leaderEpoch, value.leaderEpoch),
+    startOffset,
+    // A write that was overtaken has counted from an earlier start.
+    deliveryCompleteCount: (isOlder(call.startOffset, startOffset) ? value : call)
+      .deliveryCompleteCount,
+    stateBatches: mergeBatches([], call.stateBatches, startOffset),
+  })
+  return {}
+})
+
+function problemOfWrite({ startOffset, stateBatches }: Write, before: Snapshot): string | null {
+  if (!isStartOffset(startOffset)) return `Cannot start at offset ${startOffset}.`
+  // A batch can cut another in two.
+  if (
+    stateBatches.length > 0 &&
+    before.stateBatches.length + 2 * stateBatches.length > BATCHES_MAX
+  ) {
+    return `Cannot add ${stateBatches.length} state batches to ${before.stateBatches.length}: a partition may have ${BATCHES_MAX}.`
+  }
+  const wrong = stateBatches.find((batch) => !isWellFormed(batch))
+  if (wrong === undefined) return null
+  return `Cannot store offsets ${wrong.firstOffset} to ${wrong.lastOffset} in state ${wrong.deliveryState} with delivery count ${wrong.deliveryCount}.`
+}
+
+function isWellFormed({ firstOffset, lastOffset, deliveryState, deliveryCount }: StateBatch) {
+  const isRange = firstOffset >= 0 && firstOffset <= lastOffset && Number.isSafeInteger(lastOffset)
+  return isRange && deliveryState >= 0 && deliveryState <= ARCHIVED && deliveryCount >= 0
+}
+
+const summary = stateRequest(summaryOf(NO_STATE), (_step, _call: SharePartitionKey, known) =>
+  summaryOf(known?.value ?? NO_STATE),
+)
+
+function summaryOf({ stateEpoch, leaderEpoch, startOffset, deliveryCompleteCount }: Snapshot) {
+  return { stateEpoch, leaderEpoch, startOffset, deliveryCompleteCount }
+}
+
+const remove = stateRequest({}, (step, call: SharePartitionKey, known) => {
+  if (known !== undefined) step.append(snapshotRecord(call, null))
+  return {}
+})
+
+function appendUpdate(step: ShareStateStep, known: Stored, update: Update): void {
+  if (known.updateCount < step.config.updatesPerSnapshot)
+    step.append(updateRecord(known.key, update))
+  else appendSnapshot(step, known.key, updated(known.value, update))
+}
+
+function appendSnapshot(step: ShareStateStep, key: SharePartitionKey, value: Snapshot): void {
+  const times = { createTimestamp: step.nowMs, writeTimestamp: step.nowMs }
+  step.append(snapshotRecord(key, { ...value, ...times, snapshotEpoch: value.snapshotEpoch + 1 }))
+}
+
+/** Call one with `coordinator.ask(shareStateRequests.read, call)`. */
+export const shareStateRequests = { initialize, read, write, summary, delete: remove }
+
+export type StateRequestName = keyof typeof shareStateRequests
+export type StateCall<Name extends StateRequestName> = Parameters<
+  (typeof shareStateRequests)[Name]
+>[1]
+export type StateAnswer<Name extends StateRequestName> = Awaited<
+  ReturnType<(typeof shareStateRequests)[Name]>
+>
+
+/** The same requests, sent to whichever broker coordinates the share-partition. They never reject. */
+export type ShareStateCalls = {
+  readonly [Name in StateRequestName]: (call: StateCall<Name>) => Promise<StateAnswer<Name>>
+}

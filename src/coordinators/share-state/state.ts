@@ -1,0 +1,135 @@
+/** What the share coordinator works with: its settings, the state of one partition, and a step. */
+import { assert } from '../../base/index.ts'
+import type { BrokerSettings } from '../../metadata/index.ts'
+import { Step } from '../runtime/index.ts'
+import type { Coordinator, CoordinatorOptions, LoggedRecord, TopicsView } from '../runtime/index.ts'
+import { mergeBatches } from './batches.ts'
+import { readStateRecord, shareKeyOf } from './records.ts'
+import type { SharePartitionKey, Snapshot, Update } from './records.ts'
+
+export interface ShareStateConfig {
+  readonly updatesPerSnapshot: number
+  readonly pruneIntervalMs: number
+  /** A snapshot of this age is written again if it keeps the log from being pruned. */
+  readonly coldSnapshotMs: number
+}
+
+export function shareStateConfig(settings: BrokerSettings): ShareStateConfig {
+  return {
+    updatesPerSnapshot: settings.get('share.coordinator.snapshot.update.records.per.snapshot'),
+    pruneIntervalMs: settings.get('share.coordinator.state.topic.prune.interval.ms'),
+    coldSnapshotMs: settings.get('share.coordinator.cold.partition.snapshot.interval.ms'),
+  }
+}
+
+/** The state of one share-partition. */
+export interface Stored {
+  readonly key: SharePartitionKey
+  /** Its last snapshot with the updates since. */
+  value: Snapshot
+  /** Where that snapshot is in the log. A replay needs nothing earlier for this share-partition. */
+  readonly snapshotOffset: number
+  updateCount: number
+}
+
+/** What is assumed of a share-partition without a snapshot. */
+export const NO_STATE: Snapshot = {
+  snapshotEpoch: -1,
+  stateEpoch: 0,
+  leaderEpoch: 0,
+  startOffset: -1,
+  deliveryCompleteCount: -1,
+  createTimestamp: 0,
+  writeTimestamp: 0,
+  stateBatches: [],
+}
+
+/** The share-partitions of one `__share_group_state` partition. */
+export class ShareStates {
+  /** By {@link shareKeyOf}, in the order of their snapshots in the log. */
+  readonly stored = new Map<string, Stored>()
+  /** The offset of the first record that was applied, or up to which the log was pruned since. */
+  logStart = -1
+  /** Exclusive end of the applied records. */
+  logEnd = -1
+  /** Not in the log: what `pruning.ts` is waiting for. */
+  pruning: 'nothing' | 'timer' | 'commit' = 'nothing'
+
+  apply(logged: LoggedRecord): void {
+    const { offset } = logged
+    if (this.logStart < 0) this.logStart = offset
+    this.logEnd = offset + 1
+    const record = readStateRecord(logged)
+    if (record === null) return
+    const { key } = record
+    const name = shareKeyOf(key)
+    const known = this.stored.get(name)
+    if ('update' in record) {
+      // Pruning can leave updates without their snapshot. A later snapshot then replaces them.
+      const one = known ?? { key, value: NO_STATE, snapshotOffset: offset, updateCount: 0 }
+      one.value = updated(one.value, record.update)
+      one.updateCount += 1
+      this.stored.set(name, one)
+      return
+    }
+    this.stored.delete(name)
+    if (record.snapshot === null) return
+    const { stateBatches, startOffset } = record.snapshot
+    const value = { ...record.snapshot, stateBatches: mergeBatches([], stateBatches, startOffset) }
+    this.stored.set(name, { key, value, snapshotOffset: offset, updateCount: 0 })
+  }
+
+  /** A replay from this offset gives the same state as one of the whole log. */
+  get neededFrom(): number {
+    return this.stored.values().next().value?.snapshotOffset ?? this.logEnd
+  }
+
+  checkInvariants(): void {
+    let lastSnapshot = this.logStart - 1
+    for (const [name, { value, snapshotOffset }] of this.stored) {
+      assert(snapshotOffset > lastSnapshot, `The snapshot of ${name} is pruned or out of order`)
+      lastSnapshot = snapshotOffset
+      let next = value.startOffset
+      for (const { firstOffset, lastOffset } of value.stateBatches) {
+        assert(next <= firstOffset && firstOffset <= lastOffset, `The batches of ${name} overlap`)
+        next = lastOffset + 1
+      }
+    }
+  }
+}
+
+/**
+ * Unlike in Apache Kafka, the start offset never moves back: the batches below it are gone, so a
+ * write that arrives late would have accepted records delivered again.
+ */
+export function updated(before: Snapshot, update: Update): Snapshot {
+  const startOffset = Math.max(before.startOffset, update.startOffset)
+  const isLate = update.startOffset >= 0 && update.startOffset < startOffset
+  return {
+    ...before,
+    leaderEpoch: Math.max(before.leaderEpoch, update.leaderEpoch),
+    startOffset,
+    deliveryCompleteCount: (isLate ? before : update).deliveryCompleteCount,
+    stateBatches: mergeBatches(before.stateBatches, update.stateBatches, startOffset),
+  }
+}
+
+/** Asks for the deletion of the records below this offset. */
+type PruneBefore = number
+
+export class ShareStateStep extends Step<ShareStates, PruneBefore> {
+  readonly config: ShareStateConfig
+  readonly topics: TopicsView
+
+  constructor(state: ShareStates, nowMs: number, config: ShareStateConfig, topics: TopicsView) {
+    super(state, nowMs)
+    this.config = config
+    this.topics = topics
+  }
+}
+
+export interface ShareStateOptions extends CoordinatorOptions {
+  readonly config: ShareStateConfig
+}
+
+export type ShareCoordinator = Coordinator<ShareStateStep, ShareStateOptions>

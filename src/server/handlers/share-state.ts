@@ -1,0 +1,78 @@
+/** The APIs with which other brokers call the share coordinator (KIP-932). */
+import type { Uuid } from '../../base/index.ts'
+import { shareStateRequests } from '../../coordinators/share-state/index.ts'
+import type {
+  SharePartitionKey,
+  StateRequest,
+  StateResult,
+} from '../../coordinators/share-state/index.ts'
+import { Pace } from '../../io/index.ts'
+import {
+  DeleteShareGroupStateApi,
+  InitializeShareGroupStateApi,
+  ReadShareGroupStateApi,
+  ReadShareGroupStateSummaryApi,
+  WriteShareGroupStateApi,
+} from '../../protocol/index.ts'
+import { defineHandler } from '../handler.ts'
+import type { Handler, RequestContext } from '../handler.ts'
+import { onCluster } from '../rights.ts'
+import type { Broker } from '../services.ts'
+
+export const shareStateHandlers: readonly Handler[] = [
+  defineHandler(InitializeShareGroupStateApi, {
+    rights: onCluster('CLUSTER_ACTION'),
+    handle: (...asked) => forEachPartition(shareStateRequests.initialize, ...asked),
+  }),
+
+  defineHandler(ReadShareGroupStateApi, {
+    rights: onCluster('CLUSTER_ACTION'),
+    handle: (...asked) => forEachPartition(shareStateRequests.read, ...asked),
+  }),
+
+  defineHandler(WriteShareGroupStateApi, {
+    // A request names one group. Those of other groups must not wait for its commit, and the order
+    // of writes does not matter.
+    overlaps: true,
+    rights: onCluster('CLUSTER_ACTION'),
+    handle: (...asked) => forEachPartition(shareStateRequests.write, ...asked),
+  }),
+
+  defineHandler(DeleteShareGroupStateApi, {
+    rights: onCluster('CLUSTER_ACTION'),
+    handle: (...asked) => forEachPartition(shareStateRequests.delete, ...asked),
+  }),
+
+  defineHandler(ReadShareGroupStateSummaryApi, {
+    rights: onCluster('CLUSTER_ACTION'),
+    handle: (...asked) => forEachPartition(shareStateRequests.summary, ...asked),
+  }),
+]
+
+interface StateMessage<Item> {
+  readonly groupId: string
+  readonly topics: ReadonlyArray<{ readonly topicId: Uuid; readonly partitions: readonly Item[] }>
+}
+
+/** Starts the calls for all partitions before it waits for one, so that they share their commits. */
+async function forEachPartition<Item extends { partition: number }, Result extends StateResult>(
+  request: StateRequest<NoInfer<Item> & SharePartitionKey, Result>,
+  { shareCoordinator }: Broker,
+  { groupId, topics }: StateMessage<Item>,
+  { turns }: RequestContext,
+) {
+  const calls = topics.flatMap(({ topicId, partitions }) =>
+    partitions.map((item) => ({ ...item, groupId, topicId })),
+  )
+  const answers = await new Pace(turns).all(calls, async (call) => ({
+    ...(await shareCoordinator.ask(request, call)),
+    partition: call.partition,
+  }))
+  let end = 0
+  return {
+    results: topics.map(({ topicId, partitions }) => ({
+      topicId,
+      partitions: answers.slice(end, (end += partitions.length)),
+    })),
+  }
+}
