@@ -80,14 +80,18 @@ export class ClusterClient {
     throw new UnreachableError(explain(failures))
   }
 
-  /** A connection to the node with this id, at its address in the latest metadata. */
-  async node(id: number): Promise<NodeConnection> {
+  /**
+   * A connection to the node with this id, at its address in the latest metadata.
+   *
+   * @param purpose as for {@link coordinator}
+   */
+  async node(id: number, purpose = ''): Promise<NodeConnection> {
     if (!this.#nodes.has(id)) await this.metadata([])
     const address = this.#nodes.get(id)
     if (address === undefined)
       throw new KafkaError(errorCodes.BROKER_NOT_AVAILABLE, `reach node ${id}`)
     try {
-      return await this.#connect(address)
+      return await this.#connect(address, purpose)
     } catch (error) {
       const where = formatAddress(address)
       const message = `Cannot reach node ${id}, which the cluster says listens on ${where}: ${(error as Error).message}`

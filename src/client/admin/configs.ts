@@ -1,4 +1,4 @@
-/** Reading and changing the configuration of topics and brokers, and the log levels of nodes. */
+/** Reading and changing the configuration of topics, groups and brokers, and the log levels of nodes. */
 import { topicConfig } from '../../metadata/index.ts'
 import {
   DescribeConfigsRequest,
@@ -14,12 +14,12 @@ import { reportMissing } from '../partial.ts'
 import type { OnMissing } from '../partial.ts'
 import { brokerOrController } from './quorum.ts'
 
-const resourceTypes = { topic: 2, broker: 4, 'broker-logger': 8 } as const
+const resourceTypes = { topic: 2, broker: 4, 'broker-logger': 8, group: 32 } as const
 export type ConfigKind = keyof typeof resourceTypes
 
 export interface ConfigTarget {
   readonly kind: ConfigKind
-  /** The topic name or broker id. Empty for the defaults that all brokers share. */
+  /** The topic name, group id or broker id. Empty for the defaults that all brokers share. */
   readonly name: string
 }
 
@@ -28,7 +28,7 @@ const ALL_BROKERS = 'default'
 
 /** Throws ArgumentError. */
 export function configTarget(kind: ConfigKind, name: string): ConfigTarget {
-  if (kind === 'topic') return { kind, name }
+  if (kind === 'topic' || kind === 'group') return { kind, name }
   if (/^\d{1,10}$/.test(name)) return { kind, name }
   if (kind === 'broker-logger') {
     throw new ArgumentError(`Cannot configure the loggers of '${name}': wanted the id of one node`)
@@ -38,7 +38,7 @@ export function configTarget(kind: ConfigKind, name: string): ConfigTarget {
 }
 
 export function targetText({ kind, name }: ConfigTarget): string {
-  if (kind === 'topic') return `topic '${name}'`
+  if (kind === 'topic' || kind === 'group') return `${kind} '${name}'`
   if (kind === 'broker-logger') return `the loggers of node ${name}`
   return name === '' ? 'all brokers' : `broker ${name}`
 }

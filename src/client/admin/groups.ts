@@ -1,32 +1,38 @@
-/** Lists and describes groups, and reads their committed offsets. */
+/** Lists groups, and reads their committed offsets. */
 import { comparePartitions, partitionName } from '../../base/index.ts'
 import type { TopicPartition } from '../../base/index.ts'
 import {
-  ConsumerGroupDescribeRequest,
-  ConsumerGroupDescribeResponse,
-  ConsumerProtocolAssignment,
-  DescribeGroupsRequest,
-  DescribeGroupsResponse,
-  errorCodes,
   isRetriable,
   ListGroupsRequest,
   ListGroupsResponse,
   OffsetFetchRequest,
   OffsetFetchResponse,
-  readConsumerProtocol,
 } from '../../protocol/index.ts'
 import type { NodeConnection } from '../../rpc/index.ts'
 import { Backoff, withRetries } from '../backoff.ts'
 import type { ClusterClient } from '../cluster-client.ts'
-import { checkError, KafkaError } from '../errors.ts'
+import { checkError } from '../errors.ts'
 import { orMissing } from '../partial.ts'
 import type { OnMissing } from '../partial.ts'
 
 /** The last OffsetFetch version that uses topic names instead of ids. */
 export const OFFSET_VERSION_MAX = 9
 
-export interface GroupSummary {
+/** The protocol of a group: JoinGroup, KIP-848, KIP-932 (a queue) or KIP-1071. */
+export type GroupKind = (typeof GROUP_KINDS)[number]
+const GROUP_KINDS = ['classic', 'consumer', 'share', 'streams'] as const
+
+/** @param type as ListGroups names it; brokers that name none have only classic groups */
+export function kindOfType(type: string): GroupKind {
+  return GROUP_KINDS.find((kind) => kind === type.toLowerCase()) ?? 'classic'
+}
+
+export interface GroupRef {
   readonly group: string
+  readonly kind: GroupKind
+}
+
+export interface GroupSummary extends GroupRef {
   /** Empty if the broker is too old to report it. */
   readonly state: string
   readonly type: string
@@ -54,6 +60,7 @@ export async function listGroups(
         type: groupType,
         protocolType,
         coordinator: nodeId,
+        kind: kindOfType(groupType),
       }))
     }),
   )
@@ -75,23 +82,6 @@ async function groupsOf(
   }
 }
 
-export interface GroupMember {
-  readonly memberId: string
-  readonly instanceId: string | null
-  readonly clientId: string
-  readonly host: string
-  readonly partitions: readonly TopicPartition[]
-}
-
-export interface GroupDescription {
-  readonly group: string
-  readonly state: string
-  /** The partition assignor that the members use. */
-  readonly assignor: string
-  readonly protocolType: string
-  readonly members: readonly GroupMember[]
-}
-
 /** Runs `ask` on the group's coordinator. Retries while the coordinator is loading or moving. */
 export function askCoordinator<T>(
   client: ClusterClient,
@@ -101,94 +91,11 @@ export function askCoordinator<T>(
   return withRetries(client, async () => ask(await client.coordinator(group)))
 }
 
-/** Throws KafkaError GROUP_ID_NOT_FOUND if the group does not exist. */
-export async function describeGroup(
-  client: ClusterClient,
-  group: string,
-): Promise<GroupDescription> {
-  const action = `describe group '${group}'`
-  if (await client.hasNone('group')) throw new KafkaError(errorCodes.GROUP_ID_NOT_FOUND, action)
-  return askCoordinator(client, group, async (node) => {
-    const classic = await describeClassic(node, group)
-    const isMissing = classic === null || classic.state === 'Dead'
-    if (!isMissing) return classic
-    const modern = await describeModern(node, group)
-    if (modern !== null) return modern
-    throw new KafkaError(errorCodes.GROUP_ID_NOT_FOUND, action)
-  })
-}
-
-async function describeClassic(
-  node: NodeConnection,
-  group: string,
-): Promise<GroupDescription | null> {
-  const { groups } = await node.send(DescribeGroupsRequest, DescribeGroupsResponse, {
-    groups: [group],
-  })
-  const found = groups[0]
-  if (found === undefined || found.errorCode === errorCodes.GROUP_ID_NOT_FOUND) return null
-  checkError(found.errorCode, `describe group '${group}'`, found.errorMessage)
-  return {
-    group,
-    state: found.groupState,
-    assignor: found.protocolData,
-    protocolType: found.protocolType,
-    members: found.members.map(({ memberAssignment, ...member }) => ({
-      memberId: member.memberId,
-      instanceId: member.groupInstanceId,
-      clientId: member.clientId,
-      host: member.clientHost,
-      partitions: assignedPartitions(memberAssignment),
-    })),
-  }
-}
-
-/**
- * Returns no partitions if the bytes are not a consumer assignment, as in other kinds of groups.
- */
-function assignedPartitions(assignment: Buffer): TopicPartition[] {
-  const read = readConsumerProtocol(ConsumerProtocolAssignment, assignment)
-  return (read?.assignedPartitions ?? [])
-    .flatMap(({ topic, partitions }) => partitions.map((partition) => ({ topic, partition })))
-    .sort(comparePartitions)
-}
-
-/** Describes a KIP-848 group. Returns null if there is none, or the cluster lacks that protocol. */
-async function describeModern(
-  node: NodeConnection,
-  group: string,
-): Promise<GroupDescription | null> {
-  const isKnown = node.versionOf(ConsumerGroupDescribeRequest) !== null
-  if (!isKnown) return null
-  const { groups } = await node.send(ConsumerGroupDescribeRequest, ConsumerGroupDescribeResponse, {
-    groupIds: [group],
-    includeAuthorizedOperations: false,
-  })
-  const found = groups[0]
-  if (found === undefined || found.errorCode === errorCodes.GROUP_ID_NOT_FOUND) return null
-  checkError(found.errorCode, `describe group '${group}'`, found.errorMessage)
-  return {
-    group,
-    state: found.groupState,
-    assignor: found.assignorName,
-    protocolType: 'consumer',
-    members: found.members.map((member) => ({
-      memberId: member.memberId,
-      instanceId: member.instanceId,
-      clientId: member.clientId,
-      host: member.clientHost,
-      partitions: member.assignment.topicPartitions
-        .flatMap(({ topicName: topic, partitions }) =>
-          partitions.map((partition) => ({ topic, partition })),
-        )
-        .sort(comparePartitions),
-    })),
-  }
-}
-
 export interface Committed extends TopicPartition {
   readonly offset: number
   readonly metadata: string | null
+  /** Only in share groups, where records beyond `offset` may be done: how many are not. */
+  readonly lag?: number
 }
 
 /**

@@ -21,8 +21,12 @@ export {
   updateTypes,
 } from './features.ts'
 export { deleteGroup, deleteOffsets } from './group-deletion.ts'
-export { askCoordinator, committedOffsets, describeGroup, listGroups } from './groups.ts'
-export type { GroupDescription, GroupSummary } from './groups.ts'
+export { describeGroup, findGroup } from './group-description.ts'
+export type { GroupDescription, GroupMember } from './group-description.ts'
+export { deleteShareOffsets, groupOffsets, setGroupOffsets } from './group-offsets.ts'
+export { askCoordinator, committedOffsets, listGroups } from './groups.ts'
+export type { GroupKind, GroupRef, GroupSummary } from './groups.ts'
+export type { PartitionWait } from './partition-waits.ts'
 export { healthOf, isUnderMinIsr, lookAtCluster, problemsOf } from './health.ts'
 export type { ClusterView, Health } from './health.ts'
 export {

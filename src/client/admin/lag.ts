@@ -9,8 +9,10 @@ import { logEnds } from '../offsets/resolve.ts'
 import { orMissing } from '../partial.ts'
 import type { OnMissing } from '../partial.ts'
 import { committedInBulk, logEndsInBulk, partitionsInBulk } from './bulk-offsets.ts'
-import { committedOffsets, listGroups } from './groups.ts'
-import type { Committed, GroupMember, GroupSummary } from './groups.ts'
+import type { GroupMember } from './group-description.ts'
+import { groupOffsets } from './group-offsets.ts'
+import { listGroups } from './groups.ts'
+import type { Committed, GroupSummary } from './groups.ts'
 
 /**
  * Why a consumer cannot resume at its committed offset and falls back to `auto.offset.reset`.
@@ -21,13 +23,16 @@ import type { Committed, GroupMember, GroupSummary } from './groups.ts'
 export type OutOfRange = 'below-start' | 'beyond-end'
 
 export interface PartitionLag extends TopicPartition {
-  /** Null: nothing is committed. */
+  /** Null: nothing is committed. In a share group: the start offset, below which all is done. */
   readonly committed: number | null
   /** The log start offset; null if the topic was deleted or is hidden, or no leader answers. */
   readonly start: number | null
   /** The high watermark; null whenever `start` is null. */
   readonly end: number | null
-  /** `end` minus `committed`, as in Kafka's tools. Negative if the offset is beyond the end. */
+  /**
+   * `end` minus `committed`, as in Kafka's tools. Negative if the offset is beyond the end. In a
+   * share group, records that are done do not count.
+   */
   readonly lag: number | null
   /** Null if the committed offset is in range, or if that is unknown. */
   readonly outOfRange: OutOfRange | null
@@ -62,11 +67,11 @@ function lagsOf(
 ): PartitionLag[] {
   const owners = new Map<string, GroupMember>()
   const partitions = new Map<string, TopicPartition>()
-  const offsets = new Map<string, number>()
+  const offsets = new Map<string, Committed>()
   for (const item of committed) {
     const name = partitionName(item)
     partitions.set(name, item)
-    offsets.set(name, item.offset)
+    offsets.set(name, item)
   }
   for (const member of members) {
     for (const partition of member.partitions) {
@@ -80,10 +85,13 @@ function lagsOf(
   const sorted = [...partitions].sort(([, a], [, b]) => comparePartitions(a, b))
   return sorted.map(([name, { topic, partition }]) => {
     const owner = owners.get(name)
+    const known = offsets.get(name)
+    const compared = compareWithLog(known?.offset ?? null, ends.get(name) ?? null)
     return {
       topic,
       partition,
-      ...compareWithLog(offsets.get(name) ?? null, ends.get(name) ?? null),
+      ...compared,
+      lag: known?.lag ?? compared.lag,
       clientId: owner?.clientId ?? null,
       host: owner?.host ?? null,
     }
@@ -155,7 +163,7 @@ export async function lagOfGroups(
   client: ClusterClient,
   groups: readonly GroupSummary[],
 ): Promise<GroupLag[]> {
-  const found = await committedInBulk(client, groups.filter(keepsOffsets))
+  const found = await committedInBulk(client, groups.filter(commitsOffsets))
   const failures = new Map<GroupSummary, { failure: string }>()
   const committed = await Promise.all(
     groups.map(async (group) => {
@@ -175,15 +183,15 @@ export async function lagOfGroups(
  * Share groups store another kind of offset, and Kafka Connect workers store none. An empty
  * protocol type means that offsets were committed without members.
  */
-function keepsOffsets({ protocolType, type }: GroupSummary): boolean {
-  return type.toLowerCase() !== 'share' && ['consumer', 'streams', ''].includes(protocolType)
+function commitsOffsets({ protocolType, kind }: GroupSummary): boolean {
+  return kind !== 'share' && ['consumer', 'streams', ''].includes(protocolType)
 }
 
 /** Returns no offsets if the group was deleted after it was listed. */
 async function offsetsOf(client: ClusterClient, group: GroupSummary): Promise<Committed[]> {
-  if (!keepsOffsets(group)) return []
+  if (group.kind !== 'share' && !commitsOffsets(group)) return []
   try {
-    return await committedOffsets(client, group.group, null)
+    return await groupOffsets(client, group)
   } catch (error) {
     const { GROUP_ID_NOT_FOUND } = errorCodes
     if (error instanceof KafkaError && error.errorCode === GROUP_ID_NOT_FOUND) return []

@@ -60,7 +60,7 @@ export class FetchLoop {
     this.#backoff = new Backoff(client, FAILING_MS_MAX)
   }
 
-  /** The next offset to read in each partition. */
+  /** The next offset to read in each partition, in the order of the plans. */
   get positions(): ReadonlyArray<TopicPartition & { readonly position: number }> {
     return this.#states
   }

@@ -93,7 +93,7 @@ export class DamagedBatchError extends Error {
  * @throws DamagedBatchError or RecordsError
  */
 export function* batchesOf(
-  fetched: FetchedPartition,
+  fetched: Pick<FetchedPartition, 'topic' | 'partitionIndex' | 'records' | 'abortedTransactions'>,
   position: number,
   nodeId: number,
 ): Generator<FetchedBatch> {

@@ -87,7 +87,15 @@ const withGroup = (state: string, committed: number): Pick<ClusterFacts, 'groups
   const partitions = [{ ...place, ...compareWithLog(committed, ends) }]
   return {
     groups: [
-      { group: 'g', state, type: 'classic', protocolType: 'consumer', coordinator: 1, partitions },
+      {
+        group: 'g',
+        state,
+        type: 'classic',
+        protocolType: 'consumer',
+        kind: 'classic',
+        coordinator: 1,
+        partitions,
+      },
     ],
   }
 }

@@ -1,0 +1,36 @@
+/** Says what to do when a cluster does not serve one of the newer kinds of groups. */
+import { errorCodes } from '../../protocol/index.ts'
+import type { NodeConnection } from '../../rpc/index.ts'
+import type { Message } from '../../wire/index.ts'
+import { checkError, KafkaError } from '../errors.ts'
+
+const KINDS = {
+  consumer: { name: 'the consumer group protocol', feature: 'group.version' },
+  share: { name: 'share groups', feature: 'share.version' },
+} as const
+
+export type NewGroupKind = keyof typeof KINDS
+
+/** Throws KafkaError UNSUPPORTED_VERSION if the node does not know the request. */
+export function mustServe(
+  node: NodeConnection,
+  request: Message<unknown, never>,
+  kind: NewGroupKind,
+  action: string,
+): void {
+  if (node.versionOf(request) !== null) return
+  const why = `The node at ${node.host}:${node.port} is too old for ${KINDS[kind].name}.`
+  throw new KafkaError(errorCodes.UNSUPPORTED_VERSION, action, why)
+}
+
+/** Like {@link checkError}. UNSUPPORTED_VERSION means here that the kind is turned off. */
+export function checkGroupFeature(
+  errorCode: number,
+  kind: NewGroupKind,
+  action: string,
+  detail: string | null | undefined,
+): void {
+  const { name, feature } = KINDS[kind]
+  const advice = `The cluster has not turned on ${name}: see 'highwater feature upgrade ${feature}=1'.`
+  checkError(errorCode, action, errorCode === errorCodes.UNSUPPORTED_VERSION ? advice : detail)
+}

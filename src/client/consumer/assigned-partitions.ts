@@ -1,0 +1,104 @@
+/** Reads the partitions that a consumer group of either protocol has assigned, and commits. */
+import { partitionName, present } from '../../base/index.ts'
+import type { TopicPartition } from '../../base/index.ts'
+import { committedOffsets } from '../admin/groups.ts'
+import type { ClusterClient } from '../cluster-client.ts'
+import type { Commit } from '../offsets/commit.ts'
+import type { OffsetSpec } from '../offsets/offset-spec.ts'
+import { logEnds, resolveOffsets } from '../offsets/resolve.ts'
+import { FetchLoop } from './fetch-loop.ts'
+import type { FetchLoopOptions, PartitionPlan } from './fetch-loop.ts'
+import { repeat } from './repeat.ts'
+
+/** The default of Apache Kafka's `auto.commit.interval.ms`. */
+const COMMIT_INTERVAL_MS = 5_000
+
+export interface GroupConsumerOptions extends FetchLoopOptions {
+  readonly groupId: string
+  readonly topics: readonly string[]
+  /** Where to begin in a partition that has no committed offset. */
+  readonly from: OffsetSpec
+  /** Stop at the end offsets that the partitions had when they were assigned. */
+  readonly stopsAtEnd: boolean
+}
+
+/** Begins each partition at its committed offset, or at `from` if it has none. */
+export async function planAssigned(
+  client: ClusterClient,
+  assigned: readonly TopicPartition[],
+  { groupId, from, stopsAtEnd, isolation }: GroupConsumerOptions,
+): Promise<PartitionPlan[]> {
+  if (assigned.length === 0) return []
+  const committed = await committedOffsets(client, groupId, assigned, { requireStable: true })
+  const known = new Map(committed.map((item) => [partitionName(item), item.offset]))
+  const ends = await logEnds(client, assigned, isolation)
+  const starts = await resolveOffsets(client, assigned, from, ends)
+  return assigned.map((partition) => {
+    const name = partitionName(partition)
+    const { start, end } = ends.get(name) ?? { start: 0, end: 0 }
+    const position = Math.max(known.get(name) ?? starts.get(name) ?? start, start)
+    return { ...partition, from: position, to: stopsAtEnd ? end : null }
+  })
+}
+
+/** Resolves with false if the member may no longer commit. */
+type SendCommits = (commits: readonly Commit[]) => Promise<boolean>
+
+/**
+ * Runs a fetch loop, and commits its progress now and then and when it ends.
+ *
+ * @returns the plans, each beginning where the loop has stopped
+ */
+export async function readAndCommit(
+  client: ClusterClient,
+  plans: readonly PartitionPlan[],
+  options: FetchLoopOptions,
+  send: SendCommits,
+): Promise<PartitionPlan[]> {
+  const loop = new FetchLoop(client, plans, options)
+  const committer = new PositionCommitter(send, plans)
+  const timer = repeat(client.io.clock, COMMIT_INTERVAL_MS, () => {
+    committer.commit(loop).catch(() => {
+      // If the error persists, the final commit reports it.
+    })
+  })
+  try {
+    await loop.run()
+  } finally {
+    timer.cancel()
+    await committer.commit(loop)
+  }
+  return plans.map((plan, index) => ({
+    ...plan,
+    from: present(loop.positions[index], 'a position').position,
+  }))
+}
+
+/** Commits the positions that have changed, one request at a time. */
+class PositionCommitter {
+  readonly #send: SendCommits
+  readonly #committed: Map<string, number>
+  #running: Promise<void> = Promise.resolve()
+
+  constructor(send: SendCommits, plans: readonly PartitionPlan[]) {
+    this.#send = send
+    this.#committed = new Map(plans.map((plan) => [partitionName(plan), plan.from]))
+  }
+
+  commit(loop: FetchLoop): Promise<void> {
+    const next = this.#running.then(
+      () => this.#commitNow(loop),
+      () => this.#commitNow(loop),
+    )
+    this.#running = next
+    return next
+  }
+
+  async #commitNow({ positions }: FetchLoop): Promise<void> {
+    const changed = positions
+      .filter((item) => this.#committed.get(partitionName(item)) !== item.position)
+      .map(({ topic, partition, position }) => ({ topic, partition, offset: position }))
+    if (!(await this.#send(changed))) return
+    for (const item of changed) this.#committed.set(partitionName(item), item.offset)
+  }
+}

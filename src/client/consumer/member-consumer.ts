@@ -1,0 +1,142 @@
+/**
+ * Consumes as a member of a KIP-848 group. When the assignment changes, the member commits, gives up
+ * only what was revoked, and goes on in its other partitions where it was.
+ */
+import { partitionName } from '../../base/index.ts'
+import type { TopicPartition } from '../../base/index.ts'
+import { errorCodes } from '../../protocol/index.ts'
+import { Backoff } from '../backoff.ts'
+import type { ClusterClient } from '../cluster-client.ts'
+import { checkError, KafkaError, mayPass } from '../errors.ts'
+import { commitOffsets } from '../offsets/commit.ts'
+import type { Commit } from '../offsets/commit.ts'
+import { planAssigned, readAndCommit } from './assigned-partitions.ts'
+import type { GroupConsumerOptions } from './assigned-partitions.ts'
+import type { FetchLoopOptions, PartitionPlan } from './fetch-loop.ts'
+import { Membership } from './membership.ts'
+import type { Assignment } from './membership.ts'
+import { untilSettled } from './settling.ts'
+import { aborted } from './signals.ts'
+
+/** The member gives up after failing to commit, or to read offsets, for this long. */
+const FAILING_MS_MAX = 60_000
+
+export interface MemberOptions extends GroupConsumerOptions {
+  /** The coordinator's assignor that this member votes for. */
+  readonly assignor?: string | undefined
+  /** Is told all the partitions that the member reads from now on. */
+  readonly onOwned?: (partitions: readonly TopicPartition[]) => void
+}
+
+/** Resolves when the member has left: at the signal, at the end, or when `take` has stopped it. */
+export async function consumeAsMember(
+  client: ClusterClient,
+  options: MemberOptions,
+): Promise<void> {
+  const member = new Membership(client, 'consumer', options)
+  try {
+    await new MemberConsumer(client, member, options).run()
+  } finally {
+    options.onOwned?.([])
+    await member.leave()
+  }
+}
+
+class MemberConsumer {
+  readonly #client: ClusterClient
+  readonly #member: Membership
+  readonly #options: MemberOptions
+  /** Where the member is in each partition of its last assignment, by {@link keyOf}. */
+  #places = new Map<string, PartitionPlan>()
+  #isStopped = false
+
+  constructor(client: ClusterClient, member: Membership, options: MemberOptions) {
+    this.#client = client
+    this.#member = member
+    this.#options = options
+  }
+
+  async run(): Promise<void> {
+    while (!this.#isStopped && !this.#options.signal.aborted) {
+      const assignment = this.#member.takeUp()
+      const signal = AbortSignal.any([this.#options.signal, assignment.outdated])
+      const options = { ...this.#options, signal }
+      options.onOwned?.(assignment.partitions)
+      await this.#read(assignment, options)
+      if (this.#isStopped) return
+      if (!options.stopsAtEnd) await aborted(signal)
+      else if (await untilSettled(this.#client, this.#member, assignment, options)) return
+      // Others may have read on in its partitions, even if the member gets the same ones back.
+      if (assignment.lost.aborted) this.#places.clear()
+    }
+  }
+
+  async #read({ partitions, lost }: Assignment, options: MemberOptions): Promise<void> {
+    const added = partitions.filter((it) => !this.#places.has(keyOf(it)))
+    const kept = partitions.flatMap((it) => this.#places.get(keyOf(it)) ?? [])
+    const planned = await this.#patiently(options.signal, () =>
+      planAssigned(this.#client, added, options),
+    )
+    const take: FetchLoopOptions['take'] = async (batch) => {
+      // A fetch that was on its way when the member was dropped brings records of another.
+      if (lost.aborted) return batch.records[0]?.offset ?? batch.offsetEnd
+      const stoppedAt = await options.take(batch)
+      if (stoppedAt !== null) this.#isStopped = true
+      return stoppedAt
+    }
+    const plans = [...kept, ...(planned ?? [])]
+    const places = await readAndCommit(this.#client, plans, { ...options, take }, (commits) =>
+      this.#commit(commits, lost),
+    )
+    const byName = new Map(places.map((place) => [partitionName(place), place]))
+    this.#places = new Map()
+    for (const partition of partitions) {
+      const place = byName.get(partitionName(partition))
+      if (place !== undefined) this.#places.set(keyOf(partition), place)
+    }
+  }
+
+  /** Returns false if the member was dropped: under its next epoch it must not commit these. */
+  async #commit(commits: readonly Commit[], lost: AbortSignal): Promise<boolean> {
+    if (commits.length === 0) return true
+    const { groupId } = this.#options
+    const isDone = await this.#patiently(lost, async () => {
+      const node = await this.#client.coordinator(groupId, 'group')
+      if (lost.aborted) return false
+      const { memberId, epoch: generationId } = this.#member
+      const results = await commitOffsets(node, { groupId, memberId, generationId }, commits)
+      for (const { errorCode } of results) {
+        checkError(errorCode, `commit offsets of group '${groupId}'`)
+      }
+      return true
+    })
+    return isDone === true
+  }
+
+  /** Repeats `ask` while its error may pass. Returns null at the signal. */
+  async #patiently<T>(signal: AbortSignal, ask: () => Promise<T>): Promise<T | null> {
+    const backoff = new Backoff(this.#client, FAILING_MS_MAX)
+    while (!signal.aborted) {
+      try {
+        return await ask()
+      } catch (error) {
+        const isBehind = error instanceof KafkaError && BEHIND.has(error.errorCode)
+        if (isBehind) this.#member.hurry()
+        if (!(isBehind || mayPass(error)) || !(await backoff.pause())) throw error
+      }
+    }
+    return null
+  }
+}
+
+/** After these, the next heartbeat brings a new epoch or says that the member was dropped. */
+const BEHIND = new Set<number>([
+  errorCodes.STALE_MEMBER_EPOCH,
+  errorCodes.UNKNOWN_MEMBER_ID,
+  errorCodes.GROUP_ID_NOT_FOUND,
+])
+
+/** By topic id: a position means nothing in a new topic of the same name. */
+function keyOf({ topicId, partition }: Assignment['partitions'][number]): string {
+  return partitionName(topicId, partition)
+}

@@ -1,0 +1,138 @@
+/**
+ * A member's share session with one broker (KIP-932). The session lives on one connection: when that
+ * ends, the broker releases the member's records. Its requests are numbered, so they go one by one.
+ */
+import { INT32_MAX, partitionName } from '../../base/index.ts'
+import type { Uuid } from '../../base/index.ts'
+import {
+  errorCodes,
+  ShareAcknowledgeRequest,
+  ShareAcknowledgeResponse,
+  ShareFetchRequest,
+  ShareFetchResponse,
+} from '../../protocol/index.ts'
+import type { NodeConnection } from '../../rpc/index.ts'
+import type { Decoded } from '../../wire/index.ts'
+import { checkGroupFeature, mustServe } from '../admin/group-features.ts'
+import { checkError, KafkaError, mayPass } from '../errors.ts'
+import type { AcknowledgementBatch } from './acquired.ts'
+import type { AssignedPartition } from './membership.ts'
+
+const OPEN = 0
+const CLOSE = -1
+const FETCH_BYTES_MAX = 16 * 1024 * 1024
+/** The acquire mode that obeys `maxRecords` even inside a batch (KIP-1206). Version 1 lacks it. */
+const RECORD_LIMIT = 1
+
+type Fetched = Decoded<typeof ShareFetchResponse>['responses'][number]['partitions'][number]
+export type SharedPartition = AssignedPartition & Fetched
+
+export interface PartitionAcknowledgements extends AssignedPartition {
+  readonly batches: readonly AcknowledgementBatch[]
+}
+
+export class ShareSession {
+  readonly #node: NodeConnection
+  readonly #member: { readonly groupId: string; readonly memberId: string }
+  #epoch = OPEN
+  /** The partitions that the broker has in the session, by {@link keyOf}. */
+  #partitions: ReadonlyMap<string, AssignedPartition> = new Map()
+
+  /** @param node a connection of its own, which {@link close} closes */
+  constructor(node: NodeConnection, groupId: string, memberId: string) {
+    this.#node = node
+    this.#member = { groupId, memberId }
+  }
+
+  /** Acquires records of the partitions. After an error the session can only be closed. */
+  async fetch(
+    partitions: readonly AssignedPartition[],
+    recordsMax: number,
+    maxWaitMs: number,
+  ): Promise<SharedPartition[]> {
+    const action = `fetch from the queue of group '${this.#member.groupId}'`
+    mustServe(this.#node, ShareFetchRequest, 'share', action)
+    const wanted = new Map(partitions.map((it) => [keyOf(it.topicId, it.partition), it]))
+    const forgotten = [...this.#partitions].flatMap(([key, it]) => (wanted.has(key) ? [] : [it]))
+    const hasModes = (this.#node.versionOf(ShareFetchRequest) ?? 0) >= 2
+    const answer = await this.#node.send(ShareFetchRequest, ShareFetchResponse, {
+      ...this.#member,
+      shareSessionEpoch: this.#nextEpoch(),
+      maxWaitMs,
+      minBytes: 1,
+      maxBytes: FETCH_BYTES_MAX,
+      maxRecords: recordsMax,
+      batchSize: recordsMax,
+      ...(hasModes && { shareAcquireMode: RECORD_LIMIT }),
+      topics: byTopicId(partitions, (it) => ({
+        partitionIndex: it.partition,
+        acknowledgementBatches: [],
+      })),
+      forgottenTopicsData: byTopicId(forgotten, ({ partition }) => partition),
+    })
+    checkGroupFeature(answer.errorCode, 'share', action, answer.errorMessage)
+    this.#partitions = wanted
+    return answer.responses.flatMap(({ topicId, partitions }) =>
+      partitions.flatMap((fetched) => {
+        const partition = wanted.get(keyOf(topicId, fetched.partitionIndex))
+        return partition === undefined ? [] : [{ ...partition, ...fetched }]
+      }),
+    )
+  }
+
+  /** Returns for each item null if the leader has stored its acknowledgements, or why it has not. */
+  async acknowledge(items: readonly PartitionAcknowledgements[]): Promise<Array<Error | null>> {
+    const answer = await this.#node.send(ShareAcknowledgeRequest, ShareAcknowledgeResponse, {
+      ...this.#member,
+      shareSessionEpoch: this.#nextEpoch(),
+      topics: byTopicId(items, (it) => ({
+        partitionIndex: it.partition,
+        acknowledgementBatches: it.batches,
+      })),
+    })
+    checkError(answer.errorCode, 'acknowledge records', answer.errorMessage)
+    const results = new Map(
+      answer.responses.flatMap(({ topicId, partitions }) =>
+        partitions.map((it) => [keyOf(topicId, it.partitionIndex), it]),
+      ),
+    )
+    return items.map((item) => {
+      const { errorCode = errorCodes.UNKNOWN_SERVER_ERROR, errorMessage } =
+        results.get(keyOf(item.topicId, item.partition)) ?? {}
+      const action = `acknowledge records of ${partitionName(item)}`
+      return errorCode === 0 ? null : new KafkaError(errorCode, action, errorMessage)
+    })
+  }
+
+  /** Ends the session, which releases all that the member has not acknowledged. */
+  async close(): Promise<void> {
+    try {
+      if (this.#epoch === OPEN) return
+      const request = { ...this.#member, shareSessionEpoch: CLOSE, topics: [] }
+      await this.#node.send(ShareAcknowledgeRequest, ShareAcknowledgeResponse, request)
+    } catch (error) {
+      // The end of the connection has the same effect, a little later.
+      if (!mayPass(error)) throw error
+    } finally {
+      this.#node.close()
+    }
+  }
+
+  #nextEpoch(): number {
+    const epoch = this.#epoch
+    this.#epoch = epoch === INT32_MAX ? 1 : epoch + 1
+    return epoch
+  }
+}
+
+function keyOf(topicId: Uuid, partition: number): string {
+  return partitionName(topicId, partition)
+}
+
+function byTopicId<Item extends AssignedPartition, T>(
+  items: readonly Item[],
+  convert: (item: Item) => T,
+): Array<{ topicId: Uuid; partitions: T[] }> {
+  const topics = Map.groupBy(items, ({ topicId }) => topicId)
+  return Array.from(topics, ([topicId, some]) => ({ topicId, partitions: some.map(convert) }))
+}
