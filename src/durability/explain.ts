@@ -72,6 +72,10 @@ const FAILURES: readonly Failure[] = [
 /** From the best verdict to the worst. */
 const ORDER: readonly Statement['verdict'][] = ['kept', 'unknown', 'may lose', 'lost']
 
+export function isWorse(one: Statement, other: Statement): boolean {
+  return ORDER.indexOf(one.verdict) > ORDER.indexOf(other.verdict)
+}
+
 /** @param topic with at least one partition */
 export function explainDurability(topic: TopicFacts, racks: Racks, acks: Acks): Explanation {
   const statements = FAILURES.map((failure) => {
@@ -79,7 +83,7 @@ export function explainDurability(topic: TopicFacts, racks: Racks, acks: Acks): 
     let worst = statementOf(topic, first as PartitionFacts, racks, acks, failure)
     for (const partition of others) {
       const next = statementOf(topic, partition, racks, acks, failure)
-      if (ORDER.indexOf(next.verdict) > ORDER.indexOf(worst.verdict)) worst = next
+      if (isWorse(next, worst)) worst = next
     }
     return worst
   })

@@ -10,6 +10,7 @@ import {
   TRANSACTIONS_TOPIC,
 } from '../../metadata/index.ts'
 import type { FlushFacts } from '../../metadata/index.ts'
+import { QUEUE_TOPICS } from './topic-facts.ts'
 import type { TopicFacts } from './topic-facts.ts'
 
 const MIN_ISR = 'min.insync.replicas'
@@ -55,8 +56,15 @@ export async function gatherTopics(
   )
 }
 
+/** The topics that decide about queues. None before the first queue, or if the caller may not see them. */
+export async function gatherQueueTopics(client: ClusterClient): Promise<TopicFacts[]> {
+  const { topics } = await client.metadata(QUEUE_TOPICS)
+  if (topics.some(({ errorCode }) => errorCode !== 0)) return []
+  return gatherTopics(client, QUEUE_TOPICS, { skipsDenied: true })
+}
+
 /**
- * DescribeConfigs does not show that a coordinator's topic flushes for transactions, so this derives
+ * DescribeConfigs does not show that a coordinator's topic flushes for transactions or queues, so this derives
  * it from `all` topics. Topics that the caller may not see can only make the result too cautious.
  */
 function withTransactionFlush(

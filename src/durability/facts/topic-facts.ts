@@ -1,6 +1,10 @@
 /** The facts that decide a topic's durability, and values derived from them. Pure. */
 import type { Setting } from '../../client/admin/index.ts'
+import { OFFSETS_TOPIC, SHARE_STATE_TOPIC } from '../../metadata/index.ts'
 import type { Acks, Guard } from '../survival.ts'
+
+/** Where share groups keep what they have done. */
+export const QUEUE_TOPICS: readonly string[] = [SHARE_STATE_TOPIC, OFFSETS_TOPIC]
 
 export interface PartitionFacts {
   readonly partition: number

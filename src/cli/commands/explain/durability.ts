@@ -2,8 +2,8 @@ import { Option } from 'commander'
 import type { Command } from 'commander'
 import { listBrokers } from '../../../client/admin/index.ts'
 import type { ClusterClient } from '../../../client/index.ts'
-import { explainDurability, gatherTopics, settingText } from '../../../durability/index.ts'
-import type { Acks, Explanation, Statement } from '../../../durability/index.ts'
+import { explainDurability, explainQueues, gatherQueueTopics, gatherTopics, settingText } from '../../../durability/index.ts'
+import type { Acks, Explanation, QueueExplanation, QueueStatement, Statement } from '../../../durability/index.ts'
 import { collect } from '../../collect.ts'
 import {
   examples,
@@ -25,7 +25,7 @@ export function register(explain: Command): void {
     explain
       .command('durability')
       .description(
-        'Say what acknowledged records of a topic survive: kill -9, power cuts, a lost disk; and which value, set where, makes it so',
+        'Say what acknowledged records of a topic survive: kill -9, power cuts, a lost disk; and which value, set where, makes it so. On a cluster with share groups, also whether an accepted record can be delivered again',
       ),
   )
     .requiredOption('-t, --topic <name>', 'may be repeated', collect)
@@ -55,11 +55,13 @@ async function explainTopics(
   const brokers = await listBrokers(client)
   const racks = new Map(brokers.map(({ id, rack }) => [id, rack]))
   const explained = topics.map((topic) => explainDurability(topic, racks, acks))
-  if (format === 'json') return printJson({ topics: explained })
+  const queues = explainQueues(await gatherQueueTopics(client), racks)
+  if (format === 'json') return printJson({ topics: explained, queues })
   for (const [index, explanation] of explained.entries()) {
     if (index > 0) printText('')
     await print(explanation)
   }
+  if (queues !== null) await printQueues(queues)
 }
 
 async function print({ topic, acks, statements, notes }: Explanation): Promise<void> {
@@ -78,4 +80,21 @@ async function print({ topic, acks, statements, notes }: Explanation): Promise<v
     printText(`${about.map(({ title }) => title).join(', ')}\n  ${sentence}`)
   }
   for (const text of notes) printText(text)
+}
+
+async function printQueues({ statements, advice }: QueueExplanation): Promise<void> {
+  printText('')
+  printText('Share groups, after the broker has confirmed that a record is accepted')
+  await printTable<QueueStatement>(
+    [
+      { title: 'failure', cell: ({ title }) => title },
+      { title: 'the record', cell: ({ verdict }) => verdict },
+      { title: 'decided by', cell: ({ topic }) => topic },
+      { title: 'because', cell: ({ because }) => because.map(settingText).join('; ') },
+    ],
+    statements,
+  )
+  if (advice.length === 0) return
+  printText('')
+  printText(['To make accepts survive more of these failures:', ...advice].join('\n  '))
 }
