@@ -1,17 +1,18 @@
-/** One consumer group. */
+/** One group of any kind. */
 import { IfAllowed } from '../parts/actions.tsx'
 import { Chart } from '../parts/chart.tsx'
 import { Search } from '../parts/controls.tsx'
 import { More, Table } from '../parts/table.tsx'
 import { Lead, Loaded, Mark } from '../parts/text.tsx'
 import { TopicLink } from '../parts/topic-frame.tsx'
-import type { Group } from '../state/contract.ts'
+import type { Group, GroupMember } from '../state/contract.ts'
 import { count, number, visible } from '../state/format.ts'
 import { useHistory } from '../state/history.ts'
 import { useLive } from '../state/live.ts'
 import { useListQuery, useParam } from '../state/route.ts'
-import { outlook, stateText } from './groups.tsx'
+import { KINDS, outlook, stateText } from './groups.tsx'
 import { MoveOffsets } from './move-offsets.tsx'
+import { DELIVERY_COLUMNS, QueueNotes, QueueSummary } from './queue.tsx'
 
 export function GroupPanel() {
   const group = useParam('group')
@@ -23,52 +24,108 @@ export function GroupPanel() {
   )
 }
 
-function Details({
-  group,
-  state,
-  lag,
-  uncounted,
-  topics,
-  members,
-  partitions,
-}: Group & { group: string }) {
+function Details({ group, ...value }: Group & { group: string }) {
+  const { state, kind, epoch, lag, uncounted, topics, queue } = value
   const samples = useHistory(lag)
-  const behind = `${uncounted > 0 ? 'at least ' : ''}${count(lag ?? 0, 'record')}`
   return (
     <>
-      <Lead
-        title={`Group ${visible(group)} ${lag === null ? 'has no known lag' : `is ${behind} behind`}.`}
-      >
+      <Lead title={titleOf(visible(group), value)}>
         <p class="soft">
-          State: {stateText(state)}. Outlook: {outlook({ lag, uncounted }, samples)}.
+          Kind: {KINDS[kind]}. State: {stateText(state)}
+          {kind === 'consumer' && `, at epoch ${epoch}`}. Outlook: {outlook(value, samples)}.
         </p>
-        {uncounted > 0 && (
+        {uncounted > 0 && !queue && (
           <p>
             The lag leaves out {count(uncounted, 'partition')} without a commit or a known high
             watermark. Without a commit, a consumer starts where its <code>auto.offset.reset</code>{' '}
             says.
           </p>
         )}
+        {queue && <QueueSummary {...queue} />}
       </Lead>
       <div class="columns">
-        <Chart title="Lag" samples={samples} />
-        <section>
-          <h2>Members</h2>
-          <Table
-            label="Members"
-            rows={members}
-            empty="No consumer of this group is running."
-            columns={[
-              ['Client', (it) => <span title={it.memberId}>{visible(it.clientId)}</span>, 'code'],
-              ['Host', (it) => it.host, 'code'],
-              ['Partitions', (it) => number(it.partitions), 'number'],
-            ]}
-          />
-        </section>
+        <Chart title={queue ? 'Backlog' : 'Lag'} samples={samples} />
+        <Members {...value} />
       </div>
+      <Waits {...value} />
       <IfAllowed>
-        <MoveOffsets group={group} topics={topics} />
+        <MoveOffsets group={group} isQueue={queue !== null} topics={topics} />
       </IfAllowed>
+      <Partitions {...value} />
+      {queue && <QueueNotes {...queue} />}
+    </>
+  )
+}
+
+function titleOf(name: string, { lag, uncounted, queue }: Group): string {
+  const records = `${uncounted > 0 ? 'at least ' : ''}${count(lag ?? 0, 'record')}`
+  if (queue)
+    return `Queue ${name} has ${lag === null ? 'no known backlog' : `a backlog of ${records}`}.`
+  return `Group ${name} ${lag === null ? 'has no known lag' : `is ${records} behind`}.`
+}
+
+function Members({ kind, epoch, members }: Group) {
+  return (
+    <section>
+      <h2>Members</h2>
+      <Table
+        label="Members"
+        rows={members}
+        empty="No consumer of this group is running."
+        columns={[
+          ['Client', (it) => <span title={it.memberId}>{visible(it.clientId)}</span>, 'code'],
+          ['Host', (it) => it.host, 'code'],
+          ['Partitions', (it) => number(it.partitions), 'number'],
+          kind === 'consumer' && ['Epoch', (it) => it.epoch, 'number'],
+          kind === 'consumer' && ['Progress', (it) => progressOf(it, epoch), 'word'],
+          kind === 'share' && ['In flight', (it) => number(it.inFlight ?? null), 'number'],
+        ]}
+      />
+    </section>
+  )
+}
+
+function progressOf({ givesUp, waitsFor, epoch }: GroupMember, groupEpoch: number | null): string {
+  const steps = [
+    givesUp && `gives up ${number(givesUp)}`,
+    waitsFor && `waits for ${number(waitsFor)}`,
+  ]
+  return (
+    steps.filter(Boolean).join(', ') || (epoch === groupEpoch ? 'up to date' : 'an epoch behind')
+  )
+}
+
+function Waits({ waits, members }: Group) {
+  if (waits.total === 0) return null
+  const clients = new Map(members.map((it) => [it.memberId, it.clientId]))
+  // Members often share a client id.
+  const isUnique = new Set(clients.values()).size === clients.size
+  const nameOf = (id: string): string => visible(`${clients.get(id)}${isUnique ? '' : ` (${id})`}`)
+  return (
+    <>
+      <h2>Partitions on their way</h2>
+      <Table
+        label="Partitions on their way"
+        rows={waits.rows}
+        columns={[
+          ['Partition', (it) => `${it.topic}-${it.partition}`, 'code'],
+          ['Who waits', (it) => nameOf(it.memberId), 'code'],
+          [
+            'Who has to give it up',
+            (it) => (it.heldBy === null ? 'nobody: it is free' : nameOf(it.heldBy)),
+            'code',
+          ],
+        ]}
+      />
+      <More total={waits.total} />
+    </>
+  )
+}
+
+function Partitions({ partitions, queue }: Group) {
+  const none = queue ? 'not started' : 'nothing committed'
+  return (
+    <>
       <h2>Partitions</h2>
       <div class="controls">
         <Search label="Search topics" />
@@ -76,21 +133,26 @@ function Details({
       <Table
         label="Partitions"
         rows={partitions.rows}
-        empty="No committed offset found."
+        empty={queue ? 'No start offset found.' : 'No committed offset found.'}
         columns={[
           ['Topic', (it) => <TopicLink topic={it.topic} />],
           ['Partition', (it) => it.partition, 'number'],
           [
-            'Reads next',
-            (it) => (it.committed === null ? 'nothing committed' : number(it.committed)),
+            queue ? 'Done below' : 'Reads next',
+            (it) => (it.committed === null ? none : number(it.committed)),
             'number',
           ],
           ['High watermark', (it) => number(it.end), 'number'],
-          ['Lag', (it) => (it.committed === null && it.end === 0 ? '–' : number(it.lag)), 'number'],
-          ['Consumer', (it) => visible(it.clientId ?? '–'), 'code'],
+          [
+            queue ? 'Backlog' : 'Lag',
+            (it) => (it.committed === null && it.end === 0 ? '–' : number(it.lag)),
+            'number',
+          ],
+          ...(queue ? DELIVERY_COLUMNS : []),
+          !queue && ['Consumer', (it) => visible(it.clientId ?? '–'), 'code'],
           partitions.rows.some((it) => it.problem) && [
             'Problem',
-            (it) => it.problem && <Mark tone="warn">{it.problem}</Mark>,
+            (it) => it.problem && <Mark tone="warn">{visible(it.problem)}</Mark>,
           ],
         ]}
       />

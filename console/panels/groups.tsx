@@ -3,17 +3,24 @@ import { Choice, Search } from '../parts/controls.tsx'
 import { More, Table } from '../parts/table.tsx'
 import type { Column } from '../parts/table.tsx'
 import { Lead, Loaded, Unknown } from '../parts/text.tsx'
-import type { GroupRow, Lag } from '../state/contract.ts'
+import type { GroupKind, GroupRow, Lag } from '../state/contract.ts'
 import { count, duration, number, visible } from '../state/format.ts'
 import { rateOf, useHistory } from '../state/history.ts'
 import type { Sample } from '../state/history.ts'
 import { useLive } from '../state/live.ts'
 import { href, setParams, useChoiceParam, useListQuery } from '../state/route.ts'
 
+export const KINDS: Record<GroupKind, string> = {
+  classic: 'classic',
+  consumer: 'consumer',
+  share: 'share (queue)',
+  streams: 'streams',
+}
+
 const COLUMNS: Array<Column<GroupRow>> = [
   ['Group', ({ group }) => <a href={href('group', { group })}>{visible(group) || '(no name)'}</a>],
   ['State', (it) => stateText(it.state), 'word'],
-  ['Type', (it) => it.type],
+  ['Kind', (it) => KINDS[it.kind], 'word'],
   [
     'Topics',
     ({ topics, problem }) =>
@@ -28,14 +35,13 @@ export function Groups() {
   const query = useListQuery()
   const sort = useChoiceParam('sort', ['name', 'lag'])
   const live = useLive('groups', { ...query, sort })
-  const found =
-    live.value && `${count(live.value.total, 'consumer group')}${query.search && ' found'}.`
+  const found = live.value && `${count(live.value.total, 'group')}${query.search && ' found'}.`
   return (
     <>
       <Lead title={found ?? 'Groups'}>
         <p class="soft">
           The consumers of a group share the work of reading. Its lag is the number of records that
-          it has yet to read.
+          it has yet to read. A share group is a queue: its lag is its backlog.
         </p>
       </Lead>
       <div class="controls">

@@ -10,7 +10,12 @@ import type { Done, OffsetMove } from '../state/contract.ts'
 import { count, number } from '../state/format.ts'
 import { PAGE_ROWS } from '../state/route.ts'
 
-export function MoveOffsets({ group, topics }: { group: string; topics: readonly string[] }) {
+interface OfGroup {
+  group: string
+  isQueue: boolean
+}
+
+export function MoveOffsets({ group, isQueue, topics }: OfGroup & { topics: readonly string[] }) {
   const to = usePosition()
   const [topic, setTopic] = useState('')
   const [moves, setMoves] = useState<OffsetMove[] | null>(null)
@@ -35,14 +40,14 @@ export function MoveOffsets({ group, topics }: { group: string; topics: readonly
       <Problem text={task.error} />
       {moves && (
         <Dialog title="Preview" onClose={() => setMoves(null)}>
-          <Preview group={group} moves={moves} />
+          <Preview group={group} isQueue={isQueue} moves={moves} />
         </Dialog>
       )}
     </>
   )
 }
 
-function Preview({ group, moves }: { group: string; moves: OffsetMove[] }) {
+function Preview({ group, isQueue, moves }: OfGroup & { moves: OffsetMove[] }) {
   const task = useTask<Done>()
   const total = (sign: number): string =>
     count(
@@ -60,6 +65,7 @@ function Preview({ group, moves }: { group: string; moves: OffsetMove[] }) {
         {count(moves.length, 'partition')}.
         {uncommitted > 0 &&
           ` These figures leave out ${count(uncommitted, 'partition')} without a commit, which would get one.`}
+        {isQueue && ' A queue also forgets which later records are done, and delivers them again.'}
       </p>
       <Table
         label="Planned offsets"

@@ -14,6 +14,7 @@ const TERMS = Object.entries({
   fenced: 'A fenced broker is down or not ready, and gets no work. An unfenced one serves.',
   flush: 'Writing records from the page cache to the disk, and waiting until they are there.',
   'high watermark': 'The offset of the first record that is not committed yet.',
+  'in flight': 'In a queue, a record that a member has locked and not yet acknowledged.',
   'in sync': 'A replica that keeps up with the leader, and may take over from it.',
   leader: 'The replica that takes the writes. The others are followers, and copy it.',
   'log end': 'The offset that the next record on this node will have.',
@@ -21,6 +22,8 @@ const TERMS = Object.entries({
   'page cache':
     "The operating system's memory for files. It survives a killed process, but not a power cut.",
   partition: 'One ordered log. A topic has one or more.',
+  queue:
+    'A share group. Its members take single records, also from the same partition, and acknowledge each.',
   rack: 'Nodes that can lose power together, as named by the setting broker.rack.',
   replica: "One node's copy of a partition.",
   segment: 'One of the files that hold a replica.',

@@ -4,14 +4,15 @@ import { partitionName } from '../../base/index.ts'
 import type { TopicPartition } from '../../base/index.ts'
 import { KafkaError } from '../../client/index.ts'
 import type { ClusterClient } from '../../client/index.ts'
-import { askCoordinator, committedOffsets, describeGroup } from '../../client/admin/index.ts'
 import {
-  commitOffsets,
-  logEnds,
-  outsider,
-  partitionsOf,
-  resolveOffsets,
-} from '../../client/offsets/index.ts'
+  committedOffsets,
+  describeGroup,
+  findGroup,
+  groupOffsets,
+  setGroupOffsets,
+} from '../../client/admin/index.ts'
+import type { GroupDescription } from '../../client/admin/index.ts'
+import { logEnds, partitionsOf, resolveOffsets } from '../../client/offsets/index.ts'
 import type { Changes, OffsetMove, Questions } from '../contract/index.ts'
 import { BadRequest, int32, namesOf, natural, position, topicName } from '../core/endpoint.ts'
 import type { Endpoint } from '../core/endpoint.ts'
@@ -22,7 +23,8 @@ export const planOffsets: Endpoint<Questions['planOffsets']> = {
   query: v.object({ group: v.string(), topic: v.string(), to: position }),
   async run({ client }, { group, topic: only, to }) {
     await checkGroupsExist(client)
-    const committed = await committedOffsets(client, group, null)
+    const found = await findGroup(client, group)
+    const committed = found === null ? [] : await groupOffsets(client, found)
     const topics = only === '' ? topicsOf(committed) : [only]
     if (topics.length === 0) {
       throw new BadRequest(`Cannot move offsets: group '${group}' has committed none`)
@@ -51,15 +53,18 @@ export const moveOffsets: Endpoint<Changes['moveOffsets']> = {
   query: v.object({ group: v.string(), moves: v.pipe(v.array(move), v.minLength(1)) }),
   async run({ client }, { group, moves }) {
     const action = `move the offsets of group '${group}'`
-    const obstacle = await obstacleOf(client, group, moves)
+    await checkGroupsExist(client)
+    const found = await describeGroup(client, group)
+    const obstacle = await obstacleOf(client, found, moves)
     if (obstacle !== null) throw new BadRequest(`Cannot ${action}: ${obstacle}`)
-    // A commit replaces the metadata that the consumer has stored with its offset.
-    const needed = moves.filter(({ current, offset }) => current !== offset)
+    // A commit replaces the metadata that the consumer has stored with its offset. A share
+    // group changes even if its offset stays: it forgets which later records are done.
+    const needed = moves.filter(
+      ({ current, offset }) => current !== offset || found.kind === 'share',
+    )
     const name = JSON.stringify(group)
     if (needed.length === 0) return { done: `The offsets of group ${name} are there already` }
-    const results = await askCoordinator(client, group, (node) =>
-      commitOffsets(node, outsider(group), needed),
-    )
+    const results = await setGroupOffsets(client, found, needed)
     const moved = results.filter(({ errorCode }) => errorCode === 0)
     const where = `${moved.length} partition${moved.length === 1 ? '' : 's'} of ${namesOf(topicsOf(moved))}`
     const done = `Moved the offsets of group ${name} in ${where}`
@@ -73,17 +78,18 @@ export const moveOffsets: Endpoint<Changes['moveOffsets']> = {
 /** Why the move would not last, or would not do what the preview showed. Null if nothing is in its way. */
 async function obstacleOf(
   client: ClusterClient,
-  group: string,
+  found: GroupDescription,
   moves: readonly OffsetMove[],
 ): Promise<string | null> {
-  await checkGroupsExist(client)
-  const { members } = await describeGroup(client, group)
+  const { group, kind, members } = found
   if (members.length > 0) {
     const names = members.map(({ clientId, host }) => `${clientId} on ${host}`)
     return `stop its members first: ${names.join(', ')}`
   }
   // An offset in an open transaction would replace the moved one later.
-  const committed = await committedOffsets(client, group, moves, { requireStable: true })
+  const committed = await (kind === 'share'
+    ? groupOffsets(client, found)
+    : committedOffsets(client, group, moves, { requireStable: true }))
   const now = new Map(committed.map((it) => [partitionName(it), it.offset]))
   const isSame = moves.every((it) => (now.get(partitionName(it)) ?? null) === it.current)
   return isSame ? null : 'they changed after the preview; preview again'

@@ -3,6 +3,8 @@
  * A null figure means "unknown", unless its comment says something else.
  */
 
+import type { Group, GroupRow } from './groups.ts'
+
 export interface Views {
   session: { query: NoQuery; value: Session }
   findings: { query: NoQuery; value: Findings }
@@ -155,39 +157,6 @@ export interface PartitionEnds {
   uncommitted: number
   /** One for each replica. */
   durableEnds: ReadonlyArray<number | null>
-}
-
-export interface Lag {
-  /** The sum over the partitions whose lag is known. */
-  lag: number | null
-  /** Partitions that may hold unread records besides: they have no commit, or no leader answers. */
-  uncounted: number
-}
-
-export interface GroupRow extends Lag {
-  group: string
-  state: string
-  type: string
-  topics: readonly string[]
-  /** Why its offsets are unknown; null if they are known. */
-  problem: string | null
-}
-
-export interface Group extends Lag {
-  state: string
-  /** All that it reads, whatever `partitions` leaves out. */
-  topics: readonly string[]
-  members: ReadonlyArray<{ memberId: string; clientId: string; host: string; partitions: number }>
-  partitions: Listed<{
-    topic: string
-    partition: number
-    /** Null: the group has committed nothing here. */
-    committed: number | null
-    end: number | null
-    lag: number | null
-    clientId: string | null
-    problem: string | null
-  }>
 }
 
 export interface NodeRow {

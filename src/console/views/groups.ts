@@ -1,22 +1,24 @@
-/** Consumer groups and their lag, counted as `highwater group` counts it. */
+/** Groups of every kind and their lag, counted as `highwater group` counts it. */
 import * as v from 'valibot'
+import { partitionName } from '../../base/index.ts'
 import {
-  committedOffsets,
   describeGroup,
   groupLag,
+  groupOffsets,
   lagOfGroups,
   listGroups,
   outOfRangeText,
   totalLag,
   unknownLags,
 } from '../../client/admin/index.ts'
-import type { PartitionLag } from '../../client/admin/index.ts'
+import type { GroupMember as DescribedMember, PartitionLag } from '../../client/admin/index.ts'
 import type { ClusterClient } from '../../client/index.ts'
 import { OFFSETS_TOPIC } from '../../metadata/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
-import type { Lag, Views } from '../contract/index.ts'
+import type { GroupMember, Lag, Views } from '../contract/index.ts'
 import { BadRequest, firstOf, listQuery, matches } from '../core/endpoint.ts'
 import type { Endpoint } from '../core/endpoint.ts'
+import { queueFacts } from './queue.ts'
 
 export const groups: Endpoint<Views['groups']> = {
   query: v.object({ ...listQuery, sort: v.picklist(['name', 'lag']) }),
@@ -29,10 +31,11 @@ export const groups: Endpoint<Views['groups']> = {
     const all = listed.filter(({ group }) => matches(group, search))
     // Only sorting by lag needs the offsets of groups that the page does not show.
     const lags = await lagOfGroups(client, sort === 'lag' ? all : all.slice(0, limit))
-    const rows = lags.map(({ group, state, type, partitions, failure }) => ({
+    const rows = lags.map(({ group, state, type, kind, partitions, failure }) => ({
       group,
       state,
       type,
+      kind,
       ...summaryOf(partitions),
       problem: failure ?? null,
     }))
@@ -44,20 +47,45 @@ export const groups: Endpoint<Views['groups']> = {
 export const group: Endpoint<Views['group']> = {
   query: v.object({ ...listQuery, group: v.string() }),
   everyMs: 1_000,
-  async run({ client }, { group, search, limit }) {
+  async run({ cluster, client }, { group, search, limit }) {
     await checkGroupsExist(client)
-    const { state, members } = await describeGroup(client, group)
-    const lags = await groupLag(client, members, await committedOffsets(client, group, null))
+    const described = await describeGroup(client, group)
+    const { state, kind, groupEpoch, members } = described
+    const lags = await groupLag(client, members, await groupOffsets(client, described))
+    const facts = kind === 'share' ? await queueFacts(cluster, client, group, lags) : null
     const rows = lags
       .filter(({ topic }) => matches(topic, search))
-      .map((it) => ({ ...it, problem: outOfRangeText(it) }))
+      .map((it) => ({
+        ...it,
+        problem: facts?.problemIn(it) ?? outOfRangeText(it),
+        ...(facts && { deliveries: facts.deliveriesIn(it) }),
+      }))
+    const waits = described.waits.filter(({ topic }) => matches(topic, search))
     return {
       state,
+      kind,
+      epoch: groupEpoch,
       ...summaryOf(lags),
-      members: members.map((it) => ({ ...it, partitions: it.partitions.length })),
+      members: members.map((it) => ({
+        ...memberOf(it),
+        ...(facts && { inFlight: facts.inFlightWith(it.memberId) }),
+      })),
+      waits: firstOf(waits, limit),
       partitions: firstOf(rows, limit),
+      queue: facts?.queue ?? null,
     }
   },
+}
+
+function memberOf({ partitions, target, ...member }: DescribedMember): GroupMember {
+  const wanted = new Set((target ?? partitions).map(partitionName))
+  const kept = partitions.filter((it) => wanted.has(partitionName(it))).length
+  return {
+    ...member,
+    partitions: partitions.length,
+    givesUp: partitions.length - kept,
+    waitsFor: wanted.size - kept,
+  }
 }
 
 function summaryOf(partitions: readonly PartitionLag[]): Lag & { topics: string[] } {

@@ -31,7 +31,7 @@ const CALLS = [
     replicas: 'the ends of each replica of a topic',
     ends: "the ends of a topic's partitions",
     groups: 'groups with their lag',
-    group: 'members and offsets of a group',
+    group: 'members and offsets of a group, and what a queue has in flight',
     nodes: 'nodes and their log directories',
     segments: 'the files of a replica',
     settings: 'the settings of the brokers and of a topic',

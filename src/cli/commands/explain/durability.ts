@@ -2,8 +2,20 @@ import { Option } from 'commander'
 import type { Command } from 'commander'
 import { listBrokers } from '../../../client/admin/index.ts'
 import type { ClusterClient } from '../../../client/index.ts'
-import { explainDurability, explainQueues, gatherQueueTopics, gatherTopics, settingText } from '../../../durability/index.ts'
-import type { Acks, Explanation, QueueExplanation, QueueStatement, Statement } from '../../../durability/index.ts'
+import {
+  explainDurability,
+  explainQueues,
+  gatherQueueTopics,
+  gatherTopics,
+  settingText,
+} from '../../../durability/index.ts'
+import type {
+  Acks,
+  Explanation,
+  QueueExplanation,
+  QueueStatement,
+  Statement,
+} from '../../../durability/index.ts'
 import { collect } from '../../collect.ts'
 import {
   examples,

@@ -1,0 +1,97 @@
+/** The values of the views `groups` and `group`. A null figure means "unknown", unless its comment says something else. */
+
+export interface Lag {
+  /** The sum over the partitions whose lag is known. */
+  lag: number | null
+  /** Partitions that may hold unread records besides: they have no commit, or no leader answers. */
+  uncounted: number
+}
+
+export type GroupKind = 'classic' | 'consumer' | 'share' | 'streams'
+
+export interface GroupRow extends Lag {
+  group: string
+  state: string
+  /** As the broker names it; empty if it is too old for that. */
+  type: string
+  kind: GroupKind
+  topics: readonly string[]
+  /** Why its offsets are unknown; null if they are known. */
+  problem: string | null
+}
+
+export interface Group extends Lag {
+  state: string
+  kind: GroupKind
+  /** The epoch that the members are to reach. Null in a classic group. */
+  epoch: number | null
+  /** All that it reads, whatever `partitions` leaves out. */
+  topics: readonly string[]
+  members: readonly GroupMember[]
+  /** Partitions that are on their way to a member of a consumer group. */
+  waits: { rows: readonly PartitionWait[]; total: number }
+  partitions: { rows: readonly GroupPartition[]; total: number }
+  /** Null unless it is a share group. */
+  queue: Queue | null
+}
+
+export interface GroupMember {
+  memberId: string
+  clientId: string
+  host: string
+  partitions: number
+  /** Null in a classic group. */
+  epoch: number | null
+  /** How many partitions lie between it and its target. 0 unless it is in a consumer group. */
+  givesUp: number
+  waitsFor: number
+  /** Only in a share group: the records that it has locked. */
+  inFlight?: number | null
+}
+
+export interface PartitionWait {
+  topic: string
+  partition: number
+  memberId: string
+  /** The id of the member that has to give it up. Null: it is free. */
+  heldBy: string | null
+}
+
+export interface GroupPartition {
+  topic: string
+  partition: number
+  /** Null: the group has committed nothing here. Of a share group, the start offset. */
+  committed: number | null
+  end: number | null
+  lag: number | null
+  clientId: string | null
+  problem: string | null
+  /** Only in a share group. `idle`: no member has fetched from this leader lately. */
+  deliveries?: Deliveries | 'idle' | 'unknown'
+}
+
+/** `SharePartitionReport` explains these. */
+export interface Deliveries {
+  inFlight: number
+  waiting: number
+  redelivered: number
+  dead: number
+  sinceMs: number
+}
+
+export interface Queue {
+  /** The sum over the partitions, with the earliest `sinceMs`. Null if no leader has figures. */
+  deliveries: Deliveries | null
+  /** Partitions whose leader could not be asked. */
+  unasked: number
+  /** Null: the group has no dead-letter topic. Absent: unknown. */
+  deadLetters: { topic: string; exists: boolean } | null | undefined
+  /** Partitions whose dead letters cannot be written now. */
+  failingDeadLetters: number
+  /** After which failures an accepted record can be delivered again. */
+  accepts: {
+    statements: ReadonlyArray<{ title: string; verdict: string; topic: string }>
+    advice: readonly string[]
+  } | null
+  unknown: readonly string[]
+}
