@@ -24,6 +24,10 @@ export interface GroupConfig {
   readonly settingsOf: (groupId: string) => GroupSettings
   /** The level that the cluster has now. */
   readonly featureLevel: (feature: string) => number
+  /** The newest metadata. */
+  readonly image: () => MetadataImage
+  /** The broker's settings as they are now. */
+  readonly settings: () => BrokerSettings
 }
 
 /** A node's view of the cluster. Both parts change while it runs. */
@@ -44,5 +48,7 @@ export function groupConfig(cluster: Cluster): GroupConfig {
     offsetsRetentionCheckIntervalMs: settings.get('offsets.retention.check.interval.ms'),
     settingsOf: (groupId) => groupSettings(cluster.image, cluster.settings, groupId),
     featureLevel: (feature) => cluster.image.features.level(feature),
+    image: () => cluster.image,
+    settings: () => cluster.settings,
   }
 }

@@ -123,6 +123,7 @@ export class CoreHarness {
         )
       }
     }
+    for (const sequel of decision.sequels) this.#decide((step) => sequel(step as never, errorCode))
     const { followUp } = decision
     if (followUp === null) return
     this.#afterCommit(errorCode, (code) => this.#decide((step) => followUp(step as never, code)))

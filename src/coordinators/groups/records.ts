@@ -145,7 +145,8 @@ export function readGroupMetadata(value: Buffer): GroupMetadata {
   return readValue(GroupMetadataValue, value)
 }
 
-function readValue<T>(schema: Message<T, unknown>, value: Buffer): T {
+/** @throws WireError, also when the version is newer than ours */
+export function readValue<T>(schema: Message<T, unknown>, value: Buffer): T {
   const reader = new Reader(value)
   const version = reader.int16()
   const [first, last] = schema.versions

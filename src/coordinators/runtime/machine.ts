@@ -137,6 +137,7 @@ export class Step<State = unknown, Emitted = unknown> {
   readonly notes: Note[] = []
   readonly emitted: Emitted[] = []
   followUp: FollowUp<never> | null = null
+  readonly sequels: Array<FollowUp<never>> = []
 
   constructor(state: State, nowMs: number) {
     this.state = state
@@ -178,6 +179,15 @@ export class Step<State = unknown, Emitted = unknown> {
   continueWith(followUp: FollowUp<this>): void {
     assert(this.followUp === null, 'A step can wait for its records only once')
     this.followUp = followUp
+  }
+
+  /**
+   * Calls `sequel` as soon as this step's records are applied or refused, without waiting for their
+   * commit. No other request comes between. So a decision can build on its own records, provided
+   * that the state is sound if only the earlier ones reach the log.
+   */
+  afterAppend(sequel: FollowUp<this>): void {
+    this.sequels.push(sequel)
   }
 
   note(level: LogLevel, event: string, message: string, fields: LogFields): void {

@@ -322,12 +322,13 @@ export class Shard<S extends Step> {
       else this.#afterProof(settle)
     }
     for (const message of decision.emitted) this.#onEmitted(message)
-    const { followUp } = decision
-    if (followUp === null) return
-    this.#afterCommit(errorCode, (code) => {
+    const goOn = (next: (step: never, code: number) => void, code: number): void => {
       if (incarnation !== this.#incarnation || this.#phase !== 'active') return
-      this.#decide((step) => followUp(step as never, code))
-    })
+      this.#decide((step) => next(step as never, code))
+    }
+    for (const sequel of decision.sequels) goOn(sequel, errorCode)
+    const { followUp } = decision
+    if (followUp !== null) this.#afterCommit(errorCode, (code) => goOn(followUp, code))
   }
 
   /** @param neededEnd the response depends on the records below this offset */

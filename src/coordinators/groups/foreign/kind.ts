@@ -12,6 +12,7 @@ import { errorCodes } from '../../../protocol/index.ts'
 import { simpleGroup } from '../kind.ts'
 import type { GroupKind, GroupStep, GroupView } from '../kind.ts'
 import { scheduleLeftoverRemoval } from './leftovers.ts'
+import { SERVED } from './records.ts'
 import type { Protocol } from './records.ts'
 import {
   appendForeignTombstones,
@@ -24,11 +25,16 @@ export const foreign = {
   requests: {},
   apply: (state, record) => state.of(ForeignGroups).apply(record),
   loaded: scheduleLeftoverRemoval,
-  ids: (state) =>
-    [...state.of(ForeignGroups).records.keys()].filter((id) => foreignProtocol(state, id) !== null),
+  *ids(state) {
+    for (const groupId of state.of(ForeignGroups).records.keys()) {
+      const protocol = foreignProtocol(state, groupId)
+      if (protocol !== null && !SERVED.has(protocol)) yield groupId
+    }
+  },
   find(step, groupId, earlier) {
+    if (earlier !== null && SERVED.has(earlier.type)) return withLeftovers(step, groupId, earlier)
     const protocol = foreignProtocol(step.state, groupId)
-    if (protocol === null) return earlier
+    if (protocol === null || SERVED.has(protocol)) return earlier
     return viewOf(step, groupId, protocol, earlier ?? simpleGroup(step, groupId))
   },
   checkInvariants(state) {
@@ -41,6 +47,23 @@ export const foreign = {
     }
   },
 } satisfies GroupKind
+
+/** Leftovers that could not be removed while the group lived go together with it. */
+function withLeftovers(step: GroupStep, groupId: string, group: GroupView): GroupView {
+  const oldest = step.state.of(ForeignGroups).records.get(groupId)?.values().next().value
+  if (oldest?.isLeftOver !== true) return group
+  return {
+    ...group,
+    delete() {
+      appendForeignTombstones(step, groupId)
+      group.delete()
+    },
+    makeWayFor(type) {
+      if (type !== group.type) appendForeignTombstones(step, groupId)
+      group.makeWayFor(type)
+    },
+  }
+}
 
 /**
  * @param base what the id would be without the foreign records: a simple group, or a classic one
@@ -68,7 +91,7 @@ function viewOf(step: GroupStep, groupId: string, protocol: Protocol, base: Grou
       deleteRecords('is deleted')
       base.delete()
     },
-    admits: (type) => !refuses(step, groupId, protocol) && base.admits(type),
+    admits: (type) => type === 'classic' && !refuses(step, groupId, protocol) && base.admits(type),
     makeWayFor(type) {
       deleteRecords(`goes on as a ${type} group`)
       base.makeWayFor(type)

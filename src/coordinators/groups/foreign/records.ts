@@ -1,7 +1,7 @@
 /**
- * The records of *foreign* groups: the consumer groups (KIP-848), share groups (KIP-932) and streams
- * groups (KIP-1071) that Apache Kafka has left in the log. Only their keys are read, because
- * Highwater never does more than delete them.
+ * The records that no kind of group serves: those of *foreign* groups, such as Apache Kafka's streams
+ * groups (KIP-1071), and the leftovers of any protocol. Only their keys are read, because Highwater
+ * never does more than delete them.
  *
  * Key: int16 type, the group id, and for some types a second string. The types are those of Apache
  * Kafka 4.4 (the schemas in kafka-group-coordinator).
@@ -12,6 +12,9 @@ import type { DraftRecord } from '../../runtime/index.ts'
 
 /** As ListGroups names them. */
 export type Protocol = 'consumer' | 'share' | 'streams'
+
+/** A kind of group serves these. Their records matter here only once they are left over. */
+export const SERVED: ReadonlySet<string> = new Set<Protocol>([])
 
 /** What a record is about. The key of a member's or a regex's record names which one. */
 type Scope = 'group' | 'member' | 'regex'
