@@ -66,7 +66,8 @@ function wantedNames(words: readonly string[]): Kind | null {
   const atCursor = words.at(-1) ?? ''
   if (atCursor.startsWith('-')) return null
   if (command === 'produce' || command === 'consume') return words.length > 1 ? 'topic' : null
-  if (command === 'config') return words.length === 4 && kind === 'topic' ? 'topic' : null
+  if (command === 'config')
+    return words.length === 4 && (kind === 'topic' || kind === 'group') ? kind : null
   if (words.length < 3 || subcommand === undefined) return null
   if (command === 'reassign')
     return subcommand === 'plan' || subcommand === 'cancel' ? 'topic' : null

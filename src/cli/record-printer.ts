@@ -35,11 +35,16 @@ export class RecordPrinter {
     if (this.#left <= 0) return first
     const wanted = records.length < this.#left ? records : records.slice(0, this.#left)
     this.#left -= wanted.length
-    for (const record of wanted) this.#write(this.#out, source, record)
     // If stdout is closed, nobody read these records, so a group must not commit them.
-    if (!(await writeRecords(this.#out.take()))) return first
+    if (!(await this.printAll(source, wanted))) return first
     if (this.#left > 0) return null
     return records[wanted.length]?.offset ?? offsetEnd
+  }
+
+  /** Prints without regard to the count. Resolves when they are written; false if stdout is closed. */
+  printAll(source: RecordSource, records: readonly ConsumedRecord[]): Promise<boolean> {
+    for (const record of records) this.#write(this.#out, source, record)
+    return writeRecords(this.#out.take())
   }
 }
 

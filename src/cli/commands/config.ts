@@ -6,6 +6,6 @@ import * as set from './config/set.ts'
 export function register(program: Command): void {
   const config = program
     .command('config')
-    .description('Show and change the configuration of topics and brokers, and log levels')
+    .description('Show and change the configuration of topics, groups and brokers, and log levels')
   for (const module of [describe, set, deleteConfig]) module.register(config)
 }

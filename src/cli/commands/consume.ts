@@ -1,10 +1,10 @@
 import { Option } from 'commander'
 import type { Command } from 'commander'
-import { consumeAsGroup, FetchLoop, planPartitions } from '../../client/consumer/index.ts'
+import { FetchLoop, planPartitions } from '../../client/consumer/index.ts'
 import type { FetchLoopOptions, PartitionPlan } from '../../client/consumer/index.ts'
 import type { ClusterClient } from '../../client/index.ts'
 import { partitionsOf } from '../../client/offsets/index.ts'
-import type { Isolation, OffsetRange } from '../../client/offsets/index.ts'
+import type { Isolation } from '../../client/offsets/index.ts'
 import {
   countArgument,
   examples,
@@ -15,19 +15,17 @@ import {
   withCluster,
 } from '../command-kit.ts'
 import type { ClusterOptions } from '../command-kit.ts'
-import { UsageError } from '../failure.ts'
+import { groupTypeOption } from '../group-type.ts'
 import { Progress } from '../progress.ts'
 import { RecordPrinter } from '../record-printer.ts'
 import { stopSignal } from '../stop-signal.ts'
 import { OFFSET_HELP, parseOffsetRange } from '../text/offset-spec.ts'
 import { FORMAT_HELP } from '../text/record-format.ts'
+import { checkGroupFlags, consumeInGroup } from './consume/in-group.ts'
+import type { GroupFlags } from './consume/in-group.ts'
 
-interface ConsumeOptions extends ClusterOptions {
+interface ConsumeOptions extends ClusterOptions, GroupFlags {
   readonly offset: string
-  readonly partitions?: readonly number[]
-  readonly group?: string
-  readonly exit?: true
-  readonly count?: number
   readonly format: string
   readonly null?: true
   readonly isolation: Isolation
@@ -45,6 +43,14 @@ export function register(program: Command): void {
     .option(
       '-G, --group <group>',
       'as a member of the group: shares partitions with the others, goes on at what is committed, commits',
+    )
+    .addOption(groupTypeOption('consumer is the protocol of Kafka 4, share is a queue'))
+    .option('--assignor <name>', 'in a group of type consumer, such as uniform or range')
+    .addOption(
+      new Option(
+        '--ack <verdict>',
+        'in a queue, for each record once it is printed (default: accept)',
+      ).choices(['accept', 'release', 'reject']),
     )
     .option('-e, --exit', 'stop at the end that the log has when the command starts')
     .option('-c, --count <records>', 'stop after so many', countArgument(0))
@@ -65,18 +71,23 @@ export function register(program: Command): void {
           'highwater consume orders -o 100..200 -p 0',
           "highwater consume orders -f '%t/%p@%o %k = %s\\n' -c 5",
           'highwater consume orders payments -G billing --format json',
+          'highwater consume orders -G billing --group-type consumer',
+          'highwater consume jobs -G workers --group-type share -c 1   take one job from a queue',
         ),
     )
-    .action((topics: string[], options: ConsumeOptions) =>
-      useClient(options, (client) => consume(client, [...new Set(topics)], options)),
-    )
+    .action((topics: string[], options: ConsumeOptions, command: Command) => {
+      const isGiven = (name: string): boolean => command.getOptionValueSource(name) === 'cli'
+      return useClient(options, (client) => consume(client, [...new Set(topics)], options, isGiven))
+    })
 }
 
 async function consume(
   client: ClusterClient,
   topics: readonly string[],
   options: ConsumeOptions,
+  isGiven: (option: string) => boolean,
 ): Promise<void> {
+  checkGroupFlags(options)
   const range = parseOffsetRange(options.offset, Date.now())
   noteTimes(options.offset, [range.from, range.to])
   const printer = new RecordPrinter(
@@ -92,8 +103,8 @@ async function consume(
   }
   const take = printer.print.bind(printer)
   if (options.group !== undefined) {
-    for (const topic of topics) await client.topic(topic)
-    return consumeAsGroup(client, { ...common, take, ...groupOptions(topics, options, range) })
+    const reading = { ...common, groupId: options.group, topics, range, printer, isGiven }
+    return consumeInGroup(client, reading, options)
   }
   const partitions = await partitionsOf(client, topics, options.partitions ?? null)
   const plans = await planPartitions(client, partitions, {
@@ -104,18 +115,6 @@ async function consume(
   await withProgress(plans, { ...common, take }, (wrapped) =>
     new FetchLoop(client, plans, wrapped).run(),
   )
-}
-
-function groupOptions(
-  topics: readonly string[],
-  { group = '', exit, partitions }: ConsumeOptions,
-  range: OffsetRange,
-): { groupId: string; topics: readonly string[]; from: OffsetRange['from']; stopsAtEnd: boolean } {
-  if (partitions !== undefined)
-    throw new UsageError('Cannot choose partitions in a group: the group gives them out')
-  if (range.to !== null)
-    throw new UsageError('Cannot read a range in a group: --offset says only where to begin')
-  return { groupId: group, topics, from: range.from, stopsAtEnd: exit === true }
 }
 
 /** Shows a progress bar if stdout is redirected. */

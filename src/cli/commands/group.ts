@@ -8,7 +8,7 @@ import * as resetOffsets from './group/reset-offsets.ts'
 export function register(program: Command): void {
   const group = program
     .command('group')
-    .description('List and describe consumer groups, show their lag, move their offsets')
+    .description('List and describe consumer groups and queues, show their lag, move their offsets')
   for (const module of [list, describe, resetOffsets, deleteOffsets, deleteGroups]) {
     module.register(group)
   }

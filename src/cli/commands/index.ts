@@ -36,12 +36,12 @@ export const commands: readonly CommandEntry[] = [
   },
   {
     name: 'consume',
-    summary: 'Read records, also as a member of a group',
+    summary: 'Read records, also in a group or from a queue',
     load: () => import('./consume.ts'),
   },
   {
     name: 'group',
-    summary: 'Consumer groups: lag, members, offsets',
+    summary: 'Consumer groups and queues: lag, members, offsets',
     load: () => import('./group.ts'),
   },
   {

@@ -1,4 +1,4 @@
-/** `kafka-configs`, for topics, brokers, their loggers and SCRAM users. The output is that of ConfigCommand. */
+/** `kafka-configs`, for topics, groups, brokers, their loggers and SCRAM users. The output is that of ConfigCommand. */
 import { alterConfigs, configTarget, describeConfigs } from '../../client/admin/index.ts'
 import type { ConfigTarget, ConfigValue } from '../../client/admin/index.ts'
 import { setPassword } from '../../client/security/index.ts'
@@ -18,7 +18,7 @@ interface Entity {
 
 function entityOf(args: Arguments): Entity {
   if (args.has('--broker-defaults')) return { type: 'broker', name: null }
-  for (const type of ['topic', 'broker', 'broker-logger', 'user']) {
+  for (const type of ['topic', 'group', 'broker', 'broker-logger', 'user']) {
     const name = args.value(`--${type}`)
     if (name !== undefined) return { type, name }
   }
@@ -28,7 +28,7 @@ function entityOf(args: Arguments): Entity {
 
 function targetOf({ type, name }: Entity): ConfigTarget {
   if (type === 'broker') return configTarget(type, name ?? 'default')
-  if (type === 'topic' || type === 'broker-logger')
+  if (type === 'topic' || type === 'group' || type === 'broker-logger')
     return configTarget(type, name ?? missing('--entity-name'))
   return unsupported(`this form for ${type}s`)
 }

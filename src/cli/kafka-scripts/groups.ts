@@ -1,9 +1,8 @@
 /** `kafka-consumer-groups`. The output of `--list` and `--describe` is that of ConsumerGroupCommand. */
 import { partitionName } from '../../base/index.ts'
-import { committedOffsets, describeGroup, groupLag, listGroups } from '../../client/admin/index.ts'
-import { KafkaError } from '../../client/index.ts'
+import { committedOffsets, findGroup, groupLag, listGroups } from '../../client/admin/index.ts'
+import type { GroupDescription } from '../../client/admin/index.ts'
 import type { ClusterClient } from '../../client/index.ts'
-import { errorCodes } from '../../protocol/index.ts'
 import { oneLine } from '../output.ts'
 import { missing, unsupported } from './arguments.ts'
 import type { Arguments } from './arguments.ts'
@@ -31,22 +30,19 @@ export function describeConsumerGroups(args: Arguments): Task {
   return async (client) => {
     const lines: string[] = []
     for (const group of named ?? (await groupNames(client))) {
-      try {
-        lines.push('', ...aligned([TITLES, ...(await offsetRows(client, group))]))
-      } catch (error) {
-        const isMissing =
-          error instanceof KafkaError && error.errorCode === errorCodes.GROUP_ID_NOT_FOUND
-        if (!isMissing) throw error
-        // Kafka's tool exits with 0 here.
+      const found = await findGroup(client, group)
+      // Kafka's tool exits with 0 after these errors.
+      if (found === null) {
         lines.push('', oneLine(`Error: Consumer group '${group}' does not exist.`))
-      }
+      } else if (found.kind === 'share' || found.kind === 'streams') {
+        lines.push('', oneLine(`Error: Group ${group} is not a consumer group.`))
+      } else lines.push('', ...aligned([TITLES, ...(await offsetRows(client, found))]))
     }
     return lines
   }
 }
 
-async function offsetRows(client: ClusterClient, group: string): Promise<string[][]> {
-  const { members } = await describeGroup(client, group)
+async function offsetRows(client: ClusterClient, { group, members }: GroupDescription): Promise<string[][]> {
   const owners = new Map(
     members.flatMap(({ memberId, partitions }) =>
       partitions.map((partition) => [partitionName(partition), memberId]),

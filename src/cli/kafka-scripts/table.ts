@@ -115,14 +115,16 @@ const SCRIPTS: Readonly<Record<string, Script>> = {
   'kafka-reassign-partitions': { instead: ['reassign'] },
   'kafka-transactions': { instead: ['txn'] },
   'kafka-groups': { instead: ['group'] },
+  'kafka-share-groups': { instead: ['group'] },
+  'kafka-console-share-consumer': { instead: ['consume'] },
   'kafka-verifiable-consumer': { instead: ['consume'] },
   'kafka-verifiable-producer': { instead: ['produce'] },
   'kafka-streams-application-reset': { instead: ['group reset-offsets', 'topic delete'] },
   ...Object.fromEntries(
     `connect-distributed connect-mirror-maker connect-standalone kafka-client-metrics
-     kafka-console-share-consumer kafka-consumer-perf-test kafka-delegation-tokens kafka-e2e-latency
+     kafka-consumer-perf-test kafka-delegation-tokens kafka-e2e-latency
      kafka-jmx kafka-producer-perf-test kafka-replica-verification kafka-run-class kafka-server-stop
-     kafka-share-groups kafka-streams-groups`
+     kafka-streams-groups`
       .split(/\s+/)
       .map((name) => [name, { instead: [] }]),
   ),

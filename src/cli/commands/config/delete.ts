@@ -17,7 +17,7 @@ export function register(config: Command): void {
       .alias('unset')
       .description('Go back to the default values')
       .addArgument(kindArgument())
-      .argument('<name>', "a topic; a broker's id, or default for all brokers")
+      .argument('<name>', "a topic; a group; a broker's id, or default for all brokers")
       .argument('<key...>', 'the keys to set back to their defaults'),
   )
     .option('--dry-run', 'only check whether it could be done')

@@ -24,9 +24,9 @@ export function register(config: Command): void {
     config
       .command('describe')
       .alias('get')
-      .description('Show the configuration of a topic or a broker and where each value comes from')
+      .description('Show the configuration of a topic, a group or a broker and where each value comes from')
       .addArgument(kindArgument())
-      .argument('<name>', "a topic; a broker's id, or default for what all brokers share"),
+      .argument('<name>', "a topic; a group; a broker's id, or default for what all brokers share"),
   )
     .option('-a, --all', 'also values that nobody has set')
     .option('--docs', 'what each key means')
@@ -35,6 +35,7 @@ export function register(config: Command): void {
       examples(
         'highwater config describe topic orders',
         'highwater config describe topic orders --all --docs',
+        'highwater config describe group workers --all --docs',
         'highwater config describe broker 1 --all',
         'highwater config describe broker default',
         'highwater config describe broker-logger 1',

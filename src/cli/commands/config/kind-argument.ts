@@ -4,6 +4,7 @@ import { Argument } from 'commander'
 export function kindArgument(): Argument {
   return new Argument('<kind>', "what to configure; broker-logger is a node's log levels").choices([
     'topic',
+    'group',
     'broker',
     'broker-logger',
   ])

@@ -17,9 +17,9 @@ export function register(config: Command): void {
   withCommon(
     config
       .command('set')
-      .description('Set configuration values of a topic or a broker')
+      .description('Set configuration values of a topic, a group or a broker')
       .addArgument(kindArgument())
-      .argument('<name>', "a topic; a broker's id, or default for all brokers")
+      .argument('<name>', "a topic; a group; a broker's id, or default for all brokers")
       .argument('[key=value...]', 'these win over those of --file'),
   )
     .option('--file <file>', 'a properties file with the values, for secrets; - for stdin')
@@ -28,6 +28,7 @@ export function register(config: Command): void {
       'after',
       examples(
         'highwater config set topic orders retention.ms=86400000 cleanup.policy=compact,delete',
+        'highwater config set group workers share.delivery.count.limit=3',
         'highwater config set broker default log.retention.ms=3600000',
         'highwater config set broker 1 --file users.properties',
         'highwater config set broker-logger 1 root=warn quorum=debug',

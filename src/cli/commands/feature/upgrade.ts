@@ -19,6 +19,7 @@ export function register(feature: Command): void {
       'after',
       examples(
         'highwater feature upgrade metadata.version=4.4',
+        'highwater feature upgrade group.version=1 share.version=2',
         'highwater feature upgrade eligible.leader.replicas.version=1 --dry-run',
       ),
     )

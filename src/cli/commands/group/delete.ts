@@ -11,7 +11,7 @@ export function register(group: Command): void {
     group
       .command('delete')
       .alias('rm')
-      .description('Delete groups without members, and their committed offsets')
+      .description('Delete groups without members, and their offsets')
       .argument('<group...>', 'the groups to delete'),
   )
     .addHelpText('after', examples('highwater group delete billing billing-test'))

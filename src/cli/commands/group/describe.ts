@@ -1,8 +1,8 @@
 import type { Command } from 'commander'
 import {
-  committedOffsets,
   describeGroup,
   groupLag,
+  groupOffsets,
   outOfRangeText,
   totalLag,
   unknownLags,
@@ -12,19 +12,23 @@ import type { ClusterClient } from '../../../client/index.ts'
 import {
   askAboutEach,
   examples,
+  httpOption,
   printJson,
   printTable,
   printText,
   runCommand,
   withCommon,
 } from '../../command-kit.ts'
-import type { CommonOptions } from '../../command-kit.ts'
+import type { CommonOptions, HttpOptions } from '../../command-kit.ts'
 import { oneLine } from '../../output.ts'
 import type { Column } from '../../text/table.ts'
 import { lagText } from './lag-text.ts'
 import type { LagSum } from './lag-text.ts'
+import { memberColumns, WAIT_COLUMNS, waitRows } from './member-tables.ts'
+import { queueColumns, queueFigures } from './queue-table.ts'
+import type { QueueFigures } from './queue-table.ts'
 
-interface DescribeOptions extends CommonOptions {
+interface DescribeOptions extends CommonOptions, HttpOptions {
   readonly members?: true
 }
 
@@ -33,10 +37,11 @@ export function register(group: Command): void {
     group
       .command('describe')
       .alias('lag')
-      .description('Show state, members, committed offsets and lag of groups')
+      .description('Show state, members, offsets and lag of groups, and what a queue has in flight')
       .argument('<group...>', 'the groups to describe'),
   )
     .option('--members', 'list the members, too')
+    .addOption(httpOption())
     .addHelpText(
       'after',
       examples(
@@ -49,17 +54,19 @@ export function register(group: Command): void {
     )
 }
 
+type Row = PartitionLag & Partial<QueueFigures>
+
 type Described = GroupDescription &
   LagSum & {
-    readonly partitions: readonly PartitionLag[]
+    readonly partitions: readonly Row[]
   }
 
 async function describe(
   client: ClusterClient,
   names: readonly string[],
-  { format, members }: DescribeOptions,
+  { format, members, http }: DescribeOptions,
 ): Promise<void> {
-  const described = await askAboutEach(names, (name) => describeOne(client, name))
+  const described = await askAboutEach(names, (name) => describeOne(client, name, http))
   if (format === 'json') return printJson({ groups: described })
   for (const [index, group] of described.entries()) {
     if (index > 0) printText('')
@@ -67,46 +74,55 @@ async function describe(
   }
 }
 
-async function describeOne(client: ClusterClient, name: string): Promise<Described> {
-  const description = await describeGroup(client, name)
-  const committed = await committedOffsets(client, name, null)
-  const partitions = await groupLag(client, description.members, committed)
-  return {
-    ...description,
-    lag: totalLag(partitions),
-    unknownLags: unknownLags(partitions),
-    partitions,
-  }
+async function describeOne(
+  client: ClusterClient,
+  name: string,
+  http: DescribeOptions['http'],
+): Promise<Described> {
+  const group = await describeGroup(client, name)
+  const isQueue = group.kind === 'share'
+  const offsets = isQueue && !group.isServed ? [] : await groupOffsets(client, group)
+  const lags = await groupLag(client, group.members, offsets)
+  const partitions = isQueue ? await queueFigures(client, group, lags, http ?? null) : lags
+  return { ...group, lag: totalLag(lags), unknownLags: unknownLags(lags), partitions }
 }
 
 async function printGroup(group: Described, showMembers: boolean): Promise<void> {
-  const { state, assignor, members, partitions } = group
-  const by = assignor === '' ? '' : `, assigned by ${assignor}`
+  const { kind, members, partitions, waits } = group
+  printText(oneLine(headline(group)))
+  const columns = kind === 'share' ? queueColumns(partitions) : PARTITION_COLUMNS
+  const isAnyLost = partitions.some(({ outOfRange }) => outOfRange !== null)
+  if (partitions.length > 0)
+    await printTable<Row>(isAnyLost ? [...columns, OUT_OF_RANGE_COLUMN] : columns, partitions)
+  if (waits.length > 0) {
+    printText('')
+    await printTable(WAIT_COLUMNS, waitRows(group))
+  }
+  if (!showMembers || members.length === 0) return
+  printText('')
+  await printTable(memberColumns(kind), members)
+}
+
+function headline(group: Described): string {
+  const { kind, state, assignor, members, partitions, groupEpoch, assignmentEpoch } = group
+  const offset = kind === 'share' ? 'start offset' : 'committed offset'
   const lost = partitions.filter(({ outOfRange }) => outOfRange !== null).length
-  const problem = lost === 0 ? '' : `, ${lost} committed offsets out of range`
   const unknown =
     group.unknownLags === 0
       ? ''
-      : ` (${group.unknownLags} partitions have no committed offset or no known end)`
-  printText(
-    oneLine(
-      `Group ${group.group}: ${state}, ${members.length} members${by}, lag ${lagText(group)}${unknown}${problem}`,
-    ),
-  )
-  const columns = lost === 0 ? PARTITION_COLUMNS : [...PARTITION_COLUMNS, OUT_OF_RANGE_COLUMN]
-  if (partitions.length > 0) await printTable(columns, partitions)
-  if (!showMembers || members.length === 0) return
-  printText('')
-  await printTable(
-    [
-      { title: 'member', cell: ({ memberId }) => memberId },
-      { title: 'instance', cell: ({ instanceId }) => instanceId },
-      { title: 'client', cell: ({ clientId }) => clientId },
-      { title: 'host', cell: ({ host }) => host },
-      { title: 'partitions', align: 'right', cell: ({ partitions }) => partitions.length },
-    ],
-    members,
-  )
+      : ` (${group.unknownLags} partitions have no ${offset} or no known end)`
+  const isAhead = groupEpoch !== assignmentEpoch && members.length > 0
+  const parts = [
+    state,
+    group.isServed ? `${members.length} members` : 'not served by this cluster',
+    assignor === '' ? null : `assigned by ${assignor}`,
+    `lag ${lagText(group)}${unknown}`,
+    lost === 0 ? null : `${lost} ${offset}s out of range`,
+    `type ${kind}`,
+    groupEpoch === null ? null : `epoch ${groupEpoch}`,
+    isAhead ? `last assigned at ${assignmentEpoch}` : null,
+  ]
+  return `Group ${group.group}: ${parts.filter((part) => part !== null).join(', ')}`
 }
 
 const PARTITION_COLUMNS: readonly Column<PartitionLag>[] = [

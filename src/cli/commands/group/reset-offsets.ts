@@ -2,13 +2,11 @@ import { Option } from 'commander'
 import type { Command } from 'commander'
 import { byTopic, comparePartitions, partitionName } from '../../../base/index.ts'
 import type { TopicPartition } from '../../../base/index.ts'
-import { askCoordinator, committedOffsets, describeGroup } from '../../../client/admin/index.ts'
-import { KafkaError } from '../../../client/index.ts'
+import { findGroup, groupOffsets, setGroupOffsets } from '../../../client/admin/index.ts'
+import type { GroupDescription, GroupRef } from '../../../client/admin/index.ts'
 import type { ClusterClient, TopicSelection } from '../../../client/index.ts'
 import {
-  commitOffsets,
   logEnds,
-  outsider,
   partitionsOf,
   resolveOffsets,
 } from '../../../client/offsets/index.ts'
@@ -25,10 +23,12 @@ import {
 } from '../../command-kit.ts'
 import type { CommonOptions } from '../../command-kit.ts'
 import { UsageError } from '../../failure.ts'
+import { chooseKind, groupTypeOption } from '../../group-type.ts'
+import type { GroupTypeOptions } from '../../group-type.ts'
 import { OFFSET_HELP, parseOffsetSpec } from '../../text/offset-spec.ts'
 import { topicSelection } from '../../topic-selection.ts'
 
-interface ResetOptions extends CommonOptions {
+interface ResetOptions extends CommonOptions, GroupTypeOptions {
   readonly topic?: readonly TopicSelection[]
   readonly to?: string
   readonly shift?: number
@@ -41,7 +41,7 @@ export function register(group: Command): void {
       .command('reset-offsets')
       .alias('seek')
       .description(
-        'Move the committed offsets of a group; only shows what it would do, unless --execute',
+        'Move the offsets of a group or a queue; only shows what it would do, unless --execute',
       )
       .argument('<group>', 'the group whose offsets move'),
   )
@@ -56,6 +56,7 @@ export function register(group: Command): void {
         shiftArgument,
       ),
     )
+    .addOption(groupTypeOption('share, for a queue that does not exist yet'))
     .option('--execute', 'do it; the group must have no members')
     .addHelpText(
       'after',
@@ -63,6 +64,7 @@ export function register(group: Command): void {
         'highwater group reset-offsets billing --to start',
         'highwater group reset-offsets billing -t orders:0,1 --to @2026-01-31T12:00:00Z --execute',
         'highwater group reset-offsets billing --shift -10 --execute',
+        'highwater group reset-offsets workers --group-type share -t jobs --to start --execute',
       ),
     )
     .action((name: string, options: ResetOptions) =>
@@ -90,9 +92,11 @@ const NOT_COMMITTED = 'NO_COMMITTED_OFFSET'
 async function reset(client: ClusterClient, group: string, options: ResetOptions): Promise<void> {
   if ((options.to === undefined) === (options.shift === undefined))
     throw new UsageError('Cannot reset offsets: wanted either --to or --shift')
-  const planned = await plan(client, group, options)
-  if (options.execute) await mustBeEmpty(client, group)
-  const moves = options.execute ? await commit(client, group, planned) : planned
+  const found = await findGroup(client, group)
+  const ref = { group, kind: chooseKind(found, options) }
+  const planned = await plan(client, group, found, options)
+  if (options.execute && found !== null) mustBeEmpty(found)
+  const moves = options.execute ? await commit(client, ref, planned) : planned
   if (moves.some(({ error }) => error !== null)) failPartly()
   if (moves.some(({ error }) => error === NOT_COMMITTED))
     note('Cannot shift a partition without a committed offset: move it with --topic and --to')
@@ -109,6 +113,8 @@ async function reset(client: ClusterClient, group: string, options: ResetOptions
     ],
     moves,
   )
+  if (ref.kind === 'share')
+    note('a queue delivers all records from the new offset on, also those that it had finished')
   if (!options.execute) note('nothing was changed: add --execute to do it')
 }
 
@@ -116,11 +122,10 @@ async function reset(client: ClusterClient, group: string, options: ResetOptions
 async function plan(
   client: ClusterClient,
   group: string,
+  found: GroupRef | null,
   { topic: selections, to, shift }: ResetOptions,
 ): Promise<Move[]> {
-  const committed = (await client.hasNone('group'))
-    ? []
-    : await committedOffsets(client, group, null)
+  const committed = found === null ? [] : await groupOffsets(client, found)
   const current = new Map(committed.map((item) => [partitionName(item), item.offset]))
   const wholeTopics = byTopic(committed).map(({ topic }) => ({ topic, partitions: null }))
   const partitions = await selected(client, selections ?? wholeTopics)
@@ -158,31 +163,24 @@ async function selected(
   return [...found.values()]
 }
 
-/** Refuses a group with members, which would overwrite the offsets. Accepts a missing group. */
-async function mustBeEmpty(client: ClusterClient, group: string): Promise<void> {
-  try {
-    const { state, members } = await describeGroup(client, group)
-    if (state !== 'Empty' && state !== 'Dead') {
-      throw new UsageError(
-        `Cannot reset the offsets of group '${group}': it is ${state} with ${members.length} members; stop them first`,
-      )
-    }
-  } catch (error) {
-    if (!(error instanceof KafkaError) || error.code !== 'GROUP_ID_NOT_FOUND') throw error
-  }
+/** Refuses a group with members, which would overwrite the offsets. */
+function mustBeEmpty({ group, state, members, isServed }: GroupDescription): void {
+  if (state === 'Empty') return
+  const count = isServed ? ` with ${members.length} members` : ''
+  throw new UsageError(
+    `Cannot reset the offsets of group '${group}': it is ${state}${count}; stop them first`,
+  )
 }
 
 async function commit(
   client: ClusterClient,
-  group: string,
+  group: GroupRef,
   moves: readonly Move[],
 ): Promise<Move[]> {
   const offsets = moves.flatMap(({ offset, ...move }) =>
     offset === null ? [] : [{ ...move, offset }],
   )
-  const results = await askCoordinator(client, group, (node) =>
-    commitOffsets(node, outsider(group), offsets),
-  )
+  const results = await setGroupOffsets(client, group, offsets)
   const errors = new Map(results.map((result) => [partitionName(result), result.errorCode]))
   return moves.map((move) => {
     const errorCode = errors.get(partitionName(move)) ?? 0

@@ -1,0 +1,101 @@
+/** `consume --group`: finds out which kind of group to join, and reads as its member. */
+import { findGroup } from '../../../client/admin/index.ts'
+import type { GroupDescription, GroupKind } from '../../../client/admin/index.ts'
+import { consumeAsGroup, consumeAsMember, consumeAsQueue } from '../../../client/consumer/index.ts'
+import type { Verdict } from '../../../client/consumer/index.ts'
+import { orMissing } from '../../../client/index.ts'
+import type { ClusterClient } from '../../../client/index.ts'
+import type { Isolation, OffsetRange } from '../../../client/offsets/index.ts'
+import { UsageError } from '../../failure.ts'
+import { chooseKind } from '../../group-type.ts'
+import type { GroupTypeOptions } from '../../group-type.ts'
+import type { RecordPrinter } from '../../record-printer.ts'
+import { startQueue } from './queue-start.ts'
+
+export interface GroupFlags extends GroupTypeOptions {
+  readonly group?: string
+  readonly assignor?: string
+  readonly ack?: Verdict
+  readonly partitions?: readonly number[]
+  readonly exit?: true
+  readonly count?: number
+}
+
+interface Reading {
+  readonly groupId: string
+  readonly topics: readonly string[]
+  readonly range: OffsetRange
+  readonly isolation: Isolation
+  readonly printer: RecordPrinter
+  readonly signal: AbortSignal
+  readonly warn: (message: string) => void
+  /** False for an option that has only its default. */
+  readonly isGiven: (option: 'offset' | 'isolation') => boolean
+}
+
+/** Throws UsageError for options that mean nothing without a group. */
+export function checkGroupFlags({ group, groupType, assignor, ack }: GroupFlags): void {
+  if (group !== undefined) return
+  const flags = { '--group-type': groupType, '--assignor': assignor, '--ack': ack }
+  for (const [flag, value] of Object.entries(flags)) {
+    if (value !== undefined) throw new UsageError(`Cannot use ${flag} without a group: add --group`)
+  }
+}
+
+export async function consumeInGroup(
+  client: ClusterClient,
+  reading: Reading,
+  flags: GroupFlags,
+): Promise<void> {
+  const { groupId, topics, range, printer } = reading
+  for (const topic of topics) await client.topic(topic)
+  if (flags.partitions !== undefined)
+    throw new UsageError('Cannot choose partitions in a group: the group gives them out')
+  if (range.to !== null)
+    throw new UsageError('Cannot read a range in a group: --offset says only where to begin')
+  // A join waits longer for the coordinator than this look does, and reports what is wrong.
+  const found = await orMissing(findGroup(client, groupId), () => {})
+  const kind = kindToJoin(found, flags)
+  if (kind === 'share') return consumeQueue(client, reading, flags)
+  const take = printer.print.bind(printer)
+  const options = { ...reading, take, from: range.from, stopsAtEnd: flags.exit === true }
+  if (kind === 'classic') return consumeAsGroup(client, options)
+  return consumeAsMember(client, { ...options, assignor: flags.assignor })
+}
+
+function kindToJoin(found: GroupDescription | null, flags: GroupFlags): GroupKind {
+  // A cluster that only keeps the records of a group lets a classic member take its place.
+  const isKeptOnly = found?.isServed === false && found.kind === 'consumer'
+  const kind = chooseKind(isKeptOnly ? null : found, flags)
+  if (kind === 'streams') {
+    throw new UsageError(
+      `Cannot join group '${flags.group}': it is a streams group, which is only for Kafka Streams. Choose another name`,
+    )
+  }
+  if (flags.assignor !== undefined && kind !== 'consumer')
+    throw new UsageError(`Cannot use --assignor in a ${kind} group: it needs --group-type consumer`)
+  if (flags.ack !== undefined && kind !== 'share')
+    throw new UsageError(`Cannot use --ack in a ${kind} group: it needs --group-type share`)
+  return kind
+}
+
+async function consumeQueue(
+  client: ClusterClient,
+  reading: Reading,
+  { ack = 'accept', count, exit }: GroupFlags,
+): Promise<void> {
+  const { groupId, topics, range, printer, isGiven } = reading
+  if (isGiven('isolation')) {
+    throw new UsageError(
+      `Cannot use --isolation in a queue, where it holds for all members: run 'highwater config set group ${groupId} share.isolation.level=${reading.isolation}'`,
+    )
+  }
+  await startQueue(client, { groupId, topics, from: range.from, isChosen: isGiven('offset') })
+  await consumeAsQueue(client, {
+    ...reading,
+    stopsAtEnd: exit === true,
+    recordsMax: count,
+    take: async ({ source, records }) =>
+      (await printer.printAll(source, records)) ? records.map(() => ack) : null,
+  })
+}

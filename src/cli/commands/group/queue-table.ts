@@ -1,0 +1,87 @@
+/** What `group describe` shows of a queue. Kafka's protocol has only start offsets and lag. */
+import { partitionName } from '../../../base/index.ts'
+import type { GroupDescription, PartitionLag } from '../../../client/admin/index.ts'
+import { gatherQueue } from '../../../client/http/index.ts'
+import type { HttpAddress, QueueRow } from '../../../client/http/index.ts'
+import { findLeaders, orMissing } from '../../../client/index.ts'
+import type { ClusterClient } from '../../../client/index.ts'
+import { note } from '../../command-kit.ts'
+import { oneLine } from '../../output.ts'
+import type { Column } from '../../text/table.ts'
+
+/** Null where the partition's leader has not told. The figures are those of {@link QueueRow}. */
+export interface QueueFigures {
+  /** How many members are assigned the partition. */
+  readonly memberCount: number
+  readonly inFlight: number | null
+  readonly holders: QueueRow['holders'] | null
+  readonly waiting: number | null
+  readonly redelivered: number | null
+  readonly dead: number | null
+  /** Since when `redelivered` and `dead` are counted. */
+  readonly sinceMs: number | null
+}
+
+/** Adds what the leaders say over HTTP, and notes those that cannot be asked. */
+export async function queueFigures(
+  client: ClusterClient,
+  { group, members }: GroupDescription,
+  lags: readonly PartitionLag[],
+  http: readonly HttpAddress[] | null,
+): Promise<Array<PartitionLag & QueueFigures>> {
+  if (lags.length === 0) return []
+  const unknown = (why: string): void => note(oneLine(`what is in flight is unknown: ${why}`))
+  const tell = ({ message }: Error): void => unknown(message)
+  const queue = await orMissing(gatherQueue(client, group, http), tell)
+  const topics = lags.flatMap(({ topic, end }) => (end === null ? [] : [topic]))
+  const leaders = (await orMissing(findLeaders(client, topics), tell)) ?? new Map<string, number>()
+  const leaderIds = new Set(leaders.values())
+  for (const [id, why] of queue?.missing ?? []) {
+    if (leaderIds.has(id)) note(oneLine(`broker ${id} does not say what is in flight: ${why}`))
+  }
+  const rows = new Map(queue?.rows.map((row) => [partitionName(row), row]))
+  const assigned = Map.groupBy(members.flatMap(({ partitions }) => partitions), (it) => partitionName(it))
+  return lags.map((lag) => {
+    const name = partitionName(lag)
+    const row = rows.get(name)
+    const leaderId = leaders.get(name) ?? -1
+    // A leader that has not loaded the partition has locked none of its records.
+    const isIdle = leaderId >= 0 && queue?.missing.has(leaderId) === false
+    return {
+      ...lag,
+      memberCount: assigned.get(name)?.length ?? 0,
+      inFlight: row?.inFlight ?? (isIdle ? 0 : null),
+      holders: row?.holders ?? (isIdle ? [] : null),
+      waiting: row?.waiting ?? null,
+      redelivered: row?.redelivered ?? null,
+      dead: row?.dead ?? null,
+      sinceMs: row?.sinceMs ?? null,
+    }
+  })
+}
+
+type Row = PartitionLag & Partial<QueueFigures>
+
+/** Leaves out the leaders' figures if none has answered. */
+export function queueColumns(rows: readonly Row[]): Column<Row>[] {
+  const figure = (title: string, cell: (row: Row) => number | null | undefined): Column<Row> => ({
+    title,
+    align: 'right',
+    cell: (row) => cell(row) ?? null,
+  })
+  const ofLeaders = [
+    figure('in flight', ({ inFlight }) => inFlight),
+    figure('to retry', ({ waiting }) => waiting),
+    figure('redelivered', ({ redelivered }) => redelivered),
+    figure('dead', ({ dead }) => dead),
+  ]
+  return [
+    { title: 'topic', cell: ({ topic }) => topic },
+    figure('partition', ({ partition }) => partition),
+    figure('start', ({ committed }) => committed),
+    figure('end', ({ end }) => end),
+    figure('lag', ({ lag }) => lag),
+    figure('members', ({ memberCount }) => memberCount),
+    ...(rows.some(({ inFlight }) => inFlight !== null) ? ofLeaders : []),
+  ]
+}
