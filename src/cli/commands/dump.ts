@@ -23,9 +23,9 @@ import { writeOut } from '../output.ts'
 import { Progress } from '../progress.ts'
 
 interface DumpOptions extends FormatOptions {
-  /** If undefined, records are shown only for the metadata log and `__consumer_offsets`. */
+  /** If undefined, records are shown only for the metadata log and the topics of groups. */
   readonly records?: boolean
-  readonly as: 'auto' | 'plain' | 'metadata' | 'offsets'
+  readonly as: 'auto' | 'plain' | 'metadata' | 'offsets' | 'share-state'
   readonly export?: boolean
   readonly from?: number
   readonly to?: number
@@ -40,11 +40,14 @@ export function register(program: Command): void {
       )
       .argument('<path...>', 'files, partition directories, log directories'),
   )
-    .option('-r, --records', 'show records; the default for metadata and __consumer_offsets')
+    .option(
+      '-r, --records',
+      'show records; the default for metadata, __consumer_offsets and __share_group_state',
+    )
     .option('--no-records', 'show batches only')
     .addOption(
       new Option('--as <records>', 'what the records are; auto: by the name of the directory')
-        .choices(['auto', 'plain', 'metadata', 'offsets'])
+        .choices(['auto', 'plain', 'metadata', 'offsets', 'share-state'])
         .default('auto'),
     )
     .option(
@@ -127,9 +130,15 @@ function itemsOf(path: string, options: DumpOptions): Iterable<Item> {
   }
 }
 
+const RECORD_KINDS = {
+  plain: 'plain',
+  metadata: 'metadata',
+  offsets: 'groupOffsets',
+  'share-state': 'shareState',
+} as const
+
 function segmentOptions(path: string, options: DumpOptions): Parameters<typeof dumpSegment>[1] {
-  const asked = options.as === 'offsets' ? 'groupOffsets' : options.as
-  const kind = asked === 'auto' ? recordKind(path) : asked
+  const kind = options.as === 'auto' ? recordKind(path) : RECORD_KINDS[options.as]
   const showsRecords = options.records ?? kind !== 'plain'
   return {
     showRecord: showsRecords ? recordDecoder(kind) : null,

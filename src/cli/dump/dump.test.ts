@@ -217,6 +217,7 @@ describe('names', () => {
   it('decide how the records are decoded', () => {
     expect(recordKind('/d/__cluster_metadata-0/0.log')).toBe('metadata')
     expect(recordKind('/d/__consumer_offsets-49/0.log')).toBe('groupOffsets')
+    expect(recordKind('/d/__share_group_state-3/0.log')).toBe('shareState')
     expect(recordKind('/d/my__consumer_offsets-4/0.log')).toBe('plain')
     expect(recordKind('/d/bootstrap.checkpoint')).toBe('metadata')
   })

@@ -55,13 +55,14 @@ export function baseOffsetOf(path: string): number | null {
   return digits === null ? null : Number(digits[1])
 }
 
-export type RecordKind = 'metadata' | 'groupOffsets' | 'plain'
+export type RecordKind = 'metadata' | 'groupOffsets' | 'shareState' | 'plain'
 
 /** Chooses how to decode the records of a segment or snapshot. */
 export function recordKind(path: string): RecordKind {
   if (fileKind(path) === 'metadataSnapshot') return 'metadata'
   const dir = basename(dirname(path))
   if (/^__cluster_metadata-\d+$/.test(dir)) return 'metadata'
+  if (/^__share_group_state-\d+(\.|$)/.test(dir)) return 'shareState'
   return /^__consumer_offsets-\d+(\.|$)/.test(dir) ? 'groupOffsets' : 'plain'
 }
 

@@ -5,6 +5,7 @@ import {
   readConsumerProtocol,
 } from '../../protocol/index.ts'
 import { readGroupMetadata, readKey, readOffsetCommit } from '../../coordinators/groups/index.ts'
+import { readStateRecord } from '../../coordinators/share-state/index.ts'
 import { decodeRecord } from '../../metadata/index.ts'
 import {
   controlTypes,
@@ -34,7 +35,12 @@ import { HIDDEN, withoutSecrets } from './secrets.ts'
  * error.
  */
 export function recordDecoder(kind: RecordKind): (record: RecordView, header: BatchHeader) => Item {
-  const show = { metadata: metadataItem, groupOffsets: groupItem, plain: plainItem }[kind]
+  const show = {
+    metadata: metadataItem,
+    groupOffsets: groupItem,
+    shareState: shareStateItem,
+    plain: plainItem,
+  }[kind]
   return (record, header) => {
     try {
       return isControl(header) ? controlItem(record) : show(record)
@@ -106,6 +112,16 @@ function groupItem(record: RecordView): Item {
   if (type === 'offset') return { ...base, value: readOffsetCommit(record.value) }
   const { members, ...group } = readGroupMetadata(record.value)
   return { ...base, value: { ...group, members: members.map(memberValue) } }
+}
+
+function shareStateItem(record: RecordView): Item {
+  const { key, value, offset, timestampMs: ts } = record
+  const state = key === null ? null : readStateRecord({ key, value })
+  if (state === null) return plainItem(record)
+  const base = { kind: 'record', offset, ts }
+  return 'update' in state
+    ? { ...base, type: 'shareUpdate', ...state.key, value: state.update }
+    : { ...base, type: 'shareSnapshot', ...state.key, value: state.snapshot }
 }
 
 type Member = ReturnType<typeof readGroupMetadata>['members'][number]

@@ -42,7 +42,10 @@ export function describeConsumerGroups(args: Arguments): Task {
   }
 }
 
-async function offsetRows(client: ClusterClient, { group, members }: GroupDescription): Promise<string[][]> {
+async function offsetRows(
+  client: ClusterClient,
+  { group, members }: GroupDescription,
+): Promise<string[][]> {
   const owners = new Map(
     members.flatMap(({ memberId, partitions }) =>
       partitions.map((partition) => [partitionName(partition), memberId]),

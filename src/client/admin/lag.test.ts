@@ -26,3 +26,11 @@ it('a commit beyond one log end does not lower the lag of another partition', ()
   expect(totalLag([partition(16, 5, 10), partition(8, 5, 10)])).toBe(2)
   expect(totalLag([partition(null, 5, 10)])).toBe(null)
 })
+
+it.each([
+  ['has finished what was deleted', 3, null],
+  ['had more to do than the log holds', 7, '2 deleted unread'],
+])('a queue whose start offset is below the log, and that %s', (_, lag, text) => {
+  const found = { ...partition(0, 5, 10), ...compareWithLog(0, { start: 5, end: 10 }, lag) }
+  expect([found.lag, outOfRangeText(found)]).toEqual([lag, text])
+})

@@ -86,22 +86,26 @@ function lagsOf(
   return sorted.map(([name, { topic, partition }]) => {
     const owner = owners.get(name)
     const known = offsets.get(name)
-    const compared = compareWithLog(known?.offset ?? null, ends.get(name) ?? null)
     return {
       topic,
       partition,
-      ...compared,
-      lag: known?.lag ?? compared.lag,
+      ...compareWithLog(known?.offset ?? null, ends.get(name) ?? null, known?.lag),
       clientId: owner?.clientId ?? null,
       host: owner?.host ?? null,
     }
   })
 }
 
-/** Compares a committed offset with the ends of the log. The lag is null if either is missing. */
+/**
+ * Compares a committed offset with the ends of the log. The lag is null if either is missing.
+ *
+ * @param queueLag a share group's own count. Records beyond its start offset may be done, so only
+ *   a lag greater than the log proves that records were deleted unread.
+ */
 export function compareWithLog(
   committed: number | null,
   ends: LogEnds | null,
+  queueLag?: number,
 ): Pick<PartitionLag, 'committed' | 'start' | 'end' | 'lag' | 'outOfRange'> {
   const start = ends?.start ?? null
   const end = ends?.end ?? null
@@ -109,8 +113,9 @@ export function compareWithLog(
     return { committed, start, end, lag: null, outOfRange: null }
   }
   const beyond = committed > ends.end ? 'beyond-end' : null
-  const outOfRange = committed < ends.start ? 'below-start' : beyond
-  return { committed, start, end, lag: ends.end - committed, outOfRange }
+  const lag = queueLag ?? ends.end - committed
+  const isLost = committed < ends.start && lag > ends.end - ends.start
+  return { committed, start, end, lag, outOfRange: isLost ? 'below-start' : beyond }
 }
 
 /**
@@ -135,11 +140,12 @@ export function unknownLags(partitions: readonly PartitionLag[]): number {
 /**
  * Returns text such as `6 beyond the end` or `4 deleted unread`; null if the offset is in range.
  */
-export function outOfRangeText({ committed, start, end, outOfRange }: PartitionLag): string | null {
+export function outOfRangeText(partition: PartitionLag): string | null {
+  const { committed, start, end, lag, outOfRange } = partition
   if (outOfRange === null) return null
   return outOfRange === 'beyond-end'
     ? `${(committed ?? 0) - (end ?? 0)} beyond the end`
-    : `${(start ?? 0) - (committed ?? 0)} deleted unread`
+    : `${(lag ?? 0) - ((end ?? 0) - (start ?? 0))} deleted unread`
 }
 
 export interface GroupLag extends GroupSummary {

@@ -1,6 +1,6 @@
 export type { StateBatch } from './batches.ts'
 export { shareCoordinator } from './machine.ts'
-export { shareKeyOf } from './records.ts'
+export { readStateRecord, shareKeyOf } from './records.ts'
 export type { SharePartitionKey } from './records.ts'
 export { shareStateRequests } from './requests.ts'
 export type {

@@ -24,7 +24,9 @@ export function register(config: Command): void {
     config
       .command('describe')
       .alias('get')
-      .description('Show the configuration of a topic, a group or a broker and where each value comes from')
+      .description(
+        'Show the configuration of a topic, a group or a broker and where each value comes from',
+      )
       .addArgument(kindArgument())
       .argument('<name>', "a topic; a group; a broker's id, or default for what all brokers share"),
   )

@@ -1,6 +1,11 @@
 import type { Command } from 'commander'
 import { partitionName } from '../../../base/index.ts'
-import { committedOffsets, deleteOffsets, deleteShareOffsets, findGroup } from '../../../client/admin/index.ts'
+import {
+  committedOffsets,
+  deleteOffsets,
+  deleteShareOffsets,
+  findGroup,
+} from '../../../client/admin/index.ts'
 import { checkError } from '../../../client/index.ts'
 import type { ClusterClient, TopicSelection } from '../../../client/index.ts'
 import { errorCodes } from '../../../protocol/index.ts'
@@ -19,7 +24,9 @@ export function register(group: Command): void {
   withCommon(
     group
       .command('delete-offsets')
-      .description('Forget the offsets of a group in topics that no member reads; a queue must have no members')
+      .description(
+        'Forget the offsets of a group in topics that no member reads; a queue must have no members',
+      )
       .argument('<group>', 'the group whose offsets are deleted'),
   )
     .requiredOption(

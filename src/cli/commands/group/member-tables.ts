@@ -51,7 +51,10 @@ export const WAIT_COLUMNS: readonly Column<WaitRow>[] = [
 ]
 
 /** One row for each pair of members and each topic. */
-export function waitRows({ members, waits }: Pick<GroupDescription, 'members' | 'waits'>): WaitRow[] {
+export function waitRows({
+  members,
+  waits,
+}: Pick<GroupDescription, 'members' | 'waits'>): WaitRow[] {
   const names = new Map(
     members.map((it) => [it.memberId, `${it.memberId} (${it.clientId} on ${it.host})`]),
   )

@@ -40,7 +40,10 @@ export async function queueFigures(
     if (leaderIds.has(id)) note(oneLine(`broker ${id} does not say what is in flight: ${why}`))
   }
   const rows = new Map(queue?.rows.map((row) => [partitionName(row), row]))
-  const assigned = Map.groupBy(members.flatMap(({ partitions }) => partitions), (it) => partitionName(it))
+  const assigned = Map.groupBy(
+    members.flatMap(({ partitions }) => partitions),
+    (it) => partitionName(it),
+  )
   return lags.map((lag) => {
     const name = partitionName(lag)
     const row = rows.get(name)

@@ -5,11 +5,7 @@ import type { TopicPartition } from '../../../base/index.ts'
 import { findGroup, groupOffsets, setGroupOffsets } from '../../../client/admin/index.ts'
 import type { GroupDescription, GroupRef } from '../../../client/admin/index.ts'
 import type { ClusterClient, TopicSelection } from '../../../client/index.ts'
-import {
-  logEnds,
-  partitionsOf,
-  resolveOffsets,
-} from '../../../client/offsets/index.ts'
+import { logEnds, partitionsOf, resolveOffsets } from '../../../client/offsets/index.ts'
 import { errorName } from '../../../protocol/index.ts'
 import {
   examples,

@@ -1,0 +1,101 @@
+import { randomBytes } from 'node:crypto'
+import { expect, it, vi } from 'vitest'
+import { errorCodes } from '../../protocol/index.ts'
+import type { ClusterClient } from '../cluster-client.ts'
+import { Membership } from './membership.ts'
+import { aborted } from './signals.ts'
+
+interface Heartbeat {
+  readonly memberEpoch: number
+  readonly topicPartitions: ReadonlyArray<{ readonly partitions: readonly number[] }>
+}
+
+/** A member whose heartbeats the test answers. No timer fires, so they come only when hurried. */
+function joining() {
+  const pending: Array<{ heartbeat: Heartbeat; resolve: (answer: object) => void }> = []
+  const node = {
+    isClosed: false,
+    versionOf: () => 1,
+    close: () => (node.isClosed = true),
+    send: (_request: unknown, _response: unknown, heartbeat: Heartbeat) =>
+      new Promise((resolve) => {
+        pending.push({ heartbeat, resolve })
+      }),
+  }
+  const client = {
+    io: { entropy: { randomBytes }, clock: { after: () => ({ cancel() {} }) } },
+    nowMs: () => 0,
+    pause: () => Promise.resolve(),
+    coordinator: vi.fn(() => Promise.resolve(Object.assign(node, { isClosed: false }))),
+    metadata: () => Promise.resolve({ topics: [{ topicId: 'id', name: 't' }] }),
+  }
+  const options = { groupId: 'g', topics: ['t'], warn() {} }
+  const member = new Membership(client as unknown as ClusterClient, 'consumer', options)
+  /** Answers the next heartbeat. Returns its epoch and the partitions that it has named. */
+  async function answer(memberEpoch: number, partitions: number[] | null, errorCode = 0) {
+    await vi.waitUntil(() => pending.length > 0, { interval: 1, timeout: 10_000 })
+    const [{ heartbeat, resolve }] = pending.splice(0) as [(typeof pending)[number]]
+    const assignment = partitions && { topicPartitions: [{ topicId: 'id', partitions }] }
+    resolve({ errorCode, memberEpoch, heartbeatIntervalMs: 5_000, assignment })
+    await new Promise(setImmediate)
+    return [heartbeat.memberEpoch, heartbeat.topicPartitions.flatMap((it) => it.partitions)]
+  }
+  return { member, answer, client }
+}
+
+it('names a revoked partition until the consumer has let go of it, and then says so at once', async () => {
+  const { member, answer } = joining()
+  expect(await answer(2, [0, 1])).toEqual([0, []])
+  const first = member.takeUp()
+  member.hurry()
+  await answer(2, [0])
+  expect([first.outdated.aborted, first.lost.aborted]).toEqual([true, false])
+  member.hurry()
+  expect(await answer(2, null)).toEqual([2, [0, 1]])
+  expect(member.takeUp().partitions).toMatchObject([{ topic: 't', partition: 0 }])
+  expect(await answer(3, null)).toEqual([2, [0]])
+})
+
+it('names a partition that the consumer could take up while the heartbeat is on its way', async () => {
+  const { member, answer } = joining()
+  await answer(2, [0])
+  member.hurry()
+  expect(await answer(2, null)).toEqual([2, [0]])
+})
+
+it('loses all partitions when it is fenced, and joins again', async () => {
+  const { member, answer } = joining()
+  await answer(2, [0])
+  const { lost } = member.takeUp()
+  member.hurry()
+  await answer(0, null, errorCodes.FENCED_MEMBER_EPOCH)
+  expect(lost.aborted).toBe(true)
+  expect(await answer(5, [0])).toEqual([0, []])
+  expect(member.takeUp().lost.aborted).toBe(false)
+})
+
+it('keeps its partitions and its epoch when the coordinator moves', async () => {
+  const { member, answer, client } = joining()
+  await answer(2, [0])
+  const { outdated } = member.takeUp()
+  member.hurry()
+  await answer(0, null, errorCodes.NOT_COORDINATOR)
+  expect(await answer(2, [0])).toEqual([2, [0]])
+  expect([outdated.aborted, client.coordinator.mock.calls.length]).toEqual([false, 2])
+})
+
+it('leaves only after its join was answered', async () => {
+  const { member, answer } = joining()
+  const leaving = member.leave()
+  expect(await answer(2, [])).toEqual([0, []])
+  expect(await answer(-1, null)).toEqual([-1, []])
+  await leaving
+})
+
+it('says which feature is off', async () => {
+  const { member, answer } = joining()
+  const { outdated } = member.takeUp()
+  await answer(0, null, errorCodes.UNSUPPORTED_VERSION)
+  await aborted(outdated)
+  expect(() => member.takeUp()).toThrow('highwater feature upgrade group.version=1')
+})
