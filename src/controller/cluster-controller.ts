@@ -37,5 +37,5 @@ export interface ClusterController {
    * Creates an internal or auto-created topic if it is missing. Resolves with an error code, which
    * is 0 if the topic already existed.
    */
-  ensureTopic(name: string): Promise<number>
+  ensureTopic(name: string, configs?: Readonly<Record<string, string>>): Promise<number>
 }

@@ -268,9 +268,9 @@ export class Controller implements ClusterController {
     return answer.finally(() => answered(this.#deps.clock.monotonicMs()))
   }
 
-  async ensureTopic(name: string): Promise<number> {
+  async ensureTopic(name: string, configs?: Readonly<Record<string, string>>): Promise<number> {
     const settings = this.#leadership?.active.settings ?? this.#options.broker
-    const request = ensureTopicRequest(name, settings)
+    const request = ensureTopicRequest(name, settings, configs)
     const { topics } = await this.ask(controllerRequests.createTopics, request)
     const errorCode = topics[0]?.errorCode ?? errorCodes.UNKNOWN_SERVER_ERROR
     return errorCode === errorCodes.TOPIC_ALREADY_EXISTS ? errorCodes.NONE : errorCode

@@ -9,7 +9,7 @@ export const ROOT_LOGGER = 'root'
 export const LOGGERS: readonly string[] = `
   ${ROOT_LOGGER} acl authorizer broker config connection console controller coordinator envelope
   feature group http isr listener log network node partition quorum replica request sasl security
-  tls transaction`
+  share tls transaction`
   .trim()
   .split(/\s+/)
 

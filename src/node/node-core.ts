@@ -2,6 +2,7 @@ import type { BufferPool } from '../base/index.ts'
 import type { Controller } from '../controller/index.ts'
 import type { AnyCoordinator } from '../coordinators/runtime/index.ts'
 import type { Io } from '../io/index.ts'
+import type { ShareLeader } from '../leading/index.ts'
 import type { LogManager } from '../log/index.ts'
 import type { Quorum } from '../quorum/index.ts'
 import type { Partitions } from '../replication/index.ts'
@@ -24,6 +25,7 @@ export interface Membership {
   lifecycle: BrokerLifecycle | null
   partitions: Partitions | null
   coordinators: readonly AnyCoordinator[] | null
+  shares: ShareLeader | null
   onLeaderChange: () => void
 }
 

@@ -5,7 +5,14 @@
 import { randomUuid } from '../base/index.ts'
 import { controllerRequests } from '../controller/index.ts'
 import type { ClusterController } from '../controller/index.ts'
-import { MarkerSender, MarkerWriter, ShareStateClient, Verifier } from '../leading/index.ts'
+import {
+  DeadLetterPost,
+  MarkerSender,
+  MarkerWriter,
+  ShareLeader,
+  ShareStateClient,
+  Verifier,
+} from '../leading/index.ts'
 import type { LeadingNode } from '../leading/index.ts'
 import { endpointOf } from '../metadata/index.ts'
 import { FetchSessions, Partitions, RefusedBatches } from '../replication/index.ts'
@@ -75,6 +82,7 @@ export async function startBroker(
   const broker = makeBroker(core, controller, voters, lifecycle, cordon)
   membership.partitions = broker.partitions
   membership.coordinators = broker.coordinators
+  membership.shares = broker.shares
   teardown.push(() => broker.partitions.close())
   for (const coordinator of broker.coordinators) teardown.push(() => coordinator.close())
   const addresses = clientListeners(config).map((listener) => core.security.secured(listener))
@@ -169,6 +177,14 @@ function makeBroker(
     (name) => controller.ensureTopic(name),
   )
   core.teardown.push(() => shareStates.close())
+  const post = new DeadLetterPost(
+    node,
+    (name, configs) => controller.ensureTopic(name, configs),
+    (brokerId) => connectTo(core, brokerId, 'dead-letters'),
+  )
+  const shares = new ShareLeader(node, shareStates, post, buffers)
+  core.teardown.push(() => post.close())
+  core.teardown.push(() => shares.close())
   const { tls, sasl } = core.security
   return {
     io,
@@ -200,6 +216,7 @@ function makeBroker(
     ...coordinators,
     verifier,
     markers,
+    shares,
     shareStates,
     isLost: (brokerId) => watch.isLost(brokerId),
     hasJustLeft: (brokerId) => watch.hasJustLeft(brokerId),

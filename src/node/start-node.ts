@@ -188,6 +188,7 @@ async function startCore(
     lifecycle: null,
     partitions: null,
     coordinators: null,
+    shares: null,
     onLeaderChange: () => {},
   }
   const buffers = openBufferPool(io, teardown)

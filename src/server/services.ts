@@ -5,7 +5,7 @@ import type { AnyCoordinator } from '../coordinators/runtime/index.ts'
 import type { ShareCoordinator, ShareStateCalls } from '../coordinators/share-state/index.ts'
 import type { TransactionCoordinator } from '../coordinators/transactions/index.ts'
 import type { Io } from '../io/index.ts'
-import type { MarkerWriter, Verifier } from '../leading/index.ts'
+import type { MarkerWriter, ShareLeader, Verifier } from '../leading/index.ts'
 import type { LogManager } from '../log/index.ts'
 import type { BrokerSettings, MetadataImage } from '../metadata/index.ts'
 import type {
@@ -123,6 +123,7 @@ export interface Broker extends NodeServices {
   readonly coordinators: readonly AnyCoordinator[]
   readonly verifier: Verifier
   readonly markers: MarkerWriter
+  readonly shares: ShareLeader
   /** Calls the share coordinator on whichever broker it is. */
   readonly shareStates: ShareStateCalls
   /**

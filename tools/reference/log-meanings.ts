@@ -331,6 +331,18 @@ export const MEANINGS: Readonly<Record<string, Meaning>> = {
     'At its start the node found a risk that `highwater doctor` reports too.',
     'Follow the advice in the message.',
   ],
+  'share.dead_letter_cut': [
+    'A dead letter would exceed `max.message.bytes` of its topic, and was written without key and value.',
+    'Read the record at the offset in the message. Raise the limit of the dead-letter topic.',
+  ],
+  'share.dead_letter_failed': [
+    'A share group cannot write to its dead-letter topic, and tries again. The partition stops once its window of record locks is full.',
+    "Mend what the message names, or delete the group's `errors.deadletterqueue.topic.name` to give up the letters.",
+  ],
+  'share.state_unavailable': [
+    "A partition's leader cannot read or store what a share group has done, and delivers nothing meanwhile.",
+    'Check the leaders and in-sync replicas of `__share_group_state`.',
+  ],
   'tls.connect.failed': [
     'TLS to another node failed.',
     "Check that node's certificate, its names, and this node's trust store.",

@@ -10,6 +10,7 @@ const DEFAULTS = { partitionCount: -1, replicationFactor: -1, configs: {} }
 export function ensureTopicRequest(
   name: string,
   broker: BrokerSettings,
+  ownConfigs: Readonly<Record<string, string>> = {},
 ): RequestOf<typeof CreateTopicsRequest> {
   const internal = Object.values(coordinatorTopics).find((topic) => topic.name === name)
   const { partitionCount, replicationFactor, configs } = internal?.layout(broker) ?? DEFAULTS
@@ -18,7 +19,10 @@ export function ensureTopicRequest(
     numPartitions: partitionCount,
     replicationFactor,
     assignments: [],
-    configs: Object.entries<string>(configs).map(([key, value]) => ({ name: key, value })),
+    configs: Object.entries<string>({ ...configs, ...ownConfigs }).map(([key, value]) => ({
+      name: key,
+      value,
+    })),
   }
   return { topics: [topic], timeoutMs: 60_000, validateOnly: false }
 }

@@ -115,13 +115,13 @@ export class RemoteController implements ClusterController {
       here: () => this.#options.local.brokerHeartbeat(body),
     })
 
-  async ensureTopic(name: string): Promise<number> {
+  async ensureTopic(name: string, configs?: Readonly<Record<string, string>>): Promise<number> {
     const { local } = this.#options
     if (local.isActive) {
-      const outcome = await local.ensureTopic(name)
+      const outcome = await local.ensureTopic(name, configs)
       if (outcome !== errorCodes.NOT_CONTROLLER) return outcome
     }
-    const request = ensureTopicRequest(name, this.#options.settings())
+    const request = ensureTopicRequest(name, this.#options.settings(), configs)
     // An Envelope would name an anonymous client. Without one, the node's own principal counts.
     const asker = hasAuthorizer(this.#options.settings()) ? 'broker' : 'client'
     // This client id exempts the request from the mutation quota.

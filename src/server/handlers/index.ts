@@ -24,6 +24,7 @@ import { produce } from './produce.ts'
 import { quorumAdminHandlers, quorumForwarders, quorumHandlers } from './quorum.ts'
 import { describeAcls, describeClientQuotas, describeUserScramCredentials } from './security.ts'
 import { shareStateHandlers } from './share-state.ts'
+import { shareFetchHandlers } from './share-fetch.ts'
 import { topicHandlers } from './topics.ts'
 import { transactionAdminHandlers } from './transaction-admin.ts'
 import { transactionHandlers } from './transactions.ts'
@@ -37,6 +38,7 @@ export const handlers = byKey<Broker>([
   ...toController,
   produce,
   fetch,
+  ...shareFetchHandlers,
   listOffsets,
   offsetForLeaderEpoch,
   deleteRecords,

@@ -1,12 +1,12 @@
 /** Charges one request to its client's quotas, and works out the `throttle_time_ms` of its response. */
 import type { Clock } from '../../io/index.ts'
-import { FetchRequest, ProduceRequest } from '../../protocol/index.ts'
+import { ProduceRequest } from '../../protocol/index.ts'
 import type { FetchResponse } from '../../protocol/index.ts'
 import type { Account, ClientQuotaKey, QuotaLedger } from '../../security/quotas/index.ts'
 import type { Draft } from '../../wire/index.ts'
 import type { RequestContext } from '../handler.ts'
 import { RequestTime } from './request-time.ts'
-import { PAUSE_MS_MAX } from './throttle.ts'
+import { isFetch, PAUSE_MS_MAX } from './throttle.ts'
 import type { Throttle } from './throttle.ts'
 
 /** A `request_percentage` of 1 allows 10 ms in each second. */
@@ -44,7 +44,7 @@ export class Meter {
     this.#isCounted = true
     // Produce requests overlap, so the next one must be stopped before this one is answered.
     if (this.#apiKey === ProduceRequest.key) this.#chargeBytes('producer_byte_rate', frameBytes)
-    if (this.#apiKey === FetchRequest.key) this.#fetchBytesMax = this.#fetchAllowance()
+    if (isFetch(this.#apiKey)) this.#fetchBytesMax = this.#fetchAllowance()
     const handled = handle({ ...context, turns: this.time, quotaBytesMax: this.#fetchBytesMax })
     this.time.tick()
     return handled
@@ -56,10 +56,9 @@ export class Meter {
     const draft = response as { readonly throttleTimeMs?: number } | null
     // Only the controller sets this field, for the mutation quota.
     if (draft?.throttleTimeMs) this.#throttle.delay(this.#apiKey, draft.throttleTimeMs)
-    const apiMs =
-      this.#apiKey === FetchRequest.key
-        ? this.#chargeFetch(response as Draft<typeof FetchResponse>)
-        : (this.#throttle.remainingMs(this.#apiKey) ?? 0)
+    const apiMs = isFetch(this.#apiKey)
+      ? this.#chargeFetch(response as Draft<typeof FetchResponse>)
+      : (this.#throttle.remainingMs(this.#apiKey) ?? 0)
     const throttleTimeMs = Math.max(apiMs, this.#chargeTime()?.throttle(PAUSE_MS_MAX) ?? 0)
     if (throttleTimeMs === 0) return response
     this.#throttle.pause(throttleTimeMs)

@@ -5,7 +5,7 @@
  */
 import { INT32_MAX } from '../../base/index.ts'
 import type { Clock, Timer } from '../../io/index.ts'
-import { FetchRequest, ProduceRequest } from '../../protocol/index.ts'
+import { FetchRequest, ProduceRequest, ShareFetchRequest } from '../../protocol/index.ts'
 import type { Session } from '../../security/index.ts'
 
 /** The longest time for which one response stops all requests. */
@@ -20,6 +20,11 @@ const RENEWAL_PASSES = 5
 interface Delay {
   readonly endMs: number
   readonly isInDebt: () => boolean
+}
+
+/** True for the APIs that `consumer_byte_rate` limits. */
+export function isFetch(apiKey: number | undefined): boolean {
+  return apiKey === FetchRequest.key || apiKey === ShareFetchRequest.key
 }
 
 export class Throttle {
@@ -76,7 +81,7 @@ export class Throttle {
   holds(session: Session, frame?: Buffer): boolean {
     if (this.#delays === null && this.#pauseEndMs === null) return false
     const apiKey = frame && frame.length >= 2 ? frame.readInt16BE(0) : ProduceRequest.key
-    const ownMs = apiKey === FetchRequest.key ? 0 : (this.remainingMs(apiKey) ?? 0)
+    const ownMs = isFetch(apiKey) ? 0 : (this.remainingMs(apiKey) ?? 0)
     const waitMs = Math.max(ownMs, (this.#pauseEndMs ?? -Infinity) - this.#clock.monotonicMs())
     if (waitMs <= 0 || this.#passesLeft(session) > 0) return false
     this.#timer ??= this.#clock.after(Math.min(Math.ceil(waitMs), PAUSE_MS_MAX), () => {

@@ -58,6 +58,10 @@ export const cases: readonly Case[] = [
   each('Produce', ['WRITE TOPIC'], { fields: { transactionalId: null } }),
   each('Produce', ['WRITE TRANSACTIONAL_ID', 'WRITE TOPIC'], { fields: TRANSACTIONAL }),
   each('Fetch DescribeProducers', ['READ TOPIC']),
+  each('ShareFetch', ['READ GROUP', 'READ TOPIC'], {
+    fields: { memberId: 'm', acknowledgementBatches: [], forgottenTopicsData: [], maxRecords: 1 },
+  }),
+  each('ShareAcknowledge', ['READ GROUP'], { fields: { memberId: 'm' } }),
   each('Fetch', ['CLUSTER_ACTION CLUSTER'], { fields: { replicaId: 99 }, code: 29 }),
   each('ListOffsets OffsetForLeaderEpoch DescribeTopicPartitions', ['DESCRIBE TOPIC']),
   each('OffsetForLeaderEpoch', ['CLUSTER_ACTION CLUSTER'], { code: 29 }),

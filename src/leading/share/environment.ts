@@ -1,0 +1,38 @@
+/** What the parts of a share-partition have in common. */
+import { partitionName } from '../../base/index.ts'
+import type { BufferPool } from '../../base/index.ts'
+import type { SharePartitionKey } from '../../coordinators/share-state/index.ts'
+import type { LogLimiter } from '../../io/index.ts'
+import { errorCodes } from '../../protocol/index.ts'
+import type { Partition } from '../../replication/index.ts'
+import type { LeadingNode } from '../lookup.ts'
+import type { ShareStateClient } from '../share-state/client.ts'
+import { refusal } from './acknowledgements.ts'
+import type { DeadLetterPost } from './dead-letter-post.ts'
+
+export const NOT_LEADER = refusal(errorCodes.NOT_LEADER_OR_FOLLOWER)
+
+/** One for each node. */
+export interface ShareEnv {
+  readonly node: LeadingNode
+  readonly states: Pick<ShareStateClient, 'read' | 'write' | 'summary'>
+  readonly post: Pick<DeadLetterPost, 'addressOf' | 'send'>
+  readonly buffers: BufferPool
+  readonly log: LogLimiter
+}
+
+/** A share-partition, and the leadership under which this node serves it. */
+export interface LedShare {
+  readonly key: SharePartitionKey
+  readonly partition: Partition
+  readonly leader: NonNullable<Partition['leader']>
+}
+
+/** False for good once the leader epoch is over, or the log is. */
+export function isLed({ partition, leader }: LedShare): boolean {
+  return partition.leader === leader && partition.isUsable
+}
+
+export function nameOf({ key, partition }: LedShare): string {
+  return `${partitionName(partition.topic, partition.index)} in share group ${key.groupId}`
+}

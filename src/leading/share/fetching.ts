@@ -1,0 +1,281 @@
+/**
+ * The fetching half of one ShareFetch: looks at the session's partitions, acquires what it can, and
+ * otherwise waits until one of them calls.
+ *
+ * Partitions are served strictly in turn, and so are the fetches that wait for one partition. A
+ * partition that is loading or failing holds up no other.
+ */
+import { Pace } from '../../io/index.ts'
+import type { TurnSource } from '../../io/index.ts'
+import { errorCodes } from '../../protocol/index.ts'
+import type { ShareFetchRequest } from '../../protocol/index.ts'
+import type { Decoded } from '../../wire/index.ts'
+import { findPartition } from '../lookup.ts'
+import type { LeadingNode, TopicGate } from '../lookup.ts'
+import { refusal } from './acknowledgements.ts'
+import type { Refusal } from './acknowledgements.ts'
+import { NOT_LEADER } from './environment.ts'
+import type { AcquiredRange, Wish } from './selection.ts'
+import type { PartitionRef, SessionPartition, ShareSession } from './sessions.ts'
+import type { SharePartitionDriver } from './share-partition-driver.ts'
+import type { SharePartition, SharePartitions } from './share-partitions.ts'
+
+/** The acquire mode that obeys `MaxRecords` exactly (KIP-1206). */
+export const RECORD_LIMIT = 1
+/** Even a fetch that wants no wait gives a partition this long to load, or to prove its leader. */
+const PATIENCE_MS = 500
+/** The size of an answer while memory is short. The first batch is sent even if it is larger. */
+const SHORT_BYTES = 64 * 1024
+
+/** Who sent a request. */
+export interface Caller {
+  readonly useGate?: TopicGate | undefined
+  readonly onceGone: (handler: () => void) => () => void
+  readonly turns: TurnSource
+  /** The most bytes that a quota allows now. */
+  readonly quotaBytesMax?: number | undefined
+  readonly memory: {
+    readonly isShort: boolean
+    /** Takes over pooled memory that the answer refers to. */
+    hold(buffer: Buffer): void
+  }
+}
+
+export interface Fetched extends PartitionRef {
+  readonly refused?: Refusal
+  readonly records?: Buffer
+  readonly ranges?: readonly AcquiredRange[]
+}
+
+interface Candidate {
+  readonly place: SessionPartition
+  readonly share: SharePartition
+  readonly driver: SharePartitionDriver
+}
+
+export class Fetching {
+  readonly #node: LeadingNode
+  readonly #shares: SharePartitions
+  readonly #session: ShareSession
+  readonly #request: Decoded<typeof ShareFetchRequest>
+  readonly #caller: Caller
+  readonly #arrivedMs: number
+  readonly #bytesMax: number
+  readonly #pace: Pace
+  readonly #results = new Map<string, Fetched>()
+  readonly #watched = new Set<SharePartition>()
+  #recordCount = 0
+  #sizeBytes = 0
+  /** Something that was asked for will soon be known. */
+  #isPreparing = false
+  /** The partition whose turn it is, and which has not been able to serve. */
+  #blocking: SessionPartition | null = null
+  /** The client should hear of an error at once. */
+  #isUrgent = false
+  #isInterrupted = false
+  #isWoken = false
+  #resume: (() => void) | null = null
+
+  constructor(
+    node: LeadingNode,
+    shares: SharePartitions,
+    session: ShareSession,
+    request: Decoded<typeof ShareFetchRequest>,
+    caller: Caller,
+  ) {
+    this.#node = node
+    this.#shares = shares
+    this.#session = session
+    this.#request = request
+    this.#caller = caller
+    this.#arrivedMs = node.io.clock.monotonicMs()
+    this.#pace = new Pace(caller.turns)
+    const brokerBytesMax = node.brokerSettings().get('fetch.max.bytes')
+    this.#bytesMax = Math.max(
+      0,
+      Math.min(request.maxBytes, brokerBytesMax, caller.quotaBytesMax ?? Infinity),
+    )
+  }
+
+  /**
+   * Resolves with the partitions that have records or an error.
+   *
+   * @param acknowledged no record is locked before this resolves, so a slow write wastes no lock
+   */
+  async run(acknowledged: Promise<unknown> | null): Promise<Map<string, Fetched>> {
+    const interrupt = (): void => {
+      this.#isInterrupted = true
+      this.#wake()
+    }
+    this.#session.interrupt = interrupt
+    const stopWatching = this.#caller.onceGone(interrupt)
+    try {
+      if (acknowledged !== null) {
+        // The proofs for the next records need not wait for that write.
+        this.#look()
+        await acknowledged
+      }
+      await this.#fetch()
+    } finally {
+      stopWatching()
+      if (this.#session.interrupt === interrupt) this.#session.interrupt = null
+      for (const { watchers } of this.#watched) watchers.delete(this.#wake)
+    }
+    if (this.#blocking !== null) this.#sendToBack(this.#blocking)
+    return this.#results
+  }
+
+  async #fetch(): Promise<void> {
+    const { clock } = this.#node.io
+    const { maxWaitMs, minBytes } = this.#request
+    const dueMs = this.#arrivedMs + maxWaitMs
+    while (!this.#isInterrupted) {
+      this.#isWoken = false
+      const isDue = clock.monotonicMs() >= dueMs
+      const { candidates, readyBytes } = this.#look()
+      if (isDue || this.#isUrgent || readyBytes >= minBytes) await this.#serve(candidates)
+      if (this.#recordCount > 0 || this.#isUrgent) return
+      const endMs = this.#isPreparing ? Math.max(dueMs, this.#arrivedMs + PATIENCE_MS) : dueMs
+      const nowMs = clock.monotonicMs()
+      if (isDue && nowMs >= endMs) return
+      if (!this.#isWoken) await this.#sleep((isDue ? endMs : dueMs) - nowMs)
+      while (!this.#pace.mayGoOn()) await this.#pace.rest()
+    }
+  }
+
+  /** Finds the next partitions that have records, until those would fill the answer. */
+  #look(): { candidates: Candidate[]; readyBytes: number } {
+    const candidates: Candidate[] = []
+    let [readyRecords, readyBytes] = [0, 0]
+    this.#isPreparing = false
+    for (const place of this.#session.partitions.values()) {
+      const share = this.#find(place)
+      const driver = share?.driver ?? null
+      if (share === null || driver === null) continue
+      if (!driver.isCurrent(place.addedMs)) {
+        this.#isPreparing = true
+        continue
+      }
+      const { backlog } = driver
+      if (backlog === 0) continue
+      // Begins the proof, so that those of all candidates overlap.
+      driver.mayAcquire(this.#arrivedMs)
+      candidates.push({ place, share, driver })
+      readyRecords += backlog
+      readyBytes += backlog * driver.bytesPerRecord
+      if (readyRecords >= this.#request.maxRecords) return { candidates, readyBytes: Infinity }
+    }
+    return { candidates, readyBytes: readyBytes >= this.#bytesMax ? Infinity : readyBytes }
+  }
+
+  /** Watches the partition. Returns null, and notes why, if it cannot serve. */
+  #find(place: SessionPartition): SharePartition | null {
+    const { groupId } = this.#session
+    const found = findPartition(this.#node, place, place.index, this.#caller.useGate)
+    if (found instanceof Promise) {
+      this.#isPreparing = true
+      void found.then((opened) => {
+        if (typeof opened === 'number') this.#refuse(place, refusal(opened), true)
+        this.#wake()
+      })
+      return null
+    }
+    // A client asks for an unknown partition in every fetch until it has newer metadata.
+    if (typeof found === 'number') return this.#refuse(place, refusal(found), !isUnknown(found))
+    if (found.leader === null) return this.#refuse(place, NOT_LEADER, true)
+    const share =
+      this.#shares.find(groupId, place.key) ?? this.#shares.load(groupId, found, found.leader)
+    this.#watched.add(share)
+    share.watchers.add(this.#wake)
+    // The metadata names this node, so a client that heard of these at once would be back at once.
+    if (found.isInDoubt) return this.#refuse(place, NOT_LEADER, false)
+    if (share.failure !== null) return this.#refuse(place, share.failure, false)
+    if (share.driver === null) this.#isPreparing = true
+    else this.#results.delete(place.key)
+    return share
+  }
+
+  async #serve(candidates: readonly Candidate[]): Promise<void> {
+    const { memory } = this.#caller
+    const isWanted = (): boolean => !this.#isInterrupted
+    for (const { place, share, driver } of candidates) {
+      while (!this.#pace.mayGoOn()) await this.#pace.rest()
+      const wish = this.#wish()
+      if (wish === null) return
+      // Another fetch has been quicker. Other partitions than the candidates may have records.
+      this.#isWoken ||= driver.backlog === 0
+      if (driver.backlog === 0) continue
+      if (!driver.mayAcquire(this.#arrivedMs)) {
+        this.#isPreparing = true
+        this.#blocking = wish.isFirst ? place : null
+        return
+      }
+      const result = await driver.acquire(wish, isWanted)
+      this.#isWoken = true
+      this.#blocking = null
+      // What does not fit this answer comes first in the next.
+      if (result === null && !wish.isFirst) return
+      this.#sendToBack(place)
+      if (result === null) continue
+      if ('errorCode' in result) {
+        this.#refuse(place, result, true)
+        continue
+      }
+      const { records, selection } = result
+      memory.hold(records)
+      share.led.partition.traffic.bytesOut += records.length
+      this.#results.set(place.key, { ...place, records, ranges: selection.ranges })
+      this.#recordCount += selection.recordCount
+      this.#sizeBytes += records.length
+      if (selection.isIsolated) return
+    }
+  }
+
+  /** Null if the answer is full. */
+  #wish(): Wish | null {
+    const { maxRecords, batchSize, shareAcquireMode } = this.#request
+    const isShort = this.#caller.memory.isShort
+    const bytesMax = Math.min(this.#bytesMax, isShort ? SHORT_BYTES : Infinity) - this.#sizeBytes
+    const recordsMax = maxRecords - this.#recordCount
+    const isFirst = this.#recordCount === 0
+    if (this.#isInterrupted || recordsMax <= 0 || (bytesMax <= 0 && !isFirst)) return null
+    const isExact = shareAcquireMode === RECORD_LIMIT
+    const rangeRecords = isExact ? 0 : Math.max(0, batchSize)
+    const { memberId } = this.#session
+    return { memberId, recordsMax, isExact, rangeRecords, bytesMax, isFirst }
+  }
+
+  #refuse(place: SessionPartition, refused: Refusal, isUrgent: boolean): null {
+    if (this.#results.get(place.key)?.records !== undefined) return null
+    this.#results.set(place.key, { ...place, refused })
+    this.#isUrgent ||= isUrgent
+    return null
+  }
+
+  #sendToBack(place: SessionPartition): void {
+    const { partitions } = this.#session
+    if (partitions.get(place.key) !== place) return
+    partitions.delete(place.key)
+    partitions.set(place.key, place)
+  }
+
+  readonly #wake = (): void => {
+    this.#isWoken = true
+    this.#resume?.()
+  }
+
+  async #sleep(delayMs: number): Promise<void> {
+    const { promise, resolve } = Promise.withResolvers<void>()
+    const timer = this.#node.io.clock.after(Math.max(0, Math.ceil(delayMs)), resolve)
+    this.#resume = resolve
+    await promise
+    this.#resume = null
+    timer.cancel()
+  }
+}
+
+function isUnknown(errorCode: number): boolean {
+  return (
+    errorCode === errorCodes.UNKNOWN_TOPIC_ID || errorCode === errorCodes.UNKNOWN_TOPIC_OR_PARTITION
+  )
+}

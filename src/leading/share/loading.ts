@@ -1,0 +1,61 @@
+/** Reads the stored state of a share-partition, and finds its start if it has none yet. */
+import { LogError } from '../../log/index.ts'
+import { groupSettings, shareOffsetReset } from '../../metadata/index.ts'
+import { errorCodes } from '../../protocol/index.ts'
+import { refusal } from './acknowledgements.ts'
+import type { Refusal } from './acknowledgements.ts'
+import { isLed, nameOf, NOT_LEADER } from './environment.ts'
+import type { LedShare, ShareEnv } from './environment.ts'
+import type { StoredState } from './window.ts'
+
+export interface LoadedState extends StoredState {
+  readonly stateEpoch: number
+  /** The coordinator's start offset. Negative if `startOffset` was chosen only now. */
+  readonly storedStart: number
+  /** When the read began. */
+  readonly askedMs: number
+}
+
+/**
+ * The read fences all earlier leaders. A refusal has a code that clients survive in a ShareFetch:
+ * Java's consumer throws at COORDINATOR_NOT_AVAILABLE, which Apache Kafka sends.
+ */
+export async function loadState(env: ShareEnv, led: LedShare): Promise<LoadedState | Refusal> {
+  const askedMs = env.node.io.clock.monotonicMs()
+  const stored = await env.states.read({ ...led.key, leaderEpoch: led.leader.epoch })
+  const { errorCode, stateEpoch, stateBatches, startOffset: storedStart } = stored
+  if (errorCode === errorCodes.FENCED_LEADER_EPOCH || !isLed(led)) return NOT_LEADER
+  if (errorCode !== 0) {
+    const message = `Cannot read the state of ${nameOf(led)}: ${stored.errorMessage ?? `error ${errorCode}`}`
+    // No member of the group has subscribed to the topic, or the offsets were deleted.
+    if (errorCode === errorCodes.INVALID_REQUEST) {
+      return refusal(errorCodes.UNKNOWN_SERVER_ERROR, message)
+    }
+    env.log.log('warn', 'share.state_unavailable', message)
+    return refusal(errorCodes.OFFSET_NOT_AVAILABLE, message)
+  }
+  const startOffset = storedStart >= 0 ? storedStart : await chooseStart(env, led)
+  if (startOffset === null) return refusal(errorCodes.OFFSET_NOT_AVAILABLE)
+  return { stateEpoch, startOffset, stateBatches, storedStart, askedMs }
+}
+
+/** Applies `share.auto.offset.reset`. Resolves with null if this leader cannot tell now. */
+async function chooseStart(
+  { node }: ShareEnv,
+  { key, partition }: LedShare,
+): Promise<number | null> {
+  const reset = shareOffsetReset(groupSettings(node.image(), node.brokerSettings(), key.groupId))
+  const { log, highWatermark } = partition
+  if (reset.to === 'earliest') return log.logStart
+  if (partition.isEndUnknown) return null
+  if (reset.to !== 'by_duration') return highWatermark
+  try {
+    const found = await log.offsetForTimestamp(
+      Math.max(0, node.io.clock.wallMs() - reset.durationMs),
+    )
+    return Math.min(found?.offset ?? Infinity, highWatermark)
+  } catch (error) {
+    if (!(error instanceof LogError)) throw error
+    return null
+  }
+}

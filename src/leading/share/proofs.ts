@@ -1,0 +1,92 @@
+/**
+ * Proves that a window in memory is still the truth, before records are delivered from it. Nobody
+ * tells a leader in time of either of these:
+ *
+ * - Another node leads, and has had records accepted that this one would deliver again.
+ * - The group's offsets were reset or deleted.
+ *
+ * A successful write disproves both, so a busy share-partition seldom has to ask.
+ */
+import { sleep } from '../../io/index.ts'
+import type { LedShare, ShareEnv } from './environment.ts'
+import type { LoadedState } from './loading.ts'
+import type { StateWriter } from './state-writer.ts'
+import type { ShareWindow } from './window.ts'
+
+/** How long one attempt waits for the followers. */
+const CONFIRM_MS_MAX = 1_000
+/** Fetches that find nothing to deliver make the leader look for a reset this often. */
+const CHECK_INTERVAL_MS = 10_000
+const RETRY_MS = 250
+
+export interface ProofParts {
+  readonly window: ShareWindow
+  readonly writer: StateWriter
+  /** An attempt has ended. */
+  changed(): void
+  /** The stored state is another one. */
+  lost(): void
+}
+
+export class Proofs {
+  readonly #env: ShareEnv
+  readonly #led: LedShare
+  readonly #stateEpoch: number
+  readonly #parts: ProofParts
+  readonly #loadedMs: number
+  /** When the last read or summary began that showed this state. */
+  #checkedMs: number
+  #isChecking = false
+  #isConfirming = false
+
+  constructor(env: ShareEnv, led: LedShare, state: LoadedState, parts: ProofParts) {
+    this.#env = env
+    this.#led = led
+    this.#stateEpoch = state.stateEpoch
+    this.#parts = parts
+    this.#loadedMs = this.#checkedMs = state.askedMs
+  }
+
+  /** True if no other node had taken over by `sinceMs`. Otherwise finds that out. */
+  hasLead(sinceMs: number): boolean {
+    const { writer } = this.#parts
+    const { state, tenure } = this.#led.leader
+    if (Math.max(this.#loadedMs, writer.confirmedMs) >= sinceMs) return true
+    if (state.undisputedMs >= sinceMs && !tenure.isInDoubt) return true
+    if (writer.willWrite || this.#isConfirming) return false
+    const confirmation = tenure.confirm(CONFIRM_MS_MAX)
+    if (!(confirmation instanceof Promise)) return confirmation
+    this.#isConfirming = true
+    void confirmation.then(() => {
+      this.#isConfirming = false
+      this.#parts.changed()
+    })
+    return false
+  }
+
+  /** True if the offsets had not been reset by `sinceMs`. Otherwise finds that out. */
+  hasStateEpoch(sinceMs: number): boolean {
+    const heardMs = Math.max(this.#checkedMs, this.#parts.writer.confirmedMs)
+    const isKnown = this.#checkedMs >= sinceMs
+    const isDue = !isKnown || heardMs + CHECK_INTERVAL_MS < this.#env.node.io.clock.monotonicMs()
+    if (isDue && !this.#isChecking) void this.#check()
+    return isKnown
+  }
+
+  async #check(): Promise<void> {
+    const { clock } = this.#env.node.io
+    const { window, writer } = this.#parts
+    const [askedMs, startMin] = [clock.monotonicMs(), writer.storedStart]
+    this.#isChecking = true
+    const { errorCode, stateEpoch, startOffset } = await this.#env.states.summary(this.#led.key)
+    if (errorCode !== 0) await sleep(clock, RETRY_MS)
+    this.#isChecking = false
+    if (errorCode === 0) {
+      // A group that was deleted and made again may have the same epoch once more.
+      const isOurs = startOffset >= startMin && startOffset <= window.start
+      if (stateEpoch !== this.#stateEpoch || !isOurs) return this.#parts.lost()
+      this.#checkedMs = askedMs
+    }
+    this.#parts.changed()
+  }
+}

@@ -1,0 +1,146 @@
+/** The share-partitions that this node serves: loaded at their first fetch, and dropped when idle. */
+import type { Uuid } from '../../base/index.ts'
+import type { Timer } from '../../io/index.ts'
+import type { Partition } from '../../replication/index.ts'
+import type { Refusal } from './acknowledgements.ts'
+import { addCounts, noCounts } from './census.ts'
+import type { ShareCounts } from './census.ts'
+import { isLed } from './environment.ts'
+import type { LedShare, ShareEnv } from './environment.ts'
+import { loadState } from './loading.ts'
+import { SharePartitionDriver } from './share-partition-driver.ts'
+
+const IDLE_MS_MAX = 300_000
+const SWEEP_INTERVAL_MS = 30_000
+/** A failed load is remembered this long, so that fetches do not repeat it at once. */
+const FAILURE_MS = 250
+
+/** The key of a partition within a group or a session. */
+export function partitionKey(topicId: Uuid, index: number): string {
+  return `${topicId}:${index}`
+}
+
+/** A share-partition that is being loaded, has failed to load, or has its driver. */
+export class SharePartition {
+  readonly led: LedShare
+  /** Waiting fetches, the oldest first. They are called when it is worth looking again. */
+  readonly watchers = new Set<() => void>()
+  driver: SharePartitionDriver | null = null
+  failure: Refusal | null = null
+  usedMs = 0
+  readonly #onClosed: () => void
+  #isClosed = false
+
+  constructor(env: ShareEnv, led: LedShare, onClosed: () => void) {
+    this.led = led
+    this.#onClosed = onClosed
+    led.partition.readers.add(this)
+    void this.#load(env)
+  }
+
+  /** The partition has new records, a new log start or a new role. */
+  notify(): void {
+    if (isLed(this.led)) this.driver?.logChanged(this.watchers.size > 0)
+    else this.close()
+  }
+
+  close(): void {
+    if (this.#isClosed) return
+    this.#isClosed = true
+    this.led.partition.readers.remove(this)
+    this.driver?.close()
+    this.#onClosed()
+    this.#wake()
+  }
+
+  async #load(env: ShareEnv): Promise<void> {
+    const state = await loadState(env, this.led)
+    if (this.#isClosed) return
+    if ('errorCode' in state) {
+      this.failure = state
+      env.node.io.clock.after(FAILURE_MS, () => this.close())
+    } else {
+      const events = { wake: () => this.#wake(), lost: () => this.close() }
+      this.driver = new SharePartitionDriver(env, this.led, state, events)
+    }
+    this.#wake()
+  }
+
+  #wake(): void {
+    for (const watcher of this.watchers) watcher()
+  }
+}
+
+export class SharePartitions {
+  readonly #env: ShareEnv
+  /** By group id and {@link partitionKey}. */
+  readonly #groups = new Map<string, Map<string, SharePartition>>()
+  /** The sums of the share-partitions that were dropped. */
+  readonly #formerCounts = noCounts()
+  #sweeper: Timer | null = null
+
+  constructor(env: ShareEnv) {
+    this.#env = env
+  }
+
+  get totals(): ShareCounts {
+    const sum = { ...this.#formerCounts }
+    for (const driver of this.drivers()) addCounts(sum, driver.counts)
+    return sum
+  }
+
+  /** Those of one group, or all. */
+  *drivers(groupId?: string): Generator<SharePartitionDriver> {
+    const groups = groupId === undefined ? this.#groups.values() : [this.#groups.get(groupId)]
+    for (const group of groups) {
+      for (const { driver, led } of group?.values() ?? []) if (driver && isLed(led)) yield driver
+    }
+  }
+
+  /** The share-partition of the present leader epoch, if there is one. */
+  find(groupId: string, key: string): SharePartition | undefined {
+    const found = this.#groups.get(groupId)?.get(key)
+    if (found === undefined) return undefined
+    found.usedMs = this.#env.node.io.clock.monotonicMs()
+    if (isLed(found.led)) return found
+    found.close()
+    return undefined
+  }
+
+  /** Begins to load a share-partition for which {@link find} has found nothing. */
+  load(groupId: string, partition: Partition, leader: LedShare['leader']): SharePartition {
+    const { topicId, index } = partition
+    const key = partitionKey(topicId, index)
+    const group = this.#groups.get(groupId) ?? new Map<string, SharePartition>()
+    const led = { key: { groupId, topicId, partition: index }, partition, leader }
+    const share: SharePartition = new SharePartition(this.#env, led, () => {
+      if (share.driver !== null) addCounts(this.#formerCounts, share.driver.counts)
+      group.delete(key)
+      if (group.size === 0) this.#groups.delete(groupId)
+    })
+    share.usedMs = this.#env.node.io.clock.monotonicMs()
+    this.#groups.set(groupId, group.set(key, share))
+    this.#sweepLater()
+    return share
+  }
+
+  close(): void {
+    this.#sweeper?.cancel()
+    for (const group of this.#groups.values()) for (const share of group.values()) share.close()
+  }
+
+  #sweepLater(): void {
+    const { clock } = this.#env.node.io
+    this.#sweeper ??= clock.after(SWEEP_INTERVAL_MS, () => {
+      const idleSinceMs = clock.monotonicMs() - IDLE_MS_MAX
+      for (const group of this.#groups.values()) {
+        for (const share of group.values()) {
+          const isIdle = share.usedMs <= idleSinceMs && share.watchers.size === 0
+          if (!isLed(share.led) || (isIdle && share.driver?.isSettled === true)) share.close()
+        }
+      }
+      this.#sweeper = null
+      if (this.#groups.size > 0) this.#sweepLater()
+    })
+  }
+}

@@ -1,0 +1,117 @@
+/**
+ * Keeps the share coordinator up to date with a window. One write is in flight at a time, and the
+ * next carries all that has changed since the last one that succeeded. So a write whose outcome is
+ * unknown needs no treatment of its own.
+ */
+import { retryDelayMs } from '../../base/index.ts'
+import { sleep } from '../../io/index.ts'
+import type { Clock } from '../../io/index.ts'
+import { errorCodes } from '../../protocol/index.ts'
+import { refusal } from './acknowledgements.ts'
+import type { Refusal } from './acknowledgements.ts'
+import type { ShareWindow } from './window.ts'
+
+const RETRY_MS_MAX = 1_000
+const UNKNOWN_OUTCOME = refusal(
+  errorCodes.COORDINATOR_NOT_AVAILABLE,
+  'Cannot store the acknowledgements now: they may or may not take effect',
+)
+
+export interface StateWriterOptions {
+  readonly clock: Clock
+  /** Resolves with the share coordinator's answer. */
+  write(changes: ReturnType<ShareWindow['changesSince']>): Promise<Refusal>
+  /** Is called after each write, before those who wait for it hear of it. */
+  onAnswer(answer: Refusal): void
+}
+
+interface Waiter {
+  readonly version: number
+  readonly resolve: (refused: Refusal | null) => void
+}
+
+export class StateWriter {
+  /** When the last successful write began. No newer leader had read the state before that. */
+  confirmedMs = -Infinity
+  /** The start offset that the coordinator is known to have. */
+  storedStart: number
+  readonly #window: ShareWindow
+  readonly #options: StateWriterOptions
+  /** In the order of their versions. */
+  #waiters: Waiter[] = []
+  #storedVersion: number
+  #sentVersion: number
+  #failureCount = 0
+  #isRunning = false
+  #closure: Refusal | null = null
+
+  /** @param storedStart negative if the coordinator has none yet, which makes a write due */
+  constructor(window: ShareWindow, storedStart: number, options: StateWriterOptions) {
+    this.#window = window
+    this.#options = options
+    this.storedStart = storedStart
+    this.#storedVersion = this.#sentVersion = storedStart < 0 ? -1 : 0
+  }
+
+  /** True if the coordinator has everything. */
+  get isSettled(): boolean {
+    return this.#storedVersion === this.#window.version
+  }
+
+  /** True if a write is due that has not begun yet. */
+  get willWrite(): boolean {
+    return this.#sentVersion < this.#window.version
+  }
+
+  get isFailing(): boolean {
+    return this.#failureCount > 0
+  }
+
+  /** Call it after each change of the window. */
+  follow(): void {
+    if (this.#isRunning || this.isSettled) return
+    this.#isRunning = true
+    // The changes that the caller is still making share the write.
+    void Promise.resolve().then(() => this.#run())
+  }
+
+  /** Resolves with null once the present state is committed. After a refusal, it may still be. */
+  stored(): Promise<Refusal | null> {
+    if (this.#closure !== null || this.isSettled) return Promise.resolve(this.#closure)
+    this.follow()
+    return new Promise((resolve) => this.#waiters.push({ version: this.#window.version, resolve }))
+  }
+
+  close(refused: Refusal): void {
+    this.#closure ??= refused
+    this.#answer(Infinity, refused)
+  }
+
+  async #run(): Promise<void> {
+    const { clock } = this.#options
+    while (this.#closure === null && !this.isSettled) {
+      const version = (this.#sentVersion = this.#window.version)
+      const startedMs = clock.monotonicMs()
+      const changes = this.#window.changesSince(this.#storedVersion)
+      const answer = await this.#options.write(changes)
+      if (answer.errorCode === 0) {
+        this.#storedVersion = version
+        this.storedStart = changes.startOffset
+        this.confirmedMs = startedMs
+        this.#failureCount = 0
+      } else this.#failureCount += 1
+      this.#options.onAnswer(answer)
+      if (this.isFailing) {
+        this.#answer(Infinity, UNKNOWN_OUTCOME)
+        await sleep(clock, retryDelayMs(this.#failureCount - 1, RETRY_MS_MAX))
+      } else this.#answer(version, null)
+    }
+    this.#isRunning = false
+  }
+
+  #answer(versionMax: number, refused: Refusal | null): void {
+    const waiters = this.#waiters
+    this.#waiters = waiters.filter(({ version }) => version > versionMax)
+    for (const { version, resolve } of waiters) if (version <= versionMax) resolve(refused)
+  }
+}
