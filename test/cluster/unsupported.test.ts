@@ -192,9 +192,8 @@ describe('a single node', () => {
         ?.sort(),
     ).toEqual(Object.entries(levels).map((pair) => pair.join('=')))
     const connection = await scene.connectTo(1)
-    for (const api of ['StreamsGroupHeartbeat', 'StreamsGroupDescribe']) {
-      expect(connection.versionOf(apiNamed(api).request)).toBeNull()
-    }
+    expect(await scene.errors(1, 'StreamsGroupHeartbeat')).toEqual([35])
+    expect(connection.versionOf(apiNamed('StreamsGroupDescribe').request)).toBeNull()
     const { finalizedFeatures, supportedFeatures } = present(connection.apiVersions, 'It has said')
     const finalized = finalizedFeatures.map((it) => [it.name, it.maxVersionLevel])
     expect(Object.fromEntries(finalized)).toMatchObject(levels)

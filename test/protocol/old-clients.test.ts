@@ -60,11 +60,11 @@ test('so do an old record format and a group protocol that is not served', async
     const ofFormatOne = Buffer.alloc(34).fill(1, 16, 17)
     const topicData = [{ name: 't', topicId, partitionData: [{ index: 0, records: ofFormatOne }] }]
     await producer.send(m.ProduceRequest, m.ProduceResponse, { acks: 1, timeoutMs: 1, topicData })
-    await ask(await world.connectTo(1, { clientId: 'audit' }), 'ConsumerGroupHeartbeat')
+    await ask(await world.connectTo(1, { clientId: 'audit' }), 'StreamsGroupHeartbeat')
   })
   expect(warnings).toMatchObject([
     { fields: { clientId: 'billing', api: 'Produce' }, message: expect.stringMatching(/format 1/) },
-    { fields: { clientId: 'audit', api: 'ConsumerGroupHeartbeat' } },
+    { fields: { clientId: 'audit', api: 'StreamsGroupHeartbeat' } },
   ])
 })
 

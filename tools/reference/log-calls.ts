@@ -22,14 +22,14 @@ const FORWARDERS = new Set([
 /** Throws for a call whose event, level or fields it cannot read, because the page would miss them. */
 export function logCallsIn(sources: readonly Source[]): LogCall[] {
   return sources
-    .filter(({ text }) => /\b(log|step\.note)\(/.test(text))
+    .filter(({ text }) => /\b(log|(step|next)\.note)\(/.test(text))
     .flatMap(callsIn)
     .filter(writesLine)
     .map(logCallOf)
 }
 
 function writesLine({ callee, node, source }: Call): boolean {
-  if (!/\b(log|step\.note)$/.test(callee) || node.arguments.length < 3) return false
+  if (!/\b(log|(step|next)\.note)$/.test(callee) || node.arguments.length < 3) return false
   return !(FORWARDERS.has(source.path) && node.arguments[1]?.type === 'Identifier')
 }
 

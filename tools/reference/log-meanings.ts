@@ -86,6 +86,9 @@ export const MEANINGS: Readonly<Record<string, Meaning>> = {
     'The cluster has a feature level that this broker does not implement. The message says what follows.',
     'See [Apache Kafka](../operations/apache-kafka.md).',
   ],
+  'group.downgraded': [
+    'A consumer group has only classic members left, and is a classic group again.',
+  ],
   'group.empty': ['The last member has left a group.'],
   'group.empty.unwritten': [
     'The coordinator could not record that a group is empty.',
@@ -98,12 +101,24 @@ export const MEANINGS: Readonly<Record<string, Meaning>> = {
   'group.leftovers.deleted': [
     'The coordinator deleted records that an earlier group of Apache Kafka had left under the same id.',
   ],
-  'group.member.failed': ['A member sent no heartbeat in time, and was removed.'],
+  'group.member.failed': [
+    'A member was removed, because it sent no heartbeat, or did not do its part of a rebalance, in time.',
+  ],
   'group.offsets.expired': ['The coordinator deleted expired offsets and empty groups.'],
   'group.rebalance': ['A group begins to rebalance. The message says why.'],
+  'group.regex.refused': [
+    'A regular expression of a consumer group matches too many topics. Its members keep the topics that they have.',
+    'Narrow the expression.',
+  ],
   'group.share.refused': [
     'A consumer used the id of a share group of Apache Kafka.',
     'Use another group id, or delete the group.',
+  ],
+  'group.target': [
+    'The coordinator has decided which member of a group shall have which partitions.',
+  ],
+  'group.upgraded': [
+    'A member with `group.protocol=consumer` has joined a classic group, which is now a consumer group.',
   ],
   'http.login_busy': [
     "An HTTP login got 503: too many passwords wait to be checked, or the identity provider's keys are not loaded.",

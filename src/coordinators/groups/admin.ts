@@ -11,18 +11,16 @@ import {
 } from '../../protocol/index.ts'
 import type { ListGroupsRequest } from '../../protocol/index.ts'
 import type { Decoded } from '../../wire/index.ts'
-import { describeMemberless, findGroup } from './kind.ts'
+import { describeMissing, findGroup } from './kind.ts'
 import type { DescribedGroup, GroupsState, GroupStep } from './kind.ts'
 import { offsetTombstone } from './records.ts'
 import { routed } from './request.ts'
 
-/** From this version on a missing group is an error; before, it is described as dead. */
-const GROUP_ID_NOT_FOUND_SINCE = 6
 /**
  * The operations allowed on a group when there is no authorizer, as bits: READ, DELETE, DESCRIBE,
  * DESCRIBE_CONFIGS, ALTER_CONFIGS (KIP-430).
  */
-const ALL_GROUP_OPERATIONS = (1 << 3) | (1 << 6) | (1 << 8) | (1 << 10) | (1 << 11)
+export const ALL_GROUP_OPERATIONS = (1 << 3) | (1 << 6) | (1 << 8) | (1 << 10) | (1 << 11)
 
 export const describeGroups = routed(DescribeGroupsApi, async (groups, call, { apiVersion }) => {
   const described = await groups.handleEach<DescribedGroup>(
@@ -45,11 +43,7 @@ export function describeGroup(
   apiVersion: number,
 ): DescribedGroup {
   const group = findGroup(step, groupId)
-  if (group !== null) return group.describe(apiVersion)
-  const dead = describeMemberless(groupId, 'Dead')
-  if (apiVersion < GROUP_ID_NOT_FOUND_SINCE) return dead
-  const errorMessage = `Group ${groupId} not found.`
-  return { ...dead, errorCode: errorCodes.GROUP_ID_NOT_FOUND, errorMessage }
+  return group?.describe(apiVersion) ?? describeMissing(groupId, apiVersion, 'not found')
 }
 
 /** Lists only this node's groups; clients ask every broker. */

@@ -35,7 +35,7 @@ export function* groupSizes(
     for (const groupId of state.ids()) {
       const group = seen.has(groupId) ? null : findGroup(step, groupId)
       seen.add(groupId)
-      if (group !== null) yield { groupId, memberCount: group.describe(0).members.length }
+      if (group !== null) yield { groupId, memberCount: group.memberCount }
     }
   }
 }

@@ -4,10 +4,23 @@
  */
 import type { Entropy } from '../../io/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
-import type { DescribeGroupsResponse } from '../../protocol/index.ts'
-import type { Draft } from '../../wire/index.ts'
+import type {
+  DescribeGroupsResponse,
+  HeartbeatRequest,
+  JoinGroupRequest,
+  JoinGroupResponse,
+  SyncGroupRequest,
+  SyncGroupResponse,
+} from '../../protocol/index.ts'
+import type { Decoded, Draft } from '../../wire/index.ts'
 import { Step } from '../runtime/index.ts'
-import type { Coordinator, CoordinatorOptions, LoggedRecord, TopicsView } from '../runtime/index.ts'
+import type {
+  Coordinator,
+  CoordinatorOptions,
+  LoggedRecord,
+  RequestId,
+  TopicsView,
+} from '../runtime/index.ts'
 import type { GroupConfig } from './config.ts'
 import { StoredOffsets } from './offsets/stored.ts'
 import { groupTombstone } from './records.ts'
@@ -37,6 +50,7 @@ export interface GroupView {
   readonly type: string
   readonly state: string
   readonly protocolType: string
+  readonly memberCount: number
   /** The value of its GroupMetadata record, if it has one. */
   readonly metadata: Buffer | null
   /** Its entry in a DescribeGroups response. */
@@ -44,6 +58,8 @@ export interface GroupView {
 
   /** Returns 0 if the caller may commit offsets, otherwise an error code. */
   checkCommit(commit: Commit): number
+  /** The same for an OffsetFetch that names a member. Without it, any member may fetch. */
+  checkFetch?(memberId: string, memberEpoch: number): number
   /** False if it has members whose topics the coordinator cannot know. */
   readonly knowsTopics: boolean
   /** The offsets of such a topic neither expire nor can be deleted. */
@@ -61,6 +77,52 @@ export interface GroupView {
   admits(type: string): boolean
   /** Called before the kind `type` writes a record under its id. Deletes a group of another kind. */
   makeWayFor(type: string): void
+
+  /** Only a classic group has this. */
+  readonly classic?: ClassicGroupView
+  /** Only a group of another kind has this, while it serves classic members. */
+  classicHost?(): ClassicHost
+}
+
+/** What a change of protocol needs of a classic group. */
+export interface ClassicGroupView {
+  readonly generation: number
+  readonly members: ReadonlyMap<string, ClassicMember>
+  /** Starts the sessions and a rebalance of a group whose record another kind has written. */
+  restart(reason: string): void
+}
+
+export interface ClassicMember {
+  readonly memberId: string
+  readonly groupInstanceId: string | null
+  readonly clientId: string
+  readonly clientHost: string
+  readonly rebalanceTimeoutMs: number
+  readonly sessionTimeoutMs: number
+  /** Most preferred first. */
+  readonly protocols: readonly ClassicProtocol[]
+  readonly assignment: Buffer
+}
+
+export interface ClassicProtocol {
+  readonly name: string
+  readonly metadata: Buffer
+}
+
+/** Decides the classic protocol's requests. A number is an error code, or 0. */
+export interface ClassicHost {
+  join(joining: {
+    readonly id: RequestId<Draft<typeof JoinGroupResponse>>
+    readonly call: Decoded<typeof JoinGroupRequest>
+    readonly context: CallContext
+    /** For a caller without an id. */
+    readonly newMemberId: string
+    /** The caller must first be told that id, and join again with it (KIP-394). */
+    readonly needsMemberId: boolean
+  }): void
+  sync(call: Decoded<typeof SyncGroupRequest>): Draft<typeof SyncGroupResponse>
+  heartbeat(call: Decoded<typeof HeartbeatRequest>): number
+  leave(members: ReadonlyArray<Pick<ClassicMember, 'memberId' | 'groupInstanceId'>>): number[]
 }
 
 export type DescribedGroup = Draft<typeof DescribeGroupsResponse>['groups'][number]
@@ -135,6 +197,7 @@ export function simpleGroup(step: GroupStep, groupId: string): GroupView {
     type: 'classic',
     state: 'Empty',
     protocolType: '',
+    memberCount: 0,
     metadata: null,
     describe: () => describeMemberless(groupId, 'Empty'),
     checkCommit: ({ generationIdOrMemberEpoch }) =>
@@ -154,6 +217,17 @@ export function describeMemberless(groupId: string, groupState: string): Describ
   return { errorCode: 0, groupId, groupState, protocolType: '', protocolData: '', members: [] }
 }
 
+/** From this version of DescribeGroups on, a missing group is an error; before, it is dead. */
+const GROUP_ID_NOT_FOUND_SINCE = 6
+
+/** The entry of a group that does not exist, or that DescribeGroups cannot show. */
+export function describeMissing(groupId: string, apiVersion: number, why: string): DescribedGroup {
+  const dead = describeMemberless(groupId, 'Dead')
+  if (apiVersion < GROUP_ID_NOT_FOUND_SINCE) return dead
+  const errorMessage = `Group ${groupId} ${why}.`
+  return { ...dead, errorCode: errorCodes.GROUP_ID_NOT_FOUND, errorMessage }
+}
+
 export interface GroupOptions extends CoordinatorOptions {
   readonly entropy: Entropy
   readonly config: GroupConfig
@@ -167,6 +241,8 @@ export interface CallContext {
   readonly clientId: string
   readonly session: { readonly clientHost: string }
   readonly apiVersion: number
+  /** Returns 0 if the client may know of the topic. Absent if it may know of all. */
+  readonly useGate?: (topic: string) => number
 }
 
 /** An entry of `groupRequests`. It resolves with a response for the caller's version. */

@@ -4,7 +4,7 @@ import { assert, ZERO_UUID } from '../../base/index.ts'
 import { BrokerSettings, emptyImage } from '../../metadata/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
 import { fakeTopics } from '../runtime/fakes.fixture.ts'
-import type { Action, Decide, DraftRecord, Machine } from '../runtime/index.ts'
+import type { Action, Decide, DraftRecord, Machine, TopicsView } from '../runtime/index.ts'
 import { deleteGroup, describeGroup, listedGroups } from './admin.ts'
 import type { Group, JoinAnswer, SyncAnswer } from './classic/group.ts'
 import { onHeartbeat, onLeave } from './classic/heartbeat.ts'
@@ -79,8 +79,9 @@ export class CoreHarness {
   #lastUniqueId = 0
   #generations = new Map<string, number>()
 
-  constructor(config: Partial<GroupConfig> = {}) {
+  constructor(config: Partial<GroupConfig> = {}, realTopics?: () => TopicsView) {
     const topics = () => {
+      if (realTopics !== undefined) return realTopics()
       const all = Array.from(this.#topicIds, ([name, id]) => ({ name, id, partitions: [] }))
       return fakeTopics(...all.filter(({ name }) => !this.missingTopics.has(name)))
     }
@@ -101,7 +102,7 @@ export class CoreHarness {
     for (const [name, id] of [['t', ZERO_UUID] as const, ...this.#topicIds])
       other.#topicIds.set(name, id)
     other.nowMs = this.nowMs
-    for (const record of this.log) other.#append(record)
+    for (const record of this.log) other.append(record)
     other.#decide((step) => other.machine.loaded(step))
     return other
   }
@@ -110,7 +111,7 @@ export class CoreHarness {
     const decision = this.machine.step(this.state, this.nowMs)
     action(decision)
     const errorCode = decision.records.length > 0 ? this.appendError : 0
-    if (errorCode === 0) for (const record of decision.records) this.#append(record)
+    if (errorCode === 0) for (const record of decision.records) this.append(record)
     for (const { key, delayMs, action: due } of decision.timers) {
       if (due === null) this.timers.delete(key)
       else this.timers.set(key, { atMs: this.nowMs + delayMs, action: due as Action<GroupStep> })
@@ -129,7 +130,7 @@ export class CoreHarness {
     this.#afterCommit(errorCode, (code) => this.#decide((step) => followUp(step as never, code)))
   }
 
-  #append({ key, value }: DraftRecord): void {
+  protected append({ key, value }: DraftRecord): void {
     const offset = this.log.length
     this.log.push({ key, value })
     this.machine.apply(this.state, { offset, key, value, transactionalProducerId: -1 })
@@ -274,7 +275,7 @@ export class CoreHarness {
     options: {
       readonly generationId?: number
       readonly instanceId?: string | null
-      readonly assignments?: Readonly<Record<string, string>>
+      readonly assignments?: Readonly<Record<string, string | Buffer>>
       readonly protocolType?: string | null
       readonly protocolName?: string | null
     } = {},

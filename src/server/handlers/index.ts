@@ -28,6 +28,7 @@ import { shareFetchHandlers } from './share-fetch.ts'
 import { topicHandlers } from './topics.ts'
 import { transactionAdminHandlers } from './transaction-admin.ts'
 import { transactionHandlers } from './transactions.ts'
+import { consumerGroupHandlers } from './consumer-groups.ts'
 import { unsupported } from './unsupported.ts'
 
 const onEveryNode = [apiVersions, ...outsideLogin, describeAcls, describeConfigs]
@@ -60,6 +61,7 @@ export const handlers = byKey<Broker>([
   describeClientQuotas,
   describeUserScramCredentials,
   ...quorumForwarders,
+  ...consumerGroupHandlers,
   ...unsupported,
 ])
 

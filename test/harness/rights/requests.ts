@@ -40,7 +40,7 @@ const USUAL: Fields = {
 
 /** The one element of these arrays of strings. */
 const ELEMENTS: Fields = {
-  ...all('groups groupsNames coordinatorKeys', 'group'),
+  ...all('groups groupIds groupsNames coordinatorKeys', 'group'),
   transactionalIds: 'txn',
 }
 

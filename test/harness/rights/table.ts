@@ -78,7 +78,11 @@ export const cases: readonly Case[] = [
   each('OffsetFetch', ['DESCRIBE GROUP', 'DESCRIBE TOPIC']),
   each('OffsetCommit', ['READ GROUP', 'READ TOPIC']),
   each('JoinGroup SyncGroup Heartbeat LeaveGroup', ['READ GROUP'], { fields: { memberId: 'm' } }),
-  each('ConsumerGroupHeartbeat', ['READ GROUP']),
+  each('ConsumerGroupHeartbeat', ['READ GROUP', 'DESCRIBE TOPIC'], {
+    fields: { subscribedTopicNames: ['topic'] },
+  }),
+  each('ConsumerGroupDescribe', ['DESCRIBE GROUP']),
+  each('StreamsGroupHeartbeat', ['READ GROUP']),
   each('OffsetDelete', ['DELETE GROUP', 'READ TOPIC']),
   each('DeleteGroups', ['DELETE GROUP']),
 

@@ -25,6 +25,10 @@ const PRESENT: readonly (readonly [feature: string, notes: string])[] = [
   ],
   ['compression', 'gzip, snappy, lz4, and zstd from Node 22.15 on'],
   ['consumer groups, `group.protocol=classic`', 'with static members and cooperative rebalancing'],
+  [
+    'consumer groups, `group.protocol=consumer`',
+    'KIP-848, with static members, regular expressions, and a change of protocol without a stop',
+  ],
   ['[transactions](../concepts/transactions.md)', '`transaction.version` 0 to 2'],
   ['retention and [compaction](../concepts/compaction.md)', 'by time, size and key'],
   [
@@ -59,12 +63,6 @@ const PRESENT: readonly (readonly [feature: string, notes: string])[] = [
 ]
 
 const MISSING: readonly Missing[] = [
-  {
-    feature: 'consumer groups of KIP-848',
-    detail: '`group.protocol=consumer`',
-    outcome: 'The consumer fails with `UNSUPPORTED_VERSION`. Use `group.protocol=classic`.',
-    apiKeys: [68, 69],
-  },
   {
     feature: 'share groups',
     detail: 'KIP-932',
@@ -233,9 +231,9 @@ Highwater serves ${served.length} of the ${all.length} APIs of Apache Kafka 4.4,
 
 ${table(['key', 'API', 'versions served', 'on the listeners of a', 'Highwater lacks'], all.map(apiRow))}
 
-ApiVersions lists exactly what is served, with two exceptions for librdkafka:
+ApiVersions lists exactly what is served, with two exceptions:
 
 - Produce is listed from version 0 on, as by Apache Kafka, because librdkafka before 2.11 compresses only then. Versions 0 to 2 are refused.
-- ConsumerGroupHeartbeat is listed and answered with \`UNSUPPORTED_VERSION\`. Otherwise a consumer would wait for ever for a broker that has it.
+- StreamsGroupHeartbeat is listed and answered with \`UNSUPPORTED_VERSION\`, so that the application and the node's log both say why.
 `
 }

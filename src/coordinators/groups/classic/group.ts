@@ -24,6 +24,7 @@ import type {
 import { Reader, WireError } from '../../../wire/index.ts'
 import type { Decoded, Draft } from '../../../wire/index.ts'
 import type { RequestId } from '../../runtime/index.ts'
+import type { ClassicProtocol } from '../kind.ts'
 import type { Asked } from '../request.ts'
 
 export type Join = Decoded<typeof JoinGroupRequest>
@@ -47,10 +48,7 @@ export const NO_BYTES: Buffer = Buffer.alloc(0)
  * An assignment strategy that a member supports, with its opaque metadata (for consumers: their
  * subscription).
  */
-export interface Protocol {
-  readonly name: string
-  readonly metadata: Buffer
-}
+export type Protocol = ClassicProtocol
 
 export interface Member {
   readonly memberId: string

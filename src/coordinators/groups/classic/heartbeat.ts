@@ -16,7 +16,7 @@ import {
   scheduleSession,
   timerKey,
 } from './rebalance.ts'
-import { classicGroup } from './stored.ts'
+import { classicGroup, hostOf } from './stored.ts'
 
 /** From this version on, LeaveGroup names several members and answers for each. */
 const BATCHED_LEAVE_SINCE = 3
@@ -33,6 +33,8 @@ export const heartbeat = forOneGroup(HeartbeatApi, {
 })
 
 export function onHeartbeat(step: GroupStep, call: Decoded<typeof HeartbeatRequest>): number {
+  const host = hostOf(step, call.groupId)
+  if (host !== undefined) return host.heartbeat(call)
   const group = classicGroup(step, call.groupId)
   if (group === null) return errorCodes.UNKNOWN_MEMBER_ID
   const member = validateMember(group, call.memberId, call.groupInstanceId)
@@ -56,11 +58,15 @@ export const leaveGroup = forOneGroup(LeaveGroupApi, {
 })
 
 export function onLeave(step: GroupStep, groupId: string, members: readonly LeavingMember[]) {
-  const group = classicGroup(step, groupId)
-  const results = members.map((leaving) => ({
+  const hosted = hostOf(step, groupId)?.leave(members)
+  const group = hosted === undefined ? classicGroup(step, groupId) : null
+  const results = members.map((leaving, index) => ({
     memberId: leaving.memberId,
     groupInstanceId: leaving.groupInstanceId,
-    errorCode: group === null ? errorCodes.UNKNOWN_MEMBER_ID : leave(step, group, leaving),
+    errorCode:
+      group === null
+        ? (hosted?.[index] ?? errorCodes.UNKNOWN_MEMBER_ID)
+        : leave(step, group, leaving),
   }))
   const leftCount = results.filter(({ errorCode }) => errorCode === 0).length
   if (group !== null && leftCount > 0 && group.state !== 'Empty') {

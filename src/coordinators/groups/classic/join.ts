@@ -89,8 +89,14 @@ export function onJoin(step: GroupStep, event: JoinEvent): void {
   const refuse = (errorCode: number, id = memberId): void =>
     step.answer(event.id, joinRefusal(id, errorCode))
   const known = findGroup(step, groupId)
+  if (known?.classicHost !== undefined) {
+    const newcomer = { newMemberId: newMemberIdOf(event), needsMemberId: needsMemberId(event) }
+    return known.classicHost().join({ ...event, ...newcomer })
+  }
   if (known?.admits('classic') === false) return refuse(errorCodes.INCONSISTENT_GROUP_PROTOCOL)
-  if (known === null && memberId !== '') return refuse(errorCodes.UNKNOWN_MEMBER_ID)
+  // An empty consumer group goes at once, or members of both protocols could fill both groups.
+  const isNew = known === null || known.type === 'consumer'
+  if (isNew && memberId !== '') return refuse(errorCodes.UNKNOWN_MEMBER_ID)
   const group = classicGroup(step, groupId) ?? newGroup(groupId, step.nowMs)
   if (!hasRoomFor(group, memberId, step.config.groupSizeMax)) {
     removeMember(group, memberId)
@@ -105,8 +111,9 @@ export function onJoin(step: GroupStep, event: JoinEvent): void {
   step.state.of(ClassicGroups).live.set(groupId, group)
   if (memberId === '') joinAsNew(step, group, event)
   else joinAsKnown(step, group, event)
-  if (known === null && step.records.length === 0) {
+  if (isNew && step.records.length === 0) {
     // A new group needs a record in the log.
+    known?.makeWayFor('classic')
     step.append(emptyGroupRecord(groupId, step.nowMs))
     step.continueWith((next, errorCode) => onGroupWritten(next, groupId, errorCode))
   }
@@ -143,15 +150,24 @@ function hasRoomFor(group: Group, memberId: string, groupSizeMax: number): boole
   return hasJoined || group.awaitingJoinCount < groupSizeMax
 }
 
+function newMemberIdOf({ call, context, uniqueId }: JoinEvent): string {
+  return `${call.groupInstanceId ?? context.clientId}-${uniqueId}`
+}
+
+function needsMemberId({ call, context }: JoinEvent): boolean {
+  const isNameless = call.memberId === '' && call.groupInstanceId === null
+  return isNameless && context.apiVersion >= MEMBER_ID_REQUIRED_SINCE
+}
+
 function joinAsNew(step: GroupStep, group: Group, event: JoinEvent): void {
-  const { id: request, call, context } = event
+  const { id: request, call } = event
   const { groupInstanceId } = call
-  const newId = `${groupInstanceId ?? context.clientId}-${event.uniqueId}`
+  const newId = newMemberIdOf(event)
   if (groupInstanceId !== null) {
     const oldId = group.staticMembers.get(groupInstanceId)
     if (oldId === undefined) addAndRebalance(step, group, event, newId)
     else replaceStaticMember(step, group, { event, oldId, newId, protocols: copyProtocols(event) })
-  } else if (context.apiVersion >= MEMBER_ID_REQUIRED_SINCE) {
+  } else if (needsMemberId(event)) {
     group.pendingJoin.add(newId)
     scheduleSession(step, group, { memberId: newId, sessionTimeoutMs: call.sessionTimeoutMs })
     step.answer(request, joinRefusal(newId, errorCodes.MEMBER_ID_REQUIRED))

@@ -14,7 +14,7 @@ import { heartbeat, leaveGroup } from './heartbeat.ts'
 import { checkGroups } from './invariants.ts'
 import { joinGroup } from './join.ts'
 import { validateMember } from './members.ts'
-import { prepareRebalance, scheduleSession } from './rebalance.ts'
+import { failParkedRequests, prepareRebalance, scheduleSession, timerKey } from './rebalance.ts'
 import { classicGroup, ClassicGroups } from './stored.ts'
 import { syncGroup } from './sync.ts'
 
@@ -53,6 +53,7 @@ function viewOf(step: GroupStep, group: Group): GroupView {
     type: 'classic',
     state,
     protocolType: group.protocolType ?? '',
+    memberCount: group.members.size,
     metadata: step.state.of(ClassicGroups).metadata.get(groupId) ?? null,
     describe: () => describe(group),
     checkCommit: (commit) => checkCommit(step, group, commit),
@@ -66,9 +67,36 @@ function viewOf(step: GroupStep, group: Group): GroupView {
     delete: () => step.append(groupTombstone(groupId)),
     admits: (type) => type === 'classic' || isEmpty,
     makeWayFor(type) {
-      if (type !== 'classic') step.append(groupTombstone(groupId))
+      if (type === 'classic') return
+      step.append(groupTombstone(groupId))
+      step.afterAppend((next) => dissolve(next, group))
+    },
+    classic: {
+      generation: group.generationId,
+      members: group.members,
+      restart(reason) {
+        for (const member of group.members.values()) scheduleSession(step, group, member)
+        prepareRebalance(step, group, reason)
+      },
     },
   }
+}
+
+/** Forgets a group whose id another kind has taken. Members that wait are told to join again. */
+function dissolve(step: GroupStep, group: Group): void {
+  const { groupId } = group
+  const { metadata, live } = step.state.of(ClassicGroups)
+  // The tombstone was not written.
+  if (metadata.has(groupId)) return
+  live.delete(groupId)
+  for (const member of group.members.values()) {
+    failParkedRequests(step, group, member, errorCodes.REBALANCE_IN_PROGRESS)
+  }
+  for (const memberId of [...group.members.keys(), ...group.pendingJoin]) {
+    step.cancel(timerKey('session', groupId, memberId))
+  }
+  step.cancel(timerKey('join', groupId))
+  step.cancel(timerKey('sync', groupId))
 }
 
 function describe(group: Group): DescribedGroup {

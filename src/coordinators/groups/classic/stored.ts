@@ -2,7 +2,7 @@
 import { assert } from '../../../base/index.ts'
 import type { DraftRecord, LoggedRecord } from '../../runtime/index.ts'
 import { findGroup } from '../kind.ts'
-import type { GroupStep } from '../kind.ts'
+import type { ClassicHost, GroupStep } from '../kind.ts'
 import { groupMetadataRecord, readGroupMetadata, readKey } from '../records.ts'
 import { computeSubscribedTopics, metadataOf, newGroup, NO_BYTES } from './group.ts'
 import type { Group } from './group.ts'
@@ -21,7 +21,7 @@ export class ClassicGroups {
     // Copied: the buffer is a view on a whole batch.
     if (value !== null) return void this.metadata.set(groupId, Buffer.from(value))
     this.metadata.delete(groupId)
-    // A group with members gets a tombstone only when its record is written again right after it.
+    // A group with members is written again right after its tombstone, or ends in `dissolve`.
     if (this.live.get(groupId)?.state === 'Empty') this.live.delete(groupId)
   }
 }
@@ -36,6 +36,12 @@ export function classicGroup({ state }: GroupStep, groupId: string): Group | nul
   const group = groupFromLog(groupId, value)
   live.set(groupId, group)
   return group
+}
+
+/** Returns the group of another kind that serves the classic members of this id, if there is one. */
+export function hostOf(step: GroupStep, groupId: string): ClassicHost | undefined {
+  const hasMembers = (step.state.of(ClassicGroups).live.get(groupId)?.members.size ?? 0) > 0
+  return hasMembers ? undefined : findGroup(step, groupId)?.classicHost?.()
 }
 
 /**

@@ -20,7 +20,7 @@ import {
   synced,
   syncRefusal,
 } from './rebalance.ts'
-import { appendGroup, classicGroup, ClassicGroups } from './stored.ts'
+import { appendGroup, classicGroup, ClassicGroups, hostOf } from './stored.ts'
 
 /** From this version on, the request must repeat the protocol type and name (KIP-559). */
 const NAMES_PROTOCOL_SINCE = 5
@@ -40,6 +40,8 @@ export const syncGroup = forOneGroup(SyncGroupApi, {
 
 export function onSync(step: GroupStep, { id, call }: Asked<Sync, SyncAnswer>): void {
   const refuse = (errorCode: number): void => step.answer(id, SyncGroupApi.refuse(call, errorCode))
+  const host = hostOf(step, call.groupId)
+  if (host !== undefined) return step.answerWhenCommitted(id, host.sync(call))
   const group = classicGroup(step, call.groupId)
   if (group === null || group.state === 'Empty') return refuse(errorCodes.UNKNOWN_MEMBER_ID)
   const member = check(group, call)

@@ -27,8 +27,21 @@ function records(text: string): DraftRecord[] {
       key.int16(name.length)
       for (const byte of Buffer.from(name)) key.int8(byte)
     }
-    return { key: key.toBuffer(), value: word.startsWith('-') ? null : Buffer.from('opaque') }
+    return { key: key.toBuffer(), value: word.startsWith('-') ? null : blankValue(type) }
   })
+}
+
+/** The least that a consumer group's record can say. The values of other types are never read. */
+function blankValue(type: string): Buffer {
+  const fields: Readonly<Record<string, string>> = {
+    3: '00000001',
+    5: '0000010101010000000000',
+    6: '00000001',
+    7: '01',
+    8: '0000000000000000000101',
+    16: `01${'00'.repeat(16)}`,
+  }
+  return Buffer.from(`0000${fields[type] ?? ''}00`, 'hex')
 }
 
 function wordOf({ key, value }: DraftRecord): string {
@@ -61,7 +74,6 @@ function classic(): DraftRecord[] {
 
 describe('a foreign group', () => {
   test.each([
-    ['consumer', CONSUMER, CONSUMER_GONE],
     ['share', SHARE, SHARE_GONE],
     ['streams', STREAMS, STREAMS_GONE],
   ])('of the type %s is listed, and deleted with all its records', (type, group, gone) => {
@@ -72,42 +84,39 @@ describe('a foreign group', () => {
     expect([core.list(), core.state.of(ForeignGroups).records.size]).toEqual([[], 0])
   })
 
-  test.each([
-    ['consumer', CONSUMER, CONSUMER_GONE],
-    ['streams', STREAMS, STREAMS_GONE],
-  ])('of the type %s goes on as a classic one, with its offsets', (_, group, gone) => {
-    const { core, written } = loaded(group, offset())
+  test('goes on as a classic one, with its offsets', () => {
+    const { core, written } = loaded(STREAMS, offset())
     core.stableGroup('g', 2)
-    expect(written()).toBe(`${gone} 2`)
+    expect(written()).toBe(`${STREAMS_GONE} 2`)
     expect([core.fetch('g', 't', [0]), core.list([], ['classic'])]).toEqual([[42], ['g']])
   })
 
   test('is also replaced by a classic group that never becomes stable', () => {
-    const { core, written } = loaded(CONSUMER)
+    const { core, written } = loaded(STREAMS)
     core.joinDynamic('g')
     core.advance(120_000)
-    expect(written()).toBe(`${CONSUMER_GONE} 2`)
+    expect(written()).toBe(`${STREAMS_GONE} 2`)
   })
 
   test('is replaced by the next record if the first could not be appended', () => {
-    const { core, written } = loaded(CONSUMER)
+    const { core, written } = loaded(STREAMS)
     core.appendError = errorCodes.COORDINATOR_NOT_AVAILABLE
     core.stableGroup('g', 1)
     core.appendError = 0
     core.advance(120_000)
-    expect(written()).toBe(`${CONSUMER_GONE} 2`)
+    expect(written()).toBe(`${STREAMS_GONE} 2`)
   })
 
   test('without members expires with its offsets', () => {
-    const { core, written } = loaded('3 6', offset())
+    const { core, written } = loaded('17 20', offset())
     core.advance(offsetsRetentionMs - 1)
     expect(written()).toBe('')
     core.advance(offsetsRetentionCheckIntervalMs)
-    expect(written()).toBe('-1 -6 -4 -3 -2')
+    expect(written()).toBe('-1 -20 -17 -23 -2')
   })
 
   test.each([
-    ['a consumer group with members', [CONSUMER, offset()]],
+    ['a streams group with members and offsets', [STREAMS, offset()]],
     ['a streams group with members', [STREAMS]],
     ['an empty share group', ['11 12 15']],
     ['one of an unknown type', ['24']],
@@ -119,7 +128,7 @@ describe('a foreign group', () => {
   })
 
   test('keeps its records when its offsets are reset', () => {
-    const { core, written } = loaded(CONSUMER, offset())
+    const { core, written } = loaded(STREAMS, offset())
     expect(core.commit('g', 't', { 0: 7 })).toEqual([0])
     expect(written()).toBe('1')
   })
@@ -134,7 +143,7 @@ describe('a foreign group', () => {
   })
 
   test('that Apache Kafka has deleted is forgotten', () => {
-    const { core, written } = loaded(CONSUMER, CONSUMER_GONE)
+    const { core, written } = loaded(STREAMS, STREAMS_GONE)
     expect([core.list(), written()]).toEqual([[], ''])
   })
 })
@@ -177,6 +186,12 @@ describe('records that were left behind', () => {
     const { core, written } = loaded(SHARE, [groupTombstone('g')], STREAMS)
     core.delete('g')
     expect(written()).toBe(`${STREAMS_GONE} ${SHARE_GONE} -2`)
+  })
+
+  test('by another protocol go with the consumer group that has the id now', () => {
+    const { core, written } = loaded(STREAMS, [groupTombstone('g')], '3 6')
+    core.delete('g')
+    expect(written()).toBe(`-6 -4 -3 ${STREAMS_GONE} -6 -4 -3`)
   })
 
   test('go at the next check for expired offsets if the log refuses at first', () => {

@@ -8,6 +8,7 @@ import { errorCodes, OffsetFetchApi } from '../../../protocol/index.ts'
 import type { OffsetFetchRequest, OffsetFetchResponse } from '../../../protocol/index.ts'
 import type { Decoded, Draft } from '../../../wire/index.ts'
 import type { TopicsView } from '../../runtime/index.ts'
+import { findGroup } from '../kind.ts'
 import type { GroupCoordinator, GroupStep } from '../kind.ts'
 import { routed } from '../request.ts'
 import type { StoredOffset } from './stored.ts'
@@ -24,6 +25,9 @@ export type OffsetFetch = Decoded<typeof OffsetFetchRequest>
 /** One group of an OffsetFetch. Versions before 8 ask for one only. */
 interface FetchedGroup {
   readonly groupId: string
+  /** From version 9 on, a member of a consumer group says who it is. */
+  readonly memberId?: string | null
+  readonly memberEpoch?: number
   /** null: every topic that has an offset. */
   readonly topics: readonly FetchedTopic[] | null
 }
@@ -64,8 +68,8 @@ function fetchedGroups(call: OffsetFetch, apiVersion: number, lookup: TopicsView
     return [{ groupId, topics: byName }]
   }
   const isById = apiVersion >= TOPIC_IDS_SINCE
-  return call.groups.map(({ groupId, topics }) => ({
-    groupId,
+  return call.groups.map(({ topics, ...caller }) => ({
+    ...caller,
     topics:
       topics?.map((topic) => {
         const known = isById ? lookup.byId(topic.topicId) : undefined
@@ -83,8 +87,11 @@ async function fetchGroup(
   apiVersion: number,
 ): Promise<FetchedGroupAnswer> {
   const { groupId } = group
-  const outcome = await groups.handle<FetchedTopicAnswer[]>(groupId, (step, id) =>
-    step.answerWhenCommitted(id, fetchOffsets(step, group, requireStable)),
+  const outcome = await groups.handle<FetchedTopicAnswer[] | number>(groupId, (step, id) =>
+    step.answerWhenCommitted(
+      id,
+      checkFetcher(step, group) || fetchOffsets(step, group, requireStable),
+    ),
   )
   if (!outcome.ok) {
     // Consumers before 3.9 do not retry after COORDINATOR_NOT_AVAILABLE
@@ -94,6 +101,7 @@ async function fetchGroup(
     return { groupId, topics: [], errorCode }
   }
   const topics = outcome.response
+  if (typeof topics === 'number') return { groupId, topics: [], errorCode: topics }
   if (group.topics !== null || apiVersion < TOPIC_IDS_SINCE) return { groupId, topics }
   const known = groups.options.topics()
   // A topic whose id is unknown cannot be named.
@@ -102,6 +110,17 @@ async function fetchGroup(
     return topicId === undefined ? [] : [{ ...topic, topicId }]
   })
   return { groupId, topics: withIds }
+}
+
+/** Returns 0 if the caller may fetch, otherwise an error code. */
+function checkFetcher(
+  step: GroupStep,
+  { groupId, memberId, memberEpoch = -1 }: FetchedGroup,
+): number {
+  const isAnonymous = !memberId && memberEpoch < 0
+  return isAnonymous
+    ? 0
+    : (findGroup(step, groupId)?.checkFetch?.(memberId ?? '', memberEpoch) ?? 0)
 }
 
 /**

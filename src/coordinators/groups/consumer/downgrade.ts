@@ -1,0 +1,56 @@
+/**
+ * A consumer group in which only classic members are left becomes a classic group. Rules:
+ * org.apache.kafka.coordinator.group.GroupMetadataManager (`convertToClassicGroup`).
+ */
+import { findGroup } from '../kind.ts'
+import type { GroupStep } from '../kind.ts'
+import { groupMetadataRecord } from '../records.ts'
+import { assignmentBytes, PROTOCOL_TYPE } from './embedded.ts'
+import type { ConsumerGroup } from './group.ts'
+import { migrationPolicy } from './policy.ts'
+
+/** If the records cannot be written, the group goes on as it is, which serves its members as well. */
+export function downgradeIfAllClassic(step: GroupStep, group: ConsumerGroup): void {
+  const { groupId, classicCount } = group
+  if (classicCount === 0 || classicCount < group.members.size) return
+  if (!migrationPolicy(step).mayDowngrade || classicCount > step.config.groupSizeMax) return
+  const protocol = [...group.protocolCounts].find(([, count]) => count === classicCount)?.[0]
+  if (protocol === undefined) return
+
+  let generation = 0
+  const members = Array.from(group.members.values(), ({ memberId, profile, holding }) => {
+    // A member of another generation would be fenced, and could not commit before it joins again.
+    generation = Math.max(generation, holding.epoch)
+    const { classic } = profile
+    const subscription =
+      classic?.protocols.find(({ name }) => name === protocol)?.metadata ?? Buffer.alloc(0)
+    return {
+      memberId,
+      groupInstanceId: profile.instanceId,
+      clientId: profile.clientId,
+      clientHost: profile.clientHost,
+      rebalanceTimeout: profile.rebalanceTimeoutMs,
+      sessionTimeout: classic?.sessionTimeoutMs ?? 0,
+      subscription,
+      assignment: assignmentBytes(holding.assigned, subscription, step.topics),
+    }
+  })
+  findGroup(step, groupId)?.makeWayFor('classic')
+  step.append(
+    groupMetadataRecord(groupId, {
+      protocolType: PROTOCOL_TYPE,
+      generation,
+      protocol,
+      leader: members[0]?.memberId ?? null,
+      currentStateTimestamp: step.nowMs,
+      members,
+    }),
+  )
+  step.afterAppend((next, errorCode) => {
+    if (errorCode !== 0) return
+    const message = `Group '${groupId}' goes on as a classic group`
+    next.note('info', 'group.downgraded', message, { group: groupId, members: members.length })
+    // No member knows that it leads, and only a leader notices new partitions.
+    findGroup(next, groupId)?.classic?.restart('only classic members are left')
+  })
+}

@@ -1,0 +1,217 @@
+/**
+ * ConsumerGroupHeartbeat: with this one request a member joins, stays, learns its partitions,
+ * confirms that it has given some up, and leaves (KIP-848).
+ *
+ * An accepted heartbeat passes the stages in {@link stay}. Each stage appends only if it has
+ * something to change, and the group is sound after each. In a stable group none has.
+ *
+ * Rules: org.apache.kafka.coordinator.group.GroupMetadataManager (`consumerGroupHeartbeat`).
+ */
+import { randomUuid } from '../../../base/index.ts'
+import { ConsumerGroupHeartbeatApi } from '../../../protocol/index.ts'
+import type { ConsumerGroupHeartbeatResponse } from '../../../protocol/index.ts'
+import type { Draft } from '../../../wire/index.ts'
+import { assignmentOf, isSame, NO_PARTITIONS, topicsOf } from '../assignment/assignment.ts'
+import { inSteps } from '../epochs/steps.ts'
+import { findGroup } from '../kind.ts'
+import type { GroupStep } from '../kind.ts'
+import { routed } from '../request.ts'
+import type { Asked } from '../request.ts'
+import {
+  checkForm,
+  checkJoin,
+  checkRegex,
+  checkRoom,
+  identify,
+  JOINS,
+  LEAVES,
+  predecessorOf,
+  refusal,
+} from './admission.ts'
+import type { Heartbeat, Refusal } from './admission.ts'
+import { ConsumerGroup } from './group.ts'
+import type { Member } from './group.ts'
+import { heartbeatIntervalMs } from './interval.ts'
+import {
+  advance,
+  enrol,
+  isSameSubscription,
+  removeMembers,
+  sortedNames,
+  startSession,
+} from './members.ts'
+import { AWAY, holdingRecord, NO_HOLDING, NO_PROFILE } from './records.ts'
+import type { Holding, Profile } from './records.ts'
+import { searchIfDue } from './regex.ts'
+import { consumerGroup, writtenMember } from './stored.ts'
+import { assignIfDue, refreshHash } from './target.ts'
+import { appendUpgrade, planUpgrade } from './upgrade.ts'
+
+export type HeartbeatAnswer = Draft<typeof ConsumerGroupHeartbeatResponse>
+type Beat = Asked<Heartbeat, HeartbeatAnswer>
+
+const api = ConsumerGroupHeartbeatApi
+
+export const consumerGroupHeartbeat = routed(api, async (groups, request, context) => {
+  const { config, entropy } = groups.options
+  const refused = checkForm(request, context.apiVersion, config)
+  if (refused !== null) return api.refuse(request, refused.errorCode, refused.errorMessage)
+  const call =
+    request.memberId === ''
+      ? { ...request, memberId: randomUuid((size) => entropy.randomBytes(size)) }
+      : request
+  const outcome = await groups.handle<HeartbeatAnswer>(call.groupId, (step, id) =>
+    onHeartbeat(step, { id, call, context }),
+  )
+  return outcome.ok ? outcome.response : api.refuse(call, outcome.errorCode)
+})
+
+export function onHeartbeat(step: GroupStep, beat: Beat): void {
+  const refused = decide(step, beat)
+  if (refused === null) return
+  // Most refusals end the consumer, so they must not come from a node that has been replaced.
+  step.answerWhenCommitted(beat.id, api.refuse(beat.call, refused.errorCode, refused.errorMessage))
+}
+
+/** Returns null if it has seen to the answer. */
+function decide(step: GroupStep, beat: Beat): Refusal | null {
+  const { call } = beat
+  const group = consumerGroup(step, call.groupId)
+  if (call.memberEpoch === JOINS) {
+    if (group === undefined) return found(step, beat)
+    return checkJoin(step, group, call) ?? stay(step, beat, group, predecessorOf(group, call))
+  }
+  if (group === undefined) return refusal('GROUP_ID_NOT_FOUND', 'There is no such consumer group.')
+  const member = identify(group, call)
+  if ('errorCode' in member) return member
+  if (call.memberEpoch > 0) return stay(step, beat, group, member)
+  if (call.memberEpoch === LEAVES) removeMembers(step, group, [member])
+  else {
+    // Its partitions wait for its successor, whose commits count from any epoch.
+    const kept = { epoch: AWAY, revoking: NO_PARTITIONS, since: NO_HOLDING.since }
+    step.append(holdingRecord(group.groupId, member.memberId, { ...member.holding, ...kept }))
+  }
+  const { memberId, memberEpoch } = call
+  step.answerWhenCommitted(beat.id, { errorCode: 0, memberId, memberEpoch, heartbeatIntervalMs: 0 })
+  return null
+}
+
+/** The first member of the new protocol joins. The id may have a group of another kind. */
+function found(step: GroupStep, beat: Beat): Refusal | null {
+  const { groupId, instanceId, subscribedTopicRegex } = beat.call
+  const blank = new ConsumerGroup(groupId)
+  const refused = checkRegex(blank, subscribedTopicRegex ?? '')
+  if (refused !== null) return refused
+  const other = findGroup(step, groupId)
+  if (other === null || other.admits('consumer')) {
+    other?.makeWayFor('consumer')
+    return stay(step, beat, blank, undefined)
+  }
+  if (other.classic === undefined) {
+    return refusal('GROUP_ID_NOT_FOUND', `The id belongs to a ${other.type} group.`)
+  }
+  const upgrade = planUpgrade(step, other.protocolType, other.classic)
+  if (typeof upgrade === 'string') {
+    return refusal('GROUP_ID_NOT_FOUND', `Cannot upgrade the classic group: ${upgrade}.`)
+  }
+  const { members } = upgrade
+  const replaces = members.some(
+    ({ profile }) => instanceId !== null && profile.instanceId === instanceId,
+  )
+  const full = replaces ? null : checkRoom(step, members.length)
+  if (full !== null) return full
+  other.makeWayFor('consumer')
+  appendUpgrade(step, groupId, upgrade)
+  inSteps(step, [(next) => onHeartbeat(next, beat)], failing(beat))
+  return null
+}
+
+/**
+ * @param known the group, or a blank one that the member's first record will create
+ * @param former the member before this request, or the static member that it replaces
+ */
+function stay(
+  step: GroupStep,
+  beat: Beat,
+  known: ConsumerGroup,
+  former: Member | undefined,
+): Refusal | null {
+  const { call, context } = beat
+  const { groupId, memberId, topicPartitions } = call
+  const before = former?.profile ?? NO_PROFILE
+  const profile = merged(before, beat)
+  const refused = checkRegex(known, profile.regex)
+  if (refused !== null) return refused
+  const held = former?.holding ?? NO_HOLDING
+  const report = {
+    owned: topicPartitions === null ? null : assignmentOf(topicPartitions),
+    hasResubscribed: !isSameSubscription(before, profile),
+  }
+  const withMember =
+    (stage: (next: GroupStep, group: ConsumerGroup, member: Member) => void) => (next: GroupStep) =>
+      stage(next, ...writtenMember(next, groupId, memberId))
+  enrol(step, known, memberId, profile, former)
+  inSteps(
+    step,
+    [
+      withMember((next, group) => searchIfDue(next, group, profile.regex, context)),
+      withMember(refreshHash),
+      withMember((next, group) => {
+        // A target without the member's topics would hold up the one with them.
+        const isFirstSearch =
+          !group.matches.has(profile.regex) && group.searches.get(profile.regex)?.isRunning
+        if (isFirstSearch !== true) assignIfDue(next, group)
+      }),
+      withMember((next, group, member) => advance(next, group, member, report)),
+      withMember((next, group, member) => answer(next, beat, group, member, held)),
+    ],
+    failing(beat),
+  )
+  return null
+}
+
+/** Null and -1 in the request mean that nothing has changed. */
+function merged(before: Profile, { call, context }: Beat): Profile {
+  const { subscribedTopicNames: names, rebalanceTimeoutMs } = call
+  return {
+    instanceId: call.instanceId ?? before.instanceId,
+    rackId: call.rackId ?? before.rackId,
+    clientId: context.clientId,
+    // Kafka stores the address as Java prints it.
+    clientHost: `/${context.session.clientHost}`,
+    topicNames: names === null ? before.topicNames : sortedNames(names),
+    regex: call.subscribedTopicRegex ?? before.regex,
+    rebalanceTimeoutMs: rebalanceTimeoutMs === -1 ? before.rebalanceTimeoutMs : rebalanceTimeoutMs,
+    assignor: call.serverAssignor ?? before.assignor,
+    classic: null,
+  }
+}
+
+/** @param held the member's holding before this request */
+function answer(
+  step: GroupStep,
+  { id, call }: Beat,
+  group: ConsumerGroup,
+  member: Member,
+  held: Holding,
+): void {
+  startSession(step, group.groupId, member)
+  const { epoch, assigned } = member.holding
+  // After an error a client sends all fields, and needs to be told everything again.
+  const isFull =
+    call.rebalanceTimeoutMs !== -1 &&
+    call.topicPartitions !== null &&
+    (call.subscribedTopicNames !== null || call.subscribedTopicRegex !== null)
+  const isNews = isFull || call.memberEpoch !== held.epoch || !isSame(assigned, held.assigned)
+  step.answerWhenCommitted(id, {
+    errorCode: 0,
+    memberId: member.memberId,
+    memberEpoch: epoch,
+    heartbeatIntervalMs: heartbeatIntervalMs(step, group, member),
+    assignment: isNews ? { topicPartitions: topicsOf(assigned) } : null,
+  })
+}
+
+function failing({ id, call }: Beat) {
+  return (step: GroupStep, errorCode: number): void => step.answer(id, api.refuse(call, errorCode))
+}

@@ -1,0 +1,95 @@
+/**
+ * Moves one member towards its target. It first gives up what it must, and keeps its epoch until it
+ * says that it has. Then it takes the target's epoch, and each partition as soon as nobody has it.
+ *
+ * Rules: org.apache.kafka.coordinator.group.modern.consumer.CurrentAssignmentBuilder.
+ */
+import type { Uuid } from '../../../base/index.ts'
+import type { TopicsView } from '../../runtime/index.ts'
+import {
+  difference,
+  filtered,
+  intersection,
+  isSame,
+  NO_PARTITIONS,
+  overlaps,
+  union,
+} from '../assignment/assignment.ts'
+import type { Assignment } from '../assignment/assignment.ts'
+import type { ConsumerGroup, Member } from './group.ts'
+import { STABLE, UNRELEASED, UNREVOKED } from './records.ts'
+import type { Holding } from './records.ts'
+
+export interface Report {
+  /** What the member says it has. Null says nothing, and so never confirms a revocation. */
+  readonly owned: Assignment | null
+  /** Topics that it no longer subscribes to are taken at once, before there is a new target. */
+  readonly hasResubscribed: boolean
+}
+
+/** Returns the member's next holding, or null if nothing changes. */
+export function nextHolding(
+  group: ConsumerGroup,
+  member: Member,
+  report: Report,
+  topics: TopicsView,
+): Holding | null {
+  const { holding } = member
+  const { owned, hasResubscribed } = report
+  const stillHas = (some: Assignment): boolean => owned === null || overlaps(owned, some)
+  const isRevoking = holding.state === UNREVOKED && stillHas(holding.revoking)
+  if (!hasResubscribed && (isRevoking || group.isReconciled(member))) return null
+
+  const isSubscribed = (topicId: Uuid): boolean => {
+    const topic = topics.byId(topicId)
+    return topic !== undefined && group.subscribes(member, topic.name)
+  }
+  if (isRevoking) {
+    const kept = filtered(holding.assigned, isSubscribed)
+    const revoking = union(holding.revoking, difference(holding.assigned, kept))
+    return changed(holding, { assigned: kept, revoking })
+  }
+  const wanted = filtered(member.target, isSubscribed)
+  const kept = intersection(holding.assigned, wanted)
+  const revoking = difference(holding.assigned, kept)
+  if (revoking.size > 0 && stillHas(revoking)) {
+    return changed(holding, { state: UNREVOKED, assigned: kept, revoking })
+  }
+
+  const epoch = group.epochs.assignmentEpoch
+  // What the member itself has just given up is free for it, too (KAFKA-16147).
+  const assigned = filtered(wanted, (topicId, index) => isFreeFor(group, member, topicId, index))
+  const state = isSame(assigned, wanted) ? STABLE : UNRELEASED
+  const since = epochsOf(kept, holding)
+  return changed(holding, { epoch, state, assigned, revoking: NO_PARTITIONS, since })
+}
+
+/** True if a partition for which the member waits has become free. */
+export function canTakeMore(group: ConsumerGroup, member: Member): boolean {
+  const awaited = difference(member.target, member.holding.assigned)
+  return filtered(awaited, (topicId, index) => isFreeFor(group, member, topicId, index)).size > 0
+}
+
+function isFreeFor(group: ConsumerGroup, member: Member, topicId: Uuid, index: number): boolean {
+  return (group.owners.get(topicId)?.get(index) ?? member) === member
+}
+
+/** Forgets the epochs of all other partitions: one that comes back counts from its return. */
+function epochsOf(kept: Assignment, { since }: Holding): Holding['since'] {
+  const epochs = new Map<Uuid, Map<number, number>>()
+  for (const [topicId, partitions] of kept) {
+    const known = since.get(topicId)
+    epochs.set(topicId, new Map(partitions.map((index) => [index, known?.get(index) ?? 0])))
+  }
+  return epochs
+}
+
+function changed(holding: Holding, changes: Partial<Holding>): Holding | null {
+  const next = { ...holding, ...changes, previousEpoch: holding.epoch }
+  const isUnchanged =
+    next.epoch === holding.epoch &&
+    next.state === holding.state &&
+    isSame(next.assigned, holding.assigned) &&
+    isSame(next.revoking, holding.revoking)
+  return isUnchanged ? null : next
+}

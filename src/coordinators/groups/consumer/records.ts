@@ -1,0 +1,236 @@
+/**
+ * The records of a consumer group, byte for byte as Apache Kafka 4.4 writes them
+ * (org.apache.kafka.coordinator.group.GroupCoordinatorRecordHelpers, and the schemas in
+ * kafka-group-coordinator).
+ */
+import type { Uuid } from '../../../base/index.ts'
+import {
+  array,
+  bytes,
+  field,
+  int32,
+  int64,
+  int8,
+  message,
+  nullable,
+  string,
+  struct,
+  uuid,
+} from '../../../wire/index.ts'
+import type { DraftRecord } from '../../runtime/index.ts'
+import { assignmentOf, NO_PARTITIONS, topicsOf } from '../assignment/assignment.ts'
+import type { Assignment } from '../assignment/assignment.ts'
+import { hash64 } from '../assignment/hash.ts'
+import { keyOf, TargetValue, valueOf } from '../epochs/records.ts'
+import type { ClassicProtocol } from '../kind.ts'
+import { readValue } from '../records.ts'
+
+export const recordTypes = {
+  groupEpoch: 3,
+  /** Written until Kafka 4.0. Only its tombstone is left. */
+  topics: 4,
+  profile: 5,
+  targetEpoch: 6,
+  target: 7,
+  holding: 8,
+  regex: 16,
+} as const
+
+/** What a member has said about itself. */
+export interface Profile {
+  readonly instanceId: string | null
+  readonly rackId: string | null
+  readonly clientId: string
+  readonly clientHost: string
+  /** Sorted, each once. */
+  readonly topicNames: readonly string[]
+  /** Empty if it has none. */
+  readonly regex: string
+  readonly rebalanceTimeoutMs: number
+  readonly assignor: string | null
+  /** Null unless it speaks the classic protocol. */
+  readonly classic: {
+    readonly sessionTimeoutMs: number
+    readonly protocols: readonly ClassicProtocol[]
+  } | null
+}
+
+export const NO_PROFILE: Profile = {
+  instanceId: null,
+  rackId: null,
+  clientId: '',
+  clientHost: '',
+  topicNames: [],
+  regex: '',
+  rebalanceTimeoutMs: -1,
+  assignor: null,
+  classic: null,
+}
+
+/** Has its target. */
+export const STABLE = 0
+/** Must give up partitions, and keeps its epoch until it has. */
+export const UNREVOKED = 1
+/** Waits for partitions that others still have. */
+export const UNRELEASED = 2
+
+/** The epoch of a static member that has left for a while. */
+export const AWAY = -2
+
+/** What a member has now: Kafka's *current assignment*. */
+export interface Holding {
+  readonly epoch: number
+  readonly previousEpoch: number
+  /** STABLE, UNREVOKED or UNRELEASED. */
+  readonly state: number
+  readonly assigned: Assignment
+  readonly revoking: Assignment
+  /** For each partition of both: the member epoch at which it came (KIP-1251). */
+  readonly since: ReadonlyMap<Uuid, ReadonlyMap<number, number>>
+}
+
+export const NO_HOLDING: Holding = {
+  epoch: 0,
+  previousEpoch: -1,
+  state: STABLE,
+  assigned: NO_PARTITIONS,
+  revoking: NO_PARTITIONS,
+  since: new Map(),
+}
+
+const flexible = { versions: [0, 0], flexibleSince: 0 } as const
+
+export const GroupEpochValue = message(
+  { name: 'ConsumerGroupMetadataValue', ...flexible },
+  { epoch: int32, hash: field(hash64, { tag: 0 }) },
+)
+
+const ProfileValue = message(
+  { name: 'ConsumerGroupMemberMetadataValue', ...flexible },
+  {
+    instanceId: nullable(string),
+    rackId: nullable(string),
+    clientId: string,
+    clientHost: string,
+    topicNames: array(string),
+    regex: nullable(string),
+    rebalanceTimeoutMs: int32,
+    assignor: nullable(string),
+    classic: field(
+      nullable(
+        struct({ sessionTimeoutMs: int32, protocols: array({ name: string, metadata: bytes }) }),
+      ),
+      { tag: 0, default: null },
+    ),
+  },
+)
+
+const heldTopic = {
+  topicId: uuid,
+  partitions: array(int32),
+  epochs: field(nullable(array(int32)), { tag: 0, default: null }),
+}
+
+const HoldingValue = message(
+  { name: 'ConsumerGroupCurrentMemberAssignmentValue', ...flexible },
+  {
+    epoch: int32,
+    previousEpoch: int32,
+    state: int8,
+    assigned: array(heldTopic),
+    revoking: array(heldTopic),
+  },
+)
+
+export const RegexValue = message(
+  { name: 'ConsumerGroupRegularExpressionValue', ...flexible },
+  { topics: array(string), metadataOffset: int64, timestampMs: int64 },
+)
+
+export function groupEpochRecord(groupId: string, epoch: number, hash: bigint): DraftRecord {
+  const value = valueOf(GroupEpochValue, { epoch, hash })
+  return { key: keyOf(recordTypes.groupEpoch, groupId), value }
+}
+
+export function profileRecord(groupId: string, memberId: string, profile: Profile): DraftRecord {
+  const value = valueOf(ProfileValue, profile)
+  return { key: keyOf(recordTypes.profile, groupId, memberId), value }
+}
+
+export function readProfile(value: Buffer): Profile {
+  // Copied: the classic protocols are views on it, and it is a view on a whole batch.
+  const stored = readValue(ProfileValue, Buffer.from(value))
+  return { ...stored, regex: stored.regex ?? '' }
+}
+
+export function targetRecord(groupId: string, memberId: string, target: Assignment): DraftRecord {
+  const value = valueOf(TargetValue, { topicPartitions: topicsOf(target) })
+  return { key: keyOf(recordTypes.target, groupId, memberId), value }
+}
+
+/** A partition that `since` lacks has come with the holding's epoch. */
+export function holdingRecord(groupId: string, memberId: string, holding: Holding): DraftRecord {
+  const withEpochs = (assignment: Assignment) =>
+    topicsOf(assignment).map(({ topicId, partitions }) => {
+      const since = holding.since.get(topicId)
+      const epochs = partitions.map((index) => since?.get(index) ?? Math.max(holding.epoch, 0))
+      return { topicId, partitions, epochs }
+    })
+  const value = valueOf(HoldingValue, {
+    ...holding,
+    assigned: withEpochs(holding.assigned),
+    revoking: withEpochs(holding.revoking),
+  })
+  return { key: keyOf(recordTypes.holding, groupId, memberId), value }
+}
+
+export function readHolding(value: Buffer): Holding {
+  const { epoch, previousEpoch, state, assigned, revoking } = readValue(HoldingValue, value)
+  const since = new Map<Uuid, Map<number, number>>()
+  for (const { topicId, partitions, epochs } of [...assigned, ...revoking]) {
+    const ofTopic = since.get(topicId) ?? new Map<number, number>()
+    // Kafka wrote no epochs before 4.3.
+    partitions.forEach((index, at) => ofTopic.set(index, epochs?.[at] ?? Math.max(epoch, 0)))
+    since.set(topicId, ofTopic)
+  }
+  return {
+    epoch,
+    previousEpoch,
+    state,
+    assigned: assignmentOf(assigned),
+    revoking: assignmentOf(revoking),
+    since,
+  }
+}
+
+export function tombstone(type: number, groupId: string, subject?: string): DraftRecord {
+  return { key: keyOf(type, groupId, subject), value: null }
+}
+
+/** Apache Kafka cannot load a log that deletes a member before its assignments. */
+export function memberTombstones(groupId: string, memberId: string): DraftRecord[] {
+  const { holding, target, profile } = recordTypes
+  return [holding, target, profile].map((type) => tombstone(type, groupId, memberId))
+}
+
+/**
+ * In the order of `ConsumerGroup.createGroupTombstoneRecords`. Apache Kafka insists on all of them,
+ * also for keys that were never written.
+ */
+export function groupTombstones(
+  groupId: string,
+  memberIds: readonly string[],
+  regexes: readonly string[],
+): DraftRecord[] {
+  const each = (type: number, subjects: readonly string[]) =>
+    subjects.map((subject) => tombstone(type, groupId, subject))
+  return [
+    ...each(recordTypes.holding, memberIds),
+    ...each(recordTypes.target, memberIds),
+    tombstone(recordTypes.targetEpoch, groupId),
+    ...each(recordTypes.profile, memberIds),
+    ...each(recordTypes.regex, regexes),
+    tombstone(recordTypes.topics, groupId),
+    tombstone(recordTypes.groupEpoch, groupId),
+  ]
+}

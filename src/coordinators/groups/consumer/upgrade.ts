@@ -1,0 +1,124 @@
+/**
+ * A classic group becomes a consumer group when the first member of the new protocol joins. Its
+ * members keep their partitions and their protocol, and the generation becomes their epoch.
+ *
+ * Rules: org.apache.kafka.coordinator.group.GroupMetadataManager (`convertToConsumerGroup`),
+ * ConsumerGroup (`fromClassicGroup`).
+ */
+import { ConsumerProtocolAssignment, readConsumerProtocol } from '../../../protocol/index.ts'
+import { filtered, NO_PARTITIONS } from '../assignment/assignment.ts'
+import type { Assignment } from '../assignment/assignment.ts'
+import { keyOf, TargetEpochValue, valueOf } from '../epochs/records.ts'
+import type { ClassicGroupView, ClassicMember, GroupStep } from '../kind.ts'
+import { byTopicId, PROTOCOL_TYPE, subscriptionOf } from './embedded.ts'
+import { sortedNames, startSession } from './members.ts'
+import { migrationPolicy } from './policy.ts'
+import {
+  groupEpochRecord,
+  holdingRecord,
+  NO_HOLDING,
+  profileRecord,
+  recordTypes,
+  STABLE,
+  targetRecord,
+  UNREVOKED,
+} from './records.ts'
+import type { Profile } from './records.ts'
+
+interface Translated {
+  readonly memberId: string
+  readonly profile: Profile
+  readonly assigned: Assignment
+  /** What it had when it last joined. */
+  readonly owned: Assignment
+}
+
+export interface Upgrade {
+  readonly generation: number
+  readonly members: readonly Translated[]
+}
+
+/** Returns the group in the new terms, or why it cannot be upgraded. Changes nothing. */
+export function planUpgrade(
+  step: GroupStep,
+  protocolType: string,
+  classic: ClassicGroupView,
+): Upgrade | string {
+  if (!migrationPolicy(step).mayUpgrade) return 'group.consumer.migration.policy does not allow it'
+  if (protocolType !== PROTOCOL_TYPE) return `its protocol type is '${protocolType}'`
+  if (classic.members.size > step.config.settings().get('group.consumer.max.size')) {
+    return 'it has more members than group.consumer.max.size allows'
+  }
+  const members: Translated[] = []
+  for (const member of classic.members.values()) {
+    const translated = translate(step, member)
+    if (typeof translated === 'string') return translated
+    members.push(translated)
+  }
+  return { generation: classic.generation, members }
+}
+
+function translate({ topics }: GroupStep, member: ClassicMember): Translated | string {
+  const { memberId, protocols, sessionTimeoutMs } = member
+  const subscription = subscriptionOf(protocols)
+  const assignment =
+    member.assignment.length === 0
+      ? { assignedPartitions: [], userData: null }
+      : readConsumerProtocol(ConsumerProtocolAssignment, member.assignment)
+  if (subscription === null || assignment === null) {
+    return `the subscription or assignment of member '${memberId}' is malformed`
+  }
+  if ((assignment.userData?.length ?? 0) > 0) {
+    return 'a custom assignor gives its members data that would be lost'
+  }
+  return {
+    memberId,
+    profile: {
+      instanceId: member.groupInstanceId,
+      rackId: subscription.rackId || null,
+      clientId: member.clientId,
+      clientHost: member.clientHost,
+      topicNames: sortedNames(subscription.topics),
+      regex: '',
+      rebalanceTimeoutMs: member.rebalanceTimeoutMs,
+      assignor: null,
+      classic: { sessionTimeoutMs, protocols },
+    },
+    assigned: byTopicId(assignment.assignedPartitions, topics),
+    owned: byTopicId(subscription.ownedPartitions, topics),
+  }
+}
+
+/**
+ * Appends the records of the consumer group, after the classic group's tombstone. They have no hash,
+ * so the heartbeat that follows raises the group epoch, and a rebalance under way is made up for.
+ */
+export function appendUpgrade(step: GroupStep, groupId: string, upgrade: Upgrade): void {
+  const { generation } = upgrade
+  const claimed = new Set<string>()
+  const claim = (some: Assignment): Assignment =>
+    filtered(some, (topicId, index) => claimed.size < claimed.add(`${topicId} ${index}`).size)
+  // A custom assignor may have given one partition to two members. The first keeps it.
+  const members = upgrade.members.map((member) => ({ ...member, assigned: claim(member.assigned) }))
+
+  for (const { memberId, profile } of members)
+    step.append(profileRecord(groupId, memberId, profile))
+  const epoch = Math.max(generation, 1)
+  step.append(groupEpochRecord(groupId, epoch, 0n))
+  for (const { memberId, assigned } of members)
+    step.append(targetRecord(groupId, memberId, assigned))
+  const value = valueOf(TargetEpochValue, { assignmentEpoch: epoch })
+  step.append({ key: keyOf(recordTypes.targetEpoch, groupId), value })
+  for (const member of members) {
+    const { memberId, assigned, owned } = member
+    // In a cooperative rebalance a member still has what it was told to give up. That is not free.
+    const revoking = owned.size === 0 ? NO_PARTITIONS : claim(owned)
+    const state = revoking.size === 0 ? STABLE : UNREVOKED
+    const holding = { epoch: generation, previousEpoch: generation, state, assigned, revoking }
+    step.append(holdingRecord(groupId, memberId, { ...NO_HOLDING, ...holding }))
+    startSession(step, groupId, member)
+  }
+  step.isDivisible = true
+  const message = `Group '${groupId}' goes on as a consumer group`
+  step.note('info', 'group.upgraded', message, { group: groupId, members: members.length })
+}
