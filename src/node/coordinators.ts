@@ -1,6 +1,7 @@
 /** Builds a broker's coordinators from its configuration. */
 import { partitionName } from '../base/index.ts'
 import { groupConfig, groupCoordinator } from '../coordinators/groups/index.ts'
+import type { GroupOptions } from '../coordinators/groups/index.ts'
 import { ShardLogError } from '../coordinators/runtime/index.ts'
 import type { CoordinatorOptions } from '../coordinators/runtime/index.ts'
 import { shareCoordinator, shareStateConfig } from '../coordinators/share-state/index.ts'
@@ -25,6 +26,7 @@ export function makeCoordinators(
   partitions: Partitions,
   producerIds: ProducerIds,
   sendMarkers: (job: MarkerJob) => void,
+  forShareGroups: Pick<GroupOptions, 'shareStates' | 'endOffsetOf'>,
 ) {
   const { io, metadata } = core
   const { settings } = core.config
@@ -36,6 +38,7 @@ export function makeCoordinators(
       commitTimeoutMs: settings.get('offsets.commit.timeout.ms'),
       codec: CODECS[settings.get('offsets.topic.compression.codec')] ?? 'uncompressed',
       entropy: io.entropy,
+      ...forShareGroups,
     }),
     transactions: transactionCoordinator({
       ...optionsFor(core, partitions, coordinatorTopics['transactional id']),

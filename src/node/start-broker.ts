@@ -9,6 +9,7 @@ import {
   DeadLetterPost,
   MarkerSender,
   MarkerWriter,
+  PartitionEnds,
   ShareLeader,
   ShareStateClient,
   Verifier,
@@ -156,7 +157,10 @@ function makeBroker(
     connectTo: (brokerId) => connectTo(core, brokerId, 'fetcher'),
   })
   const producerIds = new ProducerIds(() => nextProducerIds(controller, nodeId, lifecycle.epoch))
-  const coordinators = makeCoordinators(core, partitions, producerIds, (job) => sender.send(job))
+  const coordinators = makeCoordinators(core, partitions, producerIds, (job) => sender.send(job), {
+    shareStates: () => shareStates,
+    endOffsetOf: (topic, partition) => ends.of(topic, partition),
+  })
   const node: LeadingNode = {
     io,
     nodeId,
@@ -170,7 +174,9 @@ function makeBroker(
   const sender: MarkerSender = new MarkerSender(node, markers, connect)
   core.teardown.push(() => sender.close())
   core.teardown.push(() => verifier.close())
-  const shareStates = new ShareStateClient(
+  const ends: PartitionEnds = new PartitionEnds(node, (id) => connectTo(core, id, 'share-ends'))
+  core.teardown.push(() => ends.close())
+  const shareStates: ShareStateClient = new ShareStateClient(
     node,
     coordinators.shareCoordinator,
     (brokerId) => connectTo(core, brokerId, 'share-state'),

@@ -110,9 +110,17 @@ export const MEANINGS: Readonly<Record<string, Meaning>> = {
     'A regular expression of a consumer group matches too many topics. Its members keep the topics that they have.',
     'Narrow the expression.',
   ],
+  'group.share.not_initialized': [
+    'The share coordinator has not made the state of a share group for some partitions, so nobody is assigned them yet. The group tries again.',
+    'Check that `__share_group_state` has leaders. If it is missing, there may be fewer brokers than `share.coordinator.state.topic.replication.factor`.',
+  ],
   'group.share.refused': [
-    'A consumer used the id of a share group of Apache Kafka.',
+    'A consumer used the id of a share group.',
     'Use another group id, or delete the group.',
+  ],
+  'group.share.state_lost': [
+    '`__share_group_state` has nothing of partitions that a share group consumes. They start anew, as `share.auto.offset.reset` says.',
+    'Find out whether that topic was deleted or lost records. If records were skipped, stop the members and reset the offsets.',
   ],
   'group.target': [
     'The coordinator has decided which member of a group shall have which partitions.',

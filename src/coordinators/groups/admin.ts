@@ -12,7 +12,7 @@ import {
 import type { ListGroupsRequest } from '../../protocol/index.ts'
 import type { Decoded } from '../../wire/index.ts'
 import { describeMissing, findGroup } from './kind.ts'
-import type { DescribedGroup, GroupsState, GroupStep } from './kind.ts'
+import type { Deletion, DescribedGroup, GroupsState, GroupStep, GroupView } from './kind.ts'
 import { offsetTombstone } from './records.ts'
 import { routed } from './request.ts'
 
@@ -75,13 +75,20 @@ function hasNoGroups(state: GroupsState): boolean {
   return state.ids().next().done === true
 }
 
-export const deleteGroups = routed(DeleteGroupsApi, async (groups, call) => ({
-  results: await groups.handleEach(
-    [...new Set(call.groupsNames)],
-    (step, groupId) => ({ groupId, errorCode: deleteGroup(step, groupId) }),
-    (groupsNames, errorCode) => DeleteGroupsApi.refuse({ groupsNames }, errorCode).results,
-  ),
-}))
+export const deleteGroups = routed(DeleteGroupsApi, async (groups, call) => {
+  const groupIds = [...new Set(call.groupsNames)]
+  const decided = await groups.handleEach<NonNullable<GroupView['deleteWithState']> | number>(
+    groupIds,
+    (step, groupId) => findGroup(step, groupId)?.deleteWithState ?? deleteGroup(step, groupId),
+    (ids, errorCode) => ids.map(() => errorCode),
+  )
+  const results = decided.map(async (one, index) => {
+    const { errorCode, errorMessage = null }: Deletion =
+      typeof one === 'number' ? { errorCode: one } : await one(groups)
+    return { groupId: groupIds[index] ?? '', errorCode, errorMessage }
+  })
+  return { results: await Promise.all(results) }
+})
 
 export function deleteGroup(step: GroupStep, groupId: string): number {
   const group = findGroup(step, groupId)

@@ -10,6 +10,14 @@ import type { OffsetFetch } from './offsets/fetch.ts'
 
 export const TOPIC = { name: 't', id: 'zUhHqU_ERA2xxZOFJsHWlA', partitions: [{}, {}] }
 
+/** The options that only share groups use. */
+export const WITHOUT_SHARE_GROUPS = {
+  shareStates: (): never => {
+    throw new Error('This test has no share coordinator')
+  },
+  endOffsetOf: () => Promise.resolve(-1),
+}
+
 export class Bench {
   readonly clock = new FakeClock()
   readonly logs = new Map<number, FakeLog>()
@@ -30,6 +38,7 @@ export class Bench {
       partitionCount: () => partitionCount,
       openLog: (partition) => this.log(partition),
       topics: () => fakeTopics(TOPIC),
+      ...WITHOUT_SHARE_GROUPS,
     })
   }
 

@@ -21,6 +21,7 @@ import type {
   RequestId,
   TopicsView,
 } from '../runtime/index.ts'
+import type { ShareStateCalls } from '../share-state/index.ts'
 import type { GroupConfig } from './config.ts'
 import { StoredOffsets } from './offsets/stored.ts'
 import { groupTombstone } from './records.ts'
@@ -32,6 +33,8 @@ export interface GroupKind {
   apply(state: GroupsState, record: LoggedRecord): void
   /** Sets the kind's timers when the whole log has been applied. */
   loaded(step: GroupStep): void
+  /** Called when `step.topics` has lost some. */
+  topicsDeleted?(step: GroupStep): void
   /** The ids of the kind's groups. An id may come more than once. */
   ids(state: GroupsState): Iterable<string>
   /**
@@ -73,6 +76,8 @@ export interface GroupView {
   readonly mayExpire: boolean
   /** Appends the tombstones of all its records. The caller has deleted its offsets. */
   delete(): void
+  /** Only a group with state outside this log has this. It removes that, and then the group. */
+  readonly deleteWithState?: (groups: GroupCoordinator) => Promise<Deletion>
   /** True if a member of the kind `type` may join under its id. */
   admits(type: string): boolean
   /** Called before the kind `type` writes a record under its id. Deletes a group of another kind. */
@@ -126,6 +131,11 @@ export interface ClassicHost {
 }
 
 export type DescribedGroup = Draft<typeof DescribeGroupsResponse>['groups'][number]
+
+export interface Deletion {
+  readonly errorCode: number
+  readonly errorMessage?: string | null
+}
 
 /** An OffsetCommit or a TxnOffsetCommit, as far as a group needs to judge it. */
 export interface Commit {
@@ -231,6 +241,10 @@ export function describeMissing(groupId: string, apiVersion: number, why: string
 export interface GroupOptions extends CoordinatorOptions {
   readonly entropy: Entropy
   readonly config: GroupConfig
+  /** For share groups: the way to the share coordinator. */
+  readonly shareStates: () => ShareStateCalls
+  /** For share groups: a partition's high watermark, or -1 if its leader does not tell. */
+  readonly endOffsetOf: (topic: string, partition: number) => Promise<number>
 }
 
 export type GroupCoordinator = Coordinator<GroupStep, GroupOptions>

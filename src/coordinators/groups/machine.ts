@@ -30,7 +30,10 @@ export function groupMachine(options: Pick<GroupOptions, 'config' | 'topics'>): 
       // Topics may have been deleted while this partition had no leader.
       deleteOrphanedOffsets(step)
     },
-    topicsDeleted: onTopicsDeleted,
+    topicsDeleted(step, topics) {
+      onTopicsDeleted(step, topics)
+      for (const kind of step.state.kinds) kind.topicsDeleted?.(step)
+    },
     checkInvariants(state) {
       for (const kind of state.kinds) kind.checkInvariants(state)
     },

@@ -1,5 +1,6 @@
 /** A group's offsets, whose partition three brokers replicate: they move with its leadership. */
 import { expect, test } from 'vitest'
+import { WITHOUT_SHARE_GROUPS } from '../../coordinators/groups/coordinator.fixture.ts'
 import { groupCoordinator, groupRequests } from '../../coordinators/groups/index.ts'
 import type { GroupCoordinator } from '../../coordinators/groups/index.ts'
 import { defaultGroupConfig } from '../../coordinators/groups/machine.fixture.ts'
@@ -23,6 +24,7 @@ function coordinatorOn(broker: TestBroker): GroupCoordinator {
     partitionCount: () => 1,
     openLog: () => new PartitionShardLog(() => broker.partition()),
     topics: () => fakeTopics(TOPIC),
+    ...WITHOUT_SHARE_GROUPS,
   })
 }
 

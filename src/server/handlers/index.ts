@@ -23,6 +23,7 @@ import { offsetHandlers } from './offsets.ts'
 import { produce } from './produce.ts'
 import { quorumAdminHandlers, quorumForwarders, quorumHandlers } from './quorum.ts'
 import { describeAcls, describeClientQuotas, describeUserScramCredentials } from './security.ts'
+import { shareGroupHandlers } from './share-groups.ts'
 import { shareStateHandlers } from './share-state.ts'
 import { shareFetchHandlers } from './share-fetch.ts'
 import { topicHandlers } from './topics.ts'
@@ -54,6 +55,7 @@ export const handlers = byKey<Broker>([
   ...offsetHandlers,
   ...transactionHandlers,
   ...transactionAdminHandlers,
+  ...shareGroupHandlers,
   ...shareStateHandlers,
   alterConfigs,
   incrementalAlterConfigs,

@@ -101,6 +101,13 @@ export const cases: readonly Case[] = [
   each('WriteTxnMarkers', ['CLUSTER_ACTION CLUSTER'], { fields: { name: 'absent' } }),
   each('WriteTxnMarkers', ['ALTER CLUSTER'], { fields: { name: 'absent' } }),
 
+  each('ShareGroupHeartbeat', ['READ GROUP', 'DESCRIBE TOPIC'], {
+    fields: { memberId: 'm', subscribedTopicNames: ['topic'] },
+  }),
+  each('ShareGroupDescribe', ['DESCRIBE GROUP'], { fields: { groupIds: ['group'] } }),
+  each('DescribeShareGroupOffsets', ['DESCRIBE GROUP', 'DESCRIBE TOPIC']),
+  each('AlterShareGroupOffsets', ['READ GROUP', 'READ TOPIC']),
+  each('DeleteShareGroupOffsets', ['DELETE GROUP', 'READ TOPIC']),
   each(
     'InitializeShareGroupState ReadShareGroupState WriteShareGroupState DeleteShareGroupState ReadShareGroupStateSummary',
     ['CLUSTER_ACTION CLUSTER'],

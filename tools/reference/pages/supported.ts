@@ -29,6 +29,10 @@ const PRESENT: readonly (readonly [feature: string, notes: string])[] = [
     'consumer groups, `group.protocol=consumer`',
     'KIP-848, with static members, regular expressions, and a change of protocol without a stop',
   ],
+  [
+    'share groups (KIP-932)',
+    '`share.version` 1 and 2: a topic as a queue, with dead-letter topics',
+  ],
   ['[transactions](../concepts/transactions.md)', '`transaction.version` 0 to 2'],
   ['retention and [compaction](../concepts/compaction.md)', 'by time, size and key'],
   [
@@ -63,12 +67,6 @@ const PRESENT: readonly (readonly [feature: string, notes: string])[] = [
 ]
 
 const MISSING: readonly Missing[] = [
-  {
-    feature: 'share groups',
-    detail: 'KIP-932',
-    outcome: 'A share consumer gets no records.',
-    apiKeys: [76, 77, 78, 79, 90, 91, 92],
-  },
   {
     feature: 'streams groups',
     detail: '`group.protocol=streams`',

@@ -31,7 +31,7 @@ function records(text: string): DraftRecord[] {
   })
 }
 
-/** The least that a consumer group's record can say. The values of other types are never read. */
+/** The least that the record of a served group can say. Other values are never read. */
 function blankValue(type: string): Buffer {
   const fields: Readonly<Record<string, string>> = {
     3: '00000001',
@@ -39,6 +39,12 @@ function blankValue(type: string): Buffer {
     6: '00000001',
     7: '01',
     8: '0000000000000000000101',
+    10: '00010101',
+    11: `00000001${'00'.repeat(8)}`,
+    12: '00000001',
+    13: '01',
+    14: '00000000000000000001',
+    15: '010101',
     16: `01${'00'.repeat(16)}`,
   }
   return Buffer.from(`0000${fields[type] ?? ''}00`, 'hex')
@@ -73,14 +79,11 @@ function classic(): DraftRecord[] {
 }
 
 describe('a foreign group', () => {
-  test.each([
-    ['share', SHARE, SHARE_GONE],
-    ['streams', STREAMS, STREAMS_GONE],
-  ])('of the type %s is listed, and deleted with all its records', (type, group, gone) => {
-    const { core, written } = loaded(group)
-    expect([core.list([], [type]), core.list([], ['classic'])]).toEqual([['g'], []])
+  test('is listed, and deleted with all its records', () => {
+    const { core, written } = loaded(STREAMS)
+    expect([core.list([], ['streams']), core.list([], ['classic'])]).toEqual([['g'], []])
     expect(core.delete('g')).toEqual([0])
-    expect(written()).toBe(`${gone} -2`)
+    expect(written()).toBe(`${STREAMS_GONE} -2`)
     expect([core.list(), core.state.of(ForeignGroups).records.size]).toEqual([[], 0])
   })
 
@@ -118,7 +121,6 @@ describe('a foreign group', () => {
   test.each([
     ['a streams group with members and offsets', [STREAMS, offset()]],
     ['a streams group with members', [STREAMS]],
-    ['an empty share group', ['11 12 15']],
     ['one of an unknown type', ['24']],
   ])('stays untouched: %s', (_, parts) => {
     const { core, written } = loaded(...parts)
@@ -131,15 +133,6 @@ describe('a foreign group', () => {
     const { core, written } = loaded(STREAMS, offset())
     expect(core.commit('g', 't', { 0: 7 })).toEqual([0])
     expect(written()).toBe('1')
-  })
-
-  test('of the type share takes no classic members and no offsets until it is deleted', () => {
-    const { core, written } = loaded(SHARE)
-    expect(core.joinAnswer(core.join('g')).errorCode).toBe(errorCodes.INCONSISTENT_GROUP_PROTOCOL)
-    expect(core.commit('g', 't', { 0: 7 })).toEqual([errorCodes.GROUP_ID_NOT_FOUND])
-    expect(written()).toBe('')
-    core.delete('g')
-    expect(core.stableGroup('g', 1)).toHaveLength(1)
   })
 
   test('that Apache Kafka has deleted is forgotten', () => {

@@ -8,7 +8,6 @@
  * Rules: org.apache.kafka.coordinator.group.GroupMetadataManager (`replay`, `classicGroupJoin`).
  */
 import { assert } from '../../../base/index.ts'
-import { errorCodes } from '../../../protocol/index.ts'
 import { simpleGroup } from '../kind.ts'
 import type { GroupKind, GroupStep, GroupView } from '../kind.ts'
 import { scheduleLeftoverRemoval } from './leftovers.ts'
@@ -75,37 +74,23 @@ function viewOf(step: GroupStep, groupId: string, protocol: Protocol, base: Grou
     const message = `The ${protocol} group '${groupId}' of Apache Kafka ${outcome}`
     step.note('info', 'group.foreign.deleted', message, { group: groupId, protocol })
   }
-  // As in Apache Kafka, a share group never expires. A group with members may be in use again as
-  // soon as an Apache Kafka broker coordinates it.
-  const isKept =
-    protocol === 'share' ||
-    foreignRecords(step.state, groupId).some((one) => one.scope === 'member' && !one.isLeftOver)
+  // A group with members may be in use again as soon as an Apache Kafka broker coordinates it.
+  const isKept = foreignRecords(step.state, groupId).some(
+    (one) => one.scope === 'member' && !one.isLeftOver,
+  )
   return {
     ...base,
     ...(base.isEmpty && { type: protocol, protocolType: protocol }),
-    checkCommit: (commit) =>
-      refuses(step, groupId, protocol) ? errorCodes.GROUP_ID_NOT_FOUND : base.checkCommit(commit),
     retentionStart: isKept ? 'never' : base.retentionStart,
     mayExpire: !isKept && base.mayExpire,
     delete() {
       deleteRecords('is deleted')
       base.delete()
     },
-    admits: (type) => type === 'classic' && !refuses(step, groupId, protocol) && base.admits(type),
+    admits: (type) => type === 'classic' && base.admits(type),
     makeWayFor(type) {
       deleteRecords(`goes on as a ${type} group`)
       base.makeWayFor(type)
     },
   }
-}
-
-/**
- * Consumers and their offsets must not replace a share group: it would lose its position, while
- * other groups keep theirs as offsets. Logs the way out, because the responses have no room for it.
- */
-function refuses(step: GroupStep, groupId: string, protocol: Protocol): boolean {
-  if (protocol !== 'share') return false
-  const message = `Cannot use '${groupId}' as a consumer group: it is a share group of Apache Kafka. Use another group id, or delete the group`
-  step.note('warn', 'group.share.refused', message, { group: groupId })
-  return true
 }

@@ -14,7 +14,7 @@ import type { DraftRecord } from '../../runtime/index.ts'
 export type Protocol = 'consumer' | 'share' | 'streams'
 
 /** A kind of group serves these. Their records matter here only once they are left over. */
-export const SERVED: ReadonlySet<string> = new Set<Protocol>(['consumer'])
+export const SERVED: ReadonlySet<string> = new Set<Protocol>(['consumer', 'share'])
 
 /** What a record is about. The key of a member's or a regex's record names which one. */
 type Scope = 'group' | 'member' | 'regex'

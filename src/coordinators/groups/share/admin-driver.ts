@@ -1,0 +1,149 @@
+/**
+ * AlterShareGroupOffsets, DeleteShareGroupOffsets, and DeleteGroups for a share group. All need a
+ * group without members. One that has failed halfway can be repeated.
+ *
+ * Rules: org.apache.kafka.coordinator.group.GroupMetadataManager (`alterShareGroupOffsets`,
+ * `sharePartitionsEligibleForOffsetDeletion`, `shareGroupBuildPartitionDeleteRequest`).
+ */
+import { partitionName, ZERO_UUID } from '../../../base/index.ts'
+import type { Uuid } from '../../../base/index.ts'
+import {
+  AlterShareGroupOffsetsApi,
+  DeleteShareGroupOffsetsApi,
+  errorCodes,
+} from '../../../protocol/index.ts'
+import type { AlterShareGroupOffsetsRequest } from '../../../protocol/index.ts'
+import type { Decoded } from '../../../wire/index.ts'
+import { hasPartition } from '../../runtime/index.ts'
+import { deleteGroup } from '../admin.ts'
+import { findGroup } from '../kind.ts'
+import type { GroupCoordinator, GroupStep } from '../kind.ts'
+import { routed } from '../request.ts'
+import { runErrand } from './errand-driver.ts'
+import type { Errand } from './errand-driver.ts'
+import { isListed, withDeleting, withInitializing, without } from './ledger.ts'
+import type { Place } from './ledger.ts'
+import { groupEpochRecord, ledgerRecord } from './records.ts'
+import { checkAdminCall, isRefusal, notFound, refusal } from './refusals.ts'
+import type { Refusal } from './refusals.ts'
+import { decideFor, deleteStates, initialize, summarize } from './state-driver.ts'
+import { findShareGroup, ShareGroup } from './stored.ts'
+
+type Alter = Decoded<typeof AlterShareGroupOffsetsRequest>
+
+const OK: Refusal = { errorCode: 0, errorMessage: null }
+const NOT_EMPTY = refusal(errorCodes.NON_EMPTY_GROUP)
+const UNKNOWN = refusal(errorCodes.UNKNOWN_TOPIC_OR_PARTITION)
+
+/** Runs `work` as the group's next errand, unless the call is wrong whatever the group's state. */
+async function administer<T>(
+  groups: GroupCoordinator,
+  groupId: string,
+  work: (errand: Errand) => Promise<T | Refusal>,
+): Promise<T | Refusal> {
+  return checkAdminCall(groups.options.config, groupId) ?? runErrand(groups, groupId, 'admin', work)
+}
+
+export const alterShareGroupOffsets = routed(AlterShareGroupOffsetsApi, async (groups, call) => {
+  const responses = await administer(groups, call.groupId, (errand) => alter(errand, call))
+  return isRefusal(responses) ? { ...responses, responses: [] } : { ...OK, responses }
+})
+
+async function alter(errand: Errand, call: Alter) {
+  const planned = await errand.decide((step) => planAlter(step, call))
+  if (isRefusal(planned)) return planned
+  const starts = await summarize(errand, [...planned.starts.values()])
+  const results = await initialize(errand, starts)
+  const byName = new Map(starts.map((one, index) => [nameOf(one), results[index]]))
+  return planned.topics.map(({ topicName, topicId, partitions }) => ({
+    topicName,
+    topicId,
+    partitions: partitions.map(({ problem, ...place }) => {
+      const { errorCode, errorMessage } = problem ?? byName.get(nameOf(place)) ?? OK
+      return { partitionIndex: place.partition, errorCode, errorMessage }
+    }),
+  }))
+}
+
+function nameOf({ topicId, partition }: Place): string {
+  return partitionName(topicId, partition)
+}
+
+/** Lists the partitions in the ledger. Creates the group if there is none, as Apache Kafka does. */
+function planAlter(step: GroupStep, call: Alter) {
+  const { groupId } = call
+  const known = findShareGroup(step.state, groupId)
+  if (known === undefined && findGroup(step, groupId) !== null) return notFound(step, groupId)
+  const { members, ledger, epochs } = known ?? new ShareGroup(groupId)
+  if (members.size > 0) return NOT_EMPTY
+  const topics = call.topics.map(({ topicName, partitions: asked }) => {
+    const topic = step.topics.byName(topicName)
+    const topicId = topic?.id ?? ZERO_UUID
+    const partitions = asked.map(({ partitionIndex: partition, startOffset }) => {
+      const problem = hasPartition(topic, partition) ? checkStart(startOffset) : UNKNOWN
+      return { topicId, topic: topicName, partition, startOffset, problem }
+    })
+    return { topicName, topicId, partitions }
+  })
+  const valid = topics.flatMap(({ partitions }) => partitions.filter((one) => !one.problem))
+  const added = valid.filter((place) => !isListed(ledger, place))
+  if (added.length > 0) {
+    if (known === undefined) step.append(groupEpochRecord(groupId, epochs.groupEpoch, epochs.hash))
+    step.append(ledgerRecord(groupId, withInitializing(ledger, added)))
+  }
+  // Of a partition that is named twice, the last offset counts.
+  return { topics, starts: new Map(valid.map((one) => [nameOf(one), one])) }
+}
+
+function checkStart(offset: number): Refusal | null {
+  if (Number.isSafeInteger(offset) && offset >= -1) return null
+  return refusal(errorCodes.INVALID_REQUEST, `Cannot start at offset ${offset}.`)
+}
+
+export const deleteShareGroupOffsets = routed(DeleteShareGroupOffsetsApi, async (groups, call) => {
+  const known = groups.options.topics()
+  const topics = [...new Set(call.topics.map(({ topicName }) => topicName))].map((topicName) => ({
+    topicName,
+    topicId: known.byName(topicName)?.id ?? ZERO_UUID,
+  }))
+  const wanted = new Set(topics.map(({ topicId }) => topicId))
+  const results = await administer(groups, call.groupId, (errand) =>
+    forget(errand, (topicId) => wanted.has(topicId)),
+  )
+  if (isRefusal(results)) return { ...results, responses: [] }
+  const none = refusal(UNKNOWN.errorCode, 'The group has no offsets in this topic.')
+  const responses = topics.map((topic) => ({
+    ...topic,
+    ...(results.get(topic.topicId) ?? (topic.topicId === ZERO_UUID ? UNKNOWN : none)),
+  }))
+  return { ...OK, responses }
+})
+
+/** Deletes the state of the wanted topics among those of the ledger. Resolves with their results. */
+async function forget(
+  errand: Errand,
+  isWanted: (topicId: Uuid) => boolean,
+): Promise<Map<Uuid, Refusal> | Refusal> {
+  const topicIds = await decideFor(errand, (step, { id, members, ledger }) => {
+    if (members.size > 0) return NOT_EMPTY
+    const listed = [...ledger.keys()].filter(isWanted)
+    if (listed.length > 0) step.append(ledgerRecord(id, withDeleting(ledger, listed)))
+    return listed
+  })
+  if (isRefusal(topicIds)) return topicIds
+  const failures = await deleteStates(errand, topicIds)
+  return decideFor(errand, (step, { id, ledger }) => {
+    const done = topicIds.filter((topicId) => !failures.has(topicId))
+    if (done.length > 0) step.append(ledgerRecord(id, without(ledger, done)))
+    return new Map(topicIds.map((topicId) => [topicId, failures.get(topicId) ?? OK]))
+  })
+}
+
+/** Works at any `share.version`, so that a cluster can be rid of a group that it does not serve. */
+export function deleteShareGroup(groups: GroupCoordinator, groupId: string): Promise<Refusal> {
+  return runErrand(groups, groupId, 'admin', async (errand) => {
+    const results = await forget(errand, () => true)
+    const failure = isRefusal(results) ? results : [...results.values()].find(isRefusal)
+    return failure ?? errand.decide((step) => ({ ...OK, errorCode: deleteGroup(step, groupId) }))
+  })
+}

@@ -1,0 +1,88 @@
+/**
+ * An *errand* is work for one group that takes several steps, with calls to other brokers in between.
+ * A group's errands run one after the other, so that none undoes the calls of another.
+ */
+import { Budget } from '../../../io/index.ts'
+import { errorCodes } from '../../../protocol/index.ts'
+import type { GroupCoordinator, GroupsState, GroupStep } from '../kind.ts'
+import { refusal } from './refusals.ts'
+import type { Refusal } from './refusals.ts'
+
+interface Queue {
+  last: Promise<unknown>
+  adminCount: number
+}
+
+/** By group id, for the groups that have an errand. They outlast a reload of the shard. */
+const queues = new WeakMap<GroupCoordinator, Map<string, Queue>>()
+
+export class Errand {
+  readonly groups: GroupCoordinator
+  readonly groupId: string
+  #state: GroupsState | null = null
+
+  constructor(groups: GroupCoordinator, groupId: string) {
+    this.groups = groups
+    this.groupId = groupId
+  }
+
+  /**
+   * Takes a step, and resolves when it is committed. Refuses if the shard was loaded anew since the
+   * first step, because another node may have coordinated the group meanwhile.
+   */
+  async decide<T extends object>(decide: (step: GroupStep) => T | Refusal): Promise<T | Refusal> {
+    const outcome = await this.groups.handle<T | Refusal>(this.groupId, (step, request) => {
+      this.#state ??= step.state
+      const isSameState = this.#state === step.state
+      step.answerWhenCommitted(
+        request,
+        isSameState ? decide(step) : refusal(errorCodes.NOT_COORDINATOR),
+      )
+    })
+    return outcome.ok ? outcome.response : refusal(outcome.errorCode)
+  }
+
+  /** Starts a call for each item, over several turns of the event loop if there are many. */
+  async callEach<Item, Result>(
+    items: readonly Item[],
+    call: (item: Item) => Promise<Result>,
+  ): Promise<Result[]> {
+    const budget = new Budget(this.groups.options.clock, 'urgent')
+    const calls: Array<Promise<Result>> = []
+    for (const item of items) {
+      if (budget.isSpent()) await budget.rest()
+      calls.push(call(item))
+    }
+    return Promise.all(calls)
+  }
+}
+
+/** @param purpose no member can join while an `admin` errand waits or runs */
+export async function runErrand<T>(
+  groups: GroupCoordinator,
+  groupId: string,
+  purpose: 'admin' | 'upkeep',
+  work: (errand: Errand) => Promise<T>,
+): Promise<T> {
+  const byGroup = queues.get(groups) ?? new Map<string, Queue>()
+  const queue = byGroup.get(groupId) ?? { last: Promise.resolve(), adminCount: 0 }
+  queues.set(groups, byGroup.set(groupId, queue))
+  const start = (): Promise<T> => work(new Errand(groups, groupId))
+  const result = queue.last.then(start, start)
+  queue.last = result
+  if (purpose === 'admin') queue.adminCount += 1
+  try {
+    return await result
+  } finally {
+    if (purpose === 'admin') queue.adminCount -= 1
+    if (queue.last === result) byGroup.delete(groupId)
+  }
+}
+
+export function hasErrand(groups: GroupCoordinator, groupId: string): boolean {
+  return queues.get(groups)?.has(groupId) ?? false
+}
+
+export function isAdministered(groups: GroupCoordinator, groupId: string): boolean {
+  return (queues.get(groups)?.get(groupId)?.adminCount ?? 0) > 0
+}

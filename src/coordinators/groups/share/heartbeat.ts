@@ -1,0 +1,230 @@
+/**
+ * ShareGroupHeartbeat: a member joins, stays or leaves, and learns its partitions. Several members
+ * may have the same partition, so each takes its target at once.
+ *
+ * Rules: org.apache.kafka.coordinator.group.GroupMetadataManager (`shareGroupHeartbeat`).
+ */
+import { partitionName, present } from '../../../base/index.ts'
+import { errorCodes, ShareGroupHeartbeatApi } from '../../../protocol/index.ts'
+import type {
+  ShareGroupHeartbeatRequest,
+  ShareGroupHeartbeatResponse,
+} from '../../../protocol/index.ts'
+import type { Decoded, Draft } from '../../../wire/index.ts'
+import { filtered, isSame, topicsOf } from '../assignment/assignment.ts'
+import { hurriedIntervalMs } from '../epochs/interval.ts'
+import { inSteps } from '../epochs/steps.ts'
+import { findGroup } from '../kind.ts'
+import type { GroupStep } from '../kind.ts'
+import { routed } from '../request.ts'
+import type { Asked } from '../request.ts'
+import { isAdministered } from './errand-driver.ts'
+import { unlisted, withInitializing } from './ledger.ts'
+import { hashWith, raiseEpoch, removeMember, restartSession } from './members.ts'
+import { currentRecord, ledgerRecord, sortedNames, subscriptionRecord } from './records.ts'
+import type { Subscription } from './records.ts'
+import { checkFeature, notFound, refusal, STRING_BYTES_MAX } from './refusals.ts'
+import type { Refusal } from './refusals.ts'
+import { findShareGroup, ShareGroup } from './stored.ts'
+import type { Member } from './stored.ts'
+import { nextTargetInMs, updateTarget } from './target.ts'
+import { startUpkeep } from './upkeep-driver.ts'
+
+type Heartbeat = Decoded<typeof ShareGroupHeartbeatRequest>
+
+interface Answer {
+  readonly response: Draft<typeof ShareGroupHeartbeatResponse>
+  readonly isUpkeepDue?: boolean
+}
+
+const JOIN = 0
+const LEAVE = -1
+/** The length of a UUID, which is what clients send. */
+const MEMBER_ID_LENGTH_MAX = 36
+
+export const shareGroupHeartbeat = routed(ShareGroupHeartbeatApi, async (groups, call, context) => {
+  const { groupId } = call
+  const refused = checkFeature(groups.options.config) ?? checkForm(call, context.clientId)
+  if (refused !== null) return answerWith(call, refused).response
+  if (call.memberEpoch === JOIN && isAdministered(groups, groupId)) {
+    const why = 'The offsets of the group are being changed.'
+    return ShareGroupHeartbeatApi.refuse(call, errorCodes.COORDINATOR_LOAD_IN_PROGRESS, why)
+  }
+  const outcome = await groups.handle<Answer>(groupId, (step, id) =>
+    onHeartbeat(step, { id, call, context }),
+  )
+  if (!outcome.ok) return ShareGroupHeartbeatApi.refuse(call, outcome.errorCode)
+  if (outcome.response.isUpkeepDue === true) startUpkeep(groups, groupId)
+  return outcome.response.response
+})
+
+function answerWith(call: Heartbeat, { errorCode, errorMessage }: Refusal): Answer {
+  return { response: ShareGroupHeartbeatApi.refuse(call, errorCode, errorMessage) }
+}
+
+function checkForm(call: Heartbeat, clientId: string): Refusal | null {
+  const { groupId, memberId, memberEpoch, rackId, subscribedTopicNames: topics } = call
+  const invalid = (why: string): Refusal => refusal(errorCodes.INVALID_REQUEST, why)
+  if (groupId.trim() === '') return invalid('The group id is empty.')
+  if (memberId.trim() === '' || memberId.length > MEMBER_ID_LENGTH_MAX) {
+    return invalid(`A member id must have 1 to ${MEMBER_ID_LENGTH_MAX} characters.`)
+  }
+  if (rackId?.trim() === '') return invalid('The rack id is empty.')
+  if (memberEpoch < LEAVE) return invalid(`There is no member epoch ${memberEpoch}.`)
+  if (memberEpoch === JOIN && (topics === null || topics.length === 0)) {
+    return invalid('A member must subscribe to a topic when it joins.')
+  }
+  const texts = [groupId, clientId, rackId ?? '', ...(topics ?? [])]
+  if (texts.every((text) => Buffer.byteLength(text) <= STRING_BYTES_MAX)) return null
+  return invalid(`An id or a topic name has more than ${STRING_BYTES_MAX} bytes.`)
+}
+
+function onHeartbeat(step: GroupStep, asked: Asked<Heartbeat, Answer>): void {
+  const { id, call } = asked
+  const { groupId, memberId, memberEpoch } = call
+  const known = findShareGroup(step.state, groupId)
+  const refused = checkMember(step, known, call)
+  if (refused !== null) return step.answerWhenCommitted(id, answerWith(call, refused))
+  // Only a group's first record creates it in the state.
+  const stored = (next: GroupStep) => present(findShareGroup(next.state, groupId), 'a stored group')
+  if (memberEpoch === LEAVE) {
+    removeMember(step, stored(step), memberId)
+    const response = { errorCode: 0, memberId, memberEpoch, heartbeatIntervalMs: 0 }
+    return step.answerWhenCommitted(id, { response })
+  }
+  restartSession(step, groupId, memberId)
+  const group = known ?? new ShareGroup(groupId)
+  const starts = subscribe(step, group, asked)
+  const rememberStarts = (next: GroupStep): void => {
+    for (const [name, start] of starts) stored(next).starts.set(name, start)
+    if (starts.size > 0) stored(next).isResting = false
+  }
+  inSteps(
+    step,
+    [
+      rememberStarts,
+      (next) => updateTarget(next, stored(next)),
+      (next) => next.answerWhenCommitted(id, reconcile(next, stored(next), call)),
+    ],
+    (next, errorCode) => next.answer(id, answerWith(call, refusal(errorCode))),
+  )
+}
+
+function checkMember(step: GroupStep, group: ShareGroup | undefined, call: Heartbeat) {
+  const { groupId, memberId, memberEpoch } = call
+  const isJoining = memberEpoch === JOIN
+  if (group === undefined) {
+    return isJoining && findGroup(step, groupId) === null ? null : notFound(step, groupId)
+  }
+  const current = group.members.get(memberId)?.current
+  if (current === undefined) {
+    if (!isJoining) return refusal(errorCodes.UNKNOWN_MEMBER_ID)
+    const sizeMax = step.config.settings().get('group.share.max.size')
+    const why = `The share group has ${sizeMax} members, the most that group.share.max.size allows.`
+    return group.members.size < sizeMax ? null : refusal(errorCodes.GROUP_MAX_SIZE_REACHED, why)
+  }
+  // A member that sends its previous epoch has missed our answer.
+  if ([JOIN, LEAVE, current.memberEpoch, current.previousEpoch].includes(memberEpoch)) return null
+  const why = `The member has epoch ${current.memberEpoch}, not ${memberEpoch}. It must join again.`
+  return refusal(errorCodes.FENCED_MEMBER_EPOCH, why)
+}
+
+/**
+ * Stores what has changed about the member, the partitions that the group meets for the first time,
+ * and the epoch that follows from both, in one batch. Returns where those partitions start.
+ */
+function subscribe(
+  step: GroupStep,
+  group: ShareGroup,
+  { call, context }: Asked<Heartbeat, Answer>,
+): Map<string, number> {
+  const { memberId, subscribedTopicNames: named } = call
+  const before = group.members.get(memberId)?.subscription
+  const isSameTopics = named === null || isSameList(sortedNames(named), before?.topics ?? [])
+  const subscription: Subscription = {
+    rackId: call.rackId ?? before?.rackId ?? null,
+    clientId: context.clientId,
+    clientHost: `/${context.session.clientHost}`,
+    topics: isSameTopics ? (before?.topics ?? []) : sortedNames(named),
+  }
+  if (!isSameTopics || !isSameClient(subscription, before)) {
+    step.append(subscriptionRecord(group.id, memberId, subscription))
+  }
+  const hash = isSameTopics
+    ? group.subscribed.hash(step.config.image())
+    : hashWith(step, group, memberId, subscription.topics)
+  if (!isSameTopics || hash !== group.epochs.hash) raiseEpoch(step, group, hash)
+
+  const added = isSameTopics
+    ? []
+    : subscription.topics.filter((name) => !group.subscribed.has(name))
+  const places = unlisted(step, group.ledger, [...group.subscribed.names(), ...added])
+  if (places.length > 0) step.append(ledgerRecord(group.id, withInitializing(group.ledger, places)))
+  // A partition that appears under a running subscription has only records that came after it. With
+  // `latest`, Apache Kafka skips those that came before the first fetch.
+  return new Map(
+    places.map(({ topicId, topic, partition }) => [
+      partitionName(topicId, partition),
+      group.subscribed.has(topic) ? 0 : -1,
+    ]),
+  )
+}
+
+function isSameList(a: readonly string[], b: readonly string[]): boolean {
+  return a.length === b.length && a.every((name, index) => name === b[index])
+}
+
+function isSameClient(a: Subscription, b: Subscription | undefined): boolean {
+  return a.rackId === b?.rackId && a.clientId === b.clientId && a.clientHost === b.clientHost
+}
+
+/** Gives the member its target, without the topics that it has given up since that was computed. */
+function reconcile(step: GroupStep, group: ShareGroup, call: Heartbeat): Answer {
+  const { memberId } = call
+  const member = present(group.members.get(memberId), 'a stored member')
+  const { current } = member
+  const memberEpoch = group.epochs.assignmentEpoch
+  const isNewEpoch = memberEpoch !== current.memberEpoch
+  const isFullRequest = call.subscribedTopicNames !== null
+  const assigned = isNewEpoch || isFullRequest ? subscribedPart(step, member) : current.assigned
+  const isChanged = assigned !== current.assigned && !isSame(assigned, current.assigned)
+  if (isNewEpoch || isChanged) {
+    const previousEpoch = isNewEpoch ? current.memberEpoch : current.previousEpoch
+    step.append(currentRecord(group.id, memberId, { memberEpoch, previousEpoch, assigned }))
+  }
+  const isTold = isChanged || isFullRequest || call.memberEpoch !== current.memberEpoch
+  const response = {
+    errorCode: 0,
+    memberId,
+    memberEpoch,
+    heartbeatIntervalMs: nextHeartbeatInMs(step, group, member, assigned.size > 0),
+    assignment: isTold ? { topicPartitions: topicsOf(assigned) } : null,
+  }
+  return { response, isUpkeepDue: !group.isResting }
+}
+
+function subscribedPart(step: GroupStep, { subscription, target }: Member) {
+  const topicIds = new Set(subscription.topics.map((name) => step.topics.byName(name)?.id))
+  return filtered(target, (topicId) => topicIds.has(topicId))
+}
+
+/** A member that can expect more partitions comes back sooner. */
+function nextHeartbeatInMs(
+  step: GroupStep,
+  group: ShareGroup,
+  member: Member,
+  hasPartitions: boolean,
+): number {
+  const usualMs = step.config.settingsOf(group.id).get('share.heartbeat.interval.ms')
+  const { size } = group.members
+  const dueInMs = nextTargetInMs(step, group)
+  const isInitializing = [...group.ledger.values()].some(
+    ({ name, initializing }) => initializing.size > 0 && member.subscription.topics.includes(name),
+  )
+  const isWaiting = isInitializing || (!hasPartitions && dueInMs === null)
+  member.waitingSinceMs = isWaiting ? (member.waitingSinceMs ?? step.nowMs) : null
+  if (member.waitingSinceMs !== null) {
+    return hurriedIntervalMs(usualMs, size, { waitedMs: step.nowMs - member.waitingSinceMs })
+  }
+  return dueInMs === null ? usualMs : hurriedIntervalMs(usualMs, size, { dueInMs })
+}

@@ -1,0 +1,86 @@
+/** Share groups (KIP-932) as a kind of group. */
+import { assert } from '../../../base/index.ts'
+import { errorCodes } from '../../../protocol/index.ts'
+import { describeMissing } from '../kind.ts'
+import type { GroupKind, GroupStep, GroupView } from '../kind.ts'
+import {
+  alterShareGroupOffsets,
+  deleteShareGroup,
+  deleteShareGroupOffsets,
+} from './admin-driver.ts'
+import { describeShareGroupOffsets, shareGroupDescribe, stateOf } from './describe.ts'
+import { shareGroupHeartbeat } from './heartbeat.ts'
+import { checkShareGroup } from './invariants.ts'
+import { forgetDeletedTopics } from './ledger.ts'
+import { restartSession } from './members.ts'
+import { groupTombstones } from './records.ts'
+import { findShareGroup, ShareGroups, shareGroupsOf } from './stored.ts'
+import type { ShareGroup } from './stored.ts'
+
+const TYPE = 'share'
+
+export const share = {
+  requests: {
+    shareGroupHeartbeat,
+    shareGroupDescribe,
+    describeShareGroupOffsets,
+    alterShareGroupOffsets,
+    deleteShareGroupOffsets,
+  },
+  apply: (state, record) => state.of(ShareGroups).apply(record),
+  loaded(step) {
+    for (const { id, members } of step.state.of(ShareGroups).byId.values()) {
+      for (const memberId of members.keys()) restartSession(step, id, memberId)
+    }
+    // Topics may have been deleted while this partition had no leader.
+    forgetDeletedTopics(step)
+  },
+  topicsDeleted: forgetDeletedTopics,
+  *ids(state) {
+    for (const { id } of shareGroupsOf(state)) yield id
+  },
+  find(step, groupId, earlier) {
+    const group = findShareGroup(step.state, groupId)
+    return group === undefined ? earlier : viewOf(step, group)
+  },
+  checkInvariants(state) {
+    for (const group of shareGroupsOf(state)) checkShareGroup(group)
+  },
+} satisfies GroupKind
+
+/** A share group has no committed offsets, never expires, and makes way for no other kind. */
+function viewOf(step: GroupStep, group: ShareGroup): GroupView {
+  const { id, members } = group
+  // Logs the way out, because the responses have no room for it.
+  const noteRefusal = (): void => {
+    const message = `Cannot use '${id}' as a consumer group: it is a share group. Use another group id, or delete the group`
+    step.note('warn', 'group.share.refused', message, { group: id })
+  }
+  return {
+    type: TYPE,
+    state: stateOf(group),
+    protocolType: TYPE,
+    memberCount: members.size,
+    metadata: null,
+    describe: (apiVersion) => describeMissing(id, apiVersion, 'is not a classic group'),
+    checkCommit() {
+      noteRefusal()
+      return errorCodes.GROUP_ID_NOT_FOUND
+    },
+    knowsTopics: true,
+    isSubscribedTo: (topic) => group.subscribed.has(topic),
+    retentionStart: 'never',
+    isEmpty: members.size === 0,
+    mayExpire: false,
+    deleteWithState: (groups) => deleteShareGroup(groups, id),
+    delete() {
+      assert(members.size === 0, `The share group '${id}' is deleted only when it is empty`)
+      for (const tombstone of groupTombstones(id)) step.append(tombstone)
+    },
+    admits(type) {
+      if (type !== TYPE) noteRefusal()
+      return type === TYPE
+    },
+    makeWayFor() {},
+  }
+}

@@ -1,0 +1,95 @@
+/**
+ * Changes of a group's *ledger*: its record of the partitions that have state at the share
+ * coordinator. An entry is written before the state is made, and goes after the state has gone. So
+ * whatever fails in between, the ledger knows all state of the group.
+ */
+import type { Uuid } from '../../../base/index.ts'
+import type { GroupStep } from '../kind.ts'
+import { blankEntry, ledgerRecord } from './records.ts'
+import type { Ledger } from './records.ts'
+import { shareGroupsOf } from './stored.ts'
+
+export interface Place {
+  readonly topicId: Uuid
+  readonly topic: string
+  readonly partition: number
+}
+
+/** The partitions that are in one part of the ledger. */
+export function placesIn(ledger: Ledger, part: 'initializing' | 'initialized'): Place[] {
+  return [...ledger].flatMap(([topicId, entry]) =>
+    Array.from(entry[part], (partition) => ({ topicId, topic: entry.name, partition })),
+  )
+}
+
+export function isListed(ledger: Ledger, { topicId, partition }: Place): boolean {
+  const entry = ledger.get(topicId)
+  return (
+    entry !== undefined && (entry.initialized.has(partition) || entry.initializing.has(partition))
+  )
+}
+
+/** The partitions of these topics that the ledger lacks. */
+export function unlisted(step: GroupStep, ledger: Ledger, topics: Iterable<string>): Place[] {
+  const places: Place[] = []
+  for (const name of topics) {
+    const topic = step.topics.byName(name)
+    const entry = topic && ledger.get(topic.id)
+    const count = (entry?.initialized.size ?? 0) + (entry?.initializing.size ?? 0)
+    if (topic === undefined || count >= topic.partitions.length) continue
+    for (let partition = 0; partition < topic.partitions.length; partition++) {
+      const place = { topicId: topic.id, topic: name, partition }
+      if (!isListed(ledger, place)) places.push(place)
+    }
+  }
+  return places
+}
+
+/** Adds partitions that are not listed yet. That also ends an unfinished deletion of their topic. */
+export function withInitializing(ledger: Ledger, places: readonly Place[]): Ledger {
+  const next = new Map(ledger)
+  for (const [topicId, own] of Map.groupBy(places, (place) => place.topicId)) {
+    const entry = ledger.get(topicId) ?? blankEntry(own[0]?.topic ?? '')
+    const initializing = new Set([...entry.initializing, ...own.map(({ partition }) => partition)])
+    next.set(topicId, { ...entry, initializing, isDeleting: false })
+  }
+  return next
+}
+
+/** Passes over the partitions of a topic that was deleted meanwhile. */
+export function withInitialized(ledger: Ledger, places: readonly Place[]): Ledger {
+  const next = new Map(ledger)
+  for (const [topicId, own] of Map.groupBy(places, (place) => place.topicId)) {
+    const entry = ledger.get(topicId)
+    if (entry === undefined) continue
+    const initialized = new Set([...entry.initialized, ...own.map(({ partition }) => partition)])
+    const initializing = new Set([...entry.initializing].filter((one) => !initialized.has(one)))
+    next.set(topicId, { ...entry, initialized, initializing })
+  }
+  return next
+}
+
+export function withDeleting(ledger: Ledger, topicIds: readonly Uuid[]): Ledger {
+  const next = new Map(ledger)
+  for (const topicId of topicIds) {
+    const entry = ledger.get(topicId)
+    if (entry !== undefined) next.set(topicId, { ...blankEntry(entry.name), isDeleting: true })
+  }
+  return next
+}
+
+export function without(ledger: Ledger, topicIds: readonly Uuid[]): Ledger {
+  const next = new Map(ledger)
+  for (const topicId of topicIds) next.delete(topicId)
+  return next
+}
+
+/** The share coordinator drops the state of a deleted topic by itself. */
+export function forgetDeletedTopics(step: GroupStep): void {
+  for (const { id, ledger } of shareGroupsOf(step.state)) {
+    const deleted = [...ledger.keys()].filter((topicId) => step.topics.byId(topicId) === undefined)
+    if (deleted.length === 0) continue
+    step.append(ledgerRecord(id, without(ledger, deleted)))
+    step.isDivisible = true
+  }
+}

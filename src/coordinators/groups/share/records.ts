@@ -1,0 +1,171 @@
+/**
+ * The records of share groups in `__consumer_offsets`, byte for byte as Apache Kafka 4.3 writes them
+ * (GroupCoordinatorRecordHelpers). Keys and targets have the layouts of `../epochs/records.ts`.
+ */
+import type { Uuid } from '../../../base/index.ts'
+import { array, int32, int8, message, nullable, string, uuid } from '../../../wire/index.ts'
+import type { DraftRecord } from '../../runtime/index.ts'
+import { assignmentOf, topicsOf } from '../assignment/assignment.ts'
+import type { Assignment } from '../assignment/assignment.ts'
+import { hash64 } from '../assignment/hash.ts'
+import { keyOf, valueOf } from '../epochs/records.ts'
+import { readValue } from '../records.ts'
+
+export const TYPES = {
+  subscription: 10,
+  groupEpoch: 11,
+  targetEpoch: 12,
+  target: 13,
+  current: 14,
+  ledger: 15,
+} as const
+
+/** A member of a share group has no other state: it gives nothing back, and waits for nobody. */
+const STABLE = 0
+
+export interface Subscription {
+  readonly rackId: string | null
+  readonly clientId: string
+  readonly clientHost: string
+  /** Sorted, without duplicates. */
+  readonly topics: readonly string[]
+}
+
+/** What a member was told last. */
+export interface Current {
+  readonly memberEpoch: number
+  readonly previousEpoch: number
+  readonly assigned: Assignment
+}
+
+/** The topics for which the share coordinator may have state of the group, by id. */
+export type Ledger = ReadonlyMap<Uuid, LedgerEntry>
+
+export interface LedgerEntry {
+  readonly name: string
+  /** These partitions have state. Only they are assigned. */
+  readonly initialized: ReadonlySet<number>
+  /** These shall get state, and may have it already. */
+  readonly initializing: ReadonlySet<number>
+  /** The deletion of the topic's state has begun, and is not known to be complete. */
+  readonly isDeleting: boolean
+}
+
+const versions = { versions: [0, 0], flexibleSince: 0 } as const
+
+const SubscriptionValue = message(
+  { name: 'ShareGroupMemberMetadataValue', ...versions },
+  { rackId: nullable(string), clientId: string, clientHost: string, topics: array(string) },
+)
+
+const GroupEpochValue = message(
+  { name: 'ShareGroupMetadataValue', ...versions },
+  { groupEpoch: int32, hash: hash64 },
+)
+
+const CurrentValue = message(
+  { name: 'ShareGroupCurrentMemberAssignmentValue', ...versions },
+  {
+    memberEpoch: int32,
+    previousEpoch: int32,
+    state: int8,
+    assigned: array({ topicId: uuid, partitions: array(int32) }),
+  },
+)
+
+const topicPartitions = array({ topicId: uuid, name: string, partitions: array(int32) })
+
+const LedgerValue = message(
+  { name: 'ShareGroupStatePartitionMetadataValue', ...versions },
+  {
+    initializing: topicPartitions,
+    initialized: topicPartitions,
+    deleting: array({ topicId: uuid, name: string }),
+  },
+)
+
+export function subscriptionRecord(
+  groupId: string,
+  memberId: string,
+  subscription: Subscription,
+): DraftRecord {
+  const value = valueOf(SubscriptionValue, subscription)
+  return { key: keyOf(TYPES.subscription, groupId, memberId), value }
+}
+
+export function readSubscription(value: Buffer): Subscription {
+  const stored = readValue(SubscriptionValue, value)
+  return { ...stored, topics: sortedNames(stored.topics) }
+}
+
+export function sortedNames(names: readonly string[]): string[] {
+  return [...new Set(names)].sort()
+}
+
+export function groupEpochRecord(groupId: string, groupEpoch: number, hash: bigint): DraftRecord {
+  const value = valueOf(GroupEpochValue, { groupEpoch, hash })
+  return { key: keyOf(TYPES.groupEpoch, groupId), value }
+}
+
+export function readGroupEpoch(value: Buffer): { groupEpoch: number; hash: bigint } {
+  return readValue(GroupEpochValue, value)
+}
+
+export function currentRecord(groupId: string, memberId: string, current: Current): DraftRecord {
+  const stored = { ...current, state: STABLE, assigned: topicsOf(current.assigned) }
+  return { key: keyOf(TYPES.current, groupId, memberId), value: valueOf(CurrentValue, stored) }
+}
+
+export function readCurrent(value: Buffer): Current {
+  const { memberEpoch, previousEpoch, assigned } = readValue(CurrentValue, value)
+  return { memberEpoch, previousEpoch, assigned: assignmentOf(assigned) }
+}
+
+export function ledgerRecord(groupId: string, ledger: Ledger): DraftRecord {
+  const entries = Array.from(ledger, ([topicId, entry]) => ({ topicId, ...entry }))
+  const listOf = (part: 'initializing' | 'initialized') =>
+    entries
+      .filter((entry) => entry[part].size > 0)
+      .map((entry) => ({ ...entry, partitions: [...entry[part]].sort((a, b) => a - b) }))
+  const value = valueOf(LedgerValue, {
+    initializing: listOf('initializing'),
+    initialized: listOf('initialized'),
+    deleting: entries.filter(({ isDeleting }) => isDeleting),
+  })
+  return { key: keyOf(TYPES.ledger, groupId), value }
+}
+
+export function readLedger(value: Buffer): Ledger {
+  const { initializing, initialized, deleting } = readValue(LedgerValue, value)
+  const ledger = new Map<Uuid, LedgerEntry>()
+  const entryOf = (topicId: Uuid, name: string) => ledger.get(topicId) ?? blankEntry(name)
+  for (const { topicId, name, partitions } of initialized) {
+    ledger.set(topicId, { ...blankEntry(name), initialized: new Set(partitions) })
+  }
+  for (const { topicId, name, partitions } of initializing) {
+    // During a reset Apache Kafka lists a partition twice. It has state, which must not be replaced.
+    const entry = entryOf(topicId, name)
+    const others = partitions.filter((partition) => !entry.initialized.has(partition))
+    ledger.set(topicId, { ...entry, initializing: new Set(others) })
+  }
+  for (const { topicId, name } of deleting) {
+    ledger.set(topicId, { ...entryOf(topicId, name), isDeleting: true })
+  }
+  return ledger
+}
+
+export function blankEntry(name: string): LedgerEntry {
+  return { name, initialized: new Set(), initializing: new Set(), isDeleting: false }
+}
+
+/** Apache Kafka loads the tombstones of a member only in this order. */
+export function memberTombstones(groupId: string, memberId: string): DraftRecord[] {
+  const types = [TYPES.current, TYPES.target, TYPES.subscription]
+  return types.map((type) => ({ key: keyOf(type, groupId, memberId), value: null }))
+}
+
+/** For a group without members, likewise in Apache Kafka's order. */
+export function groupTombstones(groupId: string): DraftRecord[] {
+  const types = [TYPES.targetEpoch, TYPES.ledger, TYPES.groupEpoch]
+  return types.map((type) => ({ key: keyOf(type, groupId), value: null }))
+}

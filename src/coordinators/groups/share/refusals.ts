@@ -1,0 +1,41 @@
+/** The refusals that several APIs of share groups have in common. */
+import { SHARE_VERSION } from '../../../metadata/index.ts'
+import { errorCodes, errorMessage } from '../../../protocol/index.ts'
+import type { GroupConfig } from '../config.ts'
+import { findGroup } from '../kind.ts'
+import type { GroupStep } from '../kind.ts'
+
+/** Apache Kafka reads no longer string from a record. */
+export const STRING_BYTES_MAX = 32_767
+
+export interface Refusal {
+  readonly errorCode: number
+  readonly errorMessage: string | null
+}
+
+export function refusal(errorCode: number, message = errorMessage(errorCode)): Refusal {
+  return { errorCode, errorMessage: message }
+}
+
+export function isRefusal(value: object): value is Refusal {
+  return 'errorCode' in value && value.errorCode !== 0
+}
+
+export function checkFeature(config: GroupConfig): Refusal | null {
+  if (config.featureLevel(SHARE_VERSION) >= 1) return null
+  const why = `Share groups are turned off in this cluster. To turn them on, run: highwater feature upgrade ${SHARE_VERSION}=1`
+  return refusal(errorCodes.UNSUPPORTED_VERSION, why)
+}
+
+/** What an admin request can get wrong whatever the group's state. */
+export function checkAdminCall(config: GroupConfig, groupId: string): Refusal | null {
+  const isValid = groupId !== '' && Buffer.byteLength(groupId) <= STRING_BYTES_MAX
+  return checkFeature(config) ?? (isValid ? null : refusal(errorCodes.INVALID_GROUP_ID))
+}
+
+/** For an id that has no share group. */
+export function notFound(step: GroupStep, groupId: string): Refusal {
+  const other = findGroup(step, groupId)
+  const why = other === null ? 'not found' : `is not a share group, but a ${other.type} group`
+  return refusal(errorCodes.GROUP_ID_NOT_FOUND, `Group ${groupId} ${why}.`)
+}

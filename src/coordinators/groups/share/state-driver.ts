@@ -1,0 +1,100 @@
+/** Has the share coordinator make or delete the state of a group, and keeps the ledger in step. */
+import type { Uuid } from '../../../base/index.ts'
+import { SHARE_STATE_TOPIC } from '../../../metadata/index.ts'
+import { errorCodes } from '../../../protocol/index.ts'
+import type { StateAnswer } from '../../share-state/index.ts'
+import type { GroupStep } from '../kind.ts'
+import type { Errand } from './errand-driver.ts'
+import { withInitialized } from './ledger.ts'
+import type { Place } from './ledger.ts'
+import { groupEpochRecord, ledgerRecord } from './records.ts'
+import { isRefusal, notFound } from './refusals.ts'
+import type { Refusal } from './refusals.ts'
+import { findShareGroup } from './stored.ts'
+import type { ShareGroup } from './stored.ts'
+
+/** A partition, and what the share coordinator has for it. */
+export interface Summarized extends Place {
+  readonly summary: StateAnswer<'summary'>
+}
+
+export interface Start extends Summarized {
+  /** -1 leaves it to the partition's leader. */
+  readonly startOffset: number
+}
+
+export function summarize<P extends Place>(errand: Errand, places: readonly P[]) {
+  const { groupId } = errand
+  const states = errand.groups.options.shareStates()
+  return errand.callEach(places, async (place): Promise<P & Summarized> => {
+    const { topicId, partition } = place
+    return { ...place, summary: await states.summary({ groupId, topicId, partition }) }
+  })
+}
+
+/** Like {@link Errand.decide}, for a group that must exist. */
+export function decideFor<T extends object>(
+  errand: Errand,
+  decide: (step: GroupStep, group: ShareGroup) => T | Refusal,
+): Promise<T | Refusal> {
+  return errand.decide((step) => {
+    const group = findShareGroup(step.state, errand.groupId)
+    return group === undefined ? notFound(step, errand.groupId) : decide(step, group)
+  })
+}
+
+/**
+ * Gives listed partitions a new state. Resolves with a result for each.
+ *
+ * As in Apache Kafka the state epoch is a group epoch. But each attempt takes a new one, above that
+ * of any state there is. So it fences the leaders, and all earlier attempts that are still under way.
+ */
+export async function initialize(errand: Errand, starts: readonly Start[]): Promise<Refusal[]> {
+  const known = starts.filter(({ summary }) => summary.errorCode === 0)
+  if (known.length === 0) return starts.map(({ summary }) => summary)
+  const raised = await decideFor(errand, (step, { id, epochs }) => {
+    const highest = known.reduce((max, one) => Math.max(max, one.summary.stateEpoch), 0)
+    const stateEpoch = Math.max(epochs.groupEpoch, highest) + 1
+    step.append(groupEpochRecord(id, stateEpoch, epochs.hash))
+    return { stateEpoch }
+  })
+  if (isRefusal(raised)) return starts.map(() => raised)
+
+  const { groupId } = errand
+  const states = errand.groups.options.shareStates()
+  const results = await errand.callEach(starts, async (start): Promise<Refusal> => {
+    const { topicId, partition, startOffset, summary } = start
+    if (summary.errorCode !== 0) return summary
+    return states.initialize({ groupId, topicId, partition, startOffset, ...raised })
+  })
+  const done = starts.filter((_, index) => results[index]?.errorCode === 0)
+  const noted = await decideFor(errand, (step, { id, ledger }) => {
+    if (done.length > 0) step.append(ledgerRecord(id, withInitialized(ledger, done)))
+    return {}
+  })
+  return isRefusal(noted) ? starts.map(() => noted) : results
+}
+
+/** Deletes the state of all partitions of these topics. Resolves with the topics that failed. */
+export async function deleteStates(
+  errand: Errand,
+  topicIds: readonly Uuid[],
+): Promise<Map<Uuid, Refusal>> {
+  const { groupId } = errand
+  const { options } = errand.groups
+  const failures = new Map<Uuid, Refusal>()
+  const topics = options.topics()
+  // A cluster that is too small for that topic must still be able to delete the group.
+  if (topics.byName(SHARE_STATE_TOPIC) === undefined) return failures
+  const keys = topicIds.flatMap((topicId) => {
+    const length = topics.byId(topicId)?.partitions.length ?? 0
+    return Array.from({ length }, (_, partition) => ({ groupId, topicId, partition }))
+  })
+  await errand.callEach(keys, async (key) => {
+    const { errorCode, errorMessage } = await options.shareStates().delete(key)
+    // The share coordinator knows no state in a topic that it does not know.
+    if (errorCode === 0 || errorCode === errorCodes.UNKNOWN_TOPIC_OR_PARTITION) return
+    failures.set(key.topicId, { errorCode, errorMessage })
+  })
+  return failures
+}

@@ -1,0 +1,101 @@
+/**
+ * *Upkeep* makes the share coordinator's state match a group's ledger. Heartbeats start it, so it
+ * resumes by itself after a failure or under a new coordinator, and an empty group costs nothing.
+ *
+ * It initializes the partitions that wait for state. If there are none, it checks that the others
+ * still have theirs. A power cut without flushes, or the deletion of `__share_group_state`, can take
+ * it away, and their leaders would then refuse the group for ever.
+ */
+import { partitionName, retryDelayMs } from '../../../base/index.ts'
+import { shareOffsetReset } from '../../../metadata/index.ts'
+import { errorCodes } from '../../../protocol/index.ts'
+import type { GroupCoordinator, GroupStep } from '../kind.ts'
+import { hasErrand, runErrand } from './errand-driver.ts'
+import type { Errand } from './errand-driver.ts'
+import { placesIn } from './ledger.ts'
+import type { Place } from './ledger.ts'
+import { isRefusal } from './refusals.ts'
+import type { Refusal } from './refusals.ts'
+import { decideFor, initialize, summarize } from './state-driver.ts'
+import type { Start } from './state-driver.ts'
+import { findShareGroup } from './stored.ts'
+import type { ShareGroup } from './stored.ts'
+
+const CHECK_INTERVAL_MS = 60_000
+const BACKOFF_MS_MAX = 5_000
+
+export function startUpkeep(groups: GroupCoordinator, groupId: string): void {
+  if (!hasErrand(groups, groupId)) void runErrand(groups, groupId, 'upkeep', upkeep)
+}
+
+async function upkeep(errand: Errand): Promise<void> {
+  const found = await decideFor(errand, (_step, group) => ({ group, ledger: group.ledger }))
+  if (isRefusal(found)) return
+  const { group, ledger } = found
+  const waiting = placesIn(ledger, 'initializing')
+  const starts =
+    waiting.length > 0
+      ? await firstStarts(errand, group, waiting)
+      : await lostStarts(errand, placesIn(ledger, 'initialized'))
+  const results = await initialize(errand, starts)
+  await decideFor(errand, (step) => {
+    if (waiting.length === 0 && starts.length > 0) noteLoss(step, group, starts)
+    rest(step, group, results.find(isRefusal))
+    return {}
+  })
+}
+
+/**
+ * With `latest`, a partition starts where it ends now, before any member gets it. Apache Kafka leaves
+ * that to the first fetch, and skips what is produced until then.
+ */
+async function firstStarts(errand: Errand, group: ShareGroup, places: Place[]): Promise<Start[]> {
+  const { config, endOffsetOf } = errand.groups.options
+  const isLatest = shareOffsetReset(config.settingsOf(group.id)).to === 'latest'
+  const chosen = await errand.callEach(places, async (place) => {
+    const name = partitionName(place.topicId, place.partition)
+    const known = group.starts.get(name)
+    const asks = isLatest && (known ?? -1) < 0
+    const startOffset = asks ? await endOffsetOf(place.topic, place.partition) : (known ?? -1)
+    if (known !== undefined) group.starts.set(name, startOffset)
+    return { ...place, startOffset, isInherited: known === undefined }
+  })
+  // The previous coordinator of the group may have chosen a start already.
+  return (await summarize(errand, chosen)).map((one) => {
+    const { startOffset } = one.summary
+    return one.isInherited && startOffset >= 0 ? { ...one, startOffset } : one
+  })
+}
+
+async function lostStarts(errand: Errand, places: Place[]): Promise<Start[]> {
+  return (await summarize(errand, places))
+    .filter(({ summary }) => summary.errorCode === 0)
+    .filter(({ summary }) => summary.stateEpoch === 0 && summary.startOffset < 0)
+    .map((one) => ({ ...one, startOffset: -1 }))
+}
+
+function noteLoss(step: GroupStep, { id }: ShareGroup, lost: readonly Place[]): void {
+  const names = lost.slice(0, 10).map(({ topic, partition }) => partitionName(topic, partition))
+  const message = `The share group '${id}' has lost its state in ${lost.length} partitions (${names.join(', ')}). They start anew, as share.auto.offset.reset says`
+  step.note('warn', 'group.share.state_lost', message, { group: id, partitions: lost.length })
+}
+
+/** Decides when a heartbeat may start the next upkeep. */
+function rest(step: GroupStep, group: ShareGroup, failure: Refusal | undefined): void {
+  const { id } = group
+  const isComplete = placesIn(group.ledger, 'initializing').length === 0
+  if (isComplete) group.starts.clear()
+  group.failureCount = failure === undefined ? 0 : group.failureCount + 1
+  // The share coordinator may learn of a new topic a moment after this node.
+  if (failure !== undefined && failure.errorCode !== errorCodes.UNKNOWN_TOPIC_OR_PARTITION) {
+    const message = `Cannot initialize partitions of the share group '${id}', so its members wait for them. ${failure.errorMessage}`
+    step.note('warn', 'group.share.not_initialized', message, { group: id })
+  }
+  if (failure === undefined && !isComplete) return
+  group.isResting = true
+  const restMs = failure ? retryDelayMs(group.failureCount, BACKOFF_MS_MAX) : CHECK_INTERVAL_MS
+  step.schedule(`share upkeep ${id}`, restMs, (next) => {
+    const rested = findShareGroup(next.state, id)
+    if (rested !== undefined) rested.isResting = false
+  })
+}

@@ -1,0 +1,122 @@
+/** The APIs with which clients join and administer share groups (KIP-932). Rights: KafkaApis. */
+import { ZERO_UUID } from '../../base/index.ts'
+import { groupRequests } from '../../coordinators/groups/index.ts'
+import {
+  AlterShareGroupOffsetsApi,
+  DeleteShareGroupOffsetsApi,
+  DescribeShareGroupOffsetsApi,
+  errorCodes,
+  errorMessage,
+  ShareGroupDescribeApi,
+  ShareGroupHeartbeatApi,
+} from '../../protocol/index.ts'
+import { operationsOn } from '../authorized-operations.ts'
+import { defineHandler } from '../handler.ts'
+import type { Handler } from '../handler.ts'
+import { needs, readGroup, serveAllowed, split } from '../rights.ts'
+
+const { TOPIC_AUTHORIZATION_FAILED } = errorCodes
+const DENIED = {
+  errorCode: TOPIC_AUTHORIZATION_FAILED,
+  errorMessage: errorMessage(TOPIC_AUTHORIZATION_FAILED),
+}
+
+export const shareGroupHandlers: readonly Handler[] = [
+  defineHandler(ShareGroupHeartbeatApi, {
+    rights: needs((access, request) => {
+      const names = request.subscribedTopicNames ?? []
+      const isDenied = (name: string): boolean => access.check('DESCRIBE', 'TOPIC', name) !== 0
+      return readGroup(access, request) || (names.some(isDenied) ? TOPIC_AUTHORIZATION_FAILED : 0)
+    }),
+    handle: (broker, request, context) =>
+      broker.groups.ask(groupRequests.shareGroupHeartbeat, request, context),
+  }),
+
+  // A group that is assigned a topic which the caller may not see is refused as a whole.
+  defineHandler(ShareGroupDescribeApi, {
+    answersAtLength: true,
+    async rights(request, guard) {
+      const { access, refuse } = guard
+      const response = await serveAllowed(request, guard, ['groupIds', 'groups'], (groupId) =>
+        access.check('DESCRIBE', 'GROUP', groupId),
+      )
+      const groups = response.groups.flatMap((group) => {
+        const { groupId, errorCode, members } = group
+        const topics = members.flatMap(({ assignment }) => assignment?.topicPartitions ?? [])
+        if (topics.some(({ topicName }) => access.check('DESCRIBE', 'TOPIC', topicName) !== 0)) {
+          return refuse({ ...request, groupIds: [groupId] }, TOPIC_AUTHORIZATION_FAILED).groups
+        }
+        if (errorCode !== 0 || !request.includeAuthorizedOperations) return [group]
+        return [{ ...group, authorizedOperations: operationsOn(access, 'GROUP', groupId) }]
+      })
+      return { groups }
+    },
+    handle: (broker, request, context) =>
+      broker.groups.ask(groupRequests.shareGroupDescribe, request, context),
+  }),
+
+  // Topics that the caller may not see are refused if it names them, and else left out.
+  defineHandler(DescribeShareGroupOffsetsApi, {
+    answersAtLength: true,
+    async rights(request, guard) {
+      const { access } = guard
+      const response = await serveAllowed(request, guard, ['groups', 'groups'], ({ groupId }) =>
+        access.check('DESCRIBE', 'GROUP', groupId),
+      )
+      const askedFor = new Map(request.groups.map(({ groupId, topics }) => [groupId, topics]))
+      const groups = response.groups.map((group) => {
+        const [allowed, denied] = split(
+          group.topics,
+          ({ topicName }) => access.check('DESCRIBE', 'TOPIC', topicName),
+          ({ topicName, partitions }) => ({
+            topicName,
+            topicId: ZERO_UUID,
+            partitions: partitions.map(({ partitionIndex }) => {
+              return { partitionIndex, startOffset: -1, leaderEpoch: 0, ...DENIED }
+            }),
+          }),
+        )
+        return { ...group, topics: askedFor.get(group.groupId) ? [...allowed, ...denied] : allowed }
+      })
+      return { groups }
+    },
+    handle: (broker, request, context) =>
+      broker.groups.ask(groupRequests.describeShareGroupOffsets, request, context),
+  }),
+
+  defineHandler(AlterShareGroupOffsetsApi, {
+    async rights(request, { access, serve, refuse }) {
+      const errorCode = readGroup(access, request)
+      if (errorCode !== 0) return refuse(request, errorCode)
+      const [topics, denied] = split(
+        request.topics,
+        ({ topicName }) => access.check('READ', 'TOPIC', topicName),
+        ({ topicName, partitions }) => ({
+          topicName,
+          topicId: ZERO_UUID,
+          partitions: partitions.map(({ partitionIndex }) => ({ partitionIndex, ...DENIED })),
+        }),
+      )
+      const response = await serve({ ...request, topics })
+      return { ...response, responses: [...response.responses, ...denied] }
+    },
+    handle: (broker, request, context) =>
+      broker.groups.ask(groupRequests.alterShareGroupOffsets, request, context),
+  }),
+
+  defineHandler(DeleteShareGroupOffsetsApi, {
+    async rights(request, { access, serve, refuse }) {
+      const errorCode = access.check('DELETE', 'GROUP', request.groupId)
+      if (errorCode !== 0) return refuse(request, errorCode)
+      const [topics, denied] = split(
+        request.topics,
+        ({ topicName }) => access.check('READ', 'TOPIC', topicName),
+        ({ topicName }) => ({ topicName, topicId: ZERO_UUID, ...DENIED }),
+      )
+      const response = await serve({ ...request, topics })
+      return { ...response, responses: [...response.responses, ...denied] }
+    },
+    handle: (broker, request, context) =>
+      broker.groups.ask(groupRequests.deleteShareGroupOffsets, request, context),
+  }),
+]
