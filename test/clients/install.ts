@@ -5,6 +5,7 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 
+import { kafkaJars } from '../harness/apache.ts'
 import {
   cache,
   cachedFolder,
@@ -14,11 +15,17 @@ import {
 } from '../harness/install.ts'
 import { hasProgram, runOk } from '../harness/processes.ts'
 
-/** kcat with librdkafka. */
-export const installKcat = (): Promise<Installed> => installFromDebian('kcat', ['kcat'])
+/** Checks run side by side, and two installations must not fill one folder. */
+function once(install: () => Promise<Installed>): () => Promise<Installed> {
+  let installed: Promise<Installed> | undefined
+  return () => (installed ??= install())
+}
 
-export const installConfluentKafka = (): Promise<Installed> => installPython('confluent-kafka')
-export const installKafkaPython = (): Promise<Installed> => installPython('kafka-python')
+/** kcat with librdkafka. */
+export const installKcat = once(() => installFromDebian('kcat', ['kcat']))
+
+export const installConfluentKafka = once(() => installPython('confluent-kafka'))
+export const installKafkaPython = once(() => installPython('kafka-python'))
 
 /** A client for Python in a virtual environment of its own. */
 async function installPython(client: string): Promise<Installed> {
@@ -33,7 +40,7 @@ async function installPython(client: string): Promise<Installed> {
 }
 
 /** The Go program with franz-go's checks. */
-export async function installFranzGo(): Promise<Installed> {
+export const installFranzGo = once(async () => {
   if (!(await hasProgram('go'))) return { missing: 'no go here' }
   const program = join(cache, 'franz-go-checks')
   await runOk('go', ['build', '-mod=readonly', '-o', program, '.'], {
@@ -42,4 +49,11 @@ export async function installFranzGo(): Promise<Installed> {
     timeoutMs: INSTALL_TIMEOUT_MS,
   })
   return { command: [program] }
-}
+})
+
+/** Apache Kafka's jars. */
+export const installJava = once(async () => {
+  if (!(await hasProgram('mvn'))) return { missing: 'no mvn here' }
+  await kafkaJars()
+  return { command: ['java'] }
+})

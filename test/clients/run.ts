@@ -3,7 +3,7 @@
  *
  * Options: `--bootstrap HOST:PORT` checks a broker that runs already; `--apache` checks Apache Kafka itself, which
  * shows that the checks are right; `--client NAME` runs one client; `--only TEXT` runs the checks with TEXT in their name;
- * `--security` runs only the checks on a secured cluster.
+ * `--security` runs only the checks on a secured cluster. `--only groups:` runs those of groups/checks.ts.
  */
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
@@ -18,6 +18,7 @@ import { powerCut, powerModes } from '../soak/power-cut.ts'
 import { powerCutCluster } from '../soak/power-cut-cluster.ts'
 import type { ClientContext } from './context.ts'
 import { corpusStartMs, makeCorpus, withoutNullHeaders, writeCorpus } from './corpus.ts'
+import { groupChecks } from './groups/checks.ts'
 import * as java from './java/checks.ts'
 import * as kcat from './kcat.ts'
 import * as kafkajs from './kafkajs/checks.ts'
@@ -63,6 +64,11 @@ async function chosenClients(): Promise<ClientChecks[]> {
   )
 }
 
+async function checkSideBySide(clients: ClientChecks[], context: ClientContext): Promise<void> {
+  await Promise.all(clients.map((client) => client.run(context)))
+  await Promise.all(clients.flatMap((client) => client.readCorpora?.(context) ?? []))
+}
+
 async function runAll(suite: Suite): Promise<void> {
   const broker = await makeBroker()
   suite.note(`against ${broker.title}`)
@@ -80,8 +86,15 @@ async function runAll(suite: Suite): Promise<void> {
     corpusTopics: [],
   }
   const chosen = await chosenClients()
-  for (const client of chosen) await client.run(context)
-  for (const client of chosen) await client.readCorpora?.(context)
+  // The checks mostly wait, and each has its own topics and groups.
+  await Promise.all([
+    checkSideBySide(chosen, context),
+    groupChecks(suite, {
+      bootstrap: broker.bootstrap,
+      withFailover: options.bootstrap === undefined && !options.apache,
+      libraries: options.client,
+    }),
+  ])
   if (options.bootstrap === undefined) {
     await suite.check('the broker stops cleanly after all this', () => broker.stop())
   }

@@ -93,6 +93,11 @@ export function javaLoadOk(
   return runOk('java', javaArgs(LOAD_FLAGS, className, args), options)
 }
 
+/** Starts a load generator and leaves it running. */
+export function startJavaLoad(className: string, args: readonly string[]): Child {
+  return new Child('java', javaArgs(LOAD_FLAGS, className, args))
+}
+
 /** Starts one of Apache Kafka's tools and leaves it running. */
 export function startJavaTool(
   className: string,

@@ -8,6 +8,7 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { createInterface } from 'node:readline'
 import type { Readable } from 'node:stream'
 import { setTimeout as sleep } from 'node:timers/promises'
 
@@ -84,6 +85,11 @@ export class Child {
 
   get running(): boolean {
     return this.#process.exitCode === null && this.#process.signalCode === null
+  }
+
+  /** Calls `listener` with each line of stdout from now on. */
+  onLine(listener: (line: string) => void): void {
+    if (this.#process.stdout !== null) createInterface(this.#process.stdout).on('line', listener)
   }
 
   /** Writes to the child's stdin. */

@@ -575,23 +575,7 @@ def admin_checks(checks):
 
 
 def feature_checks(checks):
-    """A feature either works, as on Apache Kafka, or the client fails and says why. It never hangs."""
-
-    def expect_reason(error, reason):
-        if reason not in error.str():
-            raise AssertionError(f"wanted {reason!r}, found {error}")
-
-    def consumer_protocol():
-        topic = checks.create("protocol")
-        checks.send(topic, [(0, None, b"value", [], 0)])
-        config = {"group.id": topic, "group.protocol": "consumer", "auto.offset.reset": "earliest"}
-        consumer = Consumer({"bootstrap.servers": checks.bootstrap, **config})
-        consumer.subscribe([topic])
-        message = consumer.poll(TIMEOUT_S)
-        consumer.close()
-        expect_equal("a record or an error", message is not None, True)
-        if message.error():
-            expect_reason(message.error(), "API version not supported")
+    """What the broker lacks makes the client fail and say why. It never hangs."""
 
     def acls():
         admin = checks.admin
@@ -604,7 +588,6 @@ def feature_checks(checks):
         for what, future in (("create", created), ("delete", deleted)):
             expect_error(what, "SECURITY_DISABLED", future.result)
 
-    checks.check("feature: group.protocol=consumer reads or fails with a reason", consumer_protocol)
     checks.check("feature: ACLs are refused without an authorizer", acls)
 
 

@@ -245,7 +245,12 @@ func main() {
 	read := flag.Bool("read", false, "read the topics TOPIC=FILE that follow")
 	isProcessor := flag.Bool("processor", false, "run processor.go with the arguments that follow")
 	isSecured := flag.Bool("secured", false, "run secured.go")
+	isMembers := flag.Bool("members", false, "run members.go")
 	flag.Parse()
+	if *isMembers {
+		runMembers()
+		return
+	}
 	if *isSecured {
 		if err := runSecured(); err != nil {
 			panic(err)

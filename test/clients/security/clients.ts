@@ -1,9 +1,10 @@
 /** How to install and start each client of the security checks. */
-import { kafkaJars, startJavaTool } from '../../harness/apache.ts'
-import { Child, hasProgram } from '../../harness/processes.ts'
+import { startJavaTool } from '../../harness/apache.ts'
+import { Child } from '../../harness/processes.ts'
 import {
   installConfluentKafka,
   installFranzGo,
+  installJava,
   installKafkaPython,
   installKcat,
 } from '../install.ts'
@@ -52,10 +53,4 @@ export const clientKinds: readonly ClientKind[] = [
 async function installKcatWithOidc(): Promise<Installed> {
   const kcat = await installKcat()
   return kcat.missing === undefined ? installConfluentKafka() : kcat
-}
-
-async function installJava(): Promise<Installed> {
-  if (!(await hasProgram('mvn'))) return { missing: 'no mvn here' }
-  await kafkaJars()
-  return { command: ['java'] }
 }
