@@ -16,12 +16,15 @@ import { embeddedCase } from './cases/embedded.ts'
 import { fetchCase } from './cases/fetch.ts'
 import { idleCase } from './cases/idle.ts'
 import { javaCase } from './cases/java.ts'
+import { joinCase } from './cases/join.ts'
+import { membersCase } from './cases/members.ts'
 import { memoryCase, partitionsCase } from './cases/memory.ts'
 import { neighboursCase } from './cases/neighbours.ts'
 import { openCase } from './cases/open.ts'
 import { produceCase } from './cases/produce.ts'
 import { recoveryCase } from './cases/recovery.ts'
 import { scrapeCase } from './cases/scrape.ts'
+import { shareCase } from './cases/share.ts'
 import { startCase } from './cases/start.ts'
 import { testingCase } from './cases/testing.ts'
 import { tlsCase } from './cases/tls.ts'
@@ -52,11 +55,14 @@ const CASES: Readonly<Record<string, Case>> = {
   neighbours: neighboursCase,
   idle: idleCase,
   scrape: scrapeCase,
+  members: membersCase,
   java: withApache(javaCase),
   cluster: withApache(clusterCase),
   transactions: withApache(transactionsCase),
   cleaning: withApache(cleaningCase),
   coordinator: withApache(coordinatorCase),
+  join: withApache(joinCase),
+  share: withApache(shareCase),
 }
 
 const { values } = parseArgs({

@@ -1,7 +1,5 @@
 /** How long a scrape holds the event loop of a busy node with many partitions and groups. */
-import { randomUUID } from 'node:crypto'
 import { rmSync } from 'node:fs'
-import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { askCoordinator } from '../../src/client/admin/index.ts'
 import { checkError } from '../../src/client/index.ts'
@@ -11,7 +9,7 @@ import { HighwaterCluster } from '../../test/harness/cluster.ts'
 import { freePorts } from '../../test/harness/processes.ts'
 import type { Child } from '../../test/harness/processes.ts'
 import { eventually } from '../../test/harness/suite.ts'
-import { median } from '../lib/figures.ts'
+import { median, medianAndWorst } from '../lib/figures.ts'
 import { makeBatch, produceFrame } from '../lib/frames.ts'
 import { produceErrorCode } from '../lib/loads.ts'
 import { ledPartitions } from '../lib/one-at-a-time.ts'
@@ -19,25 +17,21 @@ import type { LedPartition } from '../lib/one-at-a-time.ts'
 import type { BenchOptions } from '../lib/options.ts'
 import { pump } from '../lib/pump.ts'
 import type { Table } from '../lib/table.ts'
+import { longestTurn, TIMED_NODE } from '../lib/turns.ts'
+import type { Turn } from '../lib/turns.ts'
 
-const PROGRAM = join(import.meta.dirname, '..', 'lib', 'timed-node.ts')
 const TOPIC_PARTITIONS_MAX = 1_000
 const GROUP_PARTITIONS = 10
 const BUSY_PARTITIONS = 3
 const SCRAPES_PER_ROUND = 3
 const PATIENCE_MS = 300_000
 
-interface Turn {
-  readonly wallMs: number
-  readonly cpuMs: number
-}
-
 export async function scrapeCase(table: Table, options: BenchOptions): Promise<void> {
   for (const nodes of [1, 3]) {
     const httpPorts = await freePorts(nodes)
     const cluster = await HighwaterCluster.create({
       nodes,
-      program: PROGRAM,
+      program: TIMED_NODE,
       settingsOf: (id) => ({
         'http.listener': `127.0.0.1:${httpPorts[id - 1]}`,
         'log.flush.before.ack': 'false',
@@ -119,10 +113,8 @@ async function measure(
     between.push(await longestTurn(node))
   }
   const recordsPerSecond = await stopLoad()
-  const text = (turns: readonly Turn[], which: keyof Turn): string => {
-    const values = turns.map((turn) => turn[which])
-    return `${median(values).toFixed(1)} (${Math.max(...values).toFixed(1)})`
-  }
+  const text = (turns: readonly Turn[], which: keyof Turn): string =>
+    medianAndWorst(turns.map((turn) => turn[which]))
   return {
     'records/s': recordsPerSecond.toFixed(0),
     MB: (sizeBytes / 1e6).toFixed(1),
@@ -160,14 +152,4 @@ async function scrape(httpPort: number): Promise<Buffer> {
   const answer = await fetch(`http://127.0.0.1:${httpPort}/metrics`)
   if (!answer.ok) throw new Error(`/metrics of port ${httpPort}: HTTP ${answer.status}`)
   return Buffer.from(await answer.arrayBuffer())
-}
-
-/** Since the last call. */
-async function longestTurn(node: Child): Promise<Turn> {
-  const mark = randomUUID()
-  const line = new RegExp(`turns ${mark} (\\S+) (\\S+)\n`)
-  node.write(`${mark}\n`)
-  await node.waitForOutput(line, 60_000)
-  const [, wallMs, cpuMs] = line.exec(node.stdout) ?? []
-  return { wallMs: Number(wallMs), cpuMs: Number(cpuMs) }
 }

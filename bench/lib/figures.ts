@@ -49,3 +49,8 @@ export function median(values: readonly number[]): number {
   const high = sorted[middle] ?? NaN
   return sorted.length % 2 === 1 ? high : ((sorted[middle - 1] ?? NaN) + high) / 2
 }
+
+/** The median, and the largest value in brackets. */
+export function medianAndWorst(values: readonly number[]): string {
+  return `${median(values).toFixed(1)} (${Math.max(...values).toFixed(1)})`
+}

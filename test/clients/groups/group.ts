@@ -1,7 +1,13 @@
 /** One group under test: its members come and go on order, and its history is judged all along. */
 import { setTimeout as sleep } from 'node:timers/promises'
 
-import { alterConfigs, askCoordinator, committedOffsets, listGroups, type GroupSummary } from '../../../src/client/admin/index.ts'
+import {
+  alterConfigs,
+  askCoordinator,
+  committedOffsets,
+  listGroups,
+  type GroupSummary,
+} from '../../../src/client/admin/index.ts'
 import { checkError } from '../../../src/client/index.ts'
 import {
   ConsumerGroupDescribeRequest,
@@ -125,7 +131,11 @@ export class Group {
   epoch(): Promise<number | undefined> {
     return askCoordinator(this.#stage.client, this.id, async (node) => {
       const request = { groupIds: [this.id], includeAuthorizedOperations: false }
-      const answer = await node.send(ConsumerGroupDescribeRequest, ConsumerGroupDescribeResponse, request)
+      const answer = await node.send(
+        ConsumerGroupDescribeRequest,
+        ConsumerGroupDescribeResponse,
+        request,
+      )
       for (const { errorCode } of answer.groups) checkError(errorCode, `describe ${this.id}`)
       return answer.groups[0]?.groupEpoch
     })

@@ -46,7 +46,11 @@ async function consume(
     report(partitions.map((partition) => `${topic}:${partition}`))
   })
   const open = async (): Promise<MessagesStream<Buffer, Buffer, Buffer, Buffer>> => {
-    const opened = await consumer.consume({ topics: [topic], mode: 'committed', fallbackMode: 'earliest' })
+    const opened = await consumer.consume({
+      topics: [topic],
+      mode: 'committed',
+      fallbackMode: 'earliest',
+    })
     opened.on('data', ({ partition, offset }) => say('read', [`${topic}:${partition}@${offset}`]))
     // When the partitions of one fetch get different leaders, the library keeps asking the old one,
     // and then ends the stream. A stream that opens before that one has closed keeps the membership.
