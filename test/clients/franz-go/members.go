@@ -13,12 +13,14 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
 const pollTime = 200 * time.Millisecond
 
 type groupMember struct {
 	name    string
+	group   string
 	leaving atomic.Bool
 	// refused holds the partitions whose acceptance has failed since the last poll.
 	refused sync.Map
@@ -32,10 +34,10 @@ func runMembers() {
 			members[words[1]].leaving.Store(true)
 			continue
 		}
-		m := &groupMember{name: words[1]}
+		m := &groupMember{name: words[1], group: words[4]}
 		members[m.name] = m
 		go func() {
-			if err := m.run(words[2], words[3], words[4], words[5]); err != nil {
+			if err := m.run(words[2], words[3], words[5]); err != nil {
 				m.say("failed", []string{err.Error()})
 			} else {
 				m.say("left", nil)
@@ -44,15 +46,15 @@ func runMembers() {
 	}
 }
 
-func (m *groupMember) run(kind, bootstrap, group, topic string) error {
+func (m *groupMember) run(kind, bootstrap, topic string) error {
 	options := []kgo.Opt{kgo.SeedBrokers(strings.Split(bootstrap, ",")...), kgo.ConsumeTopics(topic)}
 	if strings.HasPrefix(topic, "^") {
 		options = append(options, kgo.ConsumeRegex())
 	}
 	if kind == "share" {
-		return m.share(append(options, kgo.ShareGroup(group)))
+		return m.share(append(options, kgo.ShareGroup(m.group)))
 	}
-	return m.consume(append(options, kgo.ConsumerGroup(group), kgo.ServerSideBalancer()))
+	return m.consume(append(options, kgo.ConsumerGroup(m.group), kgo.ServerSideBalancer()))
 }
 
 func (m *groupMember) consume(options []kgo.Opt) error {
@@ -80,6 +82,7 @@ func (m *groupMember) consume(options []kgo.Opt) error {
 		return err
 	}
 	defer client.Close()
+	go m.followCoordinator(client)
 	for !m.leaving.Load() {
 		m.poll(client)
 	}
@@ -92,6 +95,7 @@ func (m *groupMember) share(options []kgo.Opt) error {
 		return err
 	}
 	defer client.Close()
+	go m.followCoordinator(client)
 	for !m.leaving.Load() {
 		records := m.poll(client)
 		m.refused.Clear()
@@ -108,6 +112,17 @@ func (m *groupMember) share(options []kgo.Opt) error {
 		m.say("done", confirmed)
 	}
 	return nil
+}
+
+// followCoordinator works around franz-go 1.22: its heartbeats keep dialing a dead coordinator until
+// another request, such as a commit, has looked for the new one. A member without partitions sends
+// none. This request comes from no member, so the coordinator refuses it and changes nothing.
+func (m *groupMember) followCoordinator(client *kgo.Client) {
+	for ; !m.leaving.Load(); time.Sleep(time.Second) {
+		request := kmsg.NewPtrHeartbeatRequest()
+		request.Group, request.MemberID = m.group, "nobody"
+		_, _ = request.RequestWith(context.Background(), client)
+	}
 }
 
 func (m *groupMember) noteRefusals(_ *kgo.Client, results kgo.ShareAckResults) {
