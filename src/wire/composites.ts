@@ -145,9 +145,10 @@ function structCodec(shape: Shape, context: Context): Codec {
     const fieldEntry = fieldOf(entry)
     const { type, options } = fieldEntry
     const { since = 0, until = Infinity, tag, tagSince = since } = options
-    const codec = type.codec(contextOf(type, version, flexible && options.flexible !== false))
     const isPresent = version >= since && version <= until
     const isTagged = isPresent && tag !== undefined && version >= tagSince && flexible
+    const own = contextOf(type, version, flexible && options.flexible !== false)
+    const codec = type.codec({ ...own, isTagged })
     const bound = { name, codec, fallback: fallbackOf(fieldEntry), isPlain: isPresent && !isTagged }
     all.push(bound)
     if (isTagged) tagged.push({ ...bound, tag })
@@ -209,17 +210,18 @@ function structCodec(shape: Shape, context: Context): Codec {
       tags?.write(writer, draft)
     },
   }
-  return context.nullable ? nullableStruct(body, flexible) : body
+  return context.nullable ? nullableStruct(body, context) : body
 }
 
-/** A nullable struct, tagged or not, starts with an int8: negative for null, 1 otherwise. */
-function nullableStruct(body: Codec, flexible: boolean): Codec {
+/** A nullable struct starts with an int8: 1, or for null -1. In a tagged field, null is 0. */
+function nullableStruct(body: Codec, { flexible, isTagged }: Context): Codec {
   assert(flexible, 'A nullable struct needs a flexible version')
+  const nullMarker = isTagged === true ? 0 : -1
   return {
     sizeMin: 1,
-    read: (reader) => (reader.int8() < 0 ? null : body.read(reader)),
+    read: (reader) => (reader.int8() <= nullMarker ? null : body.read(reader)),
     write(writer, value) {
-      writer.int8(value === null ? -1 : 1)
+      writer.int8(value === null ? nullMarker : 1)
       if (value !== null) body.write(writer, value)
     },
   }

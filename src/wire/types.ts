@@ -41,6 +41,8 @@ export interface Context {
   readonly version: number
   readonly flexible: boolean
   readonly nullable: boolean
+  /** The value is that of a tagged field. */
+  readonly isTagged?: boolean
 }
 
 /** A type of the schema language. `T` is what decoding gives, `D` (draft) what encoding takes. */

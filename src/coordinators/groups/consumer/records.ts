@@ -120,7 +120,8 @@ const ProfileValue = message(
       nullable(
         struct({ sessionTimeoutMs: int32, protocols: array({ name: string, metadata: bytes }) }),
       ),
-      { tag: 0, default: null },
+      // Apache Kafka writes a null out. Without the tag it takes the member for a classic one.
+      { tag: 0, default: { sessionTimeoutMs: 0, protocols: [] } },
     ),
   },
 )
@@ -160,7 +161,9 @@ export function profileRecord(groupId: string, memberId: string, profile: Profil
 export function readProfile(value: Buffer): Profile {
   // Copied: the classic protocols are views on it, and it is a view on a whole batch.
   const stored = readValue(ProfileValue, Buffer.from(value))
-  return { ...stored, regex: stored.regex ?? '' }
+  // A classic member has at least one protocol.
+  const classic = stored.classic?.protocols.length === 0 ? null : stored.classic
+  return { ...stored, regex: stored.regex ?? '', classic }
 }
 
 export function targetRecord(groupId: string, memberId: string, target: Assignment): DraftRecord {
