@@ -56,6 +56,8 @@ export class ConsumerGroup {
   /** The topics that each regular expression has matched. */
   readonly matches = new Map<string, ReadonlySet<string>>()
   readonly searches = new Map<string, Search>()
+  /** Not in the log: a target is being computed or written, so those of the members may clash. */
+  isAssigning = false
   /** True while the log has a record of the type `topics`. */
   hasTopicsRecord = false
 

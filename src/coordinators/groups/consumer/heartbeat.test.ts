@@ -336,3 +336,54 @@ test('the record of subscribed topics that Kafka 4.0 wrote is deleted', () => {
   const core = before.moved([...before.log, { key: keyOf(4, 'g'), value: Buffer.of(0, 0, 1, 0) }])
   expect([core.beat('a', 3), core.beat('b', 3), core.written()]).toEqual(['3', '3', '-4'])
 })
+
+describe('the target of a large group', () => {
+  /** 120 static members, of which m0 has all partitions. Two slices of the next target are due. */
+  function halfWritten(): Harness {
+    const core = new Harness(new Cluster({}, { t: 120 }))
+    for (let index = 0; index < 120; index++) core.enter(`m${index}`, { instanceId: `i${index}` })
+    core.advance(1_000)
+    core.written()
+    expect([core.beat('m1', 2), core.written()]).toEqual(['2', ''])
+    for (const _ of ['compute', 'first slice']) {
+      const timer = core.timers.get('consumer target/g')
+      core.timers.delete('consumer target/g')
+      core.tell((step) => timer?.action(step))
+    }
+    expect(core.written().split(' ')).toHaveLength(50)
+    return core
+  }
+  const targets = (core: Harness): string[] =>
+    Array.from(core.consumers.members.values(), ({ target }) => core.words(target))
+
+  test('is written in slices, moves nothing meanwhile, and reaches the heir of a static member', () => {
+    const core = halfWritten()
+    expect(core.enter('m0', { instanceId: 'i0' }).split(' ')).toHaveLength(121)
+    core.beat('m119', -2, null, { instanceId: 'i119' })
+    core.enter('heir', { instanceId: 'i119' })
+    core.advance(0)
+    expect(core.described().groupState).toBe('Reconciling')
+    expect(new Set(targets(core).filter((words) => /^t\d+$/.test(words))).size).toBe(120)
+    core.checkReplay()
+  })
+
+  test('is followed by another if a topic grows meanwhile', () => {
+    const core = halfWritten()
+    core.cluster.grow('t', 1)
+    for (const ms of [0, 1_000, 0]) {
+      core.beat('m1', core.consumers.members.get('m1')?.holding.epoch ?? 0)
+      core.advance(ms)
+    }
+    expect(targets(core).join(' ')).toContain('t120')
+  })
+
+  test('is begun again if a slice cannot be written', () => {
+    const core = halfWritten()
+    core.appendError = errorCodes.COORDINATOR_NOT_AVAILABLE
+    core.advance(0)
+    core.appendError = 0
+    core.beat('m1', 2)
+    core.advance(0)
+    expect(core.described().groupState).toBe('Reconciling')
+  })
+})

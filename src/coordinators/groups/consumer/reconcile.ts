@@ -49,7 +49,8 @@ export function nextHolding(
     const revoking = union(holding.revoking, difference(holding.assigned, kept))
     return changed(holding, { assigned: kept, revoking })
   }
-  const wanted = filtered(member.target, isSubscribed)
+  // Nothing moves for a target that has no epoch yet.
+  const wanted = filtered(group.isAssigning ? holding.assigned : member.target, isSubscribed)
   const kept = intersection(holding.assigned, wanted)
   const revoking = difference(holding.assigned, kept)
   if (revoking.size > 0 && stillHas(revoking)) {

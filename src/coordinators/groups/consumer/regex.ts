@@ -119,7 +119,8 @@ function store(
   if (isSame && known !== undefined) return
   const draft = { topics: topics.sort(), metadataOffset, timestampMs: step.nowMs }
   step.append({ key: keyOf(recordTypes.regex, groupId, regex), value: valueOf(RegexValue, draft) })
-  if (!isSame && epochs.groupEpoch <= epochs.assignmentEpoch) raiseGroupEpoch(step, group)
+  const isTargetDue = epochs.groupEpoch > epochs.assignmentEpoch && !group.isAssigning
+  if (!isSame && !isTargetDue) raiseGroupEpoch(step, group)
   // The next heartbeat searches again.
   step.afterAppend((_, errorCode) => errorCode !== 0 && group.searches.delete(regex))
 }

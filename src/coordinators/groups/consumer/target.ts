@@ -6,13 +6,18 @@
  * `maybeUpdateTargetAssignment`).
  */
 import { present } from '../../../base/index.ts'
-import type { Subscriber } from '../assignment/assignment.ts'
+import type { Action } from '../../runtime/index.ts'
+import type { Assignment, Subscriber } from '../assignment/assignment.ts'
 import { consumerAssignors } from '../assignment/assignors.ts'
 import type { GroupConfig } from '../config.ts'
 import { appendTarget, targetDueInMs } from '../epochs/target.ts'
 import type { GroupStep } from '../kind.ts'
 import type { ConsumerGroup } from './group.ts'
-import { groupEpochRecord, recordTypes, tombstone } from './records.ts'
+import { groupEpochRecord, recordTypes, targetRecord, tombstone } from './records.ts'
+import { consumerGroup } from './stored.ts'
+
+/** Writing the targets of so many members takes a few milliseconds. */
+const SLICE_MEMBERS = 50
 
 /** Apache Kafka also takes an assignor by the name of its class. */
 const CLASS_NAME = /^org\.apache\.kafka\.coordinator\.group\.assignor\.(\w+)Assignor$/
@@ -41,6 +46,8 @@ export function raiseGroupEpoch(step: GroupStep, { groupId, epochs }: ConsumerGr
 
 /** Notes that subscribed topics have come, gone or changed. */
 export function refreshHash(step: GroupStep, group: ConsumerGroup): void {
+  // The target under way may not know of the change, which therefore needs the epoch after it.
+  if (group.isAssigning) return
   const { groupId, epochs } = group
   const hash = group.topics.hash(step.config.image())
   if (hash !== epochs.hash) {
@@ -58,21 +65,71 @@ export function nextTargetInMs(step: GroupStep, { groupId, epochs }: ConsumerGro
   return targetDueInMs(epochs, intervalMs, step.nowMs)
 }
 
+/** A small group has its target in this step. A large one gets it over several turns of the loop. */
 export function assignIfDue(step: GroupStep, group: ConsumerGroup): void {
-  if (nextTargetInMs(step, group) !== 0) return
-  const { groupId, epochs } = group
+  if (group.isAssigning || nextTargetInMs(step, group) !== 0) return
+  if (group.members.size <= SLICE_MEMBERS) return finish(step, group, compute(step, group))
+  group.isAssigning = true
+  later(step, group, (next) => {
+    const plan = compute(next, group)
+    later(next, group, (last) => writeSlice(last, group, plan))
+  })
+}
+
+/** A target that is yet to be written. */
+interface Plan {
+  readonly epoch: number
+  readonly assignor: string
+  readonly changes: Array<readonly [Subscriber, Assignment]>
+}
+
+function compute(step: GroupStep, group: ConsumerGroup): Plan {
   const assignor = chosenAssignor(step, group.assignorCounts)
+  const assign = present(consumerAssignors.get(assignor), 'An offered assignor exists')
   const members = subscribersOf(group)
-  const targets = present(consumerAssignors.get(assignor), 'An offered assignor exists')(
-    members,
-    (name) => {
-      const topic = step.topics.byName(name)
-      return topic && { id: topic.id, partitionCount: topic.partitions.length }
-    },
-  )
-  appendTarget(step, recordTypes, groupId, epochs.groupEpoch, members, targets)
-  const fields = { group: groupId, epoch: epochs.groupEpoch, members: members.length, assignor }
+  const targets = assign(members, (name) => {
+    const topic = step.topics.byName(name)
+    return topic && { id: topic.id, partitionCount: topic.partitions.length }
+  })
+  const changes = members
+    .map((member, index) => [member, targets[index] as Assignment] as const)
+    .filter(([member, target]) => target !== member.target)
+  return { epoch: group.epochs.groupEpoch, assignor, changes }
+}
+
+function writeSlice(step: GroupStep, group: ConsumerGroup, plan: Plan): void {
+  const isLast = plan.changes.length <= SLICE_MEMBERS
+  if (isLast) finish(step, group, plan)
+  else appendChanges(step, group, plan.changes.splice(0, SLICE_MEMBERS))
+  step.afterAppend((next, errorCode) => {
+    // After a failure the target is still due, and the next heartbeat begins again.
+    if (isLast || errorCode !== 0) group.isAssigning = false
+    else later(next, group, (last) => writeSlice(last, group, plan))
+  })
+}
+
+function appendChanges(step: GroupStep, group: ConsumerGroup, changes: Plan['changes']): void {
+  for (const [{ memberId, instanceId }, target] of changes) {
+    // It may have been replaced since. If it has left, that has raised the group epoch again.
+    const member = group.members.get(memberId) ?? group.staticMembers.get(instanceId ?? '')
+    if (member !== undefined) step.append(targetRecord(group.groupId, member.memberId, target))
+  }
+  step.isDivisible = true
+}
+
+function finish(step: GroupStep, group: ConsumerGroup, { epoch, assignor, changes }: Plan): void {
+  const { groupId } = group
+  appendChanges(step, group, changes)
+  appendTarget(step, recordTypes, groupId, epoch, [], [])
+  const fields = { group: groupId, epoch, members: group.members.size, assignor }
   step.note('info', 'group.target', `Group '${groupId}' has a new target assignment`, fields)
+}
+
+/** Goes on in a later turn of the loop, unless the group is gone by then. */
+function later(step: GroupStep, group: ConsumerGroup, action: Action<GroupStep>): void {
+  step.schedule(`consumer target/${group.groupId}`, 0, (next) => {
+    if (consumerGroup(next, group.groupId) === group) action(next)
+  })
 }
 
 /** Members with equal subscriptions share one list of topics, which the assignors reward. */
