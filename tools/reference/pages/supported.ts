@@ -26,7 +26,7 @@ const PRESENT: readonly (readonly [feature: string, notes: string])[] = [
   ['compression', 'gzip, snappy, lz4, and zstd from Node 22.15 on'],
   ['consumer groups, `group.protocol=classic`', 'with static members and cooperative rebalancing'],
   [
-    'consumer groups, `group.protocol=consumer`',
+    '[consumer groups](../guides/consumer-groups.md), `group.protocol=consumer`',
     'KIP-848, with static members, regular expressions, and a change of protocol without a stop',
   ],
   [
