@@ -3,7 +3,7 @@ import { expect, test } from 'vitest'
 import { ZERO_UUID } from '../../../base/index.ts'
 import { FakeClock, FakeLog, fakeTelemetry, settle } from '../../runtime/fakes.fixture.ts'
 import { groupConfig } from '../config.ts'
-import { context, fetchOf, partition } from '../coordinator.fixture.ts'
+import { context, fetchOf, partition, WITHOUT_SHARE_GROUPS } from '../coordinator.fixture.ts'
 import { groupCoordinator } from '../machine.ts'
 import { groupRequests } from '../requests.ts'
 import type { Heartbeat } from './admission.ts'
@@ -23,6 +23,7 @@ async function coordinator() {
     partitionCount: () => 1,
     openLog: () => log,
     topics: () => cluster.image.topics,
+    ...WITHOUT_SHARE_GROUPS,
   })
   groups.onElected(0, 1)
   await settle()
