@@ -30,6 +30,7 @@ import type { NodeConnection } from '../../src/rpc/index.ts'
 import type { Decoded, Draft } from '../../src/wire/index.ts'
 import type { Settings } from '../harness/broker.ts'
 import { SecuredWorld } from '../harness/rights/secured-world.ts'
+import { ManualProducer } from '../harness/transactions.ts'
 
 export const GROUP = 'workers'
 export const [GAP, ACCEPT, RELEASE, REJECT, RENEW] = [0, 1, 2, 3, 4]
@@ -69,6 +70,7 @@ export class Queue extends SecuredWorld {
       'share.coordinator.state.topic.num.partitions': '1',
       'share.coordinator.state.topic.replication.factor': '1',
       'share.coordinator.state.topic.min.isr': '1',
+      'transaction.state.log.num.partitions': '1',
       ...settings,
     }
     await this.start(1, all)
@@ -154,6 +156,15 @@ export class Queue extends SecuredWorld {
     await this.send(present(partitions[index], 'It exists').leader, (to) =>
       to.send(ProduceRequest, ProduceResponse, { acks: -1, timeoutMs: 10_000, topicData }),
     )
+  }
+
+  /** Writes transactions of so many records to partition 0. */
+  async transact(...transactions: Array<[number, 'commit' | 'abort' | 'open']>): Promise<void> {
+    const producer = await ManualProducer.start(this.client, 'txn', 'jobs')
+    for (const [count, outcome] of transactions) {
+      await producer.send(...Array.from({ length: count }, () => 'k:job'))
+      if (outcome !== 'open') await producer.end(outcome)
+    }
   }
 
   /** The records of partition 0 of a topic. */

@@ -138,6 +138,25 @@ describe('ShareFetch and ShareAcknowledge on one node', () => {
       await deleteRecords(queue.client, [{ topic: 'jobs', partition: 0, newStart: 4 }])
       expect(await old.fetch()).toBe('4-5#1')
       expect(await queue.stored()).toEqual([4])
+
+      await queue.resetTo(9)
+      expect(await (await queue.member('late')).fetch()).toBe('')
+      expect(queue.log.join()).toMatch(/share.start_beyond_end: .* 9, but its log ends at 6/)
+    }))
+
+  it('passes over markers and, with read_committed, aborted records', () =>
+    Queue.play(async (queue) => {
+      await queue.set({ 'share.isolation.level': 'read_committed' })
+      // The producer's timestamps come from the real clock.
+      await queue.set({ 'message.timestamp.type': 'LogAppendTime' }, 'topic', 'jobs')
+      const a = await queue.member('a')
+      await queue.transact([2, 'abort'], [2, 'commit'])
+      expect(await a.fetch(WAIT)).toBe('3-4#1')
+      await queue.transact([1, 'abort'], [1, 'open'])
+      expect(await a.fetch({ maxWaitMs: 1_000 }, [3, 4, ACCEPT])).toBe('')
+      expect(await queue.stored()).toEqual([8])
+      await queue.set({ 'share.isolation.level': 'read_uncommitted' })
+      expect(await a.fetch()).toBe('8-8#1')
     }))
 
   it('needs READ on the topic at each use, and obeys the quota of fetches', () =>

@@ -362,6 +362,10 @@ export const MEANINGS: Readonly<Record<string, Meaning>> = {
     'A share group cannot write to its dead-letter topic, and tries again. The partition stops once its window of record locks is full.',
     "Mend what the message names, or delete the group's `errors.deadletterqueue.topic.name` to give up the letters.",
   ],
+  'share.start_beyond_end': [
+    'A share group starts beyond the end of a partition: the partition has lost records, or the offsets were reset too far.',
+    'Stop the members, and reset the offsets to the log end in the message.',
+  ],
   'share.state_unavailable': [
     "A partition's leader cannot read or store what a share group has done, and delivers nothing meanwhile.",
     'Check the leaders and in-sync replicas of `__share_group_state`.',

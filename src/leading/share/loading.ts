@@ -34,6 +34,11 @@ export async function loadState(env: ShareEnv, led: LedShare): Promise<LoadedSta
     env.log.log('warn', 'share.state_unavailable', message)
     return refusal(errorCodes.OFFSET_NOT_AVAILABLE, message)
   }
+  const { logEnd } = led.partition.log
+  if (storedStart > logEnd) {
+    const message = `The start of ${nameOf(led)} is ${storedStart}, but its log ends at ${logEnd}: new records below the start will not be delivered`
+    env.log.log('warn', 'share.start_beyond_end', message)
+  }
   const startOffset = storedStart >= 0 ? storedStart : await chooseStart(env, led)
   if (startOffset === null) return refusal(errorCodes.OFFSET_NOT_AVAILABLE)
   return { stateEpoch, startOffset, stateBatches, storedStart, askedMs }
