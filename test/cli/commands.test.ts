@@ -428,6 +428,29 @@ describe('group', () => {
     await ok(['group', 'delete', 'movers'])
     expect((await hw(['group', 'delete', 'movers'])).code).toBe(1)
   })
+
+  it('of the new protocol is joined as such, and goes on at its commit', async () => {
+    await kafka.createTopics(['modern'])
+    await kafka.topic('modern').seed(['1', '2', '3'])
+    const read = ['consume', 'modern', '-G', 'moderns']
+    expect(await lines([...read, '--group-type', 'consumer', '-c', '2'])).toEqual(['1', '2'])
+    expect(await lines([...read, '-e'])).toEqual(['3'])
+    expect(await json(['group', 'describe', 'moderns'])).toMatchObject({
+      groups: [{ kind: 'consumer', state: 'Empty', lag: 0 }],
+    })
+  })
+
+  it('as a queue begins at the start, and delivers only what is printed', async () => {
+    await kafka.createTopics(['jobs'])
+    await kafka.topic('jobs').seed(['1', '2', '3'])
+    const take = ['consume', 'jobs', '-G', 'queue']
+    const first = [...take, '--group-type', 'share', '-c', '1', '--ack', 'reject']
+    expect(await lines(first)).toEqual(['1'])
+    expect(await lines([...take, '-c', '1'])).toEqual(['2'])
+    expect(await json(['group', 'describe', 'queue'])).toMatchObject({
+      groups: [{ kind: 'share', state: 'Empty', lag: 1, partitions: [{ committed: 2, end: 3 }] }],
+    })
+  })
 })
 
 describe('cluster', () => {

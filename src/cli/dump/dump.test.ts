@@ -7,6 +7,7 @@ import { nodeIo } from '../../io/index.ts'
 import { LOG_CONFIG_DEFAULTS, LogManager } from '../../log/index.ts'
 import * as names from '../../log/names.ts'
 import { buildBatch, readBatchHeader, stampBatch } from '../../records/index.ts'
+import type { BatchHeader } from '../../records/index.ts'
 import { isPartitionDir } from './directory.ts'
 import { fileKind, recordKind } from './file-kind.ts'
 import { dumpOffsetIndex, dumpProducerSnapshot, dumpTimeIndex } from './index-files.ts'
@@ -226,6 +227,20 @@ describe('names', () => {
     write('meta.properties', '')
     rmSync(join(dir, SEGMENT), { force: true })
     expect(isPartitionDir(dir)).toBe(false)
+  })
+})
+
+describe('records of the newer kinds of groups', () => {
+  it('are decoded, and keep their bytes in JSON', () => {
+    // Type 3, group "g". Version 0, epoch 7, and the tagged hash 2^60.
+    const key = Buffer.from('0003000167', 'hex')
+    const value = Buffer.from('0000000000070100081000000000000000', 'hex')
+    const record = { offset: 1, timestampMs: 2, key, value, headers: [] }
+    const item = recordDecoder('groupOffsets')(record, { attributes: 0 } as BatchHeader)
+    expect(itemToText(item)).toBe(
+      '| record offset: 1 ts: 2 type: consumerGroupEpoch group: g value: {"epoch":7,"hash":"1152921504606846976"}',
+    )
+    expect(JSON.parse(itemToJson(item))).toHaveProperty('payload')
   })
 })
 

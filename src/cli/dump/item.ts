@@ -18,7 +18,11 @@ export function itemToJson(item: Item): string {
  * Formats an item as text: `kind`, then names and values. Records are indented below their batch.
  */
 export function itemToText({ kind, ...fields }: Item): string {
-  const shown = Object.entries(fields).map(([name, value]) => `${name}: ${valueText(value)}`)
+  // A record that has both its bytes and their meaning shows the bytes only in JSON.
+  const hidden = 'value' in fields && 'payload' in fields ? ['key', 'payload'] : []
+  const shown = Object.entries(fields)
+    .filter(([name]) => !hidden.includes(name))
+    .map(([name, value]) => `${name}: ${valueText(value)}`)
   const line = `${kind} ${shown.join(' ')}`
   return kind === 'record' || kind === 'control' ? `| ${line}` : line
 }
@@ -29,8 +33,9 @@ function valueText(value: unknown): string {
     : (JSON.stringify(value, plain) ?? 'null')
 }
 
-/** A JSON replacer for Buffers, which `JSON.stringify` has already turned into `{type, data}`. */
+/** A JSON replacer for 64-bit hashes, and for Buffers, which arrive as `{type, data}`. */
 function plain(_: string, value: unknown): unknown {
+  if (typeof value === 'bigint') return String(value)
   if (typeof value !== 'object' || value === null || !('type' in value) || !('data' in value)) {
     return value
   }

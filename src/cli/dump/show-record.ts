@@ -4,7 +4,12 @@ import {
   ConsumerProtocolSubscription,
   readConsumerProtocol,
 } from '../../protocol/index.ts'
-import { readGroupMetadata, readKey, readOffsetCommit } from '../../coordinators/groups/index.ts'
+import {
+  inspectGroupRecord,
+  readGroupMetadata,
+  readKey,
+  readOffsetCommit,
+} from '../../coordinators/groups/index.ts'
 import { readStateRecord } from '../../coordinators/share-state/index.ts'
 import { decodeRecord } from '../../metadata/index.ts'
 import {
@@ -104,8 +109,9 @@ function controlItem(record: RecordView): Item {
 }
 
 function groupItem(record: RecordView): Item {
-  const key = record.key === null ? null : readKey(record.key)
-  if (key === null) return plainItem(record)
+  if (record.key === null) return plainItem(record)
+  const key = readKey(record.key)
+  if (key === null) return { ...plainItem(record), ...inspectGroupRecord(record.key, record.value) }
   const { kind: type, ...names } = key
   const base = { kind: 'record', offset: record.offset, ts: record.timestampMs, type, ...names }
   if (record.value === null) return { ...base, value: null }
@@ -115,10 +121,10 @@ function groupItem(record: RecordView): Item {
 }
 
 function shareStateItem(record: RecordView): Item {
-  const { key, value, offset, timestampMs: ts } = record
+  const { key, value } = record
   const state = key === null ? null : readStateRecord({ key, value })
-  if (state === null) return plainItem(record)
-  const base = { kind: 'record', offset, ts }
+  const base = plainItem(record)
+  if (state === null) return base
   return 'update' in state
     ? { ...base, type: 'shareUpdate', ...state.key, value: state.update }
     : { ...base, type: 'shareSnapshot', ...state.key, value: state.snapshot }

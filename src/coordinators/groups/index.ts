@@ -1,6 +1,7 @@
 export { consumedTopics, groupSizes } from './census.ts'
 export type { ConsumedTopic } from './census.ts'
 export { groupConfig } from './config.ts'
+export { inspectGroupRecord } from './inspection.ts'
 export type { GroupCoordinator, GroupOptions } from './kind.ts'
 export { groupCoordinator } from './machine.ts'
 export { readGroupMetadata, readKey, readOffsetCommit } from './records.ts'

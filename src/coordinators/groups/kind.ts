@@ -13,6 +13,7 @@ import type {
   SyncGroupResponse,
 } from '../../protocol/index.ts'
 import type { Decoded, Draft } from '../../wire/index.ts'
+import type { Message } from '../../wire/index.ts'
 import { Step } from '../runtime/index.ts'
 import type {
   Coordinator,
@@ -27,6 +28,8 @@ import { StoredOffsets } from './offsets/stored.ts'
 import { groupTombstone } from './records.ts'
 
 export interface GroupKind {
+  /** How `highwater dump` shows the kind's own records, by their type. */
+  readonly layouts?: ReadonlyMap<number, RecordLayout>
   /** The APIs that only this kind serves. They become part of `groupRequests`. */
   readonly requests: Readonly<Record<string, GroupRequest<never, unknown>>>
   /** Sees every record that is not an offset, and skips those that do not concern it. */
@@ -46,6 +49,13 @@ export interface GroupKind {
   /** Throws AssertionError if the kind's state contradicts itself. May be costly. */
   checkInvariants(state: GroupsState): void
 }
+
+/** `subject` says what the second string of the key is, if it has one. */
+export type RecordLayout = readonly [
+  name: string,
+  value: Message<unknown, unknown>,
+  subject?: 'member' | 'regex',
+]
 
 /** A group of any kind, as the offset and admin requests see it. Valid for one step. */
 export interface GroupView {

@@ -16,13 +16,14 @@ import { consumerGroupHeartbeat } from './heartbeat.ts'
 import { checkGroups } from './invariants.ts'
 import { awaitRevocation, startSession } from './members.ts'
 import { classicHost } from './mixed.ts'
-import { groupTombstones } from './records.ts'
+import { groupTombstones, layouts } from './records.ts'
 import { consumerGroup, ConsumerGroups } from './stored.ts'
 
 /** From this version on, OffsetCommit knows member epochs. */
 const MEMBER_EPOCH_SINCE = 9
 
 export const consumer = {
+  layouts,
   requests: { consumerGroupHeartbeat, consumerGroupDescribe },
   apply: (state, record) => state.of(ConsumerGroups).apply(record),
   /** Members are given their full time to find their new coordinator. */

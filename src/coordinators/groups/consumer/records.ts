@@ -21,8 +21,8 @@ import type { DraftRecord } from '../../runtime/index.ts'
 import { assignmentOf, NO_PARTITIONS, topicsOf } from '../assignment/assignment.ts'
 import type { Assignment } from '../assignment/assignment.ts'
 import { hash64 } from '../assignment/hash.ts'
-import { keyOf, TargetValue, valueOf } from '../epochs/records.ts'
-import type { ClassicProtocol } from '../kind.ts'
+import { keyOf, TargetEpochValue, TargetValue, valueOf } from '../epochs/records.ts'
+import type { ClassicProtocol, RecordLayout } from '../kind.ts'
 import { readValue } from '../records.ts'
 
 export const recordTypes = {
@@ -237,3 +237,12 @@ export function groupTombstones(
     tombstone(recordTypes.groupEpoch, groupId),
   ]
 }
+
+export const layouts = new Map<number, RecordLayout>([
+  [recordTypes.groupEpoch, ['consumerGroupEpoch', GroupEpochValue]],
+  [recordTypes.profile, ['consumerMember', ProfileValue, 'member']],
+  [recordTypes.targetEpoch, ['consumerTargetEpoch', TargetEpochValue]],
+  [recordTypes.target, ['consumerTarget', TargetValue, 'member']],
+  [recordTypes.holding, ['consumerAssignment', HoldingValue, 'member']],
+  [recordTypes.regex, ['consumerRegex', RegexValue, 'regex']],
+])

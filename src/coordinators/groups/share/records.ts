@@ -8,7 +8,8 @@ import type { DraftRecord } from '../../runtime/index.ts'
 import { assignmentOf, topicsOf } from '../assignment/assignment.ts'
 import type { Assignment } from '../assignment/assignment.ts'
 import { hash64 } from '../assignment/hash.ts'
-import { keyOf, valueOf } from '../epochs/records.ts'
+import { keyOf, TargetEpochValue, TargetValue, valueOf } from '../epochs/records.ts'
+import type { RecordLayout } from '../kind.ts'
 import { readValue } from '../records.ts'
 
 export const TYPES = {
@@ -169,3 +170,12 @@ export function groupTombstones(groupId: string): DraftRecord[] {
   const types = [TYPES.targetEpoch, TYPES.ledger, TYPES.groupEpoch]
   return types.map((type) => ({ key: keyOf(type, groupId), value: null }))
 }
+
+export const layouts = new Map<number, RecordLayout>([
+  [TYPES.groupEpoch, ['shareGroupEpoch', GroupEpochValue]],
+  [TYPES.subscription, ['shareMember', SubscriptionValue, 'member']],
+  [TYPES.targetEpoch, ['shareTargetEpoch', TargetEpochValue]],
+  [TYPES.target, ['shareTarget', TargetValue, 'member']],
+  [TYPES.current, ['shareAssignment', CurrentValue, 'member']],
+  [TYPES.ledger, ['sharePartitions', LedgerValue]],
+])
