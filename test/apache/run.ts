@@ -20,6 +20,7 @@ import { moveHandoverCheck } from './directory/moves.ts'
 import { diskChecks } from './disks/checks.ts'
 import { exactlyOnceChecks } from './exactly-once/checks.ts'
 import { groupChecks } from './single-node/groups.ts'
+import { groupKindChecks } from './groups/checks.ts'
 import { mixedQuorumChecks } from './mixed/quorum.ts'
 import { newestChecks } from './newest/checks.ts'
 import { recordChecks } from './single-node/records.ts'
@@ -124,6 +125,7 @@ async function runAll(suite: Suite): Promise<void> {
     await authorizationChecks(suite)
   }
   if (chosen('newest') && !options.apache) await newestChecks(suite, host)
+  if (chosen('groups')) await groupKindChecks(suite, host, options)
   await host.stop()
 }
 

@@ -2,8 +2,6 @@
 import { kafkaJars, newestVersion } from '../../harness/apache.ts'
 import type { Suite } from '../../harness/suite.ts'
 import type { ToolHost } from '../tools/tool-host.ts'
-import { defaultLevelsCheck } from './default-levels.ts'
-import { groupsCheck } from './groups.ts'
 import { mixedChecks } from './mixed.ts'
 import { tieredCheck } from './tiered.ts'
 
@@ -11,8 +9,6 @@ import { tieredCheck } from './tiered.ts'
 export async function newestChecks(suite: Suite, host: ToolHost): Promise<void> {
   const fetch = async (): Promise<void> => void (await kafkaJars('newest'))
   if (!(await suite.attempt(`fetch Apache Kafka ${newestVersion}`, fetch))) return
-  await defaultLevelsCheck(suite, host)
   await mixedChecks(suite, host)
   await tieredCheck(suite, host)
-  await groupsCheck(suite, host)
 }

@@ -10,6 +10,7 @@ const classes = {
   acls: 'org.apache.kafka.tools.AclCommand',
   groups: 'org.apache.kafka.tools.GroupsCommand',
   consumerGroups: 'org.apache.kafka.tools.consumer.group.ConsumerGroupCommand',
+  shareGroups: 'org.apache.kafka.tools.consumer.group.ShareGroupCommand',
   consoleProducer: 'org.apache.kafka.tools.ConsoleProducer',
   consoleConsumer: 'org.apache.kafka.tools.consumer.ConsoleConsumer',
   shareConsumer: 'org.apache.kafka.tools.consumer.ConsoleShareConsumer',

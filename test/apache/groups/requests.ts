@@ -8,12 +8,19 @@ import type { DraftRecord } from '../../../src/coordinators/runtime/index.ts'
 import { nodeIo } from '../../../src/io/index.ts'
 import { OFFSETS_TOPIC } from '../../../src/metadata/index.ts'
 import * as kafka from '../../../src/protocol/index.ts'
-import { buildBatch, offsetEndOf, readRecords, wholeBatches } from '../../../src/records/index.ts'
+import { buildBatch } from '../../../src/records/index.ts'
 import { NodeConnection } from '../../../src/rpc/index.ts'
 import type { Message } from '../../../src/wire/index.ts'
 import { eventually } from '../../harness/suite.ts'
 
 export type Protocol = 'consumer' | 'share' | 'streams'
+
+export interface Member {
+  readonly groupId: string
+  readonly protocol: Protocol
+  readonly memberId: string
+  readonly memberEpoch: number
+}
 
 export const TOPIC = 'input'
 export const OFFSETS_PARTITIONS = 3
@@ -22,8 +29,8 @@ const TIMEOUT_MS = 20_000
 const SESSION_MS = 300_000
 /** The client id that may write to internal topics. */
 const ADMIN_CLIENT_ID = '__admin_client'
-/** A consumer's subscription to no topics, in version 0. */
-const SUBSCRIPTION = Buffer.from('000000000000ffffffff', 'hex')
+/** A consumer's subscription, or its assignment, in version 0. */
+const NO_TOPICS = Buffer.from('000000000000ffffffff', 'hex')
 
 function check(errorCode: number | undefined, action: string): void {
   if (errorCode !== 0) throw new Error(`${action}: ${kafka.errorName(errorCode ?? -1)}`)
@@ -49,26 +56,31 @@ export class GroupRequests {
     this.#node.close()
   }
 
-  /** Joins with a new member, and sends heartbeats until it has an assignment. Returns its id. */
-  async join(groupId: string, protocol: Protocol): Promise<string> {
-    const member = { groupId, memberId: randomUUID(), memberEpoch: 0 }
-    await eventually(`an assignment in ${groupId}`, async () => {
-      const { errorCode, memberEpoch, isAssigned } = await this.#heartbeat(protocol, member)
+  /** Joins with a new member, and sends heartbeats until it has an assignment in a stable group. */
+  async join(groupId: string, protocol: Protocol): Promise<Member> {
+    let member: Member = { groupId, protocol, memberId: randomUUID(), memberEpoch: 0 }
+    let hasPartitions = false
+    return eventually(`an assignment in ${groupId}`, async () => {
+      const { errorCode, memberEpoch, isAssigned } = await this.heartbeat(member)
       check(errorCode, `join ${groupId}`)
-      member.memberEpoch = memberEpoch
-      return isAssigned || undefined
+      const isDone = hasPartitions && memberEpoch === member.memberEpoch
+      hasPartitions ||= isAssigned
+      member = { ...member, memberEpoch }
+      return isDone ? member : undefined
     })
-    return member.memberId
   }
 
-  async leave(groupId: string, protocol: Protocol, memberId: string): Promise<void> {
-    const { errorCode } = await this.#heartbeat(protocol, { groupId, memberId, memberEpoch: -1 })
-    check(errorCode, `leave ${groupId}`)
+  async leave(member: Member): Promise<void> {
+    const { errorCode } = await this.heartbeat({ ...member, memberEpoch: -1 })
+    check(errorCode, `leave ${member.groupId}`)
   }
 
-  /** Joins as a classic member, and returns the error code. The member leaves the stable group. */
-  async visitAsClassic(groupId: string): Promise<number> {
-    const protocols = [{ name: 'range', metadata: SUBSCRIPTION }]
+  /**
+   * Joins as a classic member, and returns the error code. The member leaves the stable group, after
+   * `meanwhile`.
+   */
+  async visitAsClassic(groupId: string, meanwhile?: () => Promise<void>): Promise<number> {
+    const protocols = [{ name: 'range', metadata: NO_TOPICS }]
     const join = { groupId, sessionTimeoutMs: SESSION_MS, protocolType: 'consumer', protocols }
     const { errorCode, memberId, generationId } = await this.#send(
       [kafka.JoinGroupRequest, kafka.JoinGroupResponse, 3],
@@ -79,9 +91,10 @@ export class GroupRequests {
       groupId,
       generationId,
       memberId,
-      assignments: [],
+      assignments: [{ memberId, assignment: NO_TOPICS }],
     })
     check(synced.errorCode, `sync ${groupId}`)
+    await meanwhile?.()
     const left = await this.#send([kafka.LeaveGroupRequest, kafka.LeaveGroupResponse, 2], {
       groupId,
       memberId,
@@ -149,37 +162,8 @@ export class GroupRequests {
     check(responses[0]?.partitionResponses[0]?.errorCode, `append for ${groupId}`)
   }
 
-  /** All records of `__consumer_offsets`. */
-  async log(): Promise<DraftRecord[]> {
-    const all: DraftRecord[] = []
-    for (let partition = 0; partition < OFFSETS_PARTITIONS; partition++) {
-      for (let fetchOffset = 0, end = 1; fetchOffset < end;) {
-        const partitions = [{ partition, fetchOffset, partitionMaxBytes: 1_000_000 }]
-        const { responses } = await this.#send([kafka.FetchRequest, kafka.FetchResponse, 12], {
-          maxWaitMs: 0,
-          minBytes: 0,
-          topics: [{ topic: OFFSETS_TOPIC, partitions }],
-        })
-        const fetched = responses[0]?.partitions[0]
-        check(fetched?.errorCode, `read ${OFFSETS_TOPIC}-${partition}`)
-        const bytes = fetched?.records ?? Buffer.alloc(0)
-        end = bytes.length === 0 ? 0 : (fetched?.highWatermark ?? 0)
-        for (const header of wholeBatches(bytes)) {
-          for (const { key, value } of readRecords(bytes, header)) {
-            if (key !== null) all.push({ key, value })
-          }
-          fetchOffset = offsetEndOf(header)
-        }
-      }
-    }
-    return all
-  }
-
   /** A consumer subscribes by name and by regex, so that its group has every type of record. */
-  async #heartbeat(
-    protocol: Protocol,
-    member: { groupId: string; memberId: string; memberEpoch: number },
-  ): Promise<{ errorCode: number; memberEpoch: number; isAssigned: boolean }> {
+  async heartbeat({ protocol, ...member }: Member): Promise<{ errorCode: number; memberEpoch: number; isAssigned: boolean }> {
     const isJoin = member.memberEpoch === 0
     const topics = { subscribedTopicNames: [TOPIC], rebalanceTimeoutMs: SESSION_MS }
     if (protocol === 'streams') {

@@ -1,9 +1,9 @@
 /**
  * A directory with every kind of group goes to Highwater and back. Apache Kafka's replay depends on
  * which records are left, so it loads the log three times: as written, compacted, and without its
- * tombstones.
+ * tombstones. Members of both served kinds go on at their epochs, and a queue is worked on.
  */
-import { ZERO_UUID } from '../../../src/base/index.ts'
+import { present, ZERO_UUID } from '../../../src/base/index.ts'
 import {
   groupMetadataRecord,
   groupTombstone,
@@ -14,15 +14,18 @@ import {
 import { coordinatorPartition } from '../../../src/coordinators/runtime/index.ts'
 import { OFFSETS_TOPIC } from '../../../src/metadata/index.ts'
 import { errorCodes } from '../../../src/protocol/index.ts'
-import { expect, expectEqual } from '../../clients/records.ts'
+import { expect, expectEqual, expectRefusal } from '../../clients/records.ts'
 import type { Broker } from '../../harness/broker.ts'
+import { TestClient } from '../../harness/client.ts'
 import { eventually } from '../../harness/suite.ts'
 import type { Suite } from '../../harness/suite.ts'
 import type { ToolHost } from '../tools/tool-host.ts'
 import type { Tools } from '../tools/tools.ts'
-import { GroupRequests, OFFSETS_PARTITIONS, TOPIC } from './group-requests.ts'
-import type { Protocol } from './group-requests.ts'
-import { sharedDirectory } from './shared-directory.ts'
+import { sharedDirectory } from '../newest/shared-directory.ts'
+import { logOf, QUICK_GROUPS, withDeadLetters } from './common.ts'
+import { Queue } from './queue.ts'
+import { GroupRequests, OFFSETS_PARTITIONS, TOPIC } from './requests.ts'
+import type { Member, Protocol } from './requests.ts'
 
 const OFFSET = 42
 /** The first round fixes when a tombstone goes. Apache Kafka must start once before that. */
@@ -33,9 +36,7 @@ const CHECK_TIMEOUT_MS = 480_000
 const SETTINGS = {
   'offsets.topic.num.partitions': String(OFFSETS_PARTITIONS),
   'offsets.retention.check.interval.ms': '1000',
-  'share.coordinator.state.topic.num.partitions': '1',
-  'share.coordinator.state.topic.replication.factor': '1',
-  'share.coordinator.state.topic.min.isr': '1',
+  ...QUICK_GROUPS,
   'group.streams.initial.rebalance.delay.ms': '0',
   'log.cleaner.backoff.ms': '100',
 }
@@ -53,6 +54,9 @@ const GROUPS = (['consumer', 'streams', 'share'] as const).flatMap((protocol) =>
   FATES[protocol].map((fate) => ({ groupId: `${protocol}-${fate}`, protocol, fate })),
 )
 const CLASSIC_FATES = new Set(['continued', 'abandoned', 'overwritten'])
+/** The members of these groups are still there when Highwater opens the directory. */
+const SERVED_FATES = new Set(['untouched', 'deleted', 'continued'])
+const MOVING = new Set<number>([errorCodes.COORDINATOR_LOAD_IN_PROGRESS, errorCodes.NOT_COORDINATOR])
 
 /** One group for each partition of `__consumer_offsets`, which only commits offsets. */
 const PROBES = Array.from({ length: OFFSETS_PARTITIONS }, (_, partition) => {
@@ -61,10 +65,13 @@ const PROBES = Array.from({ length: OFFSETS_PARTITIONS }, (_, partition) => {
 })
 
 /** Runs the check. */
-export async function groupsCheck(suite: Suite, host: ToolHost): Promise<void> {
-  const name = 'newest: all kinds of groups, there and back, with compaction'
+export async function directoryCheck(suite: Suite, host: ToolHost): Promise<void> {
+  const name = 'groups: a directory with all kinds, there and back, with compaction'
   await suite.check(name, () => thereAndBack(host), CHECK_TIMEOUT_MS)
 }
+
+/** By group id, the member that the group was left with. */
+type Members = Map<string, Member>
 
 async function thereAndBack(host: ToolHost): Promise<void> {
   const { apache, highwater, tools } = await sharedDirectory(host, SETTINGS)
@@ -73,24 +80,34 @@ async function thereAndBack(host: ToolHost): Promise<void> {
     if (fate === 'untouched') wanted.set(groupId, protocol)
     else if (CLASSIC_FATES.has(fate)) wanted.set(groupId, 'classic')
   }
-  const backOnApache = (log: string, more?: (node: GroupRequests) => Promise<void>) =>
-    during(apache, async (node) => {
-      await expectGroups(`Apache Kafka with a log ${log}`, node, wanted, () => apache.child.stderr)
-      await more?.(node)
-    })
+  const members: Members = new Map()
+  const queue = new Queue('share-untouched')
+  const visit = (broker: Broker, when: string, work?: Work) =>
+    during(broker, async (node, client) => {
+      await work?.(node, client)
+      const output = () => (broker === apache ? apache.child.stderr : '')
+      await expectGroups(broker.title, node, wanted, output)
+      await expectMembersGoOn(node, members)
+      await queue.work(client)
+    }).catch((cause: unknown) => Promise.reject(new Error(`${broker.title}, ${when}`, { cause })))
 
-  await during(apache, async (node) => {
-    await tools.createTopic(TOPIC)
-    await createGroups(node)
+  // Highwater begins the cluster, with the records that Apache Kafka's formatting has left.
+  await during(highwater, () => tools.createTopic(TOPIC))
+  await during(apache, async (node, client) => {
+    await expectDefaultLevels(tools)
+    await withDeadLetters(tools, 'share-untouched')
+    await createGroups(node, members)
+    await queue.work(client)
     await leaveRecordsBehind(node)
   })
-  await during(highwater, async (node) => {
-    await changeGroups(node)
-    await expectGroups('Highwater', node, wanted)
+  await visit(highwater, 'at first', async (node) => {
+    await changeGroups(node, members)
+    for (const { groupId, protocol } of members.values()) wanted.set(groupId, protocol)
   })
-  await backOnApache('as written')
-  await during(highwater, (node) => compact(node, tools, 'keep tombstones'))
-  await backOnApache('that is compacted', async (node) => {
+  await visit(apache, 'with the log as written')
+  await visit(highwater, 'compacting', (node, client) => compact(node, client, tools, 'keep tombstones'))
+  await visit(apache, 'with the compacted log', async (node) => {
+    await expectGroups(apache.title, node, wanted, () => apache.child.stderr)
     // The new groups have lower epochs than the members of the old ones.
     for (const { groupId, protocol, fate } of GROUPS) {
       if (!CLASSIC_FATES.has(fate) || protocol === 'share') continue
@@ -98,21 +115,33 @@ async function thereAndBack(host: ToolHost): Promise<void> {
       wanted.set(groupId, protocol)
     }
   })
-  await during(highwater, (node) => compact(node, tools, 'drop tombstones'))
-  await backOnApache('without tombstones')
+  await visit(highwater, 'dropping tombstones', (node, client) => compact(node, client, tools, 'drop tombstones'))
+  await visit(apache, 'without tombstones')
 }
 
-async function during(broker: Broker, work: (node: GroupRequests) => Promise<void>): Promise<void> {
+type Work = (node: GroupRequests, client: TestClient) => Promise<void>
+
+async function during(broker: Broker, work: Work): Promise<void> {
   await broker.start()
+  const client = new TestClient(broker.bootstrap)
   try {
     const node = await GroupRequests.connect(broker.bootstrap)
-    await work(node).finally(() => node.close())
+    await work(node, client).finally(() => node.close())
   } finally {
+    client.close()
     await broker.stop()
   }
 }
 
-async function createGroups(node: GroupRequests): Promise<void> {
+async function expectDefaultLevels(tools: Tools): Promise<void> {
+  const features = await tools.run('features', ['describe'])
+  const levels = ['group', 'share', 'streams'].map(
+    (name) => RegExp(`${name}.version.*FinalizedVersionLevel: (\\d)`).exec(features)?.[1],
+  )
+  expectEqual('the levels of group, share and streams', levels, ['1', '2', '1'])
+}
+
+async function createGroups(node: GroupRequests, members: Members): Promise<void> {
   for (const groupId of [...PROBES, 'classic-untouched']) {
     await eventually(`the coordinator of ${groupId}`, async () => {
       await node.findCoordinator(groupId)
@@ -121,13 +150,28 @@ async function createGroups(node: GroupRequests): Promise<void> {
   }
   expectEqual('a classic member', await node.visitAsClassic('classic-untouched'), 0)
   const create = async ({ groupId, protocol, fate }: (typeof GROUPS)[number]): Promise<void> => {
-    if (protocol === 'share') return void (await node.join(groupId, protocol))
-    // The offset comes first, as in a compacted log. A member that leaves raises the epoch.
-    expectEqual(`a commit of ${groupId}`, await node.commit(groupId, OFFSET), 0)
-    await node.leave(groupId, protocol, await node.join(groupId, protocol))
-    if (fate !== 'expired') await node.join(groupId, protocol)
+    if (protocol !== 'share') {
+      // The offset comes first, as in a compacted log. A member that leaves raises the epoch.
+      expectEqual(`a commit of ${groupId}`, await node.commit(groupId, OFFSET), 0)
+      await node.leave(await node.join(groupId, protocol))
+    }
+    if (fate === 'expired') return
+    const member = await node.join(groupId, protocol)
+    if (protocol !== 'streams' && SERVED_FATES.has(fate)) members.set(groupId, member)
   }
   await Promise.all(GROUPS.map(create))
+}
+
+/** No member is fenced, and no group rebalances. */
+async function expectMembersGoOn(node: GroupRequests, members: Members): Promise<void> {
+  // A pattern is resolved again after the first heartbeat, which only a later one would show.
+  for (const member of [...members.values(), ...members.values()]) {
+    const { errorCode, memberEpoch } = await eventually('the coordinator', async () => {
+      const answer = await node.heartbeat(member)
+      return MOVING.has(answer.errorCode) ? undefined : answer
+    })
+    expectEqual(`a heartbeat in ${member.groupId}`, [errorCode, memberEpoch], [0, member.memberEpoch])
+  }
 }
 
 /** Writes what a Highwater wrote that did not know the records of these groups. */
@@ -149,9 +193,15 @@ async function leaveRecordsBehind(node: GroupRequests): Promise<void> {
   }
 }
 
-async function changeGroups(node: GroupRequests): Promise<void> {
+async function changeGroups(node: GroupRequests, members: Members): Promise<void> {
   await loaded(node)
+  await expectMembersGoOn(node, members)
   for (const { groupId, fate } of GROUPS) {
+    const member = members.get(groupId)
+    if (member !== undefined && fate !== 'untouched') {
+      await node.leave(member)
+      members.delete(groupId)
+    }
     if (fate === 'deleted') await node.delete(groupId)
     if (fate === 'continued')
       expectEqual(`joining ${groupId}`, await node.visitAsClassic(groupId), 0)
@@ -160,10 +210,30 @@ async function changeGroups(node: GroupRequests): Promise<void> {
   }
   const refusal = await node.visitAsClassic('share-untouched')
   expectEqual('joining a share group', refusal, errorCodes.INCONSISTENT_GROUP_PROTOCOL)
+  await expectRefusal(
+    'joining a streams group',
+    () => node.heartbeat({ groupId: 'streams-untouched', protocol: 'streams', memberId: 'm', memberEpoch: 0 }),
+    /StreamsGroupHeartbeat/,
+  )
+  await addGroups(node, members)
   await eventually('the groups to expire', async () => {
     const ids = [...(await node.list()).keys()]
     return ids.some((id) => id.endsWith('-expired')) ? undefined : true
   })
+}
+
+/** Groups that Highwater begins, one of them as a running classic group. */
+async function addGroups(node: GroupRequests, members: Members): Promise<void> {
+  const join = async (groupId: string, protocol: Protocol): Promise<void> =>
+    void members.set(groupId, await node.join(groupId, protocol))
+  for (const groupId of ['consumer-new', 'consumer-migrated']) await node.commit(groupId, OFFSET)
+  await Promise.all([join('consumer-new', 'consumer'), join('share-new', 'share')])
+  const migrate = () => join('consumer-migrated', 'consumer')
+  expectEqual('a classic member leaves', await node.visitAsClassic('consumer-migrated', migrate), 0)
+  // Its leaving has raised the epoch.
+  const migrated = present(members.get('consumer-migrated'), 'It has joined')
+  const { memberEpoch } = await node.heartbeat(migrated)
+  members.set(migrated.groupId, { ...migrated, memberEpoch })
 }
 
 /**
@@ -211,6 +281,7 @@ async function expectGroups(
 /** Lets Highwater compact until only the newest record of each key is left. */
 async function compact(
   node: GroupRequests,
+  client: TestClient,
   tools: Tools,
   mode: 'keep tombstones' | 'drop tombstones',
 ): Promise<void> {
@@ -228,7 +299,7 @@ async function compact(
     async () => {
       // Only an append closes a segment.
       for (const groupId of PROBES) await node.commit(groupId, OFFSET)
-      const log = (await node.log()).filter(
+      const log = (await logOf(client, OFFSETS_TOPIC)).filter(
         ({ key }) => !PROBES.includes(readKey(key)?.group ?? ''),
       )
       const count = log.filter(({ value }) => value === null).length

@@ -1,0 +1,120 @@
+/** Our assignors and our hash beside Apache Kafka's, on random cases. */
+import { Prng, randomUuid, ZERO_UUID } from '../../../src/base/index.ts'
+import { isSame } from '../../../src/coordinators/groups/assignment/assignment.ts'
+import type { Assignment, Assignor } from '../../../src/coordinators/groups/assignment/assignment.ts'
+import { RandomGroup, sum } from '../../../src/coordinators/groups/assignment/cases.fixture.ts'
+import { groupHash } from '../../../src/coordinators/groups/assignment/hash.ts'
+import { assignRange } from '../../../src/coordinators/groups/assignment/range.ts'
+import { assignSimple } from '../../../src/coordinators/groups/assignment/simple.ts'
+import { assignUniform } from '../../../src/coordinators/groups/assignment/uniform.ts'
+import { applyRecords, emptyImage, metadataRecord } from '../../../src/metadata/index.ts'
+import type { MetadataRecord } from '../../../src/metadata/index.ts'
+import { expect, expectEqual } from '../../clients/records.ts'
+import type { Suite } from '../../harness/suite.ts'
+import type { ApacheClasses } from './classes.ts'
+
+const GROUP_COUNT = 1000
+const STEP_COUNT = 10
+const HASH_COUNT = 500
+
+export async function assignorChecks(suite: Suite, classes: ApacheClasses): Promise<void> {
+  const assignors = { uniform: assignUniform, range: assignRange, simple: assignSimple }
+  for (const [name, assignor] of Object.entries(assignors)) {
+    await suite.check(`groups: ${name} is as balanced and as sticky as Apache's class`, async () => {
+      suite.note(await compare(classes, name, assignor))
+    })
+  }
+  await suite.check("groups: the hash over a group's topics is Apache's", async () => {
+    const logs = Array.from({ length: HASH_COUNT }, (_, seed) => randomLog(new Prng(seed)))
+    const theirs = await classes.hashes(logs)
+    logs.forEach((log, seed) => {
+      const image = applyRecords(emptyImage, log)
+      const names = Array.from(image.topics, ({ name }) => name)
+      expectEqual(`seed ${seed}`, String(groupHash([...names, 'no topic'], image)), theirs[seed])
+    })
+    suite.note(`${HASH_COUNT} clusters`)
+  })
+}
+
+/** Both sides start each step from the same targets: ours in half of the groups, else Apache's. */
+async function compare(classes: ApacheClasses, name: string, assignor: Assignor): Promise<string> {
+  const isShared = name === 'simple'
+  const groups = Array.from({ length: GROUP_COUNT }, (_, seed) => {
+    const size = seed % 50 < 3 ? 40 : 10
+    const shape = { membersMax: size, topicsMax: 5, partitionsMax: size }
+    return new RandomGroup(new Prng(seed), { ...shape, isEqual: seed % 3 === 0, isShared })
+  })
+  const totals = { 'more balanced': 0, stickier: 0, equal: 0, "Apache's is not valid": 0 }
+  for (let step = 0; step < STEP_COUNT; step++) {
+    const answers = await classes.assign(name, groups)
+    groups.forEach((group, seed) => {
+      const title = `seed ${seed}, step ${step}`
+      const [ours, theirs] = [group.assign(assignor), answers[seed] ?? null]
+      const we = verdictOf(group, ours, isShared)
+      const they = theirs && verdictOf(group, theirs, isShared)
+      expect(`${title}: valid`, we.isValid)
+      // Apache's `simple` can leave a partition without members, or with one that has unsubscribed.
+      expect(`${title}: Apache's result is valid`, isShared || they?.isValid === true)
+      if (name === 'range') {
+        expect(`${title}: the same`, theirs?.every((one, at) => isSame(one, ours[at] ?? one)) === true)
+      }
+      if (they?.isValid === true) {
+        const lead = they.imbalance - we.imbalance || we.kept - they.kept
+        expect(`${title}: at least as good`, lead >= 0, { we, they })
+        totals[they.imbalance > we.imbalance ? 'more balanced' : lead > 0 ? 'stickier' : 'equal'] += 1
+      } else totals["Apache's is not valid"] += 1
+      group.adopt(seed % 2 === 0 ? ours : (theirs ?? ours))
+      group.change()
+    })
+  }
+  const cases = GROUP_COUNT * STEP_COUNT
+  expect('most cases can be compared', totals["Apache's is not valid"] < cases / 2, totals)
+  return `${cases} cases: ${Object.entries(totals).map((entry) => entry.join(' ')).join(', ')}`
+}
+
+/** In a share group the members of each partition count first, and then the members' partitions. */
+function verdictOf(group: RandomGroup, targets: readonly Assignment[], isShared: boolean) {
+  const verdict = group.judge(targets)
+  if (!isShared) return verdict
+  const spreads = group.sharedSets(targets).map((partitions) => {
+    const loads = (partitions[0]?.subscribers ?? []).map(
+      (member) => partitions.filter(({ owners }) => owners.includes(member)).length,
+    )
+    return 1000 * spreadOf(partitions.map(({ owners }) => owners.length)) + spreadOf(loads)
+  })
+  return { ...verdict, imbalance: sum(spreads) }
+}
+
+function spreadOf(values: readonly number[]): number {
+  return Math.max(...values) - Math.min(...values)
+}
+
+/** The sizes reach each of the ways in which XXH3 treats an input. Broker 5 is not registered. */
+function randomLog(random: Prng): MetadataRecord[] {
+  const brokers = [1, 2, 3, 4].map((brokerId) =>
+    metadataRecord('registerBroker', {
+      brokerId,
+      brokerEpoch: 1,
+      incarnationId: ZERO_UUID,
+      endPoints: [],
+      features: [],
+      rack: random.pick([null, '', 'a', 'B', 'eu-west-1c', 'zürich', '\u{1F30A}', '\uFF5E']),
+    }),
+  )
+  const topicCount = random.pick([0, 1, 2, random.int(3, 40)])
+  const topics = Array.from({ length: topicCount }, (_, index) => {
+    const topicId = randomUuid((size) => random.bytes(size))
+    const name = `${random.bytes(random.int(0, 20)).toString('base64url')}.${index}`
+    const length = random.int(1, topicCount <= 2 ? random.pick([3, 200]) : 6)
+    const partitions = Array.from({ length }, (_one, partitionId) => {
+      const first = random.int(0, 4)
+      const replicas = [0, 2, 1].slice(random.int(0, 2)).map((at) => 1 + ((first + at) % 5))
+      const directories = replicas.map(() => ZERO_UUID)
+      const moves = { addingReplicas: [], removingReplicas: [] }
+      const state = { isr: replicas, leader: -1, leaderEpoch: 0, partitionEpoch: 0 }
+      return metadataRecord('partition', { topicId, partitionId, replicas, directories, ...moves, ...state })
+    })
+    return [metadataRecord('topic', { name, topicId }), ...partitions]
+  })
+  return [...brokers, ...topics.flat()]
+}
