@@ -10,15 +10,13 @@
  * Dinic's labels so that one search serves many paths.
  */
 
-export interface Claim {
-  /** The pools that the member may take from, each once. */
-  readonly pools: readonly number[]
-  /** The pool of each partition that it has now. */
-  readonly held: readonly number[]
-}
+/** Distances stay small integers, which is much faster than `Infinity`. */
+const UNREACHABLE = 2 ** 30
+/** A way's length is its number of links, plus this for each partition that it moves. */
+const MOVE = 2 ** 15
 
 /** A member or a pool. */
-class Node {
+export class Party {
   readonly isPool: boolean
   readonly links: Link[] = []
   /** A pool's partitions that nobody has yet. */
@@ -29,70 +27,69 @@ class Node {
   cursor = 0
   isQueued = false
 
-  constructor(isPool: boolean, free: number) {
-    this.isPool = isPool
-    this.free = free
+  /** @param size of a pool; none for a member */
+  constructor(size?: number) {
+    this.isPool = size !== undefined
+    this.free = size ?? 0
   }
 }
 
-interface Link {
-  readonly member: Node
-  readonly pool: Node
+/** Says that a member may take from a pool. */
+export interface Link<Pool extends Party = Party> {
+  readonly member: Party
+  readonly pool: Pool
+  /** How many of the pool's partitions the member has now. */
   held: number
+  /** How many it is to have. */
   count: number
 }
 
-const UNREACHABLE = Infinity
-/** A way's length is its number of links, plus this for each partition that it moves. */
-const MOVE = 2 ** 24
+export function linkOf<Pool extends Party>(member: Party, pool: Pool): Link<Pool> {
+  const link = { member, pool, held: 0, count: 0 }
+  member.links.push(link)
+  pool.links.push(link)
+  return link
+}
 
-/**
- * @param sizes the number of partitions in each pool
- * @returns for each claim, the pool of each partition that the member is to have
- */
-export function quotasOf(sizes: readonly number[], claims: readonly Claim[]): number[][] {
-  const pools = sizes.map((size) => new Node(true, size))
-  const members = claims.map((claim) => memberOf(claim, pools))
+/** Sets the `count` of each link. */
+export function setQuotas(pools: readonly Party[], members: readonly Party[]): void {
+  const [only] = pools
+  if (only !== undefined && pools.length === 1) return divide(only)
   measure(pools, members)
   let takers = members
   while (takers.length > 0) takers = giveOneEach(takers, () => measure(pools, members))
-  return members.map(({ links }, index) => {
-    const quota: number[] = []
-    claims[index]?.pools.forEach((pool, at) => {
-      for (let count = (links[at] as Link).count; count > 0; count--) quota.push(pool)
-    })
-    return quota
-  })
 }
 
-function memberOf(claim: Claim, pools: readonly Node[]): Node {
-  const member = new Node(false, 0)
-  for (const index of claim.pools) {
-    const link = { member, pool: pools[index] as Node, held: 0, count: 0 }
-    member.links.push(link)
-    link.pool.links.push(link)
+/** The usual case needs no search: what is left over goes first to those who held that many. */
+function divide(pool: Party): void {
+  const quota = Math.floor(pool.free / pool.links.length)
+  let extras = pool.free % pool.links.length
+  for (const link of pool.links) {
+    link.count = extras > 0 && link.held > quota ? quota + 1 : quota
+    extras -= link.count - quota
   }
-  for (const index of claim.held) {
-    const { links } = pools[index] as Node
-    const own = links[links.length - 1] as Link
-    own.held += 1
+  for (const link of pool.links) {
+    if (extras === 0) break
+    if (link.count > quota) continue
+    link.count += 1
+    extras -= 1
   }
-  return member
 }
 
 /** One round. Returns the members that got a partition; the others will never get one. */
-function giveOneEach(takers: readonly Node[], measureAgain: () => void): Node[] {
-  const served: Node[] = []
+function giveOneEach(takers: readonly Party[], measureAgain: () => void): Party[] {
+  const served: Party[] = []
+  const way: Party[] = []
   let waiting = takers
   for (;;) {
     let nearest = UNREACHABLE
     for (const { distance } of waiting) nearest = Math.min(nearest, distance)
     if (nearest === UNREACHABLE) return served
     const dearer = (Math.floor(nearest / MOVE) + 1) * MOVE
-    const later: Node[] = []
+    const later: Party[] = []
     let isOutdated = false
     for (const member of waiting) {
-      if (member.distance < dearer && take(member)) served.push(member)
+      if (member.distance < dearer && take(member, way)) served.push(member)
       else {
         later.push(member)
         isOutdated ||= member.distance < dearer
@@ -103,43 +100,50 @@ function giveOneEach(takers: readonly Node[], measureAgain: () => void): Node[] 
   }
 }
 
-/** Brings a free partition to `member` on a shortest way. False if no way is that short any more. */
-function take(member: Node): boolean {
-  const way: Node[] = []
-  let node = member
-  while (node.free === 0) {
-    const link = node.links[node.cursor]
+/**
+ * Brings a free partition to `member` on a shortest way. False if no way is that short any more.
+ *
+ * @param way an empty list to work with
+ */
+function take(member: Party, way: Party[]): boolean {
+  let party = member
+  while (party.free === 0) {
+    const link = party.links[party.cursor]
     if (link === undefined) {
       const before = way.pop()
       if (before === undefined) return false
-      node = before
-      node.cursor += 1
+      party = before
+      party.cursor += 1
       continue
     }
-    const giver = node.isPool ? link.member : link.pool
-    if (giver.distance + lengthFrom(giver, link) === node.distance) {
-      way.push(node)
-      node = giver
-    } else node.cursor += 1
+    const giver = party.isPool ? link.member : link.pool
+    if (distanceOver(giver, link) === party.distance) {
+      way.push(party)
+      party = giver
+    } else party.cursor += 1
   }
-  node.free -= 1
-  for (const { links, cursor, isPool } of way) (links[cursor] as Link).count += isPool ? -1 : 1
+  party.free -= 1
+  for (let taker = way.pop(); taker !== undefined; taker = way.pop()) {
+    const link = taker.links[taker.cursor] as Link
+    link.count += taker.isPool ? -1 : 1
+  }
   return true
 }
 
 /** Sets all distances (Bellman and Ford, with a queue). */
-function measure(pools: readonly Node[], members: readonly Node[]): void {
-  for (const nodes of [pools, members]) {
-    for (const node of nodes) {
-      node.distance = node.free > 0 ? 0 : UNREACHABLE
-      node.cursor = 0
+function measure(pools: readonly Party[], members: readonly Party[]): void {
+  for (const partys of [pools, members]) {
+    for (const party of partys) {
+      party.distance = party.free > 0 ? 0 : UNREACHABLE
+      party.cursor = 0
     }
   }
   const queue = pools.filter(({ free }) => free > 0)
   for (const giver of queue) {
     giver.isQueued = false
     for (const link of giver.links) {
-      const distance = giver.distance + lengthFrom(giver, link)
+      const distance = distanceOver(giver, link)
+      if (distance === UNREACHABLE) continue
       const taker = giver.isPool ? link.member : link.pool
       if (distance >= taker.distance) continue
       taker.distance = distance
@@ -149,9 +153,10 @@ function measure(pools: readonly Node[], members: readonly Node[]): void {
   }
 }
 
-/** What it costs that `giver` hands one partition over `link`. */
-function lengthFrom(giver: Node, { count, held }: Link): number {
-  if (giver.isPool) return count < held ? 1 : 1 + MOVE
+/** The distance of the party to which `giver` hands one partition over `link`. */
+function distanceOver({ isPool, distance }: Party, { count, held }: Link): number {
+  if (distance === UNREACHABLE) return UNREACHABLE
+  if (isPool) return distance + (count < held ? 1 : 1 + MOVE)
   if (count === 0) return UNREACHABLE
-  return count > held ? 1 - MOVE : 1
+  return distance + (count > held ? 1 - MOVE : 1)
 }

@@ -30,6 +30,11 @@ export interface Member {
   readonly slots: number[]
 }
 
+interface Subscription {
+  readonly names: readonly string[]
+  readonly topics: readonly Topic[]
+}
+
 export class Roster {
   readonly members: readonly Member[]
   readonly topics: Topic[] = []
@@ -40,17 +45,20 @@ export class Roster {
 
   constructor(subscribers: readonly Subscriber[], topicOf: TopicLookup) {
     this.#topicOf = topicOf
-    const resolved = new Map<readonly string[], readonly Topic[]>()
-    let names: readonly string[] = []
-    let topics: readonly Topic[] = []
+    const known = new Map<string, Subscription>()
+    let last: Subscription = { names: [], topics: [] }
     this.members = subscribers.map((subscriber) => {
-      if (!isSameList(subscriber.topics, names)) {
-        names = subscriber.topics
-        topics = resolved.get(names) ?? this.#resolve(names)
-        resolved.set(names, topics)
-        for (const topic of topics) topic.namedBy = topics
+      const names = subscriber.topics
+      if (!isSameList(names, last.names)) {
+        // Cheap, and good enough to find an equal list among a few different ones.
+        const key = `${names.length} ${names[0]} ${names.at(-1)}`
+        const like = known.get(key)
+        if (like !== undefined && isSameList(names, like.names)) {
+          last = like
+          for (const topic of last.topics) topic.namedBy = last.topics
+        } else known.set(key, (last = { names, topics: this.#resolve(names) }))
       }
-      return this.#memberOf(subscriber, topics)
+      return this.#memberOf(subscriber, last.topics)
     })
   }
 
@@ -126,18 +134,15 @@ export class Roster {
   }
 }
 
-export function slotsOf(topics: readonly Topic[]): number[] {
-  const all: number[] = []
-  for (const { slots } of topics) for (const slot of slots) all.push(slot)
-  return all
-}
-
 function isAssignable({ partitionCount, assignable }: AssignableTopic, partition: number): boolean {
   return partition >= 0 && partition < partitionCount && (assignable?.has(partition) ?? true)
 }
 
 function isSameList<T>(a: readonly T[], b: readonly T[]): boolean {
-  return a === b || (a.length === b.length && a.every((item, index) => item === b[index]))
+  if (a === b) return true
+  if (a.length !== b.length) return false
+  for (let index = 0; index < a.length; index++) if (a[index] !== b[index]) return false
+  return true
 }
 
 /** Most lists are in order already, and looking is much cheaper than sorting. */

@@ -6,7 +6,7 @@
  */
 import { present } from '../../../base/index.ts'
 import type { Assignor } from './assignment.ts'
-import { Roster, slotsOf } from './roster.ts'
+import { Roster } from './roster.ts'
 import type { Member } from './roster.ts'
 
 type Taker = Pick<Member, 'held' | 'slots'>
@@ -15,7 +15,9 @@ export const assignSimple: Assignor = (subscribers, topicOf) => {
   const roster = new Roster(subscribers, topicOf)
   const { members, topics } = roster
   if (members.every((member) => member.topics.length === topics.length)) {
-    share(slotsOf(topics), members)
+    const slots: number[] = []
+    for (const topic of topics) for (const slot of topic.slots) slots.push(slot)
+    share(slots, members)
     return roster.targets()
   }
   const takers = topics.map((): Array<{ held: number[]; slots: number[] }> => [])

@@ -4,97 +4,136 @@
  */
 import { assert } from '../../../base/index.ts'
 import type { Assignor } from './assignment.ts'
-import { quotasOf } from './quotas.ts'
-import { Roster, slotsOf } from './roster.ts'
+import { linkOf, Party, setQuotas } from './quotas.ts'
+import type { Link } from './quotas.ts'
+import { Roster } from './roster.ts'
 import type { Member, Topic } from './roster.ts'
 
 export const assignUniform: Assignor = (subscribers, topicOf) => {
   const roster = new Roster(subscribers, topicOf)
-  const subscriptions = [...new Set(roster.members.map(({ topics }) => topics))]
-  const { pools, poolOfTopic } = poolsOf(roster.topics, subscriptions)
-  const poolOf = ({ index }: Topic): number => poolOfTopic[index] as number
-  // One topic of each pool stands for it.
-  const reach = new Map(
-    subscriptions.map((topics) => [
-      topics,
-      topics.filter((topic) => pools[poolOf(topic)]?.[0] === topic).map(poolOf),
-    ]),
+  const pools = new Pools(roster)
+  const parties = roster.members.map((member) => pools.enter(member))
+  setQuotas(pools.all, parties)
+  // The links of a member lead to pools.
+  const linksOf = (index: number) => parties[index]?.links as Array<Link<Pool>>
+  roster.members.forEach((member, index) => pools.takeBack(member, linksOf(index)))
+  pools.listSpares()
+  roster.members.forEach(({ slots }, index) => {
+    for (const { pool, held, count } of linksOf(index)) {
+      for (let has = held; has < count; has++) slots.push(pool.spares.pop() as number)
+    }
+  })
+  assert(
+    pools.all.every(({ spares }) => spares.length === 0),
+    'Cannot assign partitions: some are left without a member',
   )
-  const takers = roster.members.map(({ topics, held, slots }) => ({
-    pools: reach.get(topics) ?? [],
-    held,
-    slots,
-  }))
-  deal(pools.map(slotsOf), takers, (slot) => poolOf(roster.topicAt(slot)))
   return roster.targets()
 }
 
-/** Topics with the same subscribers form one pool. With equal subscriptions there is only one. */
-function poolsOf(topics: readonly Topic[], subscriptions: ReadonlyArray<readonly Topic[]>) {
-  // Each subscription splits every set of topics into those that it names and the others.
-  const sets = topics.map(() => 0)
-  const named = [0]
+/** Topics with the same subscribers. With equal subscriptions there is only one pool. */
+class Pool extends Party {
+  readonly topics: readonly Topic[]
+  /** The slots that no member keeps, descending. */
+  readonly spares: number[] = []
+  /** How many subscriptions name it. */
+  demand = 0
+  /** The link of the member that is being worked on. */
+  current: Link | null = null
+
+  constructor(topics: readonly Topic[]) {
+    super(topics.reduce((size, { slots }) => size + slots.length, 0))
+    this.topics = topics
+  }
+}
+
+class Pools {
+  readonly all: readonly Pool[]
+  readonly #roster: Roster
+  readonly #ofTopic: Pool[]
+  readonly #ofSubscription = new Map<readonly Topic[], Pool[]>()
+  /** By slot: 1 if a member keeps it. */
+  readonly #isKept: Uint8Array
+
+  constructor(roster: Roster) {
+    this.#roster = roster
+    this.#isKept = new Uint8Array(roster.slotCount)
+    const subscriptions = new Set(roster.members.map(({ topics }) => topics))
+    this.all = bySubscribers(roster.topics, subscriptions).map((topics) => new Pool(topics))
+    this.#ofTopic = roster.topics.map(() => this.all[0] as Pool)
+    for (const pool of this.all) for (const { index } of pool.topics) this.#ofTopic[index] = pool
+    for (const topics of subscriptions) {
+      const pools: Pool[] = []
+      for (const topic of topics) {
+        const pool = this.#ofTopic[topic.index] as Pool
+        if (pool.topics[0] !== topic) continue
+        pools.push(pool)
+        pool.demand += 1
+      }
+      this.#ofSubscription.set(topics, pools)
+    }
+    // With many partitions to hand out, the search is much shorter if members begin with the pools
+    // that few others can take from.
+    const heldCount = roster.members.reduce((count, { held }) => count + held.length, 0)
+    if (heldCount > 0.9 * roster.slotCount) return
+    for (const pools of this.#ofSubscription.values()) pools.sort((a, b) => a.demand - b.demand)
+  }
+
+  /** Links the member to its pools, and lets it keep what it holds for now. */
+  enter({ topics, held, slots }: Member): Party {
+    const party = new Party()
+    for (const pool of this.#ofSubscription.get(topics) ?? []) pool.current = linkOf(party, pool)
+    for (const slot of held) {
+      // Two members hold one partition if a classic leader said so, or a target was half written.
+      if (this.#isKept[slot] === 1) continue
+      this.#isKept[slot] = 1
+      this.#linkAt(slot).held += 1
+      slots.push(slot)
+    }
+    return party
+  }
+
+  /** Frees the last of the member's slots in each pool of which it holds too many. */
+  takeBack({ slots }: Member, links: ReadonlyArray<Link<Pool>>): void {
+    if (links.every(({ held, count }) => held <= count)) return
+    for (const link of links) link.pool.current = link
+    for (const slot of slots.splice(0).toReversed()) {
+      const link = this.#linkAt(slot)
+      if (link.held <= link.count) slots.push(slot)
+      else {
+        link.held -= 1
+        this.#isKept[slot] = 0
+      }
+    }
+    slots.reverse()
+  }
+
+  listSpares(): void {
+    for (const { index, slots } of this.#roster.topics.toReversed()) {
+      const { spares } = this.#ofTopic[index] as Pool
+      for (let at = slots.length - 1; at >= 0; at--) {
+        const slot = slots[at] as number
+        if (this.#isKept[slot] === 0) spares.push(slot)
+      }
+    }
+  }
+
+  #linkAt(slot: number): Link {
+    return this.#ofTopic[this.#roster.topicAt(slot).index]?.current as Link
+  }
+}
+
+/** Each subscription splits every set of topics into those that it names and the others. */
+function bySubscribers(topics: readonly Topic[], subscriptions: Iterable<readonly Topic[]>): Topic[][] {
+  const sets = new Int32Array(topics.length)
+  /** By set: the set into which its topics last went. */
+  const successors = [0]
   for (const subscription of subscriptions) {
-    const firstNew = named.length
+    const firstNew = successors.length
     for (const { index } of subscription) {
       const set = sets[index] as number
-      if ((named[set] as number) < firstNew) named[set] = named.push(0) - 1
-      sets[index] = named[set] as number
+      if ((successors[set] as number) < firstNew) successors[set] = successors.push(0) - 1
+      sets[index] = successors[set] as number
     }
   }
-  const pools = [...Map.groupBy(topics, ({ index }) => sets[index]).values()]
-  const poolOfTopic = new Int32Array(topics.length)
-  pools.forEach((pool, at) => pool.forEach(({ index }) => (poolOfTopic[index] = at)))
-  return { pools, poolOfTopic }
-}
-
-interface Taker extends Pick<Member, 'held' | 'slots'> {
-  readonly pools: readonly number[]
-}
-
-/** Adds each slot of `pools` to the `slots` of one taker. The slots of a pool ascend. */
-function deal(
-  pools: ReadonlyArray<readonly number[]>,
-  takers: readonly Taker[],
-  poolOf: (slot: number) => number,
-): void {
-  const isTaken = new Uint8Array(
-    pools.reduce((end, pool) => Math.max(end, pool.at(-1) ?? 0), 0) + 1,
-  )
-  // The leader of a classic group may have given one partition to two members.
-  const isFirstClaim = (slot: number): boolean => {
-    if (isTaken[slot] === 1) return false
-    isTaken[slot] = 1
-    return true
-  }
-  const owned = takers.map(({ held }) => held.filter(isFirstClaim))
-  const quotas = quotasOf(
-    pools.map(({ length }) => length),
-    takers.map((taker, index) => ({ pools: taker.pools, held: owned[index]?.map(poolOf) ?? [] })),
-  )
-
-  const room = new Int32Array(pools.length)
-  const usesRoom = (pool: number): boolean => {
-    if (room[pool] === 0) return false
-    room[pool] = (room[pool] as number) - 1
-    return true
-  }
-  const lacking = takers.map(({ slots }, index) => {
-    const quota = quotas[index] ?? []
-    for (const pool of quota) room[pool] = (room[pool] as number) + 1
-    for (const slot of owned[index] ?? []) {
-      if (usesRoom(poolOf(slot))) slots.push(slot)
-      else isTaken[slot] = 0
-    }
-    return quota.filter(usesRoom)
-  })
-
-  const free = pools.map((pool) => pool.filter((slot) => isTaken[slot] === 0).toReversed())
-  takers.forEach(({ slots }, index) => {
-    for (const pool of lacking[index] ?? []) slots.push(free[pool]?.pop() as number)
-  })
-  assert(
-    free.every(({ length }) => length === 0),
-    'Cannot assign partitions: some are left without a member',
-  )
+  return [...Map.groupBy(topics, ({ index }) => sets[index]).values()]
 }
