@@ -1,14 +1,14 @@
 /** Our assignors and our hash beside Apache Kafka's, on random cases. */
-import { Prng, randomUuid, ZERO_UUID } from '../../../src/base/index.ts'
+import { Prng } from '../../../src/base/index.ts'
 import { isSame } from '../../../src/coordinators/groups/assignment/assignment.ts'
 import type { Assignment, Assignor } from '../../../src/coordinators/groups/assignment/assignment.ts'
 import { RandomGroup, sum } from '../../../src/coordinators/groups/assignment/cases.fixture.ts'
+import { randomLog } from '../../../src/coordinators/groups/assignment/clusters.fixture.ts'
 import { groupHash } from '../../../src/coordinators/groups/assignment/hash.ts'
 import { assignRange } from '../../../src/coordinators/groups/assignment/range.ts'
 import { assignSimple } from '../../../src/coordinators/groups/assignment/simple.ts'
 import { assignUniform } from '../../../src/coordinators/groups/assignment/uniform.ts'
-import { applyRecords, emptyImage, metadataRecord } from '../../../src/metadata/index.ts'
-import type { MetadataRecord } from '../../../src/metadata/index.ts'
+import { applyRecords, emptyImage } from '../../../src/metadata/index.ts'
 import { expect, expectEqual } from '../../clients/records.ts'
 import type { Suite } from '../../harness/suite.ts'
 import type { ApacheClasses } from './classes.ts'
@@ -87,34 +87,4 @@ function verdictOf(group: RandomGroup, targets: readonly Assignment[], isShared:
 
 function spreadOf(values: readonly number[]): number {
   return Math.max(...values) - Math.min(...values)
-}
-
-/** The sizes reach each of the ways in which XXH3 treats an input. Broker 5 is not registered. */
-function randomLog(random: Prng): MetadataRecord[] {
-  const brokers = [1, 2, 3, 4].map((brokerId) =>
-    metadataRecord('registerBroker', {
-      brokerId,
-      brokerEpoch: 1,
-      incarnationId: ZERO_UUID,
-      endPoints: [],
-      features: [],
-      rack: random.pick([null, '', 'a', 'B', 'eu-west-1c', 'zürich', '\u{1F30A}', '\uFF5E']),
-    }),
-  )
-  const topicCount = random.pick([0, 1, 2, random.int(3, 40)])
-  const topics = Array.from({ length: topicCount }, (_, index) => {
-    const topicId = randomUuid((size) => random.bytes(size))
-    const name = `${random.bytes(random.int(0, 20)).toString('base64url')}.${index}`
-    const length = random.int(1, topicCount <= 2 ? random.pick([3, 200]) : 6)
-    const partitions = Array.from({ length }, (_one, partitionId) => {
-      const first = random.int(0, 4)
-      const replicas = [0, 2, 1].slice(random.int(0, 2)).map((at) => 1 + ((first + at) % 5))
-      const directories = replicas.map(() => ZERO_UUID)
-      const moves = { addingReplicas: [], removingReplicas: [] }
-      const state = { isr: replicas, leader: -1, leaderEpoch: 0, partitionEpoch: 0 }
-      return metadataRecord('partition', { topicId, partitionId, replicas, directories, ...moves, ...state })
-    })
-    return [metadataRecord('topic', { name, topicId }), ...partitions]
-  })
-  return [...brokers, ...topics.flat()]
 }

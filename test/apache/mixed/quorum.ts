@@ -28,7 +28,7 @@ const ELECTIONS_MAX = 12
 const KEY = 'message.max.bytes'
 
 /** What Apache Kafka's features have levels of that Highwater does not claim to serve. */
-const LEVELS = ['group', 'share', 'streams', 'eligible.leader.replicas'].flatMap((feature) => [
+const LEVELS = ['streams', 'eligible.leader.replicas'].flatMap((feature) => [
   '--feature',
   `${feature}.version=0`,
 ])

@@ -86,7 +86,7 @@ function keep(guest: Guest, searched: Set<Table>): boolean {
     if (table.seats > 0) return sit(guest, table)
   }
   for (const table of guest.held) {
-    if (table.guests.includes(guest) || searched.has(table)) continue
+    if (searched.has(table) || table.guests.includes(guest)) continue
     searched.add(table)
     const mover = table.guests.find((other) => keep(other, searched))
     if (mover === undefined) continue
