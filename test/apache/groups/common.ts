@@ -26,8 +26,10 @@ export const QUICK_GROUPS: Settings = {
 }
 
 /** Lets a share group begin at the first record, and gives it a topic for dead letters. */
-export async function withDeadLetters(tools: Tools, groupId: string): Promise<void> {
-  await tools.createTopic(DEAD_LETTERS, 1, { 'errors.deadletterqueue.group.enable': 'true' })
+export async function withDeadLetters(client: TestClient, tools: Tools, groupId: string): Promise<void> {
+  // kafka-topics of 4.3 refuses this key before it asks a broker.
+  await client.createTopic(DEAD_LETTERS)
+  await client.alterTopic(DEAD_LETTERS, 'errors.deadletterqueue.group.enable', 'true')
   const configs = [
     'share.auto.offset.reset=earliest',
     `errors.deadletterqueue.topic.name=${DEAD_LETTERS}`,

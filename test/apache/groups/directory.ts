@@ -14,7 +14,7 @@ import {
 import { coordinatorPartition } from '../../../src/coordinators/runtime/index.ts'
 import { OFFSETS_TOPIC } from '../../../src/metadata/index.ts'
 import { errorCodes } from '../../../src/protocol/index.ts'
-import { expect, expectEqual, expectRefusal } from '../../clients/records.ts'
+import { expect, expectEqual } from '../../clients/records.ts'
 import type { Broker } from '../../harness/broker.ts'
 import { TestClient } from '../../harness/client.ts'
 import { eventually } from '../../harness/suite.ts'
@@ -95,7 +95,7 @@ async function thereAndBack(host: ToolHost): Promise<void> {
   await during(highwater, () => tools.createTopic(TOPIC))
   await during(apache, async (node, client) => {
     await expectDefaultLevels(tools)
-    await withDeadLetters(tools, 'share-untouched')
+    await withDeadLetters(client, tools, 'share-untouched')
     await createGroups(node, members)
     await queue.work(client)
     await leaveRecordsBehind(node)
@@ -210,11 +210,9 @@ async function changeGroups(node: GroupRequests, members: Members): Promise<void
   }
   const refusal = await node.visitAsClassic('share-untouched')
   expectEqual('joining a share group', refusal, errorCodes.INCONSISTENT_GROUP_PROTOCOL)
-  await expectRefusal(
-    'joining a streams group',
-    () => node.heartbeat({ groupId: 'streams-untouched', protocol: 'streams', memberId: 'm', memberEpoch: 0 }),
-    /StreamsGroupHeartbeat/,
-  )
+  const streams = await node.heartbeat({ groupId: 'streams-untouched', protocol: 'streams', memberId: 'm', memberEpoch: 0 })
+  expectEqual('joining a streams group', streams.errorCode, errorCodes.UNSUPPORTED_VERSION)
+  expect('the refusal says why', /group.protocol=streams/.test(streams.errorMessage ?? ''), streams)
   await addGroups(node, members)
   await eventually('the groups to expire', async () => {
     const ids = [...(await node.list()).keys()]

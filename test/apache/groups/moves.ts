@@ -134,7 +134,7 @@ class Tour {
     const assignments = Array.from({ length: partitionCount }, () => [HIGHWATER, APACHE])
     await eventually('both brokers', async () => (await client.metadata([])).brokers.length === 2 || undefined)
     await client.createTopic(topic, { assignments })
-    await withDeadLetters(tools, 'workers')
+    await withDeadLetters(client, tools, 'workers')
     const { topicId } = await client.state(topic)
     const node = await client.node(HIGHWATER)
     // Asking for a coordinator creates its topic.
