@@ -89,7 +89,10 @@ async function thereAndBack(host: ToolHost): Promise<void> {
       await expectGroups(broker.title, node, wanted, output)
       await expectMembersGoOn(node, members)
       await queue.work(client)
-    }).catch((cause: unknown) => Promise.reject(new Error(`${broker.title}, ${when}`, { cause })))
+    }).catch((cause: unknown) => {
+      const said = broker === highwater ? highwater.child.lastWords() : ''
+      throw new Error(`${broker.title}, ${when}. ${said}`, { cause })
+    })
 
   // Highwater begins the cluster, with the records that Apache Kafka's formatting has left.
   await during(highwater, () => tools.createTopic(TOPIC))

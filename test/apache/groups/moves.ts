@@ -61,6 +61,8 @@ export async function movesCheck(suite: Suite, host: ToolHost, rounds: number): 
     const load = new GroupLoad(bootstrap, await kafkaJars('newest'))
     try {
       await new Tour(client, load).run(suite, new Tools(bootstrap, host), rounds)
+    } catch (cause) {
+      throw new Error(`Highwater: ${nodes[0].child.lastWords()}`, { cause })
     } finally {
       client.close()
       await load.end()
