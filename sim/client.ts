@@ -73,6 +73,11 @@ export class SimClient {
     return (await this.#connected(nodeId)) !== null
   }
 
+  /** Closes the connection to one node, or to all. Requests on their way end as `unsure`. */
+  disconnect(nodeId?: number): void {
+    for (const [id, connection] of this.#connections) if (id === (nodeId ?? id)) connection.close()
+  }
+
   sleep(delayMs: number): Promise<void> {
     return new Promise((resolve) => this.process.io.clock.after(delayMs, resolve))
   }

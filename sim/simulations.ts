@@ -2,6 +2,7 @@
 import type { ClusterProfile } from './cluster/profile.ts'
 import type { CompactionProfile } from './compaction/profile.ts'
 import type { EmbeddedProfile } from './embedded/profile.ts'
+import type { GroupsProfile } from './groups/profile.ts'
 import type { QuorumProfile } from './quorum/profile.ts'
 import type { SecurityProfile } from './security/profile.ts'
 import type { Simulation } from './seeds.ts'
@@ -12,6 +13,7 @@ export interface Profiles {
   storage: StorageProfile
   cluster: ClusterProfile
   transactions: ClusterProfile
+  groups: GroupsProfile
   slow: ClusterProfile
   outage: ClusterProfile
   security: SecurityProfile
@@ -26,6 +28,7 @@ export const simulations: { [Name in ProfileName]: () => Promise<Simulation<Prof
   storage: async () => (await import('./storage/index.ts')).storage,
   cluster: async () => (await import('./cluster/index.ts')).cluster,
   transactions: async () => (await import('./cluster/transactions/index.ts')).transactions,
+  groups: async () => (await import('./groups/index.ts')).groups,
   slow: async () => (await import('./cluster/slow.ts')).slow,
   outage: async () => (await import('./outage/index.ts')).outage,
   security: async () => (await import('./security/index.ts')).security,

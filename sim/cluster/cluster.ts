@@ -47,6 +47,11 @@ export class ClusterNode {
     return this.#process?.isDead === false
   }
 
+  /** Null unless the node is up. */
+  get running(): RunningNode | null {
+    return this.isUp ? this.#node : null
+  }
+
   get process(): SimProcess | null {
     return this.#process
   }

@@ -20,7 +20,7 @@ import type { ProfileBounds } from '../seeds.ts'
 import { drawTransactions, TIMEOUT_CHECK_MS } from './transactions/plan.ts'
 import type { TransactionPlan } from './transactions/plan.ts'
 
-const FAULT_KINDS = [
+export const FAULT_KINDS = [
   'kill',
   'killAll',
   'killAtAnswer',
@@ -35,7 +35,7 @@ const FAULT_KINDS = [
   'clockJump',
   'wipe',
 ] as const
-const POWER_FAULT_KINDS = [
+export const POWER_FAULT_KINDS = [
   'powerCut',
   'powerCutAll',
   'powerCutAtAnswer',

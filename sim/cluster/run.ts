@@ -16,6 +16,7 @@ import { Nemesis } from './nemesis.ts'
 import type { ClusterOperation } from './operation.ts'
 import type { ClusterProfile } from './profile.ts'
 import { checkReplicas } from './replicas.ts'
+import { keepRunning } from './service-manager.ts'
 import { ClusterShadow, TOPICS } from './shadow.ts'
 import { TransactionWorkload } from './transactions/workload.ts'
 import { clientOf, workloadOf } from './workload.ts'
@@ -53,7 +54,6 @@ export class ClusterRun {
   readonly #profile: ClusterProfile
   readonly #nemesis: Nemesis
   readonly #clerk: SimProcess
-  readonly #restarting = new Set<number>()
   #isOver = false
 
   constructor(profile: ClusterProfile, trace: Trace, operations?: readonly ClusterOperation[]) {
@@ -88,7 +88,7 @@ export class ClusterRun {
   async #scenario(): Promise<void> {
     for (const node of this.cluster.nodes) await node.format()
     for (const node of this.cluster.nodes) node.start()
-    const isWatching = this.#watch()
+    const isWatching = keepRunning(this.cluster, this.#clerk, () => this.#isOver)
     const isWorking = this.workload.run()
     let failure: unknown = null
     isWorking.catch((error: unknown) => (failure = error))
@@ -125,23 +125,6 @@ export class ClusterRun {
     if (witness === undefined || faults === 0 || plan?.deposesCoordinator !== true) return
     await this.#until(() => witness.coordinatorId >= 0, WHOLE_MS_MAX)
     this.#nemesis.depose(witness.coordinatorId)
-  }
-
-  /** Restarts dead nodes, as a service manager does. */
-  async #watch(): Promise<void> {
-    const prng = this.world.prng('watch')
-    while (!this.#isOver) {
-      await this.#sleep(100)
-      for (const node of this.cluster.nodes) {
-        if (node.isAlive || node.isHeld || this.#restarting.has(node.id)) continue
-        this.#restarting.add(node.id)
-        const waitMs = prng.float() * prng.pick([200, 4_000])
-        this.world.schedule(waitMs, `start node ${node.id} again`, () => {
-          this.#restarting.delete(node.id)
-          if (!node.isAlive && !node.isHeld && !this.#isOver) node.start()
-        })
-      }
-    }
   }
 
   async #becomeWhole(): Promise<void> {

@@ -6,9 +6,9 @@ import { operations as allOperations } from './operations/index.ts'
 import type { ClusterProfile } from './profile.ts'
 import type { ClusterShadow } from './shadow.ts'
 
-export function clientOf(process: SimProcess): SimClient {
+export function clientOf(process: SimProcess, requestMs = 12_000): SimClient {
   const hostOf = (nodeId: number): string => `node${nodeId}`
-  return new SimClient(process, { hostOf, connectMs: 1_000, requestMs: 12_000 })
+  return new SimClient(process, { hostOf, connectMs: 1_000, requestMs })
 }
 
 export function workloadOf(

@@ -12,6 +12,13 @@ const VERSIONS = {
 }
 export type Protocol = keyof typeof VERSIONS
 
+/** The consumer in whose name offsets are committed. */
+export interface GroupMember {
+  readonly memberId: string
+  readonly groupInstanceId: string | null
+  readonly generationIdOrMemberEpoch: number
+}
+
 /** A transactional producer with one method for each request. Each resolves with an error code. */
 export class TransactionalProducer {
   readonly router: Router
@@ -99,21 +106,27 @@ export class TransactionalProducer {
   }
 
   /** Adds the group if the protocol demands it, and commits one offset. */
-  async sendOffset(groupId: string, of: TopicPartition, offset: number): Promise<number> {
-    return (await this.#addGroup(groupId)) || this.commitOffset(groupId, of, offset)
+  async sendOffset(
+    groupId: string,
+    of: TopicPartition,
+    offset: number,
+    member?: GroupMember,
+  ): Promise<number> {
+    return (await this.#addGroup(groupId)) || this.commitOffset(groupId, of, offset, member)
   }
 
   async commitOffset(
     groupId: string,
     of: TopicPartition,
     committedOffset: number,
+    member?: GroupMember,
   ): Promise<number> {
     const partitions = [{ partitionIndex: of.partition, committedOffset, committedMetadata: '' }]
     const { errorCode } = await this.router.send({
       to: groupShard(groupId),
       api: [kafka.TxnOffsetCommitRequest, kafka.TxnOffsetCommitResponse],
       version: VERSIONS[this.protocol].offsets,
-      request: { ...this.identity, groupId, topics: [{ name: of.topic, partitions }] },
+      request: { ...this.identity, ...member, groupId, topics: [{ name: of.topic, partitions }] },
       pick: ({ topics }) => topics[0]?.partitions[0],
     })
     return errorCode

@@ -4,6 +4,7 @@ import { AbortedFilter } from '../../../src/client/consumer/aborted-filter.ts'
 import { TRANSACTION_VERSION } from '../../../src/metadata/index.ts'
 import * as kafka from '../../../src/protocol/index.ts'
 import { offsetEndOf, readRecords, wholeBatches } from '../../../src/records/index.ts'
+import type { RecordView } from '../../../src/records/index.ts'
 import { Violation } from '../../violation.ts'
 import { groupShard, transactionShard } from './router.ts'
 import type { Router } from './router.ts'
@@ -22,28 +23,38 @@ export async function fetchCommitted(
   router: Router,
   to: TopicPartition,
   fetchOffset: number,
-  { maxBytes = 1_000_000, minBytes = 1, maxWaitMs = 0 } = {},
+  limits: { maxBytes?: number; minBytes?: number; maxWaitMs?: number } = {},
 ): Promise<CommittedRead> {
+  const { records, offsetEnd } = await fetchRecords(router, to, fetchOffset, limits)
+  return { values: records.map(({ value }) => String(value)), offsetEnd }
+}
+
+/** One fetch: the records that a consumer passes to its application, and its next position. */
+export async function fetchRecords(
+  router: Router,
+  to: TopicPartition,
+  fetchOffset: number,
+  { maxBytes = 1_000_000, minBytes = 1, maxWaitMs = 0, isolationLevel = READ_COMMITTED } = {},
+): Promise<{ records: RecordView[]; offsetEnd: number }> {
   const partitions = [{ partition: to.partition, fetchOffset, partitionMaxBytes: maxBytes }]
   const topics = [{ topic: to.topic, partitions }]
   const fetched = await router.send({
     to,
     api: [kafka.FetchRequest, kafka.FetchResponse],
     version: 12,
-    request: { maxWaitMs, minBytes, isolationLevel: READ_COMMITTED, topics },
+    request: { maxWaitMs, minBytes, isolationLevel, topics },
     pick: ({ responses }) => responses[0]?.partitions[0],
   })
   expectOneOf('Fetch', fetched.errorCode)
-  const records = fetched.records ?? Buffer.alloc(0)
+  const bytes = fetched.records ?? Buffer.alloc(0)
   const filter = new AbortedFilter(fetched.abortedTransactions)
-  const values: string[] = []
+  const records: RecordView[] = []
   let offsetEnd = fetchOffset
-  for (const header of wholeBatches(records)) {
+  for (const header of wholeBatches(bytes)) {
     offsetEnd = offsetEndOf(header)
-    if (!filter.passes(records, header)) continue
-    for (const { value } of readRecords(records, header)) values.push(String(value))
+    if (filter.passes(bytes, header)) records.push(...readRecords(bytes, header))
   }
-  return { values, offsetEnd }
+  return { records, offsetEnd }
 }
 
 /** Fetches until nothing more comes. */

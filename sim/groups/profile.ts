@@ -1,0 +1,160 @@
+/**
+ * What a seed decides in the groups profile. Every run has a consumer group and a share group.
+ *
+ * Faults. Those of the cluster profile, except lost and rotting disks. Leaders and coordinators also
+ * move by election. Members crash, stall, leave, lose answers and change their subscriptions, and
+ * topics gain partitions. Some runs end with a kill or a power cut of all nodes.
+ *
+ * Checks. `consumer/workload.ts` and `share/workload.ts` list them.
+ */
+import type { Prng } from '../../src/base/index.ts'
+import { describeCluster, drawCluster, FAULT_KINDS, POWER_FAULT_KINDS } from '../cluster/profile.ts'
+import type { ClusterProfile } from '../cluster/profile.ts'
+import { World } from '../index.ts'
+import type { ProfileBounds } from '../seeds.ts'
+
+/** The faults last for `operations` times this long. */
+export const TICK_MS = 100
+/** A lock that no run outlasts. With it, a record that is not released is missing at the end. */
+export const ENDLESS_LOCK_MS = 3_000_000
+const HEARTBEAT_MS = 700
+
+export interface ConsumerPlan {
+  /** Each seat is an application instance, which has one member at a time. */
+  readonly seats: number
+  /** The first so many seats have an instance id. */
+  readonly staticSeats: number
+  /** How often a member speaks the classic protocol. */
+  readonly classicChance: number
+  /** Classic members keep their partitions while they join again (KIP-429). */
+  readonly isCooperative: boolean
+  readonly policy: 'bidirectional' | 'upgrade'
+  readonly regexChance: number
+  readonly sessionMs: number
+  readonly rebalanceMs: number
+}
+
+export interface SharePlan {
+  readonly members: number
+  readonly lockMs: number
+  readonly deliveryLimit: number
+  readonly isReadCommitted: boolean
+  readonly hasDeadLetters: boolean
+}
+
+export interface GroupsProfile extends ClusterProfile {
+  readonly consumers: ConsumerPlan
+  readonly shares: SharePlan
+  /** The `transaction.version` of producers and of offset commits. Null: no transactions. */
+  readonly transactionVersion: 0 | 2 | null
+  /** The first fault cuts this node off until it is replaced. Clients still reach it. */
+  readonly deposes: 'coordinator' | 'leader' | null
+  /** Once all is well, all nodes go down, and all must become well again. */
+  readonly endsWithOutage: boolean
+}
+
+export function drawGroups(seed: number, bounds: ProfileBounds = {}): GroupsProfile {
+  const prng = new World({ seed }).prng('groups profile')
+  const cluster = drawOfSize(seed, prng.pick([1, 3, 3]))
+  const consumers = drawConsumers(prng)
+  const shares = drawShares(prng)
+  const properties = drawProperties(prng, cluster, consumers)
+  const possible = cluster.flushBeforeAck ? [...FAULT_KINDS, ...POWER_FAULT_KINDS] : FAULT_KINDS
+  const faultKinds = possible.filter((kind) => kind !== 'wipe' && prng.chance(0.3))
+  const ticks = prng.int(80, 200)
+  const faults = faultKinds.length === 0 || prng.chance(0.1) ? 0 : prng.int(2, 8)
+  const gapMs = (ticks * TICK_MS) / (faults + 1)
+  const mayDepose = faults > 0 && cluster.nodes.length > 1 && prng.chance(0.2)
+  return {
+    ...cluster,
+    seed,
+    nodes: cluster.nodes.map((node) => ({
+      ...node,
+      properties: new Map([...node.properties, ...properties]),
+    })),
+    deletesTopics: false,
+    preallocates: false,
+    operations: Math.min(ticks, bounds.operationsMax ?? Infinity),
+    faultKinds,
+    faults: Math.min(faults, bounds.faultsMax ?? Infinity),
+    faultGapMs: [Math.round(0.1 * gapMs), Math.round(1.9 * gapMs)],
+    consumers,
+    shares,
+    transactionVersion: prng.pick([null, null, 0, 2]),
+    deposes: mayDepose ? prng.pick(['coordinator', 'leader']) : null,
+    endsWithOutage: prng.chance(0.3),
+  }
+}
+
+export function describeGroups(profile: GroupsProfile): string {
+  const { consumers, shares, transactionVersion, deposes, endsWithOutage } = profile
+  const own = JSON.stringify({ consumers, shares, transactionVersion, deposes, endsWithOutage })
+  return `${own} ${describeCluster(profile)}`
+}
+
+/** More than three nodes would cost time, and show nothing new about groups. */
+function drawOfSize(seed: number, nodeCount: number): ClusterProfile {
+  const profile = drawCluster(seed, {}, 0)
+  const fits = profile.nodes.length === nodeCount && profile.rottingNode === null
+  return fits ? profile : drawOfSize(seed + 1_000_003, nodeCount)
+}
+
+function drawConsumers(prng: Prng): ConsumerPlan {
+  const seats = prng.int(2, 4)
+  return {
+    seats,
+    staticSeats: prng.pick([0, 1, seats]),
+    classicChance: prng.pick([0, 0.3, 0.6]),
+    isCooperative: prng.chance(0.5),
+    policy: prng.chance(0.85) ? 'bidirectional' : 'upgrade',
+    regexChance: prng.pick([0, 0, 0.5]),
+    sessionMs: prng.pick([2_500, 4_000]),
+    rebalanceMs: prng.pick([2_000, 5_000]),
+  }
+}
+
+function drawShares(prng: Prng): SharePlan {
+  return {
+    members: prng.int(2, 3),
+    lockMs: prng.pick([1_000, 1_000, 2_500, ENDLESS_LOCK_MS]),
+    deliveryLimit: prng.pick([2, 3, 5]),
+    isReadCommitted: prng.chance(0.7),
+    hasDeadLetters: prng.chance(0.6),
+  }
+}
+
+function drawProperties(
+  prng: Prng,
+  cluster: ClusterProfile,
+  { sessionMs, policy }: ConsumerPlan,
+): [string, string][] {
+  const timing = (kind: string) => ({
+    [`group.${kind}.min.session.timeout.ms`]: sessionMs,
+    [`group.${kind}.session.timeout.ms`]: sessionMs,
+    [`group.${kind}.min.heartbeat.interval.ms`]: HEARTBEAT_MS,
+    [`group.${kind}.heartbeat.interval.ms`]: HEARTBEAT_MS,
+    [`group.${kind}.assignment.interval.ms`]: prng.pick([0, 1_000]),
+  })
+  const compacting = {
+    'log.roll.ms': 3_000,
+    'log.cleaner.backoff.ms': 1_000,
+    'log.cleaner.delete.retention.ms': 3_000,
+    'log.cleaner.dedupe.buffer.size': 2_097_152,
+    'share.coordinator.state.topic.prune.interval.ms': 2_000,
+    'share.coordinator.cold.partition.snapshot.interval.ms': 4_000,
+  }
+  return Object.entries({
+    ...timing('consumer'),
+    ...timing('share'),
+    'group.consumer.migration.policy': policy,
+    'group.min.session.timeout.ms': sessionMs,
+    'group.initial.rebalance.delay.ms': prng.pick([0, 300]),
+    'group.share.min.record.lock.duration.ms': 1_000,
+    'group.share.max.record.lock.duration.ms': ENDLESS_LOCK_MS,
+    'share.coordinator.state.topic.num.partitions': prng.int(1, 2),
+    'share.coordinator.state.topic.replication.factor': cluster.replicationFactor,
+    'share.coordinator.state.topic.min.isr': cluster.minInsyncReplicas,
+    'share.coordinator.snapshot.update.records.per.snapshot': prng.pick([3, 500]),
+    ...(prng.chance(0.25) ? compacting : {}),
+  }).map(([key, value]) => [key, String(value)])
+}
