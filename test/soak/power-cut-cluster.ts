@@ -7,10 +7,9 @@
  *
  *     node test/soak/power-cut-cluster.ts [--mode flush|page-cache] [--rounds 50] [--seconds-max 1200] [--rate 1000] [--seed N]
  */
-import { setTimeout as sleep } from 'node:timers/promises'
 import { parseArgs } from 'node:util'
 
-import { HighwaterCluster } from '../harness/cluster.ts'
+import type { HighwaterCluster } from '../harness/cluster.ts'
 import { Metrics } from '../harness/metrics.ts'
 import { PoweredDisks } from '../harness/powered-disks.ts'
 import { freePorts } from '../harness/processes.ts'
@@ -18,6 +17,7 @@ import { expectSameBytes } from '../harness/replicas.ts'
 import { eventually, runSuite, type Suite } from '../harness/suite.ts'
 import { Load, summary } from './kill-load.ts'
 import { powerModes, type PowerCutOptions } from './power-cut.ts'
+import { NODE_IDS, PoweredCluster } from './powered-cluster.ts'
 import { roundsFlags, roundsOptions, runRounds } from './rounds.ts'
 import type { Scene } from './rounds.ts'
 
@@ -25,15 +25,10 @@ export type PowerCutClusterOptions = Omit<PowerCutOptions, 'flushMs'>
 
 const TOPIC = 'kill-nine'
 const PARTITIONS = [0, 1, 2]
-const NODE_IDS = [1, 2, 3]
-const DISK_MIB = 256
 const EXPOSURE = 'highwater_exposure_records'
 const HIGH_WATERMARK = 'kafka_topic_partition_current_offset'
 const DURABLE_END = 'highwater_durability_durable_end'
 const CALM_MS_MAX = 700
-/** How many rounds are cut again before the cluster is whole, and after how long at most. */
-const EARLY_CUTS = 0.2
-const EARLY_CUT_MS_MAX = 2_000
 const HEALED_MS_MAX = 60_000
 const SAME_BYTES_MS_MAX = 10_000
 
@@ -62,9 +57,8 @@ class ClusterPowerCuts implements Scene {
   readonly calmMsMax = CALM_MS_MAX
   readonly #cluster: HighwaterCluster
   readonly #httpPorts: readonly number[]
-  readonly #disks: PoweredDisks
+  readonly #power: PoweredCluster
   readonly #options: PowerCutClusterOptions
-  readonly #random: () => number
   /** What was said last, by partition. */
   #reports: readonly Report[] = PARTITIONS.map(() => NOTHING_DURABLE)
   readonly #recoveriesMs: number[] = []
@@ -78,19 +72,16 @@ class ClusterPowerCuts implements Scene {
   #later = 0
 
   private constructor(
-    cluster: HighwaterCluster,
+    power: PoweredCluster,
     httpPorts: readonly number[],
-    disks: PoweredDisks,
     load: Load,
     options: PowerCutClusterOptions,
-    random: () => number,
   ) {
-    this.#cluster = cluster
+    this.#power = power
+    this.#cluster = power.cluster
     this.#httpPorts = httpPorts
-    this.#disks = disks
     this.load = load
     this.#options = options
-    this.#random = random
   }
 
   static async create(
@@ -98,16 +89,12 @@ class ClusterPowerCuts implements Scene {
     { mode, seed, rate, ...options }: PowerCutClusterOptions,
     random: () => number,
   ): Promise<ClusterPowerCuts> {
-    const names = NODE_IDS.map((id) => `node-${id}`)
-    const disks = await PoweredDisks.create(names, { sizeMib: DISK_MIB, random })
     const httpPorts = await freePorts(NODE_IDS.length)
-    const cluster = await HighwaterCluster.create({
-      dataDir: disks.root,
+    const power = await PoweredCluster.start(random, {
       settings: { 'log.flush.before.ack': String(mode === 'flush') },
       settingsOf: (id) => ({ 'http.listener': `127.0.0.1:${httpPorts[id - 1]}` }),
     })
-    await cluster.start()
-    const load = new Load(command, cluster.bootstrap, {
+    const load = new Load(command, power.cluster.bootstrap, {
       rate,
       seed,
       partitions: PARTITIONS.length,
@@ -115,7 +102,7 @@ class ClusterPowerCuts implements Scene {
       lossy: mode === 'page-cache',
     })
     const all = { ...options, mode, seed, rate }
-    return new ClusterPowerCuts(cluster, httpPorts, disks, load, all, random)
+    return new ClusterPowerCuts(power, httpPorts, load, all)
   }
 
   prepare(): Promise<void> {
@@ -152,29 +139,28 @@ class ClusterPowerCuts implements Scene {
     return this.#cluster.lastWords()
   }
 
-  async close(): Promise<void> {
-    await Promise.all(this.#cluster.nodes.map(({ child }) => child.stop(5_000)))
-    await this.#disks.close()
+  close(): Promise<void> {
+    return this.#power.close()
   }
 
   async #flushRound(): Promise<void> {
-    await this.#cut()
-    await this.#maybeCutDuringStart()
+    await this.#power.cut(() => this.#ask())
+    await this.#power.maybeCutDuringStart()
     const acknowledged = this.load.nextAck()
     const startMs = Date.now()
-    this.#launch()
+    this.#power.launch()
     this.#recoveriesMs.push((await acknowledged) - startMs)
     await this.#healed()
     this.#healingsMs.push(Date.now() - startMs)
   }
 
   async #pageCacheRound(): Promise<void> {
-    await this.#cut()
+    await this.#power.cut(() => this.#ask())
     // Give up before any start: see power-cut.ts.
     const acknowledgedEnds = await this.load.giveUp()
-    await this.#maybeCutDuringStart()
+    await this.#power.maybeCutDuringStart()
     const startMs = Date.now()
-    this.#launch()
+    this.#power.launch()
     await this.#healed()
     this.#healingsMs.push(Date.now() - startMs)
     const bounds = this.#reports.map(({ everyDurableEnd }) => everyDurableEnd)
@@ -206,29 +192,6 @@ class ClusterPowerCuts implements Scene {
         everyDurableEnd: Math.min(highWatermark, ...durableEnds),
       }
     })
-  }
-
-  /** The power goes for all, and comes back. */
-  async #cut(): Promise<void> {
-    await this.#disks.cut(() => this.#ask())
-    await this.#restore()
-  }
-
-  async #maybeCutDuringStart(): Promise<void> {
-    if (this.#random() >= EARLY_CUTS) return
-    this.#launch()
-    await sleep(this.#random() * EARLY_CUT_MS_MAX)
-    await this.#disks.cut()
-    await this.#restore()
-  }
-
-  async #restore(): Promise<void> {
-    await Promise.all(this.#cluster.nodes.map((node) => node.kill()))
-    await this.#disks.restore()
-  }
-
-  #launch(): void {
-    for (const node of this.#cluster.nodes) node.launch()
   }
 
   async #healed(): Promise<void> {
