@@ -10,7 +10,8 @@ import { Cluster } from '../cluster/cluster.ts'
 import { Nemesis } from '../cluster/nemesis.ts'
 import { keepRunning } from '../cluster/service-manager.ts'
 import { groupShard } from '../cluster/transactions/router.ts'
-import { Trace, World } from '../index.ts'
+import { World } from '../index.ts'
+import type { Trace } from '../index.ts'
 import { poisonReturnedMemory } from '../poison.ts'
 import { outcomeOf } from '../seeds.ts'
 import type { Outcome } from '../seeds.ts'
@@ -29,21 +30,14 @@ const REST_MS_MAX = 60_000
 /** How long the members work without faults at first. */
 const HEAD_START_MS = 1_000
 
-export interface RunOptions {
-  /** Tests of the checkers use this to falsify answers. */
-  readonly sabotage?: (scene: Scene) => void
-  readonly trace?: Trace
-}
-
 export async function runGroups(
   profile: GroupsProfile,
-  options: RunOptions = {},
+  { trace }: { trace: Trace },
 ): Promise<Outcome> {
   poisonReturnedMemory()
   const { seed, network } = profile
-  const world = new World({ seed, network, trace: options.trace ?? new Trace(0) })
+  const world = new World({ seed, network, trace })
   const scene = new Scene(world, profile, new Cluster(world, profile))
-  options.sabotage?.(scene)
   const run = new GroupsRun(scene)
   const failure = await failureOf(() => world.settle(run.scenario(), { forMs: RUN_MS_MAX }))
   return { ...outcomeOf(world, scene.cluster.starts, failure), counts: scene.counts }
@@ -55,14 +49,11 @@ class GroupsRun {
   readonly #nemesis: Nemesis
 
   constructor(scene: Scene) {
-    const { world, cluster, profile, onClient } = scene
+    const { world, cluster, profile } = scene
     this.#scene = scene
     this.#inspector = scene.caller('inspector')
     this.#nemesis = new Nemesis(world, cluster, this.#inspector.client, profile)
-    scene.onClient = (client) => {
-      client.onAnswered = (nodeId) => this.#nemesis.answered(nodeId)
-      onClient(client)
-    }
+    scene.onAnswered = (nodeId) => this.#nemesis.answered(nodeId)
   }
 
   async scenario(): Promise<void> {

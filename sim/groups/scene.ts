@@ -44,8 +44,8 @@ export class Scene {
   readonly counts: Record<string, number> = {}
   /** The faults have ended, and all clients behave well. */
   isCalm = false
-  /** Called for each new client. */
-  onClient: (client: SimClient) => void = () => {}
+  /** Called whenever a client gets an answer. */
+  onAnswered: (nodeId: number) => void = () => {}
   readonly #machine: Machine
 
   constructor(world: World, profile: GroupsProfile, cluster: Cluster) {
@@ -58,7 +58,7 @@ export class Scene {
   /** A new client, with connections of its own. */
   caller(name: string): Caller {
     const client = clientOf(this.#machine.process(name), REQUEST_MS)
-    this.onClient(client)
+    client.onAnswered = (nodeId) => this.onAnswered(nodeId)
     return new Caller(this, client, this.world.prng(name))
   }
 

@@ -112,7 +112,10 @@ export class ShareMember {
     while (this.#end === null) {
       const leaderOf = (key: string): number => caller.leaderOf(partitionOf(key)).leaderId
       const wanted = new Set([...this.assigned].filter((key) => leaderOf(key) === nodeId))
-      if (wanted.size > 0) await this.#turn(session, wanted)
+      // A session that replaces one whose connection the node still has inherits its locks. Only their
+      // end, or the end of this session, frees those records.
+      const mustClose = caller.scene.isCalm && session.mayHaveInherited && session.isOpen
+      if (wanted.size > 0 && !mustClose) await this.#turn(session, wanted)
       else if (session.isOpen) await session.acknowledge(this.#judge(session), { closes: true })
       else await caller.pause(200)
       // One loop is enough to look after partitions that have no leader.

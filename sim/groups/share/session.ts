@@ -39,6 +39,8 @@ export class Session {
   readonly held = new Set<Held>()
   /** The last request met an error that says to look for the leaders again. */
   isMisled = false
+  /** It was dropped, and has not been closed in order since. */
+  mayHaveInherited = false
   readonly #caller: Caller
   readonly #jobs: Jobs
   readonly #nodeId: number
@@ -113,12 +115,15 @@ export class Session {
     const answers = await this.#exchange(api, request, verdicts, [])
     if (answers === null) return
     this.#acknowledged(verdicts, (key) => answers.get(key)?.errorCode, askedMs)
-    if (closes) this.#forget()
+    if (!closes) return
+    this.mayHaveInherited = false
+    this.#forget()
   }
 
   /** Ends the session by closing its connection. */
   drop(): void {
     this.#caller.client.disconnect(this.#nodeId)
+    this.mayHaveInherited = true
     this.#forget()
   }
 
