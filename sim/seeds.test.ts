@@ -18,15 +18,30 @@ const TIMEOUT_MS = 3_600_000
 const FIRST = [
   ['storage', 1, 50],
   ['cluster', 1, 20],
+  ['groups', 1, 4],
 ] as const
 const LATER = [
   ['storage', 51, 1000],
   ['cluster', 21, 500],
   ['outage', 21, 100],
   ['slow', 1, 30],
+  ['groups', 5, 40],
 ] as const
+const IS_LATER = process.env['SEEDS'] === 'later'
 
-test.concurrent.for([...(process.env['SEEDS'] === 'later' ? LATER : FIRST)])(
+/** What the report of the groups profile must have counted. The rarer things need the later seeds. */
+const GROUPS_REACH = [
+  ...['new epochs', 'revocations', 'commits', 'accepts', 'releases', 'rejects', 'redeliveries'],
+  ...(IS_LATER
+    ? [
+        ...['upgrades', 'downgrades', 'static returns', 'regexes', 'members fenced', 'leaves'],
+        ...['late commits refused', 'commits in transactions', 'added partitions', 'renews'],
+        ...['redeliveries after a failover', 'aborted records', 'dead letters', 'last power cuts'],
+      ]
+    : []),
+]
+
+test.concurrent.for([...(IS_LATER ? LATER : FIRST)])(
   '%s: seeds %i to %i',
   { timeout: TIMEOUT_MS },
   async ([profile, first, last], { expect, signal }) => {
@@ -40,5 +55,8 @@ test.concurrent.for([...(process.env['SEEDS'] === 'later' ? LATER : FIRST)])(
       throw new Error(`${error.message}\n${error.stdout}`)
     })
     expect(stdout).toContain(`${profile}: ${count} seeds, 0 failed`)
+    for (const what of profile === 'groups' ? GROUPS_REACH : []) {
+      expect(stdout).toMatch(new RegExp(` [1-9]\\d* ${what}(,|\n)`))
+    }
   },
 )

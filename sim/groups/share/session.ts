@@ -267,7 +267,7 @@ export class Session {
     scene.count('deliveries')
     if (last !== undefined) scene.count('redeliveries')
     if (last !== undefined && last.tenure !== delivery.tenure)
-      scene.count('of them after a failover')
+      scene.count('redeliveries after a failover')
     this.#jobs.delivered(delivery)
   }
 
