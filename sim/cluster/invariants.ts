@@ -10,6 +10,7 @@ export function checkInvariants({ parts }: RunningNode): void {
   parts.quorum.checkInvariants()
   parts.controller.checkInvariants()
   parts.membership.partitions?.checkInvariants()
+  parts.membership.shares?.checkInvariants()
   for (const coordinator of parts.membership.coordinators ?? []) coordinator.checkInvariants()
 }
 
