@@ -31,7 +31,7 @@ export async function setUp(admin: Caller): Promise<void> {
 /** Resolves when the faults have ended, and its last change is acknowledged. */
 export async function administer(admin: Caller): Promise<void> {
   const { scene, prng } = admin
-  for (await admin.pause(500, 5_000); !scene.isCalm; await admin.pause(500, 5_000)) {
+  for (await admin.pause(300, 3_500); !scene.isCalm; await admin.pause(300, 3_500)) {
     if (prng.chance(0.35)) await addPartition(admin, prng.pick([ORDERS[0], JOBS] as const))
     else if (prng.chance(0.15)) await addTopic(admin, ORDERS[2], 1)
     else await moveLeader(admin, prng.pick(MOVED_TOPICS))

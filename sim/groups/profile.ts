@@ -55,14 +55,14 @@ export interface GroupsProfile extends ClusterProfile {
 
 export function drawGroups(seed: number, bounds: ProfileBounds = {}): GroupsProfile {
   const prng = new World({ seed }).prng('groups profile')
-  const cluster = drawOfSize(seed, prng.pick([1, 3, 3]))
+  const cluster = drawOfSize(seed, prng.chance(0.4) ? 1 : 3)
   const consumers = drawConsumers(prng)
   const shares = drawShares(prng)
   const properties = drawProperties(prng, cluster, consumers)
   const possible = cluster.flushBeforeAck ? [...FAULT_KINDS, ...POWER_FAULT_KINDS] : FAULT_KINDS
   const faultKinds = possible.filter((kind) => kind !== 'wipe' && prng.chance(0.3))
-  const ticks = prng.int(80, 200)
-  const faults = faultKinds.length === 0 || prng.chance(0.1) ? 0 : prng.int(2, 8)
+  const ticks = prng.int(50, 120)
+  const faults = faultKinds.length === 0 || prng.chance(0.1) ? 0 : prng.int(1, 5)
   const gapMs = (ticks * TICK_MS) / (faults + 1)
   const mayDepose = faults > 0 && cluster.nodes.length > 1 && prng.chance(0.2)
   return {

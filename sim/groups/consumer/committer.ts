@@ -44,7 +44,7 @@ export class Committer {
   async runPlain(): Promise<void> {
     const caller = this.#caller
     while (!caller.scene.isCalm) {
-      await caller.pause(50, 500)
+      await caller.pause(50, 700)
       if (caller.prng.chance(0.2)) await this.readOffsets()
       else await this.#commit('unsure', (commit, member) => this.#sendPlain(commit, member))
     }

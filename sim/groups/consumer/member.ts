@@ -11,7 +11,7 @@ import type { Owner, Owners } from './owners.ts'
 
 export const COORDINATOR = groupShard(CONSUMER_GROUP)
 /** How many times a second a member does each of these things, while faults last. */
-const RATES = { crash: 0.06, leave: 0.1, stall: 0.04, resubscribe: 0.08 }
+const RATES = { crash: 0.08, leave: 0.16, stall: 0.06, resubscribe: 0.12 }
 const LOST_ANSWER_CHANCE = 0.06
 
 const [FIRST, SECOND] = ORDERS

@@ -64,7 +64,7 @@ export class ConsumerWorkload {
       mayBeTaken: false,
     }
     for (let life = 0; ; life++) {
-      await caller.pause(0, caller.prng.pick([200, 2_000]))
+      await caller.pause(0, caller.prng.pick([200, 1_500]))
       const name = `consumer ${index}.${life}`
       const isClassic = caller.prng.chance(classicChance)
       const member = isClassic ? new ClassicMember(seat, name) : new HeartbeatMember(seat, name)

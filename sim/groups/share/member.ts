@@ -59,7 +59,7 @@ export class ShareMember {
         this.#topics = this.#topics.length === 1 ? [JOBS, ORDERS[1]] : [JOBS]
         this.#sendsTopics = true
       }
-      if (caller.dares(0.06)) this.#end = caller.prng.pick(['leaves', 'crashes'])
+      if (caller.dares(0.08)) this.#end = caller.prng.pick(['leaves', 'crashes'])
     }
     caller.note(`${this.name} ${this.#end}`)
     if (this.#end === 'crashes') this.#worker.client.disconnect()

@@ -77,7 +77,7 @@ export class ShareWorkload {
     const caller = this.#caller
     while (!this.#scene.isCalm) {
       await this.#write(caller.prng.pick(this.#scene.partitionsOf(JOBS)), caller.prng.int(1, 6))
-      await caller.pause(50, 900)
+      await caller.pause(100, 1_300)
     }
   }
 
