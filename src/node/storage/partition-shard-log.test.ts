@@ -1,7 +1,8 @@
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
 import { ShardLogError } from '../../coordinators/runtime/index.ts'
 import { LogError } from '../../log/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
+import type { Partition } from '../../replication/index.ts'
 import { PartitionShardLog } from './partition-shard-log.ts'
 
 test('a partition whose log dir is offline fails its shard, and not before that is loaded', async () => {
@@ -19,4 +20,19 @@ test('an error that is not from the log is passed on unchanged', async () => {
     throw new TypeError('a bug')
   })
   await expect(log.open()).rejects.toThrow(TypeError)
+})
+
+test('pruning a log whose dir has failed does nothing, and does not end the node', async () => {
+  const calls: string[] = []
+  const failed = {
+    flush() {
+      calls.push('flush')
+      throw new LogError('FAILED', 'Log dir /d has failed')
+    },
+    deleteRecordsBefore: () => calls.push('delete'),
+  }
+  const log = new PartitionShardLog(() => ({ log: failed, leader: null }) as unknown as Partition)
+  await log.open()
+  log.deleteBefore(5)
+  await vi.waitFor(() => expect(calls).toEqual(['flush']))
 })

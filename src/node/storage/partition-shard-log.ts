@@ -121,13 +121,15 @@ export class PartitionShardLog implements ShardLog {
 
   deleteBefore(offset: number): void {
     const { log, leader } = this.#partition
-    log
-      .flush()
-      .then(() => (this.#partition.leader === leader ? log.deleteRecordsBefore(offset) : null))
-      .catch((error: unknown) => {
-        // The log has reported its failure, and the next pruning deletes these records too.
-        if (!(error instanceof LogError)) throw error
-      })
+    const prune = async (): Promise<void> => {
+      // A log that has failed already throws here at once.
+      await log.flush()
+      if (this.#partition.leader === leader) await log.deleteRecordsBefore(offset)
+    }
+    prune().catch((error: unknown) => {
+      // The log has reported its failure, and the next pruning deletes these records too.
+      if (!(error instanceof LogError)) throw error
+    })
   }
 
   #lost(outcome: Exclude<CommitOutcome, 'committed'>): ShardLogError {
