@@ -45,3 +45,8 @@ export function hasOneNode({ nodes }: Profiles['cluster']): boolean {
 export function usesTv2({ transactions }: Profiles['cluster']): boolean {
   return transactions?.upgradeAfter === 0
 }
+
+/** All consumers are static, and those that follow one another often speak different protocols. */
+export function mixesStaticMembers({ consumers }: Profiles['groups']): boolean {
+  return consumers.staticSeats === consumers.seats && consumers.classicChance > 0.5
+}

@@ -68,6 +68,19 @@ import { sessionNeverEnds } from './session-never-ends.ts'
 import { deletedUserLogsIn } from './deleted-user-logs-in.ts'
 import { allowHidesDeny } from './allow-hides-deny.ts'
 import { fetchOutlivesItsRight } from './fetch-outlives-its-right.ts'
+import { returnedPartitionHasNoOwner } from './returned-partition-has-no-owner.ts'
+import { fencedMemberStaysOut } from './fenced-member-stays-out.ts'
+import { commitNeedsNewestEpoch } from './commit-needs-newest-epoch.ts'
+import { formerOwnerCommits } from './former-owner-commits.ts'
+import { classicMemberKeepsHeirOut } from './classic-member-keeps-heir-out.ts'
+import { noDowngradeByReplacement } from './no-downgrade-by-replacement.ts'
+import { regexMatchesAPart } from './regex-matches-a-part.ts'
+import { lateHeartbeatJoinsAgain } from './late-heartbeat-joins-again.ts'
+import { movedGroupIsNotFound } from './moved-group-is-not-found.ts'
+import { releaseStopsAtForeignLock } from './release-stops-at-foreign-lock.ts'
+import { lockWithoutATimer } from './lock-without-a-timer.ts'
+import { expiredLockIgnoresLimit } from './expired-lock-ignores-limit.ts'
+import { acceptedBeforeItIsStored } from './accepted-before-it-is-stored.ts'
 
 /** In the order of their numbers. */
 export const exhibits: readonly Exhibit[] = [
@@ -140,4 +153,17 @@ export const exhibits: readonly Exhibit[] = [
   deletedUserLogsIn,
   allowHidesDeny,
   fetchOutlivesItsRight,
+  returnedPartitionHasNoOwner,
+  fencedMemberStaysOut,
+  commitNeedsNewestEpoch,
+  formerOwnerCommits,
+  classicMemberKeepsHeirOut,
+  noDowngradeByReplacement,
+  regexMatchesAPart,
+  lateHeartbeatJoinsAgain,
+  movedGroupIsNotFound,
+  releaseStopsAtForeignLock,
+  lockWithoutATimer,
+  expiredLockIgnoresLimit,
+  acceptedBeforeItIsStored,
 ]

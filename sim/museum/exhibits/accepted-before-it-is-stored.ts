@@ -1,0 +1,18 @@
+import type { Exhibit } from '../exhibit.ts'
+
+export const acceptedBeforeItIsStored: Exhibit = {
+  name: 'accepted-before-it-is-stored',
+  title: 'An acceptance is confirmed before the share coordinator has it',
+  source: 'KIP-932',
+  profile: 'groups',
+  needs: (run) =>
+    run.flushBeforeAck && run.faults > 2 && run.faultKinds.includes('powerCutAtAnswer'),
+  seeds: 100,
+  patches: [
+    {
+      file: 'src/leading/share/share-partition-driver.ts',
+      find: '    this.#changed()\n    return this.#writer.stored()',
+      replace: '    this.#changed()\n    return Promise.resolve(null)',
+    },
+  ],
+}

@@ -1,0 +1,19 @@
+import type { Exhibit } from '../exhibit.ts'
+import { mixesStaticMembers } from '../needs.ts'
+
+export const classicMemberKeepsHeirOut: Exhibit = {
+  name: 'classic-member-keeps-heir-out',
+  title:
+    'A static classic member that is gone keeps its instance id from a successor of the new protocol',
+  source: 'KAFKA-17228',
+  profile: 'groups',
+  needs: (run) => run.nodes.length === 1 && mixesStaticMembers(run),
+  seeds: 30,
+  patches: [
+    {
+      file: 'src/coordinators/groups/consumer/admission.ts',
+      find: 'former.holding.epoch === AWAY || former.profile.classic !== null',
+      replace: 'former.holding.epoch === AWAY',
+    },
+  ],
+}

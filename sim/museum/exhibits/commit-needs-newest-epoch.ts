@@ -1,0 +1,17 @@
+import type { Exhibit } from '../exhibit.ts'
+
+export const commitNeedsNewestEpoch: Exhibit = {
+  name: 'commit-needs-newest-epoch',
+  title: "An owner's commit is refused because its epoch has risen meanwhile",
+  source: 'node-rdkafka #1146, KIP-1251',
+  profile: 'groups',
+  needs: (run) => run.nodes.length === 1 && run.consumers.classicChance === 0,
+  seeds: 10,
+  patches: [
+    {
+      file: 'src/coordinators/groups/consumer/kind.ts',
+      find: 'if (epoch < holding.epoch && hasHadAll) return 0',
+      replace: '',
+    },
+  ],
+}

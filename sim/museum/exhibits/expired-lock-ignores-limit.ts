@@ -1,0 +1,28 @@
+import type { Exhibit } from '../exhibit.ts'
+
+export const expiredLockIgnoresLimit: Exhibit = {
+  name: 'expired-lock-ignores-limit',
+  title: 'A record whose last lock expires is delivered once more',
+  source: 'KAFKA-19476',
+  profile: 'groups',
+  needs: (run) =>
+    run.nodes.length === 1 && run.shares.deliveryLimit === 2 && run.shares.lockMs === 1_000,
+  seeds: 30,
+  patches: [
+    {
+      file: 'src/leading/share/window.ts',
+      find: '      this.counts.lockTimeouts += lengthOf(run)\n      this.#release(run, rules)',
+      replace: '      this.#release(run, { ...rules, deliveriesMax: Infinity })',
+    },
+    {
+      file: 'src/leading/share/window.ts',
+      find: '    const runs = this.#runs\n    this.#buryExhausted(rules)\n',
+      replace: '    const runs = this.#runs\n',
+    },
+    {
+      file: 'src/leading/share/window.ts',
+      find: "assert(range.deliveryCount <= rules.deliveriesMax, 'Cannot deliver beyond the limit')",
+      replace: '',
+    },
+  ],
+}

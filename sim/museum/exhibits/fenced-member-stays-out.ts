@@ -1,0 +1,18 @@
+import type { Exhibit } from '../exhibit.ts'
+
+export const fencedMemberStaysOut: Exhibit = {
+  name: 'fenced-member-stays-out',
+  title: 'A member that the group still has cannot join again with epoch 0',
+  source: 'KAFKA-19233',
+  profile: 'groups',
+  needs: (run) => run.nodes.length === 1 && run.consumers.classicChance === 0,
+  seeds: 30,
+  patches: [
+    {
+      file: 'src/coordinators/groups/consumer/admission.ts',
+      find: 'if (former.memberId === call.memberId) return null',
+      replace:
+        "if (former.memberId === call.memberId) return refusal('FENCED_MEMBER_EPOCH', 'Too old.')",
+    },
+  ],
+}

@@ -1,0 +1,17 @@
+import type { Exhibit } from '../exhibit.ts'
+
+export const formerOwnerCommits: Exhibit = {
+  name: 'former-owner-commits',
+  title: 'A commit with an older epoch is taken, even for a partition that another member has now',
+  source: 'KIP-1251',
+  profile: 'groups',
+  needs: (run) => run.nodes.length === 1 && run.consumers.classicChance === 0,
+  seeds: 30,
+  patches: [
+    {
+      file: 'src/coordinators/groups/consumer/kind.ts',
+      find: 'if (epoch < holding.epoch && hasHadAll) return 0',
+      replace: 'if (epoch < holding.epoch) return 0',
+    },
+  ],
+}

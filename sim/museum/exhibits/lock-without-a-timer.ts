@@ -1,0 +1,17 @@
+import type { Exhibit } from '../exhibit.ts'
+
+export const lockWithoutATimer: Exhibit = {
+  name: 'lock-without-a-timer',
+  title: 'A record that is acquired while the state is being written gets no timer for its lock',
+  source: 'KAFKA-18084',
+  profile: 'groups',
+  needs: (run) => run.nodes.length === 1,
+  seeds: 30,
+  patches: [
+    {
+      file: 'src/leading/share/share-partition-driver.ts',
+      find: '    this.#watchLocks()\n',
+      replace: '    if (this.#writer.isSettled) this.#watchLocks()\n',
+    },
+  ],
+}

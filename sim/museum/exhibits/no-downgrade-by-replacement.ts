@@ -1,0 +1,20 @@
+import type { Exhibit } from '../exhibit.ts'
+import { mixesStaticMembers } from '../needs.ts'
+
+export const noDowngradeByReplacement: Exhibit = {
+  name: 'no-downgrade-by-replacement',
+  title:
+    'A classic member replaces the last one of the new protocol, and the group stays a consumer group',
+  source: 'KAFKA-17317',
+  profile: 'groups',
+  needs: (run) =>
+    run.nodes.length === 1 && mixesStaticMembers(run) && run.consumers.policy === 'bidirectional',
+  seeds: 100,
+  patches: [
+    {
+      file: 'src/coordinators/groups/consumer/mixed.ts',
+      find: 'last.afterAppend((next) => downgradeIfAllClassic(next, group))',
+      replace: '',
+    },
+  ],
+}

@@ -1,0 +1,17 @@
+import type { Exhibit } from '../exhibit.ts'
+
+export const regexMatchesAPart: Exhibit = {
+  name: 'regex-matches-a-part',
+  title: 'A regular expression matches a part of a name: `orders` also reads `orders-2`',
+  source: 'franz-go #1410, librdkafka #5251',
+  profile: 'groups',
+  needs: (run) => run.nodes.length === 1 && run.consumers.regexChance > 0,
+  seeds: 30,
+  patches: [
+    {
+      file: 'src/coordinators/groups/consumer/regex.ts',
+      find: 'new TopicPattern(regex)',
+      replace: 'new TopicPattern(`.*(${regex}).*`)',
+    },
+  ],
+}

@@ -1,0 +1,18 @@
+import type { Exhibit } from '../exhibit.ts'
+
+export const releaseStopsAtForeignLock: Exhibit = {
+  name: 'release-stops-at-foreign-lock',
+  title: 'When a session ends, its records behind one of another member stay locked',
+  source: 'KAFKA-19953',
+  profile: 'groups',
+  needs: (run) => run.nodes.length === 1 && run.shares.lockMs > 60_000,
+  seeds: 100,
+  patches: [
+    {
+      file: 'src/leading/share/window.ts',
+      find: '      if (run.memberId === memberId) this.#apply(run, RELEASE, rules, 0)\n',
+      replace:
+        '      if (run.memberId === memberId) this.#apply(run, RELEASE, rules, 0)\n      else if (run.memberId !== null) break\n',
+    },
+  ],
+}
