@@ -33,6 +33,8 @@ export interface Backend {
   /** Throws if the library must not write to the topic. */
   checkWritable?(topic: string, client: ClusterClient): Promise<void>
   createTopics(topics: ReadonlyMap<string, TopicOptions>): Promise<void>
+  /** Resolves when every running broker has the values. */
+  configureGroup(id: string, config: ReadonlyMap<string, string>): Promise<void>
   /** Ends the faults, and deletes the topics and groups that belong to the test. */
   clear(): Promise<void>
   close(): Promise<OpenConnection[]>

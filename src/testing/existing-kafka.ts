@@ -1,6 +1,6 @@
 /** Runs tests on somebody's Kafka. It changes only the topics and groups that it can prove to be the test's. */
 import type { Uuid } from '../base/index.ts'
-import { committedOffsets, listGroups } from '../client/admin/index.ts'
+import { findGroup, groupOffsets, listGroups } from '../client/admin/index.ts'
 import { formatAddress, KafkaError, parseBootstrap } from '../client/index.ts'
 import type { Address, ClusterClient } from '../client/index.ts'
 import { nodeIo } from '../io/index.ts'
@@ -10,7 +10,7 @@ import { invalid } from './arguments.ts'
 import type { Backend } from './backend.ts'
 import { closedError, TestClusterError } from './errors.ts'
 import { Lifetime } from './lifetime.ts'
-import { createTopic, deleteGroup, deleteTopics, findGroup } from './observe/admin.ts'
+import { createTopic, deleteGroup, deleteTopics } from './observe/admin.ts'
 import { readableRanges } from './observe/reading.ts'
 import { SingleUseClient } from './observe/single-use-client.ts'
 import { NotYet, waitFor } from './observe/wait.ts'
@@ -97,6 +97,10 @@ export class ExistingKafka implements Backend {
     await this.#untilBrokersAgree([...topics.keys()], true)
   }
 
+  configureGroup(): Promise<void> {
+    return Promise.reject(needsOwnCluster('configure()'))
+  }
+
   async clear(): Promise<void> {
     if (this.#topics.size === 0) return
     await this.#administer("the test's topics and groups to be deleted", async (client) => {
@@ -125,7 +129,7 @@ export class ExistingKafka implements Backend {
     // During a rebalance the members' topics are not known.
     if (group === null || !['Stable', 'Empty'].includes(group.state)) return
     const assigned = group.members.flatMap(({ partitions }) => partitions)
-    const read = [...assigned, ...(await committedOffsets(client, id, null))]
+    const read = [...assigned, ...(await groupOffsets(client, group))]
     const topics = [...new Set(read.map(({ topic }) => topic))]
     if (await this.#owns(client, topics)) await deleteGroup(client, group)
   }

@@ -1,5 +1,6 @@
 /** Checks the options of a cluster and of its topics. */
-import type { ClusterOptions, Config, TopicOptions, Topics } from './api/cluster.ts'
+import type { ClusterOptions, TopicOptions, Topics } from './api/cluster.ts'
+import type { Config } from './api/observing.ts'
 import {
   anything,
   callable,

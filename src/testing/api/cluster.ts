@@ -1,13 +1,10 @@
 /** The public types of a cluster and its options. */
 import type { Socket } from 'node:net'
 import type { Answer, AnswerFilter, Broker, ClusterNode, CutSide, Fault, Outage } from './faults.ts'
-import type { ClientRequest, Group, RequestFilter, Topic } from './observing.ts'
+import type { ClientRequest, Config, Group, RequestFilter, Topic } from './observing.ts'
 
 /** Milliseconds, or a number with a unit: `'500 ms'`, `'30 s'`, `'5 minutes'`, `'1 hour'`, `'8 days'`. */
 export type Duration = number | string
-
-/** Kafka's configuration keys and their values. */
-export type Config = Readonly<Record<string, string | number | boolean>>
 
 export interface TopicOptions {
   /** Default: the brokers' `num.partitions`, which is 1. */
@@ -53,7 +50,7 @@ export interface ClusterTime {
   now(): number
   /**
    * Moves the brokers' time forward. Resolves when retention, compaction, and the expiry of
-   * offsets, sessions and transactions have run. Connected consumers stay in their groups.
+   * offsets, sessions, locks and transactions have run. Connected consumers stay in their groups.
    */
   skip(duration: Duration): Promise<void>
 }
@@ -90,7 +87,7 @@ export interface TestCluster extends AsyncDisposable {
   group(id: string): Group
   /** Resolves when every running broker knows the topics. */
   createTopics(topics: Topics): Promise<void>
-  /** Ends all faults, deletes the topics and groups, and creates the initial topics again. */
+  /** Ends all faults, deletes the topics, the groups and their settings, and creates the initial topics again. */
   reset(): Promise<void>
   /** Ends the cluster and its faults. Further calls return the same result. */
   close(): Promise<CloseReport>

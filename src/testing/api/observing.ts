@@ -1,5 +1,8 @@
 /** The public types of topics, groups and requests. */
 
+/** Kafka's configuration keys and their values. */
+export type Config = Readonly<Record<string, string | number | boolean>>
+
 export interface WaitOptions {
   /** Default: the cluster's `timeoutMs`. */
   readonly timeoutMs?: number
@@ -76,14 +79,23 @@ export interface StableOptions extends WaitOptions {
   readonly members?: number
 }
 
+/** A classic group, a consumer group of the new protocol, or a share group. */
 export interface Group {
   readonly id: string
   /** Waits until the members have their partitions and have begun to fetch. */
   stable(options?: StableOptions): Promise<GroupMember[]>
-  /** Waits until the group has committed all records of the topics that it reads. */
+  /**
+   * Waits until the group has committed all records of the topics that it reads. In a share group,
+   * each must be accepted or dead.
+   */
   caughtUp(options?: WaitOptions): Promise<void>
-  /** The committed offsets, ordered by topic and partition. */
+  /** The committed offsets, ordered by topic and partition. Of a share group, its start offsets. */
   offsets(options?: WaitOptions): Promise<CommittedOffset[]>
+  /**
+   * Changes the group's settings, such as `share.auto.offset.reset`. The group need not exist yet.
+   * `reset()` removes them. Throws NEEDS_OWN_CLUSTER on an existing Kafka.
+   */
+  configure(config: Config): Promise<void>
 }
 
 export interface RequestFilter {

@@ -1,14 +1,16 @@
 /**
- * Follows the members of consumer groups by their requests.
+ * Follows the members of groups by their requests.
  *
  * A real client cannot keep up while the cluster fast-forwards, and its session would expire. So
- * the library sends the heartbeats of connected members during that time.
+ * the library keeps connected members alive during that time. For a classic member it sends the
+ * heartbeats. For the others it must not: the coordinator would hand it assignments and epochs that
+ * the client never sees. It asks the coordinator directly to renew their sessions.
  */
 import { partitionName } from '../../base/index.ts'
 import type { TopicPartition } from '../../base/index.ts'
 import type { ClusterClient } from '../../client/index.ts'
 import { HeartbeatRequest, HeartbeatResponse } from '../../protocol/index.ts'
-import type { FetchRequest, JoinGroupRequest, LeaveGroupRequest } from '../../protocol/index.ts'
+import type { FetchRequest, JoinGroupRequest, LeaveGroupRequest, ShareFetchRequest, ShareGroupHeartbeatRequest } from '../../protocol/index.ts'
 import type { Decoded } from '../../wire/index.ts'
 import type { ClientRequest } from '../api/observing.ts'
 import { sleep } from '../real-time.ts'
@@ -16,19 +18,27 @@ import type { Stage } from '../stage/stage.ts'
 import type { TopicNames } from './request-log.ts'
 
 const HEARTBEAT_MS = 1_000
+/** The member epochs with which a member leaves: for good, or as a static member for a while. */
+const LEAVES = -1
+const PAUSES = -2
 
-interface Member {
-  readonly clientId: string | null
+interface Session {
+  readonly memberId: string
   readonly sessionMs: number
+  /** Starts the session anew. */
+  readonly renew: () => void
+}
+
+interface Member extends Session {
+  readonly clientId: string | null
   /** The partitions that a client with the member's client id has fetched since it first joined. */
   readonly fetched: Set<string>
-  heartbeat: Decoded<typeof HeartbeatRequest>
   /** The connection and the broker of its last heartbeat. Null if the client has closed it. */
   connection: object | null
   broker: number
   /** When it last sent a heartbeat itself, on the test's clock. */
   heardMs: number
-  /** When it or the library last sent its heartbeat, in world time. */
+  /** When it or the library last renewed its session, in world time. */
   keptMs: number
 }
 
@@ -37,6 +47,9 @@ export interface MembersView {
   readonly client: () => ClusterClient
   /** True if the test has cut the clients off from this broker. */
   readonly isCutOff: (brokerId: number) => boolean
+  /** The session timeout that the brokers give the members of such a group. */
+  readonly sessionMsOf: (kind: 'consumer' | 'share', groupId: string) => number
+  readonly renewSession: (groupId: string, memberId: string) => void
 }
 
 export class Members {
@@ -54,8 +67,11 @@ export class Members {
 
   observe(request: ClientRequest, connection: object): void {
     const { api, body, clientId } = request
-    if (api === 'SyncGroup' || api === 'Heartbeat') this.#heard(request, connection)
+    if (api === 'SyncGroup' || api === 'Heartbeat') this.#heardClassic(request, connection)
+    else if (api === 'ConsumerGroupHeartbeat') this.#heardByEpoch('consumer', request, connection)
+    else if (api === 'ShareGroupHeartbeat') this.#heardByEpoch('share', request, connection)
     else if (api === 'Fetch') this.#fetched(clientId, body as Decoded<typeof FetchRequest>)
+    else if (api === 'ShareFetch') this.#acquired(body as Decoded<typeof ShareFetchRequest>)
     else if (api === 'JoinGroup') {
       const { groupId, sessionTimeoutMs } = body as Decoded<typeof JoinGroupRequest>
       this.#sessionsMs.set(groupId, Math.max(sessionTimeoutMs, this.#sessionsMs.get(groupId) ?? 0))
@@ -81,25 +97,41 @@ export class Members {
     return Math.max(0, ...gone.map(({ sessionMs }) => sessionMs + HEARTBEAT_MS))
   }
 
-  #heard({ body, clientId, broker }: ClientRequest, connection: object): void {
+  #heardClassic(request: ClientRequest, connection: object): void {
     // A SyncGroup request has all the fields of a heartbeat.
-    const heartbeat = body as Decoded<typeof HeartbeatRequest>
+    const heartbeat = request.body as Decoded<typeof HeartbeatRequest>
     const { memberId, groupId } = heartbeat
     const sessionMs = this.#sessionsMs.get(groupId) ?? 0
+    const renew = (): void => void this.#sendHeartbeat(heartbeat)
+    this.#heard({ memberId, sessionMs, renew }, request, connection)
+  }
+
+  #heardByEpoch(kind: 'consumer' | 'share', request: ClientRequest, connection: object): void {
+    const body = request.body as Decoded<typeof ShareGroupHeartbeatRequest>
+    const { groupId, memberId, memberEpoch } = body
+    // With version 0 a member has no id until the coordinator has answered.
+    if (memberId === '') return
+    if (memberEpoch === LEAVES) return void this.#members.delete(memberId)
+    const sessionMs = this.#view.sessionMsOf(kind, groupId)
+    const renew = (): void => this.#view.renewSession(groupId, memberId)
+    this.#heard({ memberId, sessionMs, renew }, request, memberEpoch === PAUSES ? null : connection)
+  }
+
+  #heard(session: Session, { clientId, broker }: ClientRequest, connection: object | null): void {
+    const { memberId } = session
     const fetched = this.#members.get(memberId)?.fetched ?? new Set<string>()
     const heardMs = this.#stage.testClock.monotonicMs()
     const keptMs = this.#stage.world.nowMs
-    this.#members.set(memberId, {
-      clientId,
-      sessionMs,
-      fetched,
-      heartbeat,
-      connection,
-      broker,
-      heardMs,
-      keptMs,
-    })
+    this.#members.set(memberId, { ...session, clientId, fetched, connection, broker, heardMs, keptMs })
     if (!this.#isWatching) void this.#watch()
+  }
+
+  #acquired({ memberId, topics }: Decoded<typeof ShareFetchRequest>): void {
+    const fetched = this.#members.get(memberId ?? '')?.fetched
+    for (const { topicId, partitions } of topics) {
+      const topic = this.#view.topicName(topicId) ?? ''
+      for (const { partitionIndex } of partitions) fetched?.add(partitionName(topic, partitionIndex))
+    }
   }
 
   #fetched(clientId: string | null, { topics }: Decoded<typeof FetchRequest>): void {
@@ -125,19 +157,20 @@ export class Members {
       for (const [id, member] of this.#members) {
         // A new coordinator restarts the session, so remember the member for longer than one.
         if (world.nowMs - member.keptMs > 2 * member.sessionMs) this.#members.delete(id)
-        else if (pacer.isFast && !isSimulation && this.#isConnected(member))
-          void this.#keepAlive(member)
+        else if (pacer.isFast && !isSimulation && this.#isConnected(member)) {
+          member.keptMs = world.nowMs
+          member.renew()
+        }
       }
     }
     this.#isWatching = false
   }
 
-  async #keepAlive(member: Member): Promise<void> {
-    member.keptMs = this.#stage.world.nowMs
+  async #sendHeartbeat(heartbeat: Decoded<typeof HeartbeatRequest>): Promise<void> {
     const client = this.#view.client()
     try {
-      const coordinator = await client.coordinator(member.heartbeat.groupId)
-      await coordinator.send(HeartbeatRequest, HeartbeatResponse, member.heartbeat)
+      const coordinator = await client.coordinator(heartbeat.groupId)
+      await coordinator.send(HeartbeatRequest, HeartbeatResponse, heartbeat)
     } catch {
       // The group has no coordinator now. The next round tries again.
     } finally {

@@ -3,17 +3,17 @@ import { mkdirSync, mkdtempSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { randomUuid } from '../../base/index.ts'
 import type { TopicPartition } from '../../base/index.ts'
-import { committedOffsets, listGroups } from '../../client/admin/index.ts'
+import { alterConfigs, committedOffsets, findGroup, listGroups } from '../../client/admin/index.ts'
 import type { ClusterClient } from '../../client/index.ts'
 import type { Clock } from '../../io/index.ts'
-import { OFFSETS_TOPIC } from '../../metadata/index.ts'
+import { configResourceTypes, OFFSETS_TOPIC } from '../../metadata/index.ts'
 import type { ClusterOptions, OpenConnection, TopicOptions } from '../api/cluster.ts'
 import { CLIENT_ID } from '../backend.ts'
 import type { Backend, Subject } from '../backend.ts'
 import { closedError, messageOf, TestClusterError } from '../errors.ts'
 import { Gateway } from '../gateway/gateway.ts'
 import type { Lifetime } from '../lifetime.ts'
-import { createTopic, deleteGroup, deleteTopics, findGroup } from '../observe/admin.ts'
+import { createTopic, deleteGroup, deleteTopics } from '../observe/admin.ts'
 import { SingleUseClient } from '../observe/single-use-client.ts'
 import { Stage } from '../stage/stage.ts'
 import { Cuts } from './cuts.ts'
@@ -23,6 +23,7 @@ import { brokerIds, controllerIds, LOG_DIR, nodeProperties, rackOf } from './nod
 import { copyOut } from './node-disk.ts'
 import { NodeProcess } from './node-process.ts'
 import { Nodes } from './nodes.ts'
+import { RunningGroups } from './running-groups.ts'
 
 /** Vitest and Jest end a test after 5 s. A wait must fail before that, or nobody sees its story. */
 const TIMEOUT_MS = 4_000
@@ -34,6 +35,7 @@ const ADMIN_TIMEOUT_MS = 15_000
 export class LocalCluster implements Backend {
   readonly stage: Stage
   readonly nodes: Nodes
+  readonly groups: RunningGroups
   readonly gateway: Gateway
   readonly cuts: Cuts
   readonly lifetime: Lifetime
@@ -48,11 +50,14 @@ export class LocalCluster implements Backend {
     const stage = new Stage(seed)
     this.stage = stage
     this.nodes = new Nodes(stage, (id) => this.gateway.disconnect(id))
+    this.groups = new RunningGroups(this.nodes)
     this.gateway = new Gateway(stage, {
       topicName: (id) => this.nodes.image?.topics.byId(id)?.name,
       isStopped: (id) => this.nodes.brokers[id - 1]?.state === 'stopped',
       isCutOff: (id) => this.cuts.hidesFromClients(id),
       client: () => this.client(),
+      sessionMsOf: (kind, id) => this.groups.sessionMsOf(kind, id),
+      renewSession: (id, memberId) => this.groups.renewSession(id, memberId),
     })
     this.cuts = new Cuts(stage, this.nodes, this.gateway.machine)
     this.lifetime = stage.lifetime
@@ -128,6 +133,17 @@ export class LocalCluster implements Backend {
     )
   }
 
+  async configureGroup(id: string, config: ReadonlyMap<string, string | null>): Promise<void> {
+    const changes = Array.from(config, ([name, value]) => ({ name, value }))
+    await this.#administer((client) =>
+      alterConfigs(client, { kind: 'group', name: id }, changes, false),
+    )
+    await this.nodes.settle(({ configs }) => {
+      const stored = configs.of(configResourceTypes.GROUP, id)
+      return changes.every(({ name, value }) => (stored.get(name) ?? null) === value)
+    })
+  }
+
   /**
    * The brokers for new replicas, with the group coordinator last. With random placement, a test
    * that kills a leader would also kill the coordinator in some of its runs.
@@ -159,6 +175,11 @@ export class LocalCluster implements Backend {
       const ids = topics.filter(({ isInternal }) => !isInternal).map(({ topicId }) => topicId)
       await deleteTopics(client, ids)
     })
+    // A group's settings outlive it.
+    for (const { resource, values } of this.nodes.image?.configs.resources() ?? []) {
+      if (resource.type !== configResourceTypes.GROUP) continue
+      await this.configureGroup(resource.name, new Map([...values.keys()].map((it) => [it, null])))
+    }
     this.gateway.requests.clear()
     this.stage.story.restart()
   }

@@ -3,13 +3,16 @@ import { formatAddress } from '../../client/index.ts'
 import type { Address } from '../../client/index.ts'
 import { checkBrokerConfigs } from '../../metadata/index.ts'
 import { ANONYMOUS } from '../../security/index.ts'
-import type { ClusterOptions, Config } from '../api/cluster.ts'
+import type { ClusterOptions } from '../api/cluster.ts'
+import type { Config } from '../api/observing.ts'
 import { TestClusterError } from '../errors.ts'
 import { readConfig } from '../options.ts'
 
 export const LOG_DIR = '/data'
 /** How often the coordinators look for expired offsets and transactions. `time.skip` waits for that. */
 export const EXPIRY_CHECK_MS = 500
+/** A member of a consumer or share group learns of a rebalance at its next heartbeat. */
+const MEMBER_HEARTBEAT_MS = 100
 const CONTROLLER_PORT = 9093
 const FIRST_CONTROLLER_ID = 101
 
@@ -83,6 +86,17 @@ function defaults(brokerCount: number): Config {
     'share.coordinator.state.topic.min.isr': minInSync,
     'share.coordinator.state.topic.num.partitions': 1,
     'group.initial.rebalance.delay.ms': 0,
+    'group.consumer.heartbeat.interval.ms': MEMBER_HEARTBEAT_MS,
+    'group.consumer.assignment.interval.ms': 0,
+    'group.share.heartbeat.interval.ms': MEMBER_HEARTBEAT_MS,
+    'group.share.assignment.interval.ms': 0,
+    // Lower bounds, so that a test may give a group short times.
+    'group.consumer.min.heartbeat.interval.ms': 1,
+    'group.consumer.min.session.timeout.ms': 1,
+    'group.share.min.heartbeat.interval.ms': 1,
+    'group.share.min.session.timeout.ms': 1,
+    'group.share.min.record.lock.duration.ms': 1_000,
+    'errors.deadletterqueue.auto.create.topics.enable': true,
     'broker.heartbeat.interval.ms': 500,
     'broker.session.timeout.ms': 2_000,
     'replica.lag.time.max.ms': 2_000,

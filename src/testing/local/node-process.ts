@@ -2,9 +2,11 @@
 import { nodeUsage } from '../../io/index.ts'
 import { LogError } from '../../log/index.ts'
 import {
+  DEAD_LETTERS_SINCE,
   defaultFeatureLevels,
   KRAFT_VERSION,
   METADATA_VERSION_DEFAULT,
+  SHARE_VERSION,
 } from '../../metadata/index.ts'
 import { startNode } from '../../node/index.ts'
 import type { RunningNode } from '../../node/index.ts'
@@ -57,11 +59,17 @@ export class NodeProcess {
     return this.state === 'running' ? (this.#node?.metadata ?? null) : null
   }
 
+  /** The parts of a broker. Null unless the node is running. */
+  get membership(): RunningNode['parts']['membership'] | null {
+    return this.state === 'running' ? (this.#node?.parts.membership ?? null) : null
+  }
+
   async format(clusterId: string): Promise<void> {
     const process = this.machine.process('format')
     const features = defaultFeatureLevels(METADATA_VERSION_DEFAULT)
     // The voters are static.
     features.delete(KRAFT_VERSION)
+    features.set(SHARE_VERSION, DEAD_LETTERS_SINCE)
     await formatDirectories(this.#stage.ioOf(process), {
       clusterId,
       nodeId: this.id,

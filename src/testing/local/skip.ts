@@ -1,6 +1,6 @@
 /**
  * `time.skip`. Simulating every heartbeat of eight days would take too long. So the cluster runs
- * through the first seconds, in which sessions expire, and its clocks jump over the rest.
+ * through the first seconds, in which sessions and locks expire, and its clocks jump over the rest.
  */
 import type { Duration } from '../api/cluster.ts'
 import { durationMs } from '../arguments.ts'
@@ -17,12 +17,13 @@ const WORK_MS = EXPIRY_CHECK_MS + 100
 const WORK_ROUNDS_MAX = 10
 
 export async function skipTime(local: LocalCluster, duration: Duration): Promise<void> {
-  const { stage, gateway, nodes } = local
+  const { stage, gateway, groups, nodes } = local
   const totalMs = Math.round(durationMs(duration))
   stage.story.add(`The test skipped ${duration}${typeof duration === 'number' ? ' ms' : ''}`)
   const faultMs = stage.faultDescriptions.length > 0 ? FAULT_MS : 0
   await gateway.noticeClosedSockets()
-  const runMs = Math.min(totalMs, Math.max(faultMs, gateway.members.abandonedSessionMs()))
+  const neededMs = Math.max(faultMs, gateway.members.abandonedSessionMs(), groups.longestLockMs())
+  const runMs = Math.min(totalMs, neededMs)
   await stage.runFor(runMs)
 
   // Compaction spares the active segment, and only a write ends an old one. In production that

@@ -2,9 +2,10 @@
 import type { Uuid } from '../../base/index.ts'
 import * as admin from '../../client/admin/index.ts'
 import type { GroupDescription } from '../../client/admin/index.ts'
-import { checkError, KafkaError } from '../../client/index.ts'
+import { checkError } from '../../client/index.ts'
 import type { ClusterClient } from '../../client/index.ts'
-import { errorCodes, LeaveGroupRequest, LeaveGroupResponse } from '../../protocol/index.ts'
+import { errorCodes, LeaveGroupRequest, LeaveGroupResponse, ShareGroupHeartbeatRequest, ShareGroupHeartbeatResponse } from '../../protocol/index.ts'
+import type { NodeConnection } from '../../rpc/index.ts'
 import type { TopicOptions } from '../api/cluster.ts'
 import { readConfig } from '../options.ts'
 
@@ -43,29 +44,25 @@ export async function deleteTopics(client: ClusterClient, ids: readonly Uuid[]):
   }
 }
 
-export async function findGroup(
-  client: ClusterClient,
-  id: string,
-): Promise<GroupDescription | null> {
-  try {
-    return await admin.describeGroup(client, id)
-  } catch (error) {
-    if (error instanceof KafkaError && error.code === 'GROUP_ID_NOT_FOUND') return null
-    throw error
-  }
-}
-
 /** Removes the members and deletes the group. A consumer that still runs will join again. */
-export async function deleteGroup(
-  client: ClusterClient,
-  { group, members }: GroupDescription,
-): Promise<void> {
-  if (members.length > 0) {
-    await admin.askCoordinator(client, group, (node) =>
-      node.send(LeaveGroupRequest, LeaveGroupResponse, { groupId: group, members }),
-    )
+export async function deleteGroup(client: ClusterClient, found: GroupDescription): Promise<void> {
+  const { group } = found
+  if (found.members.length > 0) {
+    await admin.askCoordinator(client, group, (node) => removeMembers(node, found))
   }
   const { errorCode } = await admin.deleteGroup(client, group)
   const harmless: number[] = [errorCodes.GROUP_ID_NOT_FOUND, errorCodes.NON_EMPTY_GROUP]
   if (!harmless.includes(errorCode)) checkError(errorCode, `delete group '${group}'`)
+}
+
+/** LeaveGroup removes members of any consumer group. A share group's members can only leave. */
+function removeMembers(
+  node: NodeConnection,
+  { group: groupId, kind, members }: GroupDescription,
+): Promise<unknown> {
+  if (kind !== 'share') return node.send(LeaveGroupRequest, LeaveGroupResponse, { groupId, members })
+  const leaving = members.map(({ memberId }) => ({ groupId, memberId, memberEpoch: -1 }))
+  return Promise.all(
+    leaving.map((it) => node.send(ShareGroupHeartbeatRequest, ShareGroupHeartbeatResponse, it)),
+  )
 }

@@ -1,9 +1,11 @@
-/** Waits for a consumer group as an ordinary client, so that it also works on an existing Kafka. */
+/** Waits for a group of any kind as an ordinary client, so that it also works on an existing Kafka. */
 import { partitionName } from '../../base/index.ts'
-import { committedOffsets } from '../../client/admin/index.ts'
+import { findGroup, groupOffsets } from '../../client/admin/index.ts'
+import type { Committed, GroupDescription } from '../../client/admin/index.ts'
 import type { ClusterClient } from '../../client/index.ts'
 import type {
   CommittedOffset,
+  Config,
   Group,
   GroupMember,
   StableOptions,
@@ -11,7 +13,7 @@ import type {
 } from '../api/observing.ts'
 import { checkFields, integer, milliseconds } from '../arguments.ts'
 import type { Backend } from '../backend.ts'
-import { findGroup } from './admin.ts'
+import { readConfig } from '../options.ts'
 import { readableRanges, readRange } from './reading.ts'
 import { counted, NotYet, waitFor } from './wait.ts'
 import type { Wait } from './wait.ts'
@@ -39,9 +41,12 @@ export class GroupHandle implements Group {
       if (count === 0 && (group?.members.length ?? 0) === 0) return []
       if (group === null) return new NotYet('no such group')
       const { state, members } = group
-      if (state !== 'Stable' || members.length !== (count ?? members.length)) {
+      const isComplete = state === 'Stable' && members.length === (count ?? members.length)
+      const unassigned = isComplete ? await unassignedOf(client, group) : []
+      if (!isComplete || unassigned.length > 0) {
         stableSinceMs = null
-        return new NotYet(`it ${state} with ${describeMembers(members)}`)
+        const rest = unassigned.length > 0 ? `; nobody has ${unassigned.join(' ')} yet` : ''
+        return new NotYet(`it ${state} with ${describeMembers(members)}${rest}`)
       }
       const nowMs = this.#backend.waitClock.monotonicMs()
       stableSinceMs ??= nowMs
@@ -71,7 +76,8 @@ export class GroupHandle implements Group {
       const status = `it ${state} with ${describeMembers(members)}`
       // During a rebalance the members' topics are not known.
       if (state !== 'Stable' && state !== 'Empty') return new NotYet(status)
-      const committed = await committedOffsets(client, this.id, null)
+      if ((await unassignedOf(client, group)).length > 0) return new NotYet(status)
+      const committed = await groupOffsets(client, group)
       const read = [...committed, ...members.flatMap(({ partitions }) => partitions)]
       if (read.length === 0) return new NotYet(`${status} and no offsets`)
       const topics = [...new Set(read.map(({ topic }) => topic))]
@@ -85,10 +91,15 @@ export class GroupHandle implements Group {
   async offsets(options: WaitOptions = {}): Promise<CommittedOffset[]> {
     checkFields('the options of offsets', options, WAIT_RULES)
     const wait = this.#wait('report its offsets', options)
-    const all = await waitFor(this.#backend, wait, (client) =>
-      committedOffsets(client, this.id, null),
-    )
+    const all = await waitFor(this.#backend, wait, async (client) => {
+      const group = await findGroup(client, this.id)
+      return group === null ? [] : groupOffsets(client, group)
+    })
     return all.map(({ topic, partition, offset }) => ({ topic, partition, offset }))
+  }
+
+  async configure(config: Config): Promise<void> {
+    await this.#backend.configureGroup(this.id, readConfig(config))
   }
 
   #wait(goal: string, { timeoutMs }: WaitOptions): Wait {
@@ -97,17 +108,35 @@ export class GroupHandle implements Group {
   }
 }
 
+/**
+ * The partitions that a share group subscribes to, and that no member has yet. Such a group is
+ * `Stable` from its first member on, but gets a partition only once its start offset is stored.
+ */
+async function unassignedOf(client: ClusterClient, group: GroupDescription): Promise<string[]> {
+  const names = new Set(group.kind === 'share' ? group.members.flatMap(({ topics }) => topics) : [])
+  if (names.size === 0) return []
+  const assigned = new Set(group.members.flatMap(({ partitions }) => partitions.map(partitionName)))
+  const { topics } = await client.metadata([...names])
+  return topics
+    .flatMap(({ name, partitions }) =>
+      partitions.map(({ partitionIndex }) => partitionName(name ?? '', partitionIndex)),
+    )
+    .filter((name) => !assigned.has(name))
+}
+
 /** One text for each partition that has a record at or after its committed offset. */
 async function describeLag(
   client: ClusterClient,
   topic: string,
-  committed: readonly CommittedOffset[],
+  committed: readonly Committed[],
 ): Promise<string[]> {
-  const offsets = new Map(committed.map((item) => [partitionName(item), item.offset]))
+  const offsets = new Map(committed.map((item) => [partitionName(item), item]))
   const texts: string[] = []
   for (const range of (await readableRanges(client, topic, 'read_committed')) ?? []) {
     const name = partitionName(range)
-    const offset = offsets.get(name)
+    const { offset, lag } = offsets.get(name) ?? {}
+    // A share group's stored start offset may stay behind records that are done.
+    if (lag === 0) continue
     // Many consumers never commit past a final transaction marker, so look for a real record.
     const rest = await readRange(client, { ...range, start: Math.max(range.start, offset ?? 0) }, 1)
     if (rest.length > 0) texts.push(`${name} ends at ${range.end}, committed: ${offset ?? 'none'}`)
