@@ -309,3 +309,33 @@ tests:
             exp_annotations:
               summary: 2 partitions on a:9644 have a transaction that should have timed out.
               runbook_url: docs/operations/runbook.md#highwaterstucktransaction
+
+  - interval: 1m
+    input_series:
+      - series: highwater_share_backlog{job="highwater", instance="a:9644", group="jobs", topic="orders", partition="0"}
+        values: 5000x29 5100+100x60
+      - series: highwater_share_backlog{job="highwater", instance="a:9644", group="small", topic="orders", partition="0"}
+        values: 0+10x90
+    alert_rule_test:
+      - { alertname: HighwaterBacklogGrowing, eval_time: 29m, exp_alerts: [] }
+      - alertname: HighwaterBacklogGrowing
+        eval_time: 46m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: highwater, group: jobs, topic: orders }
+            exp_annotations:
+              summary: The queue jobs has a backlog of 6700 records in orders, and it grows.
+              runbook_url: docs/operations/runbook.md#highwaterbackloggrowing
+
+  - interval: 1m
+    input_series:
+      - series: highwater_share_dead_letters_failing{job="highwater", instance="a:9644", group="jobs", topic="orders", partition="0"}
+        values: _x10 1 stale _x18 1x30
+    alert_rule_test:
+      - { alertname: HighwaterDeadLettersFailing, eval_time: 13m, exp_alerts: [] }
+      - alertname: HighwaterDeadLettersFailing
+        eval_time: 36m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: highwater, group: jobs, topic: orders }
+            exp_annotations:
+              summary: The queue jobs cannot write its dead letters from orders.
+              runbook_url: docs/operations/runbook.md#highwaterdeadlettersfailing

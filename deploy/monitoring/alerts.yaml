@@ -164,6 +164,31 @@ groups:
           summary: 'The group {{ $labels.consumergroup }} is {{ $value }} records behind in {{ $labels.topic }}, and falls further back.'
           runbook_url: docs/operations/runbook.md#highwaterlaggrowing
 
+      # The same for a share group.
+      - alert: HighwaterBacklogGrowing
+        expr: |
+          sum by (job, group, topic) (
+            max by (job, group, topic, partition) (
+              max_over_time(highwater_share_backlog{job="highwater"}[2m])))
+          > clamp_min(
+            sum by (job, group, topic) (
+              max by (job, group, topic, partition) (
+                max_over_time(highwater_share_backlog{job="highwater"}[2m] offset 10m))),
+            1000)
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: 'The queue {{ $labels.group }} has a backlog of {{ $value }} records in {{ $labels.topic }}, and it grows.'
+          runbook_url: docs/operations/runbook.md#highwaterbackloggrowing
+
+      - alert: HighwaterDeadLettersFailing
+        expr: max by (job, group, topic) (highwater_share_dead_letters_failing{job="highwater"}) > 0
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: 'The queue {{ $labels.group }} cannot write its dead letters from {{ $labels.topic }}.'
+          runbook_url: docs/operations/runbook.md#highwaterdeadlettersfailing
+
       - alert: HighwaterStuckTransaction
         expr: kafka_server_replicamanager_partitionswithlatetransactionscount{job="highwater"} > 0
         for: 5m

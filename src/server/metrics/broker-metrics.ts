@@ -9,9 +9,11 @@ import { byReplica } from './collecting.ts'
 import { registerDurabilityMetrics } from './durability-metrics.ts'
 import { registerJournalMetrics } from './journal-metrics.ts'
 import { registerCleanerMetrics } from './cleaner-metrics.ts'
+import { registerCoordinatorMetrics } from './coordinator-metrics.ts'
 import { registerCordonMetrics } from './cordon-metrics.ts'
 import { registerDamageMetrics } from './damage-metrics.ts'
 import { registerReplicationMetrics } from './replication-metrics.ts'
+import { registerShareMetrics } from './share-metrics.ts'
 import { registerTransactionMetrics } from './transaction-metrics.ts'
 import type { Broker } from '../services.ts'
 
@@ -22,6 +24,8 @@ export function registerBrokerMetrics(broker: Broker): void {
   registerLogs(broker)
   registerDurabilityMetrics(broker)
   registerTransactionMetrics(broker)
+  registerCoordinatorMetrics(broker)
+  registerShareMetrics(broker)
   registerReplicationMetrics(broker)
   registerJournalMetrics(broker)
   registerDamageMetrics(broker)

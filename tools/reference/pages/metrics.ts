@@ -61,6 +61,16 @@ const SECTIONS: readonly Section[] = [
     files: ['server/metrics/exporter/topic-metrics.ts', 'server/metrics/exporter/group-metrics.ts'],
   },
   {
+    title: 'Group coordinator',
+    text: "On brokers, for the groups that each coordinates. Strimzi's example rules leave out Kafka's `group-coordinator-metrics`, so these names are Kafka's type and attribute, joined by underscores. Take `rate()` of the counters in place of Kafka's `…-rate`.",
+    files: ['server/metrics/coordinator-metrics.ts'],
+  },
+  {
+    title: 'Share groups',
+    text: 'On brokers. Series with a label `partition` come from its leader while members fetch from it, and their counters begin at 0 when it loads the group. The backlog is [above](#topics-and-groups), and also exists without members.',
+    files: ['server/metrics/share-metrics.ts'],
+  },
+  {
     title: 'Requests and connections',
     text: 'On every node.',
     files: ['server/metrics/request-metrics.ts', 'server/kafka-server.ts'],
@@ -154,6 +164,7 @@ const ALERTS: Readonly<Record<string, readonly [healthy: string, otherwise: stri
     '0',
     'A [transaction is stuck](../operations/stuck-transactions.md).',
   ],
+  highwater_share_dead_letters_failing: ['no sample', "A queue's dead-letter topic takes no records."],
   highwater_tls_certificate_expiry_timestamp_seconds: ['weeks ahead', 'Renew the certificate.'],
   highwater_tls_reload_refused: ['0', 'The new certificates are not in use. The log says why.'],
 }
@@ -180,6 +191,15 @@ const NOTES: Readonly<Record<string, string>> = {
     "`fewer_than_disks` is 1 or 2. The leader knows about its followers' disks only with `flush.before.ack`.",
   highwater_exposure_rack_records:
     'It counts what the leader knows. Brokers without a rack have the empty label.',
+  highwater_share_backlog: "It is not kafka_exporter's, and comes from the partition's share coordinator.",
+  kafka_server_group_coordinator_metrics_group_count:
+    '`protocol` is `classic`, `consumer`, `share` or `streams`. A group that has only offsets is classic.',
+  kafka_server_sharegroupmetrics_recordacknowledgements_total:
+    '`ackType` is `Accept`, `Release`, `Reject` or `Renew`.',
+  kafka_server_sharepartitionmetrics_inflightmessagecount:
+    'No new record is delivered while it is at `share.partition.max.record.locks`.',
+  kafka_server_sharegroupmetrics_deadletterqueuerecordcount_count:
+    "Unlike Kafka's, this and the next have no label `group`.",
   highwater_transactions_total: '`outcome` is `commit` or `abort`.',
   highwater_transaction_markers_pending: 'It stays above 0 while a partition cannot take writes.',
   kafka_cluster_partition_laststableoffsetlag:

@@ -1,9 +1,10 @@
-/** kafka_exporter's metrics of consumer groups. */
-import { consumedTopics, groupSizes } from '../../../coordinators/groups/index.ts'
+/** kafka_exporter's metrics of consumer groups, and the backlog of share groups, which is measured like their lag. */
+import { consumedTopics, groupCensus } from '../../../coordinators/groups/index.ts'
 import type { Samples } from '../../../io/index.ts'
 import type { Broker } from '../../services.ts'
-import { positionsIn } from './lag-meter.ts'
-import type { LagMeter, Position } from './lag-meter.ts'
+import type { LagMeter } from './lag-meter.ts'
+import { positionsIn, queuePositions } from './positions.ts'
+import type { Position } from './positions.ts'
 
 /** Null: it is not known. */
 type Figure = (position: Position) => number | null
@@ -48,10 +49,26 @@ export function registerGroupMetrics(broker: Broker, meter: LagMeter): void {
     labels: ['consumergroup', 'topic'],
     collect: () => sumByTopic(broker, (position) => meter.lagOf(position)),
   })
+  metrics.register({
+    name: 'highwater_share_backlog',
+    help: 'Records that a share group has neither accepted nor given up; no sample while that is not known',
+    kind: 'gauge',
+    labels: ['group', 'topic', 'partition'],
+    collect: () => backlogs(broker, meter),
+  })
+}
+
+function* backlogs(broker: Broker, meter: LagMeter): Samples {
+  for (const position of queuePositions(broker)) {
+    const { groupId: group, topic, partition } = position
+    const value = meter.lagOf(position)
+    const labels = { group, topic: topic.name, partition: String(partition.index) }
+    yield value === null ? null : { labels, value }
+  }
 }
 
 function* members({ groups }: Broker): Samples {
-  for (const { groupId, memberCount } of groupSizes(groups)) {
+  for (const { groupId, memberCount } of groupCensus(groups)) {
     yield { labels: { consumergroup: groupId }, value: memberCount }
   }
 }

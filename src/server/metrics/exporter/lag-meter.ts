@@ -6,16 +6,16 @@
  * consumer, or be negative. For the same reason it reads the offsets before it asks.
  */
 import { byTopic, partitionName } from '../../../base/index.ts'
-import { consumedTopics } from '../../../coordinators/groups/index.ts'
-import type { ConsumedTopic } from '../../../coordinators/groups/index.ts'
 import { Budget, NetworkError } from '../../../io/index.ts'
 import type { Timer } from '../../../io/index.ts'
 import type { ConnectTo } from '../../../leading/index.ts'
-import type { MetadataImage, PartitionImage, TopicImage } from '../../../metadata/index.ts'
+import type { PartitionImage } from '../../../metadata/index.ts'
 import { ListOffsetsRequest, ListOffsetsResponse } from '../../../protocol/index.ts'
 import { ConnectionCache, RpcError } from '../../../rpc/index.ts'
 import type { Broker } from '../../services.ts'
 import { ledOffsets } from './led-offsets.ts'
+import { allPositions } from './positions.ts'
+import type { Position } from './positions.ts'
 
 const ROUND_INTERVAL_MS = 5_000
 /** A measurement outlasts one round that fails, and no more. */
@@ -31,14 +31,6 @@ const REQUEST_PARTITIONS_MAX = 1_000
 const LATEST = -1
 const CONSUMER = -1
 
-/** Where a group stands in one partition. */
-export interface Position {
-  readonly consumed: ConsumedTopic
-  readonly topic: TopicImage
-  readonly partition: PartitionImage
-  readonly committed: number
-}
-
 interface Measurement {
   readonly lag: number
   readonly atMs: number
@@ -52,17 +44,6 @@ interface Question {
   readonly positions: Position[]
 }
 
-/** Leaves out deleted topics, and the offset -1, which means "none". */
-export function* positionsIn(consumed: ConsumedTopic, image: MetadataImage): Generator<Position> {
-  const topic = image.topics.byName(consumed.topic)
-  if (topic === undefined) return
-  for (const index of Array.from(consumed.offsets.keys())) {
-    const partition = topic.partitions[index]
-    const committed = consumed.offsets.get(index)?.offset ?? -1
-    if (partition !== undefined && committed >= 0) yield { consumed, topic, partition, committed }
-  }
-}
-
 export class LagMeter {
   readonly #broker: Broker
   readonly #connectTo: ConnectTo
@@ -70,8 +51,8 @@ export class LagMeter {
   /** The leaders that have not answered yet. Rounds go on without them. */
   readonly #awaited = new Set<number>()
   /** By partition. They go when the group's offsets go, or its coordinator changes. */
-  #measured = new WeakMap<ConsumedTopic['offsets'], Map<number, Measurement>>()
-  /** The states of the coordinator's shards that a tick has seen. */
+  #measured = new WeakMap<Position['source'], Map<number, Measurement>>()
+  /** The states of the coordinators' shards that a tick has seen. */
   #known = new WeakSet<object>()
   /** Null while the meter rests. */
   #timer: Timer | null = null
@@ -92,11 +73,11 @@ export class LagMeter {
   }
 
   /** Exact where this node leads, otherwise from a recent round. Null if neither knows it. */
-  lagOf({ consumed, topic, partition, committed }: Position): number | null {
+  lagOf({ source, topic, partition, committed }: Position): number | null {
     if (partition.leader < 0) return null
     const led = ledOffsets(this.#broker, topic, partition)
     if (led !== null) return led.highWatermark - committed
-    const last = this.#measured.get(consumed.offsets)?.get(partition.index)
+    const last = this.#measured.get(source)?.get(partition.index)
     return last !== undefined && this.#nowMs - last.atMs <= AGE_MS_MAX ? last.lag : null
   }
 
@@ -116,7 +97,8 @@ export class LagMeter {
   async #tick(): Promise<void> {
     const nowMs = this.#nowMs
     if (nowMs - this.#scrapedMs > UNSCRAPED_MS_MAX) return this.#rest()
-    for (const state of this.#broker.groups.statesBeyondDoubt()) {
+    const { groups, shareCoordinator } = this.#broker
+    for (const state of [...groups.statesBeyondDoubt(), ...shareCoordinator.statesBeyondDoubt()]) {
       if (!this.#known.has(state)) this.#takeoverMs = nowMs
       this.#known.add(state)
     }
@@ -143,11 +125,9 @@ export class LagMeter {
    */
   async #gather(atMs: number): Promise<Map<number, Map<PartitionImage, Question>>> {
     const broker = this.#broker
-    const image = broker.image()
     const budget = new Budget(broker.io.clock, 'background')
     const byLeader = new Map<number, Map<PartitionImage, Question>>()
-    for (const consumed of consumedTopics(broker.groups)) {
-      for (const position of positionsIn(consumed, image)) {
+    for (const position of allPositions(broker)) {
         const { topic, partition } = position
         const { leader, leaderEpoch, index } = partition
         const led = ledOffsets(broker, topic, partition)
@@ -165,7 +145,6 @@ export class LagMeter {
         }
         if (budget.isSpent()) await budget.rest()
       }
-    }
     return byLeader
   }
 
@@ -228,9 +207,9 @@ export class LagMeter {
     }
   }
 
-  #note({ consumed, partition, committed }: Position, end: number, atMs: number): void {
-    const ofTopic = this.#measured.get(consumed.offsets) ?? new Map<number, Measurement>()
+  #note({ source, partition, committed }: Position, end: number, atMs: number): void {
+    const ofTopic = this.#measured.get(source) ?? new Map<number, Measurement>()
     ofTopic.set(partition.index, { lag: end - committed, atMs })
-    this.#measured.set(consumed.offsets, ofTopic)
+    this.#measured.set(source, ofTopic)
   }
 }

@@ -1,0 +1,122 @@
+/**
+ * Metrics of share groups at the partitions' leaders and at the share coordinator. Kafka's names
+ * come from ShareSessionCache, ShareGroupMetrics, SharePartitionMetrics and ShareCoordinatorMetrics.
+ */
+import type { Samples } from '../../io/index.ts'
+import type { ShareCensus } from '../../leading/index.ts'
+import type { Broker } from '../services.ts'
+import { single } from './collecting.ts'
+
+const ACK_TYPES = { Accept: 'accepted', Release: 'released', Reject: 'rejected', Renew: 'renewed' } as const
+
+export function registerShareMetrics(broker: Broker): void {
+  registerTotals(broker)
+  registerPartitions(broker)
+  registerDeadLetters(broker)
+}
+
+function registerTotals({ io, shares, shareCoordinator }: Broker): void {
+  const { metrics } = io.telemetry
+  metrics.register({
+    name: 'kafka_server_sharesessioncache_sharesessionscount',
+    help: 'Share sessions: one for each member that fetches from this broker',
+    kind: 'gauge',
+    collect: () => single(shares.sessionCount),
+  })
+  metrics.register({
+    name: 'kafka_server_sharegroupmetrics_recordacknowledgements_total',
+    help: 'Acknowledged records, by type',
+    kind: 'counter',
+    labels: ['ackType'],
+    collect: () =>
+      Object.entries(ACK_TYPES).map(([ackType, total]) => ({
+        labels: { ackType },
+        value: shares.totals[total],
+      })),
+  })
+  metrics.register({
+    name: 'kafka_server_share_coordinator_metrics_write_total',
+    help: "Writes of a partition's share state that this node has stored as share coordinator",
+    kind: 'counter',
+    collect: () => single(shareCoordinator.totalOf('share state writes')),
+  })
+}
+
+function registerPartitions(broker: Broker): void {
+  const { metrics } = broker.io.telemetry
+  metrics.register({
+    name: 'kafka_server_sharepartitionmetrics_inflightmessagecount',
+    help: 'Offsets from the start offset to the last delivered record, whatever their state',
+    kind: 'gauge',
+    labels: ['group', 'topic', 'partition'],
+    collect: () => byShare(broker, ({ startOffset, endOffset }) => endOffset - startOffset),
+  })
+  metrics.register({
+    name: 'highwater_share_acquired_records',
+    help: 'Records that members have locked now',
+    kind: 'gauge',
+    labels: ['group', 'topic', 'partition'],
+    collect: () => byShare(broker, ({ acquired }) => acquired),
+  })
+  metrics.register({
+    name: 'highwater_share_waiting_records',
+    help: 'Records that wait to be delivered again',
+    kind: 'gauge',
+    labels: ['group', 'topic', 'partition'],
+    collect: () => byShare(broker, ({ waiting }) => waiting),
+  })
+  metrics.register({
+    name: 'kafka_server_sharepartitionmetrics_acquisitionlocktimeout_total',
+    help: 'Records whose lock ended before they were acknowledged',
+    kind: 'counter',
+    labels: ['group', 'topic', 'partition'],
+    collect: () => byShare(broker, ({ counts }) => counts.lockTimeouts),
+  })
+  metrics.register({
+    name: 'highwater_share_redeliveries_total',
+    help: "Deliveries that were not a record's first",
+    kind: 'counter',
+    labels: ['group', 'topic', 'partition'],
+    collect: () => byShare(broker, ({ counts }) => counts.redeliveries),
+  })
+  metrics.register({
+    name: 'highwater_share_dead_records_total',
+    help: 'Records that were rejected, or have used up their deliveries',
+    kind: 'counter',
+    labels: ['group', 'topic', 'partition'],
+    collect: () => byShare(broker, ({ counts }) => counts.dead),
+  })
+}
+
+function registerDeadLetters(broker: Broker): void {
+  const { metrics } = broker.io.telemetry
+  const { shares } = broker
+  metrics.register({
+    name: 'kafka_server_sharegroupmetrics_deadletterqueuerecordcount_count',
+    help: 'Dead letters that this broker has written',
+    kind: 'counter',
+    collect: () => single(shares.totals.deadLettersWritten),
+  })
+  metrics.register({
+    name: 'kafka_server_sharegroupmetrics_deadletterqueuefailedproducerequests_total',
+    help: 'Attempts to write dead letters that failed',
+    kind: 'counter',
+    collect: () => single(shares.totals.deadLetterFailures),
+  })
+  metrics.register({
+    name: 'highwater_share_dead_letters_failing',
+    help: '1 for a partition whose last dead letter could not be written',
+    kind: 'gauge',
+    labels: ['group', 'topic', 'partition'],
+    collect: () => byShare(broker, ({ deadLetterProblem }) => (deadLetterProblem === null ? null : 1)),
+  })
+}
+
+/** One sample for each group in each partition that this broker leads and has loaded for it. */
+function* byShare({ shares }: Broker, figure: (share: ShareCensus) => number | null): Samples {
+  for (const share of shares.census()) {
+    const value = figure(share)
+    const labels = { group: share.groupId, topic: share.topic, partition: String(share.partition) }
+    yield value === null ? null : { labels, value }
+  }
+}
