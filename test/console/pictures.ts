@@ -8,6 +8,7 @@ import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import { endAllChildren, projectRoot } from '../harness/processes.ts'
 import { launchBrowser, Tab } from './browser.ts'
+import { stallRebalance, workOnQueue } from './groups.ts'
 import { orders, PANELS, Site } from './site.ts'
 
 const [folder, nodes = '3'] = process.argv.slice(2)
@@ -52,6 +53,16 @@ async function shootAll(into: string, state: string, panels = PANELS): Promise<v
   }
 }
 
+async function shootGroups(into: string): Promise<void> {
+  await stallRebalance(site)
+  await shootAll(into, 'rebalance', [['group?group=shipping', '']])
+  const stop = await workOnQueue(site)
+  await tab.go('groups')
+  await tab.use('workers', 'link')
+  await tab.sees('In flight: 3 records')
+  await shootAll(into, 'queue', [['groups', ''], ['group?group=workers', '']]).finally(stop)
+}
+
 async function shootStates(into: string): Promise<void> {
   await shootAll(into, 'empty')
   await site.create('orders', 3, { 'segment.bytes': '1048576' })
@@ -65,6 +76,7 @@ async function shootStates(into: string): Promise<void> {
   let sent = 0
   const load = setInterval(() => void site.send('orders', orders((sent += 300), 300)), 300)
   await shootAll(into, 'load').finally(() => clearInterval(load))
+  await shootGroups(into)
   if (nodes === '1') return
   await site.cluster.node(2).kill()
   await tab.sees('Node 2 is down')

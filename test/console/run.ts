@@ -6,6 +6,7 @@ import { installBrowser, launchBrowser, Tab } from './browser.ts'
 import { checkBundle } from './bundle.ts'
 import { contentChecks, startRegistry } from './content.ts'
 import { failureChecks } from './failures.ts'
+import { groupChecks } from './groups.ts'
 import { panelChecks } from './panels.ts'
 import { Site } from './site.ts'
 import { taskChecks } from './tasks.ts'
@@ -31,6 +32,7 @@ await runSuite('The web console', { only: values.only }, async (suite) => {
       ...taskChecks,
       ...contentChecks,
       ...walkChecks,
+      ...groupChecks,
       ...failureChecks,
     }
     for (const [name, check] of Object.entries(checks)) {
