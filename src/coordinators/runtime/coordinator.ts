@@ -3,7 +3,7 @@ import { partitionName } from '../../base/index.ts'
 import { Turns } from '../../io/index.ts'
 import type { CoordinatorTopic } from '../../metadata/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
-import type { Decide, KnownTopic, Machine, Step, TopicsView } from './machine.ts'
+import type { Counted, Decide, KnownTopic, Machine, Step, TopicsView } from './machine.ts'
 import { coordinatorPartition } from './partitioner.ts'
 import { Shard } from './shard-driver.ts'
 import type { Outcome, ShardOptions, ShardPhase } from './shard-driver.ts'
@@ -18,7 +18,7 @@ export interface Descriptor<S extends Step> {
 }
 
 /** What every coordinator needs from its node. */
-export interface CoordinatorOptions extends Omit<ShardOptions, 'name' | 'epoch'> {
+export interface CoordinatorOptions extends Omit<ShardOptions, 'name' | 'epoch' | 'count'> {
   /** How many partitions the coordinator's topic has, or will have when it is created. */
   partitionCount(): number
   /** The log of a partition that this node leads in `epoch`. */
@@ -51,6 +51,7 @@ export class Coordinator<S extends Step, Options extends CoordinatorOptions = Co
   readonly #shards = new Map<number, Shard<S>>()
   /** Spreads the loading of many shards over several turns of the event loop. */
   readonly #loads: Turns
+  readonly #totals = new Map<Counted, number>()
   #isClosed = false
 
   constructor(descriptor: Descriptor<S>, options: Options) {
@@ -152,6 +153,11 @@ export class Coordinator<S extends Step, Options extends CoordinatorOptions = Co
     return this.#shards.get(partition)?.phase ?? null
   }
 
+  /** The sum of {@link Step.count} since the node started, also of shards that it has given up. */
+  totalOf(what: Counted): number {
+    return this.#totals.get(what) ?? 0
+  }
+
   /** The states of the active shards, for metrics. Callers must not change them. */
   states(): Array<S['state']> {
     return Array.from(this.#shards.values(), ({ state }) => state).filter((one) => one !== null)
@@ -176,7 +182,8 @@ export class Coordinator<S extends Step, Options extends CoordinatorOptions = Co
     const { clock, telemetry, codec, commitTimeoutMs } = this.options
     const name = partitionName(this.topic.name, partition)
     const log = this.options.openLog(partition, epoch)
-    const options = { name, epoch, commitTimeoutMs, codec, clock, telemetry }
+    const count = (what: Counted): void => void this.#totals.set(what, this.totalOf(what) + 1)
+    const options = { name, epoch, commitTimeoutMs, codec, clock, telemetry, count }
     const shard: Shard<S> = new Shard(this.#descriptor.machine, log, options, (message) =>
       this.#descriptor.onEmitted?.(message, shard),
     )

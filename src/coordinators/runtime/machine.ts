@@ -106,6 +106,14 @@ interface TimerChange {
   readonly action: Action<never> | null
 }
 
+/** What coordinators count for their metrics. */
+export type Counted =
+  | 'offset commits'
+  | 'classic rebalances'
+  | 'consumer rebalances'
+  | 'share rebalances'
+  | 'share state writes'
+
 /** A log line. */
 interface Note {
   readonly level: LogLevel
@@ -135,6 +143,7 @@ export class Step<State = unknown, Emitted = unknown> {
   /** The functions in `timers` and `followUp` take a step of this one's class. */
   readonly timers: TimerChange[] = []
   readonly notes: Note[] = []
+  readonly counted: Counted[] = []
   readonly emitted: Emitted[] = []
   followUp: FollowUp<never> | null = null
   readonly sequels: Array<FollowUp<never>> = []
@@ -188,6 +197,11 @@ export class Step<State = unknown, Emitted = unknown> {
    */
   afterAppend(sequel: FollowUp<this>): void {
     this.sequels.push(sequel)
+  }
+
+  /** Adds one to the coordinator's total, unless the step's records cannot be appended. */
+  count(what: Counted): void {
+    this.counted.push(what)
   }
 
   note(level: LogLevel, event: string, message: string, fields: LogFields): void {

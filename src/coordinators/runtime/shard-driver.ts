@@ -20,7 +20,7 @@ import { applyBatch, draftBatch, partsOf } from './batches.ts'
 import type { Fold } from './batches.ts'
 import { CommitQueue } from './commit-queue.ts'
 import { replayLog } from './load-driver.ts'
-import type { Action, Decide, DraftRecord, Machine, RecordsProducer, Step } from './machine.ts'
+import type { Action, Counted, Decide, DraftRecord, Machine, RecordsProducer, Step } from './machine.ts'
 import { coordinatorError, ShardLogError } from './shard-log.ts'
 import type { ShardLog } from './shard-log.ts'
 import { TimerSet } from './timers.ts'
@@ -56,6 +56,8 @@ export interface ShardOptions {
   readonly codec: Codec
   readonly clock: Clock
   readonly telemetry: Telemetry
+  /** Is told of each {@link Step.count}. */
+  readonly count?: (what: Counted) => void
 }
 
 export class Shard<S extends Step> {
@@ -309,6 +311,7 @@ export class Shard<S extends Step> {
     for (const { level, event, message, fields } of decision.notes) {
       this.#options.telemetry.log(level, event, message, fields)
     }
+    if (errorCode === 0) for (const what of decision.counted) this.#options.count?.(what)
     for (const { key, delayMs, action } of decision.timers) {
       if (action === null) this.#timers.cancel(key)
       else this.#timers.schedule(key, delayMs, action as Action<S>)

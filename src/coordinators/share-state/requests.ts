@@ -134,6 +134,7 @@ const write = stateRequest({}, (step, call: Write, known) => {
   }
   const problem = problemOfWrite(call, value)
   if (problem !== null) return invalid(problem)
+  step.count('share state writes')
   const startOffset = Math.max(call.startOffset, value.startOffset)
   appendUpdate(step, known, {
     snapshotEpoch: value.snapshotEpoch,

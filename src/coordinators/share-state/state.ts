@@ -24,6 +24,7 @@ export function shareStateConfig(settings: BrokerSettings): ShareStateConfig {
 
 /** The state of one share-partition. */
 export interface Stored {
+  /** The same object from snapshot to snapshot: metrics attach their measurements to it. */
   readonly key: SharePartitionKey
   /** Its last snapshot with the updates since. */
   value: Snapshot
@@ -61,9 +62,9 @@ export class ShareStates {
     this.logEnd = offset + 1
     const record = readStateRecord(logged)
     if (record === null) return
-    const { key } = record
-    const name = shareKeyOf(key)
+    const name = shareKeyOf(record.key)
     const known = this.stored.get(name)
+    const { key } = known ?? record
     if ('update' in record) {
       // Pruning can leave updates without their snapshot. A later snapshot then replaces them.
       const one = known ?? { key, value: NO_STATE, snapshotOffset: offset, updateCount: 0 }

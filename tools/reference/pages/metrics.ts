@@ -164,7 +164,7 @@ const ALERTS: Readonly<Record<string, readonly [healthy: string, otherwise: stri
     '0',
     'A [transaction is stuck](../operations/stuck-transactions.md).',
   ],
-  highwater_share_dead_letters_failing: ['no sample', "A queue's dead-letter topic takes no records."],
+  highwater_share_dead_letters_failing: ['no sample', "A queue's dead-letter topic takes no records, so the queue will halt."],
   highwater_tls_certificate_expiry_timestamp_seconds: ['weeks ahead', 'Renew the certificate.'],
   highwater_tls_reload_refused: ['0', 'The new certificates are not in use. The log says why.'],
 }

@@ -110,6 +110,8 @@ function onAssignmentWritten(
   if (group.pendingAssignments !== assignments) return
   group.pendingAssignments = null
   giveAssignments(step, group, errorCode === 0 ? assignments : new Map(), errorCode)
-  if (errorCode === 0) transition(group, 'Stable', step.nowMs)
-  else rebalanceOrCompleteJoin(step, group, 'the assignment could not be written')
+  if (errorCode === 0) {
+    transition(group, 'Stable', step.nowMs)
+    step.count('classic rebalances')
+  } else rebalanceOrCompleteJoin(step, group, 'the assignment could not be written')
 }

@@ -125,6 +125,7 @@ export function onCommit(step: GroupStep, id: RequestId<CommitAnswer>, event: Co
         topicId,
       }
       step.append(offsetCommitRecord(event.call.groupId, name, partitionIndex, committed))
+      step.count('offset commits')
       return { partitionIndex, errorCode: 0 }
     }),
   }))
