@@ -1,9 +1,10 @@
 /** Opens a node's HTTP port, and gives the rooms `http` and `console` what they need of the node. */
 import { loadConsole } from '../console/index.ts'
 import { loadGuard, loadRoutes } from '../http/index.ts'
-import type { HostRules, ServedNode, VisitorHandler, WebConsole } from '../http/index.ts'
+import type { HostRules, ServedNode, SharePartitionReport, VisitorHandler, WebConsole } from '../http/index.ts'
 import { serveHttp } from '../io/index.ts'
 import type { HttpHandler, HttpServer } from '../io/index.ts'
+import type { ShareCensus } from '../leading/index.ts'
 import { httpAddress } from './config/node-config.ts'
 import type { ConsoleUsers } from './console-users.ts'
 import type { NodeCore } from './node-core.ts'
@@ -105,7 +106,9 @@ function servedNode(
     isMetadataCurrent: () => core.quorum.isCaughtUp,
     brokerEpoch: () => membership.lifecycle?.epoch ?? null,
     partitions: () => membership.partitions,
-    sharePartitions: () => [],
+    *sharePartitions(groupId) {
+      for (const share of membership.shares?.census(groupId) ?? []) yield reportOf(share)
+    },
     certificates: () => security.tls.certificates(),
     events: (after) => events.since(after),
     // A node without keys still serves its other listeners, the quorum and the console.
@@ -118,6 +121,23 @@ function servedNode(
     console: () => openConsole(node),
   }
   return node
+}
+
+function reportOf(share: ShareCensus): SharePartitionReport {
+  const { topic, partition, leaderEpoch, startOffset, waiting, counts, deadLetterProblem } = share
+  return {
+    topic,
+    partition,
+    leaderEpoch,
+    startOffset,
+    inFlight: share.acquired,
+    holders: share.members.map(({ memberId, acquired }) => ({ memberId, records: acquired })),
+    waiting,
+    sinceMs: share.loadedAtMs,
+    redelivered: counts.redeliveries,
+    dead: counts.dead,
+    deadLetterProblem,
+  }
 }
 
 function hostRules({ config }: NodeCore, http: Address): HostRules {

@@ -1,5 +1,6 @@
 import type { BufferPool } from '../base/index.ts'
 import type { Controller } from '../controller/index.ts'
+import type { GroupCoordinator } from '../coordinators/groups/index.ts'
 import type { AnyCoordinator } from '../coordinators/runtime/index.ts'
 import type { Io } from '../io/index.ts'
 import type { ShareLeader } from '../leading/index.ts'
@@ -26,6 +27,7 @@ export interface Membership {
   partitions: Partitions | null
   coordinators: readonly AnyCoordinator[] | null
   shares: ShareLeader | null
+  groups: GroupCoordinator | null
   onLeaderChange: () => void
 }
 

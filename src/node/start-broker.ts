@@ -84,6 +84,7 @@ export async function startBroker(
   membership.partitions = broker.partitions
   membership.coordinators = broker.coordinators
   membership.shares = broker.shares
+  membership.groups = broker.groups
   teardown.push(() => broker.partitions.close())
   for (const coordinator of broker.coordinators) teardown.push(() => coordinator.close())
   const addresses = clientListeners(config).map((listener) => core.security.secured(listener))

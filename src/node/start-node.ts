@@ -189,6 +189,7 @@ async function startCore(
     partitions: null,
     coordinators: null,
     shares: null,
+    groups: null,
     onLeaderChange: () => {},
   }
   const buffers = openBufferPool(io, teardown)

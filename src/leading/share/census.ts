@@ -43,7 +43,9 @@ export interface ShareCensus extends WindowCensus {
   readonly stateEpoch: number
   /** Why the last dead letter could not be written; null if all is well. */
   readonly deadLetterProblem: string | null
-  /** Since this node loaded the share-partition. */
+  /** When this node loaded the share-partition, on the wall clock. */
+  readonly loadedAtMs: number
+  /** Since then. */
   readonly counts: Readonly<ShareCounts>
 }
 

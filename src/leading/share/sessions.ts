@@ -59,6 +59,10 @@ export class ShareSessions {
     return this.#sessions.size
   }
 
+  get partitionCount(): number {
+    return this.#partitionCount
+  }
+
   /**
    * Replaces the member's session, if it has one; the member keeps its locks then.
    *

@@ -60,14 +60,22 @@ export class ShareLeader {
     return this.#sessions.count
   }
 
+  /** The partitions of all sessions together. */
+  get sessionPartitionCount(): number {
+    return this.#sessions.partitionCount
+  }
+
   /** Sums since the node started, also of the share-partitions that it no longer serves. */
   get totals(): Readonly<ShareCounts> {
     return this.#shares.totals
   }
 
-  /** The loaded share-partitions. An idle one is dropped after five minutes. */
-  *census(): Iterable<ShareCensus> {
-    for (const driver of this.#shares.drivers()) yield driver.census()
+  /**
+   * The loaded share-partitions of one group, or of all. An idle one is dropped after five minutes.
+   * The caller may yield to the event loop between two: none comes twice.
+   */
+  *census(groupId?: string): Iterable<ShareCensus> {
+    for (const driver of Array.from(this.#shares.drivers(groupId))) yield driver.census()
   }
 
   /** For the simulator. Throws AssertionError. */

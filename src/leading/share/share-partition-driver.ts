@@ -39,6 +39,7 @@ export class SharePartitionDriver {
   readonly #env: ShareEnv
   readonly #led: LedShare
   readonly #stateEpoch: number
+  readonly #loadedAtMs: number
   readonly #window: ShareWindow
   readonly #writer: StateWriter
   readonly #reader: LogReader
@@ -70,6 +71,7 @@ export class SharePartitionDriver {
     this.#env = env
     this.#led = led
     this.#stateEpoch = stateEpoch
+    this.#loadedAtMs = env.node.io.clock.wallMs()
     this.#events = events
     this.#window = new ShareWindow(state, this.rules)
     this.#writer = new StateWriter(this.#window, state.storedStart, {
@@ -210,6 +212,7 @@ export class SharePartitionDriver {
       leaderEpoch: leader.epoch,
       stateEpoch: this.#stateEpoch,
       deadLetterProblem: this.#deadLetters.problem,
+      loadedAtMs: this.#loadedAtMs,
       counts: { ...this.counts },
     }
   }

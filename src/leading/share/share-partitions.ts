@@ -85,7 +85,10 @@ export class SharePartitions {
 
   get totals(): ShareCounts {
     const sum = { ...this.#formerCounts }
-    for (const driver of this.drivers()) addCounts(sum, driver.counts)
+    // Also those that are no longer led and not closed yet: a counter must never fall.
+    for (const group of this.#groups.values()) {
+      for (const { driver } of group.values()) if (driver !== null) addCounts(sum, driver.counts)
+    }
     return sum
   }
 

@@ -24,6 +24,12 @@ function registerTotals({ io, shares, shareCoordinator }: Broker): void {
     collect: () => single(shares.sessionCount),
   })
   metrics.register({
+    name: 'kafka_server_sharesessioncache_sharepartitionscount',
+    help: 'Partitions in those sessions',
+    kind: 'gauge',
+    collect: () => single(shares.sessionPartitionCount),
+  })
+  metrics.register({
     name: 'kafka_server_sharegroupmetrics_recordacknowledgements_total',
     help: 'Acknowledged records, by type',
     kind: 'counter',
