@@ -3,7 +3,7 @@
  * nothing comes twice, although groups come and go meanwhile.
  */
 import { findGroup, GroupStep } from './kind.ts'
-import type { GroupCoordinator } from './kind.ts'
+import type { GroupCoordinator, GroupView } from './kind.ts'
 
 /** A topic in which a group has committed offsets. */
 export interface ConsumedTopic {
@@ -25,9 +25,11 @@ export function* consumedTopics(groups: GroupCoordinator): Generator<ConsumedTop
   }
 }
 
-export function* groupSizes(
-  groups: GroupCoordinator,
-): Generator<{ readonly groupId: string; readonly memberCount: number }> {
+export interface CountedGroup extends Pick<GroupView, 'type' | 'state' | 'memberCount'> {
+  readonly groupId: string
+}
+
+export function* groupCensus(groups: GroupCoordinator): Generator<CountedGroup> {
   const { options } = groups
   for (const state of groups.statesBeyondDoubt()) {
     const step = new GroupStep(state, options.clock.wallMs(), options.config, options.topics())
@@ -35,7 +37,8 @@ export function* groupSizes(
     for (const groupId of state.ids()) {
       const group = seen.has(groupId) ? null : findGroup(step, groupId)
       seen.add(groupId)
-      if (group !== null) yield { groupId, memberCount: group.memberCount }
+      if (group === null) continue
+      yield { groupId, type: group.type, state: group.state, memberCount: group.memberCount }
     }
   }
 }

@@ -1,5 +1,5 @@
-export { consumedTopics, groupSizes } from './census.ts'
-export type { ConsumedTopic } from './census.ts'
+export { consumedTopics, groupCensus } from './census.ts'
+export type { ConsumedTopic, CountedGroup } from './census.ts'
 export { groupConfig } from './config.ts'
 export { inspectGroupRecord } from './inspection.ts'
 export type { GroupCoordinator, GroupOptions } from './kind.ts'

@@ -93,6 +93,9 @@ export interface GroupView {
   /** Called before the kind `type` writes a record under its id. Deletes a group of another kind. */
   makeWayFor(type: string): void
 
+  /** Starts a member's session anew. A kind has this if its heartbeats do more than that. */
+  renewSession?(memberId: string): void
+
   /** Only a classic group has this. */
   readonly classic?: ClassicGroupView
   /** Only a group of another kind has this, while it serves classic members. */

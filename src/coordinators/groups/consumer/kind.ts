@@ -76,6 +76,10 @@ function viewOf(step: GroupStep, group: ConsumerGroup): GroupView {
     makeWayFor(type) {
       if (type !== 'consumer') remove()
     },
+    renewSession(memberId) {
+      const member = members.get(memberId)
+      if (member !== undefined) startSession(step, groupId, member)
+    },
     ...(!isEmpty && { classicHost: () => classicHost(step, group) }),
   }
 }

@@ -42,6 +42,7 @@ export function chosenAssignor(step: GroupStep, votes: ReadonlyMap<string, numbe
 /** Must share a batch with the record that is the reason. The hash follows in a later step. */
 export function raiseGroupEpoch(step: GroupStep, { groupId, epochs }: ConsumerGroup): void {
   step.append(groupEpochRecord(groupId, epochs.groupEpoch + 1, epochs.hash))
+  step.count('consumer rebalances')
 }
 
 /** Notes that subscribed topics have come, gone or changed. */
@@ -54,6 +55,7 @@ export function refreshHash(step: GroupStep, group: ConsumerGroup): void {
     // One reason to assign anew is as good as two.
     const epoch = Math.max(epochs.groupEpoch, epochs.assignmentEpoch + 1)
     step.append(groupEpochRecord(groupId, epoch, hash))
+    if (epoch > epochs.groupEpoch) step.count('consumer rebalances')
   }
   if (group.hasTopicsRecord) step.append(tombstone(recordTypes.topics, groupId))
 }

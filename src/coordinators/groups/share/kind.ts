@@ -83,5 +83,8 @@ function viewOf(step: GroupStep, group: ShareGroup): GroupView {
       return type === TYPE
     },
     makeWayFor() {},
+    renewSession(memberId) {
+      if (members.has(memberId)) restartSession(step, id, memberId)
+    },
   }
 }

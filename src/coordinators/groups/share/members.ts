@@ -11,6 +11,7 @@ const RETRY_MS = 1_000
 /** Appends the group's next epoch. */
 export function raiseEpoch(step: GroupStep, group: ShareGroup, hash: bigint): void {
   step.append(groupEpochRecord(group.id, group.epochs.groupEpoch + 1, hash))
+  step.count('share rebalances')
 }
 
 /** The hash that the group will have when this member subscribes to `topics`. */
