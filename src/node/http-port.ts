@@ -1,7 +1,13 @@
 /** Opens a node's HTTP port, and gives the rooms `http` and `console` what they need of the node. */
 import { loadConsole } from '../console/index.ts'
 import { loadGuard, loadRoutes } from '../http/index.ts'
-import type { HostRules, ServedNode, SharePartitionReport, VisitorHandler, WebConsole } from '../http/index.ts'
+import type {
+  HostRules,
+  ServedNode,
+  SharePartitionReport,
+  VisitorHandler,
+  WebConsole,
+} from '../http/index.ts'
 import { serveHttp } from '../io/index.ts'
 import type { HttpHandler, HttpServer } from '../io/index.ts'
 import type { ShareCensus } from '../leading/index.ts'

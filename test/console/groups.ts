@@ -5,7 +5,10 @@ import { consumeAsQueue } from '../../src/client/consumer/index.ts'
 import type { Verdict } from '../../src/client/consumer/index.ts'
 import { checkError, ClusterClient, parseBootstrap } from '../../src/client/index.ts'
 import { nodeFetchJson, nodeIo } from '../../src/io/index.ts'
-import { ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse } from '../../src/protocol/index.ts'
+import {
+  ConsumerGroupHeartbeatRequest,
+  ConsumerGroupHeartbeatResponse,
+} from '../../src/protocol/index.ts'
 import { eventually } from '../harness/suite.ts'
 import { PATIENCE_MS } from './browser.ts'
 import { soon } from './checks.ts'
@@ -27,12 +30,22 @@ async function configure(site: Site, name: string, config: Record<string, string
 export async function stallRebalance(site: Site): Promise<void> {
   await configure(site, 'shipping', { 'consumer.assignment.interval.ms': '0' })
   await site.commit('shipping', 'orders', 40)
-  const join = { groupId: 'shipping', memberEpoch: 0, rebalanceTimeoutMs: PATIENCE_MS, subscribedTopicNames: ['orders'], topicPartitions: [] }
+  const join = {
+    groupId: 'shipping',
+    memberEpoch: 0,
+    rebalanceTimeoutMs: PATIENCE_MS,
+    subscribedTopicNames: ['orders'],
+    topicPartitions: [],
+  }
   const epochOf = async (name: string): Promise<number> => {
     const client = clientOf(site, name)
     return askCoordinator(client, 'shipping', async (node) => {
       const request = { ...join, memberId: `${name}-1` }
-      const answer = await node.send(ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse, request)
+      const answer = await node.send(
+        ConsumerGroupHeartbeatRequest,
+        ConsumerGroupHeartbeatResponse,
+        request,
+      )
       checkError(answer.errorCode, 'join')
       return answer.memberEpoch
     }).finally(() => client.close())
@@ -56,11 +69,15 @@ export async function workOnQueue(site: Site): Promise<() => Promise<void>> {
     'share.record.lock.duration.ms': '60000',
     'errors.deadletterqueue.topic.name': 'dlq.jobs',
   })
-  await site.send('jobs', Array.from({ length: 10 }, (_, index) => ({ value: `job ${index}` })))
+  await site.send(
+    'jobs',
+    Array.from({ length: 10 }, (_, index) => ({ value: `job ${index}` })),
+  )
   const client = clientOf(site, 'worker')
   const stop = new AbortController()
   const held = Promise.withResolvers<void>()
-  const verdictOf = (offset: number): Verdict => (offset < 5 ? 'accept' : offset < 7 ? 'reject' : 'release')
+  const verdictOf = (offset: number): Verdict =>
+    offset < 5 ? 'accept' : offset < 7 ? 'reject' : 'release'
   const running = consumeAsQueue(client, {
     groupId: 'workers',
     topics: ['jobs'],
@@ -91,7 +108,10 @@ export const groupChecks: Checks = {
     await tab.assertAccessible()
   },
 
-  async 'a queue shows what is in flight, delivered again and dead, and can be moved'({ site, tab }) {
+  async 'a queue shows what is in flight, delivered again and dead, and can be moved'({
+    site,
+    tab,
+  }) {
     const stop = await workOnQueue(site)
     try {
       await tab.go('groups?q=workers')

@@ -60,7 +60,10 @@ async function shootGroups(into: string): Promise<void> {
   await tab.go('groups')
   await tab.use('workers', 'link')
   await tab.sees('In flight: 3 records')
-  await shootAll(into, 'queue', [['groups', ''], ['group?group=workers', '']]).finally(stop)
+  await shootAll(into, 'queue', [
+    ['groups', ''],
+    ['group?group=workers', ''],
+  ]).finally(stop)
 }
 
 async function shootStates(into: string): Promise<void> {

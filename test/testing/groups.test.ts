@@ -107,7 +107,9 @@ test('a queue is awaited, its locks end in a skip, and its dead records reach th
   expect([
     metrics.value('highwater_share_backlog', { group: 'jobs' }),
     metrics.value('kafka_server_sharepartitionmetrics_acquisitionlocktimeout_total'),
-    metrics.value('kafka_server_sharegroupmetrics_recordacknowledgements_total', { ackType: 'Reject' }),
+    metrics.value('kafka_server_sharegroupmetrics_recordacknowledgements_total', {
+      ackType: 'Reject',
+    }),
     metrics.value('kafka_server_sharegroupmetrics_deadletterqueuerecordcount_count'),
     metrics.value(`${COORDINATOR}_share_group_count`, { state: 'Stable' }),
   ]).toEqual([1, 1, 1, 1, 1])

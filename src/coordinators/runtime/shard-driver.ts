@@ -20,7 +20,15 @@ import { applyBatch, draftBatch, partsOf } from './batches.ts'
 import type { Fold } from './batches.ts'
 import { CommitQueue } from './commit-queue.ts'
 import { replayLog } from './load-driver.ts'
-import type { Action, Counted, Decide, DraftRecord, Machine, RecordsProducer, Step } from './machine.ts'
+import type {
+  Action,
+  Counted,
+  Decide,
+  DraftRecord,
+  Machine,
+  RecordsProducer,
+  Step,
+} from './machine.ts'
 import { coordinatorError, ShardLogError } from './shard-log.ts'
 import type { ShardLog } from './shard-log.ts'
 import { TimerSet } from './timers.ts'

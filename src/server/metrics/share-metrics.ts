@@ -7,7 +7,12 @@ import type { ShareCensus } from '../../leading/index.ts'
 import type { Broker } from '../services.ts'
 import { single } from './collecting.ts'
 
-const ACK_TYPES = { Accept: 'accepted', Release: 'released', Reject: 'rejected', Renew: 'renewed' } as const
+const ACK_TYPES = {
+  Accept: 'accepted',
+  Release: 'released',
+  Reject: 'rejected',
+  Renew: 'renewed',
+} as const
 
 export function registerShareMetrics(broker: Broker): void {
   registerTotals(broker)
@@ -114,7 +119,8 @@ function registerDeadLetters(broker: Broker): void {
     help: '1 for a partition whose last dead letter could not be written',
     kind: 'gauge',
     labels: ['group', 'topic', 'partition'],
-    collect: () => byShare(broker, ({ deadLetterProblem }) => (deadLetterProblem === null ? null : 1)),
+    collect: () =>
+      byShare(broker, ({ deadLetterProblem }) => (deadLetterProblem === null ? null : 1)),
   })
 }
 

@@ -10,7 +10,13 @@ import { partitionName } from '../../base/index.ts'
 import type { TopicPartition } from '../../base/index.ts'
 import type { ClusterClient } from '../../client/index.ts'
 import { HeartbeatRequest, HeartbeatResponse } from '../../protocol/index.ts'
-import type { FetchRequest, JoinGroupRequest, LeaveGroupRequest, ShareFetchRequest, ShareGroupHeartbeatRequest } from '../../protocol/index.ts'
+import type {
+  FetchRequest,
+  JoinGroupRequest,
+  LeaveGroupRequest,
+  ShareFetchRequest,
+  ShareGroupHeartbeatRequest,
+} from '../../protocol/index.ts'
 import type { Decoded } from '../../wire/index.ts'
 import type { ClientRequest } from '../api/observing.ts'
 import { sleep } from '../real-time.ts'
@@ -122,7 +128,15 @@ export class Members {
     const fetched = this.#members.get(memberId)?.fetched ?? new Set<string>()
     const heardMs = this.#stage.testClock.monotonicMs()
     const keptMs = this.#stage.world.nowMs
-    this.#members.set(memberId, { ...session, clientId, fetched, connection, broker, heardMs, keptMs })
+    this.#members.set(memberId, {
+      ...session,
+      clientId,
+      fetched,
+      connection,
+      broker,
+      heardMs,
+      keptMs,
+    })
     if (!this.#isWatching) void this.#watch()
   }
 
@@ -130,7 +144,8 @@ export class Members {
     const fetched = this.#members.get(memberId ?? '')?.fetched
     for (const { topicId, partitions } of topics) {
       const topic = this.#view.topicName(topicId) ?? ''
-      for (const { partitionIndex } of partitions) fetched?.add(partitionName(topic, partitionIndex))
+      for (const { partitionIndex } of partitions)
+        fetched?.add(partitionName(topic, partitionIndex))
     }
   }
 

@@ -8,7 +8,13 @@ import type { Subject } from '../backend.ts'
 
 const REQUESTS_MAX = 10_000
 /** The fields in which Kafka's requests name topics and groups. */
-const TOPIC_FIELDS = new Set(['topics', 'topicData', 'topicNames', 'v3AndBelowTopics', 'subscribedTopicNames'])
+const TOPIC_FIELDS = new Set([
+  'topics',
+  'topicData',
+  'topicNames',
+  'v3AndBelowTopics',
+  'subscribedTopicNames',
+])
 const GROUP_FIELDS = new Set(['groupId', 'groupIds', 'groups', 'groupsNames'])
 /** FindCoordinator names groups in these if its `keyType` is 0. */
 const KEY_FIELDS = new Set(['key', 'coordinatorKeys'])

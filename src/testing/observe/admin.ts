@@ -4,7 +4,13 @@ import * as admin from '../../client/admin/index.ts'
 import type { GroupDescription } from '../../client/admin/index.ts'
 import { checkError } from '../../client/index.ts'
 import type { ClusterClient } from '../../client/index.ts'
-import { errorCodes, LeaveGroupRequest, LeaveGroupResponse, ShareGroupHeartbeatRequest, ShareGroupHeartbeatResponse } from '../../protocol/index.ts'
+import {
+  errorCodes,
+  LeaveGroupRequest,
+  LeaveGroupResponse,
+  ShareGroupHeartbeatRequest,
+  ShareGroupHeartbeatResponse,
+} from '../../protocol/index.ts'
 import type { NodeConnection } from '../../rpc/index.ts'
 import type { TopicOptions } from '../api/cluster.ts'
 import { readConfig } from '../options.ts'
@@ -60,7 +66,8 @@ function removeMembers(
   node: NodeConnection,
   { group: groupId, kind, members }: GroupDescription,
 ): Promise<unknown> {
-  if (kind !== 'share') return node.send(LeaveGroupRequest, LeaveGroupResponse, { groupId, members })
+  if (kind !== 'share')
+    return node.send(LeaveGroupRequest, LeaveGroupResponse, { groupId, members })
   const leaving = members.map(({ memberId }) => ({ groupId, memberId, memberEpoch: -1 }))
   return Promise.all(
     leaving.map((it) => node.send(ShareGroupHeartbeatRequest, ShareGroupHeartbeatResponse, it)),

@@ -164,7 +164,10 @@ const ALERTS: Readonly<Record<string, readonly [healthy: string, otherwise: stri
     '0',
     'A [transaction is stuck](../operations/stuck-transactions.md).',
   ],
-  highwater_share_dead_letters_failing: ['no sample', "A queue's dead-letter topic takes no records, so the queue will halt."],
+  highwater_share_dead_letters_failing: [
+    'no sample',
+    "A queue's dead-letter topic takes no records, so the queue will halt.",
+  ],
   highwater_tls_certificate_expiry_timestamp_seconds: ['weeks ahead', 'Renew the certificate.'],
   highwater_tls_reload_refused: ['0', 'The new certificates are not in use. The log says why.'],
 }
@@ -191,7 +194,8 @@ const NOTES: Readonly<Record<string, string>> = {
     "`fewer_than_disks` is 1 or 2. The leader knows about its followers' disks only with `flush.before.ack`.",
   highwater_exposure_rack_records:
     'It counts what the leader knows. Brokers without a rack have the empty label.',
-  highwater_share_backlog: "It is not kafka_exporter's, and comes from the partition's share coordinator.",
+  highwater_share_backlog:
+    "It is not kafka_exporter's, and comes from the partition's share coordinator.",
   kafka_server_group_coordinator_metrics_group_count:
     '`protocol` is `classic`, `consumer`, `share` or `streams`. A group that has only offsets is classic.',
   kafka_server_sharegroupmetrics_recordacknowledgements_total:

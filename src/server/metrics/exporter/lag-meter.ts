@@ -128,23 +128,23 @@ export class LagMeter {
     const budget = new Budget(broker.io.clock, 'background')
     const byLeader = new Map<number, Map<PartitionImage, Question>>()
     for (const position of allPositions(broker)) {
-        const { topic, partition } = position
-        const { leader, leaderEpoch, index } = partition
-        const led = ledOffsets(broker, topic, partition)
-        if (led !== null) this.#note(position, led.highWatermark, atMs)
-        if (leader >= 0 && leader !== broker.nodeId) {
-          const questions = byLeader.get(leader) ?? new Map<PartitionImage, Question>()
-          const question: Question = questions.get(partition) ?? {
-            topic: topic.name,
-            partition: index,
-            leaderEpoch,
-            positions: [],
-          }
-          question.positions.push(position)
-          byLeader.set(leader, questions.set(partition, question))
+      const { topic, partition } = position
+      const { leader, leaderEpoch, index } = partition
+      const led = ledOffsets(broker, topic, partition)
+      if (led !== null) this.#note(position, led.highWatermark, atMs)
+      if (leader >= 0 && leader !== broker.nodeId) {
+        const questions = byLeader.get(leader) ?? new Map<PartitionImage, Question>()
+        const question: Question = questions.get(partition) ?? {
+          topic: topic.name,
+          partition: index,
+          leaderEpoch,
+          positions: [],
         }
-        if (budget.isSpent()) await budget.rest()
+        question.positions.push(position)
+        byLeader.set(leader, questions.set(partition, question))
       }
+      if (budget.isSpent()) await budget.rest()
+    }
     return byLeader
   }
 

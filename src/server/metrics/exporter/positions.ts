@@ -23,7 +23,8 @@ export function* positionsIn(consumed: ConsumedTopic, image: MetadataImage): Gen
   for (const index of Array.from(source.keys())) {
     const partition = topic.partitions[index]
     const committed = source.get(index)?.offset ?? -1
-    if (partition !== undefined && committed >= 0) yield { groupId, source, topic, partition, committed }
+    if (partition !== undefined && committed >= 0)
+      yield { groupId, source, topic, partition, committed }
   }
 }
 
