@@ -47,7 +47,7 @@ export function explainQueues(
     return { failure, title, verdict: VERDICTS[verdict], topic: store.topic, because }
   })
   const weak = new Set(all.filter(({ verdict }) => verdict !== 'kept').map(({ store }) => store))
-  return { statements, advice: [...weak].flatMap((store) => adviceFor(store, racks)) }
+  return { statements, advice: [...new Set([...weak].flatMap((store) => adviceFor(store, racks)))] }
 }
 
 function adviceFor(store: TopicFacts, racks: Racks): string[] {
@@ -56,7 +56,10 @@ function adviceFor(store: TopicFacts, racks: Racks): string[] {
   const set = (setting: string): string => `highwater config set topic ${topic} ${setting}`
   const advice: string[] = []
   if (guards.some(({ flushedBy }) => flushedBy === 'nobody')) {
-    advice.push(set(flushBeforeAck === null ? 'flush.messages=1' : 'flush.before.ack=true'))
+    const flush = flushBeforeAck === null ? 'flush.messages=1' : 'flush.before.ack=true'
+    // Accepts must not outlive their records. On Highwater, the internal topics follow this one.
+    advice.push(`highwater config set topic <the queue's topic> ${flush}`)
+    if (flushBeforeAck === null || flushBeforeAck.origin === 'topic') advice.push(set(flush))
   }
   if (guards.some(({ replicas }) => replicas === 1)) {
     if (racks.size >= 3) advice.push(`highwater reassign plan ${topic} --replicas 3`)

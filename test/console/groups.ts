@@ -123,7 +123,9 @@ export const groupChecks: Checks = {
         assert.deepEqual(row?.slice(3, 9), ['10', '3', '3', '0', '3', '2'])
       })
       assert.equal((await tab.cells('Members'))[0]?.at(-1), '3')
-      await tab.sees('flush.before.ack=true')
+      // Earlier checks may have made the internal topics flush.
+      await site.cli('config', 'set', 'topic', '__share_group_state', 'flush.before.ack=false')
+      await tab.sees('config set topic __share_group_state flush.before.ack=true')
       await tab.assertAccessible()
     } finally {
       await stop()

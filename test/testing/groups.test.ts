@@ -1,9 +1,16 @@
 /** Consumer groups of the new protocol and share groups: waits, faults, skipped time and metrics. */
 import { Consumer } from '@platformatic/kafka'
 import { expect, onTestFinished, test } from 'vitest'
+import { askCoordinator, describeConfigs, listGroups } from '../../src/client/admin/index.ts'
 import { consumeAsQueue } from '../../src/client/consumer/index.ts'
 import type { Verdict } from '../../src/client/consumer/index.ts'
 import { gatherQueue } from '../../src/client/http/index.ts'
+import {
+  ConsumerGroupHeartbeatRequest,
+  ConsumerGroupHeartbeatResponse,
+  ShareGroupHeartbeatRequest,
+  ShareGroupHeartbeatResponse,
+} from '../../src/protocol/index.ts'
 import type { TestCluster } from '../../src/testing/index.ts'
 import { TestClient } from '../harness/client.ts'
 import { metricsOf } from '../harness/test-cluster.ts'
@@ -119,4 +126,28 @@ test('a queue is awaited, its locks end in a skip, and its dead records reach th
   await jobs.caughtUp()
   expect(deliveries).toEqual(['tea 1', 'jam 1', 'pie 1', 'pie 2'])
   expect(await jobs.offsets()).toEqual([{ topic: 'orders', partition: 0, offset: 3 }])
+})
+
+test('a reset removes both kinds of group with their members and settings', async () => {
+  const kafka = await cluster({ brokers: 1 })
+  const client = clientOf(kafka)
+  await kafka.group('jobs').configure({ 'share.delivery.count.limit': 2 })
+  const join = { memberId: 'ann', memberEpoch: 0, subscribedTopicNames: ['orders'] }
+  await askCoordinator(client, 'jobs', async (node) => {
+    await node.send(ShareGroupHeartbeatRequest, ShareGroupHeartbeatResponse, {
+      ...join,
+      groupId: 'jobs',
+    })
+    await node.send(ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse, {
+      ...join,
+      groupId: 'billing',
+      rebalanceTimeoutMs: 60_000,
+      topicPartitions: [],
+    })
+  })
+  expect((await listGroups(client)).map(({ kind }) => kind)).toEqual(['consumer', 'share'])
+  await kafka.reset()
+  expect(await listGroups(client)).toEqual([])
+  const settings = await describeConfigs(client, { kind: 'group', name: 'jobs' })
+  expect(settings.filter(({ source }) => source === 'group')).toEqual([])
 })
