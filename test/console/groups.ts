@@ -23,7 +23,9 @@ function clientOf({ cluster }: Site, clientId: string): ClusterClient {
 async function configure(site: Site, name: string, config: Record<string, string>): Promise<void> {
   const client = clientOf(site, 'admin')
   const changes = Object.entries(config).map(([key, value]) => ({ name: key, value }))
-  await alterConfigs(client, { kind: 'group', name }, changes, false).finally(() => client.close())
+  await alterConfigs(client, { kind: 'group', name }, changes, false).finally(
+    () => void client.close(),
+  )
 }
 
 /** In the group `shipping`, ann has all of `orders`. Bob joins, and she never gives anything up. */
@@ -48,7 +50,7 @@ export async function stallRebalance(site: Site): Promise<void> {
       )
       checkError(answer.errorCode, 'join')
       return answer.memberEpoch
-    }).finally(() => client.close())
+    }).finally(() => void client.close())
   }
   const first = await epochOf('ann')
   await eventually('a new target', async () => (await epochOf('bob')) > first)
@@ -93,7 +95,7 @@ export async function workOnQueue(site: Site): Promise<() => Promise<void>> {
   return async () => {
     stop.abort()
     held.resolve()
-    await running.finally(() => client.close())
+    await running.finally(() => void client.close())
   }
 }
 

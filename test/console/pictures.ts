@@ -63,7 +63,8 @@ async function shootGroups(into: string): Promise<void> {
   await shootAll(into, 'queue', [
     ['groups', ''],
     ['group?group=workers', ''],
-  ]).finally(stop)
+  ])
+  await stop()
 }
 
 async function shootStates(into: string): Promise<void> {
