@@ -1,7 +1,10 @@
 /** Our assignors and our hash beside Apache Kafka's, on random cases. */
 import { Prng } from '../../../src/base/index.ts'
 import { isSame } from '../../../src/coordinators/groups/assignment/assignment.ts'
-import type { Assignment, Assignor } from '../../../src/coordinators/groups/assignment/assignment.ts'
+import type {
+  Assignment,
+  Assignor,
+} from '../../../src/coordinators/groups/assignment/assignment.ts'
 import { RandomGroup, sum } from '../../../src/coordinators/groups/assignment/cases.fixture.ts'
 import { randomLog } from '../../../src/coordinators/groups/assignment/clusters.fixture.ts'
 import { groupHash } from '../../../src/coordinators/groups/assignment/hash.ts'
@@ -20,9 +23,12 @@ const HASH_COUNT = 500
 export async function assignorChecks(suite: Suite, classes: ApacheClasses): Promise<void> {
   const assignors = { uniform: assignUniform, range: assignRange, simple: assignSimple }
   for (const [name, assignor] of Object.entries(assignors)) {
-    await suite.check(`groups: ${name} is as balanced and as sticky as Apache's class`, async () => {
-      suite.note(await compare(classes, name, assignor))
-    })
+    await suite.check(
+      `groups: ${name} is as balanced and as sticky as Apache's class`,
+      async () => {
+        suite.note(await compare(classes, name, assignor))
+      },
+    )
   }
   await suite.check("groups: the hash over a group's topics is Apache's", async () => {
     const logs = Array.from({ length: HASH_COUNT }, (_, seed) => randomLog(new Prng(seed)))
@@ -56,12 +62,16 @@ async function compare(classes: ApacheClasses, name: string, assignor: Assignor)
       // Apache's `simple` can leave a partition without members, or with one that has unsubscribed.
       expect(`${title}: Apache's result is valid`, isShared || they?.isValid === true)
       if (name === 'range') {
-        expect(`${title}: the same`, theirs?.every((one, at) => isSame(one, ours[at] ?? one)) === true)
+        expect(
+          `${title}: the same`,
+          theirs?.every((one, at) => isSame(one, ours[at] ?? one)) === true,
+        )
       }
       if (they?.isValid === true) {
         const lead = they.imbalance - we.imbalance || we.kept - they.kept
         expect(`${title}: at least as good`, lead >= 0, { we, they })
-        totals[they.imbalance > we.imbalance ? 'more balanced' : lead > 0 ? 'stickier' : 'equal'] += 1
+        totals[they.imbalance > we.imbalance ? 'more balanced' : lead > 0 ? 'stickier' : 'equal'] +=
+          1
       } else totals["Apache's is not valid"] += 1
       group.adopt(seed % 2 === 0 ? ours : (theirs ?? ours))
       group.change()
@@ -69,7 +79,9 @@ async function compare(classes: ApacheClasses, name: string, assignor: Assignor)
   }
   const cases = GROUP_COUNT * STEP_COUNT
   expect('most cases can be compared', totals["Apache's is not valid"] < cases / 2, totals)
-  return `${cases} cases: ${Object.entries(totals).map((entry) => entry.join(' ')).join(', ')}`
+  return `${cases} cases: ${Object.entries(totals)
+    .map((entry) => entry.join(' '))
+    .join(', ')}`
 }
 
 /** In a share group the members of each partition count first, and then the members' partitions. */

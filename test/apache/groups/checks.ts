@@ -16,7 +16,11 @@ import { movesCheck } from './moves.ts'
 import { groupToolChecks } from './tools.ts'
 
 /** Runs the checks. With `apache`, only those of the tools, against Apache Kafka. */
-export async function groupKindChecks(suite: Suite, host: ToolHost, options: { readonly apache: boolean; readonly long: boolean }): Promise<void> {
+export async function groupKindChecks(
+  suite: Suite,
+  host: ToolHost,
+  options: { readonly apache: boolean; readonly long: boolean },
+): Promise<void> {
   const fetch = async (): Promise<void> => void (await kafkaJars('newest'))
   if (!(await suite.attempt(`fetch Apache Kafka ${newestVersion}`, fetch))) return
   const classes = new ApacheClasses()

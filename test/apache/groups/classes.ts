@@ -67,7 +67,9 @@ export class ApacheClasses {
  */
 function textOf({ topics, members }: RandomGroup): string {
   const all = Array.from(topics, ([name, topic]) => ({ name, ...topic }))
-  const set = (numbersOf: (topic: (typeof all)[number]) => Iterable<number> | undefined): string => {
+  const set = (
+    numbersOf: (topic: (typeof all)[number]) => Iterable<number> | undefined,
+  ): string => {
     let text = ''
     all.forEach((topic, index) => {
       const numbers = numbersOf(topic)

@@ -26,7 +26,11 @@ export const QUICK_GROUPS: Settings = {
 }
 
 /** Lets a share group begin at the first record, and gives it a topic for dead letters. */
-export async function withDeadLetters(client: TestClient, tools: Tools, groupId: string): Promise<void> {
+export async function withDeadLetters(
+  client: TestClient,
+  tools: Tools,
+  groupId: string,
+): Promise<void> {
   // kafka-topics of 4.3 refuses this key before it asks a broker.
   await client.createTopic(DEAD_LETTERS)
   await client.alterTopic(DEAD_LETTERS, 'errors.deadletterqueue.group.enable', 'true')
@@ -47,7 +51,9 @@ export async function deadLetters(client: TestClient) {
 
 /** The records of a coordinator's topic. */
 export async function logOf(client: TestClient, topic: string): Promise<DraftRecord[]> {
-  return (await recordsOf(client, topic)).flatMap(({ key, value }) => (key === null ? [] : { key, value }))
+  return (await recordsOf(client, topic)).flatMap(({ key, value }) =>
+    key === null ? [] : { key, value },
+  )
 }
 
 /** Reads all partitions from offset 0. */
@@ -56,10 +62,12 @@ async function recordsOf(client: TestClient, topic: string) {
   const { topics } = await client.metadata([topic])
   for (const { partitionIndex: partition, leaderId } of topics[0]?.partitions ?? []) {
     const node = await client.node(leaderId)
-    for (let fetchOffset = 0, end = 1; fetchOffset < end; ) {
+    for (let fetchOffset = 0, end = 1; fetchOffset < end;) {
       const partitions = [{ partition, fetchOffset, partitionMaxBytes: 1_000_000 }]
       const request = { maxWaitMs: 0, minBytes: 0, topics: [{ topic, partitions }] }
-      const { responses } = await node.send(FetchRequest, FetchResponse, request, { versionMax: 12 })
+      const { responses } = await node.send(FetchRequest, FetchResponse, request, {
+        versionMax: 12,
+      })
       const fetched = responses[0]?.partitions[0]
       checkError(fetched?.errorCode ?? -1, `read ${topic}-${partition}`)
       const bytes = fetched?.records ?? Buffer.alloc(0)

@@ -56,7 +56,10 @@ const GROUPS = (['consumer', 'streams', 'share'] as const).flatMap((protocol) =>
 const CLASSIC_FATES = new Set(['continued', 'abandoned', 'overwritten'])
 /** The members of these groups are still there when Highwater opens the directory. */
 const SERVED_FATES = new Set(['untouched', 'deleted', 'continued'])
-const MOVING = new Set<number>([errorCodes.COORDINATOR_LOAD_IN_PROGRESS, errorCodes.NOT_COORDINATOR])
+const MOVING = new Set<number>([
+  errorCodes.COORDINATOR_LOAD_IN_PROGRESS,
+  errorCodes.NOT_COORDINATOR,
+])
 
 /** One group for each partition of `__consumer_offsets`, which only commits offsets. */
 const PROBES = Array.from({ length: OFFSETS_PARTITIONS }, (_, partition) => {
@@ -108,7 +111,9 @@ async function thereAndBack(host: ToolHost): Promise<void> {
     for (const { groupId, protocol } of members.values()) wanted.set(groupId, protocol)
   })
   await visit(apache, 'with the log as written')
-  await visit(highwater, 'compacting', (node, client) => compact(node, client, tools, 'keep tombstones'))
+  await visit(highwater, 'compacting', (node, client) =>
+    compact(node, client, tools, 'keep tombstones'),
+  )
   await visit(apache, 'with the compacted log', async (node) => {
     await expectGroups(apache.title, node, wanted, () => apache.child.stderr)
     // The new groups have lower epochs than the members of the old ones.
@@ -118,7 +123,9 @@ async function thereAndBack(host: ToolHost): Promise<void> {
       wanted.set(groupId, protocol)
     }
   })
-  await visit(highwater, 'dropping tombstones', (node, client) => compact(node, client, tools, 'drop tombstones'))
+  await visit(highwater, 'dropping tombstones', (node, client) =>
+    compact(node, client, tools, 'drop tombstones'),
+  )
   await visit(apache, 'without tombstones')
 }
 
@@ -173,7 +180,11 @@ async function expectMembersGoOn(node: GroupRequests, members: Members): Promise
       const answer = await node.heartbeat(member)
       return MOVING.has(answer.errorCode) ? undefined : answer
     })
-    expectEqual(`a heartbeat in ${member.groupId}`, [errorCode, memberEpoch], [0, member.memberEpoch])
+    expectEqual(
+      `a heartbeat in ${member.groupId}`,
+      [errorCode, memberEpoch],
+      [0, member.memberEpoch],
+    )
   }
 }
 
@@ -213,7 +224,12 @@ async function changeGroups(node: GroupRequests, members: Members): Promise<void
   }
   const refusal = await node.visitAsClassic('share-untouched')
   expectEqual('joining a share group', refusal, errorCodes.INCONSISTENT_GROUP_PROTOCOL)
-  const streams = await node.heartbeat({ groupId: 'streams-untouched', protocol: 'streams', memberId: 'm', memberEpoch: 0 })
+  const streams = await node.heartbeat({
+    groupId: 'streams-untouched',
+    protocol: 'streams',
+    memberId: 'm',
+    memberEpoch: 0,
+  })
   expectEqual('joining a streams group', streams.errorCode, errorCodes.UNSUPPORTED_VERSION)
   expect('the refusal says why', /group.protocol=streams/.test(streams.errorMessage ?? ''), streams)
   await addGroups(node, members)

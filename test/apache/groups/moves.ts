@@ -76,14 +76,30 @@ async function startNodes(): Promise<readonly [HighwaterNode, ApacheNode]> {
   const [ours, theirs, controller] = (await freePorts(3)).map((port) => `127.0.0.1:${port}`)
   const filesOf = (id: number, address = '', settings: Settings = {}): Promise<ApacheNode> => {
     const logDir = join(temporaryFolder('groups'), 'data')
-    const place = { 'controller.quorum.voters': `${HIGHWATER}@${controller}`, 'broker.rack': `rack-${id}` }
-    return ApacheNode.adopt(logDir, address, String(id), { ...SETTINGS, ...place, ...settings }, newestVersion)
+    const place = {
+      'controller.quorum.voters': `${HIGHWATER}@${controller}`,
+      'broker.rack': `rack-${id}`,
+    }
+    return ApacheNode.adopt(
+      logDir,
+      address,
+      String(id),
+      { ...SETTINGS, ...place, ...settings },
+      newestVersion,
+    )
   }
-  const { configFile: file, bootstrap, logDir } = await filesOf(HIGHWATER, ours, {
+  const {
+    configFile: file,
+    bootstrap,
+    logDir,
+  } = await filesOf(HIGHWATER, ours, {
     listeners: `PLAINTEXT://${ours},CONTROLLER://${controller}`,
   })
   const highwater = await HighwaterNode.create({ config: { file, bootstrap, logDir } })
-  const apache = await filesOf(APACHE, theirs, { 'process.roles': 'broker', listeners: `PLAINTEXT://${theirs}` })
+  const apache = await filesOf(APACHE, theirs, {
+    'process.roles': 'broker',
+    listeners: `PLAINTEXT://${theirs}`,
+  })
   const clusterId = newClusterId()
   const format = [MAIN, 'format', '-t', clusterId, '-c', file, '--release-version', '4.4']
   await Promise.all([
@@ -127,21 +143,32 @@ class Tour {
       expectEqual('dead letters', [...letters].toSorted(), rejected)
       return true
     })
-    suite.note(`${rounds * TOUR.length} moves, ${written.length} records, ${rejected.length} dead letters`)
+    suite.note(
+      `${rounds * TOUR.length} moves, ${written.length} records, ${rejected.length} dead letters`,
+    )
   }
 
   async #prepare(tools: Tools): Promise<void> {
     const client = this.#client
     const { topic, partitionCount } = ROLES.leader
     const assignments = Array.from({ length: partitionCount }, () => [HIGHWATER, APACHE])
-    await eventually('both brokers', async () => (await client.metadata([])).brokers.length === 2 || undefined)
+    await eventually(
+      'both brokers',
+      async () => (await client.metadata([])).brokers.length === 2 || undefined,
+    )
     await client.createTopic(topic, { assignments })
     await withDeadLetters(client, tools, 'workers')
     const { topicId } = await client.state(topic)
     const node = await client.node(HIGHWATER)
     // Asking for a coordinator creates its topic.
-    for (const [keyType, key] of [[0, 'readers'], [2, `workers:${topicId}:0`]] as const) {
-      await node.send(kafka.FindCoordinatorRequest, kafka.FindCoordinatorResponse, { keyType, coordinatorKeys: [key] })
+    for (const [keyType, key] of [
+      [0, 'readers'],
+      [2, `workers:${topicId}:0`],
+    ] as const) {
+      await node.send(kafka.FindCoordinatorRequest, kafka.FindCoordinatorResponse, {
+        keyType,
+        coordinatorKeys: [key],
+      })
     }
     for (const role of new Set(TOUR)) await this.#place(role, HIGHWATER)
   }
@@ -171,7 +198,11 @@ class Tour {
   async #place(role: Role, id: number): Promise<void> {
     const { topic, partitionCount } = ROLES[role]
     const replicas = id === HIGHWATER ? [HIGHWATER, APACHE] : [APACHE, HIGHWATER]
-    const partitions = Array.from({ length: partitionCount }, (_, partition) => ({ topic, partition, replicas }))
+    const partitions = Array.from({ length: partitionCount }, (_, partition) => ({
+      topic,
+      partition,
+      replicas,
+    }))
     await this.#client.whenInSync(topic, replicas)
     await alterReassignments(this.#client, partitions)
     await eventually(`${topic} to be led by ${id}`, async () => {
@@ -188,9 +219,19 @@ class Tour {
       'stable groups',
       async () => {
         const groups = await this.#groups()
-        const found = groups.map(({ state, epoch, members }) => [state, members.length, members.every((one) => one.epoch === epoch)])
-        expectEqual('groups', found, [['Stable', readerCount, true], ['Stable', workerCount, true]])
-        expect('the pattern is resolved', groups[0]?.members.every(({ partitions }) => partitions.length > 0) === true)
+        const found = groups.map(({ state, epoch, members }) => [
+          state,
+          members.length,
+          members.every((one) => one.epoch === epoch),
+        ])
+        expectEqual('groups', found, [
+          ['Stable', readerCount, true],
+          ['Stable', workerCount, true],
+        ])
+        expect(
+          'the pattern is resolved',
+          groups[0]?.members.every(({ partitions }) => partitions.length > 0) === true,
+        )
         return true
       },
       90_000,
@@ -204,7 +245,11 @@ class Tour {
       const node = await this.#client.node(this.#places.get('group coordinator') ?? HIGHWATER)
       const of = (groupId: string) => ({ groupIds: [groupId], includeAuthorizedOperations: false })
       const answers = await Promise.all([
-        node.send(kafka.ConsumerGroupDescribeRequest, kafka.ConsumerGroupDescribeResponse, of('readers')),
+        node.send(
+          kafka.ConsumerGroupDescribeRequest,
+          kafka.ConsumerGroupDescribeResponse,
+          of('readers'),
+        ),
         node.send(kafka.ShareGroupDescribeRequest, kafka.ShareGroupDescribeResponse, of('workers')),
       ])
       return [...answers[0].groups, ...answers[1].groups].map((group) => {
@@ -212,7 +257,9 @@ class Tour {
         const members = group.members.map(({ memberId, memberEpoch, assignment }) => ({
           memberId,
           epoch: memberEpoch,
-          partitions: assignment.topicPartitions.flatMap(({ partitions }) => partitions).toSorted((a, b) => a - b),
+          partitions: assignment.topicPartitions
+            .flatMap(({ partitions }) => partitions)
+            .toSorted((a, b) => a - b),
         }))
         members.sort((a, b) => a.memberId.localeCompare(b.memberId))
         return { state: group.groupState, epoch: group.groupEpoch, members }

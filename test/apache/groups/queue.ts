@@ -30,39 +30,66 @@ export class Queue {
     const first = this.#end
     for (; this.#end < first + 3; this.#end++) await client.mustWrite(TOPIC, String(this.#end))
     const again = first === 0 ? [] : [{ offset: first - 3, count: 2, type: ACCEPT }]
-    const fresh = [RELEASE, ACCEPT, REJECT].map((type, at) => ({ offset: first + at, count: 1, type }))
+    const fresh = [RELEASE, ACCEPT, REJECT].map((type, at) => ({
+      offset: first + at,
+      count: 1,
+      type,
+    }))
     const due = [...again, ...fresh]
 
     const { topicId, leader } = await client.state(TOPIC)
     const node = await client.node(leader)
     const member = { groupId: this.#groupId, memberId: randomUUID() }
-    const limits = { maxWaitMs: 200, minBytes: 1, maxRecords: 100, batchSize: 100, forgottenTopicsData: [] }
+    const limits = {
+      maxWaitMs: 200,
+      minBytes: 1,
+      maxRecords: 100,
+      batchSize: 100,
+      forgottenTopicsData: [],
+    }
     const delivered: string[] = []
     let shareSessionEpoch = 0
     await eventually('the last record', async () => {
-      const { errorCode, responses } = await node.send(kafka.ShareFetchRequest, kafka.ShareFetchResponse, {
-        ...member,
-        ...limits,
-        shareSessionEpoch,
-        topics: [{ topicId, partitions: [{ partitionIndex: 0, acknowledgementBatches: [] }] }],
-      })
+      const { errorCode, responses } = await node.send(
+        kafka.ShareFetchRequest,
+        kafka.ShareFetchResponse,
+        {
+          ...member,
+          ...limits,
+          shareSessionEpoch,
+          topics: [{ topicId, partitions: [{ partitionIndex: 0, acknowledgementBatches: [] }] }],
+        },
+      )
       checkError(errorCode, 'fetch')
       shareSessionEpoch += 1
       const partition = responses[0]?.partitions[0]
       checkError(partition?.errorCode ?? 0, 'fetch the partition')
       for (const { firstOffset, lastOffset, deliveryCount } of partition?.acquiredRecords ?? []) {
-        for (let at = firstOffset; at <= lastOffset; at++) delivered.push(`${at} × ${deliveryCount}`)
+        for (let at = firstOffset; at <= lastOffset; at++)
+          delivered.push(`${at} × ${deliveryCount}`)
       }
       return delivered.some((one) => one.startsWith(`${this.#end - 1} `)) || undefined
     })
-    expectEqual('deliveries', delivered.toSorted(), due.map(({ offset, count }) => `${offset} × ${count}`).toSorted())
+    expectEqual(
+      'deliveries',
+      delivered.toSorted(),
+      due.map(({ offset, count }) => `${offset} × ${count}`).toSorted(),
+    )
 
-    const acknowledgementBatches = due.map(({ offset, type }) => ({ firstOffset: offset, lastOffset: offset, acknowledgeTypes: [type] }))
-    const { errorCode, responses } = await node.send(kafka.ShareAcknowledgeRequest, kafka.ShareAcknowledgeResponse, {
-      ...member,
-      shareSessionEpoch,
-      topics: [{ topicId, partitions: [{ partitionIndex: 0, acknowledgementBatches }] }],
-    })
+    const acknowledgementBatches = due.map(({ offset, type }) => ({
+      firstOffset: offset,
+      lastOffset: offset,
+      acknowledgeTypes: [type],
+    }))
+    const { errorCode, responses } = await node.send(
+      kafka.ShareAcknowledgeRequest,
+      kafka.ShareAcknowledgeResponse,
+      {
+        ...member,
+        shareSessionEpoch,
+        topics: [{ topicId, partitions: [{ partitionIndex: 0, acknowledgementBatches }] }],
+      },
+    )
     checkError(errorCode || (responses[0]?.partitions[0]?.errorCode ?? -1), 'acknowledge')
     this.#rejected.push(first + 2)
     await eventually('the dead letters', () => this.#expectDeadLetters(client))
@@ -70,9 +97,18 @@ export class Queue {
 
   /** Both brokers write the same letters. One may be there twice. */
   async #expectDeadLetters(client: TestClient): Promise<true> {
-    const found = (await deadLetters(client)).map(({ value, headers }) => [value, ...headers].join(' '))
+    const found = (await deadLetters(client)).map(({ value, headers }) =>
+      [value, ...headers].join(' '),
+    )
     const wanted = this.#rejected.map((offset) => {
-      const facts = [`topic=${TOPIC}`, 'partition=0', `offset=${offset}`, `group=${this.#groupId}`, 'delivery.count=1', 'message=Offset rejected by client.']
+      const facts = [
+        `topic=${TOPIC}`,
+        'partition=0',
+        `offset=${offset}`,
+        `group=${this.#groupId}`,
+        'delivery.count=1',
+        'message=Offset rejected by client.',
+      ]
       return [offset, ...facts.map((fact) => `__dlq.errors.${fact}`)].join(' ')
     })
     expectEqual('dead letters', [...new Set(found)], wanted)

@@ -163,7 +163,12 @@ export class GroupRequests {
   }
 
   /** A consumer subscribes by name and by regex, so that its group has every type of record. */
-  async heartbeat({ protocol, ...member }: Member): Promise<{ errorCode: number; errorMessage: string | null; memberEpoch: number; isAssigned: boolean }> {
+  async heartbeat({ protocol, ...member }: Member): Promise<{
+    errorCode: number
+    errorMessage: string | null
+    memberEpoch: number
+    isAssigned: boolean
+  }> {
     const isJoin = member.memberEpoch === 0
     const topics = { subscribedTopicNames: [TOPIC], rebalanceTimeoutMs: SESSION_MS }
     if (protocol === 'streams') {

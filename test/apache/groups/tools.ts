@@ -17,7 +17,12 @@ const WORKERS = ['--group', 'workers']
 const VALUES = ['a', 'b', 'c', 'd', 'e']
 
 /** @param broker not started, and formatted with `group.version` 0 and `share.version` 0 */
-export async function groupToolChecks(suite: Suite, host: ToolHost, broker: Broker, classes: ApacheClasses): Promise<void> {
+export async function groupToolChecks(
+  suite: Suite,
+  host: ToolHost,
+  broker: Broker,
+  classes: ApacheClasses,
+): Promise<void> {
   await broker.start()
   const tools = new Tools(broker.bootstrap, host)
   const node = await GroupRequests.connect(broker.bootstrap)
@@ -27,7 +32,8 @@ export async function groupToolChecks(suite: Suite, host: ToolHost, broker: Brok
     'the console consumer and kafka-consumer-groups': () => consumerGroup(tools, node),
     'the console share consumer and kafka-share-groups': () => shareGroup(tools, node),
     'kafka-groups lists both kinds, and the tools delete them': () => deletion(tools),
-    "Apache's serdes read and write the records byte for byte": () => serdes(suite, broker, classes),
+    "Apache's serdes read and write the records byte for byte": () =>
+      serdes(suite, broker, classes),
   }
   let isWell = true
   for (const [name, body] of Object.entries(steps)) {
@@ -40,13 +46,32 @@ export async function groupToolChecks(suite: Suite, host: ToolHost, broker: Brok
 
 async function features(tools: Tools): Promise<void> {
   await tools.createTopic(TOPIC)
-  await tools.produce(TOPIC, VALUES.map((value) => `key:${value}`))
-  const refusal = await said(tools, 'consoleConsumer', [...reading(1), '--command-property', 'group.protocol=consumer'])
-  expect('a consumer learns why it is refused', refusal.includes('UnsupportedVersionException'), refusal)
-  await tools.run('features', ['upgrade', '--feature', 'group.version=1', '--feature', 'share.version=1'])
+  await tools.produce(
+    TOPIC,
+    VALUES.map((value) => `key:${value}`),
+  )
+  const refusal = await said(tools, 'consoleConsumer', [
+    ...reading(1),
+    '--command-property',
+    'group.protocol=consumer',
+  ])
+  expect(
+    'a consumer learns why it is refused',
+    refusal.includes('UnsupportedVersionException'),
+    refusal,
+  )
+  await tools.run('features', [
+    'upgrade',
+    '--feature',
+    'group.version=1',
+    '--feature',
+    'share.version=1',
+  ])
   await eventually('the new levels', async () => {
     const found = await tools.run('features', ['describe'])
-    return found.match(/(group|share)\.version.*FinalizedVersionLevel: 1/g)?.length === 2 || undefined
+    return (
+      found.match(/(group|share)\.version.*FinalizedVersionLevel: 1/g)?.length === 2 || undefined
+    )
   })
 }
 
@@ -61,11 +86,20 @@ async function settings(tools: Tools): Promise<void> {
   const [reset, limit] = ['share.auto.offset.reset=earliest', 'share.delivery.count.limit=3']
   await tools.run('configs', ['--alter', ...entity, '--add-config', `${reset},${limit}`])
   await expectSet([reset, limit])
-  for (const wrong of ['share.delivery.count.limit=1000', 'share.isolation.level=no', 'no.such=1']) {
+  for (const wrong of [
+    'share.delivery.count.limit=1000',
+    'share.isolation.level=no',
+    'no.such=1',
+  ]) {
     const refusal = await said(tools, 'configs', ['--alter', ...entity, '--add-config', wrong])
     expect(`${wrong} is refused`, refusal.includes('InvalidConfigurationException'), refusal)
   }
-  await tools.run('configs', ['--alter', ...entity, '--delete-config', 'share.delivery.count.limit'])
+  await tools.run('configs', [
+    '--alter',
+    ...entity,
+    '--delete-config',
+    'share.delivery.count.limit',
+  ])
   await expectSet([reset])
   const all = await tools.run('configs', ['--describe', '--all', ...entity])
   expect('--all has the default', all.includes('share.delivery.count.limit=5 '), all)
@@ -91,7 +125,14 @@ async function consumerGroup(tools: Tools, node: GroupRequests): Promise<void> {
   ])
   const state = await row('--describe', '--state', '--verbose')
   expectEqual('the state', state.slice(3), ['uniform', 'Stable', epoch, epoch, '1'])
-  expectEqual('the offsets', (await row('--describe')).slice(1, 7), [TOPIC, '0', '5', '5', '0', member.memberId])
+  expectEqual('the offsets', (await row('--describe')).slice(1, 7), [
+    TOPIC,
+    '0',
+    '5',
+    '5',
+    '0',
+    member.memberId,
+  ])
   const listed = await tools.run('consumerGroups', ['--list', '--type', 'consumer', '--state'])
   expectEqual('the list', columns(listed, /^readers/), ['readers', 'Consumer', 'Stable'])
   const refusal = await said(tools, 'consumerGroups', ['--delete', ...READERS])
@@ -105,7 +146,9 @@ async function consumerGroup(tools: Tools, node: GroupRequests): Promise<void> {
 async function shareGroup(tools: Tools, node: GroupRequests): Promise<void> {
   const read = async (...flags: string[]): Promise<string[]> => {
     const counted = ['--formatter-property', 'print.delivery=true']
-    return lines(await tools.run('shareConsumer', [...reading(5), ...WORKERS, ...counted, ...flags]))
+    return lines(
+      await tools.run('shareConsumer', [...reading(5), ...WORKERS, ...counted, ...flags]),
+    )
   }
   const delivery = (count: number): string[] => VALUES.map((value) => `Delivery:${count}\t${value}`)
   const row = async (...args: string[]): Promise<string[]> =>
@@ -114,7 +157,11 @@ async function shareGroup(tools: Tools, node: GroupRequests): Promise<void> {
     eventually(`a lag of ${lag}`, async () => (await row('--describe')).at(-1) === lag || undefined)
   expectEqual('what it releases', await read('--release'), delivery(1))
   const again = await read()
-  expectEqual('what it accepts', again.map((line) => line.at(-1)), VALUES)
+  expectEqual(
+    'what it accepts',
+    again.map((line) => line.at(-1)),
+    VALUES,
+  )
   expect('the deliveries are counted', !again.some((line) => line.startsWith('Delivery:1')), again)
   await expectLag('0')
 
@@ -124,15 +171,32 @@ async function shareGroup(tools: Tools, node: GroupRequests): Promise<void> {
     ...['workers', member.memberId, '/127.0.0.1', '__admin_client', '1'],
     ...[epoch, `${TOPIC}:0`],
   ])
-  expectEqual('the state', (await row('--describe', '--state', '--verbose')).slice(3), ['Stable', epoch, epoch, '1'])
+  expectEqual('the state', (await row('--describe', '--state', '--verbose')).slice(3), [
+    'Stable',
+    epoch,
+    epoch,
+    '1',
+  ])
   const listed = await tools.run('shareGroups', ['--list', '--state'])
-  expectEqual('the list', lines(listed).slice(1).map((line) => line.trim().split(/\s+/)), [['workers', 'Stable']])
+  expectEqual(
+    'the list',
+    lines(listed)
+      .slice(1)
+      .map((line) => line.trim().split(/\s+/)),
+    [['workers', 'Stable']],
+  )
   const refusal = await said(tools, 'shareGroups', ['--delete', ...WORKERS])
   expect('a group with a member stays', /not EMPTY|GroupNotEmpty/.test(refusal), refusal)
 
   await node.leave(member)
   await row('--reset-offsets', '--topic', TOPIC, '--to-earliest', '--execute')
-  expectEqual('the offsets after a reset', await row('--describe'), ['workers', TOPIC, '0', '0', '5'])
+  expectEqual('the offsets after a reset', await row('--describe'), [
+    'workers',
+    TOPIC,
+    '0',
+    '0',
+    '5',
+  ])
   expectEqual('what it rejects after a reset', await read('--reject'), delivery(1))
   await expectLag('0')
   const deleted = await tools.run('shareGroups', ['--delete-offsets', ...WORKERS, '--topic', TOPIC])
@@ -144,7 +208,10 @@ async function shareGroup(tools: Tools, node: GroupRequests): Promise<void> {
 
 async function deletion(tools: Tools): Promise<void> {
   const listed = async (): Promise<string[]> =>
-    lines(await tools.run('groups', ['--list'])).slice(1).map((line) => line.trim().replaceAll(/\s+/g, ' ')).toSorted()
+    lines(await tools.run('groups', ['--list']))
+      .slice(1)
+      .map((line) => line.trim().replaceAll(/\s+/g, ' '))
+      .toSorted()
   expectEqual('the groups', await listed(), ['readers Consumer consumer', 'workers Share share'])
   await tools.run('consumerGroups', ['--delete', ...READERS])
   await tools.run('shareGroups', ['--delete', ...WORKERS])
@@ -153,13 +220,22 @@ async function deletion(tools: Tools): Promise<void> {
 
 /** The checks before have made the node write every type of record, and delete it. */
 async function serdes(suite: Suite, broker: Broker, classes: ApacheClasses): Promise<void> {
-  const types = { [OFFSETS_TOPIC]: [1, 3, 5, 6, 7, 8, 10, 11, 12, 13, 14, 15, 16], [SHARE_STATE_TOPIC]: [0, 1] }
+  const types = {
+    [OFFSETS_TOPIC]: [1, 3, 5, 6, 7, 8, 10, 11, 12, 13, 14, 15, 16],
+    [SHARE_STATE_TOPIC]: [0, 1],
+  }
   const client = new TestClient(broker.bootstrap)
   try {
     for (const [topic, wanted] of Object.entries(types)) {
       const log = await logOf(client, topic)
-      const found = new Set(log.flatMap(({ key, value }) => (value === null ? [] : key.readInt16BE())))
-      expectEqual(`the types that ${topic} lacks`, wanted.filter((type) => !found.has(type)), [])
+      const found = new Set(
+        log.flatMap(({ key, value }) => (value === null ? [] : key.readInt16BE())),
+      )
+      expectEqual(
+        `the types that ${topic} lacks`,
+        wanted.filter((type) => !found.has(type)),
+        [],
+      )
       expectEqual('records that change', (await classes.changedBySerde(topic, log)).slice(0, 5), [])
       suite.note(`${log.length} records of ${topic}`)
     }

@@ -29,7 +29,14 @@ export function randomLog(random: Prng): MetadataRecord[] {
       const directories = replicas.map(() => ZERO_UUID)
       const moves = { addingReplicas: [], removingReplicas: [] }
       const state = { isr: replicas, leader: -1, leaderEpoch: 0, partitionEpoch: 0 }
-      return metadataRecord('partition', { topicId, partitionId, replicas, directories, ...moves, ...state })
+      return metadataRecord('partition', {
+        topicId,
+        partitionId,
+        replicas,
+        directories,
+        ...moves,
+        ...state,
+      })
     })
     return [metadataRecord('topic', { name, topicId }), ...partitions]
   })

@@ -123,7 +123,10 @@ class Pools {
 }
 
 /** Each subscription splits every set of topics into those that it names and the others. */
-function bySubscribers(topics: readonly Topic[], subscriptions: Iterable<readonly Topic[]>): Topic[][] {
+function bySubscribers(
+  topics: readonly Topic[],
+  subscriptions: Iterable<readonly Topic[]>,
+): Topic[][] {
   const sets = new Int32Array(topics.length)
   /** By set: the set into which its topics last went. */
   const successors = [0]
