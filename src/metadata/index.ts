@@ -1,5 +1,6 @@
 export { brokerConfig, brokerConfigNames, brokerConfigs } from './configs/broker/broker-configs.ts'
 export type { BrokerConfigName, BrokerConfigValue } from './configs/broker/broker-configs.ts'
+export { consumerAssignorOf } from './configs/broker/groups.ts'
 export {
   checkBrokerConfigs,
   checkDynamicBrokerConfigs,

@@ -6,6 +6,7 @@
  * `maybeUpdateTargetAssignment`).
  */
 import { present } from '../../../base/index.ts'
+import { consumerAssignorOf } from '../../../metadata/index.ts'
 import type { Action } from '../../runtime/index.ts'
 import type { Assignment, Subscriber } from '../assignment/assignment.ts'
 import { consumerAssignors } from '../assignment/assignors.ts'
@@ -19,15 +20,10 @@ import { consumerGroup } from './stored.ts'
 /** Writing the targets of so many members takes a few milliseconds. */
 const SLICE_MEMBERS = 50
 
-/** Apache Kafka also takes an assignor by the name of its class. */
-const CLASS_NAME = /^org\.apache\.kafka\.coordinator\.group\.assignor\.(\w+)Assignor$/
-
 /** The names that members may ask for. The first is the default. */
 export function offeredAssignors(config: GroupConfig): string[] {
   const names = config.settings().get('group.consumer.assignors')
-  const known = names
-    .map((name) => CLASS_NAME.exec(name)?.[1]?.toLowerCase() ?? name)
-    .filter((name) => consumerAssignors.has(name))
+  const known = names.flatMap((name) => consumerAssignorOf(name) ?? [])
   return known.length > 0 ? known : [...consumerAssignors.keys()]
 }
 

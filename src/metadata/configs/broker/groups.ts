@@ -1,6 +1,19 @@
 import { INT32_MAX } from '../../../base/index.ts'
 import { int, list, text } from '../definition.ts'
 
+/** Apache Kafka also takes an assignor by the name of its class. */
+const ASSIGNORS: ReadonlyMap<string, string> = new Map([
+  ['uniform', 'uniform'],
+  ['range', 'range'],
+  ['org.apache.kafka.coordinator.group.assignor.UniformAssignor', 'uniform'],
+  ['org.apache.kafka.coordinator.group.assignor.RangeAssignor', 'range'],
+])
+
+/** The assignor that an entry of `group.consumer.assignors` means; undefined: Highwater has none. */
+export function consumerAssignorOf(entry: string): string | undefined {
+  return ASSIGNORS.get(entry)
+}
+
 /** Consumer groups. */
 export const groupCoordinatorConfigs = {
   'group.min.session.timeout.ms': int(6000, {

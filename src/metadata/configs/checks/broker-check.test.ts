@@ -237,3 +237,12 @@ it.each([
   expect(errors({ [key]: '' })).toEqual([])
   expect(warnings({ [key]: '' })).toEqual([expect.stringContaining(key)])
 })
+
+it('names the assignors that it cannot load, and starts', () => {
+  const range = 'org.apache.kafka.coordinator.group.assignor.RangeAssignor'
+  const props = { 'group.consumer.assignors': `uniform,com.example.Mine,${range}` }
+  expect([errors(props), warnings(props)]).toEqual([
+    [],
+    [expect.stringContaining("Ignoring 'com.example.Mine' in group.consumer.assignors")],
+  ])
+})

@@ -1,6 +1,6 @@
 import { brokerConfig } from '../broker/broker-configs.ts'
 import { withoutListenerPrefix } from '../broker/listener-keys.ts'
-import { checkBrokerRelations, checkLogTimes, warnOfContradictions } from './broker-relations.ts'
+import { checkBrokerRelations, checkLogTimes, warnOfAssignors, warnOfContradictions } from './broker-relations.ts'
 import { BrokerSettings } from '../broker-settings.ts'
 import { isSensitive } from '../definition.ts'
 import type { ConfigDefinition } from '../definition.ts'
@@ -53,7 +53,7 @@ export function checkBrokerConfigs(
   }
   const isOwn = (key: string): boolean => definitionOf(key) !== undefined
   const others = checkOtherKeys(properties, isOwn, variables)
-  warnings.push(...warnOfContradictions(settings))
+  warnings.push(...warnOfContradictions(settings), ...warnOfAssignors(settings))
   const tell = (problem: ConfigProblem): ConfigProblem => {
     return { ...problem, message: nameVariables(problem.message, variables) }
   }

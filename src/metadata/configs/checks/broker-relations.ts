@@ -1,4 +1,5 @@
 import type { BrokerConfigName } from '../broker/broker-configs.ts'
+import { consumerAssignorOf } from '../broker/groups.ts'
 import type { BrokerSettings } from '../broker-settings.ts'
 import type { ConfigProblem } from '../value.ts'
 
@@ -107,6 +108,16 @@ export function warnOfContradictions(settings: BrokerSettings): ConfigProblem[] 
     if (a <= b || !isMeant) return []
     const message = `Starting though ${low} is ${a}, which is more than ${high}, ${b}: ${outcome}`
     return [{ key: low, value: String(a), message }]
+  })
+}
+
+/** Only a warning, because earlier versions started with any value. */
+export function warnOfAssignors(settings: BrokerSettings): ConfigProblem[] {
+  const key = 'group.consumer.assignors'
+  const unknown = settings.get(key).filter((entry) => consumerAssignorOf(entry) === undefined)
+  return unknown.map((value) => {
+    const message = `Ignoring '${value}' in ${key}: Highwater has the assignors uniform and range, and cannot load Java classes. Consumers that ask for another get UNSUPPORTED_ASSIGNOR`
+    return { key, value, message }
   })
 }
 
