@@ -148,6 +148,8 @@ export function readGroupMetadata(value: Buffer): GroupMetadata {
 /** @throws WireError, also when the version is newer than ours */
 export function readValue<T>(schema: Message<T, unknown>, value: Buffer): T {
   const reader = new Reader(value)
+  // What the log has taken must be readable, or its partition would never load again.
+  reader.elementCountMax = Infinity
   const version = reader.int16()
   const [first, last] = schema.versions
   if (version < first || version > last) {

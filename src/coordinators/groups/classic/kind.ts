@@ -7,7 +7,7 @@
  */
 import { errorCodes } from '../../../protocol/index.ts'
 import type { Commit, DescribedGroup, GroupKind, GroupStep, GroupView } from '../kind.ts'
-import { groupTombstone } from '../records.ts'
+import { groupTombstone, readGroupMetadata } from '../records.ts'
 import { metadataOf, NO_BYTES, usesConsumerProtocol } from './group.ts'
 import type { Group, Member } from './group.ts'
 import { heartbeat, leaveGroup } from './heartbeat.ts'
@@ -36,12 +36,15 @@ export const classic = {
 
 /** Members are given a full session to find their new coordinator. */
 function loaded(step: GroupStep): void {
-  for (const groupId of step.state.of(ClassicGroups).metadata.keys()) {
+  for (const [groupId, value] of step.state.of(ClassicGroups).metadata) {
     const group = classicGroup(step, groupId)
     if (group === null) continue
     for (const member of group.members.values()) scheduleSession(step, group, member)
     if (group.members.size > step.config.groupSizeMax) {
       prepareRebalance(step, group, 'group.max.size was lowered')
+    } else if (group.members.size > 0 && readGroupMetadata(value).leader === null) {
+      // It was a consumer group, and nobody has the partitions of the member that left last.
+      prepareRebalance(step, group, 'no member has led it yet')
     }
   }
 }

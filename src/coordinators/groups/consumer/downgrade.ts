@@ -8,6 +8,7 @@ import { groupMetadataRecord } from '../records.ts'
 import { assignmentBytes, PROTOCOL_TYPE } from './embedded.ts'
 import type { ConsumerGroup } from './group.ts'
 import { migrationPolicy } from './policy.ts'
+import { cancelTimers } from './timers.ts'
 
 /** If the records cannot be written, the group goes on as it is, which serves its members as well. */
 export function downgradeIfAllClassic(step: GroupStep, group: ConsumerGroup): void {
@@ -41,13 +42,15 @@ export function downgradeIfAllClassic(step: GroupStep, group: ConsumerGroup): vo
       protocolType: PROTOCOL_TYPE,
       generation,
       protocol,
-      leader: members[0]?.memberId ?? null,
+      // Tells the next coordinator that the rebalance below is still due.
+      leader: null,
       currentStateTimestamp: step.nowMs,
       members,
     }),
   )
   step.afterAppend((next, errorCode) => {
     if (errorCode !== 0) return
+    for (const { memberId } of members) cancelTimers(next, groupId, memberId)
     const message = `Group '${groupId}' goes on as a classic group`
     next.note('info', 'group.downgraded', message, { group: groupId, members: members.length })
     // No member knows that it leads, and only a leader notices new partitions.

@@ -8,7 +8,7 @@
  * Rules: org.apache.kafka.coordinator.group.GroupMetadataManager (`consumerGroupHeartbeat`).
  */
 import { randomUuid } from '../../../base/index.ts'
-import { ConsumerGroupHeartbeatApi } from '../../../protocol/index.ts'
+import { ConsumerGroupHeartbeatApi, errorCodes } from '../../../protocol/index.ts'
 import type { ConsumerGroupHeartbeatResponse } from '../../../protocol/index.ts'
 import type { Draft } from '../../../wire/index.ts'
 import { assignmentOf, isSame, NO_PARTITIONS, topicsOf } from '../assignment/assignment.ts'
@@ -51,6 +51,8 @@ export type HeartbeatAnswer = Draft<typeof ConsumerGroupHeartbeatResponse>
 type Beat = Asked<Heartbeat, HeartbeatAnswer>
 
 const api = ConsumerGroupHeartbeatApi
+const UNWRITTEN =
+  "Cannot write the group's records: they may be larger than max.message.bytes of __consumer_offsets."
 
 export const consumerGroupHeartbeat = routed(api, async (groups, request, context) => {
   const { config, entropy } = groups.options
@@ -213,5 +215,8 @@ function answer(
 }
 
 function failing({ id, call }: Beat) {
-  return (step: GroupStep, errorCode: number): void => step.answer(id, api.refuse(call, errorCode))
+  return (step: GroupStep, errorCode: number): void => {
+    const isVague = errorCode === errorCodes.UNKNOWN_SERVER_ERROR
+    step.answer(id, isVague ? api.refuse(call, errorCode, UNWRITTEN) : api.refuse(call, errorCode))
+  }
 }

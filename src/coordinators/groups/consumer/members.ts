@@ -25,16 +25,10 @@ import {
 import type { Profile } from './records.ts'
 import { consumerGroup } from './stored.ts'
 import { chosenAssignor, raiseGroupEpoch } from './target.ts'
+import { cancelTimers, TIMEOUTS, timerKey } from './timers.ts'
 
 /** Pause before a removal that could not be written is tried again. */
 const RETRY_MS = 1_000
-
-/** Why a member can be removed, by the timer that does it. */
-const TIMEOUTS = {
-  session: 'was not heard of in time',
-  revocation: 'did not give up its partitions in time',
-  reply: 'did not join or sync in time',
-} as const
 
 /** Returns the member that sent a request, or UNKNOWN_MEMBER_ID, or FENCED_INSTANCE_ID. */
 export function senderOf(
@@ -87,6 +81,9 @@ export function enrol(
   if (isHeir) {
     step.append(targetRecord(groupId, memberId, former.target))
     step.append(holdingRecord(groupId, memberId, { ...former.holding, epoch: 0, previousEpoch: 0 }))
+    step.afterAppend((next, errorCode) => {
+      if (errorCode === 0) cancelTimers(next, groupId, former.memberId)
+    })
   }
   if (before.regex !== profile.regex && group.regexCounts.get(before.regex) === 1) {
     step.append(tombstone(recordTypes.regex, groupId, before.regex))
@@ -228,14 +225,7 @@ export function removeMembers(
   raiseGroupEpoch(step, group)
   step.afterAppend((next, errorCode) => {
     if (errorCode !== 0) return
-    for (const { memberId } of members) {
-      for (const timer of Object.keys(TIMEOUTS)) next.cancel(timerKey(timer, groupId, memberId))
-    }
+    for (const { memberId } of members) cancelTimers(next, groupId, memberId)
     downgradeIfAllClassic(next, group)
   })
-}
-
-/** It includes the group id's length, so ids that contain `/` cannot collide. */
-function timerKey(timer: string, groupId: string, memberId: string): string {
-  return `consumer ${timer}/${groupId.length}/${groupId}/${memberId}`
 }

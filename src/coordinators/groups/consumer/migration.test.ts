@@ -74,6 +74,17 @@ describe('a classic group', () => {
     core.checkReplay()
   })
 
+  test('that has just come down rebalances at its next coordinator, too, and only once', () => {
+    const [core, memberId] = mixed()
+    core.beat('n', -1)
+    expect([...core.timers.keys()].filter((key) => key.startsWith('consumer'))).toEqual([])
+    const moved = core.moved()
+    expect(moved.heartbeat('g', memberId, 2)).toBe(27)
+    moved.join('g', { ...subscribing(['t']), memberId })
+    moved.syncAll('g', [memberId])
+    expect(moved.moved().heartbeat('g', memberId, 3)).toBe(0)
+  })
+
   test('keeps for a cooperative member what it has not given up yet', () => {
     const core = new Harness()
     const memberId = classicGroup(
@@ -162,6 +173,25 @@ describe('a mixed group', () => {
       27,
       '3 [t2 t3]',
     ])
+  })
+
+  test('keeps no timers of the static members that were replaced', () => {
+    const [core] = mixed()
+    const counts = [1, 2, 3].map(() => (rejoin(core, { instanceId: 'i' }), core.timers.size))
+    expect(new Set(counts).size).toBe(1)
+  })
+
+  test('takes no JoinGroup under the id of a static member that is away', () => {
+    const [core] = mixed(new Harness(), 'i')
+    core.beat('n', -2, null, { instanceId: 'i' })
+    const options = { ...subscribing([], 't2 t3'), memberId: 'n', instanceId: 'i' }
+    expect(rejoin(core, options)[1]).toBe('error 25')
+  })
+
+  test('lets no nameless LeaveGroup remove a member whose instance id is empty', () => {
+    const [core] = mixed()
+    rejoin(core, { instanceId: '' })
+    expect(core.leave('g', {}).members[0]?.errorCode).toBe(25)
   })
 
   test('refuses what does not fit it', () => {

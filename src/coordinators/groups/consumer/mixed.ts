@@ -24,7 +24,7 @@ import {
 } from './members.ts'
 import { migrationPolicy } from './policy.ts'
 import { canTakeMore } from './reconcile.ts'
-import { NO_PROFILE, UNRELEASED, UNREVOKED } from './records.ts'
+import { AWAY, NO_PROFILE, UNRELEASED, UNREVOKED } from './records.ts'
 import type { Profile } from './records.ts'
 import { writtenMember } from './stored.ts'
 import { assignIfDue, refreshHash } from './target.ts'
@@ -62,7 +62,8 @@ export function classicHost(step: GroupStep, group: ConsumerGroup): ClassicHost 
     leave(leaving) {
       const found = leaving.map(({ memberId, groupInstanceId: instanceId }) => {
         // Admin tools remove a static member by its instance id, without a member id.
-        const known = memberId === '' ? group.staticMembers.get(instanceId ?? '') : undefined
+        const known =
+          memberId === '' && instanceId !== null ? group.staticMembers.get(instanceId) : undefined
         return known ?? senderOf(group, memberId, instanceId)
       })
       removeMembers(step, group, [...new Set(found.filter((one) => typeof one !== 'number'))])
@@ -147,6 +148,8 @@ function formerOf(
   if (!migrationPolicy(step).mayMix || call.protocolType !== PROTOCOL_TYPE || !isShared) {
     return errorCodes.INCONSISTENT_GROUP_PROTOCOL
   }
+  // Its epoch is no generation. Without its id it comes back as its own successor.
+  if (group.members.get(memberId)?.holding.epoch === AWAY) return errorCodes.UNKNOWN_MEMBER_ID
   if (instanceId !== null && memberId !== '') return senderOf(group, memberId, instanceId)
   const former =
     instanceId === null ? group.members.get(memberId) : group.staticMembers.get(instanceId)

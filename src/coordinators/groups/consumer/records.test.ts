@@ -1,5 +1,7 @@
 /** Apache Kafka 4.4.0's GroupCoordinatorRecordSerde reads these bytes as the same values, and writes them so. */
 import { expect, test } from 'vitest'
+import { TargetValue } from '../epochs/records.ts'
+import { readValue } from '../records.ts'
 import {
   groupEpochRecord,
   holdingRecord,
@@ -52,4 +54,13 @@ test.each([
 
 test.each(['01000100', '00'])('a member whose tagged fields are %s is no classic one', (tags) => {
   expect(readProfile(Buffer.from(CONSUMER_HEX + tags, 'hex'))).toEqual(consumer)
+})
+
+test('a record is readable however many partitions a classic member has claimed', () => {
+  const claimed = new Map([[TOPIC_ID, Array<number>(1_000_001).fill(0)]])
+  const { topicPartitions } = readValue(
+    TargetValue,
+    targetRecord('g', 'a', claimed).value as Buffer,
+  )
+  expect(topicPartitions[0]?.partitions.length).toBe(1_000_001)
 })

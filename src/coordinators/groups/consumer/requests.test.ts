@@ -7,7 +7,7 @@ import { context, fetchOf, partition, WITHOUT_SHARE_GROUPS } from '../coordinato
 import { groupCoordinator } from '../machine.ts'
 import { groupRequests } from '../requests.ts'
 import type { Heartbeat } from './admission.ts'
-import { Cluster, heartbeatOf } from './harness.fixture.ts'
+import { Cluster, heartbeatOf, subscribing } from './harness.fixture.ts'
 
 const JOIN = { rebalanceTimeoutMs: 1_000, subscribedTopicNames: ['t'], topicPartitions: [] }
 
@@ -55,6 +55,29 @@ test('a coordinator that may have been replaced never says that the group is mis
   expect(await errorOf()).toBe(15)
   groups.onResigned(0)
   expect(await errorOf()).toBe(16)
+})
+
+test('an upgrade that does not fit a batch leaves the classic group whole', async () => {
+  const { log, groups, beat } = await coordinator()
+  const metadata = subscribing(['t'.repeat(1_000)]).protocols?.['range'] as Buffer
+  const call = {
+    groupId: 'g',
+    memberId: '',
+    groupInstanceId: null,
+    sessionTimeoutMs: 10_000,
+    rebalanceTimeoutMs: 10_000,
+    protocolType: 'consumer',
+    protocols: [{ name: 'range', metadata }],
+    reason: null,
+  }
+  void groups.ask(groupRequests.joinGroup, call, context(3))
+  await settle()
+  const { logEnd } = log
+  log.batchBytesMax = 1_500
+  const errorMessage = expect.stringContaining('max.message.bytes')
+  expect([await beat(JOIN), log.logEnd]).toMatchObject([{ errorCode: -1, errorMessage }, logEnd])
+  log.batchBytesMax = 5_000
+  expect((await beat(JOIN)).errorCode).toBe(0)
 })
 
 test('OffsetFetch and TxnOffsetCommit check the epoch of a member that names itself', async () => {

@@ -92,6 +92,7 @@ function translate({ topics }: GroupStep, member: ClassicMember): Translated | s
 /**
  * Appends the records of the consumer group, after the classic group's tombstone. They have no hash,
  * so the heartbeat that follows raises the group epoch, and a rebalance under way is made up for.
+ * All must share one batch: in a part of them, the partitions that members still read would be free.
  */
 export function appendUpgrade(step: GroupStep, groupId: string, upgrade: Upgrade): void {
   const { generation } = upgrade
@@ -118,7 +119,10 @@ export function appendUpgrade(step: GroupStep, groupId: string, upgrade: Upgrade
     step.append(holdingRecord(groupId, memberId, { ...NO_HOLDING, ...holding }))
     startSession(step, groupId, member)
   }
-  step.isDivisible = true
-  const message = `Group '${groupId}' goes on as a consumer group`
-  step.note('info', 'group.upgraded', message, { group: groupId, members: members.length })
+  step.isDivisible = false
+  step.afterAppend((next, errorCode) => {
+    if (errorCode !== 0) return
+    const message = `Group '${groupId}' goes on as a consumer group`
+    next.note('info', 'group.upgraded', message, { group: groupId, members: members.length })
+  })
 }

@@ -1,6 +1,11 @@
 import { brokerConfig } from '../broker/broker-configs.ts'
 import { withoutListenerPrefix } from '../broker/listener-keys.ts'
-import { checkBrokerRelations, checkLogTimes, warnOfAssignors, warnOfContradictions } from './broker-relations.ts'
+import {
+  checkBrokerRelations,
+  checkLogTimes,
+  warnOfAssignors,
+  warnOfContradictions,
+} from './broker-relations.ts'
 import { BrokerSettings } from '../broker-settings.ts'
 import { isSensitive } from '../definition.ts'
 import type { ConfigDefinition } from '../definition.ts'
