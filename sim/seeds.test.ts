@@ -30,16 +30,12 @@ const LATER = [
 const IS_LATER = process.env['SEEDS'] === 'later'
 
 /** What the report of the groups profile must have counted. The rarer things need the later seeds. */
-const GROUPS_REACH = [
-  ...['new epochs', 'revocations', 'commits', 'accepts', 'releases', 'rejects', 'redeliveries'],
-  ...(IS_LATER
-    ? [
-        ...['upgrades', 'downgrades', 'static returns', 'regexes', 'members fenced', 'leaves'],
-        ...['late commits refused', 'commits in transactions', 'added partitions', 'renews'],
-        ...['redeliveries after a failover', 'aborted records', 'dead letters', 'last power cuts'],
-      ]
-    : []),
-]
+const COMMON = 'new epochs, revocations, commits, accepts, releases, rejects, redeliveries'
+const RARE =
+  'upgrades, downgrades, static returns, regexes, members fenced, leaves, late commits refused, ' +
+  'commits in transactions, added partitions, renews, redeliveries after a failover, ' +
+  'aborted records, dead letters, last power cuts'
+const GROUPS_REACH = (IS_LATER ? `${COMMON}, ${RARE}` : COMMON).split(', ')
 
 test.concurrent.for([...(IS_LATER ? LATER : FIRST)])(
   '%s: seeds %i to %i',
