@@ -59,6 +59,8 @@ export class GroupLoad {
   async start(): Promise<void> {
     const admin = this.#client()
     await admin.createTopic(TOPIC, { partitions: PARTITIONS.length, replicationFactor: 3 })
+    // The coordinators' topics must follow this one.
+    await admin.alterTopic(TOPIC, 'flush.before.ack', 'true')
     const settings = [
       { name: 'share.auto.offset.reset', value: 'earliest' },
       { name: 'share.delivery.count.limit', value: '10' },
@@ -92,14 +94,14 @@ export class GroupLoad {
       return null
     })
     const sum = (of: (book: Book) => number): number => this.#books.reduce((n, it) => n + of(it), 0)
-    const records = `${sum((it) => it.accepted.size)} records accepted, ${this.#redeliveries} redeliveries`
-    return `${sum((it) => it.committed)} commits, ${records}`
+    const accepts = `${sum((it) => it.accepted.size)} records accepted (${sum((it) => it.confirmed.size)} confirmed)`
+    return `${sum((it) => it.committed)} commits, ${accepts}, ${this.#redeliveries} redeliveries`
   }
 
   async stop(): Promise<void> {
     this.#stop.abort()
     await Promise.all(this.#loops)
-    for (const client of this.#clients) client.close()
+    await Promise.all(this.#clients.map((client) => client.close()))
   }
 
   /** Waits until no partition misses anything. Throws at once what a client has found wrong. */

@@ -1,6 +1,7 @@
 /**
- * Power cuts of three nodes at once with `flush.before.ack`, under a consumer group (KIP-848) and a
- * share group. No acknowledged commit is lost, no accepted record comes again, and none is skipped.
+ * Power cuts of three nodes at once, under a consumer group (KIP-848) and a share group. Only their
+ * topic sets `flush.before.ack`, as the manual advises. No acknowledged commit is lost, no accepted
+ * record comes again, and none is skipped.
  *
  *     node test/soak/power-cut-groups.ts [--rounds 20] [--seconds-max 600] [--rate 1000] [--seed N]
  */
@@ -21,7 +22,7 @@ const CALM_MS_MAX = 700
 /** After the last round there is so much time for the end. */
 const END_SECONDS_MAX = 180
 const SETTINGS = {
-  'log.flush.before.ack': 'true',
+  'log.flush.before.ack': 'false',
   'offsets.topic.num.partitions': '3',
   'share.coordinator.state.topic.num.partitions': '3',
 }
