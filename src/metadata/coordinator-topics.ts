@@ -65,6 +65,8 @@ export const coordinatorTopics = {
         'cleanup.policy': 'delete',
         'compression.type': 'producer',
         'min.insync.replicas': String(settings.get('share.coordinator.state.topic.min.isr')),
+        // Only the coordinator knows which records are still needed, whatever the brokers' defaults.
+        'retention.bytes': '-1',
         'retention.ms': '-1',
         'segment.bytes': String(settings.get('share.coordinator.state.topic.segment.bytes')),
       },

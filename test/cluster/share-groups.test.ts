@@ -115,10 +115,21 @@ test('the start is fixed at the join, and outlasts pruning and the share coordin
   })
 })
 
+test('a single node needs no setting for queues, and its retention spares their state', async () => {
+  const scene = new Scene()
+  await scene.run(async () => {
+    await scene.start(1, { 'log.retention.bytes': '1', 'log.retention.ms': '1000' })
+    await scene.create('jobs', [1])
+    expect(await scene.join(1_000)).toBe(true)
+    const { config } = scene.node(1).running.parts.logs.get(STATE, 0) ?? {}
+    expect(config).toMatchObject({ retentionBytes: -1, retentionMs: -1, flushBeforeAck: true })
+  })
+})
+
 test('a cluster that is too small for the state says so, and serves the group once it has grown', async () => {
   const scene = new Scene()
   await scene.run(async () => {
-    await scene.start(1)
+    await scene.start(1, { 'share.coordinator.state.topic.replication.factor': '3' })
     await scene.create('jobs', [1])
     expect(await scene.join(12_000)).toBe(false)
     expect(scene.log.join('\n')).toMatch(/not_initialized.*state\.topic\.replication\.factor/)

@@ -13,8 +13,6 @@ const DEFAULTS: ReadonlyMap<string, string> = new Map([
   ['offsets.topic.replication.factor', '1'],
   ['transaction.state.log.replication.factor', '1'],
   ['transaction.state.log.min.isr', '1'],
-  ['share.coordinator.state.topic.replication.factor', '1'],
-  ['share.coordinator.state.topic.min.isr', '1'],
 ])
 
 /** The image's volume, which holds the data directory. */

@@ -102,6 +102,14 @@ describe("variables of bitnami's image", () => {
     expect([told.warnings, told.refusals]).toEqual([[], []])
   })
 
+  test('give the state of queues as many replicas as the offsets', () => {
+    const counts = [{}, { KAFKA_CFG_OFFSETS_TOPIC_REPLICATION_FACTOR: '3' }].map((more) => {
+      const { settings } = start({ ...BITNAMI, ...more })
+      return settings.get('share.coordinator.state.topic.replication.factor')
+    })
+    expect(counts).toEqual([1, 3])
+  })
+
   test('name protocols with an underscore', () => {
     const names = ['KAFKA_CFG_LISTENER_NAME_SASL_SSL_SSL_CLIENT_AUTH', 'KAFKA_CFG_NUM_PARTITIONS']
     const { properties } = fromEnvironment(Object.fromEntries(names.map((name) => [name, '1'])))

@@ -67,6 +67,20 @@ const ALONE: ReadonlyMap<string, string> = new Map([
 ])
 
 /**
+ * A queue is no safer than `__consumer_offsets`, so by default its state has no more replicas. A small
+ * cluster that can serve consumer groups can then serve queues too.
+ */
+function shareStateDefaults(given: ReadonlyMap<string, string>): Map<string, string> {
+  const key = 'share.coordinator.state.topic.replication.factor'
+  const count = Number(given.get('offsets.topic.replication.factor'))
+  if (given.has(key) || (count !== 1 && count !== 2)) return new Map()
+  return new Map([
+    [key, String(count)],
+    ['share.coordinator.state.topic.min.isr', String(count)],
+  ])
+}
+
+/**
  * Throws {@link ConfigError} that names every mistake, and the variable of a value from the
  * environment.
  */
@@ -83,7 +97,7 @@ export function readNodeConfig(sources: readonly PropertySource[]): NodeConfig {
 function readMerged(sources: readonly PropertySource[], variables: Variables): NodeConfig {
   const given = allProperties(sources)
   const standsAlone = isAlone(given)
-  const properties = standsAlone ? new Map([...ALONE, ...given]) : given
+  const properties = new Map([...(standsAlone ? ALONE : shareStateDefaults(given)), ...given])
   const { settings, errors, refusals, warnings } = checkBrokerConfigs(properties, variables)
   if (errors.length > 0) {
     throw new ConfigError(errors.map(({ message }) => message).join('\n'))
