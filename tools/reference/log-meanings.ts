@@ -119,7 +119,7 @@ export const MEANINGS: Readonly<Record<string, Meaning>> = {
     'Use another group id, or delete the group.',
   ],
   'group.share.state_lost': [
-    '`__share_group_state` has nothing of partitions that a share group consumes. They start anew, as `share.auto.offset.reset` says.',
+    '`__share_group_state` has nothing of partitions that a share group consumes. They go on from the last start that the coordinator of the group saw, or else as `share.auto.offset.reset` says.',
     'Find out whether that topic was deleted or lost records. If records were skipped, stop the members and reset the offsets.',
   ],
   'group.target': [

@@ -193,6 +193,15 @@ describe('pruning', () => {
     expect(bench.log.logStart).toBeGreaterThan(0)
   })
 
+  test('goes on after the highest snapshot epoch', async () => {
+    const bench = new Bench()
+    const last = snapshotRecord(KEY, { ...NO_STATE, snapshotEpoch: 2 ** 31 - 1 })
+    bench.log.preload(draftBatch([last, last], 0, 'uncompressed'))
+    await bench.elect()
+    await bench.clock.advance(INTERVAL_MS)
+    expect(bench.values()).toMatchObject([{ snapshotEpoch: -(2 ** 31) }])
+  })
+
   test('does not wait for its timer when the log is long', async () => {
     const bench = await initialized()
     const update = updateRecord(KEY, NO_STATE)

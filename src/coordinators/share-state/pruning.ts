@@ -6,6 +6,7 @@
  * A timer runs only while there is something to delete.
  */
 import { snapshotRecord } from './records.ts'
+import { nextSnapshot } from './state.ts'
 import type { ShareStates, ShareStateStep } from './state.ts'
 
 /**
@@ -48,8 +49,7 @@ function prune(step: ShareStateStep): void {
   const coldMs = isOverlong(state) ? -Infinity : step.config.coldSnapshotMs
   for (const { key, value } of state.stored.values()) {
     if (nowMs - value.writeTimestamp < coldMs) continue
-    const snapshotEpoch = value.snapshotEpoch + 1
-    step.append(snapshotRecord(key, { ...value, snapshotEpoch, writeTimestamp: nowMs }))
+    step.append(snapshotRecord(key, nextSnapshot(value, nowMs)))
   }
   step.continueWith(awaitSnapshots)
 }

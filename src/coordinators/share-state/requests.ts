@@ -9,7 +9,7 @@ import type { StateBatch } from './batches.ts'
 import { keepPruned } from './pruning.ts'
 import { shareKeyOf, snapshotRecord, updateRecord } from './records.ts'
 import type { SharePartitionKey, Snapshot, Update } from './records.ts'
-import { NO_STATE, updated } from './state.ts'
+import { nextSnapshot, NO_STATE, updated } from './state.ts'
 import type { ShareCoordinator, ShareStateStep, Stored } from './state.ts'
 
 /** So many fit into a snapshot of 1 MB. A leader has at most 10,000 records in flight. */
@@ -187,8 +187,8 @@ function appendUpdate(step: ShareStateStep, known: Stored, update: Update): void
 }
 
 function appendSnapshot(step: ShareStateStep, key: SharePartitionKey, value: Snapshot): void {
-  const times = { createTimestamp: step.nowMs, writeTimestamp: step.nowMs }
-  step.append(snapshotRecord(key, { ...value, ...times, snapshotEpoch: value.snapshotEpoch + 1 }))
+  const { nowMs } = step
+  step.append(snapshotRecord(key, { ...nextSnapshot(value, nowMs), createTimestamp: nowMs }))
 }
 
 /** Call one with `coordinator.ask(shareStateRequests.read, call)`. */
@@ -202,7 +202,13 @@ export type StateAnswer<Name extends StateRequestName> = Awaited<
   ReturnType<(typeof shareStateRequests)[Name]>
 >
 
-/** The same requests, sent to whichever broker coordinates the share-partition. They never reject. */
+/**
+ * The same requests, sent to whichever broker coordinates the share-partition. They never reject.
+ * Once `isWanted` is false, a call is not sent or repeated, and fails with NOT_COORDINATOR.
+ */
 export type ShareStateCalls = {
-  readonly [Name in StateRequestName]: (call: StateCall<Name>) => Promise<StateAnswer<Name>>
+  readonly [Name in StateRequestName]: (
+    call: StateCall<Name>,
+    isWanted?: () => boolean,
+  ) => Promise<StateAnswer<Name>>
 }

@@ -115,6 +115,11 @@ export function updated(before: Snapshot, update: Update): Snapshot {
   }
 }
 
+/** The epoch wraps around, as in Apache Kafka: nothing compares it. */
+export function nextSnapshot(value: Snapshot, writeTimestamp: number): Snapshot {
+  return { ...value, snapshotEpoch: (value.snapshotEpoch + 1) | 0, writeTimestamp }
+}
+
 /** Asks for the deletion of the records below this offset. */
 type PruneBefore = number
 

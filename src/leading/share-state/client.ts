@@ -111,7 +111,7 @@ export class ShareStateClient implements ShareStateCalls {
     request: StateRequest<Call, Result>,
     unanswered: 'once' | 'again',
     send: NoInfer<SendState<Call, Result>>,
-  ): (call: Call) => Promise<Result> {
+  ): (call: Call, isWanted?: () => boolean) => Promise<Result> {
     const peers = new PeerCalls(stateApi(send), this.#connectTo)
     this.#peers.push(peers)
     const { clock } = this.#node.io
@@ -121,9 +121,10 @@ export class ShareStateClient implements ShareStateCalls {
       if (leader >= 0) return this.#whileLedBy(leader, call, peers.ask(leader, call))
       return request.refuse(COORDINATOR_NOT_AVAILABLE, await this.#createTopic())
     }
-    return async (call) => {
+    return async (call, isWanted) => {
       const endMs = clock.monotonicMs() + RETRY_MS_MAX
       for (let retryCount = 0; ; retryCount++) {
+        if (isWanted?.() === false) return request.refuse(NOT_COORDINATOR)
         const result = await attempt(call)
         if (result !== null && !RETRIABLE.has(result.errorCode)) return result
         const mayRepeat = result !== null || unanswered === 'again'

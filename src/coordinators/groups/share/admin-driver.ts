@@ -5,7 +5,7 @@
  * Rules: org.apache.kafka.coordinator.group.GroupMetadataManager (`alterShareGroupOffsets`,
  * `sharePartitionsEligibleForOffsetDeletion`, `shareGroupBuildPartitionDeleteRequest`).
  */
-import { partitionName, ZERO_UUID } from '../../../base/index.ts'
+import { ZERO_UUID } from '../../../base/index.ts'
 import type { Uuid } from '../../../base/index.ts'
 import {
   AlterShareGroupOffsetsApi,
@@ -21,8 +21,7 @@ import type { GroupCoordinator, GroupStep } from '../kind.ts'
 import { routed } from '../request.ts'
 import { runErrand } from './errand-driver.ts'
 import type { Errand } from './errand-driver.ts'
-import { isListed, withDeleting, withInitializing, without } from './ledger.ts'
-import type { Place } from './ledger.ts'
+import { isListed, nameOf, withDeleting, withInitializing, without } from './ledger.ts'
 import { groupEpochRecord, ledgerRecord } from './records.ts'
 import { checkAdminCall, isRefusal, notFound, refusal } from './refusals.ts'
 import type { Refusal } from './refusals.ts'
@@ -65,10 +64,6 @@ async function alter(errand: Errand, call: Alter) {
   }))
 }
 
-function nameOf({ topicId, partition }: Place): string {
-  return partitionName(topicId, partition)
-}
-
 /** Lists the partitions in the ledger. Creates the group if there is none, as Apache Kafka does. */
 function planAlter(step: GroupStep, call: Alter) {
   const { groupId } = call
@@ -89,6 +84,8 @@ function planAlter(step: GroupStep, call: Alter) {
   const added = valid.filter((place) => !isListed(ledger, place))
   if (added.length > 0) {
     if (known === undefined) step.append(groupEpochRecord(groupId, epochs.groupEpoch, epochs.hash))
+    // If the reset fails, the next member needs upkeep at once.
+    else known.isResting = false
     step.append(ledgerRecord(groupId, withInitializing(ledger, added)))
   }
   // Of a partition that is named twice, the last offset counts.

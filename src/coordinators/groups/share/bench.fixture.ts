@@ -85,8 +85,9 @@ export class ShareBench {
     name: string,
     request: StateRequest<Call, Result>,
   ) {
-    return async (call: Call): Promise<Result> => {
+    return async (call: Call, isWanted?: () => boolean): Promise<Result> => {
       const fate = await this.fate(name)
+      if (isWanted?.() === false) return request.refuse(errorCodes.NOT_COORDINATOR)
       const result = fate === 'lost' ? null : await this.#shares.ask(request, call)
       const failure = request.refuse(errorCodes.COORDINATOR_NOT_AVAILABLE)
       return fate === 'served' && result !== null ? result : failure

@@ -4,7 +4,7 @@
  *
  * Rules: org.apache.kafka.coordinator.group.GroupMetadataManager (`shareGroupHeartbeat`).
  */
-import { partitionName, present } from '../../../base/index.ts'
+import { present } from '../../../base/index.ts'
 import { errorCodes, ShareGroupHeartbeatApi } from '../../../protocol/index.ts'
 import type {
   ShareGroupHeartbeatRequest,
@@ -12,6 +12,7 @@ import type {
 } from '../../../protocol/index.ts'
 import type { Decoded, Draft } from '../../../wire/index.ts'
 import { filtered, isSame, topicsOf } from '../assignment/assignment.ts'
+import { excessOf } from '../consumer/limits.ts'
 import { hurriedIntervalMs } from '../epochs/interval.ts'
 import { inSteps } from '../epochs/steps.ts'
 import { findGroup } from '../kind.ts'
@@ -19,7 +20,7 @@ import type { GroupStep } from '../kind.ts'
 import { routed } from '../request.ts'
 import type { Asked } from '../request.ts'
 import { isAdministered } from './errand-driver.ts'
-import { unlisted, withInitializing } from './ledger.ts'
+import { nameOf, unlisted, withInitializing } from './ledger.ts'
 import { hashWith, raiseEpoch, removeMember, restartSession } from './members.ts'
 import { currentRecord, ledgerRecord, sortedNames, subscriptionRecord } from './records.ts'
 import type { Subscription } from './records.ts'
@@ -74,6 +75,8 @@ function checkForm(call: Heartbeat, clientId: string): Refusal | null {
   if (memberEpoch === JOIN && (topics === null || topics.length === 0)) {
     return invalid('A member must subscribe to a topic when it joins.')
   }
+  const excess = excessOf(topics ?? [])
+  if (excess !== null) return invalid(`Cannot subscribe to ${excess}.`)
   const texts = [groupId, clientId, rackId ?? '', ...(topics ?? [])]
   if (texts.every((text) => Buffer.byteLength(text) <= STRING_BYTES_MAX)) return null
   return invalid(`An id or a topic name has more than ${STRING_BYTES_MAX} bytes.`)
@@ -162,12 +165,7 @@ function subscribe(
   if (places.length > 0) step.append(ledgerRecord(group.id, withInitializing(group.ledger, places)))
   // A partition that appears under a running subscription has only records that came after it. With
   // `latest`, Apache Kafka skips those that came before the first fetch.
-  return new Map(
-    places.map(({ topicId, topic, partition }) => [
-      partitionName(topicId, partition),
-      group.subscribed.has(topic) ? 0 : -1,
-    ]),
-  )
+  return new Map(places.map((place) => [nameOf(place), group.subscribed.has(place.topic) ? 0 : -1]))
 }
 
 function isSameList(a: readonly string[], b: readonly string[]): boolean {

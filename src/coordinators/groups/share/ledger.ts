@@ -3,6 +3,7 @@
  * coordinator. An entry is written before the state is made, and goes after the state has gone. So
  * whatever fails in between, the ledger knows all state of the group.
  */
+import { partitionName } from '../../../base/index.ts'
 import type { Uuid } from '../../../base/index.ts'
 import type { GroupStep } from '../kind.ts'
 import { blankEntry, ledgerRecord } from './records.ts'
@@ -13,6 +14,10 @@ export interface Place {
   readonly topicId: Uuid
   readonly topic: string
   readonly partition: number
+}
+
+export function nameOf({ topicId, partition }: Place): string {
+  return partitionName(topicId, partition)
 }
 
 /** The partitions that are in one part of the ledger. */

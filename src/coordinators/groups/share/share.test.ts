@@ -133,6 +133,7 @@ describe('members', () => {
       ['a', []],
       ['a', ['t'], -2],
       ['a', ['é'.repeat(20_000)]],
+      ['a', Array.from({ length: 20_001 }, (_, index) => `t${index}`)],
     ]
     for (const call of wrong) expect((await bench.beat(...call)).errorCode).toBe(INVALID_REQUEST)
     for (const epoch of [-1, 3]) {
@@ -234,16 +235,42 @@ describe('where a group starts', () => {
     expect(bench.starts()).toEqual({ t0: 150, t1: 100 })
   })
 
-  test('state that was lost is made again, and the rest is left alone', async () => {
+  test('state that was lost goes on from where it was last seen, if it was', async () => {
     const bench = benchOf()
-    await bench.join('a', 't')
-    await bench.states.delete(bench.keyOf('t', 1))
-    for (const _ of [1, 2]) {
-      await bench.clock.advance(30_000)
-      await bench.beat('a')
+    const lose = async (partition: number): Promise<Record<string, number>> => {
+      await bench.states.delete(bench.keyOf('t', partition))
+      for (const _ of [1, 2]) {
+        await bench.clock.advance(30_000)
+        await bench.beat('a')
+      }
+      return bench.starts()
     }
-    expect(bench.starts()).toEqual({ t0: 100, t1: -1 })
+    await bench.join('a', 't')
+    const progress = { startOffset: 150, deliveryCompleteCount: 0, stateBatches: [] }
+    await bench.states.write({
+      ...bench.keyOf('t', 0),
+      stateEpoch: -1,
+      leaderEpoch: 0,
+      ...progress,
+    })
+    bench.endOffset = 200
+    expect(await lose(1)).toEqual({ t0: 150, t1: 100 })
     expect(bench.lines).toContainEqual({ level: 'warn', event: 'group.share.state_lost' })
+    expect(await lose(0)).toEqual({ t0: 150, t1: 100 })
+    await bench.failOver()
+    expect(await lose(0)).toEqual({ t0: -1, t1: 100 })
+  })
+
+  test('a state with the highest epoch is refused until the group is deleted', async () => {
+    const bench = benchOf()
+    await bench.states.initialize({
+      ...bench.keyOf('t', 0),
+      stateEpoch: 2 ** 31 - 1,
+      startOffset: 7,
+    })
+    expect(await bench.join('a', 't')).toBe('t1')
+    await bench.beat('a', null, -1)
+    expect([await bench.deleteGroup(), await bench.join('a', 't')]).toEqual([0, 't0 t1'])
   })
 })
 
@@ -325,6 +352,29 @@ describe('operators', () => {
     bench.fate = () => 'served'
     bench.endOffset = 200
     expect([await bench.join('a', 't'), bench.starts()]).toEqual(['t0 t1', { t0: 200, t1: 200 }])
+  })
+
+  test('a reset that failed keeps no member waiting', async () => {
+    const bench = await emptied()
+    bench.grow('u', 1)
+    bench.fate = () => 'lost'
+    await bench.alter('u', { 0: 5 })
+    bench.fate = () => 'served'
+    expect(await bench.join('a', 'u')).toBe('u0')
+  })
+
+  test('a former coordinator deletes no more state', async () => {
+    const bench = await emptied()
+    const slow = Promise.withResolvers<'served'>()
+    bench.fate = () => slow.promise
+    const deleted = bench.deleteGroup()
+    await settle()
+    await bench.failOver()
+    slow.resolve('served')
+    expect([await deleted, bench.starts()]).toEqual([
+      errorCodes.NOT_COORDINATOR,
+      { t0: 100, t1: 100 },
+    ])
   })
 
   test('a group is deleted only after its state', async () => {

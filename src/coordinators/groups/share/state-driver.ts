@@ -5,13 +5,16 @@ import { errorCodes } from '../../../protocol/index.ts'
 import type { StateAnswer } from '../../share-state/index.ts'
 import type { GroupStep } from '../kind.ts'
 import type { Errand } from './errand-driver.ts'
-import { withInitialized } from './ledger.ts'
+import { nameOf, withInitialized } from './ledger.ts'
 import type { Place } from './ledger.ts'
 import { groupEpochRecord, ledgerRecord } from './records.ts'
-import { isRefusal, notFound } from './refusals.ts'
+import { isRefusal, notFound, refusal } from './refusals.ts'
 import type { Refusal } from './refusals.ts'
 import { findShareGroup } from './stored.ts'
 import type { ShareGroup } from './stored.ts'
+
+/** The group's epoch, an int32, goes on from the highest state epoch and needs room to grow. */
+const STATE_EPOCH_MAX = 2 ** 30
 
 /** A partition, and what the share coordinator has for it. */
 export interface Summarized extends Place {
@@ -28,7 +31,10 @@ export function summarize<P extends Place>(errand: Errand, places: readonly P[])
   const states = errand.groups.options.shareStates()
   return errand.callEach(places, async (place): Promise<P & Summarized> => {
     const { topicId, partition } = place
-    return { ...place, summary: await states.summary({ groupId, topicId, partition }) }
+    const summary = await states.summary({ groupId, topicId, partition })
+    if (summary.stateEpoch <= STATE_EPOCH_MAX) return { ...place, summary }
+    const why = `Cannot replace a state of epoch ${summary.stateEpoch}: allowed are at most ${STATE_EPOCH_MAX}. Delete the group.`
+    return { ...place, summary: { ...summary, ...refusal(errorCodes.FENCED_STATE_EPOCH, why) } }
   })
 }
 
@@ -65,11 +71,15 @@ export async function initialize(errand: Errand, starts: readonly Start[]): Prom
   const results = await errand.callEach(starts, async (start): Promise<Refusal> => {
     const { topicId, partition, startOffset, summary } = start
     if (summary.errorCode !== 0) return summary
-    return states.initialize({ groupId, topicId, partition, startOffset, ...raised })
+    return states.initialize(
+      { groupId, topicId, partition, startOffset, ...raised },
+      errand.isCurrent,
+    )
   })
   const done = starts.filter((_, index) => results[index]?.errorCode === 0)
-  const noted = await decideFor(errand, (step, { id, ledger }) => {
+  const noted = await decideFor(errand, (step, { id, ledger, storedStarts }) => {
     if (done.length > 0) step.append(ledgerRecord(id, withInitialized(ledger, done)))
+    for (const one of done) storedStarts.set(nameOf(one), one.startOffset)
     return {}
   })
   return isRefusal(noted) ? starts.map(() => noted) : results
@@ -91,7 +101,8 @@ export async function deleteStates(
     return Array.from({ length }, (_, partition) => ({ groupId, topicId, partition }))
   })
   await errand.callEach(keys, async (key) => {
-    const { errorCode, errorMessage } = await options.shareStates().delete(key)
+    // The request has no epoch: from a former coordinator it would delete what the next has made.
+    const { errorCode, errorMessage } = await options.shareStates().delete(key, errand.isCurrent)
     // The share coordinator knows no state in a topic that it does not know.
     if (errorCode === 0 || errorCode === errorCodes.UNKNOWN_TOPIC_OR_PARTITION) return
     failures.set(key.topicId, { errorCode, errorMessage })

@@ -36,10 +36,12 @@ export class ShareGroup {
   /** False from a change of the ledger until a heartbeat finds all its partitions in the target. */
   isTargetWhole = false
   /**
-   * Where the partitions start that this coordinator has listed as initializing, by
-   * `partitionName(topicId, index)`. -1: as `share.auto.offset.reset` says.
+   * Where the partitions start that this coordinator has listed as initializing, by `nameOf`.
+   * -1: as `share.auto.offset.reset` says.
    */
   readonly starts = new Map<string, number>()
+  /** The starts that the share coordinator had when it was last asked, likewise. */
+  storedStarts = new Map<string, number>()
   /** While this is set, heartbeats start no upkeep. */
   isResting = false
   /** How often in a row partitions could not be initialized. */

@@ -12,7 +12,7 @@ import { errorCodes } from '../../../protocol/index.ts'
 import type { GroupCoordinator, GroupStep } from '../kind.ts'
 import { hasErrand, runErrand } from './errand-driver.ts'
 import type { Errand } from './errand-driver.ts'
-import { placesIn } from './ledger.ts'
+import { nameOf, placesIn } from './ledger.ts'
 import type { Place } from './ledger.ts'
 import { isRefusal } from './refusals.ts'
 import type { Refusal } from './refusals.ts'
@@ -36,7 +36,7 @@ async function upkeep(errand: Errand): Promise<void> {
   const starts =
     waiting.length > 0
       ? await firstStarts(errand, group, waiting)
-      : await lostStarts(errand, placesIn(ledger, 'initialized'))
+      : await lostStarts(errand, group, placesIn(ledger, 'initialized'))
   const results = await initialize(errand, starts)
   await decideFor(errand, (step) => {
     if (waiting.length === 0 && starts.length > 0) noteLoss(step, group, starts)
@@ -53,7 +53,7 @@ async function firstStarts(errand: Errand, group: ShareGroup, places: Place[]): 
   const { config, endOffsetOf } = errand.groups.options
   const isLatest = shareOffsetReset(config.settingsOf(group.id)).to === 'latest'
   const chosen = await errand.callEach(places, async (place) => {
-    const name = partitionName(place.topicId, place.partition)
+    const name = nameOf(place)
     const known = group.starts.get(name)
     const asks = isLatest && (known ?? -1) < 0
     const startOffset = asks ? await endOffsetOf(place.topic, place.partition) : (known ?? -1)
@@ -67,16 +67,25 @@ async function firstStarts(errand: Errand, group: ShareGroup, places: Place[]): 
   })
 }
 
-async function lostStarts(errand: Errand, places: Place[]): Promise<Start[]> {
-  return (await summarize(errand, places))
+/** They go on from where they were last seen, because `latest` would skip all that was not done. */
+async function lostStarts(errand: Errand, group: ShareGroup, places: Place[]): Promise<Start[]> {
+  const starts = (await summarize(errand, places)).map((one) => {
+    const { errorCode, startOffset } = one.summary
+    const isKnown = errorCode === 0 && startOffset >= 0
+    return {
+      ...one,
+      startOffset: isKnown ? startOffset : (group.storedStarts.get(nameOf(one)) ?? -1),
+    }
+  })
+  group.storedStarts = new Map(starts.map((one) => [nameOf(one), one.startOffset]))
+  return starts
     .filter(({ summary }) => summary.errorCode === 0)
     .filter(({ summary }) => summary.stateEpoch === 0 && summary.startOffset < 0)
-    .map((one) => ({ ...one, startOffset: -1 }))
 }
 
 function noteLoss(step: GroupStep, { id }: ShareGroup, lost: readonly Place[]): void {
   const names = lost.slice(0, 10).map(({ topic, partition }) => partitionName(topic, partition))
-  const message = `The share group '${id}' has lost its state in ${lost.length} partitions (${names.join(', ')}). They start anew, as share.auto.offset.reset says`
+  const message = `The share group '${id}' has lost its state in ${lost.length} partitions (${names.join(', ')}). They go on from the last start that this node saw, or else as share.auto.offset.reset says`
   step.note('warn', 'group.share.state_lost', message, { group: id, partitions: lost.length })
 }
 
