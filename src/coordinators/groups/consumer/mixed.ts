@@ -11,7 +11,7 @@ import type { ClassicHost, GroupStep } from '../kind.ts'
 import { downgradeIfAllClassic } from './downgrade.ts'
 import { assignmentBytes, byTopicId, PROTOCOL_TYPE, subscriptionOf } from './embedded.ts'
 import type { ConsumerGroup, Member } from './group.ts'
-import { excessOf } from './limits.ts'
+import { excessOf } from '../epochs/limits.ts'
 import {
   advance,
   awaitRequest,
