@@ -2,7 +2,7 @@
 import { randomBytes } from 'node:crypto'
 import { existsSync, mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
 import type { TestCluster } from '../../src/testing/index.ts'
 import { MAIN } from '../harness/command.ts'
 import { HighwaterNode } from '../harness/highwater.ts'
@@ -450,6 +450,24 @@ describe('group', () => {
     expect(await json(['group', 'describe', 'queue'])).toMatchObject({
       groups: [{ kind: 'share', state: 'Empty', lag: 1, partitions: [{ committed: 2, end: 3 }] }],
     })
+  })
+
+  it('as a queue says why its dead letters cannot be written', async () => {
+    const own = await startTestCluster({ brokers: 1, http: true, topics: ['poison', 'dlq.closed'] })
+    onTestFinished(async () => void (await own.close()))
+    await own.topic('poison').seed(['1'])
+    await own.group('stuck').configure({ 'errors.deadletterqueue.topic.name': 'dlq.closed' })
+    const take = ['consume', 'poison', '-G', 'stuck', '--group-type', 'share', '-c', '1']
+    await ok([...take, '--ack', 'reject', '-b', own.bootstrap])
+    await expect
+      .poll(() => ok(['group', 'describe', 'stuck', '-b', own.bootstrap]), { timeout: 30_000 })
+      .toContain('Dead letters of poison-0 cannot be written: topic dlq.closed lacks')
+  })
+
+  it('as a queue is not created with a name that no member can use', async () => {
+    await kafka.createTopics(['blank'])
+    const { code, stderr } = await hw(['consume', 'blank', '-G', ' ', '--group-type', 'share'])
+    expect([code, stderr]).toEqual([2, expect.stringContaining('blank name')])
   })
 })
 

@@ -72,6 +72,9 @@ function kindToJoin(found: GroupDescription | null, flags: GroupFlags): GroupKin
       `Cannot join group '${flags.group}': it is a streams group, which is only for Kafka Streams. Choose another name`,
     )
   }
+  // The coordinator refuses such a member, but only after `startQueue` has created the group.
+  if (kind === 'share' && flags.group?.trim() === '')
+    throw new UsageError('Cannot join a queue with a blank name: give --group another one')
   if (flags.assignor !== undefined && kind !== 'consumer')
     throw new UsageError(`Cannot use --assignor in a ${kind} group: it needs --group-type consumer`)
   if (flags.ack !== undefined && kind !== 'share')

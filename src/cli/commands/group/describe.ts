@@ -25,7 +25,7 @@ import type { Column } from '../../text/table.ts'
 import { lagText } from './lag-text.ts'
 import type { LagSum } from './lag-text.ts'
 import { memberColumns, WAIT_COLUMNS, waitRows } from './member-tables.ts'
-import { queueColumns, queueFigures } from './queue-table.ts'
+import { deadLetterProblems, queueColumns, queueFigures } from './queue-table.ts'
 import type { QueueFigures } from './queue-table.ts'
 
 interface DescribeOptions extends CommonOptions, HttpOptions {
@@ -94,6 +94,7 @@ async function printGroup(group: Described, showMembers: boolean): Promise<void>
   const isAnyLost = partitions.some(({ outOfRange }) => outOfRange !== null)
   if (partitions.length > 0)
     await printTable<Row>(isAnyLost ? [...columns, OUT_OF_RANGE_COLUMN] : columns, partitions)
+  for (const line of deadLetterProblems(partitions)) printText(oneLine(line))
   if (waits.length > 0) {
     printText('')
     await printTable(WAIT_COLUMNS, waitRows(group))
@@ -118,7 +119,8 @@ function headline(group: Described): string {
     assignor === '' ? null : `assigned by ${assignor}`,
     `lag ${lagText(group)}${unknown}`,
     lost === 0 ? null : `${lost} ${offset}s out of range`,
-    `type ${kind}`,
+    // Scripts read the line of a classic group, so it gains nothing.
+    kind === 'classic' ? null : `type ${kind}`,
     groupEpoch === null ? null : `epoch ${groupEpoch}`,
     isAhead ? `last assigned at ${assignmentEpoch}` : null,
   ]

@@ -20,6 +20,8 @@ export interface QueueFigures {
   readonly dead: number | null
   /** Since when `redelivered` and `dead` are counted. */
   readonly sinceMs: number | null
+  /** Null too if no dead letter is failing. */
+  readonly deadLetterProblem: string | null
 }
 
 /** Adds what the leaders say over HTTP, and notes those that cannot be asked. */
@@ -59,11 +61,21 @@ export async function queueFigures(
       redelivered: row?.redelivered ?? null,
       dead: row?.dead ?? null,
       sinceMs: row?.sinceMs ?? null,
+      deadLetterProblem: row?.deadLetterProblem ?? null,
     }
   })
 }
 
 type Row = PartitionLag & Partial<QueueFigures>
+
+/** One line for each reason why dead letters cannot be written. */
+export function deadLetterProblems(rows: readonly Row[]): string[] {
+  const byProblem = Map.groupBy(rows, ({ deadLetterProblem }) => deadLetterProblem ?? null)
+  return [...byProblem].flatMap(([problem, stuck]) => {
+    const names = stuck.map((it) => partitionName(it)).join(', ')
+    return problem === null ? [] : [`Dead letters of ${names} cannot be written: ${problem}`]
+  })
+}
 
 /** Leaves out the leaders' figures if none has answered. */
 export function queueColumns(rows: readonly Row[]): Column<Row>[] {
