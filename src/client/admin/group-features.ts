@@ -23,7 +23,10 @@ export function mustServe(
   throw new KafkaError(errorCodes.UNSUPPORTED_VERSION, action, why)
 }
 
-/** Like {@link checkError}. UNSUPPORTED_VERSION means here that the kind is turned off. */
+/** All that Apache Kafka says when a kind is turned off (`Errors.UNSUPPORTED_VERSION`). */
+const STOCK_MESSAGE = 'The version of API is not supported.'
+
+/** Like {@link checkError}, with advice if the kind is turned off and the node names no reason. */
 export function checkGroupFeature(
   errorCode: number,
   kind: NewGroupKind,
@@ -31,6 +34,8 @@ export function checkGroupFeature(
   detail: string | null | undefined,
 ): void {
   const { name, feature } = KINDS[kind]
-  const advice = `The cluster has not turned on ${name}: see 'highwater feature upgrade ${feature}=1'.`
-  checkError(errorCode, action, errorCode === errorCodes.UNSUPPORTED_VERSION ? advice : detail)
+  const advice = `The cluster has not turned on ${name}: run 'highwater feature upgrade ${feature}=1'.`
+  const isUnexplained =
+    errorCode === errorCodes.UNSUPPORTED_VERSION && (!detail || detail === STOCK_MESSAGE)
+  checkError(errorCode, action, isUnexplained ? advice : detail)
 }
