@@ -1,13 +1,22 @@
 /** Consumer groups of the new protocol and share groups: waits, faults, skipped time and metrics. */
 import { Consumer } from '@platformatic/kafka'
 import { expect, onTestFinished, test } from 'vitest'
-import { askCoordinator, describeConfigs, listGroups } from '../../src/client/admin/index.ts'
+import {
+  askCoordinator,
+  describeConfigs,
+  listGroups,
+  updateFeatures,
+} from '../../src/client/admin/index.ts'
 import { consumeAsQueue } from '../../src/client/consumer/index.ts'
 import type { Verdict } from '../../src/client/consumer/index.ts'
 import { gatherQueue } from '../../src/client/http/index.ts'
+import { checkError } from '../../src/client/index.ts'
 import {
+  ConsumerGroupDescribeRequest,
+  ConsumerGroupDescribeResponse,
   ConsumerGroupHeartbeatRequest,
   ConsumerGroupHeartbeatResponse,
+  errorName,
   ShareGroupHeartbeatRequest,
   ShareGroupHeartbeatResponse,
 } from '../../src/protocol/index.ts'
@@ -150,4 +159,30 @@ test('a reset removes both kinds of group with their members and settings', asyn
   expect(await listGroups(client)).toEqual([])
   const settings = await describeConfigs(client, { kind: 'group', name: 'jobs' })
   expect(settings.filter(({ source }) => source === 'group')).toEqual([])
+})
+
+test('with group.version 0, a missing group is still described as missing', async () => {
+  const client = clientOf(await cluster({ brokers: 1 }))
+  const join = { groupId: 'kept', memberId: 'a', memberEpoch: 0, rebalanceTimeoutMs: 1_000 }
+  await askCoordinator(client, 'kept', async (node) => {
+    const call = { ...join, subscribedTopicNames: ['orders'], topicPartitions: [] }
+    const answer = await node.send(
+      ConsumerGroupHeartbeatRequest,
+      ConsumerGroupHeartbeatResponse,
+      call,
+    )
+    checkError(answer.errorCode, 'join')
+  })
+  await updateFeatures(client, [{ name: 'group.version', level: 0 }], 'safe downgrade', false)
+  const node = await client.any()
+  const call = { groupIds: ['kept', 'missing'], includeAuthorizedOperations: false }
+  const errors = async () => {
+    const { groups } = await node.send(
+      ConsumerGroupDescribeRequest,
+      ConsumerGroupDescribeResponse,
+      call,
+    )
+    return groups.map(({ errorCode }) => errorName(errorCode))
+  }
+  await expect.poll(errors, PATIENT).toEqual(['UNSUPPORTED_VERSION', 'GROUP_ID_NOT_FOUND'])
 })
