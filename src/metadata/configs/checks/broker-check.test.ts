@@ -233,9 +233,18 @@ it.each([
   'sasl.oauthbearer.clock.skew.seconds',
   'listener.name.out.oauthbearer.sasl.oauthbearer.jwks.endpoint.refresh.ms',
   'listener.name.out.plain.connections.max.reauth.ms',
+  'group.share.delivery.count.limit',
+  'share.coordinator.state.topic.min.isr',
+  'errors.deadletterqueue.auto.create.topics.enable',
+  'group.consumer.min.assignment.interval.ms',
 ])('only warns of an invalid %s, which earlier versions ignored', (key) => {
   expect(errors({ [key]: '' })).toEqual([])
   expect(warnings({ [key]: '' })).toEqual([expect.stringContaining(key)])
+})
+
+it('uses the default in place of such a value', () => {
+  const { settings } = checkBrokerConfigs(map({ 'group.share.delivery.count.limit': '20' }))
+  expect(settings.get('group.share.delivery.count.limit')).toBe(5)
 })
 
 it('names the assignors that it cannot load, and starts', () => {

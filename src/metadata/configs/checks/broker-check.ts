@@ -31,9 +31,14 @@ export interface CheckedBrokerConfigs {
 
 /**
  * Earlier versions ignored these keys, so an invalid value is only a warning here. A SASL listener
- * that reads such a value refuses it.
+ * that reads such a value refuses it; groups use the default.
  */
-const CHECKED_AT_USE = /sasl\.oauthbearer\.|^listener\.name\.[^.]+\.[^.]+\.connections\.max\.reauth/
+const ONCE_IGNORED = [
+  /sasl\.oauthbearer\./,
+  /^listener\.name\.[^.]+\.[^.]+\.connections\.max\.reauth/,
+  /^(group\.share|share|errors\.deadletterqueue)\./,
+  /^group\.consumer\.(min\.|max\.)?assignment\./,
+]
 
 /**
  * Checks a node's static configuration: single values, their relations, and unknown keys.
@@ -49,7 +54,7 @@ export function checkBrokerConfigs(
   for (const [key, text] of properties) {
     const definition = definitionOf(key)
     const parsed = definition === undefined ? null : parseConfig(key, definition, text)
-    const problems = CHECKED_AT_USE.test(key) ? warnings : errors
+    const problems = ONCE_IGNORED.some((keys) => keys.test(key)) ? warnings : errors
     if (parsed?.ok === false) problems.push(parsed.problem)
   }
   const settings = new BrokerSettings(properties)
