@@ -30,8 +30,12 @@ const PRESENT: readonly (readonly [feature: string, notes: string])[] = [
     'KIP-848, with static members, regular expressions, and a change of protocol without a stop',
   ],
   [
-    'share groups (KIP-932)',
-    '`share.version` 1 and 2: a topic as a queue, with dead-letter topics',
+    '[share groups](../guides/queues.md)',
+    'KIP-932: a topic as a queue. Dead-letter topics (KIP-1191) need `share.version` 2.',
+  ],
+  [
+    'settings of a group',
+    'for consumer groups and share groups, with `highwater config` or `kafka-configs --entity-type groups`',
   ],
   ['[transactions](../concepts/transactions.md)', '`transaction.version` 0 to 2'],
   ['retention and [compaction](../concepts/compaction.md)', 'by time, size and key'],
@@ -73,7 +77,6 @@ const MISSING: readonly Missing[] = [
     outcome: 'Kafka Streams works with its default, `classic`.',
     apiKeys: [88, 89, 93],
   },
-  { feature: 'settings of a group', outcome: '`kafka-configs --entity-type groups` is refused.' },
   {
     feature: 'two-phase commit',
     detail: 'KIP-939',
