@@ -21,8 +21,12 @@ it('sorts and merges what a request names', () => {
     { topicId: 'a', partitions: [10, 2] },
     { topicId: 'b', partitions: [] },
     { topicId: 'a', partitions: [2, 1] },
+    { topicId: 'c', partitions: [3, 3] },
   ]
-  expect(topicsOf(assignmentOf(named))).toEqual([{ topicId: 'a', partitions: [1, 2, 10] }])
+  expect(topicsOf(assignmentOf(named))).toEqual([
+    { topicId: 'a', partitions: [1, 2, 10] },
+    { topicId: 'c', partitions: [3] },
+  ])
 })
 
 it('computes as sets do, and returns the first operand if the result equals it', () => {

@@ -42,15 +42,28 @@ interface TopicPartitions {
 
 /** Topics and partitions may come in any order, and more than once. */
 export function assignmentOf(topics: Iterable<TopicPartitions>): Assignment {
-  const sets = new Map<Uuid, Set<number>>()
+  const lists = new Map<Uuid, number[]>()
   for (const { topicId, partitions } of topics) {
     if (partitions.length === 0) continue
-    const set = sets.get(topicId) ?? new Set()
-    for (const partition of partitions) set.add(partition)
-    sets.set(topicId, set)
+    const list = lists.get(topicId)
+    if (list === undefined) lists.set(topicId, partitions.slice())
+    else for (const partition of partitions) list.push(partition)
   }
-  if (sets.size === 0) return NO_PARTITIONS
-  return new Map(Array.from(sets, ([topicId, set]) => [topicId, [...set].sort((a, b) => a - b)]))
+  for (const [topicId, list] of lists) {
+    // Most lists are in order already, and looking is much cheaper than sorting.
+    if (ascends(list)) continue
+    const sorted = [...new Set(list)].sort((a, b) => a - b)
+    lists.set(topicId, sorted)
+  }
+  return lists.size === 0 ? NO_PARTITIONS : lists
+}
+
+/** True if each number is greater than the one before. */
+export function ascends(numbers: readonly number[]): boolean {
+  for (let index = 1; index < numbers.length; index++) {
+    if ((numbers[index - 1] as number) >= (numbers[index] as number)) return false
+  }
+  return true
 }
 
 export function topicsOf(assignment: Assignment): TopicPartitions[] {

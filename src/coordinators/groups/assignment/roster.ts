@@ -3,7 +3,7 @@
  * after topic. Such a number is a *slot*.
  */
 import type { Uuid } from '../../../base/index.ts'
-import { NO_PARTITIONS } from './assignment.ts'
+import { ascends, NO_PARTITIONS } from './assignment.ts'
 import type { AssignableTopic, Assignment, Subscriber, TopicLookup } from './assignment.ts'
 
 export interface Topic {
@@ -147,9 +147,5 @@ function isSameList<T>(a: readonly T[], b: readonly T[]): boolean {
 
 /** Most lists are in order already, and looking is much cheaper than sorting. */
 function sortAscending(slots: number[]): void {
-  for (let index = 1; index < slots.length; index++) {
-    if ((slots[index - 1] as number) > (slots[index] as number)) {
-      return void slots.sort((a, b) => a - b)
-    }
-  }
+  if (!ascends(slots)) slots.sort((a, b) => a - b)
 }

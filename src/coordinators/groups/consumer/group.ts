@@ -146,7 +146,10 @@ export class ConsumerGroup {
   setHolding(member: Member, holding: Holding): void {
     for (const [topicId, partitions] of member.holding.since) {
       const owners = this.owners.get(topicId)
-      for (const index of partitions.keys()) if (owners?.get(index) === member) owners.delete(index)
+      const kept = holding.since.get(topicId)
+      for (const index of partitions.keys()) {
+        if (kept?.has(index) !== true && owners?.get(index) === member) owners.delete(index)
+      }
       if (owners?.size === 0) this.owners.delete(topicId)
     }
     member.holding = holding
