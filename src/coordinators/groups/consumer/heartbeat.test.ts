@@ -241,17 +241,25 @@ describe('the heartbeat interval', () => {
     core.advance(300)
     core.enter('b')
     const intervals = [0, 700, 4_000, 30_000].map((ms) => (core.advance(ms), intervalOf(core, 'b')))
-    expect(intervals).toEqual([700, 100, 500, 1_500])
+    expect(intervals).toEqual([700, 100, 500, 1_000])
+  })
+
+  test('does not bring all who wait for a target back at the same moment', () => {
+    const core = new Harness()
+    core.enter('a')
+    core.enter('b')
+    const intervals = [310, 30, 70].map((ms) => (core.advance(ms), intervalOf(core, 'b')))
+    expect(intervals).toEqual([700, 700, 600])
   })
 
   test('of a stable group grows with its members, up to that of Apache Kafka', () => {
     const core = pair()
-    const intervals = [2, 60, 101].map((size) => {
+    const intervals = [20, 60, 101].map((size) => {
       while (core.consumers.members.size < size)
         core.enter(`m${core.consumers.members.size}`, { subscribedTopicNames: [] })
       return intervalOf(core, 'a')
     })
-    expect(intervals).toEqual([1_500, 3_000, 5_000])
+    expect(intervals).toEqual([1_000, 3_000, 5_000])
   })
 
   test('of a stable group is the one that somebody has chosen', () => {
@@ -338,6 +346,12 @@ test('the record of subscribed topics that Kafka 4.0 wrote is deleted', () => {
 })
 
 describe('the target of a large group', () => {
+  function nextTurn(core: Harness): void {
+    const timer = core.timers.get('consumer target/g')
+    core.timers.delete('consumer target/g')
+    core.tell((step) => timer?.action(step))
+  }
+
   /** 120 static members, of which m0 has all partitions. Two slices of the next target are due. */
   function halfWritten(): Harness {
     const core = new Harness(new Cluster({}, { t: 120 }))
@@ -345,11 +359,7 @@ describe('the target of a large group', () => {
     core.advance(1_000)
     core.written()
     expect([core.beat('m1', 2), core.written()]).toEqual(['2', ''])
-    for (const _ of ['compute', 'first slice']) {
-      const timer = core.timers.get('consumer target/g')
-      core.timers.delete('consumer target/g')
-      core.tell((step) => timer?.action(step))
-    }
+    for (const _ of ['compute', 'first slice']) nextTurn(core)
     expect(core.written().split(' ')).toHaveLength(50)
     return core
   }
@@ -365,6 +375,15 @@ describe('the target of a large group', () => {
     expect(core.described().groupState).toBe('Reconciling')
     expect(new Set(targets(core).filter((words) => /^t\d+$/.test(words))).size).toBe(120)
     core.checkReplay()
+  })
+
+  test('is sliced by its partitions too, however few the members are', () => {
+    const core = new Harness(new Cluster({}, { t: 1_500 }))
+    expect(['a', 'b', 'c'].map((id) => core.enter(id))).toEqual(['1 []', '1 []', '1 []'])
+    core.written()
+    const turns = [1, 2, 3].map(() => (nextTurn(core), core.written()))
+    expect(turns).toEqual(['', '7:a 7:b', '7:c 6'])
+    expect(core.send('a', 1).assignment?.topicPartitions[0]?.partitions).toHaveLength(500)
   })
 
   test('is followed by another if a topic grows meanwhile', () => {

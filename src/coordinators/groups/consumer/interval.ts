@@ -15,7 +15,7 @@ import type { ConsumerGroup, Member } from './group.ts'
 import { ConsumerGroups } from './stored.ts'
 import { nextTargetInMs } from './target.ts'
 
-const STABLE_MS_MIN = 1_500
+const STABLE_MS_MIN = 1_000
 /**
  * For each member of any group in this partition of the log. So the faster pace stops at 20
  * heartbeats a second for each partition, however many groups there are.

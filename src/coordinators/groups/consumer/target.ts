@@ -17,8 +17,9 @@ import type { ConsumerGroup } from './group.ts'
 import { groupEpochRecord, recordTypes, targetRecord, tombstone } from './records.ts'
 import { consumerGroup } from './stored.ts'
 
-/** Writing the targets of so many members takes a few milliseconds. */
+/** Writing the targets of so many members, or of so many partitions, takes a few milliseconds. */
 const SLICE_MEMBERS = 50
+const SLICE_PARTITIONS = 1_000
 
 /** The names that members may ask for. The first is the default. */
 export function offeredAssignors(config: GroupConfig): string[] {
@@ -66,12 +67,20 @@ export function nextTargetInMs(step: GroupStep, { groupId, epochs }: ConsumerGro
 /** A small group has its target in this step. A large one gets it over several turns of the loop. */
 export function assignIfDue(step: GroupStep, group: ConsumerGroup): void {
   if (group.isAssigning || nextTargetInMs(step, group) !== 0) return
-  if (group.members.size <= SLICE_MEMBERS) return finish(step, group, compute(step, group))
+  if (isSmall(step, group)) return finish(step, group, compute(step, group))
   group.isAssigning = true
   later(step, group, (next) => {
     const plan = compute(next, group)
     later(next, group, (last) => writeSlice(last, group, plan))
   })
+}
+
+function isSmall(step: GroupStep, { members, topics }: ConsumerGroup): boolean {
+  let partitionCount = 0
+  for (const name of topics.names()) {
+    partitionCount += step.topics.byName(name)?.partitions.length ?? 0
+  }
+  return members.size <= SLICE_MEMBERS && partitionCount <= SLICE_PARTITIONS
 }
 
 /** A target that is yet to be written. */
@@ -96,14 +105,26 @@ function compute(step: GroupStep, group: ConsumerGroup): Plan {
 }
 
 function writeSlice(step: GroupStep, group: ConsumerGroup, plan: Plan): void {
-  const isLast = plan.changes.length <= SLICE_MEMBERS
+  const length = sliceLength(plan.changes)
+  const isLast = length === plan.changes.length
   if (isLast) finish(step, group, plan)
-  else appendChanges(step, group, plan.changes.splice(0, SLICE_MEMBERS))
+  else appendChanges(step, group, plan.changes.splice(0, length))
   step.afterAppend((next, errorCode) => {
     // After a failure the target is still due, and the next heartbeat begins again.
     if (isLast || errorCode !== 0) group.isAssigning = false
     else later(next, group, (last) => writeSlice(last, group, plan))
   })
+}
+
+/** A member's target is one record, so the last one may overfill the slice. */
+function sliceLength(changes: Plan['changes']): number {
+  let [length, partitionCount] = [0, 0]
+  for (const [, target] of changes) {
+    if (length === SLICE_MEMBERS || partitionCount >= SLICE_PARTITIONS) break
+    length += 1
+    for (const partitions of target.values()) partitionCount += partitions.length
+  }
+  return length
 }
 
 function appendChanges(step: GroupStep, group: ConsumerGroup, changes: Plan['changes']): void {

@@ -19,6 +19,11 @@ export function hurriedIntervalMs(
   memberCount: number,
   wait: { readonly dueInMs: number } | { readonly waitedMs: number },
 ): number {
-  const wantedMs = 'dueInMs' in wait ? wait.dueInMs : Math.ceil(wait.waitedMs * PART_OF_WAIT)
-  return Math.min(usualMs, Math.max(HURRIED_MS_MIN, memberCount * MS_PER_MEMBER, wantedMs))
+  const paceMs = Math.max(HURRIED_MS_MIN, memberCount * MS_PER_MEMBER)
+  // Whole paces, or all members would come back in the same millisecond.
+  const wantedMs =
+    'dueInMs' in wait
+      ? Math.ceil(wait.dueInMs / paceMs) * paceMs
+      : Math.ceil(wait.waitedMs * PART_OF_WAIT)
+  return Math.min(usualMs, Math.max(paceMs, wantedMs))
 }
