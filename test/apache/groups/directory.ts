@@ -138,7 +138,7 @@ async function during(broker: Broker, work: Work): Promise<void> {
     const node = await GroupRequests.connect(broker.bootstrap)
     await work(node, client).finally(() => node.close())
   } finally {
-    client.close()
+    await client.close()
     await broker.stop()
   }
 }

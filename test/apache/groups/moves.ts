@@ -64,7 +64,7 @@ export async function movesCheck(suite: Suite, host: ToolHost, rounds: number): 
     } catch (cause) {
       throw new Error(`Highwater: ${nodes[0].child.lastWords()}`, { cause })
     } finally {
-      client.close()
+      await client.close()
       await load.end()
       await Promise.all(nodes.map((node) => node.kill()))
     }

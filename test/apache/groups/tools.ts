@@ -119,10 +119,11 @@ async function consumerGroup(tools: Tools, node: GroupRequests): Promise<void> {
   const member = await node.join('readers', 'consumer')
   const epoch = String(member.memberEpoch)
   const assigned = `${TOPIC}:0`
-  expectEqual('the member', await row('--describe', '--members', '--verbose'), [
-    ...['readers', member.memberId, '/127.0.0.1', '__admin_client', '1'],
-    ...[epoch, assigned, epoch, assigned],
-  ])
+  expectEqual(
+    'the member',
+    (await row('--describe', '--members', '--verbose')).join(' '),
+    `readers ${member.memberId} /127.0.0.1 __admin_client 1 ${epoch} ${assigned} ${epoch} ${assigned}`,
+  )
   const state = await row('--describe', '--state', '--verbose')
   expectEqual('the state', state.slice(3), ['uniform', 'Stable', epoch, epoch, '1'])
   expectEqual('the offsets', (await row('--describe')).slice(1, 7), [
@@ -167,10 +168,11 @@ async function shareGroup(tools: Tools, node: GroupRequests): Promise<void> {
 
   const member = await node.join('workers', 'share')
   const epoch = String(member.memberEpoch)
-  expectEqual('the member', await row('--describe', '--members', '--verbose'), [
-    ...['workers', member.memberId, '/127.0.0.1', '__admin_client', '1'],
-    ...[epoch, `${TOPIC}:0`],
-  ])
+  expectEqual(
+    'the member',
+    (await row('--describe', '--members', '--verbose')).join(' '),
+    `workers ${member.memberId} /127.0.0.1 __admin_client 1 ${epoch} ${TOPIC}:0`,
+  )
   expectEqual('the state', (await row('--describe', '--state', '--verbose')).slice(3), [
     'Stable',
     epoch,
@@ -240,7 +242,7 @@ async function serdes(suite: Suite, broker: Broker, classes: ApacheClasses): Pro
       suite.note(`${log.length} records of ${topic}`)
     }
   } finally {
-    client.close()
+    await client.close()
   }
 }
 

@@ -141,7 +141,7 @@ const CLIENTS = [
 
 const TOOLS = [
   [
-    "Apache Kafka's scripts: `kafka-topics`, `kafka-configs`, `kafka-consumer-groups`, `kafka-acls`, `kafka-reassign-partitions`, `kafka-transactions`, `kafka-dump-log`, the console clients and more",
+    "Apache Kafka's scripts: `kafka-topics`, `kafka-configs`, `kafka-consumer-groups`, `kafka-share-groups`, `kafka-acls`, `kafka-reassign-partitions`, `kafka-transactions`, `kafka-dump-log`, the console clients and more",
     'in CI, with those of 4.3.1',
   ],
   [
