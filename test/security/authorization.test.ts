@@ -111,6 +111,17 @@ describe('two brokers, of which the first is the controller', () => {
     expect(await errors(admin, 'Fetch', next, BY_NAME)).toEqual([])
   })
 
+  scenario('a refused reset of a queue names the topic id only with DESCRIBE', async () => {
+    const [topicId] = valuesIn(await ask(admin, 'Metadata', { topicId: ZERO_UUID }), /^topicId$/)
+    const answerWith = async (...needs: string[]) => {
+      await setAcls(...needs.map((need) => grant('alice', need)))
+      const response = await ask(alice, 'AlterShareGroupOffsets')
+      return valuesIn(response, /^topicId$/)
+    }
+    expect(await answerWith('READ GROUP')).toEqual([ZERO_UUID])
+    expect(await answerWith('READ GROUP', 'DESCRIBE TOPIC')).toEqual([topicId])
+  })
+
   scenario("a refused batch does not hold up another user's producer id", async () => {
     await setAcls()
     const batch = (baseSequence: number) => ({

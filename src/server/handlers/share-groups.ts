@@ -85,15 +85,18 @@ export const shareGroupHandlers: readonly Handler[] = [
   }),
 
   defineHandler(AlterShareGroupOffsetsApi, {
-    async rights(request, { access, serve, refuse }) {
+    async rights(request, { access, image, serve, refuse }) {
       const errorCode = readGroup(access, request)
       if (errorCode !== 0) return refuse(request, errorCode)
+      // Apache Kafka tells everybody the id of a refused topic. Here that takes DESCRIBE.
+      const idOf = (name: string) =>
+        access.has('DESCRIBE', 'TOPIC', name) ? image().topics.byName(name)?.id : undefined
       const [topics, denied] = split(
         request.topics,
         ({ topicName }) => access.check('READ', 'TOPIC', topicName),
         ({ topicName, partitions }) => ({
           topicName,
-          topicId: ZERO_UUID,
+          topicId: idOf(topicName) ?? ZERO_UUID,
           partitions: partitions.map(({ partitionIndex }) => ({ partitionIndex, ...DENIED })),
         }),
       )

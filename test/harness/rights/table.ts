@@ -101,13 +101,14 @@ export const cases: readonly Case[] = [
   each('WriteTxnMarkers', ['CLUSTER_ACTION CLUSTER'], { fields: { name: 'absent' } }),
   each('WriteTxnMarkers', ['ALTER CLUSTER'], { fields: { name: 'absent' } }),
 
+  // Before a member joins: Apache Kafka would then answer only that the group is not empty.
+  each('AlterShareGroupOffsets', ['READ GROUP', 'READ TOPIC']),
+  each('DeleteShareGroupOffsets', ['DELETE GROUP', 'READ TOPIC']),
   each('ShareGroupHeartbeat', ['READ GROUP', 'DESCRIBE TOPIC'], {
     fields: { memberId: 'm', subscribedTopicNames: ['topic'] },
   }),
   each('ShareGroupDescribe', ['DESCRIBE GROUP'], { fields: { groupIds: ['group'] } }),
   each('DescribeShareGroupOffsets', ['DESCRIBE GROUP', 'DESCRIBE TOPIC']),
-  each('AlterShareGroupOffsets', ['READ GROUP', 'READ TOPIC']),
-  each('DeleteShareGroupOffsets', ['DELETE GROUP', 'READ TOPIC']),
   each(
     'InitializeShareGroupState ReadShareGroupState WriteShareGroupState DeleteShareGroupState ReadShareGroupStateSummary',
     ['CLUSTER_ACTION CLUSTER'],
