@@ -32,6 +32,11 @@ function mayBeNull({ nullableSince = Infinity }: Type, version: number): boolean
   return version >= nullableSince
 }
 
+/** A hash keeps all its 64 bits. */
+function isBig({ initial }: Type): boolean {
+  return typeof initial === 'bigint'
+}
+
 /** What a field is where nobody set it. */
 function fallback({ type, options }: Field): unknown {
   if (options.default !== undefined) return options.default
@@ -46,6 +51,7 @@ function fallback({ type, options }: Field): unknown {
   if (type.kind === 'uuid') return ZERO_UUID
   if (type.kind === 'bytes') return Buffer.alloc(0)
   if (type.kind === 'records') return type.nullableSince === undefined ? Buffer.alloc(0) : null
+  if (isBig(type)) return 0n
   return type.kind === 'struct' ? null : 0
 }
 
@@ -54,6 +60,7 @@ const integer = (bits: number, signed: boolean): fc.Arbitrary<number> =>
     signed ? { min: -(2 ** (bits - 1)), max: 2 ** (bits - 1) - 1 } : { min: 0, max: 2 ** bits - 1 },
   )
 const int64 = fc.oneof(fc.maxSafeInteger(), fc.constantFrom(-1, INT64_MAX, INT64_MIN))
+const bigInt64 = fc.bigInt({ min: -(2n ** 63n), max: 2n ** 63n - 1n })
 const bytes = fc.uint8Array({ maxLength: 40 }).map((array) => Buffer.from(array))
 const uuid = fc
   .uint8Array({ minLength: 16, maxLength: 16 })
@@ -78,7 +85,7 @@ function arbitraryNotNull(type: Type, version: number): fc.Arbitrary<unknown> {
     case 'uint32':
       return integer(32, false)
     case 'int64':
-      return int64
+      return isBig(type) ? bigInt64 : int64
     case 'float64':
       return fc.double()
     case 'bool':

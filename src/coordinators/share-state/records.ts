@@ -70,7 +70,7 @@ const stateBatches = array({
   deliveryCount: int16,
 })
 
-const SnapshotValue = message(
+export const SnapshotValue = message(
   { name: 'ShareSnapshotValue', key: SNAPSHOT, versions: [0, 0], flexibleSince: 0 },
   {
     snapshotEpoch: int32,
@@ -84,7 +84,7 @@ const SnapshotValue = message(
   },
 )
 
-const UpdateValue = message(
+export const UpdateValue = message(
   { name: 'ShareUpdateValue', key: UPDATE, versions: [0, 0], flexibleSince: 0 },
   {
     snapshotEpoch: int32,

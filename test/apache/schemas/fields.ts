@@ -7,6 +7,8 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
+import { layouts as consumerLayouts } from '../../../src/coordinators/groups/consumer/records.ts'
+import { layouts as shareLayouts } from '../../../src/coordinators/groups/share/records.ts'
 import { apis } from '../../../src/protocol/index.ts'
 import type { Field, Message, Shape, Type } from '../../../src/wire/index.ts'
 import { common, factLine, kafkaFacts, parseRange, readKafkaSchemas } from './kafka-schemas.ts'
@@ -50,6 +52,8 @@ const RENAMED_IN_4_4 = new Map([
   ['TxnOffsetCommitRequest generationIdOrMemberEpoch', 'generationId'],
   ['StreamsGroupHeartbeatResponse acceptableRecoveryLagLegacy', 'acceptableRecoveryLag'],
 ])
+/** The records of the newer groups, whose fields have names of our own. */
+const OWN_NAMES = /^(Consumer|Share)Group\w+Value$/
 
 /**
  * Compares every schema under `src` with its counterpart in the jars.
@@ -107,10 +111,13 @@ function* compareOne(
   }
   const versions = common(theirs, message.versions)
   if (versions === null) return
-  yield* compareFields(
-    kafkaFacts(schema, versions),
-    ourFacts(message.shape, versions).map((facts) => oldName(schema.name, facts, before44)),
+  const wanted = kafkaFacts(schema, versions)
+  const found = ourFacts(message.shape, versions).map((facts, index) =>
+    OWN_NAMES.test(schema.name)
+      ? namedAs(wanted[index], facts)
+      : oldName(schema.name, facts, before44),
   )
+  yield* compareFields(wanted, found)
 }
 
 function* compareFact(what: string, theirs: unknown, ours: unknown): Iterable<string> {
@@ -154,6 +161,12 @@ function oldName(schema: string, facts: FieldFacts, before44: boolean): FieldFac
   return path === undefined ? facts : { ...facts, path }
 }
 
+/** Such a record has one version, so only the default of a tagged field shows in its bytes. */
+function namedAs(theirs: FieldFacts | undefined, ours: FieldFacts): FieldFacts {
+  if (theirs === undefined) return ours
+  return { ...ours, path: theirs.path, default: (ours.tag === undefined ? theirs : ours).default }
+}
+
 function isField(entry: Type | Field): entry is Field {
   return 'options' in entry
 }
@@ -192,7 +205,10 @@ function ourDefault({ type, options }: Field): string {
   return typeof value === 'string' && type.kind === 'string' ? value : ''
 }
 
-/** Every message that a file under `src` exports, by name, so that a new room's schemas cannot be forgotten. */
+/**
+ * Every message that a file under `src` exports, so that a new room's schemas cannot be forgotten,
+ * and the records of the newer groups. By Apache Kafka's name.
+ */
 export async function collectMessages(): Promise<ReadonlyMap<string, AnyMessage>> {
   const messages = new Map<string, AnyMessage>()
   const root = join(import.meta.dirname, '../../../src')
@@ -203,6 +219,15 @@ export async function collectMessages(): Promise<ReadonlyMap<string, AnyMessage>
     const module = (await import(pathToFileURL(path).href)) as Record<string, unknown>
     for (const value of Object.values(module)) {
       if (isMessage(value)) messages.set(value.name, value)
+    }
+  }
+  // Both kinds share the schemas of targets, which Apache Kafka has once for each.
+  const kinds = { ConsumerGroup: consumerLayouts, ShareGroup: shareLayouts }
+  for (const [kind, layouts] of Object.entries(kinds)) {
+    for (const [key, [, schema]] of layouts) {
+      const name = schema.name.startsWith(kind) ? schema.name : kind + schema.name
+      messages.delete(schema.name)
+      messages.set(name, { ...schema, name, key })
     }
   }
   return messages

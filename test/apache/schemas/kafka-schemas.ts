@@ -136,10 +136,10 @@ function factsOf(
   }
 }
 
-/** Empty for what the type begins with anyway. */
+/** Empty for what the type begins with anyway. Kafka's generator takes a bare `null` for no default. */
 function defaultOf({ type, default: value }: KafkaField): string {
-  if (value === undefined || type === 'records') return ''
-  if (value === null || value === 'null') return 'null'
+  if (value === undefined || value === null || type === 'records') return ''
+  if (value === 'null') return 'null'
   if (type === 'string') return String(value)
   if (type === 'bool') return String(value) === 'true' ? 'true' : ''
   const number = Number(value)

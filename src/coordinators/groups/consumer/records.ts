@@ -129,7 +129,7 @@ const ProfileValue = message(
 const heldTopic = {
   topicId: uuid,
   partitions: array(int32),
-  epochs: field(nullable(array(int32)), { tag: 0, default: null }),
+  epochs: field(nullable(array(int32)), { tag: 0, default: [] }),
 }
 
 const HoldingValue = message(
