@@ -5,6 +5,9 @@
  *
  * `base/automaton.ts` does that for JavaScript's syntax, which lacks `(?i)`, `\Q`, `[[:alpha:]]` and
  * more, and allows few repetitions. Topic names are ASCII, so here each class is a small table.
+ *
+ * The package re2js (2.10.0) has no limit on its work: it took three seconds to compile one pattern
+ * of 4,000 characters, which any member could send.
  */
 import { ANY, Re2Reader } from './re2-atoms.ts'
 import type { CharacterSet, Place } from './re2-atoms.ts'
