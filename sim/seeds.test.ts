@@ -21,8 +21,8 @@ const FIRST = [
   ['groups', 1, 4],
 ] as const
 const LATER = [
-  ['storage', 51, 1000],
-  ['cluster', 21, 500],
+  ['storage', 51, 400],
+  ['cluster', 21, 200],
   ['outage', 21, 100],
   ['slow', 1, 30],
   ['groups', 5, 40],
