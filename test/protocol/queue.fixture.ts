@@ -188,6 +188,8 @@ export class Queue extends SecuredWorld {
 export class Member {
   readonly connection: NodeConnection
   epoch = 0
+  /** Of its fetches. */
+  version = 2
   /** The answer to the last fetch. */
   last: Decoded<typeof ShareFetchResponse> | undefined
   readonly #ids: { groupId: string; memberId: string }
@@ -213,7 +215,7 @@ export class Member {
       partitionIndex,
       acknowledgementBatches: partitionIndex === 0 ? acks.map(batchOf) : [],
     }))
-    const answer = (this.last = await this.connection.send(ShareFetchRequest, ShareFetchResponse, {
+    const request = {
       ...this.#ids,
       shareSessionEpoch: this.epoch,
       maxWaitMs: 0,
@@ -223,7 +225,12 @@ export class Member {
       topics: [{ topicId: this.#topicId, partitions }],
       forgottenTopicsData: [],
       ...fields,
-    }))
+    }
+    const { connection, version } = this
+    const answer = await connection.send(ShareFetchRequest, ShareFetchResponse, request, {
+      version,
+    })
+    this.last = answer
     if (answer.errorCode !== 0) return errorName(answer.errorCode)
     this.epoch += 1
     const words = (answer.responses[0]?.partitions ?? []).flatMap((one) => [

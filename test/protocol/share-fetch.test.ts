@@ -1,5 +1,9 @@
 import { describe, expect, it } from 'vitest'
-import { deleteRecords } from '../../src/client/admin/index.ts'
+import { deleteRecords, updateFeatures } from '../../src/client/admin/index.ts'
+import {
+  WriteShareGroupStateRequest,
+  WriteShareGroupStateResponse,
+} from '../../src/protocol/index.ts'
 import { ask } from '../harness/rights/requests.ts'
 import { ACCEPT, GAP, GROUP, Queue, REJECT, RELEASE, RENEW } from './queue.fixture.ts'
 
@@ -75,6 +79,88 @@ describe('ShareFetch and ShareAcknowledge on one node', () => {
       { settings: { 'group.share.max.share.sessions': '1', 'group.share.max.size': '1' } },
     ))
 
+  it('ends a session with too many partitions, and needs share.version', () =>
+    Queue.play(async (queue) => {
+      const a = await queue.member('a')
+      await queue.produce(1)
+      expect(await a.fetch()).toBe('0-0#1')
+      const partitions = Array.from({ length: 10_001 }, (_, partitionIndex) => ({
+        partitionIndex,
+        acknowledgementBatches: [],
+      }))
+      const topics = [{ topicId: queue.topic().id, partitions }]
+      expect(await a.fetch({ topics })).toBe('SHARE_SESSION_LIMIT_REACHED')
+      expect(queue.shares()).toMatchObject({ sessionCount: 0, sessionPartitionCount: 0 })
+      const b = await queue.member('b')
+      expect(await b.fetch()).toBe('0-0#2')
+
+      await updateFeatures(
+        queue.client,
+        [{ name: 'share.version', level: 0 }],
+        'safe downgrade',
+        false,
+      )
+      await queue.sleep(200)
+      expect(await b.fetch()).toBe('UNSUPPORTED_VERSION')
+      expect(await b.acknowledge([0, 0, ACCEPT])).toBe('UNSUPPORTED_VERSION')
+    }))
+
+  it('waits for MinBytes, but not if a request asks for nothing; also in version 1', () =>
+    Queue.play(async (queue) => {
+      const a = await queue.member('a')
+      a.version = 1
+      const produce = () => queue.produce(1, 0, 'x'.repeat(1_000))
+      const timed = async (fields: Parameters<typeof a.fetch>[0]) => {
+        const startMs = queue.io.clock.monotonicMs()
+        const answer = await a.fetch({ maxWaitMs: 5_000, minBytes: 2_500, ...fields })
+        return [answer, Math.floor((queue.io.clock.monotonicMs() - startMs) / 1_000)]
+      }
+      await produce()
+      expect(await timed({ maxBytes: 0 })).toEqual(['', 0])
+      expect(await a.fetch()).toBe('0-0#1')
+      expect(await a.fetch({}, [0, 0, RENEW])).toBe('ack:INVALID_REQUEST')
+      await produce()
+      expect(await timed({})).toEqual(['1-1#1', 5])
+      const waiting = timed({})
+      for (let i = 0; i < 3; i++) await queue.sleep(1_000).then(produce)
+      expect(await waiting).toEqual(['2-4#1', 3])
+      const forgottenTopicsData = [{ topicId: queue.topic().id, partitions: [0] }]
+      expect(await timed({ topics: [], forgottenTopicsData })).toEqual(['', 0])
+    }))
+
+  it('sends no more records than one request can acknowledge', () =>
+    Queue.play(
+      async (queue) => {
+        const a = await queue.member('a')
+        expect(await a.fetch()).toBe('')
+        await queue.produce(10_000)
+        await queue.produce(1, 1)
+        expect(await a.fetch({ maxRecords: 100_000 })).toBe('0-9999#1')
+        expect(await a.fetch({ maxRecords: 100_000 })).toBe('p1 0-0#1')
+      },
+      { jobs: [[1], [1]] },
+    ))
+
+  it('does not hold a long read in memory for one record', () =>
+    Queue.play(async (queue) => {
+      for (let i = 0; i < 10; i++) await queue.produce(1, 0, 'x'.repeat(10_000))
+      const held: Buffer[] = []
+      const caller = {
+        onceGone: () => () => {},
+        turns: { mayGoOn: () => true, wait: () => {} },
+        memory: { isShort: false, hold: (buffer: Buffer) => held.push(buffer) },
+      }
+      const partitions = [{ partitionIndex: 0, acknowledgementBatches: [] }]
+      const request = {
+        ...{ groupId: GROUP, memberId: 'a', shareSessionEpoch: 0, isRenewAck: false },
+        ...{ maxWaitMs: 0, minBytes: 1, maxBytes: 1 << 20, maxRecords: 1, batchSize: 1, ...EXACT },
+        topics: [{ topicId: queue.topic().id, partitions }],
+        forgottenTopicsData: [],
+      }
+      await queue.shares().fetch(request, caller)
+      expect(held.map(({ buffer }) => buffer.byteLength)).toEqual([16_384])
+    }))
+
   it('wakes waiting fetches in turn: for records, room in the window, and ended locks', () =>
     Queue.play(async (queue) => {
       await queue.set({ 'share.partition.max.record.locks': '100' })
@@ -144,6 +230,22 @@ describe('ShareFetch and ShareAcknowledge on one node', () => {
       expect(queue.log.join()).toMatch(/share.start_beyond_end: .* 9, but its log ends at 6/)
     }))
 
+  it('warns of accepted records that the log does not have', () =>
+    Queue.play(async (queue) => {
+      await queue.produce(2)
+      const stateBatches = [{ firstOffset: 1, lastOffset: 4, deliveryState: 2, deliveryCount: 1 }]
+      const state = { partition: 0, stateEpoch: 1, leaderEpoch: 0, startOffset: 0, stateBatches }
+      const request = {
+        groupId: GROUP,
+        topics: [{ topicId: queue.topic().id, partitions: [state] }],
+      }
+      await queue.send(1, (to) =>
+        to.send(WriteShareGroupStateRequest, WriteShareGroupStateResponse, request),
+      )
+      expect(await (await queue.member('a')).fetch()).toBe('0-0#1')
+      expect(queue.log.join()).toMatch(/share.start_beyond_end: .* 5, but its log ends at 2/)
+    }))
+
   it('passes over markers and, with read_committed, aborted records', () =>
     Queue.play(async (queue) => {
       await queue.set({ 'share.isolation.level': 'read_committed' })
@@ -211,6 +313,27 @@ describe('a share-partition whose leader is cut off', () => {
       expect(a.last?.nodeEndpoints).toMatchObject([{ nodeId: 3, host: 'm3' }])
       expect(await queue.stored()).toEqual([0, '1-1 2/1', '2-2 0/1'])
     }, layout))
+
+  it('holds up no other partition while its follower is silent', () =>
+    Queue.play(
+      async (queue) => {
+        const a = await queue.member('a', 2)
+        expect(await a.fetch()).toBe('')
+        for (const index of [0, 1]) await queue.produce(1, index)
+        const [m1, m2, m3] = [queue.node(1).machine, queue.node(2).machine, queue.node(3).machine]
+        queue.world.network.partition([m3], [m1, m2])
+        await queue.sleep(10)
+        expect(await a.fetch(WAIT)).toBe('p1 0-0#1')
+        expect(await a.fetch(WAIT)).toBe('0-0#1')
+      },
+      {
+        nodeCount: 3,
+        jobs: [
+          [2, 3],
+          [2, 1],
+        ],
+      },
+    ))
 
   it('strands no record while writes hang (KAFKA-18084), and exceeds no limit (KAFKA-19476)', () =>
     Queue.play(async (queue) => {

@@ -363,8 +363,8 @@ export const MEANINGS: Readonly<Record<string, Meaning>> = {
     "Mend what the message names, or delete the group's `errors.deadletterqueue.topic.name` to give up the letters.",
   ],
   'share.start_beyond_end': [
-    'A share group starts beyond the end of a partition: the partition has lost records, or the offsets were reset too far.',
-    'Stop the members, and reset the offsets to the log end in the message.',
+    'The state of a share group reaches beyond the end of a partition: the partition has lost records, or the offsets were reset too far.',
+    "Stop the members, and reset the offsets to where the log was cut, or to the group's start if that is lower.",
   ],
   'share.state_unavailable': [
     "A partition's leader cannot read or store what a share group has done, and delivers nothing meanwhile.",

@@ -3,7 +3,7 @@
  * otherwise waits until one of them calls.
  *
  * Partitions are served strictly in turn, and so are the fetches that wait for one partition. A
- * partition that is loading or failing holds up no other.
+ * partition that is loading, failing or stalled holds up no other.
  */
 import { Pace } from '../../io/index.ts'
 import type { TurnSource } from '../../io/index.ts'
@@ -26,6 +26,11 @@ export const RECORD_LIMIT = 1
 const PATIENCE_MS = 500
 /** The size of an answer while memory is short. The first batch is sent even if it is larger. */
 const SHORT_BYTES = 64 * 1024
+/**
+ * An answer takes no further batch once it has so many records. A member may acknowledge each of
+ * them on its own, and a request with more than 50,000 elements closes its connection.
+ */
+const RECORDS_MAX = 10_000
 
 /** Who sent a request. */
 export interface Caller {
@@ -60,10 +65,12 @@ export class Fetching {
   readonly #request: Decoded<typeof ShareFetchRequest>
   readonly #caller: Caller
   readonly #arrivedMs: number
+  readonly #recordsMax: number
   readonly #bytesMax: number
   readonly #pace: Pace
   readonly #results = new Map<string, Fetched>()
-  readonly #watched = new Set<SharePartition>()
+  /** By key, because a partition that fails to load is replaced again and again. */
+  readonly #watched = new Map<string, SharePartition>()
   #recordCount = 0
   #sizeBytes = 0
   /** Something that was asked for will soon be known. */
@@ -90,6 +97,7 @@ export class Fetching {
     this.#caller = caller
     this.#arrivedMs = node.io.clock.monotonicMs()
     this.#pace = new Pace(caller.turns)
+    this.#recordsMax = Math.min(request.maxRecords, RECORDS_MAX)
     const brokerBytesMax = node.brokerSettings().get('fetch.max.bytes')
     this.#bytesMax = Math.max(
       0,
@@ -119,7 +127,7 @@ export class Fetching {
     } finally {
       stopWatching()
       if (this.#session.interrupt === interrupt) this.#session.interrupt = null
-      for (const { watchers } of this.#watched) watchers.delete(this.#wake)
+      for (const { watchers } of this.#watched.values()) watchers.delete(this.#wake)
     }
     if (this.#blocking !== null) this.#sendToBack(this.#blocking)
     return this.#results
@@ -159,11 +167,11 @@ export class Fetching {
       const { backlog } = driver
       if (backlog === 0) continue
       // Begins the proof, so that those of all candidates overlap.
-      driver.mayAcquire(this.#arrivedMs)
+      if (!driver.mayAcquire(this.#arrivedMs) && driver.isStalled) continue
       candidates.push({ place, share, driver })
       readyRecords += backlog
       readyBytes += backlog * driver.bytesPerRecord
-      if (readyRecords >= this.#request.maxRecords) return { candidates, readyBytes: Infinity }
+      if (readyRecords >= this.#recordsMax) return { candidates, readyBytes: Infinity }
     }
     return { candidates, readyBytes: readyBytes >= this.#bytesMax ? Infinity : readyBytes }
   }
@@ -185,7 +193,7 @@ export class Fetching {
     if (found.leader === null) return this.#refuse(place, NOT_LEADER, true)
     const share =
       this.#shares.find(groupId, place.key) ?? this.#shares.load(groupId, found, found.leader)
-    this.#watched.add(share)
+    this.#watched.set(place.key, share)
     share.watchers.add(this.#wake)
     // The metadata names this node, so a client that heard of these at once would be back at once.
     if (found.isInDoubt) return this.#refuse(place, NOT_LEADER, false)
@@ -233,10 +241,10 @@ export class Fetching {
 
   /** Null if the answer is full. */
   #wish(): Wish | null {
-    const { maxRecords, batchSize, shareAcquireMode } = this.#request
+    const { batchSize, shareAcquireMode } = this.#request
     const isShort = this.#caller.memory.isShort
     const bytesMax = Math.min(this.#bytesMax, isShort ? SHORT_BYTES : Infinity) - this.#sizeBytes
-    const recordsMax = maxRecords - this.#recordCount
+    const recordsMax = this.#recordsMax - this.#recordCount
     const isFirst = this.#recordCount === 0
     if (this.#isInterrupted || recordsMax <= 0 || (bytesMax <= 0 && !isFirst)) return null
     const isExact = shareAcquireMode === RECORD_LIMIT

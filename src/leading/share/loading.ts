@@ -34,14 +34,25 @@ export async function loadState(env: ShareEnv, led: LedShare): Promise<LoadedSta
     env.log.log('warn', 'share.state_unavailable', message)
     return refusal(errorCodes.OFFSET_NOT_AVAILABLE, message)
   }
-  const { logEnd } = led.partition.log
-  if (storedStart > logEnd) {
-    const message = `The start of ${nameOf(led)} is ${storedStart}, but its log ends at ${logEnd}: new records below the start will not be delivered`
-    env.log.log('warn', 'share.start_beyond_end', message)
-  }
+  warnIfBeyondEnd(env, led, stored)
   const startOffset = storedStart >= 0 ? storedStart : await chooseStart(env, led)
   if (startOffset === null) return refusal(errorCodes.OFFSET_NOT_AVAILABLE)
   return { stateEpoch, startOffset, stateBatches, storedStart, askedMs }
+}
+
+/**
+ * The state names records by their offsets alone, so it takes new records for those that the log has
+ * lost. Only a reset mends that: a leader can move neither the start back nor a record out of "done".
+ */
+function warnIfBeyondEnd(env: ShareEnv, led: LedShare, stored: StoredState): void {
+  const { logEnd } = led.partition.log
+  const storedEnd = stored.stateBatches.reduce(
+    (end, { lastOffset }) => Math.max(end, lastOffset + 1),
+    stored.startOffset,
+  )
+  if (storedEnd <= logEnd) return
+  const message = `The state of ${nameOf(led)} reaches to offset ${storedEnd}, but its log ends at ${logEnd}, and ended at ${led.leader.state.epochStart} when this leader took over: new records below ${storedEnd} may be skipped`
+  env.log.log('warn', 'share.start_beyond_end', message)
 }
 
 /** Applies `share.auto.offset.reset`. Resolves with null if this leader cannot tell now. */

@@ -13,6 +13,8 @@ const READ_BYTES_MIN = 16 * 1024
 const READ_BYTES_MAX = 8 * 1024 * 1024
 /** Records vary in size. A read that falls short costs a round trip, a long one only a copy. */
 const READ_MARGIN = 1.125
+/** A slice may keep this many times its size in memory. The pool alone may double it. */
+const SLICE_WASTE_MAX = 4
 
 export class LogReader {
   /** Of the last read; Infinity before the first. */
@@ -55,5 +57,18 @@ export class LogReader {
     this.bytesPerOffset = outcome.records.length / offsetCount
     this.#batchBytes = Math.ceil(outcome.records.length / batches.length)
     return batches
+  }
+
+  /**
+   * Exchanges the buffer of a read for a part of it. A small part is copied: an answer is charged
+   * only for its records, and may have one record each from the long reads of many partitions.
+   */
+  keep(records: Buffer, position: number, positionEnd: number): Buffer {
+    const slice = records.subarray(position, positionEnd)
+    if (slice.length * SLICE_WASTE_MAX >= records.buffer.byteLength) return slice
+    const copy = this.#buffers.take(slice.length)
+    slice.copy(copy)
+    this.#buffers.give(records)
+    return copy
   }
 }

@@ -29,6 +29,8 @@ export interface ProofParts {
 }
 
 export class Proofs {
+  /** True if the followers did not answer the last attempt in time. */
+  isStalled = false
   readonly #env: ShareEnv
   readonly #led: LedShare
   readonly #stateEpoch: number
@@ -57,7 +59,8 @@ export class Proofs {
     const confirmation = tenure.confirm(CONFIRM_MS_MAX)
     if (!(confirmation instanceof Promise)) return confirmation
     this.#isConfirming = true
-    void confirmation.then(() => {
+    void confirmation.then((isConfirmed) => {
+      this.isStalled = !isConfirmed
       this.#isConfirming = false
       this.#parts.changed()
     })

@@ -102,10 +102,11 @@ export class ShareLeader {
       }
       return session
     }
-    const { shareSessionEpoch, maxRecords } = request
+    const { shareSessionEpoch, maxRecords, maxBytes } = request
     const acknowledged = this.#acknowledgeAll(session, request, acknowledging, caller)
-    const isFetching =
-      shareSessionEpoch !== CLOSING_EPOCH && maxRecords > 0 && caller.quotaBytesMax !== 0
+    // As in SharePartitionManager.processShareFetch, a request that asks for nothing does not wait.
+    const isAsking = session.partitions.size > 0 && maxRecords > 0 && maxBytes !== 0
+    const isFetching = isAsking && shareSessionEpoch !== CLOSING_EPOCH && caller.quotaBytesMax !== 0
     const answers: Map<string, ShareAnswer> = isFetching
       ? await new Fetching(this.#node, this.#shares, session, request, caller).run(
           acknowledging.length > 0 ? acknowledged : null,

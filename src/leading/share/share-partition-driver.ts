@@ -118,6 +118,11 @@ export class SharePartitionDriver {
     return this.#window.backlog(this.#visibleEnd, this.rules)
   }
 
+  /** True if a follower is silent, so that {@link mayAcquire} may stay false for many seconds. */
+  get isStalled(): boolean {
+    return this.#proofs.isStalled
+  }
+
   /** An estimate; Infinity before the first read. */
   get bytesPerRecord(): number {
     return this.#reader.bytesPerOffset
@@ -171,7 +176,10 @@ export class SharePartitionDriver {
       window.counts.deliveries += lengthOf(range)
       if (range.deliveryCount > 1) window.counts.redeliveries += lengthOf(range)
     }
-    return { records: records.subarray(selection.position, selection.positionEnd), selection }
+    return {
+      records: this.#reader.keep(records, selection.position, selection.positionEnd),
+      selection,
+    }
   }
 
   /** Takes effect at once. Resolves with null when that is committed. */
