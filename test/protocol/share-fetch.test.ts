@@ -152,8 +152,16 @@ describe('ShareFetch and ShareAcknowledge on one node', () => {
       }
       const partitions = [{ partitionIndex: 0, acknowledgementBatches: [] }]
       const request = {
-        ...{ groupId: GROUP, memberId: 'a', shareSessionEpoch: 0, isRenewAck: false },
-        ...{ maxWaitMs: 0, minBytes: 1, maxBytes: 1 << 20, maxRecords: 1, batchSize: 1, ...EXACT },
+        groupId: GROUP,
+        memberId: 'a',
+        shareSessionEpoch: 0,
+        isRenewAck: false,
+        maxWaitMs: 0,
+        minBytes: 1,
+        maxBytes: 1 << 20,
+        maxRecords: 1,
+        batchSize: 1,
+        ...EXACT,
         topics: [{ topicId: queue.topic().id, partitions }],
         forgottenTopicsData: [],
       }
