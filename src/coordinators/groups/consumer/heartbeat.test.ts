@@ -70,6 +70,30 @@ describe('members', () => {
     expect([core.enter('c'), core.beat('c', 5)]).toEqual(['5 []', '5'])
   })
 
+  test.each(['', 't0'])('that lag at [%s] must confirm before another gets the rest', (owned) => {
+    const core = new Harness()
+    core.enter('a')
+    core.advance(1_000)
+    core.enter('b')
+    expect([core.beat('a', 2, owned), core.beat('b', 3)]).toEqual(['2 [t0 t1]', '3'])
+    // It had begun to take all four.
+    expect([core.beat('a', 2, 't0 t1 t2 t3'), core.beat('b', 3)]).toEqual(['2', '3'])
+    expect([core.beat('a', 2, 't0 t1'), core.beat('b', 3)]).toEqual(['3', '3 [t2 t3]'])
+  })
+
+  test.each([
+    [2, 't0 t1'],
+    [0, ''],
+  ])('need not confirm at epoch %i with [%s], because they would not', (epoch, owned) => {
+    const core = new Harness()
+    core.enter('a')
+    core.advance(1_000)
+    core.enter('b')
+    const full = { rebalanceTimeoutMs: 10_000, subscribedTopicNames: ['t'] }
+    expect(core.beat('a', epoch, owned, full)).toBe('3 [t0 t1]')
+    expect(core.beat('b', 3)).toBe('3 [t2 t3]')
+  })
+
   test('lose the topics that they unsubscribe from before there is a new target', () => {
     const core = pair()
     expect(core.beat('a', 3, null, { subscribedTopicNames: [] })).toBe('3 []')

@@ -147,6 +147,7 @@ function stay(
   const held = former?.holding ?? NO_HOLDING
   const report = {
     owned: topicPartitions === null ? null : assignmentOf(topicPartitions),
+    mayLag: call.memberEpoch !== JOINS,
     hasResubscribed: !isSameSubscription(before, profile),
   }
   const withMember =

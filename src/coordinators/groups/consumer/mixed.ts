@@ -103,7 +103,7 @@ function join(step: GroupStep, group: ConsumerGroup, joining: Joining): void {
     classic: { sessionTimeoutMs, protocols },
   }
   const owned = byTopicId(subscription.ownedPartitions, step.topics)
-  const report = { owned, hasResubscribed: !isSameSubscription(before, profile) }
+  const report = { owned, mayLag: false, hasResubscribed: !isSameSubscription(before, profile) }
   const answer = (last: GroupStep): void => {
     const [, member] = writtenMember(last, groupId, memberId)
     startSession(last, groupId, member)

@@ -23,6 +23,8 @@ import type { Holding } from './records.ts'
 export interface Report {
   /** What the member says it has. Null says nothing, and so never confirms a revocation. */
   readonly owned: Assignment | null
+  /** It may be about to take partitions from an earlier answer, which `owned` does not name yet. */
+  readonly mayLag: boolean
   /** Topics that it no longer subscribes to are taken at once, before there is a new target. */
   readonly hasResubscribed: boolean
 }
@@ -35,7 +37,7 @@ export function nextHolding(
   topics: TopicsView,
 ): Holding | null {
   const { holding } = member
-  const { owned, hasResubscribed } = report
+  const { owned, mayLag, hasResubscribed } = report
   const stillHas = (some: Assignment): boolean => owned === null || overlaps(owned, some)
   const isRevoking = holding.state === UNREVOKED && stillHas(holding.revoking)
   if (!hasResubscribed && (isRevoking || group.isReconciled(member))) return null
@@ -53,7 +55,10 @@ export function nextHolding(
   const wanted = filtered(group.isAssigning ? holding.assigned : member.target, isSubscribed)
   const kept = intersection(holding.assigned, wanted)
   const revoking = difference(holding.assigned, kept)
-  if (revoking.size > 0 && stillHas(revoking)) {
+  // librdkafka reports its old partitions until it has the new ones. Apache Kafka trusts that, and
+  // so can give a partition two owners. A member that has just what it keeps would never confirm.
+  const isBehind = mayLag && owned !== null && !isSame(owned, kept)
+  if (revoking.size > 0 && (stillHas(revoking) || isBehind)) {
     return changed(holding, { state: UNREVOKED, assigned: kept, revoking })
   }
 
