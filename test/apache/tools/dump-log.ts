@@ -65,7 +65,9 @@ export async function dumpLogDir(logDir: string): Promise<Dump> {
 
 /**
  * What the tool complains of. It starts counting offsets at 0 in every file, so it calls the first record of every
- * segment but the first non-consecutive, Apache Kafka's own segments too: that one is no complaint.
+ * segment but the first non-consecutive, Apache Kafka's own segments too: that one is no complaint. Nor is a time index
+ * entry of a batch that compaction has emptied. Apache's cleaner writes those too (`MemoryRecords.filterTo`), and the tool, which
+ * takes a batch's timestamp from its records, finds -1.
  */
 function complaintsOf(stdout: string, stderr: string): string[] {
   const bad =
@@ -75,11 +77,12 @@ function complaintsOf(stdout: string, stderr: string): string[] {
   let heading = ''
   for (const line of said) {
     if (/^\s+-1 is followed by \d+$/.test(line)) continue
-    if (line.startsWith('Non-consecutive offsets in ')) {
+    if (/^\s+Index timestamp: \d+, log timestamp: -1$/.test(line)) continue
+    if (/^(Non-consecutive offsets in |Found timestamp mismatch in )/.test(line)) {
       heading = line
       continue
     }
-    found.push(/is followed by/.test(line) ? `${heading}: ${line.trim()}` : line)
+    found.push(/is followed by|Index timestamp: /.test(line) ? `${heading}: ${line.trim()}` : line)
   }
   return found
 }
