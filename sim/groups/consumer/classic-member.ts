@@ -24,6 +24,8 @@ export class ClassicMember extends Member {
   #joinedWith = ''
   /** Whether its group was a classic one when it last joined. */
   #wasLed: boolean | null = null
+  /** The member id under which it last got an assignment. */
+  #syncedId = ''
 
   protected subscribe(): void {
     const { seat, caller } = this
@@ -65,14 +67,18 @@ export class ClassicMember extends Member {
     const { caller, plan } = this
     if (!plan.isCooperative) await this.#revokeAllBut(new Set())
     const askedMs = caller.nowMs
+    // The join may forget these, but the leader holds them back until the member has joined without them.
+    const claimed = this.owned
     const joined = await this.#join()
     if (joined === null) return
     const syncedMs = caller.nowMs
     const assigned = await this.#sync(joined)
     if (assigned === null) return
+    this.#syncedId = this.memberId
     this.note(`in generation ${this.epoch} is assigned [${[...assigned].join(' ')}]`)
     // A leader that was not asked to assign cannot know whether the topics have changed.
-    this.#mustJoin = (await this.#revokeAllBut(assigned)) || joined.skipAssignment
+    this.#mustJoin = joined.skipAssignment || !isWithin(claimed, assigned)
+    await this.#revokeAllBut(assigned)
     this.#renew(askedMs)
     this.take(assigned, syncedMs)
   }
@@ -126,12 +132,10 @@ export class ClassicMember extends Member {
     return null
   }
 
-  /** Resolves with whether there was something to give up. */
-  async #revokeAllBut(kept: ReadonlySet<string>): Promise<boolean> {
-    if (isWithin(this.owned, kept)) return false
+  async #revokeAllBut(kept: ReadonlySet<string>): Promise<void> {
+    if (isWithin(this.owned, kept)) return
     await this.caller.client.sleep(this.revocationMs() / 2)
     this.giveUpAllBut(kept)
-    return true
   }
 
   #renew(askedMs: number): void {
@@ -143,7 +147,11 @@ export class ClassicMember extends Member {
     if (errorCode === errorCodes.REBALANCE_IN_PROGRESS) return
     // A change of protocol may give the member another generation without telling it.
     if (errorCode === errorCodes.ILLEGAL_GENERATION) return this.fenced(errorCode, true)
-    if (errorCode !== errorCodes.UNKNOWN_MEMBER_ID) this.refused(request, errorCode)
+    // A rebalancing classic group stores a static member's new id only with the assignment, as in
+    // Apache Kafka. The next coordinator may know just the old one, and the application starts again.
+    const mayBeUnstored = this.#wasLed === true && this.#syncedId !== this.memberId
+    const isForgotten = errorCode === errorCodes.FENCED_INSTANCE_ID && mayBeUnstored
+    if (errorCode !== errorCodes.UNKNOWN_MEMBER_ID && !isForgotten) this.refused(request, errorCode)
     this.fenced(errorCode)
     this.memberId = ''
   }

@@ -210,7 +210,8 @@ export class Session {
       else expectOneOf('An acknowledgement', errorCode, errorCodes.INVALID_RECORD_STATE)
       const isLocked = ([{ delivery }]: (typeof entries)[number]): boolean =>
         delivery !== null && delivery.lockEndMs > nowMs && this.#lasts(delivery)
-      if (errorCode === errorCodes.INVALID_RECORD_STATE && entries.every(isLocked)) {
+      const isRefused = errorCode === errorCodes.INVALID_RECORD_STATE
+      if (isRefused && entries.every(isLocked) && !this.#isReplaced(key)) {
         throw new Violation('lock lost', `${key}@${entries[0]?.[0].offset} cannot be acknowledged`)
       }
       for (const entry of entries) {
@@ -278,6 +279,18 @@ export class Session {
   /** The leader that made this delivery still leads. */
   #lasts({ tenure, job }: Delivery): boolean {
     return tenure !== null && tenure === this.#tenureOf(job.key)
+  }
+
+  /** A leader that does not know this yet still drops its locks when the share coordinator fences it. */
+  #isReplaced(key: string): boolean {
+    const { scene } = this.#caller
+    const { topic, partition } = partitionOf(key)
+    const epochAt = (id: number): number =>
+      scene.cluster
+        .node(id)
+        ?.running?.parts.membership.partitions?.peek(scene.idOf(topic), partition)?.leaderEpoch ??
+      -1
+    return scene.cluster.nodes.some(({ id }) => epochAt(id) > epochAt(this.#nodeId))
   }
 
   /** No answer says which leadership it comes from, so the checkers look into the node. */
