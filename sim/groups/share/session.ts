@@ -283,23 +283,22 @@ export class Session {
 
   /** A leader that does not know this yet still drops its locks when the share coordinator fences it. */
   #isReplaced(key: string): boolean {
-    const { scene } = this.#caller
-    const { topic, partition } = partitionOf(key)
-    const epochAt = (id: number): number =>
-      scene.cluster
-        .node(id)
-        ?.running?.parts.membership.partitions?.peek(scene.idOf(topic), partition)?.leaderEpoch ??
-      -1
-    return scene.cluster.nodes.some(({ id }) => epochAt(id) > epochAt(this.#nodeId))
+    const epochAt = (id: number): number => this.#replicaAt(id, key)?.leaderEpoch ?? -1
+    return this.#caller.scene.cluster.nodes.some(({ id }) => epochAt(id) > epochAt(this.#nodeId))
   }
 
   /** No answer says which leadership it comes from, so the checkers look into the node. */
   #tenureOf(key: string): string | null {
+    const replica = this.#replicaAt(this.#nodeId, key)
+    if (replica === undefined || replica.leader === null) return null
+    const starts = this.#caller.scene.cluster.node(this.#nodeId)?.starts
+    return `node ${this.#nodeId}.${starts} in epoch ${replica.leaderEpoch}`
+  }
+
+  #replicaAt(nodeId: number, key: string) {
     const { scene } = this.#caller
     const { topic, partition } = partitionOf(key)
-    const node = scene.cluster.node(this.#nodeId)
-    const replica = node?.running?.parts.membership.partitions?.peek(scene.idOf(topic), partition)
-    if (replica === undefined || replica.leader === null) return null
-    return `node ${this.#nodeId}.${node?.starts} in epoch ${replica.leaderEpoch}`
+    const partitions = scene.cluster.node(nodeId)?.running?.parts.membership.partitions
+    return partitions?.peek(scene.idOf(topic), partition)
   }
 }
