@@ -149,7 +149,8 @@ export class ClassicMember extends Member {
     if (errorCode === errorCodes.ILLEGAL_GENERATION) return this.fenced(errorCode, true)
     // A rebalancing classic group stores a static member's new id only with the assignment, as in
     // Apache Kafka. The next coordinator may know just the old one, and the application starts again.
-    const mayBeUnstored = this.#wasLed === true && this.#syncedId !== this.memberId
+    const mayBeUnstored =
+      this.instanceId !== null && this.#wasLed === true && this.#syncedId !== this.memberId
     const isForgotten = errorCode === errorCodes.FENCED_INSTANCE_ID && mayBeUnstored
     if (errorCode !== errorCodes.UNKNOWN_MEMBER_ID && !isForgotten) this.refused(request, errorCode)
     this.fenced(errorCode)
