@@ -16,6 +16,7 @@ const MAY_IMPORT: ReadonlyArray<readonly [room: string, may: readonly string[] |
   ['wire', ['base']],
   ['records', ['base', 'wire']],
   ['log', ['base', 'io', 'wire', 'records']],
+  ['archive', ['base', 'io', 'wire', 'records', 'log']],
   ['protocol', ['base', 'wire']],
   ['rpc', ['base', 'io', 'wire', 'protocol']],
   ['metadata', ['base', 'wire', 'records']],
@@ -47,6 +48,7 @@ const MAY_IMPORT: ReadonlyArray<readonly [room: string, may: readonly string[] |
     'console',
     ['base', 'io', 'records', 'protocol', 'metadata', 'security', 'http', 'client', 'durability'],
   ],
+  ['backup', '*'],
   ['server', '*'],
   ['node', '*'],
   ['testing', '*'],
@@ -146,8 +148,10 @@ for (const path of sourceFiles(join(root, 'src'))) {
     )
   }
   if (isTest || OUTSIDE_THE_SIMULATOR.some((prefix) => file.startsWith(prefix))) continue
-  if (room !== 'security' && text.includes("from 'node:crypto'")) {
-    problems.push(`${file}: only the room 'security' may import node:crypto; use Entropy`)
+  if (room !== 'security' && room !== 'archive' && text.includes("from 'node:crypto'")) {
+    problems.push(
+      `${file}: only the rooms 'security' and 'archive' may import node:crypto; use Entropy`,
+    )
   }
   const lines = text.split('\n')
   lines.forEach((line, index) => {

@@ -37,3 +37,4 @@ export async function loadGuard(
   const { HttpGuard } = await import('./guard.ts')
   return new HttpGuard(options).inFrontOf(routes)
 }
+export type { ArchiverReport, BackupReport, ReportedGap, ReportedPoint } from './backup-report.ts'

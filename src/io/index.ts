@@ -32,6 +32,17 @@ export type {
   Network,
   NetworkErrorCode,
 } from './network.ts'
+export { StoreError } from './object-store.ts'
+export type {
+  ByteRange,
+  ListCursor,
+  ObjectPage,
+  ObjectStore,
+  OpenStore,
+  S3Settings,
+  StoreErrorCode,
+  StoreSettings,
+} from './object-store.ts'
 export type {
   TlsClientOptions,
   TlsFailure,

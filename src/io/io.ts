@@ -4,6 +4,7 @@ import type { Entropy } from './entropy.ts'
 import type { FetchText } from './fetch-text.ts'
 import type { ListenOptions, Network } from './network.ts'
 import type { HttpHandler, HttpServer } from './node/network/http.ts'
+import type { OpenStore } from './object-store.ts'
 import type { Telemetry } from './telemetry.ts'
 import type { Usage } from './usage.ts'
 
@@ -24,6 +25,8 @@ export interface Io {
     keyBytes: number,
     digest: string,
   ) => Promise<Buffer>
+  /** Opens the store of a backup. Absent where a node can reach none. */
+  readonly openStore?: OpenStore
   /** Absent in the simulator. */
   readonly fetchText?: FetchText
   /** The process's environment variables. Absent in the simulator. */

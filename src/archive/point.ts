@@ -1,0 +1,81 @@
+/**
+ * What an archive holds: *points*. A point is the state of some logs at one moment, and says where
+ * in the archive's *packs* their bytes lie. All values here are immutable, and a point shares with
+ * its predecessor what has not changed.
+ */
+
+/** What a point's name tells, so that a listing needs to read no object. */
+export interface PointSummary {
+  /** The name by which people choose the point. */
+  readonly id: string
+  /** The point holds nothing that was written after this time. */
+  readonly timeMs: number
+  /** True if it has no {@link PointContent.doubts}: its logs fit together as after a crash. */
+  readonly isExact: boolean
+}
+
+export interface PointContent {
+  readonly timeMs: number
+  /** Sentences that say why the logs may not fit together, or are incomplete. */
+  readonly doubts: readonly string[]
+  readonly logs: ReadonlyMap<string, ArchivedLog>
+  /** State that is no log: a cluster's metadata, or a program's snapshots. */
+  readonly files: ReadonlyMap<string, readonly Block[]>
+  /** The newest gaps within the archive's retention, oldest first. */
+  readonly gaps: readonly Gap[]
+}
+
+export interface Point extends PointSummary, PointContent {
+  /** Each pack that a block of this point lies in, by its name. */
+  readonly packs: ReadonlyMap<string, Pack>
+}
+
+export interface ArchivedLog {
+  /** The log start. The first extent may begin below it, or above it if the log is compacted. */
+  readonly start: number
+  /** The offset that the next record gets. A compacted log's last extent may end below it. */
+  readonly end: number
+  /** In the order of their offsets. None overlaps another, or reaches beyond {@link end}. */
+  readonly extents: readonly Extent[]
+  /** The size of the extents when the log was last copied from its start. */
+  readonly wholeCopyBytes: number
+  /** The log had no committed record beyond {@link end} at this time. It may be too early, never too late. */
+  readonly currentAtMs: number
+}
+
+/** Some bytes of a pack, which can be read, checked and decrypted alone. */
+export interface Block {
+  readonly pack: string
+  readonly position: number
+  /** As stored, which with encryption is more than the content. */
+  readonly sizeBytes: number
+  /** CRC-32C of the stored bytes. */
+  readonly crc: number
+}
+
+/** A block of whole record batches, byte for byte as in the log. */
+export interface Extent extends Block {
+  /** The base offset of the first batch. */
+  readonly offset: number
+  /** The offset after the last batch. */
+  readonly offsetEnd: number
+  /** An int32 by which the source tells whether it still has the last batch, such as its leader epoch. */
+  readonly mark: number
+  /** The least and the greatest `maxTimestamp` of the batches, for warnings about retention. */
+  readonly oldestMs: number
+  readonly newestMs: number
+}
+
+export interface Pack {
+  readonly sizeBytes: number
+  /** CRC-32C of the whole object. */
+  readonly crc: number
+}
+
+/** Records that a log removed before they were archived. No point has them. */
+export interface Gap {
+  readonly log: string
+  readonly offset: number
+  readonly offsetEnd: number
+  readonly noticedMs: number
+}

@@ -1,0 +1,69 @@
+/** What the archiver copies from: a cluster, or an embedded log. */
+import type { BatchHeader } from '../records/index.ts'
+
+export interface Source {
+  /**
+   * Finds where all logs start and end, in a way that makes the result look like a crash. Rejects
+   * only if it can tell nothing at all.
+   */
+  read(): Promise<Reading>
+  /**
+   * Reads committed batches. It answers at least one of `wants`, each at most once, and need not
+   * answer all: the archiver asks again. The answers stay valid until the next call. It waits for no
+   * new record, and ends in bounded time.
+   *
+   * @param bytesMax for all answers together. The first batch comes even if it is larger.
+   */
+  fetch(wants: readonly Want[], bytesMax: number): Promise<readonly Fetched[]>
+  /** The int32 by which {@link fetch} later recognizes this batch. */
+  markOf(header: BatchHeader): number
+}
+
+export interface Reading {
+  /** Sentences that say why the bounds may not fit together. */
+  readonly doubts: readonly string[]
+  /** All logs that exist. Null for one that cannot be reached, which a doubt explains. */
+  readonly logs: ReadonlyMap<string, LogBounds | null>
+  /** All files that exist, by name. */
+  readonly files: ReadonlyMap<string, SourceFile>
+}
+
+export interface LogBounds {
+  readonly start: number
+  readonly end: number
+  /** Changes whenever records may have been replaced by others at the same offsets. */
+  readonly version: number
+  /** How long the log keeps a tombstone or a transaction's marker at least. Null if it is not compacted. */
+  readonly tombstoneMs: number | null
+}
+
+export interface SourceFile {
+  /** Changes whenever the content may have. It means something only to the same {@link Source}. */
+  readonly version: string
+  /** The content as of the reading. Call it before the next reading. */
+  read(): Promise<Buffer>
+}
+
+export interface Want {
+  readonly log: string
+  /** The batch that holds this offset comes first, or else the next one. */
+  readonly offset: number
+  /** The archiver drops the batches from here on. If it equals `offset`, only `previous` is checked. */
+  readonly offsetEnd: number
+  /** The last archived batch, which the source must still have, unless it has removed it from the front or by compaction. */
+  readonly previous: { readonly offsetEnd: number; readonly mark: number } | null
+}
+
+export type Fetched = { readonly log: string } & (
+  | {
+      readonly kind: 'batches'
+      /** May end in part of a batch. Empty only if the log has no batch from the wanted offset on. */
+      readonly bytes: Buffer
+    }
+  /** The wanted offset lies below the log's start. */
+  | { readonly kind: 'removed'; readonly start: number }
+  /** The log was cut below the end of `previous`. */
+  | { readonly kind: 'diverged' }
+  /** The log cannot be read now, or exists no more. `reason` completes "Cannot read the log: ". */
+  | { readonly kind: 'failed'; readonly reason: string }
+)

@@ -1,0 +1,2 @@
+export { logNameOf, METADATA_FILE, partitionOfLog } from './names.ts'
+export type { ArchivedPartition } from './names.ts'

@@ -1,0 +1,21 @@
+/** The names under which a cluster's parts stand in an archive. */
+import type { TopicPartition } from '../base/index.ts'
+
+/** The file that holds the metadata. */
+export const METADATA_FILE = 'metadata'
+
+export interface ArchivedPartition extends TopicPartition {
+  readonly topicId: string
+}
+
+/** The id tells a topic from an earlier one of the same name. */
+export function logNameOf({ topic, topicId, partition }: ArchivedPartition): string {
+  return `${topic}/${topicId}/${partition}`
+}
+
+/** Null for a name that {@link logNameOf} cannot have made. */
+export function partitionOfLog(log: string): ArchivedPartition | null {
+  const [, topic, topicId, partition] = /^([^/]+)\/([^/]+)\/(\d+)$/.exec(log) ?? []
+  if (topic === undefined || topicId === undefined) return null
+  return { topic, topicId, partition: Number(partition) }
+}
