@@ -1,2 +1,3 @@
 export { logNameOf, METADATA_FILE, partitionOfLog } from './names.ts'
 export type { ArchivedPartition } from './names.ts'
+export { decodeMetadataFile, encodeMetadataFile, metadataFileParts } from './metadata-file.ts'

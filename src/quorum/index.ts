@@ -34,6 +34,11 @@ export type { QuorumDeps } from './replica-driver.ts'
 export type { HostPort, QuorumTimings } from './core/state.ts'
 export { RETENTION_DEFAULTS } from './snapshots/snapshot-keeper-driver.ts'
 export type { RetentionOptions } from './snapshots/snapshot-keeper-driver.ts'
-export { BOOTSTRAP_FILE, decodeSnapshot, parseSnapshotFileName } from './snapshots/snapshot-file.ts'
+export {
+  BOOTSTRAP_FILE,
+  decodeSnapshot,
+  encodeSnapshot,
+  parseSnapshotFileName,
+} from './snapshots/snapshot-file.ts'
 export type { Snapshot, SnapshotId } from './snapshots/snapshot-file.ts'
 export type { Voter, VoterEndpoint, VoterSet } from './core/voters.ts'
