@@ -5,7 +5,10 @@ const PLACES: ReadonlyArray<readonly [RegExp, string]> = [
   // A key in PEM.
   [/(-----BEGIN )[^]*/, `$1${HIDDEN}`],
   // Another setting, which a stray backslash or a lost line end has joined to this one.
-  [/((?:password|passphrase|secret|jaas\.config|keystore\.key)\s*=)[^]*/i, `$1${HIDDEN}`],
+  [
+    /((?:password|passphrase|secret|jaas\.config|(?:keystore|access|encryption)\.key|session\.token)\s*=)[^]*/i,
+    `$1${HIDDEN}`,
+  ],
   // The user and password of an address. A password can hold any character.
   [/(:\/\/)[^]*@/, `$1${HIDDEN}@`],
   [/^(?![^]*:\/\/)(?!\d+@)[^:]*:[^]*@/, `${HIDDEN}@`],

@@ -1,6 +1,7 @@
 export { readFormatNode } from './storage/format-node.ts'
 export { deleteStrays, findStrays } from './storage/strays.ts'
 export type { Stray, StrayReason } from './storage/strays.ts'
+export { backupKeyOf, backupSettingsOf, s3SettingsOf } from './config/backup-settings.ts'
 export { readLogLevels } from './config/log-levels.ts'
 export { fromEnvironment } from './config/environment.ts'
 export {

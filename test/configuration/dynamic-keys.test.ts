@@ -16,11 +16,12 @@ import { WAIT_MS } from '../harness/test-cluster.ts'
 import { ca, server } from '../security/tls/nodes.fixture.ts'
 import { storeFiles } from '../harness/tls/pki.ts'
 
-/** A node reads these only for groups, transactions and moves between log dirs, or when it talks to other nodes. */
+/** A node reads these only for backups, groups, transactions and moves between log dirs, or when it talks to other nodes. */
 const NOT_NEEDED_HERE = [
   'leader.replication.throttled.rate',
   'follower.replication.throttled.rate',
   'replica.alter.log.dirs.io.max.bytes.per.second',
+  'backup.archive.begun',
   'group.consumer.assignment.interval.ms',
   'group.share.assignment.interval.ms',
   'errors.deadletterqueue.topic.name.prefix',

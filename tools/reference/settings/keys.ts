@@ -1,5 +1,6 @@
 /** The tables of the topic keys and broker keys that have an effect. */
 import { present } from '../../../src/base/index.ts'
+import { backupConfigs } from '../../../src/metadata/configs/broker/backup.ts'
 import { cleanerConfigs } from '../../../src/metadata/configs/broker/cleaner.ts'
 import { diskConfigs } from '../../../src/metadata/configs/broker/disk.ts'
 import { groupCoordinatorConfigs } from '../../../src/metadata/configs/broker/groups.ts'
@@ -65,6 +66,7 @@ const BROKER_SUBJECTS: readonly Subject[] = [
   ['Segments, retention and timestamps', logConfigs],
   ['Compaction', cleanerConfigs, 'concepts/compaction.md'],
   ['Replication', brokerReplicationConfigs, 'operations/cluster.md'],
+  ['Backup', backupConfigs, 'operations/backup.md'],
   ['Groups and their offsets', { ...groupCoordinatorConfigs, ...offsetConfigs }],
   ['Share groups', shareConfigs],
   ['Producers and transactions', transactionConfigs, 'concepts/transactions.md'],

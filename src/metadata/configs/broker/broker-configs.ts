@@ -1,4 +1,5 @@
 import type { ConfigDefinition, ValueOf } from '../definition.ts'
+import { backupConfigs } from './backup.ts'
 import { cleanerConfigs } from './cleaner.ts'
 import { diskConfigs } from './disk.ts'
 import { groupCoordinatorConfigs } from './groups.ts'
@@ -31,6 +32,7 @@ export const brokerConfigs = {
   ...logConfigs,
   ...cleanerConfigs,
   ...brokerReplicationConfigs,
+  ...backupConfigs,
   ...groupCoordinatorConfigs,
   ...shareConfigs,
   ...offsetConfigs,

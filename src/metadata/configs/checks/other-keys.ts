@@ -1,4 +1,5 @@
 import { withoutSecrets } from '../../../base/index.ts'
+import { backupConfigs } from '../broker/backup.ts'
 import { brokerConfigNames } from '../broker/broker-configs.ts'
 import type { BrokerConfigName } from '../broker/broker-configs.ts'
 import { foreignKey } from './foreign-keys.ts'
@@ -28,6 +29,15 @@ export function mistypedDurabilityKey(key: string): string | undefined {
   // This is a topic key, so the user must mean the broker key.
   if (key === 'flush.before.ack') return 'log.flush.before.ack'
   return closestKey(key, DURABILITY_KEYS, WRONG_LETTERS_MAX)
+}
+
+/**
+ * Whether an unknown key is meant for the backup, which must not run otherwise than its user thinks.
+ * On a node without one, a key that is far from ours belongs to another program.
+ */
+function isMeantForBackup(key: string, properties: ReadonlyMap<string, string>): boolean {
+  if (key.startsWith('backup.') && properties.get('backup.url')?.trim()) return true
+  return closestKey(key, Object.keys(backupConfigs), WRONG_LETTERS_MAX) !== undefined
 }
 
 export interface OtherKeys {
@@ -74,6 +84,9 @@ export function checkOtherKeys(
       if (meant !== undefined) {
         const why = `no such key, and durability may hang on it; did you mean ${meant}?`
         errors.push(problem(key, `Cannot set ${name}: ${why}`))
+      } else if (isMeantForBackup(key, properties)) {
+        const hint = near === undefined ? '' : `; did you mean ${near}?`
+        errors.push(problem(key, `Cannot set ${name}: no such key of the backup${hint}`))
       } else if (near !== undefined) {
         warnings.push(problem(key, `Ignoring ${name}: no such key, did you mean ${near}?`))
       } else if (variables.has(key) || looksLikeSetting(key, text)) unknown.push(name)
