@@ -3,8 +3,11 @@ import { diskConformance } from '../src/io/conformance/disk.suite.ts'
 import { entropyConformance } from '../src/io/conformance/entropy.suite.ts'
 import type { Harness } from '../src/io/conformance/harness.fixture.ts'
 import { networkConformance } from '../src/io/conformance/network.suite.ts'
+import { storeConformance } from '../src/io/conformance/object-store.suite.ts'
 import { telemetryConformance } from '../src/io/conformance/telemetry.suite.ts'
 import { usageConformance } from '../src/io/conformance/usage.suite.ts'
+import { folderStore } from '../src/io/index.ts'
+import { SimStore } from '../src/world/index.ts'
 import { World } from './index.ts'
 
 let seed = 1
@@ -31,3 +34,15 @@ entropyConformance('The simulation', make)
 networkConformance('The simulation', make)
 telemetryConformance('The simulation', make)
 usageConformance('The simulation', make)
+storeConformance('A folder of the simulation', make, {
+  empty: ({ io, root }) => folderStore(io.disk, io.entropy, root),
+  missing: ({ io, root }) => folderStore(io.disk, io.entropy, `${root}/missing`),
+})
+storeConformance('The simulation', make, {
+  empty: ({ io, other }) => {
+    const faults = { delayMsMax: 20, pageSizeMax: 3, shortPageChance: 0.5 }
+    return new SimStore(other.clock, { seed, faults }).handle(io.clock)
+  },
+  missing: ({ io }) => Object.assign(new SimStore(io.clock), { condition: 'missing' }),
+  manyObjects: 50,
+})

@@ -15,6 +15,7 @@ export type {
 export type { Entropy } from './entropy.ts'
 export type { FetchJson } from './fetch-json.ts'
 export type { WebRequest } from './fetch-text.ts'
+export { folderStore } from './folder-store.ts'
 export { waitingForHeldFiles } from './held-files.ts'
 export { Histogram, LATENCY_BUCKETS_MS } from './histogram.ts'
 export type { HistogramFigures } from './histogram.ts'
@@ -43,6 +44,7 @@ export type {
   StoreErrorCode,
   StoreSettings,
 } from './object-store.ts'
+export { StoreCalls } from './store-calls.ts'
 export type {
   TlsClientOptions,
   TlsFailure,

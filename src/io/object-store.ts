@@ -3,8 +3,9 @@
  * `a/b/c`, which hold only ASCII letters, digits, `.`, `_`, `-` and `/`.
  *
  * Callers never give one key two contents, so no call needs a condition, and each may be repeated.
- * A call makes one attempt, and ends in bounded time. If it rejects, it may still have had its
- * effect, or have it later. Every failure is a {@link StoreError}.
+ * A call makes one attempt, and ends in bounded time, unless a folder's file system hangs. If it
+ * rejects, it may still have had its effect, or have it later.
+ * Every failure is a {@link StoreError}.
  */
 export interface ObjectStore {
   /** For messages. It holds no secret. */
@@ -18,7 +19,7 @@ export interface ObjectStore {
   /** Null if there is no such object. A range that passes the object's end gives fewer bytes. */
   get(key: string, range?: ByteRange): Promise<Buffer | null>
   /**
-   * Some of the objects in a folder, in the order of their keys.
+   * Some of the objects in a folder, without those of deeper folders, in the order of their keys.
    *
    * @param folder ends in `/`
    * @param cursor where to go on: behind a key, or at what the last page gave as `next`

@@ -1,14 +1,17 @@
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { pathToFileURL } from 'node:url'
 import { clockConformance } from '../conformance/clock.suite.ts'
 import { diskConformance } from '../conformance/disk.suite.ts'
 import { entropyConformance } from '../conformance/entropy.suite.ts'
 import type { Harness } from '../conformance/harness.fixture.ts'
 import { networkConformance } from '../conformance/network.suite.ts'
+import { storeConformance } from '../conformance/object-store.suite.ts'
 import { telemetryConformance } from '../conformance/telemetry.suite.ts'
 import { usageConformance } from '../conformance/usage.suite.ts'
 import { nodeIo } from './index.ts'
+import { openStore } from './store/open-store.ts'
 
 function make(): Harness {
   const root = mkdtempSync(join(tmpdir(), 'highwater-io-'))
@@ -28,3 +31,7 @@ entropyConformance('Node', make)
 networkConformance('Node', make)
 telemetryConformance('Node', make)
 usageConformance('Node', make)
+storeConformance('A folder', make, {
+  empty: ({ root }) => openStore({ url: pathToFileURL(root).href }),
+  missing: ({ root }) => openStore({ url: pathToFileURL(join(root, 'missing')).href }),
+})

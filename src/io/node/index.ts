@@ -47,6 +47,7 @@ export function nodeIo(options: NodeIoOptions = {}): Io {
     telemetry,
     usage: nodeUsage,
     pbkdf2: promisify(pbkdf2),
+    openStore: async (settings) => (await import('./store/open-store.ts')).openStore(settings),
     fetchText: nodeFetchText,
     environment: process.env,
     memoryBytesMax: memoryBytesMax(),

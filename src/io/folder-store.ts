@@ -1,0 +1,216 @@
+/**
+ * An {@link ObjectStore} in a folder: each object is a file. It is written under a temporary name,
+ * synced, and renamed.
+ *
+ * A call takes as long as the file system does. Giving up on one that hangs would free no thread,
+ * and each new attempt would take another from the pool that also flushes the logs.
+ */
+import type { AwaitedDisk } from './awaited-disk.ts'
+import { DiskError } from './disk.ts'
+import type { DirectoryEntry, Disk, DiskErrorCode } from './disk.ts'
+import type { Entropy } from './entropy.ts'
+import { StoreError } from './object-store.ts'
+import type {
+  ByteRange,
+  ListCursor,
+  ObjectPage,
+  ObjectStore,
+  StoreErrorCode,
+} from './object-store.ts'
+import { isKeyPart, StoreCalls } from './store-calls.ts'
+
+/** Each page reads the whole directory, so pages are large. */
+const PAGE_OBJECTS_MAX = 10_000
+/** How many threads of the pool a file system that hangs can hold. */
+const CALLS_AT_ONCE = 2
+/** No key holds a `~`. */
+const TEMPORARY = /~[\da-f]{16}$/
+/** A temporary file of this age belongs to a writer that died. */
+const ABANDONED_MS = 24 * 3_600_000
+const PUTS_BETWEEN_SWEEPS = 10_000
+
+const CODES: Partial<Record<DiskErrorCode, StoreErrorCode>> = {
+  DENIED: 'DENIED',
+  NOT_FOUND: 'NO_STORE',
+  NAME_TOO_LONG: 'INVALID',
+}
+
+type FolderDisk = Omit<AwaitedDisk, 'openLater'> & Pick<Disk, 'openLater'>
+
+/** @param path a folder that exists */
+export function folderStore(disk: FolderDisk, entropy: Entropy, path: string): ObjectStore {
+  return new FolderStore(disk, entropy, path.replace(/\/+$/, ''))
+}
+
+class FolderStore implements ObjectStore {
+  readonly url: string
+  readonly #disk: FolderDisk
+  readonly #entropy: Entropy
+  readonly #root: string
+  readonly #calls: StoreCalls
+  /** By folder. A folder that is listed here survives a power cut. */
+  readonly #putCounts = new Map<string, number>()
+  readonly #waiting: Array<() => void> = []
+  #freePlaces = CALLS_AT_ONCE
+
+  constructor(disk: FolderDisk, entropy: Entropy, root: string) {
+    this.url = `file://${root.startsWith('/') ? '' : '/'}${root}`
+    this.#disk = disk
+    this.#entropy = entropy
+    this.#root = root
+    this.#calls = new StoreCalls(this.url)
+  }
+
+  put(key: string, parts: readonly Uint8Array[]): Promise<void> {
+    return this.#run('write', key, async () => {
+      const path = `${this.#root}/${key}`
+      const folder = parentOf(path)
+      await this.#prepare(folder)
+      const temporary = `${path}~${this.#entropy.randomBytes(8).toString('hex')}`
+      const file = await this.#disk.openLater(temporary, 'exclusive')
+      try {
+        try {
+          await file.writeLater(parts, 0)
+          await file.sync()
+        } finally {
+          file.close()
+        }
+        await this.#disk.renameLater(temporary, path)
+      } catch (error) {
+        await this.#disk.removeLater(temporary).catch(ignoreDiskError)
+        throw error
+      }
+      await this.#disk.syncDirectory(folder)
+      const count = this.#putCounts.get(folder) ?? 0
+      this.#putCounts.set(folder, count + 1)
+      if (count % PUTS_BETWEEN_SWEEPS === 0) await this.#sweep(path).catch(ignoreDiskError)
+    })
+  }
+
+  get(key: string, range?: ByteRange): Promise<Buffer | null> {
+    return this.#run('read', key, async () => {
+      const file = await this.#disk
+        .openLater(`${this.#root}/${key}`, 'read')
+        .catch((error: unknown) => this.#missing(error))
+      if (file === null) return null
+      try {
+        const { position = 0, sizeBytes = Infinity } = range ?? {}
+        const bytes = Buffer.allocUnsafe(Math.max(0, Math.min(sizeBytes, file.size() - position)))
+        return bytes.subarray(0, await file.readLater(bytes, position))
+      } finally {
+        file.close()
+      }
+    })
+  }
+
+  list(folder: string, cursor?: ListCursor): Promise<ObjectPage> {
+    return this.#run('list', folder, () => {
+      const after = cursor === undefined ? '' : 'after' in cursor ? cursor.after : cursor.token
+      const keys = this.#names(folder, 'file')
+        .map((name) => folder + name)
+        .filter((key) => key > after)
+      const page = keys.slice(0, PAGE_OBJECTS_MAX)
+      const objects = page.flatMap((key) => {
+        const stat = this.#disk.stat(`${this.#root}/${key}`)
+        return stat === null ? [] : [{ key, sizeBytes: stat.sizeBytes }]
+      })
+      return { objects, next: keys.length > page.length ? { after: page.at(-1) ?? after } : null }
+    })
+  }
+
+  folders(): Promise<string[]> {
+    return this.#run('list', '', () => this.#names('', 'directory'))
+  }
+
+  delete(key: string): Promise<void> {
+    return this.#run('delete', key, async () => {
+      const path = `${this.#root}/${key}`
+      if (this.#disk.stat(path)?.kind === 'file') await this.#disk.removeLater(path)
+      // Callers delete in an order that keeps the rest whole, and a power cut must not change it.
+      await this.#disk.syncDirectory(parentOf(path)).catch((error: unknown) => this.#missing(error))
+    })
+  }
+
+  close(): void {
+    this.#calls.close()
+  }
+
+  #run<T>(
+    action: Parameters<StoreCalls['run']>[0],
+    key: string,
+    work: () => T | Promise<T>,
+  ): Promise<T> {
+    return this.#calls.run(action, key, async () => {
+      if (this.#freePlaces > 0) this.#freePlaces -= 1
+      else await new Promise<void>((resolve) => this.#waiting.push(resolve))
+      try {
+        if (this.#calls.isClosed) throw new StoreError('CLOSED', 'the store is closed')
+        return await work()
+      } catch (error) {
+        if (!(error instanceof DiskError)) throw error
+        const cause = error.cause instanceof Error ? error.cause.message : error.code
+        throw new StoreError(CODES[error.code] ?? 'UNAVAILABLE', cause)
+      } finally {
+        const next = this.#waiting.shift()
+        if (next === undefined) this.#freePlaces += 1
+        else next()
+      }
+    })
+  }
+
+  /** Makes `folder`, but none above it. */
+  async #prepare(folder: string): Promise<void> {
+    if (folder === this.#root) return this.#mustExist(folder)
+    if (this.#putCounts.has(folder) && this.#disk.exists(folder)) return
+    this.#putCounts.delete(folder)
+    this.#mustExist(this.#root)
+    this.#mustExist(parentOf(folder))
+    await this.#disk.makeDirectoryLater(folder)
+    await this.#disk.syncDirectory(parentOf(folder))
+  }
+
+  /** Removes abandoned temporary files beside `newPath`, whose time is the file system's "now". */
+  async #sweep(newPath: string): Promise<void> {
+    const folder = parentOf(newPath)
+    const nowMs = this.#disk.stat(newPath)?.modifiedMs ?? 0
+    for (const { name, kind } of this.#disk.list(folder)) {
+      if (kind !== 'file' || !TEMPORARY.test(name)) continue
+      const modifiedMs = this.#disk.stat(`${folder}/${name}`)?.modifiedMs ?? nowMs
+      if (nowMs - modifiedMs > ABANDONED_MS) await this.#disk.removeLater(`${folder}/${name}`)
+    }
+  }
+
+  /** Sorted. */
+  #names(folder: string, kind: DirectoryEntry['kind']): string[] {
+    try {
+      return this.#disk
+        .list(`${this.#root}/${folder}`)
+        .filter((entry) => entry.kind === kind && isKeyPart(entry.name))
+        .map(({ name }) => name)
+        .sort()
+    } catch (error) {
+      return this.#missing(error) ?? []
+    }
+  }
+
+  /** Null if `error` means that something in the store is missing, but not the store itself. */
+  #missing(error: unknown): null {
+    if (!(error instanceof DiskError) || error.code !== 'NOT_FOUND') throw error
+    this.#mustExist(this.#root)
+    return null
+  }
+
+  #mustExist(folder: string): void {
+    if (this.#disk.stat(`${folder}/`)?.kind === 'directory') return
+    const advice = folder === this.#root ? 'create it, or mount its file system' : 'is it mounted?'
+    throw new StoreError('NO_STORE', `there is no folder ${folder}; ${advice}`)
+  }
+}
+
+function parentOf(path: string): string {
+  return path.slice(0, path.lastIndexOf('/'))
+}
+
+function ignoreDiskError(error: unknown): void {
+  if (!(error instanceof DiskError)) throw error
+}

@@ -1,0 +1,32 @@
+/** Opens the store that a URL names. */
+import { fileURLToPath } from 'node:url'
+import { withoutSecrets } from '../../../base/index.ts'
+import { folderStore } from '../../folder-store.ts'
+import { StoreError } from '../../object-store.ts'
+import type { ObjectStore, StoreSettings } from '../../object-store.ts'
+import { nodeDisk } from '../disk/disk.ts'
+import { nodeEntropy } from '../entropy.ts'
+
+export async function openStore(settings: StoreSettings): Promise<ObjectStore> {
+  const { url } = settings
+  try {
+    if (/^file:/i.test(url)) return folderStore(nodeDisk, nodeEntropy, pathOf(url))
+    throw new StoreError('INVALID', 'allowed are s3://bucket/prefix and file:///path')
+  } catch (error) {
+    if (!(error instanceof StoreError)) throw error
+    const message = `Cannot open the store ${withoutSecrets(url)}: ${error.message}`
+    throw new StoreError(error.code, message)
+  }
+}
+
+function pathOf(url: string): string {
+  const allowed = 'allowed is file:// and an absolute path, such as file:///mnt/backup'
+  // `file:backup` would mean /backup, and `?` or `#` would cut the path short.
+  if (!/^file:\/\/[^?#]+$/i.test(url)) throw new StoreError('INVALID', allowed)
+  try {
+    const path = fileURLToPath(url)
+    return process.platform === 'win32' ? path.replaceAll('\\', '/') : path
+  } catch {
+    throw new StoreError('INVALID', allowed)
+  }
+}
