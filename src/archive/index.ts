@@ -1,3 +1,7 @@
+export { ArchiveError } from './errors.ts'
+export type { ArchiveErrorCode } from './errors.ts'
+export { parseArchiveKey } from './format/cipher.ts'
+export type { ArchiveIdentity } from './format/identity.ts'
 export type {
   ArchivedLog,
   Block,
@@ -8,4 +12,9 @@ export type {
   PointContent,
   PointSummary,
 } from './point.ts'
+export { inStoredOrder } from './reading/blocks.ts'
+export { findArchives } from './reading/find.ts'
+export { ArchiveReader } from './reading/reader.ts'
+export type { Problem, Verdict } from './reading/verify.ts'
 export type { Fetched, LogBounds, Reading, Source, SourceFile, Want } from './source.ts'
+export { ArchiveWriter } from './writing/writer.ts'

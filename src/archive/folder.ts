@@ -1,0 +1,127 @@
+/** One archive's folder in a store. Every call to the store passes through here, and is retried. */
+import { retryDelayMs } from '../base/index.ts'
+import { StoreError } from '../io/index.ts'
+import type { ByteRange, Io, ListCursor, ObjectPage, ObjectStore, Timer } from '../io/index.ts'
+import { ArchiveError } from './errors.ts'
+
+export type Deps = Pick<Io, 'clock' | 'entropy'>
+
+/** No attempt begins later than this after the first has failed. */
+const RETRY_MS = 20_000
+const ATTEMPT_COUNT_MAX = 10
+const DELAY_MS_FIRST = 50
+const DELAY_MS_MAX = 4_000
+
+/** Keys are given and returned without the folder's prefix. */
+export class Folder {
+  readonly deps: Deps
+  readonly store: ObjectStore
+  /** Empty, or ends in `/`. */
+  readonly prefix: string
+  #isClosed = false
+  /** Ends each running call. */
+  readonly #aborts = new Set<() => void>()
+
+  constructor(deps: Deps, store: ObjectStore, prefix: string) {
+    this.deps = deps
+    this.store = store
+    this.prefix = prefix
+  }
+
+  /** The key in the store, for messages. */
+  pathOf(key: string): string {
+    return this.prefix + key
+  }
+
+  /** Resolves to false if an attempt has failed. That attempt may still be reading `parts`. */
+  async put(key: string, parts: readonly Uint8Array[]): Promise<boolean> {
+    let attemptCount = 0
+    await this.#retry(() => {
+      attemptCount += 1
+      return this.store.put(this.pathOf(key), parts)
+    })
+    return attemptCount === 1
+  }
+
+  get(key: string, range?: ByteRange): Promise<Buffer | null> {
+    return this.#retry(() => this.store.get(this.pathOf(key), range))
+  }
+
+  delete(key: string): Promise<void> {
+    return this.#retry(() => this.store.delete(this.pathOf(key)))
+  }
+
+  /** The folders at the top of the store. */
+  folders(): Promise<string[]> {
+    return this.#retry(() => this.store.folders())
+  }
+
+  /**
+   * The names in a subfolder, in order. It holds one page at a time.
+   *
+   * @param subfolder ends in `/`
+   * @param after only names that sort after this
+   */
+  async *list(subfolder: string, after = ''): AsyncGenerator<string> {
+    const path = this.pathOf(subfolder)
+    let cursor: ListCursor | undefined = after === '' ? undefined : { after: path + after }
+    do {
+      const from: ListCursor | undefined = cursor
+      const page: ObjectPage = await this.#retry(() => this.store.list(path, from))
+      for (const { key } of page.objects) yield key.slice(path.length)
+      cursor = page.next ?? undefined
+    } while (cursor !== undefined)
+  }
+
+  /** Makes running and later calls reject. The store stays open: it belongs to the caller. */
+  close(): void {
+    this.#isClosed = true
+    for (const abort of this.#aborts) abort()
+  }
+
+  #retry<T>(call: () => Promise<T>): Promise<T> {
+    if (this.#isClosed) return Promise.reject(this.#closedError())
+    const { clock, entropy } = this.deps
+    const { promise, resolve, reject } = Promise.withResolvers<T>()
+    let timer: Timer | undefined
+    let endMs: number | undefined
+    const attempt = (count: number): void => {
+      call().then(resolve, (error: unknown) => {
+        endMs ??= clock.monotonicMs() + RETRY_MS
+        const mayPass = error instanceof StoreError && error.code === 'UNAVAILABLE'
+        const isSpent = count >= ATTEMPT_COUNT_MAX || clock.monotonicMs() >= endMs
+        if (!mayPass || isSpent || this.#isClosed) return reject(error)
+        const delayMs = retryDelayMs(count - 1, DELAY_MS_MAX, DELAY_MS_FIRST)
+        timer = clock.after(delayMs * (0.5 + entropy.random() / 2), () => attempt(count + 1))
+      })
+    }
+    const abort = (): void => {
+      timer?.cancel()
+      reject(this.#closedError())
+    }
+    this.#aborts.add(abort)
+    attempt(1)
+    return promise.finally(() => this.#aborts.delete(abort))
+  }
+
+  #closedError(): ArchiveError {
+    return new ArchiveError('CLOSED', `Cannot use the archive at ${this.store.url}: it was closed`)
+  }
+}
+
+/** Calls `start` for up to `count` items ahead of the consumer, and yields the results in order. */
+export async function* ahead<T, R>(
+  items: Iterable<T>,
+  count: number,
+  start: (item: T) => Promise<R>,
+): AsyncGenerator<R> {
+  const started: Array<Promise<R>> = []
+  for (const item of items) {
+    const result = start(item)
+    // The consumer meets a failure in its turn, or has left by then.
+    result.catch(() => {})
+    started.push(result)
+    if (started.length > count) yield await (started.shift() as Promise<R>)
+  }
+  while (started.length > 0) yield await (started.shift() as Promise<R>)
+}

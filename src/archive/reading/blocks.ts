@@ -1,0 +1,117 @@
+/** Reads blocks with few requests and bounded memory. */
+import { crc32c, MinHeap } from '../../base/index.ts'
+import type { Archive } from '../archive.ts'
+import { damaged, missing } from '../errors.ts'
+import { ahead } from '../folder.ts'
+import { PACKS } from '../format/names.ts'
+import type { Block, Extent, Point } from '../point.ts'
+
+/** A *window* is some blocks in the caller's order, whose requests run side by side. */
+const WINDOW_BYTES = 8 * 1024 * 1024
+const WINDOW_RANGES = 24
+const WINDOW_BLOCKS = 16_384
+const WINDOWS_AHEAD = 2
+/** Reading so many unwanted bytes between two blocks is cheaper than another request. */
+const SKIPPED_BYTES_MAX = 256 * 1024
+
+interface Range {
+  readonly pack: string
+  readonly position: number
+  positionEnd: number
+  /** Null until it is read, and if the pack is missing. */
+  bytes: Buffer | null
+}
+
+interface Window<B> {
+  readonly ranges: Range[]
+  readonly blocks: Array<{ readonly block: B; readonly range: Range }>
+}
+
+export async function* readBlocks<B extends Block>(
+  archive: Archive,
+  blocks: Iterable<B>,
+): AsyncGenerator<{ block: B; bytes: Buffer }> {
+  const fetchRange = async (range: Range): Promise<void> => {
+    const { pack, position, positionEnd } = range
+    const sizeBytes = positionEnd - position
+    if (sizeBytes === 0) range.bytes = Buffer.alloc(0)
+    else range.bytes = await archive.folder.get(PACKS + pack, { position, sizeBytes })
+  }
+  const fetch = (window: Window<B>) => Promise.all(window.ranges.map(fetchRange)).then(() => window)
+  for await (const window of ahead(windowsOf(blocks), WINDOWS_AHEAD, fetch)) {
+    for (const { block, range } of window.blocks) {
+      yield { block, bytes: contentOf(archive, block, range) }
+    }
+  }
+}
+
+function* windowsOf<B extends Block>(blocks: Iterable<B>): Generator<Window<B>> {
+  let window: Window<B> = { ranges: [], blocks: [] }
+  let sizeBytes = 0
+  for (const block of blocks) {
+    const { pack, position } = block
+    let range = window.ranges.findLast(
+      (open) =>
+        open.pack === pack &&
+        position >= open.positionEnd &&
+        position - open.positionEnd <= SKIPPED_BYTES_MAX,
+    )
+    if (range === undefined) {
+      range = { pack, position, positionEnd: position, bytes: null }
+      window.ranges.push(range)
+    }
+    sizeBytes += position + block.sizeBytes - range.positionEnd
+    range.positionEnd = position + block.sizeBytes
+    window.blocks.push({ block, range })
+    if (
+      sizeBytes >= WINDOW_BYTES ||
+      window.ranges.length >= WINDOW_RANGES ||
+      window.blocks.length >= WINDOW_BLOCKS
+    ) {
+      yield window
+      window = { ranges: [], blocks: [] }
+      sizeBytes = 0
+    }
+  }
+  if (window.blocks.length > 0) yield window
+}
+
+function contentOf({ folder, cipher }: Archive, block: Block, range: Range): Buffer {
+  const { position, sizeBytes } = block
+  const key = PACKS + block.pack
+  if (range.bytes === null) throw missing(folder.pathOf(key))
+  const start = position - range.position
+  const stored = range.bytes.subarray(start, start + sizeBytes)
+  const flaw = (what: string) =>
+    damaged(folder.pathOf(key), `the block of ${sizeBytes} bytes at position ${position} ${what}`)
+  if (stored.length < sizeBytes) throw flaw('is cut short')
+  if (crc32c(stored) !== block.crc) throw flaw('has a wrong checksum')
+  const bytes = cipher === null ? stored : cipher.open(key, position, stored)
+  if (bytes === null) throw flaw("was not written with the archive's key")
+  return bytes
+}
+
+/**
+ * The extents of `logs`: each log's in the order of their offsets, and interleaved so that each
+ * pack is read about once. A name that the point lacks has none.
+ */
+export function inStoredOrder(
+  point: Pick<Point, 'logs'>,
+  logs: Iterable<string>,
+): Array<Extent & { log: string }> {
+  const heads = new MinHeap<{ log: string; extent: Extent; index: number }>(
+    ({ extent: one }, { extent: other }) =>
+      one.pack === other.pack ? one.position - other.position : one.pack < other.pack ? -1 : 1,
+  )
+  const advance = (log: string, index: number): void => {
+    const extent = point.logs.get(log)?.extents[index]
+    if (extent !== undefined) heads.push({ log, extent, index })
+  }
+  for (const log of new Set(logs)) advance(log, 0)
+  const ordered: Array<Extent & { log: string }> = []
+  for (let head = heads.pop(); head !== undefined; head = heads.pop()) {
+    ordered.push({ ...head.extent, log: head.log })
+    advance(head.log, head.index + 1)
+  }
+  return ordered
+}

@@ -1,0 +1,128 @@
+/** Begins a run: finds or begins the archive, chooses the point to go on from, and claims its packs. */
+import { getBody, putBody } from '../archive.ts'
+import type { Archive } from '../archive.ts'
+import { ArchiveError, isDamage } from '../errors.ts'
+import type { Folder } from '../folder.ts'
+import { encodeClaim, readPoint } from '../format/bodies.ts'
+import { Cipher } from '../format/cipher.ts'
+import { encodeIdentity } from '../format/identity.ts'
+import type { ArchiveKind } from '../format/identity.ts'
+import { CLAIMS, IDENTITY, isRun, runName, runNumberOf, TOKEN_BYTES } from '../format/names.ts'
+import type { PointName } from '../format/names.ts'
+import type { Point } from '../point.ts'
+import { Catalog, readFloor } from '../reading/catalog.ts'
+import { readIdentity, unlock } from '../reading/find.ts'
+import { Replay } from '../reading/replay.ts'
+
+export interface WriterOptions {
+  /** Letters, digits, `.`, `_` and `-`. */
+  readonly id: string
+  readonly kind: ArchiveKind
+  readonly key?: Buffer | undefined
+  /** Negative or infinite: for ever. */
+  readonly retentionMs: number
+  /** True only if no archive was begun here before. Otherwise an empty store is an error. */
+  readonly mayBegin: boolean
+  onWarning(message: string): void
+}
+
+export interface Run {
+  readonly name: string
+  /** The newest points of earlier runs that can be read. */
+  readonly last: Point | null
+  readonly lastExact: Point | null
+}
+
+/** Reads `archive.json`, and checks that it is the archive of these options. */
+export async function findOwnArchive(folder: Folder, options: WriterOptions): Promise<Archive> {
+  const { id, kind, key, mayBegin } = options
+  const file = await readIdentity(folder)
+  if (file === null && mayBegin) return begin(folder, options)
+  const object = folder.pathOf(IDENTITY)
+  const start = `Cannot write to the archive at ${folder.store.url}`
+  if (file === null) {
+    const message = `${start}: it was begun before, but ${object} is not there. The folder may not be mounted, or the archive was deleted`
+    throw new ArchiveError('NO_ARCHIVE', message, object)
+  }
+  if (file.id !== id || file.kind !== kind) {
+    const message = `${start}: ${object} belongs to the ${file.kind} ${file.id}, not to the ${kind} ${id}`
+    throw new ArchiveError('INVALID', message, object)
+  }
+  return unlock({ folder, file }, key)
+}
+
+/** Two writers may begin at once. Their files differ only in the time, on which nothing rests. */
+async function begin(folder: Folder, { id, kind, key }: WriterOptions): Promise<Archive> {
+  const { clock, entropy } = folder.deps
+  const keyCheck = key === undefined ? null : new Cipher(key, id, entropy).keyCheck
+  const file = { id, kind, createdMs: clock.wallMs(), keyCheck }
+  const archive = unlock({ folder, file }, key)
+  // If only this file was lost, the new one must not lock the old points out by another key.
+  const base = (await Catalog.read(folder)).bases.at(-1)
+  if (base !== undefined) await getBody(archive, base.key, (fields) => readPoint(fields, base))
+  await folder.put(IDENTITY, [encodeIdentity(file)])
+  return archive
+}
+
+export async function beginRun(
+  archive: Archive,
+  onWarning: (message: string) => void,
+): Promise<Run> {
+  const { folder } = archive
+  const catalog = await Catalog.read(folder)
+  let number = runNumberOf(catalog.bases.at(-1)?.run ?? catalog.floor)
+  for await (const run of folder.list(CLAIMS)) {
+    if (isRun(run)) number = Math.max(number, runNumberOf(run))
+  }
+  const name = runName(number + 1, folder.deps.entropy.randomBytes(TOKEN_BYTES).toString('hex'))
+
+  const damage = new Set<string>()
+  const newest = await newestReadable(archive, catalog, () => true, damage)
+  const parent = newest?.reached ?? null
+  const last = newest?.toPoint() ?? null
+  const lastExact =
+    last === null || last.isExact
+      ? last
+      : (await newestReadable(archive, catalog, (point) => point.isExact, damage))?.toPoint()
+
+  // Cleaning raises the floor and then reads the claims; this does the reverse. So either cleaning
+  // sees this claim, or this sees the floor, however long either of them pauses.
+  await putBody(
+    archive,
+    CLAIMS + name,
+    encodeClaim({ parent, packs: [...(last?.packs.keys() ?? [])] }),
+  )
+  if ((parent?.place ?? name) < (await readFloor(folder))) throw superseded(folder)
+
+  const sequel = last === null ? 'copies everything anew' : `goes on from the point ${last.id}`
+  for (const message of damage) onWarning(`${message}. The backup ${sequel}`)
+  return { name, last, lastExact: lastExact ?? null }
+}
+
+export function superseded({ store }: Folder): ArchiveError {
+  const message = `Cannot write to the archive at ${store.url}: another writer has gone on with it`
+  return new ArchiveError('SUPERSEDED', message)
+}
+
+/** @param damage gets a message for each object that stood in the way */
+async function newestReadable(
+  archive: Archive,
+  catalog: Catalog,
+  isWanted: (point: PointName) => boolean,
+  damage: Set<string>,
+): Promise<Replay | null> {
+  for await (let chain of catalog.chainsBackwards()) {
+    // The second time, it is the part before the damage.
+    while (chain.some(isWanted)) {
+      const replay = new Replay(archive)
+      try {
+        return await replay.run(chain.slice(0, chain.findLastIndex(isWanted) + 1))
+      } catch (error) {
+        if (!isDamage(error)) throw error
+        damage.add(error.message)
+        chain = chain.slice(0, chain.findIndex((point) => point === replay.reached) + 1)
+      }
+    }
+  }
+  return null
+}
