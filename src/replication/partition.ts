@@ -153,9 +153,12 @@ export class Partition {
     })
   }
 
-  /** True if more may be committed than this leader knows of, by an earlier leader or a later one. */
+  /**
+   * True if more may be committed than this leader knows of, by an earlier leader or a later one,
+   * or if a restore is still bringing records back.
+   */
   get isEndUnknown(): boolean {
-    return this.isRecovering || this.isInDoubt
+    return this.isRecovering || this.isInDoubt || this.#policy.isRestoring === true
   }
 
   /** True if this node leads as far as it knows, but may have been replaced. See `Tenure`. */
@@ -168,8 +171,7 @@ export class Partition {
    * only applies the newer metadata. Throws LogError.
    */
   lead(assignment: LeaderAssignment, policy: TopicPolicy, env: LeaderEnv): void {
-    this.#policy = policy
-    this.replica.stir()
+    this.#adopt(policy)
     if (assignment.leaderEpoch < this.#leaderEpoch) return
     if (assignment.leaderEpoch === this.#leaderEpoch && this.#leader !== null) {
       this.#leader.reassign(assignment, policy)
@@ -198,8 +200,7 @@ export class Partition {
     policy: TopicPolicy,
     onFollower: (follower: Follower) => void,
   ): void {
-    this.#policy = policy
-    this.replica.stir()
+    this.#adopt(policy)
     const { leaderEpoch } = options
     if (leaderEpoch < this.#leaderEpoch) return
     const follower = leaderEpoch === this.#leaderEpoch ? this.#follower : null
@@ -209,6 +210,14 @@ export class Partition {
       this.#follower = new Follower(this.replica, options)
       onFollower(this.#follower)
     })
+  }
+
+  #adopt(policy: TopicPolicy): void {
+    // A producer that still runs has gone on since the archived point, or counts from 0 again. So
+    // it may begin at any sequence number, as in a new topic.
+    if (this.#policy.isRestoring && !policy.isRestoring) this.log.expireProducers(Infinity)
+    this.#policy = policy
+    this.replica.stir()
   }
 
   /** Neither leads nor follows: the partition has no leader. */
@@ -290,6 +299,7 @@ export class Partition {
    * (KIP-392).
    */
   fetch(spec: FetchSpec): FetchOutcome | Promise<FetchOutcome> {
+    if (this.#policy.isRestoring) return failedFetch(errorCodes.NOT_LEADER_OR_FOLLOWER)
     const refusal = this.#refuse(spec)
     if (refusal !== null) return refusal
     const end = spec.readCommitted ? this.lastStableOffset : this.highWatermark

@@ -10,4 +10,6 @@ export interface TopicPolicy {
   readonly log: LogConfig
   readonly produceRules: TopicProduceRules
   readonly minInsyncReplicas: number
+  /** The topic takes only archived batches, and serves no client: `metadata/restore-mark.ts`. */
+  readonly isRestoring?: boolean
 }

@@ -9,6 +9,7 @@ import {
   checkTopicConfigs,
   configResourceTypes,
   metadataRecord,
+  RESTORE_KEY,
   SHARE_VERSION,
 } from '../../metadata/index.ts'
 import type { ConfigResource, MetadataImage, MetadataRecord } from '../../metadata/index.ts'
@@ -70,7 +71,8 @@ export function alterConfigs(
 
 /**
  * Removes the keys that are missing from the request, except those that this version does not know:
- * a client may be unable to set them again. IncrementalAlterConfigs removes them by name.
+ * a client may be unable to set them again. The mark of a restore stays too. IncrementalAlterConfigs
+ * removes them by name.
  */
 export function replaceConfigs(
   resourceType: number,
@@ -86,7 +88,8 @@ export function replaceConfigs(
     changes.set(name, value)
   }
   for (const name of current.keys()) {
-    if (!changes.has(name) && definitionOf(resourceType, name)) changes.set(name, null)
+    const stays = changes.has(name) || name === RESTORE_KEY
+    if (!stays && definitionOf(resourceType, name)) changes.set(name, null)
   }
   return changes
 }
@@ -182,6 +185,11 @@ function topicError(
   if (image.topics.byName(name) === undefined) {
     const code = errorCodes.UNKNOWN_TOPIC_OR_PARTITION
     return { code, message: errorMessage(code) }
+  }
+  const mark = changes.get(RESTORE_KEY) ?? null
+  if (mark !== null && mark !== current.get(RESTORE_KEY)) {
+    const message = `Cannot set ${RESTORE_KEY}: only a new topic can be restored`
+    return { code: errorCodes.INVALID_CONFIG, message }
   }
   return configError(checkTopicConfigs(changed(current, changes), broker, current))
 }

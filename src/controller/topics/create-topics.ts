@@ -9,6 +9,7 @@ import {
   describeTopicConfigs,
   metadataRecord,
   noteOnIneffective,
+  restoreMarkOf,
   whyIneffectiveOnTopic,
 } from '../../metadata/index.ts'
 import type { BrokerSettings, MetadataImage, MetadataRecord } from '../../metadata/index.ts'
@@ -196,8 +197,9 @@ function* topicRecords(
   for (const [name, value] of configs) {
     yield metadataRecord('config', { resourceType, resourceName: topicName, name, value })
   }
+  const leaderEpoch = restoreMarkOf(configs)?.leaderEpoch
   for (const [partitionId, replicas] of assignments.entries()) {
-    yield newPartition(cluster, topicId, partitionId, replicas)
+    yield newPartition(cluster, topicId, partitionId, replicas, leaderEpoch)
   }
 }
 

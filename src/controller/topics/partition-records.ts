@@ -124,6 +124,7 @@ export function newPartition(
   topicId: Uuid,
   partitionId: number,
   replicas: readonly number[],
+  leaderEpoch = 0,
 ): MetadataRecord {
   const isr = replicas.filter((id) => cluster.isActive(id))
   return partitionRecord(topicId, {
@@ -137,7 +138,7 @@ export function newPartition(
     lastKnownElr: [],
     leader: isr[0] ?? -1,
     leaderRecovering: false,
-    leaderEpoch: 0,
+    leaderEpoch,
     partitionEpoch: 0,
   })
 }

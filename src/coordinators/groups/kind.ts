@@ -258,6 +258,8 @@ export interface GroupOptions extends CoordinatorOptions {
   readonly shareStates: () => ShareStateCalls
   /** For share groups: a partition's high watermark, or -1 if its leader does not tell. */
   readonly endOffsetOf: (topic: string, partition: number) => Promise<number>
+  /** True while the topic is being restored from a backup. Default: none is. */
+  readonly isRestoring?: (topic: string) => boolean
 }
 
 export type GroupCoordinator = Coordinator<GroupStep, GroupOptions>

@@ -1,4 +1,5 @@
-export { encodePrefixed } from './batches.ts'
+export { applyBatch, encodePrefixed } from './batches.ts'
+export type { Fold } from './batches.ts'
 export { Coordinator } from './coordinator.ts'
 export type { AnyCoordinator, CoordinatorOptions } from './coordinator.ts'
 export { hasPartition, Step } from './machine.ts'

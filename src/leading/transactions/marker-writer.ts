@@ -49,6 +49,8 @@ export class MarkerWriter {
     if (producerEpoch < 0) return errorCodes.INVALID_PRODUCER_EPOCH
     const append = (found: FoundPartition): number | Promise<number> => {
       if (typeof found === 'number') return found
+      // The transaction wrote to the deleted topic. The restore ends what the backup has of it.
+      if (found.policy.isRestoring) return 0
       if (isLateCopy(found, marker)) return errorCodes.INVALID_PRODUCER_EPOCH
       // A TV2 marker needs no help: its higher epoch makes the log refuse late batches.
       if (marker.transactionVersion < TV2) this.#verifier.revoke(found, producerId)

@@ -28,7 +28,7 @@ describe('declarations', () => {
     const from = (origin?: KeyOrigin): string[] =>
       visible.filter((name) => topicConfigs[name].origin === origin).toSorted()
     expect(from()).toEqual(APACHE_TOPIC_CONFIGS.split(/\s+/).toSorted())
-    expect(from('Highwater')).toEqual(['flush.before.ack'])
+    expect(from('Highwater')).toEqual(['flush.before.ack', 'highwater.restoring'])
     expect(from('Apache Kafka 4.4')).toEqual([
       'errors.deadletterqueue.group.enable',
       'max.decompressed.message.bytes',

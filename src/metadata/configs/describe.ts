@@ -1,3 +1,4 @@
+import { RESTORE_KEY } from '../restore-mark.ts'
 import { brokerConfig, brokerConfigNames, brokerConfigs } from './broker/broker-configs.ts'
 import type { BrokerConfigName } from './broker/broker-configs.ts'
 import { withoutListenerPrefix } from './broker/listener-keys.ts'
@@ -67,7 +68,7 @@ export interface ConfigRow {
  * MirrorMaker 2 copies every row that is not read-only, if asked also the defaults, and Apache Kafka
  * refuses all settings of a topic for one key that it does not know (MirrorSourceConnector). So
  * Highwater's own keys and unknown ones are marked read-only, and those of Apache Kafka 4.4 are
- * listed only if they are set or asked for.
+ * listed only if they are set or asked for. So is the mark of a restore.
  *
  * @param overrides the topic's own values, from the image
  * @param names the keys to describe; null: all. Unknown ones are left out, unless they are set.
@@ -81,7 +82,7 @@ export function describeTopicConfigs(
   const isListed = ({ name, source }: ConfigRow): boolean =>
     wanted !== null ||
     source !== configSources.DEFAULT_CONFIG ||
-    topicConfig(name)?.origin !== 'Apache Kafka 4.4'
+    (topicConfig(name)?.origin !== 'Apache Kafka 4.4' && name !== RESTORE_KEY)
   const known = topicConfigNames
     .filter((name) => !topicConfigs[name].internal && (wanted === null || wanted.has(name)))
     .map((name) => topicRow(name, overrides, broker))

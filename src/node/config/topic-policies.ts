@@ -6,6 +6,7 @@ import {
   emptyImage,
   flushesBeforeAck,
   followsFlushedTopics,
+  restoreMarkOf,
   SHARE_STATE_TOPIC,
   topicSettings,
 } from '../../metadata/index.ts'
@@ -43,10 +44,15 @@ export class TopicPolicies {
     topic: string,
     partition: Pick<PartitionImage, 'replicas'>,
   ): TopicPolicy {
-    const settings = topicSettings(image.configs.ofTopic(topic), broker)
+    const own = image.configs.ofTopic(topic)
+    const settings = topicSettings(own, broker)
     const racks = partition.replicas.map((id) => image.cluster.broker(id)?.rack ?? null)
     const flushBeforeAck =
       flushesBeforeAck(settings, racks) || this.#followsFlushedTopics(image, topic)
+    if (restoreMarkOf(own) !== null) {
+      const untouched = { ...settings, cleanupDelete: false, cleanupCompact: false }
+      return { ...policyOf(untouched, flushBeforeAck), isRestoring: true }
+    }
     const isShrunk = settings.cleanupCompact || topic === SHARE_STATE_TOPIC
     if (isShrunk && COORDINATOR_TOPICS.includes(topic)) {
       const segmentBytesMax = Math.max(COORDINATOR_SEGMENT_BYTES, settings.maxMessageBytes)
@@ -105,6 +111,7 @@ function policyOf(settings: TopicSettings, flushBeforeAck: boolean): TopicPolicy
         : { compressionLevel: settings.compressionLevel }),
     },
     minInsyncReplicas: settings.minInsyncReplicas,
+    isRestoring: false,
   }
 }
 

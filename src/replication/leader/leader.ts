@@ -5,12 +5,15 @@
  * The log says how far this replica may acknowledge (`ackEnd`). With `flush.before.ack` that is its
  * durable end, so the high watermark means "on the disks of all in-sync replicas". Without it, the
  * page cache counts, as in Kafka.
+ *
+ * The file is long because each of these events may move the high watermark.
  */
 import { assert } from '../../base/index.ts'
 import { isDiskFull, LogError } from '../../log/index.ts'
 import type { AppendOptions, AppendResult } from '../../log/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
 import type { CheckedBatch } from '../../records/index.ts'
+import { archivedEpochProblem } from './archived-epochs.ts'
 import type { ReplicaEnds } from './exposure.ts'
 import { bestReadReplica } from './follower-progress.ts'
 import type { FetchRhythm, FollowerFetch, FollowerProgress } from './follower-progress.ts'
@@ -93,7 +96,7 @@ export class Leader {
     this.#readyMs = startedMs
     this.#repairDeadlineMs = startedMs + REPAIR_WAIT_MS_MAX
     this.#policy = policy
-    log.assignEpoch(assignment.leaderEpoch)
+    if (!policy.isRestoring) log.assignEpoch(assignment.leaderEpoch)
     this.state = new LeaderState(
       env.nodeId,
       assignment,
@@ -139,6 +142,8 @@ export class Leader {
 
   /** Applies a changed topic configuration. */
   configure(policy: TopicPolicy): void {
+    // Archived batches keep their older epochs, so this one begins in the log only after them.
+    if (this.#policy.isRestoring && !policy.isRestoring) this.replica.log.assignEpoch(this.epoch)
     this.#policy = policy
     this.state.minInsyncReplicas = policy.minInsyncReplicas
     this.#advance()
@@ -174,10 +179,11 @@ export class Leader {
   ): AppendOutcome {
     const { replica, state } = this
     assert(!this.#isOver, 'Cannot append in a leader epoch that is over')
-    if (acks === -1 && state.isUnderMinIsr) {
-      const message = `Cannot append to ${replica.name}: ${state.isr.committed.length} replicas are in sync, min.insync.replicas is ${state.minIsr}`
-      return { ok: false, errorCode: errorCodes.NOT_ENOUGH_REPLICAS, message }
+    if (this.#policy.isRestoring) {
+      const message = `Cannot append to ${replica.name} yet: it is being restored from a backup`
+      return { ok: false, errorCode: errorCodes.NOT_LEADER_OR_FOLLOWER, message }
     }
+    if (acks === -1 && state.isUnderMinIsr) return this.#tooFewReplicas()
     if (this.#isStranded && acks === -1 && origin === 'client') {
       const message = `Cannot append to ${replica.name}: this node is cut off from its followers and the controller`
       return { ok: false, errorCode: errorCodes.NOT_LEADER_OR_FOLLOWER, message }
@@ -190,11 +196,7 @@ export class Leader {
       }
       result = replica.log.append(batch, { leaderEpoch: state.leaderEpoch, origin })
     } catch (error) {
-      if (!(error instanceof LogError)) throw error
-      if (isDiskFull(error) && this.#env.vigil.isOn) {
-        this.#propose(state.withoutLeader(this.#env.clock.monotonicMs()))
-      }
-      return { ok: false, errorCode: errorCodes.KAFKA_STORAGE_ERROR, message: error.message }
+      return this.#failedAppend(error)
     }
     if (result.kind === 'refused') {
       if (result.reason === 'outOfOrderSequence' && !this.#isGapCertain(batch)) {
@@ -221,6 +223,52 @@ export class Leader {
       logAppendTimeMs: this.#logAppendTime(batch, result),
       isAcked: acks === 0 || ackedEnd >= offsetEnd,
     }
+  }
+
+  /** Appends batches of a backup with their offsets and leader epochs, as for acks=all. */
+  appendArchived(batches: Buffer): AppendOutcome {
+    const { replica } = this
+    const { log } = replica
+    assert(!this.#isOver && this.#policy.isRestoring === true, 'Only a restore appends these')
+    if (this.state.isUnderMinIsr) return this.#tooFewReplicas()
+    const baseOffset = log.logEnd
+    let problem = archivedEpochProblem(batches, log.latestEpoch, this.epoch)
+    try {
+      const result = problem === null ? log.appendFollower(batches) : null
+      if (result?.kind === 'refused') problem = result.message
+    } catch (error) {
+      return this.#failedAppend(error)
+    } finally {
+      // A full disk may have taken some of the batches.
+      if (log.isUsable && log.logEnd > baseOffset) {
+        replica.traffic.bytesIn += batches.length
+        this.#advance()
+        replica.followers.notify(batches.length)
+      }
+    }
+    if (problem !== null) {
+      const message = `Cannot restore ${replica.name}: ${problem}`
+      return { ok: false, errorCode: errorCodes.INVALID_RECORD, message }
+    }
+    // The restore may be repeating a step because a flush has failed.
+    this.#advance()
+    const offsetEnd = log.logEnd
+    const isAcked = replica.highWatermark >= offsetEnd
+    return { ok: true, baseOffset, offsetEnd, logAppendTimeMs: -1, isAcked }
+  }
+
+  #tooFewReplicas(): AppendOutcome {
+    const { replica, state } = this
+    const message = `Cannot append to ${replica.name}: ${state.isr.committed.length} replicas are in sync, min.insync.replicas is ${state.minIsr}`
+    return { ok: false, errorCode: errorCodes.NOT_ENOUGH_REPLICAS, message }
+  }
+
+  #failedAppend(error: unknown): AppendOutcome {
+    if (!(error instanceof LogError)) throw error
+    if (isDiskFull(error) && this.#env.vigil.isOn) {
+      this.#propose(this.state.withoutLeader(this.#env.clock.monotonicMs()))
+    }
+    return { ok: false, errorCode: errorCodes.KAFKA_STORAGE_ERROR, message: error.message }
   }
 
   /**

@@ -3,10 +3,10 @@
  *
  * acks=0 gets no answer; a failure closes the connection, which is all that the client can notice.
  * acks=1 waits for the leader's write, and with `flush.before.ack` for its flush. acks=all waits
- * for the high watermark.
+ * for the high watermark. One more value of `acks` belongs to the restore of a topic.
  */
 import { Pace } from '../../io/index.ts'
-import { askGate, findWritable } from '../../leading/index.ts'
+import { askGate, findWritable, RESTORE_ACKS } from '../../leading/index.ts'
 import type { FoundPartition, TopicRef } from '../../leading/index.ts'
 import { errorCodes, errorMessage, ProduceApi } from '../../protocol/index.ts'
 import type { ProduceRequest, ProduceResponse } from '../../protocol/index.ts'
@@ -24,7 +24,8 @@ import type { Decoded, Draft } from '../../wire/index.ts'
 import { defineHandler, Staged } from '../handler.ts'
 import type { RequestContext } from '../handler.ts'
 import { asksForLeader, LeaderHints } from '../leader-hints.ts'
-import { gated, topicGate } from '../rights.ts'
+import { appendForRestore } from '../restore-append.ts'
+import { topicGate } from '../rights.ts'
 import type { Broker } from '../services.ts'
 import { isInternalTopic } from '../topic-names.ts'
 import { verifyProduce, withoutTransactionalId } from '../produce-verification.ts'
@@ -82,13 +83,20 @@ const TURN_BYTES = 16 * 1024 * 1024
 export const produce = defineHandler(ProduceApi, {
   overlaps: true,
   keepsNoBytes: true,
-  rights: gated((asking, request) => {
+  rights(request, guard) {
+    const { access, serve, refuse } = guard
+    // A restore chooses offsets, producer ids and markers, which no writer of a topic may.
+    const refusal = request.acks === RESTORE_ACKS ? access.check('ALTER', 'CLUSTER') : 0
+    if (refusal !== 0) return refuse(request, refusal)
     const id = request.transactionalId
     const needsId = id !== null && hasTransactionalBatch(request)
-    const errorCode = needsId ? asking.access.check('WRITE', 'TRANSACTIONAL_ID', id) : 0
-    return errorCode === 0 ? topicGate(asking, 'WRITE') : () => errorCode
-  }),
+    const errorCode = needsId ? access.check('WRITE', 'TRANSACTIONAL_ID', id) : 0
+    return serve(request, {
+      useGate: errorCode === 0 ? topicGate(guard, 'WRITE') : () => errorCode,
+    })
+  },
   handle(broker, request, context) {
+    if (request.acks === RESTORE_ACKS) return appendForRestore(broker, request, context)
     const producing = new Producing(broker, request, context)
     const { transactionalId, topicData } = request
     if (transactionalId === null && producing.advance()) return producing.answer()

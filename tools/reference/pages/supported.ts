@@ -236,5 +236,7 @@ ApiVersions lists exactly what is served, with two exceptions:
 
 - Produce is listed from version 0 on, as by Apache Kafka, because librdkafka before 2.11 compresses only then. Versions 0 to 2 are refused.
 - StreamsGroupHeartbeat is listed and answered with \`UNSUPPORTED_VERSION\`, so that the application and the node's log both say why.
+
+Produce takes one more value of \`acks\`, with which [a topic is restored](../internals/topic-restore.md#the-privileged-append) from a backup.
 `
 }

@@ -40,6 +40,8 @@ interface Committing {
   /** Null unless the request is a TxnOffsetCommit. */
   readonly producer: RecordsProducer | null
   readonly apiVersion: number
+  /** A non-member commits for topics that are being restored, which no member can be reading. */
+  readonly isRestore?: boolean
 }
 
 export const offsetCommit = routed(OffsetCommitApi, (groups, call, { apiVersion }) =>
@@ -67,9 +69,13 @@ async function commit(
   const topics = call.topics.map((topic) => lookUp(known, topic, apiVersion >= TOPIC_IDS_SINCE))
   const hasAny = topics.some(({ partitions }) => partitions.some(({ refusal }) => refusal === 0))
   if (!hasAny) return failedCommit(topics, 0)
+  const isRestore =
+    producer === null &&
+    call.generationIdOrMemberEpoch < 0 &&
+    topics.every(({ name }) => groups.options.isRestoring?.(name) === true)
   const outcome = await groups.handle<CommitAnswer>(
     call.groupId,
-    (step, id) => onCommit(step, id, { call, topics, producer, apiVersion }),
+    (step, id) => onCommit(step, id, { call, topics, producer, apiVersion, isRestore }),
     // A transaction could end while its offsets wait for the shard.
     producer === null ? undefined : 0,
   )
@@ -150,12 +156,13 @@ function checkCommitter(step: GroupStep, event: Committing): number {
   const { call, topics, apiVersion } = event
   const group = findGroup(step, call.groupId)
   if (group !== null) {
-    return group.checkCommit({
+    const errorCode = group.checkCommit({
       ...call,
       topics,
       apiVersion,
       isTransactional: event.producer !== null,
     })
+    return event.isRestore === true && errorCode === errorCodes.UNKNOWN_MEMBER_ID ? 0 : errorCode
   }
   // A client that only stores offsets creates the group with its first commit.
   if (call.generationIdOrMemberEpoch < 0) return 0

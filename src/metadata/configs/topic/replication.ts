@@ -1,4 +1,5 @@
-import { bool, int, list } from '../definition.ts'
+import { RESTORE_MARK } from '../../restore-mark.ts'
+import { bool, int, list, text } from '../definition.ts'
 
 const throttled = {
   wanted: "'*', or a list of partition:broker pairs",
@@ -10,7 +11,7 @@ const throttled = {
   },
 }
 
-/** Replication and leader election. */
+/** Replication, leader election, and the restore from a backup. */
 export const topicReplicationConfigs = {
   'min.insync.replicas': int(1, {
     min: 1,
@@ -26,5 +27,11 @@ export const topicReplicationConfigs = {
   'follower.replication.throttled.replicas': list([], {
     rule: throttled,
     doc: 'Replicas whose incoming replication is limited to follower.replication.throttled.rate, as partition:broker pairs, or * for all. The limit applies only while a replica is out of sync.',
+  }),
+  'highwater.restoring': text(null, {
+    origin: 'Highwater',
+    pattern: RESTORE_MARK,
+    wanted: 'TOPIC/POINT/EPOCH',
+    doc: 'Present while the command `highwater backup restore --topic` fills the topic, which clients cannot use until then. The command creates the topic with it and removes it at the end.',
   }),
 }

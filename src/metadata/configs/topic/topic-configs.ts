@@ -4,7 +4,7 @@ import { topicReplicationConfigs } from './replication.ts'
 import { retentionConfigs } from './retention.ts'
 import { segmentConfigs } from './segments.ts'
 
-/** Every key that a topic can be given: those of Apache Kafka 4.4 and `flush.before.ack`. */
+/** Every key that a topic can be given: those of Apache Kafka 4.4, and two of Highwater's. */
 export const topicConfigs = {
   ...segmentConfigs,
   ...retentionConfigs,

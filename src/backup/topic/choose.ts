@@ -1,0 +1,95 @@
+/** Finds the point from which a topic comes back. */
+import type { ArchiveReader, Point } from '../../archive/index.ts'
+import { isoTime } from '../../base/index.ts'
+import { partitionOfLog } from '../names.ts'
+import { TopicRestoreError } from './error.ts'
+
+/** How far back to look for a deleted namesake of the topic that is restored. */
+const NAMESAKE_MS = 24 * 3_600_000
+
+export interface Wish {
+  /** The topic's name in the backup. */
+  readonly topic: string
+  /** Takes the newest point up to this time that has the topic. */
+  readonly timeMs?: number | undefined
+  readonly pointId?: string | undefined
+  readonly mayBeInexact?: boolean | undefined
+}
+
+/** Null if the point has no topic of this name. */
+export function topicIdIn({ logs }: Point, topic: string): string | null {
+  for (const log of logs.keys()) {
+    if (log.startsWith(`${topic}/`)) return partitionOfLog(log)?.topicId ?? null
+  }
+  return null
+}
+
+/**
+ * @param liveId of the topic that has the name now. Unless the wish names a time or a point, one
+ *   that was deleted before it is preferred: a producer may have created the live one by accident.
+ */
+export async function choosePoint(
+  reader: ArchiveReader,
+  { topic, timeMs, pointId, mayBeInexact = false }: Wish,
+  liveId: string | null,
+): Promise<Point> {
+  const refuse = (why: string): never => {
+    throw new TopicRestoreError('NOT_IN_BACKUP', topic, why)
+  }
+  if (pointId !== undefined) {
+    const { point } = await reader.choose({ id: pointId, mayBeInexact })
+    const loaded = await reader.load(point.id)
+    return topicIdIn(loaded, topic) === null ? refuse(`point ${pointId} does not have it`) : loaded
+  }
+  const find = (otherThan: string | null, isAny = mayBeInexact): Promise<Point | null> =>
+    reader.findNewest((point) => hasOther(point, topic, otherThan), {
+      mayBeInexact: isAny,
+      ...(timeMs !== undefined && { timeMs }),
+    })
+  const deleted = liveId !== null && timeMs === undefined ? await find(liveId) : null
+  const point = deleted ?? (await find(null))
+  if (point !== null) return point
+  const upTo = timeMs === undefined ? '' : ` up to ${isoTime(timeMs)}`
+  const isInInexact = !mayBeInexact && (await find(null, true)) !== null
+  return refuse(
+    isInInexact
+      ? `only inexact points${upTo} have it. Add --allow-inexact to take the newest of them`
+      : `no point of the backup${upTo} has it`,
+  )
+}
+
+/** The last point of a topic of the same name that was deleted in the day before `point`. */
+export async function findNamesake(
+  reader: ArchiveReader,
+  point: Point,
+  topic: string,
+): Promise<Point | null> {
+  const topicId = topicIdIn(point, topic)
+  const found = await reader.findNewest(
+    (older) => older.timeMs < point.timeMs - NAMESAKE_MS || hasOther(older, topic, topicId),
+    { timeMs: point.timeMs },
+  )
+  return found !== null && hasOther(found, topic, topicId) ? found : null
+}
+
+/** What became of the topic after the point, as far as the backup tells. */
+export type Sequel =
+  | { readonly kind: 'unknown' }
+  | { readonly kind: 'deleted' | 'continued'; readonly nextMs: number }
+
+export async function sequelOf(
+  reader: ArchiveReader,
+  point: Point,
+  topic: string,
+): Promise<Sequel> {
+  const points = await reader.points()
+  const next = points[points.findIndex(({ id }) => id === point.id) + 1]
+  if (next === undefined) return { kind: 'unknown' }
+  const goesOn = topicIdIn(await reader.load(next.id), topic) === topicIdIn(point, topic)
+  return { kind: goesOn ? 'continued' : 'deleted', nextMs: next.timeMs }
+}
+
+function hasOther(point: Point, topic: string, topicId: string | null): boolean {
+  const found = topicIdIn(point, topic)
+  return found !== null && found !== topicId
+}

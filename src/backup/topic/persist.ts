@@ -1,0 +1,27 @@
+import { Backoff, KafkaError, mayPass } from '../../client/index.ts'
+import type { ClusterClient } from '../../client/index.ts'
+import { errorCodes } from '../../protocol/index.ts'
+
+/** A restore is long, so it sits out an election or a restart even with a short request timeout. */
+const PATIENCE_MS_MIN = 60_000
+
+/**
+ * Repeats `work` while it fails for a reason that may pass. The patience begins anew whenever `work`
+ * calls `onProgress`.
+ */
+export async function persist<T>(
+  client: ClusterClient,
+  work: (onProgress: () => void) => Promise<T>,
+): Promise<T> {
+  const backoff = new Backoff(client, Math.max(client.timeoutMs, PATIENCE_MS_MIN))
+  for (;;) {
+    try {
+      return await work(() => backoff.reset())
+    } catch (error) {
+      // An earlier step was lost, and the next try asks where the log ends.
+      const isGap =
+        error instanceof KafkaError && error.errorCode === errorCodes.OUT_OF_ORDER_SEQUENCE_NUMBER
+      if (!(isGap || mayPass(error)) || !(await backoff.pause())) throw error
+    }
+  }
+}

@@ -1,0 +1,91 @@
+/** What a point holds of one topic, and the topic that is made of it. Pure. */
+import type { ArchivedLog, Point } from '../../archive/index.ts'
+import { isoTime } from '../../base/index.ts'
+import { parseConfig, RESTORE_KEY, topicConfig } from '../../metadata/index.ts'
+import type { MetadataImage, RestoreMark } from '../../metadata/index.ts'
+import { logNameOf } from '../names.ts'
+import { topicIdIn } from './choose.ts'
+import { TopicRestoreError } from './error.ts'
+
+/** More than the elections between a point and the deletion, whose epochs clients may remember. */
+const EPOCH_LEAP = 1_000
+/** These name the brokers of a reassignment that is over. */
+const THROTTLED = /^(leader|follower)\.replication\.throttled\.replicas$/
+
+export interface PartitionPlan extends Pick<ArchivedLog, 'start' | 'end' | 'extents'> {
+  /** Its name in the archive. */
+  readonly log: string
+}
+
+export interface TopicPlan {
+  readonly point: Point
+  readonly mark: RestoreMark
+  /** As it was. The restored topic gets a new one. */
+  readonly topicId: string
+  readonly partitions: readonly PartitionPlan[]
+  readonly replicationFactor: number
+  readonly configs: ReadonlyMap<string, string>
+  /** As stored in the archive. */
+  readonly sizeBytes: number
+  readonly warnings: readonly string[]
+}
+
+/** @param image the point's metadata */
+export function planTopic(point: Point, image: MetadataImage, topic: string): TopicPlan {
+  const refuse = (what: string): never => {
+    const why = `point ${point.id} lacks ${what}. Choose another with --time`
+    throw new TopicRestoreError('NOT_IN_BACKUP', topic, why)
+  }
+  const archived = image.topics.byId(topicIdIn(point, topic) ?? '') ?? refuse('its metadata')
+  const own = image.configs.ofTopic(topic)
+  if (own.has(RESTORE_KEY)) refuse('some of its records, because it was being restored then')
+  let epochMax = 0
+  const partitions = archived.partitions.map(({ index, leaderEpoch }) => {
+    const log = logNameOf({ topic, topicId: archived.id, partition: index })
+    const { start, end, extents } = point.logs.get(log) ?? refuse(`its partition ${index}`)
+    epochMax = Math.max(epochMax, leaderEpoch, extents.at(-1)?.mark ?? 0)
+    return { log, start, end, extents }
+  })
+  const settings = [...own].filter(([key]) => !THROTTLED.test(key))
+  const unknown = settings.filter((setting) => !isKnown(setting))
+  const [first] = archived.partitions
+  return {
+    point,
+    mark: { topic, pointId: point.id, leaderEpoch: epochMax + EPOCH_LEAP },
+    topicId: archived.id,
+    partitions,
+    // During a reassignment a partition has both its old and its new replicas.
+    replicationFactor: (first?.replicas.length ?? 1) - (first?.removingReplicas.length ?? 0),
+    configs: new Map(settings.filter(isKnown)),
+    sizeBytes: partitions.flatMap((it) => it.extents).reduce((sum, it) => sum + it.sizeBytes, 0),
+    warnings: [
+      ...point.doubts.map((doubt) => `The point is inexact: ${doubt}`),
+      ...unknown.map(([key]) => `The setting ${key} is left out: Highwater cannot apply it.`),
+    ],
+  }
+}
+
+function isKnown([key, text]: readonly [string, string]): boolean {
+  const definition = topicConfig(key)
+  const canApply = definition !== undefined && key !== 'remote.storage.enable'
+  return canApply && parseConfig(key, definition, text).ok
+}
+
+/**
+ * Null unless retention may delete restored records at once.
+ *
+ * @param effective the restored topic's settings, with those that it inherits
+ */
+export function retentionWarning(
+  { partitions }: TopicPlan,
+  effective: ReadonlyMap<string, string | null>,
+  nowMs: number,
+): string | null {
+  const retentionMs = Number(effective.get('retention.ms') ?? -1)
+  if (retentionMs < 0 || effective.get('cleanup.policy')?.includes('delete') !== true) return null
+  const oldestMs = partitions
+    .flatMap(({ start, extents }) => extents.filter((it) => it.offsetEnd > start))
+    .reduce((min, it) => (it.oldestMs < 0 ? min : Math.min(min, it.oldestMs)), Infinity)
+  if (oldestMs >= nowMs - retentionMs) return null
+  return `Records from ${isoTime(oldestMs)} on are restored, but retention.ms=${retentionMs} lets the cluster delete those before ${isoTime(nowMs - retentionMs)} as soon as the restore ends. --suspend-retention keeps them.`
+}

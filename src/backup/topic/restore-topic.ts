@@ -1,0 +1,194 @@
+/**
+ * Brings one topic back from an archive into a running cluster, as a client:
+ *
+ * 1. Create it with a mark that names the point (`metadata/restore-mark.ts`). Clients do not see it.
+ * 2. Append the archived batches, end the open transactions, and set the log starts.
+ * 3. Commit the groups' offsets.
+ * 4. Remove the mark.
+ *
+ * The mark is all the state that a restore has, and each step can be repeated. So an interrupted
+ * restore goes on when it is run again, and two of the same point do no harm to each other.
+ */
+import type { ArchiveReader, Point } from '../../archive/index.ts'
+import { isoTime } from '../../base/index.ts'
+import { KafkaError } from '../../client/index.ts'
+import type { ClusterClient } from '../../client/index.ts'
+import { COORDINATOR_TOPICS, formatRestoreMark, RESTORE_KEY } from '../../metadata/index.ts'
+import type { RestoreMark } from '../../metadata/index.ts'
+import { errorCodes } from '../../protocol/index.ts'
+import { decodeMetadataFile } from '../metadata-file.ts'
+import { METADATA_FILE } from '../names.ts'
+import { choosePoint, findNamesake, sequelOf, topicIdIn } from './choose.ts'
+import type { Sequel, Wish } from './choose.ts'
+import { readCommitting, readOffsets } from './coordinator-state.ts'
+import { copyTopic } from './copy.ts'
+import { TopicRestoreError } from './error.ts'
+import { restoreOffsets } from './group-offsets.ts'
+import { planTopic, retentionWarning } from './plan.ts'
+import type { TopicPlan } from './plan.ts'
+import { checkBrokers, create, handOver, lookAt } from './target.ts'
+import type { Target } from './target.ts'
+
+const NO_RETENTION = ['retention.ms', 'retention.bytes'].map((name) => ({ name, value: '-1' }))
+
+export interface RestoreTopicOptions extends Wish {
+  /** The name that the topic gets. Default: its old one. */
+  readonly as?: string | undefined
+  /** Leaves the topic with `retention.ms` and `retention.bytes` at -1. */
+  readonly suspendRetention?: boolean | undefined
+  /** Checks all that can be checked, and changes nothing. */
+  readonly dryRun?: boolean | undefined
+  /** Called once, before the first batch is sent. */
+  readonly onStart?: (start: RestoreStart) => void
+  readonly onProgress?: (doneBytes: number, totalBytes: number) => void
+  readonly onWarning?: (message: string) => void
+}
+
+export interface RestoreStart {
+  readonly name: string
+  readonly plan: TopicPlan
+  readonly replicationFactor: number
+  readonly sequel: Sequel
+  /** Those that had offsets in the topic. */
+  readonly groups: readonly string[]
+  /** An earlier run has created the topic. */
+  readonly isResumed: boolean
+}
+
+export interface RestoredTopic extends RestoreStart {
+  /** One for each partition of each transaction that was open at the point. 0 in a dry run. */
+  readonly markerCount: number
+}
+
+/** Rejects with TopicRestoreError, the client's errors, ArchiveError or StoreError. */
+export async function restoreTopic(
+  client: ClusterClient,
+  reader: ArchiveReader,
+  options: RestoreTopicOptions,
+): Promise<RestoredTopic> {
+  const { topic, as: name = topic, onWarning = () => {} } = options
+  const internal = [topic, name].find((it) => COORDINATOR_TOPICS.includes(it))
+  if (internal !== undefined) {
+    const why = `${internal} belongs to the coordinators, and comes back only with the whole cluster`
+    throw new TopicRestoreError('INTERNAL_TOPIC', topic, why)
+  }
+  // A cluster that is not there at all is reported at once.
+  await client.metadata([])
+  await checkBrokers(client, topic)
+  const hold = await reader.hold(onWarning)
+  try {
+    return await restoreHeld(client, reader, { ...options, as: name, onWarning })
+  } catch (error) {
+    if (!(error instanceof KafkaError) || error.errorCode !== errorCodes.POLICY_VIOLATION)
+      throw error
+    const why = `another restore has finished '${name}' meanwhile, or somebody has removed its setting ${RESTORE_KEY}`
+    throw new TopicRestoreError('OTHER_RESTORE', topic, why)
+  } finally {
+    await hold.release()
+  }
+}
+
+type Options = RestoreTopicOptions & {
+  readonly as: string
+  readonly onWarning: (message: string) => void
+}
+
+async function restoreHeld(
+  client: ClusterClient,
+  reader: ArchiveReader,
+  options: Options,
+): Promise<RestoredTopic> {
+  const { topic, as: name, dryRun = false, onProgress = () => {} } = options
+  const existing = await lookAt(client, name)
+  const point = await findPoint(client, reader, options, existing)
+  const metadata = await reader.readFile(point, METADATA_FILE)
+  if (metadata === null) {
+    throw new TopicRestoreError('NOT_IN_BACKUP', topic, `point ${point.id} has no metadata`)
+  }
+  const plan = planTopic(point, decodeMetadataFile(metadata), topic)
+  const committing = await readCommitting(reader, point)
+  const offsets = await readOffsets(reader, plan, committing)
+  const sequel = await sequelOf(reader, point, topic)
+
+  const target = existing ?? (await create(client, name, plan, dryRun))
+  if (target.mark === null) throw alreadyExists(options, point, target)
+  if (formatRestoreMark(target.mark) !== formatRestoreMark(plan.mark)) {
+    throw otherRestore(options, target.mark)
+  }
+  const { topicId, replicationFactor } = target
+  const groups = [...offsets.keys()].sort()
+  const start = { name, plan, replicationFactor, sequel, groups, isResumed: existing !== null }
+  options.onStart?.(start)
+  for (const warning of warningsOf(client, plan, target, options)) options.onWarning(warning)
+  if (dryRun) return { ...start, markerCount: 0 }
+
+  const markerCount = await copyTopic(client, reader, {
+    plan,
+    name,
+    topicId,
+    committing,
+    onProgress,
+  })
+  for (const [group, own] of offsets) await restoreOffsets(client, group, name, own)
+  await handOver(client, name, options.suspendRetention === true ? NO_RETENTION : [])
+  return { ...start, markerCount }
+}
+
+/** @param existing the topic that has the wanted name now */
+async function findPoint(
+  client: ClusterClient,
+  reader: ArchiveReader,
+  options: Options,
+  existing: Target | null,
+): Promise<Point> {
+  const { topic, as: name, timeMs, pointId } = options
+  const isOpen = timeMs === undefined && pointId === undefined
+  const mark = existing?.mark ?? null
+  if (mark !== null && isOpen) {
+    const isKept = (await reader.points()).some(({ id }) => id === mark.pointId)
+    if (mark.topic !== topic || !isKept) throw otherRestore(options, mark, isKept)
+    return reader.load(mark.pointId)
+  }
+  const live = name === topic ? existing : await lookAt(client, topic)
+  const point = await choosePoint(reader, options, live?.topicId ?? null)
+  if (existing?.mark === null) throw alreadyExists(options, point, existing)
+  const namesake = isOpen ? await findNamesake(reader, point, topic) : null
+  if (namesake !== null) {
+    options.onWarning(
+      `An earlier topic '${topic}' was deleted after ${isoTime(namesake.timeMs)}. If you want that one, add --point ${namesake.id}`,
+    )
+  }
+  return point
+}
+
+function warningsOf(
+  { io }: ClusterClient,
+  plan: TopicPlan,
+  { replicationFactor, settings }: Target,
+  { suspendRetention }: Options,
+): string[] {
+  const warnings = [...plan.warnings]
+  if (replicationFactor < plan.replicationFactor) {
+    warnings.push(
+      `The topic had ${plan.replicationFactor} replicas. It gets ${replicationFactor}, because the cluster has no more brokers.`,
+    )
+  }
+  const expiry = suspendRetention ? null : retentionWarning(plan, settings, io.clock.wallMs())
+  return expiry === null ? warnings : [...warnings, expiry]
+}
+
+function alreadyExists({ topic, as: name }: Options, point: Point, target: Target): Error {
+  const isNamesake = name === topic && topicIdIn(point, topic) !== target.topicId
+  const why = isNamesake
+    ? `a new topic has its name, and a restore never overwrites. A client may have created that one by using it. Either add --as NEW_NAME, or stop the clients, delete the new topic, and run this again with --point ${point.id}`
+    : `topic '${name}' exists, and a restore never overwrites. Choose a new name with --as`
+  return new TopicRestoreError('TOPIC_EXISTS', topic, why)
+}
+
+function otherRestore({ topic, as: name }: Options, mark: RestoreMark, isKept = true): Error {
+  const finish = isKept
+    ? `. Finish that with --topic ${mark.topic} --as ${name} --point ${mark.pointId}, or delete`
+    : ', which this backup does not have. Delete'
+  const why = `'${name}' is being restored from point ${mark.pointId}${finish} topic '${name}' to begin anew`
+  return new TopicRestoreError('OTHER_RESTORE', topic, why)
+}

@@ -1,0 +1,120 @@
+/** Sends the steps of a restore to their leaders: many in a request, and several requests at once. */
+import { partitionName, present, ZERO_UUID } from '../../base/index.ts'
+import type { TopicState } from '../../client/admin/index.ts'
+import { checkError } from '../../client/index.ts'
+import type { ClusterClient } from '../../client/index.ts'
+import { encodeStep, RESTORE_ACKS, RESTORE_VERSION } from '../../leading/index.ts'
+import type { RestoreStep } from '../../leading/index.ts'
+import { errorCodes, ProduceRequest, ProduceResponse } from '../../protocol/index.ts'
+import type { NodeConnection } from '../../rpc/index.ts'
+import type { Decoded } from '../../wire/index.ts'
+
+/** A request is sent when it has this much. Only a single batch makes a step larger. */
+export const REQUEST_BYTES = 1024 * 1024
+const REQUEST_STEPS = 500
+const IN_FLIGHT_MAX = 8
+
+interface Queued {
+  readonly index: number
+  readonly records: Buffer[]
+  /** Gets the log end, up to which all is committed. */
+  readonly onCommitted: (end: number) => void
+}
+
+/** It never retries: after the first failure, its methods throw that. */
+export class StepPipe {
+  readonly #client: ClusterClient
+  readonly #topic: TopicState
+  readonly #queues = new Map<number, { steps: Queued[]; sizeBytes: number }>()
+  readonly #inFlight = new Set<Promise<void>>()
+  /** One until a broker has answered without a quota's delay: the others would time out behind it. */
+  #inFlightMax = 1
+  #failure: { readonly error: unknown } | null = null
+
+  constructor(client: ClusterClient, topic: TopicState) {
+    this.#client = client
+    this.#topic = topic
+  }
+
+  /** Waits while too much is in flight. Call it again only after that. */
+  async add(index: number, step: RestoreStep, onCommitted: Queued['onCommitted']): Promise<void> {
+    const leader = this.#topic.partitions[index]?.leader ?? -1
+    if (leader < 0) this.#check(index, errorCodes.LEADER_NOT_AVAILABLE)
+    const queue = this.#queues.get(leader) ?? { steps: [], sizeBytes: 0 }
+    this.#queues.set(leader, queue)
+    queue.steps.push({ index, records: encodeStep(step), onCommitted })
+    queue.sizeBytes += step.batches.length
+    if (queue.sizeBytes >= REQUEST_BYTES || queue.steps.length >= REQUEST_STEPS) {
+      await this.#send(leader, queue.steps)
+    }
+  }
+
+  /** Resolves when all steps are committed. */
+  async drain(): Promise<void> {
+    for (const [leader, { steps }] of this.#queues) await this.#send(leader, steps)
+    await this.settled()
+    this.#throwFailure()
+  }
+
+  /** Resolves when no request is in flight. */
+  async settled(): Promise<void> {
+    await Promise.all(this.#inFlight)
+  }
+
+  async #send(leader: number, steps: readonly Queued[]): Promise<void> {
+    this.#queues.delete(leader)
+    while (this.#inFlight.size >= this.#inFlightMax) await Promise.race(this.#inFlight)
+    this.#throwFailure()
+    const node = await this.#client.node(leader, 'restore')
+    const request = sendSteps(node, this.#topic.topicId, steps)
+      .then((answer) => this.#take(steps, answer))
+      .catch((error: unknown) => void (this.#failure ??= { error }))
+      .finally(() => this.#inFlight.delete(request))
+    this.#inFlight.add(request)
+  }
+
+  async #take(steps: readonly Queued[], answer: Decoded<typeof ProduceResponse>): Promise<void> {
+    const { responses, throttleTimeMs } = answer
+    this.#inFlightMax = throttleTimeMs > 0 ? 1 : IN_FLIGHT_MAX
+    if (throttleTimeMs > 0) await this.#client.pause(throttleTimeMs)
+    for (const [at, { index, onCommitted }] of steps.entries()) {
+      const result = responses[0]?.partitionResponses[at]
+      this.#check(index, result?.errorCode ?? errorCodes.UNKNOWN_SERVER_ERROR, result?.errorMessage)
+      onCommitted(present(result, 'It has no error').baseOffset)
+    }
+  }
+
+  #check(index: number, errorCode: number, message?: string | null): void {
+    checkError(errorCode, `write to ${partitionName(this.#topic.name, index)}`, message)
+  }
+
+  #throwFailure(): void {
+    if (this.#failure !== null) throw this.#failure.error
+  }
+}
+
+/** Asks with a step for no topic, which other brokers refuse. Throws KafkaError without the right. */
+export async function canRestore(node: NodeConnection): Promise<boolean> {
+  if ((node.versionOf(ProduceRequest) ?? 0) < RESTORE_VERSION) return false
+  const { responses } = await sendSteps(node, ZERO_UUID, [{ index: 0, records: [] }])
+  const errorCode = responses[0]?.partitionResponses[0]?.errorCode
+  if (errorCode === errorCodes.CLUSTER_AUTHORIZATION_FAILED) {
+    checkError(errorCode, 'restore a topic', 'It needs the right ALTER on the cluster.')
+  }
+  return errorCode === 0
+}
+
+function sendSteps(
+  node: NodeConnection,
+  topicId: string,
+  partitionData: ReadonlyArray<Pick<Queued, 'index' | 'records'>>,
+): Promise<Decoded<typeof ProduceResponse>> {
+  const { timeoutMs } = node
+  return node.send(
+    ProduceRequest,
+    ProduceResponse,
+    { acks: RESTORE_ACKS, timeoutMs, topicData: [{ name: '', topicId, partitionData }] },
+    // The broker waits for the commit, and then for the log start. Its own error should arrive.
+    { version: RESTORE_VERSION, timeoutMs: 3 * timeoutMs },
+  )
+}

@@ -1,0 +1,110 @@
+/** The topic in the running cluster: looks at it, creates it, and hands it over. */
+import {
+  alterConfigs,
+  createTopics,
+  describeTopicConfigs,
+  describeTopics,
+} from '../../client/admin/index.ts'
+import type { ConfigChange } from '../../client/admin/index.ts'
+import { checkError, KafkaError } from '../../client/index.ts'
+import type { ClusterClient } from '../../client/index.ts'
+import { formatRestoreMark, RESTORE_KEY, restoreMarkOf } from '../../metadata/index.ts'
+import type { RestoreMark } from '../../metadata/index.ts'
+import { errorCodes } from '../../protocol/index.ts'
+import { TopicRestoreError } from './error.ts'
+import { persist } from './persist.ts'
+import type { TopicPlan } from './plan.ts'
+import { canRestore } from './step-pipe.ts'
+
+export interface Target {
+  readonly topicId: string
+  readonly replicationFactor: number
+  /** With those that it inherits. */
+  readonly settings: ReadonlyMap<string, string | null>
+  /** Null unless it is being restored. */
+  readonly mark: RestoreMark | null
+}
+
+/** Any broker may come to lead a partition, so each must be able to. */
+export function checkBrokers(client: ClusterClient, topic: string): Promise<void> {
+  return persist(client, async () => {
+    for (const { nodeId } of (await client.metadata([])).brokers) {
+      if (await canRestore(await client.node(nodeId))) continue
+      const why = `broker ${nodeId} runs Apache Kafka or an earlier Highwater, which cannot append records at their old offsets`
+      throw new TopicRestoreError('UNSUPPORTED_CLUSTER', topic, why)
+    }
+  })
+}
+
+/** Null if there is no such topic. */
+export function lookAt(client: ClusterClient, name: string): Promise<Target | null> {
+  return persist(client, async () => {
+    try {
+      const [topic] = await describeTopics(client, [name])
+      const rows = (await describeTopicConfigs(client, [name], null)).get(name) ?? []
+      if (topic === undefined) return null
+      return targetOf(topic.topicId, topic.partitions[0]?.replicas.length ?? 0, rows)
+    } catch (error) {
+      const { UNKNOWN_TOPIC_OR_PARTITION } = errorCodes
+      if (error instanceof KafkaError && error.errorCode === UNKNOWN_TOPIC_OR_PARTITION) return null
+      throw error
+    }
+  })
+}
+
+/**
+ * Creates the marked topic, with fewer replicas if the cluster has fewer brokers. If the name is
+ * taken, by another restore or by a try whose answer was lost, it returns that topic.
+ */
+export function create(
+  client: ClusterClient,
+  name: string,
+  plan: TopicPlan,
+  validateOnly: boolean,
+): Promise<Target> {
+  const configs = [...plan.configs, [RESTORE_KEY, formatRestoreMark(plan.mark)] as const]
+  return persist(client, async () => {
+    for (let replicationFactor = plan.replicationFactor; ; replicationFactor--) {
+      const topic = { name, partitions: plan.partitions.length, replicationFactor, configs }
+      const [created] = await createTopics(client, [topic], { validateOnly })
+      const { errorCode = errorCodes.UNKNOWN_SERVER_ERROR, errorMessage } = created ?? {}
+      if (errorCode === errorCodes.INVALID_REPLICATION_FACTOR && replicationFactor > 1) continue
+      if (errorCode === errorCodes.INVALID_CONFIG && errorMessage?.includes(RESTORE_KEY)) {
+        const why = `the active controller runs Apache Kafka or an earlier Highwater, which does not know the setting ${RESTORE_KEY}`
+        throw new TopicRestoreError('UNSUPPORTED_CLUSTER', plan.mark.topic, why)
+      }
+      if (errorCode === errorCodes.TOPIC_ALREADY_EXISTS) {
+        const existing = await lookAt(client, name)
+        if (existing !== null) return existing
+        // The broker has not heard of it yet.
+        checkError(errorCodes.UNKNOWN_TOPIC_OR_PARTITION, `describe topic '${name}'`)
+      }
+      checkError(errorCode, `create topic '${name}'`, errorMessage)
+      checkError(created?.topicConfigErrorCode ?? 0, `describe the settings of topic '${name}'`)
+      return targetOf(created?.topicId ?? '', replicationFactor, created?.configs ?? [])
+    }
+  })
+}
+
+/** Removes the mark together with the other changes, and waits until a broker serves the topic. */
+export function handOver(
+  client: ClusterClient,
+  name: string,
+  changes: readonly ConfigChange[],
+): Promise<void> {
+  return persist(client, async () => {
+    const all = [...changes, { name: RESTORE_KEY, value: null }]
+    await alterConfigs(client, { kind: 'topic', name }, all, false)
+    await client.topic(name)
+  })
+}
+
+function targetOf(
+  topicId: string,
+  replicationFactor: number,
+  rows: ReadonlyArray<{ readonly name: string; readonly value: string | null }>,
+): Target {
+  const settings = new Map(rows.map(({ name, value }) => [name, value]))
+  const mark = restoreMarkOf(new Map([[RESTORE_KEY, settings.get(RESTORE_KEY) ?? '']]))
+  return { topicId, replicationFactor, settings, mark }
+}
