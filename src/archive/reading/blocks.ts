@@ -110,8 +110,22 @@ export function inStoredOrder(
   for (const log of new Set(logs)) advance(log, 0)
   const ordered: Array<Extent & { log: string }> = []
   for (let head = heads.pop(); head !== undefined; head = heads.pop()) {
-    ordered.push({ ...head.extent, log: head.log })
-    advance(head.log, head.index + 1)
+    // A spread is several times slower, and there may be millions.
+    const { log, extent, index } = head
+    const { pack, position, sizeBytes, crc, offset, offsetEnd, mark, oldestMs, newestMs } = extent
+    ordered.push({
+      log,
+      pack,
+      position,
+      sizeBytes,
+      crc,
+      offset,
+      offsetEnd,
+      mark,
+      oldestMs,
+      newestMs,
+    })
+    advance(log, index + 1)
   }
   return ordered
 }

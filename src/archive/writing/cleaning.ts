@@ -8,7 +8,6 @@ import type { Archive } from '../archive.ts'
 import { ArchiveError, isDamage } from '../errors.ts'
 import type { Folder } from '../folder.ts'
 import { readClaim, readPoint } from '../format/bodies.ts'
-import type { PointBody } from '../format/bodies.ts'
 import {
   BASES,
   CHANGES,
@@ -22,7 +21,7 @@ import {
 } from '../format/names.ts'
 import type { PointName } from '../format/names.ts'
 import type { HoldWatch } from '../holds.ts'
-import { Catalog } from '../reading/catalog.ts'
+import { Catalog, readFloor } from '../reading/catalog.ts'
 
 export interface Cleaned {
   readonly points: number
@@ -69,20 +68,36 @@ export async function clean(
   const { folder } = archive
   const { base } = cleaning
   const catalog = await Catalog.read(folder)
-  if (base.place < catalog.floor) return NOTHING_CLEANED
   const bases = catalog.bases.filter(({ place }) => place <= base.place)
-  if (bases.at(-1)?.key !== base.key) throw notListed(folder, base.key)
   // With the old floor, this finishes what a crash or a hold has left.
   const place = newFloorOf(bases, cleaning) ?? catalog.floor
-  const floor = bases.find((candidate) => candidate.place === place)
-  if ((await holds.isHeld()) || floor === undefined) return NOTHING_CLEANED
+  try {
+    if (bases.at(-1)?.key !== base.key) throw notListed(folder, base.key)
+    const floor = bases.find((candidate) => candidate.place === place)
+    if ((await holds.isHeld()) || floor === undefined) return NOTHING_CLEANED
+    return await cleanBelow(archive, holds, { catalog, floor, ownRun: base.run })
+  } catch (error) {
+    // Nothing is amiss if another writer has cleaned further meanwhile.
+    const isOvertaken = async () => base.place < catalog.floor || place < (await readFloor(folder))
+    if (isDamage(error) && (await isOvertaken())) return NOTHING_CLEANED
+    throw error
+  }
+}
+
+async function cleanBelow(
+  archive: Archive,
+  holds: HoldWatch,
+  { catalog, floor, ownRun }: { catalog: Catalog; floor: PointName; ownRun: string },
+): Promise<Cleaned> {
+  const { folder } = archive
+  const { place } = floor
   // A base that cannot be read must not take the place of older ones that can.
   const body = await getBody(archive, floor.key, (fields) => readPoint(fields, floor))
   if (place !== catalog.floor) await folder.put(FLOORS + place, [])
 
   // Whoever takes a hold or writes a claim from now on sees the floor.
   if (await holds.isHeld()) return NOTHING_CLEANED
-  const kept = await claimedPacks(archive, floor.run, base.run, catalog.bases)
+  const kept = await claimedPacks(archive, floor.run, ownRun, catalog.bases)
   const { packNumberEnd, pendingPacks } = present(body.base, 'the floor is a base')
   for (const pack of [...body.packs.keys(), ...pendingPacks]) kept.add(pack)
 
@@ -127,7 +142,7 @@ async function takenOver(
     // The run's first base knows it too.
     const first = bases.find((base) => base.run === run && base.number === 1)
     if (!isDamage(error) || first === undefined) throw error
-    const body: PointBody = await getBody(archive, first.key, (fields) => readPoint(fields, first))
+    const body = await getBody(archive, first.key, (fields) => readPoint(fields, first))
     return [...body.packs.keys(), ...(body.base?.pendingPacks ?? [])]
   }
 }
