@@ -23,6 +23,7 @@ export function orUsageError<T>(plan: () => T): T {
  * Expected errors, for which the message is enough. Any other error is a bug and prints its stack.
  */
 const EXPECTED = new Set([
+  'ArchiveError',
   'ArgumentError',
   'ConfigError',
   'DamagedBatchError',
@@ -35,7 +36,9 @@ const EXPECTED = new Set([
   'QuorumError',
   'RangeError',
   'RecordsError',
+  'RestoreError',
   'RpcError',
+  'StoreError',
   'TestClusterError',
   'UnreachableError',
   'UsageError',

@@ -159,7 +159,10 @@ export class ActiveController {
     const { bootstrap, broker } = this.#options
     const records = activationRecords(image, isTransactionOpen, bootstrap, broker)
     // The bootstrap records come from a file, so they must not be able to fail an assertion.
-    if (records.length > 0) this.#write(records, () => {})
+    // Those of a restore are many. They are one metadata transaction, which may span batches.
+    for (let i = 0; i < records.length; i += RECORDS_PER_BATCH) {
+      this.#write(records.slice(i, i + RECORDS_PER_BATCH), () => {})
+    }
   }
 
   /** Refuses what has not been appended yet, because this node may soon lead another epoch. */

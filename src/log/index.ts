@@ -23,7 +23,17 @@ export { listPartitionDirs, removePartitionDir } from './dirs/partition-dirs.ts'
 export type { PartitionDir } from './dirs/partition-dirs.ts'
 export { surveyLogDir } from './dirs/survey.ts'
 export type { LogDirSurvey } from './dirs/survey.ts'
-export { canMove, LOCK, parseMovedDirName, parsePartitionDirName } from './names.ts'
+export {
+  canMove,
+  LOCK,
+  parseMovedDirName,
+  parsePartitionDirName,
+  RESTORED,
+  RESTORING,
+} from './names.ts'
+export { LogBuilder } from './restore/log-builder.ts'
+export type { LogOutline } from './restore/log-builder.ts'
+export { BUILT_FILES, finishLogDir, refuseUnfinishedRestore } from './restore/log-dir.ts'
 export type { Fate } from './names.ts'
 export { Pacer } from './tasks/pacer.ts'
 export { PartitionLog } from './partition-log.ts'

@@ -1,4 +1,4 @@
-export { readFormatNode } from './storage/format-node.ts'
+export { readFormatNode, readRestoreNode, readSettings } from './storage/format-node.ts'
 export { deleteStrays, findStrays } from './storage/strays.ts'
 export type { Stray, StrayReason } from './storage/strays.ts'
 export { backupKeyOf, backupSettingsOf, s3SettingsOf } from './config/backup-settings.ts'

@@ -30,7 +30,7 @@ import { ConsoleUsers } from './console-users.ts'
 import { consoleUrl, openHttp } from './http-port.ts'
 import { ControllerRegistration } from './cluster/controller-registration.ts'
 import { EventLog } from './reports/event-log.ts'
-import { checkEvidence } from './storage/evidence.ts'
+import { checkEvidence, forgetRestore } from './storage/evidence.ts'
 import { formatNewNode } from './storage/first-start.ts'
 import { establishIdentity } from './storage/identity.ts'
 import { LastRun } from './storage/last-run.ts'
@@ -139,6 +139,7 @@ async function assemble(
     : quorum.whenCaughtUp().then(() => [])
   const settled = unlessFailed(started, Promise.race([failed.promise, refusal]))
   kafka = await reportWhileWaiting(io, () => waitingReason(core), settled)
+  await forgetRestore(io.disk, config)
   await security.startServing(core.metadata, identity.clusterId)
   core.server.serve()
   phase = 'serving'

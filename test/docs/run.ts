@@ -24,7 +24,7 @@ import { PrivateNetwork } from './network.ts'
 import { Reader, type Desk } from './reader.ts'
 import { stepsOf, type Step } from './steps.ts'
 
-const PAGES = ['README.md', 'docs/{start/*,guides/*,concepts/how-it-works}.md']
+const PAGES = ['README.md', 'docs/{start/*,guides/*,concepts/how-it-works,operations/backup}.md']
 const INSTALL_PAGE = 'docs/start/install.md'
 const TARBALL = `highwater-${manifest.version}.tgz`
 const PATH = userPath(dirname(process.execPath))

@@ -91,6 +91,11 @@ export const commands: readonly CommandEntry[] = [
     load: () => import('./feature.ts'),
   },
   {
+    name: 'backup',
+    summary: 'Watch, check and restore the continuous backup',
+    load: () => import('./backup.ts'),
+  },
+  {
     name: 'doctor',
     summary: 'What is risky in a cluster, and what to do about it',
     load: () => import('./doctor.ts'),

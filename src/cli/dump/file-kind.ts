@@ -33,6 +33,8 @@ const BY_NAME: ReadonlyMap<string, FileKind> = new Map([
   ['partition.metadata', 'properties'],
   ['quorum-state', 'json'],
   ['.kafka_cleanshutdown', 'json'],
+  ['highwater.restoring', 'json'],
+  ['highwater.restored', 'json'],
   ['highwater.journal', 'journal'],
   ['highwater.contiguous', 'contiguousMark'],
   ['highwater.reserve', 'reserve'],

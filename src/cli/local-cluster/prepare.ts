@@ -1,5 +1,6 @@
 import { randomUuid } from '../../base/index.ts'
 import { nodeClock, nodeDisk, nodeEntropy } from '../../io/index.ts'
+import { refuseUnfinishedRestore } from '../../log/index.ts'
 import { formatDirectories, readIdentity } from '../../quorum/index.ts'
 import { UsageError } from '../failure.ts'
 import type { LocalNode } from './plan.ts'
@@ -10,12 +11,14 @@ import type { LocalNode } from './plan.ts'
  *
  * @throws UsageError if `dataDir` belongs to a single node, only some directories are formatted, or
  *   they belong to different clusters
- * @throws QuorumError, DiskError
+ * @throws QuorumError, LogError, DiskError
  */
 export async function prepareLocalCluster(
   dataDir: string,
   nodes: readonly LocalNode[],
 ): Promise<void> {
+  for (const dir of [dataDir, ...nodes.map(({ logDir }) => logDir)])
+    refuseUnfinishedRestore(nodeDisk, dir)
   if (readIdentity(nodeDisk, dataDir) !== null) {
     throw new UsageError(
       `Cannot start a cluster in ${dataDir}: it holds the data of a single node. Start that without --nodes, or choose another directory with --data`,

@@ -38,6 +38,6 @@ For production:
 `
 }
 
-function quoteForShell(text: string): string {
-  return /^[\w./-]+$/.test(text) ? text : `'${text.replaceAll("'", String.raw`'\''`)}'`
+export function quoteForShell(text: string): string {
+  return /^[\w@:,=./-]+$/.test(text) ? text : `'${text.replaceAll("'", String.raw`'\''`)}'`
 }

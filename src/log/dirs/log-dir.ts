@@ -33,6 +33,7 @@ import {
   writeMetaProperties,
 } from './meta-properties.ts'
 import { LOCK, METADATA_PARTITION, parsePartitionDirName, RECOVERY_POINTS } from '../names.ts'
+import { refuseUnfinishedRestore } from '../restore/log-dir.ts'
 import { SharedTask } from '../tasks/shared-task.ts'
 import { Trash } from './trash.ts'
 import { removeContiguousMark, writeContiguousMark } from './contiguous-mark.ts'
@@ -114,6 +115,7 @@ export class LogDir implements LogEnv, LogDirStatus {
    */
   async open(): Promise<void> {
     const { disk } = this
+    refuseUnfinishedRestore(disk, this.path)
     try {
       this.#rawDisk.makeDirectory(this.path)
       this.#unlock = this.#rawDisk.lock(`${this.path}/${LOCK}`)

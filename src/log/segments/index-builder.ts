@@ -17,6 +17,7 @@ export class IndexBuilder {
   #indexedPosition = 0
   #positionEnd = 0
   #largest: TimestampOffset
+  #indexedTimestampMs = -1
 
   /** @param intervalBytes `index.interval.bytes` */
   constructor(baseOffset: number, intervalBytes: number) {
@@ -41,6 +42,12 @@ export class IndexBuilder {
     this.#positionEnd = position + header.sizeBytes
   }
 
+  /** Hands over the entries so far if there are `countMin`. {@link contents} then lacks them. */
+  take(countMin: number): Pick<IndexContents, 'offsets' | 'times'> | null {
+    if (this.#offsets.length < countMin) return null
+    return { offsets: this.#offsets.splice(0), times: this.#times.splice(0) }
+  }
+
   /** Adds the final time entry and returns the result. Call once. */
   contents(): IndexContents {
     this.#noteLargest()
@@ -48,8 +55,8 @@ export class IndexBuilder {
   }
 
   #noteLargest(): void {
-    if (this.#largest.timestampMs > (this.#times.at(-1)?.timestampMs ?? -1)) {
-      this.#times.push(this.#largest)
-    }
+    if (this.#largest.timestampMs <= this.#indexedTimestampMs) return
+    this.#times.push(this.#largest)
+    this.#indexedTimestampMs = this.#largest.timestampMs
   }
 }

@@ -66,7 +66,7 @@ export function topicSettings(
 ): TopicSettings {
   const { values, settings, overridden } = inheritedFrom(broker)
   if (overrides.size === 0) return settings
-  const own = overridden.get(overrides) ?? build(overrides, values)
+  const own = overridden.get(overrides) ?? build(overrides, values, broker)
   overridden.set(overrides, own)
   return own
 }
@@ -113,7 +113,11 @@ function inheritedFrom(broker: BrokerSettings): Inherited {
   const known = inheritedByBroker.get(broker)
   if (known !== undefined) return known
   const values = new Map(topicConfigNames.map((key) => [key, inheritedValue(key, broker)]))
-  const inherited = { values, settings: build(NO_OVERRIDES, values), overridden: new WeakMap() }
+  const inherited = {
+    values,
+    settings: build(NO_OVERRIDES, values, broker),
+    overridden: new WeakMap(),
+  }
   inheritedByBroker.set(broker, inherited)
   return inherited
 }
@@ -130,11 +134,13 @@ function inheritedValue(key: TopicConfigName, broker: BrokerSettings): unknown {
 function build(
   overrides: ReadonlyMap<string, string>,
   inherited: ReadonlyMap<TopicConfigName, unknown>,
+  broker: BrokerSettings,
 ): TopicSettings {
   const get = <K extends TopicConfigName>(key: K): TopicConfigValue<K> => {
     return (ownValue(key, overrides) ?? inherited.get(key)) as TopicConfigValue<K>
   }
   const policies = get('cleanup.policy')
+  const keepsAll = broker.get('retention.suspended')
   return {
     segmentBytes: get('internal.segment.bytes') ?? get('segment.bytes'),
     segmentMs: get('segment.ms'),
@@ -148,8 +154,8 @@ function build(
     flushBeforeAck: get('flush.before.ack'),
     cleanupDelete: policies.includes('delete'),
     cleanupCompact: policies.includes('compact'),
-    retentionMs: get('retention.ms'),
-    retentionBytes: get('retention.bytes'),
+    retentionMs: keepsAll ? -1 : get('retention.ms'),
+    retentionBytes: keepsAll ? -1 : get('retention.bytes'),
     deleteRetentionMs: get('delete.retention.ms'),
     minCompactionLagMs: get('min.compaction.lag.ms'),
     maxCompactionLagMs: get('max.compaction.lag.ms'),

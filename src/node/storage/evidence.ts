@@ -7,7 +7,7 @@
  */
 import { DiskError } from '../../io/index.ts'
 import type { Disk, Io } from '../../io/index.ts'
-import { surveyLogDir } from '../../log/index.ts'
+import { refuseUnfinishedRestore, RESTORED, surveyLogDir } from '../../log/index.ts'
 import type { LogDirSurvey } from '../../log/index.ts'
 import {
   BOOTSTRAP_FILE,
@@ -31,8 +31,9 @@ interface Directory {
   readonly metadata: MetadataFiles
 }
 
-/** Runs before anything is formatted or opened. Throws ConfigError, QuorumError. */
+/** Runs before anything is formatted or opened. Throws ConfigError, LogError, QuorumError. */
 export function checkEvidence(deps: Deps, config: NodeConfig): void {
+  for (const path of allDirectories(config)) refuseUnfinishedRestore(deps.disk, path)
   const dirs = allDirectories(config).flatMap((path) =>
     unlessUnreadable(() => ({
       path,
@@ -73,6 +74,23 @@ export function checkMetadataEnd(
   throw new ConfigError(
     `Cannot start with ${config.metadataLogDir}/${METADATA_LOG_DIRECTORY}: it ends at offset ${end}, but had a record at ${brokerEpoch} when the node stopped. It is an older copy, or has lost files: restore the newest one. To go on without the later changes of topics, settings and users, remove .kafka_cleanshutdown from ${config.metadataLogDir}`,
   )
+}
+
+/**
+ * Call it when the node has the metadata on disk. If it loses that, it must not begin again with
+ * the metadata of its restore.
+ */
+export async function forgetRestore(disk: Disk, config: NodeConfig): Promise<void> {
+  for (const dir of allDirectories(config)) {
+    if (!disk.exists(`${dir}/${RESTORED}`)) continue
+    try {
+      await disk.removeLater(`${dir}/${RESTORED}`)
+      await disk.syncDirectory(dir)
+    } catch (error) {
+      // The next start tries again.
+      if (!(error instanceof DiskError)) throw error
+    }
+  }
 }
 
 /** True if no other node can give this one its metadata log back. Throws DiskError. */
@@ -132,7 +150,9 @@ function checkIsNew(
   home: Directory,
   dirs: readonly Directory[],
 ): void {
-  const signs = dirs.flatMap((dir) =>
+  // A restore leaves partitions and checkpoints, and the metadata as the records to begin with.
+  const used = dirs.filter(({ path }) => !disk.exists(`${path}/${RESTORED}`))
+  const signs = used.flatMap((dir) =>
     unlessUnreadable(() => signOfUse(surveyLogDir(disk, dir.path), home)).flatMap((sign) =>
       sign === null ? [] : [{ dir, text: `${dir.path} ${sign}` }],
     ),

@@ -16,10 +16,33 @@ import type { PropertySource } from '../config/server-properties.ts'
 export function readFormatNode(
   sources: readonly PropertySource[],
 ): FormatNode & { readonly standsAlone: boolean } {
-  const properties = allProperties(sources)
-  const { settings, errors } = checkBrokerConfigs(properties, variablesOf(sources))
+  const hasFile = sources.some(({ origin }) => origin === 'file')
+  return nodeOf(readSettings(sources), isAlone(allProperties(sources)) && !hasFile)
+}
+
+/**
+ * The node that `highwater start` would make of these sources, with or without a file.
+ *
+ * @throws ConfigError
+ */
+export function readRestoreNode(
+  sources: readonly PropertySource[],
+): FormatNode & { readonly standsAlone: boolean; readonly settings: BrokerSettings } {
+  const settings = readSettings(sources)
+  return { ...nodeOf(settings, isAlone(allProperties(sources))), settings }
+}
+
+/** Checks each key, but not whether a node could start with them. @throws ConfigError */
+export function readSettings(sources: readonly PropertySource[]): BrokerSettings {
+  const { settings, errors } = checkBrokerConfigs(allProperties(sources), variablesOf(sources))
   if (errors.length > 0) throw new ConfigError(errors.map(({ message }) => message).join('\n'))
-  const standsAlone = isAlone(properties) && !sources.some(({ origin }) => origin === 'file')
+  return settings
+}
+
+function nodeOf(
+  settings: BrokerSettings,
+  standsAlone: boolean,
+): FormatNode & { readonly standsAlone: boolean } {
   if (!standsAlone) return { ...formatNodeOf(settings), standsAlone }
   const node = formatNodeOf(settings, NODE_ID_ALONE)
   return { ...node, isController: true, controllerEndpoint: CONTROLLER_ALONE, standsAlone }

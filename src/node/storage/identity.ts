@@ -4,7 +4,7 @@
  */
 import { randomUuid } from '../../base/index.ts'
 import type { Disk, Io } from '../../io/index.ts'
-import { OF_ZOOKEEPER } from '../../log/index.ts'
+import { OF_ZOOKEEPER, refuseUnfinishedRestore } from '../../log/index.ts'
 import { formatDirectories, METADATA_LOG_DIRECTORY, readIdentity } from '../../quorum/index.ts'
 import type { DirectoryIdentity } from '../../quorum/index.ts'
 import type { NodeConfig } from '../config/node-config.ts'
@@ -78,6 +78,7 @@ export async function establishIdentity(io: Io, config: NodeConfig): Promise<Ide
  */
 function checkNoCluster(disk: Disk, dir: string): void {
   const first = `${dir}/node-1`
+  refuseUnfinishedRestore(disk, first)
   if (readIdentity(disk, first) === null) return
   throw new ConfigError(
     `Cannot start with ${dir}: it holds a cluster of several nodes, the first one in ${first}. Start it with --nodes, or choose another directory with --data`,

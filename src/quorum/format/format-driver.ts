@@ -2,7 +2,12 @@
 import { randomUuid } from '../../base/index.ts'
 import type { Uuid } from '../../base/index.ts'
 import type { Clock, Disk, Entropy } from '../../io/index.ts'
-import { encodeMetaProperties, parseMetaProperties, syncAncestors } from '../../log/index.ts'
+import {
+  encodeMetaProperties,
+  parseMetaProperties,
+  refuseUnfinishedRestore,
+  syncAncestors,
+} from '../../log/index.ts'
 import type { MetadataRecord } from '../../metadata/index.ts'
 import { QuorumError } from '../error.ts'
 import { replaceFile } from '../storage/files-driver.ts'
@@ -52,6 +57,8 @@ export interface FormatOptions {
    * done.
    */
   readonly ignoreFormatted: boolean
+  /** The caller is the restore that has marked the directories as unfinished. */
+  readonly isRestore?: boolean
 }
 
 export interface FormattedDirectory {
@@ -66,13 +73,15 @@ export interface FormattedDirectory {
  * Makes log dirs ready for their first start. `meta.properties` is written last: a directory has it
  * only when all else is there.
  *
- * @throws QuorumError `ALREADY_FORMATTED`, `NOT_EMPTY`, `WRONG_IDENTITY`, `DAMAGED`; DiskError
+ * @throws QuorumError `ALREADY_FORMATTED`, `NOT_EMPTY`, `WRONG_IDENTITY`, `DAMAGED`; DiskError;
+ *   LogError for an unfinished restore
  */
 export async function formatDirectories(
   deps: FormatDeps,
   options: FormatOptions,
 ): Promise<FormattedDirectory[]> {
   const paths = [...new Set([...options.dirs, options.metadataLogDir])]
+  if (options.isRestore !== true) for (const path of paths) refuseUnfinishedRestore(deps.disk, path)
   const known = paths.map((path) => [path, readIdentity(deps.disk, path)] as const)
   for (const [path, identity] of known) checkFormattable(deps.disk, path, identity, options)
   const formatted: FormattedDirectory[] = []

@@ -16,6 +16,7 @@ export function scheduleExpiry(step: GroupStep): void {
 }
 
 function expire(step: GroupStep): void {
+  if (step.config.settings().get('retention.suspended')) return scheduleExpiry(step)
   step.isDivisible = true
   for (const groupId of new Set(step.state.ids())) {
     const group = findGroup(step, groupId)

@@ -73,6 +73,11 @@ export const logConfigs = {
     min: 1,
     doc: 'How often logs are checked for segments to delete, and for producer ids that have expired.',
   }),
+  'retention.suspended': bool(false, {
+    origin: 'Highwater',
+    update: CLUSTER,
+    doc: 'While this is true, retention.ms and retention.bytes delete no records, whatever a topic says, and no group offsets expire. Compaction goes on. A restore sets it for --suspend-retention.',
+  }),
   'log.local.retention.ms': long(-2, {
     min: -2,
     update: CLUSTER,

@@ -1,0 +1,111 @@
+/**
+ * How a restore takes directories and gives them up. Each gets the marker `highwater.restoring`
+ * before anything else, and nothing starts on it. When all directories are complete and durable, the
+ * markers are renamed to `highwater.restored`, one after another.
+ */
+import { writeDurably } from '../../io/index.ts'
+import type { Disk } from '../../io/index.ts'
+import {
+  BUILT_FILES,
+  LOCK,
+  parsePartitionDirName,
+  RESTORED,
+  RESTORING,
+  syncAncestors,
+} from '../../log/index.ts'
+import { BOOTSTRAP_FILE, METADATA_LOG_DIRECTORY } from '../../quorum/index.ts'
+import { RestoreError } from './error.ts'
+import { someOf } from './warnings.ts'
+
+export interface Marker {
+  readonly archiveId: string
+  readonly pointId: string
+  readonly clusterId: string
+  readonly nodeId: number
+  /** The directories that the restore makes here. */
+  readonly partitions: readonly string[]
+}
+
+export interface FoundMarker extends Marker {
+  readonly isFinished: boolean
+}
+
+/** These say nothing about a directory's use. */
+const NO_DATA = new Set(['lost+found', LOCK, `${RESTORING}.tmp`])
+
+/** `meta.properties` goes first, because without it Apache Kafka does not start either. */
+const OWN_FILES = [
+  ...['meta.properties', BOOTSTRAP_FILE].flatMap((name) => [name, `${name}.part`]),
+  METADATA_LOG_DIRECTORY,
+  ...BUILT_FILES,
+]
+
+/**
+ * What an earlier run has left; null if the directory is empty or missing.
+ *
+ * @throws RestoreError if it holds anything else
+ */
+export function inspect(disk: Disk, path: string): FoundMarker | null {
+  if (disk.stat(path) === null) return null
+  const names = disk.list(path).flatMap(({ name }) => (NO_DATA.has(name) ? [] : name))
+  if (names.length === 0) return null
+  const name = [RESTORING, RESTORED].find((marker) => names.includes(marker))
+  const marker = name === undefined ? null : parseMarker(disk.readFile(`${path}/${name}`))
+  if (marker === null) throw notEmpty(path, `it holds ${someOf(names.sort())}`)
+  return { ...marker, isFinished: name === RESTORED }
+}
+
+export function notEmpty(path: string, reason: string): RestoreError {
+  return new RestoreError(
+    'NOT_EMPTY',
+    `Cannot restore into ${path}: ${reason}. A restore never overwrites: move the directory away, or choose an empty one`,
+  )
+}
+
+function parseMarker(bytes: Buffer): Marker | null {
+  let marker: Partial<Record<keyof Marker, unknown>> | null
+  try {
+    marker = JSON.parse(bytes.toString('utf8')) as typeof marker
+  } catch {
+    return null
+  }
+  const isPartition = (name: unknown): boolean =>
+    typeof name === 'string' && /^[\w.-]+$/.test(name) && parsePartitionDirName(name) !== null
+  const texts = [marker?.archiveId, marker?.pointId, marker?.clusterId]
+  const isWhole =
+    texts.every((text) => typeof text === 'string') &&
+    Array.isArray(marker?.partitions) &&
+    marker.partitions.every(isPartition)
+  return isWhole ? (marker as Marker) : null
+}
+
+/** Makes the directory, and keeps other restores out. Returns how to let go. */
+export async function lockDirectory(disk: Disk, path: string): Promise<() => void> {
+  disk.makeDirectory(path)
+  await syncAncestors(disk, path)
+  return disk.lock(`${path}/${LOCK}`)
+}
+
+/** Removes what an unfinished run has written, and nothing else. Then marks the directory anew. */
+export async function begin(
+  disk: Disk,
+  path: string,
+  earlier: Marker | null,
+  marker: Marker,
+): Promise<void> {
+  const own = new Set(earlier?.partitions)
+  const taken = marker.partitions.find((name) => !own.has(name) && disk.exists(`${path}/${name}`))
+  if (taken !== undefined) throw notEmpty(path, `it holds ${taken}`)
+  if (earlier !== null) {
+    for (const name of [...OWN_FILES, ...own]) await disk.removeLater(`${path}/${name}`)
+    await disk.syncDirectory(path)
+  }
+  await writeDurably(disk, path, RESTORING, JSON.stringify(marker))
+}
+
+export async function finish(disk: Disk, path: string): Promise<void> {
+  if (disk.exists(`${path}/${RESTORING}`)) {
+    await disk.renameLater(`${path}/${RESTORING}`, `${path}/${RESTORED}`)
+  }
+  await disk.syncDirectory(path)
+}

@@ -1,0 +1,3 @@
+export { RestoreError } from './error.ts'
+export type { NewBroker, RestoreOptions, RestoreReport, RestoreTarget } from './options.ts'
+export { restoreNode, restoreNodes } from './restore-node.ts'

@@ -1,0 +1,61 @@
+import type { BrokerSettings } from '../../metadata/index.ts'
+import type { FormatFlags, FormatNode } from '../../quorum/index.ts'
+
+/** A node of the new cluster, as `readRestoreNode` makes it from a configuration. */
+export interface RestoreTarget extends FormatNode {
+  /** It is configured without roles and voters: a cluster of one. */
+  readonly standsAlone: boolean
+  readonly settings: BrokerSettings
+}
+
+export interface NewBroker {
+  readonly id: number
+  /** Default: the rack that the broker with this id had at the point. */
+  readonly rack?: string | null
+}
+
+/** Who the first voters of a dynamic quorum are, as for `format`. */
+export type VoterFlags = Partial<
+  Pick<FormatFlags, 'standalone' | 'noInitialControllers' | 'initialControllers'>
+>
+
+export interface RestoreOptions extends VoterFlags {
+  /** Default: that of an earlier attempt in these directories, else the newest. */
+  readonly pointId?: string | undefined
+  /** Takes the newest point at or before this time. */
+  readonly timeMs?: number | undefined
+  readonly mayBeInexact?: boolean | undefined
+  /** What the first node's restore has made. It fits only that point, brokers and retention. */
+  readonly clusterId?: string | undefined
+  /** All brokers of the new cluster. Default: see `defaultBrokers`. */
+  readonly brokers?: readonly NewBroker[] | undefined
+  readonly suspendsRetention?: boolean | undefined
+  /** Checks and plans, and leaves the directories alone. */
+  readonly isDryRun?: boolean | undefined
+  /** Called before the first write. */
+  readonly onPlan?: (report: RestoreReport) => void | Promise<void>
+  /** `sizeBytes` more of {@link RestoreReport.sizeBytes} are written. */
+  readonly onProgress?: (sizeBytes: number) => void
+}
+
+export interface RestoreReport {
+  readonly archiveId: string
+  readonly point: { readonly id: string; readonly timeMs: number; readonly isExact: boolean }
+  /** The new cluster's. */
+  readonly clusterId: string
+  readonly brokers: ReadonlyArray<Required<NewBroker>>
+  /** Of the whole cluster. */
+  readonly topicCount: number
+  readonly partitionCount: number
+  /** What these nodes read from the archive. */
+  readonly sizeBytes: number
+  readonly directories: readonly string[]
+  /** What an earlier run of this restore has left in the directories. */
+  readonly found: 'nothing' | 'unfinished' | 'finished'
+  /** Whole sentences. */
+  readonly warnings: readonly string[]
+}
+
+export function isBroker({ standsAlone, settings }: RestoreTarget): boolean {
+  return standsAlone || settings.get('process.roles')?.includes('broker') === true
+}

@@ -1,0 +1,266 @@
+/** Decides everything about a restore, and refuses what must be refused, before anything is written. */
+import { dirname } from 'node:path'
+import { ArchiveError } from '../../archive/index.ts'
+import type { ArchivedLog, ArchiveReader, Point, PointSummary } from '../../archive/index.ts'
+import { formatSize, partitionName, present, randomUuid } from '../../base/index.ts'
+import type { Io } from '../../io/index.ts'
+import { METADATA_VERSION, topicSettings } from '../../metadata/index.ts'
+import type { BrokerSettings, MetadataImage } from '../../metadata/index.ts'
+import type { LogOutline } from '../../log/index.ts'
+import { planFormat } from '../../quorum/index.ts'
+import type { FormatOptions } from '../../quorum/index.ts'
+import { decodeMetadataFile } from '../metadata-file.ts'
+import { logNameOf, METADATA_FILE } from '../names.ts'
+import { inspect, notEmpty } from './directories.ts'
+import type { FoundMarker } from './directories.ts'
+import { RestoreError } from './error.ts'
+import { clusterIdFor, defaultBrokers, fits, layOut } from './layout.ts'
+import type { Agreement, Layout } from './layout.ts'
+import { restoredRecords } from './metadata.ts'
+import { isBroker } from './options.ts'
+import type { RestoreOptions, RestoreReport, RestoreTarget } from './options.ts'
+import { layoutWarnings, pointWarnings, retentionWarnings } from './warnings.ts'
+
+export type RestoreDeps = Pick<Io, 'clock' | 'disk' | 'entropy'>
+
+export interface Plan {
+  readonly report: RestoreReport
+  readonly point: Point
+  readonly formats: readonly FormatOptions[]
+  readonly directories: readonly PlannedDirectory[]
+}
+
+export interface PlannedDirectory {
+  readonly path: string
+  readonly nodeId: number
+  readonly earlier: FoundMarker | null
+  readonly replicas: readonly PlannedReplica[]
+}
+
+interface PlannedReplica extends LogOutline {
+  /** Its name in the archive. */
+  readonly log: string
+  readonly sizeBytes: number
+}
+
+/** @param nodes at least one */
+export async function planRestore(
+  deps: RestoreDeps,
+  reader: ArchiveReader,
+  nodes: readonly RestoreTarget[],
+  options: RestoreOptions,
+): Promise<Plan> {
+  const first = present(nodes[0], 'A restore has a node')
+  const found = new Map(nodes.flatMap(pathsOf).map((path) => [path, inspect(deps.disk, path)]))
+  const archiveId = reader.identity.id
+  const earlier = [...found.values()].find((marker) => marker?.archiveId === archiveId) ?? null
+  const { point, newerInexact } = await choosePoint(reader, options, earlier)
+  const image = await readMetadata(reader, point)
+
+  const layout = layOut(image, options.brokers ?? defaultBrokers(image, first, options))
+  const suspendsRetention = options.suspendsRetention === true
+  const agreement = { archiveId, pointId: point.id, layout, suspendsRetention }
+  const clusterId = chooseClusterId(deps, agreement, options.clusterId, earlier)
+  const nowMs = deps.clock.wallMs()
+  const records = [...restoredRecords(image, { layout, suspendsRetention, nowMs })]
+  const formats = nodes.map((node) => ({ ...formatOf(node, image, clusterId, options), records }))
+  const directories = nodes.flatMap((node) => {
+    const shares = spread(replicasOf(node, point, image, layout), node.dirs)
+    return pathsOf(node).map((path) => {
+      const { nodeId } = node
+      return { path, nodeId, earlier: found.get(path) ?? null, replicas: shares.get(path) ?? [] }
+    })
+  })
+
+  const sizes = new Map(
+    directories.flatMap((it) => it.replicas).map((it) => [it.log, it.sizeBytes]),
+  )
+  const report: RestoreReport = {
+    archiveId,
+    point: { id: point.id, timeMs: point.timeMs, isExact: point.isExact },
+    clusterId,
+    brokers: layout.brokers,
+    topicCount: image.topics.size,
+    partitionCount: image.topics.partitionCount,
+    sizeBytes: sum([...sizes.values()]),
+    directories: [...found.keys()],
+    found: progressOf(directories, clusterId),
+    warnings: [
+      ...pointWarnings(point, newerInexact),
+      ...layoutWarnings(layout),
+      ...(suspendsRetention
+        ? []
+        : retentionWarnings(point, image, settingsOf(first, image), nowMs)),
+      ...directories.flatMap((directory) => spaceWarnings(deps, directory)),
+    ],
+  }
+  return { report, point, formats, directories }
+}
+
+/** The same command goes on with the same point, because other nodes may have it already. */
+async function choosePoint(
+  reader: ArchiveReader,
+  { pointId, timeMs, mayBeInexact = false }: RestoreOptions,
+  earlier: FoundMarker | null,
+): Promise<{ point: Point; newerInexact: PointSummary | null }> {
+  const id = pointId ?? (timeMs === undefined ? earlier?.pointId : undefined)
+  const { point, newerInexact } = await reader.choose({ id, timeMs, mayBeInexact })
+  return { point: await reader.load(point.id), newerInexact }
+}
+
+async function readMetadata(reader: ArchiveReader, point: Point): Promise<MetadataImage> {
+  const bytes = await reader.readFile(point, METADATA_FILE)
+  if (bytes !== null) return decodeMetadataFile(bytes)
+  throw new ArchiveError('NO_POINT', `Cannot restore the point ${point.id}: it has no metadata`)
+}
+
+function chooseClusterId(
+  { entropy }: RestoreDeps,
+  agreement: Agreement,
+  given: string | undefined,
+  earlier: FoundMarker | null,
+): string {
+  const known = given ?? earlier?.clusterId
+  if (known !== undefined && fits(known, agreement)) return known
+  if (given === undefined)
+    return clusterIdFor(
+      randomUuid((size) => entropy.randomBytes(size)),
+      agreement,
+    )
+  throw new RestoreError(
+    'INVALID',
+    `Cannot use --cluster-id ${given}: no restore of the point ${agreement.pointId} with these --brokers and this retention has made it. Leave it out on the first node, and run on the others the command which that one prints`,
+  )
+}
+
+function formatOf(
+  node: RestoreTarget,
+  { features }: MetadataImage,
+  clusterId: string,
+  flags: RestoreOptions,
+): FormatOptions {
+  const format = planFormat(node, {
+    clusterId,
+    standalone: flags.standalone === true || node.standsAlone,
+    noInitialControllers: flags.noInitialControllers === true,
+    initialControllers: flags.initialControllers ?? null,
+    ignoreFormatted: false,
+    releaseVersion: null,
+    features: [`${METADATA_VERSION}=${features.metadataVersion}`],
+  })
+  if (typeof format === 'string') throw new RestoreError('INVALID', format)
+  return { ...format, features: new Map(features.levels), isRestore: true }
+}
+
+/** Leaves out the partitions that never had a record: a broker makes those itself. */
+function replicasOf(
+  node: RestoreTarget,
+  point: Point,
+  image: MetadataImage,
+  { brokers, topics }: Layout,
+): PlannedReplica[] {
+  const ids = brokers.map(({ id }) => id)
+  const problem = rolesProblem(node, ids)
+  if (problem !== null) {
+    throw new RestoreError(
+      'INVALID',
+      `Cannot restore to the brokers ${ids.join()}: node ${node.nodeId} ${problem}`,
+    )
+  }
+  const settings = settingsOf(node, image)
+  const producersSinceMs = point.timeMs - settings.get('producer.id.expiration.ms')
+  return topics.flatMap(({ topic: { name: topic, id: topicId }, replicas }) => {
+    const config = topicSettings(image.configs.ofTopic(topic), settings)
+    return replicas.flatMap((holders, partition) => {
+      const log = logNameOf({ topic, topicId, partition })
+      const archived = point.logs.get(log)
+      if (!holders.includes(node.nodeId) || archived === undefined || archived.end === 0) return []
+      const { start, end } = archived
+      const name = partitionName(topic, partition)
+      return {
+        log,
+        name,
+        topicId,
+        start,
+        end,
+        config,
+        producersSinceMs,
+        sizeBytes: sizeOf(archived),
+      }
+    })
+  })
+}
+
+function rolesProblem(node: RestoreTarget, brokerIds: readonly number[]): string | null {
+  const isListed = brokerIds.includes(node.nodeId)
+  if (isListed !== isBroker(node))
+    return isListed ? 'is no broker' : 'is a broker, and not among them'
+  return node.standsAlone && brokerIds.length > 1
+    ? 'has no process.roles, so it stands alone'
+    : null
+}
+
+/** Gives each replica, the largest first, to the log dir that has least so far. */
+function spread(
+  replicas: readonly PlannedReplica[],
+  paths: readonly string[],
+): Map<string, PlannedReplica[]> {
+  const shares = paths.map((path) => ({ path, sizeBytes: 0, replicas: [] as PlannedReplica[] }))
+  for (const replica of replicas.toSorted((a, b) => b.sizeBytes - a.sizeBytes)) {
+    const least = shares.reduce((a, b) => (b.sizeBytes < a.sizeBytes ? b : a))
+    least.replicas.push(replica)
+    least.sizeBytes += replica.sizeBytes
+  }
+  return new Map(shares.map((share) => [share.path, share.replicas]))
+}
+
+/** One finished marker proves that all directories were complete, if they are still the same ones. */
+function progressOf(
+  directories: readonly PlannedDirectory[],
+  clusterId: string,
+): RestoreReport['found'] {
+  const finished = directories.find(({ earlier }) => earlier?.isFinished === true)
+  if (!finished?.earlier)
+    return directories.some(({ earlier }) => earlier) ? 'unfinished' : 'nothing'
+  const isSame = directories.every(
+    ({ earlier, nodeId, replicas }) =>
+      earlier?.clusterId === clusterId &&
+      earlier.nodeId === nodeId &&
+      earlier.partitions.length === replicas.length,
+  )
+  if (isSame) return 'finished'
+  const { pointId, nodeId } = finished.earlier
+  throw notEmpty(
+    finished.path,
+    `it holds another restore, of the point ${pointId} for node ${nodeId}`,
+  )
+}
+
+function spaceWarnings(
+  { disk }: RestoreDeps,
+  { path, earlier, replicas }: PlannedDirectory,
+): string[] {
+  if (earlier !== null) return []
+  let mounted = path
+  while (!disk.exists(mounted) && dirname(mounted) !== mounted) mounted = dirname(mounted)
+  const { freeBytes } = disk.space(mounted)
+  const sizeBytes = sum(replicas.map((replica) => replica.sizeBytes))
+  if (sizeBytes <= freeBytes) return []
+  return [`${path} needs ${formatSize(sizeBytes)}, but has ${formatSize(freeBytes)} free`]
+}
+
+function pathsOf({ dirs, metadataLogDir }: RestoreTarget): string[] {
+  return [...new Set([...dirs, metadataLogDir])]
+}
+
+function settingsOf({ settings }: RestoreTarget, { configs }: MetadataImage): BrokerSettings {
+  return settings.withDynamic(new Map(), configs.ofDefaultBroker())
+}
+
+function sizeOf({ extents }: ArchivedLog): number {
+  return sum(extents.map(({ sizeBytes }) => sizeBytes))
+}
+
+function sum(numbers: readonly number[]): number {
+  return numbers.reduce((a, b) => a + b, 0)
+}

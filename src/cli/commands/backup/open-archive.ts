@@ -1,0 +1,148 @@
+/** The options that name an archive and a point in it, and the reader that they lead to. */
+import { pathToFileURL } from 'node:url'
+import { InvalidArgumentError, Option } from 'commander'
+import type { Command } from 'commander'
+import { ArchiveError, ArchiveReader, findArchives } from '../../../archive/index.ts'
+import type { ArchiveIdentity } from '../../../archive/index.ts'
+import { isoTime, parseDuration, present } from '../../../base/index.ts'
+import { nodeIo } from '../../../io/index.ts'
+import type { Io, ObjectStore } from '../../../io/index.ts'
+import {
+  backupKeyOf,
+  fromCommandLine,
+  readSettings,
+  s3SettingsOf,
+  withProvidedValues,
+} from '../../../node/index.ts'
+import { collect } from '../../collect.ts'
+import { withFormat } from '../../command-kit.ts'
+import type { FormatOptions } from '../../command-kit.ts'
+import { UsageError } from '../../failure.ts'
+import { nodeSources } from '../../node-sources.ts'
+import { InputError } from '../../text/input-error.ts'
+import { parseMoment } from '../../text/time.ts'
+
+export interface ArchiveOptions extends FormatOptions {
+  readonly from?: string
+  readonly config?: string
+  readonly set?: readonly string[]
+  readonly archive?: string
+}
+
+export interface OpenArchive {
+  readonly io: Io
+  readonly reader: ArchiveReader
+  /** The store's. It holds no secret. */
+  readonly url: string
+}
+
+const HOUR_MS = 3_600_000
+
+/** Adds the options of {@link ArchiveOptions}. */
+export function withArchive(command: Command): Command {
+  return withFormat(command)
+    .addOption(new Option('--json', 'the same as --format json').implies({ format: 'json' }))
+    .option('--from <url>', 's3://bucket/prefix, file:///path or a path (default: backup.url)')
+    .option(
+      '-c, --config <file>',
+      "a node's server.properties, which also has the store's keys; the environment is read too",
+    )
+    .option('--set <key=value>', 'one configuration key, as for start; may be repeated', collect)
+    .option('--archive <id>', 'the id of the cluster that wrote it, if the store has several')
+}
+
+/** `--time`, in milliseconds. */
+export function timeOption(purpose: string): Option {
+  const forms = 'ISO 8601 (UTC without a zone), milliseconds, or -1h for an hour ago'
+  return new Option('--time <time>', `${purpose}: ${forms}`).argParser(timeArgument)
+}
+
+function timeArgument(text: string): number {
+  const body = text.trim().replace(/^@/, '')
+  const agoMs = body.startsWith('-') ? parseDuration(body.slice(1)) : null
+  if (agoMs !== null) return Math.max(Date.now() - agoMs, 0)
+  if (body === 'now') return Date.now()
+  try {
+    return parseMoment(body, null)
+  } catch (error) {
+    if (!(error instanceof InputError)) throw error
+    throw new InvalidArgumentError(`Cannot read the time: ${error.message}.`)
+  }
+}
+
+/** Runs `body` with the cluster's archive that the options name, and closes the store afterwards. */
+export async function useArchive<T>(
+  options: ArchiveOptions,
+  body: (archive: OpenArchive) => Promise<T>,
+): Promise<T> {
+  const io = nodeIo()
+  const sources = nodeSources(options.config, fromCommandLine(options.set ?? []))
+  const settings = readSettings(withProvidedValues(sources, io))
+  const from = options.from ?? settings.get('backup.url')
+  if (from === '') {
+    throw new UsageError(
+      'Cannot tell where the backup is: give --from s3://bucket/prefix or file:///path, or a --config with backup.url',
+    )
+  }
+  const url = /^[a-z][a-z\d]+:/i.test(from) ? from : pathToFileURL(from).href
+  const store = await present(
+    io.openStore,
+    'The real seams open stores',
+  )({ url, s3: s3SettingsOf(settings) })
+  // The timers between retries do not keep the process alive.
+  const keepAlive = setInterval(() => {}, HOUR_MS)
+  try {
+    const reader = await openReader(io, store, options.archive, backupKeyOf(settings))
+    return await body({ io, reader, url: store.url })
+  } finally {
+    store.close()
+    clearInterval(keepAlive)
+  }
+}
+
+async function openReader(
+  io: Io,
+  store: ObjectStore,
+  id: string | undefined,
+  key: Buffer | undefined,
+): Promise<ArchiveReader> {
+  try {
+    return await ArchiveReader.open(io, store, { id, key, kind: 'cluster' })
+  } catch (error) {
+    if (!(error instanceof ArchiveError)) throw error
+    if (error.code === 'NO_KEY') {
+      throw new ArchiveError(
+        'NO_KEY',
+        `${error.message}. Set backup.encryption.key as the cluster had it`,
+      )
+    }
+    if (error.code !== 'AMBIGUOUS') throw error
+  }
+  const archives = (await findArchives(io, store)).filter(({ kind }) => kind === 'cluster')
+  const lines: string[] = []
+  for (const archive of archives.toReversed()) {
+    const newest = await newestOf(io, store, archive, key)
+    lines.push(`  --archive ${archive.id}   begun ${isoTime(archive.createdMs)}, ${newest}`)
+  }
+  throw new ArchiveError(
+    'AMBIGUOUS',
+    `${store.url} has the archives of ${archives.length} clusters. (A restored cluster begins a new one.) Add one of:\n${lines.join('\n')}`,
+  )
+}
+
+async function newestOf(
+  io: Io,
+  store: ObjectStore,
+  { id, isEncrypted }: ArchiveIdentity,
+  key: Buffer | undefined,
+): Promise<string> {
+  try {
+    const reader = await ArchiveReader.open(io, store, { id, key: isEncrypted ? key : undefined })
+    const { point } = await reader.choose({ mayBeInexact: true })
+    return `newest point ${isoTime(point.timeMs)}`
+  } catch (error) {
+    if (!(error instanceof ArchiveError)) throw error
+    if (error.code === 'NO_POINT') return 'no point'
+    return error.code.endsWith('_KEY') ? 'encrypted with a key that is not set' : error.message
+  }
+}

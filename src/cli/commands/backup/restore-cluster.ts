@@ -1,0 +1,200 @@
+/** `backup restore` for the nodes of a new cluster: what it asks for, and what it tells the user. */
+import { resolve } from 'node:path'
+import { ArchiveError } from '../../../archive/index.ts'
+import { restoreNodes } from '../../../backup/restore/index.ts'
+import type { NewBroker, RestoreReport, RestoreTarget } from '../../../backup/restore/index.ts'
+import { formatSize, isoTime } from '../../../base/index.ts'
+import type { Io } from '../../../io/index.ts'
+import { mayBeSecret } from '../../../metadata/index.ts'
+import { fromCommandLine, readRestoreNode, withProvidedValues } from '../../../node/index.ts'
+import { readIdentity } from '../../../quorum/index.ts'
+import { note, parsePairs, printJson, printText } from '../../command-kit.ts'
+import { UsageError } from '../../failure.ts'
+import { planLocalCluster } from '../../local-cluster/plan.ts'
+import { nodeSources } from '../../node-sources.ts'
+import { oneLine } from '../../output.ts'
+import { Progress } from '../../progress.ts'
+import { quoteForShell } from '../../secure/instructions.ts'
+import { formatAgo } from '../../text/ago.ts'
+import type { ArchiveOptions, OpenArchive } from './open-archive.ts'
+
+export interface ClusterRestoreOptions extends ArchiveOptions {
+  readonly time?: number
+  readonly point?: string
+  readonly allowInexact?: true
+  readonly dryRun?: true
+  readonly suspendRetention?: true
+  readonly data?: string
+  readonly nodes?: number
+  readonly brokers?: readonly NewBroker[]
+  readonly clusterId?: string
+  readonly standalone?: true
+  /** Commander's name for `--no-initial-controllers` and `--initial-controllers` together. */
+  readonly initialControllers?: string | boolean
+}
+
+const MIB = 1024 * 1024
+const RESUME = 'highwater config delete broker default retention.suspended'
+/** A restore stores no port. */
+const ANY_PORTS = { kafkaPort: 9092, httpPort: 9644, controllerPort: 9192 }
+
+export async function restoreCluster(
+  { io, reader, url }: OpenArchive,
+  options: ClusterRestoreOptions,
+): Promise<void> {
+  const { initialControllers } = options
+  const nodes = nodesOf(io, options)
+  const isText = options.format === 'text'
+  const others = (report: RestoreReport) => commandForOthers(report, url, nodes, options)
+  const startedMs = io.clock.monotonicMs()
+  let progress = null as Progress | null
+  let doneBytes = 0
+  const report = await restoreNodes(io, reader, nodes, {
+    pointId: options.point,
+    timeMs: options.time,
+    mayBeInexact: options.allowInexact,
+    clusterId: options.clusterId,
+    brokers: options.nodes === undefined ? options.brokers : nodes.map(brokerOf),
+    suspendsRetention: options.suspendRetention,
+    isDryRun: options.dryRun,
+    standalone: options.standalone === true,
+    noInitialControllers: initialControllers === false,
+    initialControllers: typeof initialControllers === 'string' ? initialControllers : null,
+    async onPlan(plan) {
+      if (isText) printPlan(plan, options, others(plan))
+      progress = await Progress.start('MiB', Math.floor(plan.sizeBytes / MIB), !options.dryRun)
+    },
+    onProgress(sizeBytes) {
+      progress?.add(Math.floor((doneBytes + sizeBytes) / MIB) - Math.floor(doneBytes / MIB))
+      doneBytes += sizeBytes
+    },
+  })
+    .catch(withAdvice)
+    .finally(() => progress?.stop())
+
+  const commands = {
+    start: startCommand(options),
+    otherNodes: others(report),
+    resumeRetention: options.suspendRetention ? RESUME : null,
+  }
+  if (!isText) return printJson({ ...report, isDryRun: options.dryRun === true, commands })
+  if (options.dryRun) return printText('Nothing was written (--dry-run)')
+  const where = report.directories.join(', ')
+  const took = formatAgo(io.clock.monotonicMs() - startedMs)
+  printText(
+    report.found === 'finished'
+      ? `The restore into ${where} is complete already`
+      : `Restored ${formatSize(report.sizeBytes)} into ${where} in ${took}`,
+  )
+  if (options.suspendRetention)
+    printText(`Retention is suspended. To resume it in the running cluster:\n  ${RESUME}`)
+  if (nodes.some(({ settings }) => settings.get('backup.url') === '')) {
+    printText('To back up the new cluster too, set backup.url when you start it')
+  }
+  printText(`Start it with:\n  ${commands.start}`)
+}
+
+function nodesOf(io: Io, options: ClusterRestoreOptions): RestoreTarget[] {
+  const { config, data, nodes, set = [] } = options
+  const read = (settings: readonly string[]): RestoreTarget =>
+    readRestoreNode(
+      withProvidedValues(nodeSources(config, fromCommandLine([...settings, ...set])), io),
+    )
+  if (nodes === undefined) return [read(data === undefined ? [] : [`log.dirs=${data}`])]
+  if (config !== undefined || options.brokers !== undefined) {
+    throw new UsageError(
+      'Cannot use --config or --brokers with --nodes: such a cluster has its own',
+    )
+  }
+  const dataDir = resolve(data ?? './data')
+  if (readIdentity(io.disk, dataDir) !== null) {
+    throw new UsageError(
+      `Cannot restore into ${dataDir}: it holds the data of a single node. Choose an empty directory with --data`,
+    )
+  }
+  return planLocalCluster({ nodes, dataDir, ...ANY_PORTS }).map(({ properties }) =>
+    read(Array.from(properties, ([key, value]) => `${key}=${value}`)),
+  )
+}
+
+function brokerOf({ nodeId, settings }: RestoreTarget): NewBroker {
+  return { id: nodeId, rack: settings.get('broker.rack') }
+}
+
+function printPlan(
+  plan: RestoreReport,
+  { time }: ClusterRestoreOptions,
+  forOthers: string | null,
+): void {
+  const { point, archiveId, clusterId, brokers, topicCount, partitionCount } = plan
+  const age = formatAgo(Math.max(Date.now() - point.timeMs, 0))
+  const asked = time === undefined ? '' : `, the newest up to ${isoTime(time)}`
+  printText(`Point ${point.id} of ${isoTime(point.timeMs)} (${age} ago)${asked}`)
+  printText(
+    `Cluster ${archiveId} becomes ${clusterId}: ${topicCount} topic(s) with ${partitionCount} partition(s), on broker(s) ${brokers.map(({ id }) => id).join()}`,
+  )
+  if (plan.found === 'unfinished') printText('Beginning again what an interrupted restore has left')
+  for (const warning of plan.warnings) note(`warning: ${oneLine(warning)}`)
+  if (forOthers === null) return
+  printText(
+    `On each other node, controllers too, run this with the node's own configuration:\n  ${forOthers}`,
+  )
+}
+
+/** Null if there is no other node, or this one is not the first. */
+function commandForOthers(
+  { archiveId, point, clusterId, brokers }: RestoreReport,
+  url: string,
+  nodes: readonly RestoreTarget[],
+  options: ClusterRestoreOptions,
+): string | null {
+  const [node] = nodes
+  const isWhole = node === undefined || node.standsAlone || options.nodes !== undefined
+  if (isWhole || options.clusterId !== undefined || options.dryRun) return null
+  const { initialControllers: voters } = options
+  const named = (options.brokers ?? brokers.map(({ id }): NewBroker => ({ id }))).map(
+    ({ id, rack }) => (rack === undefined ? id : `${id}:${rack ?? ''}`),
+  )
+  const source = ['--from', url, '--archive', archiveId, '--point', point.id]
+  const cluster = ['--cluster-id', clusterId, '--brokers', named.join()]
+  return commandLine([
+    'backup',
+    'restore',
+    ...source,
+    ...cluster,
+    ...(point.isExact ? [] : ['--allow-inexact']),
+    ...(options.suspendRetention ? ['--suspend-retention'] : []),
+    ...(typeof voters === 'string' ? ['--initial-controllers', voters] : []),
+    ...(options.standalone ? ['--no-initial-controllers'] : []),
+    ...(options.config === undefined ? [] : ['--config', options.config]),
+  ])
+}
+
+function startCommand({ config, data, nodes, set = [] }: ClusterRestoreOptions): string {
+  return commandLine([
+    'start',
+    ...(config === undefined ? [] : ['--config', config]),
+    ...(nodes === undefined ? [] : ['--nodes', String(nodes)]),
+    ...(data === undefined ? [] : ['--data', data]),
+    ...parsePairs(set).flatMap(([key, value]) => [
+      '--set',
+      `${key}=${mayBeSecret(key.trim()) ? '...' : value}`,
+    ]),
+  ])
+}
+
+function commandLine(words: readonly string[]): string {
+  return ['highwater', ...words.map(quoteForShell)].join(' ')
+}
+
+function withAdvice(error: unknown): never {
+  if (!(error instanceof ArchiveError)) throw error
+  const { code, message, object } = error
+  const advice =
+    object !== null
+      ? "'highwater backup verify' names the newest point that is whole, for --point"
+      : code === 'NO_POINT' && message.includes('inexact')
+        ? '--allow-inexact takes such a point'
+        : "'highwater backup list' shows the points, for --point or --time"
+  throw new ArchiveError(code, `${message}. ${advice}`, object)
+}

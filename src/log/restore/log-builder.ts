@@ -1,0 +1,240 @@
+/**
+ * Writes a partition's directory from batches that were stored elsewhere, as a clean stop would have
+ * left it: segments, indexes, leader epochs and producer snapshots. Opening it then reads almost
+ * nothing, in Highwater and in Apache Kafka.
+ *
+ * Thousands of builders may be at work in turn, so one holds no open file between two calls, and few
+ * index entries. It writes on the event loop, and is not for a running node.
+ */
+import { INT32_MAX } from '../../base/index.ts'
+import type { Uuid } from '../../base/index.ts'
+import type { Disk } from '../../io/index.ts'
+import {
+  buildBatch,
+  emptiedBatch,
+  offsetEndOf,
+  readBatchHeader,
+  wholeBatches,
+} from '../../records/index.ts'
+import type { BatchHeader } from '../../records/index.ts'
+import type { LogConfig } from '../config.ts'
+import { encodeEpochs } from '../dirs/checkpoint-text.ts'
+import { encodePartitionMetadata } from '../dirs/partition-metadata.ts'
+import { LeaderEpochs } from '../epochs/leader-epochs.ts'
+import { LogError } from '../errors.ts'
+import {
+  INDEX_SUFFIX,
+  LEADER_EPOCHS,
+  LOG_SUFFIX,
+  offsetFileName,
+  PARTITION_METADATA,
+  SNAPSHOT_SUFFIX,
+  TIME_INDEX_SUFFIX,
+  TXN_INDEX_SUFFIX,
+} from '../names.ts'
+import { encodeSnapshot } from '../producers/producer-snapshot.ts'
+import { Producers } from '../producers/producers.ts'
+import { IndexBuilder } from '../segments/index-builder.ts'
+import type { IndexContents } from '../segments/index-builder.ts'
+import { encodeOffsetEntries } from '../segments/offset-index.ts'
+import { encodeTimeEntries } from '../segments/time-index.ts'
+import { encodeAbortedTxns } from '../segments/txn-index.ts'
+import type { AbortedTxn } from '../segments/txn-index.ts'
+
+export interface LogOutline {
+  /** The name of its directory: `topic-partition`. */
+  readonly name: string
+  /** Null writes no `partition.metadata`. */
+  readonly topicId: Uuid | null
+  readonly start: number
+  readonly end: number
+  readonly config: Pick<LogConfig, 'segmentBytes' | 'segmentMs' | 'indexIntervalBytes'>
+  /** Producers that wrote nothing after this time are forgotten, as a node would have. */
+  readonly producersSinceMs?: number
+}
+
+/** So many index entries may wait in memory. */
+const PENDING_ENTRIES_MAX = 64
+const NO_BYTES = Buffer.alloc(0)
+
+interface OpenSegment {
+  readonly baseOffset: number
+  readonly index: IndexBuilder
+  readonly aborted: AbortedTxn[]
+  sizeBytes: number
+  firstTimestampMs: number
+}
+
+/** Its methods throw DiskError. Finish with `finishLogDir`, which makes everything durable. */
+export class LogBuilder {
+  readonly outline: LogOutline
+  /** Some offsets have no batch, as after compaction. */
+  hasHoles = false
+  readonly #disk: Disk
+  readonly #path: string
+  readonly #epochs = new LeaderEpochs()
+  readonly #producers = new Producers()
+  #segment: OpenSegment | null = null
+  #offsetEnd: number
+  #lastTimestampMs = -1
+
+  /** Makes the directory in the log dir `dirPath`, where it must not exist. */
+  constructor(disk: Disk, dirPath: string, outline: LogOutline) {
+    this.outline = outline
+    this.#disk = disk
+    this.#path = `${dirPath}/${outline.name}`
+    this.#offsetEnd = outline.start
+    disk.makeDirectory(this.#path)
+  }
+
+  /**
+   * Adds whole batches whose checksums the caller vouches for. Those below the start are left out.
+   *
+   * @throws LogError UNREADABLE if they do not go on where the last ones ended, or pass the end
+   */
+  append(bytes: Buffer): void {
+    let from = 0
+    let to = 0
+    for (const header of wholeBatches(bytes)) {
+      to = header.position + header.sizeBytes
+      if (this.#segment === null && offsetEndOf(header) <= this.outline.start) {
+        from = to
+        continue
+      }
+      this.#check(header)
+      if (this.#segment === null || !this.#fits(this.#segment, header)) {
+        this.#write(bytes.subarray(from, header.position))
+        from = header.position
+        this.#segment = this.#roll(header)
+      }
+      this.#note(this.#segment, header, bytes)
+    }
+    if (to < bytes.length) throw this.#unreadable(`${bytes.length - to} bytes that are no batch`)
+    this.#write(bytes.subarray(from))
+  }
+
+  /** Writes what waits in memory. Call it once, after the last batch. */
+  finish(): void {
+    const { start, end, topicId } = this.outline
+    if (this.#offsetEnd < end) this.append(this.#lastBatch())
+    this.#seal(this.#segment ?? this.#newSegment(start), end)
+    this.#segment = null
+    this.#producers.clear()
+    this.#epochs.truncateFromStart(start)
+    this.#add(LEADER_EPOCHS, Buffer.from(encodeEpochs(this.#epochs.entries)))
+    if (topicId !== null) this.#add(PARTITION_METADATA, encodePartitionMetadata(topicId))
+  }
+
+  /** Makes the directory's content durable, with one open file at a time. */
+  async sync(): Promise<void> {
+    for (const { name } of this.#disk.list(this.#path)) {
+      const file = this.#disk.open(`${this.#path}/${name}`, 'write')
+      await file.sync().finally(() => file.close())
+    }
+    await this.#disk.syncDirectory(this.#path)
+  }
+
+  #check(header: BatchHeader): void {
+    const { baseOffset } = header
+    const offsetEnd = offsetEndOf(header)
+    const overlaps = this.#segment !== null && baseOffset < this.#offsetEnd
+    if (!overlaps && offsetEnd > baseOffset && offsetEnd <= this.outline.end) return
+    throw this.#unreadable(
+      `a batch from offset ${baseOffset} to ${offsetEnd}, wanted one between ${this.#offsetEnd} and ${this.outline.end}`,
+    )
+  }
+
+  #unreadable(found: string): LogError {
+    return new LogError('UNREADABLE', `Cannot restore ${this.#path}: found ${found}`)
+  }
+
+  /** The rules of an append, so that retention removes segments of the usual size and age. */
+  #fits(segment: OpenSegment, header: BatchHeader): boolean {
+    const { segmentBytes, segmentMs } = this.outline.config
+    const { baseOffset, sizeBytes, firstTimestampMs } = segment
+    return (
+      sizeBytes + header.sizeBytes <= Math.min(segmentBytes, INT32_MAX) &&
+      (firstTimestampMs < 0 || header.maxTimestamp - firstTimestampMs <= segmentMs) &&
+      offsetEndOf(header) - baseOffset <= INT32_MAX
+    )
+  }
+
+  /** A segment begins where the last one ends, unless the hole is too wide for its index. */
+  #roll(header: BatchHeader): OpenSegment {
+    const isNear = offsetEndOf(header) - this.#offsetEnd <= INT32_MAX
+    const baseOffset = isNear ? Math.min(this.#offsetEnd, header.baseOffset) : header.baseOffset
+    if (this.#segment !== null) this.#seal(this.#segment, baseOffset)
+    return this.#newSegment(baseOffset)
+  }
+
+  #newSegment(baseOffset: number): OpenSegment {
+    const index = new IndexBuilder(baseOffset, this.outline.config.indexIntervalBytes)
+    return { baseOffset, index, aborted: [], sizeBytes: 0, firstTimestampMs: -1 }
+  }
+
+  #note(segment: OpenSegment, header: BatchHeader, bytes: Buffer): void {
+    const { baseOffset, leaderEpoch, maxTimestamp } = header
+    if (baseOffset > this.#offsetEnd) this.hasHoles = true
+    if (leaderEpoch > this.#epochs.latest) this.#epochs.assign(leaderEpoch, baseOffset)
+    const aborted = this.#producers.enter(header, baseOffset, bytes, maxTimestamp)
+    if (aborted !== null) segment.aborted.push(aborted)
+    segment.index.note(header, segment.sizeBytes)
+    if (segment.sizeBytes === 0) segment.firstTimestampMs = maxTimestamp
+    segment.sizeBytes += header.sizeBytes
+    this.#offsetEnd = offsetEndOf(header)
+    this.#lastTimestampMs = maxTimestamp
+  }
+
+  /** Writes batches that were noted. */
+  #write(batches: Buffer): void {
+    const segment = this.#segment
+    if (segment === null || batches.length === 0) return
+    this.#add(offsetFileName(segment.baseOffset, LOG_SUFFIX), batches)
+    this.#producers.onHighWatermark(this.#offsetEnd)
+    const entries = segment.index.take(PENDING_ENTRIES_MAX)
+    if (entries !== null) this.#writeIndexes(segment, entries)
+  }
+
+  #seal(segment: OpenSegment, offsetEnd: number): void {
+    if (segment.sizeBytes === 0) this.#add(offsetFileName(segment.baseOffset, LOG_SUFFIX), NO_BYTES)
+    this.#writeIndexes(segment, segment.index.contents())
+    this.#producers.expire(this.outline.producersSinceMs ?? -Infinity)
+    this.#add(
+      offsetFileName(offsetEnd, SNAPSHOT_SUFFIX),
+      encodeSnapshot(this.#producers.forSnapshot()),
+    )
+  }
+
+  #writeIndexes(
+    { baseOffset, aborted }: OpenSegment,
+    { offsets, times }: Pick<IndexContents, 'offsets' | 'times'>,
+  ): void {
+    this.#add(offsetFileName(baseOffset, INDEX_SUFFIX), encodeOffsetEntries(offsets, baseOffset))
+    this.#add(offsetFileName(baseOffset, TIME_INDEX_SUFFIX), encodeTimeEntries(times, baseOffset))
+    if (aborted.length === 0) return
+    this.#add(offsetFileName(baseOffset, TXN_INDEX_SUFFIX), encodeAbortedTxns(aborted.splice(0)))
+  }
+
+  /**
+   * An empty batch at the last offset, such as compaction keeps. Without it, consumers and new
+   * replicas could not reach the log's end until the next record comes.
+   */
+  #lastBatch(): Buffer {
+    const batch = buildBatch([{ key: null, value: null }], {
+      baseOffset: this.outline.end - 1,
+      leaderEpoch: Math.max(this.#epochs.latest, 0),
+      timestampMs: Math.max(this.#lastTimestampMs, 0),
+    })
+    return emptiedBatch(batch, readBatchHeader(batch, 0))
+  }
+
+  /** Appends to a file, which it makes if necessary. */
+  #add(name: string, bytes: Buffer): void {
+    const file = this.#disk.open(`${this.#path}/${name}`, 'create')
+    try {
+      if (bytes.length > 0) file.write([bytes], file.size())
+    } finally {
+      file.close()
+    }
+  }
+}

@@ -1,0 +1,68 @@
+/** A log dir whose partitions come from {@link LogBuilder}s. */
+import { writeDurably } from '../../io/index.ts'
+import type { Disk } from '../../io/index.ts'
+import { encodeCheckpoint } from '../dirs/checkpoint-text.ts'
+import { writeCleanShutdown } from '../dirs/clean-shutdown.ts'
+import { LogError } from '../errors.ts'
+import {
+  CLEAN_ENDS,
+  CLEAN_SHUTDOWN,
+  HIGH_WATERMARKS,
+  LOG_STARTS,
+  RECOVERY_POINTS,
+  RESTORING,
+} from '../names.ts'
+import type { LogBuilder } from './log-builder.ts'
+
+/** What {@link finishLogDir} may leave beside the partitions, also if it is interrupted. */
+export const BUILT_FILES: readonly string[] = [
+  RECOVERY_POINTS,
+  HIGH_WATERMARKS,
+  LOG_STARTS,
+  CLEAN_ENDS,
+  CLEAN_SHUTDOWN,
+].flatMap((name) => [name, `${name}.tmp`])
+
+const SYNCS_AT_ONCE = 16
+
+/**
+ * Finishes the logs, and writes the checkpoints and the marker of a clean stop. All is durable when
+ * it resolves. Rejects with DiskError.
+ */
+export async function finishLogDir(
+  disk: Disk,
+  path: string,
+  logs: readonly LogBuilder[],
+): Promise<void> {
+  // With all files written first, one commit of the file system's journal serves many syncs.
+  for (const log of logs) log.finish()
+  const waiting = logs.values()
+  const syncs = Array.from({ length: SYNCS_AT_ONCE }, async () => {
+    for (const log of waiting) await log.sync()
+  })
+  await Promise.allSettled(syncs)
+  await Promise.all(syncs)
+
+  const write = (file: string, listed: readonly LogBuilder[], bound: 'start' | 'end') => {
+    const lines = listed.map(
+      ({ outline }) => `${outline.name.replace(/-(?=\d+$)/, ' ')} ${outline[bound]}`,
+    )
+    return writeDurably(disk, path, file, encodeCheckpoint(lines))
+  }
+  await write(LOG_STARTS, logs, 'start')
+  await write(RECOVERY_POINTS, logs, 'end')
+  await write(HIGH_WATERMARKS, logs, 'end')
+  // A line here tells holes from damage, whatever the cleanup policy is. Nothing counts as clean.
+  const withHoles = logs.filter(({ hasHoles }) => hasHoles)
+  if (withHoles.length > 0) await write(CLEAN_ENDS, withHoles, 'start')
+  await writeCleanShutdown(disk, path, -1)
+}
+
+/** @throws LogError UNREADABLE */
+export function refuseUnfinishedRestore(disk: Pick<Disk, 'exists'>, path: string): void {
+  if (!disk.exists(`${path}/${RESTORING}`)) return
+  throw new LogError(
+    'UNREADABLE',
+    `Cannot use ${path}: a restore from a backup has begun here and is not complete (${RESTORING}). Run the same restore again, or empty the directory`,
+  )
+}
