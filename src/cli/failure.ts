@@ -40,6 +40,7 @@ const EXPECTED = new Set([
   'RpcError',
   'StoreError',
   'TestClusterError',
+  'TopicRestoreError',
   'UnreachableError',
   'UsageError',
   'WireError',

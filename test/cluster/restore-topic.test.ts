@@ -11,6 +11,7 @@ import {
 } from '../../src/client/admin/index.ts'
 import { END, listOffsets, START } from '../../src/client/offsets/index.ts'
 import { offsetCommitRecord } from '../../src/coordinators/groups/records.ts'
+import { updateRecord } from '../../src/coordinators/share-state/records.ts'
 import { transactionRecord } from '../../src/coordinators/transactions/records.ts'
 import { encodeStep, RESTORE_ACKS } from '../../src/leading/index.ts'
 import * as protocol from '../../src/protocol/index.ts'
@@ -251,6 +252,25 @@ describe('clients', () => {
       expect(await epochEnd(OLD_EPOCH + 2)).toMatchObject({ leaderEpoch: 5, endOffset: 2 })
     },
   )
+
+  scenario('of a queue are not restored, and a warning says where they stood', 1, async (scene) => {
+    const batches = [OLD_ID, idOf('X')].map((topicId, baseOffset) => {
+      const update = {
+        snapshotEpoch: 0,
+        leaderEpoch: 0,
+        deliveryCompleteCount: 0,
+        stateBatches: [],
+      }
+      const key = { groupId: 'jobs', topicId, partition: 0 }
+      const record = updateRecord(key, { ...update, startOffset: 1 + baseOffset })
+      return buildBatch([record], { baseOffset, leaderEpoch: 0 })
+    })
+    const states = { name: '__share_group_state', topicId: idOf('S'), partitions: [{ batches }] }
+    await scene.archive(orders(batch(0, 'a')), states)
+    await scene.restore({ dryRun: true })
+    expect(scene.warnings.at(-1)).toMatch(/share group 'jobs' .* partition 0 at 1:/)
+    await expect(scene.state()).rejects.toThrow('UNKNOWN_TOPIC_OR_PARTITION')
+  })
 })
 
 describe('the point', () => {

@@ -10,8 +10,10 @@ import type { TopicState } from '../../client/admin/index.ts'
 import { KafkaError } from '../../client/index.ts'
 import type { ClusterClient } from '../../client/index.ts'
 import type { Transaction } from '../../coordinators/transactions/index.ts'
+import { RESTORE_KEY } from '../../metadata/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
 import { offsetEndOf, wholeBatches } from '../../records/index.ts'
+import { TopicRestoreError } from './error.ts'
 import { persist } from './persist.ts'
 import type { PartitionPlan, TopicPlan } from './plan.ts'
 import { REQUEST_BYTES, StepPipe } from './step-pipe.ts'
@@ -51,6 +53,12 @@ export function copyTopic(
         job.onProgress(doneBytes, job.plan.sizeBytes)
       })
       return await sendEndings(pipe, job, cursors)
+    } catch (error) {
+      const isUnmarked =
+        error instanceof KafkaError && error.errorCode === errorCodes.POLICY_VIOLATION
+      if (!isUnmarked) throw error
+      const why = `another restore has finished '${job.name}' meanwhile, or somebody has removed its setting ${RESTORE_KEY}`
+      throw new TopicRestoreError('OTHER_RESTORE', job.plan.mark.topic, why)
     } finally {
       await pipe.settled()
     }

@@ -11,16 +11,14 @@
  */
 import type { ArchiveReader, Point } from '../../archive/index.ts'
 import { isoTime } from '../../base/index.ts'
-import { KafkaError } from '../../client/index.ts'
 import type { ClusterClient } from '../../client/index.ts'
-import { COORDINATOR_TOPICS, formatRestoreMark, RESTORE_KEY } from '../../metadata/index.ts'
+import { COORDINATOR_TOPICS, formatRestoreMark } from '../../metadata/index.ts'
 import type { RestoreMark } from '../../metadata/index.ts'
-import { errorCodes } from '../../protocol/index.ts'
 import { decodeMetadataFile } from '../metadata-file.ts'
 import { METADATA_FILE } from '../names.ts'
 import { choosePoint, findNamesake, sequelOf, topicIdIn } from './choose.ts'
 import type { Sequel, Wish } from './choose.ts'
-import { readCommitting, readOffsets } from './coordinator-state.ts'
+import { queueWarnings, readCommitting, readOffsets } from './coordinator-state.ts'
 import { copyTopic } from './copy.ts'
 import { TopicRestoreError } from './error.ts'
 import { restoreOffsets } from './group-offsets.ts'
@@ -39,7 +37,7 @@ export interface RestoreTopicOptions extends Wish {
   /** Checks all that can be checked, and changes nothing. */
   readonly dryRun?: boolean | undefined
   /** Called once, before the first batch is sent. */
-  readonly onStart?: (start: RestoreStart) => void
+  readonly onStart?: (start: RestoreStart) => void | Promise<void>
   readonly onProgress?: (doneBytes: number, totalBytes: number) => void
   readonly onWarning?: (message: string) => void
 }
@@ -78,11 +76,6 @@ export async function restoreTopic(
   const hold = await reader.hold(onWarning)
   try {
     return await restoreHeld(client, reader, { ...options, as: name, onWarning })
-  } catch (error) {
-    if (!(error instanceof KafkaError) || error.errorCode !== errorCodes.POLICY_VIOLATION)
-      throw error
-    const why = `another restore has finished '${name}' meanwhile, or somebody has removed its setting ${RESTORE_KEY}`
-    throw new TopicRestoreError('OTHER_RESTORE', topic, why)
   } finally {
     await hold.release()
   }
@@ -108,6 +101,7 @@ async function restoreHeld(
   const plan = planTopic(point, decodeMetadataFile(metadata), topic)
   const committing = await readCommitting(reader, point)
   const offsets = await readOffsets(reader, plan, committing)
+  const aboutQueues = await queueWarnings(reader, plan)
   const sequel = await sequelOf(reader, point, topic)
 
   const target = existing ?? (await create(client, name, plan, dryRun))
@@ -118,8 +112,9 @@ async function restoreHeld(
   const { topicId, replicationFactor } = target
   const groups = [...offsets.keys()].sort()
   const start = { name, plan, replicationFactor, sequel, groups, isResumed: existing !== null }
-  options.onStart?.(start)
-  for (const warning of warningsOf(client, plan, target, options)) options.onWarning(warning)
+  await options.onStart?.(start)
+  const warnings = [...warningsOf(client, plan, target, options), ...aboutQueues]
+  for (const warning of warnings) options.onWarning(warning)
   if (dryRun) return { ...start, markerCount: 0 }
 
   const markerCount = await copyTopic(client, reader, {

@@ -1,27 +1,44 @@
-import { InvalidArgumentError } from 'commander'
+import { InvalidArgumentError, Option } from 'commander'
 import type { Command } from 'commander'
 import type { NewBroker } from '../../../backup/restore/index.ts'
-import { countArgument, examples, tellingFailure } from '../../command-kit.ts'
+import { countArgument, examples, tellingFailure, withCluster } from '../../command-kit.ts'
+import { UsageError } from '../../failure.ts'
 import { timeOption, useArchive, withArchive } from './open-archive.ts'
 import { restoreCluster } from './restore-cluster.ts'
 import type { ClusterRestoreOptions } from './restore-cluster.ts'
+import { restoreOneTopic } from './restore-topic.ts'
+import type { TopicRestoreOptions } from './restore-topic.ts'
+
+type RestoreOptions = ClusterRestoreOptions &
+  Omit<TopicRestoreOptions, 'topic'> & { readonly topic?: string }
+
+const ONLY_FOR_NODES = ['data', 'nodes', 'brokers', 'clusterId', 'standalone', 'initialControllers']
 
 const NOTES = `
 Run it on each node in place of 'highwater format'. The first prints the command for the others. It writes only into empty
 directories. If it is interrupted, run it again: until it is complete, the node does not start.
+
+With --topic it is a client of a running cluster, and brings one topic back. It never overwrites a topic, and can be run again too.
 `
 
 export function register(backup: Command): void {
-  withArchive(
+  const command = withArchive(
     backup
       .command('restore')
-      .description("Build a node's directories from the backup, as of now or an earlier time"),
+      .description("Build a node's directories from the backup, or bring one topic back"),
   )
     .addOption(timeOption('the newest point at or before this time').conflicts('point'))
     .option('--point <id>', "a point of 'highwater backup list' (default: the newest)")
     .option('--allow-inexact', 'also take a point whose partitions may not fit together')
     .option('--dry-run', 'show the point and the warnings, and change nothing')
     .option('--suspend-retention', 'keep old records and group offsets until you resume retention')
+    .addOption(
+      new Option(
+        '--topic <name>',
+        'only this topic, into a running cluster (default point: the newest that has it)',
+      ).conflicts(ONLY_FOR_NODES),
+    )
+    .option('--as <name>', 'with --topic: the name that the topic gets')
     .option('--data <directory>', 'where the data is to be kept, as for start (default: ./data)')
     .option(
       '--nodes <count>',
@@ -40,6 +57,7 @@ export function register(backup: Command): void {
     .option('-s, --standalone', 'this controller is the only voter, for now')
     .option('-I, --initial-controllers <id@host:port:dirId,...>', 'the first voters')
     .option('-N, --no-initial-controllers', 'this controller joins the first voters later')
+  withCluster(command)
     .addHelpText('after', NOTES)
     .addHelpText(
       'after',
@@ -47,13 +65,23 @@ export function register(backup: Command): void {
         'highwater backup restore --from file:///backups --data ./data',
         'highwater backup restore --config server.properties --time 2027-01-31T12:00Z',
         'highwater backup restore --from file:///backups --data ./copy --nodes 3 --time -1h --suspend-retention',
+        'highwater backup restore --from s3://backups/prod --topic orders --bootstrap kafka-1:9092',
       ),
     )
-    .action((options: ClusterRestoreOptions) =>
-      tellingFailure(options, () =>
-        useArchive(options, (archive) => restoreCluster(archive, options)),
-      ),
+    .action((options: RestoreOptions) => tellingFailure(options, () => restore(options)))
+}
+
+function restore(options: RestoreOptions): Promise<void> {
+  const { topic, as, bootstrap, context, commandConfig } = options
+  if (topic !== undefined) {
+    return useArchive(options, (archive) => restoreOneTopic(archive, { ...options, topic }))
+  }
+  if ((as ?? bootstrap ?? context ?? commandConfig) !== undefined) {
+    throw new UsageError(
+      'Cannot use --as, --bootstrap, --context or --command-config without --topic: a whole cluster is restored onto empty disks, while it does not run',
     )
+  }
+  return useArchive(options, (archive) => restoreCluster(archive, options))
 }
 
 function brokersArgument(text: string): NewBroker[] {

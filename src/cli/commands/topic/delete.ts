@@ -21,6 +21,10 @@ export function register(topic: Command): void {
     .option('--if-exists', 'a missing topic is no failure')
     .addHelpText(
       'after',
+      "\nIf the cluster has a backup, 'highwater backup restore --topic' brings a deleted topic back.",
+    )
+    .addHelpText(
+      'after',
       examples('highwater topic delete orders', 'highwater topic delete a b c --if-exists'),
     )
     .action((names: string[], options: DeleteOptions) =>

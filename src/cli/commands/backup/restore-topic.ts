@@ -1,0 +1,124 @@
+/** `backup restore --topic`: what it tells the user. */
+import { restoreTopic, TopicRestoreError } from '../../../backup/topic/index.ts'
+import type { RestoredTopic, RestoreStart } from '../../../backup/topic/index.ts'
+import { formatSize, isoTime } from '../../../base/index.ts'
+import { note, printJson, printText, useClient } from '../../command-kit.ts'
+import type { ClusterOptions } from '../../command-kit.ts'
+import { oneLine } from '../../output.ts'
+import { Progress } from '../../progress.ts'
+import { formatAgo } from '../../text/ago.ts'
+import type { ArchiveOptions, OpenArchive } from './open-archive.ts'
+
+export interface TopicRestoreOptions extends ArchiveOptions, ClusterOptions {
+  readonly topic: string
+  readonly as?: string
+  readonly time?: number
+  readonly point?: string
+  readonly allowInexact?: true
+  readonly dryRun?: true
+  readonly suspendRetention?: true
+}
+
+const MIB = 1024 * 1024
+
+export async function restoreOneTopic(
+  { io, reader }: OpenArchive,
+  options: TopicRestoreOptions,
+): Promise<void> {
+  const { topic, as, time: timeMs, point: pointId, suspendRetention, dryRun = false } = options
+  const isText = options.format === 'text'
+  const startedMs = io.clock.monotonicMs()
+  const warnings: string[] = []
+  let progress = null as Progress | null
+  let shownMib = 0
+  const restored = await useClient(options, (client) =>
+    restoreTopic(client, reader, {
+      topic,
+      as,
+      timeMs,
+      pointId,
+      suspendRetention,
+      dryRun,
+      mayBeInexact: options.allowInexact,
+      async onStart(start) {
+        if (isText) printStart(start)
+        progress = await Progress.start('MiB', Math.floor(start.plan.sizeBytes / MIB), !dryRun)
+      },
+      onProgress(doneBytes) {
+        const moreMib = Math.max(0, Math.floor(doneBytes / MIB) - shownMib)
+        progress?.add(moreMib)
+        shownMib += moreMib
+      },
+      onWarning(message) {
+        warnings.push(message)
+        note(`warning: ${oneLine(message)}`)
+      },
+    }),
+  ).catch((error: unknown) => {
+    progress?.stop()
+    if (progress !== null && !(error instanceof TopicRestoreError)) {
+      note(
+        'The restore is not finished, and clients do not see the topic. Run the command again to go on.',
+      )
+    }
+    throw error
+  })
+  progress?.stop()
+  if (!isText) return printJson({ ...jsonOf(restored), isDryRun: dryRun, warnings })
+  if (dryRun) return printText('Nothing was changed (--dry-run)')
+  printEnd(restored, io.clock.monotonicMs() - startedMs, options)
+}
+
+function printStart(start: RestoreStart): void {
+  const { name, plan, replicationFactor, groups } = start
+  const { point, mark, partitions, sizeBytes } = plan
+  const age = formatAgo(Math.max(Date.now() - point.timeMs, 0))
+  printText(`Point ${point.id} of ${isoTime(point.timeMs)} (${age} ago)`)
+  const renamed = name === mark.topic ? '' : ` as '${name}'`
+  printText(
+    oneLine(
+      `Topic '${mark.topic}'${renamed}: ${partitions.length} partition(s), ${replicationFactor} replica(s), ${formatSize(sizeBytes)}, offsets of ${groups.length} group(s)`,
+    ),
+  )
+  printText(`Records written after the point are not restored. ${sequelText(start)}`)
+  if (start.isResumed) printText('Going on with an interrupted restore')
+}
+
+function sequelText({ sequel, plan }: RestoreStart): string {
+  if (sequel.kind === 'unknown') return 'The backup has no later point.'
+  const later = formatAgo(Math.max(sequel.nextMs - plan.point.timeMs, 0))
+  return sequel.kind === 'deleted'
+    ? `The topic was deleted at most ${later} after it.`
+    : `The next point, ${later} later, has the topic too.`
+}
+
+function printEnd(
+  { name, plan, markerCount }: RestoredTopic,
+  tookMs: number,
+  { suspendRetention }: TopicRestoreOptions,
+): void {
+  if (markerCount > 0) {
+    printText(`Added ${markerCount} marker(s) to end the transactions that were open at the point`)
+  }
+  printText(`Restored topic '${name}' in ${formatAgo(tookMs)}`)
+  if (!suspendRetention) return
+  const commands = ['retention.ms', 'retention.bytes'].map((key) => {
+    const value = plan.configs.get(key)?.trim()
+    const change =
+      value === undefined ? `delete topic ${name} ${key}` : `set topic ${name} ${key}=${value}`
+    return `  highwater config ${change}`
+  })
+  printText(`Its retention is off. To turn it on again:\n${commands.join('\n')}`)
+}
+
+function jsonOf({ name, plan, ...rest }: RestoredTopic): object {
+  const { id, timeMs, isExact } = plan.point
+  return {
+    topic: name,
+    archivedTopic: plan.mark.topic,
+    point: { id, timeMs, isExact },
+    partitions: plan.partitions.map(({ start, end }, partition) => ({ partition, start, end })),
+    sizeBytes: plan.sizeBytes,
+    ...rest,
+  }
+}
