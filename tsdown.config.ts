@@ -55,7 +55,11 @@ const common = {
 const roomChunks = [
   { name: 'protocol', test: /src[\\/](base|wire|protocol|records)[\\/].*(?<!\.d)\.ts$/ },
   // Only the console needs `io/node/host`, which loads worker threads and `fs/promises`.
-  { name: 'network', test: /src[\\/](io|rpc|security)[\\/](?!node[\\/]host).*(?<!\.d)\.ts$/ },
+  // Only backups need `io/node/store`, which loads HTTP.
+  {
+    name: 'network',
+    test: /src[\\/](io|rpc|security)[\\/](?!node[\\/](host|store)).*(?<!\.d)\.ts$/,
+  },
   { name: 'engine', test: /src[\\/](log|quorum|replication|groups)[\\/].*(?<!\.d)\.ts$/ },
   { name: 'shell', test: /src[\\/]cli[\\/](collect|failure|stdout|stop-signal)\.ts$/ },
 ]

@@ -75,7 +75,8 @@ function objects(test: Test): void {
 
 function listings(test: Test, manyObjects: number): void {
   test('lists one folder in the order of the keys, with sizes', async (store) => {
-    await putAll(store, ['top', 'a/b', 'a/_', 'a/Z', 'a/9', 'a/10', 'a/c/deeper', 'ab/other'])
+    await putAll(store, ['top', 'a/b', 'a/_', 'a/Z', 'a/9', 'a/10', 'ab/other'])
+    await putAll(store, ['a/c/deeper'])
     expect(await keysOf(store, 'a/')).toEqual(['a/10', 'a/9', 'a/Z', 'a/_', 'a/b'])
     expect(await objectsOf(store, 'a/c/')).toEqual([{ key: 'a/c/deeper', sizeBytes: 10 }])
     expect(await keysOf(store, 'a/none/')).toEqual([])
@@ -109,7 +110,12 @@ function refusals(test: Test): void {
 
   test(
     'a store that does not exist never looks empty',
-    async (store) => expect(await everyCall(store)).toEqual(Array(5).fill('NO_STORE')),
+    async (store) => {
+      const [put, ...others] = await everyCall(store)
+      // SeaweedFS would create the bucket, and says that the key may not.
+      expect(['NO_STORE', 'DENIED']).toContain(put)
+      expect(others).toEqual(Array(4).fill('NO_STORE'))
+    },
     'missing',
   )
 
@@ -128,7 +134,11 @@ function refusals(test: Test): void {
 
 /** Each object holds its key. */
 async function putAll(store: ObjectStore, keys: readonly string[]): Promise<void> {
-  for (const key of keys) await store.put(key, [Buffer.from(key)])
+  const rest = keys.values()
+  const putRest = async (): Promise<void> => {
+    for (const key of rest) await store.put(key, [Buffer.from(key)])
+  }
+  await Promise.all(Array.from({ length: 8 }, putRest))
 }
 
 async function objectsOf(store: ObjectStore, folder: string, cursor?: ListCursor) {

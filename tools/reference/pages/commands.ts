@@ -27,6 +27,13 @@ const VARIABLES: Readonly<Record<string, string>> = {
   PATH: 'Where `test-cluster` looks for its command.',
   PATHEXT: 'On Windows, the endings that it tries.',
   COMSPEC: 'On Windows, the shell with which it runs a `.cmd` or `.bat` file.',
+  AWS_ACCESS_KEY_ID: "The key for a backup's S3 store, if `backup.s3.access.key.id` is not set.",
+  AWS_SECRET_ACCESS_KEY: 'Its secret, if `backup.s3.secret.access.key` is not set.',
+  AWS_SESSION_TOKEN: 'The token of a temporary key in `AWS_ACCESS_KEY_ID`.',
+  AWS_REGION: "The bucket's region, if `backup.s3.region` is not set.",
+  AWS_DEFAULT_REGION: 'Stands in for `AWS_REGION`.',
+  AWS_ENDPOINT_URL_S3: "The store's address, if `backup.s3.endpoint` is not set.",
+  AWS_ENDPOINT_URL: 'Stands in for `AWS_ENDPOINT_URL_S3`.',
   NO_COLOR: 'Turns colours off.',
   UV_THREADPOOL_SIZE:
     "The threads for a node's disk calls. `start` sets it to 16 unless you set it.",
@@ -38,7 +45,7 @@ const CLUSTER_OPTIONS = withCluster(new Command()).options
 function variablesInCode(): string[] {
   return productSources()
     .filter(({ path }) => !path.startsWith('src/node/config/'))
-    .flatMap(({ text }) => [...text.matchAll(/\benv(?:ironment)?(?:\[|, )'([A-Z_]+)'/g)])
+    .flatMap(({ text }) => [...text.matchAll(/\benv(?:ironment)?(?:\[|, )'([A-Z\d_]+)'/g)])
     .map(([, name = '']) => name)
 }
 

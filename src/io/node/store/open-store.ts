@@ -6,11 +6,19 @@ import { StoreError } from '../../object-store.ts'
 import type { ObjectStore, StoreSettings } from '../../object-store.ts'
 import { nodeDisk } from '../disk/disk.ts'
 import { nodeEntropy } from '../entropy.ts'
+import { s3AddressOf } from './s3-address.ts'
+import { credentialSourceOf } from './s3-credentials.ts'
 
 export async function openStore(settings: StoreSettings): Promise<ObjectStore> {
-  const { url } = settings
+  const { url, s3 = {} } = settings
   try {
     if (/^file:/i.test(url)) return folderStore(nodeDisk, nodeEntropy, pathOf(url))
+    if (/^s3:\/\//i.test(url)) {
+      const address = s3AddressOf(url, s3, process.env)
+      const credentials = credentialSourceOf(s3, process.env)
+      const { S3Store } = await import('./s3-store.ts')
+      return new S3Store(address, credentials)
+    }
     throw new StoreError('INVALID', 'allowed are s3://bucket/prefix and file:///path')
   } catch (error) {
     if (!(error instanceof StoreError)) throw error

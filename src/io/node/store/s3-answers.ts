@@ -1,0 +1,142 @@
+/** Reads what an S3 server answers: listings and errors. Their XML is flat enough for patterns. */
+import { StoreError } from '../../object-store.ts'
+import type { ListCursor, ObjectPage, StoreErrorCode } from '../../object-store.ts'
+import type { HttpAnswer } from './exchange.ts'
+import type { S3Address } from './s3-address.ts'
+import { quotable } from './s3-credentials.ts'
+import type { Credentials } from './s3-credentials.ts'
+
+export interface Listing extends ObjectPage {
+  /** Each ends in `/`. */
+  readonly folders: readonly string[]
+}
+
+/**
+ * Reads an answer to ListObjectsV2. Cleaning trusts listings, so anything doubtful is an error.
+ *
+ * @param prefix and `cursor` are those of the request. All keys are the bucket's.
+ */
+export function readListing(body: Buffer, prefix: string, cursor?: ListCursor): Listing {
+  const [xml] = elementsOf(body.toString(), 'ListBucketResult')
+  const isTruncated = textOf(xml ?? '', 'IsTruncated')?.trim()
+  if (xml === undefined || (isTruncated !== 'true' && isTruncated !== 'false')) {
+    throw notS3('is no listing')
+  }
+  const objects = elementsOf(xml, 'Contents').map((entry) => ({
+    key: textOf(entry, 'Key') ?? '',
+    sizeBytes: Number(textOf(entry, 'Size')),
+  }))
+  const folders = elementsOf(xml, 'CommonPrefixes').map((entry) => textOf(entry, 'Prefix') ?? '')
+  const names = [...objects.map(({ key }) => key), ...folders]
+  const isAsked = names.every((name) => name !== '' && name.startsWith(prefix))
+  if (!isAsked || !objects.every(({ sizeBytes }) => Number.isSafeInteger(sizeBytes))) {
+    throw notS3('lists something else than was asked for')
+  }
+  if (isTruncated === 'false') return { objects, folders, next: null }
+  const token = textOf(xml, 'NextContinuationToken')
+  if (!token || (cursor !== undefined && 'token' in cursor && cursor.token === token)) {
+    throw notS3('is a page that leads to no next one, as ListObjectsV2 must')
+  }
+  return { objects, folders, next: { token } }
+}
+
+/** @param what completes "the answer …" */
+export function notS3(what: string): StoreError {
+  const advice = 'check that backup.s3.endpoint is the address of an S3 server'
+  return new StoreError('OTHER', `the answer ${what}; ${advice}`)
+}
+
+/** Only S3's own word counts: a 404 may also come from a proxy, or mean the bucket. */
+export function isNoSuchKey({ status, body }: HttpAnswer): boolean {
+  return status === 404 && textOf(body.toString(), 'Code') === 'NoSuchKey'
+}
+
+export interface Asked {
+  readonly address: S3Address
+  readonly credentials: Credentials
+  /** What the request needs, such as `s3:PutObject`. */
+  readonly right: string
+}
+
+/** The error for an answer that the request did not hope for. It gives only the cause. */
+export function refusalOf(answer: HttpAnswer, asked: Asked): StoreError {
+  const xml = answer.body.toString()
+  const code = textOf(xml, 'Code') ?? ''
+  const region = String(answer.headers['x-amz-bucket-region'] ?? textOf(xml, 'Region') ?? '')
+  const [kind, advice] = meaningOf(answer.status, code, region, asked)
+  const message = textOf(xml, 'Message')
+  const words = `${answer.status} ${code}${message ? `: ${message}` : ''}`
+  return new StoreError(kind, `${advice} (${quotable(words, asked.credentials)})`)
+}
+
+function meaningOf(
+  status: number,
+  code: string,
+  region: string,
+  { address, right, credentials }: Asked,
+): [StoreErrorCode, string] {
+  if (status === 408 || status === 429 || (status >= 500 && status !== 501)) {
+    return ['UNAVAILABLE', 'the store is busy or broken']
+  }
+  if (region !== '' && region !== address.region && [301, 307, 400].includes(status)) {
+    const setting = `backup.s3.region=${quotable(region, credentials)}`
+    return ['INVALID', `the bucket is not in the region ${address.region}; set ${setting}`]
+  }
+  switch (code) {
+    case 'NoSuchBucket':
+      return ['NO_STORE', `there is no bucket ${address.bucket}; create it`]
+    case 'InvalidAccessKeyId':
+      return ['DENIED', 'the store does not know the key; check backup.s3.access.key.id']
+    case 'SignatureDoesNotMatch':
+      return ['DENIED', 'the secret does not fit the key; check backup.s3.secret.access.key']
+    case 'ExpiredToken':
+    case 'InvalidToken':
+    case 'TokenRefreshRequired':
+      return ['DENIED', 'the session token is wrong or has expired; give a new one']
+    case 'RequestTimeTooSkewed':
+      return ['DENIED', "this machine's clock is far from the store's; set it right"]
+    case 'AuthorizationHeaderMalformed':
+    case 'InvalidRegionName':
+      return [
+        'INVALID',
+        `the store may not know the region ${address.region}; set backup.s3.region`,
+      ]
+    case 'RequestTimeout':
+    case 'IncompleteBody':
+    case 'BadDigest':
+    case 'XAmzContentSHA256Mismatch':
+    case 'OperationAborted':
+      return ['UNAVAILABLE', 'the request did not arrive whole, or met another']
+  }
+  if (status === 401 || status === 403) {
+    return ['DENIED', `access is denied; the key must be valid and have the right ${right}`]
+  }
+  if (status >= 300 && status < 400) {
+    return ['INVALID', 'a redirect is not followed; check backup.s3.{endpoint,region}']
+  }
+  return code === ''
+    ? ['OTHER', notS3("is not S3's").message]
+    : ['OTHER', 'the store refuses the request']
+}
+
+/** What stands between each pair of tags with this name. Takes linear time on any input. */
+function elementsOf(xml: string, name: string): string[] {
+  const opening = new RegExp(`<${name}(?:\\s[^<>]*)?(?<!/)>`, 'g')
+  const found: string[] = []
+  while (opening.test(xml)) {
+    const end = xml.indexOf(`</${name}>`, opening.lastIndex)
+    if (end < 0) break
+    found.push(xml.slice(opening.lastIndex, end))
+    opening.lastIndex = end
+  }
+  return found
+}
+
+const ENTITIES = new Map(Object.entries({ amp: '&', lt: '<', gt: '>', quot: '"', apos: "'" }))
+
+function textOf(xml: string, name: string): string | undefined {
+  return elementsOf(xml, name)[0]?.replaceAll(/&(#?\w{1,8});/g, (whole, entity: string) => {
+    const point = entity.startsWith('#') ? Number(`0${entity.slice(1)}`) : NaN
+    return point <= 0x10_ffff ? String.fromCodePoint(point) : (ENTITIES.get(entity) ?? whole)
+  })
+}

@@ -1,0 +1,97 @@
+/** The keys that sign requests, and keeping them out of messages. */
+import { loadPackage } from '../../../base/index.ts'
+import { StoreError } from '../../object-store.ts'
+import type { S3Settings } from '../../object-store.ts'
+import type { Environment } from './s3-address.ts'
+
+export interface Credentials {
+  readonly accessKeyId: string
+  readonly secretAccessKey: string
+  readonly sessionToken?: string | undefined
+}
+
+/** Asked before each request, because temporary credentials change. Rejects with StoreError. */
+export type CredentialSource = () => Promise<Credentials>
+
+const SDK = '@aws-sdk/credential-provider-node'
+const SDK_TIMEOUT_MS = 30_000
+const MESSAGE_LENGTH_MAX = 400
+
+/** Asks nobody yet. Throws StoreError INVALID. */
+export function credentialSourceOf(
+  settings: S3Settings,
+  env: Environment,
+  load = loadPackage,
+): CredentialSource {
+  if (settings.credentials === 'aws') {
+    if (!settings.accessKeyId && !settings.secretAccessKey) return sdkSource(load)
+    throw new StoreError('INVALID', 'found keys beside backup.s3.credentials=aws; remove one')
+  }
+  const accessKeyId = settings.accessKeyId || env['AWS_ACCESS_KEY_ID']
+  const secretAccessKey = settings.secretAccessKey || env['AWS_SECRET_ACCESS_KEY']
+  // The environment's token belongs to the environment's key.
+  const sessionToken =
+    settings.sessionToken || (settings.accessKeyId ? undefined : env['AWS_SESSION_TOKEN'])
+  if (!accessKeyId || !secretAccessKey) {
+    throw new StoreError(
+      'INVALID',
+      'found no key; set backup.s3.access.key.id and backup.s3.secret.access.key, or ' +
+        'AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or backup.s3.credentials=aws for a role',
+    )
+  }
+  const credentials = checked({ accessKeyId, secretAccessKey, sessionToken })
+  return () => Promise.resolve(credentials)
+}
+
+function sdkSource(load: typeof loadPackage): CredentialSource {
+  let provide: () => Promise<Credentials>
+  try {
+    // The provider remembers credentials, and renews them before they expire.
+    provide = (load(SDK) as { defaultProvider(): typeof provide }).defaultProvider()
+  } catch {
+    throw new StoreError(
+      'INVALID',
+      `backup.s3.credentials=aws needs a package that is missing or does not load; run 'npm install ${SDK}' where highwater is installed`,
+    )
+  }
+  return async () => {
+    const late = Promise.withResolvers<never>()
+    const timer = setTimeout(() => late.reject(new Error('no answer')), SDK_TIMEOUT_MS).unref()
+    try {
+      return checked(await Promise.race([provide(), late.promise]))
+    } catch (error) {
+      const cause = quotable(error instanceof Error ? error.message : String(error))
+      throw new StoreError('DENIED', `the AWS SDK gave no credentials: ${cause}`)
+    } finally {
+      clearTimeout(timer)
+    }
+  }
+}
+
+/** Drops the line end that a secret from a file often has. */
+function checked(found: Credentials): Credentials {
+  const credentials = {
+    accessKeyId: found.accessKeyId.trim(),
+    secretAccessKey: found.secretAccessKey.trim(),
+    sessionToken: found.sessionToken?.trim(),
+  }
+  // `Headers` would refuse these too, and quote them.
+  if (/^[ -~]+$/.test(credentials.accessKeyId + (credentials.sessionToken ?? '')))
+    return credentials
+  throw new StoreError('INVALID', "the key's id and the session token must be printable ASCII")
+}
+
+/** Somebody else's words as one short line, without credentials or what looks like a signature. */
+export function quotable(text: string, credentials?: Credentials): string {
+  const { secretAccessKey, sessionToken, accessKeyId } = credentials ?? {}
+  let rest = text
+  for (const secret of [sessionToken, secretAccessKey, accessKeyId]) {
+    if (!secret) continue
+    rest = rest.replaceAll(secret, '[hidden]').replaceAll(encodeURIComponent(secret), '[hidden]')
+  }
+  return rest
+    .replaceAll(/[a-z\d+/=%]{32,}/gi, '[hidden]')
+    .replaceAll(/[\s\p{C}]+/gu, ' ')
+    .trim()
+    .slice(0, MESSAGE_LENGTH_MAX)
+}

@@ -1,0 +1,238 @@
+import { createHash } from 'node:crypto'
+import { once } from 'node:events'
+import { createServer } from 'node:http'
+import type { IncomingMessage, ServerResponse } from 'node:http'
+import type { AddressInfo } from 'node:net'
+import { buffer } from 'node:stream/consumers'
+import { describe, expect, it, onTestFinished } from 'vitest'
+import { StoreError } from '../../object-store.ts'
+import type { S3Settings } from '../../object-store.ts'
+import { openStore } from './open-store.ts'
+import { s3AddressOf } from './s3-address.ts'
+import { credentialSourceOf } from './s3-credentials.ts'
+import { S3Store } from './s3-store.ts'
+
+const KEYS = { accessKeyId: 'the-id', secretAccessKey: 'the/secret', sessionToken: 'the+token' }
+
+type Answer = (response: ServerResponse, request: IncomingMessage) => unknown
+
+/** A store whose server gives these answers in turn, and then the last one again. */
+async function mocked(answers: Answer[], { silenceMs = 60_000, scheme = 'http' } = {}) {
+  const seen: Array<{ request: IncomingMessage; body: Buffer }> = []
+  const server = createServer((request, response) => {
+    void buffer(request).then((body) => {
+      seen.push({ request, body })
+      return (answers[seen.length - 1] ?? answers.at(-1))?.(response, request)
+    })
+  })
+  await once(server.listen(0, '127.0.0.1'), 'listening')
+  const endpoint = `${scheme}://127.0.0.1:${(server.address() as AddressInfo).port}`
+  const address = s3AddressOf('s3://bucket/a&b c', { endpoint }, {})
+  const store = new S3Store(address, credentialSourceOf(KEYS, {}), silenceMs)
+  onTestFinished(() => {
+    store.close()
+    server.close().closeAllConnections()
+  })
+  return { store, seen, server }
+}
+
+const reply =
+  (status: number, body = '', headers = {}): Answer =>
+  (response) =>
+    response.writeHead(status, headers).end(body)
+const error = (code: string, rest = '') => `<Error><Code>${code}</Code>${rest}</Error>`
+const listing = (inner: string, isTruncated = false) =>
+  `<?xml version="1.0"?><ListBucketResult xmlns="http://s3.amazonaws.com/doc/2006-03-01/"><IsTruncated>${isTruncated}</IsTruncated>${inner}</ListBucketResult>`
+const entry = (name: string) =>
+  `<Contents><Key>a&amp;b&#x20;c&#47;f/${name}</Key><Size>7</Size></Contents>`
+const token = (text: string) => `<NextContinuationToken>${text}</NextContinuationToken>`
+
+async function failureOf(call: Promise<unknown>): Promise<string> {
+  const found = await call.catch((thrown: unknown) => thrown)
+  expect(found).toBeInstanceOf(StoreError)
+  return `${(found as StoreError).code} ${(found as StoreError).message}`
+}
+
+describe('requests to S3', () => {
+  it('sends a plain body with its length and signed hashes, and keeps the connection', async () => {
+    const { store, seen } = await mocked([reply(200, '', { etag: '"1"' })])
+    const parts = [Buffer.alloc(600_000, 'abcdefg'), Buffer.from('end')]
+    await store.put('f/k', parts)
+    await store.put('f/l', [])
+    const whole = Buffer.concat(parts)
+    expect(seen[0]?.body.equals(whole)).toBe(true)
+    expect(seen[0]?.request.url).toBe('/bucket/a%26b%20c/f/k')
+    expect(seen[0]?.request.headers).toMatchObject({
+      'content-length': '600003',
+      'content-md5': createHash('md5').update(whole).digest('base64'),
+      'x-amz-content-sha256': createHash('sha256').update(whole).digest('hex'),
+      'x-amz-security-token': 'the+token',
+      authorization: expect.stringContaining('content-md5;host;x-amz-content-sha256') as string,
+    })
+    expect(seen[1]?.request.socket).toBe(seen[0]?.request.socket)
+  })
+
+  it('takes a new connection if the server has dropped the idle one', async () => {
+    const { store } = await mocked([reply(200), (response) => response.destroy(), reply(200, 'b')])
+    await store.get('k')
+    expect(String(await store.get('k'))).toBe('b')
+  })
+
+  it('cuts a range out itself if the server ignores it, and refuses a wrong one', async () => {
+    const wrong = reply(206, '01', { 'content-range': 'bytes 0-1/4' })
+    const { store } = await mocked([reply(200, '0123'), wrong])
+    expect(String(await store.get('k', { position: 1, sizeBytes: 2 }))).toBe('12')
+    expect(await failureOf(store.get('k', { position: 1, sizeBytes: 2 }))).toMatch(/another range/)
+  })
+
+  it('never takes half an answer for the object', async () => {
+    const { store } = await mocked([
+      (response) =>
+        response.writeHead(200, { 'content-length': 9 }).write('half', () => response.destroy()),
+    ])
+    expect(await failureOf(store.get('k'))).toMatch(/^UNAVAILABLE .* broke off/)
+  })
+
+  it('gives up on a server that is silent, before or within its answer', async () => {
+    const { store } = await mocked([() => {}, (response) => response.write('a')], { silenceMs: 30 })
+    expect(await failureOf(store.get('k'))).toMatch(/^UNAVAILABLE .* silent/)
+    expect(await failureOf(store.get('k'))).toMatch(/^UNAVAILABLE .* silent/)
+  })
+
+  it('names an endpoint that is down, or speaks no TLS', async () => {
+    const { store, server } = await mocked([], { scheme: 'https' })
+    expect(await failureOf(store.get('k'))).toMatch(/^INVALID .* begin with http:/)
+    server.close()
+    expect(await failureOf(store.get('k'))).toMatch(/^UNAVAILABLE .*ECONNREFUSED.*endpoint/)
+  })
+})
+
+describe('listings of S3', () => {
+  it('decodes entities, skips foreign names, and goes on after an empty page', async () => {
+    const { store, seen } = await mocked([
+      reply(200, listing(token('x+/=&amp;'), true)),
+      reply(200, listing(entry('') + entry('1') + entry('not ours') + token('unused'))),
+    ])
+    const first = await store.list('f/', { after: 'f/0' })
+    expect(first).toEqual({ objects: [], next: { token: 'x+/=&' } })
+    expect(await store.list('f/', first.next ?? undefined)).toEqual({
+      objects: [{ key: 'f/1', sizeBytes: 7 }],
+      next: null,
+    })
+    expect(seen.map(({ request }) => request.url?.split('&').at(-1))).toEqual([
+      'start-after=a%26b%20c%2Ff%2F0',
+      'continuation-token=x%2B%2F%3D%26',
+    ])
+  })
+
+  it.each([
+    ['a web page', '<html>Please log in</html>'],
+    ['nothing', ''],
+    ['half a listing', listing(entry('1')).slice(0, -5)],
+    ['a listing without IsTruncated', '<ListBucketResult></ListBucketResult>'],
+    ['a page without a next one', listing(entry('1'), true)],
+    ['a page that leads to itself', listing(token('same'), true)],
+    ['keys out of order', listing(entry('2') + entry('1'))],
+    ['other keys', listing('<Contents><Key>other</Key><Size>1</Size></Contents>')],
+  ])('a failed listing never looks empty: %s', async (_, body) => {
+    const { store } = await mocked([reply(200, body)])
+    expect(await failureOf(store.list('f/', { token: 'same' }))).toMatch(/Cannot list s3:/)
+  })
+})
+
+describe('errors of S3', () => {
+  it.each([
+    [reply(404, error('NoSuchBucket')), /^NO_STORE .*no bucket bucket/],
+    [reply(404, '<html>Not found</html>'), /^OTHER .*backup.s3.endpoint/],
+    [reply(403, error('InvalidAccessKeyId')), /^DENIED .*access.key.id/],
+    [reply(403, error('SignatureDoesNotMatch')), /^DENIED .*secret.access.key/],
+    [reply(403, error('RequestTimeTooSkewed')), /^DENIED .*clock/],
+    [reply(403, error('AccessDenied')), /^DENIED .*s3:GetObject/],
+    [reply(400, error('ExpiredToken')), /^DENIED .*expired/],
+    [reply(400, error('RequestTimeout')), /^UNAVAILABLE/],
+    [reply(400, error('X', '<Region>eu-west-1</Region>')), /^INVALID .*region=eu-west-1/],
+    [reply(301, '', { 'x-amz-bucket-region': 'eu-west-2' }), /^INVALID .*region=eu-west-2/],
+    [reply(307, '', { location: '/elsewhere' }), /^INVALID .*redirect/],
+    [reply(429), /^UNAVAILABLE/],
+    [reply(503, error('SlowDown')), /^UNAVAILABLE .*503 SlowDown/],
+  ])('names the cause, after one request: %#', async (answer, wanted) => {
+    const { store, seen } = await mocked([answer])
+    expect(await failureOf(store.get('k'))).toMatch(wanted)
+    expect(seen).toHaveLength(1)
+  })
+
+  it('a web page confirms no write and no deletion', async () => {
+    const { store } = await mocked([reply(200, '<html>Please log in</html>')])
+    expect(await failureOf(store.put('k', []))).toMatch(/^OTHER Cannot write/)
+    expect(await failureOf(store.delete('k'))).toMatch(/^OTHER Cannot delete/)
+  })
+
+  it('secrets reach no message, though the server echoes them', async () => {
+    const { store } = await mocked([
+      (response, { headers }) => {
+        const echo = `${headers.authorization}\n${Object.values(KEYS).join(' ')} the%2Btoken`
+        response.writeHead(403).end(error('AccessDenied', `<Message>${echo}</Message>`))
+      },
+    ])
+    const failure = await failureOf(store.get('k'))
+    expect(failure).toContain('AWS4-HMAC-SHA256')
+    expect(failure).not.toMatch(/the-id|the.secret|the(\+|%2B)token|[\da-f]{20}|\n/)
+  })
+})
+
+describe('the settings of a store', () => {
+  it.each<[string, S3Settings, Record<string, string>, string]>([
+    ['s3://b', {}, {}, 'https://b.s3.us-east-1.amazonaws.com'],
+    ['s3://b.c/p/', {}, { AWS_REGION: 'eu-west-1' }, 'https://s3.eu-west-1.amazonaws.com/b.c'],
+    [
+      's3://b',
+      { region: 'cn-north-1' },
+      { AWS_REGION: 'x' },
+      'https://b.s3.cn-north-1.amazonaws.com.cn',
+    ],
+    ['s3://b', {}, { AWS_ENDPOINT_URL: 'http://s.test:9000/s3/' }, 'http://s.test:9000/s3/b'],
+    ['s3://b', { endpoint: 'https://s.test', addressing: 'host' }, {}, 'https://b.s.test'],
+  ])('computes the address of %s with %j and %j', (url, settings, env, wanted) => {
+    expect(s3AddressOf(url, settings, env).bucketUrl).toBe(wanted)
+  })
+
+  it.each<[string, S3Settings]>([
+    ['s3://id:hunter/2@bucket', {}],
+    ['s3://bucket?secret=hunter', {}],
+    ['s3://host:9000/bucket', {}],
+    ['s3://bucket/../other', {}],
+    ['s3://bucket', { endpoint: 'http://id:hunter@127.0.0.1' }],
+    ['s3://bucket', { endpoint: 'localhost:9000' }],
+    ['s3://bucket', { addressing: 'host' }],
+    ['s3://bucket', { region: 'a.test/' }],
+    ['s3://bucket', { sessionToken: 'hunter\n2' }],
+    ['s3://bucket', { credentials: 'aws' }],
+    ['https://id:hunter@s.test', {}],
+    ['file://relative/path', {}],
+    ['file:relative', {}],
+    ['/no/scheme', {}],
+  ])('refuses %s with %j, and repeats no password', async (url, settings) => {
+    const s3 = { ...KEYS, endpoint: 'http://127.0.0.1:1', ...settings }
+    const failure = await failureOf(openStore({ url, s3 }))
+    expect(failure).toMatch(/^INVALID Cannot open the store/)
+    expect(failure).not.toContain('hunter')
+  })
+
+  it("takes keys from the environment, but not its token for another's key", async () => {
+    const env = { AWS_ACCESS_KEY_ID: 'a', AWS_SECRET_ACCESS_KEY: 'b\n', AWS_SESSION_TOKEN: 'c' }
+    expect(Object.values(await credentialSourceOf({}, env)())).toEqual(['a', 'b', 'c'])
+    expect((await credentialSourceOf({ accessKeyId: 'x' }, env)()).sessionToken).toBeUndefined()
+  })
+
+  it('asks the AWS SDK only if the setting says so, and then before each request', async () => {
+    const answers = [() => Promise.resolve(KEYS), () => Promise.reject(new Error('no role'))]
+    const standIn = () => ({ defaultProvider: () => () => answers.shift()?.() })
+    expect(() => credentialSourceOf({}, {}, standIn)).toThrow(/found no key/)
+    const source = credentialSourceOf({ credentials: 'aws' }, {}, standIn)
+    expect(await source()).toEqual(KEYS)
+    expect(await failureOf(source())).toMatch(/^DENIED .*no role/)
+    expect(() => credentialSourceOf({ credentials: 'aws' }, {}, () => undefined)).toThrow(
+      /npm install @aws-sdk\/credential-provider-node/,
+    )
+  })
+})

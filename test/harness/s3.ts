@@ -1,0 +1,171 @@
+/**
+ * A real S3 server: SeaweedFS on loopback, with one bucket. Clients reach it through a gate, which
+ * counts their requests and can make the store vanish in an instant.
+ */
+import { randomBytes } from 'node:crypto'
+import { once } from 'node:events'
+import { writeFileSync } from 'node:fs'
+import { createServer, request as forward } from 'node:http'
+import { join } from 'node:path'
+import { AwsClient } from 'aws4fetch'
+
+import type { ObjectStore, S3Settings, StoreSettings } from '../../src/io/index.ts'
+import { openStore } from '../../src/io/node/store/open-store.ts'
+import { installFromCondaForge, installOrReport } from './install.ts'
+import { Child, freePorts, temporaryFolder } from './processes.ts'
+import { eventually, type Suite } from './suite.ts'
+
+/** `writer` has the rights that archiving needs, and `reader` those of a restore. */
+export type KeyName = 'writer' | 'reader' | 'admin'
+
+const ACTIONS: Record<KeyName, string[]> = {
+  writer: ['Read', 'Write', 'List'],
+  reader: ['Read', 'List'],
+  admin: ['Admin', 'Read', 'Write', 'List'],
+}
+const BUCKET = 'backups'
+const HOST = '127.0.0.1'
+const PORT_FLAGS = ['s3', 'master', 'volume', 'filer'].flatMap((part) => [
+  `-${part}.port`,
+  `-${part}.port.grpc`,
+])
+
+let shared: Promise<S3Server | undefined> | undefined
+
+/**
+ * The server that the parts of a suite share, each under a prefix of its own. Undefined if it cannot
+ * be had here, which `suite` reports.
+ */
+export function sharedS3(suite: Suite): Promise<S3Server | undefined> {
+  shared ??= installOrReport(suite, 'SeaweedFS', () =>
+    installFromCondaForge('weed', ['seaweedfs=4.18']),
+  ).then(([program] = []) => (program === undefined ? undefined : S3Server.start(program)))
+  return shared
+}
+
+export async function stopSharedS3(): Promise<void> {
+  await (await shared)?.stop()
+}
+
+export class S3Server {
+  readonly endpoint: string
+  /** Of all keys. It is random, so that a test can search for it. */
+  readonly secret = randomBytes(12).toString('hex')
+  /** Since the start, such as `PUT /backups/a/b`. */
+  readonly requests: string[] = []
+  readonly #folder = temporaryFolder('s3')
+  readonly #ports: readonly number[]
+  readonly #gatePort: number
+  readonly #child: Child
+  readonly #gate = createServer((request, response) => {
+    const { method, url: path, headers } = request
+    this.requests.push(`${method} ${path}`)
+    const onward = forward(
+      { host: HOST, port: this.#ports[0], method, path, headers },
+      (answer) => {
+        answer.on('error', () => response.destroy())
+        answer.pipe(response.writeHead(answer.statusCode ?? 502, answer.headers))
+      },
+    )
+    onward.on('error', () => response.destroy())
+    response.on('close', () => response.writableFinished || onward.destroy())
+    request.pipe(onward)
+  })
+
+  private constructor(program: string, [gatePort = 0, ...ports]: readonly number[]) {
+    this.endpoint = `http://${HOST}:${gatePort}`
+    this.#gatePort = gatePort
+    this.#ports = ports
+    this.#writeKeys()
+    const args = [
+      ['server', '-dir=.', `-ip=${HOST}`, `-ip.bind=${HOST}`, '-master.telemetry=false'],
+      // Alone, the master need not wait for an election.
+      ['-master.peers=none'],
+      ['-s3', '-s3.config=keys.json', '-s3.port.iceberg=0'],
+      ['-master.volumeSizeLimitMB=1024', '-volume.max=100', '-volume.preStopSeconds=0'],
+      PORT_FLAGS.map((flag, index) => `${flag}=${ports[index]}`),
+    ].flat()
+    // It would take a key in the environment for an administrator's.
+    const env = { AWS_EC2_METADATA_DISABLED: 'true', AWS_ACCESS_KEY_ID: undefined }
+    this.#child = new Child(program, args, { cwd: this.#folder, env })
+  }
+
+  /** Resolves when the bucket takes objects. */
+  static async start(program: string): Promise<S3Server> {
+    const server = new S3Server(program, await freePorts(1 + PORT_FLAGS.length))
+    await server.comeBack()
+    const admin = new AwsClient({ ...server.#keyOf('admin'), service: 's3', retries: 0 })
+    const put = (path: string) => admin.fetch(`${server.endpoint}/${path}`, { method: 'PUT' })
+    const store = await server.open('ready')
+    try {
+      await eventually('the bucket', async () => (await put(BUCKET)).ok || undefined, 120_000)
+      await eventually(
+        'a write',
+        () => store.put('a', [randomBytes(300_000)]).then(() => true),
+        60_000,
+      )
+    } catch (cause) {
+      throw new Error(`start SeaweedFS: ${server.#child.lastWords()}`, { cause })
+    } finally {
+      store.close()
+    }
+    return server
+  }
+
+  store(prefix: string, key: KeyName = 'writer'): StoreSettings & { readonly s3: S3Settings } {
+    return { url: `s3://${BUCKET}/${prefix}`, s3: { endpoint: this.endpoint, ...this.#keyOf(key) } }
+  }
+
+  open(prefix: string, key?: KeyName): Promise<ObjectStore> {
+    return openStore(this.store(prefix, key))
+  }
+
+  /** For a node that archives under `prefix`, or a command that reads from there. */
+  settings(prefix: string, key: KeyName = 'writer'): Record<string, string> {
+    return {
+      'backup.url': this.store(prefix).url,
+      'backup.s3.endpoint': this.endpoint,
+      'backup.s3.access.key.id': this.#keyOf(key).accessKeyId,
+      'backup.s3.secret.access.key': this.secret,
+    }
+  }
+
+  /** Cuts all connections, also in the middle of a request, and refuses new ones. */
+  goAway(): void {
+    this.#gate.close().closeAllConnections()
+  }
+
+  async comeBack(): Promise<void> {
+    if (!this.#gate.listening) await once(this.#gate.listen(this.#gatePort, HOST), 'listening')
+  }
+
+  /** Takes the writer's key away, or gives it back. Resolves when the server acts on it. */
+  async setRevoked(isRevoked: boolean): Promise<void> {
+    this.#writeKeys(isRevoked ? 'writer' : undefined)
+    this.#child.kill('SIGHUP')
+    const store = await this.open('ready')
+    await eventually('the server to read its keys', async () => {
+      const [result] = await Promise.allSettled([store.get('a')])
+      return (result.status === 'rejected') === isRevoked || undefined
+    }).finally(() => store.close())
+  }
+
+  /** For good. SeaweedFS would take many seconds to end by itself. */
+  async stop(): Promise<void> {
+    this.goAway()
+    this.#child.kill('SIGKILL')
+    await this.#child.ended
+  }
+
+  #keyOf(key: KeyName): { accessKeyId: string; secretAccessKey: string } {
+    return { accessKeyId: `key-of-${key}`, secretAccessKey: this.secret }
+  }
+
+  #writeKeys(revoked?: KeyName): void {
+    const identities = Object.entries(ACTIONS).map(([name, actions]) => {
+      const accessKey = name === revoked ? 'another-key' : `key-of-${name}`
+      return { name, credentials: [{ accessKey, secretKey: this.secret }], actions }
+    })
+    writeFileSync(join(this.#folder, 'keys.json'), JSON.stringify({ identities }))
+  }
+}
