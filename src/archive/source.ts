@@ -10,7 +10,8 @@ export interface Source {
   /**
    * Reads committed batches. It answers at least one of `wants`, each at most once, and need not
    * answer all: the archiver asks again. The answers stay valid until the next call. It waits for no
-   * new record, and ends in bounded time.
+   * new record, and ends in bounded time. It serves no record that has replaced another since the
+   * last reading: such a log has `failed` or `diverged`.
    *
    * @param bytesMax for all answers together. The first batch comes even if it is larger.
    */
@@ -52,6 +53,8 @@ export interface Want {
   readonly offsetEnd: number
   /** The last archived batch, which the source must still have, unless it has removed it from the front or by compaction. */
   readonly previous: { readonly offsetEnd: number; readonly mark: number } | null
+  /** About the size of the wanted batches, if that is known. Reading much more is a waste. */
+  readonly expectedBytes?: number
 }
 
 export type Fetched = { readonly log: string } & (

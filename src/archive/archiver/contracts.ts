@@ -1,0 +1,40 @@
+import type { Gap, Point } from '../point.ts'
+
+export interface ArchiverOptions {
+  /** The archive's id, which is its folder in the store. */
+  readonly id: string
+  readonly kind: 'cluster' | 'log'
+  readonly key?: Buffer | undefined
+  /** The newest point is about this old at most. */
+  readonly intervalMs: number
+  /** Negative for ever. */
+  readonly retentionMs: number
+  /** Whether the archive was begun before. If so, a store that lacks it is an error. */
+  isBegun(): boolean
+  /** Must make {@link isBegun} true for good. No point is written until it has succeeded. */
+  onBegun(): void | Promise<void>
+  onEvent(event: ArchiverEvent): void
+}
+
+export type ArchiverEvent =
+  | { readonly kind: 'point'; readonly point: Point }
+  | { readonly kind: 'gap'; readonly gap: Gap }
+  /** A compacted log is copied anew, because it may have dropped a tombstone that was not archived. */
+  | { readonly kind: 'renewal'; readonly log: string }
+  | { readonly kind: 'cleaned'; readonly points: number; readonly packs: number }
+  | { readonly kind: 'warning'; readonly message: string }
+  /** A round or a cleaning has failed. The archiver tries again, unless it is an AssertionError. */
+  | { readonly kind: 'failure'; readonly error: Error }
+
+export interface ArchiverStatus {
+  /** The newest exact point. */
+  readonly point: Point | null
+  /** How long ago the source was last known to equal {@link point}. Without one, the archiver's age. */
+  readonly ageMs: number
+  /** Why the last round gave no exact point. */
+  readonly troubles: readonly string[]
+  readonly gaps: readonly Gap[]
+  readonly uploadedBytes: number
+  readonly requests: number
+  readonly failures: number
+}

@@ -1,0 +1,205 @@
+/** What the next point will hold. It lives as long as one writer, and goes on from that one's last point. */
+import { AssertionError } from '../../base/index.ts'
+import type { Clock } from '../../io/index.ts'
+import type { Block, Gap, Point } from '../point.ts'
+import type { Reading, Source } from '../source.ts'
+import type { ArchiveWriter } from '../writing/writer.ts'
+import { runJobs } from './fetching.ts'
+import { FollowedLog } from './followed-log.ts'
+import type { FollowTools } from './followed-log.ts'
+import { emptyLog, gapsAfter, sparsePacksOf } from './rules.ts'
+import { UpkeepQueue } from './upkeep.ts'
+
+const FILE_BLOCK_BYTES = 4 * 1024 * 1024
+const DOUBTS_MAX = 10
+
+export interface MirrorOptions {
+  readonly retentionMs: number
+  /** A log that appears after so long without a reading has lost what it lacks. */
+  readonly awayMs: number
+  onRenewal(log: string): void
+}
+
+export class Mirror {
+  readonly writer: ArchiveWriter
+  readonly #clock: Clock
+  readonly #source: Source
+  readonly #options: MirrorOptions
+  readonly #tools: FollowTools
+  readonly #logs = new Map<string, FollowedLog>()
+  readonly #files: Map<string, readonly Block[]>
+  readonly #fileVersions = new Map<string, string>()
+  readonly #upkeep: UpkeepQueue
+  /** The logs that have not reached the reading's end. */
+  readonly #behind = new Map<string, FollowedLog>()
+  /** The logs that needed a fetch for this reading. */
+  #fetched: FollowedLog[] = []
+  /** The logs that may differ from the last point. */
+  readonly #touched = new Set<FollowedLog>()
+  #hasOtherChanges = false
+  #readingDoubts: string[] = []
+  #lastReadingMs: number | null
+
+  constructor(clock: Clock, source: Source, writer: ArchiveWriter, options: MirrorOptions) {
+    this.writer = writer
+    this.#clock = clock
+    this.#source = source
+    this.#options = options
+    this.#tools = {
+      add: (bytes) => writer.add(bytes),
+      markOf: (header) => source.markOf(header),
+      onRenewal: (log) => options.onRenewal(log),
+    }
+    this.#upkeep = new UpkeepQueue(this.#tools)
+    this.#files = new Map(writer.last?.files)
+    this.#lastReadingMs = writer.lastExact === null ? null : (writer.last?.timeMs ?? null)
+    for (const [name, log] of writer.last?.logs ?? []) {
+      const pointEnd = writer.lastExact === null && log.extents.length === 0 ? null : log.end
+      this.#logs.set(name, new FollowedLog(this.#tools, name, log, pointEnd))
+    }
+  }
+
+  /** How many offsets are still to copy for the reading. */
+  get backlog(): number {
+    let count = 0
+    for (const log of this.#behind.values()) count += Math.max(1, log.backlog)
+    return count
+  }
+
+  /** Why a point would not be exact now. */
+  get doubts(): string[] {
+    const doubts = [...this.#readingDoubts]
+    for (const { log, doubt } of this.#fetched) {
+      if (this.#behind.has(log)) doubts.push(`The log ${log} is still being copied.`)
+      else if (doubt !== null) doubts.push(doubt)
+    }
+    if (doubts.length <= DOUBTS_MAX) return doubts
+    return [...doubts.slice(0, DOUBTS_MAX), `There are ${doubts.length - DOUBTS_MAX} more doubts.`]
+  }
+
+  get isChanged(): boolean {
+    const last = this.writer.last?.logs
+    return this.#hasOtherChanges || [...this.#touched].some((x) => x.archived !== last?.get(x.log))
+  }
+
+  /** Makes `reading`, which began at `beganMs`, the goal, and copies its files. */
+  async aim(reading: Reading, beganMs: number): Promise<void> {
+    const isSure = reading.doubts.length === 0
+    const wasAway = beganMs - (this.#lastReadingMs ?? beganMs) > this.#options.awayMs
+    this.#lastReadingMs = beganMs
+    this.#readingDoubts = [...reading.doubts]
+    this.#behind.clear()
+    this.#fetched = []
+    for (const [name, bounds] of reading.logs) {
+      if (bounds === null) {
+        if (isSure) this.#readingDoubts.push(`The log ${name} cannot be reached.`)
+        continue
+      }
+      const log = this.#logs.get(name) ?? this.#add(name, bounds.start, wasAway)
+      const before = log.archived
+      const needsFetch = log.aim(bounds, beganMs, isSure)
+      if (needsFetch) this.#fetched.push(log)
+      if (needsFetch || log.archived !== before) this.#touched.add(log)
+    }
+    // Compacted logs go first, before the cleaner gets to their newest records.
+    for (const log of this.#fetched) if (log.tombstoneMs !== null) this.#behind.set(log.log, log)
+    for (const log of this.#fetched) this.#behind.set(log.log, log)
+    // A reading with doubts may merely have missed a log, whose copy would be lost.
+    if (isSure) this.#dropMissing(reading)
+    await this.#copyFiles(reading)
+  }
+
+  /** Copies towards the reading's ends, until `mustPause`. Returns the bytes fetched. */
+  catchUp(mustPause: () => boolean): Promise<number> {
+    for (const log of this.#behind.values()) this.#touched.add(log)
+    return runJobs(this.#clock, this.#source, this.#behind, mustPause)
+  }
+
+  /** Its results need a later reading: they may lack records that were replaced after the last one. */
+  async keepUp(mustPause: (fetchedBytes: number) => boolean): Promise<void> {
+    const { running } = this.#upkeep
+    const refill = (): void => {
+      for (const log of this.#upkeep.refill(this.#clock.wallMs())) this.#touched.add(log)
+    }
+    refill()
+    await runJobs(this.#clock, this.#source, running, (fetchedBytes) => {
+      refill()
+      return mustPause(fetchedBytes)
+    })
+  }
+
+  async commit(timeMs: number, doubts: readonly string[]): Promise<{ point: Point; gaps: Gap[] }> {
+    const { writer } = this
+    const nowMs = this.#clock.wallMs()
+    const { retentionMs } = this.#options
+    const found = [...this.#touched].flatMap((log) => log.enterPoint(nowMs) ?? [])
+    const keptSinceMs = retentionMs < 0 ? -Infinity : nowMs - retentionMs
+    const gaps = gapsAfter(writer.last?.gaps ?? [], found, keptSinceMs)
+    const logs = new Map(Array.from(this.#logs, ([name, log]) => [name, log.archived]))
+    const isBase = writer.isBaseDue
+    const point = await writer.commit(
+      { timeMs, doubts, logs, files: this.#files, gaps },
+      this.#pending(),
+    )
+    for (const log of isBase ? this.#logs.values() : this.#touched) this.#upkeep.consider(log)
+    this.#touched.clear()
+    this.#hasOtherChanges = false
+    if (isBase) this.#leaveSparsePacks(point)
+    return { point, gaps: found }
+  }
+
+  *#pending(): Generator<Block> {
+    for (const log of this.#logs.values()) yield* log.pending
+    for (const upkeep of this.#upkeep.running.values()) yield* upkeep.pending
+  }
+
+  #add(name: string, start: number, wasAway: boolean): FollowedLog {
+    const log = new FollowedLog(this.#tools, name, emptyLog(start), wasAway ? 0 : null)
+    this.#logs.set(name, log)
+    this.#touched.add(log)
+    return log
+  }
+
+  #dropMissing({ logs }: Reading): void {
+    for (const [name, log] of this.#logs) {
+      if (logs.has(name)) continue
+      this.#logs.delete(name)
+      this.#touched.delete(log)
+      this.#upkeep.forget(log)
+      this.#hasOtherChanges = true
+    }
+  }
+
+  async #copyFiles({ files }: Reading): Promise<void> {
+    for (const name of this.#files.keys()) {
+      if (files.has(name)) continue
+      this.#files.delete(name)
+      this.#fileVersions.delete(name)
+      this.#hasOtherChanges = true
+    }
+    for (const [name, file] of files) {
+      if (this.#fileVersions.get(name) === file.version) continue
+      const bytes = await file.read().catch((error: unknown) => {
+        if (error instanceof AssertionError || !(error instanceof Error)) throw error
+        this.#readingDoubts.push(`Cannot read the file ${name}: ${error.message}`)
+        return null
+      })
+      if (bytes === null) continue
+      const blocks: Block[] = []
+      for (let position = 0; position < bytes.length; position += FILE_BLOCK_BYTES) {
+        blocks.push(await this.writer.add(bytes.subarray(position, position + FILE_BLOCK_BYTES)))
+      }
+      this.#files.set(name, blocks)
+      this.#fileVersions.set(name, file.version)
+      this.#hasOtherChanges = true
+    }
+  }
+
+  #leaveSparsePacks(point: Point): void {
+    const sparse = sparsePacksOf(point)
+    this.#upkeep.sparsePacks = sparse
+    for (const [name, blocks] of this.#files) {
+      if (blocks.some(({ pack }) => sparse.has(pack))) this.#fileVersions.delete(name)
+    }
+  }
+}

@@ -1,0 +1,67 @@
+/** Checks the bytes that a source has sent, before they enter the archive. */
+import { offsetEndOf, readBatchHeader, verifyBatch } from '../../records/index.ts'
+import type { BatchHeader } from '../../records/index.ts'
+
+/** Whole, undamaged batches in the order of their offsets. */
+export interface Piece {
+  readonly bytes: Buffer
+  readonly first: BatchHeader
+  readonly last: BatchHeader
+  readonly recordCount: number
+  readonly oldestMs: number
+  readonly newestMs: number
+}
+
+export interface Scan {
+  /** Null if the answer has no batch of the range. */
+  readonly piece: Piece | null
+  /** The answer covers the range up to here. */
+  readonly reached: number
+  /** The offset after the last one that lacks its record. -1 if none does. */
+  readonly holeEnd: number
+  /** Why the batch at {@link reached} cannot be archived. */
+  readonly problem: string | null
+}
+
+/** Takes the batches of the offsets [`from`, `until`). The first one may begin below `from`. */
+export function scanBatches(bytes: Buffer, from: number, until: number): Scan {
+  let first: BatchHeader | null = null
+  let last: BatchHeader | null = null
+  let [position, recordCount, oldestMs, newestMs] = [0, 0, Infinity, -Infinity]
+  let [reached, holeEnd] = [from, -1]
+  let problem: string | null = null
+
+  while (reached < until) {
+    const damage = verifyBatch(bytes, position, bytes.length)
+    if (damage !== null && bytes.length > 0) {
+      const isEndOfAnswer = damage.kind === 'partial' && position > 0
+      if (!isEndOfAnswer) problem = `the batch at offset ${reached} is damaged (${damage.message})`
+      break
+    }
+    const header = bytes.length === 0 ? null : readBatchHeader(bytes, position)
+    if (header === null || header.baseOffset >= until) {
+      reached = holeEnd = until
+      break
+    }
+    const end = offsetEndOf(header)
+    if (end > until || end <= reached || (last !== null && header.baseOffset < reached)) {
+      problem = `a batch has the offsets ${header.baseOffset} to ${end - 1}, expected were ${reached} to ${until - 1}`
+      break
+    }
+    if (header.recordCount <= header.lastOffsetDelta) holeEnd = end
+    else if (header.baseOffset > reached) holeEnd = header.baseOffset
+    first ??= header
+    last = header
+    recordCount += header.recordCount
+    oldestMs = Math.min(oldestMs, header.maxTimestamp)
+    newestMs = Math.max(newestMs, header.maxTimestamp)
+    reached = end
+    position += header.sizeBytes
+  }
+
+  const piece =
+    first === null || last === null
+      ? null
+      : { bytes: bytes.subarray(0, position), first, last, recordCount, oldestMs, newestMs }
+  return { piece, reached, holeEnd, problem }
+}

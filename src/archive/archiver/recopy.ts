@@ -1,0 +1,85 @@
+/**
+ * Copies offsets that the archive has already, to replace their extents.
+ *
+ * A copy that begins at the log's start may differ from the old one: what compaction has removed, it
+ * has removed for later records. But if it takes so long that a tombstone can expire, it may hold a
+ * value and lack that value's tombstone. Then it counts only if a second look finds the same records:
+ * a value that is still there had its tombstone, if any, during the whole first look.
+ *
+ * A copy that begins later counts only if it lacks no record of the old one, because the extents
+ * before it may hold values whose tombstones are gone.
+ */
+import type { Extent } from '../point.ts'
+import type { Fetched, Want } from '../source.ts'
+import { scanBatches } from './piece.ts'
+import { RangeCopy, recordCountOf } from './range-copy.ts'
+import type { CopyTools } from './range-copy.ts'
+import { mayLackTombstone, sizeOf } from './rules.ts'
+
+export type RecopyStep =
+  | { readonly kind: 'more' | 'done' }
+  /** Compaction or a cut has changed the range, and the copy is of no use. */
+  | { readonly kind: 'changed' | 'diverged' }
+  | { readonly kind: 'removed'; readonly start: number }
+  | { readonly kind: 'failed'; readonly reason: string }
+
+export interface RecopyRange {
+  readonly from: number
+  readonly until: number
+  /** The extent before the range, and those in it. Null from the log's start. */
+  readonly part: { readonly previous: Extent; readonly old: readonly Extent[] } | null
+}
+
+export class Recopy {
+  readonly range: RecopyRange
+  readonly beganMs: number
+  readonly copy: RangeCopy
+  readonly #tools: CopyTools
+  #secondLook: RangeCopy | null = null
+  #hasHoles = false
+  #isSuspect = false
+
+  constructor(tools: CopyTools, range: RecopyRange, nowMs: number) {
+    this.#tools = tools
+    this.range = range
+    this.beganMs = nowMs
+    this.copy = new RangeCopy(tools, range.from, range.until, range.part?.previous)
+  }
+
+  want(log: string): Want {
+    const want = (this.#secondLook ?? this.copy).want(log)
+    const { part } = this.range
+    if (part === null) return want
+    const left = part.old.filter(({ offsetEnd }) => offsetEnd > want.offset)
+    return { ...want, expectedBytes: sizeOf(left) }
+  }
+
+  async take(answer: Fetched, nowMs: number, tombstoneMs: number | null): Promise<RecopyStep> {
+    if (answer.kind !== 'batches') return answer
+    const current = this.#secondLook ?? this.copy
+    const scan = scanBatches(answer.bytes, current.next, current.until)
+    if (current.overlaps(scan)) return { kind: 'diverged' }
+    if (scan.problem !== null) return { kind: 'failed', reason: scan.problem }
+    if (scan.holeEnd >= 0) {
+      this.#hasHoles = true
+      this.#isSuspect ||= current.followsBatch && mayLackTombstone(this.beganMs, nowMs, tombstoneMs)
+    }
+    if (current === this.copy) await current.keep(scan)
+    else current.pass(scan)
+    return { kind: current.isComplete ? this.#judge() : 'more' }
+  }
+
+  #judge(): 'more' | 'done' | 'changed' {
+    const { from, until, recordCount } = this.copy
+    const { part } = this.range
+    if (part !== null) {
+      return !this.#hasHoles || recordCount === recordCountOf(part.old) ? 'done' : 'changed'
+    }
+    if (this.#secondLook !== null) {
+      return this.#secondLook.recordCount === recordCount ? 'done' : 'changed'
+    }
+    if (!this.#isSuspect) return 'done'
+    this.#secondLook = new RangeCopy(this.#tools, from, until, undefined)
+    return 'more'
+  }
+}
