@@ -72,6 +72,7 @@ export default defineConfig([
     entry: {
       'cli/main': 'src/cli/main.ts',
       'console/worker': 'src/console/worker/main.ts',
+      'backup/worker': 'src/backup/service/worker.ts',
       testing: 'src/testing/index.ts',
       'protocol/index': 'src/protocol/index.ts',
     },

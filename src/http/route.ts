@@ -5,6 +5,7 @@ import type { MetadataImage } from '../metadata/index.ts'
 import type { Partitions } from '../replication/index.ts'
 import type { SeenCertificate } from '../security/risks/index.ts'
 import type { AccessRules, Visitor } from './access.ts'
+import type { ArchiverReport } from './backup-report.ts'
 import type { NodeEvent, SharePartitionReport } from './reports.ts'
 import type { Stopwatch } from './stopwatch.ts'
 import type { TopicsVersion } from './topics-version.ts'
@@ -26,6 +27,8 @@ export interface ServedNode {
   partitions(): Partitions | null
   /** The partitions that this node leads and has loaded for the share group. */
   sharePartitions(groupId: string): Iterable<SharePartitionReport>
+  /** Null unless this node archives the cluster's backup. */
+  archiverReport(withEnds: boolean): Promise<ArchiverReport | null>
   certificates(): readonly SeenCertificate[]
   /** The notable events with a number above `after`. */
   events(after: number): readonly NodeEvent[]

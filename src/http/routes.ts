@@ -3,6 +3,8 @@
  * The routers, the guard and docs/reference/http.md all follow from this list.
  */
 import { refusalOf, seesTopic } from './access.ts'
+import type { BackupReport } from './backup-report.ts'
+import { backupReport } from './backup-route.ts'
 import { whileAdmitted } from './live-login.ts'
 import { flushLogs, logEnds, logFacts, logSizes } from './local-logs.ts'
 import type { LogFacts, LogSize } from './local-logs.ts'
@@ -71,6 +73,13 @@ export const ROUTES: readonly Route[] = [
       if (refusal !== null) return errorResponse(403, `Cannot serve the request: ${refusal}`)
       return streamJson(node, shareGroupJson(node, group, visitor))
     },
+  }),
+  get('/api/backup', {
+    who: ['reader'],
+    query: { ends: '`true` adds where each partition ends in the newest point' },
+    doc: 'A `BackupReport`. Only the broker that archives knows how the backup stands, and the other nodes name it. Topics that the caller may not describe are left out.',
+    answer: ({ node, query, visitor }): Promise<BackupReport> =>
+      backupReport(node, visitor, query('ends')?.[0] === 'true'),
   }),
   get('/api/events', {
     who: ['reader'],

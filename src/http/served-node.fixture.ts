@@ -18,6 +18,7 @@ export function servedNode(parts: Partial<ServedNode> = {}): ServedNode {
     brokerEpoch: () => null,
     partitions: () => null,
     sharePartitions: () => [],
+    archiverReport: async () => null,
     certificates: () => [],
     events: () => [],
     whyNotReady: () => null,

@@ -27,6 +27,8 @@ export interface Io {
   ) => Promise<Buffer>
   /** Opens the store of a backup. Absent where a node can reach none. */
   readonly openStore?: OpenStore
+  /** True if work may move to a worker thread, which then takes its seams from `nodeIo`. */
+  readonly hasThreads?: boolean
   /** Absent in the simulator. */
   readonly fetchText?: FetchText
   /** The process's environment variables. Absent in the simulator. */

@@ -1,3 +1,4 @@
+export { archiverCandidates, BACKUP_FEATURE, electedArchiver } from './archiver-election.ts'
 export { brokerConfig, brokerConfigNames, brokerConfigs } from './configs/broker/broker-configs.ts'
 export type { BrokerConfigName, BrokerConfigValue } from './configs/broker/broker-configs.ts'
 export { consumerAssignorOf } from './configs/broker/groups.ts'

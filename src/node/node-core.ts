@@ -1,3 +1,4 @@
+import type { BackupService } from '../backup/service/index.ts'
 import type { BufferPool } from '../base/index.ts'
 import type { Controller } from '../controller/index.ts'
 import type { GroupCoordinator } from '../coordinators/groups/index.ts'
@@ -28,6 +29,8 @@ export interface Membership {
   coordinators: readonly AnyCoordinator[] | null
   shares: ShareLeader | null
   groups: GroupCoordinator | null
+  /** Stays null without `backup.url`. */
+  backup: BackupService | null
   onLeaderChange: () => void
 }
 

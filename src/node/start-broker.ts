@@ -27,6 +27,7 @@ import {
 } from '../server/index.ts'
 import type { Broker, ListenerAddress, ProducerIdBlock, QuorumAdmin } from '../server/index.ts'
 import { timingOf } from '../silence/index.ts'
+import { startBackup } from './backup.ts'
 import { warnOfUnreachable } from './config/addresses.ts'
 import { BrokerLifecycle } from './cluster/broker-lifecycle.ts'
 import { BrokerCordon } from './cluster/cordon.ts'
@@ -113,6 +114,7 @@ export async function startBroker(
     registerBrokerMetrics(broker)
     teardown.push(registerExporterMetrics(broker, (brokerId) => connectTo(core, brokerId, 'lag')))
   }
+  await startBackup(core, broker)
   return addresses.map(({ name, host, port }) => ({ name, host, port: ports.get(name) ?? port }))
 }
 

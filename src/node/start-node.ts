@@ -20,8 +20,14 @@ import {
   startAuthorizer,
 } from '../security/node/index.ts'
 import { QuotaLedger } from '../security/quotas/index.ts'
-import { controllerHandlers, KafkaServer, registerNodeMetrics } from '../server/index.ts'
+import {
+  controllerHandlers,
+  KafkaServer,
+  registerBackupMetrics,
+  registerNodeMetrics,
+} from '../server/index.ts'
 import type { NodeServices } from '../server/index.ts'
+import { checkBackup } from './backup.ts'
 import { withOwnName } from './config/addresses.ts'
 import { BrokerWatch } from './cluster/broker-watch.ts'
 import { openClusterAccess } from './remote/cluster-access.ts'
@@ -113,6 +119,7 @@ async function assemble(
   const security = new NodeSecurity(io, config)
   teardown.push(() => security.close())
   await security.load()
+  await checkBackup(io, config)
   checkEvidence(io, config)
   await formatNewNode(io, config, security, refusal)
   const failed = Promise.withResolvers<Error>()
@@ -120,7 +127,11 @@ async function assemble(
   const { identity, quorum, logs } = core
   const access = openClusterAccess(core)
   registerAsController(core, access)
-  if (httpAddress(config.settings) !== null) registerNodeMetrics(core)
+  if (httpAddress(config.settings) !== null) {
+    registerNodeMetrics(core)
+    const isArchiver = (): boolean => core.membership.backup?.isArchiver ?? false
+    registerBackupMetrics(io.telemetry.metrics, () => core.metadata.image, isArchiver)
+  }
 
   let phase: 'starting' | 'serving' | 'stopping' = 'starting'
   const whyNotReady = (): string | null => {
@@ -191,6 +202,7 @@ async function startCore(
     coordinators: null,
     shares: null,
     groups: null,
+    backup: null,
     onLeaderChange: () => {},
   }
   const buffers = openBufferPool(io, teardown)

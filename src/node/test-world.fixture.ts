@@ -74,6 +74,8 @@ export class SimulatedNode {
   readonly disk: Disk
   /** The lines since the last start, as `level event: message`. */
   log: string[] = []
+  /** Gives the next start a store for its backup. */
+  openStore: Io['openStore']
   readonly #worldLog: string[]
   #starts = 0
   #process: SimProcess | undefined
@@ -118,7 +120,9 @@ export class SimulatedNode {
       this.#http = () => (handler ??= load())
       return Promise.resolve({ host, port, close: () => Promise.resolve() })
     }
-    return (this.#running = await startNode({ ...io, telemetry, serveHttp }, [source], givenUp))
+    const { openStore } = this
+    const seams = { ...io, telemetry, serveHttp, ...(openStore && { openStore }) }
+    return (this.#running = await startNode(seams, [source], givenUp))
   }
 
   /** Asks a node that has `http.listener`. No simulated time passes. Null while the port is closed. */

@@ -92,7 +92,7 @@ export function defineHandler<Request, Response, Services extends NodeServices =
   const guarded: Answer<Services, Request, Response> = (services, request, context) => {
     const { authorizer } = services
     if (!authorizer) return handle(services, request, context)
-    const { session, apiVersion } = context
+    const { session, apiVersion, clientId } = context
     const pending = authorizer.pendingFor(session.listenerName)
     if (pending !== null) {
       return pending.then(() => guarded(services, request, context) as Response | Promise<Response>)
@@ -100,6 +100,7 @@ export function defineHandler<Request, Response, Services extends NodeServices =
     return rights(request, {
       access: authorizer.accessOf(session, api.name),
       apiVersion,
+      clientId,
       image: () => services.image(),
       serve: (allowed, gates) =>
         handle(services, allowed, gates ? { ...context, ...gates } : context) as Response,

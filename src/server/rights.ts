@@ -28,6 +28,7 @@ export interface TopicGates {
 export interface Asking {
   readonly access: Access
   readonly apiVersion: number
+  readonly clientId: string
   readonly image: () => MetadataImage
 }
 

@@ -1,6 +1,7 @@
 /** The packed tarball in an empty project: what somebody gets who installs it. */
 import { readdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { pathToFileURL } from 'node:url'
 import { beforeAll, describe, expect, it } from 'vitest'
 import { Child, freePorts, projectRoot, runOk, temporaryFolder } from '../harness/processes.ts'
 import { pack } from './project.ts'
@@ -203,6 +204,20 @@ describe('a node', () => {
     } finally {
       child.kill('SIGKILL')
       await child.ended
+    }
+  })
+})
+
+describe('the backup', () => {
+  it('is in the package, with its worker thread', async () => {
+    expect(readdirSync(join(project, 'node_modules/highwater/dist/backup'))).toContain('worker.js')
+    const url = `backup.url=${pathToFileURL(temporaryFolder('backup')).href}`
+    const settings = ['listeners=PLAINTEXT://127.0.0.1:0', 'http.listener=', 'log.dirs=backed-up']
+    const child = startNode([...settings, url])
+    try {
+      await expect.poll(() => child.stderr, { timeout: MINUTES }).toContain('The backup works')
+    } finally {
+      await child.stop()
     }
   })
 })

@@ -31,6 +31,27 @@ export const MEANINGS: Readonly<Record<string, Meaning>> = {
     "This node's own principal is no super user, so other nodes may refuse its requests.",
     'Add it to `super.users` on every node.',
   ],
+  'backup.crashed': ["The archiver's thread has ended, and the broker starts a new one.", BUG],
+  'backup.elected': ["This broker now archives the cluster's backup."],
+  'backup.failing': [
+    'A round of the backup has ended without an exact point. While that lasts, the line comes again every ten minutes, or after one with a new reason.',
+    'If no `backup.recovered` follows, mend what the message names. Producers are not affected.',
+  ],
+  'backup.gap': [
+    'Retention or DeleteRecords removed records before they were archived. No point has them.',
+    "Keep the topic's retention above the longest outage of the store that you expect.",
+  ],
+  'backup.recovered': ['The troubles of the backup are over.'],
+  'backup.resigned': ['This broker was fenced, or one with an older registration is back.'],
+  'backup.unmarked': [
+    'The cluster could not store that it has begun an archive. The broker keeps trying.',
+    "Check the quorum, and that the node's principal is a super user or has ALTER_CONFIGS on the cluster.",
+  ],
+  'backup.warning': [
+    'The archiver has met something that it can work around, such as a damaged point or a cleaning that failed.',
+    'Run `highwater backup verify`, and check that the key may delete objects.',
+  ],
+  'backup.working': ['The broker that has taken over has an exact point, and no troubles.'],
   'broker.lifecycle': [
     "The controller refused this broker's registration or heartbeat.",
     'If the broker does not become ready, look up the error in the message, and run `highwater quorum describe`.',

@@ -1,4 +1,5 @@
 export type { AddCall } from './add.ts'
+export { HOLD_MS_MAX } from './hold.ts'
 export { transactionCoordinator } from './machine.ts'
 export { without } from './partitions.ts'
 export type { PartitionErrors } from './partitions.ts'

@@ -4,6 +4,7 @@ import { Coordinator } from '../runtime/index.ts'
 import type { Machine, Shard } from '../runtime/index.ts'
 import { awaitDecisions, onMarked } from './completion.ts'
 import { scheduleExpiry, scheduleTimeoutCheck } from './expiry.ts'
+import { TransactionHold } from './hold.ts'
 import { checkTransactions } from './invariants.ts'
 import { TransactionsState, TransactionStep } from './state.ts'
 import type {
@@ -15,9 +16,13 @@ import type {
 import { isPrepared } from './transaction.ts'
 
 export function transactionCoordinator(
-  given: Omit<TransactionOptions, 'ended'>,
+  given: Omit<TransactionOptions, 'ended' | 'hold'>,
 ): TransactionCoordinator {
-  const options = { ...given, ended: { commit: 0, abort: 0 } }
+  const options = {
+    ...given,
+    ended: { commit: 0, abort: 0 },
+    hold: new TransactionHold(given.clock),
+  }
   return new Coordinator<TransactionStep, TransactionOptions>(
     {
       topic: coordinatorTopics['transactional id'],
@@ -68,7 +73,12 @@ function sendMarkers(
     partitions: txn.partitions,
     isWanted,
     done(partitions) {
-      if (isWanted()) shard.tell((step) => onMarked(step, id, partitions))
+      const tell = (): void => {
+        if (isWanted()) shard.tell((step) => onMarked(step, id, partitions))
+      }
+      const { ended } = options.hold
+      if (ended === null) tell()
+      else void ended.then(tell)
     },
   })
 }

@@ -43,7 +43,8 @@ function ofProducer<Call extends TransactionalProducer>(
   ): Promise<Reply> => {
     const id = call.transactionalId
     if (!isValidId(id)) return { errorCode: errorCodes.INVALID_REQUEST }
-    const { clock } = transactions.options
+    const { clock, hold } = transactions.options
+    if (hold.ended !== null) await hold.ended
     const deadlineMs = clock.monotonicMs() + waitMsMax
     let freshProducerId = -1
     for (;;) {

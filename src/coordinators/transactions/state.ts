@@ -8,6 +8,7 @@ import { errorCodes } from '../../protocol/index.ts'
 import type { EndTransactionMarker } from '../../records/index.ts'
 import { Step } from '../runtime/index.ts'
 import type { Coordinator, CoordinatorOptions, LoggedRecord, RequestId } from '../runtime/index.ts'
+import type { TransactionHold } from './hold.ts'
 import { readTransaction, readTransactionalId, transactionRecord } from './records.ts'
 import { assertSuccessor, EPOCH_LAST } from './transaction.ts'
 import type { Producer, Transaction } from './transaction.ts'
@@ -68,6 +69,7 @@ export interface TransactionOptions extends CoordinatorOptions {
   sendMarkers(job: MarkerJob): void
   /** How many transactions this node has sent markers for, for metrics. */
   readonly ended: { commit: number; abort: number }
+  readonly hold: TransactionHold
 }
 
 export type TransactionCoordinator = Coordinator<TransactionStep, TransactionOptions>

@@ -48,6 +48,7 @@ export function nodeIo(options: NodeIoOptions = {}): Io {
     usage: nodeUsage,
     pbkdf2: promisify(pbkdf2),
     openStore: async (settings) => (await import('./store/open-store.ts')).openStore(settings),
+    hasThreads: true,
     fetchText: nodeFetchText,
     environment: process.env,
     memoryBytesMax: memoryBytesMax(),

@@ -2,7 +2,7 @@
 import type { Uuid } from '../../base/index.ts'
 import type { RequestOf } from '../../controller/index.ts'
 import type { LogManager } from '../../log/index.ts'
-import { registeredRanges, securityProtocolIds } from '../../metadata/index.ts'
+import { BACKUP_FEATURE, registeredRanges, securityProtocolIds } from '../../metadata/index.ts'
 import type { MetadataImage } from '../../metadata/index.ts'
 import type { BrokerRegistrationRequest } from '../../protocol/index.ts'
 import type { NodeConfig } from '../config/node-config.ts'
@@ -30,7 +30,7 @@ export function registrationRequest(
     clusterId,
     incarnationId,
     listeners: advertisedListeners(registration),
-    features: featureRanges(registration.image),
+    features: [...featureRanges(registration.image), ...backupFeature(config)],
     rack: config.settings.get('broker.rack'),
     isMigratingZkBroker: false,
     logDirs: directories.sort(),
@@ -46,6 +46,12 @@ function advertisedListeners({ config, ports }: Registration) {
     port: port === 0 ? (ports.get(name) ?? 0) : port,
     securityProtocol: securityProtocolIds[securityProtocol],
   }))
+}
+
+/** A controller accepts a feature that it does not know if the range includes level 0. */
+function backupFeature({ settings }: NodeConfig) {
+  if (settings.get('backup.url') === '') return []
+  return [{ name: BACKUP_FEATURE, minSupportedVersion: 0, maxSupportedVersion: 1 }]
 }
 
 /** The feature ranges of a broker's or controller's registration. */

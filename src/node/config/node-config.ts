@@ -195,7 +195,7 @@ function checkNesting(logDirs: readonly string[], metadataLogDir: string): strin
   })
 }
 
-function liesIn(inner: string, outer: string): boolean {
+export function liesIn(inner: string, outer: string): boolean {
   const way = relative(outer, inner)
   return way !== '' && !isAbsolute(way) && way.split(sep)[0] !== '..'
 }

@@ -6,10 +6,10 @@ const KEPT = 1_000
 
 /**
  * Events that affect durability or availability: elections, ISR changes, fencing, truncation,
- * damage and repair, unclean starts and failed directories.
+ * damage and repair, unclean starts, failed directories and the backup.
  */
 export const NOTABLE =
-  /^(broker\.|console\.|controller\.(active|resigned)$|isr\.(expand|shrink)$|log\.(cut|damaged|dir\.failed|lost|rebuilt|repair\.failed|repaired|truncated)$|partition\.|quorum\.(leader|failed|truncated)$)/
+  /^(backup\.|broker\.|console\.|controller\.(active|resigned)$|isr\.(expand|shrink)$|log\.(cut|damaged|dir\.failed|lost|rebuilt|repair\.failed|repaired|truncated)$|partition\.|quorum\.(leader|failed|truncated)$)/
 
 /** Keeps the latest notable log lines, which the node serves over HTTP. */
 export class EventLog {

@@ -15,6 +15,7 @@ import type {
   FetchTarget,
 } from '../../replication/index.ts'
 import type { Decoded, Draft } from '../../wire/index.ts'
+import { isArchiver } from '../archiver-requests.ts'
 import { fetchingReplica, READ_COMMITTED, Reading, topicRefOf } from '../fetch-reading.ts'
 import type { Read } from '../fetch-reading.ts'
 import { defineHandler } from '../handler.ts'
@@ -34,6 +35,7 @@ export const fetch = defineHandler(FetchApi, {
   rights(request, guard) {
     const { access, apiVersion, serve } = guard
     if (fetchingReplica(request, apiVersion) === null) {
+      if (isArchiver(guard.clientId, access)) return serve(request)
       return serve(request, { useGate: topicGate(guard, 'READ') })
     }
     const useGate = () =>

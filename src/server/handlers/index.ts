@@ -84,3 +84,11 @@ function byKey<Services extends NodeServices>(
 ): readonly Handler<Services>[] {
   return list.sort((a, b) => a.api.key - b.api.key)
 }
+
+/** What the archiver of a backup may ask on its broker's private port. */
+export const archiverHandlers: readonly Handler[] = [
+  apiVersions,
+  fetch,
+  listOffsets,
+  offsetForLeaderEpoch,
+]

@@ -9,6 +9,7 @@ import { errorCodes, ListOffsetsApi } from '../../protocol/index.ts'
 import type { ListOffsetsRequest, ListOffsetsResponse } from '../../protocol/index.ts'
 import type { Partition } from '../../replication/index.ts'
 import type { Decoded, Draft } from '../../wire/index.ts'
+import { isArchiver, withHold } from '../archiver-requests.ts'
 import { defineHandler } from '../handler.ts'
 import type { RequestContext } from '../handler.ts'
 import { gated, topicGate } from '../rights.ts'
@@ -43,24 +44,33 @@ const SPECIAL_SINCE: ReadonlyMap<number, number> = new Map([
 ])
 
 export const listOffsets = defineHandler(ListOffsetsApi, {
-  rights: gated((asking) => topicGate(asking, 'DESCRIBE')),
-  async handle(broker, request, context) {
-    const pace = new Pace(context.turns)
-    const topics: Draft<typeof ListOffsetsResponse>['topics'][number][] = []
-    const named = new NamedPartitions()
-    for (const { name, partitions } of request.topics) {
-      const answers = await pace.map(partitions, (asked) => {
-        const { partitionIndex } = asked
-        // Each entry costs a search of the log, so refuse duplicates, as Kafka does.
-        if (!named.add(name, partitionIndex))
-          return { partitionIndex, errorCode: errorCodes.INVALID_REQUEST }
-        return answerFor(broker, request, context, name, asked)
-      })
-      topics.push({ name, partitions: answers })
-    }
-    return { topics }
-  },
+  rights: gated((asking) =>
+    isArchiver(asking.clientId, asking.access) ? () => 0 : topicGate(asking, 'DESCRIBE'),
+  ),
+  handle: (broker, request, context) =>
+    withHold(broker, request, context, () => answerAll(broker, request, context)),
 })
+
+async function answerAll(
+  broker: Broker,
+  request: Request,
+  context: RequestContext,
+): Promise<Draft<typeof ListOffsetsResponse>> {
+  const pace = new Pace(context.turns)
+  const topics: Draft<typeof ListOffsetsResponse>['topics'][number][] = []
+  const named = new NamedPartitions()
+  for (const { name, partitions } of request.topics) {
+    const answers = await pace.map(partitions, (asked) => {
+      const { partitionIndex } = asked
+      // Each entry costs a search of the log, so refuse duplicates, as Kafka does.
+      if (!named.add(name, partitionIndex))
+        return { partitionIndex, errorCode: errorCodes.INVALID_REQUEST }
+      return answerFor(broker, request, context, name, asked)
+    })
+    topics.push({ name, partitions: answers })
+  }
+  return { topics }
+}
 
 function answerFor(
   broker: Broker,

@@ -5,7 +5,7 @@ import type { RequestContext } from '../handler.ts'
 import type { NodeServices } from '../services.ts'
 
 /** Repair fetches and automatic topic creation look like a client's, except for the client id. */
-const BROKER_CLIENT_ID = /^broker-\d+($|-dead-letters|-fetcher|-transactions)/
+const BROKER_CLIENT_ID = /^broker-\d+($|-backup|-dead-letters|-fetcher|-transactions)/
 
 /** Requests of nodes are exempt from quotas. The claim to be a node needs CLUSTER_ACTION. */
 export function isFromNode(

@@ -106,6 +106,11 @@ const SECTIONS: readonly Section[] = [
     files: ['server/metrics/transaction-metrics.ts'],
   },
   {
+    title: 'Backup',
+    text: 'Every node has `highwater_backup_enabled` and `highwater_backup_archiver`. Only the broker that archives has the others, and its counters begin at 0 when it takes over.',
+    files: ['server/metrics/backup-metrics.ts', 'backup/service/metrics.ts'],
+  },
+  {
     title: 'Quotas',
     text: 'On every node. The metrics of a [quota](../operations/security/quotas.md) have samples for the clients that it applies to.',
     files: ['server/metrics/quota-metrics.ts'],
@@ -159,6 +164,11 @@ const ALERTS: Readonly<Record<string, readonly [healthy: string, otherwise: stri
     'no sample',
     'Consumers cannot read some records until the repair succeeds.',
   ],
+  highwater_backup_age_seconds: [
+    'about `backup.interval.ms` at most',
+    'The backup falls behind: `highwater backup status` says why.',
+  ],
+  highwater_backup_gaps: ['0', 'No point of the backup has some records.'],
   highwater_log_uncleanable: ['no sample', 'A compacted partition keeps growing.'],
   kafka_server_replicamanager_partitionswithlatetransactionscount: [
     '0',

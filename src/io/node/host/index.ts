@@ -1,7 +1,8 @@
 /**
  * What only a real machine has: worker threads and other programs.
- * `io/index.ts` does not export these, so a node loads them only with the web console.
+ * `io/index.ts` does not export these, so a node loads them only with the web console or a backup.
  */
 export { filesWrittenBy, readFolder } from './folders.ts'
 export { answerParent, HandlerThread } from './handler-thread.ts'
 export { bytesInPageCache } from './page-cache.ts'
+export { joinParent, startPeerThread } from './peer-thread.ts'

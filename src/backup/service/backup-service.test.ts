@@ -1,0 +1,177 @@
+/** The backup on whole simulated nodes. */
+import { expect, test } from 'vitest'
+import { ArchiveReader } from '../../archive/index.ts'
+import { alterConfigs, describeConfigs } from '../../client/admin/index.ts'
+import { ClusterClient } from '../../client/index.ts'
+import type { ArchiverReport } from '../../http/index.ts'
+import { cluster, standalone } from '../../node/storage/nodes.fixture.ts'
+import type { TestNode } from '../../node/storage/nodes.fixture.ts'
+import { DeleteRecordsRequest, DeleteRecordsResponse } from '../../protocol/index.ts'
+import { SimStore } from '../../world/index.ts'
+
+const BOTH = 'broker,controller'
+const BACKUP = {
+  'backup.url': 's3://bucket/x',
+  'backup.interval.ms': '1000',
+  'http.listener': '127.0.0.1:9644',
+}
+
+function storeFor(...nodes: [TestNode, ...TestNode[]]): SimStore {
+  const store = new SimStore(nodes[0].io.clock)
+  for (const node of nodes) node.openStore = async () => store.handle(node.process.io.clock)
+  return store
+}
+
+async function single(settings = {}) {
+  const node = standalone({ ...BACKUP, ...settings })
+  const store = storeFor(node)
+  await node.start()
+  await node.create('t', [1])
+  return { node, store }
+}
+
+function settle<T>(node: TestNode, work: Promise<T>): Promise<T> {
+  return node.machine.world.settle(work, { forMs: 120_000 })
+}
+
+async function get(node: TestNode, path: string): Promise<string> {
+  return (await node.get(path))?.text() ?? ''
+}
+
+async function reportOf(node: TestNode): Promise<ArchiverReport> {
+  return JSON.parse(await get(node, '/api/backup?ends=true')) as ArchiverReport
+}
+
+/** Where `t-0` ends in the store's newest exact point. */
+function archivedEnd(node: TestNode, store: SimStore): Promise<number | undefined> {
+  const read = async () => {
+    const reader = await ArchiveReader.open(node.io, store, {})
+    const { logs } = await reader.load((await reader.choose({})).point.id)
+    return [...logs].find(([log]) => log.startsWith('t/'))?.[1].end
+  }
+  return settle(node, read())
+}
+
+function clientOf({ io }: TestNode): ClusterClient {
+  return new ClusterClient(io as never, [{ host: 'm1', port: 9092 }], 30_000, 'test')
+}
+
+const eventsOf = ({ log }: TestNode) =>
+  log.flatMap((line) => / backup\.(\w+)/.exec(line)?.[1] ?? [])
+
+test('archiving goes on after the archiver dies, and an idle cluster writes nothing', async () => {
+  const nodes = await cluster([BOTH, BOTH, BOTH], BACKUP)
+  const store = storeFor(...nodes)
+  await nodes[0].start({}, nodes.slice(1))
+  const reports = await Promise.all(nodes.map(reportOf))
+  const { archiverId } = reports[0] as ArchiverReport
+  const nodeAt = (index: number) => nodes[index % 3] as TestNode
+  const [archiver, next, third] = [
+    nodeAt(archiverId - 1),
+    nodeAt(archiverId),
+    nodeAt(archiverId + 1),
+  ]
+  expect(await reportOf(archiver)).toMatchObject({ role: 'archiver', candidateIds: [1, 2, 3] })
+  expect(await reportOf(next)).toEqual({ role: 'standby', archiverId })
+  await next.create('t', [next.id, third.id, archiver.id])
+  await next.produce('t')
+  await next.pass(1_500)
+  expect(await archivedEnd(next, store)).toBe(1)
+
+  const { put } = store.counts
+  await next.pass(6_000)
+  expect(store.counts.put).toBe(put)
+  expect((await reportOf(archiver)).ageMs).toBeLessThan(1_500)
+
+  archiver.kill()
+  await next.pass(3_000)
+  expect(await next.produce('t')).toBe(1)
+  await next.pass(1_500)
+  expect(await archivedEnd(next, store)).toBe(2)
+  const roles = [await reportOf(next), await reportOf(third)].map(({ role }) => role)
+  expect(roles.sort()).toEqual(['archiver', 'standby'])
+})
+
+test('a dead store holds up no producer and no stop, and its failure and a gap are told once', async () => {
+  const { node, store } = await single()
+  await node.pass(1_500)
+  store.condition = 'denied'
+  for (const offset of [0, 1, 2]) expect(await node.produce('t')).toBe(offset)
+  const topics = [{ name: 't', partitions: [{ partitionIndex: 0, offset: 2 }] }]
+  await node.pass(20_000)
+  await node.ask((to) =>
+    to.send(DeleteRecordsRequest, DeleteRecordsResponse, { topics, timeoutMs: 1000 }),
+  )
+  await node.pass(30_000)
+  const failing = await reportOf(node)
+  expect(failing.ageMs).toBeGreaterThan(50_000)
+  expect(failing.troubles.join()).toContain('access is denied')
+
+  store.condition = 'up'
+  await node.pass(40_000)
+  expect(await reportOf(node)).toMatchObject({
+    troubles: [],
+    gaps: [{ topic: 't', partition: 0, offset: 0, offsetEnd: 2 }],
+    point: { topics: [{ topic: 't', ends: [3] }] },
+  })
+  expect(eventsOf(node).sort()).toEqual(['elected', 'failing', 'gap', 'recovered', 'working'])
+  expect(await settle(node, get(node, '/metrics'))).toMatch(/^highwater_backup_gaps 1$/m)
+
+  store.intercept = () => new Promise(() => {})
+  expect(await node.produce('t')).toBe(3)
+  const beforeMs = node.io.clock.monotonicMs()
+  await node.stop()
+  expect(node.io.clock.monotonicMs() - beforeMs).toBeLessThan(4_000)
+})
+
+test('a clean stop archives the last records', async () => {
+  const { node, store } = await single({ 'backup.interval.ms': '60000' })
+  await node.produce('t')
+  await node.stop()
+  expect(await archivedEnd(node, store)).toBe(1)
+})
+
+test('an unmounted folder begins no new archive, also after a restart', async () => {
+  const { node, store } = await single()
+  await node.stop()
+  const empty = storeFor(node)
+  await node.start()
+  await node.produce('t')
+  await node.pass(10_000)
+  expect(empty.keys()).toEqual([])
+  expect((await reportOf(node)).troubles.join()).toContain('backup.archive.begun')
+  expect(store.keys('archive.json')).toHaveLength(1)
+
+  const change = { name: 'backup.archive.begun', value: null }
+  await settle(node, alterConfigs(clientOf(node), { kind: 'broker', name: '' }, [change], false))
+  await node.pass(40_000)
+  expect(await archivedEnd(node, empty)).toBe(1)
+})
+
+test("the store's key is in no output", async () => {
+  const key = Buffer.from('canary'.repeat(6).slice(0, 32)).toString('base64')
+  const { node, store } = await single({
+    'backup.s3.access.key.id': 'canary-id',
+    'backup.s3.secret.access.key': 'canary-secret',
+    'backup.s3.session.token': 'canary-token',
+    'backup.encryption.key': key,
+  })
+  store.condition = 'denied'
+  await node.produce('t')
+  await node.pass(3_000)
+  const configs = await settle(node, describeConfigs(clientOf(node), { kind: 'broker', name: '1' }))
+  const outputs = [JSON.stringify(configs), JSON.stringify(node.lines)]
+  for (const path of ['/api/backup', '/api/node', '/api/events', '/metrics']) {
+    outputs.push(await settle(node, get(node, path)))
+  }
+  const all = outputs.join()
+  expect(all).toContain('backup.s3.secret.access.key')
+  expect(all).toContain('"isEncrypted":true')
+  for (const secret of ['canary', key]) expect(all).not.toContain(secret)
+})
+
+test('a folder in the log directory refuses the start', async () => {
+  const node = standalone({ 'backup.url': 'file:///a/backup' })
+  storeFor(node)
+  await expect(node.start()).rejects.toThrow('lies in the log directory')
+})

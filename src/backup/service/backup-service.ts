@@ -1,0 +1,125 @@
+/** Runs on every broker with `backup.url`, and archives for as long as that broker is elected. */
+import { crc32c } from '../../base/index.ts'
+import type { ArchiverReport } from '../../http/index.ts'
+import type { Io, StoreSettings } from '../../io/index.ts'
+import { archiverCandidates, electedArchiver } from '../../metadata/index.ts'
+import type { BrokerAccess } from '../source/home.ts'
+import { BegunMark } from './begun-mark.ts'
+import { Diary } from './diary.ts'
+import type { Launch } from './launch.ts'
+import type { ArchiverSetup, BrokerSide } from './link.ts'
+import { registerArchiverMetrics } from './metrics.ts'
+import { Term } from './term.ts'
+import { Views } from './views.ts'
+import type { FollowedMetadata } from './views.ts'
+
+/** How long a stopping node waits for a last point. */
+const FINAL_POINT_MS = 3_000
+
+/** What the service needs of its node. */
+export interface BackupNode extends Omit<ArchiverSetup, 'isBegun'> {
+  readonly io: Io
+  readonly metadata: FollowedMetadata & { onChange(listener: () => void): void }
+  readonly interBrokerName: string
+  access(brokerId: number): Promise<BrokerAccess>
+  /** Sets `backup.archive.begun` for the cluster. Resolves with null, or with what went wrong. */
+  storeBegun(value: string): Promise<string | null>
+}
+
+export class BackupService {
+  readonly #node: BackupNode
+  readonly #launch: Launch
+  readonly #begun: BegunMark
+  #elected: { readonly term: Term; readonly removeMetrics: () => void } | null = null
+  #isStopped = false
+
+  constructor(node: BackupNode, launch: Launch) {
+    this.#node = node
+    this.#launch = launch
+    this.#begun = new BegunMark(node, placeOf(node.clusterId, node.store), (isBegun) =>
+      this.#elected?.term.setBegun(isBegun),
+    )
+    node.metadata.onChange(() => this.#follow())
+    this.#follow()
+  }
+
+  get isArchiver(): boolean {
+    return this.#elected !== null
+  }
+
+  /** Null unless this broker is the archiver. */
+  async report(withEnds: boolean): Promise<ArchiverReport | null> {
+    if (this.#elected === null) return null
+    const { point, ageMs, troubles, gaps } = await this.#elected.term.refresh(withEnds)
+    const { nodeId, store, key, intervalMs, retentionMs, metadata } = this.#node
+    const candidates = archiverCandidates(metadata.image.cluster)
+    return {
+      role: 'archiver',
+      archiverId: nodeId,
+      url: store.url,
+      isEncrypted: key !== undefined,
+      intervalMs,
+      retentionMs,
+      point,
+      ageMs,
+      troubles,
+      gaps,
+      candidateIds: candidates.map(({ id }) => id).sort((a, b) => a - b),
+    }
+  }
+
+  /** Call it while the broker still serves, so that the last point has all its records. */
+  async stop(): Promise<void> {
+    this.#isStopped = true
+    await this.#resign(FINAL_POINT_MS)
+    this.#begun.close()
+  }
+
+  #follow(): void {
+    this.#begun.follow()
+    const { io, metadata, nodeId } = this.#node
+    const isElected = electedArchiver(metadata.image.cluster) === nodeId
+    if (this.#isStopped || isElected === this.isArchiver) return
+    if (isElected) return this.#takeOver()
+    io.telemetry.log('info', 'backup.resigned', `Broker ${nodeId} no longer archives the backup`)
+    void this.#resign(0)
+  }
+
+  #takeOver(): void {
+    const { io, nodeId, clusterId, store, key, intervalMs, retentionMs } = this.#node
+    const how = key === undefined ? 'without encryption' : 'encrypted'
+    const message = `Broker ${nodeId} archives the cluster's backup to ${store.url}, ${how}`
+    io.telemetry.log('info', 'backup.elected', message, { url: store.url })
+    const setup = { nodeId, clusterId, store, key, intervalMs, retentionMs }
+    const broker = this.#brokerSide()
+    const term = new Term(io, () => this.#launch({ ...setup, isBegun: this.#begun.isSet }, broker))
+    this.#elected = { term, removeMetrics: registerArchiverMetrics(io.telemetry.metrics, term) }
+  }
+
+  async #resign(finalPointMs: number): Promise<void> {
+    const elected = this.#elected
+    this.#elected = null
+    elected?.removeMetrics()
+    await elected?.term.end(finalPointMs)
+  }
+
+  #brokerSide(): BrokerSide {
+    const { io, metadata, interBrokerName, store } = this.#node
+    const views = new Views(io.clock, metadata, interBrokerName)
+    const diary = new Diary(io, store.url)
+    return {
+      view: async (known) => views.view(known),
+      catchUp: (offsetLast) => views.catchUp(offsetLast),
+      metadataFile: (version) => views.metadataFile(version),
+      access: (brokerId) => this.#node.access(brokerId),
+      noteBegun: () => this.#begun.set(),
+      tell: async (news) => diary.note(news),
+    }
+  }
+}
+
+/** A hash of where the archive lies. Another place, or a restored cluster, may begin a new one. */
+function placeOf(clusterId: string, { url }: StoreSettings): string {
+  const place = Buffer.from(`${url.replace(/\/+$/, '')}/${clusterId}`)
+  return crc32c(place).toString(16).padStart(8, '0')
+}

@@ -1,0 +1,67 @@
+import { LogLimiter } from '../../io/index.ts'
+import type { Io, Timer } from '../../io/index.ts'
+import type { FollowedMetadata } from './views.ts'
+
+const RETRY_MS = 5_000
+const LOG_EVERY_MS = 10 * 60_000
+
+interface MarkingNode {
+  readonly io: Pick<Io, 'clock' | 'telemetry'>
+  readonly metadata: FollowedMetadata
+  storeBegun(value: string): Promise<string | null>
+}
+
+/**
+ * The cluster's memory that it has begun an archive at this place: `backup.archive.begun`. Without
+ * it, a folder that is not mounted would look like a store in which to begin.
+ */
+export class BegunMark {
+  readonly #node: MarkingNode
+  readonly #place: string
+  readonly #onChange: (isSet: boolean) => void
+  readonly #limiter: LogLimiter
+  /** `pending`: this broker knows it, but the metadata does not yet show it. */
+  #state: 'unset' | 'pending' | 'stored' = 'unset'
+  #retry: Timer | null = null
+  #isClosed = false
+
+  constructor(node: MarkingNode, place: string, onChange: (isSet: boolean) => void) {
+    this.#node = node
+    this.#place = place
+    this.#onChange = onChange
+    this.#limiter = new LogLimiter(node.io.telemetry, node.io.clock, LOG_EVERY_MS)
+  }
+
+  get isSet(): boolean {
+    return this.#state !== 'unset'
+  }
+
+  /** Call it when the metadata has changed. An operator may have deleted the setting. */
+  follow(): void {
+    const isStored = this.#node.metadata.settings.get('backup.archive.begun') === this.#place
+    if (isStored === (this.#state === 'stored')) return
+    this.#state = isStored ? 'stored' : 'unset'
+    this.#onChange(isStored)
+  }
+
+  /** Resolves after one attempt. If that fails, the backup goes on, and so do the attempts. */
+  async set(): Promise<void> {
+    if (this.#state !== 'unset') return
+    this.#state = 'pending'
+    await this.#store()
+  }
+
+  close(): void {
+    this.#isClosed = true
+    this.#retry?.cancel()
+  }
+
+  async #store(): Promise<void> {
+    if (this.#state !== 'pending') return
+    const problem = await this.#node.storeBegun(this.#place)
+    if (problem === null || this.#isClosed) return
+    const message = `Cannot set backup.archive.begun, so after a restart an empty store would not count as a failure: ${problem}`
+    this.#limiter.log('warn', 'backup.unmarked', message)
+    this.#retry = this.#node.io.clock.after(RETRY_MS, () => void this.#store())
+  }
+}

@@ -1,0 +1,60 @@
+/** The backup's log lines. They tell of changes, and repeat only a failure that lasts. */
+import { partitionName } from '../../base/index.ts'
+import type { Io } from '../../io/index.ts'
+import type { News } from './link.ts'
+
+const REMIND_MS = 10 * 60_000
+/** A changing reason, such as one that names another object each time, is logged this often. */
+const NEW_REASON_MS = 60_000
+
+/** For one term of a broker as the archiver. */
+export class Diary {
+  readonly #io: Pick<Io, 'clock' | 'telemetry'>
+  readonly #url: string
+  #hasWorked = false
+  #failure: { sinceMs: number; toldMs: number; reason: string } | null = null
+  #lastWarning = ''
+
+  constructor(io: Pick<Io, 'clock' | 'telemetry'>, url: string) {
+    this.#io = io
+    this.#url = url
+  }
+
+  note(news: News): void {
+    const { telemetry } = this.#io
+    if (news.kind === 'exact') this.#worked(news.pointId)
+    else if (news.kind === 'troubles') this.#failed(news.troubles.join('; '))
+    else if (news.kind === 'gap') {
+      const { offset, offsetEnd } = news.gap
+      const partition = partitionName(news.gap)
+      const message = `The backup has a gap: offsets ${offset} to ${offsetEnd - 1} of ${partition} were removed before they were archived`
+      telemetry.log('error', 'backup.gap', message, { partition, offset, offsetEnd })
+    } else if (news.message !== this.#lastWarning) {
+      this.#lastWarning = news.message
+      telemetry.log('warn', 'backup.warning', news.message)
+    }
+  }
+
+  #worked(point: string): void {
+    const { clock, telemetry } = this.#io
+    if (this.#failure !== null) {
+      const seconds = Math.round((clock.monotonicMs() - this.#failure.sinceMs) / 1000)
+      const message = `The backup works again after ${seconds} s: ${this.#url} has the point ${point}`
+      telemetry.log('info', 'backup.recovered', message, { point })
+    } else if (!this.#hasWorked) {
+      const message = `The backup works: ${this.#url} has the point ${point}`
+      telemetry.log('info', 'backup.working', message, { point })
+    }
+    this.#hasWorked = true
+    this.#failure = null
+  }
+
+  #failed(reason: string): void {
+    const nowMs = this.#io.clock.monotonicMs()
+    const { sinceMs = nowMs, toldMs = -Infinity, reason: told } = this.#failure ?? {}
+    if (nowMs - toldMs < (reason === told ? REMIND_MS : NEW_REASON_MS)) return
+    this.#failure = { sinceMs, toldMs: nowMs, reason }
+    const message = `The backup gets no new exact point, and keeps trying: ${reason}`
+    this.#io.telemetry.log('warn', 'backup.failing', message)
+  }
+}

@@ -1,0 +1,12 @@
+/** What a broker with `backup.url` loads. The archiver's own code loads only where it runs. */
+import { BackupService } from './backup-service.ts'
+import type { BackupNode } from './backup-service.ts'
+import { loadLaunch } from './launch.ts'
+
+export type { BrokerAccess } from '../source/home.ts'
+export type { BackupService }
+
+/** Call it when the broker serves. */
+export async function startBackupService(node: BackupNode): Promise<BackupService> {
+  return new BackupService(node, await loadLaunch(node.io))
+}

@@ -1,0 +1,49 @@
+/** What a broker and its archiver ask of each other. All of it is plain data, and may cross threads. */
+import type { ArchiverReport, ReportedGap } from '../../http/index.ts'
+import type { StoreSettings } from '../../io/index.ts'
+import type { Home } from '../source/home.ts'
+
+export interface ArchiverSetup {
+  readonly nodeId: number
+  readonly clusterId: string
+  readonly store: StoreSettings
+  readonly key: Uint8Array | undefined
+  readonly intervalMs: number
+  readonly retentionMs: number
+  readonly isBegun: boolean
+}
+
+export interface BrokerSide extends Home {
+  /** Resolves when the cluster knows that the archive was begun, or cannot be told now. */
+  noteBegun(): Promise<void>
+  tell(news: News): Promise<void>
+}
+
+export interface ArchiverSide {
+  standing(withEnds: boolean): Promise<Standing>
+  setBegun(isBegun: boolean): Promise<void>
+  /** Tries a last point for that long. */
+  stop(finalPointMs: number): Promise<void>
+}
+
+export interface Standing extends Pick<ArchiverReport, 'point' | 'ageMs' | 'troubles' | 'gaps'> {
+  readonly uploadedBytes: number
+  readonly requests: number
+  readonly failures: number
+}
+
+export type News =
+  /** The archive has an exact point, and there are no troubles. */
+  | { readonly kind: 'exact'; readonly pointId: string }
+  /** A round has ended without that. */
+  | { readonly kind: 'troubles'; readonly troubles: readonly string[] }
+  | { readonly kind: 'gap'; readonly gap: ReportedGap }
+  | { readonly kind: 'warning'; readonly message: string }
+
+/** An archiver that runs, in a thread or on the broker's loop. */
+export interface Launched {
+  readonly peer: ArchiverSide
+  /** Resolves with the reason if it ends by itself. */
+  readonly ended: Promise<string>
+  end(): void
+}

@@ -1,0 +1,24 @@
+/** A point and a gap in the words of a cluster, for reports. */
+import type { Gap, Point } from '../../archive/index.ts'
+import type { ReportedGap, ReportedPoint } from '../../http/index.ts'
+import { partitionOfLog } from '../names.ts'
+
+export function reportedPoint({ id, timeMs, logs }: Point, withEnds: boolean): ReportedPoint {
+  let sizeBytes = 0
+  const topics = new Map<string, { topic: string; topicId: string; ends: number[] }>()
+  for (const [log, { extents, end }] of logs) {
+    for (const extent of extents) sizeBytes += extent.sizeBytes
+    const which = withEnds ? partitionOfLog(log) : null
+    if (which === null) continue
+    const { topic, topicId, partition } = which
+    const known = topics.get(topicId) ?? { topic, topicId, ends: [] }
+    known.ends[partition] = end
+    topics.set(topicId, known)
+  }
+  return { id, timeMs, sizeBytes, ...(withEnds && { topics: [...topics.values()] }) }
+}
+
+export function reportedGap({ log, offset, offsetEnd, noticedMs }: Gap): ReportedGap {
+  const { topic, partition } = partitionOfLog(log) ?? { topic: log, partition: -1 }
+  return { topic, partition, offset, offsetEnd, noticedMs }
+}

@@ -1,0 +1,107 @@
+/** The time for which a broker is the archiver. It outlives a crash of the archiver's thread. */
+import { retryDelayMs } from '../../base/index.ts'
+import type { Clock, Io, Timer } from '../../io/index.ts'
+import type { Launched, Standing } from './link.ts'
+
+const RESTART_FIRST_MS = 1_000
+const RESTART_MS_MAX = 60_000
+/** A report does not wait longer for a busy thread, and takes its last answer instead. */
+const ANSWER_MS_MAX = 1_000
+/** What a stop may take beyond its last point. */
+const STOP_GRACE_MS = 500
+
+const NO_COUNTS = { uploadedBytes: 0, requests: 0, failures: 0 }
+
+export class Term {
+  readonly #io: Pick<Io, 'clock' | 'telemetry'>
+  readonly #launch: () => Launched
+  #running: Launched | null = null
+  #restart: Timer | null = null
+  #crashCount = 0
+  #known: Standing = { point: null, ageMs: 0, troubles: [], gaps: [], ...NO_COUNTS }
+  #knownAtMs: number
+  /** What the threads before the present one have counted. */
+  #earlier = NO_COUNTS
+
+  constructor(io: Pick<Io, 'clock' | 'telemetry'>, launch: () => Launched) {
+    this.#io = io
+    this.#launch = launch
+    this.#knownAtMs = io.clock.monotonicMs()
+    this.#start()
+  }
+
+  /** The archiver's last answer. Its age goes on, so that a thread that hangs is noticed. */
+  get standing(): Standing {
+    const ageMs = this.#known.ageMs + this.#io.clock.monotonicMs() - this.#knownAtMs
+    return { ...this.#known, ageMs: Math.round(ageMs) }
+  }
+
+  /** Asks the archiver for its {@link standing}. Never rejects. */
+  async refresh(withEnds: boolean): Promise<Standing> {
+    const running = this.#running
+    const asked = running?.peer.standing(withEnds)
+    const answer = asked && (await within(this.#io.clock, ANSWER_MS_MAX, asked))
+    if (!answer || running !== this.#running) return this.standing
+    // A new thread knows no point until it has read the archive.
+    const { point, ageMs } = answer.point === null ? this.standing : answer
+    this.#knownAtMs = this.#io.clock.monotonicMs()
+    this.#known = {
+      ...answer,
+      point,
+      ageMs,
+      uploadedBytes: this.#earlier.uploadedBytes + answer.uploadedBytes,
+      requests: this.#earlier.requests + answer.requests,
+      failures: this.#earlier.failures + answer.failures,
+    }
+    return this.standing
+  }
+
+  setBegun(isBegun: boolean): void {
+    // A new thread gets the value with its setup.
+    this.#running?.peer.setBegun(isBegun).catch(() => {})
+  }
+
+  /** Never rejects, and takes little longer than `finalPointMs` whatever the archiver does. */
+  async end(finalPointMs: number): Promise<void> {
+    const running = this.#running
+    this.#running = null
+    this.#restart?.cancel()
+    if (running === null) return
+    await within(this.#io.clock, finalPointMs + STOP_GRACE_MS, running.peer.stop(finalPointMs))
+    running.end()
+  }
+
+  #start(): void {
+    const startedMs = this.#io.clock.monotonicMs()
+    try {
+      const running = (this.#running = this.#launch())
+      void running.ended.then((reason) => {
+        if (running === this.#running) this.#crashed(reason, startedMs)
+      })
+    } catch (error) {
+      // The process may have no thread left.
+      this.#crashed(String(error), startedMs)
+    }
+  }
+
+  #crashed(reason: string, startedMs: number): void {
+    const { clock, telemetry } = this.#io
+    this.#running?.end()
+    this.#running = null
+    if (clock.monotonicMs() - startedMs > RESTART_MS_MAX) this.#crashCount = 0
+    const delayMs = retryDelayMs(this.#crashCount++, RESTART_MS_MAX, RESTART_FIRST_MS)
+    const message = `The archiver has crashed, and starts again in ${delayMs / 1000} s: ${reason}`
+    telemetry.log('error', 'backup.crashed', message)
+    this.#known = { ...this.#known, troubles: [message], failures: this.#known.failures + 1 }
+    this.#earlier = this.#known
+    this.#restart = clock.after(delayMs, () => this.#start())
+  }
+}
+
+/** Null if `work` fails or takes longer. */
+function within<T>(clock: Clock, waitMs: number, work: Promise<T>): Promise<T | null> {
+  return new Promise((resolve) => {
+    const timer = clock.after(waitMs, () => resolve(null))
+    void work.then(resolve, () => resolve(null)).finally(() => timer.cancel())
+  })
+}

@@ -1,0 +1,66 @@
+/** The broker's metadata as the archiver sees it. This runs on the broker's loop. */
+import { present } from '../../base/index.ts'
+import { nextTurn, sleep } from '../../io/index.ts'
+import type { Clock } from '../../io/index.ts'
+import type { BrokerSettings, MetadataImage } from '../../metadata/index.ts'
+import { metadataFileParts } from '../metadata-file.ts'
+import { viewOf } from '../source/view.ts'
+import type { ClusterView } from '../source/view.ts'
+
+const CATCH_UP_STEP_MS = 5
+const CATCH_UP_STEPS_MAX = 200
+
+export interface FollowedMetadata {
+  readonly image: MetadataImage
+  readonly settings: BrokerSettings
+}
+
+export class Views {
+  readonly #clock: Clock
+  readonly #metadata: FollowedMetadata
+  readonly #listenerName: string
+  /** The last two that were shown, the newest first. */
+  #shown: ReadonlyArray<{ readonly version: number; readonly image: MetadataImage }> = []
+
+  constructor(clock: Clock, metadata: FollowedMetadata, listenerName: string) {
+    this.#clock = clock
+    this.#metadata = metadata
+    this.#listenerName = listenerName
+  }
+
+  /** Null if the view still has the version `known`. */
+  view(known: number | null): ClusterView | null {
+    const { image, settings } = this.#metadata
+    let [newest] = this.#shown
+    if (newest === undefined || !hasSameContent(newest.image, image)) {
+      newest = { version: (newest?.version ?? 0) + 1, image }
+      this.#shown = [newest, ...this.#shown.slice(0, 1)]
+    }
+    const { version } = newest
+    return version === known ? null : { version, ...viewOf(image, settings, this.#listenerName) }
+  }
+
+  async catchUp(offsetLast: number): Promise<boolean> {
+    for (let steps = 0; this.#metadata.image.provenance.offsetLast < offsetLast; steps++) {
+      if (steps === CATCH_UP_STEPS_MAX) return false
+      await sleep(this.#clock, CATCH_UP_STEP_MS)
+    }
+    return true
+  }
+
+  async metadataFile(version: number): Promise<Buffer> {
+    const shown = this.#shown.find((one) => one.version === version)
+    const parts: Buffer[] = []
+    for (const part of metadataFileParts(present(shown, 'The view is a recent one').image)) {
+      parts.push(part)
+      await nextTurn(this.#clock)
+    }
+    return Buffer.concat(parts)
+  }
+}
+
+/** Images share the parts that no record has touched, so a no-op record changes none. */
+function hasSameContent(a: MetadataImage, b: MetadataImage): boolean {
+  const parts = Object.keys(a) as Array<keyof MetadataImage>
+  return parts.every((part) => part === 'provenance' || a[part] === b[part])
+}

@@ -1,0 +1,76 @@
+/** Turns what the archiver does into reports, and into news for the broker's log. */
+import { ArchiveError } from '../../archive/index.ts'
+import type { Archiver, ArchiverEvent } from '../../archive/index.ts'
+import type { Clock, Timer } from '../../io/index.ts'
+import type { News, Standing } from './link.ts'
+import { reportedGap, reportedPoint } from './reported.ts'
+
+/** A round that finds nothing new has no event, so the status is looked at this often. */
+const LOOK_MS = 1_000
+const HOW_TO_BEGIN =
+  'All brokers must see the same folder. To begin a new archive there, run: highwater config delete broker default backup.archive.begun'
+
+export class Watch {
+  readonly #clock: Clock
+  readonly #archiver: Pick<Archiver, 'status'>
+  readonly #tell: (news: News) => void
+  #timer: Timer
+  #lastFailure: Error | null = null
+  #isFailureNew = false
+  #isWorking = false
+
+  constructor(clock: Clock, archiver: Pick<Archiver, 'status'>, tell: (news: News) => void) {
+    this.#clock = clock
+    this.#archiver = archiver
+    this.#tell = tell
+    this.#timer = clock.after(LOOK_MS, () => this.#look())
+  }
+
+  standing(withEnds: boolean): Standing {
+    const { point, gaps, ...figures } = this.#archiver.status
+    return {
+      ...figures,
+      point: point && reportedPoint(point, withEnds),
+      troubles: this.#troubles(),
+      gaps: gaps.map(reportedGap),
+    }
+  }
+
+  take(event: ArchiverEvent): void {
+    if (event.kind === 'gap') this.#tell({ kind: 'gap', gap: reportedGap(event.gap) })
+    else if (event.kind === 'warning') this.#tell(event)
+    else if (event.kind === 'point' && event.point.isExact) this.#works(event.point.id)
+    else if (event.kind === 'failure') [this.#lastFailure, this.#isFailureNew] = [event.error, true]
+  }
+
+  close(): void {
+    this.#timer.cancel()
+  }
+
+  #troubles(): string[] {
+    const failure = this.#lastFailure
+    const isLost = failure instanceof ArchiveError && failure.code === 'NO_ARCHIVE'
+    return this.#archiver.status.troubles.map((text) =>
+      isLost && text === failure.message ? `${text}. ${HOW_TO_BEGIN}` : text,
+    )
+  }
+
+  #look(): void {
+    this.#timer = this.#clock.after(LOOK_MS, () => this.#look())
+    const { point } = this.#archiver.status
+    const troubles = this.#troubles()
+    if (troubles.length > 0) {
+      this.#isWorking = false
+      this.#tell({ kind: 'troubles', troubles })
+    } else if (this.#isFailureNew) {
+      // A cleaning has failed, or a round that the next one has made up for.
+      this.#tell({ kind: 'warning', message: this.#lastFailure?.message ?? '' })
+    } else if (point !== null) this.#works(point.id)
+    this.#isFailureNew = false
+  }
+
+  #works(pointId: string): void {
+    if (!this.#isWorking) this.#tell({ kind: 'exact', pointId })
+    this.#isWorking = true
+  }
+}

@@ -1,0 +1,94 @@
+/**
+ * Reads where all partitions start and end, in an order that makes the result look like a crash.
+ * docs/internals/backup-points.md has the argument.
+ */
+import type { LogBounds } from '../../archive/index.ts'
+import { partitionName } from '../../base/index.ts'
+import { OFFSETS_TOPIC, SHARE_STATE_TOPIC, TRANSACTIONS_TOPIC } from '../../metadata/index.ts'
+import type { Reason } from './brokers.ts'
+import type { OffsetQuestions, Offsets } from './offsets.ts'
+import type { LedPartition } from './view.ts'
+
+/** Records name their schemas by ids, which a schema registry stores in this topic. */
+const SCHEMAS_TOPIC = '_schemas'
+/** No topic has this name. It stands for all that {@link STEPS} does not name. */
+const OTHERS = ''
+/** A record may refer to records of later steps, which were committed before it. */
+const STEPS = [OFFSETS_TOPIC, SHARE_STATE_TOPIC, OTHERS, SCHEMAS_TOPIC]
+const HOLD_MS = 250
+const REASONS_MAX = 5
+
+export interface Bounds {
+  readonly logs: Map<string, LogBounds | null>
+  readonly doubts: string[]
+}
+
+interface Ends {
+  readonly ends: Offsets
+  /** True if `__transaction_state` ended at the same offsets before and after the other steps. */
+  readonly isStill: boolean
+}
+
+export async function readBounds(
+  questions: OffsetQuestions,
+  partitions: readonly LedPartition[],
+): Promise<Bounds> {
+  // A start that is read after an end may have moved because of a record beyond that end.
+  const starts = await questions.ask(partitions, 'start')
+  let { ends, isStill } = await readEnds(questions, partitions, 0)
+  if (!isStill && isComplete(starts) && isComplete(ends)) {
+    ;({ ends, isStill } = await readEnds(questions, partitions, HOLD_MS))
+  }
+  const bounds = boundsOf(partitions, starts, ends)
+  if (!isStill && bounds.doubts.length === 0) {
+    bounds.doubts.push('Transactions went on during the reading')
+  }
+  return bounds
+}
+
+async function readEnds(
+  questions: OffsetQuestions,
+  partitions: readonly LedPartition[],
+  holdMs: number,
+): Promise<Ends> {
+  const steps = Map.groupBy(partitions, ({ topic }) =>
+    topic === TRANSACTIONS_TOPIC || STEPS.includes(topic) ? topic : OTHERS,
+  )
+  const transactions = steps.get(TRANSACTIONS_TOPIC) ?? []
+  const ends = await questions.ask(transactions, 'end', holdMs)
+  for (const step of STEPS) {
+    for (const [one, end] of await questions.ask(steps.get(step) ?? [], 'end')) ends.set(one, end)
+  }
+  let isStill = true
+  for (const [one, end] of await questions.ask(transactions, 'end')) {
+    if (end !== ends.get(one)) isStill = false
+    if (typeof end === 'string') ends.set(one, end)
+  }
+  return { ends, isStill }
+}
+
+function isComplete(offsets: Offsets): boolean {
+  return [...offsets.values()].every((offset) => typeof offset === 'number')
+}
+
+function boundsOf(partitions: readonly LedPartition[], starts: Offsets, ends: Offsets): Bounds {
+  const logs = new Map<string, LogBounds | null>()
+  const unread: Array<{ readonly one: LedPartition; readonly reason: Reason }> = []
+  for (const one of partitions) {
+    const [start, end] = [starts.get(one), ends.get(one)]
+    if (typeof start === 'number' && typeof end === 'number') {
+      const { epoch: version, tombstoneMs } = one
+      logs.set(one.log, { start: Math.min(start, end), end, version, tombstoneMs })
+    } else {
+      logs.set(one.log, null)
+      unread.push({ one, reason: String(typeof start === 'string' ? start : end) })
+    }
+  }
+  const byReason = [...Map.groupBy(unread, ({ reason }) => reason)].slice(0, REASONS_MAX)
+  const doubts = byReason.map(([reason, alike]) => {
+    const [first = ''] = alike.slice(0, 1).map(({ one }) => partitionName(one))
+    const more = alike.length > 1 ? ` and ${alike.length - 1} more` : ''
+    return `Cannot read partition ${first}${more}: ${reason}`
+  })
+  return { logs, doubts }
+}

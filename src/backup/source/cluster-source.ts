@@ -1,0 +1,152 @@
+/** A cluster as the archiver's source. It asks the brokers as a client does. */
+import type { Fetched, Reading, Source, Want } from '../../archive/index.ts'
+import { present } from '../../base/index.ts'
+import type { Io } from '../../io/index.ts'
+import { ApiVersionsRequest, ApiVersionsResponse, errorCodes } from '../../protocol/index.ts'
+import type { BatchHeader } from '../../records/index.ts'
+import { METADATA_FILE } from '../names.ts'
+import { readBounds } from './bounds.ts'
+import { Brokers, refusalBy } from './brokers.ts'
+import type { Reason } from './brokers.ts'
+import { fetchFrom } from './fetching.ts'
+import type { OutOfRange, Wanted } from './fetching.ts'
+import type { Home } from './home.ts'
+import { OffsetQuestions } from './offsets.ts'
+import { changeBetween, partitionsIn } from './view.ts'
+import type { ClusterView, LedPartition } from './view.ts'
+
+/** With its headers, a response still fits the largest buffer that either side reuses. */
+const RESPONSE_BYTES_MAX = 3.75 * 1024 * 1024
+const SOFTWARE = { clientSoftwareName: 'highwater', clientSoftwareVersion: '0.1.0' }
+
+interface Layout {
+  readonly view: ClusterView
+  readonly partitions: ReadonlyMap<string, LedPartition>
+}
+
+export class ClusterSource implements Source {
+  readonly #home: Home
+  readonly #nodeId: number
+  readonly #brokers: Brokers
+  #newest: ClusterView | null = null
+  /** As the last reading used it. */
+  #layout: Layout | null = null
+  #answers: readonly Fetched[] = []
+
+  /** @param nodeId the broker that `home` stands for */
+  constructor(io: Io, home: Home, nodeId: number) {
+    this.#home = home
+    this.#nodeId = nodeId
+    this.#brokers = new Brokers(io, home, nodeId)
+  }
+
+  async read(): Promise<Reading> {
+    this.#brokers.buffers.trim()
+    const view = await this.#view()
+    if (this.#layout?.view !== view) this.#layout = { view, partitions: partitionsIn(view) }
+    const questions = new OffsetQuestions(this.#brokers, view)
+    const { logs, doubts } = await readBounds(questions, [...this.#layout.partitions.values()])
+    const confirmed = doubts.length === 0 ? await this.#confirm(view) : view
+    if (typeof confirmed === 'string') doubts.push(confirmed)
+    // The later metadata has all that the records rely on, such as the blocks of producer ids.
+    const { version } = typeof confirmed === 'string' ? view : confirmed
+    const read = async (): Promise<Buffer> => {
+      const { buffer, byteOffset, length } = await this.#home.metadataFile(version)
+      return Buffer.from(buffer, byteOffset, length)
+    }
+    return { doubts, logs, files: new Map([[METADATA_FILE, { version: String(version), read }]]) }
+  }
+
+  async fetch(wants: readonly Want[], bytesMax: number): Promise<readonly Fetched[]> {
+    for (const answer of this.#answers) {
+      if (answer.kind === 'batches') this.#brokers.buffers.give(answer.bytes)
+    }
+    this.#answers = []
+    const { view, partitions } = present(this.#layout, 'A reading comes before a fetch')
+    const gone: Fetched[] = []
+    const known: Wanted[] = []
+    for (const want of wants) {
+      const partition = partitions.get(want.log)
+      if (partition !== undefined) known.push({ ...partition, want })
+      else gone.push({ log: want.log, kind: 'failed', reason: 'its topic was deleted' })
+    }
+    // Full responses from a few leaders cost less than small ones from all.
+    const leadersMax = Math.max(1, Math.floor(bytesMax / RESPONSE_BYTES_MAX))
+    const byLeader = [...Map.groupBy(known, ({ leader }) => leader)].slice(0, leadersMax)
+    const asked = byLeader.map(([leader, wanted]) =>
+      this.#fetchFrom(view, leader, wanted, Math.min(bytesMax, RESPONSE_BYTES_MAX)),
+    )
+    return (this.#answers = gone.concat(...(await Promise.all(asked))))
+  }
+
+  markOf(header: BatchHeader): number {
+    return header.leaderEpoch
+  }
+
+  /** Fails the running requests, and all later ones. */
+  close(): void {
+    this.#brokers.close()
+  }
+
+  async #view(): Promise<ClusterView> {
+    this.#newest = (await this.#home.view(this.#newest?.version ?? null)) ?? this.#newest
+    return present(this.#newest, 'The first call gives a view')
+  }
+
+  /**
+   * Unmasks a deposed leader, and finds topics that `used` lacks. A broker acts only on metadata
+   * that it has, so ours has all that mattered once it has caught up with every broker's.
+   *
+   * @returns the view after the reading, or a doubt
+   */
+  async #confirm(used: ClusterView): Promise<ClusterView | string> {
+    const peers = [...used.brokers.keys()].filter((id) => id !== this.#nodeId)
+    const offsets = await Promise.all(peers.map((id) => this.#metadataOffsetOf(used, id)))
+    const silent = offsets.find((offset) => typeof offset === 'string')
+    if (silent !== undefined) return `Cannot confirm the leaders: ${silent}`
+    if (!(await this.#home.catchUp(Math.max(-1, ...offsets.map(Number))))) {
+      return `Cannot confirm the leaders: the metadata of broker ${this.#nodeId} is behind`
+    }
+    const view = await this.#view()
+    const unasked = [...view.brokers.keys()].find((id) => !used.brokers.has(id))
+    if (unasked !== undefined) return `Broker ${unasked} joined during the reading`
+    return changeBetween(used, view) ?? view
+  }
+
+  /** The epoch of the features is the offset of the broker's metadata, also in Apache Kafka. */
+  async #metadataOffsetOf(view: ClusterView, brokerId: number): Promise<number | Reason> {
+    const answer = await this.#brokers.ask(view, brokerId, (connection) =>
+      connection.send(ApiVersionsRequest, ApiVersionsResponse, SOFTWARE, { version: 3 }),
+    )
+    if (typeof answer === 'string') return answer
+    const { errorCode, finalizedFeaturesEpoch } = answer
+    return errorCode === 0 ? finalizedFeaturesEpoch : refusalBy(brokerId, errorCode)
+  }
+
+  async #fetchFrom(
+    view: ClusterView,
+    leader: number,
+    wanted: readonly Wanted[],
+    bytesMax: number,
+  ): Promise<Fetched[]> {
+    const answers = await this.#brokers.ask(view, leader, (connection) =>
+      fetchFrom(connection, wanted, bytesMax),
+    )
+    if (typeof answers === 'string') {
+      return wanted.map(({ log }) => ({ log, kind: 'failed', reason: answers }))
+    }
+    const outside = answers.flatMap((one) => (one.kind === 'out of range' ? one.wanted : []))
+    const starts = await new OffsetQuestions(this.#brokers, view).ask(outside, 'start')
+    return answers.map((one) =>
+      one.kind === 'out of range' ? explained(one, starts.get(one.wanted)) : one,
+    )
+  }
+}
+
+function explained({ wanted }: OutOfRange, start: number | Reason | undefined): Fetched {
+  const { log, leader, want } = wanted
+  if (typeof start === 'number' && start > want.offset) return { log, kind: 'removed', start }
+  const reason =
+    typeof start === 'string' ? start : refusalBy(leader, errorCodes.OFFSET_OUT_OF_RANGE)
+  return { log, kind: 'failed', reason }
+}

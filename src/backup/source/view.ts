@@ -1,0 +1,82 @@
+/** What the source needs of the metadata, as plain data that can pass to another thread. */
+import { endpointOf, topicSettings } from '../../metadata/index.ts'
+import type { BrokerSettings, MetadataImage } from '../../metadata/index.ts'
+import { logNameOf } from '../names.ts'
+import type { ArchivedPartition } from '../names.ts'
+
+export interface ClusterView {
+  /** Counts the changes of the metadata that this broker has shown. */
+  readonly version: number
+  /** The unfenced brokers. The address is null if one lacks the inter-broker listener. */
+  readonly brokers: ReadonlyMap<number, { readonly host: string; readonly port: number } | null>
+  /** By topic id. */
+  readonly topics: ReadonlyMap<string, TopicView>
+}
+
+interface TopicView {
+  readonly name: string
+  readonly tombstoneMs: number | null
+  /** By partition, like `epochs`. -1: no leader. */
+  readonly leaders: readonly number[]
+  readonly epochs: readonly number[]
+}
+
+/** A partition, and who leads it in one view. */
+export interface LedPartition extends ArchivedPartition {
+  readonly log: string
+  readonly leader: number
+  readonly epoch: number
+  readonly tombstoneMs: number | null
+}
+
+export function viewOf(
+  { cluster, topics, configs }: MetadataImage,
+  settings: BrokerSettings,
+  listenerName: string,
+): Omit<ClusterView, 'version'> {
+  const views = new Map<string, TopicView>()
+  for (const { id, name, partitions } of topics) {
+    const { cleanupCompact, deleteRetentionMs } = topicSettings(configs.ofTopic(name), settings)
+    views.set(id, {
+      name,
+      tombstoneMs: cleanupCompact ? deleteRetentionMs : null,
+      leaders: partitions.map(({ leader }) => leader),
+      epochs: partitions.map(({ leaderEpoch }) => leaderEpoch),
+    })
+  }
+  const brokers = cluster.aliveBrokers()
+  return {
+    brokers: new Map(brokers.map((it) => [it.id, endpointOf(it, listenerName) ?? null])),
+    topics: views,
+  }
+}
+
+/** By the names of their logs. */
+export function partitionsIn({ topics }: ClusterView): Map<string, LedPartition> {
+  const partitions = new Map<string, LedPartition>()
+  for (const [topicId, { name: topic, tombstoneMs, leaders, epochs }] of topics) {
+    for (const [partition, leader] of leaders.entries()) {
+      const log = logNameOf({ topic, topicId, partition })
+      const epoch = epochs[partition] ?? -1
+      partitions.set(log, { log, topic, topicId, partition, leader, epoch, tombstoneMs })
+    }
+  }
+  return partitions
+}
+
+/** Why the ends that were read with `before` may not be those of the cluster, or null. */
+export function changeBetween(before: ClusterView, after: ClusterView): string | null {
+  if (before === after) return null
+  const ids = [...before.topics.keys()]
+  if (ids.length !== after.topics.size || ids.some((id) => !after.topics.has(id))) {
+    return 'A topic was created or deleted during the reading'
+  }
+  for (const [id, { epochs }] of before.topics) {
+    const later = after.topics.get(id)?.epochs ?? []
+    if (later.length !== epochs.length) return 'Partitions were added during the reading'
+    if (later.some((epoch, index) => epoch !== epochs[index])) {
+      return 'A partition got another leader during the reading'
+    }
+  }
+  return null
+}

@@ -1,0 +1,108 @@
+/** Connects the room `backup` to a node. With `backup.url` unset, nothing of that room is loaded. */
+import { fileURLToPath } from 'node:url'
+import type { BrokerAccess } from '../backup/service/index.ts'
+import { controllerRequests } from '../controller/index.ts'
+import { encodeUser } from '../http/index.ts'
+import { StoreError } from '../io/index.ts'
+import type { Io } from '../io/index.ts'
+import { configResourceTypes } from '../metadata/index.ts'
+import { errorName } from '../protocol/index.ts'
+import { QuorumError } from '../quorum/index.ts'
+import { ANONYMOUS } from '../security/index.ts'
+import { archiverHandlers, withDelegation } from '../server/index.ts'
+import type { Broker } from '../server/index.ts'
+import { backupSettingsOf, BEGUN_SETTING } from './config/backup-settings.ts'
+import { liesIn } from './config/node-config.ts'
+import type { NodeConfig } from './config/node-config.ts'
+import { ConfigError } from './config/server-properties.ts'
+import type { NodeCore } from './node-core.ts'
+
+const SECRET_BYTES = 32
+const SET = 0
+
+/** Refuses settings with which no store can be opened. It sends no request. Throws ConfigError. */
+export async function checkBackup({ openStore }: Io, config: NodeConfig): Promise<void> {
+  const backup = config.isBroker ? backupSettingsOf(config.settings) : null
+  if (backup === null) return
+  const refuse = (reason: string) => new ConfigError(`Cannot use backup.url: ${reason}`)
+  if (openStore === undefined) throw refuse('this node can reach no store')
+  try {
+    ;(await openStore(backup.store)).close()
+  } catch (error) {
+    throw error instanceof StoreError ? refuse(error.message) : error
+  }
+  if (!backup.store.url.startsWith('file:')) return
+  const folder = fileURLToPath(backup.store.url)
+  const outer = config.logDirs.find((dir) => liesIn(`${folder}/archive`, dir))
+  if (outer === undefined) return
+  throw refuse(`${folder} lies in the log directory ${outer}, and would be lost with it`)
+}
+
+/** Starts the service, which stops before the broker hands over its partitions. */
+export async function startBackup(core: NodeCore, broker: Broker): Promise<void> {
+  const { io, config, identity, metadata, security, membership, teardown } = core
+  const backup = backupSettingsOf(config.settings)
+  if (backup === null) return
+  const { startBackupService } = await import('../backup/service/index.ts')
+  const own = await openPrivatePort(core, broker)
+  const service = await startBackupService({
+    ...identity,
+    ...backup,
+    io,
+    metadata,
+    interBrokerName: config.listeners.interBrokerName,
+    async access(brokerId) {
+      if (brokerId === identity.nodeId) return { tls: null, sasl: null, own }
+      const { tls, sasl } = security.toBrokers
+      return { tls, sasl: sasl?.settings ?? null }
+    },
+    storeBegun: (value) => storeBegun(broker, value),
+  })
+  membership.backup = service
+  teardown.push(() => service.stop())
+}
+
+/**
+ * The archiver reads its own broker through a port on loopback, which only a secret opens. A single
+ * node has no credentials for its own listeners, and may not reach their advertised addresses.
+ */
+async function openPrivatePort(
+  { io, config, server, teardown }: NodeCore,
+  broker: Broker,
+): Promise<NonNullable<BrokerAccess['own']>> {
+  const { interBrokerName } = config.listeners
+  const host = '127.0.0.1'
+  const secret = io.entropy.randomBytes(SECRET_BYTES).toString('hex')
+  const routes = (): Response => Response.json({ error: 'no such route' }, { status: 404 })
+  const opened = await server.open(
+    {
+      listeners: [{ name: interBrokerName, host, port: 0 }],
+      handlers: archiverHandlers,
+      services: Object.create(broker, { authorizer: { value: null } }) as Broker,
+      front: (next) => withDelegation(next, { secret, authorizer: null, interBrokerName, routes }),
+    },
+    { waits: true },
+  )
+  teardown.push(() => opened.close())
+  const [port = 0] = opened.ports.values()
+  return { host, port, proof: encodeUser({ principal: ANONYMOUS, clientHost: host, secret }) }
+}
+
+async function storeBegun({ controller }: Broker, value: string): Promise<string | null> {
+  const configs = [{ name: BEGUN_SETTING, configOperation: SET, value }]
+  try {
+    const { responses } = await controller.ask(
+      // Without an Envelope, the node's own principal counts.
+      { ...controllerRequests.incrementalAlterConfigs, asker: 'broker' },
+      {
+        resources: [{ resourceType: configResourceTypes.BROKER, resourceName: '', configs }],
+        validateOnly: false,
+      },
+    )
+    const refusal = responses.find(({ errorCode }) => errorCode !== 0)
+    return refusal === undefined ? null : `the controller answered ${errorName(refusal.errorCode)}`
+  } catch (error) {
+    if (!(error instanceof QuorumError)) throw error
+    return error.message
+  }
+}

@@ -1,0 +1,23 @@
+import type { Metrics } from '../../io/index.ts'
+import { archiverCandidates } from '../../metadata/index.ts'
+import type { MetadataImage } from '../../metadata/index.ts'
+
+/** The metrics that every node has, so that an alert can notice that nobody archives. */
+export function registerBackupMetrics(
+  metrics: Metrics,
+  image: () => MetadataImage,
+  isArchiver: () => boolean,
+): void {
+  metrics.register({
+    name: 'highwater_backup_enabled',
+    help: '1 if a registered broker has backup.url',
+    kind: 'gauge',
+    collect: () => [{ value: Number(archiverCandidates(image().cluster).length > 0) }],
+  })
+  metrics.register({
+    name: 'highwater_backup_archiver',
+    help: '1 on the broker that archives the backup',
+    kind: 'gauge',
+    collect: () => [{ value: Number(isArchiver()) }],
+  })
+}
