@@ -4,11 +4,13 @@ import { parseArgs } from 'node:util'
 import { stopSharedS3 } from '../harness/s3.ts'
 import { runSuite, type Suite } from '../harness/suite.ts'
 import { store } from './store.ts'
+import { topic } from './topic.ts'
 
 type Part = (suite: Suite, options: { readonly isLong: boolean }) => Promise<void>
 
 const PARTS: Record<string, Part> = {
   store,
+  topic,
 }
 
 const { values: options } = parseArgs({

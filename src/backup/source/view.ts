@@ -1,5 +1,5 @@
 /** What the source needs of the metadata, as plain data that can pass to another thread. */
-import { endpointOf, topicSettings } from '../../metadata/index.ts'
+import { endpointOf, restoreMarkOf, topicSettings } from '../../metadata/index.ts'
 import type { BrokerSettings, MetadataImage } from '../../metadata/index.ts'
 import { logNameOf } from '../names.ts'
 import type { ArchivedPartition } from '../names.ts'
@@ -36,7 +36,10 @@ export function viewOf(
 ): Omit<ClusterView, 'version'> {
   const views = new Map<string, TopicView>()
   for (const { id, name, partitions } of topics) {
-    const { cleanupCompact, deleteRetentionMs } = topicSettings(configs.ofTopic(name), settings)
+    const own = configs.ofTopic(name)
+    // Nobody can read a topic that is being restored, and its records are in a backup already.
+    if (restoreMarkOf(own) !== null) continue
+    const { cleanupCompact, deleteRetentionMs } = topicSettings(own, settings)
     views.set(id, {
       name,
       tombstoneMs: cleanupCompact ? deleteRetentionMs : null,
