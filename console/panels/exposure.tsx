@@ -1,5 +1,6 @@
 /** Committed records that are on no disk, or on too few. */
 import { FlushButton } from '../parts/actions.tsx'
+import { AllDisksLost } from '../parts/all-disks.tsx'
 import { Chart } from '../parts/chart.tsx'
 import { ParamInput, Search } from '../parts/controls.tsx'
 import { More, Table } from '../parts/table.tsx'
@@ -27,6 +28,7 @@ export function ExposurePanel() {
             <ExposureChart exposure={exposure} />
             <ByRack {...exposure} />
           </div>
+          <AllDisksLost />
           <ByPartition {...exposure} />
         </>
       )}

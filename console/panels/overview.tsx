@@ -1,5 +1,6 @@
 /** One sentence on the cluster: the worst thing and its remedy, or that all is well. */
 import { FlushButton } from '../parts/actions.tsx'
+import { AllDisksLost } from '../parts/all-disks.tsx'
 import { Table } from '../parts/table.tsx'
 import { Lead, Loaded, Mark, Problem, Unknown } from '../parts/text.tsx'
 import { ask, useTask } from '../state/calls.ts'
@@ -34,6 +35,7 @@ export function Overview() {
           <Loaded live={nodes}>{(rows) => <NodeTable rows={rows} isBrief />}</Loaded>
         </section>
       </div>
+      <AllDisksLost />
       {findings.value && (
         <>
           <h2>Worth a look</h2>

@@ -1,5 +1,6 @@
 /** What a failure of the ticked nodes would cost. It only calculates. */
 import { IfAllowed, Outcome as TaskOutcome } from '../parts/actions.tsx'
+import { AllDisksLost } from '../parts/all-disks.tsx'
 import { Choice, Tick } from '../parts/controls.tsx'
 import { Table } from '../parts/table.tsx'
 import { Lead, Loaded, Mark, Unknown } from '../parts/text.tsx'
@@ -15,7 +16,7 @@ const MEANINGS = {
   power: 'A power cut empties memory. Each node restarts with what is on its own disk.',
   process:
     'A killed process loses nothing: the page cache belongs to the operating system, which keeps running.',
-  disk: 'The nodes lose everything that they had.',
+  disk: 'The nodes lose everything that they had. The figures count no restore from a backup.',
 }
 
 export function PlugPanel() {
@@ -69,6 +70,7 @@ function Experiment({ nodes }: { nodes: readonly NodeRow[] }) {
             )
           }
         </Loaded>
+        {kind === 'disk' && <AllDisksLost />}
         {nodes.length > 1 && live.value?.hasTopics && <OtherFailures {...live.value} />}
       </section>
     </div>

@@ -339,3 +339,55 @@ tests:
             exp_annotations:
               summary: The queue jobs cannot write its dead letters from orders.
               runbook_url: docs/operations/runbook.md#highwaterdeadlettersfailing
+
+  - interval: 1m
+    input_series:
+      - series: highwater_backup_age_seconds{job="highwater", instance="a:9644"}
+        values: 8x29 60+60x60
+    alert_rule_test:
+      - { alertname: HighwaterBackupOld, eval_time: 34m, exp_alerts: [] }
+      - alertname: HighwaterBackupOld
+        eval_time: 37m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: highwater }
+            exp_annotations:
+              summary: 'The backup is 8m 0s old.'
+              runbook_url: docs/operations/runbook.md#highwaterbackupold
+
+  # The backup is off until minute 10. At minute 20, b takes over from a; at minute 30 it dies too.
+  - interval: 1m
+    input_series:
+      - series: highwater_backup_enabled{job="highwater", instance="c:9644"}
+        values: 0x9 1x80
+      - series: highwater_backup_archiver{job="highwater", instance="c:9644"}
+        values: 0x90
+      - series: highwater_backup_archiver{job="highwater", instance="a:9644"}
+        values: 0x9 1x9 stale
+      - series: highwater_backup_archiver{job="highwater", instance="b:9644"}
+        values: 0x20 1x8 stale
+    alert_rule_test:
+      - { alertname: HighwaterBackupNoArchiver, eval_time: 9m, exp_alerts: [] }
+      - { alertname: HighwaterBackupNoArchiver, eval_time: 27m, exp_alerts: [] }
+      - { alertname: HighwaterBackupNoArchiver, eval_time: 34m, exp_alerts: [] }
+      - alertname: HighwaterBackupNoArchiver
+        eval_time: 36m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: highwater }
+            exp_annotations:
+              summary: 'The backup is on, but no broker archives.'
+              runbook_url: docs/operations/runbook.md#highwaterbackupnoarchiver
+
+  # The archiver stops at minute 40, and the alert stays.
+  - interval: 1m
+    input_series:
+      - series: highwater_backup_gaps{job="highwater", instance="a:9644"}
+        values: 0x29 2x9 stale
+    alert_rule_test:
+      - { alertname: HighwaterBackupGap, eval_time: 29m, exp_alerts: [] }
+      - alertname: HighwaterBackupGap
+        eval_time: 42m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: highwater }
+            exp_annotations:
+              summary: 'The backup has 2 gaps: records were deleted before they were archived.'
+              runbook_url: docs/operations/runbook.md#highwaterbackupgap

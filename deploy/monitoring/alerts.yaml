@@ -110,6 +110,36 @@ groups:
           summary: '{{ $labels.topic }}-{{ $labels.partition }} on {{ $labels.instance }} cannot be compacted.'
           runbook_url: docs/operations/runbook.md#highwateruncleanablepartition
 
+  # These are quiet in a cluster without backup.url.
+  - name: highwater-backup
+    rules:
+      # Raise the limit if backup.interval.ms is above a minute.
+      - alert: HighwaterBackupOld
+        expr: min by (job) (highwater_backup_age_seconds{job="highwater"}) > 300
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: 'The backup is {{ $value | humanizeDuration }} old.'
+          runbook_url: docs/operations/runbook.md#highwaterbackupold
+
+      - alert: HighwaterBackupNoArchiver
+        expr: |
+          max by (job) (highwater_backup_enabled{job="highwater"}) == 1
+          unless max by (job) (highwater_backup_archiver{job="highwater"}) == 1
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: 'The backup is on, but no broker archives.'
+          runbook_url: docs/operations/runbook.md#highwaterbackupnoarchiver
+
+      # `max_over_time` bridges a change of the archiver.
+      - alert: HighwaterBackupGap
+        expr: max by (job) (max_over_time(highwater_backup_gaps{job="highwater"}[5m])) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: 'The backup has {{ $value }} gaps: records were deleted before they were archived.'
+          runbook_url: docs/operations/runbook.md#highwaterbackupgap
+
   - name: highwater-node
     rules:
       - alert: HighwaterEventLoopBusy

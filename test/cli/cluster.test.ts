@@ -153,6 +153,7 @@ describe.skipIf(process.platform !== 'linux')('a cluster of one command', () => 
     expect(text).toMatch(
       line('power cut of all nodes', 'may lose .*flush.before.ack=false \\(topic\\)'),
     )
+    expect(text).toMatch(line('loss of all disks', 'lost +backup.url=not set'))
     expect(text).toMatch(line('power cut of one rack', 'kept .*min.insync.replicas=2 \\(topic\\)'))
     expect(text).toMatch(line('power cut of all nodes', 'kept +flush.before.ack=true \\(topic\\)'))
 
@@ -164,6 +165,7 @@ describe.skipIf(process.platform !== 'linux')('a cluster of one command', () => 
     // Without waiting for a flush that nobody asked for: what is exposed now, and what never is.
     expect(await json(exposure)).toMatchObject({
       ...known,
+      allDisksLost: { verdict: 'lost', records: null },
       partitions: [
         { topic: 'alone', highWatermark: 100, disks: 1 },
         { topic: 'copied', highWatermark: 100, lostWith: { 'rack-1': NOTHING }, disks: 2 },
@@ -183,6 +185,11 @@ describe.skipIf(process.platform !== 'linux')('a cluster of one command', () => 
       unknown: unknown
     }
     expect(unknown).toEqual([])
+    expect(findings.map(({ check }) => check).join()).not.toContain('backup')
+    expect(await hw(['backup', 'status'])).toMatchObject({
+      code: 1,
+      stdout: expect.stringMatching(/Everything would be lost.*backup\.url/),
+    })
     const about = new Map(findings.map(({ check, evidence }) => [check, evidence.join()]))
     expect(about.get('one-replica')).toContain('alone: 1 of 1 partitions')
     expect(about.get('page-cache-in-one-domain')).toMatch(/alone: .*flush.before.ack=false/)

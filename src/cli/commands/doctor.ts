@@ -1,7 +1,6 @@
 import type { Command } from 'commander'
 import type { ClusterClient } from '../../client/index.ts'
-import { diagnose, gatherCluster } from '../../durability/index.ts'
-import type { Finding } from '../../durability/index.ts'
+import { allDisksLost, diagnose, gatherCluster, measureBackup } from '../../durability/index.ts'
 import {
   examples,
   failPartly,
@@ -12,7 +11,7 @@ import {
   withCommon,
 } from '../command-kit.ts'
 import type { CommonOptions, HttpOptions } from '../command-kit.ts'
-import { oneLine } from '../output.ts'
+import { allDisksLostText, findingText, indented } from '../text/findings.ts'
 
 type DoctorOptions = CommonOptions & HttpOptions
 
@@ -44,29 +43,15 @@ async function examine(client: ClusterClient, { http, format }: DoctorOptions): 
   const facts = await gatherCluster(client, http ?? null)
   const findings = diagnose(facts)
   const { unknown, brokers, topics } = facts
+  const { backup, unarchived } = await measureBackup(client, facts.nodes, null)
+  const loss = allDisksLost(backup, unarchived)
   if (findings.some(({ severity }) => severity !== 'note')) failPartly()
-  if (format === 'json') return printJson({ findings, unknown })
+  if (format === 'json') return printJson({ findings, unknown, allDisksLost: loss })
   const isFine = findings.length === 0
   printText(
     `Looked at ${brokers.length} brokers and ${topics.length} topics: ${isFine ? 'nothing risky was found' : `${findings.length} findings`}`,
   )
-  for (const finding of findings) printText(textOf(finding))
+  for (const finding of findings) printText(findingText(finding))
+  printText(`\n${allDisksLostText(loss)}`)
   if (unknown.length > 0) printText(['', 'Not known:', ...unknown.map(indented)].join('\n'))
-}
-
-const SHOWN_MAX = 5
-
-function textOf({ severity, check, problem, evidence, advice }: Finding): string {
-  const more = evidence.length - SHOWN_MAX
-  return [
-    '',
-    `${severity} (${check}): ${problem}.`,
-    ...evidence.slice(0, SHOWN_MAX).map(indented),
-    ...(more > 0 ? [indented(`and ${more} more`)] : []),
-    indented(`-> ${advice}.`),
-  ].join('\n')
-}
-
-function indented(line: string): string {
-  return `  ${oneLine(line)}`
 }

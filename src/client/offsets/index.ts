@@ -1,5 +1,5 @@
 export { commitOffsets, outsider } from './commit.ts'
-export { END, listOffsets, newestTimestamps, START } from './list-offsets.ts'
+export { END, listOffsets, newestTimestamps, offsetsOnNode, START } from './list-offsets.ts'
 export type { Isolation } from './list-offsets.ts'
 export { resolveOffset } from './offset-spec.ts'
 export type { LogEnds, OffsetRange, OffsetSpec } from './offset-spec.ts'

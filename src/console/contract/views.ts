@@ -9,6 +9,7 @@ export interface Views {
   session: { query: NoQuery; value: Session }
   findings: { query: NoQuery; value: Findings }
   exposure: { query: ListQuery & { disks: number | null }; value: Exposure }
+  allDisksLost: { query: NoQuery; value: AllDisksLost }
   plug: { query: { nodes: number[]; kind: FailureKind }; value: Plug }
   topicNames: { query: ListQuery; value: Listed<string> }
   topics: { query: ListQuery; value: Listed<TopicRow> }
@@ -85,6 +86,12 @@ export interface Exposure {
   /** Partitions whose leader could not be asked. */
   uncounted: number
   unknown: readonly string[]
+}
+
+export interface AllDisksLost {
+  /** `lost`: there is no backup. `may lose`: a restore brings back all but the newest records. */
+  verdict: 'lost' | 'may lose' | 'unknown'
+  sentence: string
 }
 
 export type FailureKind = 'process' | 'power' | 'disk'

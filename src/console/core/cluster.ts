@@ -5,8 +5,8 @@ import { findHttpNodes, getJson, readReplicasOfAll } from '../../client/http/ind
 import type { Address } from '../../client/index.ts'
 import type { Broker, QuorumState } from '../../client/admin/index.ts'
 import type { HttpNodes, NodeReplicas } from '../../client/http/index.ts'
-import { exposureOf, gatherSetup, gatherTopics, racksOf } from '../../durability/index.ts'
-import type { PartitionExposure, Racks, TopicFacts } from '../../durability/index.ts'
+import { allDisksLost, exposureOf, gatherSetup, gatherTopics, measureBackup, racksOf } from '../../durability/index.ts'
+import type { AllDisksLost, PartitionExposure, Racks, TopicFacts } from '../../durability/index.ts'
 import type { FetchJson, Io } from '../../io/index.ts'
 import type { Findings, Session } from '../contract/index.ts'
 import { findingsOf } from './findings.ts'
@@ -54,6 +54,7 @@ export class Cluster {
   /** The checks of `highwater doctor` that open no log. */
   readonly findings: Shared<Findings>
   readonly readings: Shared<AllReadings>
+  readonly allDisksLost: Shared<AllDisksLost>
   readonly #link: UserLink | null
   readonly #sharedClients: ClusterClient[] = []
   #known: { readonly version: number; readonly topics: readonly TopicFacts[] } | null = null
@@ -67,6 +68,7 @@ export class Cluster {
     this.quorum = this.#share(2_000, tryQuorum)
     this.findings = this.#share(2_000, (client) => this.#check(client))
     this.readings = this.#share(400, (client) => this.#readAllReplicas(client))
+    this.allDisksLost = this.#share(5_000, (client) => this.#measureBackup(client))
   }
 
   /** Where the nodes' HTTP routes are. Null: at their `http.listener`. */
@@ -168,6 +170,11 @@ export class Cluster {
     const { racks } = await this.nodes.get()
     const readings = await this.readReplicas(client, null)
     return { ...readings, exposure: exposureOf(readings.first, readings.second, racks, null) }
+  }
+
+  async #measureBackup(client: ClusterClient): Promise<AllDisksLost> {
+    const { backup, unarchived } = await measureBackup(client, await this.nodes.get(), null)
+    return allDisksLost(backup, unarchived)
   }
 
   async #findNodes(client: ClusterClient): Promise<Nodes> {

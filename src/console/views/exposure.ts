@@ -40,6 +40,12 @@ export const exposure: Endpoint<Views['exposure']> = {
   },
 }
 
+export const allDisksLost: Endpoint<Views['allDisksLost']> = {
+  query: v.object({}),
+  everyMs: 1_000,
+  run: ({ cluster }) => cluster.allDisksLost.get(),
+}
+
 export const plug: Endpoint<Views['plug']> = {
   query: v.object({ nodes: v.array(int32), kind: v.picklist(['process', 'power', 'disk']) }),
   everyMs: 1_000,

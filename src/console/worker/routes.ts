@@ -7,7 +7,7 @@ import type { Changes, MessageCalls, Questions, Views } from '../contract/index.
 import { ranges, record, scan } from '../messages/calls.ts'
 import { schema } from '../messages/registry.ts'
 import { events } from '../views/events.ts'
-import { exposure, plug } from '../views/exposure.ts'
+import { allDisksLost, exposure, plug } from '../views/exposure.ts'
 import { group, groups } from '../views/groups.ts'
 import { doctor, findings, nodes, session } from '../views/health.ts'
 import { ends, replicas } from '../views/replicas.ts'
@@ -21,6 +21,7 @@ export const views: Endpoints<Views> = {
   session,
   findings,
   exposure,
+  allDisksLost,
   plug,
   topicNames,
   topics,

@@ -45,8 +45,10 @@ const GOOD: ClusterFacts = {
   },
   voters: [1, 2, 3],
   brokers: [broker(1), broker(2), broker(3)],
+  nodes: { found: new Map(), missing: new Map() },
   topics: [GOOD_TOPIC],
   exposure: [],
+  backup: { state: 'off' },
   groups: [],
   hanging: [],
   newestMs: new Map([['t-0', 1_000_000]]),
@@ -224,6 +226,7 @@ describe('diagnose', () => {
     ['warning records-from-the-future', withNewest(86_400_000)],
     ['note records-from-the-future', withNewest(1_800_000)],
     ['', withNewest(30_000)],
+    ['warning backup-no-archiver', { backup: { state: 'no archiver' } }],
     ['note records-on-no-disk', withOnNoDisk(200)],
     ['', withOnNoDisk(0)],
   ])('%s', (wanted, change) => {

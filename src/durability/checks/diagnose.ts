@@ -1,4 +1,5 @@
 import { clusterRisks } from '../../security/risks/index.ts'
+import { checkBackup } from './backup-checks.ts'
 import { checkCluster } from './cluster-checks.ts'
 import type { ClusterFacts } from '../facts/cluster-facts.ts'
 import { checkDisks } from './disk-checks.ts'
@@ -15,6 +16,7 @@ export function diagnose(facts: ClusterFacts): Finding[] {
     ...checkTopics(facts),
     ...checkRecords(facts),
     ...checkDisks(facts),
+    ...checkBackup(facts),
     ...(facts.security ? clusterRisks(facts.security, topics, facts.nowMs) : []),
   ].sort(bySeverity)
 }

@@ -1,7 +1,8 @@
 import type { Broker, GroupLag, Health, LogDir, Settings } from '../../client/admin/index.ts'
-import type { HttpNode } from '../../client/http/index.ts'
+import type { HttpNode, HttpNodes } from '../../client/http/index.ts'
 import type { HangingTransaction } from '../../client/transactions/index.ts'
 import type { SecurityFacts } from '../../security/risks/index.ts'
+import type { Backup } from '../backup.ts'
 import type { PartitionExposure } from '../exposure.ts'
 import type { Racks, TopicFacts } from './topic-facts.ts'
 
@@ -28,9 +29,12 @@ export interface ClusterFacts {
   /** The controllers' ids; null if the cluster does not report them. */
   readonly voters: readonly number[] | null
   readonly brokers: readonly BrokerFacts[]
+  /** The brokers' HTTP ports, and why some cannot be asked. */
+  readonly nodes: HttpNodes
   readonly topics: readonly TopicFacts[]
   /** Of the partitions whose leader answered over HTTP. */
   readonly exposure: readonly PartitionExposure[]
+  readonly backup: Backup
   readonly groups: readonly GroupLag[]
   readonly hanging: readonly HangingTransaction[]
   /** The greatest timestamp in each `topic-partition`. Only topics with time-based retention are listed. */

@@ -18,6 +18,7 @@ import { attempt } from './attempt.ts'
 import { racksOf } from './cluster-facts.ts'
 import type { BrokerFacts, ClusterFacts } from './cluster-facts.ts'
 import { exposureOf } from '../exposure.ts'
+import { readBackup } from './gather-backup.ts'
 import { gatherIneffective } from './gather-ineffective.ts'
 import { gatherSecurity } from './gather-security.ts'
 import { gatherTopics } from './gather-topics.ts'
@@ -49,7 +50,7 @@ export async function gatherCluster(
   const hanging = await attempt('Hanging transactions', unknown, () =>
     findHanging(client, ledPartitions(setup.topics), missingFrom('Hanging transactions')),
   )
-  const nodes = new Map(setup.brokers.flatMap((it) => (it.http === null ? [] : [[it.id, it.http]])))
+  const nodes = setup.nodes.found
   const missing = new Map<number, string>()
   const first = await readReplicasOfAll(client, nodes, null, missing)
   const second = await readReplicasOfAll(client, nodes, null, missing)
@@ -101,8 +102,10 @@ export async function gatherSetup(
     brokers: await Promise.all(
       brokers.map((broker) => brokerFacts(client, broker, nodes.found.get(broker.id), unknown)),
     ),
+    nodes,
     topics,
     exposure: [],
+    backup: await readBackup(client, nodes),
     groups: [],
     hanging: [],
     newestMs: new Map(),

@@ -2,6 +2,7 @@
 import { partitionName } from '../../base/index.ts'
 import { listBrokers } from '../../client/admin/index.ts'
 import { findHttpNodes, readReplicasOfAll } from '../../client/http/index.ts'
+import type { HttpNodes } from '../../client/http/index.ts'
 import type { Address, ClusterClient } from '../../client/index.ts'
 import { exposureOf } from '../exposure.ts'
 import type { PartitionExposure } from '../exposure.ts'
@@ -12,6 +13,8 @@ export interface GatheredExposure {
   readonly unknown: readonly string[]
   /** Why a node could not be asked, by its id. What it has on its disk does not count. */
   readonly missing: ReadonlyMap<number, string>
+  /** The HTTP ports that were found, for further questions. */
+  readonly nodes: HttpNodes
 }
 
 export interface ExposureQuestion {
@@ -30,10 +33,10 @@ export async function gatherExposure(
 ): Promise<GatheredExposure> {
   const metadata = await client.metadata(topics)
   const brokers = await listBrokers(client, metadata)
-  const { found, missing } = await findHttpNodes(client, metadata.clusterId, brokers, http)
-  const why = new Map(missing)
-  const first = await readReplicasOfAll(client, found, topics, why)
-  const second = await readReplicasOfAll(client, found, topics, why)
+  const nodes = await findHttpNodes(client, metadata.clusterId, brokers, http)
+  const why = new Map(nodes.missing)
+  const first = await readReplicasOfAll(client, nodes.found, topics, why)
+  const second = await readReplicasOfAll(client, nodes.found, topics, why)
   const racks = new Map(brokers.map(({ id, rack }) => [id, rack]))
   const partitions = exposureOf(first, second, racks, disks)
   const known = new Set(partitions.map(partitionName))
@@ -42,5 +45,5 @@ export async function gatherExposure(
       all.map((it) => partitionName(name ?? '', it.partitionIndex)),
     )
     .filter((name) => !known.has(name))
-  return { partitions, unknown, missing: why }
+  return { partitions, unknown, missing: why, nodes }
 }

@@ -1,7 +1,8 @@
 /** A real Prometheus watches three nodes, and sees real faults. */
 import assert from 'node:assert/strict'
-import { readFileSync, writeFileSync } from 'node:fs'
+import { readFileSync, renameSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { pathToFileURL } from 'node:url'
 
 import { askCoordinator } from '../../../src/client/admin/index.ts'
 import type { PartitionLag } from '../../../src/client/admin/index.ts'
@@ -11,7 +12,7 @@ import { fetchValues, produce, TestClient } from '../../harness/client.ts'
 import { HighwaterCluster } from '../../harness/cluster.ts'
 import { MAIN } from '../../harness/command.ts'
 import { installFromDebian, installOrReport } from '../../harness/install.ts'
-import { freePorts, runOk } from '../../harness/processes.ts'
+import { freePorts, runOk, temporaryFolder } from '../../harness/processes.ts'
 import { eventually } from '../../harness/suite.ts'
 import type { Suite } from '../../harness/suite.ts'
 import { issue, makeCa, storeFiles } from '../../harness/tls/pki.ts'
@@ -44,6 +45,8 @@ interface Scene {
   readonly prometheus: Prometheus
   /** The HTTP ports, in the order of the nodes. */
   readonly targets: readonly URL[]
+  /** The folder of the backup. */
+  readonly archive: string
 }
 
 export async function monitoring(suite: Suite): Promise<void> {
@@ -53,10 +56,13 @@ export async function monitoring(suite: Suite): Promise<void> {
   const ports = await freePorts(3)
   // Node 3 has a certificate that expires soon.
   const targets = ports.map((port, at) => new URL(`http${at === 2 ? 's' : ''}://127.0.0.1:${port}`))
+  const archive = temporaryFolder('archive')
+  const backup = { 'backup.url': pathToFileURL(archive).href, 'backup.interval.ms': '1000' }
   const cluster = await HighwaterCluster.create({
     settingsOf: (id) => ({
       'http.listener': id === 3 ? `https://127.0.0.1:${ports[2]}` : `127.0.0.1:${ports[id - 1]}`,
       ...(id === 3 && storeFiles(issue(ca, 'CN=node-3', { days: 5 }), ca)),
+      ...(id !== 3 && backup),
       // A node that waits for a busy machine must stay in sync.
       'broker.session.timeout.ms': '9000',
     }),
@@ -67,7 +73,7 @@ export async function monitoring(suite: Suite): Promise<void> {
     cluster.start(),
   ])
   try {
-    const scene = { cluster, client, prometheus, targets }
+    const scene = { cluster, client, prometheus, targets, archive }
     await prepare(scene)
     await checkShipped(suite, await prometheus.rules())
     await checkHealthy(suite, scene)
@@ -152,8 +158,10 @@ async function checkFaults(suite: Suite, scene: Scene): Promise<void> {
         assert.ok(summaries.includes(summary), `found '${summaries}', wanted '${summary}'`)
       }),
     )
+  renameSync(scene.archive, join(temporaryFolder('unmounted'), 'archive'))
   await fires('HighwaterCertificateExpiring', 'CN=node-3')
   await fires('HighwaterLagGrowing', GROUP, () => write(scene, 1, 100))
+  await fires('HighwaterBackupOld', 'The backup is')
 
   const segment = join(cluster.node(1).logDir, 'single-0', '00000000000000000000.log')
   writeFileSync(segment, readFileSync(segment, 'latin1').replace('precious', 'prec1ous'), 'latin1')
@@ -173,6 +181,7 @@ async function checkFaults(suite: Suite, scene: Scene): Promise<void> {
 
   await cluster.node(2).kill()
   await fires('HighwaterNoActiveController', 'has 0 active')
+  await fires('HighwaterBackupNoArchiver', 'no broker archives')
 }
 
 async function compareLag({ cluster, prometheus, targets }: Scene, nodeId: number): Promise<void> {

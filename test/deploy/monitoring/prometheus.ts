@@ -35,6 +35,7 @@ export class Prometheus {
       .replaceAll(/for: \d+m/g, 'for: 1s')
       .replaceAll(/\[\d+m\]/g, '[5s]')
       .replaceAll(/offset \d+m/g, 'offset 7s')
+      .replaceAll(/(backup_age_seconds.*) > \d+/g, '$1 > 5')
     const job = {
       job_name: 'highwater',
       tls_config: { ca_file: 'ca.pem' },

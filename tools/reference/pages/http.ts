@@ -25,6 +25,7 @@ const CALLS = [
     session: 'who is logged in, and what the console allows',
     findings: 'the checks of `doctor` that open no log',
     exposure: 'committed records on too few disks',
+    allDisksLost: 'what the loss of all disks would take now',
     plug: 'what a failure of some nodes would cost',
     topicNames: 'names of topics',
     topics: 'topics with size and state',

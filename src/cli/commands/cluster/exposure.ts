@@ -1,7 +1,7 @@
 import type { Command } from 'commander'
 import { partitionName } from '../../../base/index.ts'
 import type { ClusterClient } from '../../../client/index.ts'
-import { EVERYTHING, gatherExposure, sumOf } from '../../../durability/index.ts'
+import { allDisksLost, EVERYTHING, gatherExposure, measureBackup, sumOf } from '../../../durability/index.ts'
 import type { ClusterExposure, Loss, PartitionExposure } from '../../../durability/index.ts'
 import { collect } from '../../collect.ts'
 import {
@@ -17,6 +17,7 @@ import {
   withCommon,
 } from '../../command-kit.ts'
 import type { CommonOptions, HttpOptions } from '../../command-kit.ts'
+import { allDisksLostText } from '../../text/findings.ts'
 
 interface ExposureOptions extends CommonOptions, HttpOptions {
   readonly topic?: readonly string[]
@@ -35,7 +36,7 @@ export function register(cluster: Command): void {
     cluster
       .command('exposure')
       .description(
-        'Show how many committed records are on no disk, on too few, and what a power cut of each rack would lose now',
+        'Show how many committed records are on no disk, on too few, and what a power cut of each rack or the loss of all disks would take now',
       ),
   )
     .option('-t, --topic <name>', 'only this one; may be repeated', collect)
@@ -60,8 +61,10 @@ export function register(cluster: Command): void {
 
 async function show(client: ClusterClient, options: ExposureOptions): Promise<void> {
   const { topic: topics = null, disks = null, http = null, format } = options
-  const { partitions, unknown, missing } = await gatherExposure(client, { topics, disks, http })
+  const { partitions, unknown, missing, nodes } = await gatherExposure(client, { topics, disks, http })
   const cluster = sumOf(partitions)
+  const { backup, unarchived } = await measureBackup(client, nodes, topics)
+  const loss = allDisksLost(backup, unarchived)
   const isExposed = ({ onNoDisk, onFewerDisks }: PartitionExposure): boolean =>
     onNoDisk > 0 || onFewerDisks > 0
   const shown = options.all ? partitions : partitions.filter(isExposed)
@@ -72,11 +75,13 @@ async function show(client: ClusterClient, options: ExposureOptions): Promise<vo
       partitions: shown.map(plain),
       unknown,
       missing: Object.fromEntries(missing),
+      allDisksLost: loss,
     })
   }
   for (const [id, why] of missing) note(`broker ${id} does not say what is on its disk: ${why}`)
   if (unknown.length > 0) note(`nothing is known of ${unknown.length} partitions: ${some(unknown)}`)
   printText(summaryOf(cluster))
+  printText(allDisksLostText(loss))
   if (shown.length === 0) return
   const domains = [...(shown[0]?.lostWith.keys() ?? [])]
   await printTable<PartitionExposure>(

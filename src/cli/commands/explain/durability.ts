@@ -3,14 +3,17 @@ import type { Command } from 'commander'
 import { listBrokers } from '../../../client/admin/index.ts'
 import type { ClusterClient } from '../../../client/index.ts'
 import {
+  allDisksLost,
   explainDurability,
   explainQueues,
+  gatherBackup,
   gatherQueueTopics,
   gatherTopics,
   settingText,
 } from '../../../durability/index.ts'
 import type {
   Acks,
+  AllDisksLost,
   Explanation,
   QueueExplanation,
   QueueStatement,
@@ -19,25 +22,35 @@ import type {
 import { collect } from '../../collect.ts'
 import {
   examples,
+  httpOption,
   printJson,
   printTable,
   printText,
   runCommand,
   withCommon,
 } from '../../command-kit.ts'
-import type { CommonOptions } from '../../command-kit.ts'
+import type { CommonOptions, HttpOptions } from '../../command-kit.ts'
+import { oneLine } from '../../output.ts'
 
-interface DurabilityOptions extends CommonOptions {
+interface DurabilityOptions extends CommonOptions, HttpOptions {
   readonly topic: readonly string[]
   readonly acks: Acks
 }
+
+/** The loss of all disks is no statement, because scripts test that all of those say `kept`. */
+type Explained = Explanation & { readonly allDisksLost: AllDisksLost }
+
+type Row = Pick<Statement, 'title' | 'verdict' | 'sentence' | 'because'>
+
+/** Only one row needs the nodes' HTTP ports, so a port that a firewall hides must not hold up the others for long. */
+const FIND_TIMEOUT_MS = 2_000
 
 export function register(explain: Command): void {
   withCommon(
     explain
       .command('durability')
       .description(
-        'Say what acknowledged records of a topic survive: kill -9, power cuts, a lost disk; and which value, set where, makes it so. On a cluster with share groups, also whether an accepted record can be delivered again',
+        'Say what acknowledged records of a topic survive: kill -9, power cuts, the loss of one disk or of all; and which value, set where, makes it so. On a cluster with share groups, also whether an accepted record can be delivered again',
       ),
   )
     .requiredOption('-t, --topic <name>', 'may be repeated', collect)
@@ -46,6 +59,7 @@ export function register(explain: Command): void {
         .choices(['all', '1', '0'])
         .default('all'),
     )
+    .addOption(httpOption())
     .addHelpText(
       'after',
       examples(
@@ -61,12 +75,21 @@ export function register(explain: Command): void {
 
 async function explainTopics(
   client: ClusterClient,
-  { topic: names, acks, format }: DurabilityOptions,
+  { topic: names, acks, http, format }: DurabilityOptions,
 ): Promise<void> {
   const topics = await gatherTopics(client, [...new Set(names)])
   const brokers = await listBrokers(client)
   const racks = new Map(brokers.map(({ id, rack }) => [id, rack]))
-  const explained = topics.map((topic) => explainDurability(topic, racks, acks))
+  const { backup, unarchived } = await gatherBackup(
+    client,
+    topics.map(({ topic }) => topic),
+    http ?? null,
+    http === undefined ? Math.min(client.timeoutMs, FIND_TIMEOUT_MS) : client.timeoutMs,
+  )
+  const explained = topics.map((facts): Explained => {
+    const own = unarchived.filter(({ topic }) => topic === facts.topic)
+    return { ...explainDurability(facts, racks, acks), allDisksLost: allDisksLost(backup, own) }
+  })
   const queues = explainQueues(await gatherQueueTopics(client), racks)
   if (format === 'json') return printJson({ topics: explained, queues })
   for (const [index, explanation] of explained.entries()) {
@@ -76,22 +99,30 @@ async function explainTopics(
   if (queues !== null) await printQueues(queues)
 }
 
-async function print({ topic, acks, statements, notes }: Explanation): Promise<void> {
+async function print(explained: Explained): Promise<void> {
+  const { topic, acks, statements, notes } = explained
+  const rows = [...statements, rowOf(explained.allDisksLost)]
   printText(`Topic ${topic}, acknowledged with acks=${acks}`)
-  await printTable<Statement>(
+  await printTable<Row>(
     [
       { title: 'failure', cell: ({ title }) => title },
       { title: 'records', cell: ({ verdict }) => verdict },
       { title: 'because', cell: ({ because }) => because.map(settingText).join('; ') },
     ],
-    statements,
+    rows,
   )
   printText('')
-  const bySentence = Map.groupBy(statements, ({ sentence, verdict }) => `${verdict}: ${sentence}`)
+  const bySentence = Map.groupBy(rows, ({ sentence, verdict }) => `${verdict}: ${sentence}`)
   for (const [sentence, about] of bySentence) {
     printText(`${about.map(({ title }) => title).join(', ')}\n  ${sentence}`)
   }
   for (const text of notes) printText(text)
+}
+
+function rowOf({ verdict, sentence }: AllDisksLost): Row {
+  const value = verdict === 'lost' ? 'not set' : 'set'
+  const because = verdict === 'unknown' ? [] : [{ key: 'backup.url', value, origin: 'brokers' }]
+  return { title: 'loss of all disks', verdict, sentence: oneLine(sentence), because }
 }
 
 async function printQueues({ statements, advice }: QueueExplanation): Promise<void> {

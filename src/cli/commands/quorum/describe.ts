@@ -1,4 +1,5 @@
 import type { Command } from 'commander'
+import { formatAgo } from '../../../base/index.ts'
 import { describeQuorum } from '../../../client/admin/index.ts'
 import type { QuorumReplica, QuorumState } from '../../../client/admin/index.ts'
 import { formatAddress } from '../../../client/index.ts'
@@ -12,7 +13,6 @@ import {
   withCommon,
 } from '../../command-kit.ts'
 import type { CommonOptions } from '../../command-kit.ts'
-import { formatAgo } from '../../text/ago.ts'
 
 export function register(quorum: Command): void {
   withCommon(

@@ -1,0 +1,91 @@
+import { Option } from 'commander'
+import type { Command } from 'commander'
+import { formatAgo, formatSize, isoTime } from '../../../base/index.ts'
+import { listBrokers } from '../../../client/admin/index.ts'
+import type { ClusterClient } from '../../../client/index.ts'
+import { allDisksLost, checkBackup, gatherBackup } from '../../../durability/index.ts'
+import type { ArchiverReport } from '../../../http/index.ts'
+import {
+  durationArgument,
+  examples,
+  failPartly,
+  httpOption,
+  printJson,
+  printText,
+  runCommand,
+  withCommon,
+} from '../../command-kit.ts'
+import type { CommonOptions, HttpOptions } from '../../command-kit.ts'
+import { oneLine } from '../../output.ts'
+import { allDisksLostText, findingText } from '../../text/findings.ts'
+
+interface StatusOptions extends CommonOptions, HttpOptions {
+  readonly maxAge?: number
+}
+
+const EXIT_CODE = `
+It exits with 0 only if the archiver reports a point that is new enough, and has noticed no gap within the last day. So it
+exits with 1 also if the backup is off, or if the archiver cannot be asked. It asks the nodes, and does not read the store.
+`
+
+export function register(backup: Command): void {
+  withCommon(
+    backup
+      .command('status')
+      .description(
+        'Show how old the backup is, and what the loss of all disks would take now; exit with 1 unless it is up to date',
+      ),
+  )
+    .addOption(new Option('--json', 'the same as --format json').implies({ format: 'json' }))
+    .option(
+      '--max-age <duration>',
+      'how old the backup may be (default: three times backup.interval.ms, and at least 1m)',
+      durationArgument,
+    )
+    .addOption(httpOption())
+    .addHelpText('after', EXIT_CODE)
+    .addHelpText(
+      'after',
+      examples(
+        'highwater backup status',
+        'highwater backup status --max-age 5m > /dev/null || echo "look at the backup"',
+        "highwater backup status --json | jq '.allDisksLost.records'",
+      ),
+    )
+    .action((options: StatusOptions) => runCommand(options, (client) => show(client, options)))
+}
+
+async function show(client: ClusterClient, { http, maxAge, format }: StatusOptions): Promise<void> {
+  const brokers = await listBrokers(client)
+  const { backup, unarchived } = await gatherBackup(client, null, http ?? null)
+  const loss = allDisksLost(backup, unarchived)
+  const findings = checkBackup({ backup, brokers, nowMs: client.io.clock.wallMs() }, maxAge)
+  const isUpToDate =
+    loss.verdict === 'may lose' && findings.every(({ severity }) => severity === 'note')
+  if (!isUpToDate) failPartly()
+  const archiver = backup.state === 'on' ? backup.archiver : null
+  if (format === 'json') {
+    const plain = archiver && withoutEnds(archiver)
+    return printJson({ state: backup.state, isUpToDate, archiver: plain, allDisksLost: loss, findings })
+  }
+  if (archiver !== null) printText(linesOf(archiver).map(oneLine).join('\n'))
+  printText(allDisksLostText(loss))
+  for (const finding of findings) printText(findingText(finding))
+}
+
+function linesOf(archiver: ArchiverReport): string[] {
+  const { archiverId, url, isEncrypted, intervalMs, retentionMs, point, troubles } = archiver
+  const others = archiver.candidateIds.filter((id) => id !== archiverId)
+  return [
+    `Archive:       ${url}, ${isEncrypted ? 'encrypted' : 'not encrypted'}`,
+    `Archiver:      broker ${archiverId}${others.length > 0 ? `; ${others.join(', ')} can take over` : ''}`,
+    `Points:        every ${formatAgo(intervalMs)}, kept for ${retentionMs < 0 ? 'ever' : formatAgo(retentionMs)}`,
+    `Newest point:  ${point === null ? 'none known' : `${point.id} of ${isoTime(point.timeMs)}, ${formatSize(point.sizeBytes)}`}`,
+    ...troubles.map((trouble) => `Last round:    ${trouble}`),
+  ]
+}
+
+function withoutEnds({ point, ...rest }: ArchiverReport): ArchiverReport {
+  if (point === null) return { ...rest, point }
+  return { ...rest, point: { id: point.id, timeMs: point.timeMs, sizeBytes: point.sizeBytes } }
+}

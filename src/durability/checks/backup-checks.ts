@@ -1,0 +1,84 @@
+/** Checks on a backup that is turned on. To have none is a choice, and no finding. Pure. */
+import { formatAgo, isoTime, partitionName } from '../../base/index.ts'
+import type { Broker } from '../../client/admin/index.ts'
+import type { ArchiverReport, ReportedGap } from '../../http/index.ts'
+import type { Backup } from '../backup.ts'
+import { findingOf } from './finding.ts'
+import type { Finding } from './finding.ts'
+
+interface BackupFacts {
+  readonly backup: Backup
+  readonly brokers: readonly Broker[]
+  readonly nowMs: number
+}
+
+/** @param ageMsMax how old the newest point may be. Default: three intervals, and at least a minute. */
+export function checkBackup({ backup, brokers, nowMs }: BackupFacts, ageMsMax?: number): Finding[] {
+  if (backup.state === 'no archiver') {
+    return findingOf(['no broker that has backup.url is alive'], {
+      check: 'backup-no-archiver',
+      severity: 'warning',
+      problem: 'No broker archives: the backup gets older',
+      advice: 'Start a broker that has backup.url, and give the setting to all brokers',
+    })
+  }
+  if (backup.state !== 'on') return []
+  const { archiver } = backup
+  return [
+    ...oldPoint(archiver, ageMsMax ?? Math.max(3 * archiver.intervalMs, TAKEOVER_MS)),
+    ...gaps(archiver, nowMs),
+    ...bystanders(archiver, brokers),
+  ]
+}
+
+/** Time enough for another broker to take over and write its first point. */
+const TAKEOVER_MS = 60_000
+
+function oldPoint({ archiverId, point, ageMs, troubles }: ArchiverReport, ageMsMax: number): Finding[] {
+  if (ageMs <= ageMsMax) return []
+  const causes = troubles.length > 0 ? troubles : ['no error: it is still copying']
+  return findingOf(
+    causes.map((cause) => `broker ${archiverId}: ${cause}`),
+    {
+      check: 'backup-old',
+      severity: 'warning',
+      problem:
+        point === null
+          ? `The archiver knows no point to restore, after ${formatAgo(ageMs)}`
+          : `The backup is ${formatAgo(ageMs)} old: the loss of all disks would take what was written since`,
+      advice:
+        "Mend the cause; the archiver then catches up by itself. 'highwater backup status' shows how far it is",
+    },
+  )
+}
+
+/** Nothing closes a gap. So that the next one is noticed, it is only a note after this time. */
+const GAP_IS_NEW_MS = 24 * 3_600_000
+
+function gaps(archiver: ArchiverReport, nowMs: number): Finding[] {
+  const isNew = archiver.gaps.some(({ noticedMs }) => nowMs - noticedMs < GAP_IS_NEW_MS)
+  return findingOf(archiver.gaps.toReversed().map(gapText), {
+    check: 'backup-gap',
+    severity: isNew ? 'warning' : 'note',
+    problem: 'These records were deleted before they were archived: no restore brings them back',
+    advice:
+      'Keep records (retention.ms, retention.bytes) for longer than an outage of the store can last',
+  })
+}
+
+function gapText(gap: ReportedGap): string {
+  return `${partitionName(gap)}: offsets ${gap.offset} to ${gap.offsetEnd - 1}, noticed ${isoTime(gap.noticedMs)}`
+}
+
+function bystanders({ candidateIds }: ArchiverReport, brokers: readonly Broker[]): Finding[] {
+  const lacking = brokers.filter(({ id, isFenced }) => !isFenced && !candidateIds.includes(id))
+  return findingOf(
+    lacking.map(({ id }) => `broker ${id}`),
+    {
+      check: 'backup-no-takeover',
+      severity: 'note',
+      problem: 'These brokers lack backup.url: they cannot take over when the archiver stops',
+      advice: 'Give all brokers the same backup.* settings, and restart them one by one',
+    },
+  )
+}
