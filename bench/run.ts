@@ -8,6 +8,9 @@ import { resolve } from 'node:path'
 import { parseArgs } from 'node:util'
 import { kafkaJars } from '../test/harness/apache.ts'
 import { endAllChildren, runOk } from '../test/harness/processes.ts'
+import { backupPointsCase } from './cases/backup-points.ts'
+import { backupRestoreCase } from './cases/backup-restore.ts'
+import { backupCase } from './cases/backup.ts'
 import { cleaningCase } from './cases/cleaning.ts'
 import { clusterCase } from './cases/cluster.ts'
 import { commitCase } from './cases/commit.ts'
@@ -56,6 +59,9 @@ const CASES: Readonly<Record<string, Case>> = {
   idle: idleCase,
   scrape: scrapeCase,
   members: membersCase,
+  backup: backupCase,
+  'backup-points': backupPointsCase,
+  'backup-restore': backupRestoreCase,
   java: withApache(javaCase),
   cluster: withApache(clusterCase),
   transactions: withApache(transactionsCase),

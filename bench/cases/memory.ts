@@ -20,6 +20,7 @@ const HTTP = { 'http.listener': '127.0.0.1:0' }
 export async function memoryCase(table: Table, options: BenchOptions): Promise<void> {
   const floor = await bareNodeBytes()
   const nodes = [await startHighwater(HTTP)]
+  for (const folder of options.against) nodes.push(await startHighwater(HTTP, folder, folder))
   if (options.apache) nodes.push(await startApache())
   const report = (name: string, node: Node): void =>
     table.row({

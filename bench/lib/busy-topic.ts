@@ -10,6 +10,7 @@ import { produceErrorCode } from './loads.ts'
 import { fetchFrom, medianMs, produceTo } from './one-at-a-time.ts'
 import type { LedPartition } from './one-at-a-time.ts'
 import { pump } from './pump.ts'
+import type { Run } from './rounds.ts'
 import { connectTo } from './servers.ts'
 
 const RECORD_BYTES = 1024
@@ -101,26 +102,11 @@ export class BusyTopic {
     )
   }
 
-  /** Records a second, with one connection for each partition. */
+  /** Records a second. */
   async #throughput(durationMs: number): Promise<number> {
-    const load = { name: '', recordBytes: RECORD_BYTES, batchBytes: BATCH_BYTES }
-    const { batch, recordCount } = makeBatch(load)
-    const results = await Promise.all(
-      this.#partitions.map(({ topic, partition, port }) => {
-        const frame = produceFrame(topic, partition, batch)
-        return pump({
-          port,
-          connections: 1,
-          inFlight: IN_FLIGHT,
-          durationMs,
-          next: () => frame,
-          check: (sample) => checkError(produceErrorCode(sample), 'produce to the busy topic'),
-        })
-      }),
-    )
-    const records = recordCount * results.reduce((sum, { requests }) => sum + requests, 0)
+    const { records, seconds } = await pumpInto(this.#partitions, BATCH_BYTES, durationMs)
     this.#acknowledged += records
-    return records / Math.max(...results.map(({ seconds }) => seconds))
+    return records / seconds
   }
 
   /** Records a second. A slow cluster gets fewer records, so that its run does not take minutes. */
@@ -141,4 +127,29 @@ export class BusyTopic {
     this.#acknowledged += records + warmUpRecords
     return recordsPerSecond
   }
+}
+
+/** Produces as fast as the cluster allows, with one connection for each partition. */
+export async function pumpInto(
+  partitions: readonly LedPartition[],
+  batchBytes: number,
+  durationMs: number,
+): Promise<Run> {
+  const { batch, recordCount } = makeBatch({ name: '', recordBytes: RECORD_BYTES, batchBytes })
+  const results = await Promise.all(
+    partitions.map(({ topic, partition, port }) => {
+      const frame = produceFrame(topic, partition, batch)
+      return pump({
+        port,
+        connections: 1,
+        inFlight: IN_FLIGHT,
+        durationMs,
+        next: () => frame,
+        check: (sample) => checkError(produceErrorCode(sample), `produce to ${topic}`),
+      })
+    }),
+  )
+  const batches = results.reduce((sum, { requests }) => sum + requests, 0)
+  const seconds = Math.max(...results.map((it) => it.seconds))
+  return { records: batches * recordCount, bytes: batches * batch.length, seconds }
 }

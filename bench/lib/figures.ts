@@ -35,6 +35,11 @@ export function residentBytesOf(pids: readonly number[]): number {
   return pids.reduce((sum, pid) => sum + figuresOf(pid).residentBytes, 0)
 }
 
+/** The largest resident set that the process has had. */
+export function peakBytesOf(pid: number): number {
+  return Number(/VmHWM:\s+(\d+)/.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))?.[1]) * 1024
+}
+
 /** As {@link residentBytesOf}, but what processes share (the program, above all) is counted once. */
 export function ownBytesOf(pids: readonly number[]): number {
   return pids.reduce((sum, pid) => {

@@ -93,10 +93,19 @@ export async function startHighwater(
   name = 'Highwater',
   checkout = projectRoot,
 ): Promise<Node> {
-  const [port] = await freePorts(1)
-  const node = new HighwaterNode(name, checkout, port as number, settings)
+  const node = await prepareHighwater(settings, name, checkout)
   await node.start()
   return node
+}
+
+/** Like {@link startHighwater}, but the node is not started, and its folder does not exist yet. */
+export async function prepareHighwater(
+  settings: Settings,
+  name = 'Highwater',
+  checkout = projectRoot,
+): Promise<Node> {
+  const [port] = await freePorts(1)
+  return new HighwaterNode(name, checkout, port as number, settings)
 }
 
 function highwaterArgs(port: number, logDir: string, settings: Settings): string[] {
