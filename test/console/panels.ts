@@ -65,6 +65,7 @@ export const panelChecks: Checks = {
   async 'exposure counts new records, and equals the command line'({ site, tab }) {
     await site.create('fresh')
     await tab.go('exposure?disks=4')
+    await tab.sees('Everything would be lost: there is no backup')
     // If the background flush comes before the page shows the records, the round is repeated.
     await soon(async () => {
       await tab.page.getByRole('button', { name: 'Flush to disk now' }).click()
