@@ -4,7 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { END, listOffsets } from '../../src/client/offsets/index.ts'
 import { TestClient } from '../../test/harness/client.ts'
 import { runOk, temporaryFolder } from '../../test/harness/processes.ts'
-import { S3Server } from '../../test/harness/s3.ts'
+import { installS3, S3Server } from '../../test/harness/s3.ts'
 import { ArchiverWatch, toFolder } from '../lib/archiving.ts'
 import { pumpInto } from '../lib/busy-topic.ts'
 import { startHighwaterCluster } from '../lib/clusters.ts'
@@ -49,12 +49,15 @@ type Turn = Record<
 export async function backupCase(table: Table, options: BenchOptions): Promise<void> {
   const { brief, rounds, durationMs } = options
   const folder = temporaryFolder('archive')
-  const s3 = await S3Server.start()
+  const installed = await installS3()
+  if ('missing' in installed) throw new Error(`Cannot install SeaweedFS: ${installed.missing}`)
+  const s3 = await S3Server.start(installed.command[0] as string)
+  const toS3 = { ...s3.settings('bench'), 'backup.s3.endpoint': s3.directEndpoint }
   const sides: Side[] = []
   try {
     sides.push(await startSide('off', null, []))
     sides.push(await startSide('to a folder', toFolder(folder), []))
-    sides.push(await startSide('to S3', s3.settings, [s3.pid]))
+    sides.push(await startSide('to S3', toS3, [s3.pid]))
     for (const batchKib of brief ? BATCHES_KIB.slice(0, 1) : BATCHES_KIB) {
       const run = (side: Side): Promise<Turn> => takeTurn(side, batchKib * 1024, durationMs)
       for (const side of sides) await run(side)

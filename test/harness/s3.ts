@@ -30,6 +30,8 @@ const PORT_FLAGS = ['s3', 'master', 'volume', 'filer'].flatMap((part) => [
   `-${part}.port.grpc`,
 ])
 
+export const installS3 = () => installFromCondaForge('weed', ['seaweedfs=4.18'])
+
 let shared: Promise<S3Server | undefined> | undefined
 
 /**
@@ -37,9 +39,7 @@ let shared: Promise<S3Server | undefined> | undefined
  * be had here, which `suite` reports.
  */
 export function sharedS3(suite: Suite): Promise<S3Server | undefined> {
-  shared ??= installOrReport(suite, 'SeaweedFS', () =>
-    installFromCondaForge('weed', ['seaweedfs=4.18']),
-  ).then(([program] = []) => (program === undefined ? undefined : S3Server.start(program)))
+  shared ??= installOrReport(suite, 'SeaweedFS', installS3).then(([program] = []) => (program === undefined ? undefined : S3Server.start(program)))
   return shared
 }
 
@@ -110,6 +110,15 @@ export class S3Server {
       store.close()
     }
     return server
+  }
+
+  get pid(): number {
+    return this.#child.pid
+  }
+
+  /** Passes the gate by, whose work would count in a benchmark. */
+  get directEndpoint(): string {
+    return `http://${HOST}:${this.#ports[0]}`
   }
 
   store(prefix: string, key: KeyName = 'writer'): StoreSettings & { readonly s3: S3Settings } {
