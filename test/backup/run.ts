@@ -3,6 +3,7 @@ import { parseArgs } from 'node:util'
 
 import { stopSharedS3 } from '../harness/s3.ts'
 import { runSuite, type Suite } from '../harness/suite.ts'
+import { status } from './status.ts'
 import { store } from './store.ts'
 import { topic } from './topic.ts'
 
@@ -11,6 +12,7 @@ type Part = (suite: Suite, options: { readonly isLong: boolean }) => Promise<voi
 const PARTS: Record<string, Part> = {
   store,
   topic,
+  status,
 }
 
 const { values: options } = parseArgs({
