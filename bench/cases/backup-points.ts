@@ -49,7 +49,12 @@ async function age(table: Table, { watch, write }: Scene, forMs: number): Promis
   table.row({ case: 'default settings', 'age of the newest point, s': medianAndWorst(ages) })
 }
 
-async function requests(table: Table, { watch, write }: Scene, partitions: number, rounds: number): Promise<void> {
+async function requests(
+  table: Table,
+  { watch, write }: Scene,
+  partitions: number,
+  rounds: number,
+): Promise<void> {
   const round = async (): Promise<string> => (await watch.pointWith(TOPIC, await write(1))).id
   await round()
   const before = await watch.total('requests')
@@ -87,9 +92,16 @@ async function withNode(
   }
 }
 
-async function writeToEach(node: NodeConnection, partitions: number, batchBytes: number): Promise<number> {
+async function writeToEach(
+  node: NodeConnection,
+  partitions: number,
+  batchBytes: number,
+): Promise<number> {
   const { batch, recordCount } = makeBatch({ name: '', recordBytes: RECORD_BYTES, batchBytes })
-  const partitionData = Array.from({ length: partitions }, (_, index) => ({ index, records: batch }))
+  const partitionData = Array.from({ length: partitions }, (_, index) => ({
+    index,
+    records: batch,
+  }))
   const request = { acks: -1, timeoutMs: 30_000, topicData: [{ name: TOPIC, partitionData }] }
   const { responses } = await node.send(ProduceRequest, ProduceResponse, request, { version: 9 })
   for (const { errorCode } of responses.flatMap((it) => it.partitionResponses))

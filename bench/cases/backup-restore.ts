@@ -45,7 +45,10 @@ async function fill(table: Table, folder: string, usualBytes: number): Promise<S
   const watch = await ArchiverWatch.create(1)
   const backup = { ...toFolder(folder), 'backup.interval.ms': String(INTERVAL_MS) }
   const on = await startHighwater({ ...SETTINGS, ...backup, ...watch.settingsOf(1) })
-  const off = await startHighwater({ ...SETTINGS, ...(await ArchiverWatch.create(1)).settingsOf(1) })
+  const off = await startHighwater({
+    ...SETTINGS,
+    ...(await ArchiverWatch.create(1)).settingsOf(1),
+  })
   let records = 0
   const write = async (bytes: number): Promise<void> => {
     await produceBytes(off, bytes)
@@ -92,7 +95,7 @@ async function whileAway(folder: string, work: () => Promise<void>): Promise<voi
 /** Writes at least so many bytes. Returns the number of records. */
 async function produceBytes({ port }: Node, bytes: number): Promise<number> {
   let requests = 0
-  for (let sent = 0; sent < bytes; ) {
+  for (let sent = 0; sent < bytes;) {
     const slice = await produceLoad(port, TOPIC, LOAD, SLICE_MS)
     sent += slice.bytesSent
     requests += slice.requests
@@ -119,9 +122,18 @@ async function restoreOnce(folder: string, { point, records }: Stage) {
   const node = await prepareHighwater(SETTINGS)
   const copy = temporaryFolder('copy')
   const command = [join(projectRoot, 'bin', 'highwater.cjs'), 'backup', 'restore']
-  const flags = ['--from', toFolder(folder)['backup.url'] ?? '', '--point', point.id, '--data', node.folder]
+  const flags = [
+    '--from',
+    toFolder(folder)['backup.url'] ?? '',
+    '--point',
+    point.id,
+    '--data',
+    node.folder,
+  ]
   const limit = { timeoutMs: 300_000 }
-  const restoreMs = await timedAfterSync(() => runOk(process.execPath, [...command, ...flags], limit))
+  const restoreMs = await timedAfterSync(() =>
+    runOk(process.execPath, [...command, ...flags], limit),
+  )
   const script = 'cp -r --reflink=never "$0" "$1" && find "$1" -exec sync {} +'
   const copyMs = await timedAfterSync(() => runOk('sh', ['-c', script, node.folder, copy], limit))
   rmSync(copy, { recursive: true })

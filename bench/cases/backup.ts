@@ -70,7 +70,11 @@ export async function backupCase(table: Table, options: BenchOptions): Promise<v
   }
 }
 
-async function startSide(name: string, backup: Settings | null, storePids: readonly number[]): Promise<Side> {
+async function startSide(
+  name: string,
+  backup: Settings | null,
+  storePids: readonly number[],
+): Promise<Side> {
   const watch = await ArchiverWatch.create(NODES)
   const archiving = backup && { ...backup, 'backup.interval.ms': String(INTERVAL_MS) }
   const cluster = await startHighwaterCluster({ ...SETTINGS, ...archiving }, watch.settingsOf)

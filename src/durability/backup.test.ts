@@ -56,11 +56,13 @@ describe('the state of the backup', () => {
       [1, 2].map((port) => [port, { address: { host: 'node.invalid', port } } as HttpNode]),
     )
     const client = { io: { fetchJson } as unknown as ClientIo, timeoutMs: 1 }
-    expect(allDisksLost(await readBackup(client, { found, missing: new Map() }), [])).toMatchObject({
-      verdict: 'unknown',
-      records: null,
-      sentence: expect.stringMatching(/archiver, broker 1, .*status 404/),
-    })
+    expect(allDisksLost(await readBackup(client, { found, missing: new Map() }), [])).toMatchObject(
+      {
+        verdict: 'unknown',
+        records: null,
+        sentence: expect.stringMatching(/archiver, broker 1, .*status 404/),
+      },
+    )
   })
 })
 

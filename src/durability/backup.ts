@@ -94,7 +94,10 @@ export function allDisksLost(backup: Backup, topics: readonly Unarchived[]): All
   }
 }
 
-function sinceThePoint({ ageMs, gaps }: ArchiverReport, topics: readonly Unarchived[]): AllDisksLost {
+function sinceThePoint(
+  { ageMs, gaps }: ArchiverReport,
+  topics: readonly Unarchived[],
+): AllDisksLost {
   const records = topics.reduce((sum, it) => sum + it.records, 0)
   const uncounted = topics.reduce((sum, it) => sum + it.uncounted, 0)
   const names = new Set(topics.map(({ topic }) => topic))

@@ -40,13 +40,16 @@ export async function status(suite: Suite): Promise<void> {
       await hw('produce orders', 'a\nb\n')
       await says('backup status', 0, /broker 1\n[^]*: 0 records would be lost/)
     })
-    await suite.check('status: a backup that has stopped shows its loss and its cause', async () => {
-      renameSync(folder, away)
-      await hw('produce orders', 'c\nd\ne\n')
-      await says('backup status --max-age 1s', 1, /: 3 records [^]*backup-old.*\n.*folder/)
-      await says('explain durability -t orders', 0, /all disks\n +may lose: 3 records/)
-      await says('cluster exposure --format json', 0, /"verdict":"may lose","records":3,/)
-    })
+    await suite.check(
+      'status: a backup that has stopped shows its loss and its cause',
+      async () => {
+        renameSync(folder, away)
+        await hw('produce orders', 'c\nd\ne\n')
+        await says('backup status --max-age 1s', 1, /: 3 records [^]*backup-old.*\n.*folder/)
+        await says('explain durability -t orders', 0, /all disks\n +may lose: 3 records/)
+        await says('cluster exposure --format json', 0, /"verdict":"may lose","records":3,/)
+      },
+    )
     await suite.check('status: it is unknown if the archiver cannot be asked', async () => {
       await says(`backup status --json --http 127.0.0.1:${closedPort}`, 1, /"state":"unknown"/)
     })

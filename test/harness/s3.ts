@@ -39,7 +39,9 @@ let shared: Promise<S3Server | undefined> | undefined
  * be had here, which `suite` reports.
  */
 export function sharedS3(suite: Suite): Promise<S3Server | undefined> {
-  shared ??= installOrReport(suite, 'SeaweedFS', installS3).then(([program] = []) => (program === undefined ? undefined : S3Server.start(program)))
+  shared ??= installOrReport(suite, 'SeaweedFS', installS3).then(([program] = []) =>
+    program === undefined ? undefined : S3Server.start(program),
+  )
   return shared
 }
 

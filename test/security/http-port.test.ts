@@ -190,7 +190,16 @@ test('the overviews work for a user with few rights, and name no hidden topic', 
     partition: 0,
   }
   await call(admin, '/console/change/flush', { topic: 'hidden' })
-  for (const name of ['findings', 'exposure', 'allDisksLost', 'plug', 'nodes', 'groups', 'events', 'ends']) {
+  for (const name of [
+    'findings',
+    'exposure',
+    'allDisksLost',
+    'plug',
+    'nodes',
+    'groups',
+    'events',
+    'ends',
+  ]) {
     expect(await view(reader, name, query)).toMatch(/"value":(?!.*(hidden|could not be asked))/)
   }
 })

@@ -5,7 +5,14 @@ import { findHttpNodes, getJson, readReplicasOfAll } from '../../client/http/ind
 import type { Address } from '../../client/index.ts'
 import type { Broker, QuorumState } from '../../client/admin/index.ts'
 import type { HttpNodes, NodeReplicas } from '../../client/http/index.ts'
-import { allDisksLost, exposureOf, gatherSetup, gatherTopics, measureBackup, racksOf } from '../../durability/index.ts'
+import {
+  allDisksLost,
+  exposureOf,
+  gatherSetup,
+  gatherTopics,
+  measureBackup,
+  racksOf,
+} from '../../durability/index.ts'
 import type { AllDisksLost, PartitionExposure, Racks, TopicFacts } from '../../durability/index.ts'
 import type { FetchJson, Io } from '../../io/index.ts'
 import type { Findings, Session } from '../contract/index.ts'

@@ -34,7 +34,10 @@ export function checkBackup({ backup, brokers, nowMs }: BackupFacts, ageMsMax?: 
 /** Time enough for another broker to take over and write its first point. */
 const TAKEOVER_MS = 60_000
 
-function oldPoint({ archiverId, point, ageMs, troubles }: ArchiverReport, ageMsMax: number): Finding[] {
+function oldPoint(
+  { archiverId, point, ageMs, troubles }: ArchiverReport,
+  ageMsMax: number,
+): Finding[] {
   if (ageMs <= ageMsMax) return []
   const causes = troubles.length > 0 ? troubles : ['no error: it is still copying']
   return findingOf(

@@ -1,8 +1,7 @@
 import type { Command } from 'commander'
 import type { PointSummary } from '../../../archive/index.ts'
-import { isoTime } from '../../../base/index.ts'
+import { formatAgo, isoTime } from '../../../base/index.ts'
 import { examples, printJson, printTable, printText, tellingFailure } from '../../command-kit.ts'
-import { formatAgo } from '../../text/ago.ts'
 import { timeOption, useArchive, withArchive } from './open-archive.ts'
 import type { ArchiveOptions, OpenArchive } from './open-archive.ts'
 

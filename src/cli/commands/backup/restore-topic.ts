@@ -1,12 +1,11 @@
 /** `backup restore --topic`: what it tells the user. */
 import { restoreTopic, TopicRestoreError } from '../../../backup/topic/index.ts'
 import type { RestoredTopic, RestoreStart } from '../../../backup/topic/index.ts'
-import { formatSize, isoTime } from '../../../base/index.ts'
+import { formatAgo, formatSize, isoTime } from '../../../base/index.ts'
 import { note, printJson, printText, useClient } from '../../command-kit.ts'
 import type { ClusterOptions } from '../../command-kit.ts'
 import { oneLine } from '../../output.ts'
 import { Progress } from '../../progress.ts'
-import { formatAgo } from '../../text/ago.ts'
 import type { ArchiveOptions, OpenArchive } from './open-archive.ts'
 
 export interface TopicRestoreOptions extends ArchiveOptions, ClusterOptions {

@@ -66,7 +66,13 @@ async function show(client: ClusterClient, { http, maxAge, format }: StatusOptio
   const archiver = backup.state === 'on' ? backup.archiver : null
   if (format === 'json') {
     const plain = archiver && withoutEnds(archiver)
-    return printJson({ state: backup.state, isUpToDate, archiver: plain, allDisksLost: loss, findings })
+    return printJson({
+      state: backup.state,
+      isUpToDate,
+      archiver: plain,
+      allDisksLost: loss,
+      findings,
+    })
   }
   if (archiver !== null) printText(linesOf(archiver).map(oneLine).join('\n'))
   printText(allDisksLostText(loss))

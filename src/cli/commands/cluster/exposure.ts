@@ -1,7 +1,13 @@
 import type { Command } from 'commander'
 import { partitionName } from '../../../base/index.ts'
 import type { ClusterClient } from '../../../client/index.ts'
-import { allDisksLost, EVERYTHING, gatherExposure, measureBackup, sumOf } from '../../../durability/index.ts'
+import {
+  allDisksLost,
+  EVERYTHING,
+  gatherExposure,
+  measureBackup,
+  sumOf,
+} from '../../../durability/index.ts'
 import type { ClusterExposure, Loss, PartitionExposure } from '../../../durability/index.ts'
 import { collect } from '../../collect.ts'
 import {
@@ -61,7 +67,11 @@ export function register(cluster: Command): void {
 
 async function show(client: ClusterClient, options: ExposureOptions): Promise<void> {
   const { topic: topics = null, disks = null, http = null, format } = options
-  const { partitions, unknown, missing, nodes } = await gatherExposure(client, { topics, disks, http })
+  const { partitions, unknown, missing, nodes } = await gatherExposure(client, {
+    topics,
+    disks,
+    http,
+  })
   const cluster = sumOf(partitions)
   const { backup, unarchived } = await measureBackup(client, nodes, topics)
   const loss = allDisksLost(backup, unarchived)
