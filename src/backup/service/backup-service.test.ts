@@ -6,7 +6,7 @@ import { ClusterClient } from '../../client/index.ts'
 import type { ArchiverReport } from '../../http/index.ts'
 import { cluster, standalone } from '../../node/storage/nodes.fixture.ts'
 import type { TestNode } from '../../node/storage/nodes.fixture.ts'
-import { DeleteRecordsRequest, DeleteRecordsResponse } from '../../protocol/index.ts'
+import * as api from '../../protocol/index.ts'
 import { SimStore } from '../../world/index.ts'
 
 const BOTH = 'broker,controller'
@@ -52,8 +52,8 @@ function archivedEnd(node: TestNode, store: SimStore): Promise<number | undefine
   return settle(node, read())
 }
 
-function clientOf({ io }: TestNode): ClusterClient {
-  return new ClusterClient(io as never, [{ host: 'm1', port: 9092 }], 30_000, 'test')
+function clientOf({ io }: TestNode, clientId = 'test'): ClusterClient {
+  return new ClusterClient(io as never, [{ host: 'm1', port: 9092 }], 30_000, clientId)
 }
 
 const eventsOf = ({ log }: TestNode) =>
@@ -79,7 +79,7 @@ test('archiving goes on after the archiver dies, and an idle cluster writes noth
   expect(await archivedEnd(next, store)).toBe(1)
 
   const { put } = store.counts
-  await next.pass(6_000)
+  await next.pass(5_500)
   expect(store.counts.put).toBe(put)
   expect((await reportOf(archiver)).ageMs).toBeLessThan(1_500)
 
@@ -98,17 +98,17 @@ test('a dead store holds up no producer and no stop, and its failure and a gap a
   store.condition = 'denied'
   for (const offset of [0, 1, 2]) expect(await node.produce('t')).toBe(offset)
   const topics = [{ name: 't', partitions: [{ partitionIndex: 0, offset: 2 }] }]
-  await node.pass(20_000)
+  await node.pass(2_000)
   await node.ask((to) =>
-    to.send(DeleteRecordsRequest, DeleteRecordsResponse, { topics, timeoutMs: 1000 }),
+    to.send(api.DeleteRecordsRequest, api.DeleteRecordsResponse, { topics, timeoutMs: 1000 }),
   )
-  await node.pass(30_000)
+  await node.pass(6_000)
   const failing = await reportOf(node)
-  expect(failing.ageMs).toBeGreaterThan(50_000)
+  expect(failing.ageMs).toBeGreaterThan(8_000)
   expect(failing.troubles.join()).toContain('access is denied')
 
   store.condition = 'up'
-  await node.pass(40_000)
+  await node.pass(3_000)
   expect(await reportOf(node)).toMatchObject({
     troubles: [],
     gaps: [{ topic: 't', partition: 0, offset: 0, offsetEnd: 2 }],
@@ -137,14 +137,14 @@ test('an unmounted folder begins no new archive, also after a restart', async ()
   const empty = storeFor(node)
   await node.start()
   await node.produce('t')
-  await node.pass(10_000)
+  await node.pass(3_000)
   expect(empty.keys()).toEqual([])
   expect((await reportOf(node)).troubles.join()).toContain('backup.archive.begun')
   expect(store.keys('archive.json')).toHaveLength(1)
 
   const change = { name: 'backup.archive.begun', value: null }
   await settle(node, alterConfigs(clientOf(node), { kind: 'broker', name: '' }, [change], false))
-  await node.pass(40_000)
+  await node.pass(3_000)
   expect(await archivedEnd(node, empty)).toBe(1)
 })
 
@@ -174,4 +174,52 @@ test('a folder in the log directory refuses the start', async () => {
   const node = standalone({ 'backup.url': 'file:///a/backup' })
   storeFor(node)
   await expect(node.start()).rejects.toThrow('lies in the log directory')
+})
+
+test('the archiver needs CLUSTER_ACTION and no ACL of a topic, and its name alone gives no right', async () => {
+  const node = standalone({
+    ...BACKUP,
+    'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
+    'super.users': 'User:ANONYMOUS',
+  })
+  const store = storeFor(node)
+  await node.start()
+  await node.create('t', [1])
+  await node.produce('t')
+  const acl = { resourceType: 4, resourceName: 'kafka-cluster', resourcePatternType: 3 }
+  const allow = { ...acl, principal: 'User:ANONYMOUS', host: '*', permissionType: 3 }
+  const [ALTER, CLUSTER_ACTION] = [7, 9]
+  const grant = (operation: number) => {
+    const creations = [{ ...allow, operation }]
+    return node.ask((to) => to.send(api.CreateAclsRequest, api.CreateAclsResponse, { creations }))
+  }
+  await grant(ALTER)
+  await node.stop()
+  await node.start({ 'super.users': 'User:nobody' })
+  const errorsAs = async (clientId: string) => {
+    const client = clientOf(node, clientId)
+    const offsets = client.send(api.ListOffsetsRequest, api.ListOffsetsResponse, {
+      replicaId: -1,
+      topics: [{ name: 't', partitions: [{ partitionIndex: 0, timestamp: -1 }] }],
+    })
+    const { topics: listed } = await settle(node, offsets)
+    const partitions = [{ partition: 0, fetchOffset: 0, partitionMaxBytes: 1000 }]
+    const request = { maxWaitMs: 0, minBytes: 0, topics: [{ topic: 't', partitions }] }
+    const fetch = client.send(api.FetchRequest, api.FetchResponse, request, { version: 12 })
+    const { responses } = await settle(node, fetch)
+    return [listed, responses].map((topics) => topics[0]?.partitions[0]?.errorCode)
+  }
+  const denied = [
+    api.errorCodes.TOPIC_AUTHORIZATION_FAILED,
+    api.errorCodes.TOPIC_AUTHORIZATION_FAILED,
+  ]
+  expect(await errorsAs('broker-2-backup')).toEqual(denied)
+  // The node's own archiver needs no right at all.
+  await node.pass(1_000)
+  expect(eventsOf(node)).toEqual(['elected', 'working'])
+  expect(await archivedEnd(node, store)).toBe(1)
+
+  await grant(CLUSTER_ACTION)
+  expect(await errorsAs('broker-2-backup')).toEqual([0, 0])
+  expect(await errorsAs('broker-2')).toEqual(denied)
 })

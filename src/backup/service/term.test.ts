@@ -28,9 +28,13 @@ test('a thread that crashes starts again, and neither the age nor a counter goes
   }
   const term = new Term(world.machine('m').process('p').io, launch)
   const refreshed = () => world.settle(term.refresh(false), { forMs: 2_000 })
+  const crash = async (reason: string, forMs: number): Promise<void> => {
+    // The term hears of it before any time passes.
+    await Promise.resolve(crashes.at(-1)?.(reason))
+    await world.run({ forMs })
+  }
   await refreshed()
-  crashes[0]?.('out of memory')
-  await world.run({ forMs: 500 })
+  await crash('out of memory', 500)
   expect((await refreshed()).troubles).toEqual([expect.stringContaining('out of memory')])
 
   await world.run({ forMs: 1_500 })
@@ -39,8 +43,7 @@ test('a thread that crashes starts again, and neither the age nor a counter goes
   expect(again.ageMs).toBeGreaterThan(2_000)
 
   // The third thread hangs.
-  crashes[1]?.('again')
-  await world.run({ forMs: 3_000 })
+  await crash('again', 3_000)
   expect((await refreshed()).ageMs).toBeGreaterThan(6_000)
   await world.settle(term.end(100), { forMs: 1_000 })
   expect(crashes).toHaveLength(3)

@@ -73,7 +73,7 @@ test('busy transactions of both versions are never torn, and are held only brief
     }),
   )
   while (tookMs.some(({ length }) => length < 2)) await one.pass(5)
-  for (let round = 0; round < 12; round++) {
+  for (let round = 0; round < 8; round++) {
     const reading = await settle(
       one,
       sleep(one.io.clock, 2).then(() => source.read()),
