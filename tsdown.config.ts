@@ -88,6 +88,15 @@ export default defineConfig([
     treeshake: { moduleSideEffects: false },
     clean: false,
   },
+  // Apart from the log, which must not grow for those who need no backup.
+  {
+    ...common,
+    entry: { 'log/backup': 'src/archive/embedded/index.ts' },
+    format: ['esm', 'cjs'],
+    outputOptions: { ...common.outputOptions, codeSplitting: false },
+    treeshake: { moduleSideEffects: false },
+    clean: false,
+  },
   // Jest cannot require an ES module, so the test cluster needs a second copy of the server.
   {
     ...common,

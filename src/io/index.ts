@@ -59,6 +59,7 @@ export { Budget, Pace, Turns } from './turns.ts'
 export type { TurnSource } from './turns.ts'
 export type { Usage } from './usage.ts'
 export {
+  keepingAlive,
   keepThreadsForOthers,
   keepYoungGenerationSmall,
   linearRegExp,
@@ -69,6 +70,7 @@ export {
   nodeFetchJson,
   nodeFetchJsonAs,
   nodeIo,
+  nodeOpenStore,
   nodeUsage,
   openFilesMax,
   returnMemoryWhenIdle,

@@ -2,6 +2,10 @@ export { syncAncestors } from './dirs/ancestors.ts'
 export type { AppendOptions } from './write/append.ts'
 export { LOG_CONFIG_DEFAULTS } from './config.ts'
 export type { LogConfig } from './config.ts'
+export { EMBEDDED_IDENTITY, EMBEDDED_TOPIC, LOG_INSIDE } from './embedded/inside.ts'
+export type { LogInside } from './embedded/inside.ts'
+export { DEFAULTS as EMBEDDED_DEFAULTS } from './embedded/options.ts'
+export { decodeSnapshot, SNAPSHOT_HEADER_BYTES, snapshotOffsetOf } from './embedded/snapshot-store.ts'
 export { isDiskFull, LogError } from './errors.ts'
 export { readJournal } from './journal/dump.ts'
 export type { JournalFrame } from './journal/dump.ts'
@@ -26,6 +30,7 @@ export type { LogDirSurvey } from './dirs/survey.ts'
 export {
   canMove,
   LOCK,
+  META_PROPERTIES,
   parseMovedDirName,
   parsePartitionDirName,
   RESTORED,

@@ -55,6 +55,37 @@ describe('highwater/log', () => {
     expect(await node('program.cjs', 'shared')).toBe('0 hello\n1 hello\ntrue INVALID 1\n')
   })
 
+  it('has a backup in an entry point of its own, which takes a log of either module system', async () => {
+    const body = `
+const main = async (name) => {
+  const url = pathToFileURL(mkdtempSync('store-')).href
+  const log = await openLog(name)
+  const backup = await startBackup(log, { url })
+  await log.commit('hello')
+  await backup.close()
+  await log.close()
+  await restoreLog(name + '-restored', { url })
+  const restored = await openLog(name + '-restored')
+  for await (const record of restored.iterate()) console.log(record.offset, String(record.value))
+  await restored.close()
+  const refused = await restoreLog(name, { url }).catch((error) => error)
+  console.log(refused instanceof BackupError, refused.code)
+}
+main(process.argv[2])
+`
+    const names = '{ BackupError, restoreLog, startBackup }'
+    const head = `import { mkdtempSync } from 'node:fs'
+import { createRequire } from 'node:module'
+import { pathToFileURL } from 'node:url'
+import { openLog } from 'highwater/log'
+`
+    write('backup-esm.mjs', `${head}import ${names} from 'highwater/log/backup'\n${body}`)
+    const required = `const ${names} = createRequire(import.meta.url)('highwater/log/backup')`
+    write('backup-cjs.mjs', `${head}${required}\n${body}`)
+    expect(await node('backup-esm.mjs', 'by-esm')).toBe('0 hello\ntrue NOT_EMPTY\n')
+    expect(await node('backup-cjs.mjs', 'by-cjs')).toBe('0 hello\ntrue NOT_EMPTY\n')
+  })
+
   it('has types for both, and so has highwater/protocol', async () => {
     const body = `
 const use = async (): Promise<number> => {
@@ -68,6 +99,10 @@ const use = async (): Promise<number> => {
 }
 `
     write('esm.mts', `import { openLog, type Log } from 'highwater/log'\n${body}\nexport { use }\n`)
+    write(
+      'backup.mts',
+      `import { openLog } from 'highwater/log'\nimport { startBackup } from 'highwater/log/backup'\nawait startBackup(await openLog('x'), { url: 'y' })\n`,
+    )
     write(
       'protocol.mts',
       `import { errorCodes } from 'highwater/protocol'\n// @ts-expect-error there is no such code\nerrorCodes.NOPE\n`,

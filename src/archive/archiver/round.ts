@@ -77,6 +77,6 @@ async function writePoint(tools: RoundTools, mirror: Mirror, timeMs: number): Pr
   const becomesExact = doubts.length === 0 && writer.last?.isExact !== true
   if (!mirror.isChanged && !becomesExact && !writer.isBaseDue) return
   const { point, gaps } = await mirror.commit(timeMs, doubts)
-  for (const gap of gaps) tools.onEvent({ kind: 'gap', gap })
   tools.onEvent({ kind: 'point', point })
+  for (const gap of gaps) tools.onEvent({ kind: 'gap', gap })
 }

@@ -59,3 +59,13 @@ export const nodeClock: Clock = {
 export function machineMs(): number {
   return Number(process.hrtime.bigint() / 1000n) / 1000
 }
+
+/** Keeps the process alive while `work` runs, which a timer of the clock does not. */
+export async function keepingAlive<T>(work: () => Promise<T>): Promise<T> {
+  const handle = setInterval(() => {}, DELAY_MS_MAX)
+  try {
+    return await work()
+  } finally {
+    clearInterval(handle)
+  }
+}

@@ -3,6 +3,7 @@ import { pbkdf2 } from 'node:crypto'
 import { promisify } from 'node:util'
 import type { Io } from '../io.ts'
 import { LogLimiter } from '../log-limiter.ts'
+import type { OpenStore } from '../object-store.ts'
 import { nodeClock } from './clock.ts'
 import { nodeDisk } from './disk/disk.ts'
 import { nodeEntropy } from './entropy.ts'
@@ -14,7 +15,7 @@ import { nodeTelemetry } from './telemetry.ts'
 import type { NodeTelemetryOptions } from './telemetry.ts'
 
 export { nodeFetchJson, nodeFetchJsonAs } from './fetch-json.ts'
-export { machineMs, nodeClock } from './clock.ts'
+export { keepingAlive, machineMs, nodeClock } from './clock.ts'
 export { nodeDisk } from './disk/disk.ts'
 export { nodeEntropy } from './entropy.ts'
 export { serveHttp } from './network/http.ts'
@@ -32,6 +33,9 @@ export interface NodeIoOptions {
   readonly telemetry?: NodeTelemetryOptions
 }
 
+export const nodeOpenStore: OpenStore = async (settings) =>
+  (await import('./store/open-store.ts')).openStore(settings)
+
 /** The real seams. Cheap to call: slow modules load at their first use. */
 export function nodeIo(options: NodeIoOptions = {}): Io {
   const telemetry = nodeTelemetry(options.telemetry)
@@ -47,7 +51,7 @@ export function nodeIo(options: NodeIoOptions = {}): Io {
     telemetry,
     usage: nodeUsage,
     pbkdf2: promisify(pbkdf2),
-    openStore: async (settings) => (await import('./store/open-store.ts')).openStore(settings),
+    openStore: nodeOpenStore,
     hasThreads: true,
     fetchText: nodeFetchText,
     environment: process.env,

@@ -18,7 +18,9 @@ import { Commits } from './commits.ts'
 import { Cuts } from './cuts.ts'
 import { encodeRecords } from './encoding.ts'
 import type { RecordInput } from './encoding.ts'
-import type { OpenLogOptions, SnapshotHook, StateAt } from './options.ts'
+import { LOG_INSIDE } from './inside.ts'
+import type { LogInside } from './inside.ts'
+import type { LogIo, OpenLogOptions, SnapshotHook, StateAt } from './options.ts'
 import { Reader } from './reader.ts'
 import { corrupt, outOfRange, readChunk, soundBatchAt } from './reading.ts'
 import type { LogRecord } from './reading.ts'
@@ -33,7 +35,7 @@ export interface LogParts {
   readonly partition: PartitionLog
   readonly snapshots: SnapshotStore
   readonly recovery: Recovery
-  readonly clock: Clock
+  readonly io: LogIo
   readonly options: OpenLogOptions
   readonly watchers: Watchers
 }
@@ -65,7 +67,7 @@ export class OpenedLog implements Log {
     this.#manager = parts.manager
     this.#partition = parts.partition
     this.#snapshots = parts.snapshots
-    this.#clock = parts.clock
+    this.#clock = parts.io.clock
     this.#options = parts.options
     this.#watchers = parts.watchers
     this.#commits = new Commits(parts.partition, (batches) => this.#appendTogether(batches))
@@ -73,6 +75,13 @@ export class OpenedLog implements Log {
     this.#unsnapshottedBytes = parts.partition.sizeBytes
     // Retention and front deletion stop at the high watermark. Without replicas, that is the end.
     this.#partition.highWatermark = this.#partition.logEnd
+    const inside: LogInside = {
+      io: parts.io,
+      partition: parts.partition,
+      cuts: this.#cuts,
+      state: () => (this.#closing !== null ? 'closed' : this.#truncating ? 'truncating' : 'open'),
+    }
+    Object.defineProperty(this, LOG_INSIDE, { value: inside })
   }
 
   /** The partition, after the waiting commits have been written to it. */

@@ -5,6 +5,7 @@ import type { Telemetry } from '../../io/index.ts'
 import { LogError } from '../errors.ts'
 import { LogManager } from '../log-manager.ts'
 import type { Log } from './contracts.ts'
+import { EMBEDDED_IDENTITY, EMBEDDED_TOPIC as TOPIC } from './inside.ts'
 import { OpenedLog } from './log.ts'
 import { configOf, DEFAULTS, journalOptionsOf } from './options.ts'
 import type { LogEvent, LogIo, OpenLogOptions } from './options.ts'
@@ -12,15 +13,7 @@ import { finishRestart } from './restart.ts'
 import { SnapshotStore } from './snapshot-store.ts'
 import { Watchers } from './watchers.ts'
 
-/** The directory holds one partition, `<path>/log-0`, in Apache Kafka's layout. */
-const TOPIC = 'log'
 const PARTITION = 0
-/**
- * An embedded log belongs to no cluster. With these ids, it and a broker refuse each other's
- * directories.
- */
-const CLUSTER_ID = 'embedded'
-const NODE_ID = 0
 /** Reused memory for combined writes and the journal's frames. */
 const POOL_BYTES = 1024 * 1024
 
@@ -53,8 +46,7 @@ export async function openLog(path: string, options: OpenLogOptions = {}): Promi
     { ...io, telemetry },
     {
       dirs: [path],
-      clusterId: CLUSTER_ID,
-      nodeId: NODE_ID,
+      ...EMBEDDED_IDENTITY,
       format: true,
       configOf: () => config,
       retentionCheckIntervalMs: options.retentionCheckMs ?? DEFAULTS.retentionCheckMs,
@@ -106,7 +98,7 @@ async function openIn({ manager, path, io, options, watchers }: Opening): Promis
     partition,
     snapshots,
     recovery: { clean, verifiedBytes, cut, notes },
-    clock: io.clock,
+    io,
     options,
     watchers,
   })

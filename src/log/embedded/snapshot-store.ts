@@ -23,6 +23,8 @@ const CRC_AT = 8
 const OFFSET_AT = 12
 const SIZE_AT = 20
 const HEADER_BYTES = 28
+/** So many bytes at a file's start tell it from any other snapshot. */
+export const SNAPSHOT_HEADER_BYTES = HEADER_BYTES
 const KEPT = 2
 const WRITE_BYTES = 1024 * 1024
 /** A larger file cannot be read at once. */
@@ -150,7 +152,7 @@ export class SnapshotStore {
 
   #readOne(offset: number): StateAt | null {
     try {
-      return decode(this.#disk.readFile(this.#file(offset)), offset)
+      return decodeSnapshot(this.#disk.readFile(this.#file(offset)), offset)
     } catch (error) {
       if (!(error instanceof DiskError)) throw error
       if (error.code === 'NOT_FOUND' || error.code === 'IO') return null
@@ -186,6 +188,11 @@ function offsetsIn(names: readonly string[], suffix: string): number[] {
     .sort((a, b) => b - a)
 }
 
+/** Null unless `name` is that of a complete snapshot's file. */
+export function snapshotOffsetOf(name: string): number | null {
+  return offsetsIn([name], '')[0] ?? null
+}
+
 /** Copies the state into the bytes of a snapshot file. Throws LogError INVALID, TOO_LARGE. */
 export function encodeSnapshot({ offset, data }: StateAt): Buffer {
   if (!(data instanceof Uint8Array)) {
@@ -207,7 +214,7 @@ export function encodeSnapshot({ offset, data }: StateAt): Buffer {
 }
 
 /** Returns null if the bytes are incomplete, damaged or belong to another offset. */
-function decode(bytes: Buffer, offset: number): StateAt | null {
+export function decodeSnapshot(bytes: Buffer, offset: number): StateAt | null {
   if (bytes.length < HEADER_BYTES || !bytes.subarray(0, CRC_AT).equals(MAGIC)) return null
   if (bytes.readUInt32BE(CRC_AT) !== crc32c(bytes, OFFSET_AT)) return null
   const isIt =

@@ -1,0 +1,159 @@
+import { mkdirSync, mkdtempSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { pathToFileURL } from 'node:url'
+import { afterEach, beforeEach, expect, it } from 'vitest'
+import { machineIo, openLog } from '../../log/embedded/index.ts'
+import type { Log, LogEvent } from '../../log/embedded/index.ts'
+import { listArchives, listPoints, restoreLog, startBackup, verifyArchive } from './index.ts'
+import type { Backup, BackupOptions, RestoreOptions } from './index.ts'
+
+let root = ''
+let url = ''
+let events: LogEvent[] = []
+const running: Array<{ log: Log; backup: Backup }> = []
+const at = (...names: string[]): string => join(root, ...names)
+
+beforeEach(() => {
+  root = mkdtempSync(join(tmpdir(), 'highwater-backup-'))
+  mkdirSync(at('store'))
+  url = pathToFileURL(at('store')).href
+  events = []
+})
+
+afterEach(async () => {
+  for (const { log, backup } of running.splice(0)) {
+    await backup.close({ timeoutMs: 0 }).catch(() => {})
+    await log.close()
+  }
+  rmSync(root, { recursive: true })
+})
+
+async function start(name: string, options: Partial<BackupOptions> = {}) {
+  const log = await openLog(at(name))
+  const backup = await startBackup(log, { url, onEvent: (event) => events.push(event), ...options })
+  running.push({ log, backup })
+  return { log, backup }
+}
+
+/** Restores into a new directory, and returns the snapshot and the records. */
+async function restored(options: Partial<RestoreOptions> = {}, path = mkdtempSync(at('to-'))) {
+  await restoreLog(path, { url, ...options })
+  const log = await openLog(path)
+  const snapshot = log.loadSnapshot()
+  const found = snapshot === null ? [] : [`${snapshot.offset} (${String(snapshot.data)})`]
+  for await (const { offset, value } of log.iterate()) found.push(`${offset} ${String(value)}`)
+  expect(log.recovery).toMatchObject({ clean: true, notes: [] })
+  await log.close()
+  return found
+}
+
+it('restores offsets and snapshots, at the newest point or an earlier one, with its key', async () => {
+  const encryptionKey = 'ab'.repeat(32)
+  const { log, backup } = await start('log', { encryptionKey })
+  log.appendAll(['a', 'b', 'c'])
+  const first = await backup.archiveNow()
+  await log.saveSnapshot({ offset: 2, data: Buffer.from('ab') }, { truncate: true })
+  log.append('d')
+  await backup.close()
+  expect(backup.status()).toMatchObject({ point: { start: 2, end: 4 }, gaps: [], troubles: [] })
+  expect(await restored({ encryptionKey })).toEqual(['2 (ab)', '2 c', '3 d'])
+  expect(await restored({ encryptionKey, point: first.id })).toEqual(['0 a', '1 b', '2 c'])
+  expect(await listPoints({ url, encryptionKey })).toContainEqual(expect.objectContaining({ id: first.id }))
+  await expect(restored({ encryptionKey, time: new Date(0) })).rejects.toMatchObject({ code: 'NO_POINT' })
+  await expect(restored()).rejects.toMatchObject({ name: 'BackupError', code: 'NO_KEY' })
+})
+
+it('follows a truncation, even if the last batch comes back the same or no backup runs', async () => {
+  const { log, backup } = await start('log')
+  const last = { value: 'z', timestampMs: 1 }
+  await Promise.all(['a', 'b', last].map((record) => log.commit(record)))
+  await backup.archiveNow()
+  await log.truncateFrom(1)
+  await Promise.all(['B', last].map((record) => log.commit(record)))
+  await backup.close()
+  expect(await restored()).toEqual(['0 a', '1 B', '2 z'])
+
+  await log.truncateFrom(2)
+  await log.commit('C')
+  await log.close()
+  await (await start('log')).backup.close()
+  expect(await restored()).toEqual(['0 a', '1 B', '2 C'])
+})
+
+it('follows a log that begins anew, and reports the gap', async () => {
+  const { log, backup } = await start('log')
+  log.append('a')
+  await backup.archiveNow()
+  await log.saveSnapshot({ offset: 100, data: Buffer.from('far') }, { truncate: true })
+  await backup.archiveNow()
+  expect(await restored()).toEqual(['100 (far)'])
+  expect(backup.status().gaps).toMatchObject([{ offset: 1, offsetEnd: 100 }])
+  expect(events).toMatchObject([{ event: 'backup.gap', level: 'info' }])
+})
+
+it('archives no record that is not durable', async () => {
+  const log = await openLog(at('log'), { io: { ...machineIo, clock: { ...machineIo.clock, after: () => ({ cancel() {} }) } } })
+  await log.commit('a')
+  log.append('b')
+  const backup = await startBackup(log, { url })
+  running.push({ log, backup })
+  await expect.poll(() => backup.status().point?.end, { timeout: 20_000 }).toBe(1)
+})
+
+it('a restored log does not continue the old archive', async () => {
+  const original = await start('log')
+  original.log.append('a')
+  await original.backup.archiveNow()
+  await restoreLog(at('copy'), { url })
+  const copy = await start('copy')
+  copy.log.append('of the copy')
+  original.log.append('of the original')
+  await Promise.all([copy.backup.close(), original.backup.close()])
+  expect(await listArchives({ url })).toHaveLength(2)
+  await expect(restored()).rejects.toMatchObject({ code: 'AMBIGUOUS' })
+  expect(await restored({ archive: copy.backup.archive })).toEqual(['0 a', '1 of the copy'])
+  expect(await restored({ archive: original.backup.archive })).toEqual(['0 a', '1 of the original'])
+})
+
+it('a missing object is named, the half-restored directory does not open, and the restore can run again', async () => {
+  const { log, backup } = await start('log')
+  log.append('a')
+  await backup.close()
+  const [pack = ''] = readdirSync(at('store', backup.archive, 'packs'))
+  const path = at('store', backup.archive, 'packs', pack)
+  renameSync(path, at('away'))
+  expect((await verifyArchive({ url })).problems).toMatchObject([{ code: 'MISSING' }])
+  await expect(restoreLog(at('to'), { url })).rejects.toThrow(pack)
+  await expect(openLog(at('to'))).rejects.toMatchObject({ code: 'UNREADABLE' })
+  renameSync(at('away'), path)
+  writeFileSync(at('to', 'notes'), '')
+  await expect(restoreLog(at('to'), { url })).rejects.toMatchObject({ code: 'NOT_EMPTY' })
+  rmSync(at('to', 'notes'))
+  expect(await restored({}, at('to'))).toEqual(['0 a'])
+  await expect(restoreLog(at('to'), { url })).rejects.toMatchObject({ code: 'NOT_EMPTY' })
+})
+
+it('an unmounted folder begins no new archive', async () => {
+  const first = await start('log')
+  await first.backup.close()
+  await first.log.close()
+  renameSync(at('store'), at('mounted'))
+  mkdirSync(at('store'))
+  const { backup } = await start('log')
+  await expect(backup.close()).rejects.toMatchObject({ code: 'NO_ARCHIVE' })
+  expect(readdirSync(at('store'))).toEqual([])
+  expect(events).toMatchObject([{ level: 'error', event: 'backup.failing' }])
+})
+
+it('refuses wrong options, a second backup, and a last point of a closed log', async () => {
+  const { log, backup } = await start('log')
+  await expect(startBackup(log, { url })).rejects.toMatchObject({ code: 'BUSY' })
+  await backup.close()
+  for (const wrong of [{ url: 'store' }, { intervalMs: NaN }, { retentionMs: -1 }, { encryptionKey: 'x' }]) {
+    await expect(startBackup(log, { url, ...wrong })).rejects.toMatchObject({ code: 'INVALID' })
+  }
+  const late = await startBackup(log, { url })
+  await log.close()
+  await expect(late.close()).rejects.toThrow('close the backup before the log')
+})

@@ -1,0 +1,206 @@
+/** Implements {@link Backup}, where the members are documented. */
+import type { ObjectStore, Timer } from '../../io/index.ts'
+import type { Log } from '../../log/embedded/index.ts'
+import { LOG_INSIDE } from '../../log/index.ts'
+import type { LogInside } from '../../log/index.ts'
+import { Archiver } from '../archiver/archiver.ts'
+import type { ArchiverEvent } from '../archiver/contracts.ts'
+import { ArchiveError } from '../errors.ts'
+import { backupPointOf, call, keyOf, openStore, tell } from './calls.ts'
+import type { Backup, BackupOptions, BackupPoint, BackupStatus } from './contracts.ts'
+import { BackupError, invalid } from './errors.ts'
+import { LINEAGE_FILE, loadLineage, saveLineage } from './lineage.ts'
+import type { Lineage } from './lineage.ts'
+import { LogSource } from './log-source.ts'
+
+const DEFAULTS = { intervalMs: 10_000, retentionMs: 7 * 86_400_000, closeMs: 30_000 }
+const INTERVAL_MS = { min: 10, max: 86_400_000 }
+const RETENTION_MS_MIN = 1_000
+
+const backedUp = new WeakSet<Log>()
+
+/**
+ * Keeps an archive of an open log's durable records and snapshots. It does not wait for the store,
+ * whose failures show in {@link Backup.status} and as events, and never hold up the log.
+ *
+ * Rejects with BackupError INVALID, BUSY, CLOSED, DAMAGED, DISK.
+ */
+export function startBackup(log: Log, options: BackupOptions): Promise<Backup> {
+  return call(async () => {
+    const inside = (log as { [LOG_INSIDE]?: LogInside } | undefined)?.[LOG_INSIDE]
+    if (inside === undefined) {
+      throw invalid('log', 'something else', 'what openLog of this version of Highwater returns')
+    }
+    const refusal = `Cannot start a backup of ${log.path}`
+    if (inside.state() === 'closed') throw new BackupError('CLOSED', `${refusal}: it is closed`)
+    if (backedUp.has(log)) throw new BackupError('BUSY', `${refusal}: it has one already`)
+    const settings = settingsOf(options)
+    backedUp.add(log)
+    let store: ObjectStore | undefined
+    try {
+      store = await openStore(options)
+      const lineage = await loadLineage(inside.io, log.path)
+      return new RunningBackup({ log, inside, store, lineage, settings, options })
+    } catch (error) {
+      store?.close()
+      backedUp.delete(log)
+      throw error
+    }
+  })
+}
+
+function settingsOf(options: BackupOptions) {
+  const { intervalMs = DEFAULTS.intervalMs, retentionMs = DEFAULTS.retentionMs } = options
+  const { min, max } = INTERVAL_MS
+  if (!(typeof intervalMs === 'number' && intervalMs >= min && intervalMs <= max)) {
+    throw invalid('intervalMs', intervalMs, `${min} to ${max}`)
+  }
+  if (!(typeof retentionMs === 'number' && retentionMs >= RETENTION_MS_MIN)) {
+    throw invalid('retentionMs', retentionMs, `at least ${RETENTION_MS_MIN}, or Infinity`)
+  }
+  return { intervalMs, retentionMs, key: keyOf(options) }
+}
+
+interface Parts {
+  readonly log: Log
+  readonly inside: LogInside
+  readonly store: ObjectStore
+  readonly lineage: Lineage
+  readonly settings: ReturnType<typeof settingsOf>
+  readonly options: BackupOptions
+}
+
+class RunningBackup implements Backup {
+  readonly archive: string
+  readonly #parts: Parts
+  readonly #archiver: Archiver
+  #closing: Promise<void> | null = null
+  /** An outage is told once, and so is its end. */
+  #isFailing = false
+  #isBegun: boolean
+  #watchTimer: Timer | null = null
+
+  constructor(parts: Parts) {
+    const { log, inside, store, lineage, settings } = parts
+    this.archive = lineage.archive
+    this.#parts = parts
+    this.#isBegun = lineage.begunAt.includes(store.url)
+    this.#archiver = new Archiver(inside.io, store, new LogSource(log.path, inside), {
+      ...settings,
+      id: lineage.archive,
+      kind: 'log',
+      isBegun: () => this.#isBegun,
+      onBegun: () => this.#noteBeginning(),
+      onEvent: (event) => this.#onEvent(event),
+    })
+    this.#archiver.start()
+    this.#watch()
+  }
+
+  status(): BackupStatus {
+    const { point, gaps, ...rest } = this.#archiver.status
+    return {
+      ...rest,
+      point: point === null ? null : backupPointOf(point),
+      gaps: gaps.map(({ offset, offsetEnd, noticedMs }) => ({ offset, offsetEnd, noticedMs })),
+    }
+  }
+
+  archiveNow(): Promise<BackupPoint> {
+    return call(async () => {
+      await this.#parts.log.flush()
+      return backupPointOf(await this.#archiver.archiveNow())
+    })
+  }
+
+  async close({ timeoutMs = DEFAULTS.closeMs } = {}): Promise<void> {
+    if (!(timeoutMs >= 0)) throw invalid('timeoutMs', timeoutMs, 'a number of at least 0')
+    return (this.#closing ??= this.#close(timeoutMs))
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close()
+  }
+
+  async #close(timeoutMs: number): Promise<void> {
+    try {
+      if (timeoutMs > 0) await this.#archiveWithin(timeoutMs)
+    } finally {
+      await this.#stop()
+    }
+  }
+
+  #archiveWithin(timeoutMs: number): Promise<unknown> {
+    const { log, inside } = this.#parts
+    const refusal = `Cannot write a last point of ${log.path}`
+    if (inside.state() === 'closed') {
+      throw new BackupError('CLOSED', `${refusal}: close the backup before the log`)
+    }
+    return new Promise((resolve, reject) => {
+      const timer = inside.io.clock.after(timeoutMs, () => {
+        const { troubles } = this.#archiver.status
+        const message = [`${refusal} within ${timeoutMs} ms.`, ...troubles].join(' ')
+        reject(new BackupError('UNAVAILABLE', message))
+      })
+      this.archiveNow()
+        .finally(() => timer.cancel())
+        .then(resolve, reject)
+    })
+  }
+
+  async #stop(): Promise<void> {
+    this.#watchTimer?.cancel()
+    await this.#archiver.stop()
+    this.#parts.store.close()
+    backedUp.delete(this.#parts.log)
+  }
+
+  /** Ends the backup of a log that was closed, and tells when points begin or cease to fail. */
+  #watch(): void {
+    const { log, inside, settings } = this.#parts
+    const { troubles, ageMs } = this.#archiver.status
+    if (inside.state() === 'closed') return void this.#stop()
+    this.#watchTimer = inside.io.clock.after(settings.intervalMs, () => this.#watch())
+    if (troubles.length > 0 && ageMs > 3 * settings.intervalMs) this.#fails(troubles.join(' '))
+    if (troubles.length > 0 || ageMs > 3 * settings.intervalMs || !this.#isFailing) return
+    this.#isFailing = false
+    this.#tell('info', 'backup.resumed', `The backup of ${log.path} is current again`)
+  }
+
+  async #noteBeginning(): Promise<void> {
+    const { log, inside, store, lineage } = this.#parts
+    // Another process may own the directory of a closed log.
+    if (inside.state() === 'closed') throw new ArchiveError('CLOSED', `${log.path} is closed`)
+    await saveLineage(inside.io, log.path, { ...lineage, begunAt: [...lineage.begunAt, store.url] })
+    this.#isBegun = true
+  }
+
+  #onEvent(event: ArchiverEvent): void {
+    const { path } = this.#parts.log
+    if (event.kind === 'warning') this.#tell('warn', 'backup.warning', event.message)
+    if (event.kind === 'gap') {
+      const { offset, offsetEnd } = event.gap
+      const message = `${path} removed the offsets ${offset} to ${offsetEnd - 1} before they were archived`
+      // A program that truncates behind its snapshots does this all the time, and loses no state.
+      const isCovered = (this.#archiver.status.point?.files.size ?? 0) > 0
+      this.#tell(isCovered ? 'info' : 'warn', 'backup.gap', message)
+    }
+    if (event.kind === 'failure') {
+      const { error } = event
+      const isLost = error instanceof ArchiveError && error.code === 'NO_ARCHIVE'
+      const advice = isLost ? `. To begin a new archive, delete ${path}/${LINEAGE_FILE}` : ''
+      this.#fails(error.message + advice)
+    }
+  }
+
+  #fails(reason: string): void {
+    if (this.#isFailing) return
+    this.#isFailing = true
+    this.#tell('error', 'backup.failing', `The backup of ${this.#parts.log.path} is behind. ${reason}`)
+  }
+
+  #tell(level: 'info' | 'warn' | 'error', event: string, message: string): void {
+    // In a step of its own, so that a listener that throws does not stop the archiver.
+    queueMicrotask(() => tell(this.#parts.options, { level, event, message }))
+  }
+}

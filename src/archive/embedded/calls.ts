@@ -1,0 +1,43 @@
+/** What all calls of a program share. */
+import { keepingAlive, nodeOpenStore } from '../../io/index.ts'
+import type { ObjectStore } from '../../io/index.ts'
+import type { LogEvent } from '../../log/embedded/index.ts'
+import { EMBEDDED_TOPIC } from '../../log/index.ts'
+import { parseArchiveKey } from '../format/cipher.ts'
+import type { Point } from '../point.ts'
+import type { BackupPoint, StoreOptions } from './contracts.ts'
+import { asBackupError, invalid } from './errors.ts'
+
+/** The log's name in the archive, and its directory's. */
+export const LOG_NAME = `${EMBEDDED_TOPIC}-0`
+
+/** The process lives as long as `work`, whose operating errors become BackupErrors. */
+export async function call<T>(work: () => Promise<T>): Promise<T> {
+  try {
+    return await keepingAlive(work)
+  } catch (error) {
+    throw asBackupError(error)
+  }
+}
+
+export function openStore({ url, s3 = {} }: StoreOptions): Promise<ObjectStore> {
+  if (typeof url !== 'string') throw invalid('url', typeof url, 'text')
+  return nodeOpenStore({ url, s3 })
+}
+
+export function keyOf({ encryptionKey }: StoreOptions): Buffer | undefined {
+  if (encryptionKey === undefined) return undefined
+  if (typeof encryptionKey === 'string') return parseArchiveKey(encryptionKey)
+  throw invalid('encryptionKey', typeof encryptionKey, 'text')
+}
+
+/** Without a listener, a backup must still not fail unnoticed. */
+export function tell({ onEvent }: StoreOptions, event: LogEvent): void {
+  if (onEvent !== undefined) onEvent(event)
+  else if (event.level !== 'info') process.emitWarning(event.message, 'HighwaterWarning')
+}
+
+export function backupPointOf({ id, timeMs, isExact, logs }: Point): BackupPoint {
+  const { start = 0, end = 0 } = logs.get(LOG_NAME) ?? {}
+  return { id, timeMs, isExact, start, end }
+}

@@ -1,0 +1,96 @@
+/** The backup of an embedded log, as a program sees it. */
+import type { S3Settings } from '../../io/index.ts'
+import type { LogEvent, LogIo } from '../../log/embedded/index.ts'
+import type { PointSummary } from '../point.ts'
+
+export interface StoreOptions {
+  /** `s3://bucket/prefix` or `file:///path`. The bucket or the folder must exist. */
+  readonly url: string
+  readonly s3?: S3Settings
+  /** 32 bytes, as base64 or hex. Without it, nothing is encrypted. */
+  readonly encryptionKey?: string
+  /** Receives events for the operator. Without it, warnings and errors become the process's warnings. */
+  readonly onEvent?: (event: LogEvent) => void
+}
+
+export interface BackupOptions extends StoreOptions {
+  /** The newest point is about this old at most. Default 10 s. */
+  readonly intervalMs?: number
+  /** How long points are kept. The newest one always stays. Default 7 days; may be Infinity. */
+  readonly retentionMs?: number
+}
+
+export interface ArchiveOptions extends StoreOptions {
+  /** The archive's id. Needed only if the store has archives of several logs. */
+  readonly archive?: string
+}
+
+export interface VerifyOptions extends ArchiveOptions {
+  /** The id of a point. Default: all points. */
+  readonly point?: string
+  readonly onProgress?: (doneBytes: number, totalBytes: number) => void
+}
+
+export interface RestoreOptions extends ArchiveOptions {
+  /** The id of a point. Default: the newest. */
+  readonly point?: string
+  /** Takes the latest point at or before this time. */
+  readonly time?: Date | number
+  /** Also takes a point that lacks records, because they were still being copied or could not be read. */
+  readonly allowInexact?: boolean
+  readonly onProgress?: (doneBytes: number, totalBytes: number) => void
+  /** For the restored directory, as in `openLog`. */
+  readonly io?: LogIo
+}
+
+/** A running backup. It does not keep the process alive, except while one of its promises is open. */
+export interface Backup extends AsyncDisposable {
+  /** The archive's id, which is its folder in the store. */
+  readonly archive: string
+  status(): BackupStatus
+  /**
+   * Flushes the log, and resolves with a point that holds all that was appended before the call.
+   * Rejects with BackupError if that fails. The backup goes on all the same.
+   */
+  archiveNow(): Promise<BackupPoint>
+  /**
+   * Writes a last point, and ends the backup. Call it before closing the log. Rejects with
+   * BackupError if there is no such point within `timeoutMs` (default 30 s; 0 tries none). The backup
+   * has ended all the same.
+   */
+  close(options?: { readonly timeoutMs?: number }): Promise<void>
+  /** `await using backup = await startBackup(...)` closes it. */
+  [Symbol.asyncDispose](): Promise<void>
+}
+
+/** A point, and the offsets that a log has after it was restored from it. */
+export interface BackupPoint extends PointSummary {
+  readonly start: number
+  readonly end: number
+}
+
+export interface BackupStatus {
+  /** The newest exact point. Null while none is known. */
+  readonly point: BackupPoint | null
+  /** How long ago the log's durable records were last known to be those of {@link point}. */
+  readonly ageMs: number
+  /** Why the last attempt gave no exact point. Empty if all is well. */
+  readonly troubles: readonly string[]
+  readonly gaps: readonly BackupGap[]
+  readonly uploadedBytes: number
+  readonly requests: number
+  readonly failures: number
+}
+
+/** Records that the log removed before they were archived. */
+export interface BackupGap {
+  readonly offset: number
+  readonly offsetEnd: number
+  readonly noticedMs: number
+}
+
+export interface ArchiveInfo {
+  readonly id: string
+  readonly createdMs: number
+  readonly isEncrypted: boolean
+}

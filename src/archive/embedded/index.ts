@@ -1,0 +1,21 @@
+/** `highwater/log/backup`: backup and restore of an embedded log. See docs/guides/embedded-log.md. */
+export type { S3Settings } from '../../io/index.ts'
+export type { PointSummary } from '../point.ts'
+export type { Problem, Verdict } from '../reading/verify.ts'
+export { startBackup } from './backup.ts'
+export type {
+  ArchiveInfo,
+  ArchiveOptions,
+  Backup,
+  BackupGap,
+  BackupOptions,
+  BackupPoint,
+  BackupStatus,
+  RestoreOptions,
+  StoreOptions,
+  VerifyOptions,
+} from './contracts.ts'
+export { BackupError } from './errors.ts'
+export type { BackupErrorCode } from './errors.ts'
+export { listArchives, listPoints, verifyArchive } from './reading.ts'
+export { restoreLog } from './restore.ts'

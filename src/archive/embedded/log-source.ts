@@ -1,0 +1,119 @@
+/** An open embedded log as the archiver's source: its durable records, and its snapshots as files. */
+import type { Disk } from '../../io/index.ts'
+import { decodeSnapshot, SNAPSHOT_HEADER_BYTES, snapshotOffsetOf } from '../../log/index.ts'
+import type { LogInside } from '../../log/index.ts'
+import { offsetEndOf, readBatchHeader } from '../../records/index.ts'
+import type { BatchHeader } from '../../records/index.ts'
+import type { Fetched, Reading, Source, SourceFile, Want } from '../source.ts'
+import { LOG_NAME } from './calls.ts'
+
+/** Small, because the checksums are computed on the program's event loop. */
+const READ_BYTES_MAX = 2 * 1024 * 1024
+
+export class LogSource implements Source {
+  readonly #path: string
+  readonly #log: LogInside
+  /** The versions of the snapshots that have failed their checksum. */
+  readonly #damaged = new Set<string>()
+  /** How many truncations there had been at the last reading, and when the archive last agreed. */
+  #readCutCount: number
+  #agreedCutCount: number
+
+  constructor(path: string, log: LogInside) {
+    this.#path = path
+    this.#log = log
+    this.#readCutCount = this.#agreedCutCount = log.cuts.count
+  }
+
+  /** It takes one step of the event loop, so records and snapshots are of the same moment. */
+  async read(): Promise<Reading> {
+    const { partition, cuts, io } = this.#log
+    const state = this.#log.state()
+    if (state !== 'open') throw new Error(`The log ${this.#path} is ${state}.`)
+    const start = partition.logStart
+    const end = Math.max(start, partition.durableEnd)
+    const files = new Map<string, SourceFile>()
+    let damagedName: string | null = null
+    for (const { name } of io.disk.list(this.#path)) {
+      const offset = snapshotOffsetOf(name)
+      if (offset === null || offset < start || offset > end) continue
+      const version = headerOf(io.disk, `${this.#path}/${name}`)
+      if (this.#damaged.has(version)) damagedName = name
+      else files.set(name, { version, read: () => this.#readSnapshot(name, offset, version) })
+    }
+    const isUncovered = damagedName !== null && start > 0 && files.size === 0
+    this.#readCutCount = cuts.count
+    return {
+      doubts: isUncovered ? [`${damagedName} is damaged, and no other covers the start.`] : [],
+      logs: new Map([[LOG_NAME, { start, end, version: cuts.count, tombstoneMs: null }]]),
+      files,
+    }
+  }
+
+  async fetch(wants: readonly Want[], bytesMax: number): Promise<Fetched[]> {
+    const [want] = wants
+    if (want === undefined) return []
+    const answer = await this.#answer(want, Math.min(bytesMax, READ_BYTES_MAX))
+    const isCut = this.#log.cuts.tookBelow(want.offsetEnd, this.#readCutCount)
+    return [isCut ? { log: want.log, kind: 'failed', reason: 'it was truncated' } : answer]
+  }
+
+  markOf(header: BatchHeader): number {
+    return header.crc | 0
+  }
+
+  async #answer(want: Want, bytesMax: number): Promise<Fetched> {
+    const { log, offset, offsetEnd, previous, expectedBytes = bytesMax } = want
+    if (previous !== null && !(await this.#has(previous))) return { log, kind: 'diverged' }
+    this.#agreedCutCount = this.#readCutCount
+    if (offset >= offsetEnd) return { log, kind: 'batches', bytes: Buffer.alloc(0) }
+    const maxBytes = Math.min(bytesMax, expectedBytes)
+    const options = { maxBytes, offsetEndMax: offsetEnd, minOneBatch: true }
+    const result = await this.#log.partition.read(offset, options)
+    if (result.kind === 'batches') return { log, kind: 'batches', bytes: result.buffer }
+    if (result.kind === 'corrupt') return { log, kind: 'failed', reason: result.message }
+    if (offset < result.logStart) return { log, kind: 'removed', start: result.logStart }
+    return { log, kind: 'failed', reason: `it ends at offset ${result.logEnd}` }
+  }
+
+  /** The checksum tells of truncations that happened while no backup ran. */
+  async #has({ offsetEnd, mark }: NonNullable<Want['previous']>): Promise<boolean> {
+    const { partition, cuts } = this.#log
+    if (cuts.tookBelow(offsetEnd, this.#agreedCutCount)) return false
+    const options = { maxBytes: 0, offsetEndMax: partition.durableEnd, minOneBatch: true }
+    const result = await partition.read(offsetEnd - 1, options)
+    if (result.kind === 'outOfRange') return offsetEnd <= result.logStart
+    // The archive may have the only sound copy, so it keeps it.
+    if (result.kind === 'corrupt') return true
+    if (result.buffer.length === 0) return false
+    const header = readBatchHeader(result.buffer, 0)
+    return offsetEndOf(header) === offsetEnd && this.markOf(header) === mark
+  }
+
+  async #readSnapshot(name: string, offset: number, version: string): Promise<Buffer> {
+    const file = this.#log.io.disk.open(`${this.#path}/${name}`, 'read')
+    try {
+      const bytes = Buffer.allocUnsafe(file.size())
+      await file.readLater(bytes, 0)
+      if (bytes.toString('hex', 0, SNAPSHOT_HEADER_BYTES) !== version) {
+        throw new Error('it was replaced')
+      }
+      if (decodeSnapshot(bytes, offset) !== null) return bytes
+      this.#damaged.add(version)
+      throw new Error('it is damaged')
+    } finally {
+      file.close()
+    }
+  }
+}
+
+/** It holds the snapshot's offset, size and checksum. */
+function headerOf(disk: Disk, path: string): string {
+  const file = disk.open(path, 'read')
+  try {
+    const header = Buffer.alloc(SNAPSHOT_HEADER_BYTES)
+    return header.toString('hex', 0, file.read(header, 0))
+  } finally {
+    file.close()
+  }
+}

@@ -1,0 +1,64 @@
+/** Looks at the archives of logs. All these functions reject with BackupError. */
+import { nodeClock, nodeEntropy } from '../../io/index.ts'
+import type { ObjectStore } from '../../io/index.ts'
+import type { PointSummary } from '../point.ts'
+import { findArchives } from '../reading/find.ts'
+import { ArchiveReader } from '../reading/reader.ts'
+import type { Verdict } from '../reading/verify.ts'
+import { call, keyOf, openStore, tell } from './calls.ts'
+import type { ArchiveInfo, ArchiveOptions, StoreOptions, VerifyOptions } from './contracts.ts'
+
+const DEPS = { clock: nodeClock, entropy: nodeEntropy }
+
+/** The archives of logs in a store, oldest first. */
+export function listArchives(options: StoreOptions): Promise<ArchiveInfo[]> {
+  return withStore(options, async (store) =>
+    (await findArchives(DEPS, store))
+      .filter(({ kind }) => kind === 'log')
+      .map(({ id, createdMs, isEncrypted }) => ({ id, createdMs, isEncrypted })),
+  )
+}
+
+/** An archive's points, oldest first. */
+export function listPoints(options: ArchiveOptions): Promise<PointSummary[]> {
+  return withStore(options, async (store) => (await openReader(store, options)).points())
+}
+
+/** Reads and checks an archive. Damaged and missing objects are named in the result. */
+export function verifyArchive(options: VerifyOptions): Promise<Verdict> {
+  const { point, onProgress } = options
+  return withHeldArchive(options, (reader) => reader.verify({ id: point, onProgress }))
+}
+
+/** The archive's retention removes nothing while `work` runs. */
+export function withHeldArchive<T>(
+  options: ArchiveOptions,
+  work: (reader: ArchiveReader) => Promise<T>,
+): Promise<T> {
+  return withStore(options, async (store) => {
+    const reader = await openReader(store, options)
+    const hold = await reader.hold((message) =>
+      tell(options, { level: 'warn', event: 'backup.warning', message }),
+    )
+    try {
+      return await work(reader)
+    } finally {
+      await hold.release()
+    }
+  })
+}
+
+function openReader(store: ObjectStore, options: ArchiveOptions): Promise<ArchiveReader> {
+  return ArchiveReader.open(DEPS, store, { id: options.archive, kind: 'log', key: keyOf(options) })
+}
+
+function withStore<T>(options: StoreOptions, work: (store: ObjectStore) => Promise<T>): Promise<T> {
+  return call(async () => {
+    const store = await openStore(options)
+    try {
+      return await work(store)
+    } finally {
+      store.close()
+    }
+  })
+}

@@ -1,0 +1,26 @@
+/**
+ * What `highwater/log/backup` knows of an embedded log. That is another bundle with its own copy of
+ * each class, so it tells the errors that come from here by their `code`.
+ */
+import type { PartitionLog } from '../partition-log.ts'
+import type { Cuts } from './cuts.ts'
+import type { LogIo } from './options.ts'
+
+/** The directory holds one partition, `<path>/log-0`, in Apache Kafka's layout. */
+export const EMBEDDED_TOPIC = 'log'
+/**
+ * An embedded log belongs to no cluster. With these ids, it and a broker refuse each other's
+ * directories.
+ */
+export const EMBEDDED_IDENTITY = { clusterId: 'embedded', nodeId: 0 } as const
+
+/** The property of an open log that holds its {@link LogInside}. Change the number with that shape. */
+export const LOG_INSIDE: unique symbol = Symbol.for('highwater.log.inside.1')
+
+export interface LogInside {
+  readonly io: LogIo
+  readonly partition: Pick<PartitionLog, 'logStart' | 'durableEnd' | 'read'>
+  readonly cuts: Pick<Cuts, 'count' | 'tookBelow'>
+  /** While it is `truncating`, records and snapshots may not fit together. */
+  state(): 'open' | 'truncating' | 'closed'
+}
