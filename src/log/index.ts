@@ -5,7 +5,11 @@ export type { LogConfig } from './config.ts'
 export { EMBEDDED_IDENTITY, EMBEDDED_TOPIC, LOG_INSIDE } from './embedded/inside.ts'
 export type { LogInside } from './embedded/inside.ts'
 export { DEFAULTS as EMBEDDED_DEFAULTS } from './embedded/options.ts'
-export { decodeSnapshot, SNAPSHOT_HEADER_BYTES, snapshotOffsetOf } from './embedded/snapshot-store.ts'
+export {
+  decodeSnapshot,
+  SNAPSHOT_HEADER_BYTES,
+  snapshotOffsetOf,
+} from './embedded/snapshot-store.ts'
 export { isDiskFull, LogError } from './errors.ts'
 export { readJournal } from './journal/dump.ts'
 export type { JournalFrame } from './journal/dump.ts'

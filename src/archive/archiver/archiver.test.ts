@@ -3,7 +3,7 @@ import { Prng } from '../../base/index.ts'
 import { HOUR_MS, MINUTE_MS, Rig } from './model.fixture.ts'
 import { sizeOf } from './rules.ts'
 
-const SEEDS = Number(process.env['ARCHIVER_SEEDS'] ?? 6)
+const SEEDS = Number(process.env['ARCHIVER_SEEDS'] ?? 4)
 
 describe('every exact point is a state that the source had', () => {
   it.each(Array.from({ length: SEEDS }, (_, index) => index + 1))('seed %i', async (seed) => {

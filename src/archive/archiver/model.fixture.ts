@@ -223,12 +223,8 @@ export class Rig {
     )
   }
 
-  async finish<T>(work: Promise<T>): Promise<T> {
-    let isDone = false
-    const end = (): void => void (isDone = true)
-    work.then(end, end)
-    await this.world.run({ until: () => isDone })
-    return work
+  finish<T>(work: Promise<T>): Promise<T> {
+    return this.world.settle(work)
   }
 
   async restart(): Promise<void> {

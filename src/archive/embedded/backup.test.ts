@@ -59,8 +59,12 @@ it('restores offsets and snapshots, at the newest point or an earlier one, with 
   expect(backup.status()).toMatchObject({ point: { start: 2, end: 4 }, gaps: [], troubles: [] })
   expect(await restored({ encryptionKey })).toEqual(['2 (ab)', '2 c', '3 d'])
   expect(await restored({ encryptionKey, point: first.id })).toEqual(['0 a', '1 b', '2 c'])
-  expect(await listPoints({ url, encryptionKey })).toContainEqual(expect.objectContaining({ id: first.id }))
-  await expect(restored({ encryptionKey, time: new Date(0) })).rejects.toMatchObject({ code: 'NO_POINT' })
+  expect(await listPoints({ url, encryptionKey })).toContainEqual(
+    expect.objectContaining({ id: first.id }),
+  )
+  await expect(restored({ encryptionKey, time: new Date(0) })).rejects.toMatchObject({
+    code: 'NO_POINT',
+  })
   await expect(restored()).rejects.toMatchObject({ name: 'BackupError', code: 'NO_KEY' })
 })
 
@@ -93,7 +97,9 @@ it('follows a log that begins anew, and reports the gap', async () => {
 })
 
 it('archives no record that is not durable', async () => {
-  const log = await openLog(at('log'), { io: { ...machineIo, clock: { ...machineIo.clock, after: () => ({ cancel() {} }) } } })
+  const log = await openLog(at('log'), {
+    io: { ...machineIo, clock: { ...machineIo.clock, after: () => ({ cancel() {} }) } },
+  })
   await log.commit('a')
   log.append('b')
   const backup = await startBackup(log, { url })
@@ -150,7 +156,12 @@ it('refuses wrong options, a second backup, and a last point of a closed log', a
   const { log, backup } = await start('log')
   await expect(startBackup(log, { url })).rejects.toMatchObject({ code: 'BUSY' })
   await backup.close()
-  for (const wrong of [{ url: 'store' }, { intervalMs: NaN }, { retentionMs: -1 }, { encryptionKey: 'x' }]) {
+  for (const wrong of [
+    { url: 'store' },
+    { intervalMs: NaN },
+    { retentionMs: -1 },
+    { encryptionKey: 'x' },
+  ]) {
     await expect(startBackup(log, { url, ...wrong })).rejects.toMatchObject({ code: 'INVALID' })
   }
   const late = await startBackup(log, { url })

@@ -196,7 +196,11 @@ class RunningBackup implements Backup {
   #fails(reason: string): void {
     if (this.#isFailing) return
     this.#isFailing = true
-    this.#tell('error', 'backup.failing', `The backup of ${this.#parts.log.path} is behind. ${reason}`)
+    this.#tell(
+      'error',
+      'backup.failing',
+      `The backup of ${this.#parts.log.path} is behind. ${reason}`,
+    )
   }
 
   #tell(level: 'info' | 'warn' | 'error', event: string, message: string): void {
