@@ -1,19 +1,12 @@
-/**
- * The partitions that this node has replicas of, following the metadata image. A replicated
- * partition opens as soon as it has a leader. One without other replicas opens at its first use, so
- * that ten thousand idle ones cost next to nothing.
- */
-import { partitionName, ZERO_UUID } from '../base/index.ts'
+/** The partitions that this node has replicas of, and their roles, following the metadata image. */
+import { ZERO_UUID } from '../base/index.ts'
 import type { Uuid } from '../base/index.ts'
 import { Budget, Turns } from '../io/index.ts'
 import type { Clock, Telemetry, Timer } from '../io/index.ts'
-import { LogError } from '../log/index.ts'
-import type { LogManager, PartitionLog, StoredLog } from '../log/index.ts'
+import type { LogManager, PartitionLog } from '../log/index.ts'
 import {
   configResourceTypes,
   COORDINATOR_TOPICS,
-  directoryIds,
-  LOG_DIRECTORIES_SINCE,
   SHARE_STATE_TOPIC,
   TRANSACTIONS_TOPIC,
 } from '../metadata/index.ts'
@@ -28,7 +21,6 @@ import type {
 } from '../metadata/index.ts'
 import type { NodeConnection } from '../rpc/index.ts'
 import { timingOf } from '../silence/index.ts'
-import { DirectoryAssignments } from './directories-driver.ts'
 import { Fetchers, fetcherSettings } from './follower/fetchers.ts'
 import { checkPartition, checkRole } from './invariants.ts'
 import { IsrChanges } from './leader/isr-driver.ts'
@@ -42,12 +34,15 @@ import type {
   AssignedReplicas,
   AssignReplicas,
 } from './messages.ts'
-import { OpenQueue } from './open-queue.ts'
+import { ignoreLogError } from './log-errors.ts'
+import { Opener } from './opener.ts'
+import type { UnopenedReplica } from './opener.ts'
 import { Partition } from './partition.ts'
 import type { TopicPolicy } from './policy.ts'
 import { RefusedTopics } from './refused-topics.ts'
 import { Repairs } from './repair/repair-driver.ts'
 import type { RepairCounts } from './repair/repair-driver.ts'
+import { ReplicaDirectories } from './replica-directories.ts'
 import { isThrottledReplica, ReplicationThrottle } from './throttle.ts'
 
 /** A change reaches this many partitions at once, so that a failover waits behind no other change. */
@@ -78,20 +73,14 @@ export interface PartitionsOptions {
   connectTo(brokerId: number): Promise<NodeConnection>
 }
 
-/** A replica that this node should have, but whose log it cannot create or open. */
-export interface UnopenedReplica {
-  readonly topic: string
-  readonly partition: number
-  readonly problem: string
-}
-
 export class Partitions {
   readonly #options: PartitionsOptions
   readonly #byTopic = new Map<Uuid, Map<number, Partition>>()
   readonly #traffic = new Map<Uuid, TopicTraffic>()
   readonly #fetchers: Fetchers
   readonly #isrChanges: IsrChanges
-  readonly #directories: DirectoryAssignments
+  readonly #directories: ReplicaDirectories
+  readonly #opener: Opener
   readonly #repairs: Repairs
   readonly #refused: RefusedTopics
   readonly #leaderEnv: LeaderEnv
@@ -101,11 +90,6 @@ export class Partitions {
   readonly #changes: Turns
   /** Open partitions for which a change waits in {@link #changes}. */
   readonly #outdated = new Set<Partition>()
-  readonly #toOpen = new OpenQueue((topicId, index) => this.#openInTurn(topicId, index))
-  /** Partitions whose log is being opened, by topic id and index. */
-  readonly #opening = new Map<string, Promise<Partition>>()
-  /** Partitions whose last open has failed, by topic id and index. */
-  readonly #unopened = new Map<string, UnopenedReplica>()
   /** How many partitions the newest change has touched. */
   #refreshCount = 0
   #timer: Timer | null = null
@@ -128,13 +112,15 @@ export class Partitions {
       ),
     })
     this.#isrChanges = new IsrChanges(options)
-    this.#directories = new DirectoryAssignments(options, ({ topicId, index, directoryId }) => {
-      const topic = options.image().topics.byId(topicId)?.name
-      if (topic !== undefined)
-        void options.logs.moves.confirm({ topic, partition: index }, directoryId)
-    })
     this.#repairs = new Repairs(options)
     this.#refused = new RefusedTopics(options)
+    this.#directories = new ReplicaDirectories(options, this.#refused, () => this.onDirFailure())
+    this.#opener = new Opener(options, {
+      refused: this.#refused,
+      logCalls: this.#logCalls,
+      isOpen: (topicId, index) => this.peek(topicId, index) !== undefined,
+      add: (log, topicId, image) => this.#add(log, topicId, image),
+    })
     const { doubtMs, dropsEarly } = timingOf(options.settings())
     const vigil = new Vigil(clock, dropsEarly)
     const epochOf = (id: number): number | null => options.image().cluster.broker(id)?.epoch ?? null
@@ -197,12 +183,12 @@ export class Partitions {
   }
 
   unopened(): UnopenedReplica[] {
-    return [...this.#unopened.values()]
+    return this.#opener.unopened()
   }
 
   /** True if the last attempt to open the replica's log has failed. */
   isUnopened(topic: TopicImage, index: number): boolean {
-    return this.#unopened.size > 0 && this.#unopened.has(keyOf(topic, index))
+    return this.#opener.hasFailed(topic, index)
   }
 
   /** Counts of the ISR changes that this node has proposed. */
@@ -220,7 +206,7 @@ export class Partitions {
    * The promise rejects with LogError (CLOSED if the replica was removed meanwhile).
    */
   get(topic: TopicImage, image: PartitionImage): Partition | Promise<Partition> {
-    return this.#current(topic.id, image.index) ?? this.#open(topic, image)
+    return this.#current(topic.id, image.index) ?? this.#opener.open(topic, image)
   }
 
   /** Returns the partition if this node follows it now. Uses `name` if `topicId` is zero. */
@@ -244,7 +230,7 @@ export class Partitions {
    * process, which may have had other disks.
    */
   start(image: MetadataImage): void {
-    this.#reportMoves(image)
+    this.#directories.reportMoves(image)
     this.#leaveOthers(image.topics)
     this.#scheduleCheck()
     for (const topic of image.topics) {
@@ -257,7 +243,7 @@ export class Partitions {
    * reported a log dir for it. Call it before {@link start}.
    */
   declareLost(topicId: Uuid, index: number): void {
-    this.#directories.note(topicId, index, directoryIds.LOST)
+    this.#directories.declareLost(topicId, index)
   }
 
   /**
@@ -316,7 +302,7 @@ export class Partitions {
   /** Stops fetchers, repairs and controller requests, ends all roles, and waits for them. */
   async close(): Promise<void> {
     this.#isClosed = true
-    this.#opening.clear()
+    this.#opener.close()
     this.#timer?.cancel()
     this.#leaderEnv.vigil.close()
     this.#isrChanges.close()
@@ -332,7 +318,7 @@ export class Partitions {
   }
 
   async #checkAll(): Promise<void> {
-    this.#toOpen.check()
+    this.#opener.check()
     const budget = new Budget(this.#options.clock, 'background')
     for (const { id, partitions } of this.#options.image().topics) {
       for (const { index } of partitions) {
@@ -358,7 +344,7 @@ export class Partitions {
     const image = topic?.partitions[index]
     if (topic === undefined || image === undefined) return
     if (image.leader < 0) this.#refreshNow(topicId, index)
-    else this.#openIfNeeded(topic, image)
+    else this.#opener.openIfNeeded(topic, image)
   }
 
   /**
@@ -407,7 +393,7 @@ export class Partitions {
   #refresh(topic: TopicImage, image: PartitionImage): void {
     const partition = this.#byTopic.get(topic.id)?.get(image.index)
     if (!image.replicas.includes(this.#options.nodeId)) {
-      const isKnown = partition !== undefined || this.#opening.has(keyOf(topic, image.index))
+      const isKnown = partition !== undefined || this.#opener.isOpening(topic, image.index)
       if (isKnown) this.#leave(topic, image.index)
       return
     }
@@ -418,8 +404,8 @@ export class Partitions {
       // The only replica that can lead may be here, in a log dir unknown to the controller.
       const stored = image.leader < 0 ? logs.get(topic.name, image.index) : null
       if (stored !== null)
-        this.#noteDirectory(topic.id, stored.logDir, image, () => stored.belongsTo(topic.id))
-      this.#openIfNeeded(topic, image)
+        this.#directories.report(topic.id, stored.logDir, image, () => stored.belongsTo(topic.id))
+      this.#opener.openIfNeeded(topic, image)
       return
     }
     if (!partition.isUsable) return
@@ -432,82 +418,8 @@ export class Partitions {
     const log = this.#close(topic, index)?.log
     log?.configure({ ...log.config, cleanupDelete: false, cleanupCompact: false })
     const canLeave = isr.length > 1 && isr.includes(this.#options.nodeId)
-    if (canLeave) this.#directories.note(topic.id, index, directoryIds.LOST)
+    if (canLeave) this.#directories.declareLost(topic.id, index)
     this.#refused.report(topic.name)
-  }
-
-  #openIfNeeded(topic: TopicImage, image: PartitionImage): void {
-    if (this.#needsOpening(topic, image)) this.#toOpen.add(topic.id, image.index)
-  }
-
-  #openInTurn(topicId: Uuid, index: number): Promise<unknown> | null {
-    const topic = this.#options.image().topics.byId(topicId)
-    const image = topic?.partitions[index]
-    if (topic === undefined || image === undefined || !this.#needsOpening(topic, image)) return null
-    return this.#open(topic, image).catch(ignoreLogError)
-  }
-
-  /** A partition with one replica waits for its first use, unless its high watermark lags. */
-  #needsOpening(topic: TopicImage, { index, leader, replicas }: PartitionImage): boolean {
-    if (this.#isClosed || leader < 0 || !replicas.includes(this.#options.nodeId)) return false
-    if (this.#byTopic.get(topic.id)?.has(index) || this.#opening.has(keyOf(topic, index)))
-      return false
-    if (this.#refused.has(topic.name)) return false
-    return replicas.length > 1 || this.#hasUncommittedEnd(topic.name, index)
-  }
-
-  /**
-   * True if background recovery has found records above the checkpointed high watermark. Retention
-   * and compaction stop there, and only a leader moves it.
-   */
-  #hasUncommittedEnd(topic: string, index: number): boolean {
-    try {
-      const log = this.#options.logs.get(topic, index)?.opened ?? null
-      return log !== null && log.highWatermark < log.logEnd
-    } catch (error) {
-      ignoreLogError(error)
-      return false
-    }
-  }
-
-  #open(topic: TopicImage, image: PartitionImage): Promise<Partition> {
-    const key = keyOf(topic, image.index)
-    const known = this.#opening.get(key)
-    if (known !== undefined) return known
-    const { logs, nodeId } = this.#options
-    if (this.#isClosed || !image.replicas.includes(nodeId))
-      return Promise.reject(gone(topic, image))
-    const refusal = this.#refused.reasonOf(topic.name)
-    if (refusal !== null) return Promise.reject(new LogError('UNREADABLE', refusal))
-    const config = this.#options.policyOf(topic.name, image).log
-    // #close and close() withdraw an open by removing its entry.
-    const finish = (): boolean => this.#opening.get(key) === opening && this.#opening.delete(key)
-    const opening: Promise<Partition> = new Promise<PartitionLog>((resolve) => {
-      this.#logCalls.do(() => resolve(logs.openOrCreate(topic.name, image.index, topic.id, config)))
-    }).then(
-      (log) => {
-        const newest = this.#options.image().topics.byId(topic.id)?.partitions[image.index]
-        if (!finish() || newest === undefined) throw gone(topic, image)
-        this.#unopened.delete(key)
-        return this.#add(log, topic.id, newest)
-      },
-      (error: unknown) => {
-        if (finish() && error instanceof LogError) this.#noteUnopened(topic, image.index, error)
-        throw error
-      },
-    )
-    this.#opening.set(key, opening)
-    return opening
-  }
-
-  /** Clients hear only KAFKA_STORAGE_ERROR, and try again. The log says why, once for each cause. */
-  #noteUnopened(topic: TopicImage, partition: number, { code, message: problem }: LogError): void {
-    const key = keyOf(topic, partition)
-    if (code === 'CLOSED' || this.#unopened.get(key)?.problem === problem) return
-    this.#unopened.set(key, { topic: topic.name, partition, problem })
-    const name = partitionName(topic.name, partition)
-    const message = `Cannot open ${name}: ${problem}`
-    this.#options.telemetry.log('error', 'replica.open.failed', message, { partition: name })
   }
 
   #add(log: PartitionLog, topicId: Uuid, image: PartitionImage): Partition {
@@ -526,67 +438,12 @@ export class Partitions {
     const { leader, leaderEpoch } = image
     partition.log.configure(policy.log)
     this.#setThrottles(partition, image)
-    this.#noteDirectory(partition.topicId, partition.log.logDir, image)
+    this.#directories.report(partition.topicId, partition.log.logDir, image)
     if (leader === nodeId) partition.lead(image, policy, this.#leaderEnv)
     else if (leader < 0) partition.stand(leaderEpoch)
     else {
       const options = { leaderId: leader, leaderEpoch, telemetry }
       partition.follow(options, policy, (follower) => this.#fetchers.add(follower))
-    }
-  }
-
-  /**
-   * Tells the controller the replica's log dir if it differs. `isOurs` may read a file, so it is
-   * last.
-   */
-  #noteDirectory(
-    topicId: Uuid,
-    logDir: string,
-    image: PartitionImage,
-    isOurs = (): boolean => true,
-  ): void {
-    const { nodeId, logs } = this.#options
-    const dir = logs.dirs.find(({ path }) => path === logDir)
-    const recorded = image.directories[image.replicas.indexOf(nodeId)]
-    const directoryId = dir?.failure === null ? dir.directoryId : null
-    if (directoryId === null || directoryId === recorded || !isOurs()) return
-    this.#directories.note(topicId, image.index, directoryId)
-  }
-
-  /** From now on, and for the moves of which the last process could not tell the controller. */
-  #reportMoves({ topics, features }: MetadataImage): void {
-    const { logs, nodeId } = this.#options
-    logs.moves.onMoved = (log) => this.#moved(log)
-    for (const log of logs.moves.unconfirmed()) this.#moved(log)
-    if (features.metadataVersion < LOG_DIRECTORIES_SINCE) return
-    // The target of such a move may have failed since the start looked for lost replicas.
-    for (const { topicId, partition } of logs.missing()) {
-      const image = topicId ? topics.partition(topicId, partition) : undefined
-      const directory = image?.directories[image.replicas.indexOf(nodeId)]
-      if (!topicId || directory === undefined || directory === directoryIds.LOST) continue
-      this.declareLost(topicId, partition)
-    }
-  }
-
-  /**
-   * Reports even the log dir that the image names: the replica may have moved there and back, and
-   * the first report may still arrive.
-   */
-  #moved(log: StoredLog): void {
-    const { logs, nodeId } = this.#options
-    const { topics, features } = this.#options.image()
-    const topic = topics.byName(log.topic)
-    const { directoryId, failure } = log.home
-    if (failure !== null) this.onDirFailure()
-    const isHere = topic?.partitions[log.partition]?.replicas.includes(nodeId) === true
-    if (!isHere || directoryId === null || features.metadataVersion < LOG_DIRECTORIES_SINCE) {
-      return void logs.moves.confirm(log, null)
-    }
-    try {
-      if (this.#refused.has(topic.name) || !log.belongsTo(topic.id)) return
-      this.#directories.note(topic.id, log.partition, directoryId)
-    } catch (error) {
-      ignoreLogError(error)
     }
   }
 
@@ -621,25 +478,8 @@ export class Partitions {
     const partition = partitions?.get(index)
     partitions?.delete(index)
     if (partition !== undefined) this.#outdated.delete(partition)
-    this.#opening.delete(keyOf(topic, index))
-    this.#unopened.delete(keyOf(topic, index))
+    this.#opener.withdraw(topic, index)
     void partition?.close()
     return partition
   }
-}
-
-/** A directory that could not be renamed stays. The next partition with its name sets it aside. */
-function ignoreLogError(error: unknown): void {
-  if (!(error instanceof LogError)) throw error
-}
-
-function gone({ name }: TopicImage, { index }: PartitionImage): LogError {
-  return new LogError(
-    'CLOSED',
-    `This node no longer serves a replica of ${partitionName(name, index)}`,
-  )
-}
-
-function keyOf({ id }: TopicImage, index: number): string {
-  return `${id}/${index}`
 }

@@ -1,0 +1,171 @@
+/**
+ * Opens the logs of this node's replicas. A replicated partition opens as soon as it has a leader.
+ * One without other replicas opens at its first use, so that ten thousand idle ones cost next to
+ * nothing.
+ */
+import { partitionName } from '../base/index.ts'
+import type { Uuid } from '../base/index.ts'
+import type { Telemetry, Turns } from '../io/index.ts'
+import { LogError } from '../log/index.ts'
+import type { LogManager, PartitionLog } from '../log/index.ts'
+import type { MetadataImage, PartitionImage, TopicImage } from '../metadata/index.ts'
+import { ignoreLogError } from './log-errors.ts'
+import { OpenQueue } from './open-queue.ts'
+import type { Partition } from './partition.ts'
+import type { TopicPolicy } from './policy.ts'
+import type { RefusedTopics } from './refused-topics.ts'
+
+interface OpenerEnv {
+  readonly nodeId: number
+  readonly logs: LogManager
+  readonly telemetry: Telemetry
+  policyOf(topic: string, partition: PartitionImage): TopicPolicy
+  image(): MetadataImage
+}
+
+/** Whoever keeps the partitions once they are open. */
+interface Keeper {
+  readonly refused: RefusedTopics
+  /** Keeps opens in order with the keeper's deletions. */
+  readonly logCalls: Turns
+  isOpen(topicId: Uuid, index: number): boolean
+  add(log: PartitionLog, topicId: Uuid, image: PartitionImage): Partition
+}
+
+/** A replica that this node should have, but whose log it cannot create or open. */
+export interface UnopenedReplica {
+  readonly topic: string
+  readonly partition: number
+  readonly problem: string
+}
+
+export class Opener {
+  readonly #env: OpenerEnv
+  readonly #keeper: Keeper
+  readonly #queue = new OpenQueue((topicId, index) => this.#openInTurn(topicId, index))
+  /** Partitions whose log is being opened, by topic id and index. */
+  readonly #opening = new Map<string, Promise<Partition>>()
+  /** Partitions whose last open has failed, by topic id and index. */
+  readonly #unopened = new Map<string, UnopenedReplica>()
+  #isClosed = false
+
+  constructor(env: OpenerEnv, keeper: Keeper) {
+    this.#env = env
+    this.#keeper = keeper
+  }
+
+  unopened(): UnopenedReplica[] {
+    return [...this.#unopened.values()]
+  }
+
+  hasFailed(topic: TopicImage, index: number): boolean {
+    return this.#unopened.size > 0 && this.#unopened.has(keyOf(topic, index))
+  }
+
+  isOpening(topic: TopicImage, index: number): boolean {
+    return this.#opening.has(keyOf(topic, index))
+  }
+
+  /** Opens the replica in its turn, unless it may wait for its first use. */
+  openIfNeeded(topic: TopicImage, image: PartitionImage): void {
+    if (this.#needsOpening(topic, image)) this.#queue.add(topic.id, image.index)
+  }
+
+  /** Opens the replica now. Rejects with LogError (CLOSED if the open was withdrawn meanwhile). */
+  open(topic: TopicImage, image: PartitionImage): Promise<Partition> {
+    const key = keyOf(topic, image.index)
+    const known = this.#opening.get(key)
+    if (known !== undefined) return known
+    const { logs, nodeId } = this.#env
+    const { refused, logCalls } = this.#keeper
+    if (this.#isClosed || !image.replicas.includes(nodeId))
+      return Promise.reject(gone(topic, image))
+    const refusal = refused.reasonOf(topic.name)
+    if (refusal !== null) return Promise.reject(new LogError('UNREADABLE', refusal))
+    const config = this.#env.policyOf(topic.name, image).log
+    const finish = (): boolean => this.#opening.get(key) === opening && this.#opening.delete(key)
+    const opening: Promise<Partition> = new Promise<PartitionLog>((resolve) => {
+      logCalls.do(() => resolve(logs.openOrCreate(topic.name, image.index, topic.id, config)))
+    }).then(
+      (log) => {
+        const newest = this.#env.image().topics.byId(topic.id)?.partitions[image.index]
+        if (!finish() || newest === undefined) throw gone(topic, image)
+        this.#unopened.delete(key)
+        return this.#keeper.add(log, topic.id, newest)
+      },
+      (error: unknown) => {
+        if (finish() && error instanceof LogError) this.#noteUnopened(topic, image.index, error)
+        throw error
+      },
+    )
+    this.#opening.set(key, opening)
+    return opening
+  }
+
+  /** Makes a running open fail, and forgets a failed one. */
+  withdraw(topic: TopicImage, index: number): void {
+    this.#opening.delete(keyOf(topic, index))
+    this.#unopened.delete(keyOf(topic, index))
+  }
+
+  /** Call it now and then: see {@link OpenQueue.check}. */
+  check(): void {
+    this.#queue.check()
+  }
+
+  /** Withdraws all opens. */
+  close(): void {
+    this.#isClosed = true
+    this.#opening.clear()
+  }
+
+  #openInTurn(topicId: Uuid, index: number): Promise<unknown> | null {
+    const topic = this.#env.image().topics.byId(topicId)
+    const image = topic?.partitions[index]
+    if (topic === undefined || image === undefined || !this.#needsOpening(topic, image)) return null
+    return this.open(topic, image).catch(ignoreLogError)
+  }
+
+  /** A partition with one replica waits for its first use, unless its high watermark lags. */
+  #needsOpening(topic: TopicImage, { index, leader, replicas }: PartitionImage): boolean {
+    if (this.#isClosed || leader < 0 || !replicas.includes(this.#env.nodeId)) return false
+    if (this.#keeper.isOpen(topic.id, index) || this.isOpening(topic, index)) return false
+    if (this.#keeper.refused.has(topic.name)) return false
+    return replicas.length > 1 || this.#hasUncommittedEnd(topic.name, index)
+  }
+
+  /**
+   * True if background recovery has found records above the checkpointed high watermark. Retention
+   * and compaction stop there, and only a leader moves it.
+   */
+  #hasUncommittedEnd(topic: string, index: number): boolean {
+    try {
+      const log = this.#env.logs.get(topic, index)?.opened ?? null
+      return log !== null && log.highWatermark < log.logEnd
+    } catch (error) {
+      ignoreLogError(error)
+      return false
+    }
+  }
+
+  /** Clients hear only KAFKA_STORAGE_ERROR, and try again. The log says why, once for each cause. */
+  #noteUnopened(topic: TopicImage, partition: number, { code, message: problem }: LogError): void {
+    const key = keyOf(topic, partition)
+    if (code === 'CLOSED' || this.#unopened.get(key)?.problem === problem) return
+    this.#unopened.set(key, { topic: topic.name, partition, problem })
+    const name = partitionName(topic.name, partition)
+    const message = `Cannot open ${name}: ${problem}`
+    this.#env.telemetry.log('error', 'replica.open.failed', message, { partition: name })
+  }
+}
+
+function gone({ name }: TopicImage, { index }: PartitionImage): LogError {
+  return new LogError(
+    'CLOSED',
+    `This node no longer serves a replica of ${partitionName(name, index)}`,
+  )
+}
+
+function keyOf({ id }: TopicImage, index: number): string {
+  return `${id}/${index}`
+}

@@ -1,0 +1,87 @@
+/** Decides when the controller must hear which log dir holds a replica of this node (KIP-858). */
+import type { Uuid } from '../base/index.ts'
+import type { LogManager, StoredLog } from '../log/index.ts'
+import { directoryIds, LOG_DIRECTORIES_SINCE } from '../metadata/index.ts'
+import type { MetadataImage, PartitionImage } from '../metadata/index.ts'
+import { DirectoryAssignments } from './directories-driver.ts'
+import type { DirectoriesEnv } from './directories-driver.ts'
+import { ignoreLogError } from './log-errors.ts'
+import type { RefusedTopics } from './refused-topics.ts'
+
+interface Env extends DirectoriesEnv {
+  readonly logs: LogManager
+  image(): MetadataImage
+}
+
+export class ReplicaDirectories {
+  readonly #env: Env
+  readonly #refused: RefusedTopics
+  readonly #onDirFailure: () => void
+  readonly #assignments: DirectoryAssignments
+
+  /** @param onDirFailure called when a move has ended in a log dir that has failed */
+  constructor(env: Env, refused: RefusedTopics, onDirFailure: () => void) {
+    this.#env = env
+    this.#refused = refused
+    this.#onDirFailure = onDirFailure
+    this.#assignments = new DirectoryAssignments(env, ({ topicId, index, directoryId }) => {
+      const topic = env.image().topics.byId(topicId)?.name
+      if (topic !== undefined) void env.logs.moves.confirm({ topic, partition: index }, directoryId)
+    })
+  }
+
+  /** Reports the log dir if the image names another. `isOurs` may read a file, so it is last. */
+  report(topicId: Uuid, logDir: string, image: PartitionImage, isOurs = (): boolean => true): void {
+    const { nodeId, logs } = this.#env
+    const dir = logs.dirs.find(({ path }) => path === logDir)
+    const recorded = image.directories[image.replicas.indexOf(nodeId)]
+    const directoryId = dir?.failure === null ? dir.directoryId : null
+    if (directoryId === null || directoryId === recorded || !isOurs()) return
+    this.#assignments.note(topicId, image.index, directoryId)
+  }
+
+  declareLost(topicId: Uuid, index: number): void {
+    this.#assignments.note(topicId, index, directoryIds.LOST)
+  }
+
+  /** From now on, and for the moves of which the last process could not tell the controller. */
+  reportMoves({ topics, features }: MetadataImage): void {
+    const { logs, nodeId } = this.#env
+    logs.moves.onMoved = (log) => this.#moved(log)
+    for (const log of logs.moves.unconfirmed()) this.#moved(log)
+    if (features.metadataVersion < LOG_DIRECTORIES_SINCE) return
+    // The target of such a move may have failed since the start looked for lost replicas.
+    for (const { topicId, partition } of logs.missing()) {
+      const image = topicId ? topics.partition(topicId, partition) : undefined
+      const directory = image?.directories[image.replicas.indexOf(nodeId)]
+      if (!topicId || directory === undefined || directory === directoryIds.LOST) continue
+      this.declareLost(topicId, partition)
+    }
+  }
+
+  close(): void {
+    this.#assignments.close()
+  }
+
+  /**
+   * Reports even the log dir that the image names: the replica may have moved there and back, and
+   * the first report may still arrive.
+   */
+  #moved(log: StoredLog): void {
+    const { logs, nodeId } = this.#env
+    const { topics, features } = this.#env.image()
+    const topic = topics.byName(log.topic)
+    const { directoryId, failure } = log.home
+    if (failure !== null) this.#onDirFailure()
+    const isHere = topic?.partitions[log.partition]?.replicas.includes(nodeId) === true
+    if (!isHere || directoryId === null || features.metadataVersion < LOG_DIRECTORIES_SINCE) {
+      return void logs.moves.confirm(log, null)
+    }
+    try {
+      if (this.#refused.has(topic.name) || !log.belongsTo(topic.id)) return
+      this.#assignments.note(topic.id, log.partition, directoryId)
+    } catch (error) {
+      ignoreLogError(error)
+    }
+  }
+}
