@@ -304,4 +304,5 @@ def main():
         print(json.dumps(commands[line.strip()]()), flush=True)
 
 
-main()
+if __name__ == "__main__":
+    main()
