@@ -4,6 +4,7 @@ import { parseArgs } from 'node:util'
 import { stopSharedS3 } from '../harness/s3.ts'
 import { runSuite, type Suite } from '../harness/suite.ts'
 import { status } from './status.ts'
+import { pipeline } from './pipeline.ts'
 import { store } from './store.ts'
 import { topic } from './topic.ts'
 
@@ -13,6 +14,7 @@ const PARTS: Record<string, Part> = {
   store,
   topic,
   status,
+  pipeline,
 }
 
 const { values: options } = parseArgs({
