@@ -1,11 +1,19 @@
 /** The S3 store against a real server. */
 import assert from 'node:assert/strict'
 import { randomBytes } from 'node:crypto'
+import { once } from 'node:events'
+import { writeFileSync } from 'node:fs'
+import { connect, type AddressInfo } from 'node:net'
+import { join } from 'node:path'
+import { pipeline } from 'node:stream'
+import { createServer } from 'node:tls'
 
 import { openStore } from '../../src/io/node/store/open-store.ts'
-import { runOk } from '../harness/processes.ts'
-import { sharedS3 } from '../harness/s3.ts'
+import { MAIN } from '../harness/command.ts'
+import { run, runOk, temporaryFolder } from '../harness/processes.ts'
+import { sharedS3, type S3Server } from '../harness/s3.ts'
 import type { Suite } from '../harness/suite.ts'
+import { issue, makeCa } from '../harness/tls/pki.ts'
 
 export async function store(suite: Suite, { isLong }: { readonly isLong: boolean }): Promise<void> {
   const s3 = await sharedS3(suite)
@@ -44,4 +52,32 @@ export async function store(suite: Suite, { isLong }: { readonly isLong: boolean
       }
     },
   )
+
+  await suite.check('store: HTTPS needs a trusted certificate', () => overTls(s3))
+}
+
+/** Also takes the key and the endpoint from the environment. */
+async function overTls(s3: S3Server): Promise<void> {
+  const ca = makeCa('Private')
+  const caFile = join(temporaryFolder('ca'), 'ca.pem')
+  writeFileSync(caFile, ca.certificate)
+  const { key, certificate: cert } = issue(ca, 'CN=store')
+  const front = createServer({ key, cert }, (socket) => {
+    pipeline(socket, connect(Number(new URL(s3.endpoint).port), '127.0.0.1'), socket, () => {})
+  })
+  await once(front.listen(0, '127.0.0.1'), 'listening')
+  const { url, s3: settings } = s3.store('nothing')
+  const list = (NODE_EXTRA_CA_CERTS?: string) =>
+    run(process.execPath, [MAIN, 'backup', 'list', '--from', url], {
+      env: {
+        NODE_EXTRA_CA_CERTS,
+        AWS_ENDPOINT_URL_S3: `https://127.0.0.1:${(front.address() as AddressInfo).port}`,
+        AWS_ACCESS_KEY_ID: settings.accessKeyId,
+        AWS_SECRET_ACCESS_KEY: settings.secretAccessKey,
+        AWS_SESSION_TOKEN: undefined,
+      },
+    })
+  const [untrusted, trusted] = await Promise.all([list(), list(caFile)]).finally(() => front.close())
+  assert.match(untrusted.stderr, /not trusted.*NODE_EXTRA_CA_CERTS/)
+  assert.match(trusted.stderr, /no archive/i)
 }
