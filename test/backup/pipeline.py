@@ -28,7 +28,7 @@ PARTITIONS = soak.PARTITIONS = range(3)
 WORKERS = 2
 # With these, a transaction is open most of the time.
 soak.TRANSACTION_S = 0.02
-OPEN_S = 0.1
+OPEN_S = 0.2
 # Tombstones go so soon that the cleaner overtakes an archiver whose store is away.
 COMPACTED = {
     "cleanup.policy": "compact",

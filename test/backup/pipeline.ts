@@ -131,7 +131,7 @@ class Story {
 
   async revokeKey(isLong: boolean): Promise<void> {
     const original = this.#original
-    await this.#s3.setRevoked(true)
+    this.#s3.isRevoked = true
     const ageMs = isLong ? DOCTOR_MS : 2000
     const { archiverId } = await original.archiver(
       'the report of the revoked key',
@@ -152,7 +152,7 @@ class Story {
     ])
     assert.match(status.stdout, /does not know the key/)
     assert.match(doctor.stdout, isLong ? /backup-old[^]*does not know the key/ : /all disks/i)
-    await this.#s3.setRevoked(false)
+    this.#s3.isRevoked = false
     await original.nextPoint()
   }
 
@@ -228,7 +228,7 @@ class Story {
   async close(): Promise<void> {
     await Promise.all([this.#load.stop(), this.#original.killAll()])
     await this.#s3.comeBack()
-    await this.#s3.setRevoked(false)
+    this.#s3.isRevoked = false
   }
 
   /** A key that can only read is enough. */
@@ -239,7 +239,7 @@ class Story {
 
   #loadOn({ bootstrap }: HighwaterCluster): Load {
     const script = join(import.meta.dirname, 'pipeline.py')
-    return new Load(this.#python, bootstrap, { script, rate: 150, seed: randomInt(1_000_000) })
+    return new Load(this.#python, bootstrap, { script, rate: 90, seed: randomInt(1_000_000) })
   }
 
   async #notePoint(): Promise<void> {

@@ -11,10 +11,11 @@ import { topic } from './topic.ts'
 type Part = (suite: Suite, options: { readonly isLong: boolean }) => Promise<void>
 
 const PARTS: Record<string, Part> = {
-  store,
   topic,
   status,
   pipeline,
+  // Last, because a new S3 server holds some writes for 15 s.
+  store,
 }
 
 const { values: options } = parseArgs({

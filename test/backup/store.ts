@@ -77,7 +77,9 @@ async function overTls(s3: S3Server): Promise<void> {
         AWS_SESSION_TOKEN: undefined,
       },
     })
-  const [untrusted, trusted] = await Promise.all([list(), list(caFile)]).finally(() => front.close())
+  const [untrusted, trusted] = await Promise.all([list(), list(caFile)]).finally(() =>
+    front.close(),
+  )
   assert.match(untrusted.stderr, /not trusted.*NODE_EXTRA_CA_CERTS/)
   assert.match(trusted.stderr, /no archive/i)
 }

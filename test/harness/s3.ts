@@ -4,7 +4,7 @@
  */
 import { randomBytes } from 'node:crypto'
 import { once } from 'node:events'
-import { writeFileSync } from 'node:fs'
+import { readdirSync, rmSync, writeFileSync } from 'node:fs'
 import { createServer, request as forward } from 'node:http'
 import { join } from 'node:path'
 import { AwsClient } from 'aws4fetch'
@@ -12,7 +12,7 @@ import { AwsClient } from 'aws4fetch'
 import type { ObjectStore, S3Settings, StoreSettings } from '../../src/io/index.ts'
 import { openStore } from '../../src/io/node/store/open-store.ts'
 import { installFromCondaForge, installOrReport } from './install.ts'
-import { Child, freePorts, temporaryFolder } from './processes.ts'
+import { Child, freePorts, onEnd, temporaryFolder } from './processes.ts'
 import { eventually, type Suite } from './suite.ts'
 
 /** `writer` has the rights that archiving needs, and `reader` those of a restore. */
@@ -55,6 +55,11 @@ export class S3Server {
   readonly secret = randomBytes(12).toString('hex')
   /** Since the start, such as `PUT /backups/a/b`. */
   readonly requests: string[] = []
+  /**
+   * Whether the writer's key is revoked. SeaweedFS never forgets a key of its file, so the gate
+   * replaces it with one that the server does not know.
+   */
+  isRevoked = false
   readonly #folder = temporaryFolder('s3')
   readonly #ports: readonly number[]
   readonly #gatePort: number
@@ -62,6 +67,9 @@ export class S3Server {
   readonly #gate = createServer((request, response) => {
     const { method, url: path, headers } = request
     this.requests.push(`${method} ${path}`)
+    if (this.isRevoked) {
+      headers.authorization = headers.authorization?.replace('key-of-writer', 'unknown')
+    }
     const onward = forward(
       { host: HOST, port: this.#ports[0], method, path, headers },
       (answer) => {
@@ -87,9 +95,19 @@ export class S3Server {
       ['-master.volumeSizeLimitMB=1024', '-volume.max=100', '-volume.preStopSeconds=0'],
       PORT_FLAGS.map((flag, index) => `${flag}=${ports[index]}`),
     ].flat()
-    // It would take a key in the environment for an administrator's.
-    const env = { AWS_EC2_METADATA_DISABLED: 'true', AWS_ACCESS_KEY_ID: undefined }
+    const env = {
+      AWS_EC2_METADATA_DISABLED: 'true',
+      // It would take a key in the environment for an administrator's.
+      AWS_ACCESS_KEY_ID: undefined,
+    }
     this.#child = new Child(program, args, { cwd: this.#folder, env })
+    onEnd(() => {
+      // A killed server leaves its Unix sockets behind, each named after one of its ports.
+      for (const name of readdirSync('/tmp')) {
+        const port = Number(/^seaweedfs-.*-(\d+)\.sock$/.exec(name)?.[1])
+        if (ports.includes(port)) rmSync(join('/tmp', name), { force: true })
+      }
+    })
   }
 
   /** Resolves when the bucket takes objects. */
@@ -150,17 +168,6 @@ export class S3Server {
     if (!this.#gate.listening) await once(this.#gate.listen(this.#gatePort, HOST), 'listening')
   }
 
-  /** Takes the writer's key away, or gives it back. Resolves when the server acts on it. */
-  async setRevoked(isRevoked: boolean): Promise<void> {
-    this.#writeKeys(isRevoked ? 'writer' : undefined)
-    this.#child.kill('SIGHUP')
-    const store = await this.open('ready')
-    await eventually('the server to read its keys', async () => {
-      const [result] = await Promise.allSettled([store.get('a')])
-      return (result.status === 'rejected') === isRevoked || undefined
-    }).finally(() => store.close())
-  }
-
   /** For good. SeaweedFS would take many seconds to end by itself. */
   async stop(): Promise<void> {
     this.goAway()
@@ -172,9 +179,9 @@ export class S3Server {
     return { accessKeyId: `key-of-${key}`, secretAccessKey: this.secret }
   }
 
-  #writeKeys(revoked?: KeyName): void {
+  #writeKeys(): void {
     const identities = Object.entries(ACTIONS).map(([name, actions]) => {
-      const accessKey = name === revoked ? 'another-key' : `key-of-${name}`
+      const accessKey = `key-of-${name}`
       return { name, credentials: [{ accessKey, secretKey: this.secret }], actions }
     })
     writeFileSync(join(this.#folder, 'keys.json'), JSON.stringify({ identities }))
