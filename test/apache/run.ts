@@ -17,6 +17,7 @@ import { clusterChecks } from './cluster/checks.ts'
 import { dumpChecks, type MortalBroker } from './directory/dump.ts'
 import { exchangeChecks, leavingCheck } from './directory/exchange.ts'
 import { moveHandoverCheck } from './directory/moves.ts'
+import { restoredCheck } from './directory/restored.ts'
 import { diskChecks } from './disks/checks.ts'
 import { exactlyOnceChecks } from './exactly-once/checks.ts'
 import { groupChecks } from './single-node/groups.ts'
@@ -107,6 +108,7 @@ async function runAll(suite: Suite): Promise<void> {
     if (!options.apache) await leavingCheck(suite, host)
     if (!options.apache && options.long) await moveHandoverCheck(suite, host)
   }
+  if (chosen('restore') && !options.apache) await restoredCheck(suite, host)
   if (chosen('disks') && !options.apache) await diskChecks(suite, host, options.long)
   if (chosen('cluster')) await clusterChecks(suite, await ownCluster(), host)
   if (chosen('quorum') && !options.apache) await mixedQuorumChecks(suite, host)

@@ -5,6 +5,7 @@ import { stopSharedS3 } from '../harness/s3.ts'
 import { runSuite, type Suite } from '../harness/suite.ts'
 import { status } from './status.ts'
 import { pipeline } from './pipeline.ts'
+import { restore } from './restore.ts'
 import { store } from './store.ts'
 import { topic } from './topic.ts'
 
@@ -16,6 +17,7 @@ const PARTS: Record<string, Part> = {
   pipeline,
   // Last, because a new S3 server holds some writes for 15 s.
   store,
+  restore,
 }
 
 const { values: options } = parseArgs({

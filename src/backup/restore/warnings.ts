@@ -42,7 +42,7 @@ export function* retentionWarnings(
   nowMs: number,
 ): Generator<string> {
   if (settings.get(RETENTION_SUSPENDED)) return
-  const remedy = 'To keep them, restore with --suspend-retention'
+  const remedy = `To keep them, restore with --suspend-retention, or start each broker with ${RETENTION_SUSPENDED}=true`
   const expired: string[] = []
   for (const topic of image.topics) {
     const { cleanupDelete, retentionMs } = topicSettings(

@@ -48,6 +48,7 @@ export async function restoreCluster(
   const startedMs = io.clock.monotonicMs()
   let progress = null as Progress | null
   let doneBytes = 0
+  let totalBytes = 0
   const report = await restoreNodes(io, reader, nodes, {
     pointId: options.point,
     timeMs: options.time,
@@ -60,12 +61,14 @@ export async function restoreCluster(
     noInitialControllers: initialControllers === false,
     initialControllers: typeof initialControllers === 'string' ? initialControllers : null,
     async onPlan(plan) {
+      totalBytes = plan.sizeBytes
       if (isText) printPlan(plan, options, others(plan))
       progress = await Progress.start('MiB', Math.floor(plan.sizeBytes / MIB), !options.dryRun)
     },
     onProgress(sizeBytes) {
       progress?.add(Math.floor((doneBytes + sizeBytes) / MIB) - Math.floor(doneBytes / MIB))
       doneBytes += sizeBytes
+      if (doneBytes === totalBytes) progress?.detail('flushing')
     },
   })
     .catch(withAdvice)

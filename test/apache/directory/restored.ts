@@ -1,0 +1,61 @@
+/** Apache Kafka starts on a directory that `highwater backup restore` has made. */
+import { join } from 'node:path'
+
+import { askCoordinator, committedOffsets } from '../../../src/client/admin/index.ts'
+import { commitOffsets, outsider } from '../../../src/client/offsets/index.ts'
+import { checkError } from '../../../src/client/index.ts'
+import { expectEqual } from '../../clients/records.ts'
+import { ApacheNode } from '../../harness/apache.ts'
+import { TestClient } from '../../harness/client.ts'
+import { MAIN } from '../../harness/command.ts'
+import { HighwaterNode } from '../../harness/highwater.ts'
+import { runOk, temporaryFolder } from '../../harness/processes.ts'
+import type { Suite } from '../../harness/suite.ts'
+import { fewCoordinators, ManualProducer } from '../../harness/transactions.ts'
+import { readCommitted } from '../exactly-once/common.ts'
+import type { ToolHost } from '../tools/tool-host.ts'
+import { Tools } from '../tools/tools.ts'
+
+const TOPIC = 'orders'
+const GROUP = 'readers'
+
+export async function restoredCheck(suite: Suite, host: ToolHost): Promise<void> {
+  await suite.check('Apache Kafka serves a restored directory', async () => {
+    const url = `file://${temporaryFolder('backups')}`
+    const highwater = await HighwaterNode.create({ settings: { ...fewCoordinators, 'backup.url': url } })
+    const client = new TestClient(highwater.bootstrap)
+    await highwater.start()
+    const producer = await writeHistory(client)
+    // A clean stop writes a last point.
+    await highwater.stop()
+
+    const logDir = join(temporaryFolder('apache'), 'data')
+    const apache = await ApacheNode.adopt(logDir, highwater.bootstrap, '1', fewCoordinators)
+    await runOk(process.execPath, [MAIN, 'backup', 'restore', '--from', url, '--config', apache.configFile])
+    await apache.start()
+    await producer.send('d:ended by Apache Kafka')
+    await producer.end('commit')
+    const wanted = ['committed', 'open at the point', 'ended by Apache Kafka']
+    expectEqual('records', await readCommitted(new Tools(apache.bootstrap, host), TOPIC, wanted.length), wanted)
+    const offsets = await committedOffsets(client, GROUP, null)
+    expectEqual("the group's offsets", offsets.map(({ offset }) => offset), [3])
+    await client.close()
+    await apache.kill()
+  })
+}
+
+/** Returns a producer whose transaction is open. */
+async function writeHistory(client: TestClient): Promise<ManualProducer> {
+  await client.createTopic(TOPIC)
+  const producer = await ManualProducer.start(client, 'writer', TOPIC)
+  await producer.send('a:aborted')
+  await producer.end('abort')
+  await producer.send('b:committed')
+  await producer.end('commit')
+  await producer.send('c:open at the point')
+  await askCoordinator(client, GROUP, async (node) => {
+    const results = await commitOffsets(node, outsider(GROUP), [{ topic: TOPIC, partition: 0, offset: 3 }])
+    for (const { errorCode } of results) checkError(errorCode, 'commit an offset')
+  })
+  return producer
+}
