@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest'
+import { BrokerSettings } from '../../../metadata/index.ts'
 import {
   errorCodes,
   writeConsumerProtocol,
@@ -291,6 +292,17 @@ describe('expiry', () => {
     core.advance(DAY_MS)
     expect(core.list()).toEqual([])
     expect(core.reloaded().list()).toEqual([])
+  })
+
+  it('waits while retention is suspended', () => {
+    let settings = new BrokerSettings(new Map([['retention.suspended', 'true']]))
+    const core = new CoreHarness({ offsetsRetentionMs: DAY_MS, settings: () => settings })
+    core.commit('g', 't', { 0: 1 })
+    core.advance(2 * DAY_MS)
+    expect(core.fetch('g', 't', [0])).toEqual([1])
+    settings = new BrokerSettings(new Map())
+    core.advance(600_000)
+    expect(core.fetch('g', 't', [0])).toEqual([-1])
   })
 
   it('counts for a group from when it lost its members', () => {
