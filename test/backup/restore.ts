@@ -40,7 +40,11 @@ class Site {
   }
 
   static async start(folder: string, logDir: string): Promise<Site> {
-    const settings = { ...fewCoordinators, 'backup.url': `file://${folder}`, 'backup.interval.ms': '200' }
+    const settings = {
+      ...fewCoordinators,
+      'backup.url': `file://${folder}`,
+      'backup.interval.ms': '200',
+    }
     const node = await HighwaterNode.create({ logDir, settings })
     await node.start()
     return new Site(node, folder)
@@ -81,7 +85,14 @@ export async function restore(suite: Suite): Promise<void> {
   const timeMs = await original.write('early')
   await original.write('late')
   const dir = newDir()
-  const { stdout } = await backupOk('restore', ...from, '--data', dir, '--time', new Date(timeMs).toISOString())
+  const { stdout } = await backupOk(
+    'restore',
+    ...from,
+    '--data',
+    dir,
+    '--time',
+    new Date(timeMs).toISOString(),
+  )
   const restored = await Site.start(folder, dir)
   const ofOriginal = [...from, '--archive', original.clusterId]
 
@@ -106,8 +117,14 @@ export async function restore(suite: Suite): Promise<void> {
     await backupOk('restore', ...ofOriginal, '--data', data, '--nodes', '2', '--suspend-retention')
     const { logDir } = original.node
     const segment = join(`${TOPIC}-0`, `${'0'.repeat(20)}.log`)
-    const copies = ['node-1', 'node-2'].map((node) => join(data, node, segment)).filter((path) => io.disk.exists(path))
-    expectEqual('its one replica', copies.map((path) => readFileSync(path, 'hex')), [readFileSync(join(logDir, segment), 'hex')])
+    const copies = ['node-1', 'node-2']
+      .map((node) => join(data, node, segment))
+      .filter((path) => io.disk.exists(path))
+    expectEqual(
+      'its one replica',
+      copies.map((path) => readFileSync(path, 'hex')),
+      [readFileSync(join(logDir, segment), 'hex')],
+    )
   })
   await suite.check('three nodes are restored by the command that the first one prints', () =>
     restoreThree([...from, '--archive', restored.clusterId], ['early', 'of the restored']),
@@ -133,7 +150,9 @@ async function restoreThree(archive: readonly string[], values: readonly string[
   })
   const { stdout } = await backupOk('restore', ...archive, '--config', first, '--json')
   const { commands } = JSON.parse(stdout) as { commands: { otherNodes: string } }
-  await Promise.all(others.map((file) => backupOk(...commands.otherNodes.replace(first, file).split(' ').slice(2))))
+  await Promise.all(
+    others.map((file) => backupOk(...commands.otherNodes.replace(first, file).split(' ').slice(2))),
+  )
   await cluster.start()
   const client = new TestClient(cluster.bootstrap)
   expectEqual('records', await client.read(TOPIC), values)

@@ -22,7 +22,9 @@ const GROUP = 'readers'
 export async function restoredCheck(suite: Suite, host: ToolHost): Promise<void> {
   await suite.check('Apache Kafka serves a restored directory', async () => {
     const url = `file://${temporaryFolder('backups')}`
-    const highwater = await HighwaterNode.create({ settings: { ...fewCoordinators, 'backup.url': url } })
+    const highwater = await HighwaterNode.create({
+      settings: { ...fewCoordinators, 'backup.url': url },
+    })
     const client = new TestClient(highwater.bootstrap)
     await highwater.start()
     const producer = await writeHistory(client)
@@ -31,14 +33,30 @@ export async function restoredCheck(suite: Suite, host: ToolHost): Promise<void>
 
     const logDir = join(temporaryFolder('apache'), 'data')
     const apache = await ApacheNode.adopt(logDir, highwater.bootstrap, '1', fewCoordinators)
-    await runOk(process.execPath, [MAIN, 'backup', 'restore', '--from', url, '--config', apache.configFile])
+    await runOk(process.execPath, [
+      MAIN,
+      'backup',
+      'restore',
+      '--from',
+      url,
+      '--config',
+      apache.configFile,
+    ])
     await apache.start()
     await producer.send('d:ended by Apache Kafka')
     await producer.end('commit')
     const wanted = ['committed', 'open at the point', 'ended by Apache Kafka']
-    expectEqual('records', await readCommitted(new Tools(apache.bootstrap, host), TOPIC, wanted.length), wanted)
+    expectEqual(
+      'records',
+      await readCommitted(new Tools(apache.bootstrap, host), TOPIC, wanted.length),
+      wanted,
+    )
     const offsets = await committedOffsets(client, GROUP, null)
-    expectEqual("the group's offsets", offsets.map(({ offset }) => offset), [3])
+    expectEqual(
+      "the group's offsets",
+      offsets.map(({ offset }) => offset),
+      [3],
+    )
     await client.close()
     await apache.kill()
   })
@@ -54,7 +72,9 @@ async function writeHistory(client: TestClient): Promise<ManualProducer> {
   await producer.end('commit')
   await producer.send('c:open at the point')
   await askCoordinator(client, GROUP, async (node) => {
-    const results = await commitOffsets(node, outsider(GROUP), [{ topic: TOPIC, partition: 0, offset: 3 }])
+    const results = await commitOffsets(node, outsider(GROUP), [
+      { topic: TOPIC, partition: 0, offset: 3 },
+    ])
     for (const { errorCode } of results) checkError(errorCode, 'commit an offset')
   })
   return producer
