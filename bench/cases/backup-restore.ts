@@ -33,15 +33,17 @@ interface Stage {
 export async function backupRestoreCase(table: Table, options: BenchOptions): Promise<void> {
   const folder = temporaryFolder('archive')
   try {
-    const stages = await fill(table, folder, (BYTES_PER_SECOND * options.durationMs) / 1000)
-    for (const stage of stages) await restores(table, folder, stage, options.rounds)
+    const usualBytes = (BYTES_PER_SECOND * options.durationMs) / 1000
+    const [usual, tenTimes] = await fill(table, folder, usualBytes)
+    await restores(table, folder, usual, options.rounds)
+    await restores(table, folder, tenTimes, options.brief ? 1 : options.rounds)
   } finally {
     rmSync(folder, { recursive: true, force: true })
   }
 }
 
 /** Gives a node with a backup and one without the same loads, and compares their memory. */
-async function fill(table: Table, folder: string, usualBytes: number): Promise<Stage[]> {
+async function fill(table: Table, folder: string, usualBytes: number): Promise<[Stage, Stage]> {
   const watch = await ArchiverWatch.create(1)
   const backup = { ...toFolder(folder), 'backup.interval.ms': String(INTERVAL_MS) }
   const on = await startHighwater({ ...SETTINGS, ...backup, ...watch.settingsOf(1) })

@@ -27,7 +27,7 @@ const BATCHES_KIB = [16, 256]
 const INTERVAL_MS = 500
 /** The load runs this long before it counts, so that the archiver is busy from the first moment. */
 const LEAD_MS = 2 * INTERVAL_MS
-/** The archiver has kept up if it uploaded this share of what was written meanwhile. */
+/** The archiver has kept up if its newest point grew by this share of what was written meanwhile. */
 const KEPT_UP = 0.9
 const SETTINGS = { 'min.insync.replicas': '2', 'log.flush.before.ack': 'false' }
 
@@ -42,7 +42,13 @@ interface Side {
 }
 
 type Turn = Record<
-  'records' | 'bytes' | 'seconds' | 'uploadedBytes' | 'cpuSeconds' | 'storeCpuSeconds',
+  | 'records'
+  | 'bytes'
+  | 'seconds'
+  | 'archivedBytes'
+  | 'uploadedBytes'
+  | 'cpuSeconds'
+  | 'storeCpuSeconds',
   number
 >
 
@@ -95,6 +101,7 @@ async function takeTurn(side: Side, batchBytes: number, durationMs: number): Pro
   const { cluster, partitions, watch, storePids } = side
   await runOk('sync', [])
   const totals = async () => ({
+    archivedBytes: (await watch?.report())?.point?.sizeBytes ?? 0,
     uploadedBytes: (await watch?.total('uploaded_bytes')) ?? 0,
     cpuSeconds: cpuSecondsOf(cluster.pids),
     storeCpuSeconds: cpuSecondsOf(storePids),
@@ -112,6 +119,7 @@ async function takeTurn(side: Side, batchBytes: number, durationMs: number): Pro
   await watch?.pointWith(TOPIC, side.acknowledged)
   return {
     ...run,
+    archivedBytes: after.archivedBytes - before.archivedBytes,
     uploadedBytes: after.uploadedBytes - before.uploadedBytes,
     cpuSeconds: after.cpuSeconds - before.cpuSeconds,
     storeCpuSeconds: after.storeCpuSeconds - before.storeCpuSeconds,
@@ -124,14 +132,15 @@ function report(table: Table, name: string, all: ReadonlyMap<Side, readonly Turn
   for (const [side, turns] of all) {
     const sum = (key: keyof Turn): number => turns.reduce((total, it) => total + it[key], 0)
     const perGigabyte = (key: keyof Turn): string => (sum(key) / (sum('bytes') / 1e9)).toFixed(2)
-    const share = sum('uploadedBytes') / sum('bytes')
+    const share = sum('archivedBytes') / sum('bytes')
     const isCounted = side.watch === null || share >= KEPT_UP
     table.row({
       case: name,
       backup: side.name,
       'records/s': Math.round(median(ratesOf(turns))),
       'ratio to off': isCounted ? ratioText(ratesOf(turns), ratesOf(off)) : 'did not keep up',
-      'uploaded / written': share.toFixed(2),
+      'archived / written': share.toFixed(2),
+      'uploaded / written': (sum('uploadedBytes') / sum('bytes')).toFixed(2),
       'CPU-s/GB, nodes': perGigabyte('cpuSeconds'),
       'CPU-s/GB, S3 server': perGigabyte('storeCpuSeconds'),
     })
