@@ -10,6 +10,7 @@ import { layOut } from './layout.ts'
 import { restoredRecords } from './metadata.ts'
 import type { NewBroker } from './options.ts'
 import { configRecord, imageOf, OLD_EPOCH, topicIdOf } from './restoring.fixture.ts'
+import { unfinishedWarnings } from './warnings.ts'
 
 const { BROKER, GROUP } = configResourceTypes
 const NOW_MS = Date.UTC(2027, 0, 1)
@@ -115,4 +116,10 @@ describe('the metadata of a restored cluster', () => {
     for (const list of lists) expect(new Set(list.map((id) => Math.floor(id / 10))).size).toBe(3)
     expect(new Set(lists.flat()).size).toBe(6)
   })
+})
+
+it('warns of a topic whose own restore had not ended at the point', () => {
+  const image = imageOf({ t: {}, half: { configs: { 'highwater.restoring': 'half/p/9' } } })
+  expect([...unfinishedWarnings(image)]).toEqual([expect.stringContaining('hidden: half.')])
+  expect([...unfinishedWarnings(imageOf({ t: {} }))]).toEqual([])
 })

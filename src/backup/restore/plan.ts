@@ -19,7 +19,7 @@ import type { Agreement, Layout } from './layout.ts'
 import { restoredRecords } from './metadata.ts'
 import { isBroker } from './options.ts'
 import type { RestoreOptions, RestoreReport, RestoreTarget } from './options.ts'
-import { layoutWarnings, pointWarnings, retentionWarnings } from './warnings.ts'
+import { layoutWarnings, pointWarnings, retentionWarnings, unfinishedWarnings } from './warnings.ts'
 
 export type RestoreDeps = Pick<Io, 'clock' | 'disk' | 'entropy'>
 
@@ -88,6 +88,7 @@ export async function planRestore(
     warnings: [
       ...pointWarnings(point, newerInexact),
       ...layoutWarnings(layout),
+      ...unfinishedWarnings(image),
       ...(suspendsRetention
         ? []
         : retentionWarnings(point, image, settingsOf(first, image), nowMs)),

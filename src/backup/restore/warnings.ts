@@ -1,7 +1,7 @@
 /** What somebody should know before starting a restored cluster. Pure. */
 import type { ArchivedLog, Point, PointSummary } from '../../archive/index.ts'
 import { formatSize, isoTime, partitionName } from '../../base/index.ts'
-import { OFFSETS_TOPIC, topicSettings } from '../../metadata/index.ts'
+import { OFFSETS_TOPIC, RESTORE_KEY, topicSettings } from '../../metadata/index.ts'
 import type { BrokerSettings, MetadataImage, TopicImage } from '../../metadata/index.ts'
 import { logNameOf, partitionOfLog } from '../names.ts'
 import type { Layout } from './layout.ts'
@@ -32,6 +32,14 @@ export function* layoutWarnings({ brokers, topics }: Layout): Generator<string> 
   if (fewer.length === 0) return
   const names = someOf(fewer.map(({ topic }) => topic.name))
   yield `There are too few brokers, so the replication factor falls to ${brokers.length}, and min.insync.replicas to at most that: ${names}`
+}
+
+/** The archiver leaves out the records of a topic until its own restore has ended. */
+export function* unfinishedWarnings({ topics, configs }: MetadataImage): Generator<string> {
+  const names = [...topics].map(({ name }) => name)
+  const marked = names.filter((name) => configs.ofTopic(name).has(RESTORE_KEY))
+  if (marked.length === 0) return
+  yield `These topics were being restored at the point, so they come back empty and hidden: ${someOf(marked)}. When the cluster runs, repeat their 'backup restore --topic', or delete them`
 }
 
 /** @param settings this node's, with those of the cluster */

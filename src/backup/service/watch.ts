@@ -17,7 +17,8 @@ export class Watch {
   #timer: Timer
   #lastFailure: Error | null = null
   #isFailureNew = false
-  #isWorking = false
+  /** Null until the first round has ended: the point that the archiver finds proves nothing. */
+  #isWorking: boolean | null = null
 
   constructor(clock: Clock, archiver: Pick<Archiver, 'status'>, tell: (news: News) => void) {
     this.#clock = clock
@@ -65,12 +66,12 @@ export class Watch {
     } else if (this.#isFailureNew) {
       // A cleaning has failed, or a round that the next one has made up for.
       this.#tell({ kind: 'warning', message: this.#lastFailure?.message ?? '' })
-    } else if (point !== null) this.#works(point.id)
+    } else if (point !== null && this.#isWorking !== null) this.#works(point.id)
     this.#isFailureNew = false
   }
 
   #works(pointId: string): void {
-    if (!this.#isWorking) this.#tell({ kind: 'exact', pointId })
+    if (this.#isWorking !== true) this.#tell({ kind: 'exact', pointId })
     this.#isWorking = true
   }
 }

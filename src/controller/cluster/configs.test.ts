@@ -171,6 +171,17 @@ describe('alterConfigs', () => {
     })
   })
 
+  it.each([
+    [TOPIC, 'orders', 'highwater.restoring', 'orders/p/9'],
+    [BROKER, '', 'backup.archive.begun', 'hash'],
+    [BROKER, '', 'retention.suspended', 'true'],
+  ])('keeps what backup and restore have set: %i %j %s', (type, name, key, value) => {
+    const base = applyRecords(image, [config(type, name, key, value)])
+    const resources = [{ resourceType: type, resourceName: name, configs: [] }]
+    const { records } = alterConfigs(base, { resources, validateOnly: false }, contextOf())
+    expect([...applyRecords(base, records).configs.of(type, name)]).toEqual([[key, value]])
+  })
+
   it('refuses null and invalid values', () => {
     expect(replace('orders', { 'segment.ms': null }).error).toBe('INVALID_REQUEST')
     expect(replace('orders', { 'segment.ms': 'x' }).error).toBe('INVALID_CONFIG')

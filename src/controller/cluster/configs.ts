@@ -69,9 +69,12 @@ export function alterConfigs(
   )
 }
 
+/** Backup and restore set these to protect records, and no operator's list of settings names them. */
+const MARKS: readonly string[] = [RESTORE_KEY, 'backup.archive.begun', 'retention.suspended']
+
 /**
  * Removes the keys that are missing from the request, except those that this version does not know:
- * a client may be unable to set them again. The mark of a restore stays too. IncrementalAlterConfigs
+ * a client may be unable to set them again. The {@link MARKS} stay too. IncrementalAlterConfigs
  * removes them by name.
  */
 export function replaceConfigs(
@@ -88,7 +91,7 @@ export function replaceConfigs(
     changes.set(name, value)
   }
   for (const name of current.keys()) {
-    const stays = changes.has(name) || name === RESTORE_KEY
+    const stays = changes.has(name) || MARKS.includes(name)
     if (!stays && definitionOf(resourceType, name)) changes.set(name, null)
   }
   return changes

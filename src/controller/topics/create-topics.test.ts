@@ -304,3 +304,8 @@ describe('a request with many topics', () => {
     expect(b?.configs).toContainEqual(expect.objectContaining(configs[0]))
   })
 })
+
+it("refuses to hide a coordinator's topic by the mark of a restore", () => {
+  const configs = [{ name: 'highwater.restoring', value: 'a/b/1' }]
+  expect(outcomeOf(clusterOf(3), { name: '__transaction_state', configs })).toBe('INVALID_CONFIG')
+})

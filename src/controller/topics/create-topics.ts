@@ -6,9 +6,11 @@ import type { Uuid } from '../../base/index.ts'
 import {
   checkTopicConfigs,
   configResourceTypes,
+  COORDINATOR_TOPICS,
   describeTopicConfigs,
   metadataRecord,
   noteOnIneffective,
+  RESTORE_KEY,
   restoreMarkOf,
   whyIneffectiveOnTopic,
 } from '../../metadata/index.ts'
@@ -133,6 +135,9 @@ function configsOf(topic: Creatable, broker: BrokerSettings): Configs | ApiError
   for (const { name, value } of topic.configs) {
     if (value === null) return { code, message: `Cannot set ${name}: found null, wanted a value` }
     configs.set(name, value)
+  }
+  if (configs.has(RESTORE_KEY) && COORDINATOR_TOPICS.includes(topic.name)) {
+    return { code, message: `Cannot set ${RESTORE_KEY}: only a whole cluster restores this topic` }
   }
   const problems = checkTopicConfigs(configs, broker)
   if (problems.length === 0) return configs

@@ -54,8 +54,10 @@ test.each([
   expect(start).not.toThrow('canary')
 })
 
-test("without a backup, a mistyped URL refuses the start, but another program's key does not", () => {
-  expect(() => configOf('backup.uri=file:///b')).toThrow('did you mean backup.url?')
+test("without a backup, an unknown key may be another program's, and only warns", () => {
+  expect(configOf('backup.uri=file:///b').warnings).toEqual([
+    'Ignoring backup.uri: no such key, did you mean backup.url?',
+  ])
   expect(configOf('backup.schedule=daily').warnings).toEqual([
     'Ignoring backup.schedule: no such key',
   ])

@@ -33,10 +33,11 @@ export function mistypedDurabilityKey(key: string): string | undefined {
 
 /**
  * Whether an unknown key is meant for the backup, which must not run otherwise than its user thinks.
- * On a node without one, a key that is far from ours belongs to another program.
+ * On a node without one, the key may belong to another program.
  */
 function isMeantForBackup(key: string, properties: ReadonlyMap<string, string>): boolean {
-  if (key.startsWith('backup.') && properties.get('backup.url')?.trim()) return true
+  if (!properties.get('backup.url')?.trim()) return false
+  if (key.startsWith('backup.')) return true
   return closestKey(key, Object.keys(backupConfigs), WRONG_LETTERS_MAX) !== undefined
 }
 
