@@ -75,6 +75,26 @@ describe('compaction and retention', () => {
     expect(rig.events.filter(({ kind }) => kind === 'gap')).toHaveLength(2)
   })
 
+  it.each([HOUR_MS, null])(
+    'no deleted key returns if tombstones were briefly kept shorter during an outage, then %s',
+    async (tombstoneMs) => {
+      const rig = new Rig()
+      const table = rig.source.create('compacted', HOUR_MS)
+      table.append(['secret', '1'], ['kept', '1'])
+      await rig.run(1_000)
+      rig.store.condition = 'down'
+      await rig.restart()
+      table.append(['secret', null])
+      table.append(['last', '1'])
+      table.tombstoneMs = 0
+      await rig.run(MINUTE_MS, 2, () => table.compact(rig.nowMs))
+      table.tombstoneMs = tombstoneMs
+      rig.store.condition = 'up'
+      await rig.run(MINUTE_MS)
+      expect((await rig.stateAt(rig.point)).get('compacted')).toBe('0..4 1:kept=1 3:last=1')
+    },
+  )
+
   it('reads again when a record was compacted away for one beyond the reading', async () => {
     const rig = new Rig()
     const table = rig.source.create('compacted', HOUR_MS)
@@ -244,6 +264,35 @@ describe('failures', () => {
     await rig.run(MINUTE_MS, 1, () => log.append(['k', 'v']))
     expect(rig.archiver.status.troubles.join()).toContain('may not be mounted')
     expect(await rig.finish(rig.store.folders())).toEqual([])
+  })
+
+  it('notices that the archive is gone although there is nothing to write', async () => {
+    const [idle, asked] = [new Rig(), new Rig()]
+    for (const rig of [idle, asked]) {
+      rig.source.create('plain').append(['k', 'v'])
+      await rig.run(1_000)
+      rig.store.condition = 'unmounted'
+    }
+    await expect(asked.finish(asked.archiver.archiveNow())).rejects.toThrow('may not be mounted')
+    await idle.run(3 * MINUTE_MS)
+    expect(idle.archiver.status.troubles.join()).toContain('may not be mounted')
+    expect(idle.archiver.status.ageMs).toBeGreaterThan(MINUTE_MS)
+  })
+
+  it('a lost pack breaks no point after the next base', async () => {
+    const rig = new Rig(1, { intervalMs: MINUTE_MS })
+    const log = rig.source.create('plain')
+    await rig.run(MINUTE_MS, 3, (step) => log.append(['k', `${step}`]))
+    const [first = ''] = rig.store.keys().filter((key) => key.includes('/packs/'))
+    await rig.finish(rig.store.delete(first))
+    await expect(rig.stateAt(rig.point)).rejects.toThrow(first)
+    await rig.run(HOUR_MS)
+    expect(Object.fromEntries(await rig.stateAt(rig.point))).toEqual({
+      file: 'first',
+      plain: log.state,
+    })
+    expect(rig.point.gaps).toEqual([])
+    expect(rig.events.filter(({ kind }) => kind === 'warning')).toHaveLength(1)
   })
 
   it('writes a last point when it stops, but does not wait for a store that is down', async () => {

@@ -15,6 +15,8 @@ import { periodMs } from './rules.ts'
 const FIRST_RETRY_MS = 250
 const COPY_MS_MIN = 10_000
 const AWAY_MS_MIN = 60_000
+/** Rounds that write nothing look this often whether the archive is still there. */
+const CONFIRM_MS = 60_000
 /** Upkeep may fetch this much after a round, or as much as the round itself. */
 const UPKEEP_BYTES_MIN = 16 * 1024 * 1024
 /** {@link Archiver.archiveNow} gives up after so many rounds that end with doubts. */
@@ -137,6 +139,7 @@ export class Archiver {
       onEvent: (event: ArchiverEvent) => this.#onRoundEvent(mirror, event),
     }
     const result = await runRound(tools, mirror, this.#unfinished)
+    await mirror.writer.confirmArchive(waiters.length > 0 ? beganMs : beganMs - CONFIRM_MS)
     const endedMs = clock.monotonicMs()
     this.#conclude(result, waiters)
 
@@ -179,12 +182,12 @@ export class Archiver {
     return mirror
   }
 
-  #onRoundEvent({ writer }: Mirror, event: ArchiverEvent): void {
+  #onRoundEvent(mirror: Mirror, event: ArchiverEvent): void {
     if (event.kind === 'point') {
       this.#gaps = event.point.gaps
       this.#troubles = event.point.doubts
-      this.#point = writer.lastExact
-      if (!this.#isCleaning) void this.#clean(writer)
+      this.#point = mirror.writer.lastExact
+      if (!this.#isCleaning) void this.#clean(mirror)
     }
     this.#emit(event)
   }
@@ -218,10 +221,12 @@ export class Archiver {
     return this.#deps.clock.monotonicMs() + this.#retryDelayMs()
   }
 
-  async #clean(writer: ArchiveWriter): Promise<void> {
+  /** After a base: looks for lost packs, and deletes what has passed the retention. */
+  async #clean(mirror: Mirror): Promise<void> {
+    const { writer } = mirror
     this.#isCleaning = true
     try {
-      const { points, packs } = await writer.clean()
+      const [{ points, packs }] = await Promise.all([writer.clean(), this.#makeUpForLosses(mirror)])
       if (points + packs > 0) this.#emit({ kind: 'cleaned', points, packs })
     } catch (error) {
       if (writer === this.#mirror?.writer || error instanceof AssertionError) {
@@ -230,6 +235,17 @@ export class Archiver {
     } finally {
       this.#isCleaning = false
     }
+  }
+
+  /** Without this, one lost pack would break every later point that shares its records. */
+  async #makeUpForLosses(mirror: Mirror): Promise<void> {
+    const lost = await mirror.writer.findLostPacks()
+    const [first] = lost
+    if (first === undefined) return
+    mirror.noteLost(lost)
+    const others = lost.size > 1 ? ` and ${lost.size - 1} more` : ''
+    const message = `The store has lost the pack ${first}${others}, so some points cannot be restored. The backup copies those logs anew`
+    this.#emit({ kind: 'warning', message })
   }
 
   async #report(thrown: unknown): Promise<Error> {

@@ -43,6 +43,8 @@ export class FollowedLog implements Job {
   #renewal: Recopy | null = null
   #renewalCount = 0
   #nextRenewalMs = 0
+  /** See {@link noteAbsence}. It holds until the copy has caught up, or is made anew. */
+  #wasUnwatched = false
 
   constructor(tools: FollowTools, log: string, archived: ArchivedLog, pointEnd: number | null) {
     this.#tools = tools
@@ -71,6 +73,17 @@ export class FollowedLog implements Job {
     return (this.#renewal?.copy ?? this.#tail)?.bufferedBytes ?? 0
   }
 
+  /** Nobody has read the log's settings for long, so it may have dropped tombstones at any age. */
+  noteAbsence(): void {
+    this.#wasUnwatched = this.archived.extents.length > 0
+  }
+
+  /** Makes the next reading copy the log from its start. */
+  dropCopy(): void {
+    this.archived = emptyLog(this.archived.start)
+    this.generation++
+  }
+
   /**
    * Sets the goal.
    *
@@ -95,6 +108,7 @@ export class FollowedLog implements Job {
     }
     this.#currentAtMs = Math.max(this.#currentAtMs, this.#readingMs)
     this.#renewalCount = this.#nextRenewalMs = 0
+    this.#wasUnwatched = false
     return false
   }
 
@@ -138,7 +152,8 @@ export class FollowedLog implements Job {
     if (!tail.followsBatch) this.#currentAtMs = this.#askedMs
     if (scan.holeEnd > this.archived.end) {
       this.doubt = `The log ${this.log} was compacted while it was copied.`
-      if (tail.followsBatch && mayLackTombstone(this.#currentAtMs, nowMs, this.tombstoneMs)) {
+      const isLate = mayLackTombstone(this.#currentAtMs, nowMs, this.tombstoneMs)
+      if (tail.followsBatch && (isLate || this.#wasUnwatched)) {
         await this.flush()
         return this.#renew(nowMs)
       }
@@ -161,6 +176,7 @@ export class FollowedLog implements Job {
     const fresh = { start: from, end: until, extents, wholeCopyBytes, currentAtMs }
     this.archived = startingAt(fresh, this.archived.start)
     this.#currentAtMs = currentAtMs
+    this.#wasUnwatched = false
     this.generation++
     return this.#goOn()
   }
@@ -181,6 +197,7 @@ export class FollowedLog implements Job {
       return false
     }
     this.#checkedVersion = version
+    this.#wasUnwatched = false
     this.#currentAtMs = Math.max(this.#currentAtMs, this.#readingMs)
     this.#append(tail.extents)
     if (this.archived.end !== end) this.archived = { ...this.archived, end }

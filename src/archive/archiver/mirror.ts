@@ -36,6 +36,7 @@ export class Mirror {
   #fetched: FollowedLog[] = []
   /** The logs that may differ from the last point. */
   readonly #touched = new Set<FollowedLog>()
+  readonly #lostPacks = new Set<string>()
   #hasOtherChanges = false
   #readingDoubts: string[] = []
   #lastReadingMs: number | null
@@ -82,6 +83,11 @@ export class Mirror {
     return this.#hasOtherChanges || [...this.#touched].some((x) => x.archived !== last?.get(x.log))
   }
 
+  /** From the next reading on, points do without these packs. */
+  noteLost(packs: Iterable<string>): void {
+    for (const pack of packs) this.#lostPacks.add(pack)
+  }
+
   /** Makes `reading`, which began at `beganMs`, the goal, and copies its files. */
   async aim(reading: Reading, beganMs: number): Promise<void> {
     const isSure = reading.doubts.length === 0
@@ -90,6 +96,8 @@ export class Mirror {
     this.#readingDoubts = [...reading.doubts]
     this.#behind.clear()
     this.#fetched = []
+    if (wasAway) for (const log of this.#logs.values()) log.noteAbsence()
+    if (this.#lostPacks.size > 0) this.#leaveLostPacks()
     for (const [name, bounds] of reading.logs) {
       if (bounds === null) {
         if (isSure) this.#readingDoubts.push(`The log ${name} cannot be reached.`)
@@ -196,10 +204,23 @@ export class Mirror {
   }
 
   #leaveSparsePacks(point: Point): void {
-    const sparse = sparsePacksOf(point)
-    this.#upkeep.sparsePacks = sparse
+    this.#upkeep.sparsePacks = sparsePacksOf(point)
+    this.#recopyFilesIn(this.#upkeep.sparsePacks)
+  }
+
+  #leaveLostPacks(): void {
+    for (const log of this.#logs.values()) {
+      if (!log.archived.extents.some(({ pack }) => this.#lostPacks.has(pack))) continue
+      log.dropCopy()
+      this.#touched.add(log)
+    }
+    this.#recopyFilesIn(this.#lostPacks)
+    this.#lostPacks.clear()
+  }
+
+  #recopyFilesIn(packs: ReadonlySet<string>): void {
     for (const [name, blocks] of this.#files) {
-      if (blocks.some(({ pack }) => sparse.has(pack))) this.#fileVersions.delete(name)
+      if (blocks.some(({ pack }) => packs.has(pack))) this.#fileVersions.delete(name)
     }
   }
 }

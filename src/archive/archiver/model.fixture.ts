@@ -37,7 +37,7 @@ export class ModelLog {
   /** Where each epoch ends. The current one is not listed. */
   epochEnds: number[] = []
   isReachable = true
-  readonly tombstoneMs: number | null
+  tombstoneMs: number | null
 
   constructor(tombstoneMs: number | null) {
     this.tombstoneMs = tombstoneMs

@@ -16,6 +16,8 @@ import { LogSource } from './log-source.ts'
 const DEFAULTS = { intervalMs: 10_000, retentionMs: 7 * 86_400_000, closeMs: 30_000 }
 const INTERVAL_MS = { min: 10, max: 86_400_000 }
 const RETENTION_MS_MIN = 1_000
+/** A call to a folder has no timeout, so a round that is this late counts as failing. */
+const HANG_MS = 60_000
 
 const backedUp = new WeakSet<Log>()
 
@@ -162,6 +164,7 @@ class RunningBackup implements Backup {
     if (inside.state() === 'closed') return void this.#stop()
     this.#watchTimer = inside.io.clock.after(settings.intervalMs, () => this.#watch())
     if (troubles.length > 0 && ageMs > 3 * settings.intervalMs) this.#fails(troubles.join(' '))
+    else if (ageMs > 3 * settings.intervalMs + HANG_MS) this.#fails('The store does not answer.')
     if (troubles.length > 0 || ageMs > 3 * settings.intervalMs || !this.#isFailing) return
     this.#isFailing = false
     this.#tell('info', 'backup.resumed', `The backup of ${log.path} is current again`)

@@ -10,7 +10,7 @@ import { encodePoint } from '../format/bodies.ts'
 import { deltaOf, forEachAdded, isInOrder, NOTHING } from '../format/delta.ts'
 import type { Delta, Holdings } from '../format/delta.ts'
 import { isArchiveId } from '../format/identity.ts'
-import { BASES, endOfRun, placeOfId, pointName, summaryOf } from '../format/names.ts'
+import { BASES, endOfRun, PACKS, placeOfId, pointName, summaryOf } from '../format/names.ts'
 import type { PointName } from '../format/names.ts'
 import { PackUse } from '../format/pack-use.ts'
 import { HoldWatch } from '../holds.ts'
@@ -58,6 +58,8 @@ export class ArchiveWriter {
   #pendingPacks: ReadonlyMap<string, Pack> = new Map()
   /** A commit that fails leaves it set: its point may still appear, so its number is used up. */
   #isCommitting = false
+  /** When the last successful look for the archive began, by the monotonic clock. */
+  #seenMs = -Infinity
 
   private constructor(archive: Archive, run: Run, options: WriterOptions) {
     this.#archive = archive
@@ -161,6 +163,21 @@ export class ArchiveWriter {
     return clean(this.#archive, this.#holds, { base, exactPlace, retentionMs })
   }
 
+  /** The packs of the last point that the store does not list. It looks only if that is a base. */
+  async findLostPacks(): Promise<Set<string>> {
+    const lost = new Set(this.#lastName?.isBase === true ? this.#last?.packs.keys() : [])
+    if (lost.size === 0) return lost
+    for await (const pack of this.#archive.folder.list(PACKS)) lost.delete(pack)
+    // A folder that is not mounted has lost nothing.
+    if (lost.size > 0) await this.#findArchive()
+    return lost
+  }
+
+  /** Rejects if the archive is gone. Asks the store unless it has since `sinceMs` (monotonic). */
+  async confirmArchive(sinceMs: number): Promise<void> {
+    if (this.#seenMs < sinceMs) await this.#findArchive()
+  }
+
   /** Makes running and later calls reject. Blocks that no point has are lost. */
   async close(): Promise<void> {
     this.#archive.folder.close()
@@ -213,10 +230,17 @@ export class ArchiveWriter {
   async #checkStore(): Promise<void> {
     const { folder } = this.#archive
     const [, later] = await Promise.all([
-      findOwnArchive(folder, this.#options),
+      this.#findArchive(),
       listPoints(folder, BASES, endOfRun(this.#run)).next(),
     ])
     if (later.done !== true) throw superseded(folder)
+  }
+
+  async #findArchive(): Promise<void> {
+    const { folder } = this.#archive
+    const askedMs = folder.deps.clock.monotonicMs()
+    await findOwnArchive(folder, this.#options)
+    this.#seenMs = askedMs
   }
 
   #hasMissedNames({ logs, files }: Holdings): boolean {
