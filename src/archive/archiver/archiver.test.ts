@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest'
 import { Prng } from '../../base/index.ts'
 import { HOUR_MS, MINUTE_MS, Rig } from './model.fixture.ts'
-import { sizeOf } from './rules.ts'
+import { LARGE_EXTENT_BYTES, sizeOf } from './rules.ts'
 
 const SEEDS = Number(process.env['ARCHIVER_SEEDS'] ?? 4)
 
@@ -137,6 +137,20 @@ describe('compaction and retention', () => {
     }
     await rig.run(1_000)
     expect((await rig.stateAt(rig.point)).get('compacted')).toBe('0..7 2:c=1 3:d=1 4:b=1 6:z=1')
+  })
+
+  it('does not merge a tombstone away while an older extent has its value', async () => {
+    const rig = new Rig()
+    const table = rig.source.create('compacted', 1_000)
+    table.append(['secret', 'x'.repeat(LARGE_EXTENT_BYTES)])
+    rig.source.states = null
+    await rig.run(5_000)
+    await rig.run(10_000, 20, (step) => {
+      table.append(step === 0 ? ['secret', null] : [`k${step}`, 'v'])
+      table.compact(rig.nowMs)
+    })
+    expect(rig.point.logs.get('compacted')?.extents.length).toBeLessThan(10)
+    expect((await rig.stateAt(rig.point)).get('compacted')?.includes('secret')).toBe(false)
   })
 
   it('writes exact points under steady compaction', async () => {
