@@ -26,16 +26,24 @@ const LATER = [
   ['outage', 21, 100],
   ['slow', 1, 30],
   ['groups', 5, 40],
+  ['backup', 60, 73],
 ] as const
 const IS_LATER = process.env['SEEDS'] === 'later'
 
-/** What the report of the groups profile must have counted. The rarer things need the later seeds. */
+/** The rarer things of the groups profile need the later seeds. */
 const COMMON = 'new epochs, revocations, commits, accepts, releases, rejects, redeliveries'
 const RARE =
   'upgrades, downgrades, static returns, regexes, members fenced, leaves, late commits refused, ' +
   'commits in transactions, added partitions, renews, redeliveries after a failover, ' +
   'aborted records, dead letters, last power cuts'
-const GROUPS_REACH = (IS_LATER ? `${COMMON}, ${RARE}` : COMMON).split(', ')
+/** What the report of each profile must have counted. */
+const REACH: Partial<Record<string, string>> = {
+  groups: IS_LATER ? `${COMMON}, ${RARE}` : COMMON,
+  backup:
+    'exact points, inexact points, gaps, new runs, takeovers, cleaned points, cleaned packs, ' +
+    'deleted topics, restores, restores to another size, ' +
+    'interrupted restores, restores during the faults, revived topics',
+}
 
 test.concurrent.for([...(IS_LATER ? LATER : FIRST)])(
   '%s: seeds %i to %i',
@@ -51,7 +59,7 @@ test.concurrent.for([...(IS_LATER ? LATER : FIRST)])(
       throw new Error(`${error.message}\n${error.stdout}`)
     })
     expect(stdout).toContain(`${profile}: ${count} seeds, 0 failed`)
-    for (const what of profile === 'groups' ? GROUPS_REACH : []) {
+    for (const what of REACH[profile]?.split(', ') ?? []) {
       expect(stdout).toMatch(new RegExp(` [1-9]\\d* ${what}(,|\n)`))
     }
   },

@@ -71,7 +71,7 @@ const SHRINKS_MAX = 30
 const ALL_LINES = 1_000_000
 /** Matches the trace lines of client operations, faults and restarts. */
 const HISTORY =
-  / (clients\/client \d+: |applications\/app-[^:]+: |groups\/[^:]+: |nemesis: |program: |kill |power cut |start |node \d+ (ended|crashes|starts|pauses)|cut: )/
+  / (clients\/client \d+: |applications\/app-[^:]+: |(groups|users)\/[^:]+: |nemesis: |program: |kill |power cut |start |node \d+ (ended|crashes|starts|pauses)|cut: )/
 
 export async function runSeeds<
   Profile extends { readonly operations: number; readonly faults: number },

@@ -1,4 +1,5 @@
 /** All profiles of the simulator. Each loads on demand, because some need only a part of a node. */
+import type { BackupProfile } from './backup/profile.ts'
 import type { ClusterProfile } from './cluster/profile.ts'
 import type { CompactionProfile } from './compaction/profile.ts'
 import type { EmbeddedProfile } from './embedded/profile.ts'
@@ -17,6 +18,7 @@ export interface Profiles {
   slow: ClusterProfile
   outage: ClusterProfile
   security: SecurityProfile
+  backup: BackupProfile
   compaction: CompactionProfile
   quorum: QuorumProfile
   embedded: EmbeddedProfile
@@ -32,6 +34,7 @@ export const simulations: { [Name in ProfileName]: () => Promise<Simulation<Prof
   slow: async () => (await import('./cluster/slow.ts')).slow,
   outage: async () => (await import('./outage/index.ts')).outage,
   security: async () => (await import('./security/index.ts')).security,
+  backup: async () => (await import('./backup/index.ts')).backup,
   compaction: async () => (await import('./compaction/index.ts')).compaction,
   quorum: async () => (await import('./quorum/index.ts')).quorum,
   embedded: async () => (await import('./embedded/index.ts')).embedded,

@@ -1,4 +1,5 @@
 import { DiskError } from '../../src/io/index.ts'
+import type { Io } from '../../src/io/index.ts'
 import { METADATA_VERSION, METADATA_VERSION_LATEST } from '../../src/metadata/index.ts'
 import type { MetadataRecord } from '../../src/metadata/index.ts'
 import { startNode } from '../../src/node/index.ts'
@@ -12,7 +13,7 @@ import type { ClusterPlan, NodePlan } from './profile.ts'
 /** The files that a voter of the metadata quorum must never lose. */
 const VOICE: ReadonlySet<string> = new Set(['meta.properties', '__cluster_metadata-0'])
 const WIPES_MAX = 20
-const CLUSTER_ID = 'c2ltdWxhdGVkQ2x1c3Rlcg'
+export const CLUSTER_ID = 'c2ltdWxhdGVkQ2x1c3Rlcg'
 
 /** A node under test on a machine of its own: up, starting, or dead. */
 export class ClusterNode {
@@ -29,6 +30,8 @@ export class ClusterNode {
   lastProblem: Error | null = null
   /** Called after each successful start. */
   onServing: (node: RunningNode) => void = () => {}
+  /** The seams that the node gets at each start. */
+  ioOf: (process: SimProcess) => Io = ({ io }) => io
 
   constructor(world: World, plan: NodePlan, profile: ClusterPlan) {
     this.id = plan.id
@@ -80,7 +83,7 @@ export class ClusterNode {
     const source = { origin: 'file' as const, properties: this.#plan.properties }
     this.#process = this.machine.start('highwater', async (process) => {
       try {
-        const node = await startNode(process.io, [source])
+        const node = await startNode(this.ioOf(process), [source])
         this.#node = node
         process.afterStep = () => checkInvariants(node)
         this.onServing(node)

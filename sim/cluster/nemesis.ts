@@ -66,9 +66,9 @@ export class Nemesis {
     this.#do(kind, node)
   }
 
-  /** Cuts a node off from the others for longer than any session. Clients still reach it. */
-  depose(nodeId: number): void {
-    const { nodes } = this.#cluster
+  /** Cuts a node off from the others for longer than any session. Clients and `sparedId` still reach it. */
+  depose(nodeId: number, sparedId = nodeId): void {
+    const nodes = this.#cluster.nodes.filter(({ id }) => id === nodeId || id !== sparedId)
     const side = nodes.filter(({ id }) => id === nodeId)
     this.#world.note(`nemesis: depose ${nodeId}`)
     this.#partition(
@@ -76,6 +76,11 @@ export class Nemesis {
       others(nodes, side),
       DEPOSED_MS,
     )
+  }
+
+  pause({ process }: ClusterNode, forMs: number): void {
+    process?.freeze()
+    this.#until(forMs, () => process?.thaw())
   }
 
   /** Throws the error of a fault that runs in the background, if it had one. */
@@ -117,9 +122,9 @@ export class Nemesis {
         return
       }
       case 'pause':
-        return this.#pause(node, prng.int(50, prng.pick([1_000, 20_000])))
+        return this.pause(node, prng.int(50, prng.pick([1_000, 20_000])))
       case 'shortPause':
-        return this.#pause(node, this.#shortMs())
+        return this.pause(node, this.#shortMs())
       case 'busyCpu':
         for (const busy of prng.pick([[node], nodes]))
           this.#stutter(busy, this.#world.nowMs + SLOW_MS)
@@ -205,16 +210,11 @@ export class Nemesis {
     node.isHeld = false
   }
 
-  #pause({ process }: ClusterNode, forMs: number): void {
-    process?.freeze()
-    this.#until(forMs, () => process?.thaw())
-  }
-
   /** Simulates a busy CPU: the node runs only for moments between pauses. */
   #stutter(node: ClusterNode, endMs: number): void {
     const waitMs = this.#prng.int(10, 300)
     if (this.#world.nowMs + waitMs > endMs) return
-    this.#pause(node, waitMs)
+    this.pause(node, waitMs)
     const nextMs = waitMs + this.#prng.int(1, 20)
     this.#world.schedule(nextMs, 'nemesis: busy again', () => this.#stutter(node, endMs))
   }

@@ -159,6 +159,13 @@ export function drawCluster(
   }
 }
 
+/** A cluster of this size, without bit rot or transactions, for a profile with a workload of its own. */
+export function drawOfSize(seed: number, nodeCount: number): ClusterProfile {
+  const profile = drawCluster(seed, {}, 0)
+  const fits = profile.nodes.length === nodeCount && profile.rottingNode === null
+  return fits ? profile : drawOfSize(seed + 1_000_003, nodeCount)
+}
+
 /** Up to three nodes that replicate everything, for a scripted test. */
 export function calmCluster(
   nodeCount: number,

@@ -6,8 +6,8 @@ import { operations as allOperations } from './operations/index.ts'
 import type { ClusterProfile } from './profile.ts'
 import type { ClusterShadow } from './shadow.ts'
 
-export function clientOf(process: SimProcess, requestMs = 12_000): SimClient {
-  const hostOf = (nodeId: number): string => `node${nodeId}`
+export function clientOf(process: SimProcess, requestMs = 12_000, hostPrefix = 'node'): SimClient {
+  const hostOf = (nodeId: number): string => `${hostPrefix}${nodeId}`
   return new SimClient(process, { hostOf, connectMs: 1_000, requestMs })
 }
 

@@ -8,7 +8,7 @@
  * Checks. `consumer/workload.ts` and `share/workload.ts` list them.
  */
 import type { Prng } from '../../src/base/index.ts'
-import { describeCluster, drawCluster, FAULT_KINDS, POWER_FAULT_KINDS } from '../cluster/profile.ts'
+import { describeCluster, drawOfSize, FAULT_KINDS, POWER_FAULT_KINDS } from '../cluster/profile.ts'
 import type { ClusterProfile } from '../cluster/profile.ts'
 import { World } from '../index.ts'
 import type { ProfileBounds } from '../seeds.ts'
@@ -55,6 +55,7 @@ export interface GroupsProfile extends ClusterProfile {
 
 export function drawGroups(seed: number, bounds: ProfileBounds = {}): GroupsProfile {
   const prng = new World({ seed }).prng('groups profile')
+  // More than three nodes would cost time, and show nothing new about groups.
   const cluster = drawOfSize(seed, prng.chance(0.4) ? 1 : 3)
   const consumers = drawConsumers(prng)
   const shares = drawShares(prng)
@@ -90,13 +91,6 @@ export function describeGroups(profile: GroupsProfile): string {
   const { consumers, shares, transactionVersion, deposes, endsWithOutage } = profile
   const own = JSON.stringify({ consumers, shares, transactionVersion, deposes, endsWithOutage })
   return `${own} ${describeCluster(profile)}`
-}
-
-/** More than three nodes would cost time, and show nothing new about groups. */
-function drawOfSize(seed: number, nodeCount: number): ClusterProfile {
-  const profile = drawCluster(seed, {}, 0)
-  const fits = profile.nodes.length === nodeCount && profile.rottingNode === null
-  return fits ? profile : drawOfSize(seed + 1_000_003, nodeCount)
 }
 
 function drawConsumers(prng: Prng): ConsumerPlan {

@@ -39,7 +39,10 @@ export interface ArchivedLog {
   readonly extents: readonly Extent[]
   /** The size of the extents when the log was last copied from its start. */
   readonly wholeCopyBytes: number
-  /** The log had no committed record beyond {@link end} at this time. It may be too early, never too late. */
+  /**
+   * At this time, compaction had not yet seen any tombstone that these extents need and lack: the log
+   * ended at {@link end} then, or a copy from its start began. It may be too early, never too late.
+   */
   readonly currentAtMs: number
 }
 

@@ -57,9 +57,9 @@ export class TransactionalProducer {
     return answer.errorCode
   }
 
-  /** Adds the partition if the protocol demands it, and produces one record. */
-  async send(to: TopicPartition, value: string): Promise<number> {
-    return (await this.add(to)) || this.produce(to, value)
+  /** Adds the partition if the protocol demands it, and produces one batch. */
+  async send(to: TopicPartition, ...values: string[]): Promise<number> {
+    return (await this.add(to)) || this.produce(to, ...values)
   }
 
   /** Does nothing with TV2. */
@@ -82,12 +82,12 @@ export class TransactionalProducer {
     return errorCode
   }
 
-  async produce(to: TopicPartition, value: string): Promise<number> {
+  async produce(to: TopicPartition, ...values: string[]): Promise<number> {
     const name = `${to.topic}-${to.partition}`
     const baseSequence = this.#sequences.get(name) ?? 0
     const timestampMs = this.router.client.process.io.clock.wallMs()
-    const bytes = Buffer.from(value)
-    const records = buildBatch([{ key: bytes, value: bytes }], {
+    const drafts = values.map((value) => ({ key: Buffer.from(value), value: Buffer.from(value) }))
+    const records = buildBatch(drafts, {
       ...this.identity,
       baseSequence,
       timestampMs,
@@ -101,7 +101,7 @@ export class TransactionalProducer {
       request: { ...this.identity, acks: -1, timeoutMs: 5_000, topicData },
       pick: ({ responses }) => responses[0]?.partitionResponses[0],
     })
-    if (errorCode === 0) this.#sequences.set(name, baseSequence + 1)
+    if (errorCode === 0) this.#sequences.set(name, baseSequence + values.length)
     return errorCode
   }
 

@@ -10,6 +10,10 @@ import { groupShard, transactionShard } from './router.ts'
 import type { Router } from './router.ts'
 
 const READ_COMMITTED = 1
+const LATEST = -1
+const EARLIEST = -2
+
+type Isolation = 'committed' | 'uncommitted'
 
 export interface CommittedRead {
   /** What a read_committed consumer passes to its application. */
@@ -69,12 +73,25 @@ export async function readCommitted(
   return { ...rest, values: [...first.values, ...rest.values] }
 }
 
-export async function endOffset(
+export function startOffset(router: Router, to: TopicPartition): Promise<number> {
+  return listOffset(router, to, EARLIEST, 'uncommitted')
+}
+
+export function endOffset(
   router: Router,
   to: TopicPartition,
-  isolation: 'committed' | 'uncommitted',
+  isolation: Isolation,
 ): Promise<number> {
-  const topics = [{ name: to.topic, partitions: [{ partitionIndex: to.partition, timestamp: -1 }] }]
+  return listOffset(router, to, LATEST, isolation)
+}
+
+async function listOffset(
+  router: Router,
+  to: TopicPartition,
+  timestamp: number,
+  isolation: Isolation,
+): Promise<number> {
+  const topics = [{ name: to.topic, partitions: [{ partitionIndex: to.partition, timestamp }] }]
   const { offset } = await router.send({
     to,
     api: [kafka.ListOffsetsRequest, kafka.ListOffsetsResponse],

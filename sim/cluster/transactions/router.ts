@@ -52,8 +52,10 @@ export class Router {
   readonly client: SimClient
   /** How many requests got no answer. Each of them may still arrive at any time. */
   unansweredCount = 0
+  /** How many requests were sent again. The earlier try may have had its effect, or have it later. */
+  retryCount = 0
   readonly #nodeIds: readonly number[]
-  readonly #leaders = new Map<string, Leadership>()
+  readonly #leaders = new Map<string, Leadership & { readonly topicId: string }>()
   #turn = 0
 
   constructor(client: SimClient, nodeIds: readonly number[]) {
@@ -77,6 +79,7 @@ export class Router {
       world.note(`${name}: ${outcome}`)
       if (result && !isTrouble(result.errorCode) && !RETRIABLE.has(result.errorCode)) return result
       if (world.nowMs > endMs) throw new Violation('liveness', outcome)
+      this.retryCount += 1
       await this.client.sleep(pauseMs)
       await this.refresh(call.to)
     }
@@ -96,11 +99,15 @@ export class Router {
     const reply = await this.client.send(nodeId, MetadataRequest, MetadataResponse, {
       topics: null,
     })
-    for (const { name, partitions } of reply.kind === 'answer' ? reply.answer.topics : []) {
+    for (const { name, topicId, partitions } of reply.kind === 'answer'
+      ? reply.answer.topics
+      : []) {
       for (const found of partitions) {
         const key = `${name}-${found.partitionIndex}`
-        if (found.leaderEpoch >= (this.#leaders.get(key)?.leaderEpoch ?? 0))
-          this.#leaders.set(key, found)
+        const known = this.#leaders.get(key)
+        // The epochs of a deleted topic say nothing about a new one of the same name.
+        const epochMin = known?.topicId === topicId ? known.leaderEpoch : 0
+        if (found.leaderEpoch >= epochMin) this.#leaders.set(key, { ...found, topicId })
       }
     }
   }

@@ -1,0 +1,166 @@
+/** New machines with empty disks, on which one point is restored and started. */
+import { ArchiveError } from '../../src/archive/index.ts'
+import type { Point } from '../../src/archive/index.ts'
+import { restoreNode } from '../../src/backup/restore/index.ts'
+import type { RestoreOptions, RestoreReport } from '../../src/backup/restore/index.ts'
+import { present } from '../../src/base/index.ts'
+import { StoreError } from '../../src/io/index.ts'
+import { readRestoreNode } from '../../src/node/index.ts'
+import { Cluster } from '../cluster/cluster.ts'
+import type { ClusterNode } from '../cluster/cluster.ts'
+import { checkInvariants } from '../cluster/invariants.ts'
+import { calmCluster } from '../cluster/profile.ts'
+import type { NodePlan } from '../cluster/profile.ts'
+import { clientOf } from '../cluster/workload.ts'
+import type { SimProcess } from '../index.ts'
+import { Violation } from '../violation.ts'
+import { momentOf } from './checks.ts'
+import { AUTHORIZER } from './profile.ts'
+import { checkRestored } from './restored.ts'
+import { skipInvariants, User } from './scene.ts'
+import type { Scene } from './scene.ts'
+import type { Store } from './store.ts'
+
+const START_MS_MAX = 30_000
+/** A node refuses its directories within this time. */
+const REFUSAL_MS = 1_000
+
+export class Site {
+  readonly #scene: Scene
+  readonly #store: Store
+  readonly #plans: readonly NodePlan[]
+  readonly #cluster: Cluster
+  readonly #user: User
+  #report: RestoreReport | null = null
+
+  constructor(scene: Scene, store: Store, nodeCount: number) {
+    const name = `site${scene.world.machines.length}-node`
+    const rename = (text: string): string => text.replaceAll(/node(?=\d)/g, name)
+    this.#scene = scene
+    this.#store = store
+    this.#plans = calmCluster(nodeCount, AUTHORIZER).nodes.map((node) => ({
+      ...node,
+      host: rename(node.host),
+      driftPpm: 0,
+      properties: new Map([...node.properties].map(([key, value]) => [key, rename(value)])),
+    }))
+    this.#cluster = new Cluster(scene.world, { nodes: this.#plans, disk: {} })
+    for (const node of this.#cluster.nodes) node.onServing = () => skipInvariants(node)
+    this.#user = new User(
+      scene,
+      clientOf(scene.users.process(name), undefined, name),
+      this.#cluster,
+    )
+  }
+
+  /** Restores each node in turn. Some lose power in the middle, or just afterwards. */
+  async restore(pointId: string): Promise<void> {
+    const { prng } = this.#user
+    for (const node of this.#cluster.nodes) {
+      const options = { pointId, clusterId: this.#report?.clusterId }
+      if (prng.chance(0.2)) await this.#interrupt(node, options)
+      else await this.#run(node, node.machine.process('restore'), options)
+      if (prng.chance(0.3)) node.powerCut()
+    }
+  }
+
+  /**
+   * Restores the oldest point slowly, while the archiver cleans and the store has its faults.
+   * Resolves with false if that fails for a lawful reason.
+   */
+  async restoreOldest(): Promise<boolean> {
+    const store = this.#store
+    const node = present(this.#cluster.nodes[0], 'a site has a node')
+    const process = node.machine.process('restore')
+    const points = await (await store.read(store.snapshot())).points()
+    const oldest = points.find(({ isExact }) => isExact)
+    if (oldest === undefined) return false
+    let isHeld = false
+    const onPlan = ({ warnings }: RestoreReport): void => {
+      isHeld = !warnings.some((warning) => warning.includes('cleaning'))
+      store.slowReaders.add(process.name)
+    }
+    try {
+      await this.#run(node, process, { pointId: oldest.id, onPlan })
+      return true
+    } catch (error) {
+      if (error instanceof StoreError) return false
+      if (!(error instanceof ArchiveError) || error.code === 'DAMAGED') throw error
+      // An object that is still there has looked missing, because the folder was not mounted.
+      if (!isHeld || !store.hasDeleted(error.object)) return false
+      throw new Violation('hold', error.message)
+    }
+  }
+
+  /** Starts the nodes, checks them, and takes them down. */
+  async check(points: readonly Point[]): Promise<void> {
+    const scene = this.#scene
+    const { nodes } = this.#cluster
+    const point = present(
+      points.find(({ id }) => id === this.#report?.point.id),
+      'the restored point',
+    )
+    for (const node of nodes) node.start()
+    const endMs = scene.world.nowMs + START_MS_MAX
+    while (!nodes.every(({ isUp }) => isUp)) {
+      const problem = nodes.find(({ isAlive }) => !isAlive)?.lastProblem?.message
+      if (problem !== undefined || scene.world.nowMs > endMs) {
+        throw new Violation('restored start', `point ${point.id}: ${problem ?? 'a node is not up'}`)
+      }
+      await this.#user.pause(20)
+    }
+    const { image } = present(nodes[0]?.running, 'the node is up').metadata
+    await checkRestored(this.#user, image, momentOf(scene, point, 'the restore'))
+    for (const node of nodes) checkInvariants(present(node.running, 'the node is up'))
+    for (const node of nodes) node.kill()
+    scene.count(
+      nodes.length === scene.cluster.nodes.length ? 'restores' : 'restores to another size',
+    )
+  }
+
+  /** Cuts the power at one of the restore's writes. Runs it again if the node does not start. */
+  async #interrupt(node: ClusterNode, options: RestoreOptions): Promise<void> {
+    const { machine } = node
+    const process = machine.process('interrupted restore')
+    const nth = this.#user.prng.int(1, this.#user.prng.pick([20, 120]))
+    const operations = ['write', 'writeFile', 'rename', 'sync', 'syncDirectory'] as const
+    const disarm = machine.volume.inject({
+      operations,
+      nth,
+      effect: { kind: 'powerCut', when: 'midway' },
+    })
+    await new Promise<void>((resolve, reject) => {
+      process.own({ die: () => void this.#user.pause(1).then(resolve) })
+      this.#run(node, process, options).then(
+        resolve,
+        (error: Error) => process.isDead || reject(error),
+      )
+    })
+    disarm()
+    if (machine.isOn) return
+    this.#scene.count('interrupted restores')
+    node.start()
+    await this.#user.pause(REFUSAL_MS)
+    // A node that does not refuse claims to be complete, and the checks will tell.
+    if (node.isAlive) node.kill()
+    else await this.#run(node, machine.process('restore'), options)
+  }
+
+  async #run(node: ClusterNode, process: SimProcess, options: RestoreOptions): Promise<void> {
+    const store = this.#store
+    const { properties } = present(
+      this.#plans.find(({ id }) => id === node.id),
+      'a node has a plan',
+    )
+    const reader = await store.read(store.handleOf(process), process)
+    await restoreNode(process.io, reader, {
+      ...options,
+      onPlan: (report) => {
+        this.#report = report
+        return options.onPlan?.(report)
+      },
+      brokers: this.#plans.map(({ id }) => ({ id })),
+      node: readRestoreNode([{ origin: 'file', properties }]),
+    })
+  }
+}
