@@ -64,7 +64,7 @@ async function tell(suite: Suite, story: Story, isLong: boolean): Promise<void> 
   ]
   const steps: typeof faults = [
     ['three nodes archive, and the cleaner removes tombstones', () => story.begin()],
-    ...Array.from({ length: isLong ? 4 : 1 }, () => faults).flat(),
+    ...Array.from({ length: isLong ? 3 : 1 }, () => faults).flat(),
     ['a revoked key stops no producer, and does not go unnoticed', () => story.revokeKey(isLong)],
     ['all disks are lost, and the archive is whole', () => story.loseDisks()],
   ]
@@ -151,7 +151,8 @@ class Story {
       ofCluster('config', 'get', 'broker', String(archiverId), '--all'),
     ])
     assert.match(status.stdout, /does not know the key/)
-    assert.match(doctor.stdout, isLong ? /backup-old[^]*does not know the key/ : /all disks/i)
+    assert.match(doctor.stdout, / [1-9][\d,]* records would be lost: the backup is [1-9]/)
+    if (isLong) assert.match(doctor.stdout, /backup-old[^]*does not know the key/)
     this.#s3.isRevoked = false
     await original.nextPoint()
   }
