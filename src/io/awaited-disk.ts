@@ -1,4 +1,4 @@
-import type { Disk, DiskFile, OpenMode } from './disk.ts'
+import type { DirectoryEntry, Disk, DiskFile, FileStat, OpenMode } from './disk.ts'
 
 /** The part of {@link DiskFile} that never changes the file on the event loop. */
 export type AwaitedFile = Pick<
@@ -66,4 +66,14 @@ export async function writeDurably(
   const bytes = typeof content === 'string' ? Buffer.from(content) : content
   await replaceAtomically(disk, `${dirPath}/${name}`, bytes)
   await disk.syncDirectory(dirPath)
+}
+
+/** Off the event loop, if the disk can. */
+export async function statLater(disk: Disk, path: string): Promise<FileStat | null> {
+  return disk.statLater === undefined ? disk.stat(path) : disk.statLater(path)
+}
+
+/** Off the event loop, if the disk can. */
+export async function listLater(disk: Disk, path: string): Promise<DirectoryEntry[]> {
+  return disk.listLater === undefined ? disk.list(path) : disk.listLater(path)
 }

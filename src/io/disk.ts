@@ -25,8 +25,12 @@ export interface Disk {
   exists(path: string): boolean
   /** null when the path does not exist. */
   stat(path: string): FileStat | null
+  /** {@link stat} off the event loop. Absent where it cannot wait for a server. */
+  statLater?(path: string): Promise<FileStat | null>
   /** Entries in no particular order. Throws NOT_FOUND. */
   list(path: string): DirectoryEntry[]
+  /** {@link list} off the event loop. Absent where it cannot wait for a server. */
+  listLater?(path: string): Promise<DirectoryEntry[]>
   /** Creates the directory and its missing parents. */
   makeDirectory(path: string): void
   /** {@link makeDirectory} off the event loop. */
@@ -105,6 +109,8 @@ export interface DiskFile {
   truncateLater(sizeBytes: number): Promise<void>
   /** Closing does not sync. Harmless when closed; any other call after it throws. */
   close(): void
+  /** {@link close} off the event loop. Absent where closing cannot wait for a server. */
+  closeLater?(): Promise<void>
 }
 
 export interface FileStat {

@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest'
+import { describe, expect, it, vi } from 'vitest'
 import { World } from '../world/index.ts'
 import { folderStore } from './folder-store.ts'
 
@@ -41,6 +41,17 @@ describe('a folder store', () => {
       for (const key of keys) expect((await world.settle(after.get(key)))?.equals(BYTES)).toBe(true)
       expect(await world.settle(after.get('a/old'))).toBeNull()
     }
+  })
+
+  it('asks the file system nothing on the event loop, where a mount that hangs would stop it', async () => {
+    const { world, disk, store } = await mounted()
+    const calls = (['stat', 'exists', 'list'] as const).map((name) => vi.spyOn(disk, name))
+    for (const key of ['a/1', 'a/2']) await world.settle(store.put(key, [BYTES]))
+    for (const key of ['a/1', 'a/gone']) await world.settle(store.get(key))
+    for (const folder of ['a/', 'gone/']) await world.settle(store.list(folder))
+    await world.settle(store.folders())
+    await world.settle(store.delete('a/1'))
+    expect(calls.flatMap(({ mock }) => mock.calls)).toEqual([])
   })
 
   it('writes nothing into an unmounted folder', async () => {

@@ -2,12 +2,13 @@
  * An {@link ObjectStore} in a folder: each object is a file. It is written under a temporary name,
  * synced, and renamed.
  *
+ * Nothing asks the file system on the event loop, so a mount that hangs does not stop the program.
  * A call takes as long as the file system does. Giving up on one that hangs would free no thread,
  * and each new attempt would take another from the pool that also flushes the logs.
  */
-import type { AwaitedDisk } from './awaited-disk.ts'
+import { listLater, statLater } from './awaited-disk.ts'
 import { DiskError } from './disk.ts'
-import type { DirectoryEntry, Disk, DiskErrorCode } from './disk.ts'
+import type { DirectoryEntry, Disk, DiskErrorCode, DiskFile } from './disk.ts'
 import type { Entropy } from './entropy.ts'
 import { StoreError } from './object-store.ts'
 import type {
@@ -35,16 +36,14 @@ const CODES: Partial<Record<DiskErrorCode, StoreErrorCode>> = {
   NAME_TOO_LONG: 'INVALID',
 }
 
-type FolderDisk = Omit<AwaitedDisk, 'openLater'> & Pick<Disk, 'openLater'>
-
 /** @param path a folder that exists */
-export function folderStore(disk: FolderDisk, entropy: Entropy, path: string): ObjectStore {
+export function folderStore(disk: Disk, entropy: Entropy, path: string): ObjectStore {
   return new FolderStore(disk, entropy, path.replace(/\/+$/, ''))
 }
 
 class FolderStore implements ObjectStore {
   readonly url: string
-  readonly #disk: FolderDisk
+  readonly #disk: Disk
   readonly #entropy: Entropy
   readonly #root: string
   readonly #calls: StoreCalls
@@ -53,7 +52,7 @@ class FolderStore implements ObjectStore {
   readonly #waiting: Array<() => void> = []
   #freePlaces = CALLS_AT_ONCE
 
-  constructor(disk: FolderDisk, entropy: Entropy, root: string) {
+  constructor(disk: Disk, entropy: Entropy, root: string) {
     this.url = `file://${root.startsWith('/') ? '' : '/'}${root}`
     this.#disk = disk
     this.#entropy = entropy
@@ -73,7 +72,7 @@ class FolderStore implements ObjectStore {
           await file.writeLater(parts, 0)
           await file.sync()
         } finally {
-          file.close()
+          await close(file)
         }
         await this.#disk.renameLater(temporary, path)
       } catch (error) {
@@ -89,31 +88,38 @@ class FolderStore implements ObjectStore {
 
   get(key: string, range?: ByteRange): Promise<Buffer | null> {
     return this.#run('read', key, async () => {
+      const path = `${this.#root}/${key}`
       const file = await this.#disk
-        .openLater(`${this.#root}/${key}`, 'read')
+        .openLater(path, 'read')
         .catch((error: unknown) => this.#missing(error))
       if (file === null) return null
       try {
+        // No key gets two contents, so the path tells the size of the open file.
+        const stat = await statLater(this.#disk, path)
+        if (stat === null) return await this.#mustExist(this.#root).then(() => null)
         const { position = 0, sizeBytes = Infinity } = range ?? {}
-        const bytes = Buffer.allocUnsafe(Math.max(0, Math.min(sizeBytes, file.size() - position)))
+        const bytes = Buffer.allocUnsafe(
+          Math.max(0, Math.min(sizeBytes, stat.sizeBytes - position)),
+        )
         return bytes.subarray(0, await file.readLater(bytes, position))
       } finally {
-        file.close()
+        await close(file)
       }
     })
   }
 
   list(folder: string, cursor?: ListCursor): Promise<ObjectPage> {
-    return this.#run('list', folder, () => {
+    return this.#run('list', folder, async () => {
       const after = cursor === undefined ? '' : 'after' in cursor ? cursor.after : cursor.token
-      const keys = this.#names(folder, 'file')
+      const keys = (await this.#names(folder, 'file'))
         .map((name) => folder + name)
         .filter((key) => key > after)
       const page = keys.slice(0, PAGE_OBJECTS_MAX)
-      const objects = page.flatMap((key) => {
-        const stat = this.#disk.stat(`${this.#root}/${key}`)
-        return stat === null ? [] : [{ key, sizeBytes: stat.sizeBytes }]
-      })
+      const objects: Array<ObjectPage['objects'][number]> = []
+      for (const key of page) {
+        const stat = await statLater(this.#disk, `${this.#root}/${key}`)
+        if (stat !== null) objects.push({ key, sizeBytes: stat.sizeBytes })
+      }
       return { objects, next: keys.length > page.length ? { after: page.at(-1) ?? after } : null }
     })
   }
@@ -125,7 +131,7 @@ class FolderStore implements ObjectStore {
   delete(key: string): Promise<void> {
     return this.#run('delete', key, async () => {
       const path = `${this.#root}/${key}`
-      if (this.#disk.stat(path)?.kind === 'file') await this.#disk.removeLater(path)
+      if ((await statLater(this.#disk, path))?.kind === 'file') await this.#disk.removeLater(path)
       // Callers delete in an order that keeps the rest whole, and a power cut must not change it.
       await this.#disk.syncDirectory(parentOf(path)).catch((error: unknown) => this.#missing(error))
     })
@@ -138,7 +144,7 @@ class FolderStore implements ObjectStore {
   #run<T>(
     action: Parameters<StoreCalls['run']>[0],
     key: string,
-    work: () => T | Promise<T>,
+    work: () => Promise<T>,
   ): Promise<T> {
     return this.#calls.run(action, key, async () => {
       if (this.#freePlaces > 0) this.#freePlaces -= 1
@@ -161,10 +167,10 @@ class FolderStore implements ObjectStore {
   /** Makes `folder`, but none above it. */
   async #prepare(folder: string): Promise<void> {
     if (folder === this.#root) return this.#mustExist(folder)
-    if (this.#putCounts.has(folder) && this.#disk.exists(folder)) return
+    if (this.#putCounts.has(folder) && (await this.#isFolder(folder))) return
     this.#putCounts.delete(folder)
-    this.#mustExist(this.#root)
-    this.#mustExist(parentOf(folder))
+    await this.#mustExist(this.#root)
+    await this.#mustExist(parentOf(folder))
     await this.#disk.makeDirectoryLater(folder)
     await this.#disk.syncDirectory(parentOf(folder))
   }
@@ -172,39 +178,47 @@ class FolderStore implements ObjectStore {
   /** Removes abandoned temporary files beside `newPath`, whose time is the file system's "now". */
   async #sweep(newPath: string): Promise<void> {
     const folder = parentOf(newPath)
-    const nowMs = this.#disk.stat(newPath)?.modifiedMs ?? 0
-    for (const { name, kind } of this.#disk.list(folder)) {
+    const nowMs = (await statLater(this.#disk, newPath))?.modifiedMs ?? 0
+    for (const { name, kind } of await listLater(this.#disk, folder)) {
       if (kind !== 'file' || !TEMPORARY.test(name)) continue
-      const modifiedMs = this.#disk.stat(`${folder}/${name}`)?.modifiedMs ?? nowMs
+      const modifiedMs = (await statLater(this.#disk, `${folder}/${name}`))?.modifiedMs ?? nowMs
       if (nowMs - modifiedMs > ABANDONED_MS) await this.#disk.removeLater(`${folder}/${name}`)
     }
   }
 
   /** Sorted. */
-  #names(folder: string, kind: DirectoryEntry['kind']): string[] {
+  async #names(folder: string, kind: DirectoryEntry['kind']): Promise<string[]> {
     try {
-      return this.#disk
-        .list(`${this.#root}/${folder}`)
+      return (await listLater(this.#disk, `${this.#root}/${folder}`))
         .filter((entry) => entry.kind === kind && isKeyPart(entry.name))
         .map(({ name }) => name)
         .sort()
     } catch (error) {
-      return this.#missing(error) ?? []
+      return (await this.#missing(error)) ?? []
     }
   }
 
   /** Null if `error` means that something in the store is missing, but not the store itself. */
-  #missing(error: unknown): null {
+  async #missing(error: unknown): Promise<null> {
     if (!(error instanceof DiskError) || error.code !== 'NOT_FOUND') throw error
-    this.#mustExist(this.#root)
+    await this.#mustExist(this.#root)
     return null
   }
 
-  #mustExist(folder: string): void {
-    if (this.#disk.stat(`${folder}/`)?.kind === 'directory') return
+  async #isFolder(path: string): Promise<boolean> {
+    return (await statLater(this.#disk, `${path}/`))?.kind === 'directory'
+  }
+
+  async #mustExist(folder: string): Promise<void> {
+    if (await this.#isFolder(folder)) return
     const advice = folder === this.#root ? 'create it, or mount its file system' : 'is it mounted?'
     throw new StoreError('NO_STORE', `there is no folder ${folder}; ${advice}`)
   }
+}
+
+async function close(file: DiskFile): Promise<void> {
+  if (file.closeLater === undefined) file.close()
+  else await file.closeLater()
 }
 
 function parentOf(path: string): string {

@@ -4,6 +4,7 @@
  * missing permission has the same error code: it is reported only after the last attempt.
  * (Microsoft, FILE_RENAME_INFORMATION, "Special rules for renaming open files"; KAFKA-1194.)
  */
+import { listLater, statLater } from './awaited-disk.ts'
 import { DiskError } from './disk.ts'
 import type { Disk } from './disk.ts'
 
@@ -55,7 +56,9 @@ export function waitingForHeldFiles(disk: Disk, pauses: Pauses): Disk {
     writeFile: (path, data) => disk.writeFile(path, data),
     exists: (path) => disk.exists(path),
     stat: (path) => disk.stat(path),
+    statLater: (path) => statLater(disk, path),
     list: (path) => disk.list(path),
+    listLater: (path) => listLater(disk, path),
     makeDirectory: (path) => disk.makeDirectory(path),
     makeDirectoryLater: (path) => disk.makeDirectoryLater(path),
     syncDirectory: (path) => disk.syncDirectory(path),

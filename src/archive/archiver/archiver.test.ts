@@ -47,6 +47,28 @@ describe('every exact point is a state that the source had', () => {
   })
 })
 
+describe('a full store', () => {
+  it('runs that fail leave no claims and packs behind, and the next one cleans first', async () => {
+    const rig = new Rig(1, { retentionMs: 4 * MINUTE_MS })
+    const log = rig.source.create('plain')
+    log.append(['a', '1'])
+    await rig.run(1_000)
+    let cleaningCount = 0
+    rig.store.intercept = ({ operation, key }) => {
+      if (operation === 'list' && key.includes('holds/')) cleaningCount++
+      return operation === 'put' && key.includes('packs/') ? 'lost-answer' : undefined
+    }
+    log.append(['b', '2'])
+    await rig.run(5 * MINUTE_MS)
+    expect(rig.archiver.status.failures).toBeGreaterThan(4)
+    expect(cleaningCount).toBeGreaterThan(3)
+    // Those of the first point, and of the run that is failing now.
+    expect(rig.store.keys('packs/').length).toBeLessThanOrEqual(2)
+    expect(rig.store.keys('claims/').length).toBeLessThanOrEqual(2)
+    await rig.checkPoints()
+  })
+})
+
 describe('compaction and retention', () => {
   it('retention and compaction overtake the archiver: the gap is reported, and no deleted key returns', async () => {
     const rig = new Rig()

@@ -163,6 +163,7 @@ export class Archiver {
       ...(key === undefined ? {} : { key }),
       retentionMs,
       mayBegin: !options.isBegun(),
+      followsFailure: this.#retryCount > 0,
       onWarning: (message) => this.#emit({ kind: 'warning', message }),
     })
     const mirror = new Mirror(clock, this.#connections.source, writer, {
@@ -212,12 +213,12 @@ export class Archiver {
   /** Drops the writer and all that no point has. Returns when to try again. */
   async #fail(thrown: unknown, waiters: readonly Waiter[]): Promise<number> {
     const error = await this.#report(thrown)
-    await this.#mirror?.writer.close()
-    this.#mirror = null
     this.#unfinished = 0
     if (this.#state === 'running') this.#troubles = [error.message]
     const isSuperseded = error instanceof ArchiveError && error.code === 'SUPERSEDED'
     if (!isSuperseded) this.#reject(waiters, error)
+    await this.#mirror?.writer.abandon()
+    this.#mirror = null
     return this.#deps.clock.monotonicMs() + this.#retryDelayMs()
   }
 

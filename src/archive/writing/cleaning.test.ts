@@ -15,6 +15,33 @@ async function overdue() {
   return { shelf, scribe }
 }
 
+describe('a full store', () => {
+  it('is cleaned by a lowered retention before the next run writes', async () => {
+    const { shelf } = await overdue()
+    const countMax = shelf.store.keys('').length
+    shelf.store.intercept = ({ operation, key }) => {
+      const needsRoom = operation === 'put' && !key.includes('floors/')
+      return needsRoom && shelf.store.keys('').length >= countMax ? 'fail' : undefined
+    }
+    await expect(shelf.scribe('', { followsFailure: true, retentionMs: -1 })).rejects.toThrow(/sim/)
+    const scribe = await shelf.scribe('', { followsFailure: true, retentionMs: HOUR_MS })
+    await scribe.append('quiet')
+    const { id } = await scribe.commit()
+    expect(await shelf.restoreAll()).toContain(id)
+  })
+
+  it('keeps the packs of a point that has failed and still appears', async () => {
+    const { shelf, scribe } = await overdue()
+    await scribe.append('quiet')
+    const { length } = await shelf.restoreAll()
+    shelf.store.intercept = ({ operation, key }) =>
+      operation === 'put' && key.includes('changes/') ? 'lost-answer' : undefined
+    await expect(scribe.commit()).rejects.toThrow(/sim/)
+    await scribe.writer.abandon()
+    expect(await shelf.restoreAll()).toHaveLength(length + 1)
+  })
+})
+
 describe('retention', () => {
   it('keeps a point for each time of the retention, and only the packs that points need', async () => {
     const shelf = new Shelf()

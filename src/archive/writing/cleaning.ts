@@ -3,6 +3,7 @@
  * of the steps is what makes it safe: docs/internals/archive-format.md has the argument.
  */
 import { present } from '../../base/index.ts'
+import { StoreError } from '../../io/index.ts'
 import { getBody } from '../archive.ts'
 import type { Archive } from '../archive.ts'
 import { ArchiveError, isDamage } from '../errors.ts'
@@ -31,7 +32,7 @@ export interface Cleaned {
 export const NOTHING_CLEANED: Cleaned = { points: 0, packs: 0 }
 
 export interface Cleaning {
-  /** The base that the writer has just written. */
+  /** The base that the writer has just written or, before a run, the newest. */
   readonly base: PointName
   /** The place of the newest exact point, which stays however old it is. */
   readonly exactPlace: string | null
@@ -81,6 +82,15 @@ export async function clean(
     const isOvertaken = async () => base.place < catalog.floor || place < (await readFloor(folder))
     if (isDamage(error) && (await isOvertaken())) return NOTHING_CLEANED
     throw error
+  }
+}
+
+/** For making room after a failure. If the store is still broken, the next run reports it. */
+export async function ifPossible(work: () => Promise<unknown>): Promise<void> {
+  try {
+    await work()
+  } catch (error) {
+    if (!(error instanceof StoreError || error instanceof ArchiveError)) throw error
   }
 }
 
@@ -169,6 +179,6 @@ async function deleteBefore(
 
 function notListed(folder: Folder, key: string): ArchiveError {
   const object = folder.pathOf(key)
-  const message = `Cannot clean the archive at ${folder.store.url}: the store does not list ${object}, which this writer has written`
+  const message = `Cannot clean the archive at ${folder.store.url}: the store does not list ${object}, which must be there`
   return new ArchiveError('MISSING', message, object)
 }

@@ -7,12 +7,22 @@ import { encodeClaim, readPoint } from '../format/bodies.ts'
 import { Cipher } from '../format/cipher.ts'
 import { encodeIdentity } from '../format/identity.ts'
 import type { ArchiveKind } from '../format/identity.ts'
-import { CLAIMS, IDENTITY, isRun, runName, runNumberOf, TOKEN_BYTES } from '../format/names.ts'
+import {
+  CLAIMS,
+  IDENTITY,
+  isRun,
+  placeOfId,
+  runName,
+  runNumberOf,
+  TOKEN_BYTES,
+} from '../format/names.ts'
 import type { PointName } from '../format/names.ts'
+import { HoldWatch } from '../holds.ts'
 import type { Point } from '../point.ts'
 import { Catalog, readFloor } from '../reading/catalog.ts'
 import { readIdentity, unlock } from '../reading/find.ts'
 import { Replay } from '../reading/replay.ts'
+import { clean, ifPossible } from './cleaning.ts'
 
 export interface WriterOptions {
   /** Letters, digits, `.`, `_` and `-`. */
@@ -23,6 +33,8 @@ export interface WriterOptions {
   readonly retentionMs: number
   /** True only if no archive was begun here before. Otherwise an empty store is an error. */
   readonly mayBegin: boolean
+  /** Cleans before the run writes anything, since the store may be full. */
+  readonly followsFailure?: boolean
   onWarning(message: string): void
 }
 
@@ -64,10 +76,7 @@ async function begin(folder: Folder, { id, kind, key }: WriterOptions): Promise<
   return archive
 }
 
-export async function beginRun(
-  archive: Archive,
-  onWarning: (message: string) => void,
-): Promise<Run> {
+export async function beginRun(archive: Archive, options: WriterOptions): Promise<Run> {
   const { folder } = archive
   const catalog = await Catalog.read(folder)
   let number = runNumberOf(catalog.bases.at(-1)?.run ?? catalog.floor)
@@ -85,6 +94,13 @@ export async function beginRun(
       ? last
       : (await newestReadable(archive, catalog, (point) => point.isExact, damage))?.toPoint()
 
+  const base = catalog.bases.at(-1)
+  const { followsFailure = false, retentionMs } = options
+  if (followsFailure && base !== undefined && retentionMs >= 0 && retentionMs < Infinity) {
+    const exactPlace = lastExact ? placeOfId(lastExact.id) : null
+    await ifPossible(() => clean(archive, new HoldWatch(folder), { base, exactPlace, retentionMs }))
+  }
+
   // Cleaning raises the floor and then reads the claims; this does the reverse. So either cleaning
   // sees this claim, or this sees the floor, however long either of them pauses.
   await putBody(
@@ -95,7 +111,7 @@ export async function beginRun(
   if ((parent?.place ?? name) < (await readFloor(folder))) throw superseded(folder)
 
   const sequel = last === null ? 'copies everything anew' : `goes on from the point ${last.id}`
-  for (const message of damage) onWarning(`${message}. The backup ${sequel}`)
+  for (const message of damage) options.onWarning(`${message}. The backup ${sequel}`)
   return { name, last, lastExact: lastExact ?? null }
 }
 

@@ -72,6 +72,13 @@ export class Packer {
     return { packs, numberEnd: this.#number, stored }
   }
 
+  /** Waits for the uploads, and names the packs from `number` on that may be in the store. */
+  async sentFrom(number: number): Promise<string[]> {
+    await Promise.all(this.#uploads)
+    const length = this.#number - number
+    return Array.from({ length }, (_, index) => placeOf(this.#run, number + index))
+  }
+
   #append(bytes: Buffer): void {
     for (let done = 0; done < bytes.length;) {
       const used = this.#sizeBytes % SLAB_BYTES

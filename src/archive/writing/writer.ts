@@ -10,13 +10,13 @@ import { encodePoint } from '../format/bodies.ts'
 import { deltaOf, forEachAdded, isInOrder, NOTHING } from '../format/delta.ts'
 import type { Delta, Holdings } from '../format/delta.ts'
 import { isArchiveId } from '../format/identity.ts'
-import { BASES, endOfRun, PACKS, placeOfId, pointName, summaryOf } from '../format/names.ts'
+import { BASES, CLAIMS, endOfRun, PACKS, placeOfId, pointName, summaryOf } from '../format/names.ts'
 import type { PointName } from '../format/names.ts'
 import { PackUse } from '../format/pack-use.ts'
 import { HoldWatch } from '../holds.ts'
 import type { Block, Pack, Point, PointContent } from '../point.ts'
 import { listPoints } from '../reading/catalog.ts'
-import { clean, NOTHING_CLEANED } from './cleaning.ts'
+import { clean, ifPossible, NOTHING_CLEANED } from './cleaning.ts'
 import type { Cleaned } from './cleaning.ts'
 import { beginRun, findOwnArchive, superseded } from './opening.ts'
 import type { Run, WriterOptions } from './opening.ts'
@@ -60,6 +60,9 @@ export class ArchiveWriter {
   #isCommitting = false
   /** When the last successful look for the archive began, by the monotonic clock. */
   #seenMs = -Infinity
+  #isAbandoned = false
+  /** The first pack that no point knows. Null until a point is sent: one that fails may appear. */
+  #packNumberEnd: number | null = null
 
   private constructor(archive: Archive, run: Run, options: WriterOptions) {
     this.#archive = archive
@@ -82,7 +85,7 @@ export class ArchiveWriter {
       throw new ArchiveError('INVALID', message)
     }
     const archive = await findOwnArchive(new Folder(deps, store, `${options.id}/`), options)
-    const run = await beginRun(archive, (message) => options.onWarning(message))
+    const run = await beginRun(archive, options)
     return new ArchiveWriter(archive, run, options)
   }
 
@@ -138,6 +141,8 @@ export class ArchiveWriter {
     ready.catch(() => {})
     const { point, body, use, delta, pendingPacks } = this.#prepare(name, content, pending, flushed)
     await ready
+    assert(!this.#isAbandoned, 'no point follows the deletion of its packs')
+    this.#packNumberEnd = flushed.numberEnd
     const sizeBytes = await putBody(this.#archive, name.key, body)
 
     this.#warnOfJump(point.timeMs)
@@ -176,6 +181,19 @@ export class ArchiveWriter {
   /** Rejects if the archive is gone. Asks the store unless it has since `sinceMs` (monotonic). */
   async confirmArchive(sinceMs: number): Promise<void> {
     if (this.#seenMs < sinceMs) await this.#findArchive()
+  }
+
+  /** {@link close} after a failure. First it tries to delete what this run has stored in vain. */
+  async abandon(): Promise<void> {
+    this.#isAbandoned = true
+    const { folder } = this.#archive
+    const packs = await this.#packer.sentFrom(this.#packNumberEnd ?? 1)
+    const keys = packs.map((pack) => PACKS + pack)
+    if (this.#packNumberEnd === null) keys.push(CLAIMS + this.#run)
+    await ifPossible(async () => {
+      for (const key of keys) await folder.delete(key)
+    })
+    folder.close()
   }
 
   /** Makes running and later calls reject. Blocks that no point has are lost. */

@@ -1,4 +1,5 @@
 import { describe, expect } from 'vitest'
+import { listLater, statLater } from '../awaited-disk.ts'
 import { DiskError } from '../disk.ts'
 import type { Disk, DiskErrorCode, DiskFile } from '../disk.ts'
 import { conforms } from './harness.fixture.ts'
@@ -268,6 +269,23 @@ function names(make: MakeHarness): void {
       expect(namesIn(disk, root)).toEqual(['f:file'])
     },
   )
+
+  conforms(make, 'statLater() and listLater() see the same', async ({ io: { disk }, root }) => {
+    disk.writeFile(`${root}/a`, bytes('xyz'))
+    disk.makeDirectory(`${root}/d`)
+    for (const name of ['a', 'd', 'gone', 'a/b']) {
+      expect(await statLater(disk, `${root}/${name}`)).toEqual(disk.stat(`${root}/${name}`))
+    }
+    const entries = (await listLater(disk, root)).map(({ name, kind }) => `${name}:${kind}`)
+    expect(entries.sort()).toEqual(['a:file', 'd:directory'])
+    expect(await laterCodeOf(() => listLater(disk, `${root}/gone`))).toBe('NOT_FOUND')
+  })
+
+  conforms(make, 'closeLater() closes, also twice', async ({ io: { disk }, root }) => {
+    const file = disk.open(`${root}/a`, 'create')
+    for (let count = 0; count < 2; count++) await (file.closeLater?.() ?? file.close())
+    expect(await laterCodeOf(() => file.sync())).toBe('OTHER')
+  })
 
   conforms(make, 'syncDirectory() wants a directory', async ({ io: { disk }, root }) => {
     disk.writeFile(`${root}/a`, bytes('x'))

@@ -75,24 +75,33 @@ class SimDisk implements Disk {
   }
 
   stat(path: string): FileStat | null {
-    return this.#gate.now('stat', 'stat', path, () => {
-      const node = this.#volume.node(path)
-      if (node === null) return null
-      const sizeBytes = node.kind === 'file' ? node.image.sizeBytes : 0
-      return { kind: node.kind, sizeBytes, modifiedMs: node.modifiedMs }
-    })
+    return this.#gate.now('stat', 'stat', path, () => this.#stat(path))
+  }
+
+  statLater(path: string): Promise<FileStat | null> {
+    return this.#gate.later('stat', 'stat', path, () => this.#stat(path))
+  }
+
+  #stat(path: string): FileStat | null {
+    const node = this.#volume.node(path)
+    if (node === null) return null
+    const sizeBytes = node.kind === 'file' ? node.image.sizeBytes : 0
+    return { kind: node.kind, sizeBytes, modifiedMs: node.modifiedMs }
   }
 
   list(path: string): DirectoryEntry[] {
-    return this.#gate.now('list', 'list', path, () => {
-      const node = this.#volume.node(path)
-      if (node?.kind !== 'directory') throw new DiskError('NOT_FOUND', 'list', path)
-      const entries = Array.from(node.entries, ([name, { kind }]): DirectoryEntry => ({
-        name,
-        kind,
-      }))
-      return shuffled(entries, () => this.#volume.prng.float())
-    })
+    return this.#gate.now('list', 'list', path, () => this.#list(path))
+  }
+
+  listLater(path: string): Promise<DirectoryEntry[]> {
+    return this.#gate.later('list', 'list', path, () => this.#list(path))
+  }
+
+  #list(path: string): DirectoryEntry[] {
+    const node = this.#volume.node(path)
+    if (node?.kind !== 'directory') throw new DiskError('NOT_FOUND', 'list', path)
+    const entries = Array.from(node.entries, ([name, { kind }]): DirectoryEntry => ({ name, kind }))
+    return shuffled(entries, () => this.#volume.prng.float())
   }
 
   makeDirectory(path: string): void {

@@ -1,4 +1,5 @@
 import {
+  close,
   closeSync,
   fdatasync,
   fdatasyncSync,
@@ -109,6 +110,14 @@ export class NodeDiskFile implements DiskFile {
     if (this.#isClosed) return
     this.#isClosed = true
     if (this.#underWay === 0) closeSync(this.#fd)
+  }
+
+  async closeLater(): Promise<void> {
+    if (this.#isClosed || this.#underWay > 0) return this.close()
+    this.#isClosed = true
+    await new Promise<void>((resolve, reject) => {
+      close(this.#fd, (error) => (error ? reject(diskError('close', this.path, error)) : resolve()))
+    })
   }
 
   #try<T>(action: string, call: (fd: number) => T): T {

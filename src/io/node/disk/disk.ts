@@ -6,12 +6,14 @@ import {
   mkdirSync,
   open,
   openSync,
+  readdir,
   readdirSync,
   readFileSync,
   rename,
   renameSync,
   rm,
   rmdirSync,
+  stat,
   statfs,
   statfsSync,
   statSync,
@@ -48,6 +50,8 @@ const plainDisk: Disk = {
   writeFile: (path, data) => attempt('write', path, () => writeFileSync(path, data)),
   exists: (path) => existsSync(path),
   stat: (path) => attempt('stat', path, () => fileStat(path)),
+  statLater,
+  listLater,
   list: (path) =>
     attempt('list', path, () =>
       readdirSync(path, { withFileTypes: true }).map((entry) => directoryEntry(path, entry)),
@@ -58,7 +62,8 @@ const plainDisk: Disk = {
   makeDirectoryLater: (path) => makeDirectoriesLater(path),
   rename: (from, to) => attempt('rename', from, () => renameChecked(from, to)),
   renameLater: async (from, to) => {
-    attempt('rename', from, () => checkRename(from, to))
+    const isDirectory = (await statLater(from, 'rename'))?.kind === 'directory'
+    if (isDirectory && (await existsLater(to))) throw targetExists(from, to)
     await later('rename', from, (done) => rename(from, to, (error) => done(error, undefined)))
   },
   removeFile: (path) => attempt('remove', path, () => removeFileIfThere(path)),
@@ -124,13 +129,42 @@ function spaceOf(figures: StatsFs): DiskSpace {
 function fileStat(path: string): FileStat | null {
   try {
     const stats = statSync(path, { throwIfNoEntry: false })
-    if (stats === undefined) return null
-    return { kind: kindOf(stats), sizeBytes: stats.size, modifiedMs: stats.mtimeMs }
+    return stats === undefined ? null : fileStatOf(stats)
   } catch (error) {
     // Bun and Deno throw for a path that leads through a regular file.
     if (isMissing(error)) return null
     throw error
   }
+}
+
+function statLater(path: string, action = 'stat'): Promise<FileStat | null> {
+  return later(action, path, (done) =>
+    stat(path, (error, stats) => {
+      if (error) done(isMissing(error) ? null : error, null)
+      else done(null, fileStatOf(stats))
+    }),
+  )
+}
+
+/** Also false when the disk cannot tell. */
+async function existsLater(path: string): Promise<boolean> {
+  return (await statLater(path).catch(() => null)) !== null
+}
+
+function fileStatOf(stats: Stats): FileStat {
+  return { kind: kindOf(stats), sizeBytes: stats.size, modifiedMs: stats.mtimeMs }
+}
+
+async function listLater(path: string): Promise<DirectoryEntry[]> {
+  const found = await later<Dirent[]>('list', path, (done) =>
+    readdir(path, { withFileTypes: true }, done),
+  )
+  const entries: DirectoryEntry[] = []
+  for (const entry of found) {
+    const target = entry.isSymbolicLink() ? await statLater(join(path, entry.name), 'list') : null
+    entries.push({ name: entry.name, kind: target?.kind ?? kindOf(entry) })
+  }
+  return entries
 }
 
 function directoryEntry(path: string, entry: Dirent): DirectoryEntry {
@@ -162,25 +196,23 @@ function makeDirectories(path: string): void {
 
 async function makeDirectoriesLater(path: string): Promise<void> {
   const parent = dirname(path)
-  if (parent !== path && !existsSync(parent)) await makeDirectoriesLater(parent)
-  await later('create directory', path, (done) =>
-    mkdir(path, (error) => {
-      const isThere = error?.code === 'EEXIST' && fileStat(path)?.kind === 'directory'
-      done(isThere ? null : error, undefined)
-    }),
-  )
+  if (parent !== path && !(await existsLater(parent))) await makeDirectoriesLater(parent)
+  try {
+    await later('create directory', path, (done) => mkdir(path, (error) => done(error, undefined)))
+  } catch (error) {
+    const isTaken = error instanceof DiskError && error.code === 'EXISTS'
+    if (!isTaken || (await statLater(path))?.kind !== 'directory') throw error
+  }
 }
 
 function renameChecked(from: string, to: string): void {
-  checkRename(from, to)
+  if (fileStat(from)?.kind === 'directory' && existsSync(to)) throw targetExists(from, to)
   renameSync(from, to)
 }
 
 /** POSIX lets a directory replace an empty one; the seam does not. */
-function checkRename(from: string, to: string): void {
-  if (fileStat(from)?.kind === 'directory' && existsSync(to)) {
-    throw new DiskError('EXISTS', 'rename', from, new Error(`${to} exists`))
-  }
+function targetExists(from: string, to: string): DiskError {
+  return new DiskError('EXISTS', 'rename', from, new Error(`${to} exists`))
 }
 
 function removeFileIfThere(path: string): void {
