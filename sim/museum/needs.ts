@@ -1,4 +1,5 @@
 /** Conditions on what a seed draws, for the `needs` of exhibits. */
+import type { BackupFaultKind } from '../backup/profile.ts'
 import type { Profiles } from '../simulations.ts'
 
 interface Faulty<Kind> {
@@ -49,4 +50,10 @@ export function usesTv2({ transactions }: Profiles['cluster']): boolean {
 /** All consumers are static, and those that follow one another often speak different protocols. */
 export function mixesStaticMembers({ consumers }: Profiles['groups']): boolean {
   return consumers.staticSeats === consumers.seats && consumers.classicChance > 0.5
+}
+
+/** Many of the run's faults are of this kind. */
+export function strikesBackup(profile: Profiles['backup'], kind: BackupFaultKind): boolean {
+  const { backupFaultKinds, faults } = profile
+  return faults >= 3 && backupFaultKinds.length <= 2 && backupFaultKinds.includes(kind)
 }

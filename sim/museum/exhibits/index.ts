@@ -81,6 +81,12 @@ import { releaseStopsAtForeignLock } from './release-stops-at-foreign-lock.ts'
 import { lockWithoutATimer } from './lock-without-a-timer.ts'
 import { expiredLockIgnoresLimit } from './expired-lock-ignores-limit.ts'
 import { acceptedBeforeItIsStored } from './accepted-before-it-is-stored.ts'
+import { noSecondLook } from './no-second-look.ts'
+import { offsetsReadLast } from './offsets-read-last.ts'
+import { archiveMissesTombstone } from './archive-misses-tombstone.ts'
+import { gapNotReported } from './gap-not-reported.ts'
+import { cleaningIgnoresHolds } from './cleaning-ignores-holds.ts'
+import { producerIdsGivenAgain } from './producer-ids-given-again.ts'
 
 /** In the order of their numbers. */
 export const exhibits: readonly Exhibit[] = [
@@ -166,4 +172,10 @@ export const exhibits: readonly Exhibit[] = [
   lockWithoutATimer,
   expiredLockIgnoresLimit,
   acceptedBeforeItIsStored,
+  noSecondLook,
+  offsetsReadLast,
+  archiveMissesTombstone,
+  gapNotReported,
+  cleaningIgnoresHolds,
+  producerIdsGivenAgain,
 ]

@@ -1,0 +1,18 @@
+import type { Exhibit } from '../exhibit.ts'
+
+export const cleaningIgnoresHolds: Exhibit = {
+  name: 'cleaning-ignores-holds',
+  title: 'Cleaning deletes the packs that a running restore needs',
+  source: 'litestream #1270',
+  profile: 'backup',
+  needs: ({ nodes, restoresEarly, retentionMs }) =>
+    nodes.length === 1 && restoresEarly && retentionMs === 2_000,
+  seeds: 30,
+  patches: [
+    {
+      file: 'src/archive/holds.ts',
+      find: 'return alive.size > 0',
+      replace: 'return false',
+    },
+  ],
+}

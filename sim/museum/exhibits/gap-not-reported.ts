@@ -1,0 +1,18 @@
+import type { Exhibit } from '../exhibit.ts'
+import { hasOneNode, strikesBackup } from '../needs.ts'
+
+export const gapNotReported: Exhibit = {
+  name: 'gap-not-reported',
+  title: 'Records expire before they are archived, and no point says so',
+  source: 'the design of the backup',
+  profile: 'backup',
+  needs: (profile) => hasOneNode(profile) && strikesBackup(profile, 'storeAway'),
+  seeds: 10,
+  patches: [
+    {
+      file: 'src/archive/archiver/mirror.ts',
+      find: '?? [], found, keptSinceMs)',
+      replace: '?? [], [], keptSinceMs)',
+    },
+  ],
+}

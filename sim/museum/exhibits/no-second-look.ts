@@ -1,0 +1,17 @@
+import type { Exhibit } from '../exhibit.ts'
+
+export const noSecondLook: Exhibit = {
+  name: 'no-second-look',
+  title: 'A point counts as exact although transactions went on during its reading',
+  source: 'citus #6489',
+  profile: 'backup',
+  needs: ({ nodes, lateChance }) => nodes.length === 1 && lateChance > 0.2,
+  seeds: 30,
+  patches: [
+    {
+      file: 'src/backup/source/bounds.ts',
+      find: 'if (end !== ends.get(one)) isStill = false',
+      replace: '',
+    },
+  ],
+}

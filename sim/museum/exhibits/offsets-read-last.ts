@@ -1,0 +1,17 @@
+import type { Exhibit } from '../exhibit.ts'
+
+export const offsetsReadLast: Exhibit = {
+  name: 'offsets-read-last',
+  title: "The end of the groups' offsets is read after the ends of their records",
+  source: 'the design of the backup',
+  profile: 'backup',
+  needs: ({ nodes, lateChance }) => nodes.length === 1 && lateChance > 0.2,
+  seeds: 10,
+  patches: [
+    {
+      file: 'src/backup/source/bounds.ts',
+      find: '[OFFSETS_TOPIC, SHARE_STATE_TOPIC, OTHERS, SCHEMAS_TOPIC]',
+      replace: '[SHARE_STATE_TOPIC, OTHERS, SCHEMAS_TOPIC, OFFSETS_TOPIC]',
+    },
+  ],
+}
