@@ -124,6 +124,7 @@ describe('the checks', () => {
     [on({ ageMs: 60_000 }), /^$/],
     [on({ ageMs: 170_000, intervalMs: 60_000 }), /^$/],
     [on({ ageMs: 61_000, point: null }), /^warning backup-old: .*still copying$/],
+    [on({ ageMs: 1, point: null, troubles: ['no folder'] }), /^warning backup-old: .*no folder$/],
     [on({ gaps: [GAP] }), /^warning backup-gap: a-3: offsets 10 to 19,/],
     [on({ gaps: [{ ...GAP, noticedMs: 8 * DAY_MS }] }), /^note backup-gap/],
     [on({ candidateIds: [1] }), /^note backup-no-takeover: broker 2$/],

@@ -14,10 +14,10 @@ type Part = (suite: Suite, options: { readonly isLong: boolean }) => Promise<voi
 const PARTS: Record<string, Part> = {
   topic,
   status,
+  restore,
   pipeline,
   // Last, because a new S3 server holds some writes for 15 s.
   store,
-  restore,
 }
 
 const { values: options } = parseArgs({

@@ -7,6 +7,7 @@ import kafkajs from 'kafkajs'
 import type { Kafka } from 'kafkajs'
 
 import { ArchiveReader } from '../../src/archive/index.ts'
+import { ArchiveWriter } from '../../src/archive/writing/writer.ts'
 import { logNameOf } from '../../src/backup/index.ts'
 import { partitionName } from '../../src/base/index.ts'
 import { createTopic, deleteRecords, describeTopics } from '../../src/client/admin/index.ts'
@@ -53,6 +54,8 @@ export async function topic(suite: Suite): Promise<void> {
       await whenArchived(client, folder)
       const before = PARTITIONS.map((partition) => bytesOf(cluster.node(1).logDir, partition))
 
+      // Of several archives, the command takes the running cluster's.
+      await beginOtherArchive(folder)
       assert.equal((await highwater('topic', 'delete', TOPIC)).code, 0)
       const restored = await highwater('backup', 'restore', '--from', url, '--topic', TOPIC)
       assert.equal(restored.code, 0, restored.stderr)
@@ -132,8 +135,9 @@ async function fill(kafka: Kafka): Promise<void> {
 /** Waits until both markers are written, and an exact point ends where all logs do. */
 async function whenArchived(client: TestClient, folder: string): Promise<void> {
   const io = nodeIo()
+  const id = (await client.metadata([])).clusterId ?? ''
   await eventually('a point with all records', async () => {
-    const reader = await ArchiveReader.open(io, folderStore(io.disk, io.entropy, folder), {})
+    const reader = await ArchiveReader.open(io, folderStore(io.disk, io.entropy, folder), { id })
     const { logs } = await reader.load((await reader.choose({})).point.id)
     for (const { name, topicId, partitions } of await describeTopics(client, null)) {
       if (name === UNFINISHED) continue
@@ -146,6 +150,13 @@ async function whenArchived(client: TestClient, folder: string): Promise<void> {
     }
     return true
   })
+}
+
+async function beginOtherArchive(folder: string): Promise<void> {
+  const io = nodeIo()
+  const options = { id: 'other', retentionMs: -1, mayBegin: true, onWarning: () => {} }
+  const store = folderStore(io.disk, io.entropy, folder)
+  await (await ArchiveWriter.open(io, store, { ...options, kind: 'cluster' })).close()
 }
 
 /** Reads from the group's offsets up to the committed transaction. */

@@ -114,7 +114,7 @@ async function fetchBatches(
         partition,
         currentLeaderEpoch: epoch,
         fetchOffset: want.offset,
-        partitionMaxBytes: PARTITION_BYTES_MAX,
+        partitionMaxBytes: Math.min(PARTITION_BYTES_MAX, want.expectedBytes ?? Infinity),
       })),
     })),
   }

@@ -38,7 +38,9 @@ function oldPoint(
   { archiverId, point, ageMs, troubles }: ArchiverReport,
   ageMsMax: number,
 ): Finding[] {
-  if (ageMs <= ageMsMax) return []
+  // A new archiver that cannot read the store does not know how old the backup is.
+  const isBlind = point === null && troubles.length > 0
+  if (ageMs <= ageMsMax && !isBlind) return []
   const causes = troubles.length > 0 ? troubles : ['no error: it is still copying']
   return findingOf(
     causes.map((cause) => `broker ${archiverId}: ${cause}`),

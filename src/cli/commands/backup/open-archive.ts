@@ -70,10 +70,15 @@ function timeArgument(text: string): number {
   }
 }
 
-/** Runs `body` with the cluster's archive that the options name, and closes the store afterwards. */
+/**
+ * Runs `body` with the cluster's archive that the options name, and closes the store afterwards.
+ *
+ * @param likelyId decides if the store has several, and the options name none
+ */
 export async function useArchive<T>(
   options: ArchiveOptions,
   body: (archive: OpenArchive) => Promise<T>,
+  likelyId?: () => Promise<string | null>,
 ): Promise<T> {
   const io = nodeIo()
   const sources = nodeSources(options.config, fromCommandLine(options.set ?? []))
@@ -92,7 +97,7 @@ export async function useArchive<T>(
   // The timers between retries do not keep the process alive.
   const keepAlive = setInterval(() => {}, HOUR_MS)
   try {
-    const reader = await openReader(io, store, options.archive, backupKeyOf(settings))
+    const reader = await openReader(io, store, options.archive, backupKeyOf(settings), likelyId)
     return await body({ io, reader, url: store.url })
   } finally {
     store.close()
@@ -105,6 +110,7 @@ async function openReader(
   store: ObjectStore,
   id: string | undefined,
   key: Buffer | undefined,
+  likelyId?: () => Promise<string | null>,
 ): Promise<ArchiveReader> {
   try {
     return await ArchiveReader.open(io, store, { id, key, kind: 'cluster' })
@@ -119,6 +125,9 @@ async function openReader(
     if (error.code !== 'AMBIGUOUS') throw error
   }
   const archives = (await findArchives(io, store)).filter(({ kind }) => kind === 'cluster')
+  const likely = await likelyId?.()
+  const own = archives.find((archive) => archive.id === likely)
+  if (own !== undefined) return openReader(io, store, own.id, key)
   const lines: string[] = []
   for (const archive of archives.toReversed()) {
     const newest = await newestOf(io, store, archive, key)

@@ -90,10 +90,10 @@ export async function restoreCluster(
   )
   if (options.suspendRetention)
     printText(`Retention is suspended. To resume it in the running cluster:\n  ${RESUME}`)
-  if (nodes.some(({ settings }) => settings.get('backup.url') === '')) {
-    printText('To back up the new cluster too, set backup.url when you start it')
-  }
   printText(`Start it with:\n  ${commands.start}`)
+  if (nodes.some(({ settings }) => settings.get('backup.url') === '')) {
+    note('warning: The new cluster has no backup. Start it with the backup.* settings to get one')
+  }
 }
 
 function nodesOf(io: Io, options: ClusterRestoreOptions): RestoreTarget[] {

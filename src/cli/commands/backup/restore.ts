@@ -1,7 +1,7 @@
 import { InvalidArgumentError, Option } from 'commander'
 import type { Command } from 'commander'
 import type { NewBroker } from '../../../backup/restore/index.ts'
-import { countArgument, examples, tellingFailure, withCluster } from '../../command-kit.ts'
+import { countArgument, examples, tellingFailure, useClient, withCluster } from '../../command-kit.ts'
 import { UsageError } from '../../failure.ts'
 import { timeOption, useArchive, withArchive } from './open-archive.ts'
 import { restoreCluster } from './restore-cluster.ts'
@@ -74,7 +74,8 @@ export function register(backup: Command): void {
 function restore(options: RestoreOptions): Promise<void> {
   const { topic, as, bootstrap, context, commandConfig } = options
   if (topic !== undefined) {
-    return useArchive(options, (archive) => restoreOneTopic(archive, { ...options, topic }))
+    const ownId = () => useClient(options, async (client) => (await client.metadata([])).clusterId)
+    return useArchive(options, (archive) => restoreOneTopic(archive, { ...options, topic }), ownId)
   }
   if ((as ?? bootstrap ?? context ?? commandConfig) !== undefined) {
     throw new UsageError(
