@@ -52,10 +52,6 @@ export function isPlace(name: string): boolean {
   return PLACE.test(name)
 }
 
-export function splitPlace(place: string): { run: string; number: number } {
-  return { run: place.slice(0, -NUMBER_DIGITS - 1), number: Number(place.slice(-NUMBER_DIGITS)) }
-}
-
 /** Sorts after every name of the run, and before those of later runs. */
 export function endOfRun(run: string): string {
   return `${run}.z`

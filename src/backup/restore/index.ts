@@ -1,3 +1,2 @@
-export { RestoreError } from './error.ts'
 export type { NewBroker, RestoreOptions, RestoreReport, RestoreTarget } from './options.ts'
 export { restoreNode, restoreNodes } from './restore-node.ts'

@@ -1,7 +1,13 @@
 import { InvalidArgumentError, Option } from 'commander'
 import type { Command } from 'commander'
 import type { NewBroker } from '../../../backup/restore/index.ts'
-import { countArgument, examples, tellingFailure, useClient, withCluster } from '../../command-kit.ts'
+import {
+  countArgument,
+  examples,
+  tellingFailure,
+  useClient,
+  withCluster,
+} from '../../command-kit.ts'
 import { UsageError } from '../../failure.ts'
 import { timeOption, useArchive, withArchive } from './open-archive.ts'
 import { restoreCluster } from './restore-cluster.ts'
