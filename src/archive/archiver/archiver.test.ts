@@ -117,6 +117,18 @@ describe('compaction and retention', () => {
     },
   )
 
+  it.each(['unreachable', 'takeover'])('reports what a log lost unseen (%s)', async (cause) => {
+    const rig = new Rig()
+    await rig.run(1_000)
+    const log = rig.source.create('plain')
+    for (const key of 'abc') log.append([key, 'v'])
+    log.removeBefore(2)
+    log.isReachable = cause !== 'unreachable'
+    if (cause === 'takeover') await rig.restart()
+    await rig.run(15_000, 2, (step) => void (log.isReachable ||= step > 0))
+    expect(rig.point.gaps).toMatchObject([{ log: 'plain', offset: 0, offsetEnd: 2 }])
+  })
+
   it('reads again when a record was compacted away for one beyond the reading', async () => {
     const rig = new Rig()
     const table = rig.source.create('compacted', HOUR_MS)

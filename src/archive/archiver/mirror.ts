@@ -40,6 +40,8 @@ export class Mirror {
   #hasOtherChanges = false
   #readingDoubts: string[] = []
   #lastReadingMs: number | null
+  /** Whether this writer's last reading saw all logs. */
+  #wasSure = false
 
   constructor(clock: Clock, source: Source, writer: ArchiveWriter, options: MirrorOptions) {
     this.writer = writer
@@ -92,7 +94,9 @@ export class Mirror {
   async aim(reading: Reading, beganMs: number): Promise<void> {
     const isSure = reading.doubts.length === 0
     const wasAway = beganMs - (this.#lastReadingMs ?? beganMs) > this.#options.awayMs
+    const mayHaveMissed = wasAway || (!this.#wasSure && this.writer.lastExact !== null)
     this.#lastReadingMs = beganMs
+    this.#wasSure = isSure
     this.#readingDoubts = [...reading.doubts]
     this.#behind.clear()
     this.#fetched = []
@@ -103,7 +107,7 @@ export class Mirror {
         if (isSure) this.#readingDoubts.push(`The log ${name} cannot be reached.`)
         continue
       }
-      const log = this.#logs.get(name) ?? this.#add(name, bounds.start, wasAway)
+      const log = this.#logs.get(name) ?? this.#add(name, bounds.start, mayHaveMissed)
       const before = log.archived
       const needsFetch = log.aim(bounds, beganMs, isSure)
       if (needsFetch) this.#fetched.push(log)
@@ -161,8 +165,9 @@ export class Mirror {
     for (const upkeep of this.#upkeep.running.values()) yield* upkeep.pending
   }
 
-  #add(name: string, start: number, wasAway: boolean): FollowedLog {
-    const log = new FollowedLog(this.#tools, name, emptyLog(start), wasAway ? 0 : null)
+  /** A log that has just appeared may have been made with its start, as a restored topic is. */
+  #add(name: string, start: number, isSeenLate: boolean): FollowedLog {
+    const log = new FollowedLog(this.#tools, name, emptyLog(start), isSeenLate ? 0 : null)
     this.#logs.set(name, log)
     this.#touched.add(log)
     return log
