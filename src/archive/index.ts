@@ -1,6 +1,6 @@
 export { Archiver } from './archiver/archiver.ts'
 export type { ArchiverEvent, ArchiverOptions, ArchiverStatus } from './archiver/contracts.ts'
-export { ArchiveError } from './errors.ts'
+export { ArchiveError, isDamage } from './errors.ts'
 export type { ArchiveErrorCode } from './errors.ts'
 export { parseArchiveKey } from './format/cipher.ts'
 export type { ArchiveIdentity } from './format/identity.ts'

@@ -42,7 +42,12 @@ export {
 } from './names.ts'
 export { LogBuilder } from './restore/log-builder.ts'
 export type { LogOutline } from './restore/log-builder.ts'
-export { BUILT_FILES, finishLogDir, refuseUnfinishedRestore } from './restore/log-dir.ts'
+export {
+  BUILT_FILES,
+  finishLogDir,
+  refusePartOfRestore,
+  refuseUnfinishedRestore,
+} from './restore/log-dir.ts'
 export type { Fate } from './names.ts'
 export { Pacer } from './tasks/pacer.ts'
 export { PartitionLog } from './partition-log.ts'

@@ -45,6 +45,8 @@ export interface OldTopic {
 export class RestoreScene extends TestWorld {
   readonly client = this.newClient()
   readonly warnings: string[] = []
+  /** Of the next points. */
+  gaps: Point['gaps'] = []
   readonly #store = folderStore(this.io.disk, this.io.entropy, '/backup')
   #writer: ArchiveWriter | undefined
 
@@ -102,7 +104,7 @@ export class RestoreScene extends TestWorld {
     const records = [metadataRecord('featureLevel', level), ...topics.flatMap(recordsOf)]
     const metadata = await this.#writer.add(encodeMetadataFile(applyRecords(emptyImage, records)))
     const files = new Map([[METADATA_FILE, [metadata]]])
-    return this.#writer.commit({ timeMs, doubts: [], logs, files, gaps: [] }, [])
+    return this.#writer.commit({ timeMs, doubts: [], logs, files, gaps: this.gaps }, [])
   }
 
   async restore(

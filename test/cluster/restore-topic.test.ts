@@ -367,3 +367,14 @@ describe('the privileged append', () => {
     })
   })
 })
+
+scenario('names the gaps of its point, and needs no later one to be whole', 1, async (scene) => {
+  scene.gaps = [{ log: `orders/${OLD_ID}/0`, offset: 1, offsetEnd: 4, noticedMs: 0 }]
+  const { id } = await scene.archive(orders(batch(4, 'a')))
+  await scene.archive()
+  const { disk } = scene.io
+  const changes = `/backup/${disk.list('/backup')[0]?.name}/changes`
+  disk.writeFile(`${changes}/${disk.list(changes)[0]?.name}`, Buffer.from('damaged'))
+  expect((await scene.restore({ pointId: id })).sequel.kind).toBe('unknown')
+  expect(scene.warnings.join()).toContain('offsets 1 to 3 of partition 0')
+})

@@ -13,7 +13,7 @@ import {
   RESTORING,
   syncAncestors,
 } from '../../log/index.ts'
-import { BOOTSTRAP_FILE, METADATA_LOG_DIRECTORY } from '../../quorum/index.ts'
+import { BOOTSTRAP_FILE, METADATA_LOG_DIRECTORY, QUORUM_STATE_FILE } from '../../quorum/index.ts'
 import { RestoreError } from './error.ts'
 import { someOf } from './warnings.ts'
 
@@ -22,6 +22,8 @@ export interface Marker {
   readonly pointId: string
   readonly clusterId: string
   readonly nodeId: number
+  /** Of this node. Its first start checks that none is missing. */
+  readonly directoryCount: number
   /** The directories that the restore makes here. */
   readonly partitions: readonly string[]
 }
@@ -52,7 +54,17 @@ export function inspect(disk: Disk, path: string): FoundMarker | null {
   const name = [RESTORING, RESTORED].find((marker) => names.includes(marker))
   const marker = name === undefined ? null : parseMarker(disk.readFile(`${path}/${name}`))
   if (marker === null) throw notEmpty(path, `it holds ${someOf(names.sort())}`)
+  // Apache Kafka knows no marker, and may have started between the formatting and the last step.
+  if (name === RESTORING && disk.exists(`${path}/${METADATA_LOG_DIRECTORY}/${QUORUM_STATE_FILE}`)) {
+    throw notEmpty(path, 'a node has run on it since an earlier restore began')
+  }
   return { ...marker, isFinished: name === RESTORED }
+}
+
+/** Markers and archives are input, and their names become paths. */
+export function isReplicaName(name: unknown): boolean {
+  if (typeof name !== 'string' || name === METADATA_LOG_DIRECTORY) return false
+  return /^[\w.-]+$/.test(name) && parsePartitionDirName(name) !== null
 }
 
 export function notEmpty(path: string, reason: string): RestoreError {
@@ -69,13 +81,11 @@ function parseMarker(bytes: Buffer): Marker | null {
   } catch {
     return null
   }
-  const isPartition = (name: unknown): boolean =>
-    typeof name === 'string' && /^[\w.-]+$/.test(name) && parsePartitionDirName(name) !== null
   const texts = [marker?.archiveId, marker?.pointId, marker?.clusterId]
   const isWhole =
     texts.every((text) => typeof text === 'string') &&
     Array.isArray(marker?.partitions) &&
-    marker.partitions.every(isPartition)
+    marker.partitions.every(isReplicaName)
   return isWhole ? (marker as Marker) : null
 }
 

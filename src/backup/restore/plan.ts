@@ -11,7 +11,7 @@ import { planFormat } from '../../quorum/index.ts'
 import type { FormatOptions } from '../../quorum/index.ts'
 import { decodeMetadataFile } from '../metadata-file.ts'
 import { logNameOf, METADATA_FILE } from '../names.ts'
-import { inspect, notEmpty } from './directories.ts'
+import { inspect, isReplicaName, notEmpty } from './directories.ts'
 import type { FoundMarker } from './directories.ts'
 import { RestoreError } from './error.ts'
 import { clusterIdFor, defaultBrokers, fits, layOut } from './layout.ts'
@@ -178,6 +178,10 @@ function replicasOf(
       if (!holders.includes(node.nodeId) || archived === undefined || archived.end === 0) return []
       const { start, end } = archived
       const name = partitionName(topic, partition)
+      if (!isReplicaName(name)) {
+        const message = `Cannot restore the point ${point.id}: ${JSON.stringify(topic)} is no name of a topic`
+        throw new RestoreError('INVALID', message)
+      }
       return {
         log,
         name,

@@ -121,6 +121,15 @@ describe('a restored node', () => {
     await expect(scene.start(ALONE)).rejects.toThrow('Cannot start as a new cluster')
   })
 
+  it('does not start for the first time without one of its log dirs', async () => {
+    const scene = new Scene()
+    await scene.archive({ a: { batches: [scene.batch(0)] }, b: { batches: [scene.batch(0)] } })
+    await scene.restore(1, { ...ALONE, 'log.dirs': '/x,/y' })
+    await expect(scene.start({ ...ALONE, 'log.dirs': '/x' })).rejects.toThrow(
+      'a restore has written 2 directories of this node, but it has only /x',
+    )
+  })
+
   it('warns that retention would delete a month-old point at once, and can suspend it', async () => {
     const scene = new Scene()
     const timeMs = scene.nowMs - 30 * DAY_MS
@@ -263,6 +272,27 @@ describe('a restore', () => {
     expect(node.files('/x')).toEqual(files)
     await scene.start(settings)
     await expect(scene.restore(1, settings)).rejects.toThrow('never overwrites')
+  })
+
+  it.each(['../live/orders', '__cluster_metadata'])(
+    'makes no path of the name %s',
+    async (name) => {
+      const scene = new Scene()
+      await scene.archive({ [name]: { batches: [scene.batch(0)] } })
+      await expect(scene.restore(1, ALONE)).rejects.toThrow('is no name of a topic')
+      expect(scene.world.node(1).disk.exists('/data')).toBe(false)
+    },
+  )
+
+  it('removes nothing if Apache Kafka has run on what it left unfinished', async () => {
+    const scene = new Scene()
+    await scene.archive({ t: { batches: [scene.batch(0)] } })
+    await scene.restore(1, ALONE)
+    const { disk } = scene.world.node(1)
+    disk.rename('/data/highwater.restored', '/data/highwater.restoring')
+    disk.makeDirectory('/data/__cluster_metadata-0')
+    disk.writeFile('/data/__cluster_metadata-0/quorum-state', Buffer.from('{}'))
+    await expect(scene.restore(1, ALONE)).rejects.toThrow('a node has run on it')
   })
 
   it.each(['damaged', 'missing'])(

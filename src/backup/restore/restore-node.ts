@@ -68,6 +68,7 @@ async function write(
       pointId: point.id,
       clusterId,
       nodeId,
+      directoryCount: directories.filter((other) => other.nodeId === nodeId).length,
       partitions,
     })
   }

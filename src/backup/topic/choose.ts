@@ -1,4 +1,5 @@
 /** Finds the point from which a topic comes back. */
+import { isDamage } from '../../archive/index.ts'
 import type { ArchiveReader, Point } from '../../archive/index.ts'
 import { isoTime } from '../../base/index.ts'
 import { partitionOfLog } from '../names.ts'
@@ -65,10 +66,12 @@ export async function findNamesake(
   topic: string,
 ): Promise<Point | null> {
   const topicId = topicIdIn(point, topic)
-  const found = await reader.findNewest(
-    (older) => older.timeMs < point.timeMs - NAMESAKE_MS || hasOther(older, topic, topicId),
-    { timeMs: point.timeMs },
-  )
+  const found = await reader
+    .findNewest(
+      (older) => older.timeMs < point.timeMs - NAMESAKE_MS || hasOther(older, topic, topicId),
+      { timeMs: point.timeMs },
+    )
+    .catch(nullIfDamaged)
   return found !== null && hasOther(found, topic, topicId) ? found : null
 }
 
@@ -85,8 +88,16 @@ export async function sequelOf(
   const points = await reader.points()
   const next = points[points.findIndex(({ id }) => id === point.id) + 1]
   if (next === undefined) return { kind: 'unknown' }
-  const goesOn = topicIdIn(await reader.load(next.id), topic) === topicIdIn(point, topic)
+  const loaded = await reader.load(next.id).catch(nullIfDamaged)
+  if (loaded === null) return { kind: 'unknown' }
+  const goesOn = topicIdIn(loaded, topic) === topicIdIn(point, topic)
   return { kind: goesOn ? 'continued' : 'deleted', nextMs: next.timeMs }
+}
+
+/** Damage to another point must not stop the restore of a whole one. */
+function nullIfDamaged(error: unknown): null {
+  if (isDamage(error)) return null
+  throw error
 }
 
 function hasOther(point: Point, topic: string, topicId: string | null): boolean {

@@ -60,6 +60,14 @@ export function planTopic(point: Point, image: MetadataImage, topic: string): To
     sizeBytes: partitions.flatMap((it) => it.extents).reduce((sum, it) => sum + it.sizeBytes, 0),
     warnings: [
       ...point.doubts.map((doubt) => `The point is inexact: ${doubt}`),
+      ...partitions.flatMap(({ log }, index) =>
+        point.gaps
+          .filter((gap) => gap.log === log)
+          .map(
+            ({ offset, offsetEnd }) =>
+              `The backup has a gap: offsets ${offset} to ${offsetEnd - 1} of partition ${index} were deleted before it could copy them.`,
+          ),
+      ),
       ...unknown.map(([key]) => `The setting ${key} is left out: Highwater cannot apply it.`),
     ],
   }

@@ -33,6 +33,12 @@ describe('activationRecords', () => {
     ])
   })
 
+  it('keeps the min.insync.replicas that a restore brings', () => {
+    const setting = { resourceType: 4, resourceName: '', name: 'min.insync.replicas', value: '3' }
+    const restored = [...bootstrap, metadataRecord('config', setting)]
+    expect(activationRecords(emptyImage, false, restored, broker).slice(1, -1)).toEqual(restored)
+  })
+
   it('writes nothing into a log that has records', () => {
     expect(activationRecords(clusterOf(1), false, bootstrap, broker)).toEqual([])
   })

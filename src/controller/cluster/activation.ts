@@ -28,10 +28,17 @@ export function activationRecords(
     ({ type, value }) =>
       type === 'featureLevel' && value.name === ELR_FEATURE && value.featureLevel > 0,
   )
+  // A restore from a backup brings the cluster's own value.
+  const hasMinInSync = bootstrap.some(
+    ({ type, value }) =>
+      type === 'config' &&
+      value.resourceType === configResourceTypes.BROKER &&
+      value.name === MIN_IN_SYNC_REPLICAS,
+  )
   records.push(
     metadataRecord('beginTransaction', { name: 'Bootstrap records' }),
     ...bootstrap,
-    ...(hasElr ? elrSafetyRecords(image, broker) : []),
+    ...(hasElr && !hasMinInSync ? elrSafetyRecords(image, broker) : []),
     metadataRecord('endTransaction', {}),
   )
   return records

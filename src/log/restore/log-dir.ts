@@ -10,6 +10,7 @@ import {
   HIGH_WATERMARKS,
   LOG_STARTS,
   RECOVERY_POINTS,
+  RESTORED,
   RESTORING,
 } from '../names.ts'
 import type { LogBuilder } from './log-builder.ts'
@@ -64,5 +65,25 @@ export function refuseUnfinishedRestore(disk: Pick<Disk, 'exists'>, path: string
   throw new LogError(
     'UNREADABLE',
     `Cannot use ${path}: a restore from a backup has begun here and is not complete (${RESTORING}). Run the same restore again, or empty the directory`,
+  )
+}
+
+/**
+ * Call it before a node's first start. Restored replicas count as in sync, and nothing else knows yet
+ * where they lie. So one that is missing would lead with an empty log, and cut its followers.
+ *
+ * @param paths all directories of the node
+ * @throws LogError UNREADABLE, DiskError
+ */
+export function refusePartOfRestore(disk: Disk, paths: readonly string[]): void {
+  const restored = paths.filter((path) => disk.exists(`${path}/${RESTORED}`))
+  const [first] = restored
+  if (first === undefined) return
+  const marker = disk.readFile(`${first}/${RESTORED}`).toString('utf8')
+  const count = Number(/"directoryCount":(\d+)/.exec(marker)?.[1] ?? 0)
+  if (restored.length >= count) return
+  throw new LogError(
+    'UNREADABLE',
+    `Cannot start: a restore has written ${count} directories of this node, but it has only ${restored.join(', ')}. Mount the others and name them in log.dirs, or empty all and restore again`,
   )
 }

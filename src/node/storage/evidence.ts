@@ -7,7 +7,12 @@
  */
 import { DiskError } from '../../io/index.ts'
 import type { Disk, Io } from '../../io/index.ts'
-import { refuseUnfinishedRestore, RESTORED, surveyLogDir } from '../../log/index.ts'
+import {
+  refusePartOfRestore,
+  refuseUnfinishedRestore,
+  RESTORED,
+  surveyLogDir,
+} from '../../log/index.ts'
 import type { LogDirSurvey } from '../../log/index.ts'
 import {
   BOOTSTRAP_FILE,
@@ -44,6 +49,7 @@ export function checkEvidence(deps: Deps, config: NodeConfig): void {
   checkDirectoryIds(dirs)
   const home = dirs.find(({ path }) => path === config.metadataLogDir)
   if (home === undefined) return
+  if (!home.metadata.hasRecords) refusePartOfRestore(deps.disk, allDirectories(config))
   for (const other of dirs) if (other !== home) checkOtherMetadata(deps, config, home, other)
   // A broker copies the metadata log from the controllers.
   if (!config.isController) return

@@ -84,7 +84,7 @@ function printStart(start: RestoreStart): void {
 }
 
 function sequelText({ sequel, plan }: RestoreStart): string {
-  if (sequel.kind === 'unknown') return 'The backup has no later point.'
+  if (sequel.kind === 'unknown') return 'No later point tells what became of the topic.'
   const later = formatAgo(Math.max(sequel.nextMs - plan.point.timeMs, 0))
   return sequel.kind === 'deleted'
     ? `The topic was deleted at most ${later} after it.`
