@@ -24,6 +24,8 @@ export interface Member {
   target: Assignment
   /** Not in the log: the request that a classic member must send next. */
   awaited: 'join' | 'sync' | null
+  /** Not in the log: when it was last told of partitions that it has not confirmed since. */
+  toldAtMs: number | null
 }
 
 /** Members that subscribe to the same names share one. */
@@ -101,7 +103,7 @@ export class ConsumerGroup {
     let member = this.members.get(memberId)
     if (member === undefined) {
       const blank = { profile: NO_PROFILE, holding: NO_HOLDING, target: NO_PARTITIONS }
-      member = { memberId, ...blank, names: null, awaited: null }
+      member = { memberId, ...blank, names: null, awaited: null, toldAtMs: null }
       this.members.set(memberId, member)
     }
     return member

@@ -94,6 +94,21 @@ describe('members', () => {
     expect(core.beat('b', 3)).toBe('3 [t2 t3]')
   })
 
+  test('hear again of partitions that they do not confirm, because answers get lost', () => {
+    const core = new Harness()
+    core.enter('a')
+    core.advance(1_000)
+    core.enter('b')
+    expect([core.beat('a', 2), core.beat('a', 2)]).toEqual(['2 [t0 t1]', '2'])
+    core.advance(2_000)
+    expect([core.beat('a', 2), core.beat('a', 2, 't0 t1')]).toEqual(['2 [t0 t1]', '3'])
+    expect([core.beat('b', 3), core.beat('b', 3)]).toEqual(['3 [t2 t3]', '3'])
+    core.advance(2_000)
+    expect([core.beat('b', 3), core.beat('b', 3, 't2 t3')]).toEqual(['3 [t2 t3]', '3'])
+    core.advance(2_000)
+    expect([core.beat('a', 3), core.beat('b', 3)]).toEqual(['3', '3'])
+  })
+
   test('lose the topics that they unsubscribe from before there is a new target', () => {
     const core = pair()
     expect(core.beat('a', 3, null, { subscribedTopicNames: [] })).toBe('3 []')
@@ -169,7 +184,7 @@ describe('timers', () => {
     (hasMoved) => {
       const core = hasMoved ? revoking().moved() : revoking()
       core.advance(9_999)
-      expect(core.beat('a', 2)).toBe('2')
+      expect(core.beat('a', 2)).toBe(hasMoved ? '2' : '2 [t0 t1]')
       core.advance(1)
       expect([core.beat('a', 2), core.beat('b', 3)]).toEqual(['error 25', '4 [t0 t1 t2 t3]'])
     },

@@ -51,6 +51,11 @@ export type HeartbeatAnswer = Draft<typeof ConsumerGroupHeartbeatResponse>
 type Beat = Asked<Heartbeat, HeartbeatAnswer>
 
 const api = ConsumerGroupHeartbeatApi
+/**
+ * librdkafka gives up on an answer after one heartbeat interval, and does not ask for everything
+ * again (`rd_kafka_ConsumerGroupHeartbeatRequest`). So an unconfirmed assignment is repeated.
+ */
+const REPEAT_MS = 2_000
 const UNWRITTEN =
   "Cannot write the group's records: they may be larger than max.message.bytes of __consumer_offsets."
 
@@ -205,7 +210,13 @@ function answer(
     call.rebalanceTimeoutMs !== -1 &&
     call.topicPartitions !== null &&
     (call.subscribedTopicNames !== null || call.subscribedTopicRegex !== null)
-  const isNews = isFull || call.memberEpoch !== held.epoch || !isSame(assigned, held.assigned)
+  const hasChanged = !isSame(assigned, held.assigned)
+  const isConfirmed =
+    call.topicPartitions !== null && isSame(assignmentOf(call.topicPartitions), assigned)
+  const isOverdue = !isConfirmed && step.nowMs - (member.toldAtMs ?? Infinity) >= REPEAT_MS
+  if (isConfirmed) member.toldAtMs = null
+  else if (hasChanged || isOverdue) member.toldAtMs = step.nowMs
+  const isNews = isFull || hasChanged || isOverdue || call.memberEpoch !== held.epoch
   step.answerWhenCommitted(id, {
     errorCode: 0,
     memberId: member.memberId,
