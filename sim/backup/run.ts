@@ -28,6 +28,7 @@ import { Store } from './store.ts'
 import { keepCommitting, keepWriting } from './writers.ts'
 
 const RUN_MS_MAX = 15 * 60_000
+const IN_FLIGHT_MS_MAX = 10_000
 /** After the last fault, the cluster must recover and write an exact point within this time. */
 const RECOVERY_MS_MAX = 60_000
 /** The longest pause of a client between two writes. */
@@ -94,6 +95,8 @@ class BackupRun {
     await this.#revival.check()
     this.#isDestroyed = true
     for (const node of scene.cluster.nodes) node.powerCut()
+    // A request that is still on its way may raise the floor above the oldest point.
+    await this.#inspector.pause(IN_FLIGHT_MS_MAX)
 
     const history = await new Audit(scene, await store.read(store.history())).run()
     scene.count('new runs', new Set(history.map(runOf)).size - 1)

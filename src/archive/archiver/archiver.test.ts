@@ -129,6 +129,17 @@ describe('compaction and retention', () => {
     expect(rig.point.gaps).toMatchObject([{ log: 'plain', offset: 0, offsetEnd: 2 }])
   })
 
+  it('reports what a new log loses during its first copy', async () => {
+    const rig = new Rig()
+    await rig.run(1_000)
+    const log = rig.source.create('plain')
+    for (const key of 'abcd') log.append([key, 'v'])
+    log.removeBefore(1)
+    rig.source.beforeFetch = () => log.removeBefore(3)
+    await rig.run(15_000)
+    expect(rig.point.gaps).toMatchObject([{ log: 'plain', offset: 1, offsetEnd: 3 }])
+  })
+
   it('reads again when a record was compacted away for one beyond the reading', async () => {
     const rig = new Rig()
     const table = rig.source.create('compacted', HOUR_MS)

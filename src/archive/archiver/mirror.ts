@@ -94,7 +94,7 @@ export class Mirror {
   async aim(reading: Reading, beganMs: number): Promise<void> {
     const isSure = reading.doubts.length === 0
     const wasAway = beganMs - (this.#lastReadingMs ?? beganMs) > this.#options.awayMs
-    const mayHaveMissed = wasAway || (!this.#wasSure && this.writer.lastExact !== null)
+    const mayHaveMissed = wasAway || (this.writer.lastExact !== null && !(isSure && this.#wasSure))
     this.#lastReadingMs = beganMs
     this.#wasSure = isSure
     this.#readingDoubts = [...reading.doubts]
@@ -167,7 +167,8 @@ export class Mirror {
 
   /** A log that has just appeared may have been made with its start, as a restored topic is. */
   #add(name: string, start: number, isSeenLate: boolean): FollowedLog {
-    const log = new FollowedLog(this.#tools, name, emptyLog(start), isSeenLate ? 0 : null)
+    const promisedFrom = this.writer.lastExact === null ? null : start
+    const log = new FollowedLog(this.#tools, name, emptyLog(start), isSeenLate ? 0 : promisedFrom)
     this.#logs.set(name, log)
     this.#touched.add(log)
     return log
