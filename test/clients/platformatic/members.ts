@@ -64,7 +64,11 @@ async function consume(
   let stream = open()
   await stream
   await Promise.race([leaving, failure.promise])
-  await (await stream).close()
+  const last = await stream
+  // While one of its commits is under way, `close` waits for that one and drops the newer offsets.
+  const offsets = [...last.offsetsToCommit.values()]
+  if (offsets.length > 0) await consumer.commit({ offsets })
+  await last.close()
   consumer.removeAllListeners('consumer:heartbeat:start')
   report([])
   await consumer.close()
