@@ -2,7 +2,7 @@ import { createRequire } from 'node:module'
 import * as fc from 'fast-check'
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import { foldForCrc32c } from './crc32c-fold.ts'
-import { crc32c } from './crc32c.ts'
+import { crc32c, joinCrc32c } from './crc32c.ts'
 import { Prng } from './prng.ts'
 import { loadXorProgram } from './xor-program.ts'
 
@@ -33,6 +33,14 @@ describe('crc32c', () => {
     for (const [start, size] of [...edges, 100_000, 149_000].entries()) {
       const wanted = oracle.buf(bytes.subarray(0, start + size)) >>> 0
       expect(crc32c(bytes, start, start + size, crc32c(bytes, 0, start)), `${size}`).toBe(wanted)
+    }
+  })
+
+  it('joins the CRCs of two messages, wherever the first one ends', () => {
+    const bytes = new Prng(9).bytes(70_000)
+    for (const cut of [0, 1, 2, 4463, 4464, 4465, 35_000, 69_999, 70_000]) {
+      const joined = joinCrc32c(crc32c(bytes, 0, cut), crc32c(bytes, cut), bytes.length - cut)
+      expect(joined, `${cut}`).toBe(oracle.buf(bytes) >>> 0)
     }
   })
 

@@ -11,13 +11,19 @@ const NATIVE_FROM = 128
 /** From this size on, it pays to fold the bytes into a few kilobytes first. */
 const FOLD_FROM = 48 * 1024
 
+/** A CRC is a polynomial with x^0 in its highest bit. This is the divisor without its x^32. */
+const DIVISOR = 0x82f6_3b78
 const TABLE = makeTable()
+
+function timesX(polynomial: number): number {
+  return polynomial & 1 ? (polynomial >>> 1) ^ DIVISOR : polynomial >>> 1
+}
 
 function makeTable(): Uint32Array {
   const table = new Uint32Array(256)
   for (let n = 0; n < 256; n++) {
     let crc = n
-    for (let bit = 0; bit < 8; bit++) crc = crc & 1 ? (crc >>> 1) ^ 0x82f6_3b78 : crc >>> 1
+    for (let bit = 0; bit < 8; bit++) crc = timesX(crc)
     table[n] = crc >>> 0
   }
   return table
@@ -56,4 +62,21 @@ export function crc32c(buffer: Uint8Array, start = 0, end = buffer.length, previ
   if (native === undefined) native = loadNative()
   if (native === null) return crc32cInJs(buffer, start, end, previous)
   return native(buffer.subarray(start, end), previous)
+}
+
+/** The CRC of two messages in a row, from their CRCs and the size of the second. */
+export function joinCrc32c(first: number, second: number, secondBytes: number): number {
+  let shifted = first
+  // Each byte of the second message multiplies the first CRC by x^8.
+  for (let rest = secondBytes, power = 0x0080_0000; rest > 0; rest = Math.floor(rest / 2)) {
+    if (rest % 2 === 1) shifted = times(shifted, power)
+    power = times(power, power)
+  }
+  return (shifted ^ second) >>> 0
+}
+
+function times(left: number, right: number): number {
+  let product = 0
+  for (let bit = 0; bit < 32; bit++) product = timesX(product) ^ ((left >>> bit) & 1 ? right : 0)
+  return product
 }

@@ -3,7 +3,7 @@ export { compileAutomaton } from './automaton.ts'
 export type { Matcher } from './automaton.ts'
 export { retryDelayMs } from './backoff.ts'
 export { BufferPool, POOLED_BYTES_MIN } from './buffer-pool.ts'
-export { crc32c } from './crc32c.ts'
+export { crc32c, joinCrc32c } from './crc32c.ts'
 export {
   INT16_MAX,
   INT32_MAX,

@@ -1,5 +1,5 @@
 /** Gathers blocks into packs, and uploads full packs in the background. */
-import { assert, BufferPool, crc32c } from '../../base/index.ts'
+import { assert, BufferPool, crc32c, joinCrc32c } from '../../base/index.ts'
 import type { Archive } from '../archive.ts'
 import { PACK_BYTES_LIMIT } from '../format/bodies.ts'
 import { SEAL_BYTES } from '../format/cipher.ts'
@@ -30,6 +30,7 @@ export class Packer {
   #name: string
   #slabs: Buffer[] = []
   #sizeBytes = 0
+  #crc = 0
   #hasBlock = false
   #sealed = new Map<string, Pack>()
   /** They never reject: a failure is kept for the next call. */
@@ -56,6 +57,7 @@ export class Packer {
       crc = crc32c(part, 0, part.length, crc)
       this.#append(part)
     }
+    this.#crc = joinCrc32c(this.#crc, crc, sizeBytes)
     this.#hasBlock = true
     while (this.#uploads.size > UPLOAD_COUNT_MAX) await Promise.race(this.#uploads)
     this.#throwFailure()
@@ -93,8 +95,7 @@ export class Packer {
     if (!this.#hasBlock) return
     const sizeBytes = this.#sizeBytes
     const parts = this.#slabs.map((slab, index) => slab.subarray(0, sizeBytes - index * SLAB_BYTES))
-    const crc = parts.reduce((sum, part) => crc32c(part, 0, part.length, sum), 0)
-    this.#sealed.set(this.#name, { sizeBytes, crc })
+    this.#sealed.set(this.#name, { sizeBytes, crc: this.#crc })
     const upload = this.#upload(PACKS + this.#name, parts).then(() => {
       this.#uploads.delete(upload)
     })
@@ -103,6 +104,7 @@ export class Packer {
     this.#name = placeOf(this.#run, this.#number)
     this.#slabs = []
     this.#sizeBytes = 0
+    this.#crc = 0
     this.#hasBlock = false
   }
 
