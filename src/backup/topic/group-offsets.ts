@@ -2,12 +2,10 @@
 import { committedOffsets } from '../../client/admin/index.ts'
 import { checkError } from '../../client/index.ts'
 import type { ClusterClient } from '../../client/index.ts'
-import { errorCodes, OffsetCommitRequest, OffsetCommitResponse } from '../../protocol/index.ts'
+import { commitOffsets, outsider } from '../../client/offsets/index.ts'
+import { errorCodes } from '../../protocol/index.ts'
 import type { GroupOffset } from './coordinator-state.ts'
 import { persist } from './persist.ts'
-
-/** The last version of OffsetCommit that names topics. */
-const VERSION_MAX = 9
 
 /** Leaves the offsets alone that the group has for the topic already. */
 export function restoreOffsets(
@@ -21,28 +19,12 @@ export function restoreOffsets(
     const present = new Set(
       (await committedOffsets(client, groupId, asked)).map((it) => it.partition),
     )
-    const partitions = offsets
-      .filter(({ partition }) => !present.has(partition))
-      .map(({ partition, offset, leaderEpoch, metadata }) => ({
-        partitionIndex: partition,
-        committedOffset: offset,
-        committedLeaderEpoch: leaderEpoch,
-        committedMetadata: metadata,
-      }))
-    if (partitions.length === 0) return
+    const commits = offsets
+      .filter((it) => !present.has(it.partition))
+      .map((it) => ({ ...it, topic }))
+    if (commits.length === 0) return
     const coordinator = await client.coordinator(groupId)
-    const { topics } = await coordinator.send(
-      OffsetCommitRequest,
-      OffsetCommitResponse,
-      {
-        groupId,
-        memberId: '',
-        generationIdOrMemberEpoch: -1,
-        topics: [{ name: topic, partitions }],
-      },
-      { versionMax: VERSION_MAX },
-    )
-    for (const { errorCode } of topics.flatMap((it) => it.partitions)) {
+    for (const { errorCode } of await commitOffsets(coordinator, outsider(groupId), commits)) {
       // The name belongs to a share group now, which has no use for these offsets.
       if (errorCode === errorCodes.GROUP_ID_NOT_FOUND) continue
       checkError(errorCode, `restore the offsets of group '${groupId}'`)

@@ -9,6 +9,8 @@ const VERSION_MAX = 9
 
 export interface Commit extends TopicPartition {
   readonly offset: number
+  readonly leaderEpoch?: number
+  readonly metadata?: string
 }
 
 /** Identifies who commits: a member of a generation, or a non-member while the group is empty. */
@@ -40,10 +42,11 @@ export async function commitOffsets(
       generationIdOrMemberEpoch: generationId,
       topics: byTopic(commits).map(({ topic, items }) => ({
         name: topic,
-        partitions: items.map(({ partition, offset }) => ({
+        partitions: items.map(({ partition, offset, leaderEpoch, metadata }) => ({
           partitionIndex: partition,
           committedOffset: offset,
-          committedMetadata: null,
+          committedLeaderEpoch: leaderEpoch ?? -1,
+          committedMetadata: metadata ?? null,
         })),
       })),
     },
