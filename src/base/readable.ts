@@ -1,4 +1,4 @@
-/** Formats sizes and times for messages that people read. */
+/** Formats sizes, times and lists for messages that people read. */
 
 const BINARY = ['B', 'KiB', 'MiB', 'GiB', 'TiB', 'PiB']
 const STEP = 1024
@@ -37,4 +37,12 @@ export function formatAgo(durationMs: number): string {
   if (durationMs < FEW * HOUR_MS) return `${Math.floor(durationMs / MINUTE_MS)} min`
   if (durationMs < FEW * DAY_MS) return `${Math.floor(durationMs / HOUR_MS)} h`
   return `${Math.floor(durationMs / DAY_MS)} days`
+}
+
+const NAMED_MAX = 5
+
+/** `a, b, c, d, e and 7 more`: keeps a message short however many items there are. */
+export function someOf(items: ReadonlyArray<string | number>, separator = ', '): string {
+  const rest = items.length > NAMED_MAX ? ` and ${items.length - NAMED_MAX} more` : ''
+  return items.slice(0, NAMED_MAX).join(separator) + rest
 }

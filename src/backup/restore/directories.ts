@@ -3,6 +3,7 @@
  * before anything else, and nothing starts on it. When all directories are complete and durable, the
  * markers are renamed to `highwater.restored`, one after another.
  */
+import { someOf } from '../../base/index.ts'
 import { writeDurably } from '../../io/index.ts'
 import type { Disk } from '../../io/index.ts'
 import {
@@ -15,7 +16,6 @@ import {
 } from '../../log/index.ts'
 import { BOOTSTRAP_FILE, METADATA_LOG_DIRECTORY, QUORUM_STATE_FILE } from '../../quorum/index.ts'
 import { RestoreError } from './error.ts'
-import { someOf } from './warnings.ts'
 
 export interface Marker {
   readonly archiveId: string

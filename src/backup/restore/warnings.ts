@@ -1,13 +1,12 @@
 /** What somebody should know before starting a restored cluster. Pure. */
 import type { ArchivedLog, Point, PointSummary } from '../../archive/index.ts'
-import { formatSize, isoTime, partitionName } from '../../base/index.ts'
+import { formatSize, isoTime, partitionName, someOf } from '../../base/index.ts'
 import { OFFSETS_TOPIC, RESTORE_KEY, topicSettings } from '../../metadata/index.ts'
 import type { BrokerSettings, MetadataImage, TopicImage } from '../../metadata/index.ts'
 import { logNameOf, partitionOfLog } from '../names.ts'
 import type { Layout } from './layout.ts'
 import { RETENTION_SUSPENDED } from './metadata.ts'
 
-const NAMED_MAX = 5
 const MINUTE_MS = 60_000
 
 export function* pointWarnings(point: Point, newerInexact: PointSummary | null): Generator<string> {
@@ -78,9 +77,4 @@ function extentsOf(point: Point, { name, id, partitions }: TopicImage): Archived
   return partitions.flatMap(({ index: partition }) => {
     return point.logs.get(logNameOf({ topic: name, topicId: id, partition }))?.extents ?? []
   })
-}
-
-export function someOf(items: readonly string[], separator = ', '): string {
-  const rest = items.length > NAMED_MAX ? ` and ${items.length - NAMED_MAX} more` : ''
-  return items.slice(0, NAMED_MAX).join(separator) + rest
 }

@@ -3,7 +3,7 @@
  * anew and takes the step that follows from it. So a run may end after any request, and the next
  * run goes on from there.
  */
-import { formatSize, partitionName } from '../../base/index.ts'
+import { formatSize, partitionName, someOf } from '../../base/index.ts'
 import {
   alterReassignments,
   copyOf,
@@ -30,7 +30,7 @@ import { errorCodes } from '../../protocol/index.ts'
 import { UsageError } from '../failure.ts'
 import { copyOfMove } from '../reassign/planner.ts'
 import { untilMoved } from '../reassign/wait.ts'
-import { isRunning, nextSteps, someOf, survey } from './survey.ts'
+import { isRunning, nextSteps, survey } from './survey.ts'
 import type { Steps, Survey } from './survey.ts'
 
 /** Partitions that move at once. A topic's list of throttled replicas must fit into 32 KiB. */

@@ -1,5 +1,5 @@
 /** What the cluster says about a broker that is to leave, and the moves that follow from it. */
-import { formatSize, partitionName } from '../../base/index.ts'
+import { formatSize, partitionName, someOf } from '../../base/index.ts'
 import {
   describeTopics,
   isBrokerCordoned,
@@ -167,11 +167,4 @@ function tooFull({ logDirs, sizes }: Survey, id: number, moves: readonly Move[])
   )
   if (neededBytes <= freeBytes) return null
   return `broker ${id} would get ${formatSize(neededBytes)}, but has only ${formatSize(freeBytes)} free`
-}
-
-const NAMES_MAX = 5
-
-export function someOf(names: readonly string[]): string {
-  const more = names.length > NAMES_MAX ? ` and ${names.length - NAMES_MAX} more` : ''
-  return names.slice(0, NAMES_MAX).join(', ') + more
 }

@@ -1,5 +1,5 @@
 /** Judges a cluster's health from what its brokers and controllers report. */
-import { partitionName } from '../../base/index.ts'
+import { partitionName, someOf } from '../../base/index.ts'
 import { listBrokers } from './brokers.ts'
 import type { Broker } from './brokers.ts'
 import type { ClusterClient, ClusterMetadata } from '../cluster-client.ts'
@@ -148,8 +148,6 @@ async function unreachableOf(client: ClusterClient, metadata: ClusterMetadata): 
   return ids.flat()
 }
 
-const SHOWN_MAX = 5
-
 /** Returns one sentence per problem, worst first. Empty if the cluster is healthy. */
 export function problemsOf(health: Health): string[] {
   const problems: string[] = []
@@ -157,7 +155,7 @@ export function problemsOf(health: Health): string[] {
   if (nodes < nodesWanted) problems.push(`Brokers that serve: ${nodes} of ${nodesWanted}.`)
   if (!health.hasController) problems.push('There is no controller.')
   const tell = (what: string, names: readonly (string | number)[]): void => {
-    if (names.length > 0) problems.push(`${what}: ${listOf(names)}.`)
+    if (names.length > 0) problems.push(`${what}: ${someOf(names)}.`)
   }
   tell('Without a leader', health.leaderless)
   tell('Fewer in sync than min.insync.replicas', health.underMinIsr)
@@ -167,10 +165,4 @@ export function problemsOf(health: Health): string[] {
   tell('Brokers that do not answer', health.unreachable)
   tell('Voters of the quorum that do not fetch', health.silentVoters)
   return problems
-}
-
-function listOf(names: readonly (string | number)[]): string {
-  const shown = names.slice(0, SHOWN_MAX).join(', ')
-  const more = names.length - SHOWN_MAX
-  return more > 0 ? `${shown} and ${more} more` : shown
 }

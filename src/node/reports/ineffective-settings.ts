@@ -1,4 +1,5 @@
 /** Warns of values that the cluster stores for topics and brokers, and that change nothing here. */
+import { someOf } from '../../base/index.ts'
 import type { Telemetry } from '../../io/index.ts'
 import {
   configResourceTypes,
@@ -16,10 +17,7 @@ interface Node {
 
 type Change = Pick<MetadataDelta, 'before' | 'image' | 'configs'>
 
-/** Topics with the same warning share a line, which names this many of them. */
-const TOPICS_NAMED_MAX = 5
-
-/** Logs the new values that concern this node. */
+/** Logs the new values that concern this node. Topics with the same warning share a line. */
 export function reportIneffectiveSettings({ before, image, configs }: Change, node: Node): void {
   const topicsByNote = new Map<string, string[]>()
   for (const { type, name } of configs) {
@@ -34,10 +32,7 @@ export function reportIneffectiveSettings({ before, image, configs }: Change, no
     topicsByNote.set(note, topics)
   }
   for (const [note, topics] of topicsByNote) {
-    const named = topics.slice(0, TOPICS_NAMED_MAX).join(', ')
-    const more =
-      topics.length > TOPICS_NAMED_MAX ? ` and ${topics.length - TOPICS_NAMED_MAX} more` : ''
-    node.telemetry.log('warn', 'config.ignored', `${note}, set on topic ${named}${more}`)
+    node.telemetry.log('warn', 'config.ignored', `${note}, set on topic ${someOf(topics)}`)
   }
 }
 

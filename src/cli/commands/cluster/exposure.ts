@@ -1,5 +1,5 @@
 import type { Command } from 'commander'
-import { partitionName } from '../../../base/index.ts'
+import { partitionName, someOf } from '../../../base/index.ts'
 import type { ClusterClient } from '../../../client/index.ts'
 import {
   allDisksLost,
@@ -89,7 +89,8 @@ async function show(client: ClusterClient, options: ExposureOptions): Promise<vo
     })
   }
   for (const [id, why] of missing) note(`broker ${id} does not say what is on its disk: ${why}`)
-  if (unknown.length > 0) note(`nothing is known of ${unknown.length} partitions: ${some(unknown)}`)
+  if (unknown.length > 0)
+    note(`nothing is known of ${unknown.length} partitions: ${someOf(unknown)}`)
   printText(summaryOf(cluster))
   printText(allDisksLostText(loss))
   if (shown.length === 0) return
@@ -137,13 +138,6 @@ function lossText(loss: Loss | undefined): string {
   if (loss === undefined) return '0'
   const { records, atWorst } = loss
   return records === atWorst ? String(records) : `${records} to ${atWorst}`
-}
-
-const SHOWN_MAX = 5
-
-function some(names: readonly string[]): string {
-  const more = names.length - SHOWN_MAX
-  return names.slice(0, SHOWN_MAX).join(', ') + (more > 0 ? ` and ${more} more` : '')
 }
 
 function plain(exposure: Pick<ClusterExposure, 'lostWith'>): unknown {
