@@ -4,8 +4,8 @@ import { InvalidArgumentError, Option } from 'commander'
 import type { Command } from 'commander'
 import { ArchiveError, ArchiveReader, findArchives } from '../../../archive/index.ts'
 import type { ArchiveIdentity } from '../../../archive/index.ts'
-import { isoTime, parseDuration, present } from '../../../base/index.ts'
-import { nodeIo } from '../../../io/index.ts'
+import { isoTime, parseDuration } from '../../../base/index.ts'
+import { keepingAlive, nodeIo, nodeOpenStore } from '../../../io/index.ts'
 import type { Io, ObjectStore } from '../../../io/index.ts'
 import {
   backupKeyOf,
@@ -35,8 +35,6 @@ export interface OpenArchive {
   /** The store's. It holds no secret. */
   readonly url: string
 }
-
-const HOUR_MS = 3_600_000
 
 /** Adds the options of {@link ArchiveOptions}. */
 export function withArchive(command: Command): Command {
@@ -90,18 +88,15 @@ export async function useArchive<T>(
     )
   }
   const url = /^[a-z][a-z\d]+:/i.test(from) ? from : pathToFileURL(from).href
-  const store = await present(
-    io.openStore,
-    'The real seams open stores',
-  )({ url, s3: s3SettingsOf(settings) })
-  // The timers between retries do not keep the process alive.
-  const keepAlive = setInterval(() => {}, HOUR_MS)
+  const store = await nodeOpenStore({ url, s3: s3SettingsOf(settings) })
   try {
-    const reader = await openReader(io, store, options.archive, backupKeyOf(settings), likelyId)
-    return await body({ io, reader, url: store.url })
+    // The timers between retries do not keep the process alive.
+    return await keepingAlive(async () => {
+      const reader = await openReader(io, store, options.archive, backupKeyOf(settings), likelyId)
+      return body({ io, reader, url: store.url })
+    })
   } finally {
     store.close()
-    clearInterval(keepAlive)
   }
 }
 
