@@ -47,7 +47,7 @@ export {
 export type { BatchHeader } from './batch/header.ts'
 export { verifyBatch, wholeBatches } from './batch/iterate.ts'
 export type { BatchProblem } from './batch/iterate.ts'
-export { BatchFilter, emptiedBatch } from './encoding/filter.ts'
+export { BatchFilter, buildEmptyBatch, emptiedBatch } from './encoding/filter.ts'
 export { findRecord, readRecords } from './encoding/read.ts'
 export type { RecordView } from './encoding/read.ts'
 export { shiftTimestamps, stampBatch } from './batch/stamp.ts'

@@ -7,13 +7,7 @@ import type { Clock } from '../../io/index.ts'
 import { LogError } from '../../log/index.ts'
 import type { PartitionLog } from '../../log/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
-import {
-  BatchWalker,
-  buildBatch,
-  buildEndTransactionMarker,
-  emptiedBatch,
-  readBatchHeader,
-} from '../../records/index.ts'
+import { BatchWalker, buildEmptyBatch, buildEndTransactionMarker } from '../../records/index.ts'
 import { awaitLogStart } from '../../replication/index.ts'
 import type { AppendOutcome, Partition } from '../../replication/index.ts'
 import type { RestoreStep } from './step.ts'
@@ -89,9 +83,7 @@ function endingBatches(log: PartitionLog, ending: Ending): Buffer {
   const { end, committing, timestampMs, leaderEpoch } = ending
   const batches: Buffer[] = []
   if (log.logEnd < end) {
-    const options = { baseOffset: end - 1, timestampMs, leaderEpoch }
-    const batch = buildBatch([{ key: null, value: null }], options)
-    batches.push(emptiedBatch(batch, readBatchHeader(batch, 0)))
+    batches.push(buildEmptyBatch({ baseOffset: end - 1, timestampMs, leaderEpoch }))
   }
   const open = log.activeProducers().filter((it) => it.currentTxnStartOffset !== -1)
   let baseOffset = Math.max(log.logEnd, end)

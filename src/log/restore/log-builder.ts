@@ -9,13 +9,7 @@
 import { INT32_MAX } from '../../base/index.ts'
 import type { Uuid } from '../../base/index.ts'
 import type { Disk } from '../../io/index.ts'
-import {
-  buildBatch,
-  emptiedBatch,
-  offsetEndOf,
-  readBatchHeader,
-  wholeBatches,
-} from '../../records/index.ts'
+import { buildEmptyBatch, offsetEndOf, wholeBatches } from '../../records/index.ts'
 import type { BatchHeader } from '../../records/index.ts'
 import type { LogConfig } from '../config.ts'
 import { encodeEpochs } from '../dirs/checkpoint-text.ts'
@@ -220,12 +214,11 @@ export class LogBuilder {
    * replicas could not reach the log's end until the next record comes.
    */
   #lastBatch(): Buffer {
-    const batch = buildBatch([{ key: null, value: null }], {
+    return buildEmptyBatch({
       baseOffset: this.outline.end - 1,
       leaderEpoch: Math.max(this.#epochs.latest, 0),
       timestampMs: Math.max(this.#lastTimestampMs, 0),
     })
-    return emptiedBatch(batch, readBatchHeader(batch, 0))
   }
 
   /** Appends to a file, which it makes if necessary. */

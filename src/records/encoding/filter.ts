@@ -11,11 +11,14 @@ import {
   codecOf,
   DELETE_HORIZON_BIT,
   isLogAppendTime,
+  readBatchHeader,
 } from '../batch/header.ts'
 import type { BatchHeader } from '../batch/header.ts'
 import { sealBatch } from '../batch/stamp.ts'
 import { compressLater } from '../compression/compress.ts'
 import { READ_LIMIT_BYTES } from '../limits.ts'
+import { buildBatch } from './build.ts'
+import type { BatchOptions } from './build.ts'
 import { damaged, recordBytesOf } from './read.ts'
 import { RecordCursor } from './record-cursor.ts'
 
@@ -141,6 +144,14 @@ export function emptiedBatch(buffer: Buffer, header: BatchHeader): Buffer {
   writeInt64(batch, -1, AT.baseTimestamp)
   sealBatch(batch)
   return batch
+}
+
+/** A batch that takes one offset and has no record, as compaction leaves one at a log's end. */
+export function buildEmptyBatch(
+  options: Pick<BatchOptions, 'baseOffset' | 'leaderEpoch' | 'timestampMs'>,
+): Buffer {
+  const batch = buildBatch([{ key: null, value: null }], options)
+  return emptiedBatch(batch, readBatchHeader(batch, 0))
 }
 
 /** Allocates a batch with this header, and with room for `bodyBytes` after it. */
