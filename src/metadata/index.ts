@@ -73,7 +73,7 @@ export {
   UNREGISTER_CONTROLLER_SINCE,
 } from './features.ts'
 export { NEWEST_RECORD_VERSIONS_SINCE } from './records/version.ts'
-export { formatRestoreMark, RESTORE_KEY, restoreMarkOf } from './restore-mark.ts'
+export { formatRestoreMark, isRestoring, RESTORE_KEY, restoreMarkOf } from './restore-mark.ts'
 export type { RestoreMark } from './restore-mark.ts'
 export { topicRefusal, unknownTopicSetting } from './topic-support.ts'
 export {

@@ -27,3 +27,8 @@ export function restoreMarkOf(values: ReadonlyMap<string, string>): RestoreMark 
   if (topic === undefined || pointId === undefined) return null
   return { topic, pointId, leaderEpoch: Number(leaderEpoch) }
 }
+
+/** @param values those that are set on a topic */
+export function isRestoring(values: ReadonlyMap<string, string>): boolean {
+  return restoreMarkOf(values) !== null
+}

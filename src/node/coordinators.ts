@@ -7,7 +7,7 @@ import type { CoordinatorOptions } from '../coordinators/runtime/index.ts'
 import { shareCoordinator, shareStateConfig } from '../coordinators/share-state/index.ts'
 import { transactionConfig, transactionCoordinator } from '../coordinators/transactions/index.ts'
 import type { MarkerJob } from '../coordinators/transactions/index.ts'
-import { coordinatorTopics, restoreMarkOf, TRANSACTION_VERSION } from '../metadata/index.ts'
+import { coordinatorTopics, isRestoring, TRANSACTION_VERSION } from '../metadata/index.ts'
 import type { CoordinatorTopic } from '../metadata/index.ts'
 import { errorCodes } from '../protocol/index.ts'
 import type { Partitions } from '../replication/index.ts'
@@ -38,7 +38,7 @@ export function makeCoordinators(
       commitTimeoutMs: settings.get('offsets.commit.timeout.ms'),
       codec: CODECS[settings.get('offsets.topic.compression.codec')] ?? 'uncompressed',
       entropy: io.entropy,
-      isRestoring: (topic) => restoreMarkOf(metadata.image.configs.ofTopic(topic)) !== null,
+      isRestoring: (topic) => isRestoring(metadata.image.configs.ofTopic(topic)),
       ...forShareGroups,
     }),
     transactions: transactionCoordinator({

@@ -1,5 +1,5 @@
 /** What the source needs of the metadata, as plain data that can pass to another thread. */
-import { endpointOf, restoreMarkOf, topicSettings } from '../../metadata/index.ts'
+import { endpointOf, isRestoring, topicSettings } from '../../metadata/index.ts'
 import type { BrokerSettings, MetadataImage } from '../../metadata/index.ts'
 import { logNameOf } from '../names.ts'
 import type { ArchivedPartition } from '../names.ts'
@@ -38,7 +38,7 @@ export function viewOf(
   for (const { id, name, partitions } of topics) {
     const own = configs.ofTopic(name)
     // Nobody can read a topic that is being restored, and its records are in a backup already.
-    if (restoreMarkOf(own) !== null) continue
+    if (isRestoring(own)) continue
     const { cleanupCompact, deleteRetentionMs } = topicSettings(own, settings)
     views.set(id, {
       name,

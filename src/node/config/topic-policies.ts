@@ -6,7 +6,7 @@ import {
   emptyImage,
   flushesBeforeAck,
   followsFlushedTopics,
-  restoreMarkOf,
+  isRestoring,
   SHARE_STATE_TOPIC,
   topicSettings,
 } from '../../metadata/index.ts'
@@ -49,7 +49,7 @@ export class TopicPolicies {
     const racks = partition.replicas.map((id) => image.cluster.broker(id)?.rack ?? null)
     const flushBeforeAck =
       flushesBeforeAck(settings, racks) || this.#followsFlushedTopics(image, topic)
-    if (restoreMarkOf(own) !== null) {
+    if (isRestoring(own)) {
       const untouched = { ...settings, cleanupDelete: false, cleanupCompact: false }
       return { ...policyOf(untouched, flushBeforeAck), isRestoring: true }
     }

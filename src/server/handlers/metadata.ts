@@ -5,7 +5,7 @@
 import { ZERO_UUID } from '../../base/index.ts'
 import { topicNameProblem } from '../../controller/index.ts'
 import type { TopicGate } from '../../leading/index.ts'
-import { endpointOf, restoreMarkOf } from '../../metadata/index.ts'
+import { endpointOf, isRestoring } from '../../metadata/index.ts'
 import type { MetadataImage, PartitionImage, TopicImage } from '../../metadata/index.ts'
 import { errorCodes, MetadataApi } from '../../protocol/index.ts'
 import type { MetadataRequest, MetadataResponse } from '../../protocol/index.ts'
@@ -110,7 +110,7 @@ function topicsOf(
   const isAll = asked === null || (apiVersion === 0 && asked.length === 0)
   if (isAll) {
     const visible = [...image.topics].filter(
-      ({ name }) => !isRestoring(image, name) && useGate(name) === 0,
+      ({ name }) => !isRestoring(image.configs.ofTopic(name)) && useGate(name) === 0,
     )
     return visible.map((topic) => topicAnswer(broker, image, topic))
   }
@@ -146,16 +146,10 @@ function unknownTopic(errorCode: number, name: string | null, topicId: string): 
   return { errorCode, name, topicId, isInternal: false, partitions: [] }
 }
 
-/**
- * Clients must not see such a topic: a group would assign its partitions before their offsets are
- * back. DescribeTopicPartitions shows it to admin tools.
- */
-function isRestoring({ configs }: MetadataImage, name: string): boolean {
-  return restoreMarkOf(configs.ofTopic(name)) !== null
-}
-
 function topicAnswer(broker: Broker, image: MetadataImage, topic: TopicImage): TopicAnswer {
-  if (isRestoring(image, topic.name)) {
+  // Clients must not see such a topic: a group would assign its partitions before their offsets are
+  // back. DescribeTopicPartitions shows it to admin tools.
+  if (isRestoring(image.configs.ofTopic(topic.name))) {
     return unknownTopic(errorCodes.LEADER_NOT_AVAILABLE, topic.name, topic.id)
   }
   return {
