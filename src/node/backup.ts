@@ -11,7 +11,7 @@ import { QuorumError } from '../quorum/index.ts'
 import { ANONYMOUS } from '../security/index.ts'
 import { archiverHandlers, withDelegation } from '../server/index.ts'
 import type { Broker } from '../server/index.ts'
-import { backupSettingsOf, BEGUN_SETTING } from './config/backup-settings.ts'
+import { backupSettingsOf } from './config/backup-settings.ts'
 import { liesIn } from './config/node-config.ts'
 import type { NodeConfig } from './config/node-config.ts'
 import { ConfigError } from './config/server-properties.ts'
@@ -89,7 +89,7 @@ async function openPrivatePort(
 }
 
 async function storeBegun({ controller }: Broker, value: string): Promise<string | null> {
-  const configs = [{ name: BEGUN_SETTING, configOperation: SET, value }]
+  const configs = [{ name: 'backup.archive.begun', configOperation: SET, value }]
   try {
     const { responses } = await controller.ask(
       // Without an Envelope, the node's own principal counts.

@@ -22,9 +22,8 @@ const MAGIC = Buffer.from('HWSNAP\u0000\u0001', 'latin1')
 const CRC_AT = 8
 const OFFSET_AT = 12
 const SIZE_AT = 20
-const HEADER_BYTES = 28
 /** So many bytes at a file's start tell it from any other snapshot. */
-export const SNAPSHOT_HEADER_BYTES = HEADER_BYTES
+export const SNAPSHOT_HEADER_BYTES = 28
 const KEPT = 2
 const WRITE_BYTES = 1024 * 1024
 /** A larger file cannot be read at once. */
@@ -199,12 +198,12 @@ export function encodeSnapshot({ offset, data }: StateAt): Buffer {
     const message = `Cannot save a snapshot: its data is ${typeof data}, need a Uint8Array`
     throw new LogError('INVALID', message)
   }
-  const dataBytesMax = FILE_BYTES_MAX - HEADER_BYTES
+  const dataBytesMax = FILE_BYTES_MAX - SNAPSHOT_HEADER_BYTES
   if (data.length > dataBytesMax) {
     const message = `Cannot save a snapshot of ${data.length} bytes: at most ${dataBytesMax} can be read again`
     throw new LogError('TOO_LARGE', message)
   }
-  const header = Buffer.alloc(HEADER_BYTES)
+  const header = Buffer.alloc(SNAPSHOT_HEADER_BYTES)
   MAGIC.copy(header)
   writeInt64(header, offset, OFFSET_AT)
   writeInt64(header, data.length, SIZE_AT)
@@ -215,12 +214,12 @@ export function encodeSnapshot({ offset, data }: StateAt): Buffer {
 
 /** Returns null if the bytes are incomplete, damaged or belong to another offset. */
 export function decodeSnapshot(bytes: Buffer, offset: number): StateAt | null {
-  if (bytes.length < HEADER_BYTES || !bytes.subarray(0, CRC_AT).equals(MAGIC)) return null
+  if (bytes.length < SNAPSHOT_HEADER_BYTES || !bytes.subarray(0, CRC_AT).equals(MAGIC)) return null
   if (bytes.readUInt32BE(CRC_AT) !== crc32c(bytes, OFFSET_AT)) return null
   const isIt =
     readInt64(bytes, OFFSET_AT) === offset &&
-    readInt64(bytes, SIZE_AT) === bytes.length - HEADER_BYTES
-  return isIt ? { offset, data: bytes.subarray(HEADER_BYTES) } : null
+    readInt64(bytes, SIZE_AT) === bytes.length - SNAPSHOT_HEADER_BYTES
+  return isIt ? { offset, data: bytes.subarray(SNAPSHOT_HEADER_BYTES) } : null
 }
 
 function attempt(work: () => void): void {

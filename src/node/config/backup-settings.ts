@@ -51,6 +51,3 @@ export function backupKeyOf(settings: BrokerSettings): Buffer | undefined {
   const text = settings.get('backup.encryption.key')?.trim()
   return text === undefined ? undefined : Buffer.from(text, text.length === 64 ? 'hex' : 'base64')
 }
-
-/** The cluster-wide setting that says where an archive was begun. */
-export const BEGUN_SETTING = 'backup.archive.begun'
