@@ -30,3 +30,15 @@ export function sleep(clock: Pick<Clock, 'after'>, delayMs: number): Promise<voi
 export function nextTurn(clock: Pick<Clock, 'soon'>): Promise<void> {
   return new Promise((resolve) => clock.soon(resolve))
 }
+
+/** Null if `work` fails or takes longer than `waitMs`. It does not stop `work`. */
+export function within<T>(
+  clock: Pick<Clock, 'after'>,
+  waitMs: number,
+  work: Promise<T>,
+): Promise<T | null> {
+  return new Promise((resolve) => {
+    const timer = clock.after(waitMs, () => resolve(null))
+    void work.then(resolve, () => resolve(null)).finally(() => timer.cancel())
+  })
+}

@@ -1,6 +1,6 @@
 export { replaceAtomically, writeDurably, writeWholeFile } from './awaited-disk.ts'
 export type { AwaitedDisk, AwaitedFile } from './awaited-disk.ts'
-export { nextTurn, sleep } from './clock.ts'
+export { nextTurn, sleep, within } from './clock.ts'
 export type { Clock, Timer } from './clock.ts'
 export { DiskError } from './disk.ts'
 export type {

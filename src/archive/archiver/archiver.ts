@@ -1,5 +1,6 @@
 /** Keeps an archive close behind its source: runs rounds, and starts anew after each failure. */
 import { AssertionError, describeBug, present, retryDelayMs } from '../../base/index.ts'
+import { within } from '../../io/index.ts'
 import type { Io, ObjectStore } from '../../io/index.ts'
 import { ArchiveError } from '../errors.ts'
 import type { Gap, Point } from '../point.ts'
@@ -96,14 +97,7 @@ export class Archiver {
   /** Tries a last point for `finalPointMs`. Afterwards no call to the store or the source begins. */
   async stop({ finalPointMs = 0 }: { finalPointMs?: number } = {}): Promise<void> {
     if (this.#state === 'running' && finalPointMs > 0) {
-      await new Promise<void>((resolve) => {
-        const timer = this.#deps.clock.after(finalPointMs, resolve)
-        const end = (): void => {
-          timer.cancel()
-          resolve()
-        }
-        this.archiveNow().then(end, end)
-      })
+      await within(this.#deps.clock, finalPointMs, this.archiveNow())
     }
     await this.#halt(stopped())
   }

@@ -1,6 +1,7 @@
 /** The time for which a broker is the archiver. It outlives a crash of the archiver's thread. */
 import { retryDelayMs } from '../../base/index.ts'
-import type { Clock, Io, Timer } from '../../io/index.ts'
+import { within } from '../../io/index.ts'
+import type { Io, Timer } from '../../io/index.ts'
 import type { Launched, Standing } from './link.ts'
 
 const RESTART_FIRST_MS = 1_000
@@ -96,12 +97,4 @@ export class Term {
     this.#earlier = this.#known
     this.#restart = clock.after(delayMs, () => this.#start())
   }
-}
-
-/** Null if `work` fails or takes longer. */
-function within<T>(clock: Clock, waitMs: number, work: Promise<T>): Promise<T | null> {
-  return new Promise((resolve) => {
-    const timer = clock.after(waitMs, () => resolve(null))
-    void work.then(resolve, () => resolve(null)).finally(() => timer.cancel())
-  })
 }
