@@ -14,7 +14,7 @@ export {
   writeInt64,
 } from './int64.ts'
 export { parseDuration } from './duration.ts'
-export { NO_ITEMS, trimmed } from './lists.ts'
+export { isSameList, NO_ITEMS, trimmed } from './lists.ts'
 export { MinHeap } from './min-heap.ts'
 export { loadPackage, moduleUrl } from './packages.ts'
 export {

@@ -1,4 +1,4 @@
-/** Lists that take little memory, for state that a node keeps for each of its partitions. */
+/** Compares lists, and keeps small those that a node has for each of its partitions. */
 
 /** The empty list that everybody shares. */
 export const NO_ITEMS: readonly never[] = []
@@ -9,4 +9,12 @@ export const NO_ITEMS: readonly never[] = []
  */
 export function trimmed<T>(items: readonly T[]): readonly T[] {
   return items.length === 0 ? NO_ITEMS : items.slice()
+}
+
+/** Whether both have the same items, by `===`, in the same order. */
+export function isSameList<T>(a: readonly T[], b: readonly T[]): boolean {
+  if (a === b) return true
+  if (a.length !== b.length) return false
+  for (let index = 0; index < a.length; index++) if (a[index] !== b[index]) return false
+  return true
 }

@@ -1,4 +1,5 @@
 /** How one point differs from another. A base is the difference from {@link NOTHING}. */
+import { isSameList } from '../../base/index.ts'
 import type { ArchivedLog, Block, Extent, Gap, PointContent } from '../point.ts'
 
 export type Holdings = Pick<PointContent, 'logs' | 'files' | 'gaps'>
@@ -30,14 +31,10 @@ export function deltaOf(before: Holdings, after: Holdings): Delta {
   return {
     logs: changesOf(before.logs, after.logs, editOf),
     files: changesOf(before.files, after.files, (old, blocks) =>
-      old !== undefined && areSame(old, blocks) ? undefined : blocks,
+      old !== undefined && isSameList(old, blocks) ? undefined : blocks,
     ),
-    gaps: areSame(before.gaps, after.gaps) ? null : after.gaps,
+    gaps: isSameList(before.gaps, after.gaps) ? null : after.gaps,
   }
-}
-
-function areSame<T>(some: readonly T[], others: readonly T[]): boolean {
-  return some.length === others.length && some.every((item, index) => item === others[index])
 }
 
 function changesOf<T, C>(

@@ -3,6 +3,7 @@
  * KIP-858, KIP-966). From the requested change it derives the reassignment, the eligible leader
  * replicas (ELR), the leader and both epochs.
  */
+import { isSameList } from '../../base/index.ts'
 import type { Uuid } from '../../base/index.ts'
 import { LOG_DIRECTORIES_SINCE, metadataRecord } from '../../metadata/index.ts'
 import type { MetadataImage, MetadataRecord, PartitionImage } from '../../metadata/index.ts'
@@ -61,7 +62,7 @@ export function changePartition(
     : { isr: wanted.isr, elr }
   const isrAfter =
     rules.hasElr || elected.leader >= 0 ? outcome.isr : lastIsr(before, wanted, target)
-  const isr = sameIds(isrAfter, before.isr) ? null : isrAfter
+  const isr = isSameList(isrAfter, before.isr) ? null : isrAfter
   const isShrunk = isr !== null && !before.isr.every((id) => isr.includes(id))
   const needsEpoch =
     !before.replicas.every((id) => wanted.replicas.includes(id)) ||
@@ -72,7 +73,7 @@ export function changePartition(
     ...assignmentChanges(before, wanted, target, rules),
     ...(namedLeader === null ? {} : { leader: namedLeader }),
     ...(isr === null ? {} : { isr }),
-    ...(sameIds(outcome.elr, before.elr) ? {} : { eligibleLeaderReplicas: outcome.elr }),
+    ...(isSameList(outcome.elr, before.elr) ? {} : { eligibleLeaderReplicas: outcome.elr }),
     ...lastLeaderChange(before, namedLeader, rules),
     ...recoveryChange(before, target, isElected && elected.unclean),
   }
@@ -222,13 +223,9 @@ function assignmentChanges(
   )
   const areRecorded = metadataVersion >= LOG_DIRECTORIES_SINCE
   return {
-    ...(areRecorded && !sameIds(after, before.directories) ? { directories: after } : {}),
-    ...(sameIds(replicas, before.replicas) ? {} : { replicas }),
-    ...(sameIds(removingReplicas, before.removingReplicas) ? {} : { removingReplicas }),
-    ...(sameIds(addingReplicas, before.addingReplicas) ? {} : { addingReplicas }),
+    ...(areRecorded && !isSameList(after, before.directories) ? { directories: after } : {}),
+    ...(isSameList(replicas, before.replicas) ? {} : { replicas }),
+    ...(isSameList(removingReplicas, before.removingReplicas) ? {} : { removingReplicas }),
+    ...(isSameList(addingReplicas, before.addingReplicas) ? {} : { addingReplicas }),
   }
-}
-
-function sameIds(a: readonly unknown[], b: readonly unknown[]): boolean {
-  return a.length === b.length && a.every((id, i) => id === b[i])
 }

@@ -2,6 +2,7 @@
  * A group as the assignors work on it. The partitions of all its topics are numbered through, topic
  * after topic. Such a number is a *slot*.
  */
+import { isSameList } from '../../../base/index.ts'
 import type { Uuid } from '../../../base/index.ts'
 import { ascends, NO_PARTITIONS } from './assignment.ts'
 import type { AssignableTopic, Assignment, Subscriber, TopicLookup } from './assignment.ts'
@@ -136,13 +137,6 @@ export class Roster {
 
 function isAssignable({ partitionCount, assignable }: AssignableTopic, partition: number): boolean {
   return partition >= 0 && partition < partitionCount && (assignable?.has(partition) ?? true)
-}
-
-function isSameList<T>(a: readonly T[], b: readonly T[]): boolean {
-  if (a === b) return true
-  if (a.length !== b.length) return false
-  for (let index = 0; index < a.length; index++) if (a[index] !== b[index]) return false
-  return true
 }
 
 /** Most lists are in order already, and looking is much cheaper than sorting. */

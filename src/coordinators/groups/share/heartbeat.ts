@@ -4,7 +4,7 @@
  *
  * Rules: org.apache.kafka.coordinator.group.GroupMetadataManager (`shareGroupHeartbeat`).
  */
-import { present } from '../../../base/index.ts'
+import { isSameList, present } from '../../../base/index.ts'
 import { errorCodes, ShareGroupHeartbeatApi } from '../../../protocol/index.ts'
 import type {
   ShareGroupHeartbeatRequest,
@@ -166,10 +166,6 @@ function subscribe(
   // A partition that appears under a running subscription has only records that came after it. With
   // `latest`, Apache Kafka skips those that came before the first fetch.
   return new Map(places.map((place) => [nameOf(place), group.subscribed.has(place.topic) ? 0 : -1]))
-}
-
-function isSameList(a: readonly string[], b: readonly string[]): boolean {
-  return a.length === b.length && a.every((name, index) => name === b[index])
 }
 
 function isSameClient(a: Subscription, b: Subscription | undefined): boolean {
