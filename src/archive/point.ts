@@ -82,3 +82,8 @@ export interface Gap {
   readonly offsetEnd: number
   readonly noticedMs: number
 }
+
+/** The bytes that the blocks take in the store. */
+export function sizeOf(blocks: readonly Block[]): number {
+  return blocks.reduce((sum, block) => sum + block.sizeBytes, 0)
+}

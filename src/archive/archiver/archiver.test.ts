@@ -1,7 +1,8 @@
 import { describe, expect, it } from 'vitest'
 import { Prng } from '../../base/index.ts'
+import { sizeOf } from '../point.ts'
 import { HOUR_MS, MINUTE_MS, Rig } from './model.fixture.ts'
-import { LARGE_EXTENT_BYTES, sizeOf } from './rules.ts'
+import { LARGE_EXTENT_BYTES } from './rules.ts'
 
 const SEEDS = Number(process.env['ARCHIVER_SEEDS'] ?? 4)
 

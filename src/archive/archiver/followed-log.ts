@@ -1,5 +1,6 @@
 /** Brings the archive's copy of one log up to the end that a reading has found. */
 import { present, retryDelayMs } from '../../base/index.ts'
+import { sizeOf } from '../point.ts'
 import type { ArchivedLog, Block, Extent, Gap } from '../point.ts'
 import type { Fetched, LogBounds, Want } from '../source.ts'
 import type { Job } from './fetching.ts'
@@ -7,7 +8,7 @@ import { scanBatches } from './piece.ts'
 import { RangeCopy } from './range-copy.ts'
 import type { CopyTools } from './range-copy.ts'
 import { Recopy } from './recopy.ts'
-import { emptyLog, mayLackTombstone, nextOffsetOf, sizeOf, startingAt } from './rules.ts'
+import { emptyLog, mayLackTombstone, nextOffsetOf, startingAt } from './rules.ts'
 
 /** After so many new copies in a row that did not help, the next one waits. */
 const RENEWALS_AT_ONCE = 4

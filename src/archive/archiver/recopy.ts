@@ -9,12 +9,13 @@
  * A copy that begins later counts only if it lacks no record of the old one, because the extents
  * before it may hold values whose tombstones are gone.
  */
+import { sizeOf } from '../point.ts'
 import type { Extent } from '../point.ts'
 import type { Fetched, Want } from '../source.ts'
 import { scanBatches } from './piece.ts'
 import { RangeCopy, recordCountOf } from './range-copy.ts'
 import type { CopyTools } from './range-copy.ts'
-import { mayLackTombstone, sizeOf } from './rules.ts'
+import { mayLackTombstone } from './rules.ts'
 
 export type RecopyStep =
   | { readonly kind: 'more' | 'done' }

@@ -1,4 +1,5 @@
 /** The archiver's decisions, as pure functions. */
+import { sizeOf } from '../point.ts'
 import type { ArchivedLog, Block, Extent, Gap, Point } from '../point.ts'
 
 /** An extent of this size is worth a request of its own, and is never merged. */
@@ -24,10 +25,6 @@ export function emptyLog(start: number): ArchivedLog {
 /** Where copying goes on. It lies below the log's end if the last offsets have no batch. */
 export function nextOffsetOf(log: ArchivedLog): number {
   return log.extents.at(-1)?.offsetEnd ?? log.start
-}
-
-export function sizeOf(blocks: readonly Block[]): number {
-  return blocks.reduce((sum, block) => sum + block.sizeBytes, 0)
 }
 
 /** Drops what lies below `start`. A start never goes back: a new leader's may merely lag. */

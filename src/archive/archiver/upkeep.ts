@@ -3,13 +3,14 @@
  * and refreshes a compacted log. All three copy a range anew from the source.
  */
 import { present, retryDelayMs } from '../../base/index.ts'
+import { sizeOf } from '../point.ts'
 import type { Block } from '../point.ts'
 import type { Fetched, Want } from '../source.ts'
 import type { Job } from './fetching.ts'
 import type { FollowedLog } from './followed-log.ts'
 import type { CopyTools } from './range-copy.ts'
 import { Recopy } from './recopy.ts'
-import { isRefreshDue, replacing, sizeOf, spanInPacks, spanToMerge } from './rules.ts'
+import { isRefreshDue, replacing, spanInPacks, spanToMerge } from './rules.ts'
 import type { Span } from './rules.ts'
 
 const RUNNING_MAX = 256

@@ -16,7 +16,7 @@ import {
   snapshotOffsetOf,
   syncAncestors,
 } from '../../log/index.ts'
-import { sizeOf } from '../archiver/rules.ts'
+import { sizeOf } from '../point.ts'
 import type { Point } from '../point.ts'
 import type { ArchiveReader } from '../reading/reader.ts'
 import { backupPointOf, LOG_NAME, tell } from './calls.ts'

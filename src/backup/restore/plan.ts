@@ -1,7 +1,7 @@
 /** Decides everything about a restore, and refuses what must be refused, before anything is written. */
 import { dirname } from 'node:path'
-import { ArchiveError } from '../../archive/index.ts'
-import type { ArchivedLog, ArchiveReader, Point, PointSummary } from '../../archive/index.ts'
+import { ArchiveError, sizeOf } from '../../archive/index.ts'
+import type { ArchiveReader, Point, PointSummary } from '../../archive/index.ts'
 import { formatSize, partitionName, present, randomUuid } from '../../base/index.ts'
 import type { Io } from '../../io/index.ts'
 import { METADATA_VERSION, topicSettings } from '../../metadata/index.ts'
@@ -190,7 +190,7 @@ function replicasOf(
         end,
         config,
         producersSinceMs,
-        sizeBytes: sizeOf(archived),
+        sizeBytes: sizeOf(archived.extents),
       }
     })
   })
@@ -260,10 +260,6 @@ function pathsOf({ dirs, metadataLogDir }: RestoreTarget): string[] {
 
 function settingsOf({ settings }: RestoreTarget, { configs }: MetadataImage): BrokerSettings {
   return settings.withDynamic(new Map(), configs.ofDefaultBroker())
-}
-
-function sizeOf({ extents }: ArchivedLog): number {
-  return sum(extents.map(({ sizeBytes }) => sizeBytes))
 }
 
 function sum(numbers: readonly number[]): number {

@@ -1,4 +1,5 @@
 /** What somebody should know before starting a restored cluster. Pure. */
+import { sizeOf } from '../../archive/index.ts'
 import type { ArchivedLog, Point, PointSummary } from '../../archive/index.ts'
 import { formatSize, isoTime, partitionName, someOf } from '../../base/index.ts'
 import { OFFSETS_TOPIC, RESTORE_KEY, topicSettings } from '../../metadata/index.ts'
@@ -57,9 +58,10 @@ export function* retentionWarnings(
       settings,
     )
     if (!cleanupDelete || retentionMs < 0) continue
-    const sizeBytes = extentsOf(point, topic)
-      .filter(({ newestMs }) => newestMs >= 0 && nowMs - newestMs > retentionMs)
-      .reduce((sum, extent) => sum + extent.sizeBytes, 0)
+    const old = extentsOf(point, topic).filter(
+      ({ newestMs }) => newestMs >= 0 && nowMs - newestMs > retentionMs,
+    )
+    const sizeBytes = sizeOf(old)
     if (sizeBytes > 0) expired.push(`${topic.name} (${formatSize(sizeBytes)})`)
   }
   if (expired.length > 0) {

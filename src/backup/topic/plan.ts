@@ -1,4 +1,5 @@
 /** What a point holds of one topic, and the topic that is made of it. Pure. */
+import { sizeOf } from '../../archive/index.ts'
 import type { ArchivedLog, Point } from '../../archive/index.ts'
 import { isoTime } from '../../base/index.ts'
 import { parseConfig, RESTORE_KEY, topicConfig } from '../../metadata/index.ts'
@@ -57,7 +58,7 @@ export function planTopic(point: Point, image: MetadataImage, topic: string): To
     // During a reassignment a partition has both its old and its new replicas.
     replicationFactor: (first?.replicas.length ?? 1) - (first?.removingReplicas.length ?? 0),
     configs: new Map(settings.filter(isKnown)),
-    sizeBytes: partitions.flatMap((it) => it.extents).reduce((sum, it) => sum + it.sizeBytes, 0),
+    sizeBytes: sizeOf(partitions.flatMap((it) => it.extents)),
     warnings: [
       ...point.doubts.map((doubt) => `The point is inexact: ${doubt}`),
       ...partitions.flatMap(({ log }, index) =>
