@@ -42,7 +42,7 @@ interface OpenChain {
   changeBytes: number
 }
 
-/** After a failure of {@link add} or {@link commit}, close it and open a new one. */
+/** After a failure of {@link add} or {@link commit}, call {@link abandon} and open a new writer. */
 export class ArchiveWriter {
   readonly #archive: Archive
   readonly #options: WriterOptions
