@@ -12,8 +12,6 @@ export interface ArchiveIdentity {
   readonly kind: ArchiveKind
   readonly createdMs: number
   readonly isEncrypted: boolean
-  /** The archive's folder in the store, with its `/`. Empty if the URL names that folder. */
-  readonly prefix: string
 }
 
 export interface IdentityFile {

@@ -100,8 +100,8 @@ async function findIn(folder: Folder): Promise<Found | null> {
   return file === null ? null : { folder, file }
 }
 
-function identityOf({ folder, file: { id, kind, createdMs, keyCheck } }: Found): ArchiveIdentity {
-  return { id, kind, createdMs, isEncrypted: keyCheck !== null, prefix: folder.prefix }
+function identityOf({ file: { id, kind, createdMs, keyCheck } }: Found): ArchiveIdentity {
+  return { id, kind, createdMs, isEncrypted: keyCheck !== null }
 }
 
 function listOf(all: readonly Found[]): string {

@@ -221,7 +221,7 @@ describe('choosing', () => {
       if (key.startsWith('a/')) store.plant(key.slice(2), store.peek(key))
       store.drop(key)
     }
-    expect(await findArchives(deps, store)).toMatchObject([{ id: 'a', prefix: '' }])
+    expect(await findArchives(deps, store)).toMatchObject([{ id: 'a' }])
     expect(await shelf.restoreAll()).toHaveLength(4)
   })
 })
