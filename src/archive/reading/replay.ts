@@ -1,10 +1,9 @@
 /** Builds points from a base and its changes. */
 import { present } from '../../base/index.ts'
-import { decodeObject, getObject } from '../archive.ts'
+import { decodePoint, getObject } from '../archive.ts'
 import type { Archive } from '../archive.ts'
 import { damaged, missing } from '../errors.ts'
 import { ahead } from '../folder.ts'
-import { readPoint } from '../format/bodies.ts'
 import type { PointBody } from '../format/bodies.ts'
 import { edited, isInOrder } from '../format/delta.ts'
 import { summaryOf } from '../format/names.ts'
@@ -57,7 +56,7 @@ export class Replay {
       bytes: await getObject(this.#archive, name.key),
     })
     for await (const { name, bytes } of ahead(chain, AHEAD_COUNT, fetch)) {
-      const body = decodeObject(this.#archive, name.key, bytes, (fields) => readPoint(fields, name))
+      const body = decodePoint(this.#archive, name, bytes)
       this.apply(name, body)
       onPoint?.(name, body)
     }

@@ -3,14 +3,13 @@
  * that a few numbers for each point and pack.
  */
 import { crc32c, present } from '../../base/index.ts'
-import { decodeObject, getBody, getObject } from '../archive.ts'
+import { decodePoint, getClaim, getObject } from '../archive.ts'
 import type { Archive } from '../archive.ts'
 import { damaged, isDamage, missing } from '../errors.ts'
 import type { ArchiveError } from '../errors.ts'
 import { ahead } from '../folder.ts'
-import { readClaim, readPoint } from '../format/bodies.ts'
 import type { PointBody } from '../format/bodies.ts'
-import { BASES, CLAIMS, PACKS, placeOfId, summaryOf } from '../format/names.ts'
+import { BASES, PACKS, placeOfId, summaryOf } from '../format/names.ts'
 import type { PointName } from '../format/names.ts'
 import type { Pack, PointSummary } from '../point.ts'
 import { Catalog, readFloor } from './catalog.ts'
@@ -79,7 +78,7 @@ export async function verifyAll(archive: Archive, onProgress: OnProgress): Promi
   if (floor !== '' && bases[0]?.place !== floor) survey.expect({ place: floor, key: null })
   for await (const chain of catalog.chains()) await survey.checkChain(chain)
   for (const run of new Set(bases.map((base) => base.run))) {
-    const claim = await orDamage(() => getBody(archive, CLAIMS + run, readClaim))
+    const claim = await orDamage(() => getClaim(archive, run))
     if (isDamage(claim)) survey.report(claim, [], run)
     else if (claim.parent !== null) survey.expect(claim.parent)
   }
@@ -132,9 +131,7 @@ class Survey {
     })
     for await (const { name, bytes } of ahead(chain, POINTS_AHEAD, fetch)) {
       const from = this.points.length
-      const body = isDamage(bytes)
-        ? bytes
-        : await orDamage(() => decodeObject(archive, name.key, bytes, (at) => readPoint(at, name)))
+      const body = isDamage(bytes) ? bytes : await orDamage(() => decodePoint(archive, name, bytes))
       if (!isDamage(body) && body.previous !== null && body.previous.key !== this.#last?.key) {
         const { previous } = body
         // A base that was written after the listing of bases is not missing.

@@ -4,11 +4,10 @@
  */
 import { present } from '../../base/index.ts'
 import { StoreError } from '../../io/index.ts'
-import { getBody } from '../archive.ts'
+import { getClaim, getPoint } from '../archive.ts'
 import type { Archive } from '../archive.ts'
 import { ArchiveError, isDamage } from '../errors.ts'
 import type { Folder } from '../folder.ts'
-import { readClaim, readPoint } from '../format/bodies.ts'
 import {
   BASES,
   CHANGES,
@@ -102,7 +101,7 @@ async function cleanBelow(
   const { folder } = archive
   const { place } = floor
   // A base that cannot be read must not take the place of older ones that can.
-  const body = await getBody(archive, floor.key, (fields) => readPoint(fields, floor))
+  const body = await getPoint(archive, floor)
   if (place !== catalog.floor) await folder.put(FLOORS + place, [])
 
   // Whoever takes a hold or writes a claim from now on sees the floor.
@@ -147,12 +146,12 @@ async function takenOver(
   bases: readonly PointName[],
 ): Promise<readonly string[]> {
   try {
-    return (await getBody(archive, CLAIMS + run, readClaim)).packs
+    return (await getClaim(archive, run)).packs
   } catch (error) {
     // The run's first base knows it too.
     const first = bases.find((base) => base.run === run && base.number === 1)
     if (!isDamage(error) || first === undefined) throw error
-    const body = await getBody(archive, first.key, (fields) => readPoint(fields, first))
+    const body = await getPoint(archive, first)
     return [...body.packs.keys(), ...(body.base?.pendingPacks ?? [])]
   }
 }

@@ -1,9 +1,9 @@
 /** Begins a run: finds or begins the archive, chooses the point to go on from, and claims its packs. */
-import { getBody, putBody } from '../archive.ts'
+import { getPoint, putBody } from '../archive.ts'
 import type { Archive } from '../archive.ts'
 import { ArchiveError, isDamage } from '../errors.ts'
 import type { Folder } from '../folder.ts'
-import { encodeClaim, readPoint } from '../format/bodies.ts'
+import { encodeClaim } from '../format/bodies.ts'
 import { Cipher } from '../format/cipher.ts'
 import { encodeIdentity } from '../format/identity.ts'
 import type { ArchiveKind } from '../format/identity.ts'
@@ -71,7 +71,7 @@ async function begin(folder: Folder, { id, kind, key }: WriterOptions): Promise<
   const archive = unlock({ folder, file }, key)
   // If only this file was lost, the new one must not lock the old points out by another key.
   const base = (await Catalog.read(folder)).bases.at(-1)
-  if (base !== undefined) await getBody(archive, base.key, (fields) => readPoint(fields, base))
+  if (base !== undefined) await getPoint(archive, base)
   await folder.put(IDENTITY, [encodeIdentity(file)])
   return archive
 }
