@@ -2,9 +2,9 @@
 import { crc32c, MinHeap } from '../../base/index.ts'
 import type { Archive } from '../archive.ts'
 import { damaged, missing } from '../errors.ts'
-import { ahead } from '../folder.ts'
 import { PACKS } from '../format/names.ts'
 import type { Block, Extent, Point } from '../point.ts'
+import { ahead } from './ahead.ts'
 
 /** A *window* is some blocks in the caller's order, whose requests run side by side. */
 const WINDOW_BYTES = 8 * 1024 * 1024
