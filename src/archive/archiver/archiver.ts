@@ -1,8 +1,9 @@
 /** Keeps an archive close behind its source: runs rounds, and starts anew after each failure. */
 import { AssertionError, describeBug, present, retryDelayMs } from '../../base/index.ts'
 import { within } from '../../io/index.ts'
-import type { Io, ObjectStore } from '../../io/index.ts'
+import type { ObjectStore } from '../../io/index.ts'
 import { ArchiveError } from '../errors.ts'
+import type { Deps } from '../folder.ts'
 import type { Gap, Point } from '../point.ts'
 import type { Source } from '../source.ts'
 import { ArchiveWriter } from '../writing/writer.ts'
@@ -30,7 +31,7 @@ interface Waiter {
 }
 
 export class Archiver {
-  readonly #deps: Pick<Io, 'clock' | 'entropy'>
+  readonly #deps: Deps
   readonly #connections: Connections
   readonly #options: ArchiverOptions
   readonly #waiters = new Set<Waiter>()
@@ -50,12 +51,7 @@ export class Archiver {
   #unfinished = 0
 
   /** It closes neither `store` nor `source`. */
-  constructor(
-    deps: Pick<Io, 'clock' | 'entropy'>,
-    store: ObjectStore,
-    source: Source,
-    options: ArchiverOptions,
-  ) {
+  constructor(deps: Deps, store: ObjectStore, source: Source, options: ArchiverOptions) {
     this.#deps = deps
     this.#connections = new Connections(store, source)
     this.#options = options
@@ -154,7 +150,7 @@ export class Archiver {
     const writer = await ArchiveWriter.open(this.#deps, this.#connections.store, {
       id,
       kind,
-      ...(key === undefined ? {} : { key }),
+      key,
       retentionMs,
       mayBegin: !options.isBegun(),
       followsFailure: this.#retryCount > 0,

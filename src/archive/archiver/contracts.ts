@@ -1,9 +1,10 @@
+import type { ArchiveKind } from '../format/identity.ts'
 import type { Gap, Point } from '../point.ts'
 
 export interface ArchiverOptions {
   /** The archive's id, which is its folder in the store. */
   readonly id: string
-  readonly kind: 'cluster' | 'log'
+  readonly kind: ArchiveKind
   readonly key?: Buffer | undefined
   /** The newest point is about this old at most. */
   readonly intervalMs: number
