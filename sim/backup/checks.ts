@@ -19,7 +19,7 @@ import type { Act, BackupShadow, Commit, LogShadow } from './shadow.ts'
 
 /** An exact point holds all that was acknowledged this long before its time. */
 const LAG_MS = 1_500
-/** The same, once nodes may have been paused or cut off. */
+/** The same, if the network stalls, or once nodes may have been paused or cut off. */
 const LAG_MS_IN_TROUBLE = 15_000
 
 /** A point's time, as the clients' clock tells it. */
@@ -47,10 +47,11 @@ export function momentOf(
   point: PointSummary & { gaps: readonly Gap[] },
   where: string,
 ): Moment {
-  const { skewMs } = scene.profile
+  const { skewMs, network } = scene.profile
   const { id, timeMs, isExact, gaps } = point
   const latestMs = timeMs + skewMs
-  const lagMs = latestMs < scene.firstDelayMs ? LAG_MS : LAG_MS_IN_TROUBLE
+  const isPrompt = !network.stallChance && latestMs < scene.firstDelayMs
+  const lagMs = isPrompt ? LAG_MS : LAG_MS_IN_TROUBLE
   const surelyMs = isExact ? timeMs - skewMs - lagMs : -Infinity
   // A log whose start moves during the copy makes the point inexact, and keeps that later start.
   const expiredMs = isExact ? latestMs + skewMs - EXPIRY_MS : Infinity
