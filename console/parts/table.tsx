@@ -1,12 +1,19 @@
 import type { ComponentChildren } from 'preact'
+import { parseOrder, sortedBy } from '../state/contract.ts'
+import type { SortKey } from '../state/contract.ts'
 import { number } from '../state/format.ts'
-import { ROWS_MAX, setParams, useListQuery } from '../state/route.ts'
+import { ROWS_MAX, setParams, useListQuery, useParam } from '../state/route.ts'
 
-/** The kind is a class of styles/3-parts.css. */
+/**
+ * The kind is a class of styles/3-parts.css. `sort` lets the user sort by the column. For a whole
+ * list it is a function, and the table sorts. For a list that the back end cuts it is the name
+ * that the back end's `inOrder` knows the column by, and `useListQuery` passes it on.
+ */
 export type Column<Row> = readonly [
   title: string,
   cell: (row: Row) => ComponentChildren,
-  kind?: 'number' | 'code' | 'clip' | 'picture' | 'word' | 'prose',
+  kind?: 'number' | 'code' | 'clip' | 'picture' | 'word' | 'prose' | undefined,
+  sort?: string | ((row: Row) => SortKey),
 ]
 
 interface Props<Row> {
@@ -19,25 +26,29 @@ interface Props<Row> {
   classOf?: (row: Row) => string
   /** Shown in place of a table without rows. */
   empty?: ComponentChildren
+  /** The parameter of the address that holds the order. A page's second table needs its own. */
+  orderParam?: string
 }
 
-export function Table<Row>({ label, rows, columns: all, keyOf, classOf, empty }: Props<Row>) {
+export function Table<Row>(props: Props<Row>) {
+  const { label, rows, keyOf, classOf, empty, orderParam = 'order' } = props
+  const { column: chosen, isDescending } = parseOrder(useParam(orderParam))
   if (rows.length === 0) return empty ? <p class="soft">{empty}</p> : null
-  const columns = all.filter((column) => column !== false)
+  const columns = props.columns.filter((column) => column !== false)
+  const sort = columns.find((column) => nameOf(column) === chosen)?.[3]
+  const sorted = typeof sort === 'function' ? sortedBy(rows, sort, isDescending) : rows
   return (
     <div class="scroll" role="group" aria-label={label} tabIndex={0}>
       <table aria-label={label}>
         <thead>
           <tr>
-            {columns.map(([title, , kind]) => (
-              <th scope="col" class={kind}>
-                {title}
-              </th>
+            {columns.map((column) => (
+              <Heading column={column} orderParam={orderParam} />
             ))}
           </tr>
         </thead>
         <tbody>
-          {rows.map((row, index) => (
+          {sorted.map((row, index) => (
             <tr key={keyOf?.(row) ?? index} class={classOf?.(row)}>
               {columns.map(([, cell, kind]) => (
                 <td class={kind}>{cell(row)}</td>
@@ -47,6 +58,32 @@ export function Table<Row>({ label, rows, columns: all, keyOf, classOf, empty }:
         </tbody>
       </table>
     </div>
+  )
+}
+
+/** What the address calls a column. Null: it cannot be sorted. */
+function nameOf<Row>([title, , , sort]: Column<Row>): string | null {
+  return typeof sort === 'function' ? title.toLowerCase().replaceAll(/\W+/g, '-') : (sort ?? null)
+}
+
+/** One click sorts, figures with the largest first. The second reverses, the third restores the list's own order. */
+function Heading<Row>({ column, orderParam }: { column: Column<Row>; orderParam: string }) {
+  const [title, , kind] = column
+  const name = nameOf(column)
+  const order = useParam(orderParam)
+  const orders = kind === 'number' ? [`-${name}`, name] : [name, `-${name}`]
+  const step = name === null ? -1 : orders.indexOf(order)
+  const direction = order === name ? 'ascending' : 'descending'
+  return (
+    <th scope="col" class={kind} aria-sort={step < 0 ? undefined : direction}>
+      {name === null ? (
+        title
+      ) : (
+        <button type="button" onClick={() => setParams({ [orderParam]: orders[step + 1] ?? null })}>
+          {title}
+        </button>
+      )}
+    </th>
   )
 }
 

@@ -1,2 +1,3 @@
 export type * from '../../src/console/contract/index.ts'
+export * from '../../src/console/contract/order.ts'
 export * from '../../src/console/contract/text.ts'

@@ -51,5 +51,6 @@ export function useChoiceParam<T extends string>(name: string, options: readonly
 }
 
 export function useListQuery(): ListQuery {
-  return { search: useParam('q'), limit: useNumberParam('rows') ?? PAGE_ROWS }
+  const limit = useNumberParam('rows') ?? PAGE_ROWS
+  return { search: useParam('q'), limit, order: useParam('order') }
 }

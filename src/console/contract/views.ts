@@ -32,6 +32,8 @@ type NoQuery = object
 export interface ListQuery {
   search: string
   limit: number
+  /** A column's name, after `-` for descending. Without one, the list has its own order. */
+  order?: string | undefined
 }
 
 /** The first rows of a list, and how many rows match in all. */

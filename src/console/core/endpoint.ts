@@ -2,6 +2,8 @@
 import * as v from 'valibot'
 import type { ClusterClient } from '../../client/index.ts'
 import type { Listed } from '../contract/index.ts'
+import { parseOrder, sortedBy } from '../contract/order.ts'
+import type { SortKey } from '../contract/order.ts'
 import type { Cluster } from './cluster.ts'
 
 export interface Context {
@@ -40,7 +42,7 @@ export const topicName = v.pipe(
   v.string(),
   v.regex(/^(?!\.\.?$)[\w.-]{1,249}$/, "wanted 1 to 249 letters, digits, '.', '_' or '-'"),
 )
-export const listQuery = { search: v.string(), limit: rowLimit }
+export const listQuery = { search: v.string(), limit: rowLimit, order: v.optional(v.string()) }
 export const position = v.variant('kind', [
   v.object({ kind: v.literal('start') }),
   v.object({ kind: v.literal('end') }),
@@ -78,6 +80,20 @@ export function parseJson(text: string): unknown {
   } catch (error) {
     throw new BadRequest(`Cannot read the request: ${(error as Error).message}`)
   }
+}
+
+/**
+ * Sorts a list as the user asked; call it before the list is cut. `keys` has an entry for each
+ * column that can be sorted. An order that names none of them leaves the rows as they are.
+ */
+export function inOrder<Row>(
+  rows: readonly Row[],
+  order: string | undefined,
+  keys: Readonly<Record<string, (row: Row) => SortKey>>,
+): readonly Row[] {
+  const { column, isDescending } = parseOrder(order)
+  const keyOf = Object.hasOwn(keys, column) ? keys[column] : undefined
+  return keyOf === undefined ? rows : sortedBy(rows, keyOf, isDescending)
 }
 
 export function firstOf<Row>(rows: readonly Row[], limit: number): Listed<Row> {
