@@ -36,7 +36,7 @@ export class Site {
 
   static async start(
     nodes: number,
-    settingsOf: (id: number) => Settings = () => ({}),
+    settingsOf: (id: number, planned: ReadonlyMap<string, string>) => Settings = () => ({}),
   ): Promise<Site> {
     const ports = await freePorts(nodes)
     const cluster = await HighwaterCluster.create({
@@ -47,7 +47,10 @@ export class Site {
         'offsets.topic.num.partitions': '3',
         'group.initial.rebalance.delay.ms': '0',
       },
-      settingsOf: (id) => ({ 'http.listener': `127.0.0.1:${ports[id - 1]}`, ...settingsOf(id) }),
+      settingsOf: (id, planned) => ({
+        'http.listener': `127.0.0.1:${ports[id - 1]}`,
+        ...settingsOf(id, planned),
+      }),
     })
     await cluster.start()
     const site = new Site(cluster, ports)

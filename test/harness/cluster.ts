@@ -95,13 +95,16 @@ export class HighwaterCluster {
     const { nodes = 3, settings = {}, placeOf = () => HERE, program = MAIN } = options
     const ports = await freePorts(2 * nodes)
     const dataDir = options.dataDir ?? join(temporaryFolder('cluster'), 'data')
-    const settingsOf = (id: number): Settings => ({ ...settings, ...options.settingsOf?.(id) })
+    const settingsOf = ({ id, properties }: LocalNode): Settings => ({
+      ...settings,
+      ...options.settingsOf?.(id, properties),
+    })
     const first = { nodes, dataDir, kafkaPort: 9092, httpPort: 9644, controllerPort: 9192 }
     const hosts = Array.from({ length: nodes }, (_, index) => placeOf(index + 1).host)
     const plan = planLocalCluster(first).map((node) => withAddresses(node, hosts, ports))
     await prepareLocalCluster(dataDir, plan)
     return new HighwaterCluster(
-      plan.map((node) => new ClusterNode(node, settingsOf(node.id), placeOf(node.id), program)),
+      plan.map((node) => new ClusterNode(node, settingsOf(node), placeOf(node.id), program)),
     )
   }
 
@@ -149,8 +152,8 @@ export interface ClusterOptions {
   readonly nodes?: number
   /** Kafka's and our keys for every node, over the ones of a cluster on one machine. */
   readonly settings?: Settings
-  /** And for one of them. */
-  readonly settingsOf?: (id: number) => Settings
+  /** And for one of them. `planned` is what it would have without any. */
+  readonly settingsOf?: (id: number, planned: ReadonlyMap<string, string>) => Settings
   /** Holds a folder `node-1` and so on for each node's data; a new temporary folder when not given. */
   readonly dataDir?: string
   readonly placeOf?: (id: number) => Place

@@ -1,0 +1,141 @@
+/**
+ * One node with an authorizer and SCRAM users, which all checks of rights share.
+ *
+ * Its plaintext listener admits `User:ANONYMOUS` as a super user, so `site.kafka`, `site.cli` and
+ * the other methods of {@link Site} may do everything. Only the tabs are logged in.
+ *
+ * | | is there | `guest` may |
+ * |---|---|---|
+ * | the cluster | | describe it, which the console needs |
+ * | `orders`, `billing` | as after {@link Site.fill} | read the topic and its settings, describe the group |
+ * | `secret-payroll`, `secret-audit` | a topic with 3 records, and a group that has read 1 | nothing |
+ */
+import assert from 'node:assert/strict'
+import type { Browser } from 'playwright-core'
+import { createAcls, setPassword } from '../../src/client/security/index.ts'
+import {
+  operations,
+  patternTypes,
+  permissionTypes,
+  resourceTypes,
+} from '../../src/security/acls/index.ts'
+import type { Acl, Operation, ResourceType } from '../../src/security/acls/index.ts'
+import { SCRAM_ITERATIONS_MIN, SCRAM_MECHANISMS } from '../../src/security/sasl/index.ts'
+import { freePorts } from '../harness/processes.ts'
+import { eventually } from '../harness/suite.ts'
+import { Tab } from './browser.ts'
+import { Site, withClient } from './site.ts'
+
+/** Checks by name. `admin` is a super user. Give what you add names of your own. */
+export type SecuredChecks = Record<
+  string,
+  (given: { secured: Secured; site: Site; admin: Tab; guest: Tab }) => Promise<void>
+>
+
+/** An operation, a type of resource and its name, as in `READ TOPIC orders`. */
+type Right = `${Operation} ${ResourceType} ${string}`
+
+const CONSOLE_RIGHT: Right = 'DESCRIBE CLUSTER kafka-cluster'
+const GUEST_RIGHTS: readonly Right[] = [
+  'READ TOPIC orders',
+  'DESCRIBE_CONFIGS TOPIC orders',
+  'DESCRIBE GROUP billing',
+]
+
+export class Secured {
+  readonly site: Site
+  /** The listener that wants a SCRAM login. */
+  readonly saslPort: number
+  readonly #browser: Browser
+  readonly #tabs = new Map<string, Tab>()
+
+  private constructor(site: Site, saslPort: number, browser: Browser) {
+    this.site = site
+    this.saslPort = saslPort
+    this.#browser = browser
+  }
+
+  static async start(browser: Browser): Promise<Secured> {
+    const [saslPort = 0] = await freePorts(1)
+    const site = await Site.start(1, (_, planned) => ({
+      listeners: `${planned.get('listeners')},SASL_PLAINTEXT://127.0.0.1:${saslPort}`,
+      'listener.security.protocol.map': `${planned.get('listener.security.protocol.map')},SASL_PLAINTEXT:SASL_PLAINTEXT`,
+      'sasl.enabled.mechanisms': 'SCRAM-SHA-256,SCRAM-SHA-512',
+      'listener.name.sasl_plaintext.scram-sha-256.sasl.jaas.config': 'ScramLoginModule required;',
+      'listener.name.sasl_plaintext.scram-sha-512.sasl.jaas.config': 'ScramLoginModule required;',
+      'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
+      'super.users': 'User:ANONYMOUS;User:admin',
+      'connection.failed.authentication.delay.ms': '0',
+    }))
+    await site.fill()
+    await site.create('secret-payroll')
+    await site.send('secret-payroll', [{ value: 'a' }, { value: 'b' }, { value: 'c' }])
+    await site.commit('secret-audit', 'secret-payroll', 1)
+    const secured = new Secured(site, saslPort, browser)
+    await secured.addUser('admin', [])
+    await secured.addUser('guest', GUEST_RIGHTS)
+    return secured
+  }
+
+  /** Creates a user who has these rights and may describe the cluster, and opens a tab with that login. */
+  async addUser(name: string, rights: readonly Right[]): Promise<Tab> {
+    const password = `password of ${name}`
+    const acls = [CONSOLE_RIGHT, ...rights].map((right) => aclOf(name, right))
+    await withClient(this.site.cluster.node(1).port, async (client) => {
+      await createAcls(client, acls)
+      for (const mechanism of SCRAM_MECHANISMS)
+        await setPassword(client, name, { mechanism, iterations: SCRAM_ITERATIONS_MIN }, password)
+    })
+    const headers = { Authorization: `Basic ${btoa(`${name}:${password}`)}` }
+    await eventually(`the login of ${name}`, async () => {
+      assert.equal((await fetch(this.site.origin(), { headers })).status, 200)
+      return true
+    })
+    const tab = await Tab.open(this.#browser, this.site.origin())
+    await tab.page.setExtraHTTPHeaders(headers)
+    this.#tabs.set(name, tab)
+    return tab
+  }
+
+  tabOf(name: string): Tab {
+    return this.#tabs.get(name) ?? assert.fail(`there is no user ${name}`)
+  }
+
+  /** Runs a check, and leaves no page open that would keep the node busy. */
+  async run(check: SecuredChecks[string]): Promise<void> {
+    const { site } = this
+    const tabs = this.#tabs
+    try {
+      await check({ secured: this, site, admin: this.tabOf('admin'), guest: this.tabOf('guest') })
+    } finally {
+      for (const { page } of tabs.values()) await page.goto('about:blank')
+    }
+    const faults = [...tabs.values()].flatMap((tab) => tab.faults.splice(0))
+    assert.deepEqual(faults, [])
+  }
+}
+
+function aclOf(user: string, right: Right): Acl {
+  const [operation, type, resourceName] = right.split(' ') as [Operation, ResourceType, string]
+  return {
+    principal: `User:${user}`,
+    host: '*',
+    permissionType: permissionTypes.ALLOW,
+    operation: operations[operation],
+    resourceType: resourceTypes[type],
+    resourceName,
+    patternType: patternTypes.LITERAL,
+  }
+}
+
+export const loginChecks: SecuredChecks = {
+  async 'rights: each tab acts as its own user'({ admin, guest }) {
+    await admin.go('topics')
+    await admin.sees('You are User:admin')
+    await admin.sees('secret-payroll')
+    await guest.go('topics')
+    await guest.sees('You are User:guest')
+    await guest.sees('orders')
+    assert.doesNotMatch(await guest.page.innerText('body'), /secret/)
+  },
+}
