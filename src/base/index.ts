@@ -13,7 +13,6 @@ export {
   readInt64,
   writeInt64,
 } from './int64.ts'
-export { parseDuration } from './duration.ts'
 export { isSameList, NO_ITEMS, trimmed } from './lists.ts'
 export { MinHeap } from './min-heap.ts'
 export { loadPackage, moduleUrl } from './packages.ts'
@@ -29,6 +28,7 @@ export { Prng } from './prng.ts'
 export { formatAgo, formatSize, isoTime, someOf } from './readable.ts'
 export { withoutSecrets } from './secrets.ts'
 export { untilTickMs } from './tick.ts'
+export { parseDuration, parseSize, plainSetting } from './units/index.ts'
 export {
   isUuid,
   METADATA_TOPIC_ID,

@@ -9,6 +9,12 @@ export class UsageError extends Error {
   readonly code = 'USAGE'
 }
 
+/** The user did not agree to what a command would destroy. */
+export class DeclinedError extends Error {
+  override readonly name = 'DeclinedError'
+  readonly code = 'DECLINED'
+}
+
 /** Reports a RangeError of a planner as a usage error, because the request caused it. */
 export function orUsageError<T>(plan: () => T): T {
   try {
@@ -27,6 +33,7 @@ const EXPECTED = new Set([
   'ArgumentError',
   'ConfigError',
   'DamagedBatchError',
+  'DeclinedError',
   'DiskError',
   'InputError',
   'KafkaError',

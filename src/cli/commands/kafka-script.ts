@@ -65,6 +65,8 @@ async function run({ step, cluster }: Translation): Promise<void> {
   const program = new Command('highwater')
     .enablePositionalOptions()
     .configureOutput({ writeOut: printOut, writeErr: printErr })
+    // Kafka's scripts do not ask in these forms, not even on a terminal.
+    .hook('preAction', (_, command) => void command.setOptionValue('yes', true))
   const module = await COMMANDS[step[0]]()
   module.register(program)
   const clusterOptions = [

@@ -1,12 +1,12 @@
 /** `quota set` and `quota delete`. */
 import type { Command } from 'commander'
+import { parseSize } from '../../../base/index.ts'
 import type { ClusterClient } from '../../../client/index.ts'
 import { alterQuotas, entityText, listQuotas } from '../../../client/quotas/index.ts'
 import type { ClientQuotaEntity } from '../../../metadata/index.ts'
 import { CLIENT_QUOTAS, IP_QUOTA } from '../../../security/quotas/index.ts'
 import { examples, note, parsePairs, printJson, printText, runCommand } from '../../command-kit.ts'
 import { UsageError } from '../../failure.ts'
-import { parseSize } from '../../text/size.ts'
 import { entityJson, entityOf, withEntity } from './entity.ts'
 import type { EntityOptions } from './entity.ts'
 

@@ -1,5 +1,5 @@
 import { InvalidArgumentError } from 'commander'
-import { parseSize } from '../../text/size.ts'
+import { parseSize } from '../../../base/index.ts'
 
 /** Bytes per second: `50MB`, `10MiB`, `1000000`. */
 export function rateArgument(text: string): number {

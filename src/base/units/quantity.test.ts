@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
-import { formatSize } from '../../base/index.ts'
-import { parseSize } from './size.ts'
+import { formatSize } from '../readable.ts'
+import { parseSize } from './quantity.ts'
 
 describe('formatSize', () => {
   it.each([

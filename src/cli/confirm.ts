@@ -1,0 +1,90 @@
+/**
+ * The one rule for commands that destroy something. With `--dry-run` they say what would be lost, and
+ * change nothing. On a terminal they say the same and ask, unless `--yes` is given. A script is never
+ * asked, and causes no further request. `commands/destructive.test.ts` lists these commands.
+ */
+import type { Command } from 'commander'
+import { printJson, printText } from './command-kit.ts'
+import type { Format } from './command-kit.ts'
+import { DeclinedError } from './failure.ts'
+import { oneLine, printErr } from './output.ts'
+
+export interface ConfirmOptions {
+  readonly dryRun?: boolean
+  readonly yes?: boolean
+  readonly format?: Format
+}
+
+/** What a command is about to destroy. */
+export interface Loss {
+  /** Such as "Delete 2 topics?" */
+  readonly question: string
+  /**
+   * One sentence for each thing, such as "Would delete topic 'a' with 12 records". Without any, nothing
+   * is lost and nobody is asked.
+   */
+  readonly lines: readonly string[]
+  /** Further fields for `--dry-run --format json`, beside `executed` and `losses`. */
+  readonly details?: Readonly<Record<string, unknown>>
+}
+
+type FindLoss = () => Loss | Promise<Loss>
+
+/** Adds `--dry-run`, unless the command has it already, and `--yes`. */
+export function withConfirmation(command: Command): Command {
+  if (!command.options.some(({ long }) => long === '--dry-run'))
+    command.option('--dry-run', 'say what would be lost, and change nothing')
+  return command.option('-y, --yes', 'do not ask first on a terminal')
+}
+
+/**
+ * Applies the whole rule: `if (!(await confirmed(options, findLoss))) return`. Returns false after it
+ * has printed a dry run.
+ *
+ * @throws DeclinedError unless the user agrees
+ */
+export async function confirmed(options: ConfirmOptions, findLoss: FindLoss): Promise<boolean> {
+  if (!options.dryRun) {
+    await askFirst(options, findLoss)
+    return true
+  }
+  const { lines, details } = await findLoss()
+  if (options.format === 'json') printJson({ executed: false, losses: lines, ...details })
+  else printText([...lines.map(oneLine), 'Nothing was changed (--dry-run)'].join('\n'))
+  return false
+}
+
+/**
+ * Only the question, for a command that prints its own dry run. Does nothing in a dry run.
+ *
+ * @throws DeclinedError unless the user agrees
+ */
+export async function askFirst(options: ConfirmOptions, findLoss: FindLoss): Promise<void> {
+  if (!willAsk(options)) return
+  const { question, lines } = await findLoss()
+  if (lines.length === 0) return
+  const answer = await readAnswer([...lines, `${question} [y/N] `].map(oneLine).join('\n'))
+  if (!/^y(es)?$/i.test(answer.trim())) throw new DeclinedError('Nothing was changed')
+}
+
+function willAsk({ dryRun, yes }: ConfirmOptions): boolean {
+  return !dryRun && !yes && process.stdin.isTTY && process.stderr.isTTY
+}
+
+/** Returns the line that the user types; an empty one after Ctrl-C or the end of the input. */
+async function readAnswer(prompt: string): Promise<string> {
+  const { createInterface } = await import('node:readline')
+  // The terminal itself echoes and edits the line, and turns Ctrl-C into SIGINT.
+  const input = createInterface({ input: process.stdin, terminal: false })
+  const close = (): void => input.close()
+  process.once('SIGINT', close)
+  try {
+    printErr(prompt)
+    const line = await input[Symbol.asyncIterator]().next()
+    if (line.done) printErr('\n')
+    return line.done ? '' : line.value
+  } finally {
+    process.off('SIGINT', close)
+    close()
+  }
+}
