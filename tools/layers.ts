@@ -42,7 +42,21 @@ const MAY_IMPORT: ReadonlyArray<readonly [room: string, may: readonly string[] |
       'coordinators',
     ],
   ],
-  ['client', ['base', 'io', 'wire', 'records', 'protocol', 'rpc', 'metadata', 'security', 'http']],
+  [
+    'client',
+    [
+      'base',
+      'io',
+      'wire',
+      'records',
+      'protocol',
+      'rpc',
+      'metadata',
+      'security',
+      'coordinators',
+      'http',
+    ],
+  ],
   ['durability', ['base', 'metadata', 'security', 'replication', 'http', 'client']],
   [
     'console',
@@ -105,6 +119,16 @@ function checkImport(file: string, room: string, specifier: string): void {
   const kind = groupKindOf(['src', ...target].join('/'))
   if (kind !== undefined && kind !== groupKindOf(file) && !file.endsWith('/groups/kinds.ts')) {
     problems.push(`${file}: only kinds.ts may import the kind of group '${kind}'; use findGroup`)
+  }
+  const codecs = 'src/client/decoding/codecs/'
+  if (
+    ['src', ...target].join('/').startsWith(codecs) &&
+    room !== 'cli' &&
+    !file.startsWith(codecs)
+  ) {
+    problems.push(
+      `${file}: a node must not run codecs, which compile other people's schemas to code`,
+    )
   }
   const targetRoom = target[0] ?? ''
   if (targetRoom === room || targetRoom === '..') return

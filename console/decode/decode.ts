@@ -3,8 +3,7 @@ import { read } from '../state/calls.ts'
 import { spellingsOf, unescapeJson } from '../state/contract.ts'
 import type { Bytes, Message, Schema } from '../state/contract.ts'
 import { session } from '../state/live.ts'
-import { fromBase64, isJson, toHex, toText } from './bytes.ts'
-import { readFrame, writeFrame } from './frame.ts'
+import { fromBase64, isJson, readFrame, SCHEMA_NAMES, toHex, toText, writeFrame } from './bytes.ts'
 import { runJob } from './worker-client.ts'
 
 export interface Decoding {
@@ -23,7 +22,6 @@ export interface Decoded {
 
 export const AUTOMATIC: Decoding = { format: '', schemaText: '' }
 
-const NAMES = { AVRO: 'Avro', PROTOBUF: 'Protobuf', JSON: 'JSON' }
 const RETRY_MS = 10_000
 const schemas = new Map<number | string, Promise<Schema>>()
 
@@ -71,7 +69,7 @@ export async function decodeBySchema(
       schema.type === 'JSON'
         ? unescapeJson(new TextDecoder().decode(payload))
         : ((await runJob({ schema, bytes: payload, isFramed: payload !== bytes })) as string)
-    return { format: NAMES[schema.type], text, isJson: isJson(text) }
+    return { format: SCHEMA_NAMES[schema.type], text, isJson: isJson(text) }
   }
   try {
     if (format === 'AVRO' || format === 'PROTOBUF') {

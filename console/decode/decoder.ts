@@ -1,13 +1,9 @@
 /** The entry of the web worker that runs Avro and Protobuf. Each library loads when it is first needed. */
-import type { Schema } from '../state/contract.ts'
-import type { Codec, Job, Reply } from './codec.ts'
+import { compile } from '../../src/client/decoding/codecs/index.ts'
+import type { Codec } from '../../src/client/decoding/index.ts'
+import type { Job, Reply } from './job.ts'
 
 const codecs = new Map<string, Codec>()
-
-async function compile(schema: Schema): Promise<Codec> {
-  if (schema.type === 'AVRO') return (await import('./avro.ts')).avroCodec(schema)
-  return (await import('./protobuf.ts')).protobufCodec(schema)
-}
 
 async function run(job: Job): Promise<Reply> {
   try {
@@ -15,7 +11,7 @@ async function run(job: Job): Promise<Reply> {
     const codec = codecs.get(key) ?? (await compile(job.schema))
     codecs.set(key, codec)
     return {
-      result: 'json' in job ? codec.encode(job.json) : codec.decode(job.bytes, job.isFramed),
+      result: 'json' in job ? codec.encode(job.json, true) : codec.decode(job.bytes, job.isFramed),
     }
   } catch (error) {
     return { error: (error as Error).message }

@@ -2,7 +2,7 @@
  * Runs jobs in the decoder worker, which answers them in order. A job that takes too long ends the
  * worker, so no message can freeze the page.
  */
-import type { Job, Reply } from './codec.ts'
+import type { Job, Reply } from './job.ts'
 
 /** The worker's file name, which the bundler fills in. */
 declare const DECODER_FILE: string

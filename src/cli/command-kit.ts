@@ -10,6 +10,7 @@ import { nodeFetchJsonAs, nodeIo } from '../io/index.ts'
 import { exitCodes, failureAsJson, UsageError } from './failure.ts'
 import { oneLine, printErr, printOut } from './output.ts'
 import { chooseCluster, contextFiles } from './profile.ts'
+import type { ChosenCluster } from './profile.ts'
 import { withSecurityAdvice } from './security/advice.ts'
 import { parseDuration } from '../base/index.ts'
 import type { Column } from './text/table.ts'
@@ -90,9 +91,10 @@ export function examples(...lines: readonly string[]): string {
   return `\nExamples:\n${lines.map((line) => `  $ ${line}\n`).join('')}`
 }
 
-async function makeClient(options: ClusterOptions): Promise<ClusterClient> {
-  const files = (): ReturnType<typeof contextFiles> => contextFiles(process.cwd(), process.env)
-  const { bootstrap, security } = await chooseCluster(options, process.env, files)
+function makeClient(
+  options: ClusterOptions,
+  { bootstrap, security }: ChosenCluster,
+): ClusterClient {
   const io = { ...nodeIo(), fetchJson: nodeFetchJsonAs(security) }
   return new ClusterClient(io, addressesOf(bootstrap), options.timeout, 'highwater-cli', security)
 }
@@ -108,13 +110,15 @@ function addressesOf(bootstrap: string): ReturnType<typeof parseBootstrap> {
 /** Runs `body` with a client that is closed afterwards. */
 export async function useClient<T>(
   options: ClusterOptions,
-  body: (client: ClusterClient) => Promise<T>,
+  body: (client: ClusterClient, cluster: ChosenCluster) => Promise<T>,
 ): Promise<T> {
-  const client = await makeClient(options)
+  const files = (): ReturnType<typeof contextFiles> => contextFiles(process.cwd(), process.env)
+  const cluster = await chooseCluster(options, process.env, files)
+  const client = makeClient(options, cluster)
   // The client's timers do not keep the process alive, and between retries no socket may be open.
   const keepAlive = setInterval(() => {}, HOUR_MS)
   try {
-    return await body(client)
+    return await body(client, cluster)
   } catch (error) {
     throw await withSecurityAdvice(error, client)
   } finally {

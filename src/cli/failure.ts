@@ -43,6 +43,7 @@ const EXPECTED = new Set([
   'QuorumError',
   'RangeError',
   'RecordsError',
+  'RegistryError',
   'RestoreError',
   'RpcError',
   'StoreError',

@@ -6,8 +6,8 @@
  */
 import { existsSync, readFileSync } from 'node:fs'
 import { dirname, join, resolve } from 'node:path'
-import type { ClientSecurity } from '../rpc/index.ts'
 import { UsageError } from './failure.ts'
+import type { CommandConfig } from './security/command-config.ts'
 import { decodeText } from './text/decode.ts'
 
 export interface ContextFile {
@@ -21,6 +21,8 @@ export interface Context {
   readonly bootstrap: string
   /** The path of a file for `--command-config`, relative to the context's file. */
   readonly commandConfig?: string
+  /** The URL of the cluster's schema registry. */
+  readonly schemaRegistry?: string
 }
 
 const PROJECT_FILE = '.highwater.json'
@@ -70,13 +72,18 @@ export function parseContexts(text: string): Omit<ContextFile, 'path'> {
   if (current !== null && typeof current !== 'string') throw new Error("'current' must be a name")
   if (!isObject(contexts)) throw new Error("'contexts' must be an object")
   const read = Object.entries(contexts).map(([name, context]): [string, Context] => {
-    const { bootstrap, commandConfig } = isObject(context) ? context : {}
+    const { bootstrap, commandConfig, schemaRegistry } = isObject(context) ? context : {}
     if (typeof bootstrap !== 'string')
       throw new Error(`context '${name}' must have a 'bootstrap' of the form host:port`)
-    if (commandConfig === undefined) return [name, { bootstrap }]
-    if (typeof commandConfig !== 'string')
+    if (commandConfig !== undefined && typeof commandConfig !== 'string')
       throw new Error(`the 'commandConfig' of context '${name}' must be the path of a file`)
-    return [name, { bootstrap, commandConfig }]
+    if (schemaRegistry !== undefined && typeof schemaRegistry !== 'string')
+      throw new Error(`the 'schemaRegistry' of context '${name}' must be a URL`)
+    const optional = {
+      ...(commandConfig !== undefined && { commandConfig }),
+      ...(schemaRegistry !== undefined && { schemaRegistry }),
+    }
+    return [name, { bootstrap, ...optional }]
   })
   return { current, contexts: new Map(read) }
 }
@@ -91,9 +98,9 @@ export function formatContexts(
   before = '{}',
 ): string {
   const file = JSON.parse(before) as { readonly contexts?: Readonly<Record<string, object>> }
-  const entries = [...contexts].map(([name, { bootstrap, commandConfig }]) => [
+  const entries = [...contexts].map(([name, { bootstrap, commandConfig, schemaRegistry }]) => [
     name,
-    { ...file.contexts?.[name], bootstrap, commandConfig },
+    { ...file.contexts?.[name], bootstrap, commandConfig, schemaRegistry },
   ])
   return `${JSON.stringify({ ...file, current, contexts: Object.fromEntries(entries) as unknown }, null, 2)}\n`
 }
@@ -141,6 +148,12 @@ function serversOf(env: Environment): string | undefined {
   return env['HIGHWATER_BOOTSTRAP'] || env['KAFKA_BOOTSTRAP_SERVERS']
 }
 
+export interface ChosenCluster extends Partial<Omit<CommandConfig, 'bootstrap'>> {
+  readonly bootstrap: string
+  /** That of the context, if the servers are the context's. */
+  readonly schemaRegistry?: string | undefined
+}
+
 /**
  * Chooses the servers and the client properties. A file that the user names can supply the servers.
  * The current context's file never goes with other servers, which would receive its password.
@@ -151,22 +164,34 @@ export async function chooseCluster(
   choice: ClusterChoice,
   env: Environment,
   readFiles: () => readonly ContextFile[],
-): Promise<{ bootstrap: string; security?: ClientSecurity }> {
+): Promise<ChosenCluster> {
   const isContextNamed = choice.context !== undefined
   const ownPath =
     choice.commandConfig ?? (isContextNamed ? null : env['HIGHWATER_COMMAND_CONFIG'] || null)
   const path = ownPath ?? commandConfigOf(chooseContext(choice, env, readFiles), env, readFiles)
-  if (path === null) return { bootstrap: chooseBootstrap(choice, env, readFiles) }
+  if (path === null) return chooseServers(choice, env, readFiles)
   const { readCommandConfig } = await import('./security/command-config.ts')
-  const { bootstrap, security } = readCommandConfig(path)
+  const { bootstrap, ...config } = readCommandConfig(path)
   const ofFile = ownPath === null || isContextNamed || serversOf(env) ? undefined : bootstrap
   const isFromVariable = ownPath !== null && choice.commandConfig === undefined
   if (isFromVariable && ofFile === undefined)
     refuseProjectServers(chooseContext(choice, env, readFiles), env, readFiles)
-  return {
-    bootstrap: choice.bootstrap ?? ofFile ?? chooseBootstrap(choice, env, readFiles),
-    security,
-  }
+  if (ofFile !== undefined) return { bootstrap: choice.bootstrap ?? ofFile, ...config }
+  return { ...chooseServers(choice, env, readFiles), ...config }
+}
+
+function chooseServers(
+  choice: ClusterChoice,
+  env: Environment,
+  readFiles: () => readonly ContextFile[],
+): ChosenCluster {
+  const bootstrap = chooseBootstrap(choice, env, readFiles)
+  const name = chooseContext(choice, env, readFiles)
+  if (name === null) return { bootstrap }
+  const context = readFiles()
+    .find(({ contexts }) => contexts.has(name))
+    ?.contexts.get(name)
+  return { bootstrap, schemaRegistry: context?.schemaRegistry }
 }
 
 function refuseProjectServers(

@@ -1,13 +1,18 @@
-/** Prints consumed records, up to a maximum count. */
+/** Prints consumed records, up to a maximum count. What a `RecordDecoder` has decoded is printed decoded. */
 import type { FetchedBatch } from '../client/consumer/index.ts'
+import { toJsonLine } from '../client/decoding/index.ts'
+import type { DecodedRecord } from '../client/decoding/index.ts'
 import type { ConsumedRecord, RecordSource } from '../client/index.ts'
 import { UsageError } from './failure.ts'
 import { harmless, writeRecords } from './output.ts'
 import { ByteBuilder } from './text/byte-builder.ts'
-import { toJsonLine } from './text/json-lines.ts'
 import { RecordFormat } from './text/record-format.ts'
 
-type WriteRecord = (out: ByteBuilder, source: RecordSource, record: ConsumedRecord) => void
+type WriteRecord = (
+  out: ByteBuilder,
+  source: RecordSource,
+  record: DecodedRecord<ConsumedRecord>,
+) => void
 
 const TEXT_FORMAT = '%s\\n'
 
@@ -62,5 +67,16 @@ function writerFor(format: string, nullText: string, isForTerminal: boolean): Wr
     nullText,
     isForTerminal,
   })
-  return (out, source, record) => compiled.write(out, source, record)
+  return (out, source, record) => compiled.write(out, source, asShown(record))
+}
+
+/** The record with its decoded text in place of its bytes, so that `%S` and `%R` measure what `%s` prints. */
+function asShown(record: DecodedRecord<ConsumedRecord>): ConsumedRecord {
+  if (record.decoded === undefined) return record
+  const { key, value } = record.decoded
+  return {
+    ...record,
+    key: key ? Buffer.from(key.text) : record.key,
+    value: value ? Buffer.from(value.text) : record.value,
+  }
 }

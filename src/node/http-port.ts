@@ -43,6 +43,10 @@ export async function openHttp(core: NodeCore, sources: HttpSources): Promise<Ht
       telemetry: io.telemetry,
       http: reachable(http),
       registryUrl: settings.get('console.schema.registry.url') || null,
+      registryLogin: {
+        userInfo: settings.get('console.schema.registry.basic.auth.user.info'),
+        token: settings.get('console.schema.registry.bearer.auth.token'),
+      },
       kafka: () =>
         sources
           .kafka()

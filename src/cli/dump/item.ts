@@ -1,5 +1,5 @@
 /** What `dump` prints: one line for each thing found in a file. */
-import { bytesToJson } from '../text/json-lines.ts'
+import { plainJson } from '../../client/decoding/internal/index.ts'
 
 /** One line of output. Fields are printed in order, starting with `kind`. */
 export type Item = { readonly kind: string } & Readonly<Record<string, unknown>>
@@ -11,7 +11,7 @@ export function problem(message: string, position?: number): Item {
 
 /** One line of JSON, without the newline. */
 export function itemToJson(item: Item): string {
-  return JSON.stringify(item, plain)
+  return JSON.stringify(item, plainJson)
 }
 
 /**
@@ -30,16 +30,5 @@ export function itemToText({ kind, ...fields }: Item): string {
 function valueText(value: unknown): string {
   return typeof value === 'string' && /^[\w./:+@%-]+$/.test(value)
     ? value
-    : (JSON.stringify(value, plain) ?? 'null')
-}
-
-/** A JSON replacer for 64-bit hashes, and for Buffers, which arrive as `{type, data}`. */
-function plain(_: string, value: unknown): unknown {
-  if (typeof value === 'bigint') return String(value)
-  if (typeof value !== 'object' || value === null || !('type' in value) || !('data' in value)) {
-    return value
-  }
-  return value.type === 'Buffer' && Array.isArray(value.data)
-    ? bytesToJson(Buffer.from(value.data as number[]))
-    : value
+    : (JSON.stringify(value, plainJson) ?? 'null')
 }

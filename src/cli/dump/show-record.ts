@@ -1,17 +1,8 @@
 /** Decodes records for display: control, metadata, group and offset, and application records. */
-import {
-  ConsumerProtocolAssignment,
-  ConsumerProtocolSubscription,
-  readConsumerProtocol,
-} from '../../protocol/index.ts'
-import {
-  inspectGroupRecord,
-  readGroupMetadata,
-  readKey,
-  readOffsetCommit,
-} from '../../coordinators/groups/index.ts'
-import { readStateRecord } from '../../coordinators/share-state/index.ts'
-import { decodeRecord } from '../../metadata/index.ts'
+import { bytesToJson } from '../../client/decoding/index.ts'
+import { readInternalRecord } from '../../client/decoding/internal/index.ts'
+import { readKey } from '../../coordinators/groups/index.ts'
+import { coordinatorTopics, decodeRecord } from '../../metadata/index.ts'
 import {
   controlTypes,
   KRaftVersionRecord,
@@ -30,7 +21,6 @@ import {
 import type { BatchHeader, RecordView } from '../../records/index.ts'
 import { Reader } from '../../wire/index.ts'
 import type { Message } from '../../wire/index.ts'
-import { bytesToJson } from '../text/json-lines.ts'
 import type { RecordKind } from './file-kind.ts'
 import type { Item } from './item.ts'
 import { HIDDEN, withoutSecrets } from './secrets.ts'
@@ -43,7 +33,7 @@ export function recordDecoder(kind: RecordKind): (record: RecordView, header: Ba
   const show = {
     metadata: metadataItem,
     groupOffsets: groupItem,
-    shareState: shareStateItem,
+    shareState: internalItem(coordinatorTopics['share partition'].name),
     plain: plainItem,
   }[kind]
   return (record, header) => {
@@ -108,37 +98,15 @@ function controlItem(record: RecordView): Item {
   return { ...base, type: schema.name, value: schema.decode(new Reader(value), version) }
 }
 
+/** A record with its bytes and their meaning. */
+function internalItem(topic: string): (record: RecordView) => Item {
+  return (record) => ({ ...plainItem(record), ...readInternalRecord(topic, record) })
+}
+
+/** Offsets and classic groups are shown without their bytes. */
 function groupItem(record: RecordView): Item {
-  if (record.key === null) return plainItem(record)
-  const key = readKey(record.key)
-  if (key === null) return { ...plainItem(record), ...inspectGroupRecord(record.key, record.value) }
-  const { kind: type, ...names } = key
-  const base = { kind: 'record', offset: record.offset, ts: record.timestampMs, type, ...names }
-  if (record.value === null) return { ...base, value: null }
-  if (type === 'offset') return { ...base, value: readOffsetCommit(record.value) }
-  const { members, ...group } = readGroupMetadata(record.value)
-  return { ...base, value: { ...group, members: members.map(memberValue) } }
-}
-
-function shareStateItem(record: RecordView): Item {
-  const { key, value } = record
-  const state = key === null ? null : readStateRecord({ key, value })
-  const base = plainItem(record)
-  if (state === null) return base
-  return 'update' in state
-    ? { ...base, type: 'shareUpdate', ...state.key, value: state.update }
-    : { ...base, type: 'shareSnapshot', ...state.key, value: state.snapshot }
-}
-
-type Member = ReturnType<typeof readGroupMetadata>['members'][number]
-
-/** Decodes a member's subscription and assignment if they use the consumer protocol. */
-function memberValue({ subscription, assignment, ...member }: Member): unknown {
-  const subscribed = readConsumerProtocol(ConsumerProtocolSubscription, subscription)
-  const assigned = readConsumerProtocol(ConsumerProtocolAssignment, assignment)
-  return {
-    ...member,
-    subscription: subscribed?.topics ?? bytesToJson(subscription),
-    assignment: assigned?.assignedPartitions ?? bytesToJson(assignment),
-  }
+  const read = readInternalRecord(coordinatorTopics.group.name, record)
+  const isClassic = record.key !== null && readKey(record.key) !== null
+  const base = { kind: 'record', offset: record.offset, ts: record.timestampMs }
+  return { ...(isClassic ? base : plainItem(record)), ...read }
 }

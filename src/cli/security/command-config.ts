@@ -11,15 +11,19 @@ import { readClientSecurity, resolveProviders } from '../../security/index.ts'
 import { UsageError } from '../failure.ts'
 import { decodeProperties } from '../text/properties.ts'
 import { parseClientFile, trimBlanks } from './client-file.ts'
+import { readRegistryConfig } from './registry-config.ts'
+import type { RegistryConfig } from './registry-config.ts'
 
 export interface CommandConfig {
   readonly bootstrap: string | undefined
   readonly security: ClientSecurity
+  /** Only for commands that need a schema registry. Throws UsageError. */
+  readonly readRegistryConfig: () => RegistryConfig
 }
 
 /** Throws UsageError. */
 export function readCommandConfig(path: string): CommandConfig {
-  try {
+  return orRefuse(path, () => {
     const io = nodeIo()
     const given = parseClientFile(decodeProperties(readFileSync(path)), basename(path))
     const { properties, problems } = resolveProviders(given, io)
@@ -33,14 +37,21 @@ export function readCommandConfig(path: string): CommandConfig {
     return {
       bootstrap: lookup('bootstrap.servers') || undefined,
       security: readClientSecurity(lookup, io),
+      readRegistryConfig: () => orRefuse(path, () => readRegistryConfig(lookup, [...given.keys()])),
     }
+  })
+}
+
+function orRefuse<T>(path: string, read: () => T): T {
+  try {
+    return read()
   } catch (error) {
     throw new UsageError(`Cannot use --command-config ${path}: ${(error as Error).message}`)
   }
 }
 
 /** How the keys end whose values no message quotes. */
-const SECRET = String.raw`(password|secret|jaas\.config|\.key|\.key\.pem)`
+const SECRET = String.raw`(password|secret|user\.info|auth\.token|jaas\.config|\.key|\.key\.pem)`
 
 /**
  * A stray backslash, as at the end of a Windows folder, joins the next line to a value. A message

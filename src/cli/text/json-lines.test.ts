@@ -1,8 +1,9 @@
 import * as fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
+import { toJsonLine } from '../../client/decoding/index.ts'
 import type { ProducedRecord } from '../../client/index.ts'
 import { InputError } from './input-error.ts'
-import { parseJson, recordFromJson, toJsonLine } from './json-lines.ts'
+import { parseJson, recordFromJson } from './json-lines.ts'
 
 const source = {
   topic: 't',

@@ -1,55 +1,17 @@
-/**
- * Records as JSON, one per line. `produce` can read the output of `consume`. The field names are
- * those of kcat's `-J`:
- *
- *     {"topic":"t","partition":0,"offset":7,"tstype":"create","ts":1700000000000,"broker":1,
- *      "headers":["name","value"],"key":"k","payload":"v"}
- *
- * A key, payload or header value is a string, null, or for bytes that are not UTF-8
- * `{"base64":"..."}`.
- */
-import { isUtf8 } from 'node:buffer'
-import type { ConsumedRecord, ProducedRecord, RecordSource } from '../../client/index.ts'
+/** Reads records from JSON. `client/decoding/json-line.ts` describes and writes the form. */
+import type { ProducedRecord } from '../../client/index.ts'
 import type { RecordHeader } from '../../records/index.ts'
 import { InputError } from './input-error.ts'
 import { momentOf } from './time.ts'
 import type { TimeUnit } from './time.ts'
 
-type JsonBytes = string | null | { readonly base64: string }
-
-/** Without the newline. */
-export function toJsonLine(source: RecordSource, record: ConsumedRecord): string {
-  const { topic, partition, nodeId, timestampType } = source
-  const hasTime = record.timestampMs >= 0
-  return JSON.stringify({
-    topic,
-    partition,
-    offset: record.offset,
-    tstype: hasTime ? timestampType : 'unknown',
-    ts: record.timestampMs,
-    broker: nodeId,
-    ...(record.headers.length > 0 && { headers: record.headers.flatMap(headerToJson) }),
-    key: bytesToJson(record.key),
-    payload: bytesToJson(record.value),
-  })
-}
-
-function headerToJson({ key, value }: RecordHeader): JsonBytes[] {
-  return [key, bytesToJson(value)]
-}
-
-export function bytesToJson(bytes: Buffer | null): JsonBytes {
-  if (bytes === null) return null
-  return isUtf8(bytes) ? bytes.toString() : { base64: bytes.toString('base64') }
-}
-
-/** The allowed fields. The last four describe the record's origin and are not produced. */
+/** The allowed fields. The last five describe the record and are not produced. */
 const FIELDS: ReadonlySet<string> = new Set(
-  'key payload value headers ts timestamp partition topic offset tstype broker'.split(' '),
+  'key payload value headers ts timestamp partition topic offset tstype broker decoded'.split(' '),
 )
 
 /**
- * Reads what {@link toJsonLine} writes, or a record written by hand: `value` stands for `payload`,
+ * Reads what `toJsonLine` writes, or a record written by hand: `value` stands for `payload`,
  * `timestamp` for `ts`, headers may be an object, and all may be left out. Any other field is
  * refused: it shows that this is a row of the user's own, not a record.
  *
@@ -78,7 +40,7 @@ export function recordFromJson(parsed: unknown, timeUnit: TimeUnit | null): Prod
 function strangerMessage(name: string): string {
   return (
     `found the field '${name}', allowed are key, payload (or value), headers, ts (or timestamp), partition, and ` +
-    'topic, offset, tstype, broker as consume prints them; for rows of your own use --rows, which makes each object a value'
+    'topic, offset, tstype, broker, decoded as consume prints them; for rows of your own use --rows, which makes each object a value'
   )
 }
 

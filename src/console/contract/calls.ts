@@ -1,4 +1,5 @@
 /** The calls that the page makes once, by POST. Bytes travel as base64. */
+import type { Schema } from '../../client/decoding/index.ts'
 import type { Acks, Findings, Survival, WalkSettings } from './views.ts'
 
 /** Calls that only read, and reveal no message. */
@@ -124,9 +125,4 @@ export interface Produced extends Done {
   survival: readonly Survival[]
 }
 
-export interface Schema {
-  type: 'AVRO' | 'PROTOBUF' | 'JSON'
-  text: string
-  /** Texts of the schemas that it refers to. Each comes after those that it needs. */
-  references: string[]
-}
+export type { Schema }

@@ -14,6 +14,7 @@ import {
   racksOf,
 } from '../../durability/index.ts'
 import type { AllDisksLost, PartitionExposure, Racks, TopicFacts } from '../../durability/index.ts'
+import type { RegistryLogin } from '../../client/registry/index.ts'
 import type { FetchJson, Io } from '../../io/index.ts'
 import type { Findings, Session } from '../contract/index.ts'
 import { findingsOf } from './findings.ts'
@@ -27,6 +28,7 @@ export interface WorkerSetup {
   readonly kafka: readonly Address[]
   readonly http: Address
   readonly registryUrl: string | null
+  readonly registryLogin?: RegistryLogin | undefined
   /** Null on a node without security. */
   readonly user: User | null
 }

@@ -16,6 +16,7 @@ export interface ConsoleHost {
   readonly telemetry: Telemetry
   readonly http: Address
   readonly registryUrl: string | null
+  readonly registryLogin?: WorkerSetup['registryLogin']
   /** The node's plaintext listeners. */
   kafka(): readonly Address[]
   /** Only on a secured node, where the console acts for its user. */
@@ -45,7 +46,7 @@ export function openGate(host: ConsoleHost): WebConsole {
 }
 
 async function setupOf(host: ConsoleHost, visitor: Visitor | null): Promise<WorkerSetup> {
-  const { registryUrl } = host
+  const { registryUrl, registryLogin } = host
   const { nodeId, rules } = asBroker(host.node)
   const kafka = host.kafka()
   const session = {
@@ -55,9 +56,10 @@ async function setupOf(host: ConsoleHost, visitor: Visitor | null): Promise<Work
     noMessages: whyNoMessages(rules, visitor),
     hasRegistry: registryUrl !== null,
   }
-  if (host.link === undefined) return { session, registryUrl, kafka, http: host.http, user: null }
+  const common = { session, registryUrl, registryLogin, kafka }
+  if (host.link === undefined) return { ...common, http: host.http, user: null }
   if (visitor === null) throw new Error('Cannot show the cluster: the user is not known')
   const { principal, clientHost } = visitor.session
   const link = await host.link()
-  return { session, registryUrl, kafka, http: link.address, user: { principal, clientHost, link } }
+  return { ...common, http: link.address, user: { principal, clientHost, link } }
 }

@@ -17,14 +17,16 @@ interface Call {
 
 /** Sends a password or token only when the server asks for it, and only over HTTPS or loopback. */
 export function nodeFetchJsonAs({ tls, sasl }: Credentials = {}): FetchJson {
-  return async (address, timeoutMs, method = 'GET', redirect = 'follow') => {
+  return async (address, timeoutMs, method = 'GET', redirect = 'follow', given = {}) => {
     try {
       const url = new URL(address)
       const isTls = url.protocol === 'https:'
       const send = (it: Call) => (isTls && tls ? fetchWithStores(url, it, tls) : fetch(url, it))
       // A node accepts a POST only with these headers, which a foreign web page cannot send.
       const headers =
-        method === 'POST' ? { Origin: url.origin, 'Content-Type': 'application/json' } : {}
+        method === 'POST'
+          ? { ...given, Origin: url.origin, 'Content-Type': 'application/json' }
+          : given
       const call: Call = { method, headers, redirect, signal: AbortSignal.timeout(timeoutMs) }
       let response = await send(call)
       if (
@@ -36,7 +38,8 @@ export function nodeFetchJsonAs({ tls, sasl }: Credentials = {}): FetchJson {
         const withLogin = { ...headers, Authorization: await sasl.httpAuthorization() }
         response = await send({ ...call, headers: withLogin, redirect: 'error' })
       }
-      if (!response.ok) throw new Error(await refusalOf(response))
+      if (!response.ok)
+        throw Object.assign(new Error(await refusalOf(response)), { status: response.status })
       return await response.json()
     } catch (error) {
       // The error of `fetch` says only "fetch failed". The reason is in its cause.

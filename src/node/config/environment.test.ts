@@ -32,6 +32,7 @@ describe('no keys of a node are', () => {
         HIGHWATER_BOOTSTRAP: 'host:9092',
         HIGHWATER_CONTEXT: 'prod',
         HIGHWATER_COMMAND_CONFIG: 'admin.properties',
+        HIGHWATER_SCHEMA_REGISTRY: 'http://registry:8081',
         KAFKA_BOOTSTRAP_SERVERS: 'host:9092',
       },
     ],

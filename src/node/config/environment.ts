@@ -43,6 +43,7 @@ export const NOT_KEYS: ReadonlySet<string> = new Set([
   'HIGHWATER_TEST_BOOTSTRAP',
   'HIGHWATER_CONTEXT',
   'HIGHWATER_COMMAND_CONFIG',
+  'HIGHWATER_SCHEMA_REGISTRY',
 ])
 
 /**

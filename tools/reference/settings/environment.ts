@@ -53,6 +53,7 @@ const VARIABLES: readonly Variable[] = [
     'The servers to ask first, if no option names them or a context. `highwater test-cluster` sets both for its command, and `KAFKA_BOOTSTRAP` too.',
   ],
   [['HIGHWATER_CONTEXT'], 'commands', 'The context to use, if nothing names the servers.'],
+  [['HIGHWATER_SCHEMA_REGISTRY'], 'commands', 'The URL for `--schema-registry`.'],
   [
     ['HIGHWATER_COMMAND_CONFIG'],
     'commands',

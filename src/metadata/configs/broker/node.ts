@@ -1,5 +1,5 @@
 import { INT64_MAX } from '../../../base/index.ts'
-import { bool, choice, int, list, long, text } from '../definition.ts'
+import { bool, choice, int, list, long, password, text } from '../definition.ts'
 
 /** Who the node is and where it keeps its data. */
 export const nodeConfigs = {
@@ -75,9 +75,18 @@ export const httpConfigs = {
   }),
   'console.schema.registry.url': text('', {
     pattern: /^(https?:\/\/[^\s@?#]+)?$/,
-    wanted: 'an http or https URL without credentials, or nothing',
+    wanted:
+      'an http or https URL without credentials (they go into console.schema.registry.basic.auth.user.info), or nothing',
     origin: 'Highwater',
     doc: 'The schema registry from which the web console fetches Avro and Protobuf schemas.',
+  }),
+  'console.schema.registry.basic.auth.user.info': password({
+    origin: 'Highwater',
+    doc: "The web console's login at the schema registry, as user:password.",
+  }),
+  'console.schema.registry.bearer.auth.token': password({
+    origin: 'Highwater',
+    doc: 'A token with which the web console logs in at the schema registry, instead of a user and a password.',
   }),
 }
 

@@ -4,7 +4,7 @@
  */
 import avro from 'avsc'
 import { Buffer } from 'buffer'
-import { fromHex, toUuid } from './bytes.ts'
+import { fromHex, toUuid } from '../bytes.ts'
 import {
   atScale,
   decimalText,
@@ -14,7 +14,7 @@ import {
   parseTime,
   timeText,
   toSigned,
-} from './values.ts'
+} from '../values.ts'
 
 /** The part of a schema that names a logical type. */
 export interface Annotation {

@@ -1,5 +1,5 @@
 /** Well-known Protobuf messages that stand for one value: a time or a decimal. Pure. */
-import { toBase64 } from './bytes.ts'
+import { toBase64 } from '../bytes.ts'
 import {
   decimalText,
   digitsOf,
@@ -8,7 +8,7 @@ import {
   parseTime,
   timeText,
   toSigned,
-} from './values.ts'
+} from '../values.ts'
 
 export type Fields = Record<string, unknown>
 

@@ -1,6 +1,6 @@
 /** The bytes are worked out from Protobuf's encoding guide, not by the library under test. */
 import { expect, it } from 'vitest'
-import { fromHex, toHex } from './bytes.ts'
+import { fromHex, toHex } from '../bytes.ts'
 import { protobufCodec } from './protobuf.ts'
 
 function codecOf(fields: string) {
@@ -25,7 +25,7 @@ it.each([
 ])('shows and produces %s', (json, fields, hex) => {
   const codec = codecOf(fields)
   expect(codec.decode(fromHex(hex), false)).toBe(json)
-  expect(toHex(codec.encode(json))).toBe(toHex(fromHex(`00 ${hex}`)))
+  expect(toHex(codec.encode(json, true))).toBe(toHex(fromHex(`00 ${hex}`)))
 })
 
 it('shows the fields that the schema does not know', () => {
@@ -36,6 +36,6 @@ it('shows the fields that the schema does not know', () => {
 
 it('takes a timestamp as a message too, and refuses text that is none', () => {
   const codec = codecOf('google.protobuf.Timestamp a = 1;')
-  expect(toHex(codec.encode('{"a":{"seconds":1}}'))).toBe('00 0a 02 08 01')
-  expect(() => codec.encode('{"a":"soon"}')).toThrow('M.a cannot hold "soon"')
+  expect(toHex(codec.encode('{"a":{"seconds":1}}', true))).toBe('00 0a 02 08 01')
+  expect(() => codec.encode('{"a":"soon"}', true)).toThrow('M.a cannot hold "soon"')
 })

@@ -1,7 +1,7 @@
 /** The bytes are worked out from Avro's specification, not by the library under test. */
 import { expect, it } from 'vitest'
 import { avroCodec } from './avro.ts'
-import { fromHex, toHex } from './bytes.ts'
+import { fromHex, toHex } from '../bytes.ts'
 
 const codecOf = (schema: unknown) =>
   avroCodec({ type: 'AVRO', text: JSON.stringify(schema), references: [] })
@@ -55,7 +55,7 @@ it.each([
 ])('shows and produces %s (%#)', (json, schema, hex) => {
   const codec = codecOf(schema)
   expect(codec.decode(fromHex(hex), true)).toBe(json)
-  expect(toHex(codec.encode(json))).toBe(toHex(fromHex(hex)))
+  expect(toHex(codec.encode(json, true))).toBe(toHex(fromHex(hex)))
 })
 
 it.each([
@@ -66,7 +66,7 @@ it.each([
   ['"1970-01-01T01:00:01+01:00"', logical('long', 'timestamp-millis'), 'd00f'],
   ['{}', record({ name: 'a', type: MONEY, default: '09' }), '04 3039'],
 ])('also takes %s', (json, schema, hex) => {
-  expect(toHex(codecOf(schema).encode(json))).toBe(toHex(fromHex(hex)))
+  expect(toHex(codecOf(schema).encode(json, true))).toBe(toHex(fromHex(hex)))
 })
 
 it.each([
@@ -82,7 +82,7 @@ it.each([
   ['true', 'long'],
   ['{"b":1}', record({ name: 'a', type: 'int', default: 0 })],
 ])('refuses to store something else for %s', (json, schema) => {
-  expect(() => codecOf(schema).encode(json)).toThrow(/cannot hold/)
+  expect(() => codecOf(schema).encode(json, true)).toThrow(/cannot hold/)
 })
 
 it('reads a record whose schema has an invalid default', () => {

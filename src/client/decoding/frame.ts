@@ -1,9 +1,10 @@
 /** How Confluent's serializers say which schema a key or value has. Pure. */
 import { toUuid } from './bytes.ts'
+import type { LineRecord } from './json-line.ts'
+import type { Part, SchemaId } from './schema.ts'
 
 export interface Frame {
-  /** A number, or a GUID. */
-  readonly id: number | string
+  readonly id: SchemaId
   /** For Protobuf, it begins with the indexes of the message type. */
   readonly payload: Uint8Array
 }
@@ -22,6 +23,15 @@ export function readFrame(bytes: Uint8Array, header: Uint8Array | null): Frame |
   const id = new DataView(bytes.buffer, bytes.byteOffset).getUint32(1)
   // No schema has id 0, but small 64-bit integers begin with five zeros.
   return id === 0 ? null : { id, payload: bytes.subarray(5) }
+}
+
+/** Null if the key or value names no schema. */
+export function frameOf(record: Pick<LineRecord, Part | 'headers'>, part: Part): Frame | null {
+  const bytes = record[part]
+  const name = part === 'key' ? '__key_schema_id' : '__value_schema_id'
+  return (
+    bytes && readFrame(bytes, record.headers.findLast(({ key }) => key === name)?.value ?? null)
+  )
 }
 
 export function writeFrame(id: number, payload: Uint8Array): Uint8Array {

@@ -5,11 +5,10 @@
 import avro from 'avsc'
 import { Buffer } from 'buffer'
 import { LosslessNumber, parse, stringify } from 'lossless-json'
-import type { Schema } from '../state/contract.ts'
 import { logicalOf } from './avro-logical.ts'
 import type { Annotation, Logical } from './avro-logical.ts'
-import type { Codec } from './codec.ts'
-import { atScale, doubleText, floatText, objectText, parseDecimal } from './values.ts'
+import type { Codec, Schema } from '../schema.ts'
+import { atScale, doubleText, floatText, objectText, parseDecimal } from '../values.ts'
 
 type Fields = Record<string, unknown>
 
@@ -21,10 +20,11 @@ const logicals = new WeakMap<avro.Type, Logical>()
 export function avroCodec(schema: Schema): Codec {
   // Reading needs no defaults, and avsc refuses a whole schema for one that is invalid.
   const reader = compile(schema, (key, value) => (key === 'default' ? undefined : value))
+  let writer: avro.Type | undefined
   return {
     decode: (bytes) => show(reader, reader.fromBuffer(Buffer.from(bytes))),
     encode(json) {
-      const writer = compile(schema)
+      writer ??= compile(schema)
       return writer.toBuffer(take(writer, parse(json), writer.name ?? 'the value'))
     },
   }

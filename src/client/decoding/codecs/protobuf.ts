@@ -4,17 +4,16 @@
  */
 import { LosslessNumber, parse } from 'lossless-json'
 import protobuf from 'protobufjs'
-import type { Schema } from '../state/contract.ts'
-import { toBase64, toHex } from './bytes.ts'
-import type { Codec } from './codec.ts'
+import { toBase64, toHex } from '../bytes.ts'
+import type { Codec, Schema } from '../schema.ts'
 import { CONFLUENT_TYPES, longText, MEANINGS } from './protobuf-known.ts'
 import type { Fields } from './protobuf-known.ts'
-import { doubleText, floatText, objectText } from './values.ts'
+import { doubleText, floatText, objectText } from '../values.ts'
 
 const AS_JSON = { longs: String, enums: String, bytes: String, json: true }
 const PARSING = { keepCase: true }
 
-export function protobufCodec({ text, references }: Schema): Codec {
+export function protobufCodec({ text, references, message }: Schema): Codec {
   const root = new protobuf.Root()
   const imports = [...references, text].flatMap(
     (source) => protobuf.parse(source, root, PARSING).imports ?? [],
@@ -24,32 +23,57 @@ export function protobufCodec({ text, references }: Schema): Codec {
   if (root.lookup('.confluent.type.Decimal') === null) protobuf.parse(CONFLUENT_TYPES, root)
   // Indexes count the messages of the main file alone.
   const main = protobuf.parse(text, PARSING)
+  const top = (main.package ? main.root.lookup(main.package) : main.root) as protobuf.NamespaceBase
   const typeAt = (indexes: readonly number[]): protobuf.Type => {
-    let scope = (
-      main.package ? main.root.lookup(main.package) : main.root
-    ) as protobuf.NamespaceBase
+    let scope = top
     for (const index of indexes) {
-      const next = scope.nestedArray.filter((it) => it instanceof protobuf.Type)[index]
+      const next = messagesIn(scope)[index]
       if (next === undefined) throw new Error(`the schema has no message at index ${index}`)
       scope = next
     }
     return root.lookupType(scope.fullName)
   }
+  const chosen = message === undefined ? [0] : indexesOf(top, message)
   return {
     decode(bytes, isFramed) {
       const reader = protobuf.Reader.create(bytes)
-      const type = typeAt(isFramed ? readIndexes(reader) : [0])
+      const type = typeAt(isFramed ? readIndexes(reader) : chosen)
       reader.discardUnknown = false
       return showMessage(type, type.decode(reader))
     },
-    encode(json) {
-      const type = typeAt([0])
+    encode(json, isFramed) {
+      const type = typeAt(chosen)
       const given = take(type, parse(json), type.name) as Fields
       const bytes = type.encode(type.fromObject(given)).finish()
       checkKept(given, type.toObject(type.decode(bytes), { ...AS_JSON, defaults: true }), type.name)
-      return Uint8Array.from([0, ...bytes])
+      return isFramed ? Uint8Array.from([...writeIndexes(chosen), ...bytes]) : bytes
     },
   }
+}
+
+function messagesIn(scope: protobuf.NamespaceBase): protobuf.Type[] {
+  return scope.nestedArray.filter((it) => it instanceof protobuf.Type)
+}
+
+/** @param name such as `Order` or `Order.Line`, with or without the package */
+function indexesOf(top: protobuf.NamespaceBase, name: string): number[] {
+  const prefix = `${top.fullName.slice(1)}.`
+  let scope = top
+  return (name.startsWith(prefix) ? name.slice(prefix.length) : name).split('.').map((step) => {
+    const messages = messagesIn(scope)
+    const index = messages.findIndex((it) => it.name === step)
+    const known = messages.map((it) => it.name).join(', ') || 'none'
+    if (index < 0) throw new Error(`it has no message '${step}'; there are: ${known}`)
+    scope = messages[index] ?? scope
+    return index
+  })
+}
+
+function writeIndexes(indexes: readonly number[]): Uint8Array {
+  const writer = protobuf.Writer.create()
+  const isFirst = indexes.length === 1 && indexes[0] === 0
+  for (const number of isFirst ? [0] : [indexes.length, ...indexes]) writer.sint32(number)
+  return writer.finish()
 }
 
 /** A count, then that many indexes, all as zigzag varints. A count of 0 means the first message. */

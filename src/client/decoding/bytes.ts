@@ -1,0 +1,83 @@
+/** Bytes as text, JSON and hex. Pure. */
+
+const INDENT_MAX = 40
+
+/** Undefined in a browser. Node's own functions are many times faster than the portable ones. */
+const NODE = globalThis.process?.getBuiltinModule('node:buffer')
+
+export function fromBase64(base64: string): Uint8Array<ArrayBuffer> {
+  const binary = atob(base64)
+  const bytes = new Uint8Array(binary.length)
+  for (let index = 0; index < bytes.length; index++) bytes[index] = binary.charCodeAt(index)
+  return bytes
+}
+
+export function toBase64(bytes: Uint8Array): string {
+  if (NODE) return NODE.Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString('base64')
+  return btoa(Array.from(bytes, (byte) => String.fromCharCode(byte)).join(''))
+}
+
+export function toHex(bytes: Uint8Array, separator = ' '): string {
+  return Array.from(bytes, (byte) => byte.toString(16).padStart(2, '0')).join(separator)
+}
+
+/** 16 bytes as a UUID. */
+export function toUuid(bytes: Uint8Array): string {
+  return toHex(bytes, '').replace(/(.{8})(.{4})(.{4})(.{4})/, '$1-$2-$3-$4-')
+}
+
+export function fromHex(text: string): Uint8Array {
+  const digits = text.replaceAll(/\s/g, '')
+  if (/[^\da-f]/i.test(digits) || digits.length % 2 === 1) {
+    throw new Error('Cannot read hex: wanted pairs of the digits 0 to 9 and a to f')
+  }
+  return Uint8Array.from(digits.match(/../g) ?? [], (pair) => Number.parseInt(pair, 16))
+}
+
+/** Null unless the bytes are UTF-8. If they were cut, the last character may be incomplete. */
+export function toText(bytes: Uint8Array, isCut = false): string | null {
+  if (NODE && !isCut) {
+    if (!NODE.isUtf8(bytes)) return null
+    return NODE.Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString()
+  }
+  try {
+    return new TextDecoder('utf-8', { fatal: true, ignoreBOM: true }).decode(bytes, {
+      stream: isCut,
+    })
+  } catch {
+    return null
+  }
+}
+
+export function isJson(text: string): boolean {
+  try {
+    JSON.parse(text)
+    return true
+  } catch {
+    return false
+  }
+}
+
+/** Puts valid JSON on one line, and changes only white space. */
+export function compactJson(json: string): string {
+  if (!/[\n\r]/.test(json)) return json
+  return json.replaceAll(/("[^"\\]*(?:\\.[^"\\]*)*")|\s+/g, '$1')
+}
+
+/** Indents valid JSON and changes only white space. So numbers keep every digit, and keys their order. */
+export function indentJson(json: string): string {
+  let depth = 0
+  const newline = (): string => `\n${'  '.repeat(Math.min(depth, INDENT_MAX))}`
+  return json.replaceAll(/"[^"\\]*(?:\\.[^"\\]*)*"|\{\s*\}|\[\s*\]|[{}[\],:]|\s+/g, (token) => {
+    if (token === '{' || token === '[') {
+      depth += 1
+      return token + newline()
+    }
+    if (token === '}' || token === ']') {
+      depth -= 1
+      return newline() + token
+    }
+    if (token === ',') return token + newline()
+    return token === ':' ? ': ' : token.trim()
+  })
+}

@@ -1,0 +1,2 @@
+/** The records of the coordinators' topics. This loads the coordinators, so import it only when it is needed. */
+export { internalDecoder, plainJson, readInternalRecord } from './records.ts'
