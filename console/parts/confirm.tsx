@@ -1,4 +1,5 @@
 /** The one dialog for actions that destroy something. */
+import type { ComponentChildren } from 'preact'
 import { useState } from 'preact/hooks'
 import { useTask } from '../state/calls.ts'
 import type { Done } from '../state/contract.ts'
@@ -14,6 +15,10 @@ interface Props extends Parent {
   name?: string
   /** False while it is not known what would be lost, or if nothing can be done. */
   isReady?: boolean
+  /** The same dialog, for a change that destroys nothing. */
+  isHarmless?: boolean
+  /** Shown below the outcome. */
+  outcome?: ComponentChildren
   onConfirm: () => Promise<Done>
   /** `isDone`: the action succeeded. */
   onClose: (isDone: boolean) => void
@@ -37,7 +42,11 @@ export function Confirm({ title, action, name, isReady = true, children, ...on }
               {name !== undefined && (
                 <Input label={`Type "${name}" to confirm`} value={typed} onChange={setTyped} />
               )}
-              <button class="danger" disabled={isLocked} aria-disabled={task.isBusy}>
+              <button
+                class={on.isHarmless ? 'primary' : 'danger'}
+                disabled={isLocked}
+                aria-disabled={task.isBusy}
+              >
                 {action}
               </button>
             </div>
@@ -45,6 +54,7 @@ export function Confirm({ title, action, name, isReady = true, children, ...on }
         </>
       )}
       <Outcome task={task} />
+      {on.outcome}
     </Dialog>
   )
 }

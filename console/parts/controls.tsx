@@ -38,6 +38,7 @@ export function Input({
         value={value}
         placeholder={placeholder}
         spellcheck={false}
+        autocomplete={type === 'password' ? 'new-password' : undefined}
         onInput={(event) => onChange(event.currentTarget.value)}
       />
     </Field>

@@ -1,5 +1,9 @@
 /** Every page of the console. Those with a key are in the header, and `g` followed by the key opens them. */
 import type { ComponentType } from 'preact'
+import { Acls } from '../access/acls.tsx'
+import { Quotas } from '../access/quotas.tsx'
+import { Transactions } from '../access/transactions.tsx'
+import { Users } from '../access/users.tsx'
 import { Messages } from '../messages/messages.tsx'
 import { Produce } from '../messages/produce.tsx'
 import { Events } from '../panels/events.tsx'
@@ -33,9 +37,13 @@ export const PAGES: readonly Page[] = [
   { name: 'topics', title: 'Topics', key: 't', Panel: Topics },
   { name: 'messages', title: 'Messages', key: 'm', parent: 'topics', Panel: withTopic(Messages) },
   { name: 'groups', title: 'Groups', key: 'c', Panel: Groups },
+  { name: 'transactions', title: 'Transactions', key: 'r', Panel: Transactions },
   { name: 'nodes', title: 'Nodes', key: 'n', Panel: Nodes },
+  { name: 'users', title: 'Access', key: 'a', Panel: Users },
   { name: 'settings', title: 'Settings', key: 's', Panel: SettingsPanel },
   { name: 'events', title: 'Events', key: 'e', Panel: Events },
+  { name: 'acls', title: 'ACLs', parent: 'users', Panel: Acls },
+  { name: 'quotas', title: 'Quotas', parent: 'users', Panel: Quotas },
   { name: 'replicas', title: 'Replicas', parent: 'topics', Panel: withTopic(Replicas) },
   { name: 'produce', title: 'Produce', parent: 'topics', Panel: withTopic(Produce) },
   { name: 'segments', title: 'Segments', parent: 'topics', Panel: withTopic(SegmentsPanel) },

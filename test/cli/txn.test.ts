@@ -66,6 +66,7 @@ describe('txn', () => {
     expect(await ok('txn describe running-writer')).toMatch(/Ongoing .* 900000 +running-0$/m)
     expect(await ok('txn hanging -t running')).toContain('No transaction hangs')
     await expectFailure('txn abort -t running -p 0 --start-offset 0', 1, 'No hanging transaction')
+    expect(await ok('txn abort running-writer --dry-run')).toMatch(/wrote to running-0\n.*fenced/)
     await ok('txn abort running-writer')
     await expect(writer.end('commit')).rejects.toThrow('PRODUCER_FENCED')
     await expectFailure('txn abort running-writer', 1, 'Its state is Empty')

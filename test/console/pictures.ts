@@ -7,6 +7,7 @@
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import { endAllChildren, projectRoot } from '../harness/processes.ts'
+import { shootAccess } from './access-pictures.ts'
 import { launchBrowser, Tab } from './browser.ts'
 import { stallRebalance, workOnQueue } from './groups.ts'
 import { orders, PANELS, Site } from './site.ts'
@@ -81,6 +82,7 @@ async function shootStates(into: string): Promise<void> {
   const load = setInterval(() => void site.send('orders', orders((sent += 300), 300)), 300)
   await shootAll(into, 'load').finally(() => clearInterval(load))
   await shootGroups(into)
+  await shootAccess(browser, into)
   if (nodes === '1') return
   await site.cluster.node(2).kill()
   await tab.sees('Node 2 is down')

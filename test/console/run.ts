@@ -4,6 +4,7 @@ import { parseArgs } from 'node:util'
 import type { Browser } from 'playwright-core'
 import { runSuite } from '../harness/suite.ts'
 import type { Suite } from '../harness/suite.ts'
+import { accessChecks, openAccessChecks } from './access.ts'
 import { installBrowser, launchBrowser, Tab } from './browser.ts'
 import { checkBundle } from './bundle.ts'
 import { contentChecks, startRegistry } from './content.ts'
@@ -26,12 +27,14 @@ const checks = {
   ...taskChecks,
   ...contentChecks,
   ...walkChecks,
+  ...openAccessChecks,
   ...groupChecks,
   ...failureChecks,
 }
 
 const securedChecks: SecuredChecks = {
   ...loginChecks,
+  ...accessChecks,
 }
 
 async function checkOpenSite(suite: Suite, browser: Browser): Promise<void> {

@@ -65,6 +65,8 @@ export class Secured {
       'listener.name.sasl_plaintext.scram-sha-512.sasl.jaas.config': 'ScramLoginModule required;',
       'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
       'super.users': 'User:ANONYMOUS;User:admin',
+      // So that a check can make a transaction hang.
+      'transaction.partition.verification.enable': 'false',
       'connection.failed.authentication.delay.ms': '0',
     }))
     await site.fill()

@@ -176,6 +176,8 @@ export const PANELS: ReadonlyArray<readonly [view: string, shows: string | RegEx
   ['group?group=billing', 'is 270 records behind'],
   ['nodes', 'broker, active controller'],
   ['segments?topic=orders&open=0', 'uncompressed'],
+  ['transactions', 'open transactions'],
+  ['users', 'No listener offers SCRAM'],
   ['settings', 'node 2: rack-2'],
   ['events', 'controller.active'],
 ]

@@ -2,6 +2,7 @@
 import { readFileSync } from 'node:fs'
 import { createInterface } from 'node:readline'
 import { buffer } from 'node:stream/consumers'
+import { generatePassword } from '../../client/security/index.ts'
 import type { Entropy } from '../../io/index.ts'
 import { note } from '../command-kit.ts'
 import { UsageError } from '../failure.ts'
@@ -15,10 +16,8 @@ export interface PasswordFlags {
   readonly generate?: true
 }
 
-const GENERATED_BYTES = 24
-
 export async function readPassword(flags: PasswordFlags, entropy: Entropy): Promise<string> {
-  if (flags.generate) return entropy.randomBytes(GENERATED_BYTES).toString('base64url')
+  if (flags.generate) return generatePassword(entropy)
   if (flags.passwordFile !== undefined) return fromBytes(readFileSync(flags.passwordFile))
   if (process.stdin.isTTY) return oneLine(await askTwice())
   if (flags.passwordStdin) return fromBytes(await buffer(process.stdin))

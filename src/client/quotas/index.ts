@@ -1,4 +1,5 @@
 /** Reads and changes the client quotas of any Kafka cluster (KIP-546). */
+import { parseSize } from '../../base/index.ts'
 import type { ClientQuotaEntity } from '../../metadata/index.ts'
 import {
   AlterClientQuotasRequest,
@@ -6,14 +7,46 @@ import {
   DescribeClientQuotasRequest,
   DescribeClientQuotasResponse,
 } from '../../protocol/index.ts'
-import { matchTypes } from '../../security/quotas/index.ts'
+import { CLIENT_QUOTAS, IP_QUOTA, matchTypes } from '../../security/quotas/index.ts'
 import type { ClusterClient } from '../cluster-client.ts'
-import { checkError } from '../errors.ts'
+import { ArgumentError, checkError } from '../errors.ts'
 
 export interface QuotaRow {
   readonly entity: ClientQuotaEntity
   readonly key: string
   readonly value: number
+}
+
+const KEYS: readonly string[] = [...CLIENT_QUOTAS, IP_QUOTA]
+
+/** Throws ArgumentError. */
+export function checkQuotaKey(key: string): void {
+  if (!KEYS.includes(key))
+    throw new ArgumentError(`Unknown quota '${key}': wanted ${KEYS.join(', ')}`)
+}
+
+/** Reads a quota as people write it: a rate of bytes may be `10MB` or `1.5 MiB/s`. Throws ArgumentError. */
+export function quotaValue(key: string, text: string): number {
+  checkQuotaKey(key)
+  const isSize = key.endsWith('_byte_rate')
+  const value = (isSize ? parseSize(text.replace(/\/s$/, '')) : Number(text)) ?? 0
+  if (Number.isFinite(value) && value > 0) return value
+  const wanted = isSize ? 'bytes per second, such as 500kB or 10MiB' : 'a number above 0'
+  throw new ArgumentError(`Cannot set ${key}: found '${text}', wanted ${wanted}`)
+}
+
+/** Null names the default of a type, and undefined leaves the type out. */
+export function quotaEntity(
+  names: Readonly<Record<'user' | 'client-id' | 'ip', string | null | undefined>>,
+): ClientQuotaEntity {
+  return Object.entries(names).flatMap(([entityType, entityName]) =>
+    entityName === undefined ? [] : [{ entityType, entityName }],
+  )
+}
+
+/** For example `producer_byte_rate=1000 for user 'alice'`. */
+export function quotaText({ entity, key, value }: QuotaRow): string {
+  return `${key}=${value} for ${entityText(entity)}`
 }
 
 /** For example `user 'alice', default client-id`. */

@@ -10,6 +10,7 @@ import {
   ListTransactionsRequest,
   ListTransactionsResponse,
 } from '../../protocol/index.ts'
+import type { Decoded } from '../../wire/index.ts'
 import { withRetries } from '../backoff.ts'
 import type { ClusterClient } from '../cluster-client.ts'
 import { ArgumentError, checkError, KafkaError } from '../errors.ts'
@@ -102,18 +103,61 @@ export async function describeTransaction(
     const [found] = answer.transactionStates
     if (found === undefined) throw new KafkaError(errorCodes.TRANSACTIONAL_ID_NOT_FOUND, action)
     checkError(found.errorCode, action)
-    return {
-      transactionalId,
-      state: found.transactionState,
-      producerId: found.producerId,
-      producerEpoch: found.producerEpoch,
-      timeoutMs: found.transactionTimeoutMs,
-      startMs: found.transactionStartTimeMs < 0 ? null : found.transactionStartTimeMs,
-      partitions: found.topics
-        .flatMap(({ topic, partitions }) => partitions.map((partition) => ({ topic, partition })))
-        .sort(comparePartitions),
-    }
+    return descriptionOf(found)
   })
+}
+
+/**
+ * Describes listed transactions with one request to each coordinator. Leaves out those that have
+ * expired or moved since the listing.
+ *
+ * @param onMissing is told of each coordinator that does not answer
+ */
+export async function describeListed(
+  client: ClusterClient,
+  listed: readonly TransactionSummary[],
+  onMissing?: OnMissing,
+): Promise<TransactionDescription[]> {
+  const ask = async (nodeId: number, own: readonly TransactionSummary[]) => {
+    const node = await client.node(nodeId)
+    const answer = await node.send(DescribeTransactionsRequest, DescribeTransactionsResponse, {
+      transactionalIds: own.map(({ transactionalId }) => transactionalId),
+    })
+    return answer.transactionStates.filter(({ errorCode }) => errorCode === 0).map(descriptionOf)
+  }
+  const byCoordinator = Map.groupBy(listed, ({ coordinator }) => coordinator)
+  const answers = await Promise.all(
+    Array.from(byCoordinator, ([nodeId, own]) => orMissing(ask(nodeId, own), onMissing)),
+  )
+  return answers.flatMap((answer) => answer ?? [])
+}
+
+function descriptionOf(
+  found: Decoded<typeof DescribeTransactionsResponse>['transactionStates'][number],
+): TransactionDescription {
+  return {
+    transactionalId: found.transactionalId,
+    state: found.transactionState,
+    producerId: found.producerId,
+    producerEpoch: found.producerEpoch,
+    timeoutMs: found.transactionTimeoutMs,
+    startMs: found.transactionStartTimeMs < 0 ? null : found.transactionStartTimeMs,
+    partitions: found.topics
+      .flatMap(({ topic, partitions }) => partitions.map((partition) => ({ topic, partition })))
+      .sort(comparePartitions),
+  }
+}
+
+/** @throws KafkaError INVALID_TXN_STATE if the id has no open transaction that could be aborted */
+export async function abortable(
+  client: ClusterClient,
+  transactionalId: string,
+): Promise<TransactionDescription> {
+  const found = await describeTransaction(client, transactionalId)
+  if (found.state === 'Ongoing') return found
+  const action = `abort the transaction of '${transactionalId}'`
+  const detail = `Its state is ${found.state}, not Ongoing.`
+  throw new KafkaError(errorCodes.INVALID_TXN_STATE, action, detail)
 }
 
 /**
@@ -127,11 +171,7 @@ export async function abortTransaction(
   transactionalId: string,
 ): Promise<TransactionDescription> {
   const action = `abort the transaction of '${transactionalId}'`
-  const found = await describeTransaction(client, transactionalId)
-  if (found.state !== 'Ongoing') {
-    const detail = `Its state is ${found.state}, not Ongoing.`
-    throw new KafkaError(errorCodes.INVALID_TXN_STATE, action, detail)
-  }
+  const found = await abortable(client, transactionalId)
   await withRetries(client, async () => {
     const node = await client.transactionCoordinator(transactionalId)
     const { errorCode } = await node.send(InitProducerIdRequest, InitProducerIdResponse, {

@@ -20,6 +20,7 @@ import type { OnMissing } from '../partial.ts'
 import { askLeaders, findLeaders } from '../partitions.ts'
 import { describeTransaction, listTransactions } from './coordinator.ts'
 import type { TransactionDescription } from './coordinator.ts'
+import { seesAllTransactionalIds } from './visibility.ts'
 
 /** Identifies an open transaction in one partition. */
 interface TransactionStart extends TopicPartition {
@@ -66,7 +67,34 @@ export async function findHanging(
   })
   const affected = new Map(suspects.map((it) => [partitionName(it), it]))
   const stillOpen = new Set((await openTransactions(client, [...affected.values()])).map(nameOf))
-  return suspects.filter((it) => stillOpen.has(nameOf(it)))
+  const hanging = suspects.filter((it) => stillOpen.has(nameOf(it)))
+  // A healthy transaction whose id is hidden from the user looks like one that no coordinator knows.
+  const nameless = hanging.filter(({ transactionalId }) => transactionalId === null)
+  if (nameless.length === 0 || (await seesAllTransactionalIds(client))) return hanging
+  for (const it of nameless) {
+    const action = `tell whether the transaction in ${nameOf(it)} hangs`
+    const detail = 'That needs DESCRIBE on all transactional ids.'
+    const { TRANSACTIONAL_ID_AUTHORIZATION_FAILED: code } = errorCodes
+    reportMissing(new KafkaError(code, action, detail), onMissing)
+  }
+  return hanging.filter((it) => !nameless.includes(it))
+}
+
+/**
+ * The hanging transaction that starts here.
+ *
+ * @throws KafkaError INVALID_TXN_STATE if there is none
+ */
+export async function hangingAt(
+  client: ClusterClient,
+  start: TransactionStart,
+): Promise<HangingTransaction> {
+  const found = (await findHanging(client, [start])).find((it) => nameOf(it) === nameOf(start))
+  if (found !== undefined) return found
+  const action = `abort the transaction in ${nameOf(start)}`
+  const detail =
+    'No hanging transaction starts there. Abort a running transaction by its transactional id.'
+  throw new KafkaError(errorCodes.INVALID_TXN_STATE, action, detail)
 }
 
 /**
@@ -80,12 +108,7 @@ export async function abortHanging(
   start: TransactionStart,
 ): Promise<HangingTransaction> {
   const action = `abort the transaction in ${nameOf(start)}`
-  const found = (await findHanging(client, [start])).find((it) => nameOf(it) === nameOf(start))
-  if (found === undefined) {
-    const detail =
-      'No hanging transaction starts there. Abort a running transaction by its transactional id.'
-    throw new KafkaError(errorCodes.INVALID_TXN_STATE, action, detail)
-  }
+  const found = await hangingAt(client, start)
   const marker = {
     producerId: found.producerId,
     producerEpoch: found.producerEpoch,

@@ -1,4 +1,11 @@
-export { abortTransaction, describeTransaction, listTransactions } from './coordinator.ts'
-export type { TransactionDescription } from './coordinator.ts'
-export { abortHanging, findHanging } from './hanging.ts'
+export { abortCosts, hangingAbortCosts } from './costs.ts'
+export {
+  abortable,
+  abortTransaction,
+  describeListed,
+  describeTransaction,
+  listTransactions,
+} from './coordinator.ts'
+export type { TransactionDescription, TransactionSummary } from './coordinator.ts'
+export { abortHanging, findHanging, hangingAt } from './hanging.ts'
 export type { HangingTransaction } from './hanging.ts'

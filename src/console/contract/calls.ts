@@ -1,9 +1,10 @@
 /** The calls that the page makes once, by POST. Bytes travel as base64. */
+import type { AccessChanges, AccessQuestions } from './access.ts'
 import type { Schema } from '../../client/decoding/index.ts'
 import type { Acks, Findings, Survival, WalkSettings } from './views.ts'
 
 /** Calls that only read, and reveal no message. */
-export interface Questions {
+export interface Questions extends AccessQuestions {
   doctor: { query: object; value: Findings }
   planOffsets: { query: { group: string; topic: string; to: Position }; value: OffsetMove[] }
 }
@@ -17,7 +18,7 @@ export interface MessageCalls {
 }
 
 /** Calls that change the cluster. */
-export interface Changes {
+export interface Changes extends AccessChanges {
   createTopic: { query: { topic: string; partitions: number }; value: Done }
   /** An empty list of topics means all brokers. A null value removes the override. */
   configure: { query: { topics: string[]; key: string; value: string | null }; value: Done }

@@ -3,9 +3,13 @@
  * A null figure means "unknown", unless its comment says something else.
  */
 
+import type { AccessViews } from './access.ts'
 import type { Group, GroupRow } from './groups.ts'
+import type { Listed, ListQuery } from './lists.ts'
 
-export interface Views {
+export type { Listed, ListQuery }
+
+export interface Views extends AccessViews {
   session: { query: NoQuery; value: Session }
   findings: { query: NoQuery; value: Findings }
   exposure: { query: ListQuery & { disks: number | null }; value: Exposure }
@@ -28,19 +32,6 @@ export interface Views {
 }
 
 type NoQuery = object
-
-export interface ListQuery {
-  search: string
-  limit: number
-  /** A column's name, after `-` for descending. Without one, the list has its own order. */
-  order?: string | undefined
-}
-
-/** The first rows of a list, and how many rows match in all. */
-export interface Listed<Row> {
-  rows: readonly Row[]
-  total: number
-}
 
 export interface Session {
   nodeId: number

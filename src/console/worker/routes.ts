@@ -1,4 +1,5 @@
 /** Every endpoint of the contract. The table that holds a call decides what access it needs. */
+import { accessChanges, accessViews, planAccess } from '../access/endpoints.ts'
 import { createTopic, flush } from '../actions/admin.ts'
 import { configure } from '../actions/configure.ts'
 import { moveOffsets, planOffsets } from '../actions/offsets.ts'
@@ -18,6 +19,7 @@ import { startWalk, walk } from '../walk/walk.ts'
 import type { Endpoints } from '../core/endpoint.ts'
 
 export const views: Endpoints<Views> = {
+  ...accessViews,
   session,
   findings,
   exposure,
@@ -36,11 +38,12 @@ export const views: Endpoints<Views> = {
   walk,
 }
 
-export const questions: Endpoints<Questions> = { doctor, planOffsets }
+export const questions: Endpoints<Questions> = { doctor, planAccess, planOffsets }
 
 export const messageCalls: Endpoints<MessageCalls> = { ranges, scan, record, schema }
 
 export const changes: Endpoints<Changes> = {
+  ...accessChanges,
   createTopic,
   configure,
   flush,

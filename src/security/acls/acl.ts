@@ -1,6 +1,6 @@
 /** The parts of an ACL, with the int8 codes that requests and metadata records use. */
-import { patternTypes } from '../../metadata/index.ts'
-import type { AclImage } from '../../metadata/index.ts'
+import { AclsEditor, noAcls, patternTypes } from '../../metadata/index.ts'
+import type { AclImage, AclsImage } from '../../metadata/index.ts'
 
 export type Acl = Omit<AclImage, 'id'>
 
@@ -71,4 +71,12 @@ export function formatAcl(acl: Acl): string {
   const type = nameOfCode(resourceTypes, acl.resourceType)
   const pattern = nameOfCode(patternTypes, acl.patternType)
   return `${permission} ${acl.principal} from ${acl.host} to ${operation} ${type} ${acl.resourceName} (${pattern})`
+}
+
+/** Indexes listed ACLs for the authorizer. */
+export function imageOf(acls: readonly Acl[]): AclsImage {
+  const editor = new AclsEditor(noAcls)
+  // DescribeAcls returns no ids, and any distinct ones will do.
+  for (const [index, acl] of acls.entries()) editor.add({ ...acl, id: String(index) })
+  return editor.finish()
 }

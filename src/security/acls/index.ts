@@ -4,6 +4,7 @@ export {
   ANY_USER,
   CLUSTER_NAME,
   formatAcl,
+  imageOf,
   nameOfCode,
   operations,
   operationsOf,
@@ -20,5 +21,5 @@ export { Audit } from './audit.ts'
 export { Authorizer } from './authorizer.ts'
 export type { Access, Right } from './authorizer.ts'
 export { candidatesOf, filterProblem, matchesFilter } from './filter.ts'
-export { authorizerProblem, authorizerSettings, hasAuthorizer } from './settings.ts'
+export { authorizerProblem, authorizerSettings, hasAuthorizer, superUsersOf } from './settings.ts'
 export type { AclFilter } from './filter.ts'

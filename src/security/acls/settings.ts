@@ -11,14 +11,18 @@ export function hasAuthorizer(settings: BrokerSettings): boolean {
   return (settings.get('authorizer.class.name') ?? '') !== ''
 }
 
+export function superUsersOf(settings: BrokerSettings): Set<string> {
+  const users = (settings.get('super.users') ?? '').split(';').map((user) => user.trim())
+  return new Set(users.filter((user) => user !== ''))
+}
+
 export function authorizerSettings(
   settings: BrokerSettings,
   plan: ListenerPlan,
 ): AuthorizerSettings {
-  const users = (settings.get('super.users') ?? '').split(';').map((user) => user.trim())
   const early = settings.get('early.start.listeners')?.map((name) => name.toUpperCase())
   return {
-    superUsers: new Set(users.filter((user) => user !== '')),
+    superUsers: superUsersOf(settings),
     allowsWithoutAcl: settings.get('allow.everyone.if.no.acl.found'),
     earlyListeners: early ?? plan.controllerNames,
   }

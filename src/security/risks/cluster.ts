@@ -1,6 +1,6 @@
 /** Applies the checks to what a client can learn about any Kafka broker. */
-import { AclsEditor, BrokerSettings, noAcls, planListeners } from '../../metadata/index.ts'
-import type { AclsImage } from '../../metadata/index.ts'
+import { BrokerSettings, planListeners } from '../../metadata/index.ts'
+import { imageOf } from '../acls/acl.ts'
 import type { Acl } from '../acls/acl.ts'
 import { certificateFacts } from '../tls/certificate-facts.ts'
 import { accessRisks, uselessAclRisks } from './access.ts'
@@ -46,13 +46,6 @@ export function clusterRisks(
     ]
   })
   return [...merged(risks), ...uselessAclRisks(acls ?? [])]
-}
-
-function imageOf(acls: readonly Acl[]): AclsImage {
-  const editor = new AclsEditor(noAcls)
-  // DescribeAcls returns no ids, and any distinct ones will do.
-  for (const [index, acl] of acls.entries()) editor.add({ ...acl, id: String(index) })
-  return editor.finish()
 }
 
 /** Joins the evidence of brokers that have the same problem. */

@@ -1,5 +1,5 @@
 /** The `highwater` command against one node with TLS, SASL and an authorizer. */
-import { writeFileSync } from 'node:fs'
+import { existsSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import type { Finding } from '../../../src/durability/index.ts'
@@ -114,6 +114,24 @@ test('a user is created, gets a right, loses it, and is deleted', async () => {
   )
   await hw('user delete shop')
   expect(await hw('user list --format json')).toBe('0: {"users":[]}\n')
+})
+
+test('one command gives a service a user, its rights and its client settings', async () => {
+  const create = 'user create mail --produce ord* --consume orders --client-config mail.properties'
+  expect(await hw(`${create} --produce open --dry-run`)).toMatch(
+    /^0: Would create user 'mail'[^]*READ group 'mail'[^]*Warning: .*first ACL on topic 'open'/,
+  )
+  expect(existsSync(join(folder, 'mail.properties'))).toBe(false)
+  expect(await hw(create)).toMatch(/^0: Created user 'mail'[^]*topic that starts with 'ord'/)
+  expect(statSync(join(folder, 'mail.properties')).mode & 0o077).toBe(0)
+  const asMail = '--command-config mail.properties'
+  expect(await hw(`produce orders ${asMail}`, 'a\n')).toMatch(/^0/)
+  expect(await hw('user update mail --client-config mail.properties')).toMatch(/^2.*it exists/)
+  expect(await hw(`user delete mail --dry-run ${asMail}`)).toMatch(
+    /^0: Would delete[^]*This ACL remains[^]*Warning: You are logged in as this user/,
+  )
+  expect(await hw('acl delete --principal mail --dry-run')).toMatch(/last ACL on group 'mail'/)
+  expect(await hw('acl delete --principal mail')).toMatch(/^0: Deleted/)
 })
 
 test('acl create refuses an ACL that can never match', async () => {

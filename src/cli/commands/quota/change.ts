@@ -1,20 +1,24 @@
 /** `quota set` and `quota delete`. */
 import type { Command } from 'commander'
-import { parseSize } from '../../../base/index.ts'
 import type { ClusterClient } from '../../../client/index.ts'
-import { alterQuotas, entityText, listQuotas } from '../../../client/quotas/index.ts'
+import {
+  alterQuotas,
+  checkQuotaKey,
+  entityText,
+  listQuotas,
+  quotaText,
+  quotaValue,
+} from '../../../client/quotas/index.ts'
 import type { ClientQuotaEntity } from '../../../metadata/index.ts'
 import { CLIENT_QUOTAS, IP_QUOTA } from '../../../security/quotas/index.ts'
 import { examples, note, parsePairs, printJson, printText, runCommand } from '../../command-kit.ts'
+import { askFirst, withConfirmation } from '../../confirm.ts'
+import type { ConfirmOptions } from '../../confirm.ts'
 import { UsageError } from '../../failure.ts'
 import { entityJson, entityOf, withEntity } from './entity.ts'
 import type { EntityOptions } from './entity.ts'
 
-interface ChangeOptions extends EntityOptions {
-  readonly dryRun?: true
-}
-
-const KEYS: readonly string[] = [...CLIENT_QUOTAS, IP_QUOTA]
+type ChangeOptions = EntityOptions & ConfirmOptions
 
 export function register(quota: Command): void {
   withEntity(quota.command('set').description('Set quotas of an entity'))
@@ -31,9 +35,8 @@ export function register(quota: Command): void {
     .action((pairs: string[], options: ChangeOptions) =>
       runCommand(options, (client) => set(client, pairs, options)),
     )
-  withEntity(quota.command('delete').description('Remove quotas of an entity'))
+  withConfirmation(withEntity(quota.command('delete').description('Remove quotas of an entity')))
     .argument('[key...]', 'default: all quotas of the entity')
-    .option('--dry-run', 'only check whether it could be done')
     .addHelpText('after', examples('highwater quota delete --user alice producer_byte_rate'))
     .action((keys: string[], options: ChangeOptions) =>
       runCommand(options, (client) => remove(client, keys, options)),
@@ -41,7 +44,7 @@ export function register(quota: Command): void {
 }
 
 async function set(client: ClusterClient, pairs: string[], options: ChangeOptions): Promise<void> {
-  const changes = parsePairs(pairs).map(([key, text]) => ({ key, value: valueOf(key, text) }))
+  const changes = parsePairs(pairs).map(([key, text]) => ({ key, value: quotaValue(key, text) }))
   if (options.user?.startsWith('User:')) {
     note(`quotas name a user without 'User:', so this one applies to User:${options.user}`)
   }
@@ -54,10 +57,15 @@ async function remove(
   keys: string[],
   options: ChangeOptions,
 ): Promise<void> {
-  for (const key of keys) checkKey(key)
-  const changes = (await listQuotas(client, requiredEntity(options), true))
-    .filter(({ key }) => keys.length === 0 || keys.includes(key))
-    .map(({ key }) => ({ key, value: null }))
+  for (const key of keys) checkQuotaKey(key)
+  const removed = (await listQuotas(client, requiredEntity(options), true)).filter(
+    ({ key }) => keys.length === 0 || keys.includes(key),
+  )
+  await askFirst(options, () => ({
+    question: 'Remove these quotas?',
+    lines: removed.map((it) => `Would remove ${quotaText(it)}`),
+  }))
+  const changes = removed.map(({ key }) => ({ key, value: null }))
   const what = changes.map(({ key }) => key).join(', ') || 'nothing'
   await change(client, changes, `${options.dryRun ? 'Would remove' : 'Removed'} ${what}`, options)
 }
@@ -81,17 +89,4 @@ function requiredEntity(options: EntityOptions): ClientQuotaEntity {
   throw new UsageError(
     'Say whose quotas to change: --user, --client-id, --ip, or one of their --default- forms',
   )
-}
-
-function checkKey(key: string): void {
-  if (!KEYS.includes(key)) throw new UsageError(`Unknown quota '${key}': wanted ${KEYS.join(', ')}`)
-}
-
-function valueOf(key: string, text: string): number {
-  checkKey(key)
-  const isSize = key.endsWith('_byte_rate')
-  const value = (isSize ? parseSize(text) : Number(text)) ?? 0
-  if (Number.isFinite(value) && value > 0) return value
-  const wanted = isSize ? 'bytes per second, such as 500kB or 10MiB' : 'a number above 0'
-  throw new UsageError(`Cannot set ${key}: found '${text}', wanted ${wanted}`)
 }

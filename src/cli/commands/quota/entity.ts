@@ -1,6 +1,7 @@
 /** The options that say whose quotas are meant. */
 import { Option } from 'commander'
 import type { Command } from 'commander'
+import { quotaEntity } from '../../../client/quotas/index.ts'
 import type { ClientQuotaEntity } from '../../../metadata/index.ts'
 import { withCommon } from '../../command-kit.ts'
 import type { CommonOptions } from '../../command-kit.ts'
@@ -38,14 +39,11 @@ export function withEntity(command: Command): Command {
 }
 
 export function entityOf(options: EntityOptions): ClientQuotaEntity {
-  const names = {
+  return quotaEntity({
     user: options.defaultUser ? null : options.user,
     'client-id': options.defaultClientId ? null : options.clientId,
     ip: options.defaultIp ? null : options.ip,
-  }
-  return Object.entries(names).flatMap(([entityType, entityName]) =>
-    entityName === undefined ? [] : [{ entityType, entityName }],
-  )
+  })
 }
 
 /** For `--format json`: names by type, with null for the default. */

@@ -2,31 +2,34 @@ import { Option } from 'commander'
 import type { Command } from 'commander'
 import { KafkaError } from '../../../client/index.ts'
 import type { ClusterClient } from '../../../client/index.ts'
-import { createAcls, deleteAcls, listAcls } from '../../../client/security/index.ts'
-import type { AclResult } from '../../../client/security/index.ts'
-import { errorCodes } from '../../../protocol/index.ts'
 import {
-  ANY_USER,
-  appliesTo,
-  formatAcl,
-  nameOfCode,
-  operations,
-  patternTypes,
-  permissionTypes,
-  resourceTypes,
-  whyAclNeverMatches,
-} from '../../../security/acls/index.ts'
+  appliesToPrincipal,
+  appliesToResource,
+  callerOf,
+  checkCanMatch,
+  createAcls,
+  deleteAcls,
+  listAcls,
+  planAclCreation,
+  planAclDeletion,
+  principalOf,
+  wordsOf,
+} from '../../../client/security/index.ts'
+import type { AclResult, AclWords } from '../../../client/security/index.ts'
+import { errorCodes } from '../../../protocol/index.ts'
+import { formatAcl } from '../../../security/acls/index.ts'
 import type { Acl } from '../../../security/acls/index.ts'
 import { collect } from '../../collect.ts'
 import { examples, note, printJson, printTable, runCommand, withCommon } from '../../command-kit.ts'
-import type { CommonOptions } from '../../command-kit.ts'
-import { UsageError } from '../../failure.ts'
+import { withConfirmation } from '../../confirm.ts'
 import { printOutcomes } from '../../outcomes.ts'
 import type { Outcome } from '../../outcomes.ts'
-import { aclsOf, principalOf, resourcesOf } from '../../security/acl-flags.ts'
+import { aclsOfFlags, resourcesOf } from '../../security/acl-flags.ts'
 import type { AclFlags } from '../../security/acl-flags.ts'
+import { confirmedIfRisky, confirmedPlan, withWarnings } from '../../security/confirm-plan.ts'
+import type { PlanOptions } from '../../security/confirm-plan.ts'
 
-interface AclOptions extends CommonOptions, AclFlags {
+interface AclOptions extends PlanOptions, AclFlags {
   readonly principal?: string
   readonly ifExists?: true
 }
@@ -41,7 +44,7 @@ export function register(program: Command): void {
       examples('highwater acl list', 'highwater acl list --topic orders --principal User:app'),
     )
     .action((options: AclOptions) => runCommand(options, (client) => list(client, options)))
-  withCommon(withAclFlags(acl.command('create').alias('add')))
+  withCommon(withWarnings(withAclFlags(acl.command('create').alias('add'))))
     .description('Allow or deny operations; every flag with a value may be repeated')
     .addHelpText(
       'after',
@@ -54,7 +57,7 @@ export function register(program: Command): void {
     .action((options: AclOptions) => runCommand(options, (client) => create(client, options)))
   const deleting = withAclFlags(acl.command('delete').alias('rm'))
   const aclFlags = deleting.options.map((option) => option.attributeName())
-  withCommon(deleting)
+  withCommon(withConfirmation(deleting))
     .description('Delete the ACLs that the same flags create, or all ACLs of a principal')
     .addOption(
       new Option('--principal <principal>', 'all its ACLs, also those that deny').conflicts(
@@ -111,31 +114,25 @@ const COLUMNS = [
 
 async function list(client: ClusterClient, options: AclOptions): Promise<void> {
   const resources = resourcesOf(options)
-  const principals =
-    options.principal === undefined ? null : [principalOf(options.principal), ANY_USER]
-  const isAsked = (acl: Acl): boolean =>
-    resources.some(
-      ({ type, name }) => acl.resourceType === resourceTypes[type] && appliesTo(acl, name),
-    )
+  const principal = options.principal === undefined ? null : principalOf(options.principal)
+  const isAsked = (acl: Acl): boolean => resources.some((it) => appliesToResource(acl, it))
   const acls = (await listAcls(client))
-    .filter((acl) => principals === null || principals.includes(acl.principal))
+    .filter((acl) => principal === null || appliesToPrincipal(acl, principal))
     .filter((acl) => resources.length === 0 || isAsked(acl))
-    .map(rowOf)
+    .map(wordsOf)
     .sort((a, b) => Object.values(a).join().localeCompare(Object.values(b).join()))
   if (options.format === 'json') return printJson({ acls })
   await printTable(
-    COLUMNS.map((title) => ({ title, cell: (row: Row) => row[title] })),
+    COLUMNS.map((title) => ({ title, cell: (row: AclWords) => row[title] })),
     acls,
   )
 }
 
 async function create(client: ClusterClient, options: AclOptions): Promise<void> {
-  const acls = aclsOf(options)
-  for (const acl of acls) {
-    const reason = whyAclNeverMatches(acl)
-    if (reason !== null)
-      throw new UsageError(`Cannot create "${formatAcl(acl)}", which can never match: ${reason}`)
-  }
+  const acls = aclsOfFlags(options)
+  checkCanMatch(acls)
+  const plan = () => planAclCreation(client, acls, callerOf(client))
+  if (!(await confirmedIfRisky(options, 'Create these ACLs?', plan))) return
   const results = await createAcls(client, acls)
   printOutcomes(
     options.format,
@@ -146,14 +143,22 @@ async function create(client: ClusterClient, options: AclOptions): Promise<void>
 
 async function remove(client: ClusterClient, options: AclOptions): Promise<void> {
   const { principal, ifExists, format } = options
-  const named = principal === undefined ? aclsOf(options) : []
+  const named = principal === undefined ? aclsOfFlags(options) : []
   const wanted = principal === undefined ? named : [{ principal: principalOf(principal) }]
-  const results = await deleteAcls(client, wanted)
   // Whoever takes a right away must learn that it is still there.
-  if (results.length === 0 && !ifExists) {
+  const checkFound = (count: number): void => {
+    if (count > 0 || ifExists) return
     const detail = "none matches exactly; compare --host and --prefixed with 'highwater acl list'"
     throw new KafkaError(errorCodes.RESOURCE_NOT_FOUND, 'delete ACLs', detail)
   }
+  const isConfirmed = await confirmedPlan(options, 'Delete these ACLs?', async () => {
+    const plan = await planAclDeletion(client, wanted, callerOf(client))
+    checkFound(plan.lines.length)
+    return plan
+  })
+  if (!isConfirmed) return
+  const results = await deleteAcls(client, wanted)
+  checkFound(results.length)
   const found = new Set(results.map(formatAcl))
   for (const name of named.map(formatAcl)) {
     if (!found.has(name) && !ifExists) note(`Skipped ${name}: there is no such ACL`)
@@ -172,20 +177,6 @@ function outcomeOf(result: AclResult, verb: string, done: string): Outcome {
     name,
     action: `${verb} ${name}`,
     done: `${done} ${name}`,
-    details: rowOf(result),
-  }
-}
-
-type Row = Record<(typeof COLUMNS)[number], string | undefined>
-
-function rowOf(acl: Acl): Row {
-  return {
-    principal: acl.principal,
-    type: nameOfCode(resourceTypes, acl.resourceType),
-    resource: acl.resourceName,
-    pattern: nameOfCode(patternTypes, acl.patternType),
-    permission: nameOfCode(permissionTypes, acl.permissionType),
-    operation: nameOfCode(operations, acl.operation),
-    host: acl.host,
+    details: { ...wordsOf(result) },
   }
 }

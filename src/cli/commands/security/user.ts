@@ -2,17 +2,33 @@ import { InvalidArgumentError, Option } from 'commander'
 import type { Command } from 'commander'
 import { KafkaError } from '../../../client/index.ts'
 import type { ClusterClient } from '../../../client/index.ts'
-import { deleteCredential, listUsers, setPassword } from '../../../client/security/index.ts'
-import type { Credential } from '../../../client/security/index.ts'
+import {
+  aclTexts,
+  callerOf,
+  credentialsOf,
+  deleteCredential,
+  listUsers,
+  newCredentials,
+  NO_USER,
+  planPasswordChange,
+  planUserCreation,
+  planUserDeletion,
+  renewedCredentials,
+  serviceAcls,
+  storeUser,
+  wordsOf,
+} from '../../../client/security/index.ts'
+import type { Credential, CredentialChoice } from '../../../client/security/index.ts'
 import { errorCodes } from '../../../protocol/index.ts'
+import type { Acl } from '../../../security/acls/index.ts'
 import {
   allowsIterations,
   SCRAM_ITERATIONS_MAX,
   SCRAM_ITERATIONS_MIN,
-  SCRAM_MECHANISMS,
   scramMechanism,
 } from '../../../security/sasl/index.ts'
 import type { ScramMechanism } from '../../../security/sasl/index.ts'
+import { collect } from '../../collect.ts'
 import {
   examples,
   note,
@@ -23,17 +39,22 @@ import {
   withCommon,
 } from '../../command-kit.ts'
 import type { CommonOptions } from '../../command-kit.ts'
-import { UsageError } from '../../failure.ts'
+import { withConfirmation } from '../../confirm.ts'
+import { oneLine } from '../../output.ts'
+import { withClientFile } from '../../security/new-client-file.ts'
+import { confirmedIfRisky, confirmedPlan, withWarnings } from '../../security/confirm-plan.ts'
+import type { PlanOptions } from '../../security/confirm-plan.ts'
 import { readPassword } from '../../security/password.ts'
 import type { PasswordFlags } from '../../security/password.ts'
 
-interface UserOptions extends CommonOptions, PasswordFlags {
-  readonly mechanism?: ScramMechanism
-  readonly iterations?: number
+interface UserOptions extends PlanOptions, PasswordFlags, CredentialChoice {
   readonly ifExists?: true
+  readonly clientConfig?: string
+  readonly produce?: readonly string[]
+  readonly consume?: readonly string[]
+  readonly group?: readonly string[]
+  readonly transactionalId?: readonly string[]
 }
-
-const NO_USER = 'there is no such SCRAM user'
 
 export function register(program: Command): void {
   const user = program.command('user').description('List, create, change and delete SCRAM users')
@@ -47,26 +68,37 @@ export function register(program: Command): void {
     .addHelpText('after', examples('highwater user list'))
     .action((options: CommonOptions) => runCommand(options, (client) => list(client, options)))
   withPassword(forOneUser('create', create).alias('add'))
-    .description('Create a user; asks for the password unless a flag supplies it')
+    .description(
+      'Create a user, and give it rights; asks for the password unless a flag supplies it',
+    )
+    .option('--produce <topic>', "allow it to write; repeatable; 'orders.*' is a prefix", collect)
+    .option('--consume <topic>', 'allow it to read; likewise', collect)
+    .option(
+      '--group <name>',
+      "allow it this group (default with --consume: the user's name)",
+      collect,
+    )
+    .option('--transactional-id <id>', 'allow it transactions with this id', collect)
     .addHelpText(
       'after',
       examples(
         'highwater user create alice',
+        'highwater user create billing --consume orders --produce invoices --client-config billing.properties',
         'test -s shop.password || highwater user create shop --generate > shop.password',
       ),
     )
   withPassword(forOneUser('update', update))
     .description("Change a user's password; open connections stay")
     .addHelpText('after', examples('highwater user update shop --password-file shop.password'))
-  forOneUser('delete', remove)
+  withConfirmation(forOneUser('delete', remove))
     .alias('rm')
-    .description('Delete a user; its ACLs and open connections stay')
+    .description('Delete a user; its ACLs, quotas and open connections stay')
     .option('--if-exists', 'a missing user is no failure')
     .addHelpText('after', examples('highwater user delete alice'))
 }
 
 function withPassword(command: Command): Command {
-  return command
+  return withWarnings(command)
     .option('--password-file <file>', 'read the password from a file')
     .addOption(new Option('--password-stdin', 'read it from stdin').conflicts('passwordFile'))
     .addOption(
@@ -74,6 +106,10 @@ function withPassword(command: Command): Command {
         'passwordFile',
         'passwordStdin',
       ]),
+    )
+    .option(
+      '--client-config <file>',
+      "write the user's client settings to this new file; without another flag, with a random password",
     )
     .option(
       '--iterations <count>',
@@ -99,61 +135,70 @@ async function list(client: ClusterClient, { format }: CommonOptions): Promise<v
 }
 
 async function create(client: ClusterClient, name: string, options: UserOptions): Promise<void> {
-  const action = `create user '${name}'`
-  if (name.startsWith('User:'))
-    throw new UsageError(`Cannot ${action}: leave out 'User:', which only ACLs need`)
-  if ((await listUsers(client)).has(name)) {
-    const detail = "it exists; 'highwater user update' changes its password"
-    throw new KafkaError(errorCodes.DUPLICATE_RESOURCE, action, detail)
-  }
-  const mechanisms = options.mechanism ? [options.mechanism] : SCRAM_MECHANISMS
-  const iterations = options.iterations ?? SCRAM_ITERATIONS_MIN
-  const credentials = mechanisms.map((mechanism) => ({ mechanism, iterations }))
-  await store(client, name, credentials, options, 'Created')
+  const { produce = [], consume = [], group: groups = [], transactionalId = [] } = options
+  const acls = serviceAcls(name, { produce, consume, groups, transactionalIds: transactionalId })
+  const credentials = await newCredentials(client, name, options)
+  const plan = () => planUserCreation(client, name, acls, callerOf(client))
+  if (!(await confirmedIfRisky(options, 'Create the user?', plan))) return
+  await store(client, { name, credentials, acls }, options, 'Created')
 }
 
 async function update(client: ClusterClient, name: string, options: UserOptions): Promise<void> {
-  const known = (await listUsers(client)).get(name)
-  if (known === undefined)
-    throw new KafkaError(errorCodes.RESOURCE_NOT_FOUND, `update user '${name}'`, NO_USER)
-  const mechanisms = options.mechanism ? [options.mechanism] : known.map((it) => it.mechanism)
-  const most = Math.max(...known.map((it) => it.iterations))
-  const credentials = mechanisms.map((mechanism) => ({
-    mechanism,
-    iterations:
-      options.iterations ?? known.find((it) => it.mechanism === mechanism)?.iterations ?? most,
-  }))
-  await store(client, name, credentials, options, 'Updated')
+  const known = await credentialsOf(client, name, 'update')
+  const credentials = renewedCredentials(known, options)
+  const plan = () => planPasswordChange(client, name, callerOf(client))
+  if (!(await confirmedIfRisky(options, 'Change the password?', plan))) return
+  await store(client, { name, credentials, acls: [] }, options, 'Updated')
   for (const { mechanism } of known) {
-    if (!mechanisms.includes(mechanism)) note(`The old password still works with ${mechanism.name}`)
+    if (!credentials.some((it) => it.mechanism === mechanism))
+      note(`The old password still works with ${mechanism.name}`)
   }
 }
 
 async function store(
   client: ClusterClient,
-  name: string,
-  wanted: readonly Credential[],
+  { name, credentials, acls }: { name: string; credentials: Credential[]; acls: Acl[] },
   options: UserOptions,
   done: string,
 ): Promise<void> {
-  const { generate, format } = options
-  const password = await readPassword(options, client.io.entropy)
-  for (const credential of wanted) await setPassword(client, name, credential, password)
-  const mechanisms = wanted.map(({ mechanism }) => mechanism.name)
-  if (format === 'json') return printJson({ name, mechanisms, ...(generate && { password }) })
+  const { generate, format, clientConfig } = options
+  const isOnlyInFile = clientConfig !== undefined && !options.passwordFile && !options.passwordStdin
+  const password = await readPassword(
+    isOnlyInFile ? { generate: true } : options,
+    client.io.entropy,
+  )
+  const mechanisms = credentials.map(({ mechanism }) => mechanism.name)
+  await withClientFile(client, clientConfig, { name, password, mechanisms }, () =>
+    storeUser(client, { name, password, credentials }, acls),
+  )
+  if (format === 'json') {
+    const rights = acls.length > 0 && { acls: acls.map(wordsOf) }
+    return printJson({ name, mechanisms, ...(generate && { password }), ...rights, clientConfig })
+  }
   const summary = `${done} user '${name}' (${mechanisms.join(', ')})`
-  if (generate) note(`${summary}. Keep the password: it cannot be shown again`)
-  printText(generate ? password : summary)
+  const details = aclTexts(acls).map((it) => `Added: ${oneLine(it)}`)
+  if (clientConfig !== undefined)
+    details.push(`Wrote its client settings, with the password, to ${clientConfig}`)
+  if (!generate) return printText([summary, ...details].join('\n'))
+  for (const line of [`${summary}. Keep the password: it cannot be shown again`, ...details])
+    note(line)
+  printText(password)
 }
 
 async function remove(client: ClusterClient, name: string, options: UserOptions): Promise<void> {
-  const found = ((await listUsers(client)).get(name) ?? [])
-    .map(({ mechanism }) => mechanism)
-    .filter((mechanism) => options.mechanism === undefined || mechanism === options.mechanism)
-  const deleted = found.length > 0
+  const credentials = ((await listUsers(client)).get(name) ?? []).filter(
+    ({ mechanism }) => options.mechanism === undefined || mechanism === options.mechanism,
+  )
+  const deleted = credentials.length > 0
   const missing = options.mechanism ? `it has no ${options.mechanism.name} password` : NO_USER
   if (!deleted && !options.ifExists)
     throw new KafkaError(errorCodes.RESOURCE_NOT_FOUND, `delete user '${name}'`, missing)
+  const plan = async () =>
+    deleted
+      ? planUserDeletion(client, name, credentials, callerOf(client))
+      : { lines: [], warnings: [] }
+  if (!(await confirmedPlan(options, 'Delete the user?', plan))) return
+  const found = credentials.map(({ mechanism }) => mechanism)
   for (const mechanism of found) await deleteCredential(client, name, mechanism)
   const mechanisms = found.map((mechanism) => mechanism.name)
   if (options.format === 'json') return printJson({ name, mechanisms, deleted })

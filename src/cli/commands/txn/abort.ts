@@ -2,7 +2,14 @@ import { InvalidArgumentError } from 'commander'
 import type { Command } from 'commander'
 import { partitionName } from '../../../base/index.ts'
 import type { ClusterClient } from '../../../client/index.ts'
-import { abortHanging, abortTransaction } from '../../../client/transactions/index.ts'
+import {
+  abortable,
+  abortCosts,
+  abortHanging,
+  abortTransaction,
+  hangingAbortCosts,
+  hangingAt,
+} from '../../../client/transactions/index.ts'
 import {
   countArgument,
   examples,
@@ -12,21 +19,23 @@ import {
   withCommon,
 } from '../../command-kit.ts'
 import type { CommonOptions } from '../../command-kit.ts'
+import { confirmed, withConfirmation } from '../../confirm.ts'
+import type { ConfirmOptions } from '../../confirm.ts'
 import { UsageError } from '../../failure.ts'
 
-interface AbortOptions extends CommonOptions {
+interface AbortOptions extends CommonOptions, Omit<ConfirmOptions, 'format'> {
   readonly topic?: string
   readonly partition?: number
   readonly startOffset?: number
 }
 
+const question = 'Abort the transaction?'
 const USAGE =
   'Cannot abort: name either a transactional id, or all of --topic, --partition and --start-offset'
 
 export function register(txn: Command): void {
   withCommon(
-    txn
-      .command('abort')
+    withConfirmation(txn.command('abort'))
       .description('Abort a running transaction by its id, or a hanging one by its start offset')
       .argument('[transactional-id]', 'its producer is fenced and has to start again'),
   )
@@ -50,6 +59,8 @@ export function register(txn: Command): void {
 async function abortById(client: ClusterClient, id: string, options: AbortOptions): Promise<void> {
   const { topic, partition, startOffset, format } = options
   if ((topic ?? partition ?? startOffset) !== undefined) throw new UsageError(USAGE)
+  const findLoss = async () => ({ question, lines: abortCosts(await abortable(client, id)) })
+  if (!(await confirmed(options, findLoss))) return
   const aborted = await abortTransaction(client, id)
   if (format === 'json') return printJson({ aborted })
   printText(`Fenced producer ${aborted.producerId}; what it had not committed is aborted`)
@@ -60,7 +71,13 @@ async function abortByOffset(client: ClusterClient, options: AbortOptions): Prom
   if (topic === undefined || partition === undefined || startOffset === undefined) {
     throw new UsageError(USAGE)
   }
-  const aborted = await abortHanging(client, { topic, partition, startOffset })
+  const start = { topic, partition, startOffset }
+  const findLoss = async () => ({
+    question,
+    lines: hangingAbortCosts(await hangingAt(client, start)),
+  })
+  if (!(await confirmed(options, findLoss))) return
+  const aborted = await abortHanging(client, start)
   if (format === 'json') return printJson({ aborted })
   printText(
     `Aborted the transaction of producer ${aborted.producerId} in ${partitionName(aborted)}`,

@@ -1,0 +1,130 @@
+/** The dialog of every change of access: a form, and below it what the change would do. */
+import { useEffect, useState } from 'preact/hooks'
+import { IfAllowed } from '../parts/actions.tsx'
+import { Confirm } from '../parts/confirm.tsx'
+import { Input, Select } from '../parts/controls.tsx'
+import { Mark, Unknown } from '../parts/text.tsx'
+import { ask, change } from '../state/calls.ts'
+import type { AccessDone, AccessForms, Questions } from '../state/contract.ts'
+import { visible } from '../state/format.ts'
+import { Store, useStore } from '../state/store.ts'
+
+/** The third item is a hint, or the options of a list. */
+export type FormField = readonly [key: string, label: string, hint?: string | readonly string[]]
+
+interface Change<Name extends keyof AccessForms = keyof AccessForms> {
+  /** Also the text of the button that confirms. */
+  title: string
+  name: Name
+  form: AccessForms[Name]
+  fields?: readonly FormField[]
+}
+
+const TYPING_PAUSE_MS = 200
+
+/** It is kept outside of the rows, because a change may remove its own row. */
+const opened = new Store<Change | null>(null)
+
+/** Opens the dialog. With `text` it looks like a link, for a row. */
+export function ChangeButton<Name extends keyof AccessForms>({
+  text,
+  ...rest
+}: Change<Name> & { text?: string }) {
+  return (
+    <IfAllowed>
+      <button class={text && 'link'} onClick={() => opened.set(rest)}>
+        {text ?? rest.title}
+      </button>{' '}
+    </IfAllowed>
+  )
+}
+
+/** A page that has a {@link ChangeButton} renders this once. */
+export function OpenChange() {
+  const current = useStore(opened)
+  useEffect(() => () => opened.set(null), [])
+  return current && <ChangeDialog {...current} />
+}
+
+function ChangeDialog({ title, name, form: first, fields = [] }: Change) {
+  const [form, setForm] = useState(first as Record<string, string>)
+  const [secrets, setSecrets] = useState<AccessDone['secrets']>()
+  const plan = usePlan(name, { ...form, password: '' })
+  return (
+    <Confirm
+      title={title}
+      action={title}
+      isReady={plan.isReady}
+      isHarmless={!/^(delete|remove|abort)/.test(name) && !plan.warnings?.length}
+      onClose={() => opened.set(null)}
+      onConfirm={async () => {
+        const answer = await change(name, form as never)
+        setSecrets(answer.secrets)
+        return answer
+      }}
+      outcome={secrets && <Secrets secrets={secrets} />}
+    >
+      <div class="controls">
+        {fields.map(([key, label, hint = '']) => {
+          const onChange = (value: string): void => setForm((old) => ({ ...old, [key]: value }))
+          const control = { label, value: form[key] ?? '', onChange }
+          return typeof hint === 'string' ? (
+            <Input {...control} type={key === 'password' ? key : 'text'} placeholder={hint} />
+          ) : (
+            <Select {...control} options={hint.map((it) => [it, it])} />
+          )
+        })}
+      </div>
+      <div aria-live="polite">
+        {plan.lines?.map((it) => (
+          <p>{visible(it)}.</p>
+        ))}
+        {plan.warnings?.map((it) => (
+          <p>
+            <Mark tone="warn">{visible(it)}.</Mark>
+          </p>
+        ))}
+        <Unknown reasons={plan.problem ? [plan.problem] : []} />
+      </div>
+    </Confirm>
+  )
+}
+
+type Plan = Partial<Questions['planAccess']['value']> & { problem?: string }
+
+/** The previous plan stays until the next one is there. `isReady`: it is the plan of this form, and possible. */
+function usePlan(name: keyof AccessForms, form: object): Plan & { isReady: boolean } {
+  const request = JSON.stringify(form)
+  const [[answered, plan], setPlan] = useState<[string, Plan]>(['', {}])
+  useEffect(() => {
+    let isWanted = true
+    const load = async (): Promise<void> => {
+      const next = await ask('planAccess', { change: name, form }).catch((error: Error) => ({
+        problem: error.message,
+      }))
+      if (isWanted) setPlan([request, next])
+    }
+    const timer = setTimeout(() => void load(), answered ? TYPING_PAUSE_MS : 0)
+    return () => {
+      isWanted = false
+      clearTimeout(timer)
+    }
+  }, [request])
+  return { ...plan, isReady: answered === request && !plan.problem }
+}
+
+function Secrets({ secrets }: Required<Pick<AccessDone, 'secrets'>>) {
+  return (
+    <>
+      <p>
+        <Mark tone="warn">Copy the password now: it cannot be shown again.</Mark>
+      </p>
+      {secrets.map(([title, text]) => (
+        <>
+          <h3>{title}</h3>
+          <pre class="whole">{text}</pre>
+        </>
+      ))}
+    </>
+  )
+}

@@ -1,0 +1,81 @@
+import { Search } from '../parts/controls.tsx'
+import { count, visible } from '../state/format.ts'
+import { useLive } from '../state/live.ts'
+import { href, useListQuery } from '../state/route.ts'
+import { ChangeButton } from './change-dialog.tsx'
+import type { FormField } from './change-dialog.tsx'
+import { AccessList } from './list.tsx'
+
+const PASSWORD: FormField = ['password', 'Password', 'empty: a random one']
+const RIGHTS: FormField[] = [
+  ['produce', 'Writes to topics', 'orders, shop.*'],
+  ['consume', 'Reads topics'],
+  ['groups', 'In groups', "empty: the user's name"],
+  ['transactionalIds', 'With transactional ids'],
+]
+const EMPTY = { name: '', password: '', produce: '', consume: '', groups: '', transactionalIds: '' }
+
+export function Users() {
+  const live = useLive('users', useListQuery())
+  const hasAuthorizer = live.value?.hasAuthorizer !== false
+  return (
+    <AccessList
+      label="Users"
+      noun="user"
+      about="These users log in with a password (SCRAM). Give each service its own."
+      live={live}
+      columns={[
+        ['User', (it) => visible(it.name), 'word', 'name'],
+        hasAuthorizer && [
+          'Rights',
+          ({ name, acls, isSuperUser }) => (
+            <a href={href('acls', { principal: `User:${name}` })}>
+              {isSuperUser ? 'super user' : count(acls, 'ACL')}
+            </a>
+          ),
+          'word',
+          'acls',
+        ],
+        ['Mechanisms', (it) => it.mechanisms, 'word'],
+        [
+          'Actions',
+          ({ name }) => (
+            <>
+              {hasAuthorizer && (
+                <ChangeButton
+                  text="Give rights"
+                  title="Give the rights"
+                  name="grant"
+                  form={{ ...EMPTY, name }}
+                  fields={RIGHTS}
+                />
+              )}
+              <ChangeButton
+                text="New password"
+                title="Change the password"
+                name="setPassword"
+                form={{ name, password: '' }}
+                fields={[PASSWORD]}
+              />
+              <ChangeButton
+                text="Delete"
+                title="Delete the user"
+                name="deleteUser"
+                form={{ name }}
+              />
+            </>
+          ),
+          'word',
+        ],
+      ]}
+    >
+      <Search label="Search users" />
+      <ChangeButton
+        title="Create a user"
+        name="createUser"
+        form={EMPTY}
+        fields={[['name', 'Name'], PASSWORD, ...(hasAuthorizer ? RIGHTS : [])]}
+      />
+    </AccessList>
+  )
+}

@@ -1,0 +1,38 @@
+/** Applies the rule of `confirm.ts` to a change of users or ACLs. */
+import type { Command } from 'commander'
+import type { Plan } from '../../client/security/index.ts'
+import type { CommonOptions } from '../command-kit.ts'
+import { confirmed, withConfirmation } from '../confirm.ts'
+import type { ConfirmOptions } from '../confirm.ts'
+
+export type PlanOptions = CommonOptions & ConfirmOptions
+
+/** The options of a command that uses {@link confirmedIfRisky}. */
+export function withWarnings(command: Command): Command {
+  return withConfirmation(command.option('--dry-run', 'say what would happen, and change nothing'))
+}
+
+/** As `confirmed`. */
+export function confirmedPlan(
+  options: PlanOptions,
+  question: string,
+  makePlan: () => Promise<Plan>,
+): Promise<boolean> {
+  return confirmed(options, async () => {
+    const { lines, warnings } = await makePlan()
+    const marked = warnings.map((it) => `Warning: ${it}`)
+    return { question, lines: [...lines, ...marked], details: { warnings } }
+  })
+}
+
+/** For a change that destroys nothing: it asks only if the plan has a warning. */
+export function confirmedIfRisky(
+  options: PlanOptions,
+  question: string,
+  makePlan: () => Promise<Plan>,
+): Promise<boolean> {
+  return confirmedPlan(options, question, async () => {
+    const plan = await makePlan()
+    return options.dryRun || plan.warnings.length > 0 ? plan : { lines: [], warnings: [] }
+  })
+}

@@ -1,0 +1,27 @@
+import { expect, test } from 'vitest'
+import { parseProperties } from '../../security/index.ts'
+import { readClientSasl } from '../../security/sasl/index.ts'
+import { clientSettings } from './client-settings.ts'
+
+const listener = {
+  servers: ['a:1', 'b:2'],
+  protocol: 'SASL_SSL',
+  mechanisms: ['SCRAM-SHA-256'],
+  trusted: ['one\ntwo\n'],
+}
+
+test.each(['plain', ' "a" \\n\\ ;=#', 'é€😀\t'])(
+  'a client reads back the password %j',
+  async (password) => {
+    const login = { name: 'a"b', password, mechanisms: ['SCRAM-SHA-256', 'SCRAM-SHA-512'] }
+    const { java } = clientSettings(listener, login)
+    expect(java).toMatch(/^[ -~\n]+$/)
+    const read = parseProperties(java)
+    const sasl = readClientSasl((key) => read.get(key), {} as never)
+    expect(sasl.mechanism).toBe('SCRAM-SHA-256')
+    expect(await sasl.httpAuthorization()).toBe(
+      `Basic ${Buffer.from(`a"b:${password}`).toString('base64')}`,
+    )
+    expect(read.get('ssl.truststore.certificates')).toBe('one\ntwo\n')
+  },
+)

@@ -1,0 +1,144 @@
+/** The settings with which a SCRAM user's clients reach the cluster. */
+import { BrokerSettings, planListeners } from '../../metadata/index.ts'
+import { SCRAM_MECHANISMS, scramMechanism, usesSasl } from '../../security/sasl/index.ts'
+import { formatAddress } from '../address.ts'
+import type { ClusterClient } from '../cluster-client.ts'
+import { settingsOfBroker } from './setup.ts'
+
+/** A listener that takes SCRAM logins. */
+export interface ScramListener {
+  readonly servers: readonly string[]
+  readonly protocol: string
+  readonly mechanisms: readonly string[]
+  /** The certificates in PEM that a client must trust. Null if unknown. */
+  readonly trusted: readonly string[] | null
+}
+
+/** The node has chosen a free port, which its settings do not show. */
+const ANY_PORT = 0
+
+export const NO_SCRAM_LISTENER =
+  "No listener offers SCRAM, so no Kafka client can log in as a user. 'highwater secure --init DIRECTORY' makes the files of a cluster with SCRAM, TLS and ACLs"
+
+/**
+ * A listener that offers SCRAM, if possible the one that this client has logged in to.
+ * `none`: there is no such listener. `unknown`: the brokers' settings do not tell this user.
+ */
+export async function findScramListener(
+  client: ClusterClient,
+): Promise<ScramListener | 'none' | 'unknown'> {
+  const { brokers } = await client.metadata([])
+  const { sasl, tls, actsFor } = client.security ?? {}
+  // A client that acts for somebody else comes through the listener between brokers.
+  const own = sasl &&
+    actsFor === undefined && {
+      servers: brokers.map(formatAddress),
+      protocol: tls ? 'SASL_SSL' : 'SASL_PLAINTEXT',
+      mechanisms: [sasl.mechanism],
+      trusted: tls?.trusted ?? null,
+    }
+  if (own && scramMechanism(sasl.mechanism) !== undefined) return own
+  const told = await Promise.all(
+    brokers.map(async ({ nodeId, host }) => {
+      const values = await settingsOfBroker(client, nodeId)
+      return values === null ? [] : [scramListenersOf(new BrokerSettings(values), host)]
+    }),
+  )
+  if (told.flat().length === 0) return 'unknown'
+  const all = told.flat(2)
+  if (own) {
+    const same = all.find(
+      (it) =>
+        own.servers.includes(it.server) || (it.port === ANY_PORT && it.protocol === own.protocol),
+    )
+    if (same !== undefined) return { ...own, mechanisms: same.mechanisms }
+  }
+  const [first] = all
+  if (first === undefined) return 'none'
+  if (first.port === ANY_PORT) return 'unknown'
+  const servers = all.filter(({ name }) => name === first.name).map(({ server }) => server)
+  return { servers, protocol: first.protocol, mechanisms: first.mechanisms, trusted: null }
+}
+
+/** The listener between brokers comes last. `ownHost` stands in for an empty host. */
+function scramListenersOf(settings: BrokerSettings, ownHost: string) {
+  const { advertised, interBrokerName } = planListeners(settings).plan
+  return advertised
+    .filter(({ securityProtocol }) => usesSasl(securityProtocol))
+    .sort((a, b) => Number(a.name === interBrokerName) - Number(b.name === interBrokerName))
+    .map(({ name, host, port, securityProtocol: protocol }) => {
+      const offered = settings.lookup(name)('sasl.enabled.mechanisms')?.toUpperCase() ?? ''
+      const mechanisms = SCRAM_MECHANISMS.map((it) => it.name).filter((it) => offered.includes(it))
+      return {
+        name,
+        port,
+        protocol,
+        mechanisms,
+        server: formatAddress({ host: host || ownHost, port }),
+      }
+    })
+    .filter(({ mechanisms }) => mechanisms.length > 0)
+}
+
+export interface Login {
+  readonly name: string
+  readonly password: string
+  /** Those for which the user has this password. */
+  readonly mechanisms: readonly string[]
+}
+
+/** Texts of properties files. Both hold the password. */
+export interface ClientSettings {
+  /** For Kafka's Java client and tools, and for `--command-config`. */
+  readonly java: string
+  /** For librdkafka and the clients that are built on it. */
+  readonly librdkafka: string
+}
+
+const UNKNOWN_LISTENER: ScramListener = {
+  servers: ['HOST:PORT'],
+  protocol: 'SASL_SSL',
+  mechanisms: [],
+  trusted: null,
+}
+
+export function clientSettings(
+  found: ScramListener | 'none' | 'unknown',
+  { name, password, mechanisms }: Login,
+): ClientSettings {
+  const { servers, protocol, trusted, ...listener } =
+    typeof found === 'string' ? UNKNOWN_LISTENER : found
+  const usable = mechanisms.filter((it) => listener.mechanisms.includes(it))
+  const common = [
+    ...(typeof found === 'string'
+      ? ['# Fill in the address and protocol of a SCRAM listener.']
+      : []),
+    `bootstrap.servers=${servers.join()}`,
+    `security.protocol=${protocol}`,
+    `sasl.mechanism=${(usable.length > 0 ? usable : mechanisms).toSorted().at(-1)}`,
+  ]
+  const jaas = `org.apache.kafka.common.security.scram.ScramLoginModule required username=${quoted(name)} password=${quoted(password)};`
+  const java = [...common, `sasl.jaas.config=${escaped(jaas)}`]
+  const librdkafka = [...common, `sasl.username=${name}`, `sasl.password=${password}`]
+  if (protocol === 'SASL_SSL') {
+    const hint = "# If the brokers' certificates are not from a public CA:"
+    const store = 'ssl.truststore.type=PEM'
+    if (trusted === null) java.push(hint, `#${store}`, '#ssl.truststore.location=ca.pem')
+    else java.push(store, `ssl.truststore.certificates=${escaped(trusted.join('\n'))}`)
+    librdkafka.push(hint, '#ssl.ca.location=ca.pem')
+  }
+  return { java: `${java.join('\n')}\n`, librdkafka: `${librdkafka.join('\n')}\n` }
+}
+
+/** A value in a JAAS entry. */
+function quoted(text: string): string {
+  return `"${text.replaceAll(/["\\]/g, '\\$&')}"`
+}
+
+/** A value in a properties file, which Java reads as Latin-1. */
+function escaped(text: string): string {
+  return text
+    .replaceAll('\\', '\\\\')
+    .replaceAll(/\r?\n/g, '\\n')
+    .replaceAll(/[^ -~]/g, (it) => `\\u${it.charCodeAt(0).toString(16).padStart(4, '0')}`)
+}

@@ -1,0 +1,31 @@
+/** Brokers leave out the transactional ids that a user may not describe, and do not say so. */
+import { randomUuid } from '../../base/index.ts'
+import {
+  DescribeTransactionsRequest,
+  DescribeTransactionsResponse,
+  errorCodes,
+} from '../../protocol/index.ts'
+import { patternTypes, resourceTypes } from '../../security/acls/index.ts'
+import type { ClusterClient } from '../cluster-client.ts'
+import { orMissing } from '../partial.ts'
+import { aclsIfAny } from '../security/index.ts'
+
+/**
+ * Whether a listing of transactional ids is whole for this user. It asks any broker about an id that
+ * nobody has, and about one for each pattern in the ACLs, if it may read them. A broker checks the
+ * right before it looks for the id.
+ */
+export async function seesAllTransactionalIds(client: ClusterClient): Promise<boolean> {
+  const unused = randomUuid((count) => client.io.entropy.randomBytes(count))
+  const named = ((await orMissing(aclsIfAny(client), () => {})) ?? [])
+    .filter(({ resourceType }) => resourceType === resourceTypes.TRANSACTIONAL_ID)
+    .map((it) => it.resourceName + (it.patternType === patternTypes.PREFIXED ? unused : ''))
+  const { transactionStates } = await client.send(
+    DescribeTransactionsRequest,
+    DescribeTransactionsResponse,
+    { transactionalIds: [...new Set([unused, ...named])] },
+  )
+  return transactionStates.every(
+    ({ errorCode }) => errorCode !== errorCodes.TRANSACTIONAL_ID_AUTHORIZATION_FAILED,
+  )
+}

@@ -1,0 +1,40 @@
+/** The form of a change that the page previews while the user types. */
+import type * as v from 'valibot'
+import { KafkaError } from '../../client/index.ts'
+import type { Plan } from '../../client/security/index.ts'
+import type { Caller } from '../../security/acls/index.ts'
+import type { AccessDone, AccessForms } from '../contract/index.ts'
+import type { Context } from '../core/endpoint.ts'
+
+export interface PlannedChange<Name extends keyof AccessForms> {
+  readonly query: v.GenericSchema<unknown, AccessForms[Name]>
+  /** Changes nothing, and refuses what `run` would refuse, except for a missing right. */
+  plan(context: Context, form: AccessForms[Name]): Promise<Plan>
+  run(context: Context, form: AccessForms[Name]): Promise<AccessDone>
+}
+
+/** Null on a node without security. */
+export function authorOf({ cluster }: Context): Caller | null {
+  return cluster.setup.user
+}
+
+/** Names the right in a refusal, because Kafka's error does not. */
+export async function needing<T>(right: string, answer: Promise<T>): Promise<T> {
+  try {
+    return await answer
+  } catch (error) {
+    if (error instanceof KafkaError && error.code.endsWith('_AUTHORIZATION_FAILED'))
+      error.message += `. You need ${right}`
+    throw error
+  }
+}
+
+export const ALTER_CLUSTER = 'ALTER on the cluster'
+
+/** Reads `a, b`. */
+export function listOf(text: string): string[] {
+  return text
+    .split(',')
+    .map((it) => it.trim())
+    .filter((it) => it !== '')
+}

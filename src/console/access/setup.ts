@@ -1,0 +1,28 @@
+/** What the pages say about how the cluster is secured. */
+import { findScramListener, readPolicy } from '../../client/security/index.ts'
+import type { Cluster } from '../core/cluster.ts'
+import { Shared } from '../core/shared.ts'
+
+export const NO_AUTHORIZER =
+  "This cluster has no authorizer, so every client may do everything. To use ACLs, set authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer and super.users on every node, or begin with 'highwater secure --init DIRECTORY'"
+
+/** These settings hardly change, and the node logs each request for them that it refuses. */
+const FRESH_MS = 30_000
+
+const setups = new WeakMap<Cluster, Shared<Setup>>()
+
+type Setup = Awaited<ReturnType<typeof readSetup>>
+
+function readSetup(cluster: Cluster) {
+  return cluster.withClient(async (client) => {
+    const { superUsers, allowsWithoutAcl } = await readPolicy(client, [])
+    return { superUsers, allowsWithoutAcl, listener: await findScramListener(client) }
+  })
+}
+
+export function setupOf(cluster: Cluster): Promise<Setup> {
+  const shared =
+    setups.get(cluster) ?? new Shared(cluster.io.clock, FRESH_MS, () => readSetup(cluster))
+  setups.set(cluster, shared)
+  return shared.get()
+}

@@ -1,0 +1,207 @@
+/** Users, ACLs, quotas and transactions. */
+import assert from 'node:assert/strict'
+import { writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import type { Locator } from 'playwright-core'
+import { projectRoot, run, temporaryFolder } from '../harness/processes.ts'
+import { ManualProducer } from '../harness/transactions.ts'
+import type { Tab } from './browser.ts'
+import { soon } from './checks.ts'
+import type { Checks } from './checks.ts'
+import type { SecuredChecks } from './secured.ts'
+import { withClient } from './site.ts'
+
+const dialogOf = (tab: Tab): Locator => tab.page.getByRole('dialog')
+
+/** Presses a button above the table, or one in the row that has this text. */
+async function open(tab: Tab, name: string, row?: string): Promise<void> {
+  const place = row ? tab.page.getByRole('row').filter({ hasText: row }) : tab.page
+  await place.getByRole('button', { name, exact: true }).click()
+}
+
+async function fill(tab: Tab, fields: Record<string, string>): Promise<void> {
+  for (const [label, text] of Object.entries(fields)) {
+    const field = dialogOf(tab).getByLabel(label, { exact: true })
+    if (await field.evaluate((it) => it.tagName === 'SELECT')) await field.selectOption(text)
+    else await field.fill(text)
+  }
+}
+
+/** Waits for the preview, confirms, waits for the outcome, and closes. Returns the texts to copy. */
+async function confirm(tab: Tab, preview: string, outcome: string): Promise<string[]> {
+  await tab.sees(preview)
+  await dialogOf(tab).locator('form button').click()
+  await tab.sees(outcome)
+  const texts = await dialogOf(tab).locator('pre').allTextContents()
+  await dialogOf(tab).getByRole('button', { name: 'Close' }).click()
+  return texts
+}
+
+/** Runs the command line with nothing but these client settings. */
+async function withSettings(settings: string, line: string, stdin = ''): Promise<string> {
+  const file = join(temporaryFolder('service'), 'client.properties')
+  writeFileSync(file, settings)
+  const args = [join(projectRoot, 'src/cli/main.ts'), ...line.split(' '), '--command-config', file]
+  const { code, stderr } = await run(process.execPath, args, { stdin })
+  return `${code} ${stderr}`
+}
+
+export const accessChecks: SecuredChecks = {
+  async 'access: a new service gets a user and its rights, and the password shows once'({
+    site,
+    admin,
+  }) {
+    await site.create('mail.sent')
+    const sent: string[] = []
+    admin.page.on('request', (it) => {
+      sent.push(it.url() + (it.url().includes('/change/') ? '' : it.postData()))
+    })
+    await admin.go('users')
+    await open(admin, 'Create a user')
+    await fill(admin, { Name: 'mailer', 'Writes to topics': 'mail.*', 'Reads topics': 'orders' })
+    await admin.sees("ALLOW User:mailer to READ group 'mailer'")
+    await admin.assertAccessible()
+    const [password = '', java = '', librdkafka] = await confirm(
+      admin,
+      "WRITE, CREATE, DESCRIBE every topic that starts with 'mail.'",
+      'it cannot be shown again',
+    )
+    assert.match(password, /^[\w-]{32}$/)
+    assert.ok(librdkafka?.includes(`sasl.password=${password}\n`))
+    assert.match(await withSettings(java, 'produce mail.sent', 'a\n'), /^0/)
+    await admin.sees('6 ACLs')
+
+    const typed = 'a "typed" \\ pässword'
+    await open(admin, 'New password', 'mailer')
+    await fill(admin, { Password: typed })
+    const [, renewed = ''] = await confirm(admin, 'Would replace', 'Changed the password')
+    assert.match(await withSettings(renewed, 'produce orders', 'a\n'), /^1.*TOPIC_AUTHORIZATION/)
+
+    const kept = await admin.page.evaluate<string>(
+      'JSON.stringify([document.body.innerHTML, location.href, localStorage, sessionStorage])',
+    )
+    const { stdout, stderr } = site.cluster.node(1).child
+    assert.match(stderr, /Created user 'mailer'/)
+    for (const text of [kept, sent.join(), stdout, stderr])
+      assert.ok(!text.includes(password) && !text.includes('typed'))
+  },
+
+  async 'access: quotas are set in sizes, and a deleted user leaves them and its ACLs'({
+    secured,
+    admin,
+  }) {
+    await secured.addUser('leaver', [])
+    await admin.go('quotas')
+    await open(admin, 'Set a quota')
+    await fill(admin, { User: 'leaver', Limit: 'much' })
+    await admin.sees("found 'much', wanted bytes per second")
+    await fill(admin, { Limit: '1.5 MB' })
+    await confirm(admin, 'Would set', "Set producer_byte_rate=1500000 for user 'leaver'")
+    await admin.sees('1.5 MB/s')
+    await admin.assertAccessible()
+
+    await admin.go('users?q=leaver')
+    await open(admin, 'Delete', 'leaver')
+    await admin.sees('This ACL remains: ALLOW User:leaver to DESCRIBE the cluster')
+    await confirm(admin, 'This quota remains: producer_byte_rate=1500000', "Deleted user 'leaver'")
+    await admin.sees('0 users found')
+
+    await admin.go('quotas?q=leaver')
+    await open(admin, 'Remove', 'leaver')
+    await confirm(admin, 'Would remove', 'Removed producer_byte_rate')
+    await admin.sees('0 quotas found')
+  },
+
+  async 'access: ACLs are added by role, filtered and removed, with a warning of a lock-out'({
+    secured,
+  }) {
+    const tab = await secured.addUser('keeper', ['ALTER CLUSTER kafka-cluster'])
+    await tab.go('acls?q=logs.web')
+    await open(tab, 'Add ACLs')
+    await fill(tab, { Principal: 'reader', 'Role or operations': 'consumer', Name: 'logs.*' })
+    await tab.sees('which can never match')
+    await fill(tab, { Name: 'logs.', Pattern: 'PREFIXED' })
+    await confirm(tab, 'Would add', 'Added: ALLOW User:reader')
+    const rows = async () => (await tab.cells('ACLs')).map((row) => row.slice(0, 6).join(' '))
+    await soon(async () =>
+      assert.deepEqual(await rows(), ['User:reader ALLOW READ, DESCRIBE TOPIC logs. PREFIXED']),
+    )
+    await tab.assertAccessible()
+    await open(tab, 'Remove', 'reader')
+    await fill(tab, { 'Role or operations': 'read' })
+    await confirm(tab, 'to READ every topic', 'Removed: ALLOW User:reader to READ every')
+    await soon(async () =>
+      assert.deepEqual(await rows(), ['User:reader ALLOW DESCRIBE TOPIC logs. PREFIXED']),
+    )
+
+    await tab.go('acls?principal=keeper')
+    await open(tab, 'Remove', 'keeper')
+    await tab.sees('You lock yourself out')
+    await tab.go('users')
+    await open(tab, 'Delete', 'keeper')
+    await tab.sees('You are logged in as this user')
+  },
+
+  async 'access: a user with few rights is refused with the cause'({ admin, guest }) {
+    await guest.go('users')
+    await open(guest, 'Create a user')
+    await fill(guest, { Name: 'intruder', 'Reads topics': '*' })
+    await confirm(guest, 'every topic', 'You need ALTER on the cluster')
+    await open(guest, 'New password', 'admin')
+    assert.deepEqual(await confirm(guest, 'Would replace', 'You need ALTER on the cluster'), [])
+    await guest.go('quotas')
+    await guest.sees('You need DESCRIBE_CONFIGS on the cluster')
+    await admin.go('acls?principal=intruder')
+    await admin.sees('0 rules found')
+  },
+
+  async 'access: open and hanging transactions come first, and are aborted'({
+    secured,
+    site,
+    admin,
+    guest,
+  }) {
+    await site.create('ledger')
+    await withClient(site.cluster.node(1).port, async (client) => {
+      await ManualProducer.start(client, 'ledger-at-rest', 'ledger')
+      const stuck = await ManualProducer.start(client, 'ledger-stuck', 'ledger')
+      await stuck.sendUnannounced('k:a')
+      const running = await ManualProducer.start(client, 'ledger-writer', 'ledger')
+      await running.send('k:b')
+      await admin.go('transactions?search=ledger')
+      await admin.sees('1 hanging transaction.')
+      const [first] = await admin.cells('Transactions')
+      assert.match(
+        first?.join() ?? '',
+        /^ledger-writer,Ongoing,[\d: -]+,15 min,\d+,ledger-0,Abort$/,
+      )
+      await admin.assertAccessible()
+      await guest.go('transactions')
+      await guest.sees('0 open transactions')
+      assert.doesNotMatch(await guest.page.innerText('main'), /ledger/)
+      // Whoever sees no ids cannot tell the running transaction from the hanging one.
+      const reader = await secured.addUser('bookkeeper', ['READ TOPIC ledger'])
+      await reader.go('transactions')
+      await reader.sees('Cannot tell whether the transaction in ledger-0 at offset 1 hangs')
+      assert.doesNotMatch(await reader.page.innerText('main'), /ledger-[a-z]|Hangs in/)
+
+      await open(admin, 'Abort', 'ledger-stuck')
+      await confirm(admin, 'from offset 0 on', 'Aborted the transaction of producer')
+      await open(admin, 'Abort', 'ledger-writer')
+      await confirm(admin, 'would be fenced', "Aborted the transaction of 'ledger-writer'")
+      await assert.rejects(running.end('commit'), /PRODUCER_FENCED/)
+      await admin.sees('0 open transactions found')
+    })
+  },
+}
+
+export const openAccessChecks: Checks = {
+  async 'access: without SASL and authorizer the pages say what to do'({ tab }) {
+    await tab.go('overview')
+    await tab.jump('a', 'Access')
+    await tab.sees('No listener offers SCRAM')
+    await tab.use('ACLs', 'link')
+    await tab.sees('set authorizer.class.name')
+    assert.equal(await tab.page.getByRole('button', { name: 'Add ACLs' }).count(), 0)
+  },
+}
