@@ -25,7 +25,7 @@ export {
 } from './partitions.ts'
 export type { TopicPartition } from './partitions.ts'
 export { Prng } from './prng.ts'
-export { formatAgo, formatSize, isoTime, someOf } from './readable.ts'
+export { counted, formatAgo, formatSize, isoTime, someOf } from './readable.ts'
 export { withoutSecrets } from './secrets.ts'
 export { untilTickMs } from './tick.ts'
 export { parseDuration, parseSize, plainSetting } from './units/index.ts'

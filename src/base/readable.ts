@@ -39,6 +39,11 @@ export function formatAgo(durationMs: number): string {
   return `${Math.floor(durationMs / DAY_MS)} days`
 }
 
+/** `1 record`, `2 records` */
+export function counted(count: number, noun: string): string {
+  return `${count} ${noun}${count === 1 ? '' : 's'}`
+}
+
 const NAMED_MAX = 5
 
 /** `a, b, c, d, e and 7 more`: keeps a message short however many items there are. */

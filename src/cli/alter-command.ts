@@ -1,26 +1,48 @@
 /** What `config set`, `config delete` and `topic alter` have in common. */
-import { alterConfigs, targetText } from '../client/admin/index.ts'
+import { alterConfigs, configLosses, targetText } from '../client/admin/index.ts'
 import type { ConfigChange, ConfigTarget } from '../client/admin/index.ts'
 import type { ClusterClient } from '../client/index.ts'
 import { mayBeSecret } from '../metadata/index.ts'
 import { note, printJson, printText } from './command-kit.ts'
-import type { Format } from './command-kit.ts'
+import { checkAndAsk } from './confirm.ts'
+import type { ConfirmOptions } from './confirm.ts'
 import { UsageError } from './failure.ts'
+import { valueToSend } from './setting-values.ts'
 
-/** Changes the configuration and prints the result. */
+/** Changes the configuration and prints the result. Values may have units. */
 export async function alterAndPrint(
   client: ClusterClient,
   target: ConfigTarget,
-  changes: readonly ConfigChange[],
-  { format, dryRun = false }: { readonly format: Format; readonly dryRun?: boolean },
+  written: readonly ConfigChange[],
+  options: ConfirmOptions,
 ): Promise<void> {
-  if (changes.length === 0)
+  const { format, dryRun = false } = options
+  if (written.length === 0)
     throw new UsageError(`Cannot configure ${targetText(target)}: nothing to change`)
+  const changes = written.map(({ name, value }) => ({
+    name,
+    value: value && valueToSend(name, value, `configure ${targetText(target)}`),
+  }))
+  const losses = await checkAndAsk(
+    options,
+    () => alterConfigs(client, target, changes, true),
+    async () => ({
+      question: `Configure ${targetText(target)}?`,
+      lines: await configLosses(client, target, changes),
+    }),
+  )
   const warning = await alterConfigs(client, target, changes, dryRun)
   const { kind, name } = target
   if (format === 'json') {
     const shown = kind === 'broker' ? changes.map(withoutSecret) : changes
-    return printJson({ kind, name, executed: !dryRun, changes: shown, ...(warning && { warning }) })
+    return printJson({
+      kind,
+      name,
+      executed: !dryRun,
+      changes: shown,
+      ...(warning && { warning }),
+      ...losses,
+    })
   }
   const what = `${changes.map(({ name }) => name).join(', ')} of ${targetText(target)}`
   if (warning === null) return printText(dryRun ? `${what} could be changed` : `Changed ${what}`)

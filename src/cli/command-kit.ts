@@ -2,7 +2,7 @@
 import { InvalidArgumentError, Option } from 'commander'
 import type { Command } from 'commander'
 import { isoTime } from '../base/index.ts'
-import { ClusterClient, orMissing, parseBootstrap } from '../client/index.ts'
+import { ClusterClient, KafkaError, orMissing, parseBootstrap } from '../client/index.ts'
 import type { Address } from '../client/index.ts'
 import { parseHttpAddresses } from '../client/http/index.ts'
 import type { OffsetSpec } from '../client/offsets/index.ts'
@@ -20,6 +20,8 @@ export interface ClusterOptions {
   readonly context?: string
   readonly commandConfig?: string
   readonly timeout: number
+  /** Set by `kafka-script`, which prints no more than Kafka's scripts do. */
+  readonly isKafkaScript?: boolean
 }
 
 export type Format = 'text' | 'json'
@@ -107,7 +109,13 @@ function addressesOf(bootstrap: string): ReturnType<typeof parseBootstrap> {
   }
 }
 
-/** Runs `body` with a client that is closed afterwards. */
+/** The refusals that {@link noteMissing} has told, until {@link useClient} looks at them. */
+const noted: KafkaError[] = []
+
+/**
+ * Runs `body` with a client that is closed afterwards. If the cluster did not know a topic or a group,
+ * it names the one that was probably meant.
+ */
 export async function useClient<T>(
   options: ClusterOptions,
   body: (client: ClusterClient, cluster: ChosenCluster) => Promise<T>,
@@ -118,13 +126,30 @@ export async function useClient<T>(
   // The client's timers do not keep the process alive, and between retries no socket may be open.
   const keepAlive = setInterval(() => {}, HOUR_MS)
   try {
-    return await body(client, cluster)
+    const result = await body(client, cluster)
+    for (const question of await suggestions(client, options, noted.splice(0))) note(question)
+    return result
   } catch (error) {
-    throw await withSecurityAdvice(error, client)
+    const told = await withSecurityAdvice(error, client)
+    if (told instanceof KafkaError) {
+      const questions = await suggestions(client, options, [...noted.splice(0), told])
+      told.message = [told.message, ...questions].join('\n')
+    }
+    throw told
   } finally {
     await client.close()
     clearInterval(keepAlive)
   }
+}
+
+async function suggestions(
+  client: ClusterClient,
+  { isKafkaScript }: ClusterOptions,
+  refusals: readonly KafkaError[],
+): Promise<string[]> {
+  if (refusals.length === 0 || isKafkaScript) return []
+  const { suggestNames } = await import('./nearest-names.ts')
+  return suggestNames(client, refusals)
 }
 
 /** Like {@link useClient}. With `--format json` it also prints a failure on stdout. */
@@ -154,8 +179,9 @@ export function failPartly(): void {
 }
 
 /** Says why a part of a listing is missing, and makes the command fail after it has printed the rest. */
-export function noteMissing({ message }: Error): void {
-  note(oneLine(message))
+export function noteMissing(error: Error): void {
+  note(oneLine(error.message))
+  if (error instanceof KafkaError) noted.push(error)
   failPartly()
 }
 

@@ -4,15 +4,14 @@
  * asked, and causes no further request. `commands/destructive.test.ts` lists these commands.
  */
 import type { Command } from 'commander'
-import { printJson, printText } from './command-kit.ts'
-import type { Format } from './command-kit.ts'
+import { note, printJson, printText } from './command-kit.ts'
+import type { FormatOptions } from './command-kit.ts'
 import { DeclinedError } from './failure.ts'
 import { oneLine, printErr } from './output.ts'
 
-export interface ConfirmOptions {
+export interface ConfirmOptions extends FormatOptions {
   readonly dryRun?: boolean
   readonly yes?: boolean
-  readonly format?: Format
 }
 
 /** What a command is about to destroy. */
@@ -65,6 +64,27 @@ export async function askFirst(options: ConfirmOptions, findLoss: FindLoss): Pro
   if (lines.length === 0) return
   const answer = await readAnswer([...lines, `${question} [y/N] `].map(oneLine).join('\n'))
   if (!/^y(es)?$/i.test(answer.trim())) throw new DeclinedError('Nothing was changed')
+}
+
+/**
+ * For a command whose dry run has the cluster check the request, and prints the answer. Asks, or in a
+ * dry run notes the losses on stderr and returns them as a field for the command's JSON.
+ *
+ * @param check sends the request for validation only, so that nobody is asked about what would fail
+ * @throws DeclinedError unless the user agrees
+ */
+export async function checkAndAsk(
+  options: ConfirmOptions,
+  check: () => Promise<unknown>,
+  findLoss: FindLoss,
+): Promise<{ readonly losses?: readonly string[] }> {
+  if (!options.dryRun && !willAsk(options)) return {}
+  await check()
+  await askFirst(options, findLoss)
+  if (!options.dryRun) return {}
+  const { lines } = await findLoss()
+  if (options.format !== 'json') for (const line of lines) note(oneLine(line))
+  return { losses: lines }
 }
 
 function willAsk({ dryRun, yes }: ConfirmOptions): boolean {

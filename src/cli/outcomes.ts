@@ -1,8 +1,9 @@
 /**
  * Prints the result for each item of a command that acts on several topics, groups or partitions.
  */
+import { KafkaError } from '../client/index.ts'
 import { errorMessage, errorName } from '../protocol/index.ts'
-import { failPartly, note, printJson, printText } from './command-kit.ts'
+import { noteMissing, printJson, printText } from './command-kit.ts'
 import type { Format } from './command-kit.ts'
 import { oneLine } from './output.ts'
 
@@ -28,11 +29,8 @@ export function printOutcomes(format: Format, title: string, outcomes: readonly 
   else {
     for (const outcome of outcomes) if (outcome.errorCode === 0) printText(oneLine(outcome.done))
   }
-  for (const { action, errorCode, errorMessage: detail } of failed) {
-    const why = `${detail || errorMessage(errorCode)} (${errorName(errorCode)})`
-    note(oneLine(`Cannot ${action}: ${why}`))
-  }
-  if (failed.length > 0) failPartly()
+  for (const { action, errorCode, errorMessage: detail } of failed)
+    noteMissing(new KafkaError(errorCode, action, detail))
 }
 
 function toJson({ name, errorCode, errorMessage: detail, details }: Outcome): unknown {

@@ -6,12 +6,15 @@ export class KafkaError extends Error {
   /** Kafka's name: `UNKNOWN_TOPIC_OR_PARTITION`. */
   readonly code: string
   readonly errorCode: number
+  /** What was tried, such as `describe topic 'orders'`. */
+  readonly action: string
 
   constructor(errorCode: number, action: string, detail?: string | null) {
     const code = errorName(errorCode)
     super(`Cannot ${action}: ${detail || errorMessage(errorCode)} (${code})`)
     this.code = code
     this.errorCode = errorCode
+    this.action = action
   }
 }
 

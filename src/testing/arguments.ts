@@ -70,16 +70,8 @@ export function checkFields(
 const DURATION_MS_MAX = 36_500 * 86_400_000
 
 export function durationMs(duration: Duration): number {
-  const ms = typeof duration === 'string' ? parseDuration(withShortUnit(duration)) : duration
+  const ms = typeof duration === 'string' ? parseDuration(duration) : duration
   if (ms !== null && milliseconds.test(ms) && ms <= DURATION_MS_MAX) return ms
   const wanted = "milliseconds, or a text like '30 s', '5 minutes' or '8 days', up to 36500 days"
   throw invalid('the duration', duration, wanted)
-}
-
-/** Turns `8 days` into `8d`. */
-function withShortUnit(duration: string): string {
-  return duration
-    .replace(/milliseconds?$/, 'ms')
-    .replace(/(second|sec|minute|min|hour|day)s?$/, (unit) => unit.charAt(0))
-    .replace(/ (?=[a-z]+$)/, '')
 }

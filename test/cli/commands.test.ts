@@ -82,7 +82,9 @@ describe('topic and config', () => {
     expect(described).toMatchObject({
       topics: [{ partitions: [0, 1, 2].map((partition) => ({ partition, start: 0, end: 0 })) }],
     })
-    expect(await lines(['topic', 'list'])).toContainEqual(expect.stringMatching(/^life +3 +1$/))
+    expect(await lines(['topic', 'list'])).toContainEqual(
+      expect.stringMatching(/^life +3 +1 +0B +0B$/),
+    )
     await ok(['topic', 'delete', 'life'])
     expect((await hw(['topic', 'delete', 'life'])).stderr).toContain('UNKNOWN_TOPIC_OR_PARTITION')
   })

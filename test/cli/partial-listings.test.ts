@@ -60,6 +60,25 @@ describe('what belongs to another team hides nothing else', () => {
     })
   })
 
+  it('in topic list, whose sizes need a right on the cluster', async () => {
+    const acl = '--allow User:alice --operation Describe --cluster'
+    await ok(`acl delete ${acl}`)
+    const { code, stdout, stderr } = await teams.alice('topic list')
+    await ok(`acl create ${acl}`)
+    expect([code, stderr]).toEqual([0, expect.stringContaining('CLUSTER_AUTHORIZATION_FAILED')])
+    expect(stdout).toMatch(/^ours +1 +1 +unknown +unknown$/m)
+  })
+
+  it('in the answer to a misspelt topic, which names no hidden one', async () => {
+    await ok('topic create secrets')
+    const { stderr } = await teams.alice('topic describe ourz secretz')
+    expect(stderr).toContain("Did you mean topic 'ours', not 'ourz'?")
+    const hidden = await teams.alice('topic describe ours secretz')
+    expect(hidden.stderr).toContain('secretz')
+    expect(hidden.stderr).not.toContain('secrets')
+    await ok('topic delete secrets')
+  })
+
   it('in txn hanging', async () => {
     const { code, stdout, stderr } = await teams.alice('txn hanging')
     expect([code, stdout]).toEqual([1, 'No transaction hangs in 1 partitions\n'])

@@ -1,6 +1,7 @@
 """Runs a command in a terminal and closes that when stdin ends, as when an ssh connection breaks.
 
-Copies the command's output until then. Prints its exit code, or the negative number of its signal.
+Until then it types what comes on stdin, and copies the command's output.
+Prints its exit code, or the negative number of its signal.
 """
 import os
 import pty
@@ -10,7 +11,13 @@ import sys
 pid, terminal = pty.fork()
 if pid == 0:
     os.execvp(sys.argv[1], sys.argv[1:])
-while 0 not in select.select([0, terminal], [], [])[0]:
+while True:
+    if 0 in select.select([0, terminal], [], [])[0]:
+        typed = os.read(0, 65536)
+        if not typed:
+            break
+        os.write(terminal, typed)
+        continue
     try:
         os.write(1, os.read(terminal, 65536))
     except OSError:  # The command has ended.

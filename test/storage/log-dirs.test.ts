@@ -37,6 +37,10 @@ test(
     expect(swapped.child.stderr).toContain(`Set metadata.log.dir=${a}`)
     expect(existsSync(join(b, '__cluster_metadata-0'))).toBe(false)
 
+    const dry = await hw(['log', 'strays', a, b, '--delete', '--dry-run'])
+    expect([dry.code, existsSync(stray)]).toEqual([0, true])
+    expect(dry.stdout).toContain(`Would delete ${stray} (`)
+
     const done = await hw([
       'log',
       'strays',

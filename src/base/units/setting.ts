@@ -29,7 +29,8 @@ export function plainSetting(key: string, text: string): string {
   const unit = unitOfSetting(key)
   const written = text.trim()
   const hasUnit = /^[+-]?\.?\d/.test(written) && Number.isNaN(Number(written))
-  if (unit === null || !hasUnit) return text
+  // `${…}` is filled in later, by a configuration provider.
+  if (unit === null || !hasUnit || written.includes('${')) return text
   const refusal = (wanted: string): RangeError =>
     new RangeError(`Cannot set ${key}: found '${written}', wanted ${wanted}`)
 

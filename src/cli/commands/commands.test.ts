@@ -1,14 +1,7 @@
 import { Command } from 'commander'
 import { describe, expect, it } from 'vitest'
+import { leavesOf, pathOf } from './commands.fixture.ts'
 import { commands } from './index.ts'
-
-function leavesOf(command: Command): Command[] {
-  return command.commands.length === 0 ? [command] : command.commands.flatMap(leavesOf)
-}
-
-function pathOf(command: Command): string {
-  return command.parent === null ? command.name() : `${pathOf(command.parent)} ${command.name()}`
-}
 
 function helpOf(command: Command): string {
   let help = ''

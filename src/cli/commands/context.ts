@@ -12,6 +12,8 @@ import {
   withFormat,
 } from '../command-kit.ts'
 import type { FormatOptions } from '../command-kit.ts'
+import { confirmed, withConfirmation } from '../confirm.ts'
+import type { ConfirmOptions } from '../confirm.ts'
 import { UsageError } from '../failure.ts'
 import {
   contextFiles,
@@ -74,15 +76,16 @@ export function register(program: Command): void {
     .action((name: string, options: FormatOptions) =>
       tellingFailure(options, () => use(name, options)),
     )
-  withFormat(
+  const deletion = withFormat(
     context
       .command('delete')
       .alias('rm')
       .description('Remove a context of your own file')
       .argument('<name>', 'the name of the context'),
   )
+  withConfirmation(deletion)
     .addHelpText('after', examples('highwater context delete prod'))
-    .action((name: string, options: FormatOptions) =>
+    .action((name: string, options: ConfirmOptions) =>
       tellingFailure(options, () => remove(name, options)),
     )
 }
@@ -163,16 +166,18 @@ function use(name: string, { format }: FormatOptions): void {
   else printText(`Using context '${name}'`)
 }
 
-function remove(name: string, { format }: FormatOptions): void {
+async function remove(name: string, options: ConfirmOptions): Promise<void> {
+  const path = userFilePath(process.env)
+  const context = existsSync(path) ? readContextFile(path).contexts.get(name) : undefined
+  if (context === undefined)
+    throw new UsageError(`Cannot delete context '${name}': it is not in ${path}`)
+  const lines = [`Would delete context '${name}' (${context.bootstrap}) from ${path}`]
+  if (!(await confirmed(options, () => ({ question: `Delete context '${name}'?`, lines })))) return
   change((contents) => {
-    if (!contents.contexts.delete(name)) {
-      throw new UsageError(
-        `Cannot delete context '${name}': it is not in ${userFilePath(process.env)}`,
-      )
-    }
+    contents.contexts.delete(name)
     if (contents.current === name) contents.current = null
   })
-  if (format === 'json') printJson({ name, deleted: true })
+  if (options.format === 'json') printJson({ name, deleted: true })
   else printText(`Deleted context '${name}'`)
 }
 

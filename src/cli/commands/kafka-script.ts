@@ -55,7 +55,7 @@ async function run({ step, cluster }: Translation): Promise<void> {
   if (cluster !== null) {
     const { bootstrap, commandConfig, waits } = cluster
     const options = { bootstrap, ...(commandConfig && { commandConfig }), timeout: REQUEST_MS }
-    await useClient(options, async (client) => {
+    await useClient({ ...options, isKafkaScript: true }, async (client) => {
       if (waits) await waitForBrokers(client, 0, WAIT_MS)
       const lines = typeof step === 'function' ? await step(client) : []
       if (lines.length > 0) printText(lines.join('\n'))
@@ -65,8 +65,10 @@ async function run({ step, cluster }: Translation): Promise<void> {
   const program = new Command('highwater')
     .enablePositionalOptions()
     .configureOutput({ writeOut: printOut, writeErr: printErr })
-    // Kafka's scripts do not ask in these forms, not even on a terminal.
-    .hook('preAction', (_, command) => void command.setOptionValue('yes', true))
+    // Kafka's scripts do not ask in these forms, not even on a terminal, and suggest no names.
+    .hook('preAction', (_, command) => {
+      command.setOptionValue('yes', true).setOptionValue('isKafkaScript', true)
+    })
   const module = await COMMANDS[step[0]]()
   module.register(program)
   const clusterOptions = [

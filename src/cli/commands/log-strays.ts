@@ -14,10 +14,11 @@ import {
   tellingFailure,
   withFormat,
 } from '../command-kit.ts'
-import type { FormatOptions } from '../command-kit.ts'
+import { confirmed, withConfirmation } from '../confirm.ts'
+import type { ConfirmOptions, Loss } from '../confirm.ts'
 import { UsageError } from '../failure.ts'
 
-interface Options extends FormatOptions {
+interface Options extends ConfirmOptions {
   readonly delete?: boolean
   readonly only?: readonly string[]
 }
@@ -44,16 +45,18 @@ It never removes a directory that holds no log. If a directory stays, the exit c
 ${examples(
   'highwater log strays data',
   'highwater log strays /disk1/kafka /disk2/kafka --format json',
+  'highwater log strays data --delete --dry-run',
   'highwater log strays data --delete --only orders-0',
 )}`
 
 export function registerStrays(log: Command): void {
-  withFormat(
+  const command = withFormat(
     log
       .command('strays')
       .description('List the partition directories that are no replicas of a node, or delete them')
       .argument('<dir...>', 'the log directories of one node'),
   )
+  withConfirmation(command)
     .option('--delete', 'delete the listed directories for good')
     .option('--only <name>', 'only the directory with this name; may be repeated', collect)
     .addHelpText('after', HELP)
@@ -67,7 +70,25 @@ async function strays(dirs: readonly string[], options: Options): Promise<void> 
   const { deleteStrays, findStrays } = await import('../../node/index.ts')
   const io = nodeIo()
   const logDirs = [...new Set(dirs.map((dir) => resolve(dir)))]
-  const choose = (all: readonly Stray[]): readonly Stray[] => chosen(all, options.only)
+  let choose = (all: readonly Stray[]): readonly Stray[] => chosen(all, options.only)
+  const findLoss = async (): Promise<Loss> => {
+    const planned = await deleteStrays(io, logDirs, choose, { dryRun: true })
+    const kept = planned.filter(({ refusal }) => refusal !== null)
+    const doomed = planned.filter(({ refusal }) => refusal === null)
+    for (const row of kept) note(`Would keep ${pathOf(row)}: ${row.refusal}`)
+    if (kept.length > 0) failPartly()
+    // The user agrees to these, and not to what becomes deletable while the question is open.
+    const agreed = new Set(doomed.map(pathOf))
+    if (agreed.size > 0) choose = (all) => all.filter((stray) => agreed.has(pathOf({ stray })))
+    return {
+      question: `Delete ${total(doomed)}?`,
+      lines: doomed.map(
+        (row) =>
+          `Would delete ${pathOf(row)} (${formatSize(row.stray.sizeBytes)}): ${REASONS[row.stray.reason]}`,
+      ),
+    }
+  }
+  if (options.delete === true && !(await confirmed(options, findLoss))) return
   const rows: readonly Row[] =
     options.delete === true
       ? await deleteStrays(io, logDirs, choose)

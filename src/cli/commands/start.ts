@@ -51,7 +51,7 @@ export function register(program: Command): void {
     .option('-c, --config <file>', 'a server.properties')
     .option(
       '-s, --set <key=value>',
-      'one configuration key; may be repeated; wins over file and environment',
+      'one configuration key, which may have a unit as in 7d or 1GiB; may be repeated; wins over file and environment',
       collect,
     )
     .addOption(

@@ -17,6 +17,7 @@ import {
   listReassignments,
   unregisterBroker,
 } from '../../client/admin/index.ts'
+import type { Reassignment } from '../../client/admin/index.ts'
 import {
   ArgumentError,
   Backoff,
@@ -240,13 +241,7 @@ export async function cancelDecommission(
   id: number,
   say: (line: string) => void,
 ): Promise<number> {
-  if (await isInService(client, id)) {
-    throw new UsageError(
-      `Cannot cancel the decommission of broker ${id}: it is up, is not cordoned, and has no throttle of one. To cancel moves: highwater reassign cancel`,
-    )
-  }
-  const leaving = (await listReassignments(client)).filter(({ removing }) => removing.includes(id))
-  const changes = leaving.map((it) => ({ ...it, replicas: null }))
+  const changes = (await movesToCancel(client, id)).map((it) => ({ ...it, replicas: null }))
   const answers = (await alterReassignments(client, changes)).filter(
     ({ errorCode }) => errorCode !== errorCodes.NO_REASSIGNMENT_IN_PROGRESS,
   )
@@ -255,6 +250,16 @@ export async function cancelDecommission(
   const keepingRate = await endThrottle(client, id)
   if (keepingRate.length > 0) say(keptRateText(id, keepingRate))
   return answers.length
+}
+
+/** The moves that {@link cancelDecommission} would cancel. It throws the same errors. */
+export async function movesToCancel(client: ClusterClient, id: number): Promise<Reassignment[]> {
+  if (await isInService(client, id)) {
+    throw new UsageError(
+      `Cannot cancel the decommission of broker ${id}: it is up, is not cordoned, and has no throttle of one. To cancel moves: highwater reassign cancel`,
+    )
+  }
+  return (await listReassignments(client)).filter(({ removing }) => removing.includes(id))
 }
 
 async function isInService(client: ClusterClient, id: number): Promise<boolean> {

@@ -1,5 +1,5 @@
 /** How large partitions are, and how much of them has been copied. */
-import { partitionName } from '../../base/index.ts'
+import { formatSize, partitionName } from '../../base/index.ts'
 import { logDirsOf, placesOf } from '../../client/admin/index.ts'
 import type { LogDirs, Reassignment } from '../../client/admin/index.ts'
 import type { ClusterClient } from '../../client/index.ts'
@@ -43,4 +43,18 @@ export async function withProgress(
     }
   })
   return { moving, silent: ids.filter((id) => !logDirs.has(id)) }
+}
+
+/** Says what has been copied in vain if these reassignments are cancelled. */
+export async function cancellationLosses(
+  client: ClusterClient,
+  reassignments: readonly Reassignment[],
+): Promise<string[]> {
+  const { moving } = await withProgress(client, reassignments)
+  return moving.map((it) => {
+    const cancel = `Would cancel the move of ${partitionName(it)}`
+    if (it.adding.length === 0) return cancel
+    const copied = it.copiedBytes === null ? 'what was' : `the ${formatSize(it.copiedBytes)}`
+    return `${cancel}, and delete ${copied} copied to broker ${it.adding.join(', ')}`
+  })
 }

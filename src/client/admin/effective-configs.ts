@@ -55,6 +55,18 @@ export async function brokerSettings(
   return settings ?? new Map()
 }
 
+/** A value of a key at one level. It applies unless a level with a lower `source` has one. */
+export type Candidate = Entry['synonyms'][number]
+
+/** Returns a broker's values at all levels. `node` must be connected to it. Throws KafkaError. */
+export async function brokerCandidates(
+  node: NodeConnection,
+  brokerId: number,
+): Promise<Candidate[]> {
+  const [entries = []] = await entriesOf(node, BROKER, [String(brokerId)], null, false)
+  return entries.flatMap(({ synonyms }) => synonyms)
+}
+
 async function settingsOf(
   node: NodeConnection,
   resourceType: number,
@@ -62,6 +74,17 @@ async function settingsOf(
   keys: readonly string[] | null,
   skipsDenied = false,
 ): Promise<Settings[]> {
+  const described = await entriesOf(node, resourceType, names, keys, skipsDenied)
+  return described.map((entries) => new Map(entries.flatMap(settingOf).map((it) => [it.key, it])))
+}
+
+async function entriesOf(
+  node: NodeConnection,
+  resourceType: number,
+  names: readonly string[],
+  keys: readonly string[] | null,
+  skipsDenied: boolean,
+): Promise<Array<readonly Entry[]>> {
   if (names.length === 0) return []
   const { results } = await node.send(DescribeConfigsRequest, DescribeConfigsResponse, {
     resources: names.map((resourceName) => ({
@@ -75,10 +98,10 @@ async function settingsOf(
   const byName = new Map(results.map((result) => [result.resourceName, result]))
   return names.map((name) => {
     const result = byName.get(name)
-    if (skipsDenied && result?.errorCode === errorCodes.TOPIC_AUTHORIZATION_FAILED) return new Map()
-    checkError(result?.errorCode ?? -1, `read the configuration of '${name}'`, result?.errorMessage)
-    const found = (result?.configs ?? []).flatMap((entry) => settingOf(entry))
-    return new Map(found.map((setting) => [setting.key, setting]))
+    if (skipsDenied && result?.errorCode === errorCodes.TOPIC_AUTHORIZATION_FAILED) return []
+    const action = `read the configuration of ${resourceType === TOPIC ? 'topic' : 'broker'} '${name}'`
+    checkError(result?.errorCode ?? -1, action, result?.errorMessage)
+    return result?.configs ?? []
   })
 }
 

@@ -1,5 +1,6 @@
 export { brokersWith, listBrokers, unregisterBroker } from './brokers.ts'
 export type { Broker } from './brokers.ts'
+export { configLosses } from './config-losses.ts'
 export {
   alterConfigs,
   alterTopicConfigs,
@@ -20,6 +21,7 @@ export {
   updateFeatures,
   updateTypes,
 } from './features.ts'
+export type { FeatureLevel } from './features.ts'
 export { deleteGroup, deleteOffsets } from './group-deletion.ts'
 export { describeGroup, findGroup } from './group-description.ts'
 export type { GroupDescription, GroupMember } from './group-description.ts'
@@ -50,6 +52,7 @@ export {
 } from './log-dir-moves.ts'
 export type { LogDirMove, LogDirs, ReplicaDir } from './log-dir-moves.ts'
 export { endThrottle, holdThrottle, throttleReassignments, heldRate } from './held-throttle.ts'
+export { topicLosses, uncleanElectionLosses } from './losses.ts'
 export { nearestName, nearestTopic, visibleTopics } from './nearest.ts'
 export { deleteRecords, electLeaders } from './partitions.ts'
 export type { ElectionResult } from './partitions.ts'
@@ -70,6 +73,7 @@ export type { Copy } from './throttle.ts'
 export { releaseLogDirThrottle, setLogDirThrottle } from './throttle-rates.ts'
 export { describeTopics, selectedPartitions } from './topic-partitions.ts'
 export type { PartitionState, TopicState } from './topic-partitions.ts'
+export { topicSizes } from './topic-sizes.ts'
 export { addPartitions, createTopic, createTopics, deleteTopics } from './topics.ts'
 export type { CreatedTopic, NewTopic } from './topics.ts'
 export { plainSetting, readableSetting, unitOfSetting } from './units.ts'

@@ -26,3 +26,10 @@ test('later sources win', () => {
 test.each(['novalue', '=x'])('--set %s is refused', (setting) => {
   expect(() => fromCommandLine([setting])).toThrow(ConfigError)
 })
+
+test('only the command line takes units, and only for keys that it knows', () => {
+  const { properties } = fromCommandLine(['log.retention.hours=7d', 'plugin.wait.ms=1x'])
+  expect([...properties.values()]).toEqual(['168', '1x'])
+  expect(() => fromCommandLine(['log.segment.bytes=1m'])).toThrow(ConfigError)
+  expect(fromFile('log.retention.hours=7d').properties.get('log.retention.hours')).toBe('7d')
+})

@@ -2,7 +2,9 @@
  * Where a node's configuration comes from. Later sources win: the container image (`image.ts`),
  * file, environment (`environment.ts`), `--set`.
  */
+import { plainSetting } from '../../base/index.ts'
 import type { Threshold } from '../../io/index.ts'
+import { brokerConfig, withoutListenerPrefix } from '../../metadata/index.ts'
 import { parseProperties } from '../../security/index.ts'
 
 export type Environment = Readonly<Record<string, string | undefined>>
@@ -53,9 +55,22 @@ export function fromCommandLine(settings: readonly string[]): PropertySource {
         index === 0 ? 'the first --set' : `the --set after ${[...properties.keys()].at(-1)}`
       throw new ConfigError(`Cannot read ${place}: it must have the form key=value`)
     }
-    properties.set(setting.slice(0, at).trim(), setting.slice(at + 1).trim())
+    const key = setting.slice(0, at).trim()
+    properties.set(key, withoutUnit(key, setting.slice(at + 1).trim()))
   }
   return { origin: 'command line', properties }
+}
+
+/** Only the command line takes `7d` and `1GiB`: files and variables stay as Kafka reads them. */
+function withoutUnit(key: string, text: string): string {
+  // An unknown key gets a warning later, whatever its value is.
+  if (brokerConfig(withoutListenerPrefix(key) ?? key) === undefined) return text
+  try {
+    return plainSetting(key, text)
+  } catch (error) {
+    if (!(error instanceof RangeError)) throw error
+    throw new ConfigError(error.message)
+  }
 }
 
 /** One map out of several sources; a later source wins. */

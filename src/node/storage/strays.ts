@@ -46,11 +46,14 @@ export function findStrays(disk: Disk, logDirs: readonly string[]): Stray[] {
 /**
  * Deletes the strays that `choose` returns, where that is safe. A node never uses a `…-stray`
  * directory again, so those can go while it runs. It may take any other back at any time.
+ *
+ * @param dryRun only decides, and deletes nothing
  */
 export async function deleteStrays(
   io: Pick<Io, 'disk' | 'entropy'>,
   logDirs: readonly string[],
   choose: (strays: readonly Stray[]) => readonly Stray[],
+  { dryRun = false } = {},
 ): Promise<StrayDeletion[]> {
   const { disk } = io
   // Check before locking, which creates a file.
@@ -67,7 +70,7 @@ export async function deleteStrays(
       refusal: lastCopies.has(pathOf(stray)) ? LAST_COPY : refusalOf(stray, doubt),
     }))
     for (const { stray, refusal } of deletions) {
-      if (refusal === null) await removePartitionDir(io, stray)
+      if (refusal === null && !dryRun) await removePartitionDir(io, stray)
     }
     return deletions
   } finally {

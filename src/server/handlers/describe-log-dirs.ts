@@ -20,11 +20,15 @@ export const describeLogDirs = defineHandler(DescribeLogDirsApi, {
   async handle(broker, { topics }) {
     const asked: Asked =
       topics === null ? null : new Map(topics.map((t) => [t.topic, new Set(t.partitions)]))
-    await placeAll(broker, asked)
+    const unused = await placeAll(broker, asked)
     const isAsked = ({ topic, partition }: TopicPartition): boolean =>
       asked === null || asked.get(topic)?.has(partition) === true
-    // Both lists in one turn, so that a replica which ends its move meanwhile is in one of them.
-    const copies = [...broker.logs.list(), ...broker.logs.moves.futures()].filter(isAsked)
+    // All lists in one turn, so that a replica which ends its move meanwhile is in one of them.
+    const copies = [
+      ...broker.logs.list(),
+      ...broker.logs.moves.futures(),
+      ...unused.filter(({ topic, partition }) => broker.logs.get(topic, partition) === null),
+    ].filter(isAsked)
     const byDir = Map.groupBy(copies, ({ logDir }) => logDir)
     const results: DirAnswer[] = []
     for (const dir of broker.logs.dirs) {
@@ -44,19 +48,38 @@ export const describeLogDirs = defineHandler(DescribeLogDirsApi, {
 /** The requested partitions by topic; null means all. */
 type Asked = ReadonlyMap<string, ReadonlySet<number>> | null
 
+/** A replica that nobody has used, and the log dir in which its log will be. */
+interface Unused extends TopicPartition {
+  readonly logDir: string
+}
+
 /**
  * Creates the requested logs that do not exist yet. Apache Kafka creates a replica's directory at
  * once; Highwater does so at first use, and this request counts as one.
+ *
+ * A listing of all replicas must not wake thousands of idle partitions, though. If there is only one
+ * log dir to choose from, they are returned instead, to be reported as empty.
  */
-async function placeAll(broker: Broker, asked: Asked): Promise<void> {
-  for (const { id, name, partitions } of broker.image().topics) {
+async function placeAll(broker: Broker, asked: Asked): Promise<Unused[]> {
+  const dirs = broker.logs.dirs.filter(({ holdsPartitions }) => holdsPartitions)
+  const logDir = asked === null && dirs.length === 1 ? dirs[0]?.path : undefined
+  const unused: Unused[] = []
+  for (const topic of broker.image().topics) {
+    const { id, name, partitions } = topic
     const ofTopic = asked?.get(name)
     if (asked !== null && ofTopic === undefined) continue
-    for (const { index } of partitions) {
+    for (const { index, replicas, directories } of partitions) {
       if (ofTopic?.has(index) === false || broker.logs.get(name, index) !== null) continue
-      await placeReplica(broker, id, index)
+      const isIdle =
+        replicas.length === 1 &&
+        replicas[0] === broker.nodeId &&
+        !isGone(broker, directories[0]) &&
+        !broker.partitions.isUnopened(topic, index)
+      if (logDir !== undefined && isIdle) unused.push({ topic: name, partition: index, logDir })
+      else await placeReplica(broker, id, index)
     }
   }
+  return unused
 }
 
 /**
@@ -89,7 +112,7 @@ function isGone({ logs }: Broker, directory: Uuid | undefined): boolean {
 async function describe(
   broker: Broker,
   dir: LogDirStatus,
-  logs: ReadonlyMap<string, (StoredLog | FutureLog)[]>,
+  logs: ReadonlyMap<string, (StoredLog | FutureLog | Unused)[]>,
 ): Promise<DirAnswer> {
   const topics: Array<DirAnswer['topics'][number]> = []
   for (const [name, partitions] of logs) {
@@ -99,7 +122,7 @@ async function describe(
         answers.push(futureAnswer(log))
         continue
       }
-      const sizeBytes = await sizeOf(log)
+      const sizeBytes = 'open' in log ? await sizeOf(log) : 0
       if (sizeBytes !== null) answers.push(partitionAnswer(log.partition, sizeBytes))
     }
     if (answers.length > 0) topics.push({ name, partitions: answers })

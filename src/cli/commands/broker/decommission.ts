@@ -15,9 +15,15 @@ import {
   withCommon,
 } from '../../command-kit.ts'
 import type { CommonOptions } from '../../command-kit.ts'
+import { askFirst, confirmed, withConfirmation } from '../../confirm.ts'
+import type { ConfirmOptions } from '../../confirm.ts'
 import { adviceOn } from '../../decommission/advice.ts'
 import type { Advice } from '../../decommission/advice.ts'
-import { cancelDecommission, Decommission } from '../../decommission/decommission-driver.ts'
+import {
+  cancelDecommission,
+  Decommission,
+  movesToCancel,
+} from '../../decommission/decommission-driver.ts'
 import type { Ending } from '../../decommission/decommission-driver.ts'
 import { isRunning, nextSteps, survey } from '../../decommission/survey.ts'
 import type { Steps, Survey } from '../../decommission/survey.ts'
@@ -25,18 +31,18 @@ import { UsageError } from '../../failure.ts'
 import { oneLine } from '../../output.ts'
 import { planAsJson } from '../../reassign/plan-file.ts'
 import { copyBytesOf } from '../../reassign/planner.ts'
+import { cancellationLosses } from '../../reassign/sizes.ts'
 import { stopSignal } from '../../stop-signal.ts'
 import { balanceOption } from '../reassign/balance-option.ts'
 import type { Balance } from '../reassign/balance-option.ts'
 import { printMoves } from '../reassign/plan.ts'
 import { rateArgument } from '../reassign/rate-argument.ts'
 
-interface DecommissionOptions extends CommonOptions {
+interface DecommissionOptions extends CommonOptions, ConfirmOptions {
   readonly throttle?: number
   readonly balance: Balance
   /** Milliseconds to wait; true means no limit. */
   readonly waitForStop: number | boolean
-  readonly dryRun?: true
   readonly cancel?: true
 }
 
@@ -47,7 +53,7 @@ The command may be interrupted or killed at any point. The moves go on, and the 
 `
 
 export function register(broker: Command): void {
-  withCommon(
+  const command = withCommon(
     broker
       .command('decommission')
       .description('Take a broker away: cordon it, move its replicas, and unregister it')
@@ -72,8 +78,9 @@ export function register(broker: Command): void {
       new Option(
         '--cancel',
         'after an interrupted run: cancel all moves away from the broker, and end its throttle',
-      ).conflicts(['throttle', 'balance', 'waitForStop', 'dryRun']),
+      ).conflicts(['throttle', 'balance', 'waitForStop']),
     )
+  withConfirmation(command)
     .addHelpText('after', HELP)
     .addHelpText(
       'after',
@@ -102,6 +109,10 @@ async function decommission(
   const advice = await adviceOn(client, found)
   for (const warning of advice.warnings) note(warning)
   if (options.dryRun) return printDryRun(found, steps, advice, options)
+  await askFirst(options, () => ({
+    question: `Decommission broker ${id}?`,
+    lines: [workText(found, steps, options)],
+  }))
 
   const { waitForStop, throttle = null } = options
   const job = new Decommission(client, id, {
@@ -143,18 +154,18 @@ function endingText(id: number, ending: Ending): string {
 
 async function printDryRun(
   found: Survey,
-  { moves, underway }: Steps,
+  steps: Steps,
   advice: Advice,
-  { format, throttle }: DecommissionOptions,
+  options: DecommissionOptions,
 ): Promise<void> {
+  const { moves, underway } = steps
   const { id, sizes } = found
-  const copyBytes = copyBytesOf(moves, sizes)
-  if (format === 'json') {
+  if (options.format === 'json') {
     const state = { id, dryRun: true, isRunning: isRunning(found), ...advice }
     return printJson({
       ...state,
       ...planAsJson(moves),
-      copyBytes,
+      copyBytes: copyBytesOf(moves, sizes),
       moving: underway.map(partitionName),
     })
   }
@@ -162,6 +173,16 @@ async function printDryRun(
     await printMoves(moves, sizes)
     printText('')
   }
+  printText(workText(found, steps, options))
+}
+
+function workText(
+  found: Survey,
+  { moves, underway }: Steps,
+  { throttle }: DecommissionOptions,
+): string {
+  const { id, sizes } = found
+  const copyBytes = copyBytesOf(moves, sizes)
   const pace =
     throttle === undefined ? '' : ` with at most ${formatSize(throttle)}/s for each broker`
   const work = [
@@ -170,12 +191,21 @@ async function printDryRun(
     ...(underway.length > 0 ? [`wait for ${underway.length} that are moving already`] : []),
     ...(isRunning(found) ? ['unregister it once it is stopped'] : []),
   ]
-  printText(`Would ${work.join(', ')}`)
+  return `Would ${work.join(', ')}`
 }
 
-async function cancel(client: ClusterClient, id: number, { format }: CommonOptions): Promise<void> {
+async function cancel(
+  client: ClusterClient,
+  id: number,
+  options: DecommissionOptions,
+): Promise<void> {
+  const findLoss = async () => ({
+    question: `Cancel the decommission of broker ${id}?`,
+    lines: await cancellationLosses(client, await movesToCancel(client, id)),
+  })
+  if (!(await confirmed(options, findLoss))) return
   const cancelled = await cancelDecommission(client, id, note)
-  if (format === 'json') return printJson({ id, cancelled })
+  if (options.format === 'json') return printJson({ id, cancelled })
   printText(
     `Cancelled ${cancelled} moves away from broker ${id}. To let it take replicas again: highwater broker uncordon ${id}`,
   )

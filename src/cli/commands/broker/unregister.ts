@@ -1,4 +1,5 @@
 import type { Command } from 'commander'
+import { counted, partitionName, someOf } from '../../../base/index.ts'
 import { brokersWith, listBrokers, unregisterBroker } from '../../../client/admin/index.ts'
 import type { ClusterClient } from '../../../client/index.ts'
 import {
@@ -10,19 +11,22 @@ import {
   withCommon,
 } from '../../command-kit.ts'
 import type { CommonOptions } from '../../command-kit.ts'
+import { confirmed, withConfirmation } from '../../confirm.ts'
+import type { ConfirmOptions, Loss } from '../../confirm.ts'
 import { UsageError } from '../../failure.ts'
 
-interface UnregisterOptions extends CommonOptions {
+interface UnregisterOptions extends CommonOptions, ConfirmOptions {
   readonly force?: true
 }
 
 export function register(broker: Command): void {
-  withCommon(
+  const command = withCommon(
     broker
       .command('unregister')
       .description('Forget a broker that will not come back')
       .argument('<broker>', 'its id', countArgument(0)),
   )
+  withConfirmation(command)
     .option('--force', 'although it is up, or partitions still have replicas on it')
     .addHelpText(
       'after',
@@ -39,11 +43,12 @@ export function register(broker: Command): void {
 async function unregister(
   client: ClusterClient,
   id: number,
-  { force, format }: UnregisterOptions,
+  options: UnregisterOptions,
 ): Promise<void> {
-  if (!force) await checkUnused(client, id)
+  if (!options.force) await checkUnused(client, id)
+  if (!(await confirmed(options, () => lossOf(client, id)))) return
   await unregisterBroker(client, id)
-  if (format === 'json') return printJson({ id, unregistered: true })
+  if (options.format === 'json') return printJson({ id, unregistered: true })
   printText(`Broker ${id} is not registered any more`)
 }
 
@@ -53,10 +58,7 @@ async function unregister(
  */
 async function checkUnused(client: ClusterClient, id: number): Promise<void> {
   const [broker] = brokersWith(await listBrokers(client), [id])
-  const { topics } = await client.metadata(null)
-  const replicas = topics
-    .flatMap(({ partitions }) => partitions)
-    .filter(({ replicaNodes }) => replicaNodes.includes(id)).length
+  const replicas = (await replicasOn(client, id)).length
   const reasons = [
     ...(broker?.isFenced === false ? ['it is up (stop it first)'] : []),
     ...(replicas > 0
@@ -69,4 +71,32 @@ async function checkUnused(client: ClusterClient, id: number): Promise<void> {
   throw new UsageError(
     `Cannot unregister broker ${id}: ${reasons.join(', and ')}; --force does it all the same`,
   )
+}
+
+async function replicasOn(
+  client: ClusterClient,
+  id: number,
+): Promise<Array<{ readonly name: string; readonly isOnly: boolean }>> {
+  const { topics } = await client.metadata(null)
+  return topics.flatMap(({ name, partitions }) =>
+    partitions
+      .filter(({ replicaNodes }) => replicaNodes.includes(id))
+      .map((it) => ({
+        name: partitionName(name ?? '', it.partitionIndex),
+        isOnly: it.replicaNodes.length === 1,
+      })),
+  )
+}
+
+async function lossOf(client: ClusterClient, id: number): Promise<Loss> {
+  // Older clusters do not list a broker that is down, so one that seems unknown may still be registered.
+  const broker = (await listBrokers(client)).find((it) => it.id === id)
+  const state = broker === undefined ? 'not listed' : broker.isFenced ? 'down' : 'up'
+  const lines = [`Would unregister broker ${id}, which is ${state}`]
+  for (const [isOnly, some] of Map.groupBy(await replicasOn(client, id), (it) => it.isOnly)) {
+    const lack = isOnly ? 'without any replica' : 'with one replica less'
+    const names = someOf(some.map(({ name }) => name))
+    lines.push(`Would leave ${counted(some.length, 'partition')} ${lack}: ${names}`)
+  }
+  return { question: `Unregister broker ${id}?`, lines }
 }

@@ -4,14 +4,14 @@ import type { ConfigKind } from '../../../client/admin/index.ts'
 import { alterAndPrint } from '../../alter-command.ts'
 import { examples, runCommand, withCommon } from '../../command-kit.ts'
 import type { CommonOptions } from '../../command-kit.ts'
+import { withConfirmation } from '../../confirm.ts'
+import type { ConfirmOptions } from '../../confirm.ts'
 import { kindArgument } from './kind-argument.ts'
 
-interface DeleteOptions extends CommonOptions {
-  readonly dryRun?: true
-}
+type DeleteOptions = CommonOptions & ConfirmOptions
 
 export function register(config: Command): void {
-  withCommon(
+  const command = withCommon(
     config
       .command('delete')
       .alias('unset')
@@ -20,7 +20,7 @@ export function register(config: Command): void {
       .argument('<name>', "a topic; a group; a broker's id, or default for all brokers")
       .argument('<key...>', 'the keys to set back to their defaults'),
   )
-    .option('--dry-run', 'only check whether it could be done')
+  withConfirmation(command)
     .addHelpText(
       'after',
       examples(

@@ -1,5 +1,5 @@
 import type { Command } from 'commander'
-import { configTarget, describeConfigs } from '../../../client/admin/index.ts'
+import { configTarget, describeConfigs, readableSetting } from '../../../client/admin/index.ts'
 import type { ConfigKind, ConfigValue } from '../../../client/admin/index.ts'
 import type { ClusterClient } from '../../../client/index.ts'
 import {
@@ -11,6 +11,7 @@ import {
   withCommon,
 } from '../../command-kit.ts'
 import type { CommonOptions } from '../../command-kit.ts'
+import { valueToShow } from '../../setting-values.ts'
 import type { Column } from '../../text/table.ts'
 import { kindArgument } from './kind-argument.ts'
 
@@ -57,14 +58,20 @@ async function describe(
   const target = configTarget(kind, name)
   const found = await describeConfigs(client, target, docs)
   const shown = found.filter(({ isDefault }) => all || !isDefault)
-  if (format === 'json') return printJson({ kind, name, configs: shown })
+  if (format === 'json') {
+    const configs = shown.map((it) => ({ ...it, readable: readableSetting(it.name, it.value) }))
+    return printJson({ kind, name, configs })
+  }
   if (shown.length === 0) return printText('Nothing is set; --all shows the defaults')
   await printTable(docs ? [...COLUMNS, DOCS] : COLUMNS, shown)
 }
 
 const COLUMNS: readonly Column<ConfigValue>[] = [
   { title: 'key', cell: ({ name }) => name },
-  { title: 'value', cell: ({ value, isSensitive }) => (isSensitive ? '(secret)' : value) },
+  {
+    title: 'value',
+    cell: ({ name, value, isSensitive }) => (isSensitive ? '(secret)' : valueToShow(name, value)),
+  },
   { title: 'from', cell: ({ source }) => source },
 ]
 

@@ -4,17 +4,18 @@ import type { ConfigKind } from '../../../client/admin/index.ts'
 import { alterAndPrint } from '../../alter-command.ts'
 import { examples, parsePairs, tellingFailure, useClient, withCommon } from '../../command-kit.ts'
 import type { CommonOptions } from '../../command-kit.ts'
+import { withConfirmation } from '../../confirm.ts'
+import type { ConfirmOptions } from '../../confirm.ts'
 import { UsageError } from '../../failure.ts'
 import { kindArgument } from './kind-argument.ts'
 import { readSettingsFile } from './settings-file.ts'
 
-interface SetOptions extends CommonOptions {
+interface SetOptions extends CommonOptions, ConfirmOptions {
   readonly file?: string
-  readonly dryRun?: true
 }
 
 export function register(config: Command): void {
-  withCommon(
+  const command = withCommon(
     config
       .command('set')
       .description('Set configuration values of a topic, a group or a broker')
@@ -22,14 +23,14 @@ export function register(config: Command): void {
       .argument('<name>', "a topic; a group; a broker's id, or default for all brokers")
       .argument('[key=value...]', 'these win over those of --file'),
   )
+  withConfirmation(command)
     .option('--file <file>', 'a properties file with the values, for secrets; - for stdin')
-    .option('--dry-run', 'only check whether it could be done')
     .addHelpText(
       'after',
       examples(
-        'highwater config set topic orders retention.ms=86400000 cleanup.policy=compact,delete',
+        'highwater config set topic orders retention.ms=1d cleanup.policy=compact,delete',
         'highwater config set group workers share.delivery.count.limit=3',
-        'highwater config set broker default log.retention.ms=3600000',
+        'highwater config set broker default log.retention.ms=1h30m log.retention.bytes=10GiB',
         'highwater config set broker 1 --file users.properties',
         'highwater config set broker-logger 1 root=warn quorum=debug',
       ),

@@ -10,15 +10,18 @@ import {
   withCommon,
 } from '../../command-kit.ts'
 import type { CommonOptions } from '../../command-kit.ts'
+import { confirmed, withConfirmation } from '../../confirm.ts'
+import type { ConfirmOptions } from '../../confirm.ts'
 import { UsageError } from '../../failure.ts'
 
 export function register(quorum: Command): void {
-  withCommon(
+  const command = withCommon(
     quorum
       .command('unregister')
       .description('Forget a controller that will not come back, so that it holds up no upgrade')
       .argument('<node>', 'its node.id', countArgument(0)),
   )
+  withConfirmation(command)
     .addHelpText(
       'after',
       examples(
@@ -26,7 +29,7 @@ export function register(quorum: Command): void {
         'highwater quorum unregister 3',
       ),
     )
-    .action((id: number, options: CommonOptions) =>
+    .action((id: number, options: CommonOptions & ConfirmOptions) =>
       runCommand(options, (client) => unregister(client, id, options)),
     )
 }
@@ -34,7 +37,7 @@ export function register(quorum: Command): void {
 async function unregister(
   client: ClusterClient,
   id: number,
-  options: CommonOptions,
+  options: CommonOptions & ConfirmOptions,
 ): Promise<void> {
   const { voters } = await describeQuorum(client)
   // A voter without a registration would hold up every upgrade.
@@ -43,6 +46,11 @@ async function unregister(
       `Cannot unregister controller ${id}: it still votes. Run 'highwater quorum remove-voter ${id}' first`,
     )
   }
+  const lines = [
+    `Would unregister controller ${id}: features may then be raised to levels that it does not know`,
+  ]
+  if (!(await confirmed(options, () => ({ question: `Unregister controller ${id}?`, lines }))))
+    return
   await unregisterController(client, id)
   if (options.format === 'json') return printJson({ id, unregistered: true })
   printText(`Controller ${id} is not registered any more`)

@@ -1,5 +1,5 @@
 import type { Command } from 'commander'
-import { partitionName } from '../../../base/index.ts'
+import { counted, formatSize, partitionName } from '../../../base/index.ts'
 import type { TopicPartition } from '../../../base/index.ts'
 import {
   alterReassignments,
@@ -22,25 +22,29 @@ import {
   withCommon,
 } from '../../command-kit.ts'
 import type { CommonOptions } from '../../command-kit.ts'
+import { confirmed, withConfirmation } from '../../confirm.ts'
+import type { ConfirmOptions, Loss } from '../../confirm.ts'
 import { UsageError } from '../../failure.ts'
 import { printOutcomes } from '../../outcomes.ts'
 import type { Outcome } from '../../outcomes.ts'
 import { oneLine } from '../../output.ts'
 import { readPlan } from '../../reassign/plan-file.ts'
+import { cancellationLosses } from '../../reassign/sizes.ts'
 import { topicSelection } from '../../topic-selection.ts'
 
-interface CancelOptions extends CommonOptions {
+interface CancelOptions extends CommonOptions, ConfirmOptions {
   readonly all?: true
   readonly file?: string
 }
 
 export function register(reassign: Command): void {
-  withCommon(
+  const command = withCommon(
     reassign
       .command('cancel')
       .description('Give up moves: replicas stay where they were')
       .argument('[topic...]', 'topics, or some partitions: orders:0,3,5-7', topicSelection),
   )
+  withConfirmation(command)
     .option('--all', 'every move that is under way')
     .option('--file <plan>', 'those of a plan; - for stdin')
     .addHelpText(
@@ -58,6 +62,7 @@ async function cancel(
   options: CancelOptions,
 ): Promise<void> {
   const partitions = await chosen(client, selections, options)
+  if (!(await confirmed(options, () => lossOf(client, partitions)))) return
   const dirAnswers = await cancelLogDirMoves(client, partitions)
   const changes = (partitions ?? (await listReassignments(client))).map(({ topic, partition }) => ({
     topic,
@@ -77,6 +82,29 @@ async function cancel(
   await releaseThrottle(client, cancelled).catch(noteMissing)
   const brokers = dirAnswers.map(({ broker }) => broker)
   await releaseLogDirThrottle(client, brokers).catch(noteMissing)
+}
+
+async function lossOf(
+  client: ClusterClient,
+  partitions: readonly TopicPartition[] | null,
+): Promise<Loss> {
+  const names = partitions && new Set(partitions.map((it) => partitionName(it)))
+  const moving = (await listReassignments(client)).filter(
+    (it) => names?.has(partitionName(it)) ?? true,
+  )
+  const inDirs = await listLogDirMoves(client, null, partitions, ({ message }) =>
+    note(oneLine(message)),
+  )
+  const lines = [
+    ...(await cancellationLosses(client, moving)),
+    ...inDirs
+      .filter(({ from }) => from !== null)
+      .map(
+        (it) =>
+          `Would cancel the move of ${partitionName(it)} on broker ${it.broker}, and delete the ${formatSize(it.copiedBytes)} copied to ${it.logDir}`,
+      ),
+  ]
+  return { question: `Cancel ${counted(lines.length, 'move')}?`, lines }
 }
 
 type DirAnswer = LogDirMove & { readonly errorCode: number }

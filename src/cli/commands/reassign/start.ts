@@ -26,6 +26,8 @@ import {
   withCommon,
 } from '../../command-kit.ts'
 import type { CommonOptions } from '../../command-kit.ts'
+import { confirmed, withConfirmation } from '../../confirm.ts'
+import type { ConfirmOptions, Loss } from '../../confirm.ts'
 import { printOutcomes } from '../../outcomes.ts'
 import type { Outcome } from '../../outcomes.ts'
 import { oneLine } from '../../output.ts'
@@ -43,7 +45,7 @@ import type { Move, Placement } from '../../reassign/planner.ts'
 import { countOf, untilMoved } from '../../reassign/wait.ts'
 import { rateArgument } from './rate-argument.ts'
 
-interface StartOptions extends CommonOptions {
+interface StartOptions extends CommonOptions, ConfirmOptions {
   readonly throttle?: number
   readonly logDirThrottle?: number
   readonly saveRollback?: string
@@ -53,12 +55,13 @@ interface StartOptions extends CommonOptions {
 }
 
 export function register(reassign: Command): void {
-  withCommon(
+  const command = withCommon(
     reassign
       .command('start')
       .description('Start moving replicas as a plan says')
       .argument('<file>', "of 'reassign plan --format json' or of Kafka's own tool; - for stdin"),
   )
+  withConfirmation(command)
     .option(
       '--throttle <rate>',
       'bytes per second that each broker may copy; it stays until reassign throttle none, or the end of --wait',
@@ -100,6 +103,7 @@ async function start(client: ClusterClient, file: string, options: StartOptions)
       `${others.length} partitions are moving already; wait for them, or use --additional`,
     )
   }
+  if (!(await confirmed(options, () => lossOf(moves, others)))) return
   const upIds = (await client.metadata([])).brokers.map(({ nodeId }) => nodeId)
   const { asked: wantedDirs, skipped } = dirsToAsk(moves, upIds)
   for (const id of brokersOf(skipped))
@@ -136,6 +140,19 @@ async function start(client: ClusterClient, file: string, options: StartOptions)
     }))
     printOutcomes('json', 'partitions', withEnd)
   }
+}
+
+/** A replica that moves is copied before it is deleted, so only a lower replication factor loses a copy. */
+function lossOf(moves: readonly Move[], others: readonly Reassignment[]): Loss {
+  const adding = new Map(others.map((it) => [partitionName(it), it.adding]))
+  const lines = moves.flatMap(({ replicas, ...move }) => {
+    const name = partitionName(move)
+    const from = move.from.filter((id) => !adding.get(name)?.includes(id))
+    if (replicas.length >= from.length) return []
+    const dropped = from.filter((id) => !replicas.includes(id)).join(', ')
+    return `Would leave ${name} with ${replicas.length} of its ${from.length} replicas, and delete the copy on broker ${dropped}`
+  })
+  return { question: 'Start the plan?', lines }
 }
 
 /** Adds each partition's current replicas to the plan. Throws KafkaError, ArgumentError. */

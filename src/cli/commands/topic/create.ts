@@ -15,6 +15,7 @@ import {
 import type { CommonOptions } from '../../command-kit.ts'
 import { printOutcomes } from '../../outcomes.ts'
 import type { Outcome } from '../../outcomes.ts'
+import { valueToSend } from '../../setting-values.ts'
 
 interface CreateOptions extends CommonOptions {
   readonly partitions?: number
@@ -45,6 +46,7 @@ export function register(topic: Command): void {
       examples(
         'highwater topic create orders',
         'highwater topic create orders payments -p 6 -r 3',
+        'highwater topic create events -c retention.ms=7d -c retention.bytes=1GiB',
         'highwater topic create users -c cleanup.policy=compact -c min.insync.replicas=2',
       ),
     )
@@ -59,7 +61,9 @@ async function create(
   options: CreateOptions,
 ): Promise<void> {
   const { partitions, replicas: replicationFactor } = options
-  const configs = parsePairs(options.config ?? [])
+  const configs = parsePairs(options.config ?? []).map(
+    ([key, text]) => [key, valueToSend(key, text, `create topic '${names.join("', '")}'`)] as const,
+  )
   const topics = await createTopics(
     await client.controller(),
     [...new Set(names)].map((name) => ({ name, partitions, replicationFactor, configs })),

@@ -1,23 +1,28 @@
 import type { Command } from 'commander'
-import { deleteTopics } from '../../../client/admin/index.ts'
+import { counted } from '../../../base/index.ts'
+import { deleteTopics, topicLosses } from '../../../client/admin/index.ts'
+import { KafkaError } from '../../../client/index.ts'
 import type { ClusterClient } from '../../../client/index.ts'
 import { errorCodes } from '../../../protocol/index.ts'
-import { examples, runCommand, withCommon } from '../../command-kit.ts'
+import { examples, noteMissing, runCommand, withCommon } from '../../command-kit.ts'
 import type { CommonOptions } from '../../command-kit.ts'
+import { confirmed, withConfirmation } from '../../confirm.ts'
+import type { ConfirmOptions, Loss } from '../../confirm.ts'
 import { printOutcomes } from '../../outcomes.ts'
 
-interface DeleteOptions extends CommonOptions {
+interface DeleteOptions extends CommonOptions, ConfirmOptions {
   readonly ifExists?: true
 }
 
 export function register(topic: Command): void {
-  withCommon(
+  const command = withCommon(
     topic
       .command('delete')
       .alias('rm')
       .description('Delete topics with all their records')
       .argument('<topic...>', 'the topics to delete'),
   )
+  withConfirmation(command)
     .option('--if-exists', 'a missing topic is no failure')
     .addHelpText(
       'after',
@@ -25,7 +30,10 @@ export function register(topic: Command): void {
     )
     .addHelpText(
       'after',
-      examples('highwater topic delete orders', 'highwater topic delete a b c --if-exists'),
+      examples(
+        'highwater topic delete orders --dry-run',
+        'highwater topic delete a b c --if-exists --yes',
+      ),
     )
     .action((names: string[], options: DeleteOptions) =>
       runCommand(options, (client) => remove(client, [...new Set(names)], options)),
@@ -35,8 +43,10 @@ export function register(topic: Command): void {
 async function remove(
   client: ClusterClient,
   names: readonly string[],
-  { format, ifExists }: DeleteOptions,
+  options: DeleteOptions,
 ): Promise<void> {
+  const { format, ifExists } = options
+  if (!(await confirmed(options, () => lossOf(client, names, options)))) return
   const topics = names.map((name) => ({ name }))
   const responses = await deleteTopics(await client.controller(), topics)
   const outcomes = responses.map(({ name, errorCode, errorMessage }) => {
@@ -51,4 +61,24 @@ async function remove(
     }
   })
   printOutcomes(format, 'topics', outcomes)
+}
+
+async function lossOf(
+  client: ClusterClient,
+  names: readonly string[],
+  { dryRun, ifExists }: DeleteOptions,
+): Promise<Loss> {
+  const { topics } = await client.metadata(names)
+  const existing = topics.filter(({ partitions }) => partitions.length > 0)
+  // Without a dry run, the deletion itself tells of the others.
+  for (const { name, errorCode } of dryRun ? topics.filter((it) => !existing.includes(it)) : []) {
+    if (errorCode === errorCodes.UNKNOWN_TOPIC_OR_PARTITION && ifExists) continue
+    noteMissing(new KafkaError(errorCode, `delete topic '${name ?? ''}'`))
+  }
+  const losses = await topicLosses(client, existing)
+  return {
+    question: `Delete ${counted(losses.length, 'topic')}?`,
+    lines: losses.map(({ sentence }) => sentence),
+    details: { topics: losses.map(({ sentence: _, ...facts }) => facts) },
+  }
 }

@@ -27,6 +27,7 @@ import {
 } from '../../command-kit.ts'
 import type { CommonOptions, HttpOptions } from '../../command-kit.ts'
 import { oneLine } from '../../output.ts'
+import { valueToShow } from '../../setting-values.ts'
 import type { Column } from '../../text/table.ts'
 import { COMPACTION_COLUMNS, compactionOf } from './compaction-table.ts'
 import type { CompactionRow } from './compaction-table.ts'
@@ -116,7 +117,7 @@ async function describe(
     if (index > 0) printText('')
     printText(`Topic ${topic.name}, id ${topic.topicId}`)
     for (const [key, value] of Object.entries(topic.configs ?? {}))
-      printText(oneLine(`  ${key}=${value ?? ''}`))
+      printText(oneLine(`  ${key}=${valueToShow(key, value) ?? ''}`))
     await printTable(COLUMNS, topic.partitions)
     if (topic.compaction?.[0] !== undefined) await printTable(COMPACTION_COLUMNS, topic.compaction)
     if (topic.replicas !== undefined) await printTable(REPLICA_COLUMNS, topic.replicas)

@@ -1,17 +1,24 @@
 import type { Command } from 'commander'
 import { partitionName } from '../../../base/index.ts'
-import { electLeaders, selectedPartitions } from '../../../client/admin/index.ts'
+import type { TopicPartition } from '../../../base/index.ts'
+import {
+  electLeaders,
+  selectedPartitions,
+  uncleanElectionLosses,
+} from '../../../client/admin/index.ts'
 import type { ElectionResult } from '../../../client/admin/index.ts'
-import type { ClusterClient, TopicSelection } from '../../../client/index.ts'
+import type { ClusterClient, TopicMetadata, TopicSelection } from '../../../client/index.ts'
 import { errorCodes } from '../../../protocol/index.ts'
 import { examples, printText, runCommand, withCommon } from '../../command-kit.ts'
 import type { CommonOptions } from '../../command-kit.ts'
+import { confirmed, withConfirmation } from '../../confirm.ts'
+import type { ConfirmOptions, Loss } from '../../confirm.ts'
 import { UsageError } from '../../failure.ts'
 import { printOutcomes } from '../../outcomes.ts'
 import type { Outcome } from '../../outcomes.ts'
 import { topicSelection } from '../../topic-selection.ts'
 
-interface ElectOptions extends CommonOptions {
+interface ElectOptions extends CommonOptions, ConfirmOptions {
   readonly all?: true
   readonly unclean?: true
   readonly acceptDataLoss?: true
@@ -23,12 +30,13 @@ whose replicas in sync will come back: another replica becomes leader, and what 
 `
 
 export function register(topic: Command): void {
-  withCommon(
+  const command = withCommon(
     topic
       .command('elect-leaders')
       .description('Give partitions back to their preferred leaders')
       .argument('[topic...]', 'topics, or some partitions: orders:0,3,5-7', topicSelection),
   )
+  withConfirmation(command)
     .option('--all', 'every partition')
     .option('--unclean', 'elect any replica that is alive where there is no leader')
     .option('--accept-data-loss', 'what --unclean asks for')
@@ -38,6 +46,7 @@ export function register(topic: Command): void {
       examples(
         'highwater topic elect-leaders --all                                 after a rolling restart',
         'highwater topic elect-leaders orders:0,1',
+        'highwater topic elect-leaders --all --unclean --dry-run',
         'highwater topic elect-leaders orders:3 --unclean --accept-data-loss',
       ),
     )
@@ -53,17 +62,47 @@ async function elect(
 ): Promise<void> {
   check(selections, options)
   const chosen = options.all ? null : await selectedPartitions(client, selections)
+  const mayLose = options.unclean || options.dryRun
+  if (mayLose && !(await confirmed(options, () => lossOf(client, chosen, options)))) return
   const type = options.unclean ? 'unclean' : 'preferred'
   const outcomes = (await electLeaders(await client.controller(), type, chosen)).map(outcomeOf)
   printOutcomes(options.format, 'partitions', outcomes)
   if (options.format === 'text' && outcomes.length === 0) printText('No election was needed')
 }
 
+/** An election of preferred leaders loses nothing, so only its dry run comes here. */
+async function lossOf(
+  client: ClusterClient,
+  chosen: readonly TopicPartition[] | null,
+  { unclean }: ElectOptions,
+): Promise<Loss> {
+  const names = chosen && new Set(chosen.map((it) => partitionName(it)))
+  const metadata = await client.metadata(chosen && [...new Set(chosen.map(({ topic }) => topic))])
+  const topics = metadata.topics.map((topic) => ({
+    ...topic,
+    partitions: topic.partitions.filter(
+      ({ partitionIndex }) => names?.has(partitionName(topic.name ?? '', partitionIndex)) ?? true,
+    ),
+  }))
+  const lines = unclean
+    ? uncleanElectionLosses(topics, metadata.brokers)
+    : topics.flatMap(handovers)
+  return { question: 'Elect these leaders?', lines }
+}
+
+function handovers({ name, partitions }: TopicMetadata): string[] {
+  return partitions.flatMap(({ partitionIndex, leaderId, replicaNodes: [first = -1], isrNodes }) =>
+    first !== leaderId && isrNodes.includes(first)
+      ? `Would let broker ${first} lead ${partitionName(name ?? '', partitionIndex)} again, which loses nothing`
+      : [],
+  )
+}
+
 function check(
   selections: readonly TopicSelection[],
-  { all, unclean, acceptDataLoss }: ElectOptions,
+  { all, unclean, acceptDataLoss, dryRun }: ElectOptions,
 ): void {
-  if (unclean && !acceptDataLoss) {
+  if (unclean && !acceptDataLoss && !dryRun) {
     throw new UsageError(
       'Cannot elect unclean leaders: records that were acknowledged may be lost; add --accept-data-loss to accept that',
     )

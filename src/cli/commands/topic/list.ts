@@ -1,15 +1,27 @@
 import type { Command } from 'commander'
+import { formatSize } from '../../../base/index.ts'
+import { topicSizes } from '../../../client/admin/index.ts'
 import type { ClusterClient, TopicMetadata } from '../../../client/index.ts'
-import { examples, printJson, printTable, runCommand, withCommon } from '../../command-kit.ts'
+import { examples, note, printJson, printTable, runCommand, withCommon } from '../../command-kit.ts'
 import type { CommonOptions } from '../../command-kit.ts'
+import { oneLine } from '../../output.ts'
+import type { Column } from '../../text/table.ts'
 
 interface ListOptions extends CommonOptions {
   readonly internal?: true
+  readonly size: boolean
 }
 
+const HELP = `
+SIZE is one copy of the records, and ALL-REPLICAS what all copies take on the brokers' disks. They need DESCRIBE on the
+cluster, and are unknown while a broker that they count is down.
+`
+
 export function register(topic: Command): void {
-  withCommon(topic.command('list').alias('ls').description('List topics'))
+  withCommon(topic.command('list').alias('ls').description('List topics and their sizes'))
     .option('--internal', 'also internal topics, such as __consumer_offsets')
+    .option('--no-size', 'leave the sizes out, and ask only one broker')
+    .addHelpText('after', HELP)
     .addHelpText(
       'after',
       examples(
@@ -22,29 +34,53 @@ export function register(topic: Command): void {
 }
 
 async function list(client: ClusterClient, options: ListOptions): Promise<void> {
-  const { topics } = await client.metadata(null)
-  const shown = topics
-    .filter(({ isInternal }) => options.internal || !isInternal)
-    .map(summaryOf)
+  const all = (await client.metadata(null)).topics
+  const topics = all.filter(({ isInternal }) => options.internal || !isInternal)
+  const problems: Error[] = []
+  const sizes = options.size
+    ? await topicSizes(client, topics, (error) => problems.push(error), { areAll: true })
+    : null
+  const rows = topics
+    .map((topic) => {
+      const { sizeBytes = null, allReplicasBytes = null } = sizes?.get(topic.name ?? '') ?? {}
+      return { ...summaryOf(topic), ...(sizes && { sizeBytes, allReplicasBytes }) }
+    })
     .sort((a, b) => (a.name < b.name ? -1 : 1))
-  if (options.format === 'json') return printJson({ topics: shown })
-  await printTable(
-    [
-      { title: 'name', cell: ({ name }) => name },
-      { title: 'partitions', align: 'right', cell: ({ partitions }) => partitions },
-      { title: 'replicas', align: 'right', cell: ({ replicas }) => replicas },
-    ],
-    shown,
-  )
+  if (options.format === 'json') printJson({ topics: rows })
+  else await printTable(sizes === null ? COLUMNS : [...COLUMNS, ...SIZE_COLUMNS], rows)
+  // A missing right is refused by every broker, so one reason of each kind is enough.
+  for (const [first] of Map.groupBy(problems, (it) => ('code' in it ? it.code : it.name)).values())
+    note(oneLine(`sizes are unknown: ${first?.message}`))
 }
 
-function summaryOf({ name, topicId, isInternal, partitions }: TopicMetadata): {
-  name: string
-  topicId: string
-  partitions: number
-  replicas: number
-  isInternal: boolean
-} {
+interface Row {
+  readonly name: string
+  readonly topicId: string
+  readonly partitions: number
+  readonly replicas: number
+  readonly isInternal: boolean
+  /** Null: not known. Missing with `--no-size`. */
+  readonly sizeBytes?: number | null
+  readonly allReplicasBytes?: number | null
+}
+
+function summaryOf({ name, topicId, isInternal, partitions }: TopicMetadata): Row {
   const replicas = Math.max(0, ...partitions.map(({ replicaNodes }) => replicaNodes.length))
   return { name: name ?? '', topicId, partitions: partitions.length, replicas, isInternal }
+}
+
+const COLUMNS: readonly Column<Row>[] = [
+  { title: 'name', cell: ({ name }) => name },
+  { title: 'partitions', align: 'right', cell: ({ partitions }) => partitions },
+  { title: 'replicas', align: 'right', cell: ({ replicas }) => replicas },
+]
+
+const SIZE_COLUMNS: readonly Column<Row>[] = [
+  { title: 'size', align: 'right', cell: ({ sizeBytes }) => sizeWord(sizeBytes) },
+  { title: 'all-replicas', align: 'right', cell: (row) => sizeWord(row.allReplicasBytes) },
+]
+
+/** One word, so that a script can split the line at its blanks. */
+function sizeWord(sizeBytes: number | null = null): string {
+  return sizeBytes === null ? 'unknown' : formatSize(sizeBytes).replace(' ', '')
 }

@@ -1,0 +1,24 @@
+/** Settings with units, where the commands read and show them. */
+import { plainSetting, readableSetting } from '../client/admin/index.ts'
+import { KafkaError } from '../client/index.ts'
+import { errorCodes } from '../protocol/index.ts'
+
+/**
+ * Turns `7d` or `1GiB` into Kafka's number. A bad value fails in the way of one that the cluster refuses.
+ *
+ * @param action worded to follow "Cannot"
+ */
+export function valueToSend(key: string, text: string, action: string): string {
+  try {
+    return plainSetting(key, text)
+  } catch (error) {
+    if (!(error instanceof RangeError)) throw error
+    throw new KafkaError(errorCodes.INVALID_CONFIG, action, error.message)
+  }
+}
+
+/** `604800000 (7d)` on a terminal. A pipe or a file gets the bare value, which scripts compare. */
+export function valueToShow(key: string, value: string | null): string | null {
+  const readable = process.stdout.isTTY ? readableSetting(key, value) : null
+  return readable === null ? value : `${value} (${readable})`
+}
