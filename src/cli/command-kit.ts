@@ -110,7 +110,12 @@ function addressesOf(bootstrap: string): ReturnType<typeof parseBootstrap> {
 }
 
 /** The refusals that {@link noteMissing} has told, until {@link useClient} looks at them. */
-const noted: KafkaError[] = []
+const noted: Array<Pick<KafkaError, 'code' | 'action'>> = []
+
+/** For a topic that was not found although the cluster refused nothing: it gets the nearest name too. */
+export function mayBeMisspelt(topic: string): void {
+  noted.push({ code: 'UNKNOWN_TOPIC_OR_PARTITION', action: `find topic '${topic}'` })
+}
 
 /**
  * Runs `body` with a client that is closed afterwards. If the cluster did not know a topic or a group,
@@ -127,14 +132,13 @@ export async function useClient<T>(
   const keepAlive = setInterval(() => {}, HOUR_MS)
   try {
     const result = await body(client, cluster)
-    for (const question of await suggestions(client, options, noted.splice(0))) note(question)
+    for (const question of await suggestions(client, options)) note(question)
     return result
   } catch (error) {
     const told = await withSecurityAdvice(error, client)
-    if (told instanceof KafkaError) {
-      const questions = await suggestions(client, options, [...noted.splice(0), told])
-      told.message = [told.message, ...questions].join('\n')
-    }
+    if (told instanceof KafkaError) noted.push(told)
+    if (told instanceof KafkaError || told instanceof UsageError)
+      told.message = [told.message, ...(await suggestions(client, options))].join('\n')
     throw told
   } finally {
     await client.close()
@@ -145,8 +149,8 @@ export async function useClient<T>(
 async function suggestions(
   client: ClusterClient,
   { isKafkaScript }: ClusterOptions,
-  refusals: readonly KafkaError[],
 ): Promise<string[]> {
+  const refusals = noted.splice(0)
   if (refusals.length === 0 || isKafkaScript) return []
   const { suggestNames } = await import('./nearest-names.ts')
   return suggestNames(client, refusals)

@@ -383,6 +383,16 @@ describe('DescribeLogDirs', () => {
     ])
   })
 
+  test('lists idle partitions as empty without creating their logs', async () => {
+    await createTopic('dirs-idle')
+    const { results } = await client.send(DescribeLogDirsRequest, DescribeLogDirsResponse, {
+      topics: null,
+    })
+    const idle = results[0]?.topics.find(({ name }) => name === 'dirs-idle')
+    expect(idle?.partitions).toMatchObject([{ partitionIndex: 0, partitionSize: 0 }])
+    expect(existsSync(join(dir, 'dirs-idle-0'))).toBe(false)
+  })
+
   test('leaves out what was not asked for and what does not exist', async () => {
     await createTopic('dirs', 2)
     await produce('dirs', { records: batchOf(['a']) })

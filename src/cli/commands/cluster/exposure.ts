@@ -15,6 +15,7 @@ import {
   examples,
   failPartly,
   httpOption,
+  mayBeMisspelt,
   note,
   printJson,
   printTable,
@@ -72,6 +73,9 @@ async function show(client: ClusterClient, options: ExposureOptions): Promise<vo
     disks,
     http,
   })
+  for (const topic of topics ?? []) {
+    if (!partitions.some((it) => it.topic === topic)) mayBeMisspelt(topic)
+  }
   const cluster = sumOf(partitions)
   const { backup, unarchived } = await measureBackup(client, nodes, topics)
   const loss = allDisksLost(backup, unarchived)
