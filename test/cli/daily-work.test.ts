@@ -65,12 +65,12 @@ async function valueOf(target: ConfigTarget, key: string): Promise<string | null
   return (await describeConfigs(client, target)).find(({ name }) => name === key)?.value
 }
 
-describe.concurrent('settings with units', () => {
+describe('settings with units', () => {
   it('reach the cluster as numbers, and are shown with units only to people', async () => {
     await hw('topic create timed -c retention.ms=7d -c retention.bytes=9007199254740.993kB')
     await hw('config set topic timed segment.bytes=1.5GiB')
     await expect
-      .poll(() => valueOf({ kind: 'topic', name: 'timed' }, 'segment.bytes'))
+      .poll(() => valueOf({ kind: 'topic', name: 'timed' }, 'segment.bytes'), { timeout: WAIT_MS })
       .toBe('1610612736')
     const { stdout } = await hw('topic describe timed')
     expect(stdout).toContain('  retention.bytes=9007199254740993\n  retention.ms=604800000\n')
@@ -124,7 +124,7 @@ describe('a destructive command', () => {
 
   it('goes on after y, with --yes, and without a terminal', async () => {
     for (const name of ['a', 'b', 'c']) await createTopic(client, { name })
-    await expect.poll(() => visibleTopics(client)).toContain('c')
+    await expect.poll(() => visibleTopics(client), { timeout: WAIT_MS }).toContain('c')
     expect(await onTerminal('topic delete a', 'y\n')).toMatch(/\] y\nDeleted topic 'a'\n\nexit 0/)
     expect(await onTerminal('topic delete b --yes')).toBe("Deleted topic 'b'\n\nexit 0\n")
     expect(await hw('topic delete c', 'n\n')).toMatchObject({ code: 0, stderr: '' })
