@@ -91,14 +91,13 @@ it('topic list counts one copy and all replicas, in words after the first three'
   expect(stdout).toMatch(/^orders +1 +2 +3(\.\d)?KiB +6(\.\d)?KiB$/m)
 })
 
-it.concurrent.each([
-  'consume ordres -e',
-  'topic delete ordres',
-  'explain durability -t ordres',
-])('%s names the nearest topic', async (line) => {
-  const { code, stderr } = await hw(line)
-  expect([code, stderr]).toEqual([1, expect.stringContaining("Did you mean topic 'orders'")])
-})
+it.concurrent.each(['consume ordres -e', 'topic delete ordres', 'explain durability -t ordres'])(
+  '%s names the nearest topic',
+  async (line) => {
+    const { code, stderr } = await hw(line)
+    expect([code, stderr]).toEqual([1, expect.stringContaining("Did you mean topic 'orders'")])
+  },
+)
 
 describe('a destructive command', () => {
   const LOSS = /^Would delete topic 'orders': 3 records \(3(\.\d)? KiB\) in 1 partition/

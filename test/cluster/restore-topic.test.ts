@@ -296,6 +296,7 @@ describe('the point', () => {
     await scene.restore({ timeMs: without.timeMs })
     expect(scene.bytesOn(1)).toEqual(old)
     await expect(scene.restore({ topic: 'none' })).rejects.toMatchObject({ code: 'NOT_IN_BACKUP' })
+    await expect(scene.restore({ topic: 'ordres' })).rejects.toThrow("Did you mean topic 'orders'?")
     const internal = scene.restore({ as: '__consumer_offsets' })
     await expect(internal).rejects.toMatchObject({ code: 'INTERNAL_TOPIC' })
   })

@@ -2,6 +2,7 @@
 import { isDamage } from '../../archive/index.ts'
 import type { ArchiveReader, Point } from '../../archive/index.ts'
 import { isoTime } from '../../base/index.ts'
+import { nearestName } from '../../client/admin/index.ts'
 import { partitionOfLog } from '../names.ts'
 import { TopicRestoreError } from './error.ts'
 
@@ -34,16 +35,26 @@ export async function choosePoint(
   { topic, timeMs, pointId, mayBeInexact = false }: Wish,
   liveId: string | null,
 ): Promise<Point> {
+  const seen = new Set<string>()
+  const has = (point: Point, otherThan: string | null): boolean => {
+    for (const log of point.logs.keys()) seen.add(log)
+    return hasOther(point, topic, otherThan)
+  }
   const refuse = (why: string): never => {
-    throw new TopicRestoreError('NOT_IN_BACKUP', topic, why)
+    const near = nearestName(
+      topic,
+      [...seen].flatMap((log) => partitionOfLog(log)?.topic ?? []),
+    )
+    const hint = near === null ? '' : `. Did you mean topic '${near}'?`
+    throw new TopicRestoreError('NOT_IN_BACKUP', topic, why + hint)
   }
   if (pointId !== undefined) {
     const { point } = await reader.choose({ id: pointId, mayBeInexact })
     const loaded = await reader.load(point.id)
-    return topicIdIn(loaded, topic) === null ? refuse(`point ${pointId} does not have it`) : loaded
+    return has(loaded, null) ? loaded : refuse(`point ${pointId} does not have it`)
   }
   const find = (otherThan: string | null, isAny = mayBeInexact): Promise<Point | null> =>
-    reader.findNewest((point) => hasOther(point, topic, otherThan), {
+    reader.findNewest((point) => has(point, otherThan), {
       mayBeInexact: isAny,
       ...(timeMs !== undefined && { timeMs }),
     })
