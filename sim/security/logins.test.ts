@@ -187,7 +187,7 @@ test.each<[string, Record<string, string>]>([
     'sasl.server.callback.handler.class',
     { 'listener.name.in.plain.sasl.server.callback.handler.class': 'Ldap' },
   ],
-  ['connections.max.reauth.ms', { 'listener.name.in.plain.connections.max.reauth.ms': '1h' }],
+  ['connections.max.reauth.ms', { 'listener.name.in.plain.connections.max.reauth.ms': 'hourly' }],
   ['principal.builder.class', { 'principal.builder.class': 'Own' }],
   [
     'without sasl.oauthbearer.jwks.endpoint.url',

@@ -38,11 +38,13 @@ export function recordsIn(
 }
 
 export interface TopicLoss {
-  readonly name: string
-  readonly partitions: number
-  /** Null: not known. */
-  readonly records: number | null
-  readonly sizeBytes: number | null
+  readonly facts: {
+    readonly name: string
+    readonly partitions: number
+    /** Null: not known. */
+    readonly records: number | null
+    readonly sizeBytes: number | null
+  }
   readonly sentence: string
 }
 
@@ -62,7 +64,7 @@ export async function topicLosses(
     const howMany = records === null ? 'an unknown number of records' : counted(records, 'record')
     const size = sizeBytes === null ? '' : ` (${formatSize(sizeBytes)})`
     const sentence = `Would delete topic '${name}': ${howMany}${size} in ${counted(partitions, 'partition')}, its settings, and the groups' offsets in it`
-    return { name, partitions, records, sizeBytes, sentence }
+    return { facts: { name, partitions, records, sizeBytes }, sentence }
   })
 }
 

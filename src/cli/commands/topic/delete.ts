@@ -79,6 +79,6 @@ async function lossOf(
   return {
     question: `Delete ${counted(losses.length, 'topic')}?`,
     lines: losses.map(({ sentence }) => sentence),
-    details: { topics: losses.map(({ sentence: _, ...facts }) => facts) },
+    details: { topics: losses.map(({ facts }) => facts) },
   }
 }
