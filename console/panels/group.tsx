@@ -2,6 +2,7 @@
 import { IfAllowed } from '../parts/actions.tsx'
 import { Chart } from '../parts/chart.tsx'
 import { Search } from '../parts/controls.tsx'
+import { LagChart } from '../parts/last-hour.tsx'
 import { More, Table } from '../parts/table.tsx'
 import { Lead, Loaded, Mark } from '../parts/text.tsx'
 import { TopicLink } from '../parts/topic-frame.tsx'
@@ -44,7 +45,11 @@ function Details({ group, ...value }: Group & { group: string }) {
         {queue && <QueueSummary {...queue} />}
       </Lead>
       <div class="columns">
-        <Chart title={queue ? 'Backlog' : 'Lag'} samples={samples} />
+        {queue ? (
+          <Chart title="Backlog" samples={samples} />
+        ) : (
+          <LagChart group={group} samples={samples} />
+        )}
         <Members {...value} />
       </div>
       <Waits {...value} />

@@ -1,8 +1,10 @@
+import { StartAgain } from '../parts/start-again.tsx'
 import { Table } from '../parts/table.tsx'
 import { Lead, Loaded, Mark, Time, Unknown } from '../parts/text.tsx'
 import type { NodeRow } from '../state/contract.ts'
 import { count, duration, number, size } from '../state/format.ts'
 import { useLive } from '../state/live.ts'
+import { href } from '../state/route.ts'
 
 const TONES = { up: 'calm', unknown: 'warn', down: 'bad' } as const
 
@@ -17,6 +19,7 @@ export function Nodes() {
               title={`${up} of ${count(rows.length, 'node is', 'nodes are')} up.`}
               tone={up < rows.length ? 'bad' : 'calm'}
             >
+              <StartAgain nodes={rows.filter((it) => it.state === 'down').map((it) => it.id)} />
               <p class="soft">
                 Brokers store records. Controllers decide which broker leads each partition.
               </p>
@@ -26,19 +29,26 @@ export function Nodes() {
             <h2>Log directories</h2>
             <Table
               label="Log directories"
+              orderParam="dirs"
               rows={rows.flatMap(({ id, logDirs }) => logDirs.map((dir) => ({ id, ...dir })))}
               columns={[
-                ['Node', (it) => it.id],
-                ['Path', (it) => it.path, 'code'],
+                ['Node', (it) => it.id, undefined, (it) => it.id],
+                ['Path', (it) => it.path, 'code', (it) => it.path],
+                ['State', dirState, 'word', (it) => it.failure],
+                ['Free', (it) => size(it.freeBytes), 'number', (it) => it.freeBytes],
+                ['Flushes', (it) => number(it.flushes), 'number', (it) => it.flushes],
                 [
-                  'State',
-                  (it) => <Mark tone={it.failure ? 'bad' : 'calm'}>{it.failure ?? 'works'}</Mark>,
-                  'word',
+                  'Mean flush',
+                  (it) => meanFlush([it]),
+                  'number',
+                  (it) => it.flushSumMs / it.flushes || null,
                 ],
-                ['Free', (it) => size(it.freeBytes), 'number'],
-                ['Flushes', (it) => number(it.flushes), 'number'],
-                ['Mean flush', (it) => meanFlush([it]), 'number'],
-                ['Last flush', (it) => <Time ms={it.flushedAtMs ?? -1} />, 'number'],
+                [
+                  'Last flush',
+                  (it) => <Time ms={it.flushedAtMs ?? -1} />,
+                  'number',
+                  (it) => it.flushedAtMs,
+                ],
               ]}
             />
           </>
@@ -46,6 +56,10 @@ export function Nodes() {
       }}
     </Loaded>
   )
+}
+
+export function dirState({ failure }: NodeRow['logDirs'][number]) {
+  return <Mark tone={failure ? 'bad' : 'calm'}>{failure ?? 'works'}</Mark>
 }
 
 /** What the tables leave out. */
@@ -68,15 +82,21 @@ export function NodeTable({
     <Table
       label="Nodes"
       rows={rows}
+      keyOf={(it) => it.id}
       columns={[
-        ['Node', (it) => it.id],
-        ['Rack', (it) => it.rack ?? '–', 'word'],
-        ['State', (it) => <Mark tone={TONES[it.state]}>{it.state}</Mark>, 'word'],
+        [
+          'Node',
+          ({ id }) => <a href={href('node', { node: id })}>node {id}</a>,
+          'word',
+          (it) => it.id,
+        ],
+        ['Rack', (it) => it.rack ?? '–', 'word', (it) => it.rack],
+        ['State', (it) => <Mark tone={TONES[it.state]}>{it.state}</Mark>, 'word', (it) => it.state],
         !isBrief && ['Roles', (it) => it.roles.join(', ')],
         !isBrief && ['Kafka address', (it) => it.address ?? '–', 'code'],
-        !isBrief && ['Version', (it) => it.version ?? 'unknown'],
+        !isBrief && ['Version', (it) => it.version ?? 'unknown', undefined, (it) => it.version],
         !isBrief && rows.length > 1 && ['Clock, relative to this console', clockText, 'number'],
-        ['Partitions led', (it) => number(it.leads), 'number'],
+        ['Partitions led', (it) => number(it.leads), 'number', (it) => it.leads],
         isBrief && ['Mean flush', (it) => meanFlush(it.logDirs), 'number'],
       ]}
     />

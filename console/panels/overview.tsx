@@ -1,6 +1,8 @@
 /** One sentence on the cluster: the worst thing and its remedy, or that all is well. */
 import { FlushButton } from '../parts/actions.tsx'
 import { AllDisksLost } from '../parts/all-disks.tsx'
+import { TrafficCharts } from '../parts/last-hour.tsx'
+import { StartAgain } from '../parts/start-again.tsx'
 import { Table } from '../parts/table.tsx'
 import { Lead, Loaded, Mark, Problem, Unknown } from '../parts/text.tsx'
 import { ask, useTask } from '../state/calls.ts'
@@ -35,6 +37,7 @@ export function Overview() {
           <Loaded live={nodes}>{(rows) => <NodeTable rows={rows} isBrief />}</Loaded>
         </section>
       </div>
+      <TrafficCharts />
       <AllDisksLost />
       {findings.value && (
         <>
@@ -69,6 +72,7 @@ function Headline({
       <p>
         <strong>Remedy:</strong> {remedy}.
       </p>
+      <StartAgain nodes={downNodes} />
       <p>{sentence}</p>
       <FlushButton />
     </Lead>

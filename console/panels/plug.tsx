@@ -2,6 +2,7 @@
 import { IfAllowed, Outcome as TaskOutcome } from '../parts/actions.tsx'
 import { AllDisksLost } from '../parts/all-disks.tsx'
 import { Choice, Tick } from '../parts/controls.tsx'
+import { StartAgain } from '../parts/start-again.tsx'
 import { Table } from '../parts/table.tsx'
 import { Lead, Loaded, Mark, Unknown } from '../parts/text.tsx'
 import { TopicLink } from '../parts/topic-frame.tsx'
@@ -55,6 +56,7 @@ function Experiment({ nodes }: { nodes: readonly NodeRow[] }) {
         />
         <p class="soft">{MEANINGS[kind]}</p>
         <NodeTicks nodes={nodes} ticked={ticked} />
+        <StartAgain nodes={nodes.filter((it) => it.state === 'down').map((it) => it.id)} />
         {nodes.length > 1 && <RackMeaning />}
       </section>
       <section>

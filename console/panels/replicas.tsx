@@ -2,6 +2,7 @@
 import { useRef } from 'preact/hooks'
 import { FlushButton } from '../parts/actions.tsx'
 import { Search } from '../parts/controls.tsx'
+import { TrafficCharts } from '../parts/last-hour.tsx'
 import { Legend, ReplicaBar, ReplicaState, Verdict } from '../parts/log.tsx'
 import { More, Table } from '../parts/table.tsx'
 import { Lead, Loaded } from '../parts/text.tsx'
@@ -48,6 +49,7 @@ export function Replicas({ topic }: OfTopic) {
             what a node has, the durable end what is on its disk, the high watermark what is
             committed. Dots mark what a node lacks or does not report.
           </p>
+          <TrafficCharts topic={topic} />
         </>
       )}
     </Loaded>

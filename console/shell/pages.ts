@@ -10,6 +10,7 @@ import { Events } from '../panels/events.tsx'
 import { ExposurePanel } from '../panels/exposure.tsx'
 import { GroupPanel } from '../panels/group.tsx'
 import { Groups } from '../panels/groups.tsx'
+import { NodePanel } from '../panels/node.tsx'
 import { Nodes } from '../panels/nodes.tsx'
 import { Overview } from '../panels/overview.tsx'
 import { PlugPanel } from '../panels/plug.tsx'
@@ -44,6 +45,7 @@ export const PAGES: readonly Page[] = [
   { name: 'events', title: 'Events', key: 'e', Panel: Events },
   { name: 'acls', title: 'ACLs', parent: 'users', Panel: Acls },
   { name: 'quotas', title: 'Quotas', parent: 'users', Panel: Quotas },
+  { name: 'node', title: 'Node', parent: 'nodes', Panel: NodePanel },
   { name: 'replicas', title: 'Replicas', parent: 'topics', Panel: withTopic(Replicas) },
   { name: 'produce', title: 'Produce', parent: 'topics', Panel: withTopic(Produce) },
   { name: 'segments', title: 'Segments', parent: 'topics', Panel: withTopic(SegmentsPanel) },

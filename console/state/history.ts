@@ -1,12 +1,9 @@
-/** Figures over time. The browser samples them while it shows them; the broker keeps no history. */
+/** Figures that the browser samples while it shows them. parts/last-hour.tsx has those that the nodes remember. */
 import { useEffect, useRef, useState } from 'preact/hooks'
+import type { Point } from './contract.ts'
 import { outage } from './live.ts'
 
-export interface Sample {
-  readonly atMs: number
-  /** Null: unknown at that time. */
-  readonly value: number | null
-}
+export type Sample = Readonly<Point>
 
 const SAMPLES_MAX = 300
 const RATE_SAMPLES = 15

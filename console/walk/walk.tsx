@@ -2,11 +2,12 @@
 import { FlushButton, IfAllowed } from '../parts/actions.tsx'
 import { Choice } from '../parts/controls.tsx'
 import { SurvivalTable } from '../parts/log.tsx'
+import { StartAgain } from '../parts/start-again.tsx'
 import { Lead, Loaded, Problem } from '../parts/text.tsx'
 import { change, useTask } from '../state/calls.ts'
 import type { Walk, WalkSettings } from '../state/contract.ts'
 import { duration, number } from '../state/format.ts'
-import { useLive } from '../state/live.ts'
+import { session, useLive } from '../state/live.ts'
 import { setParams, useChoiceParam, useNumberParam } from '../state/route.ts'
 import { Answers } from './answers.tsx'
 import { partitionAfter, survivalAt } from './moment.ts'
@@ -160,7 +161,15 @@ function Stage({ topic, now, record }: Walk) {
             </>
           )}
         </p>
+        {now.replicas.length > 1 && <StartAgain nodes={toStartAgain(now)} />}
       </section>
     </div>
   )
+}
+
+/** The nodes that are down. If none is, one that can be killed without ending this page. */
+function toStartAgain({ replicas }: Walk['now']): number[] {
+  const down = replicas.filter(({ state }) => state === 'down')
+  const others = replicas.filter(({ node }) => node !== session.value?.nodeId)
+  return (down.length > 0 ? down : others.slice(0, 1)).map(({ node }) => node)
 }

@@ -25,6 +25,7 @@ async function statusOf(
     telemetry: nodeIo().telemetry,
     http: { host: '127.0.0.1', port: 9644 },
     registryUrl: null,
+    startAgain: null,
     kafka: () => [],
   })
   return (await routerOf(node)(new Request(new URL(url, OWN), init), null)).status

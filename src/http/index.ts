@@ -15,7 +15,9 @@ export {
   refuseEarlierConsole,
 } from './delegation.ts'
 export type { ConsoleUser } from './delegation.ts'
-export type { LogFacts, LogSize } from './local-logs.ts'
+export type { CommitsReport, EndsReport, NodeHistory, TrafficReport } from './history-report.ts'
+export type { Remembered, Steps, TopicFilter, TrafficFigure } from './history-report.ts'
+export type { LogCopy, LogFacts, LogSize } from './local-logs.ts'
 export type { DurabilityReport, NodeEvent, NodeReport, ReplicaDurability } from './reports.ts'
 export type { ShareGroupReport, SharePartitionReport } from './reports.ts'
 export { asBroker } from './route.ts'

@@ -17,6 +17,17 @@ export interface LogSize {
   readonly logEnd: number
 }
 
+/** The files of a replica in one log dir. */
+export interface LogCopy {
+  readonly topic: string
+  readonly partition: number
+  readonly logDir: string
+  /** Null if the log cannot be used, or waits for its recovery. */
+  readonly sizeBytes: number | null
+  /** The copy that a move between log dirs is building. */
+  readonly isFuture: boolean
+}
+
 /** One replica's log, as its node describes it. */
 export interface LogFacts {
   dir: string
@@ -60,6 +71,24 @@ export async function logSizes(node: LocalNode, topics: readonly string[]): Prom
     }
   }
   return sizes
+}
+
+/** Opens no log. A replica that nobody has used has no files, and is left out. */
+export async function logCopies(
+  node: LocalNode,
+  sees: (topic: string) => boolean,
+): Promise<LogCopy[]> {
+  const copies: LogCopy[] = []
+  for await (const log of logsOf(node, null)) {
+    const { topic, partition, logDir } = log
+    if (!sees(topic)) continue
+    const sizeBytes = log.extent?.sizeBytes ?? null
+    copies.push({ topic, partition, logDir, sizeBytes, isFuture: false })
+  }
+  for (const { topic, partition, logDir, sizeBytes } of node.logs.moves.futures()) {
+    if (sees(topic)) copies.push({ topic, partition, logDir, sizeBytes, isFuture: true })
+  }
+  return copies
 }
 
 /** Puts all records that were appended before the call on disk. Returns how many were not there yet. Rejects with LogError. */

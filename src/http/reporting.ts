@@ -92,6 +92,13 @@ export function* shareGroupJson(
   yield ']}'
 }
 
+/** The text of a long list, in pieces, between `before` and `after`. */
+export function* listJson(items: readonly unknown[], before = '', after = ''): Generator<string> {
+  yield `${before}[`
+  for (const [index, item] of items.entries()) yield (index > 0 ? ',' : '') + JSON.stringify(item)
+  yield `]${after}`
+}
+
 /** These events name no topic and no group. */
 const ABOUT_NODES = /^(broker|controller|quorum)\./
 

@@ -6,10 +6,17 @@ import { refusalOf, seesTopic } from './access.ts'
 import type { BackupReport } from './backup-report.ts'
 import { backupReport } from './backup-route.ts'
 import { whileAdmitted } from './live-login.ts'
-import { flushLogs, logEnds, logFacts, logSizes } from './local-logs.ts'
+import { flushLogs, logCopies, logEnds, logFacts, logSizes } from './local-logs.ts'
 import type { LogFacts, LogSize } from './local-logs.ts'
 import { scrape } from './metrics-text.ts'
-import { durabilityJson, inTurns, nodeReport, seesEvent, shareGroupJson } from './reporting.ts'
+import {
+  durabilityJson,
+  inTurns,
+  listJson,
+  nodeReport,
+  seesEvent,
+  shareGroupJson,
+} from './reporting.ts'
 import type { NodeEvent, NodeReport } from './reports.ts'
 import { asBroker, errorResponse, get, post } from './route.ts'
 import type { Call, Route, ServedNode } from './route.ts'
@@ -162,6 +169,47 @@ export const ROUTES: readonly Route[] = [
     doc: "Size, start and end of this node's logs of those topics that the caller may describe.",
     answer: ({ node, query, visitor }): Promise<LogSize[]> =>
       logSizes(asBroker(node), query('topic')?.filter((it) => seesTopic(visitor, it)) ?? []),
+  }),
+  get('/console/node/copies', {
+    who: ['reader'],
+    doc: "Directory and size of this node's logs, in the topics that the caller may describe. It opens none.",
+    async answer({ node, visitor }) {
+      const copies = await logCopies(asBroker(node), (topic) => seesTopic(visitor, topic))
+      return streamJson(node, listJson(copies))
+    },
+  }),
+  get('/console/node/history/traffic', {
+    who: ['reader'],
+    query: { topic: 'only this topic; 403 without DESCRIBE on it' },
+    doc: 'Records and bytes of the last hour, added up over the topics that the caller may describe.',
+    async answer({ node, query, visitor }) {
+      const topic = query('topic')?.[0] ?? null
+      const refusal = topic === null ? null : refusalOf(visitor, 'DESCRIBE', 'TOPIC', topic)
+      if (refusal !== null) return errorResponse(403, `Cannot serve the request: ${refusal}`)
+      return (await asBroker(node).history()).traffic(topic, (it) => seesTopic(visitor, it))
+    },
+  }),
+  get('/console/node/history/commits', {
+    who: ['reader'],
+    query: { group: "the group's id; 403 without DESCRIBE on it" },
+    doc: "A group's committed offsets of the last hour, while this node was its coordinator, in the topics that the caller may describe.",
+    async answer({ node, query, visitor }) {
+      const group = query('group')?.[0] ?? ''
+      const refusal = refusalOf(visitor, 'DESCRIBE', 'GROUP', group)
+      if (refusal !== null) return errorResponse(403, `Cannot serve the request: ${refusal}`)
+      return (await asBroker(node).history()).commits(group, (it) => seesTopic(visitor, it))
+    },
+  }),
+  get('/console/node/history/ends', {
+    who: ['reader'],
+    query: { topic: 'may be repeated' },
+    doc: 'The high watermarks of the last hour, while this node was the leader, in those topics that the caller may describe.',
+    async answer({ node, query, visitor }) {
+      const topics = [...new Set(query('topic'))].filter((it) => seesTopic(visitor, it))
+      const { partitions, ...rest } = await (await asBroker(node).history()).ends(topics)
+      const head = `${JSON.stringify(rest).slice(0, -1)},"partitions":`
+      return streamJson(node, listJson(partitions, head, '}'))
+    },
   }),
   get('/console/node/log/:topic/:partition{[0-9]+}', {
     who: ['topic'],

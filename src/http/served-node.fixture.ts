@@ -23,6 +23,7 @@ export function servedNode(parts: Partial<ServedNode> = {}): ServedNode {
     events: () => [],
     whyNotReady: () => null,
     whyNoBroker: () => 'no broker',
+    history: missing,
     console: missing,
     ...parts,
   }

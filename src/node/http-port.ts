@@ -1,4 +1,5 @@
 /** Opens a node's HTTP port, and gives the rooms `http` and `console` what they need of the node. */
+import { present } from '../base/index.ts'
 import { loadConsole } from '../console/index.ts'
 import { loadGuard, loadRoutes } from '../http/index.ts'
 import type {
@@ -47,6 +48,7 @@ export async function openHttp(core: NodeCore, sources: HttpSources): Promise<Ht
         userInfo: settings.get('console.schema.registry.basic.auth.user.info'),
         token: settings.get('console.schema.registry.bearer.auth.token'),
       },
+      startAgain: config.startAgain,
       kafka: () =>
         sources
           .kafka()
@@ -129,6 +131,7 @@ function servedNode(
       const reason = whyNotReady()
       return reason === null ? null : `this node is not ready: ${reason}`
     },
+    history: () => present(membership.history, 'A broker with a console has a history')(),
     console: () => openConsole(node),
   }
   return node

@@ -3,6 +3,7 @@ import type { BufferPool } from '../base/index.ts'
 import type { Controller } from '../controller/index.ts'
 import type { GroupCoordinator } from '../coordinators/groups/index.ts'
 import type { AnyCoordinator } from '../coordinators/runtime/index.ts'
+import type { NodeHistory } from '../http/index.ts'
 import type { Io } from '../io/index.ts'
 import type { ShareLeader } from '../leading/index.ts'
 import type { LogManager } from '../log/index.ts'
@@ -31,6 +32,8 @@ export interface Membership {
   groups: GroupCoordinator | null
   /** Stays null without `backup.url`. */
   backup: BackupService | null
+  /** Stays null without a console. */
+  history: (() => Promise<NodeHistory>) | null
   onLeaderChange: () => void
 }
 

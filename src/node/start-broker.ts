@@ -24,6 +24,7 @@ import {
   ProducerIds,
   registerBrokerMetrics,
   registerExporterMetrics,
+  startHistorySoon,
 } from '../server/index.ts'
 import type { Broker, ListenerAddress, ProducerIdBlock, QuorumAdmin } from '../server/index.ts'
 import { timingOf } from '../silence/index.ts'
@@ -113,6 +114,11 @@ export async function startBroker(
   if (httpAddress(config.settings) !== null) {
     registerBrokerMetrics(broker)
     teardown.push(registerExporterMetrics(broker, (brokerId) => connectTo(core, brokerId, 'lag')))
+    if (config.settings.get('console.access') !== 'off') {
+      const history = startHistorySoon(broker)
+      membership.history = history.get
+      teardown.push(history.close)
+    }
   }
   await startBackup(core, broker)
   return addresses.map(({ name, host, port }) => ({ name, host, port: ports.get(name) ?? port }))

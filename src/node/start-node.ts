@@ -203,6 +203,7 @@ async function startCore(
     shares: null,
     groups: null,
     backup: null,
+    history: null,
     onLeaderChange: () => {},
   }
   const buffers = openBufferPool(io, teardown)

@@ -33,6 +33,11 @@ const RECOVERY_WAIT_MS = 500
 
 export class Partition {
   readonly replica: LocalReplica
+  /**
+   * Where the log ended from the node's start until its first use. Null once the partition has had
+   * other replicas, because then it may have grown elsewhere.
+   */
+  endWhileClosed: number | null
   #policy: TopicPolicy
   #leader: Leader | null = null
   #follower: Follower | null = null
@@ -47,6 +52,7 @@ export class Partition {
 
   constructor(log: PartitionLog, topicId: Uuid, policy: TopicPolicy, traffic?: TopicTraffic) {
     this.replica = new LocalReplica(log, topicId, traffic)
+    this.endWhileClosed = log.logEnd
     this.#policy = policy
     // Half the size of an arrow function, which also keeps its scope.
     log.onStartMoved = this.#startMoved.bind(this)

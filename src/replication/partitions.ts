@@ -436,6 +436,7 @@ export class Partitions {
   #assign(partition: Partition, image: PartitionImage, policy: TopicPolicy): void {
     const { nodeId, telemetry } = this.#options
     const { leader, leaderEpoch } = image
+    if (image.replicas.length > 1) partition.endWhileClosed = null
     partition.log.configure(policy.log)
     this.#setThrottles(partition, image)
     this.#directories.report(partition.topicId, partition.log.logDir, image)

@@ -12,6 +12,8 @@ const NOTHING = { records: 0, atWorst: 0 }
 /** Of the node that is killed. */
 const VICTIM = 3
 
+const SECRET = 'ssl.key.password=not-for-the-screen'
+
 let home = ''
 let bootstrap = ''
 let http = ''
@@ -82,7 +84,16 @@ describe.skipIf(process.platform !== 'linux')('a cluster of one command', () => 
     http = [3, 4, 5].map((index) => `127.0.0.1:${first + index}`).join(',')
     const ports = { '--kafka-port': 0, '--http-port': 3, '--controller-port': 6 }
     const portArgs = Object.entries(ports).flatMap(([key, by]) => [key, String(first + by)])
-    const args = ['start', '--nodes', '3', '--data', join(home, 'data'), ...portArgs]
+    const args = [
+      'start',
+      '--nodes',
+      '3',
+      '--data',
+      join(home, 'data'),
+      ...portArgs,
+      '--set',
+      SECRET,
+    ]
     cluster = new Child(process.execPath, [MAIN, ...args], options())
     await cluster.waitForOutput(/^Highwater is ready: bootstrap\.servers=/m, 45_000)
   })
@@ -102,7 +113,9 @@ describe.skipIf(process.platform !== 'linux')('a cluster of one command', () => 
     const brokers = [1, 2, 3].map((id) => ({ id, rack: `rack-${id}`, isFenced: false }))
     expect(await json(['broker', 'list'])).toMatchObject({ brokers })
     expect(await json(['broker', 'describe', '2', '--replicas'])).toMatchObject({
-      brokers: [{ id: 2, logDirs: [{ path: join(home, 'data', 'node-2'), error: null }] }],
+      brokers: [
+        { id: 2, leads: 0, logDirs: [{ path: join(home, 'data', 'node-2'), error: null }] },
+      ],
     })
     expect(await ok(['feature', 'list'])).toMatch(/^metadata\.version +30 \(4\.3-IV0\)/m)
   })
@@ -247,6 +260,38 @@ describe.skipIf(process.platform !== 'linux')('a cluster of one command', () => 
     expect(events.stdout).toMatch(/ controller\.active /)
     const refused = await hw(['broker', 'unregister', String(VICTIM)])
     expect(refused).toMatchObject({ code: 2, stderr: expect.stringContaining('have a replica') })
+  })
+
+  it('starts the killed node again with its settings, by the command that it and the console show', async () => {
+    const again = ['start', '--data', join(home, 'data'), '--again']
+    const command = `highwater ${again.join(' ')}`
+    expect(cluster.stderr).toContain(`To start node ${VICTIM} again: ${command} ${VICTIM}\n`)
+    const views = encodeURIComponent('[["session",{}]]')
+    const live = await fetch(`http://${http.split(',')[0]}/console/live?views=${views}`)
+    const reader = live.body?.pipeThrough(new TextDecoderStream()).getReader()
+    expect((await reader?.read())?.value).toContain(`"startAgain":"${command}"`)
+    await reader?.cancel()
+
+    const both = await Promise.all([1, 2].map(() => hw([...again, String(VICTIM)])))
+    const pids = processesWith(`node.id=${VICTIM}`, SECRET)
+    expect(both.toSorted((a, b) => Number(a.code) - Number(b.code))).toMatchObject([
+      { code: 0, stdout: `Node ${VICTIM} is ready again: process ${pids.join()}\n` },
+      { code: 1, stderr: expect.stringContaining(`it is running, as process ${pids.join()}`) },
+    ])
+    expect(await ok(['broker', 'describe', String(VICTIM)])).toMatch(/^Broker 3, up.* LEADS$/ms)
+    expect(cluster.stdout + cluster.stderr).not.toContain('not-for-the-screen')
+
+    const refusals = await Promise.all([
+      hw([...again, '4']),
+      hw(['start', '--data', 'elsewhere', '--again', '1']),
+      hw([...again, '1', '--set', 'a=b']),
+    ])
+    expect(refusals).toMatchObject([
+      { code: 1, stderr: expect.stringContaining('the cluster has the nodes 1 to 3') },
+      { code: 1, stderr: expect.stringContaining("no 'highwater start --nodes' is running") },
+      { code: 2, stderr: expect.stringContaining('cannot be used with') },
+    ])
+    expect(readdirSync(join(home, 'data')).toSorted()).toEqual(['node-1', 'node-2', 'node-3'])
   })
 
   it('stops all nodes at one SIGTERM', async () => {

@@ -28,7 +28,7 @@ const io = { ...nodeIo(), fetchJson: nodeFetchJson }
 const kafka = [{ host: '127.0.0.1', port: node.port('PLAINTEXT') }]
 const client = new ClusterClient(io, kafka, 30_000, 'test')
 const cluster = new Cluster(io, {
-  session: { nodeId: 1, noChanges: null, noMessages: null, hasRegistry: false },
+  session: { nodeId: 1, noChanges: null, noMessages: null, hasRegistry: false, startAgain: null },
   kafka,
   http: { host: '127.0.0.1', port: httpPort },
   registryUrl: null,

@@ -28,7 +28,11 @@ export const failureChecks: Checks = {
   async 'failure: with a node down the panels say so, and the walk goes on'({ tab }) {
     await tab.go('overview')
     await tab.sees('Remedy: Start node 2.')
+    await tab.sees('The history of node 2 is missing: it is down.')
     await tab.assertAccessible()
+    await tab.go('node?node=2')
+    await tab.sees('Node 2 is down. It has')
+    await tab.sees('To start node 2 again: highwater start --data cluster --again 2')
     await tab.go('replicas?topic=followed')
     await soon(async () => {
       const [first] = await tab.cells('Replicas')

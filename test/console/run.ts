@@ -10,6 +10,7 @@ import { checkBundle } from './bundle.ts'
 import { contentChecks, startRegistry } from './content.ts'
 import { failureChecks } from './failures.ts'
 import { groupChecks } from './groups.ts'
+import { nodeChecks, securedNodeChecks } from './nodes.ts'
 import { panelChecks } from './panels.ts'
 import { loginChecks, Secured } from './secured.ts'
 import type { SecuredChecks } from './secured.ts'
@@ -29,12 +30,14 @@ const checks = {
   ...walkChecks,
   ...openAccessChecks,
   ...groupChecks,
+  ...nodeChecks,
   ...failureChecks,
 }
 
 const securedChecks: SecuredChecks = {
   ...loginChecks,
   ...accessChecks,
+  ...securedNodeChecks,
 }
 
 async function checkOpenSite(suite: Suite, browser: Browser): Promise<void> {

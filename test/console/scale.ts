@@ -38,6 +38,8 @@ const VIEWS = [
   'groups?sort=lag',
   'group?group=t7',
   'nodes',
+  'node?node=1',
+  'node?node=1&order=-size',
   'segments?topic=t7',
   'transactions',
   'transactions?everywhere=1',

@@ -38,6 +38,8 @@ export class Site {
     nodes: number,
     settingsOf: (id: number, planned: ReadonlyMap<string, string>) => Settings = () => ({}),
   ): Promise<Site> {
+    // The nodes inherit it, as from `start --nodes`.
+    process.env['HIGHWATER_START_AGAIN'] = 'highwater start --data cluster --again'
     const ports = await freePorts(nodes)
     const cluster = await HighwaterCluster.create({
       nodes,
@@ -175,6 +177,7 @@ export const PANELS: ReadonlyArray<readonly [view: string, shows: string | RegEx
   ['groups', /^270$/],
   ['group?group=billing', 'is 270 records behind'],
   ['nodes', 'broker, active controller'],
+  ['node?node=1', 'Bytes out, per second'],
   ['segments?topic=orders&open=0', 'uncompressed'],
   ['transactions', 'open transactions'],
   ['users', 'No listener offers SCRAM'],

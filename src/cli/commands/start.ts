@@ -13,9 +13,9 @@ import type { Threshold } from '../../io/index.ts'
 import { fromCommandLine, readLogLevels, StartGivenUp, startNode } from '../../node/index.ts'
 import type { PropertySource, RunningNode } from '../../node/index.ts'
 import { collect } from '../collect.ts'
-import { UsageError } from '../failure.ts'
+import { exitCodes, UsageError } from '../failure.ts'
 import { nodeSources } from '../node-sources.ts'
-import { printOut } from '../output.ts'
+import { printErr, printOut } from '../output.ts'
 import { outliveReader } from '../stdout.ts'
 import { onStopSignal } from '../stop-signal.ts'
 
@@ -25,6 +25,7 @@ interface StartOptions {
   readonly logFormat?: 'json' | 'text'
   readonly logLevel?: readonly string[]
   readonly nodes?: string
+  readonly again?: string
   readonly data?: string
   readonly kafkaPort?: string
   readonly httpPort?: string
@@ -41,6 +42,7 @@ Examples:
   $ highwater start --set log.dirs=/srv/log --set auto.create.topics.enable=false
   $ highwater start --log-level warn,quorum=debug        little, but all of the metadata quorum
   $ highwater start --nodes 3 --data ./data              a cluster on this machine: Kafka on 9092-9094, HTTP on 9644-9646
+  $ highwater start --data ./data --again 2              node 2 of that cluster, after it was killed
   $ KAFKA_LOG_RETENTION_HOURS=24 highwater start         environment variables as in Kafka's images
 `
 
@@ -69,6 +71,22 @@ export function register(program: Command): void {
       '--nodes <count>',
       'a cluster of so many nodes on this machine, a process and a rack each',
     )
+    .addOption(
+      new Option(
+        '--again <node>',
+        'start a node of a running --nodes cluster again, with its first settings',
+      ).conflicts([
+        'config',
+        'set',
+        'logFormat',
+        'logLevel',
+        'nodes',
+        'kafkaPort',
+        'httpPort',
+        'controllerPort',
+        'stopWithStdin',
+      ]),
+    )
     .option('--data <directory>', 'where the data is kept (default: ./data)')
     .option('--kafka-port <port>', 'with --nodes: of the first node (default: 9092)')
     .option('--http-port <port>', 'with --nodes: of the first node (default: 9644)')
@@ -79,6 +97,7 @@ export function register(program: Command): void {
 }
 
 async function start(options: StartOptions): Promise<void> {
+  if (options.again !== undefined) return startAgain(options.again, options)
   outliveReader()
   const stopped = stopRequest(options)
   try {
@@ -143,7 +162,17 @@ async function runLocalCluster(
   await prepareLocalCluster(dataDir, plan)
   const format = options.logFormat ?? (process.stderr.isTTY ? 'text' : 'json')
   const logging = { format, levels: options.logLevel ?? [] }
-  process.exitCode = await superviseLocalCluster(plan, set, logging, stopped)
+  process.exitCode = await superviseLocalCluster(plan, { dataDir, extra: set, logging }, stopped)
+}
+
+async function startAgain(node: string, { data = './data' }: StartOptions): Promise<void> {
+  if (!/^\d{1,9}$/.test(node))
+    throw new UsageError(`Cannot use --again ${node}: wanted the id of a node`)
+  const { askToStart } = await import('../local-cluster/start-again.ts')
+  const { isStarted, text } = await askToStart(resolve(data), Number(node))
+  if (isStarted) return printOut(`${text}\n`)
+  printErr(`highwater: ${text}\n`)
+  process.exitCode = exitCodes.failure
 }
 
 function logLevelsOf({ logLevel = [] }: StartOptions): ReadonlyMap<string, Threshold> {

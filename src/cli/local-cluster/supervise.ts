@@ -1,14 +1,25 @@
 import { spawn } from 'node:child_process'
 import type { ChildProcess } from 'node:child_process'
 import { createInterface } from 'node:readline'
+import { nodeClock, within } from '../../io/index.ts'
 import { printErr, printOut } from '../output.ts'
 import { bootstrapOf } from './plan.ts'
 import type { LocalNode } from './plan.ts'
+import { againCommand, ANSWER_MS_MAX, serveRequests } from './start-again.ts'
+import type { Answer } from './start-again.ts'
 
 interface Logging {
   readonly format: 'json' | 'text'
   /** The values of `--log-level`. */
   readonly levels: readonly string[]
+}
+
+/** What every start of a node is given. */
+interface Launch {
+  readonly dataDir: string
+  /** More `key=value` for every node; they win. */
+  readonly extra: readonly string[]
+  readonly logging: Logging
 }
 
 interface NodeProcess {
@@ -20,29 +31,33 @@ interface NodeProcess {
 
 /**
  * Runs each node in a process of its own until `stopped` resolves. A node that dies is reported,
- * and the others go on; one that cannot start ends the whole attempt.
+ * and the others go on until `start --again` brings it back. One that cannot start at first ends
+ * the whole attempt.
  *
  * A node stops when its stdin closes. On Windows any signal would kill it, and on every system the
  * pipe also closes when this process is killed, so no node is left behind.
  *
- * @param extra more `key=value` for every node; they win
  * @returns the exit code: 0, or 1 when a node could not start or none was left
  */
 export async function superviseLocalCluster(
   nodes: readonly LocalNode[],
-  extra: readonly string[],
-  logging: Logging,
+  launch: Launch,
   stopped: Promise<unknown>,
 ): Promise<number> {
   let isStopping = false
   let isReady = false
   const others = (): boolean =>
     isReady && !isStopping && processes.some(({ child }) => isRunning(child))
-  const processes = nodes.map((node) => startNode(node, extra, logging, others))
-  for (const { node, child } of processes) {
-    const where = `Kafka port ${node.kafkaPort}, HTTP port ${node.httpPort}`
-    printOut(`Starting node ${node.id}: ${where}, process ${child.pid}\n`)
+  const processes = nodes.map((node) => startNode(node, launch, others))
+  const startAgain = async (id: number): Promise<Answer> => {
+    const index = nodes.findIndex((node) => node.id === id)
+    const last = processes[index]
+    if (last === undefined) return refusal(id, `the cluster has the nodes 1 to ${nodes.length}`)
+    if (isRunning(last.child)) return refusal(id, `it is running, as process ${last.child.pid}`)
+    if (!others()) return refusal(id, 'the cluster is stopping')
+    return outcomeOf((processes[index] = startNode(last.node, launch, others)))
   }
+  let stopServing = (): void => {}
   const stop = (): void => {
     isStopping = true
     for (const { child } of processes) child.stdin?.destroy()
@@ -52,14 +67,30 @@ export async function superviseLocalCluster(
   const wasStopped = isStopping
   if (failed === null) {
     isReady = true
+    stopServing = serveRequests(launch.dataDir, startAgain)
     printOut(`Highwater is ready: bootstrap.servers=${bootstrapOf(nodes)}\n`)
   } else if (!wasStopped) {
     // Those that are left may be too few to elect a controller, and would wait for ever.
     printErr(`Cannot start the cluster: node ${failed.id} could not start\n`)
     stop()
   }
-  await Promise.all(processes.map(({ gone }) => gone))
+  // A node that was started again has taken its place in the list meanwhile.
+  do await Promise.all(processes.map(({ gone }) => gone))
+  while (processes.some(({ child }) => isRunning(child)))
+  stopServing()
   return isStopping && (failed === null || wasStopped) ? 0 : 1
+}
+
+function refusal(id: number, why: string): Answer {
+  return { isStarted: false, text: `Cannot start node ${id} again: ${why}` }
+}
+
+async function outcomeOf({ node, child, ready }: NodeProcess): Promise<Answer> {
+  const isReady = await within(nodeClock, ANSWER_MS_MAX, ready)
+  if (isReady === false)
+    return refusal(node.id, "it stopped at once. The output of 'start --nodes' says why")
+  const state = isReady ? 'is ready again' : 'runs again, but is not ready yet'
+  return { isStarted: true, text: `Node ${node.id} ${state}: process ${child.pid}` }
 }
 
 /** Null once all are ready. */
@@ -74,8 +105,7 @@ function firstToFail(processes: readonly NodeProcess[]): Promise<LocalNode | nul
 
 function startNode(
   node: LocalNode,
-  extra: readonly string[],
-  { format, levels }: Logging,
+  { dataDir, extra, logging: { format, levels } }: Launch,
   othersGoOn: () => boolean,
 ): NodeProcess {
   const settings = [...node.properties].map(([key, value]) => `${key}=${value}`)
@@ -83,15 +113,20 @@ function startNode(
   args.push(...levels.flatMap((level) => ['--log-level', level]))
   args.push('--log-format', format, '--stop-with-stdin')
   const entry = process.argv[1] as string
+  const again = againCommand(dataDir)
   const child = spawn(process.execPath, [...process.execArgv, entry, 'start', ...args], {
     stdio: 'pipe',
+    env: { ...process.env, HIGHWATER_START_AGAIN: again },
   })
+  const where = `Kafka port ${node.kafkaPort}, HTTP port ${node.httpPort}`
+  printOut(`Starting node ${node.id}: ${where}, process ${child.pid}\n`)
   const name = `node ${node.id}`
   const gone = new Promise<void>((resolve) => {
     child.once('exit', (code, signal) => {
       const how = signal === null ? `exit code ${code}` : signal
       const others = othersGoOn() ? '; the others go on' : ''
       printErr(`[${name}] stopped: ${how}${others}\n`)
+      if (others !== '') printErr(`To start ${name} again: ${again} ${node.id}\n`)
       resolve()
     })
   })

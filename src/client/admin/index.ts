@@ -41,6 +41,8 @@ export {
   unknownLags,
 } from './lag.ts'
 export type { GroupLag, OutOfRange, PartitionLag } from './lag.ts'
+export { rolesOn } from './broker-replicas.ts'
+export type { BrokerRoles } from './broker-replicas.ts'
 export { describeLogDirs } from './log-dirs.ts'
 export type { LogDir } from './log-dirs.ts'
 export {

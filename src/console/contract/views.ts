@@ -6,6 +6,7 @@
 import type { AccessViews } from './access.ts'
 import type { Group, GroupRow } from './groups.ts'
 import type { Listed, ListQuery } from './lists.ts'
+import type { NodeReplicas, PastLag, Traffic } from './nodes.ts'
 
 export type { Listed, ListQuery }
 
@@ -25,6 +26,9 @@ export interface Views extends AccessViews {
   }
   group: { query: ListQuery & { group: string }; value: Group }
   nodes: { query: NoQuery; value: readonly NodeRow[] }
+  nodeReplicas: { query: ListQuery & { node: number }; value: NodeReplicas }
+  traffic: { query: { topic: string | null; node: number | null }; value: Traffic }
+  pastLag: { query: { group: string }; value: PastLag }
   segments: { query: SegmentsQuery; value: Segments }
   settings: { query: { topic: string }; value: Settings }
   events: { query: ListQuery; value: Listed<ClusterEvent> & { unknown: readonly string[] } }
@@ -41,6 +45,8 @@ export interface Session {
   noChanges: string | null
   /** Why the console refuses to show messages; null if it shows them. */
   noMessages: string | null
+  /** With a node's id at its end, this command starts that node again. Null unless `start --nodes` runs the cluster. */
+  startAgain: string | null
   hasRegistry: boolean
 }
 

@@ -17,6 +17,7 @@ export interface ConsoleHost {
   readonly http: Address
   readonly registryUrl: string | null
   readonly registryLogin?: WorkerSetup['registryLogin']
+  readonly startAgain: string | null
   /** The node's plaintext listeners. */
   kafka(): readonly Address[]
   /** Only on a secured node, where the console acts for its user. */
@@ -54,6 +55,7 @@ async function setupOf(host: ConsoleHost, visitor: Visitor | null): Promise<Work
     ...(visitor && { principal: visitor.session.principal }),
     noChanges: whyNoChanges(rules, visitor),
     noMessages: whyNoMessages(rules, visitor),
+    startAgain: host.startAgain,
     hasRegistry: registryUrl !== null,
   }
   const common = { session, registryUrl, registryLogin, kafka }

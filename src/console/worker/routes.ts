@@ -11,6 +11,8 @@ import { events } from '../views/events.ts'
 import { allDisksLost, exposure, plug } from '../views/exposure.ts'
 import { group, groups } from '../views/groups.ts'
 import { doctor, findings, nodes, session } from '../views/health.ts'
+import { pastLag, traffic } from '../views/history.ts'
+import { nodeReplicas } from '../views/node.ts'
 import { ends, replicas } from '../views/replicas.ts'
 import { segments } from '../views/segments.ts'
 import { settings } from '../views/settings.ts'
@@ -32,6 +34,9 @@ export const views: Endpoints<Views> = {
   groups,
   group,
   nodes,
+  nodeReplicas,
+  traffic,
+  pastLag,
   segments,
   settings,
   events,

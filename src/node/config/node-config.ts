@@ -28,6 +28,8 @@ export interface NodeConfig {
   readonly nodeId: number | null
   /** `CLUSTER_ID` of the environment; it counts only for a node that is not formatted. */
   readonly clusterId: string | null
+  /** Under `start --nodes`: the command that starts a killed node again, without the node's id. */
+  readonly startAgain: string | null
   /** In the container image, what stands in for {@link clusterId} on a node of a cluster. */
   readonly defaultClusterId: string | null
   /**
@@ -124,6 +126,7 @@ function readMerged(sources: readonly PropertySource[], variables: Variables): N
     metadataLogDir,
     nodeId: nodeId < 0 ? null : nodeId,
     clusterId: sources.findLast(({ clusterId }) => clusterId !== undefined)?.clusterId ?? null,
+    startAgain: sources.find((it) => it.startAgain)?.startAgain ?? null,
     defaultClusterId: sources.find((it) => it.defaultClusterId)?.defaultClusterId ?? null,
     standsAlone,
     isBroker,

@@ -16,6 +16,8 @@ export interface PropertySource {
   readonly variables?: ReadonlyMap<string, string>
   /** The cluster id that a new node is formatted with. It is no configuration key. */
   readonly clusterId?: string | undefined
+  /** Under `start --nodes`: the command that starts a killed node again, without the node's id. */
+  readonly startAgain?: string | undefined
   /** Formats a new node of a cluster if no source has a {@link clusterId}. */
   readonly defaultClusterId?: string
   /** What `KAFKA_OPTS` sets with `-D`. These are no configuration keys either. */

@@ -22,6 +22,11 @@ const VARIABLES: readonly Variable[] = [
     '`true` turns on [the defaults of the container image](../operations/deploy.md#defaults), which sets it.',
   ],
   [
+    ['HIGHWATER_START_AGAIN'],
+    'a node',
+    "The command that the console shows for a node that is down, followed by the node's id. `start --nodes` sets it.",
+  ],
+  [
     ['KAFKA_OPTS'],
     'a node',
     '`-Djava.security.auth.login.config` in it names a [JAAS file](../operations/security/sasl.md#a-jaas-file). Other options of Java do nothing; the log names those for TLS, proxies, logins, agents and JMX.',

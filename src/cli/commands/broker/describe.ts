@@ -4,10 +4,12 @@ import { formatSize } from '../../../base/index.ts'
 import {
   brokersWith,
   describeLogDirs,
+  describeTopics,
   isBrokerCordoned,
   listBrokers,
+  rolesOn,
 } from '../../../client/admin/index.ts'
-import type { Broker, LogDir } from '../../../client/admin/index.ts'
+import type { Broker, BrokerRoles, LogDir } from '../../../client/admin/index.ts'
 import { formatAddress, mayPass } from '../../../client/index.ts'
 import type { ClusterClient } from '../../../client/index.ts'
 import {
@@ -27,6 +29,7 @@ interface DescribeOptions extends CommonOptions {
 }
 
 interface Described extends Broker {
+  readonly roles: BrokerRoles
   /** Null if the broker is fenced or unreachable. */
   readonly logDirs: readonly LogDir[] | null
 }
@@ -35,10 +38,12 @@ export function register(broker: Command): void {
   withCommon(
     broker
       .command('describe')
-      .description('Show brokers with their log directories: replicas, sizes, room that is left')
+      .description(
+        'Show brokers with their log directories: replicas, leaders, sizes, room that is left',
+      )
       .argument('[broker...]', 'ids; default: all', idsArgument),
   )
-    .option('--replicas', 'also each replica, with its size and its lag')
+    .option('--replicas', 'also each replica, with its size, its lag and its role')
     .addHelpText(
       'after',
       examples(
@@ -64,7 +69,14 @@ async function describe(
 ): Promise<void> {
   const registered = await listBrokers(client)
   const chosen = ids.length === 0 ? registered : brokersWith(registered, ids)
-  const brokers = await Promise.all(chosen.map((broker) => withLogDirs(client, broker)))
+  const partitions = (await describeTopics(client, null)).flatMap((topic) => topic.partitions)
+  const brokers = await Promise.all(
+    chosen.map(async (broker) => ({
+      ...broker,
+      roles: rolesOn(broker.id, partitions),
+      logDirs: await logDirsOf(client, broker),
+    })),
+  )
   if (format === 'json') return printJson({ brokers: brokers.map((it) => toJson(it, replicas)) })
   for (const [index, broker] of brokers.entries()) {
     if (index > 0) printText('')
@@ -73,20 +85,20 @@ async function describe(
 }
 
 /** Skips a fenced broker. Reports an unreachable one without throwing, so the others still show. */
-async function withLogDirs(client: ClusterClient, broker: Broker): Promise<Described> {
-  if (broker.isFenced) return { ...broker, logDirs: null }
+async function logDirsOf(client: ClusterClient, broker: Broker): Promise<LogDir[] | null> {
+  if (broker.isFenced) return null
   try {
-    return { ...broker, logDirs: await describeLogDirs(client, broker.id) }
+    return await describeLogDirs(client, broker.id)
   } catch (error) {
     if (!mayPass(error)) throw error
     note((error as Error).message)
     failPartly()
-    return { ...broker, logDirs: null }
+    return null
   }
 }
 
 async function printBroker(broker: Described, showsReplicas: boolean): Promise<void> {
-  const { id, rack, isFenced, logDirs } = broker
+  const { id, rack, isFenced, logDirs, roles } = broker
   const where = `${formatAddress(broker)}, ${rack === null ? 'no rack' : `rack ${rack}`}`
   const cordon = isBrokerCordoned(logDirs ?? []) ? ', cordoned' : ''
   printText(`Broker ${id}, ${isFenced ? 'fenced' : 'up'}${cordon}, ${where}`)
@@ -102,6 +114,7 @@ async function printBroker(broker: Described, showsReplicas: boolean): Promise<v
       { title: 'size', align: 'right', cell: (dir) => formatSize(sizeOf(dir)) },
       { title: 'free', align: 'right', cell: ({ usableBytes }) => sizeText(usableBytes) },
       { title: 'volume', align: 'right', cell: ({ totalBytes }) => sizeText(totalBytes) },
+      { title: 'leads', align: 'right', cell: (dir) => leadsIn(dir, roles) },
     ],
     logDirs,
   )
@@ -115,6 +128,7 @@ async function printBroker(broker: Described, showsReplicas: boolean): Promise<v
       { title: 'size', align: 'right', cell: ({ sizeBytes }) => formatSize(sizeBytes) },
       { title: 'lag', align: 'right', cell: ({ offsetLag }) => offsetLag },
       { title: 'log dir', cell: ({ path, isFuture }) => (isFuture ? `${path} (moving)` : path) },
+      { title: 'role', cell: (replica) => roles.roleOf(replica) },
     ],
     replicas,
   )
@@ -124,15 +138,22 @@ function sizeOf({ replicas }: LogDir): number {
   return replicas.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0)
 }
 
+function leadsIn({ replicas }: LogDir, roles: BrokerRoles): number {
+  return replicas.filter((it) => !it.isFuture && roles.roleOf(it) === 'leader').length
+}
+
 function sizeText(sizeBytes: number | null): string | null {
   return sizeBytes === null ? null : formatSize(sizeBytes)
 }
 
-function toJson({ logDirs, ...broker }: Described, showsReplicas = false): unknown {
+function toJson({ logDirs, roles, ...broker }: Described, showsReplicas = false): unknown {
   const dirs = logDirs?.map((dir) => {
     const { replicas, ...rest } = dir
     const counts = { ...rest, replicaCount: replicas.length, sizeBytes: sizeOf(dir) }
-    return showsReplicas ? { ...counts, replicas } : counts
+    const withRoles = replicas.map((it) => ({ ...it, role: roles.roleOf(it) }))
+    return { ...counts, leads: leadsIn(dir, roles), ...(showsReplicas && { replicas: withRoles }) }
   })
-  return { ...broker, isCordoned: logDirs && isBrokerCordoned(logDirs), logDirs: dirs ?? null }
+  const isCordoned = logDirs && isBrokerCordoned(logDirs)
+  const { leads, outOfSync } = roles
+  return { ...broker, isCordoned, logDirs: dirs ?? null, leads, outOfSync }
 }

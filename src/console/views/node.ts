@@ -1,0 +1,94 @@
+/** The replicas of one node, and their bytes. */
+import * as v from 'valibot'
+import { partitionName } from '../../base/index.ts'
+import { describeLogDirs, rolesOn } from '../../client/admin/index.ts'
+import { mayPass } from '../../client/index.ts'
+import type { LogCopy } from '../../http/index.ts'
+import type { NodeReplica, NodeReplicas, Views } from '../contract/index.ts'
+import { missingTexts } from '../core/cluster.ts'
+import { firstOf, inOrder, int32, listQuery, matches } from '../core/endpoint.ts'
+import type { Context, Endpoint } from '../core/endpoint.ts'
+
+const WORST_FIRST = { 'out of sync': 0, leader: 1, 'in sync': 1 }
+
+export const nodeReplicas: Endpoint<Views['nodeReplicas']> = {
+  query: v.object({ ...listQuery, node: int32 }),
+  everyMs: 2_000,
+  async run(context, { node, search, limit, order }) {
+    const [topics, answer] = await Promise.all([
+      context.cluster.topics.recent(),
+      copiesOn(context, node),
+    ])
+    const placements = topics
+      .toSorted((a, b) => Number(a.isInternal) - Number(b.isInternal))
+      .flatMap(({ topic, partitions }) =>
+        partitions.map((it) => ({ ...it, topic, isr: it.inSync })),
+      )
+    const roles = rolesOn(node, placements)
+    // DescribeLogDirs also names the topics that the user may not describe.
+    const copies = typeof answer === 'string' ? null : answer.filter((it) => roles.roleOf(it))
+    const byName = Map.groupBy(copies ?? [], (it) => partitionName(it))
+    const rows = roles.replicas
+      .filter((it) => matches(partitionName(it), search))
+      .map((it) => ({ ...it, ...placeOf(copies && (byName.get(partitionName(it)) ?? [])) }))
+      .sort((a, b) => WORST_FIRST[a.role] - WORST_FIRST[b.role])
+    const sorted = inOrder(rows, order, {
+      topic: (it) => it.topic,
+      partition: (it) => it.partition,
+      role: (it) => it.role,
+      size: (it) => it.sizeBytes,
+      dir: (it) => it.logDir,
+    })
+    return {
+      ...firstOf(sorted, limit),
+      replicaCount: roles.replicas.length,
+      leads: roles.leads,
+      outOfSync: roles.outOfSync,
+      logDirs: copies && logDirsOf(copies),
+      unknown: typeof answer === 'string' ? missingTexts(new Map([[node, answer]])) : [],
+    }
+  },
+}
+
+/** The logs of a node, or why it could not be asked. */
+async function copiesOn({ cluster, client }: Context, node: number): Promise<LogCopy[] | string> {
+  const { found, down, brokers } = await cluster.nodes.get()
+  if (down.has(node)) return 'it is down'
+  if (!brokers.some(({ id }) => id === node)) return []
+  const http = found.get(node)
+  try {
+    // The route opens no log. DescribeLogDirs opens every one, and creates those never used.
+    if (http) return await cluster.askNode<LogCopy[]>(http.address, '/console/node/copies')
+    return (await describeLogDirs(client, node)).flatMap(({ path, replicas }) =>
+      replicas.map((it) => ({ ...it, logDir: path })),
+    )
+  } catch (error) {
+    if (!mayPass(error)) throw error
+    return (error as Error).message
+  }
+}
+
+/** @param copies those of one replica; null if they are unknown */
+function placeOf(
+  copies: readonly LogCopy[] | null,
+): Pick<NodeReplica, 'sizeBytes' | 'logDir' | 'movesTo'> {
+  const current = copies?.find(({ isFuture }) => !isFuture)
+  return {
+    sizeBytes: copies && (current ? current.sizeBytes : 0),
+    logDir: current?.logDir ?? null,
+    movesTo: copies?.find(({ isFuture }) => isFuture)?.logDir ?? null,
+  }
+}
+
+function logDirsOf(copies: readonly LogCopy[]): NodeReplicas['logDirs'] {
+  return Array.from(
+    Map.groupBy(copies, ({ logDir }) => logDir),
+    ([path, inDir]) => ({
+      path,
+      replicas: inDir.length,
+      sizeBytes: inDir.some(({ sizeBytes }) => sizeBytes === null)
+        ? null
+        : inDir.reduce((sum, { sizeBytes }) => sum + (sizeBytes ?? 0), 0),
+    }),
+  )
+}
