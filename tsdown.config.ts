@@ -1,6 +1,7 @@
 import { fileURLToPath } from 'node:url'
 import { defineConfig } from 'tsdown'
-import type { UserConfig } from 'tsdown'
+import type { Rolldown, UserConfig } from 'tsdown'
+import { licensesOf } from './tools/licenses.ts'
 
 /** A file with one character that Latin-1 lacks takes two bytes for each in the memory of the process that runs it. */
 const asciiOnly = {
@@ -27,6 +28,17 @@ const builtinsOnDemand = {
       (_, names: string, id: string) =>
         `const ${names.replaceAll(' as ', ': ')} = process.getBuiltinModule(${id});`,
     )
+  },
+}
+
+/** The libraries for Avro and Protobuf are in chunks that only `consume` and `produce` load, when a record needs them. */
+const BUNDLED = ['avsc', 'long', 'lossless-json', 'protobufjs']
+
+const licenses: Rolldown.Plugin = {
+  name: 'licenses',
+  generateBundle(_, bundle) {
+    const ids = Object.values(bundle).flatMap((it) => (it.type === 'chunk' ? it.moduleIds : []))
+    this.emitFile({ type: 'asset', fileName: 'licenses.txt', source: licensesOf(ids) })
   },
 }
 
@@ -69,6 +81,10 @@ export default defineConfig([
   {
     ...common,
     name: 'server',
+    plugins: [...common.plugins, licenses],
+    deps: { onlyBundle: BUNDLED },
+    // Only its types, without its files and its RPC.
+    alias: { avsc$: 'avsc/etc/browser/avsc-types.js' },
     entry: {
       'cli/main': 'src/cli/main.ts',
       'console/worker': 'src/console/worker/main.ts',

@@ -7,11 +7,12 @@ import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { gzipSync } from 'node:zlib'
 import { build } from 'rolldown'
+import { licensesOf } from './licenses.ts'
 
 const source = join(import.meta.dirname, '..', 'console')
 const target = process.argv[2] ?? ''
 if (target === '') throw new Error('Cannot bundle the console: wanted the folder to write to')
-const packageFolders = new Set<string>()
+const moduleIds: string[] = []
 
 function read(...path: string[]): string {
   return readFileSync(join(...path), 'utf8')
@@ -56,20 +57,9 @@ async function bundle(
   for (const chunk of output) {
     if (chunk.type !== 'chunk') continue
     write(chunk.fileName, chunk.code)
-    for (const id of chunk.moduleIds) {
-      const folder = /^[^\0]*node_modules[\\/](@[^\\/]+[\\/])?[^\\/]+/.exec(id)?.[0]
-      if (folder !== undefined) packageFolders.add(folder)
-    }
+    moduleIds.push(...chunk.moduleIds)
   }
   return output[0].fileName
-}
-
-/** The licenses of the bundled libraries ask that their text goes with them. */
-function licenseOf(folder: string): string {
-  const { name } = JSON.parse(read(folder, 'package.json')) as { name: string }
-  const file = readdirSync(folder).find((it) => /^licen[sc]e/i.test(it))
-  if (file === undefined) throw new Error(`Cannot bundle ${name}: it has no license file`)
-  return `# ${name}\n\n${read(folder, file)}`
 }
 
 mkdirSync(target, { recursive: true })
@@ -83,4 +73,4 @@ const html = read(source, 'index.html')
   .replace('style.css', writeHashed('style.css', styles.join('')))
   .replace('icon.svg', writeHashed('icon.svg', read(source, 'icon.svg')))
 write('index.html', html)
-write('licenses.txt', [...packageFolders].sort().map(licenseOf).join('\n'))
+write('licenses.txt', licensesOf(moduleIds))

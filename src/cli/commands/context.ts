@@ -2,6 +2,7 @@ import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { dirname, resolve } from 'node:path'
 import type { Command } from 'commander'
 import { parseBootstrap } from '../../client/index.ts'
+import { parseRegistryUrls } from '../../client/registry/index.ts'
 import {
   examples,
   note,
@@ -27,6 +28,7 @@ import { decodeText } from '../text/decode.ts'
 
 interface SetOptions extends FormatOptions {
   readonly commandConfig?: string
+  readonly schemaRegistry?: string
 }
 
 interface Contents {
@@ -56,6 +58,7 @@ export function register(program: Command): void {
       '--command-config <file>',
       'Kafka client properties for TLS and SASL; the context stores only the path',
     )
+    .option('--schema-registry <url>', "the cluster's schema registry; its login goes into that file")
     .addHelpText(
       'after',
       examples(
@@ -90,7 +93,11 @@ export function register(program: Command): void {
     )
 }
 
-const COMMAND_CONFIG = { title: 'command-config', cell: (it: Context) => it.commandConfig ?? '' }
+const COMMAND_CONFIG = { title: 'command-config', cell: (it: Pick<Context, 'commandConfig'>) => it.commandConfig ?? '' }
+const REGISTRY = {
+  title: 'schema-registry',
+  cell: (it: { schemaRegistry: string | undefined }) => it.schemaRegistry ?? '',
+}
 
 async function list({ format }: FormatOptions): Promise<void> {
   const files = contextFiles(process.cwd(), process.env)
@@ -99,6 +106,8 @@ async function list({ format }: FormatOptions): Promise<void> {
     [...contexts].map(([name, context]) => ({
       name,
       ...context,
+      // The file may have been written by hand.
+      schemaRegistry: context.schemaRegistry?.replace(/^(\w+:\/\/)?.*@/s, '$1'),
       isCurrent: name === current,
       file: path,
     })),
@@ -113,12 +122,14 @@ async function list({ format }: FormatOptions): Promise<void> {
       ...(contexts.some(({ commandConfig }) => commandConfig !== undefined)
         ? [COMMAND_CONFIG]
         : []),
+      ...(contexts.some(({ schemaRegistry }) => schemaRegistry !== undefined) ? [REGISTRY] : []),
     ],
     contexts,
   )
 }
 
-function set(name: string, bootstrap: string, { format, commandConfig }: SetOptions): void {
+function set(name: string, bootstrap: string, options: SetOptions): void {
+  const { format, commandConfig, schemaRegistry } = options
   try {
     parseBootstrap(bootstrap)
   } catch (error) {
@@ -126,16 +137,20 @@ function set(name: string, bootstrap: string, { format, commandConfig }: SetOpti
   }
   if (commandConfig !== undefined && !existsSync(commandConfig))
     throw new UsageError(`Cannot use --command-config ${commandConfig}: there is no such file`)
-  const context =
-    commandConfig === undefined
-      ? { bootstrap }
-      : { bootstrap, commandConfig: resolve(commandConfig) }
+  if (schemaRegistry !== undefined) checkRegistryUrl(schemaRegistry)
+  const context = {
+    bootstrap,
+    ...(commandConfig !== undefined && { commandConfig: resolve(commandConfig) }),
+    ...(schemaRegistry !== undefined && { schemaRegistry }),
+  }
   const notes: string[] = []
   change((contents) => {
     // The file is dropped on purpose: its password must not go to other servers unasked.
     const dropped = commandConfig === undefined && contents.contexts.get(name)?.commandConfig
     if (dropped)
       notes.push(`context '${name}' no longer uses ${dropped}: add --command-config to keep it`)
+    if (schemaRegistry === undefined && contents.contexts.get(name)?.schemaRegistry)
+      notes.push(`context '${name}' no longer has a registry: add --schema-registry to keep it`)
     if (contents.current === null && contents.contexts.size === 0) {
       contents.current = name
       notes.push(`'${name}' is your first context, so commands now use it when none is named`)
@@ -145,6 +160,14 @@ function set(name: string, bootstrap: string, { format, commandConfig }: SetOpti
   for (const it of notes) note(it)
   if (format === 'json') printJson({ name, ...context })
   else printText(`Set context '${name}'`)
+}
+
+/** A context holds no secret, because `context list` shows it. */
+function checkRegistryUrl(urls: string): void {
+  if (parseRegistryUrls(urls).every(({ username, password }) => username + password === '')) return
+  throw new UsageError(
+    'Cannot store a login in a context: put basic.auth.user.info into the file of --command-config',
+  )
 }
 
 function use(name: string, { format }: FormatOptions): void {

@@ -15,18 +15,22 @@ import {
   useClient,
   withCluster,
 } from '../command-kit.ts'
-import type { ClusterOptions, Format } from '../command-kit.ts'
+import type { Format } from '../command-kit.ts'
 import { UsageError } from '../failure.ts'
+import type { Encoders } from '../input/encode.ts'
 import { readInput } from '../input/record-input.ts'
 import type { InputOptions } from '../input/record-input.ts'
 import { printErr } from '../output.ts'
 import { Progress } from '../progress.ts'
+import { makeEncoders, withEncoding } from '../schemas/encoding.ts'
+import type { EncodingOptions } from '../schemas/encoding.ts'
 import { stopSignal } from '../stop-signal.ts'
 import { unescape } from '../text/escapes.ts'
 import { parseMoment, TIME_UNITS } from '../text/time.ts'
 import type { TimeUnit } from '../text/time.ts'
+import { isUnknown, noteCreation } from './produce/new-topic.ts'
 
-interface ProduceOptions extends ClusterOptions {
+interface ProduceOptions extends EncodingOptions {
   readonly format: Format
   readonly key?: string
   readonly keyDelimiter?: string
@@ -46,6 +50,8 @@ interface ProduceOptions extends ClusterOptions {
   /** If undefined, idempotence is used when `acks` and the cluster allow it. */
   readonly idempotent?: boolean
   readonly verbose?: true
+  /** Set by `kafka-script`. Kafka's own producer does not say that it has created a topic. */
+  readonly isKafkaScript?: true
 }
 
 const CODECS = ['none', 'gzip', 'snappy', 'lz4', 'zstd']
@@ -57,7 +63,7 @@ export function register(program: Command): void {
     .argument('<topic>', 'the topic to write to')
     .argument('[file...]', 'files to read instead of stdin')
   addInputOptions(withCluster(command))
-  addDeliveryOptions(command)
+  addDeliveryOptions(withEncoding(command))
   command
     .addHelpText(
       'after',
@@ -67,11 +73,14 @@ export function register(program: Command): void {
         "echo 'k:' | highwater produce users -K: -Z                a tombstone for k",
         'highwater produce cities --key-field id cities.jsonl      rows such as {"id":1,"city":"Graz"}',
         'highwater produce images --key logo --whole logo.png',
+        'highwater produce orders --value-subject orders-value --schema-registry http://localhost:8081 orders.jsonl',
         'highwater consume orders -e --format json | highwater produce copy --format json -b other:9092',
       ) + INPUT_HELP,
     )
     .action((topic: string, files: string[], options: ProduceOptions) =>
-      useClient(options, (client) => produce(client, topic, files, options)),
+      useClient(options, async (client, cluster) => {
+ const input = inputOptions(options, await makeEncoders(options, cluster))
+ await produce(client, topic, files, input, options) }),
     )
 }
 
@@ -83,6 +92,7 @@ JSON records: {"key":"k","payload":"v","headers":["name","value"],"ts":170000000
   all may be left out. "value" stands for "payload". Lines of 'consume --format json' are such records; with
   --keep-partition they keep their partition.
 Rows: with --rows or --key-field any JSON objects are values, byte by byte as they stand in the input.
+With a schema, keys and values are JSON as 'consume' shows it. Of a JSON record, "decoded" is then encoded if it is there.
 `
 
 function addInputOptions(command: Command): void {
@@ -152,9 +162,10 @@ async function produce(
   client: ClusterClient,
   topic: string,
   files: readonly string[],
+  input: InputOptions,
   options: ProduceOptions,
 ): Promise<void> {
-  const input = inputOptions(options)
+  const isNew = !options.isKafkaScript && (await isUnknown(client, topic))
   const summary: Summary = { records: 0, partitions: new Map() }
   const isTyped = files.length === 0 && process.stdin.isTTY
   if (isTyped) note('one record a line; Ctrl-D ends')
@@ -172,6 +183,7 @@ async function produce(
         if (options.verbose === true) printAcked(topic, partition, baseOffset, count)
       },
     })
+    if (isNew) await noteCreation(client, topic)
     await feed(producer, files, input)
   } finally {
     progress.stop()
@@ -195,7 +207,7 @@ async function feed(
   }
 }
 
-function inputOptions(options: ProduceOptions): InputOptions {
+function inputOptions(options: ProduceOptions, encoders: Encoders): InputOptions {
   const delimiter = options.delimiter === undefined ? null : unescape(options.delimiter)
   const keyDelimiter = options.keyDelimiter === undefined ? null : unescape(options.keyDelimiter)
   if (delimiter?.length === 0 || keyDelimiter?.length === 0)
@@ -218,6 +230,7 @@ function inputOptions(options: ProduceOptions): InputOptions {
     keepsPartition: options.keepPartition === true,
     keyField: options.keyField ?? null,
     timeUnit: options.timestampUnit ?? null,
+    encoders,
     warn: note,
   }
 }

@@ -18,6 +18,7 @@ const plain: InputOptions = {
   keepsPartition: false,
   keyField: null,
   timeUnit: null,
+  encoders: { key: null, value: null },
   warn: () => {},
 }
 

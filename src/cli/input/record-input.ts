@@ -10,6 +10,8 @@ import { parseJson, recordFromJson } from '../text/json-lines.ts'
 import { recordOfRow } from '../text/json-row.ts'
 import type { JsonItem } from '../text/json-row.ts'
 import type { TimeUnit } from '../text/time.ts'
+import { encodeRecord, fieldsToEncode } from './encode.ts'
+import type { Encoders } from './encode.ts'
 import { JsonReader } from './json-reader.ts'
 import type { Place } from './json-reader.ts'
 import { linesOf, splitAt } from './split.ts'
@@ -37,6 +39,7 @@ export interface InputOptions {
   readonly keyField: string | null
   /** The unit of timestamps in JSON records; for null see {@link momentOf}. */
   readonly timeUnit: TimeUnit | null
+  readonly encoders: Encoders
   /** Called for input that is accepted but may not be what the user meant. */
   readonly warn: (message: string) => void
 }
@@ -153,21 +156,22 @@ export function toRecord(piece: Buffer, options: InputOptions): ProducedRecord |
     value: emptyIsNull && value.length === 0 ? null : value,
     headers: [],
   }
-  return withDefaults(record, options)
+  return finish(record, options)
 }
 
 function recordOfItem(item: JsonItem, options: InputOptions): ProducedRecord {
   const record =
     options.form === 'rows'
       ? recordOfRow(item, options.keyField)
-      : recordFromJson(item.value, options.timeUnit)
-  return withDefaults(record, options)
+      : recordFromJson(fieldsToEncode(item, options.encoders), options.timeUnit)
+  return finish(record, options)
 }
 
-function withDefaults(record: ProducedRecord, options: InputOptions): ProducedRecord {
+/** Adds what the options say about every record, and encodes it. */
+function finish(record: ProducedRecord, options: InputOptions): ProducedRecord {
   const timestampMs = options.timestampMs ?? record.timestampMs
   const partition = options.partition ?? (options.keepsPartition ? record.partition : undefined)
-  return {
+  const complete = {
     key: record.key ?? options.key,
     value: record.value,
     headers:
@@ -175,4 +179,5 @@ function withDefaults(record: ProducedRecord, options: InputOptions): ProducedRe
     ...(timestampMs !== undefined && { timestampMs }),
     ...(partition !== undefined && { partition }),
   }
+  return encodeRecord(complete, options.encoders)
 }

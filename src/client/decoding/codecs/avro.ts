@@ -5,6 +5,7 @@
 import avro from 'avsc'
 import { Buffer } from 'buffer'
 import { LosslessNumber, parse, stringify } from 'lossless-json'
+import { limitCounts } from './avro-limits.ts'
 import { logicalOf } from './avro-logical.ts'
 import type { Annotation, Logical } from './avro-logical.ts'
 import type { Codec, Schema } from '../schema.ts'
@@ -12,10 +13,12 @@ import { atScale, doubleText, floatText, objectText, parseDecimal } from '../val
 
 type Fields = Record<string, unknown>
 
-const { ArrayType, LongType, MapType, RecordType, WrappedUnionType } = avro.types
+const { ArrayType, EnumType, LongType, MapType, RecordType, WrappedUnionType } = avro.types
 
 /** Each use of a logical type in a schema has an avsc type of its own. */
 const logicals = new WeakMap<avro.Type, Logical>()
+
+limitCounts()
 
 export function avroCodec(schema: Schema): Codec {
   // Reading needs no defaults, and avsc refuses a whole schema for one that is invalid.
@@ -97,10 +100,28 @@ function take(type: avro.Type, given: unknown, path: string): unknown {
   if (type instanceof ArrayType && Array.isArray(given))
     return given.map((item, index) => take(type.itemsType, item, `${path}.${index}`))
   const isObject = given instanceof Object && Object.getPrototypeOf(given) === Object.prototype
+  const branch = impliedBranch(type, given)
+  if (branch) return { [String(branch.branchName)]: take(branch, given, path) }
   const value = isObject ? takeParts(type, given as Fields, path) : takeSimple(type, given)
   if (value === undefined || !type.isValid(value))
-    throw new Error(`${path} cannot hold ${stringify(given)}`)
+    throw new Error(`${path} cannot hold ${stringify(given)}${adviceOn(type)}`)
   return value
+}
+
+/** An optional value need not name its branch, because its union has only one besides null. */
+function impliedBranch(type: avro.Type, given: unknown): avro.Type | undefined {
+  if (!(type instanceof WrappedUnionType) || given === null) return undefined
+  const [only, ...others] = type.types.filter(({ typeName }) => typeName !== 'null')
+  const [name, ...more] = Object.keys(given as object)
+  const isNamed = name === only?.branchName && more.length === 0
+  return isNamed || others.length > 0 ? undefined : only
+}
+
+function adviceOn(type: avro.Type): string {
+  if (type instanceof EnumType) return `: wanted one of ${type.symbols.join(', ')}`
+  if (!(type instanceof WrappedUnionType)) return ''
+  const forms = type.types.map(({ branchName: it }) => (it === 'null' ? it : `{"${it}":...}`))
+  return `: wanted ${forms.join(' or ')}`
 }
 
 function takeParts(type: avro.Type, given: Fields, path: string): Fields {
@@ -109,6 +130,10 @@ function takeParts(type: avro.Type, given: Fields, path: string): Fields {
     if (part === undefined) throw new Error(`${path} cannot hold a field "${name}"`)
     return [name, take(part, item, `${path}.${name}`)] as const
   })
+  const missing = (type instanceof RecordType ? type.fields : []).find(
+    (field) => !Object.hasOwn(given, field.name) && field.defaultValue() === undefined,
+  )
+  if (missing) throw new Error(`${path}.${missing.name} is missing, and has no default`)
   return Object.fromEntries(entries)
 }
 

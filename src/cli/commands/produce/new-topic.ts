@@ -1,0 +1,19 @@
+/** A cluster may create any topic that a producer names, also a misspelt one. So `produce` says when that has happened. */
+import { orMissing } from '../../../client/index.ts'
+import type { ClusterClient } from '../../../client/index.ts'
+import { errorCodes } from '../../../protocol/index.ts'
+import { note } from '../../command-kit.ts'
+
+export async function isUnknown(client: ClusterClient, topic: string): Promise<boolean> {
+  const { topics } = await client.metadata([topic])
+  return topics[0]?.errorCode === errorCodes.UNKNOWN_TOPIC_OR_PARTITION
+}
+
+export async function noteCreation(client: ClusterClient, topic: string): Promise<void> {
+  const { nearestName, visibleTopics } = await import('../../../client/admin/index.ts')
+  const names = (await orMissing(visibleTopics(client), () => {})) ?? []
+  const others = names.filter((name) => name !== topic)
+  const nearest = nearestName(topic, others)
+  const question = nearest === null ? '' : `. Did you mean '${nearest}'?`
+  note(`created the topic '${topic}', which did not exist${question}`)
+}
