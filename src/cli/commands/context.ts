@@ -58,7 +58,10 @@ export function register(program: Command): void {
       '--command-config <file>',
       'Kafka client properties for TLS and SASL; the context stores only the path',
     )
-    .option('--schema-registry <url>', "the cluster's schema registry; its login goes into that file")
+    .option(
+      '--schema-registry <url>',
+      "the cluster's schema registry; its login goes into that file",
+    )
     .addHelpText(
       'after',
       examples(
@@ -93,7 +96,10 @@ export function register(program: Command): void {
     )
 }
 
-const COMMAND_CONFIG = { title: 'command-config', cell: (it: Pick<Context, 'commandConfig'>) => it.commandConfig ?? '' }
+const COMMAND_CONFIG = {
+  title: 'command-config',
+  cell: (it: Pick<Context, 'commandConfig'>) => it.commandConfig ?? '',
+}
 const REGISTRY = {
   title: 'schema-registry',
   cell: (it: { schemaRegistry: string | undefined }) => it.schemaRegistry ?? '',

@@ -79,8 +79,9 @@ export function register(program: Command): void {
     )
     .action((topic: string, files: string[], options: ProduceOptions) =>
       useClient(options, async (client, cluster) => {
- const input = inputOptions(options, await makeEncoders(options, cluster))
- await produce(client, topic, files, input, options) }),
+        const input = inputOptions(options, await makeEncoders(options, cluster))
+        await produce(client, topic, files, input, options)
+      }),
     )
 }
 

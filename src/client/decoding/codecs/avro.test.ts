@@ -89,3 +89,30 @@ it('reads a record whose schema has an invalid default', () => {
   const schema = record({ name: 'a', type: ['string', 'null'], default: null })
   expect(codecOf(schema).decode(fromHex('02'), true)).toBe('{"a":null}')
 })
+
+it.each([
+  ['{"a":{}}', 'R.a.b is missing'],
+  ['{"a":{"b":"X"}}', 'R.a.b cannot hold "X": wanted one of NEW'],
+  ['{"a":{"b":"NEW","c":1}}', 'R.a.c cannot hold 1: wanted null or {"int":...} or {"string":...}'],
+])('names the field that is wrong in %s', (json, message) => {
+  const b = { name: 'b', type: { type: 'enum', name: 'E', symbols: ['NEW'] } }
+  const c = { name: 'c', type: ['null', 'int', 'string'], default: null }
+  const schema = record({ name: 'a', type: ['null', { ...record(b, c), name: 'Inner' }] })
+  expect(() => codecOf(schema).encode(json, true)).toThrow(message)
+})
+
+it('takes an optional value without the name of its branch', () => {
+  expect(toHex(codecOf(['null', 'string']).encode('"a"', true))).toBe('02 02 61')
+})
+
+it.each([
+  { type: 'array', items: 'null' },
+  { type: 'map', values: 'null' },
+])('does not believe a count of two billion in %j', (schema) => {
+  expect(() => codecOf(schema).decode(fromHex('feffffff0f'), true)).toThrow('truncated')
+})
+
+it('reads blocks that give their size', () => {
+  const codec = codecOf({ type: 'array', items: 'int' })
+  expect(codec.decode(fromHex('03 04 02 04  02 06  00'), true)).toBe('[1,2,3]')
+})

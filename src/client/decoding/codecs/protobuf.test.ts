@@ -39,3 +39,13 @@ it('takes a timestamp as a message too, and refuses text that is none', () => {
   expect(toHex(codec.encode('{"a":{"seconds":1}}', true))).toBe('00 0a 02 08 01')
   expect(() => codec.encode('{"a":"soon"}', true)).toThrow('M.a cannot hold "soon"')
 })
+
+it('writes a chosen message with its indexes, or plain', () => {
+  const text = 'syntax = "proto3"; package p; message A {} message B { message C { int32 c = 1; } }'
+  const named = (message: string) =>
+    protobufCodec({ type: 'PROTOBUF', text, references: [], message })
+  expect(toHex(named('p.B.C').encode('{"c":1}', true))).toBe('04 02 00 08 01')
+  expect(toHex(named('B.C').encode('{"c":1}', false))).toBe('08 01')
+  expect(named('B.C').decode(fromHex('0801'), false)).toBe('{"c":1}')
+  expect(() => named('C')).toThrow("no message 'C'; there are: A, B")
+})
