@@ -85,6 +85,7 @@ export {
   TRANSACTIONS_TOPIC,
 } from './coordinator-topics.ts'
 export type { CoordinatorTopic } from './coordinator-topics.ts'
+export { coordinatorPartition } from './coordinator-partition.ts'
 export type { FeatureRange } from './features.ts'
 export { AclsEditor, noAcls, patternKey, patternTypes } from './image/acls.ts'
 export type { AclImage, AclsImage } from './image/acls.ts'

@@ -4,9 +4,8 @@ import { committedOffsets, findGroup, groupLag, listGroups } from '../../client/
 import type { GroupDescription } from '../../client/admin/index.ts'
 import type { ClusterClient } from '../../client/index.ts'
 import { oneLine } from '../output.ts'
-import { missing, unsupported } from './arguments.ts'
+import { missing } from './arguments.ts'
 import type { Arguments } from './arguments.ts'
-import { option } from './form.ts'
 import type { Step, Task } from './form.ts'
 
 const TITLES =
@@ -17,7 +16,7 @@ export function listConsumerGroups(): Task {
   return async (client) => (await groupNames(client)).map(oneLine)
 }
 
-async function groupNames(client: ClusterClient): Promise<string[]> {
+export async function groupNames(client: ClusterClient): Promise<string[]> {
   const groups = await listGroups(client)
   // A group that only commits offsets has no protocol.
   return groups.filter((it) => ['consumer', ''].includes(it.protocolType)).map((it) => it.group)
@@ -75,29 +74,7 @@ export function deleteConsumerGroups(args: Arguments): Step {
   return ['group', 'delete', '--', ...groupsOf(args)]
 }
 
-export function resetOffsets(args: Arguments): Step {
-  const group = args.required('--group')
-  const topics = args.values('--topic')
-  if (!args.has('--all-topics') && topics.length === 0) missing('--topic or --all-topics')
-  const time = args.value('--to-datetime')
-  const offset = args.integer('--to-offset')
-  // Ours would count from the end.
-  if (offset !== undefined && offset < 0) unsupported('a negative --to-offset')
-  const targets = [
-    ...(args.has('--to-earliest') ? ['--to=start'] : []),
-    ...(args.has('--to-latest') ? ['--to=end'] : []),
-    ...option('--to', offset),
-    ...option('--to', time && `@${time}`),
-    ...option('--shift', args.integer('--shift-by')),
-  ]
-  if (targets.length !== 1)
-    missing('one of --to-earliest, --to-latest, --to-offset, --to-datetime and --shift-by')
-  const executes = !args.has('--dry-run') && args.has('--execute')
-  const options = [...topics.map((topic) => `--topic=${topic}`), ...targets]
-  return ['group', 'reset-offsets', ...options, ...(executes ? ['--execute'] : []), '--', group]
-}
-
-function groupsOf(args: Arguments): string[] {
+export function groupsOf(args: Arguments): string[] {
   const groups = args.values('--group')
   return groups.length > 0 ? groups : missing('--group')
 }

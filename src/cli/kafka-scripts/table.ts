@@ -7,12 +7,11 @@ import { Arguments, missing } from './arguments.ts'
 import { apiVersions, clusterId, kafkaReady, quorumStatus } from './cluster.ts'
 import { alterEntity, describeEntity } from './configs.ts'
 import type { Form, Step } from './form.ts'
+import { resetOffsets } from './group-resets.ts'
 import {
   deleteConsumerGroups,
   describeConsumerGroups,
-  listConsumerGroups,
-  resetOffsets,
-} from './groups.ts'
+  listConsumerGroups } from './groups.ts'
 import { consoleConsumer, consoleProducer } from './records.ts'
 import {
   alterTopics,

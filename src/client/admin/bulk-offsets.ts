@@ -6,7 +6,7 @@
  */
 import { partitionName } from '../../base/index.ts'
 import type { TopicPartition } from '../../base/index.ts'
-import { OffsetFetchRequest, OffsetFetchResponse } from '../../protocol/index.ts'
+import { DescribeShareGroupOffsetsRequest, DescribeShareGroupOffsetsResponse, OffsetFetchRequest, OffsetFetchResponse } from '../../protocol/index.ts'
 import type { ClusterClient } from '../cluster-client.ts'
 import { mayPass } from '../errors.ts'
 import { END, offsetsOnNode, START } from '../offsets/list-offsets.ts'
@@ -53,6 +53,41 @@ export async function committedInBulk(
   return found
 }
 
+/** The start offsets of share groups, by group name. */
+export async function startOffsetsInBulk(
+  client: ClusterClient,
+  groups: readonly GroupSummary[],
+): Promise<Map<string, Committed[]>> {
+  const found = new Map<string, Committed[]>()
+  const byCoordinator = Map.groupBy(groups, ({ coordinator }) => coordinator)
+  await askEachNode(byCoordinator, GROUPS_PER_REQUEST, async (nodeId, some) => {
+    const node = await client.node(nodeId)
+    if (node.versionOf(DescribeShareGroupOffsetsRequest) === null) return
+    const answer = await node.send(
+      DescribeShareGroupOffsetsRequest,
+      DescribeShareGroupOffsetsResponse,
+      { groups: some.map(({ group }) => ({ groupId: group, topics: null })) },
+    )
+    for (const { groupId, errorCode, topics } of answer.groups) {
+      const hasError = topics.some(({ partitions }) => partitions.some((it) => it.errorCode !== 0))
+      if (errorCode !== 0 || hasError) continue
+      const starts = topics.flatMap(({ topicName: topic, partitions }) =>
+        partitions
+          .filter(({ startOffset }) => startOffset >= 0)
+          .map(({ partitionIndex: partition, startOffset: offset, lag }) => ({
+            topic,
+            partition,
+            offset,
+            metadata: null,
+            ...(lag >= 0 && { lag }),
+          })),
+      )
+      found.set(groupId, starts)
+    }
+  })
+  return found
+}
+
 export interface LedPartition extends TopicPartition {
   /** -1 if the partition has no leader. */
   readonly leader: number
@@ -80,9 +115,7 @@ export async function logEndsInBulk(
   partitions: readonly LedPartition[],
 ): Promise<Map<string, LogEnds>> {
   const found = new Map<string, LogEnds>()
-  const byLeader = Map.groupBy(partitions, ({ leader }) => leader)
-  byLeader.delete(-1)
-  await askEachNode(byLeader, PARTITIONS_PER_REQUEST, async (nodeId, some) => {
+  await askEachLeader(partitions, async (nodeId, some) => {
     const node = await client.node(nodeId)
     const [first, last] = await Promise.all([
       offsetsOnNode(client, node, some, START),
@@ -99,6 +132,31 @@ export async function logEndsInBulk(
     }
   })
   return found
+}
+
+/** The last stable offsets by {@link partitionName}: where a read_committed consumer has to stop. */
+export async function stableEndsInBulk(
+  client: ClusterClient,
+  partitions: readonly LedPartition[],
+): Promise<Map<string, number>> {
+  const found = new Map<string, number>()
+  await askEachLeader(partitions, async (nodeId, some) => {
+    const node = await client.node(nodeId)
+    for (const it of await offsetsOnNode(client, node, some, END, 'read_committed')) {
+      if (it.errorCode === 0) found.set(partitionName(it), it.offset)
+    }
+  })
+  return found
+}
+
+/** Leaves out the partitions without a leader. */
+export function askEachLeader<T extends LedPartition>(
+  partitions: readonly T[],
+  ask: (nodeId: number, some: readonly T[]) => Promise<void>,
+): Promise<void> {
+  const byLeader = Map.groupBy(partitions, ({ leader }) => leader)
+  byLeader.delete(-1)
+  return askEachNode(byLeader, PARTITIONS_PER_REQUEST, ask)
 }
 
 /** Asks all nodes at the same time. A node that does not answer is not asked for the rest. */

@@ -110,26 +110,43 @@ export function committedOffsets(
   partitions: readonly TopicPartition[] | null,
   { requireStable = false } = {},
 ): Promise<Committed[]> {
-  const topics = partitions === null ? null : topicsOf(partitions)
   return askCoordinator(client, group, async (node) => {
-    const answer = await node.send(
-      OffsetFetchRequest,
-      OffsetFetchResponse,
-      { groupId: group, topics, groups: [{ groupId: group, topics }], requireStable },
-      { versionMax: OFFSET_VERSION_MAX },
-    )
-    // Old versions put the result at the top level; new versions return a list of groups.
-    const found = answer.groups[0] ?? answer
-    checkError(found.errorCode, `read the offsets of group '${group}'`)
+    const answers = await fetchOffsets(node, group, partitions, requireStable)
     const committed: Committed[] = []
-    for (const { name: topic, partitions } of found.topics) {
-      for (const { partitionIndex: partition, committedOffset: offset, ...rest } of partitions) {
-        checkError(rest.errorCode, `read the offset of ${partitionName(topic, partition)}`)
-        if (offset >= 0) committed.push({ topic, partition, offset, metadata: rest.metadata })
-      }
+    for (const { errorCode, ...answer } of answers) {
+      checkError(errorCode, `read the offset of ${partitionName(answer)}`)
+      if (answer.offset >= 0) committed.push(answer)
     }
     return committed.sort(comparePartitions)
   })
+}
+
+/** Sends one OffsetFetch, without retries. Each answer has its own error code. */
+export async function fetchOffsets(
+  node: NodeConnection,
+  group: string,
+  partitions: readonly TopicPartition[] | null,
+  requireStable: boolean,
+): Promise<Array<Committed & { readonly errorCode: number }>> {
+  const topics = partitions === null ? null : topicsOf(partitions)
+  const answer = await node.send(
+    OffsetFetchRequest,
+    OffsetFetchResponse,
+    { groupId: group, topics, groups: [{ groupId: group, topics }], requireStable },
+    { versionMax: OFFSET_VERSION_MAX },
+  )
+  // Old versions put the result at the top level; new versions return a list of groups.
+  const found = answer.groups[0] ?? answer
+  checkError(found.errorCode, `read the offsets of group '${group}'`)
+  return found.topics.flatMap(({ name: topic, partitions }) =>
+    partitions.map(({ partitionIndex, committedOffset, metadata, errorCode }) => ({
+      topic,
+      partition: partitionIndex,
+      offset: committedOffset,
+      metadata,
+      errorCode,
+    })),
+  )
 }
 
 function topicsOf(

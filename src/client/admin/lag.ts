@@ -8,7 +8,7 @@ import type { LogEnds } from '../offsets/offset-spec.ts'
 import { logEnds } from '../offsets/resolve.ts'
 import { orMissing } from '../partial.ts'
 import type { OnMissing } from '../partial.ts'
-import { committedInBulk, logEndsInBulk, partitionsInBulk } from './bulk-offsets.ts'
+import { committedInBulk, logEndsInBulk, partitionsInBulk, startOffsetsInBulk } from './bulk-offsets.ts'
 import type { GroupMember } from './group-description.ts'
 import { groupOffsets } from './group-offsets.ts'
 import { listGroups } from './groups.ts'
@@ -164,20 +164,33 @@ export async function lagOfAll(client: ClusterClient, onMissing?: OnMissing): Pr
   return lagOfGroups(client, await listGroups(client, onMissing))
 }
 
+interface LagOptions {
+  /** Only the lag in these topics. A group without an offset in them has no partitions. */
+  readonly topics?: readonly string[] | undefined
+  /** Do not wait for a leader that does not answer at once. The lag there is then unknown. */
+  readonly isHasty?: boolean
+}
+
 /** The same as {@link lagOfAll}, for some of the groups. One group that fails hides no other. */
 export async function lagOfGroups(
   client: ClusterClient,
   groups: readonly GroupSummary[],
+  { topics, isHasty = false }: LagOptions = {},
 ): Promise<GroupLag[]> {
-  const found = await committedInBulk(client, groups.filter(commitsOffsets))
+  const queues = groups.filter(({ kind }) => kind === 'share')
+  const found = new Map([
+    ...(await committedInBulk(client, groups.filter(commitsOffsets))),
+    ...(await startOffsetsInBulk(client, queues)),
+  ])
   const failures = new Map<GroupSummary, { failure: string }>()
   const committed = await Promise.all(
     groups.map(async (group) => {
       const fail: OnMissing = ({ message }) => failures.set(group, { failure: message })
-      return found.get(group.group) ?? (await orMissing(offsetsOf(client, group), fail)) ?? []
+      const all = found.get(group.group) ?? (await orMissing(offsetsOf(client, group), fail)) ?? []
+      return topics === undefined ? all : all.filter(({ topic }) => topics.includes(topic))
     }),
   )
-  const logs = await logsOf(client, committed.flat())
+  const logs = await logsOf(client, committed.flat(), isHasty)
   return groups.map((group, index) => ({
     ...group,
     ...failures.get(group),
@@ -209,10 +222,10 @@ async function offsetsOf(client: ClusterClient, group: GroupSummary): Promise<Co
  * Looks up the topics of the `used` partitions. What cannot be read is left out: a group may have
  * offsets in a deleted topic, or members that read a topic which the user may not see.
  */
-async function logsOf(client: ClusterClient, used: readonly TopicPartition[]): Promise<Logs> {
+async function logsOf(client: ClusterClient, used: readonly TopicPartition[], isHasty = false): Promise<Logs> {
   const all = await partitionsInBulk(client, [...new Set(used.map(({ topic }) => topic))])
   const ends = await logEndsInBulk(client, all)
-  const usedNames = new Set(used.map(partitionName))
+  const usedNames = new Set(isHasty ? [] : used.map(partitionName))
   const open = all.filter((it) => usedNames.has(partitionName(it)) && !ends.has(partitionName(it)))
   // The rest is asked for with retries, topic by topic, so that one failure hides no other topic.
   const lists = await Promise.all(

@@ -131,7 +131,7 @@ function nameOf(start: TransactionStart): string {
   return `${partitionName(start)} at offset ${start.startOffset}`
 }
 
-async function openTransactions(
+export async function openTransactions(
   client: ClusterClient,
   partitions: readonly TopicPartition[],
   onMissing?: OnMissing,
@@ -168,7 +168,7 @@ async function openTransactions(
 }
 
 /** Returns what the coordinators know about these producers, by producer id. */
-async function ownersOf(
+export async function ownersOf(
   client: ClusterClient,
   producerIds: readonly number[],
 ): Promise<Map<number, TransactionDescription>> {

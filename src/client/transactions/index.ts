@@ -9,3 +9,5 @@ export {
 export type { TransactionDescription, TransactionSummary } from './coordinator.ts'
 export { abortHanging, findHanging, hangingAt } from './hanging.ts'
 export type { HangingTransaction } from './hanging.ts'
+export { findHolders } from './holders.ts'
+export type { Holder } from './holders.ts'

@@ -1,10 +1,10 @@
 /** A running coordinator: its shards, and how a request reaches them. */
 import { partitionName } from '../../base/index.ts'
 import { Turns } from '../../io/index.ts'
+import { coordinatorPartition } from '../../metadata/index.ts'
 import type { CoordinatorTopic } from '../../metadata/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
 import type { Counted, Decide, KnownTopic, Machine, Step, TopicsView } from './machine.ts'
-import { coordinatorPartition } from './partitioner.ts'
 import { Shard } from './shard-driver.ts'
 import type { Outcome, ShardOptions, ShardPhase } from './shard-driver.ts'
 import type { ShardLog } from './shard-log.ts'

@@ -15,7 +15,7 @@ export type {
   TopicsView,
   TransactionMarker,
 } from './machine.ts'
-export { coordinatorPartition } from './partitioner.ts'
+export { coordinatorPartition } from '../../metadata/index.ts'
 export type { Shard } from './shard-driver.ts'
 export { ShardLogError } from './shard-log.ts'
 export type { AppendedBatch, ShardLog } from './shard-log.ts'

@@ -4,24 +4,28 @@ import {
   committedOffsets,
   deleteOffsets,
   deleteShareOffsets,
+  describeGroup,
   findGroup,
+  groupOffsets,
 } from '../../../client/admin/index.ts'
 import { checkError } from '../../../client/index.ts'
 import type { ClusterClient, TopicSelection } from '../../../client/index.ts'
 import { errorCodes } from '../../../protocol/index.ts'
 import { examples, runCommand, withCommon } from '../../command-kit.ts'
 import type { CommonOptions } from '../../command-kit.ts'
+import { confirmed, withConfirmation } from '../../confirm.ts'
+import type { ConfirmOptions, Loss } from '../../confirm.ts'
 import { UsageError } from '../../failure.ts'
 import { printOutcomes } from '../../outcomes.ts'
 import type { Outcome } from '../../outcomes.ts'
 import { topicSelection } from '../../topic-selection.ts'
 
-interface DeleteOptions extends CommonOptions {
+interface DeleteOptions extends CommonOptions, Omit<ConfirmOptions, 'format'> {
   readonly topic: readonly TopicSelection[]
 }
 
 export function register(group: Command): void {
-  withCommon(
+  const command = withCommon(
     group
       .command('delete-offsets')
       .description(
@@ -34,6 +38,7 @@ export function register(group: Command): void {
       'such as orders or orders:0,3; may be repeated',
       topicSelection,
     )
+  withConfirmation(command)
     .addHelpText(
       'after',
       examples(
@@ -49,12 +54,17 @@ export function register(group: Command): void {
 async function forget(
   client: ClusterClient,
   group: string,
-  { topic: selections, format }: DeleteOptions,
+  options: DeleteOptions,
 ): Promise<void> {
+  const { topic: selections, format } = options
   if (await client.hasNone('group'))
     checkError(errorCodes.GROUP_ID_NOT_FOUND, `delete offsets of group '${group}'`)
-  if ((await findGroup(client, group))?.kind === 'share')
-    return printOutcomes(format, 'topics', await forgetInQueue(client, group, selections))
+  const findLoss = (): Promise<Loss> => lossOf(client, group, selections)
+  if ((await findGroup(client, group))?.kind === 'share') {
+    const whole = wholeTopics(group, selections)
+    if (!(await confirmed(options, findLoss))) return
+    return printOutcomes(format, 'topics', await forgetInQueue(client, group, whole))
+  }
   const committed = await committedOffsets(client, group, null)
   const topics = selections.map(({ topic, partitions }) => {
     const known = committed.filter((item) => item.topic === topic)
@@ -66,6 +76,7 @@ async function forget(
     }
     return { topic, partitions: numbers }
   })
+  if (!(await confirmed(options, findLoss))) return
   const outcomes = (await deleteOffsets(client, group, topics)).map((answer) => {
     const name = partitionName(answer)
     return {
@@ -80,17 +91,39 @@ async function forget(
   printOutcomes(format, 'partitions', outcomes)
 }
 
-async function forgetInQueue(
+async function lossOf(
   client: ClusterClient,
   group: string,
   selections: readonly TopicSelection[],
-): Promise<Outcome[]> {
+): Promise<Loss> {
+  const found = await describeGroup(client, group)
+  const isRead = (topic: string): boolean =>
+    found.members.some(({ topics }) => found.kind === 'share' || topics.includes(topic))
+  const lines = (await groupOffsets(client, found))
+    .filter(({ topic, partition }) =>
+      selections.some((it) => it.topic === topic && (it.partitions?.includes(partition) ?? true)),
+    )
+    .map(
+      (it) =>
+        `Would delete offset ${it.offset} of ${partitionName(it)}${isRead(it.topic) ? ', but only once its members have stopped' : ''}`,
+    )
+  return { question: `Delete these offsets of group '${group}'?`, lines }
+}
+
+function wholeTopics(group: string, selections: readonly TopicSelection[]): string[] {
   if (selections.some(({ partitions }) => partitions !== null)) {
     throw new UsageError(
       `Cannot delete the offsets of single partitions: share group '${group}' can forget only whole topics`,
     )
   }
-  const topics = [...new Set(selections.map(({ topic }) => topic))]
+  return [...new Set(selections.map(({ topic }) => topic))]
+}
+
+async function forgetInQueue(
+  client: ClusterClient,
+  group: string,
+  topics: readonly string[],
+): Promise<Outcome[]> {
   return (await deleteShareOffsets(client, group, topics)).map(({ topic, ...answer }) => ({
     name: topic,
     ...answer,

@@ -1,21 +1,29 @@
 import type { Command } from 'commander'
-import { deleteGroup } from '../../../client/admin/index.ts'
+import { byTopic, someOf } from '../../../base/index.ts'
+import { deleteGroup, describeGroup, groupOffsets } from '../../../client/admin/index.ts'
+import { whyNotNow } from '../../../client/groups/index.ts'
+import { KafkaError, orMissing } from '../../../client/index.ts'
 import type { ClusterClient } from '../../../client/index.ts'
 import { errorCodes } from '../../../protocol/index.ts'
-import { askAboutEach, examples, runCommand, withCommon } from '../../command-kit.ts'
+import { askAboutEach, examples, noteMissing, runCommand, withCommon } from '../../command-kit.ts'
 import type { CommonOptions } from '../../command-kit.ts'
+import { confirmed, withConfirmation } from '../../confirm.ts'
+import type { ConfirmOptions } from '../../confirm.ts'
 import { printOutcomes } from '../../outcomes.ts'
 
+type DeleteOptions = CommonOptions & ConfirmOptions
+
 export function register(group: Command): void {
-  withCommon(
+  const command = withCommon(
     group
       .command('delete')
       .alias('rm')
       .description('Delete groups without members, and their offsets')
       .argument('<group...>', 'the groups to delete'),
   )
+  withConfirmation(command)
     .addHelpText('after', examples('highwater group delete billing billing-test'))
-    .action((names: string[], options: CommonOptions) =>
+    .action((names: string[], options: DeleteOptions) =>
       runCommand(options, (client) => deleteGroups(client, [...new Set(names)], options)),
     )
 }
@@ -23,8 +31,14 @@ export function register(group: Command): void {
 async function deleteGroups(
   client: ClusterClient,
   names: readonly string[],
-  { format }: CommonOptions,
+  options: DeleteOptions,
 ): Promise<void> {
+  const findLoss = async () => {
+    const lines = await Promise.all(names.map((name) => lossOf(client, name, options)))
+    const question = names.length === 1 ? 'Delete the group?' : 'Delete the groups?'
+    return { question, lines: lines.flat() }
+  }
+  if (!(await confirmed(options, findLoss))) return
   const hasNone = await client.hasNone('group')
   const outcomes = await askAboutEach(names, async (name) => {
     const result = hasNone
@@ -38,5 +52,24 @@ async function deleteGroups(
       details: { deleted: true },
     }
   })
-  printOutcomes(format, 'groups', outcomes)
+  printOutcomes(options.format, 'groups', outcomes)
+}
+
+/**
+ * A dry run notes why a group would not be deleted. A question names it all the same: it may be
+ * deletable by the time of the answer.
+ */
+async function lossOf(client: ClusterClient, name: string, { dryRun }: DeleteOptions): Promise<string[]> {
+  const line = await orMissing(lineOf(client, name), dryRun ? noteMissing : () => {})
+  return line === null && dryRun ? [] : [line ?? `Would try to delete group '${name}'`]
+}
+
+async function lineOf(client: ClusterClient, name: string): Promise<string> {
+  const found = await describeGroup(client, name)
+  const obstacle = whyNotNow(found)
+  if (obstacle !== null)
+    throw new KafkaError(errorCodes.NON_EMPTY_GROUP, `delete group '${name}'`, obstacle)
+  const topics = byTopic(await groupOffsets(client, found)).map(({ topic }) => topic)
+  const offsets = topics.length === 0 ? '' : ` and its offsets in ${someOf(topics)}`
+  return `Would delete group '${name}'${offsets}`
 }

@@ -1,16 +1,17 @@
+import { Option } from 'commander'
 import type { Command } from 'commander'
 import {
-  describeGroup,
-  groupLag,
-  groupOffsets,
   outOfRangeText,
   totalLag,
   unknownLags,
 } from '../../../client/admin/index.ts'
 import type { GroupDescription, PartitionLag } from '../../../client/admin/index.ts'
+import { COMMIT_INTERVAL_MS, diagnose, watchGroup } from '../../../client/groups/index.ts'
+import type { Diagnosis } from '../../../client/groups/index.ts'
 import type { ClusterClient } from '../../../client/index.ts'
 import {
   askAboutEach,
+  durationArgument,
   examples,
   httpOption,
   printJson,
@@ -22,6 +23,7 @@ import {
 import type { CommonOptions, HttpOptions } from '../../command-kit.ts'
 import { oneLine } from '../../output.ts'
 import type { Column } from '../../text/table.ts'
+import { connectionOf, noteDiagnosis } from './diagnosis-text.ts'
 import { lagText } from './lag-text.ts'
 import type { LagSum } from './lag-text.ts'
 import { memberColumns, WAIT_COLUMNS, waitRows } from './member-tables.ts'
@@ -30,6 +32,8 @@ import type { QueueFigures } from './queue-table.ts'
 
 interface DescribeOptions extends CommonOptions, HttpOptions {
   readonly members?: true
+  readonly watch?: true
+  readonly commitInterval?: number
 }
 
 export function register(group: Command): void {
@@ -37,15 +41,22 @@ export function register(group: Command): void {
     group
       .command('describe')
       .alias('lag')
-      .description('Show state, members, offsets and lag of groups, and what a queue has in flight')
+      .description('Show state, members, offsets and lag of groups, why they lag, and what a queue has in flight')
       .argument('<group...>', 'the groups to describe'),
   )
     .option('--members', 'list the members, too')
+    .option('-w, --watch', 'look for three commit intervals, to tell what stands still or is too slow')
+    .addOption(
+      new Option('--commit-interval <duration>', 'how often the consumers commit (default: 5s); implies --watch')
+        .argParser(durationArgument)
+        .implies({ watch: true }),
+    )
     .addOption(httpOption())
     .addHelpText(
       'after',
       examples(
         'highwater group describe billing',
+        'highwater group describe billing --watch',
         "highwater group describe billing --format json | jq '.groups[0].lag'",
       ),
     )
@@ -59,32 +70,34 @@ type Row = PartitionLag & Partial<QueueFigures>
 type Described = GroupDescription &
   LagSum & {
     readonly partitions: readonly Row[]
+    readonly diagnosis: Diagnosis
   }
 
 async function describe(
   client: ClusterClient,
   names: readonly string[],
-  { format, members, http }: DescribeOptions,
+  options: DescribeOptions,
 ): Promise<void> {
-  const described = await askAboutEach(names, (name) => describeOne(client, name, http))
-  if (format === 'json') return printJson({ groups: described })
+  const described = await askAboutEach(names, (name) => describeOne(client, name, options))
+  if (options.format === 'json') return printJson({ groups: described })
   for (const [index, group] of described.entries()) {
     if (index > 0) printText('')
-    await printGroup(group, members === true)
+    await printGroup(group, options.members === true)
+    noteDiagnosis(group, options)
   }
 }
 
 async function describeOne(
   client: ClusterClient,
   name: string,
-  http: DescribeOptions['http'],
+  options: DescribeOptions,
 ): Promise<Described> {
-  const group = await describeGroup(client, name)
-  const isQueue = group.kind === 'share'
-  const offsets = isQueue && !group.isServed ? [] : await groupOffsets(client, group)
-  const lags = await groupLag(client, group.members, offsets)
-  const partitions = isQueue ? await queueFigures(client, group, lags, http ?? null) : lags
-  return { ...group, lag: totalLag(lags), unknownLags: unknownLags(lags), partitions }
+  const { http = null, commitInterval = COMMIT_INTERVAL_MS } = options
+  const watch = await watchGroup(client, name, options.watch ? commitInterval : 0)
+  const { group, partitions: lags } = watch.last
+  const partitions = group.kind === 'share' ? await queueFigures(client, group, lags, http) : lags
+  const diagnosis = diagnose(watch, commitInterval, connectionOf(options))
+  return { ...group, lag: totalLag(lags), unknownLags: unknownLags(lags), partitions, diagnosis }
 }
 
 async function printGroup(group: Described, showMembers: boolean): Promise<void> {

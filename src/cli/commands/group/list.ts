@@ -1,6 +1,7 @@
 import type { Command } from 'commander'
-import { lagOfAll, listGroups, totalLag, unknownLags } from '../../../client/admin/index.ts'
-import type { GroupSummary } from '../../../client/admin/index.ts'
+import { lagOfGroups, listGroups, totalLag, unknownLags } from '../../../client/admin/index.ts'
+import type { GroupLag, GroupSummary } from '../../../client/admin/index.ts'
+import { findLeaders } from '../../../client/index.ts'
 import type { ClusterClient } from '../../../client/index.ts'
 import {
   examples,
@@ -11,23 +12,28 @@ import {
   runCommand,
   withCommon,
 } from '../../command-kit.ts'
-import type { CommonOptions } from '../../command-kit.ts'
+import type { CommonOptions, Format } from '../../command-kit.ts'
+import { collect } from '../../collect.ts'
 import { oneLine } from '../../output.ts'
 import type { Column } from '../../text/table.ts'
 import { lagText } from './lag-text.ts'
 
 interface ListOptions extends CommonOptions {
-  readonly lag?: true
+  /** Undefined: the lag as far as it is known at once. */
+  readonly lag?: boolean
+  readonly topic?: readonly string[]
 }
 
 export function register(group: Command): void {
-  withCommon(group.command('list').alias('ls').description('List the groups of all brokers'))
-    .option('--lag', 'show how far each is behind, and how many committed offsets are out of range')
+  withCommon(group.command('list').alias('ls').description('List the groups of all brokers, with their lag'))
+    .option('-t, --topic <topic>', 'only groups with offsets in this topic, and their lag there; may be repeated', collect)
+    .option('--lag', 'wait for leaders that do not answer at once, and say why a lag is unknown')
+    .option('--no-lag', 'do not show the lag')
     .addHelpText(
       'after',
       examples(
         'highwater group list',
-        'highwater group list --lag',
+        'highwater group list --topic orders',
         "highwater group list --format json | jq -r '.groups[].group'",
       ),
     )
@@ -42,15 +48,33 @@ const COLUMNS: readonly Column<GroupSummary>[] = [
   { title: 'coordinator', align: 'right', cell: ({ coordinator }) => coordinator },
 ]
 
-async function list(client: ClusterClient, { format, lag }: ListOptions): Promise<void> {
-  if (lag) return listWithLag(client, format)
-  const groups = await listGroups(client, noteMissing)
+async function list(client: ClusterClient, options: ListOptions): Promise<void> {
+  const { format, lag, topic: topics } = options
+  // A misspelt topic must not look like one that nobody reads.
+  if (topics !== undefined) await findLeaders(client, topics)
+  const listed = await listGroups(client, noteMissing)
+  if (lag === false && topics === undefined) return printPlain(listed, format)
+  const all = await lagOfGroups(client, listed, { topics, isHasty: lag !== true })
+  const chosen = topics === undefined ? all : all.filter(({ partitions }) => partitions.length > 0)
+  if (lag === false) {
+    const names = new Set(chosen.map(({ group }) => group))
+    await printPlain(listed.filter(({ group }) => names.has(group)), format)
+  } else await printWithLag(chosen, format)
+  const failures = all.flatMap(({ failure }) => failure ?? [])
+  if (lag && format === 'text') for (const failure of failures) note(oneLine(failure))
+  else if (failures.length > 0 && (topics !== undefined || format === 'text')) {
+    const result = topics === undefined ? 'so their lag is unknown' : 'so they are left out'
+    note(`the offsets of ${failures.length} groups cannot be read, ${result}: 'highwater group list --lag' says why`)
+  }
+}
+
+async function printPlain(groups: readonly GroupSummary[], format: Format): Promise<void> {
   if (format === 'json') return printJson({ groups })
   await printTable(COLUMNS, groups)
 }
 
-async function listWithLag(client: ClusterClient, format: CommonOptions['format']): Promise<void> {
-  const groups = (await lagOfAll(client, noteMissing)).map(({ partitions, ...group }) => ({
+async function printWithLag(lags: readonly GroupLag[], format: Format): Promise<void> {
+  const groups = lags.map(({ partitions, ...group }) => ({
     ...group,
     lag: totalLag(partitions),
     unknownLags: unknownLags(partitions),
@@ -72,7 +96,6 @@ async function listWithLag(client: ClusterClient, format: CommonOptions['format'
     ],
     groups,
   )
-  for (const { failure } of groups) if (failure !== undefined) note(oneLine(failure))
   if (groups.some((it) => it.unknownLags > 0)) {
     note(
       "a + or 'unknown' means that the lag of some partitions is unknown: see 'highwater group describe'",

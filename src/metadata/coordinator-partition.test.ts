@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { coordinatorPartition, javaStringHash } from './partitioner.ts'
+import { coordinatorPartition, javaStringHash } from './coordinator-partition.ts'
 
 it.each([
   ['', 0],

@@ -1,4 +1,4 @@
-import { INT32_MIN } from '../../base/index.ts'
+import { INT32_MIN } from '../base/index.ts'
 
 /** Java's `String.hashCode`, an int32, over UTF-16 code units. */
 export function javaStringHash(text: string): number {

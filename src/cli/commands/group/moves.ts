@@ -1,0 +1,31 @@
+/** What the commands that move offsets share. */
+import type { GroupDescription, GroupRef } from '../../../client/admin/index.ts'
+import { effectOf } from '../../../client/groups/index.ts'
+import type { Move } from '../../../client/groups/index.ts'
+import { UsageError } from '../../failure.ts'
+import type { Column } from '../../text/table.ts'
+
+export const MOVE_COLUMNS: readonly Column<Move>[] = [
+  { title: 'topic', cell: ({ topic }) => topic },
+  { title: 'partition', align: 'right', cell: ({ partition }) => partition },
+  { title: 'current', align: 'right', cell: ({ current }) => current },
+  { title: 'new', align: 'right', cell: ({ offset }) => offset },
+  { title: 'error', cell: ({ error }) => error },
+]
+
+export const QUEUE_NOTE =
+  'a queue delivers all records from the new offset on, also those that it had finished'
+
+export function lossOf({ group, kind }: GroupRef, moves: readonly Move[]): string {
+  return `Group '${group}' would ${effectOf(moves)}${kind === 'share' ? `; ${QUEUE_NOTE}` : ''}`
+}
+
+/** Refuses a group with members, which would overwrite the offsets. One that does not exist has none. */
+export function mustBeEmpty(found: GroupDescription | null): void {
+  if (found === null || found.state === 'Empty') return
+  const { group, state, members, isServed } = found
+  const count = isServed ? ` with ${members.length} members` : ''
+  throw new UsageError(
+    `Cannot reset the offsets of group '${group}': it is ${state}${count}; stop them first`,
+  )
+}

@@ -1,0 +1,34 @@
+/** Commands that a user may copy into a POSIX shell. Other people choose the names in them. */
+import type { TopicPartition } from '../../base/index.ts'
+
+export interface Place extends TopicPartition {
+  readonly offset: number
+}
+
+/** @param subject comes after `--` if it would look like an option */
+export function commandLine(
+  name: string,
+  subject: string | null,
+  options: ReadonlyArray<string | number>,
+): string {
+  const subjects = subject === null ? [] : [subject]
+  const words = subject?.startsWith('-') ? [...options, '--', subject] : [...subjects, ...options]
+  return ['highwater', name, ...words.map((word) => quoted(String(word)))].join(' ')
+}
+
+function quoted(word: string): string {
+  return /^[\w@%+:,./-][\w@%+=:,./-]*$/.test(word) ? word : `'${word.replaceAll("'", String.raw`'\''`)}'`
+}
+
+/**
+ * Prints the first record at or after an offset.
+ *
+ * @param connection the options that select the cluster
+ */
+export function readCommand(
+  { topic, partition, offset }: Place,
+  connection: readonly string[],
+): string {
+  const one = ['-p', partition, '-o', offset, '-c', 1, '-e', '-f', 'json']
+  return commandLine('consume', topic, [...one, '--isolation', 'read_uncommitted', ...connection])
+}

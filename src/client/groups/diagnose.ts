@@ -1,0 +1,258 @@
+/**
+ * Says why a group lags, from what was seen and nothing else. Pure.
+ *
+ * A consumer's progress shows only when it commits, and healthy groups rebalance and wait for
+ * transactions too. So most causes count only after they have lasted for a few commit intervals.
+ */
+import { formatAgo, partitionName, someOf } from '../../base/index.ts'
+import { totalLag, unknownLags } from '../admin/lag.ts'
+import { commandLine, readCommand } from './commands.ts'
+import { counted, figure, namesOf } from './finding.ts'
+import type { Case, Finding } from './finding.ts'
+import type { Backlog, Observation } from './observe.ts'
+import { openTransactions, pendingOffsets } from './transaction-causes.ts'
+import { conditions, lastedMs } from './watch.ts'
+import type { Flow, Watch } from './watch.ts'
+
+/** The default of `auto.commit.interval.ms`. */
+export const COMMIT_INTERVAL_MS = 5_000
+const INTERVALS = 3
+/** A restart of one member makes up to two changes. */
+const MEMBER_CHANGES_MIN = 4
+/** A look can miss a commit by a moment. So the lag must change by more than arrives in so many looks. */
+const NOISE_LOOKS = 2
+
+export interface Diagnosis {
+  /** How far the group is behind, and the first settled finding. */
+  readonly sentence: string
+  /** A settled finding needs somebody to act. */
+  readonly isProblem: boolean
+  /** The settled ones first. */
+  readonly findings: readonly Finding[]
+  readonly watchedMs: number
+  /** The look was too short to settle a finding, or to tell how the group moves. */
+  readonly needsLongerLook: boolean
+}
+
+/** How long a group must be watched for a whole diagnosis. */
+export function patienceMs(commitIntervalMs: number): number {
+  return INTERVALS * commitIntervalMs
+}
+
+/** @param connection the options that select the cluster, for the commands */
+export function diagnose(
+  watch: Watch,
+  commitIntervalMs: number,
+  connection: readonly string[] = [],
+): Diagnosis {
+  const given = { watch, patienceMs: patienceMs(commitIntervalMs), connection }
+  const watchedMs = watch.last.atMs - (watch.flows[0]?.atMs ?? watch.last.atMs)
+  const isShort = watchedMs < given.patienceMs
+  const seen = CAUSES.flatMap((cause) => cause(given))
+  const settled = seen.filter(({ isSettled }) => isSettled)
+  const isBehind = watch.last.backlogs.some(({ hasRecords }) => hasRecords !== false)
+  const pace = settled.length === 0 && isBehind && !isShort ? paceOf(given) : []
+  const findings = [...settled, ...pace, ...seen.filter(({ isSettled }) => !isSettled)]
+  const [first] = [...settled, ...pace]
+  const isOpen = seen.length > settled.length || (settled.length === 0 && isBehind)
+  return {
+    sentence: `${lagOf(watch.last)}${first === undefined ? '' : `: ${first.reason}`}.`,
+    isProblem: settled.length > 0 || first?.cause === 'too-slow',
+    findings,
+    watchedMs,
+    needsLongerLook: isShort && isOpen,
+  }
+}
+
+/** In the order in which they explain each other. */
+const CAUSES: ReadonlyArray<(given: Case) => Finding[]> = [
+  noMembers,
+  rebalance,
+  openTransactions,
+  pendingOffsets,
+  standstill,
+  changingMembers,
+  unassigned,
+]
+
+function lagOf({ group: { group, kind }, partitions }: Observation): string {
+  const lag = totalLag(partitions)
+  const records = `${unknownLags(partitions) > 0 ? 'at least ' : ''}${counted(lag ?? 0, 'record')}`
+  if (kind === 'share')
+    return `Queue ${group} has ${lag === null ? 'no known backlog' : `a backlog of ${records}`}`
+  return `Group ${group} ${lag === null ? 'has no known lag' : `is ${records} behind`}`
+}
+
+function noMembers({ watch: { last, flows }, patienceMs, connection }: Case): Finding[] {
+  const { group, members, isServed } = last.group
+  if (members.length > 0 || !isServed || last.backlogs.length === 0) return []
+  // Consumers that choose their own partitions commit without joining. One step may be a reset.
+  const steps = flows.filter((it, index) => {
+    const before = flows[index - 1]
+    return before !== undefined && it.done > before.done && last.atMs - it.atMs <= patienceMs
+  })
+  if (steps.length > 1) return []
+  return [
+    {
+      cause: 'no-members',
+      reason: 'it has no members',
+      isSettled: true,
+      advice: 'Start its consumers. If it is no longer used, delete it.',
+      commands: [commandLine('group delete', group, connection)],
+    },
+  ]
+}
+
+function rebalance({ watch, patienceMs }: Case): Finding[] {
+  const forMs = lastedMs(watch, conditions.rebalance)
+  if (forMs === null) return []
+  const { state, kind, members, waits } = watch.last.group
+  const isSettled = forMs >= patienceMs
+  const late = members.filter(
+    (it) => (lastedMs(watch, conditions.late(it)) ?? -1) >= (isSettled ? patienceMs : 0),
+  )
+  const lateIds = new Set<string | null>(late.map(({ memberId }) => memberId))
+  const kept = waits.filter(({ heldBy }) => lateIds.has(heldBy))
+  const fact = isSettled ? `its rebalance has not ended in ${formatAgo(forMs)}` : 'it is rebalancing'
+  const finding = { cause: 'rebalance', isSettled } as const
+  if (late.length > 0) {
+    const who = someOf(late.map((it) => `${it.clientId} on ${it.host}`))
+    const task = kept.length > 0 ? `give up ${namesOf(kept)}` : 'take up the new assignment'
+    const ids = someOf(late.map(({ memberId }) => memberId))
+    const advice = `Look at member ${ids}: it may be busy with records, or have stopped. Restart it, or wait until the coordinator removes it.`
+    return [{ ...finding, reason: `${fact}, and waits for ${who} to ${task}`, advice }]
+  }
+  const awaited =
+    state === 'PreparingRebalance' ? 'all members to join again' : "its leader's assignment"
+  const advice =
+    kind === 'classic'
+      ? `It waits for ${awaited}, and the classic protocol does not tell which member is late. Look for one that does not poll: it is removed after its max.poll.interval.ms.`
+      : 'No one member holds it up. Look for members that come and go.'
+  return [{ ...finding, reason: fact, advice }]
+}
+
+function standstill({ watch, patienceMs, connection }: Case): Finding[] {
+  const { last, flows } = watch
+  const stillMs = (it: Backlog): number => lastedMs(watch, conditions.still(it)) ?? -1
+  const still = last.backlogs
+    .filter((it) => stillMs(it) >= patienceMs && !it.isPending)
+    .sort((a, b) => stillMs(b) - stillMs(a))
+  const [first] = still
+  if (first === undefined) return []
+  const { group, kind } = last.group
+  const time = formatAgo(stillMs(first))
+  const before = flows.findLast(({ atMs }) => last.atMs - atMs >= patienceMs) ?? flows[0]
+  const othersMove = (flows.at(-1)?.done ?? 0) > (before?.done ?? 0)
+  if (still.length > 1 && !othersMove) {
+    const verb = kind === 'share' ? 'finished' : 'committed'
+    const reason = `its members have ${verb} nothing in ${time}`
+    const advice =
+      'Look at their logs: they may be paused, wait for another system, or commit less often than that.'
+    return [{ cause: 'no-commits', reason, isSettled: true, advice }]
+  }
+  const { topic, partition, position: offset } = first
+  const place = { topic, partition, offset }
+  const name = partitionName(first)
+  const skip = [`--topic=${topic}:${partition}`, '--offset', offset, ...connection]
+  const reader = last.partitions.find((it) => partitionName(it) === name)
+  const log = reader?.clientId ? `the log of ${reader.clientId} on ${reader.host}` : 'the logs'
+  const advice = [
+    kind === 'share'
+      ? 'A member has not finished this record. The queue gives it up after its last allowed delivery.'
+      : `Look at the record, and at ${log}. If the record cannot be processed, stop the members and skip it.`,
+    ...(first.stableEnd < first.end && first.hasRecords === null
+      ? [`The group may also wait for the open transaction at offset ${figure(first.stableEnd)}.`]
+      : []),
+    ...(first.end - offset === 1 && first.hasRecords === null
+      ? ['This offset could not be read, and may only be the marker of a transaction.']
+      : []),
+    ...(still.length > 1 ? [`Standing still too: ${namesOf(still.slice(1))}.`] : []),
+  ]
+  return [
+    {
+      cause: 'standstill',
+      reason: `${name} has stood still at offset ${figure(offset)} for ${time}${othersMove ? ', while the group moves on' : ''}`,
+      isSettled: true,
+      advice: advice.join(' '),
+      place,
+      commands: [
+        readCommand(place, connection),
+        ...(kind === 'share' ? [] : [commandLine('group skip', group, skip)]),
+      ],
+    },
+  ]
+}
+
+function changingMembers({ watch: { last, flows } }: Case): Finding[] {
+  const changes = flows.filter(({ hasNewMembers }) => hasNewMembers)
+  const [first] = changes
+  if (first === undefined || changes.length < MEMBER_CHANGES_MIN) return []
+  if (last.backlogs.length === 0) return []
+  return [
+    {
+      cause: 'changing-members',
+      reason: `its members have changed ${changes.length} times in ${formatAgo(last.atMs - first.atMs)}`,
+      isSettled: true,
+      advice:
+        'Each change starts a rebalance. Unless this is a deployment, look for a consumer that crashes, or exceeds max.poll.interval.ms.',
+    },
+  ]
+}
+
+function unassigned({ watch, patienceMs, connection }: Case): Finding[] {
+  const { backlogs, group } = watch.last
+  const idleMs = (it: Backlog): number => lastedMs(watch, conditions.unassigned(it)) ?? -1
+  const idle = backlogs.filter((it) => idleMs(it) >= 0)
+  if (idle.length === 0) return []
+  const read = new Set(
+    group.members.flatMap((it) => [...it.topics, ...it.partitions.map(({ topic }) => topic)]),
+  )
+  const left = [...new Set(idle.map(({ topic }) => topic))].filter((topic) => !read.has(topic))
+  const options = [...left.map((topic) => `--topic=${topic}`), ...connection]
+  return [
+    {
+      cause: 'unassigned',
+      reason: `no member reads ${namesOf(idle)}`,
+      isSettled: idle.some((it) => idleMs(it) >= patienceMs),
+      ...(left.length === 0
+        ? { advice: 'Members notice new partitions only after their metadata.max.age.ms.' }
+        : {
+            advice: `No member subscribes to ${someOf(left)}. If that is intended, delete the offsets there.`,
+            commands: [commandLine('group delete-offsets', group.group, options)],
+          }),
+    },
+  ]
+}
+
+/**
+ * The lag rises between two commits and falls with each. So the rates are taken between its lowest
+ * points in the first and in the last third of the looks.
+ */
+function paceOf({ watch: { last, flows } }: Case): Finding[] {
+  const third = Math.ceil(flows.length / INTERVALS)
+  const lowest = (some: readonly Flow[]): Flow =>
+    some.reduce((low, it) => (it.arrived - it.done < low.arrived - low.done ? it : low))
+  const [from, to] = [lowest(flows.slice(0, third)), lowest(flows.slice(-third))]
+  if (to.done <= from.done) return []
+  const perSecond = (count: number): number =>
+    Number(((1_000 * count) / (to.atMs - from.atMs)).toPrecision(3))
+  const rates = { in: perSecond(to.arrived - from.arrived), out: perSecond(to.done - from.done) }
+  const text = (rate: number): string => (rate < 1_000 ? String(rate) : figure(rate))
+  const figures = `${text(rates.in)} records a second arrive, and it finishes ${text(rates.out)}`
+  const finding = { isSettled: true, rates, advice: '' }
+  const noise = NOISE_LOOKS / (flows.indexOf(to) - flows.indexOf(from))
+  if (rates.out > rates.in * (1 + noise))
+    return [{ ...finding, cause: 'catching-up', reason: `it is catching up, as ${figures}` }]
+  if (rates.out >= rates.in * (1 - noise))
+    return [{ ...finding, cause: 'steady', reason: figures }]
+  const reason = `it is too slow, as ${figures}`
+  return [{ ...finding, cause: 'too-slow', reason, advice: speedAdvice(last) }]
+}
+
+function speedAdvice({ group: { kind, members }, partitions }: Observation): string {
+  if (kind === 'share') return 'Add consumers: a queue can have more of them than partitions.'
+  const now = `It has ${counted(members.length, 'member')} for ${counted(partitions.length, 'partition')}.`
+  return members.length < partitions.length
+    ? `${now} Add consumers, up to one for each partition.`
+    : `${now} Make the consumers faster, or add partitions and consumers.`
+}

@@ -1,0 +1,182 @@
+/** One look at a group: its members, its lag, and the transactions in its way. */
+import { partitionName } from '../../base/index.ts'
+import type { TopicPartition } from '../../base/index.ts'
+import { coordinatorPartition, OFFSETS_TOPIC } from '../../metadata/index.ts'
+import { errorCodes, OffsetFetchRequest } from '../../protocol/index.ts'
+import { askEachLeader, partitionsInBulk, stableEndsInBulk } from '../admin/bulk-offsets.ts'
+import type { LedPartition } from '../admin/bulk-offsets.ts'
+import { describeConfigs } from '../admin/configs.ts'
+import { describeGroup } from '../admin/group-description.ts'
+import type { GroupDescription } from '../admin/group-description.ts'
+import { groupOffsets } from '../admin/group-offsets.ts'
+import { fetchOffsets } from '../admin/groups.ts'
+import { groupLag } from '../admin/lag.ts'
+import type { PartitionLag } from '../admin/lag.ts'
+import type { ClusterClient } from '../cluster-client.ts'
+import { batchesOf, DamagedBatchError, fetchOnce } from '../consumer/fetch.ts'
+import type { FetchedPartition } from '../consumer/fetch.ts'
+import { orMissing } from '../partial.ts'
+import { findHolders } from '../transactions/holders.ts'
+import type { Holder } from '../transactions/holders.ts'
+
+/** A partition in which the group has offsets before it. */
+export interface Backlog extends TopicPartition {
+  /** The committed offset, or without one the start of the log. */
+  readonly position: number
+  readonly end: number
+  /** The last stable offset, at most `end`. Below `end`, an open transaction begins there. */
+  readonly stableEnd: number
+  /**
+   * Whether a read_committed consumer gets a record between `position` and `stableEnd`. Markers and
+   * aborted records count as lag, and many clients never commit beyond them. Null: not looked at.
+   */
+  readonly hasRecords: boolean | null
+  /** An open transaction has an offset of the group here, which counts once it commits. */
+  readonly isPending: boolean
+}
+
+export interface Observation {
+  /** When the look began, on the monotonic clock. */
+  readonly atMs: number
+  readonly group: GroupDescription
+  readonly partitions: readonly PartitionLag[]
+  readonly backlogs: readonly Backlog[]
+  /** The transactions that are open in held partitions, and where the group's offsets are stored. */
+  readonly holders: readonly Holder[]
+}
+
+/** More offsets than these are taken to hold a record, and are not fetched. */
+const PEEKED_OFFSETS_MAX = 100
+/** In how many held partitions the transactions are looked up. */
+const NAMED_PARTITIONS_MAX = 20
+/** The first OffsetFetch version that tells of pending offsets. */
+const REQUIRE_STABLE_SINCE = 7
+
+const ignore = (): void => {}
+
+/** True if the group has read all that it can before an open transaction. */
+export function isHeld({ stableEnd, end, hasRecords }: Backlog): boolean {
+  return stableEnd < end && hasRecords === false
+}
+
+/**
+ * Throws KafkaError if the group cannot be described. What cannot be learnt about transactions is
+ * left out. A group that is not behind costs no request for them.
+ *
+ * @param previous the last look, so that records are fetched only where the group has not moved
+ */
+export async function observeGroup(
+  client: ClusterClient,
+  name: string,
+  previous: Observation | null,
+): Promise<Observation> {
+  const atMs = client.nowMs()
+  const group = await describeGroup(client, name)
+  const isUnserved = group.kind === 'share' && !group.isServed
+  const offsets = isUnserved ? [] : await groupOffsets(client, group)
+  const partitions = await groupLag(client, group.members, offsets)
+  const backlogs = await backlogsOf(client, group, partitions, previous)
+  const places = [
+    ...backlogs.filter(isHeld).slice(0, NAMED_PARTITIONS_MAX),
+    ...(backlogs.some(({ isPending }) => isPending) ? await storeOf(client, name) : []),
+  ]
+  return { atMs, group, partitions, backlogs, holders: await findHolders(client, places) }
+}
+
+async function backlogsOf(
+  client: ClusterClient,
+  group: GroupDescription,
+  partitions: readonly PartitionLag[],
+  previous: Observation | null,
+): Promise<Backlog[]> {
+  const behind = partitions.flatMap(({ topic, partition, committed, start, end, lag }) => {
+    const position = committed ?? start
+    if (position === null || end === null || position >= end || lag === 0) return []
+    return [{ topic, partition, position, end }]
+  })
+  if (behind.length === 0) return []
+  const [all, pending] = await Promise.all([
+    partitionsInBulk(client, [...new Set(behind.map(({ topic }) => topic))]),
+    group.kind === 'share' ? null : orMissing(pendingIn(client, group.group, behind), ignore),
+  ])
+  const leaders = new Map(all.map((it) => [partitionName(it), it.leader]))
+  const led = behind.map((it) => ({ ...it, leader: leaders.get(partitionName(it)) ?? -1 }))
+  const stableEnds = (await mayReadCommitted(client, group))
+    ? await stableEndsInBulk(client, led)
+    : null
+  const backlogs = led.map((it) => {
+    const stableEnd = Math.min(stableEnds?.get(partitionName(it)) ?? it.end, it.end)
+    // Whoever has committed beyond the last stable offset does not read with read_committed.
+    const stop = stableEnd < it.position ? it.end : stableEnd
+    const hasRecords = it.position === stop ? false : null
+    return { ...it, stableEnd: stop, hasRecords, isPending: !!pending?.has(partitionName(it)) }
+  })
+  return stableEnds === null ? backlogs : withRecords(client, backlogs, previous)
+}
+
+/** A queue's isolation level is a setting of the group. That of other consumers is their secret. */
+async function mayReadCommitted(client: ClusterClient, group: GroupDescription): Promise<boolean> {
+  if (group.kind !== 'share') return true
+  const target = { kind: 'group', name: group.group } as const
+  const settings = await orMissing(describeConfigs(client, target), ignore)
+  const level = settings?.find(({ name }) => name === 'share.isolation.level')
+  return level?.value !== 'read_uncommitted'
+}
+
+/** The names of the partitions for which an open transaction has an offset (KIP-447). */
+async function pendingIn(
+  client: ClusterClient,
+  group: string,
+  partitions: readonly TopicPartition[],
+): Promise<Set<string>> {
+  const node = await client.coordinator(group)
+  if ((node.versionOf(OffsetFetchRequest) ?? 0) < REQUIRE_STABLE_SINCE) return new Set()
+  const answers = await fetchOffsets(node, group, partitions, true)
+  const pending = answers.filter((it) => it.errorCode === errorCodes.UNSTABLE_OFFSET_COMMIT)
+  return new Set(pending.map(partitionName))
+}
+
+/** Fills in `hasRecords` shortly before an open transaction, and where the group has not moved. */
+async function withRecords(
+  client: ClusterClient,
+  backlogs: ReadonlyArray<Backlog & LedPartition>,
+  previous: Observation | null,
+): Promise<Backlog[]> {
+  const keyOf = (it: Backlog): string => `${partitionName(it)} ${it.position} ${it.stableEnd}`
+  const known = new Map(previous?.backlogs.map((it) => [keyOf(it), it.hasRecords]))
+  const open = backlogs.filter((it) => {
+    const isWanted = known.has(keyOf(it)) ? known.get(keyOf(it)) === null : it.stableEnd < it.end
+    return isWanted && it.hasRecords === null && it.stableEnd - it.position <= PEEKED_OFFSETS_MAX
+  })
+  await askEachLeader(open, async (nodeId, some) => {
+    const { partitions } = await fetchOnce(await client.node(nodeId), some, 'read_committed')
+    const fetched = new Map(partitions.map((it) => [partitionName(it.topic, it.partitionIndex), it]))
+    for (const backlog of some) {
+      const answer = fetched.get(partitionName(backlog))
+      if (answer !== undefined) known.set(keyOf(backlog), hasRecordsIn(answer, backlog, nodeId))
+    }
+  })
+  return backlogs.map((it) => ({ ...it, hasRecords: it.hasRecords ?? known.get(keyOf(it)) ?? null }))
+}
+
+/** Null if the answer is a refusal, or ends too early. */
+function hasRecordsIn(answer: FetchedPartition, backlog: Backlog, nodeId: number): boolean | null {
+  try {
+    for (const { records, offsetEnd } of batchesOf(answer, backlog.position, nodeId)) {
+      if (records.length > 0) return true
+      if (offsetEnd >= backlog.stableEnd) return false
+    }
+    return null
+  } catch (error) {
+    // The group's consumers cannot get past this batch either.
+    if (error instanceof DamagedBatchError || (error as Error).name === 'RecordsError') return true
+    throw error
+  }
+}
+
+/** The partition that stores the group's offsets; none if the user may not see that topic. */
+async function storeOf(client: ClusterClient, group: string): Promise<TopicPartition[]> {
+  const { length } = await partitionsInBulk(client, [OFFSETS_TOPIC])
+  if (length === 0) return []
+  return [{ topic: OFFSETS_TOPIC, partition: coordinatorPartition(group, length) }]
+}

@@ -1,0 +1,27 @@
+/** Looks at a group for as long as a diagnosis needs. */
+import type { ClusterClient } from '../cluster-client.ts'
+import { patienceMs } from './diagnose.ts'
+import { observeGroup } from './observe.ts'
+import { see } from './watch.ts'
+import type { Watch } from './watch.ts'
+
+const LOOKS_PER_INTERVAL = 5
+
+/**
+ * Throws KafkaError.
+ *
+ * @param commitIntervalMs how often the group's consumers commit; 0 for a single look
+ */
+export async function watchGroup(
+  client: ClusterClient,
+  group: string,
+  commitIntervalMs: number,
+): Promise<Watch> {
+  let watch = see(null, await observeGroup(client, group, null))
+  const endMs = watch.last.atMs + patienceMs(commitIntervalMs)
+  while (watch.last.atMs < endMs) {
+    await client.pause(Math.ceil(commitIntervalMs / LOOKS_PER_INTERVAL))
+    watch = see(watch, await observeGroup(client, group, watch.last))
+  }
+  return watch
+}

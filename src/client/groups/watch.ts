@@ -1,0 +1,104 @@
+/** What several looks at a group add up to. Pure, and its size does not grow with their number. */
+import { partitionName } from '../../base/index.ts'
+import type { GroupDescription, GroupMember } from '../admin/group-description.ts'
+import { isHeld } from './observe.ts'
+import type { Backlog, Observation } from './observe.ts'
+
+/** The offsets that were appended, and those that the group has finished, since the first look. */
+export interface Flow {
+  readonly atMs: number
+  readonly arrived: number
+  readonly done: number
+  /** A member has come or gone since the look before. */
+  readonly hasNewMembers: boolean
+}
+
+export interface Watch {
+  readonly last: Observation
+  /** Since which look each of the {@link conditions} has held without a break. */
+  readonly since: ReadonlyMap<string, number>
+  /** One entry for each recent look. */
+  readonly flows: readonly Flow[]
+}
+
+const FLOWS_MAX = 120
+const REBALANCING = new Set([
+  'PreparingRebalance',
+  'CompletingRebalance',
+  'Assigning',
+  'Reconciling',
+])
+
+/** The names of what can last. Each includes what must stay the same. */
+export const conditions = {
+  rebalance: 'rebalance',
+  late: (member: GroupMember) => `late ${member.memberId}`,
+  held: (it: Backlog) => `held ${partitionName(it)} ${it.stableEnd}`,
+  pending: (it: Backlog) => `pending ${partitionName(it)} ${it.position}`,
+  still: (it: Backlog) => `still ${partitionName(it)} ${it.position}`,
+  unassigned: (it: Backlog) => `unassigned ${partitionName(it)}`,
+} as const
+
+/** Adds a look. One that began before the last is ignored. */
+export function see(watch: Watch | null, look: Observation): Watch {
+  if (watch !== null && look.atMs <= watch.last.atMs) return watch
+  const since = new Map(conditionsOf(look).map((it) => [it, watch?.since.get(it) ?? look.atMs]))
+  const flow = watch && flowOf(watch, look)
+  const first = { atMs: look.atMs, arrived: 0, done: 0, hasNewMembers: false }
+  const flows = watch && flow ? [...watch.flows.slice(1 - FLOWS_MAX), flow] : [first]
+  return { last: look, since, flows }
+}
+
+/** For how long a condition has held; null if it does not hold now. */
+export function lastedMs({ last, since }: Watch, condition: string): number | null {
+  const sinceMs = since.get(condition)
+  return sinceMs === undefined ? null : last.atMs - sinceMs
+}
+
+function conditionsOf({ group, partitions, backlogs }: Observation): string[] {
+  const isRebalancing = REBALANCING.has(group.state)
+  const found = isRebalancing ? [conditions.rebalance, ...lateOf(group).map(conditions.late)] : []
+  const byName = new Map(partitions.map((it) => [partitionName(it), it]))
+  const moving = new Set(group.waits.map(partitionName))
+  // All members of a classic group may stop for a rebalance.
+  const isReading = group.members.length > 0 && !(isRebalancing && group.kind === 'classic')
+  for (const backlog of backlogs) {
+    const name = partitionName(backlog)
+    if (isHeld(backlog)) found.push(conditions.held(backlog))
+    if (backlog.isPending) found.push(conditions.pending(backlog))
+    if (!isReading || moving.has(name) || backlog.hasRecords === false) continue
+    const { clientId = null, committed = null } = byName.get(name) ?? {}
+    // The members of a streams group have tasks, which do not name their partitions.
+    if (clientId === null && group.kind !== 'streams') {
+      if (!isRebalancing) found.push(conditions.unassigned(backlog))
+    } else if (committed !== null) found.push(conditions.still(backlog))
+  }
+  return found
+}
+
+/** The members that keep a partition which another waits for, or else those in an old epoch. */
+function lateOf({ members, waits, assignmentEpoch }: GroupDescription): GroupMember[] {
+  const holders = new Set(waits.map(({ heldBy }) => heldBy))
+  const holding = members.filter(({ memberId }) => holders.has(memberId))
+  if (holding.length > 0) return holding
+  return members.filter(({ epoch }) => epoch !== null && epoch < (assignmentEpoch ?? 0))
+}
+
+/** Null if an offset has gone back, as after a reset: rates must not span that. */
+function flowOf({ last, flows }: Watch, look: Observation): Flow | null {
+  const before = new Map(last.partitions.map((it) => [partitionName(it), it]))
+  let { arrived = 0, done = 0 } = flows.at(-1) ?? {}
+  for (const now of look.partitions) {
+    const old = before.get(partitionName(now))
+    if (old === undefined || old.lag === null || old.end === null) continue
+    if (now.lag === null || now.end === null) continue
+    if (now.end < old.end || (now.committed ?? 0) < (old.committed ?? 0)) return null
+    arrived += now.end - old.end
+    done += now.end - now.lag - (old.end - old.lag)
+  }
+  return { atMs: look.atMs, arrived, done, hasNewMembers: membersOf(last) !== membersOf(look) }
+}
+
+function membersOf({ group }: Observation): string {
+  return JSON.stringify(group.members.map(({ memberId }) => memberId).sort())
+}
