@@ -1,4 +1,5 @@
 /** One group of any kind. */
+import { useState } from 'preact/hooks'
 import { IfAllowed } from '../parts/actions.tsx'
 import { Chart } from '../parts/chart.tsx'
 import { Search } from '../parts/controls.tsx'
@@ -6,13 +7,15 @@ import { LagChart } from '../parts/last-hour.tsx'
 import { More, Table } from '../parts/table.tsx'
 import { Lead, Loaded, Mark } from '../parts/text.tsx'
 import { TopicLink } from '../parts/topic-frame.tsx'
-import type { Group, GroupMember } from '../state/contract.ts'
+import type { Group, GroupMember, GroupPartition, Place } from '../state/contract.ts'
 import { count, number, visible } from '../state/format.ts'
 import { useHistory } from '../state/history.ts'
-import { useLive } from '../state/live.ts'
+import { session, useLive } from '../state/live.ts'
 import { useListQuery, useParam } from '../state/route.ts'
+import { useStore } from '../state/store.ts'
+import { Causes, DeleteGroup, RecordLink, SkipRecord } from './group-remedies.tsx'
 import { KINDS, outlook, stateText } from './groups.tsx'
-import { MoveOffsets } from './move-offsets.tsx'
+import { ExportOffsets, MoveOffsets } from './move-offsets.tsx'
 import { DELIVERY_COLUMNS, QueueNotes, QueueSummary } from './queue.tsx'
 
 export function GroupPanel() {
@@ -26,11 +29,16 @@ export function GroupPanel() {
 }
 
 function Details({ group, ...value }: Group & { group: string }) {
-  const { state, kind, epoch, lag, uncounted, topics, queue } = value
+  const { state, kind, epoch, lag, uncounted, topics, queue, diagnosis, obstacle } = value
+  const [skipped, setSkipped] = useState<Place | null>(null)
+  const [isDeleting, setDeleting] = useState(false)
+  const mayChange = useStore(session)?.noChanges === null
+  const onSkip = mayChange && !queue ? setSkipped : null
   const samples = useHistory(lag)
   return (
     <>
-      <Lead title={titleOf(visible(group), value)}>
+      <Lead title={visible(diagnosis.sentence)} tone={diagnosis.isProblem ? 'warn' : 'calm'}>
+        <Causes {...diagnosis} onSkip={onSkip} />
         <p class="soft">
           Kind: {KINDS[kind]}. State: {stateText(state)}
           {kind === 'consumer' && `, at epoch ${epoch}`}. Outlook: {outlook(value, samples)}.
@@ -56,17 +64,30 @@ function Details({ group, ...value }: Group & { group: string }) {
       <IfAllowed>
         <MoveOffsets group={group} isQueue={queue !== null} topics={topics} />
       </IfAllowed>
-      <Partitions {...value} />
+      <div class="controls">
+        <ExportOffsets group={group} />
+        {mayChange && <button onClick={() => setDeleting(true)}>Delete the group…</button>}
+      </div>
+      <Partitions {...value} onSkip={onSkip} />
       {queue && <QueueNotes {...queue} />}
+      {skipped && (
+        <SkipRecord
+          group={group}
+          place={skipped}
+          obstacle={obstacle}
+          onClose={() => setSkipped(null)}
+        />
+      )}
+      {isDeleting && (
+        <DeleteGroup
+          group={group}
+          topics={topics}
+          obstacle={obstacle}
+          onClose={() => setDeleting(false)}
+        />
+      )}
     </>
   )
-}
-
-function titleOf(name: string, { lag, uncounted, queue }: Group): string {
-  const records = `${uncounted > 0 ? 'at least ' : ''}${count(lag ?? 0, 'record')}`
-  if (queue)
-    return `Queue ${name} has ${lag === null ? 'no known backlog' : `a backlog of ${records}`}.`
-  return `Group ${name} ${lag === null ? 'has no known lag' : `is ${records} behind`}.`
 }
 
 function Members({ kind, epoch, members }: Group) {
@@ -76,11 +97,17 @@ function Members({ kind, epoch, members }: Group) {
       <Table
         label="Members"
         rows={members}
+        orderParam="members"
         empty="No consumer of this group is running."
         columns={[
-          ['Client', (it) => <span title={it.memberId}>{visible(it.clientId)}</span>, 'code'],
-          ['Host', (it) => it.host, 'code'],
-          ['Partitions', (it) => number(it.partitions), 'number'],
+          [
+            'Client',
+            (it) => <span title={it.memberId}>{visible(it.clientId)}</span>,
+            'code',
+            (it) => it.clientId,
+          ],
+          ['Host', (it) => it.host, 'code', (it) => it.host],
+          ['Partitions', (it) => number(it.partitions), 'number', (it) => it.partitions],
           kind === 'consumer' && ['Epoch', (it) => it.epoch, 'number'],
           kind === 'consumer' && ['Progress', (it) => progressOf(it, epoch), 'word'],
           kind === 'share' && ['In flight', (it) => number(it.inFlight ?? null), 'number'],
@@ -127,7 +154,16 @@ function Waits({ waits, members }: Group) {
   )
 }
 
-function Partitions({ partitions, queue }: Group) {
+/** Null unless the group has a record before it. */
+function nextOf({ topic, partition, committed, lag }: GroupPartition): Place | null {
+  return committed !== null && (lag ?? 0) > 0 ? { topic, partition, offset: committed } : null
+}
+
+function Partitions({
+  partitions,
+  queue,
+  onSkip,
+}: Group & { onSkip: ((place: Place) => void) | null }) {
   const none = queue ? 'not started' : 'nothing committed'
   return (
     <>
@@ -140,24 +176,44 @@ function Partitions({ partitions, queue }: Group) {
         rows={partitions.rows}
         empty={queue ? 'No start offset found.' : 'No committed offset found.'}
         columns={[
-          ['Topic', (it) => <TopicLink topic={it.topic} />],
-          ['Partition', (it) => it.partition, 'number'],
+          ['Topic', (it) => <TopicLink topic={it.topic} />, undefined, 'topic'],
+          ['Partition', (it) => it.partition, 'number', 'partition'],
           [
             queue ? 'Done below' : 'Reads next',
-            (it) => (it.committed === null ? none : number(it.committed)),
+            (it) => {
+              const next = nextOf(it)
+              const text = it.committed === null ? none : number(it.committed)
+              return next ? <RecordLink {...next}>{text}</RecordLink> : text
+            },
             'number',
+            'committed',
           ],
-          ['High watermark', (it) => number(it.end), 'number'],
+          ['High watermark', (it) => number(it.end), 'number', 'end'],
           [
             queue ? 'Backlog' : 'Lag',
             (it) => (it.committed === null && it.end === 0 ? '–' : number(it.lag)),
             'number',
+            'lag',
           ],
           ...(queue ? DELIVERY_COLUMNS : []),
-          !queue && ['Consumer', (it) => visible(it.clientId ?? '–'), 'code'],
+          !queue && ['Consumer', (it) => visible(it.clientId ?? '–'), 'code', 'consumer'],
           partitions.rows.some((it) => it.problem) && [
             'Problem',
             (it) => it.problem && <Mark tone="warn">{visible(it.problem)}</Mark>,
+          ],
+          onSkip !== null && [
+            'Next record',
+            (it) => {
+              const next = nextOf(it)
+              const label = `Skip the next record of ${it.topic}-${it.partition}`
+              return (
+                next && (
+                  <button class="link" aria-label={label} onClick={() => onSkip(next)}>
+                    Skip…
+                  </button>
+                )
+              )
+            },
           ],
         ]}
       />

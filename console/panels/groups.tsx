@@ -1,14 +1,15 @@
 import { Line } from '../parts/chart.tsx'
-import { Choice, Search } from '../parts/controls.tsx'
+import { Search } from '../parts/controls.tsx'
 import { More, Table } from '../parts/table.tsx'
 import type { Column } from '../parts/table.tsx'
 import { Lead, Loaded, Unknown } from '../parts/text.tsx'
+import { TopicTabs } from '../parts/topic-frame.tsx'
 import type { GroupKind, GroupRow, Lag } from '../state/contract.ts'
 import { count, duration, number, visible } from '../state/format.ts'
 import { rateOf, useHistory } from '../state/history.ts'
 import type { Sample } from '../state/history.ts'
 import { useLive } from '../state/live.ts'
-import { href, setParams, useChoiceParam, useListQuery } from '../state/route.ts'
+import { href, useChoiceParam, useListQuery, useParam } from '../state/route.ts'
 
 export const KINDS: Record<GroupKind, string> = {
   classic: 'classic',
@@ -18,15 +19,20 @@ export const KINDS: Record<GroupKind, string> = {
 }
 
 const COLUMNS: Array<Column<GroupRow>> = [
-  ['Group', ({ group }) => <a href={href('group', { group })}>{visible(group) || '(no name)'}</a>],
-  ['State', (it) => stateText(it.state), 'word'],
-  ['Kind', (it) => KINDS[it.kind], 'word'],
+  [
+    'Group',
+    ({ group }) => <a href={href('group', { group })}>{visible(group) || '(no name)'}</a>,
+    undefined,
+    'group',
+  ],
+  ['State', (it) => stateText(it.state), 'word', 'state'],
+  ['Kind', (it) => KINDS[it.kind], 'word', 'kind'],
   [
     'Topics',
     ({ topics, problem }) =>
       problem ? 'unknown' : topics.length > 3 ? count(topics.length, 'topic') : topics.join(', '),
   ],
-  ['Lag', lagText, 'number'],
+  ['Lag', lagText, 'number', 'lag'],
   ['Lag over time', (it) => <LagLine {...it} />, 'picture'],
 ]
 const PROBLEM: Column<GroupRow> = ['Why unknown', (it) => visible(it.problem ?? ''), 'prose']
@@ -34,27 +40,22 @@ const PROBLEM: Column<GroupRow> = ['Why unknown', (it) => visible(it.problem ?? 
 export function Groups() {
   const query = useListQuery()
   const sort = useChoiceParam('sort', ['name', 'lag'])
-  const live = useLive('groups', { ...query, sort })
-  const found = live.value && `${count(live.value.total, 'group')}${query.search && ' found'}.`
+  const topic = useParam('topic')
+  const live = useLive('groups', { ...query, sort, topic: topic || undefined })
+  const scope = `${query.search && ' found'}${topic && ` with offsets in ${topic}`}`
+  const found = live.value && `${count(live.value.total, 'group')}${scope}.`
   return (
     <>
+      {topic && <TopicTabs topic={topic} />}
       <Lead title={found ?? 'Groups'}>
         <p class="soft">
           The consumers of a group share the work of reading. Its lag is the number of records that
           it has yet to read. A share group is a queue: its lag is its backlog.
+          {topic && ' Only the lag in this topic is counted here.'}
         </p>
       </Lead>
       <div class="controls">
         <Search label="Search groups" />
-        <Choice
-          label="Sort by"
-          value={sort}
-          options={[
-            ['name', 'name'],
-            ['lag', 'lag'],
-          ]}
-          onChange={(next) => setParams({ sort: next })}
-        />
       </div>
       <Loaded live={live}>
         {({ rows, total, unknown }) => (

@@ -1,7 +1,7 @@
 /** Moves a group's offsets, after a preview of what it would skip or read again. */
 import { useState } from 'preact/hooks'
 import { Outcome } from '../parts/actions.tsx'
-import { Dialog, Form, Select } from '../parts/controls.tsx'
+import { Dialog, Field, Form, Input, Select } from '../parts/controls.tsx'
 import { PositionInput, usePosition } from '../parts/position.tsx'
 import { Table } from '../parts/table.tsx'
 import { Problem } from '../parts/text.tsx'
@@ -19,13 +19,20 @@ export function MoveOffsets({ group, isQueue, topics }: OfGroup & { topics: read
   const to = usePosition()
   const [topic, setTopic] = useState('')
   const [moves, setMoves] = useState<OffsetMove[] | null>(null)
+  const [partition, setPartition] = useState('')
   const task = useTask<void>()
+  const plan = { group, topic, to, partition: topic && partition ? Number(partition) : undefined }
+  const importFrom = (input: HTMLInputElement): void => {
+    const [file] = input.files ?? []
+    if (file)
+      task.run(async () => setMoves(await ask('planImport', { group, csv: await textOf(file) })))
+    // So that the same file can be chosen again, after it was mended.
+    input.value = ''
+  }
   return (
     <>
       <h2>Move offsets</h2>
-      <Form
-        onSubmit={() => task.run(() => ask('planOffsets', { group, topic, to }).then(setMoves))}
-      >
+      <Form onSubmit={() => task.run(() => ask('planOffsets', plan).then(setMoves))}>
         <div class="controls">
           <Select
             label="In"
@@ -33,8 +40,20 @@ export function MoveOffsets({ group, isQueue, topics }: OfGroup & { topics: read
             onChange={setTopic}
             options={['', ...topics].map((it) => [it, it || 'all topics'])}
           />
+          {topic && (
+            <Input
+              label="Partition"
+              type="number"
+              placeholder="all"
+              value={partition}
+              onChange={setPartition}
+            />
+          )}
           <PositionInput label="Move to" />
           <button>Preview</button>
+          <Field label="Or import a CSV file">
+            <input type="file" onChange={(event) => importFrom(event.currentTarget)} />
+          </Field>
         </div>
       </Form>
       <Problem text={task.error} />
@@ -43,6 +62,32 @@ export function MoveOffsets({ group, isQueue, topics }: OfGroup & { topics: read
           <Preview group={group} isQueue={isQueue} moves={moves} />
         </Dialog>
       )}
+    </>
+  )
+}
+
+/** `File.text` knows only UTF-8, and `>` in Windows PowerShell writes UTF-16. */
+async function textOf(file: File): Promise<string> {
+  const bytes = new Uint8Array(await file.arrayBuffer())
+  return new TextDecoder(bytes[0] === 0xff && bytes[1] === 0xfe ? 'utf-16le' : 'utf-8').decode(
+    bytes,
+  )
+}
+
+export function ExportOffsets({ group }: { group: string }) {
+  const task = useTask<void>()
+  const save = async (): Promise<void> => {
+    const { csv } = await ask('exportOffsets', { group })
+    const link = document.createElement('a')
+    link.href = URL.createObjectURL(new Blob([csv], { type: 'text/csv' }))
+    link.download = `${group}-offsets.csv`
+    link.click()
+    URL.revokeObjectURL(link.href)
+  }
+  return (
+    <>
+      <button onClick={() => task.run(save)}>Export offsets as CSV</button>
+      <Problem text={task.error} />
     </>
   )
 }
@@ -57,6 +102,7 @@ function Preview({ group, isQueue, moves }: OfGroup & { moves: OffsetMove[] }) {
       ),
       'record',
     )
+  const outside = moves.filter(({ asked }) => asked !== undefined).length
   const uncommitted = moves.filter(({ current }) => current === null).length
   return (
     <>
@@ -65,6 +111,8 @@ function Preview({ group, isQueue, moves }: OfGroup & { moves: OffsetMove[] }) {
         {count(moves.length, 'partition')}.
         {uncommitted > 0 &&
           ` These figures leave out ${count(uncommitted, 'partition')} without a commit, which would get one.`}
+        {outside > 0 &&
+          ` The file has ${count(outside, 'offset')} outside the log: the nearer end is taken.`}
         {isQueue && ' A queue also forgets which later records are done, and delivers them again.'}
       </p>
       <Table

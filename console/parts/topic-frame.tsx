@@ -10,7 +10,7 @@ export interface OfTopic {
   topic: string
 }
 
-const TABS = ['Replicas', 'Messages', 'Produce', 'Segments', 'Settings']
+const TABS = ['Replicas', 'Messages', 'Produce', 'Groups', 'Segments', 'Settings']
 
 export function TopicLink({ topic, page = 'replicas' }: OfTopic & { page?: string }) {
   return <a href={href(page, { topic })}>{topic}</a>

@@ -1,17 +1,10 @@
 /** `highwater txn`, `doctor` and `consume` on logs with transactions. */
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest'
-import { askCoordinator } from '../../src/client/admin/index.ts'
-import { checkError } from '../../src/client/index.ts'
 import { findHanging } from '../../src/client/transactions/index.ts'
-import {
-  AddOffsetsToTxnRequest,
-  AddOffsetsToTxnResponse,
-  TxnOffsetCommitRequest,
-  TxnOffsetCommitResponse,
-} from '../../src/protocol/index.ts'
 import type { TestCluster } from '../../src/testing/index.ts'
 import { TestClient } from '../harness/client.ts'
 import { MAIN } from '../harness/command.ts'
+import { commitInTransaction } from '../harness/groups.ts'
 import { run } from '../harness/processes.ts'
 import type { Finished } from '../harness/processes.ts'
 import { eventually } from '../harness/suite.ts'
@@ -138,19 +131,10 @@ describe('consume', () => {
     const writer = await writerOf('pending')
     await writer.send('k:a', 'k:b')
     await writer.end('commit')
-    const request = { ...writer.identity, groupId: 'pending' }
-    const partitions = [{ partitionIndex: 0, committedOffset: 1, committedMetadata: null }]
-    await askCoordinator(client, 'pending', async (broker) => {
-      const added = await broker.send(AddOffsetsToTxnRequest, AddOffsetsToTxnResponse, request)
-      checkError(added.errorCode, 'add offsets')
-      const commit = { ...request, topics: [{ name: 'pending', partitions }] }
-      const { topics } = await broker.send(
-        TxnOffsetCommitRequest,
-        TxnOffsetCommitResponse,
-        commit,
-        { versionMax: 4 },
-      )
-      checkError(topics[0]?.partitions[0]?.errorCode ?? -1, 'commit an offset')
+    await commitInTransaction(client, writer, 'pending', {
+      topic: 'pending',
+      partition: 0,
+      offset: 1,
     })
     const reading = ok('consume pending -e -G pending --timeout 1m')
     await eventually('the member', async () =>

@@ -9,6 +9,7 @@ import { installBrowser, launchBrowser, Tab } from './browser.ts'
 import { checkBundle } from './bundle.ts'
 import { contentChecks, startRegistry } from './content.ts'
 import { failureChecks } from './failures.ts'
+import { groupRemedyChecks } from './group-remedies.ts'
 import { groupChecks } from './groups.ts'
 import { nodeChecks, securedNodeChecks } from './nodes.ts'
 import { panelChecks } from './panels.ts'
@@ -38,6 +39,7 @@ const securedChecks: SecuredChecks = {
   ...loginChecks,
   ...accessChecks,
   ...securedNodeChecks,
+  ...groupRemedyChecks,
 }
 
 async function checkOpenSite(suite: Suite, browser: Browser): Promise<void> {

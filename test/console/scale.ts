@@ -36,6 +36,7 @@ const VIEWS = [
   'messages?topic=t7',
   'groups',
   'groups?sort=lag',
+  'groups?topic=t7',
   'group?group=t7',
   'nodes',
   'node?node=1',

@@ -175,6 +175,7 @@ export const PANELS: ReadonlyArray<readonly [view: string, shows: string | RegEx
   ['messages?topic=orders&open=0-99', '"item": "buoy"'],
   ['produce?topic=orders', 'Add a header'],
   ['groups', /^270$/],
+  ['groups?topic=orders', 'with offsets in orders'],
   ['group?group=billing', 'is 270 records behind'],
   ['nodes', 'broker, active controller'],
   ['node?node=1', 'Bytes out, per second'],

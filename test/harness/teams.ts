@@ -20,8 +20,9 @@ export interface Teams {
   stop(): Promise<void>
 }
 
-export async function startTeams(settings: Settings = {}): Promise<Teams> {
-  const [port] = await freePorts(1)
+/** @param saslPort for settings that name listeners of their own */
+export async function startTeams(settings: Settings = {}, saslPort?: number): Promise<Teams> {
+  const port = saslPort ?? (await freePorts(1))[0]
   const node = await startInProcess({
     listeners: `SASL_PLAINTEXT://127.0.0.1:${port}`,
     'inter.broker.listener.name': 'SASL_PLAINTEXT',

@@ -27,7 +27,11 @@ export function resetOffsets(args: Arguments): Step {
     missing('--topic or --all-topics')
   if (args.has('--export')) {
     const groups = args.has('--all-groups') ? null : groupsOf(args)
-    return exporting(groups, file === undefined ? planOf(args, topics) : planOfFile(file, groups ?? []), executes)
+    return exporting(
+      groups,
+      file === undefined ? planOf(args, topics) : planOfFile(file, groups ?? []),
+      executes,
+    )
   }
   if (file !== undefined) {
     const groups = args.has('--all-groups') ? [] : groupsOf(args)
@@ -68,7 +72,9 @@ function planOf(args: Arguments, topics: readonly string[]): Plan {
     typeof to === 'number' ? { kind: 'shift', count: to } : parseOffsetSpec(to, Date.now())
   return async (client, _, found) => {
     const selections =
-      topics.length > 0 ? topics.flatMap((it) => topicSelection(it, [])) : await committedBy(client, found)
+      topics.length > 0
+        ? topics.flatMap((it) => topicSelection(it, []))
+        : await committedBy(client, found)
     if (!isCurrent) return planReset(client, found, selections, target)
     // Without a commit, Kafka's `--to-current` means the end.
     const atEnd = await planReset(client, found, selections, { kind: 'end' })
@@ -77,11 +83,16 @@ function planOf(args: Arguments, topics: readonly string[]): Plan {
 }
 
 /** What `--all-topics` means to Kafka's tool. */
-async function committedBy(client: ClusterClient, group: GroupRef | null): Promise<TopicSelection[]> {
-  return byTopic(group === null ? [] : await groupOffsets(client, group)).map(({ topic, items }) => ({
-    topic,
-    partitions: items.map(({ partition }) => partition),
-  }))
+async function committedBy(
+  client: ClusterClient,
+  group: GroupRef | null,
+): Promise<TopicSelection[]> {
+  return byTopic(group === null ? [] : await groupOffsets(client, group)).map(
+    ({ topic, items }) => ({
+      topic,
+      partitions: items.map(({ partition }) => partition),
+    }),
+  )
 }
 
 function planOfFile(path: string, groups: readonly string[]): Plan {
@@ -105,7 +116,8 @@ function exporting(named: readonly string[] | null, plan: Plan, executes: boolea
     for (const { moves, ...ref } of plans) {
       const results = executes && moves.length > 0 ? await commitMoves(client, ref, moves) : moves
       for (const { topic, partition, offset, error } of results) {
-        if (offset !== null && error === null) lines.push({ group: ref.group, topic, partition, offset })
+        if (offset !== null && error === null)
+          lines.push({ group: ref.group, topic, partition, offset })
         else noteMissing(new Error(`Cannot move '${ref.group}' in ${topic}-${partition}: ${error}`))
       }
     }

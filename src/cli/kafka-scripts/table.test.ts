@@ -31,6 +31,10 @@ test.for([
     'group reset-offsets --to=start -- g',
   ],
   [
+    `kafka-consumer-groups ${B} --reset-offsets --group g --from-file f --execute`,
+    'group import-offsets --group=g -- f',
+  ],
+  [
     `kafka-acls ${B} --add --allow-principal User:a --producer --topic t --resource-pattern-type PREFIXED`,
     'acl create --allow=User:a --topic=t --producer --prefixed',
   ],

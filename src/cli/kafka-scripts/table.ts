@@ -8,10 +8,7 @@ import { apiVersions, clusterId, kafkaReady, quorumStatus } from './cluster.ts'
 import { alterEntity, describeEntity } from './configs.ts'
 import type { Form, Step } from './form.ts'
 import { resetOffsets } from './group-resets.ts'
-import {
-  deleteConsumerGroups,
-  describeConsumerGroups,
-  listConsumerGroups } from './groups.ts'
+import { deleteConsumerGroups, describeConsumerGroups, listConsumerGroups } from './groups.ts'
 import { consoleConsumer, consoleProducer } from './records.ts'
 import {
   alterTopics,

@@ -6,7 +6,12 @@
  */
 import { partitionName } from '../../base/index.ts'
 import type { TopicPartition } from '../../base/index.ts'
-import { DescribeShareGroupOffsetsRequest, DescribeShareGroupOffsetsResponse, OffsetFetchRequest, OffsetFetchResponse } from '../../protocol/index.ts'
+import {
+  DescribeShareGroupOffsetsRequest,
+  DescribeShareGroupOffsetsResponse,
+  OffsetFetchRequest,
+  OffsetFetchResponse,
+} from '../../protocol/index.ts'
 import type { ClusterClient } from '../cluster-client.ts'
 import { mayPass } from '../errors.ts'
 import { END, offsetsOnNode, START } from '../offsets/list-offsets.ts'

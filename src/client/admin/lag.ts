@@ -8,7 +8,12 @@ import type { LogEnds } from '../offsets/offset-spec.ts'
 import { logEnds } from '../offsets/resolve.ts'
 import { orMissing } from '../partial.ts'
 import type { OnMissing } from '../partial.ts'
-import { committedInBulk, logEndsInBulk, partitionsInBulk, startOffsetsInBulk } from './bulk-offsets.ts'
+import {
+  committedInBulk,
+  logEndsInBulk,
+  partitionsInBulk,
+  startOffsetsInBulk,
+} from './bulk-offsets.ts'
 import type { GroupMember } from './group-description.ts'
 import { groupOffsets } from './group-offsets.ts'
 import { listGroups } from './groups.ts'
@@ -222,7 +227,11 @@ async function offsetsOf(client: ClusterClient, group: GroupSummary): Promise<Co
  * Looks up the topics of the `used` partitions. What cannot be read is left out: a group may have
  * offsets in a deleted topic, or members that read a topic which the user may not see.
  */
-async function logsOf(client: ClusterClient, used: readonly TopicPartition[], isHasty = false): Promise<Logs> {
+async function logsOf(
+  client: ClusterClient,
+  used: readonly TopicPartition[],
+  isHasty = false,
+): Promise<Logs> {
   const all = await partitionsInBulk(client, [...new Set(used.map(({ topic }) => topic))])
   const ends = await logEndsInBulk(client, all)
   const usedNames = new Set(isHasty ? [] : used.map(partitionName))

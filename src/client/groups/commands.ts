@@ -17,7 +17,9 @@ export function commandLine(
 }
 
 function quoted(word: string): string {
-  return /^[\w@%+:,./-][\w@%+=:,./-]*$/.test(word) ? word : `'${word.replaceAll("'", String.raw`'\''`)}'`
+  return /^[\w@%+:,./-][\w@%+=:,./-]*$/.test(word)
+    ? word
+    : `'${word.replaceAll("'", String.raw`'\''`)}'`
 }
 
 /**

@@ -113,7 +113,9 @@ function rebalance({ watch, patienceMs }: Case): Finding[] {
   )
   const lateIds = new Set<string | null>(late.map(({ memberId }) => memberId))
   const kept = waits.filter(({ heldBy }) => lateIds.has(heldBy))
-  const fact = isSettled ? `its rebalance has not ended in ${formatAgo(forMs)}` : 'it is rebalancing'
+  const fact = isSettled
+    ? `its rebalance has not ended in ${formatAgo(forMs)}`
+    : 'it is rebalancing'
   const finding = { cause: 'rebalance', isSettled } as const
   if (late.length > 0) {
     const who = someOf(late.map((it) => `${it.clientId} on ${it.host}`))
@@ -243,8 +245,7 @@ function paceOf({ watch: { last, flows } }: Case): Finding[] {
   const noise = NOISE_LOOKS / (flows.indexOf(to) - flows.indexOf(from))
   if (rates.out > rates.in * (1 + noise))
     return [{ ...finding, cause: 'catching-up', reason: `it is catching up, as ${figures}` }]
-  if (rates.out >= rates.in * (1 - noise))
-    return [{ ...finding, cause: 'steady', reason: figures }]
+  if (rates.out >= rates.in * (1 - noise)) return [{ ...finding, cause: 'steady', reason: figures }]
   const reason = `it is too slow, as ${figures}`
   return [{ ...finding, cause: 'too-slow', reason, advice: speedAdvice(last) }]
 }

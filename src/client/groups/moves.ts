@@ -87,7 +87,8 @@ async function selected(
 ): Promise<TopicPartition[]> {
   const found = new Map<string, TopicPartition>()
   for (const { topic, partitions } of selections) {
-    for (const it of await partitionsOf(client, [topic], partitions)) found.set(partitionName(it), it)
+    for (const it of await partitionsOf(client, [topic], partitions))
+      found.set(partitionName(it), it)
   }
   return [...found.values()].sort(comparePartitions)
 }

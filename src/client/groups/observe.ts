@@ -150,13 +150,18 @@ async function withRecords(
   })
   await askEachLeader(open, async (nodeId, some) => {
     const { partitions } = await fetchOnce(await client.node(nodeId), some, 'read_committed')
-    const fetched = new Map(partitions.map((it) => [partitionName(it.topic, it.partitionIndex), it]))
+    const fetched = new Map(
+      partitions.map((it) => [partitionName(it.topic, it.partitionIndex), it]),
+    )
     for (const backlog of some) {
       const answer = fetched.get(partitionName(backlog))
       if (answer !== undefined) known.set(keyOf(backlog), hasRecordsIn(answer, backlog, nodeId))
     }
   })
-  return backlogs.map((it) => ({ ...it, hasRecords: it.hasRecords ?? known.get(keyOf(it)) ?? null }))
+  return backlogs.map((it) => ({
+    ...it,
+    hasRecords: it.hasRecords ?? known.get(keyOf(it)) ?? null,
+  }))
 }
 
 /** Null if the answer is a refusal, or ends too early. */

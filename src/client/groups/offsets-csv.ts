@@ -71,7 +71,7 @@ function rowsOf(text: string): Array<{ number: number; fields: string[] }> {
   while (field.lastIndex < text.length) {
     const start = field.lastIndex
     const fields: string[] = []
-    for (let end = ','; end === ','; ) {
+    for (let end = ','; end === ',';) {
       const match = field.exec(text) ?? refuse(number, 'a quote is misplaced, or not closed')
       fields.push(match[1]?.replaceAll('""', '"') ?? match[2] ?? '')
       end = match[3] ?? ''

@@ -98,7 +98,7 @@ function keyText(key: Buffer): string {
 /** Commits the offset after the record, unless the group has moved since the plan. Throws KafkaError. */
 export async function skipRecord(
   client: ClusterClient,
-  { group, topic, partition, offset, current }: Omit<Skip, 'timestampMs' | 'key' | 'obstacle'>,
+  { group, topic, partition, offset, current }: Skip,
 ): Promise<void> {
   const place = { topic, partition }
   const action = `skip offset ${offset} of ${partitionName(place)} for group '${group}'`

@@ -12,33 +12,53 @@ import {
   setGroupOffsets,
 } from '../../client/admin/index.ts'
 import type { GroupDescription } from '../../client/admin/index.ts'
-import { logEnds, partitionsOf, resolveOffsets } from '../../client/offsets/index.ts'
+import * as groups from '../../client/groups/index.ts'
 import type { Changes, OffsetMove, Questions } from '../contract/index.ts'
 import { BadRequest, int32, namesOf, natural, position, topicName } from '../core/endpoint.ts'
 import type { Endpoint } from '../core/endpoint.ts'
 import { checkGroupsExist } from '../views/groups.ts'
 
-/** Plans every partition of a topic. In one that is left without a commit, a consumer would start where its `auto.offset.reset` says. */
 export const planOffsets: Endpoint<Questions['planOffsets']> = {
-  query: v.object({ group: v.string(), topic: v.string(), to: position }),
-  async run({ client }, { group, topic: only, to }) {
+  query: v.object({
+    group: v.string(),
+    topic: v.string(),
+    partition: v.optional(int32),
+    to: position,
+  }),
+  async run({ client }, { group, topic, partition, to }) {
     await checkGroupsExist(client)
-    const found = await findGroup(client, group)
-    const committed = found === null ? [] : await groupOffsets(client, found)
-    const topics = only === '' ? topicsOf(committed) : [only]
-    if (topics.length === 0) {
-      throw new BadRequest(`Cannot move offsets: group '${group}' has committed none`)
-    }
-    const now = new Map(committed.map((it) => [partitionName(it), it.offset]))
-    const partitions = await partitionsOf(client, topics, null)
-    const ends = await logEnds(client, partitions)
-    const targets = await resolveOffsets(client, partitions, to, ends)
-    return partitions.map((it) => {
-      const name = partitionName(it)
-      const { start = 0, end = 0 } = ends.get(name) ?? {}
-      const offset = Math.min(Math.max(targets.get(name) ?? start, start), end)
-      return { ...it, current: now.get(name) ?? null, offset }
-    })
+    const partitions = partition === undefined ? null : [partition]
+    const selections = topic === '' ? null : [{ topic, partitions }]
+    const moves = await groups.planReset(client, await findGroup(client, group), selections, to)
+    if (moves.length > 0) return offsetMoves(moves)
+    throw new BadRequest(`Cannot move offsets: group '${group}' has committed none`)
+  },
+}
+
+/** Of a file with several groups, takes the lines of this one. */
+export const planImport: Endpoint<Questions['planImport']> = {
+  query: v.object({ group: v.string(), csv: v.string() }),
+  async run({ client }, { group, csv }) {
+    const lines = groups.offsetsByGroup(groups.parseOffsetsCsv(csv), [group]).get(group) ?? []
+    await checkGroupsExist(client)
+    return offsetMoves(await groups.planImport(client, await describeGroup(client, group), lines))
+  },
+}
+
+function offsetMoves(moves: readonly groups.Move[]): OffsetMove[] {
+  return moves.flatMap(({ topic, partition, current, offset, asked }) =>
+    offset === null ? [] : [{ topic, partition, current, offset, asked }],
+  )
+}
+
+export const exportOffsets: Endpoint<Questions['exportOffsets']> = {
+  query: v.object({ group: v.string() }),
+  async run({ client }, { group }) {
+    await checkGroupsExist(client)
+    const offsets = await groupOffsets(client, await describeGroup(client, group))
+    if (offsets.length === 0)
+      throw new BadRequest(`Cannot export offsets: group '${group}' has committed none`)
+    return { csv: groups.formatOffsetsCsv(offsets.map((it) => ({ ...it, group: null }))) }
   },
 }
 
@@ -81,11 +101,9 @@ async function obstacleOf(
   found: GroupDescription,
   moves: readonly OffsetMove[],
 ): Promise<string | null> {
-  const { group, kind, members } = found
-  if (members.length > 0) {
-    const names = members.map(({ clientId, host }) => `${clientId} on ${host}`)
-    return `stop its members first: ${names.join(', ')}`
-  }
+  const { group, kind } = found
+  const running = groups.whyNotNow(found)
+  if (running !== null) return running
   // An offset in an open transaction would replace the moved one later.
   const committed = await (kind === 'share'
     ? groupOffsets(client, found)

@@ -1,16 +1,23 @@
 /** The calls that the page makes once, by POST. Bytes travel as base64. */
 import type { AccessChanges, AccessQuestions } from './access.ts'
 import type { Schema } from '../../client/decoding/index.ts'
+import type { PlannedSkip, Skip } from './groups.ts'
 import type { Acks, Findings, Survival, WalkSettings } from './views.ts'
 
 /** Calls that only read, and reveal no message. */
 export interface Questions extends AccessQuestions {
   doctor: { query: object; value: Findings }
-  planOffsets: { query: { group: string; topic: string; to: Position }; value: OffsetMove[] }
+  planOffsets: {
+    query: { group: string; topic: string; partition?: number | undefined; to: Position }
+    value: OffsetMove[]
+  }
+  planImport: { query: { group: string; csv: string }; value: OffsetMove[] }
+  exportOffsets: { query: { group: string }; value: { csv: string } }
 }
 
 /** Calls that reveal messages. */
 export interface MessageCalls {
+  planSkip: { query: { group: string; topic: string; partition: number }; value: PlannedSkip }
   ranges: { query: { topic: string; partition: number | null; from: Position }; value: Range[] }
   scan: { query: ScanQuery; value: Scan }
   record: { query: { topic: string; partition: number; offset: number }; value: Message }
@@ -24,6 +31,8 @@ export interface Changes extends AccessChanges {
   configure: { query: { topics: string[]; key: string; value: string | null }; value: Done }
   flush: { query: { topic: string | null }; value: Done }
   moveOffsets: { query: { group: string; moves: OffsetMove[] }; value: Done }
+  skipRecord: { query: Skip; value: Done }
+  deleteGroup: { query: { group: string }; value: Done }
   produce: { query: NewMessage; value: Produced }
   walk: { query: WalkSettings; value: Done }
 }
@@ -46,6 +55,8 @@ export interface OffsetMove {
   /** Null: the group has committed nothing here. */
   current: number | null
   offset: number
+  /** The offset of an imported line, if it lies outside the log. */
+  asked?: number | undefined
 }
 
 /** Offsets of one partition that are still to be read. `to` is exclusive. */

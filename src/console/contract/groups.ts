@@ -20,7 +20,45 @@ export interface GroupRow extends Lag {
   problem: string | null
 }
 
+/** `client/groups` explains these. */
+export interface Diagnosis {
+  sentence: string
+  isProblem: boolean
+  needsLongerLook: boolean
+  findings: readonly LagCause[]
+}
+
+export interface LagCause {
+  cause: string
+  reason: string
+  isSettled: boolean
+  advice: string
+  commands?: readonly string[]
+  place?: Place
+  transaction?: { sinceMs: number | null }
+}
+
+export interface Place {
+  topic: string
+  partition: number
+  offset: number
+}
+
+/** A record that a group is to skip. */
+export interface Skip extends Place {
+  group: string
+}
+
+export interface PlannedSkip extends Skip {
+  timestampMs: number
+  /** Null: the record has none. */
+  key: string | null
+}
+
 export interface Group extends Lag {
+  diagnosis: Diagnosis
+  /** Why it cannot be moved or deleted now. Null: nothing is in the way. */
+  obstacle: string | null
   state: string
   kind: GroupKind
   /** The epoch that the members are to reach. Null in a classic group. */

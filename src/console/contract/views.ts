@@ -21,7 +21,8 @@ export interface Views extends AccessViews {
   replicas: { query: ListQuery & { topic: string }; value: TopicReplicas }
   ends: { query: { topic: string; partition: number | null }; value: readonly PartitionEnds[] }
   groups: {
-    query: ListQuery & { sort: 'name' | 'lag' }
+    /** `sort` counts where there is no `order`. With `topic`: its groups, and their lag in it. */
+    query: ListQuery & { sort: 'name' | 'lag'; topic?: string | undefined }
     value: Listed<GroupRow> & { unknown: readonly string[] }
   }
   group: { query: ListQuery & { group: string }; value: Group }

@@ -2,36 +2,63 @@
 import * as v from 'valibot'
 import { partitionName } from '../../base/index.ts'
 import {
-  describeGroup,
-  groupLag,
-  groupOffsets,
   lagOfGroups,
   listGroups,
   outOfRangeText,
   totalLag,
   unknownLags,
 } from '../../client/admin/index.ts'
-import type { GroupMember as DescribedMember, PartitionLag } from '../../client/admin/index.ts'
+import type {
+  GroupMember as DescribedMember,
+  GroupSummary,
+  PartitionLag,
+} from '../../client/admin/index.ts'
+import { COMMIT_INTERVAL_MS, diagnose, whyNotNow } from '../../client/groups/index.ts'
+import { findLeaders } from '../../client/index.ts'
 import type { ClusterClient } from '../../client/index.ts'
 import { OFFSETS_TOPIC } from '../../metadata/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
 import type { GroupMember, Lag, Views } from '../contract/index.ts'
-import { BadRequest, firstOf, listQuery, matches } from '../core/endpoint.ts'
+import { parseOrder } from '../contract/order.ts'
+import { BadRequest, firstOf, inOrder, listQuery, matches, topicName } from '../core/endpoint.ts'
 import type { Endpoint } from '../core/endpoint.ts'
+import { lookAtGroup } from './group-watches.ts'
 import { queueFacts } from './queue.ts'
 
+const BY_SUMMARY = {
+  group: (it: GroupSummary) => it.group,
+  state: (it: GroupSummary) => it.state,
+  kind: (it: GroupSummary) => it.kind,
+}
+
 export const groups: Endpoint<Views['groups']> = {
-  query: v.object({ ...listQuery, sort: v.picklist(['name', 'lag']) }),
+  query: v.object({
+    ...listQuery,
+    sort: v.picklist(['name', 'lag']),
+    topic: v.optional(topicName),
+  }),
   everyMs: 1_000,
-  async run({ client }, { search, limit, sort }) {
+  async run({ client }, { search, limit, sort, topic, ...query }) {
+    const order = query.order || (sort === 'lag' ? '-lag' : '')
+    const topics = topic === undefined ? undefined : [topic]
+    // A topic that is missing or hidden must not look like one that nobody reads.
+    if (topics !== undefined) await findLeaders(client, topics)
     const unknown = await leaderlessTexts(client)
     const listed = await listGroups(client, ({ message }) =>
       unknown.push(`The list may lack groups: ${message}`),
     )
-    const all = listed.filter(({ group }) => matches(group, search))
-    // Only sorting by lag needs the offsets of groups that the page does not show.
-    const lags = await lagOfGroups(client, sort === 'lag' ? all : all.slice(0, limit))
-    const rows = lags.map(({ group, state, type, kind, partitions, failure }) => ({
+    const all = inOrder(
+      listed.filter(({ group }) => matches(group, search)),
+      order,
+      BY_SUMMARY,
+    )
+    // The offsets of groups that the page does not show are read only to choose or sort by them.
+    const needsAll = topics !== undefined || parseOrder(order).column === 'lag'
+    const lags = await lagOfGroups(client, needsAll ? all : all.slice(0, limit), { topics })
+    const chosen = topics === undefined ? lags : lags.filter((it) => it.partitions.length > 0)
+    if (topics !== undefined && lags.some(({ failure }) => failure !== undefined))
+      unknown.push('Groups whose offsets cannot be read are left out')
+    const rows = chosen.map(({ group, state, type, kind, partitions, failure }) => ({
       group,
       state,
       type,
@@ -39,19 +66,31 @@ export const groups: Endpoint<Views['groups']> = {
       ...summaryOf(partitions),
       problem: failure ?? null,
     }))
-    if (sort === 'lag') rows.sort((a, b) => (b.lag ?? -1) - (a.lag ?? -1))
-    return { rows: rows.slice(0, limit), total: all.length, unknown }
+    return {
+      rows: inOrder(rows, order, { lag: (it) => it.lag }).slice(0, limit),
+      total: needsAll ? rows.length : all.length,
+      unknown,
+    }
   },
+}
+
+const BY_PARTITION = {
+  topic: (it: PartitionLag) => it.topic,
+  partition: (it: PartitionLag) => it.partition,
+  committed: (it: PartitionLag) => it.committed,
+  end: (it: PartitionLag) => it.end,
+  lag: (it: PartitionLag) => it.lag,
+  consumer: (it: PartitionLag) => it.clientId,
 }
 
 export const group: Endpoint<Views['group']> = {
   query: v.object({ ...listQuery, group: v.string() }),
   everyMs: 1_000,
-  async run({ cluster, client }, { group, search, limit }) {
+  async run({ cluster, client }, { group, search, limit, order }) {
     await checkGroupsExist(client)
-    const described = await describeGroup(client, group)
+    const watch = await lookAtGroup(cluster, client, group)
+    const { group: described, partitions: lags } = watch.last
     const { state, kind, groupEpoch, members } = described
-    const lags = await groupLag(client, members, await groupOffsets(client, described))
     const facts = kind === 'share' ? await queueFacts(cluster, client, group, lags) : null
     const rows = lags
       .filter(({ topic }) => matches(topic, search))
@@ -62,6 +101,8 @@ export const group: Endpoint<Views['group']> = {
       }))
     const waits = described.waits.filter(({ topic }) => matches(topic, search))
     return {
+      diagnosis: diagnose(watch, COMMIT_INTERVAL_MS),
+      obstacle: whyNotNow(described),
       state,
       kind,
       epoch: groupEpoch,
@@ -71,7 +112,7 @@ export const group: Endpoint<Views['group']> = {
         ...(facts && { inFlight: facts.inFlightWith(it.memberId) }),
       })),
       waits: firstOf(waits, limit),
-      partitions: firstOf(rows, limit),
+      partitions: firstOf(inOrder(rows, order, BY_PARTITION), limit),
       queue: facts?.queue ?? null,
     }
   },

@@ -2,7 +2,8 @@
 import { accessChanges, accessViews, planAccess } from '../access/endpoints.ts'
 import { createTopic, flush } from '../actions/admin.ts'
 import { configure } from '../actions/configure.ts'
-import { moveOffsets, planOffsets } from '../actions/offsets.ts'
+import { deleteGroup, planSkip, skipRecord } from '../actions/groups.ts'
+import { exportOffsets, moveOffsets, planImport, planOffsets } from '../actions/offsets.ts'
 import { produce } from '../actions/produce.ts'
 import type { Changes, MessageCalls, Questions, Views } from '../contract/index.ts'
 import { ranges, record, scan } from '../messages/calls.ts'
@@ -43,9 +44,9 @@ export const views: Endpoints<Views> = {
   walk,
 }
 
-export const questions: Endpoints<Questions> = { doctor, planAccess, planOffsets }
+export const questions: Endpoints<Questions> = { doctor, planAccess, planOffsets, planImport, exportOffsets }
 
-export const messageCalls: Endpoints<MessageCalls> = { ranges, scan, record, schema }
+export const messageCalls: Endpoints<MessageCalls> = { ranges, scan, record, schema, planSkip }
 
 export const changes: Endpoints<Changes> = {
   ...accessChanges,
@@ -53,6 +54,8 @@ export const changes: Endpoints<Changes> = {
   configure,
   flush,
   moveOffsets,
+  skipRecord,
+  deleteGroup,
   produce,
   walk: startWalk,
 }

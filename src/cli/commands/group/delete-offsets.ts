@@ -32,12 +32,11 @@ export function register(group: Command): void {
         'Forget the offsets of a group in topics that no member reads; a queue must have no members',
       )
       .argument('<group>', 'the group whose offsets are deleted'),
+  ).requiredOption(
+    '-t, --topic <topic[:partitions]>',
+    'such as orders or orders:0,3; may be repeated',
+    topicSelection,
   )
-    .requiredOption(
-      '-t, --topic <topic[:partitions]>',
-      'such as orders or orders:0,3; may be repeated',
-      topicSelection,
-    )
   withConfirmation(command)
     .addHelpText(
       'after',
@@ -51,11 +50,7 @@ export function register(group: Command): void {
     )
 }
 
-async function forget(
-  client: ClusterClient,
-  group: string,
-  options: DeleteOptions,
-): Promise<void> {
+async function forget(client: ClusterClient, group: string, options: DeleteOptions): Promise<void> {
   const { topic: selections, format } = options
   if (await client.hasNone('group'))
     checkError(errorCodes.GROUP_ID_NOT_FOUND, `delete offsets of group '${group}'`)

@@ -59,7 +59,11 @@ async function deleteGroups(
  * A dry run notes why a group would not be deleted. A question names it all the same: it may be
  * deletable by the time of the answer.
  */
-async function lossOf(client: ClusterClient, name: string, { dryRun }: DeleteOptions): Promise<string[]> {
+async function lossOf(
+  client: ClusterClient,
+  name: string,
+  { dryRun }: DeleteOptions,
+): Promise<string[]> {
   const line = await orMissing(lineOf(client, name), dryRun ? noteMissing : () => {})
   return line === null && dryRun ? [] : [line ?? `Would try to delete group '${name}'`]
 }

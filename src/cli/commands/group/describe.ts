@@ -1,10 +1,6 @@
 import { Option } from 'commander'
 import type { Command } from 'commander'
-import {
-  outOfRangeText,
-  totalLag,
-  unknownLags,
-} from '../../../client/admin/index.ts'
+import { outOfRangeText, totalLag, unknownLags } from '../../../client/admin/index.ts'
 import type { GroupDescription, PartitionLag } from '../../../client/admin/index.ts'
 import { COMMIT_INTERVAL_MS, diagnose, watchGroup } from '../../../client/groups/index.ts'
 import type { Diagnosis } from '../../../client/groups/index.ts'
@@ -41,13 +37,21 @@ export function register(group: Command): void {
     group
       .command('describe')
       .alias('lag')
-      .description('Show state, members, offsets and lag of groups, why they lag, and what a queue has in flight')
+      .description(
+        'Show state, members, offsets and lag of groups, why they lag, and what a queue has in flight',
+      )
       .argument('<group...>', 'the groups to describe'),
   )
     .option('--members', 'list the members, too')
-    .option('-w, --watch', 'look for three commit intervals, to tell what stands still or is too slow')
+    .option(
+      '-w, --watch',
+      'look for three commit intervals, to tell what stands still or is too slow',
+    )
     .addOption(
-      new Option('--commit-interval <duration>', 'how often the consumers commit (default: 5s); implies --watch')
+      new Option(
+        '--commit-interval <duration>',
+        'how often the consumers commit (default: 5s); implies --watch',
+      )
         .argParser(durationArgument)
         .implies({ watch: true }),
     )

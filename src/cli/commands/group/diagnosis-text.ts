@@ -9,7 +9,9 @@ import { oneLine, printErr } from '../../output.ts'
 /** The options with which the user has selected the cluster, so that a copied command does too. */
 export function connectionOf({ bootstrap, context, commandConfig }: ClusterOptions): string[] {
   const given = { '-b': bootstrap, '--context': context, '--command-config': commandConfig }
-  return Object.entries(given).flatMap(([name, value]) => (value === undefined ? [] : [name, value]))
+  return Object.entries(given).flatMap(([name, value]) =>
+    value === undefined ? [] : [name, value],
+  )
 }
 
 interface Described {
@@ -25,10 +27,14 @@ export function noteDiagnosis(
   const { sentence, findings, needsLongerLook } = diagnosis
   if (findings.length === 0 && !needsLongerLook) return
   const lines = ['', sentence]
-  for (const [index, { reason, isSettled, advice, commands = [], transaction }] of findings.entries()) {
+  for (const [
+    index,
+    { reason, isSettled, advice, commands = [], transaction },
+  ] of findings.entries()) {
     if (!isSettled) lines.push(`At this moment, ${reason}.`)
     else if (index > 0) lines.push(`Also, ${reason}.`)
-    if (transaction?.sinceMs) lines.push(`  It has been open since ${isoTime(transaction.sinceMs)}.`)
+    if (transaction?.sinceMs)
+      lines.push(`  It has been open since ${isoTime(transaction.sinceMs)}.`)
     if (advice !== '') lines.push(`  ${advice}`)
     lines.push(...commands.map((command) => `    ${command}`))
   }
@@ -40,7 +46,10 @@ export function noteDiagnosis(
 }
 
 /** How to read the record at which the group stands where it is furthest behind. */
-function nextRecordOf(partitions: readonly PartitionLag[], connection: readonly string[]): string[] {
+function nextRecordOf(
+  partitions: readonly PartitionLag[],
+  connection: readonly string[],
+): string[] {
   const [worst] = partitions.toSorted((a, b) => (b.lag ?? 0) - (a.lag ?? 0))
   if (worst === undefined || (worst.lag ?? 0) <= 0) return []
   const offset = Math.max(worst.committed ?? 0, worst.start ?? 0)

@@ -1,8 +1,20 @@
 import type { Command } from 'commander'
-import { describeGroup, groupOffsets, lagOfGroups, listGroups } from '../../../client/admin/index.ts'
+import {
+  describeGroup,
+  groupOffsets,
+  lagOfGroups,
+  listGroups,
+} from '../../../client/admin/index.ts'
 import type { OffsetLine } from '../../../client/groups/index.ts'
 import type { ClusterClient } from '../../../client/index.ts'
-import { askAboutEach, examples, note, noteMissing, useClient, withCluster } from '../../command-kit.ts'
+import {
+  askAboutEach,
+  examples,
+  note,
+  noteMissing,
+  useClient,
+  withCluster,
+} from '../../command-kit.ts'
 import type { ClusterOptions } from '../../command-kit.ts'
 import { UsageError } from '../../failure.ts'
 import { printOut } from '../../output.ts'

@@ -6,7 +6,16 @@ import { commitMoves, offsetsByGroup, planImport } from '../../../client/groups/
 import type { Move } from '../../../client/groups/index.ts'
 import type { ClusterClient } from '../../../client/index.ts'
 import { collect } from '../../collect.ts'
-import { askAboutEach, examples, failPartly, note, printJson, printTable, runCommand, withCommon } from '../../command-kit.ts'
+import {
+  askAboutEach,
+  examples,
+  failPartly,
+  note,
+  printJson,
+  printTable,
+  runCommand,
+  withCommon,
+} from '../../command-kit.ts'
 import type { CommonOptions } from '../../command-kit.ts'
 import { askFirst, withConfirmation } from '../../confirm.ts'
 import type { ConfirmOptions } from '../../confirm.ts'
@@ -28,8 +37,13 @@ export function register(group: Command): void {
   const command = withCommon(
     group
       .command('import-offsets')
-      .description('Set the offsets of groups without members from a CSV file of kafka-consumer-groups')
-      .argument('<file>', 'lines of topic,partition,offset or group,topic,partition,offset; - for stdin'),
+      .description(
+        'Set the offsets of groups without members from a CSV file of kafka-consumer-groups',
+      )
+      .argument(
+        '<file>',
+        'lines of topic,partition,offset or group,topic,partition,offset; - for stdin',
+      ),
   )
     .option(
       '-G, --group <group>',
@@ -50,7 +64,11 @@ export function register(group: Command): void {
     )
 }
 
-async function importOffsets(client: ClusterClient, path: string, options: ImportOptions): Promise<void> {
+async function importOffsets(
+  client: ClusterClient,
+  path: string,
+  options: ImportOptions,
+): Promise<void> {
   const executed = !options.dryRun
   // All groups are checked before the first is changed.
   const plans = new Map<string, Plan>()
@@ -75,7 +93,10 @@ async function importOffsets(client: ClusterClient, path: string, options: Impor
   const rows = groups.flatMap(({ group, partitions }) => partitions.map((it) => ({ ...it, group })))
   if (rows.some(({ error }) => error !== null)) failPartly()
   if (options.format === 'json') return printJson({ executed, groups })
-  await printTable<(typeof rows)[number]>([{ title: 'group', cell: ({ group }) => group }, ...MOVE_COLUMNS], rows)
+  await printTable<(typeof rows)[number]>(
+    [{ title: 'group', cell: ({ group }) => group }, ...MOVE_COLUMNS],
+    rows,
+  )
   if (!executed) note('nothing was changed (--dry-run)')
 }
 
@@ -83,6 +104,10 @@ function noteSurprises({ group, kind, partitions }: Plan): void {
   if (kind === 'share') note(QUEUE_NOTE)
   for (const { asked, offset, ...place } of partitions) {
     if (asked === undefined) continue
-    note(oneLine(`offset ${asked} lies outside ${partitionName(place)}: group '${group}' gets ${offset}`))
+    note(
+      oneLine(
+        `offset ${asked} lies outside ${partitionName(place)}: group '${group}' gets ${offset}`,
+      ),
+    )
   }
 }

@@ -25,8 +25,14 @@ interface ListOptions extends CommonOptions {
 }
 
 export function register(group: Command): void {
-  withCommon(group.command('list').alias('ls').description('List the groups of all brokers, with their lag'))
-    .option('-t, --topic <topic>', 'only groups with offsets in this topic, and their lag there; may be repeated', collect)
+  withCommon(
+    group.command('list').alias('ls').description('List the groups of all brokers, with their lag'),
+  )
+    .option(
+      '-t, --topic <topic>',
+      'only groups with offsets in this topic, and their lag there; may be repeated',
+      collect,
+    )
     .option('--lag', 'wait for leaders that do not answer at once, and say why a lag is unknown')
     .option('--no-lag', 'do not show the lag')
     .addHelpText(
@@ -58,13 +64,18 @@ async function list(client: ClusterClient, options: ListOptions): Promise<void> 
   const chosen = topics === undefined ? all : all.filter(({ partitions }) => partitions.length > 0)
   if (lag === false) {
     const names = new Set(chosen.map(({ group }) => group))
-    await printPlain(listed.filter(({ group }) => names.has(group)), format)
+    await printPlain(
+      listed.filter(({ group }) => names.has(group)),
+      format,
+    )
   } else await printWithLag(chosen, format)
   const failures = all.flatMap(({ failure }) => failure ?? [])
   if (lag && format === 'text') for (const failure of failures) note(oneLine(failure))
   else if (failures.length > 0 && (topics !== undefined || format === 'text')) {
     const result = topics === undefined ? 'so their lag is unknown' : 'so they are left out'
-    note(`the offsets of ${failures.length} groups cannot be read, ${result}: 'highwater group list --lag' says why`)
+    note(
+      `the offsets of ${failures.length} groups cannot be read, ${result}: 'highwater group list --lag' says why`,
+    )
   }
 }
 

@@ -10,7 +10,9 @@ import { oneLine } from '../../output.ts'
 export async function readOffsetsFile(path: string): Promise<OffsetLine[]> {
   const bytes = await (path === '-' ? buffer(process.stdin) : readFile(path))
   // `>` in Windows PowerShell writes UTF-16.
-  return parseOffsetsCsv(bytes.toString(bytes[0] === 0xff && bytes[1] === 0xfe ? 'utf16le' : 'utf8'))
+  return parseOffsetsCsv(
+    bytes.toString(bytes[0] === 0xff && bytes[1] === 0xfe ? 'utf16le' : 'utf8'),
+  )
 }
 
 /** Leaves out, and notes, a group whose name would be printed with escapes: it would not come back. */
@@ -19,7 +21,9 @@ export function csvOf(
   namesGroups: boolean,
 ): string {
   if (!namesGroups) return formatOffsetsCsv(lines.map((it) => ({ ...it, group: null })))
-  const odd = new Set(lines.map(({ group }) => group).filter((it) => it === '' || it !== oneLine(it)))
+  const odd = new Set(
+    lines.map(({ group }) => group).filter((it) => it === '' || it !== oneLine(it)),
+  )
   for (const group of odd)
     noteMissing(new Error(`Cannot write the name of group '${group}': export this group alone`))
   return formatOffsetsCsv(lines.filter(({ group }) => !odd.has(group)))

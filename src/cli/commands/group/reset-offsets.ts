@@ -88,7 +88,10 @@ async function reset(client: ClusterClient, group: string, options: ResetOptions
   }
   if (executed) {
     mustBeEmpty(found)
-    await askFirst(options, () => ({ question: 'Move the offsets?', lines: [lossOf(ref, planned)] }))
+    await askFirst(options, () => ({
+      question: 'Move the offsets?',
+      lines: [lossOf(ref, planned)],
+    }))
   }
   const moves = executed ? await commitMoves(client, ref, planned) : planned
   if (moves.some(({ error }) => error !== null)) failPartly()

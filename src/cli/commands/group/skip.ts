@@ -26,7 +26,11 @@ export function register(group: Command): void {
       .argument('<group>', 'the group that cannot process the record'),
   )
     .requiredOption('-t, --topic <topic:partition>', 'such as orders:3', placeArgument)
-    .option('-o, --offset <offset>', 'only if the group stands there, so that a repetition skips no more', offsetArgument)
+    .option(
+      '-o, --offset <offset>',
+      'only if the group stands there, so that a repetition skips no more',
+      offsetArgument,
+    )
   withConfirmation(command)
     .addHelpText(
       'after',
@@ -59,7 +63,11 @@ async function skip(client: ClusterClient, group: string, options: SkipOptions):
   const reading = oneLine(`to read the record: ${readCommand(plan, connectionOf(options))}`)
   if (obstacle !== null && !options.dryRun)
     throw new UsageError(oneLine(`Cannot skip ${name}: ${obstacle}`))
-  const loss = { question: 'Skip it?', lines: [`Group '${group}' would skip ${name}`], details: record }
+  const loss = {
+    question: 'Skip it?',
+    lines: [`Group '${group}' would skip ${name}`],
+    details: record,
+  }
   if (await confirmed(options, () => loss)) {
     await skipRecord(client, plan)
     if (options.format === 'json') printJson({ executed: true, ...record })

@@ -1,0 +1,137 @@
+/** Why a group lags, and what can be done about it from its page. */
+import { useEffect } from 'preact/hooks'
+import { Confirm } from '../parts/confirm.tsx'
+import { Problem, Time } from '../parts/text.tsx'
+import type { Parent } from '../parts/text.tsx'
+import { change, read, useTask } from '../state/calls.ts'
+import type { Diagnosis, Place, PlannedSkip } from '../state/contract.ts'
+import { count, number, visible } from '../state/format.ts'
+import { session } from '../state/live.ts'
+import { href } from '../state/route.ts'
+import { useStore } from '../state/store.ts'
+
+/** Leads to the messages from this offset on, with its record open. Plain text where the console shows none. */
+export function RecordLink({ topic, partition, offset, children }: Place & Parent) {
+  const params = { topic, partition, from: 'offset', at: offset, open: `${partition}-${offset}` }
+  const isShown = useStore(session)?.noMessages === null
+  return isShown ? <a href={href('messages', params)}>{children}</a> : <>{children}</>
+}
+
+/** @param onSkip null where nothing can be skipped */
+export function Causes({
+  findings,
+  needsLongerLook,
+  onSkip,
+}: Diagnosis & { onSkip: ((place: Place) => void) | null }) {
+  // What comes and goes in a healthy group would flicker here. So it shows only until more is known.
+  const shown = findings.filter(({ isSettled }) => isSettled || needsLongerLook)
+  return (
+    <>
+      {shown.map(
+        ({ cause, reason, isSettled, advice, commands = [], place, transaction }, index) => {
+          const skip = cause === 'standstill' && place && onSkip && (() => onSkip(place))
+          const hasButton = skip || (cause === 'no-members' && session.value?.noChanges === null)
+          return (
+            <>
+              <p>
+                {(!isSettled || index > 0) &&
+                  `${isSettled ? 'Also' : 'At this moment'}, ${visible(reason)}. `}
+                {transaction?.sinceMs && (
+                  <>
+                    It has been open since <Time ms={transaction.sinceMs} />.{' '}
+                  </>
+                )}
+                {isSettled && visible(advice)}{' '}
+                {place && (
+                  <RecordLink {...place}>The record at offset {number(place.offset)}</RecordLink>
+                )}
+              </p>
+              {skip && (
+                <p>
+                  <button onClick={skip}>Skip this record…</button>
+                </p>
+              )}
+              {isSettled && !hasButton && commands.map((command) => <pre>{visible(command)}</pre>)}
+            </>
+          )
+        },
+      )}
+      {needsLongerLook && (
+        <p class="soft">
+          Still watching: what stands still or is too slow shows only after a few commits.
+        </p>
+      )}
+    </>
+  )
+}
+
+interface Remedy {
+  group: string
+  obstacle: string | null
+  onClose: () => void
+}
+
+function Obstacle({ text }: { text: string | null }) {
+  return <Problem text={text && `Not yet: ${visible(text)}.`} />
+}
+
+export function SkipRecord({ group, place, obstacle, onClose }: Remedy & { place: Place }) {
+  const { topic, partition } = place
+  const { result: record, error, run } = useTask<PlannedSkip>()
+  useEffect(() => run(() => read('planSkip', { group, topic, partition })), [])
+  return (
+    <Confirm
+      title="Skip one record"
+      action="Skip the record"
+      isReady={record !== undefined && obstacle === null}
+      onConfirm={() => change('skipRecord', { group, ...(record ?? place) })}
+      onClose={onClose}
+    >
+      {record && (
+        <p>
+          The group would never process{' '}
+          <RecordLink {...record}>
+            the record at offset {number(record.offset)} of {topic}-{partition}
+          </RecordLink>
+          , with{' '}
+          {record.key === null ? (
+            'no key'
+          ) : (
+            <>
+              the key <code>{visible(record.key)}</code>
+            </>
+          )}{' '}
+          and the time <Time ms={record.timestampMs} />. It stays in the topic.
+        </p>
+      )}
+      <Problem text={error} />
+      <Obstacle text={obstacle} />
+    </Confirm>
+  )
+}
+
+export function DeleteGroup({
+  group,
+  topics,
+  obstacle,
+  onClose,
+}: Remedy & { topics: readonly string[] }) {
+  return (
+    <Confirm
+      title={`Delete group ${visible(group)}`}
+      action="Delete the group"
+      // A name with control characters cannot be typed.
+      name={/^\P{C}+$/u.test(group) ? group : 'delete'}
+      isReady={obstacle === null}
+      onConfirm={() => change('deleteGroup', { group })}
+      onClose={(isDone) => (isDone ? location.assign(href('groups')) : onClose())}
+    >
+      <p>
+        Its offsets in{' '}
+        {topics.length > 3 ? count(topics.length, 'topic') : topics.join(', ') || 'all topics'}{' '}
+        would be lost. A consumer that joins it later starts as in a new group. The records stay.
+      </p>
+      <Obstacle text={obstacle} />
+    </Confirm>
+  )
+}

@@ -1,0 +1,209 @@
+import { expect, test } from 'vitest'
+import { present } from '../../base/index.ts'
+import type { GroupDescription, GroupMember } from '../admin/group-description.ts'
+import { compareWithLog } from '../admin/lag.ts'
+import type { Holder } from '../transactions/holders.ts'
+import { COMMIT_INTERVAL_MS, diagnose } from './diagnose.ts'
+import type { Diagnosis } from './diagnose.ts'
+import type { Backlog } from './observe.ts'
+import { see } from './watch.ts'
+import type { Watch } from './watch.ts'
+
+function member(clientId: string, epoch: number | null = null): GroupMember {
+  const names = { memberId: `${clientId}-1`, instanceId: null, clientId, host: '/h' }
+  return { ...names, partitions: [], epoch, target: null, topics: [], regex: null, isClassic: true }
+}
+
+const GROUP: GroupDescription = {
+  group: 'g',
+  kind: 'classic',
+  state: 'Stable',
+  assignor: '',
+  protocolType: 'consumer',
+  groupEpoch: null,
+  assignmentEpoch: null,
+  members: [member('ann')],
+  waits: [],
+  isServed: true,
+}
+const EMPTY = { state: 'Empty', members: [] }
+
+interface Scene {
+  /** The partitions of topic `t`. */
+  readonly logs: ReadonlyArray<[committed: number, end: number, more?: Partial<Backlog>]>
+  readonly group?: Partial<GroupDescription>
+  readonly holders?: readonly Holder[]
+  readonly clientId?: null
+}
+
+/** Looks once a second. */
+function after(seconds: number, sceneAt: (second: number) => Scene): Diagnosis {
+  let watch: Watch | null = null
+  for (let second = 0; second <= seconds; second++) {
+    const { logs, group, holders = [], clientId = 'ann' } = sceneAt(second)
+    const places = logs.map(([position, end, more], partition) => {
+      const plain = { stableEnd: end, hasRecords: null, isPending: false }
+      return { topic: 't', partition, position, end, ...plain, ...more }
+    })
+    watch = see(watch, {
+      atMs: second * 1_000,
+      group: { ...GROUP, ...group },
+      partitions: places.map((it) => ({
+        ...it,
+        ...compareWithLog(it.position, { start: 0, end: it.end }),
+        clientId,
+        host: '/h',
+      })),
+      backlogs: places.filter(({ position, end }) => position < end),
+      holders,
+    })
+  }
+  return diagnose(present(watch, 'a look'), COMMIT_INTERVAL_MS)
+}
+
+const causesOf = ({ findings }: Diagnosis): string[] => findings.map(({ cause }) => cause)
+/** What a consumer has committed that reads so many records a second, and commits every five. */
+const committed = (second: number, rate: number): number => rate * (second - (second % 5))
+
+test('one look tells that there are no members, but not what stands still', () => {
+  const empty = after(0, () => ({ logs: [[0, 1_200]], group: EMPTY }))
+  expect(empty).toMatchObject({
+    sentence: 'Group g is 1,200 records behind: it has no members.',
+    needsLongerLook: false,
+  })
+  expect(after(14, () => ({ logs: [[0, 1]] }))).toMatchObject({
+    findings: [],
+    needsLongerLook: true,
+  })
+  expect(after(0, () => ({ logs: [[1, 1]], group: EMPTY }))).toMatchObject({
+    findings: [],
+    needsLongerLook: false,
+  })
+})
+
+test('consumers that commit without joining are not missing', () => {
+  expect(causesOf(after(20, (s) => ({ logs: [[committed(s, 10), 999]], group: EMPTY })))).toEqual([
+    'catching-up',
+  ])
+})
+
+test('one partition stands still while another moves', () => {
+  const found = after(15, (s) => ({
+    logs: [
+      [committed(s, 10), 10 * s],
+      [7, 9],
+    ],
+  }))
+  expect(found.sentence).toContain(
+    't-1 has stood still at offset 7 for 15 s, while the group moves on',
+  )
+  expect(found.findings[0]?.commands?.[1]).toBe('highwater group skip g --topic=t:1 --offset 7')
+  expect(
+    causesOf(
+      after(15, () => ({
+        logs: [
+          [0, 5],
+          [7, 9],
+        ],
+      })),
+    ),
+  ).toEqual(['no-commits'])
+})
+
+test.for<[string, (second: number) => Scene]>([
+  ['has only just got a record', (s) => ({ logs: [[7, s < 18 ? 7 : 8]] })],
+  ['has only a marker left', () => ({ logs: [[7, 8, { hasRecords: false }]] })],
+  ['has only just got a member', (s) => ({ logs: [[7, 9]], group: s < 18 ? EMPTY : {} })],
+])('a partition that %s does not stand still', ([, sceneAt]) => {
+  expect(after(20, sceneAt)).toMatchObject({ findings: [], isProblem: false })
+})
+
+test.for([0, 1, 2, 3, 4])('commits do not make a group look slow, from second %i on', (phase) => {
+  const at = (rate: number) =>
+    after(15, (s) => ({ logs: [[committed(s + phase, rate), 5_000 + 100 * (s + phase)]] }))
+  expect(causesOf(at(100))).toEqual(['steady'])
+  expect(causesOf(at(200))).toEqual(['catching-up'])
+  expect(at(40)).toMatchObject({
+    isProblem: true,
+    findings: [{ cause: 'too-slow', rates: { in: 100, out: 40 } }],
+  })
+})
+
+test('rates do not span a reset', () => {
+  const found = after(20, (s) => ({ logs: [[s < 18 ? 10 * s : s, 1_000]] }))
+  expect(found).toMatchObject({ findings: [], needsLongerLook: true })
+})
+
+test('a rebalance counts once it lasts, and names who keeps a partition', () => {
+  const waits = [{ topic: 't', partition: 0, memberId: 'bob-1', heldBy: 'ann-1' }]
+  const members = [member('ann', 1), member('bob', 2)]
+  const group = {
+    kind: 'consumer',
+    state: 'Reconciling',
+    assignmentEpoch: 2,
+    members,
+    waits,
+  } as const
+  expect(after(3, () => ({ logs: [[0, 5]], group })).isProblem).toBe(false)
+  const lasting = after(15, () => ({ logs: [[0, 5]], group }))
+  expect(causesOf(lasting)).toEqual(['rebalance'])
+  expect(lasting.sentence).toContain(
+    'has not ended in 15 s, and waits for ann on /h to give up t-0',
+  )
+  const classic = after(15, () => ({ logs: [[0, 5]], group: { state: 'PreparingRebalance' } }))
+  expect(classic.findings).toMatchObject([
+    { advice: expect.stringContaining('does not tell') as unknown },
+  ])
+})
+
+test('members that come and go, and partitions that nobody has', () => {
+  const crashing = after(8, (s) => ({ logs: [[0, 5]], group: { members: [member(`m${s >> 1}`)] } }))
+  expect(crashing.sentence).toContain('its members have changed 4 times')
+  const left = after(15, () => ({ logs: [[0, 5]], clientId: null }))
+  expect(left.findings[0]?.commands).toEqual(['highwater group delete-offsets g --topic=t'])
+})
+
+const HOLDER: Holder = {
+  topic: 't',
+  partition: 0,
+  startOffset: 4,
+  producerId: 9,
+  transactionalId: "-it's",
+  sinceMs: 1,
+  timeoutMs: 60_000,
+  isHanging: false,
+}
+const held = (holder: Partial<Holder>) => (): Scene => ({
+  logs: [[4, 6, { stableEnd: 4, hasRecords: false }]],
+  holders: [{ ...HOLDER, ...holder }],
+})
+
+test('an open transaction counts once it lasts, and a hanging one at once', () => {
+  expect(after(0, held({}))).toMatchObject({ isProblem: false, needsLongerLook: true })
+  const lasting = after(15, held({}))
+  expect(causesOf(lasting)).toEqual(['open-transaction'])
+  expect(lasting.findings[0]?.commands).toEqual([String.raw`highwater txn abort -- '-it'\''s'`])
+  expect(after(0, held({ isHanging: true, transactionalId: null })).sentence).toContain(
+    'a hanging transaction of producer 9 holds read_committed consumers in t-0 at offset 4',
+  )
+  const unnamed = after(15, held({ isHanging: null, transactionalId: null }))
+  expect(unnamed.sentence).toContain('an open transaction of producer 9')
+  expect(unnamed.findings[0]?.commands).toBeUndefined()
+})
+
+test('one short transaction after the other is no problem', () => {
+  const busy = after(30, (s) => ({
+    logs: [[s, s + 1, { stableEnd: s, hasRecords: false, isPending: true }]],
+  }))
+  expect(busy).toMatchObject({ isProblem: false, needsLongerLook: false })
+})
+
+test('pending offsets are laid to a transaction only if no other could have them', () => {
+  const store = { ...HOLDER, topic: '__consumer_offsets', transactionalId: 'a' }
+  const pending = (...holders: Holder[]) =>
+    after(15, () => ({ logs: [[0, 5, { isPending: true }]], holders }))
+  expect(pending(store).sentence).toContain("in t-0 are pending in an open transaction of 'a'")
+  expect(pending(store, { ...store, transactionalId: 'b' }).sentence).toMatch(
+    /an open transaction\.$/,
+  )
+})

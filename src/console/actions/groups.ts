@@ -1,0 +1,47 @@
+/** Skipping one record, and deleting a group. */
+import * as v from 'valibot'
+import { partitionName } from '../../base/index.ts'
+import * as admin from '../../client/admin/index.ts'
+import * as groups from '../../client/groups/index.ts'
+import { checkError } from '../../client/index.ts'
+import type { Changes, MessageCalls } from '../contract/index.ts'
+import { BadRequest, int32, natural, topicName } from '../core/endpoint.ts'
+import type { Endpoint } from '../core/endpoint.ts'
+import { checkGroupsExist } from '../views/groups.ts'
+
+const ofPartition = { group: v.string(), topic: topicName, partition: int32 }
+
+/** Reveals the record's key. */
+export const planSkip: Endpoint<MessageCalls['planSkip']> = {
+  query: v.object(ofPartition),
+  async run({ client }, { group, ...place }) {
+    await checkGroupsExist(client)
+    return groups.planSkip(client, group, place, null)
+  },
+}
+
+export const skipRecord: Endpoint<Changes['skipRecord']> = {
+  query: v.object({ ...ofPartition, offset: natural }),
+  async run({ client }, { group, topic, partition, offset }) {
+    await checkGroupsExist(client)
+    await groups.skipRecord(
+      client,
+      await groups.planSkip(client, group, { topic, partition }, offset),
+    )
+    const record = `the record at offset ${offset} of ${partitionName(topic, partition)}`
+    return { done: `Group ${JSON.stringify(group)} has skipped ${record}` }
+  },
+}
+
+export const deleteGroup: Endpoint<Changes['deleteGroup']> = {
+  query: v.object({ group: v.string() }),
+  async run({ client }, { group }) {
+    const action = `delete group '${group}'`
+    await checkGroupsExist(client)
+    const obstacle = groups.whyNotNow(await admin.describeGroup(client, group))
+    if (obstacle !== null) throw new BadRequest(`Cannot ${action}: ${obstacle}`)
+    const { errorCode, errorMessage } = await admin.deleteGroup(client, group)
+    checkError(errorCode, action, errorMessage)
+    return { done: `Deleted group ${JSON.stringify(group)}` }
+  },
+}

@@ -1,0 +1,31 @@
+/**
+ * Remembers what each user's open pages have seen of a group. A page subscribes anew whenever its
+ * address changes, and a diagnosis must outlast that.
+ */
+import { observeGroup, see } from '../../client/groups/index.ts'
+import type { Watch } from '../../client/groups/index.ts'
+import type { ClusterClient } from '../../client/index.ts'
+import type { Cluster } from '../core/cluster.ts'
+import { REST_MS_MAX } from '../core/shared.ts'
+
+/** After a longer gap between two looks, nothing can be said to have lasted. */
+const GAP_MS_MAX = 2 * REST_MS_MAX
+
+const watchesOf = new WeakMap<Cluster, Map<string, Watch>>()
+
+/** Throws KafkaError. */
+export async function lookAtGroup(
+  cluster: Cluster,
+  client: ClusterClient,
+  group: string,
+): Promise<Watch> {
+  const watches = watchesOf.get(cluster) ?? new Map<string, Watch>()
+  watchesOf.set(cluster, watches)
+  for (const [name, { last }] of watches) {
+    if (client.nowMs() - last.atMs > GAP_MS_MAX) watches.delete(name)
+  }
+  const look = await observeGroup(client, group, watches.get(group)?.last ?? null)
+  const watch = see(watches.get(group) ?? null, look)
+  watches.set(group, watch)
+  return watch
+}
