@@ -6,9 +6,11 @@
  */
 import assert from 'node:assert/strict'
 import { join } from 'node:path'
+import { TestClient } from '../harness/client.ts'
 import { endAllChildren, projectRoot } from '../harness/processes.ts'
 import { shootAccess } from './access-pictures.ts'
 import { launchBrowser, Tab } from './browser.ts'
+import { standStill } from './group-remedies.ts'
 import { stallRebalance, workOnQueue } from './groups.ts'
 import { orders, PANELS, Site } from './site.ts'
 
@@ -55,6 +57,11 @@ async function shootAll(into: string, state: string, panels = PANELS): Promise<v
 }
 
 async function shootGroups(into: string): Promise<void> {
+  const client = new TestClient(site.cluster.bootstrap)
+  await standStill(site, client).finally(() => void client.close())
+  await tab.go('group?group=packing')
+  await tab.sees('has stood still')
+  await shootAll(into, 'standstill', [['group?group=packing', '']])
   await stallRebalance(site)
   await shootAll(into, 'rebalance', [['group?group=shipping', '']])
   const stop = await workOnQueue(site)

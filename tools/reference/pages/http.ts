@@ -51,11 +51,14 @@ const CALLS = [
     doctor: 'all checks of `doctor`',
     planAccess: 'what a change of a user, an ACL or a quota, or an abort, would do',
     planOffsets: "where a group's offsets would move",
+    planImport: 'where a CSV file would move them',
+    exportOffsets: "a group's offsets as CSV",
   }),
   callRows('POST /console/messages/:name', messageCalls, {
     ranges: 'the offsets to read from a position on',
     scan: 'the next records of those ranges that match a search',
     record: 'one record',
+    planSkip: 'the record that a group would skip',
     schema: 'a schema of the registry',
   }),
   callRows('POST /console/change/:name', changes, {
@@ -63,6 +66,8 @@ const CALLS = [
     configure: 'sets or removes a setting of topics, or of all brokers',
     flush: 'flushes one topic or all; needs ALTER on the cluster',
     moveOffsets: "commits a group's offsets",
+    skipRecord: 'moves a group past one record',
+    deleteGroup: 'deletes a group without members',
     produce: 'writes one record',
     createUser: 'creates a SCRAM user with its ACLs; the answer holds its password',
     grant: "adds the ACLs for a user's topics, groups and transactional ids",
