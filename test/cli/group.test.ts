@@ -91,7 +91,7 @@ describe.concurrent('group', () => {
     const { stdout, stderr } = await teams.admin('group describe held')
     expect(stdout).not.toContain('transaction')
     expect(stderr).toMatch(
-      /an open transaction of 'held-writer' \(producer \d+\) holds read_committed consumers in held-0 at offset 3\.\n.*open since 2[^]*txn abort held-writer\nOne look cannot tell/,
+      /an open transaction of 'held-writer' \(producer \d+\) holds read_committed consumers in held-0 at offset 3\.\n.*open since 2[^]*txn abort held-writer\n/,
     )
     const hidden = await diagnosisOf(teams.alice, 'held --commit-interval 20ms')
     expect(hidden?.sentence).toContain('an open transaction of producer')
@@ -118,6 +118,9 @@ describe.concurrent('group', () => {
   it('finds the record at which a group stands, and skips it once the member has stopped', async () => {
     await prepare('stuck', 1)
     const leave = await joinIdly(client, 'stuck', 'stuck')
+    expect((await teams.admin('group describe stuck')).stderr).toMatch(
+      /One look cannot tell[^]*consume stuck -p 0 -o 1 /,
+    )
     const found = await diagnosisOf(teams.admin, 'stuck --commit-interval 20ms')
     expect(found?.sentence).toContain('stuck-0 has stood still at offset 1')
     const [read, skip = ''] = found?.findings[0]?.commands ?? []

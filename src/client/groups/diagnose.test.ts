@@ -47,6 +47,7 @@ function after(seconds: number, sceneAt: (second: number) => Scene): Diagnosis {
     })
     watch = see(watch, {
       atMs: second * 1_000,
+      wallMs: 100_000 + second * 1_000,
       group: { ...GROUP, ...group },
       partitions: places.map((it) => ({
         ...it,
@@ -95,7 +96,7 @@ test('one partition stands still while another moves', () => {
     ],
   }))
   expect(found.sentence).toContain(
-    't-1 has stood still at offset 7 for 15 s, while the group moves on',
+    't-1 has stood still at offset 7 for 15 s or more, while the group moves on',
   )
   expect(found.findings[0]?.commands?.[1]).toBe('highwater group skip g --topic=t:1 --offset 7')
   expect(
@@ -169,7 +170,7 @@ const HOLDER: Holder = {
   startOffset: 4,
   producerId: 9,
   transactionalId: "-it's",
-  sinceMs: 1,
+  sinceMs: 100_000,
   timeoutMs: 60_000,
   isHanging: false,
 }
@@ -178,9 +179,10 @@ const held = (holder: Partial<Holder>) => (): Scene => ({
   holders: [{ ...HOLDER, ...holder }],
 })
 
-test('an open transaction counts once it lasts, and a hanging one at once', () => {
+test('an open transaction counts once it lasts, and an old or hanging one at once', () => {
   expect(after(0, held({}))).toMatchObject({ isProblem: false, needsLongerLook: true })
-  const lasting = after(15, held({}))
+  expect(after(0, held({ sinceMs: 1 })).isProblem).toBe(true)
+  const lasting = after(15, held({ sinceMs: null }))
   expect(causesOf(lasting)).toEqual(['open-transaction'])
   expect(lasting.findings[0]?.commands).toEqual([String.raw`highwater txn abort -- '-it'\''s'`])
   expect(after(0, held({ isHanging: true, transactionalId: null })).sentence).toContain(

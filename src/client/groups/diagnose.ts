@@ -114,7 +114,7 @@ function rebalance({ watch, patienceMs }: Case): Finding[] {
   const lateIds = new Set<string | null>(late.map(({ memberId }) => memberId))
   const kept = waits.filter(({ heldBy }) => lateIds.has(heldBy))
   const fact = isSettled
-    ? `its rebalance has not ended in ${formatAgo(forMs)}`
+    ? `its rebalance has not ended in ${formatAgo(patienceMs)}`
     : 'it is rebalancing'
   const finding = { cause: 'rebalance', isSettled } as const
   if (late.length > 0) {
@@ -142,12 +142,13 @@ function standstill({ watch, patienceMs, connection }: Case): Finding[] {
   const [first] = still
   if (first === undefined) return []
   const { group, kind } = last.group
-  const time = formatAgo(stillMs(first))
+  // It may have begun before the first look. And a sentence that counts seconds cannot be read.
+  const time = `${formatAgo(patienceMs)} or more`
   const before = flows.findLast(({ atMs }) => last.atMs - atMs >= patienceMs) ?? flows[0]
   const othersMove = (flows.at(-1)?.done ?? 0) > (before?.done ?? 0)
   if (still.length > 1 && !othersMove) {
     const verb = kind === 'share' ? 'finished' : 'committed'
-    const reason = `its members have ${verb} nothing in ${time}`
+    const reason = `its members have ${verb} nothing for ${time}`
     const advice =
       'Look at their logs: they may be paused, wait for another system, or commit less often than that.'
     return [{ cause: 'no-commits', reason, isSettled: true, advice }]
@@ -162,6 +163,9 @@ function standstill({ watch, patienceMs, connection }: Case): Finding[] {
     kind === 'share'
       ? 'A member has not finished this record. The queue gives it up after its last allowed delivery.'
       : `Look at the record, and at ${log}. If the record cannot be processed, stop the members and skip it.`,
+    ...(othersMove && kind !== 'share'
+      ? ['A slow consumer may also be busy with its other partitions.']
+      : []),
     ...(first.stableEnd < first.end && first.hasRecords === null
       ? [`The group may also wait for the open transaction at offset ${figure(first.stableEnd)}.`]
       : []),
@@ -187,13 +191,11 @@ function standstill({ watch, patienceMs, connection }: Case): Finding[] {
 
 function changingMembers({ watch: { last, flows } }: Case): Finding[] {
   const changes = flows.filter(({ hasNewMembers }) => hasNewMembers)
-  const [first] = changes
-  if (first === undefined || changes.length < MEMBER_CHANGES_MIN) return []
-  if (last.backlogs.length === 0) return []
+  if (changes.length < MEMBER_CHANGES_MIN || last.backlogs.length === 0) return []
   return [
     {
       cause: 'changing-members',
-      reason: `its members have changed ${changes.length} times in ${formatAgo(last.atMs - first.atMs)}`,
+      reason: `its members have changed ${changes.length} times while it was watched`,
       isSettled: true,
       advice:
         'Each change starts a rebalance. Unless this is a deployment, look for a consumer that crashes, or exceeds max.poll.interval.ms.',

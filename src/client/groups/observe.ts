@@ -38,6 +38,8 @@ export interface Backlog extends TopicPartition {
 export interface Observation {
   /** When the look began, on the monotonic clock. */
   readonly atMs: number
+  /** The same moment on the wall clock. */
+  readonly wallMs: number
   readonly group: GroupDescription
   readonly partitions: readonly PartitionLag[]
   readonly backlogs: readonly Backlog[]
@@ -71,6 +73,7 @@ export async function observeGroup(
   previous: Observation | null,
 ): Promise<Observation> {
   const atMs = client.nowMs()
+  const wallMs = client.io.clock.wallMs()
   const group = await describeGroup(client, name)
   const isUnserved = group.kind === 'share' && !group.isServed
   const offsets = isUnserved ? [] : await groupOffsets(client, group)
@@ -80,7 +83,7 @@ export async function observeGroup(
     ...backlogs.filter(isHeld).slice(0, NAMED_PARTITIONS_MAX),
     ...(backlogs.some(({ isPending }) => isPending) ? await storeOf(client, name) : []),
   ]
-  return { atMs, group, partitions, backlogs, holders: await findHolders(client, places) }
+  return { atMs, wallMs, group, partitions, backlogs, holders: await findHolders(client, places) }
 }
 
 async function backlogsOf(

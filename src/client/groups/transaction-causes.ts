@@ -29,7 +29,7 @@ export function openTransactions(given: Case): Finding[] {
     return {
       cause: 'open-transaction',
       reason: `${nameOf(holder)} holds read_committed consumers in ${where}${also}`,
-      isSettled: waitOf(first) >= patienceMs || holder?.isHanging === true,
+      isSettled: waitOf(first) >= patienceMs || isOld(holder, given),
       place: { topic, partition, offset },
       ...remedyOf(holder, given),
     }
@@ -58,11 +58,17 @@ export function pendingOffsets(given: Case): Finding[] {
     {
       cause: 'pending-offsets',
       reason: `its offsets in ${where} are pending in ${nameOf(holder)}`,
-      isSettled: lasting.length > 0 || holder?.isHanging === true,
+      isSettled: lasting.length > 0 || isOld(holder, given),
       ...remedy,
       advice: `A consumer that starts there waits until the transaction ends. ${remedy.advice}`,
     },
   ]
+}
+
+/** True if the coordinator has told what otherwise only a longer look can. */
+function isOld(holder: Holder | undefined, { watch, patienceMs }: Case): boolean {
+  const { wallMs } = watch.last
+  return holder?.isHanging === true || wallMs - (holder?.sinceMs ?? wallMs) >= patienceMs
 }
 
 function nameOf(holder: Holder | undefined): string {

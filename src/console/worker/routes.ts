@@ -44,7 +44,13 @@ export const views: Endpoints<Views> = {
   walk,
 }
 
-export const questions: Endpoints<Questions> = { doctor, planAccess, planOffsets, planImport, exportOffsets }
+export const questions: Endpoints<Questions> = {
+  doctor,
+  planAccess,
+  planOffsets,
+  planImport,
+  exportOffsets,
+}
 
 export const messageCalls: Endpoints<MessageCalls> = { ranges, scan, record, schema, planSkip }
 
