@@ -41,11 +41,11 @@ export function Transactions() {
         rows={hanging?.rows ?? []}
         columns={[
           ['Hangs in', (it) => `${it.topic}-${it.partition}`, 'code'],
+          ['Actions', (it) => <ChangeButton {...ABORT} name="abortHanging" form={it} />, 'word'],
           ['Transactional id', (it) => visible(it.transactionalId ?? 'unknown'), 'code'],
           ['Producer', (it) => it.producerId, 'number'],
           ['From offset', (it) => number(it.startOffset), 'number'],
           ['Last record', (it) => <Time ms={it.lastTimestampMs} />],
-          ['Actions', (it) => <ChangeButton {...ABORT} name="abortHanging" form={it} />, 'word'],
         ]}
       />
       <Loaded live={live}>

@@ -36,7 +36,6 @@ export function Users() {
           'word',
           'acls',
         ],
-        ['Mechanisms', (it) => it.mechanisms, 'word'],
         [
           'Actions',
           ({ name }) => (
@@ -67,6 +66,7 @@ export function Users() {
           ),
           'word',
         ],
+        ['Mechanisms', (it) => it.mechanisms, 'word'],
       ]}
     >
       <Search label="Search users" />

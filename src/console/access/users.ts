@@ -136,7 +136,7 @@ async function store(
   await needing(ALTER_CLUSTER, storeUser(client, { ...login, credentials }, acls))
   return [
     ['Password', login.password],
-    ['Java clients, and highwater --command-config', settings.java],
+    ['Java clients and the command line', settings.java],
     ['librdkafka and its clients', settings.librdkafka],
   ]
 }
