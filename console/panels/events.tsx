@@ -9,12 +9,12 @@ import { useListQuery } from '../state/route.ts'
 const TONES: Readonly<Record<string, Tone>> = { warn: 'warn', error: 'bad' }
 
 export function Events() {
-  const live = useLive('events', useListQuery())
+  const query = useListQuery()
+  const live = useLive('events', query)
+  const order = query.order ? '' : ', the newest first'
   return (
     <>
-      <Lead
-        title={live.value ? `${count(live.value.total, 'event')}, the newest first.` : 'Events'}
-      >
+      <Lead title={live.value ? `${count(live.value.total, 'event')}${order}.` : 'Events'}>
         <p class="soft">
           Elections, changes of in-sync sets, unclean starts, truncations, repairs, and changes made
           in this console. Each node remembers its last 1,000 until it stops.
@@ -32,11 +32,16 @@ export function Events() {
               rows={rows}
               empty="No event found."
               columns={[
-                ['Time', (it) => <Time ms={it.atMs} />],
-                ['Level', (it) => <Mark tone={TONES[it.level] ?? 'calm'}>{it.level}</Mark>, 'word'],
+                ['Time', (it) => <Time ms={it.atMs} />, undefined, 'time'],
+                [
+                  'Level',
+                  (it) => <Mark tone={TONES[it.level] ?? 'calm'}>{it.level}</Mark>,
+                  'word',
+                  'level',
+                ],
                 ['What happened', (it) => visible(it.message), 'prose'],
-                ['Kind', (it) => <code>{it.event}</code>],
-                ['Reported by node', (it) => it.nodes.join(', '), 'number'],
+                ['Kind', (it) => <code>{it.event}</code>, undefined, 'kind'],
+                ['Reported by node', (it) => it.nodes.join(', '), 'number', 'node'],
               ]}
             />
             <More total={total} />

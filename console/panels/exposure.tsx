@@ -72,15 +72,19 @@ function ByRack({ lostWith, uncounted }: Exposure) {
       <Table
         label="Loss by rack"
         rows={lostWith}
+        orderParam="racks"
         columns={[
           [
             'Power cut of',
             (it) => <a href={href('plug', { nodes: it.nodes.join() })}>{domainName(it.domain)}</a>,
+            undefined,
+            (it) => it.domain,
           ],
           [
             'Committed records lost',
             (it) => (uncounted > 0 && it.atWorst === 0 ? 'unknown' : loss(it)),
             'number',
+            (it) => (uncounted > 0 && it.atWorst === 0 ? null : it.atWorst),
           ],
         ]}
       />
@@ -108,12 +112,12 @@ function ByPartition({ partitions, onFewerDisks }: Exposure) {
         keyOf={(it) => `${it.topic} ${it.partition}`}
         empty="No partition found with records on too few disks."
         columns={[
-          ['Topic', (it) => <TopicLink topic={it.topic} />],
-          ['Partition', (it) => it.partition, 'number'],
-          ['High watermark', (it) => number(it.highWatermark), 'number'],
-          ['On no disk', (it) => number(it.onNoDisk), 'number'],
-          ['Disks wanted', (it) => it.disks, 'number'],
-          ['On too few disks', (it) => number(it.onFewerDisks), 'number'],
+          ['Topic', (it) => <TopicLink topic={it.topic} />, undefined, 'topic'],
+          ['Partition', (it) => it.partition, 'number', 'partition'],
+          ['High watermark', (it) => number(it.highWatermark), 'number', 'watermark'],
+          ['On no disk', (it) => number(it.onNoDisk), 'number', 'no-disk'],
+          ['Disks wanted', (it) => it.disks, 'number', 'disks'],
+          ['On too few disks', (it) => number(it.onFewerDisks), 'number', 'few-disks'],
         ]}
       />
       <More total={partitions.total} />

@@ -3,7 +3,7 @@ import { Search } from '../parts/controls.tsx'
 import { More, Table } from '../parts/table.tsx'
 import type { Column } from '../parts/table.tsx'
 import { Lead, Loaded, Unknown } from '../parts/text.tsx'
-import { TopicTabs } from '../parts/topic-frame.tsx'
+import { TopicFrame } from '../parts/topic-frame.tsx'
 import type { GroupKind, GroupRow, Lag } from '../state/contract.ts'
 import { count, duration, number, visible } from '../state/format.ts'
 import { rateOf, useHistory } from '../state/history.ts'
@@ -38,15 +38,20 @@ const COLUMNS: Array<Column<GroupRow>> = [
 const PROBLEM: Column<GroupRow> = ['Why unknown', (it) => visible(it.problem ?? ''), 'prose']
 
 export function Groups() {
+  const topic = useParam('topic')
+  const panel = <GroupList topic={topic} />
+  return topic ? <TopicFrame topic={topic}>{panel}</TopicFrame> : panel
+}
+
+/** @param topic empty: all groups */
+function GroupList({ topic }: { topic: string }) {
   const query = useListQuery()
   const sort = useChoiceParam('sort', ['name', 'lag'])
-  const topic = useParam('topic')
   const live = useLive('groups', { ...query, sort, topic: topic || undefined })
   const scope = `${query.search && ' found'}${topic && ` with offsets in ${topic}`}`
   const found = live.value && `${count(live.value.total, 'group')}${scope}.`
   return (
     <>
-      {topic && <TopicTabs topic={topic} />}
       <Lead title={found ?? 'Groups'}>
         <p class="soft">
           The consumers of a group share the work of reading. Its lag is the number of records that

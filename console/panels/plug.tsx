@@ -40,7 +40,7 @@ function Experiment({ nodes }: { nodes: readonly NodeRow[] }) {
   const ticked = nodes
     .map(({ id }) => id)
     .filter((id) => named === '' || named.split(',').includes(String(id)))
-  const live = useLive('plug', { nodes: ticked, kind })
+  const live = useLive('plug', { nodes: ticked, kind, order: useParam('order') })
   return (
     <div class="columns wide-right">
       <section>
@@ -86,6 +86,7 @@ function OtherFailures({ scenarios }: Plug) {
       <Table
         label="Other failures"
         rows={scenarios}
+        orderParam="racks"
         columns={[
           [
             'Failure of',
@@ -94,9 +95,21 @@ function OtherFailures({ scenarios }: Plug) {
                 {domainName(it.domain)}
               </button>
             ),
+            undefined,
+            (it) => it.domain,
           ],
-          ['Records lost', lossText, 'number'],
-          ['Partitions stopped', (it) => number(it.offline + it.readOnly), 'number'],
+          [
+            'Records lost',
+            lossText,
+            'number',
+            (it) => (lossText(it) === 'unknown' ? null : it.atWorst),
+          ],
+          [
+            'Partitions stopped',
+            (it) => number(it.offline + it.readOnly),
+            'number',
+            (it) => it.offline + it.readOnly,
+          ],
         ]}
       />
     </>
@@ -174,14 +187,21 @@ function Result({ total, hasQuorum, topics, cure, unknown }: Plug) {
         rows={topics.rows}
         keyOf={(it) => it.topic}
         columns={[
-          ['Topic', (it) => <TopicLink topic={it.topic} />],
-          ['Records lost', lossText, 'number'],
-          ['Partitions not readable', (it) => number(it.offline), 'number'],
-          ['Partitions not writable', (it) => number(it.offline + it.readOnly), 'number'],
+          ['Topic', (it) => <TopicLink topic={it.topic} />, undefined, 'topic'],
+          ['Records lost', lossText, 'number', 'lost'],
+          ['Partitions not readable', (it) => number(it.offline), 'number', 'unreadable'],
+          [
+            'Partitions not writable',
+            (it) => number(it.offline + it.readOnly),
+            'number',
+            'unwritable',
+          ],
         ]}
       />
       {topics.total > topics.rows.length && (
-        <p class="soft">These are the worst of {number(topics.total)} topics.</p>
+        <p class="soft">
+          {topics.rows.length} of {number(topics.total)} topics shown.
+        </p>
       )}
       {atWorst > total.records && <RangeMeaning />}
       <Unknown reasons={unknown} />

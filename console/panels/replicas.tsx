@@ -99,7 +99,12 @@ function Bars({ topic, partitions }: OfTopic & { partitions: readonly PartitionR
       classOf={(it) => (it.replica === it.replicas.at(-1) ? '' : 'continued')}
       empty="No partition has that number."
       columns={[
-        ['Partition', (it) => <span class={isFirst(it) ? 'mono' : 'unseen'}>{it.partition}</span>],
+        [
+          'Partition',
+          (it) => <span class={isFirst(it) ? 'mono' : 'unseen'}>{it.partition}</span>,
+          undefined,
+          'partition',
+        ],
         [
           'Node',
           ({ partition, replica: { node, rack } }) => (
@@ -110,12 +115,12 @@ function Bars({ topic, partitions }: OfTopic & { partitions: readonly PartitionR
           ),
           'word',
         ],
-        ['State', (it) => <ReplicaState state={it.replica.state} />, 'word'],
+        ['State', (it) => <ReplicaState state={it.replica.state} />, 'word', 'state'],
         [`The last ${number(span)} records, newest on the right`, bar, 'picture'],
         ['Log end', (it) => number(it.replica.logEnd), 'number'],
         ['Durable end', (it) => number(it.replica.durableEnd), 'number'],
-        ['High watermark', (it) => isFirst(it) && number(it.highWatermark), 'number'],
-        ['On no disk', (it) => isFirst(it) && number(it.onNoDisk), 'number'],
+        ['High watermark', (it) => isFirst(it) && number(it.highWatermark), 'number', 'watermark'],
+        ['On no disk', (it) => isFirst(it) && number(it.onNoDisk), 'number', 'no-disk'],
       ]}
     />
   )

@@ -12,7 +12,8 @@ export function SegmentsPanel({ topic }: OfTopic) {
   const partition = useNumberParam('partition') ?? 0
   const node = useNumberParam('node')
   const segment = useNumberParam('open')
-  const live = useLive('segments', { topic, partition, node, segment, limit: useListQuery().limit })
+  const { limit, order } = useListQuery()
+  const live = useLive('segments', { topic, partition, node, segment, limit, order })
   const value = live.error ? undefined : live.value
   const files = value?.log?.segments.total ?? 0
   const state =
@@ -82,9 +83,11 @@ function Files({ log, open }: { log: LogFiles; open: number | null }) {
                 {String(it.baseOffset).padStart(20, '0')}.log
               </button>
             ),
+            undefined,
+            'file',
           ],
           ['Known damage', (it) => (isDamaged(it) ? <Mark tone="bad">damaged</Mark> : 'none')],
-          ['Offsets', (it) => number(it.offsetEnd - it.baseOffset), 'number'],
+          ['Offsets', (it) => number(it.offsetEnd - it.baseOffset), 'number', 'offsets'],
           [
             'Not flushed',
             (it) => number(Math.max(0, it.offsetEnd - Math.max(durableEnd, it.baseOffset))),
@@ -92,7 +95,7 @@ function Files({ log, open }: { log: LogFiles; open: number | null }) {
           ],
           ['Offset index', (it) => size(it.indexBytes), 'number'],
           ['Time index', (it) => size(it.timeIndexBytes), 'number'],
-          ['Size', (it) => size(it.sizeBytes), 'number'],
+          ['Size', (it) => size(it.sizeBytes), 'number', 'size'],
           hasCache && ['In the page cache', (it) => <Cached {...it} />, 'picture'],
         ]}
       />

@@ -2,6 +2,7 @@
 import { useState } from 'preact/hooks'
 import { IfAllowed, Outcome } from '../parts/actions.tsx'
 import { Dialog, Form, Input } from '../parts/controls.tsx'
+import { SettingInput, written } from '../parts/setting-value.tsx'
 import { Mark } from '../parts/text.tsx'
 import { change, useTask } from '../state/calls.ts'
 import type { Done, Settings } from '../state/contract.ts'
@@ -37,7 +38,7 @@ function isOverridden({ values }: Props['row'], topic: string): boolean {
 
 function Editor({ row, topic }: Props) {
   const { key, values, isSecret, isReadOnly } = row
-  const [text, setText] = useState(values[0]?.value ?? '')
+  const [text, setText] = useState(written(key, values[0]?.value ?? ''))
   const [confirmation, setConfirmation] = useState('')
   const task = useTask<Done>()
   const owner = topic || 'all brokers'
@@ -53,7 +54,8 @@ function Editor({ row, topic }: Props) {
         </p>
       )}
       <div class="controls">
-        <Input
+        <SettingInput
+          name={key}
           label={`Value for ${owner}`}
           type={isSecret ? 'password' : 'text'}
           value={text}

@@ -2,10 +2,11 @@
 import { useState } from 'preact/hooks'
 import { getProperties } from 'properties-file'
 import { Field, Search, Tick } from '../parts/controls.tsx'
+import { exact, SettingValue } from '../parts/setting-value.tsx'
 import { Table } from '../parts/table.tsx'
 import type { Column } from '../parts/table.tsx'
 import { Lead, Loaded, Mark, Problem, Unknown } from '../parts/text.tsx'
-import { TopicTabs } from '../parts/topic-frame.tsx'
+import { TopicFrame } from '../parts/topic-frame.tsx'
 import { useTask } from '../state/calls.ts'
 import type { Settings } from '../state/contract.ts'
 import { count } from '../state/format.ts'
@@ -20,6 +21,12 @@ const FILE_BYTES_MAX = 1_000_000
 
 export function SettingsPanel() {
   const topic = useParam('topic')
+  const panel = <SettingsOf topic={topic} />
+  return topic ? <TopicFrame topic={topic}>{panel}</TopicFrame> : panel
+}
+
+/** @param topic empty: the brokers */
+function SettingsOf({ topic }: { topic: string }) {
   const live = useLive('settings', { topic })
   const showsAll = useParam('all') !== ''
   const file = useTask<Properties>()
@@ -33,7 +40,6 @@ export function SettingsPanel() {
   }
   return (
     <div onDragOver={(event) => event.preventDefault()} onDrop={drop}>
-      {topic && <TopicTabs topic={topic} />}
       <Lead title={live.value ? sentenceOf(live.value) : 'Settings'} />
       <div class="controls">
         <Search label="Search settings" />
@@ -77,7 +83,15 @@ function differs({ values }: Row): boolean {
 }
 
 function differsFromFile({ key, values, isSecret }: Row, file: Properties | undefined): boolean {
-  return !isSecret && file?.has(key) === true && values.some(({ value }) => value !== file.get(key))
+  const text = file?.get(key)
+  return !isSecret && text !== undefined && values.some(({ value }) => value !== exact(key, text))
+}
+
+function setBy({ values }: Row): string {
+  const sources = values.map(({ source }) =>
+    source === 'file' ? 'start-up configuration' : source,
+  )
+  return [...new Set(sources)].join(', ')
 }
 
 function sentenceOf({ rows, owners }: Settings): string {
@@ -113,7 +127,9 @@ function SettingTable({
     .sort((a, b) => rank(b) - rank(a))
   const foreign = [...(file?.keys() ?? [])].filter((key) => !rows.some((row) => row.key === key))
   const values = (row: Row) => {
-    const texts = row.values.map(({ value }) => (row.isSecret ? '(secret)' : (value ?? '–')))
+    const texts = row.values.map(({ value }) =>
+      row.isSecret ? '(secret)' : <SettingValue name={row.key} value={value} />,
+    )
     return differs(row)
       ? texts.map((text, index) => (
           <div>
@@ -140,6 +156,7 @@ function SettingTable({
         </button>
       ),
       'code',
+      (row) => row.key,
     ],
     [
       'Value',
@@ -155,17 +172,8 @@ function SettingTable({
       ),
       'code',
     ],
-    [
-      'Set by',
-      (row) =>
-        [
-          ...new Set(
-            row.values.map(({ source }) => (source === 'file' ? 'start-up configuration' : source)),
-          ),
-        ].join(', '),
-      'word',
-    ],
-    ['Default', (row) => row.byDefault ?? '–', 'code'],
+    ['Set by', setBy, 'word', setBy],
+    ['Default', (row) => <SettingValue name={row.key} value={row.byDefault} />, 'code'],
     file !== undefined && ['In your file', inFile, 'code'],
   ]
   return (

@@ -1,38 +1,50 @@
 import { useState } from 'preact/hooks'
-import { IfAllowed, Outcome } from '../parts/actions.tsx'
-import { Dialog, Form, Input, Search } from '../parts/controls.tsx'
+import { IfAllowed } from '../parts/actions.tsx'
+import { Dialog, Search, Tick } from '../parts/controls.tsx'
+import { written } from '../parts/setting-value.tsx'
 import { More, Table } from '../parts/table.tsx'
 import type { Column } from '../parts/table.tsx'
 import { Lead, Loaded, Mark } from '../parts/text.tsx'
 import { TopicLink } from '../parts/topic-frame.tsx'
-import { change, useTask } from '../state/calls.ts'
-import type { Done, TopicRow } from '../state/contract.ts'
+import type { TopicRow } from '../state/contract.ts'
 import { count, number, size } from '../state/format.ts'
-import { rateOf, useHistory } from '../state/history.ts'
 import { useLive } from '../state/live.ts'
-import { useListQuery } from '../state/route.ts'
+import { setParams, useListQuery, useParam } from '../state/route.ts'
+import { CreateTopic } from './create-topic.tsx'
 
 const COLUMNS: Array<Column<TopicRow>> = [
-  ['Topic', (it) => <TopicLink topic={it.topic} />],
-  ['State', (it) => <State {...it} />, 'word'],
-  ['Partitions', (it) => number(it.partitions), 'number'],
-  ['Replicas', (it) => [...new Set(it.replicas)].join(' to '), 'number'],
-  ['Records, at most', (it) => number(it.size?.records ?? null), 'number'],
-  ['Size of one copy', (it) => size(it.size?.bytes ?? null), 'number'],
-  ['Records/s', (it) => <Rate appended={it.size?.appended ?? null} />, 'number'],
+  ['Topic', (it) => <TopicLink topic={it.topic} />, undefined, 'topic'],
+  ['State', (it) => <State {...it} />, 'word', 'state'],
+  ['Partitions', (it) => number(it.partitions), 'number', 'partitions'],
+  ['Replicas', (it) => [...new Set(it.replicas)].join(' to '), 'number', 'replicas'],
+  ['Records, at most', (it) => number(it.size?.records ?? null), 'number', 'records'],
+  ['Size of one copy', (it) => size(it.size?.bytes ?? null), 'number', 'size'],
+  ['Records/s', (it) => (it.rate === null ? '–' : number(it.rate)), 'number', 'rate'],
   [
     'Own settings',
-    ({ overrides }) =>
-      overrides?.length === 0 ? '–' : (overrides?.map((text) => <div>{text}</div>) ?? 'unknown'),
+    ({ overrides }) => (overrides?.length === 0 ? '–' : (overrides?.map(override) ?? 'unknown')),
     'code',
   ],
 ]
 
+function override(text: string) {
+  const [key = ''] = text.split('=')
+  return (
+    <div title={text}>
+      {key}={written(key, text.slice(key.length + 1))}
+    </div>
+  )
+}
+
 export function Topics() {
   const query = useListQuery()
-  const live = useLive('topics', query)
+  const hidesInternal = useParam('internal') === 'hidden'
+  const live = useLive('topics', { ...query, hidesInternal })
   const [isCreating, setCreating] = useState(false)
-  const found = live.value && `${count(live.value.total, 'topic')}${query.search && ' found'}.`
+  const hidden = hidesInternal && live.value?.internal
+  const rest = hidden ? ` ${count(hidden, 'internal topic is', 'internal topics are')} hidden.` : ''
+  const found =
+    live.value && `${count(live.value.total, 'topic')}${query.search && ' found'}.${rest}`
   return (
     <>
       <Lead title={found ?? 'Topics'}>
@@ -43,6 +55,11 @@ export function Topics() {
       </Lead>
       <div class="controls">
         <Search label="Search topics" />
+        <Tick
+          label="Hide internal topics"
+          value={hidesInternal}
+          onChange={(isOn) => setParams({ internal: isOn ? 'hidden' : null })}
+        />
         <IfAllowed>
           <button onClick={() => setCreating(true)}>Create a topic</button>
         </IfAllowed>
@@ -77,30 +94,5 @@ function State({ offline, underReplicated }: TopicRow) {
     <Mark tone="warn">
       {count(underReplicated, 'partition lacks', 'partitions lack')} a replica
     </Mark>
-  )
-}
-
-function Rate({ appended }: { appended: number | null }) {
-  const rate = rateOf(useHistory(appended))
-  return <>{rate === null ? '–' : number(Math.max(0, rate))}</>
-}
-
-function CreateTopic() {
-  const [topic, setTopic] = useState('')
-  const [partitions, setPartitions] = useState('1')
-  const task = useTask<Done>()
-  return (
-    <Form
-      onSubmit={() =>
-        task.run(() => change('createTopic', { topic, partitions: Number(partitions) }))
-      }
-    >
-      <div class="controls">
-        <Input label="Name" value={topic} onChange={setTopic} />
-        <Input label="Partitions" type="number" value={partitions} onChange={setPartitions} />
-        <button class="primary">Create</button>
-      </div>
-      <Outcome task={task} />
-    </Form>
   )
 }

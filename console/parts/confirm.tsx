@@ -12,7 +12,7 @@ interface Props extends Parent {
   /** The text of the button, such as "Delete the topic". */
   action: string
   /** If given, the user must type it. Ask for it where data is lost for good. */
-  name?: string
+  name?: string | undefined
   /** False while it is not known what would be lost, or if nothing can be done. */
   isReady?: boolean
   /** The same dialog, for a change that destroys nothing. */

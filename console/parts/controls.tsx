@@ -29,7 +29,8 @@ export function Input({
   onChange,
   type = 'text',
   placeholder = '',
-}: Control<string> & { type?: InputType; placeholder?: string }) {
+  onCommit,
+}: Control<string> & { type?: InputType; placeholder?: string; onCommit?: () => void }) {
   const kind = { type, min: type === 'number' ? 0 : undefined } as { type: 'text' }
   return (
     <Field label={label}>
@@ -40,12 +41,13 @@ export function Input({
         spellcheck={false}
         autocomplete={type === 'password' ? 'new-password' : undefined}
         onInput={(event) => onChange(event.currentTarget.value)}
+        onChange={() => onCommit?.()}
       />
     </Field>
   )
 }
 
-/** An input that writes to the address bar when the user pauses. */
+/** An input that writes to the address bar when the user pauses, leaves it or presses Enter. */
 export function ParamInput({
   name,
   ...rest
@@ -65,7 +67,10 @@ export function ParamInput({
     }, TYPING_PAUSE_MS)
     return () => clearTimeout(timer)
   }, [name, draft])
-  return <Input {...rest} value={draft ?? value} onChange={setDraft} />
+  const commit = (): void => {
+    if (draft !== null) setParams({ [name]: draft })
+  }
+  return <Input {...rest} value={draft ?? value} onChange={setDraft} onCommit={commit} />
 }
 
 export function Search({ label }: { label: string }) {

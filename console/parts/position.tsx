@@ -14,7 +14,14 @@ export function usePosition(): Position {
   return kind === 'time' ? { kind, timestampMs: at } : { kind }
 }
 
-export function PositionInput({ label }: { label: string }) {
+/** `names` has the text of each kind that is offered. */
+export function PositionInput({
+  label,
+  names = NAMES,
+}: {
+  label: string
+  names?: Partial<typeof NAMES>
+}) {
   const position = usePosition()
   const choose = (from: string): void => {
     const anHourAgo = new Date(Date.now() - HOUR_MS).setSeconds(0, 0)
@@ -25,7 +32,7 @@ export function PositionInput({ label }: { label: string }) {
       <Select
         label={label}
         value={position.kind}
-        options={KINDS.map((kind) => [kind, NAMES[kind]])}
+        options={Object.entries(names)}
         onChange={choose}
       />
       {position.kind === 'offset' && (

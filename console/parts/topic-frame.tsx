@@ -1,22 +1,25 @@
 /** What the panels of one topic share. */
 import type { ComponentType } from 'preact'
+import { useRef } from 'preact/hooks'
+import { visible } from '../state/format.ts'
 import { useLive } from '../state/live.ts'
 import { href, useListQuery, usePage, useParam } from '../state/route.ts'
 import { Search } from './controls.tsx'
 import { More, Table } from './table.tsx'
 import { Lead, Loaded } from './text.tsx'
+import type { Parent } from './text.tsx'
 
 export interface OfTopic {
   topic: string
 }
 
-const TABS = ['Replicas', 'Messages', 'Produce', 'Groups', 'Segments', 'Settings']
+const TABS = ['Replicas', 'Messages', 'Produce', 'Groups', 'Segments', 'Settings', 'Manage']
 
 export function TopicLink({ topic, page = 'replicas' }: OfTopic & { page?: string }) {
   return <a href={href(page, { topic })}>{topic}</a>
 }
 
-export function TopicTabs({ topic }: OfTopic) {
+function TopicTabs({ topic }: OfTopic) {
   const page = usePage()
   return (
     <nav aria-label="Topic">
@@ -33,17 +36,49 @@ export function TopicTabs({ topic }: OfTopic) {
   )
 }
 
+/**
+ * The tabs of a topic, and a panel. For a topic that does not exist it offers the nearest name
+ * instead. A topic that goes while it is shown keeps its panel, with what the user was doing there.
+ */
+export function TopicFrame({ topic, children }: OfTopic & Parent) {
+  const page = usePage()
+  const missing = useLive('missingTopic', { topic }).value
+  const wasSeen = useRef(false)
+  wasSeen.current ||= missing === null
+  if (!missing || wasSeen.current) {
+    return (
+      <>
+        <TopicTabs topic={topic} />
+        {children}
+      </>
+    )
+  }
+  return (
+    <Lead
+      title={`There is no topic ${visible(topic)}${missing.isDenied ? ' that you may see' : ''}.`}
+    >
+      <p>
+        {missing.nearest && (
+          <>
+            Did you mean <TopicLink topic={missing.nearest} page={page} />?{' '}
+          </>
+        )}
+        See <a href={href('topics')}>all topics</a>.
+      </p>
+    </Lead>
+  )
+}
+
 /** Wraps a panel that needs a topic. If the address names none, the user chooses one first. */
 export function withTopic(Panel: ComponentType<OfTopic>): ComponentType {
-  return function TopicFrame() {
+  return function TopicPage() {
     const topic = useParam('topic')
     return topic === '' ? (
       <TopicChooser />
     ) : (
-      <>
-        <TopicTabs topic={topic} />
+      <TopicFrame topic={topic}>
         <Panel topic={topic} />
-      </>
+      </TopicFrame>
     )
   }
 }
@@ -64,7 +99,9 @@ function TopicChooser() {
               label="Topics"
               rows={rows}
               keyOf={String}
-              columns={[['Topic', (topic) => <TopicLink topic={topic} page={page} />]]}
+              columns={[
+                ['Topic', (topic) => <TopicLink topic={topic} page={page} />, undefined, 'topic'],
+              ]}
               empty={
                 <>
                   No topic found. Create one under <a href={href('topics')}>Topics</a>.

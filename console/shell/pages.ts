@@ -11,6 +11,7 @@ import { ExposurePanel } from '../panels/exposure.tsx'
 import { GroupPanel } from '../panels/group.tsx'
 import { Groups } from '../panels/groups.tsx'
 import { NodePanel } from '../panels/node.tsx'
+import { ManageTopic } from '../panels/manage-topic.tsx'
 import { Nodes } from '../panels/nodes.tsx'
 import { Overview } from '../panels/overview.tsx'
 import { PlugPanel } from '../panels/plug.tsx'
@@ -49,5 +50,6 @@ export const PAGES: readonly Page[] = [
   { name: 'replicas', title: 'Replicas', parent: 'topics', Panel: withTopic(Replicas) },
   { name: 'produce', title: 'Produce', parent: 'topics', Panel: withTopic(Produce) },
   { name: 'segments', title: 'Segments', parent: 'topics', Panel: withTopic(SegmentsPanel) },
+  { name: 'manage', title: 'Manage', parent: 'topics', Panel: withTopic(ManageTopic) },
   { name: 'group', title: 'Group', parent: 'groups', Panel: GroupPanel },
 ]

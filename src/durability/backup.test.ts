@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest'
 import type { HttpNode } from '../client/http/index.ts'
 import type { ClientIo } from '../client/index.ts'
 import type { ArchiverReport, BackupReport } from '../http/index.ts'
-import { allDisksLost, backupOf, unarchivedOf } from './backup.ts'
+import { afterDeletion, allDisksLost, backupOf, unarchivedOf } from './backup.ts'
 import type { Backup } from './backup.ts'
 import { checkBackup } from './checks/backup-checks.ts'
 import { readBackup } from './facts/gather-backup.ts'
@@ -137,4 +137,27 @@ describe('the checks', () => {
     expect(check(refused)).toBe('warning backup-old: broker 1: access denied')
     expect(check(refused, 62_000)).toBe('')
   })
+})
+
+describe('after the deletion of a topic', () => {
+  const point = { ...POINT, topics: [{ topic: 'a', topicId: 'id', ends: [5] }] }
+  const lacking = { topic: 'a', records: 3, uncounted: 1 }
+
+  it('a restore is promised with all that it would lack', () => {
+    expect(afterDeletion(on({ point, gaps: [GAP] }), 'id', lacking)).toMatch(
+      /^The backup can bring it back.*7.2 s old, and lacks 3 newer records. 1 partition cannot.*1 gap$/,
+    )
+  })
+
+  it('an older topic of the same name is no backup of it', () => {
+    expect(afterDeletion(on({ point }), 'newer', lacking)).toMatch(/^The backup cannot/)
+  })
+
+  it.each<Backup>([
+    { state: 'no archiver' },
+    { state: 'unknown', reason: '' },
+    on({ point: null }),
+  ])('nothing is claimed without a point (%#)', (backup) =>
+    expect(afterDeletion(backup, 'id', undefined)).toMatch(/^It is unknown/),
+  )
 })

@@ -111,6 +111,36 @@ function sinceThePoint(
   return { verdict: 'may lose', records, uncounted, ageMs, sentence }
 }
 
+/**
+ * Whether the backup could bring a topic back if it were deleted now, as a sentence without its full stop.
+ *
+ * @param lacking what the newest point lacks of the topic
+ */
+export function afterDeletion(
+  backup: Backup,
+  topicId: string,
+  lacking: Unarchived | undefined,
+): string {
+  const unsure = 'It is unknown whether a backup can bring it back'
+  if (backup.state === 'off') return 'Nothing can bring it back: the cluster has no backup'
+  if (backup.state === 'unknown') return `${unsure}: ${backup.reason}`
+  if (backup.state === 'no archiver') return `${unsure}: no broker that has backup.url is alive`
+  const { point, ageMs, gaps } = backup.archiver
+  if (point === null || lacking === undefined)
+    return `${unsure}: the archiver knows no point to restore`
+  const newest = `Its newest point is ${formatAgo(ageMs)} old`
+  if (!point.topics?.some((it) => it.topicId === topicId))
+    return `The backup cannot bring it back yet. ${newest}, and does not have this topic`
+  const { topic, records, uncounted } = lacking
+  const gapCount = gaps.filter((it) => it.topic === topic).length
+  return [
+    `The backup can bring it back, with 'highwater backup restore --topic ${topic}'`,
+    `${newest}, and lacks ${records + uncounted === 0 ? 'no newer record' : count(records, 'newer record')}`,
+    ...(uncounted > 0 ? [`${count(uncounted, 'partition')} cannot be counted`] : []),
+    ...(gapCount > 0 ? [`It also has ${count(gapCount, 'gap')}`] : []),
+  ].join('. ')
+}
+
 function unknown(reason: string): AllDisksLost {
   return withoutFigures('unknown', `The loss is unknown: ${reason}.`)
 }

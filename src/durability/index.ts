@@ -1,4 +1,4 @@
-export { allDisksLost } from './backup.ts'
+export { afterDeletion, allDisksLost } from './backup.ts'
 export type { AllDisksLost } from './backup.ts'
 export { checkBackup } from './checks/backup-checks.ts'
 export { racksOf } from './facts/cluster-facts.ts'

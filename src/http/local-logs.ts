@@ -58,13 +58,18 @@ async function* logsOf(
   }
 }
 
-/** A replica that nobody has used has no log, and is left out. */
-export async function logSizes(node: LocalNode, topics: readonly string[]): Promise<LogSize[]> {
+/** A replica that nobody has used has no log, and is left out. A log that was closed cleanly stays closed. */
+export async function logSizes(
+  node: LocalNode,
+  topics: readonly string[] | null,
+  isVisible: (topic: string) => boolean,
+): Promise<LogSize[]> {
   const sizes: LogSize[] = []
   for await (const log of logsOf(node, topics)) {
+    if (!isVisible(log.topic)) continue
     try {
-      const { topic, partition, sizeBytes, logStart, logEnd } = await log.open()
-      sizes.push({ topic, partition, sizeBytes, logStart, logEnd })
+      const { sizeBytes, logStart, logEnd } = log.extent ?? (await log.open())
+      sizes.push({ topic: log.topic, partition: log.partition, sizeBytes, logStart, logEnd })
     } catch (error) {
       // The log was deleted meanwhile, or its directory failed and the partition is reported as offline.
       if (!(error instanceof LogError)) throw error

@@ -168,7 +168,15 @@ export const ROUTES: readonly Route[] = [
     query: { topic: 'may be repeated' },
     doc: "Size, start and end of this node's logs of those topics that the caller may describe.",
     answer: ({ node, query, visitor }): Promise<LogSize[]> =>
-      logSizes(asBroker(node), query('topic')?.filter((it) => seesTopic(visitor, it)) ?? []),
+      logSizes(asBroker(node), query('topic') ?? [], (it) => seesTopic(visitor, it)),
+  }),
+  get('/console/node/sizes/all', {
+    who: ['reader'],
+    doc: 'The same for all topics that the caller may describe.',
+    async answer({ node, visitor }) {
+      const sizes = await logSizes(asBroker(node), null, (it) => seesTopic(visitor, it))
+      return streamJson(node, listJson(sizes))
+    },
   }),
   get('/console/node/copies', {
     who: ['reader'],
@@ -219,7 +227,7 @@ export const ROUTES: readonly Route[] = [
   }),
   get('/console/node/files', {
     who: ['client'],
-    query: { query: 'JSON with `topic`, `partition`, `segment` and `limit`' },
+    query: { query: 'JSON with `topic`, `partition`, `segment`, `limit` and optionally `order`' },
     doc: 'The segment files of one log, and the batches of one segment. It calls the route above, so it needs DESCRIBE on the topic.',
     answer: ask,
   }),

@@ -19,6 +19,7 @@ export {
   describeGroupConfigs,
   describeLogger,
   describeTopicConfigs,
+  documentationOf,
 } from './configs/describe.ts'
 export type { ConfigRow, ConfigSynonym } from './configs/describe.ts'
 export {

@@ -107,9 +107,16 @@ describe('topic and config', () => {
     await ok(['produce', 'trimmed'], '1\n2\n3\n')
     const trim = ['topic', 'trim', 'trimmed', '--before', '-1']
     expect(await json(trim)).toMatchObject({ executed: false, partitions: [{ newStart: 2 }] })
+    expect(await json([...trim, '--execute', '--dry-run'])).toMatchObject({ executed: false })
     expect(await lines(['consume', 'trimmed', '-e'])).toEqual(['1', '2', '3'])
     expect(await json([...trim, '--execute'])).toMatchObject({ executed: true })
     expect(await lines(['consume', 'trimmed', '-e'])).toEqual(['3'])
+    await ok(['config', 'set', 'topic', 'trimmed', 'cleanup.policy=compact'])
+    expect(await hw(['topic', 'trim', 'trimmed', '--before', 'end', '--execute'])).toMatchObject({
+      code: 1,
+      stdout: expect.stringContaining('POLICY_VIOLATION'),
+      stderr: expect.stringContaining('The topic is compacted'),
+    })
   })
 })
 

@@ -131,6 +131,7 @@ describe('a destructive command', () => {
 
   it.concurrent.each([
     ['topic alter orders -s retention.ms=1d', "up to 2 of the 3 records of topic 'orders'"],
+    ['topic trim orders --before 2 --execute', "up to 2 records in 1 partition of topic 'orders'"],
     ['broker unregister 2 --force', 'with one replica less: '],
     ['broker decommission 4', 'Would cordon broker 4'],
     ['quorum remove-voter 3 -d AAAAAAAAAAAAAAAAAAAAAQ', 'Would take the vote from node 3'],

@@ -86,6 +86,10 @@ export const failureChecks: Checks = {
       /broker 1 did not flush.*console.access is read/,
     )
     assert.deepEqual(await site.admin.listTopics(), [])
+    await site.create('t')
+    await tab.go('manage?topic=t')
+    await tab.sees('This console cannot add partitions, purge or delete')
+    assert.deepEqual(await tab.page.locator('main button').allInnerTexts(), [])
     const statusOf = async (path: string): Promise<number> =>
       (await fetch(site.origin() + path, { headers: { Origin: 'http://other.example' } })).status
     assert.deepEqual(

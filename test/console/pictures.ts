@@ -75,6 +75,26 @@ async function shootGroups(into: string): Promise<void> {
   await stop()
 }
 
+async function shootTopicDialogs(into: string): Promise<void> {
+  for (const [state, view, button] of [
+    ['create', 'topics', 'Create a topic'],
+    ['purge', 'manage?topic=orders', 'Purge…'],
+    ['delete', 'manage?topic=orders', 'Delete…'],
+  ] as const) {
+    await tab.go(view)
+    await tab.use(button)
+    await tab.sees(/default is|This deletes/)
+    for (const [colorScheme, width] of [
+      ['dark', 390],
+      ['light', 1280],
+    ] as const) {
+      await page.emulateMedia({ colorScheme })
+      await page.setViewportSize({ width, height: 900 })
+      await page.screenshot({ path: join(into, `${state}-topic-${colorScheme}-${width}.png`) })
+    }
+  }
+}
+
 async function shootStates(into: string): Promise<void> {
   await shootAll(into, 'empty')
   await site.create('orders', 3, { 'segment.bytes': '1048576' })
@@ -84,6 +104,7 @@ async function shootStates(into: string): Promise<void> {
     PANELS.filter(([view]) => view.includes('topic')),
   )
   await site.fill()
+  await shootTopicDialogs(into)
   await walk(1)
   let sent = 0
   const load = setInterval(() => void site.send('orders', orders((sent += 300), 300)), 300)

@@ -17,6 +17,7 @@ import { loginChecks, Secured } from './secured.ts'
 import type { SecuredChecks } from './secured.ts'
 import { Site } from './site.ts'
 import { taskChecks } from './tasks.ts'
+import { securedTopicChecks, topicChecks } from './topics.ts'
 import { walkChecks } from './walk.ts'
 
 const { values } = parseArgs({
@@ -27,6 +28,7 @@ const { values } = parseArgs({
 const checks = {
   ...panelChecks,
   ...taskChecks,
+  ...topicChecks,
   ...contentChecks,
   ...walkChecks,
   ...openAccessChecks,
@@ -40,6 +42,7 @@ const securedChecks: SecuredChecks = {
   ...accessChecks,
   ...securedNodeChecks,
   ...groupRemedyChecks,
+  ...securedTopicChecks,
 }
 
 async function checkOpenSite(suite: Suite, browser: Browser): Promise<void> {

@@ -32,6 +32,8 @@ const VIEWS = [
   'exposure',
   'plug',
   'topics',
+  'topics?order=-size',
+  'manage?topic=t7',
   'replicas?topic=t7',
   'messages?topic=t7',
   'groups',

@@ -149,7 +149,11 @@ test('health is open, and the other routes need a user who may describe the clus
 })
 
 test('the routes of a node leave out the topics that the user may not describe', async () => {
-  for (const path of ['/api/durability', '/console/node/sizes?topic=hidden&topic=topic']) {
+  for (const path of [
+    '/api/durability',
+    '/console/node/sizes?topic=hidden&topic=topic',
+    '/console/node/sizes/all',
+  ]) {
     expect(await call({ ...admin, port: http2 }, path)).toContain('hidden')
     expect(await call({ ...reader, port: http2 }, path)).toMatch(/^200(?!.*hidden).*"topic"/)
   }

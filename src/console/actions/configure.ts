@@ -2,7 +2,7 @@
 import * as v from 'valibot'
 import { KafkaError, orMissing } from '../../client/index.ts'
 import type { ClusterClient } from '../../client/index.ts'
-import { alterConfigs, alterTopicConfigs } from '../../client/admin/index.ts'
+import { alterConfigs, alterTopicConfigs, plainSetting } from '../../client/admin/index.ts'
 import type { ConfigChange } from '../../client/admin/index.ts'
 import type { Changes } from '../contract/index.ts'
 import { BadRequest, namesOf, topicName } from '../core/endpoint.ts'
@@ -11,7 +11,8 @@ import { describeBrokers } from '../views/settings.ts'
 
 export const configure: Endpoint<Changes['configure']> = {
   query: v.object({ topics: v.array(topicName), key: v.string(), value: v.nullable(v.string()) }),
-  async run(context, { topics, key, value }) {
+  async run(context, { topics, key, value: text }) {
+    const value = text && plainValue(key, text)
     const change = { name: key, value }
     if (topics.length === 0) return { done: await configureBrokers(context, change) }
     const { refused, warning } = await configureTopics(context.client, topics, change)
@@ -22,6 +23,15 @@ export const configure: Endpoint<Changes['configure']> = {
     if (reason === undefined) return { done: warning === null ? done : `${done}. ${warning}` }
     throw new BadRequest(changed.length === 0 ? reason : `${reason}. ${done}`)
   },
+}
+
+/** Turns `7d` or `1GiB` into Kafka's figure. Throws BadRequest. */
+export function plainValue(key: string, text: string): string {
+  try {
+    return plainSetting(key, text)
+  } catch (error) {
+    throw error instanceof RangeError ? new BadRequest(error.message) : error
+  }
 }
 
 /** The sentence goes into the log, and a broker's setting can be a secret. So it leaves out the value. */

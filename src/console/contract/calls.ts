@@ -2,10 +2,17 @@
 import type { AccessChanges, AccessQuestions } from './access.ts'
 import type { Schema } from '../../client/decoding/index.ts'
 import type { PlannedSkip, Skip } from './groups.ts'
+import type { NewTopic, PurgeCut, TopicDefaults, TopicPlan, TopicSize } from './topics.ts'
 import type { Acks, Findings, Survival, WalkSettings } from './views.ts'
 
 /** Calls that only read, and reveal no message. */
 export interface Questions extends AccessQuestions {
+  topicDefaults: { query: object; value: TopicDefaults }
+  planPurge: {
+    query: { topic: string; partition: number | null; before: Position }
+    value: TopicPlan & { cuts: PurgeCut[] }
+  }
+  planDeletion: { query: { topic: string }; value: TopicPlan & { size: TopicSize | null } }
   doctor: { query: object; value: Findings }
   planOffsets: {
     query: { group: string; topic: string; partition?: number | undefined; to: Position }
@@ -26,7 +33,11 @@ export interface MessageCalls {
 
 /** Calls that change the cluster. */
 export interface Changes extends AccessChanges {
-  createTopic: { query: { topic: string; partitions: number }; value: Done }
+  createTopic: { query: NewTopic; value: Done }
+  /** `partitions` is the new total. */
+  addPartitions: { query: { topic: string; partitions: number }; value: Done }
+  purge: { query: { topic: string; topicId: string; cuts: PurgeCut[] }; value: Done }
+  deleteTopic: { query: { topic: string; topicId: string }; value: Done }
   /** An empty list of topics means all brokers. A null value removes the override. */
   configure: { query: { topics: string[]; key: string; value: string | null }; value: Done }
   flush: { query: { topic: string | null }; value: Done }

@@ -7,6 +7,7 @@ import type { AccessViews } from './access.ts'
 import type { Group, GroupRow } from './groups.ts'
 import type { Listed, ListQuery } from './lists.ts'
 import type { NodeReplicas, PastLag, Traffic } from './nodes.ts'
+import type { MissingTopic, TopicDetail, TopicRow } from './topics.ts'
 
 export type { Listed, ListQuery }
 
@@ -15,9 +16,16 @@ export interface Views extends AccessViews {
   findings: { query: NoQuery; value: Findings }
   exposure: { query: ListQuery & { disks: number | null }; value: Exposure }
   allDisksLost: { query: NoQuery; value: AllDisksLost }
-  plug: { query: { nodes: number[]; kind: FailureKind }; value: Plug }
+  plug: { query: Pick<ListQuery, 'order'> & { nodes: number[]; kind: FailureKind }; value: Plug }
   topicNames: { query: ListQuery; value: Listed<string> }
-  topics: { query: ListQuery; value: Listed<TopicRow> }
+  topics: {
+    query: ListQuery & { hidesInternal?: boolean | undefined }
+    /** `internal`: how many internal topics match the search, whether or not they are hidden. */
+    value: Listed<TopicRow> & { internal: number }
+  }
+  topic: { query: { topic: string }; value: TopicDetail }
+  /** Null: the topic exists. */
+  missingTopic: { query: { topic: string }; value: MissingTopic | null }
   replicas: { query: ListQuery & { topic: string }; value: TopicReplicas }
   ends: { query: { topic: string; partition: number | null }; value: readonly PartitionEnds[] }
   groups: {
@@ -113,19 +121,6 @@ export interface Plug {
   unknown: readonly string[]
 }
 
-export interface TopicRow {
-  topic: string
-  partitions: number
-  /** The fewest and the most replicas that a partition has. */
-  replicas: readonly [min: number, max: number]
-  offline: number
-  underReplicated: number
-  /** Summed over the leaders. `appended` is the sum of the log ends. */
-  size: { bytes: number; records: number; appended: number } | null
-  /** `key=value` of each setting that the topic overrides. */
-  overrides: readonly string[] | null
-}
-
 export interface Replica {
   node: number
   rack: string | null
@@ -186,7 +181,7 @@ export interface NodeRow {
   }>
 }
 
-export interface SegmentsQuery {
+export interface SegmentsQuery extends Pick<ListQuery, 'order'> {
   topic: string
   partition: number
   /** Null: the leader. */

@@ -4,7 +4,7 @@ import { EVERYTHING, exposureOf, forecast, NO_RACK, sumOf } from '../../durabili
 import type { Racks } from '../../durability/index.ts'
 import type { Views } from '../contract/index.ts'
 import { hasSettings, hiddenTexts, missingTexts } from '../core/cluster.ts'
-import { firstOf, int32, listQuery, matches } from '../core/endpoint.ts'
+import { firstOf, inOrder, int32, listQuery, matches } from '../core/endpoint.ts'
 import type { Endpoint } from '../core/endpoint.ts'
 
 const TOPICS_SHOWN = 50
@@ -12,7 +12,7 @@ const TOPICS_SHOWN = 50
 export const exposure: Endpoint<Views['exposure']> = {
   query: v.object({ ...listQuery, disks: v.nullable(v.pipe(int32, v.minValue(1))) }),
   everyMs: 1_000,
-  async run({ cluster }, { search, limit, disks }) {
+  async run({ cluster }, { search, limit, order, disks }) {
     const [{ racks }, topics, { first, second, missing, exposure: usual }] = await Promise.all([
       cluster.nodes.get(),
       cluster.topics.recent(),
@@ -23,6 +23,14 @@ export const exposure: Endpoint<Views['exposure']> = {
     const exposed = partitions
       .filter((it) => it.onFewerDisks > 0 && matches(it.topic, search))
       .sort((a, b) => b.onNoDisk - a.onNoDisk)
+    const ordered = inOrder(exposed, order, {
+      topic: (it) => it.topic,
+      partition: (it) => it.partition,
+      watermark: (it) => it.highWatermark,
+      'no-disk': (it) => it.onNoDisk,
+      disks: (it) => it.disks,
+      'few-disks': (it) => it.onFewerDisks,
+    })
     const leaders = topics.flatMap((topic) => topic.partitions.map(({ leader }) => leader))
     return {
       onNoDisk,
@@ -33,7 +41,7 @@ export const exposure: Endpoint<Views['exposure']> = {
         atWorst: 0,
         ...lostWith.get(it.domain),
       })),
-      partitions: firstOf(exposed, limit),
+      partitions: firstOf(ordered, limit),
       uncounted: leaders.filter((leader) => leader < 0 || missing.has(leader)).length,
       unknown: missingTexts(missing),
     }
@@ -47,9 +55,13 @@ export const allDisksLost: Endpoint<Views['allDisksLost']> = {
 }
 
 export const plug: Endpoint<Views['plug']> = {
-  query: v.object({ nodes: v.array(int32), kind: v.picklist(['process', 'power', 'disk']) }),
+  query: v.object({
+    nodes: v.array(int32),
+    kind: v.picklist(['process', 'power', 'disk']),
+    order: listQuery.order,
+  }),
   everyMs: 1_000,
-  async run({ cluster }, { nodes, kind }) {
+  async run({ cluster }, { nodes, kind, order }) {
     const [{ racks, down }, topics, quorum, readings] = await Promise.all([
       cluster.nodes.get(),
       cluster.topics.recent(),
@@ -66,10 +78,16 @@ export const plug: Endpoint<Views['plug']> = {
       exposure: readings.exposure,
     }
     const result = forecast(now, kind, new Set(nodes))
+    const affected = inOrder(result.topics, order, {
+      topic: (it) => it.topic,
+      lost: (it) => (it.uncounted > 0 && it.records === 0 ? null : it.atWorst),
+      unreadable: (it) => it.offline,
+      unwritable: (it) => it.offline + it.readOnly,
+    })
     return {
       ...result,
       hasTopics: topics.length > 0,
-      topics: firstOf(result.topics, TOPICS_SHOWN),
+      topics: firstOf(affected, TOPICS_SHOWN),
       scenarios: domainsOf(racks).map((it) => ({
         ...it,
         ...forecast(now, kind, new Set(it.nodes)).total,

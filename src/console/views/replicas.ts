@@ -13,13 +13,19 @@ import {
 import type { PartitionFacts } from '../../durability/index.ts'
 import type { ReplicaDurability } from '../../http/index.ts'
 import type { PartitionReplicas, Replica, Views } from '../contract/index.ts'
+import { parseOrder } from '../contract/order.ts'
 import { hasSettings, topicFacts } from '../core/cluster.ts'
-import { BadRequest, int32, listQuery, topicName } from '../core/endpoint.ts'
+import { BadRequest, inOrder, int32, listQuery, topicName } from '../core/endpoint.ts'
 import type { Context, Endpoint } from '../core/endpoint.ts'
+
+const OFFSET_COLUMNS = {
+  watermark: (it: PartitionReplicas) => it.highWatermark,
+  'no-disk': (it: PartitionReplicas) => it.onNoDisk,
+}
 
 export const replicas: Endpoint<Views['replicas']> = {
   query: v.object({ ...listQuery, topic: topicName }),
-  async run(context, { topic, search, limit }) {
+  async run(context, { topic, search, limit, order }) {
     const facts = await topicFacts(context.client, topic)
     if (!hasSettings(facts)) {
       throw new BadRequest(
@@ -31,6 +37,13 @@ export const replicas: Endpoint<Views['replicas']> = {
     const all = facts.partitions
       .filter(({ partition }) => String(partition).startsWith(search))
       .sort((a, b) => lacking(b) - lacking(a))
+    const ordered = inOrder(all, order, {
+      partition: (it) => it.partition,
+      state: (it) => -lacking(it),
+    })
+    // Only an order by offsets needs those of partitions that the page does not show.
+    const byOffsets = Object.hasOwn(OFFSET_COLUMNS, parseOrder(order).column)
+    const read = await readPartitions(context, topic, byOffsets ? all : ordered.slice(0, limit))
     return {
       minInSync: facts.partitions.reduce(
         (min, it) => Math.min(min, effectiveMinIsr(facts, it)),
@@ -38,10 +51,7 @@ export const replicas: Endpoint<Views['replicas']> = {
       ),
       flushBeforeAck: facts.partitions.every((it) => isFlushedBeforeAck(facts, it, racks)),
       survival: explainDurability(facts, racks, 'all').statements,
-      partitions: {
-        rows: await readPartitions(context, topic, all.slice(0, limit)),
-        total: all.length,
-      },
+      partitions: { rows: inOrder(read, order, OFFSET_COLUMNS).slice(0, limit), total: all.length },
     }
   },
 }

@@ -7,19 +7,20 @@ import { bytesInPageCache } from '../../io/node/host/index.ts'
 import { BATCH_HEADER_SIZE, codecOf, isControl, readBatchHeader } from '../../records/index.ts'
 import type { Batch, LogFiles, Segment } from '../contract/index.ts'
 import type { Cluster } from '../core/cluster.ts'
-import { int32, natural, rowLimit, topicName } from '../core/endpoint.ts'
+import { inOrder, int32, listQuery, natural, rowLimit, topicName } from '../core/endpoint.ts'
 
 export const filesQuery = v.object({
   topic: topicName,
   partition: int32,
   segment: v.nullable(natural),
   limit: rowLimit,
+  order: listQuery.order,
 })
 
 /** Null if the replica has no log yet. */
 export async function readLogFiles(
   cluster: Cluster,
-  { topic, partition, segment, limit }: v.InferOutput<typeof filesQuery>,
+  { topic, partition, segment, limit, order }: v.InferOutput<typeof filesQuery>,
 ): Promise<LogFiles | null> {
   const path = `/console/node/log/${topic}/${partition}`
   const facts = await cluster.askNode<LogFacts | null>(cluster.setup.http, path)
@@ -32,28 +33,36 @@ export async function readLogFiles(
     .filter((name) => /^\d{20}\.log$/.test(name))
     .sort()
     .toReversed()
-  const shown = names.slice(0, limit)
-  const bases = shown.map((name) => Number.parseInt(name, 10))
+  const files = names.map((name, index) => ({
+    name,
+    baseOffset: Number.parseInt(name, 10),
+    offsetEnd: index === 0 ? logEnd : Number.parseInt(names[index - 1] ?? '', 10),
+  }))
   // A file can be missing: an index is written after its segment, and retention deletes at any time.
   const sizeOf = (name: string, suffix: string): number =>
     disk.stat(join(dir, name.replace('.log', suffix)))?.sizeBytes ?? 0
+  const ordered = inOrder(files, order, {
+    file: (it) => it.baseOffset,
+    offsets: (it) => it.offsetEnd - it.baseOffset,
+    size: (it) => sizeOf(it.name, '.log'),
+  })
   // The sizes come first, or bytes that are appended meanwhile would count as not cached.
-  const sizes = shown.map((name) => sizeOf(name, '.log'))
-  const cached = await bytesInPageCache(dir, shown)
-  const describe = (name: string, index: number): Segment => {
-    const sizeBytes = sizes[index] ?? 0
+  const shown = ordered.slice(0, limit).map((it) => ({ ...it, sizeBytes: sizeOf(it.name, '.log') }))
+  const cached = await bytesInPageCache(
+    dir,
+    shown.map(({ name }) => name),
+  )
+  const describe = ({ name, ...figures }: (typeof shown)[number]): Segment => {
     const pages = cached.get(name)
     return {
-      baseOffset: bases[index] ?? 0,
-      offsetEnd: bases[index - 1] ?? logEnd,
-      sizeBytes,
+      ...figures,
       indexBytes: sizeOf(name, '.index'),
       timeIndexBytes: sizeOf(name, '.timeindex'),
       // The kernel counts whole pages, which can be more than the file holds.
-      cachedBytes: pages === undefined ? null : Math.min(pages, sizeBytes),
+      cachedBytes: pages === undefined ? null : Math.min(pages, figures.sizeBytes),
     }
   }
-  const chosen = shown[bases.indexOf(segment ?? -1)]
+  const chosen = files.find(({ baseOffset }) => baseOffset === segment)?.name
   return {
     ...facts,
     segments: { rows: shown.map(describe), total: names.length },

@@ -1,45 +1,125 @@
-/** The list of topics. Sizes and settings are read only for the rows that the page shows. */
+/** The list of topics, and single ones. The list reads no more than its rows and its order need. */
 import * as v from 'valibot'
-import { describeTopicConfigs } from '../../client/admin/index.ts'
+import { KafkaError } from '../../client/index.ts'
+import {
+  describeTopicConfigs,
+  describeTopics,
+  nearestName,
+  whyNoTrim,
+} from '../../client/admin/index.ts'
 import type { TopicFacts } from '../../durability/index.ts'
-import type { LogSize } from '../../http/index.ts'
+import { errorCodes } from '../../protocol/index.ts'
 import type { TopicRow, Views } from '../contract/index.ts'
-import { hasSettings } from '../core/cluster.ts'
+import { parseOrder } from '../contract/order.ts'
+import { hasSettings, topicFacts } from '../core/cluster.ts'
 import type { Cluster } from '../core/cluster.ts'
-import { firstOf, listQuery, matches } from '../core/endpoint.ts'
+import { firstOf, inOrder, listQuery, matches, topicName } from '../core/endpoint.ts'
 import type { Context, Endpoint } from '../core/endpoint.ts'
+import { ratesOf, sizesOfAll, sizesOfSome } from './topic-sizes.ts'
 
-/** Keeps each request short, both in its URL and on the broker's loop. */
+/** Keeps each request short on the broker's loop. */
 const TOPICS_PER_REQUEST = 10
+const COLUMNS_OF_SIZES = new Set(['records', 'size', 'rate'])
+
+export const WHY_INTERNAL_STAYS =
+  'The topic is internal: the cluster keeps the state of groups or transactions in it, and finds that state by the number of partitions'
 
 export const topicNames: Endpoint<Views['topicNames']> = {
   query: v.object(listQuery),
   everyMs: 2_000,
-  async run({ cluster }, { search, limit }) {
+  async run({ cluster }, { search, limit, order }) {
     const names = (await matching(cluster, search)).map(({ topic }) => topic)
-    return firstOf(names, limit)
+    return firstOf(inOrder(names, order, { topic: (name) => name }), limit)
   },
 }
 
 export const topics: Endpoint<Views['topics']> = {
-  query: v.object(listQuery),
+  query: v.object({ ...listQuery, hidesInternal: v.optional(v.boolean()) }),
   everyMs: 1_000,
-  async run(context, { search, limit }) {
-    const all = await matching(context.cluster, search)
-    all.sort((a, b) => offline(b) - offline(a) || underReplicated(b) - underReplicated(a))
-    const shown = all.slice(0, limit)
-    const rows: TopicRow[] = []
-    while (shown.length > 0)
-      rows.push(...(await rowsOf(context, shown.splice(0, TOPICS_PER_REQUEST))))
-    return { rows, total: all.length }
+  async run(context, { search, limit, order, hidesInternal }) {
+    const { cluster } = context
+    const found = await matching(cluster, search)
+    const listed = found
+      .filter(({ isInternal }) => !(isInternal && hidesInternal))
+      .sort((a, b) => troubleOf(b) - troubleOf(a))
+    const ordered = inOrder(listed, order, {
+      topic: (it) => it.topic,
+      state: (it) => -troubleOf(it),
+      partitions: (it) => it.partitions.length,
+      replicas: (it) => replicasOf(it)[0],
+    })
+    const sizes = COLUMNS_OF_SIZES.has(parseOrder(order).column)
+      ? await sizesOfAll(cluster, ordered)
+      : await sizesOfSome(cluster, ordered.slice(0, limit))
+    const rateOf = ratesOf(context, sizes)
+    const shown = inOrder(ordered, order, {
+      records: (it) => sizes.get(it.topic)?.records,
+      size: (it) => sizes.get(it.topic)?.bytes,
+      rate: (it) => rateOf(it.topic),
+    }).slice(0, limit)
+    const overrides = await overridesOf(context, shown)
+    const rows = shown.map((facts) => ({
+      topic: facts.topic,
+      partitions: facts.partitions.length,
+      replicas: replicasOf(facts),
+      offline: offline(facts),
+      underReplicated: underReplicated(facts),
+      size: sizes.get(facts.topic) ?? null,
+      rate: rateOf(facts.topic),
+      overrides: overrides.get(facts.topic) ?? null,
+    }))
+    return { rows, total: listed.length, internal: found.filter((it) => it.isInternal).length }
+  },
+}
+
+export const topic: Endpoint<Views['topic']> = {
+  query: v.object({ topic: topicName }),
+  everyMs: 1_000,
+  async run({ cluster, client }, query) {
+    const facts = await topicFacts(client, query.topic)
+    return {
+      partitions: facts.partitions.length,
+      size: (await sizesOfSome(cluster, [facts])).get(facts.topic) ?? null,
+      noChanges: facts.isInternal ? WHY_INTERNAL_STAYS : null,
+      noPurge: whyNoTrim(facts.cleanupPolicy.value),
+    }
+  },
+}
+
+export const missingTopic: Endpoint<Views['missingTopic']> = {
+  query: v.object({ topic: v.pipe(v.string(), v.maxLength(1_000)) }),
+  everyMs: 2_000,
+  async run({ cluster, client }, query) {
+    const names = (await cluster.topics.recent()).map((it) => it.topic)
+    if (names.includes(query.topic)) return null
+    try {
+      // The shared list may be older than the topic.
+      await describeTopics(client, [query.topic])
+      return null
+    } catch (error) {
+      if (!(error instanceof KafkaError)) throw error
+      const { TOPIC_AUTHORIZATION_FAILED, UNKNOWN_TOPIC_OR_PARTITION, INVALID_TOPIC_EXCEPTION } =
+        errorCodes
+      const { errorCode } = error
+      const isDenied = errorCode === TOPIC_AUTHORIZATION_FAILED
+      const isUnknown =
+        errorCode === UNKNOWN_TOPIC_OR_PARTITION || errorCode === INVALID_TOPIC_EXCEPTION
+      if (!isDenied && !isUnknown) throw error
+      return { isDenied, nearest: nearestName(query.topic, names) }
+    }
   },
 }
 
 /** By name, internal topics last. */
 async function matching(cluster: Cluster, search: string): Promise<TopicFacts[]> {
   return (await cluster.topics.recent())
-    .filter(({ topic }) => matches(topic, search))
+    .filter((it) => matches(it.topic, search))
     .sort((a, b) => Number(a.isInternal) - Number(b.isInternal))
+}
+
+/** One offline partition is worse than any number that lack a replica. */
+function troubleOf(facts: TopicFacts): number {
+  return offline(facts) * 2 ** 31 + underReplicated(facts)
 }
 
 function offline({ partitions }: TopicFacts): number {
@@ -55,46 +135,22 @@ function replicasOf({ partitions }: TopicFacts): TopicRow['replicas'] {
   return [Math.min(...counts), Math.max(...counts)]
 }
 
-async function rowsOf({ cluster, client }: Context, shown: TopicFacts[]): Promise<TopicRow[]> {
-  const names = shown.map(({ topic }) => topic)
-  const [configs, { answers }] = await Promise.all([
-    describeTopicConfigs(
-      client,
-      shown.filter(hasSettings).map(({ topic }) => topic),
-      null,
-      // A topic that was deleted or hidden meanwhile has unknown settings.
-      () => {},
-    ),
-    cluster.askAll<LogSize[]>(`/console/node/sizes?topic=${names.join('&topic=')}`),
-  ])
-  return shown.map((facts) => ({
-    topic: facts.topic,
-    partitions: facts.partitions.length,
-    replicas: replicasOf(facts),
-    offline: offline(facts),
-    underReplicated: underReplicated(facts),
-    size: sizeOf(facts, answers),
-    overrides:
-      configs
-        .get(facts.topic)
-        ?.filter(({ source }) => source === 'topic')
-        .map(({ name, value }) => `${name}=${value ?? ''}`) ?? null,
-  }))
-}
-
-function sizeOf(
-  { topic, partitions }: TopicFacts,
-  byNode: ReadonlyMap<number, LogSize[]>,
-): TopicRow['size'] {
-  if (!partitions.every(({ leader }) => byNode.has(leader))) return null
-  const size = { bytes: 0, records: 0, appended: 0 }
-  for (const [node, logs] of byNode) {
-    for (const log of logs) {
-      if (log.topic !== topic || partitions[log.partition]?.leader !== node) continue
-      size.bytes += log.sizeBytes
-      size.records += log.logEnd - log.logStart
-      size.appended += log.logEnd
+/** Leaves out a topic whose settings are hidden, or that was deleted meanwhile. */
+async function overridesOf(
+  { client }: Context,
+  shown: readonly TopicFacts[],
+): Promise<Map<string, string[]>> {
+  const names = shown.filter(hasSettings).map((it) => it.topic)
+  const overrides = new Map<string, string[]>()
+  while (names.length > 0) {
+    const some = names.splice(0, TOPICS_PER_REQUEST)
+    for (const [owner, values] of await describeTopicConfigs(client, some, null, () => {})) {
+      const own = values.filter(({ source }) => source === 'topic')
+      overrides.set(
+        owner,
+        own.map(({ name, value }) => `${name}=${value ?? ''}`),
+      )
     }
   }
-  return size
+  return overrides
 }

@@ -1,10 +1,12 @@
 /** Every endpoint of the contract. The table that holds a call decides what access it needs. */
 import { accessChanges, accessViews, planAccess } from '../access/endpoints.ts'
-import { createTopic, flush } from '../actions/admin.ts'
 import { configure } from '../actions/configure.ts'
+import { createTopic, topicDefaults } from '../actions/create-topic.ts'
+import { flush } from '../actions/flush.ts'
 import { deleteGroup, planSkip, skipRecord } from '../actions/groups.ts'
 import { exportOffsets, moveOffsets, planImport, planOffsets } from '../actions/offsets.ts'
 import { produce } from '../actions/produce.ts'
+import { addPartitions, deleteTopic, planDeletion, planPurge, purge } from '../actions/topics.ts'
 import type { Changes, MessageCalls, Questions, Views } from '../contract/index.ts'
 import { ranges, record, scan } from '../messages/calls.ts'
 import { schema } from '../messages/registry.ts'
@@ -17,7 +19,7 @@ import { nodeReplicas } from '../views/node.ts'
 import { ends, replicas } from '../views/replicas.ts'
 import { segments } from '../views/segments.ts'
 import { settings } from '../views/settings.ts'
-import { topicNames, topics } from '../views/topics.ts'
+import { missingTopic, topic, topicNames, topics } from '../views/topics.ts'
 import { startWalk, walk } from '../walk/walk.ts'
 import type { Endpoints } from '../core/endpoint.ts'
 
@@ -30,6 +32,8 @@ export const views: Endpoints<Views> = {
   plug,
   topicNames,
   topics,
+  topic,
+  missingTopic,
   replicas,
   ends,
   groups,
@@ -50,6 +54,9 @@ export const questions: Endpoints<Questions> = {
   planOffsets,
   planImport,
   exportOffsets,
+  topicDefaults,
+  planPurge,
+  planDeletion,
 }
 
 export const messageCalls: Endpoints<MessageCalls> = { ranges, scan, record, schema, planSkip }
@@ -57,6 +64,9 @@ export const messageCalls: Endpoints<MessageCalls> = { ranges, scan, record, sch
 export const changes: Endpoints<Changes> = {
   ...accessChanges,
   createTopic,
+  addPartitions,
+  purge,
+  deleteTopic,
   configure,
   flush,
   moveOffsets,

@@ -286,6 +286,7 @@ function row(
   }
 }
 
-function documentationOf(name: string, { documentation }: ConfigDefinition): string {
+/** What a key does, and why it has no effect if it has none. */
+export function documentationOf(name: string, { documentation }: ConfigDefinition): string {
   return documentWithReason(documentation, whyWithoutEffect(name))
 }

@@ -29,6 +29,8 @@ const CALLS = [
     plug: 'what a failure of some nodes would cost',
     topicNames: 'names of topics',
     topics: 'topics with size and state',
+    topic: 'the size of one topic, and what may not be done to it',
+    missingTopic: 'null, or the nearest name if there is no such topic',
     replicas: 'the ends of each replica of a topic',
     ends: "the ends of a topic's partitions",
     groups: 'groups with their lag',
@@ -48,6 +50,9 @@ const CALLS = [
     walk: 'the steps of the last walk',
   }),
   callRows('POST /console/ask/:name', questions, {
+    topicDefaults: 'the settings of a new topic, with their defaults',
+    planPurge: 'which records a purge would delete, and who has not read them',
+    planDeletion: 'what the deletion of a topic would cost',
     doctor: 'all checks of `doctor`',
     planAccess: 'what a change of a user, an ACL or a quota, or an abort, would do',
     planOffsets: "where a group's offsets would move",
@@ -63,6 +68,9 @@ const CALLS = [
   }),
   callRows('POST /console/change/:name', changes, {
     createTopic: 'creates a topic',
+    addPartitions: 'raises the number of partitions of a topic',
+    purge: 'deletes the records that `planPurge` has named',
+    deleteTopic: 'deletes the topic that `planDeletion` has named',
     configure: 'sets or removes a setting of topics, or of all brokers',
     flush: 'flushes one topic or all; needs ALTER on the cluster',
     moveOffsets: "commits a group's offsets",

@@ -1,9 +1,12 @@
 import type { Command } from 'commander'
-import { partitionName } from '../../../base/index.ts'
-import type { TopicPartition } from '../../../base/index.ts'
-import { deleteRecords } from '../../../client/admin/index.ts'
+import {
+  deletesRecords,
+  explainTrimError,
+  planTrim,
+  trim,
+  trimmedText,
+} from '../../../client/admin/index.ts'
 import type { ClusterClient } from '../../../client/index.ts'
-import { logEnds, partitionsOf, resolveOffsets } from '../../../client/offsets/index.ts'
 import { errorName } from '../../../protocol/index.ts'
 import {
   examples,
@@ -17,16 +20,18 @@ import {
   withCommon,
 } from '../../command-kit.ts'
 import type { CommonOptions } from '../../command-kit.ts'
+import { askFirst, withConfirmation } from '../../confirm.ts'
+import type { ConfirmOptions } from '../../confirm.ts'
 import { OFFSET_HELP, parseOffsetSpec } from '../../text/offset-spec.ts'
 
-interface TrimOptions extends CommonOptions {
+interface TrimOptions extends CommonOptions, Omit<ConfirmOptions, 'format'> {
   readonly before: string
   readonly partitions?: readonly number[]
   readonly execute?: true
 }
 
 export function register(topic: Command): void {
-  withCommon(
+  const command = withCommon(
     topic
       .command('trim')
       .alias('delete-records')
@@ -38,6 +43,7 @@ export function register(topic: Command): void {
     .requiredOption('-o, --before <offset>', OFFSET_HELP)
     .option('-p, --partitions <numbers>', 'such as 0,3,5-7; default: all', partitionsArgument)
     .option('--execute', 'do it; it cannot be undone')
+  withConfirmation(command)
     .addHelpText(
       'after',
       examples(
@@ -47,39 +53,31 @@ export function register(topic: Command): void {
       ),
     )
     .action((name: string, options: TrimOptions) =>
-      runCommand(options, (client) => trim(client, name, options)),
+      runCommand(options, (client) => run(client, name, options)),
     )
 }
 
-interface Cut extends TopicPartition {
-  readonly start: number
-  readonly end: number
-  readonly newStart: number
-}
-
-interface TrimmedCut extends Cut {
-  readonly error: string | null
-}
-
-async function trim(client: ClusterClient, topic: string, options: TrimOptions): Promise<void> {
+async function run(client: ClusterClient, topic: string, options: TrimOptions): Promise<void> {
   const spec = parseOffsetSpec(options.before, Date.now())
   noteTimes(options.before, [spec])
-  const partitions = await partitionsOf(client, [topic], options.partitions ?? null)
-  const ends = await logEnds(client, partitions)
-  const offsets = await resolveOffsets(client, partitions, spec, ends)
-  const cuts = partitions.map((partition) => {
-    const name = partitionName(partition)
-    const { start, end } = ends.get(name) ?? { start: 0, end: 0 }
-    const newStart = Math.min(Math.max(offsets.get(name) ?? start, start), end)
-    return { ...partition, start, end, newStart }
-  })
-  const results = options.execute
-    ? await execute(client, cuts)
-    : cuts.map((cut) => ({ ...cut, error: null }))
-  if (results.some(({ error }) => error !== null)) failPartly()
-  if (options.format === 'json') {
-    return printJson({ topic, executed: options.execute === true, partitions: results })
+  const cuts = await planTrim(client, topic, options.partitions ?? null, spec)
+  const executes = options.execute === true && !options.dryRun
+  if (executes) {
+    await askFirst(options, () => ({
+      question: 'Delete the records?',
+      lines: cuts.some(deletesRecords)
+        ? [`Would delete ${trimmedText(cuts)} of topic '${topic}'`]
+        : [],
+    }))
   }
+  const answers = executes ? await trim(client, cuts) : cuts.map((it) => ({ ...it, errorCode: 0 }))
+  const results = answers.map(({ errorCode, ...cut }) => ({
+    ...cut,
+    error: errorCode === 0 ? null : errorName(errorCode),
+  }))
+  if (results.some(({ error }) => error !== null)) failPartly()
+  if (options.format === 'json')
+    return printJson({ topic, executed: executes, partitions: results })
   await printTable(
     [
       { title: 'partition', align: 'right', cell: ({ partition }) => partition },
@@ -91,16 +89,10 @@ async function trim(client: ClusterClient, topic: string, options: TrimOptions):
     ],
     results,
   )
-  if (!options.execute) note('nothing was deleted: add --execute to do it')
-}
-
-async function execute(client: ClusterClient, cuts: readonly Cut[]): Promise<TrimmedCut[]> {
-  const moved = cuts.filter(({ start, newStart }) => newStart > start)
-  const answers = await deleteRecords(client, moved)
-  const byName = new Map(answers.map((answer) => [partitionName(answer), answer]))
-  return cuts.map((cut) => {
-    const answer = byName.get(partitionName(cut))
-    const errorCode = answer?.errorCode ?? 0
-    return { ...cut, error: errorCode === 0 ? null : errorName(errorCode) }
-  })
+  for (const errorCode of new Set(answers.map((it) => it.errorCode))) {
+    const explanation = explainTrimError(errorCode)
+    if (explanation !== null) note(`${errorName(errorCode)}: ${explanation}`)
+  }
+  if (options.dryRun) note('nothing was deleted (--dry-run)')
+  else if (!executes) note('nothing was deleted: add --execute to do it')
 }

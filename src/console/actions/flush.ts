@@ -1,22 +1,12 @@
-/** Creating a topic, and flushing. */
+/** Flushes one topic or all, on every node. */
 import * as v from 'valibot'
-import { createTopic as create } from '../../client/admin/index.ts'
 import { flushNodes } from '../../durability/index.ts'
 import type { Changes } from '../contract/index.ts'
 import { missingTexts, topicFacts } from '../core/cluster.ts'
-import { int32, topicName } from '../core/endpoint.ts'
+import { topicName } from '../core/endpoint.ts'
 import type { Endpoint } from '../core/endpoint.ts'
 
 const FLUSH_TIMEOUT_MS = 60_000
-
-export const createTopic: Endpoint<Changes['createTopic']> = {
-  query: v.object({ topic: topicName, partitions: int32 }),
-  async run({ cluster, client }, { topic, partitions }) {
-    await create(client, { name: topic, partitions })
-    cluster.topics.forget()
-    return { done: `Created topic ${topic}` }
-  },
-}
 
 export const flush: Endpoint<Changes['flush']> = {
   query: v.object({ topic: v.nullable(topicName) }),
