@@ -1,5 +1,5 @@
 /** What somebody does with an installed highwater: the library, the command, a node, a client with each codec. */
-import { readdirSync } from 'node:fs'
+import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 
 import { Child, freePorts, run, type Finished } from '../harness/processes.ts'
@@ -149,6 +149,31 @@ export async function commandsWork(project: Project): Promise<void> {
     await node.stop()
   }
   succeeded(await project.highwater(['log', 'verify', 'data-commands']))
+}
+
+/** Their libraries are no dependencies: the package has them in chunks of its own. */
+export async function schemasWork(project: Project): Promise<void> {
+  const schemas = {
+    'key.proto': 'syntax = "proto3"; message Key { int64 id = 1; }',
+    'value.avsc': '{"type":"array","items":"long"}',
+  }
+  for (const [name, text] of Object.entries(schemas)) project.write(name, text)
+  const line = '{"id":"9007199254740993"}=[9007199254740993]'
+  project.write('typed.txt', line)
+  const node = await InstalledNode.start(project, 'data-schemas')
+  try {
+    const topic = [`typed-${Date.now()}`, '--bootstrap', node.bootstrap]
+    const flags = ['--key-schema', 'key.proto', '--value-schema', 'value.avsc']
+    succeeded(await project.highwater(['produce', ...topic, ...flags, '-K=', 'typed.txt']))
+    const consume = ['consume', ...topic, '--exit', '-f']
+    expectEqual('sizes', (await project.highwater([...consume, '%K %S'])).stdout, '9 10')
+    expectEqual('JSON', (await project.highwater([...consume, '%k=%s', ...flags])).stdout, line)
+  } finally {
+    await node.stop()
+  }
+  const path = join(project.folder, 'node_modules', 'highwater', 'dist', 'licenses.txt')
+  const names = readFileSync(path, 'utf8').match(/^# .*/gm)?.join()
+  expectEqual('licenses', names, '# avsc,# long,# lossless-json,# protobufjs')
 }
 
 function kcatProduces(

@@ -14,7 +14,14 @@ import { runSuite, type Suite } from '../harness/suite.ts'
 import { checkArm } from './arm.ts'
 import { checkBuildTools } from './build-tools.ts'
 import { checkoutIsPrepared } from './checkout.ts'
-import { codecsWork, commandsWork, importsExist, libraryWorks, locksWork } from './checks.ts'
+import {
+  codecsWork,
+  commandsWork,
+  importsExist,
+  libraryWorks,
+  locksWork,
+  schemasWork,
+} from './checks.ts'
 import { pack, Project } from './project.ts'
 import { checkRuntimes } from './runtimes.ts'
 import { checkTesting } from './testing.ts'
@@ -78,6 +85,8 @@ await runSuite('the package, installed', options, async (suite) => {
       codecsWork(tarball.on(path), hasZstd, kcat),
     )
     await check('the thread pool, and rows with numeric keys', () => commandsWork(tarball.on(path)))
+    if (version === NODES.oldest)
+      await check('Avro and Protobuf', () => schemasWork(tarball.on(path)))
     await check('a log dir has one user', () => locksWork(tarball.on(path)))
   }
   await checkArm(suite, kcat)

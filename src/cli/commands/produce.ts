@@ -50,8 +50,6 @@ interface ProduceOptions extends EncodingOptions {
   /** If undefined, idempotence is used when `acks` and the cluster allow it. */
   readonly idempotent?: boolean
   readonly verbose?: true
-  /** Set by `kafka-script`. Kafka's own producer does not say that it has created a topic. */
-  readonly isKafkaScript?: true
 }
 
 const CODECS = ['none', 'gzip', 'snappy', 'lz4', 'zstd']
@@ -166,6 +164,7 @@ async function produce(
   input: InputOptions,
   options: ProduceOptions,
 ): Promise<void> {
+  // Kafka's own producer does not say that it has created a topic.
   const isNew = !options.isKafkaScript && (await isUnknown(client, topic))
   const summary: Summary = { records: 0, partitions: new Map() }
   const isTyped = files.length === 0 && process.stdin.isTTY
