@@ -134,7 +134,7 @@ export const groupRemedyChecks: SecuredChecks = {
     await guest.press('Enter')
     await guest.sees(/Cannot delete group.*GROUP_AUTHORIZATION_FAILED/)
     await guest.go('groups?topic=secret-payroll')
-    await guest.sees('TOPIC_AUTHORIZATION_FAILED')
+    await guest.sees('There is no topic secret-payroll that you may see')
     await guest.go('groups?topic=orders')
     await guest.sees('1 group with offsets in orders')
     assert.doesNotMatch(await guest.page.innerText('body'), /secret/)
