@@ -99,6 +99,12 @@ it.concurrent.each(['consume ordres -e', 'topic delete ordres', 'explain durabil
   },
 )
 
+it('so does a command that looks for the topic among the offsets of a group', async () => {
+  await hw('group reset-offsets billing -t orders --to start --execute')
+  const { code, stderr } = await hw('group delete-offsets billing -t ordres')
+  expect([code, stderr]).toEqual([2, expect.stringContaining("Did you mean topic 'orders'")])
+})
+
 describe('a destructive command', () => {
   const LOSS = /^Would delete topic 'orders': 3 records \(3(\.\d)? KiB\) in 1 partition/
 

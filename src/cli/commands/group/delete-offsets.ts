@@ -11,7 +11,7 @@ import {
 import { checkError } from '../../../client/index.ts'
 import type { ClusterClient, TopicSelection } from '../../../client/index.ts'
 import { errorCodes } from '../../../protocol/index.ts'
-import { examples, runCommand, withCommon } from '../../command-kit.ts'
+import { examples, mayBeMisspelt, runCommand, withCommon } from '../../command-kit.ts'
 import type { CommonOptions } from '../../command-kit.ts'
 import { confirmed, withConfirmation } from '../../confirm.ts'
 import type { ConfirmOptions, Loss } from '../../confirm.ts'
@@ -64,6 +64,7 @@ async function forget(client: ClusterClient, group: string, options: DeleteOptio
   const topics = selections.map(({ topic, partitions }) => {
     const known = committed.filter((item) => item.topic === topic)
     const numbers = partitions ?? known.map(({ partition }) => partition)
+    if (known.length === 0) mayBeMisspelt(topic)
     if (numbers.length === 0) {
       throw new UsageError(
         `Cannot delete offsets: group '${group}' has committed none in '${topic}'`,
@@ -122,7 +123,7 @@ async function forgetInQueue(
   return (await deleteShareOffsets(client, group, topics)).map(({ topic, ...answer }) => ({
     name: topic,
     ...answer,
-    action: `delete the offsets in '${topic}'`,
+    action: `delete the offsets in topic '${topic}'`,
     done: `Deleted the offsets in '${topic}'`,
     details: { deleted: true },
   }))

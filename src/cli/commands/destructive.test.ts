@@ -1,0 +1,65 @@
+/** Every command is in one of two lists, so the author of a new one must choose. See `../confirm.ts`. */
+import { Command } from 'commander'
+import { expect, it } from 'vitest'
+import { leavesOf, pathOf } from './commands.fixture.ts'
+import { commands } from './index.ts'
+
+/** At least with some arguments, these delete records, offsets, replicas, members, rights or settings. */
+const DESTRUCTIVE = {
+  topic: 'alter delete elect-leaders trim',
+  group: 'delete delete-offsets import-offsets reset-offsets skip',
+  txn: 'abort',
+  config: 'delete set',
+  quota: 'delete',
+  user: 'delete',
+  acl: 'delete',
+  broker: 'decommission unregister',
+  quorum: 'remove-voter unregister',
+  reassign: 'cancel start',
+  feature: 'downgrade',
+  log: 'strays',
+  context: 'delete',
+}
+
+/**
+ * These read, add, or replace one value with another that the user gives. `format`, `secure` and
+ * `backup restore` never overwrite. `kafka-script` behaves as Kafka's scripts do.
+ */
+const HARMLESS = {
+  '': 'consume doctor dump format kafka-script produce secure start test-cluster',
+  topic: 'add-partitions create describe list',
+  group: 'describe export-offsets list',
+  txn: 'describe hanging list',
+  config: 'describe',
+  quota: 'list set',
+  user: 'create list update',
+  acl: 'create list',
+  cluster: 'events exposure flush health id info',
+  broker: 'cordon describe list uncordon',
+  quorum: 'add-voter describe',
+  reassign: 'plan status throttle',
+  feature: 'list upgrade',
+  backup: 'list restore status verify',
+  explain: 'durability',
+  log: 'verify',
+  context: 'list set use',
+}
+
+function pathsIn(list: Readonly<Record<string, string>>): string[] {
+  return Object.entries(list)
+    .flatMap(([parent, names]) => names.split(' ').map((name) => `${parent} ${name}`.trim()))
+    .map((path) => `highwater ${path}`)
+    .sort()
+}
+
+it('the destructive commands have --dry-run and --yes, and all others are known to be harmless', async () => {
+  const program = new Command('highwater').enablePositionalOptions()
+  for (const { load } of commands) (await load()).register(program)
+  const { asks = [], others = [] } = Object.groupBy(leavesOf(program), ({ options }) =>
+    ['--dry-run', '--yes'].every((flag) => options.some(({ long }) => long === flag))
+      ? 'asks'
+      : 'others',
+  )
+  expect(asks.map(pathOf).sort()).toEqual(pathsIn(DESTRUCTIVE))
+  expect(others.map(pathOf).sort()).toEqual(pathsIn(HARMLESS))
+})
