@@ -67,10 +67,10 @@ const common = {
 const roomChunks = [
   { name: 'protocol', test: /src[\\/](base|wire|protocol|records)[\\/].*(?<!\.d)\.ts$/ },
   // Only the console needs `io/node/host`, which loads worker threads and `fs/promises`.
-  // Only backups need `io/node/store`, which loads HTTP.
+  // Only backups need `io/node/store`, which loads HTTP. `io/node/certificates` loads node-forge.
   {
     name: 'network',
-    test: /src[\\/](io|rpc|security)[\\/](?!node[\\/](host|store)).*(?<!\.d)\.ts$/,
+    test: /src[\\/](io|rpc|security)[\\/](?!node[\\/](host|store|certificates)).*(?<!\.d)\.ts$/,
   },
   { name: 'engine', test: /src[\\/](log|quorum|replication|groups)[\\/].*(?<!\.d)\.ts$/ },
   { name: 'shell', test: /src[\\/]cli[\\/](collect|failure|stdout|stop-signal)\.ts$/ },

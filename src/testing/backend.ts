@@ -21,21 +21,18 @@ export interface Backend {
   /** The default limit of a wait, and the clock that measures it. */
   readonly timeoutMs: number
   readonly waitClock: Clock
-  start(): Promise<void>
+  /** Also creates the initial topics. */
+  start(topics: ReadonlyMap<string, TopicOptions>): Promise<void>
   /** A new client, which the caller must close. Without a timeout it gives up soon, for polling. */
   client(timeoutMs?: number): ClusterClient
   /** Lines for an error message: what has happened lately, and what clients did with `subject`. */
   story(subject: Subject | null): string[]
   /** Only a local cluster sees whether a member has fetched from a partition. */
   isYetToFetch?(memberId: string, partition: TopicPartition): boolean
-  /** The test has named this group. Only an existing Kafka has groups that belong to others. */
-  noteGroup?(id: string): void
   /** Throws if the library must not write to the topic. */
   checkWritable?(topic: string, client: ClusterClient): Promise<void>
   createTopics(topics: ReadonlyMap<string, TopicOptions>): Promise<void>
   /** Resolves when every running broker has the values. */
   configureGroup(id: string, config: ReadonlyMap<string, string>): Promise<void>
-  /** Ends the faults, and deletes the topics and groups that belong to the test. */
-  clear(): Promise<void>
   close(): Promise<OpenConnection[]>
 }

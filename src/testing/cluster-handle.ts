@@ -1,10 +1,11 @@
 /** The object that a test holds. `api/cluster.ts` documents its members. */
 import type {
+  BrokerOptions,
   CloseReport,
   ClusterOptions,
   ClusterTime,
+  MoveOptions,
   OpenConnection,
-  SocketFactory,
   TestCluster,
   Topics,
 } from './api/cluster.ts'
@@ -18,27 +19,33 @@ import type {
   Outage,
 } from './api/faults.ts'
 import type { ClientRequest, Group, RequestFilter, Topic } from './api/observing.ts'
-import { check, text } from './arguments.ts'
-import type { Backend } from './backend.ts'
+import type { ClientSettings, SocketFactory } from './api/security.ts'
+import { check, invalid, oneOf, text } from './arguments.ts'
+import { CLIENT_SETTINGS } from './client-settings.ts'
 import { TestClusterError } from './errors.ts'
 import { needsOwnCluster } from './existing-kafka.ts'
+import type { ExistingKafka } from './existing-kafka.ts'
 import { LocalCluster } from './local/local-cluster.ts'
+import { moveLeader } from './local/moves.ts'
+import { resetCluster } from './local/reset.ts'
 import { skipTime } from './local/skip.ts'
 import { GroupHandle } from './observe/group.ts'
 import { TopicHandle } from './observe/topic.ts'
 import { counted } from './observe/wait.ts'
 import { readTopics } from './options.ts'
 
+type Backend = LocalCluster | ExistingKafka
+
 export class ClusterHandle implements TestCluster {
-  readonly bootstrap: string
   readonly dir: string | null
+  readonly ca: string | null
   readonly #backend: Backend
   readonly #options: ClusterOptions
   #closing: Promise<CloseReport> | null = null
 
   private constructor(backend: Backend, options: ClusterOptions) {
-    this.bootstrap = backend.addresses.join(',')
     this.dir = backend.dir
+    this.ca = backend instanceof LocalCluster ? backend.gateway.ca : null
     this.#backend = backend
     this.#options = options
   }
@@ -47,8 +54,7 @@ export class ClusterHandle implements TestCluster {
   static async open(backend: Backend, options: ClusterOptions): Promise<TestCluster> {
     try {
       const topics = readTopics(options.topics ?? [])
-      await backend.start()
-      await backend.createTopics(topics)
+      await backend.start(topics)
       return new ClusterHandle(backend, options)
     } catch (error) {
       // Report the error that stopped the start, not a later one from the cleanup.
@@ -57,9 +63,28 @@ export class ClusterHandle implements TestCluster {
     }
   }
 
+  get bootstrap(): string {
+    return this.#backend.addresses.join(',')
+  }
+
   /** A copy, because some clients shuffle the array that they get. */
   get addresses(): string[] {
     return [...this.#backend.addresses]
+  }
+
+  settingsFor<Client extends keyof ClientSettings>(
+    client: Client,
+    user?: string,
+  ): ClientSettings[Client] {
+    check('the kind of client', client, oneOf(...Object.keys(CLIENT_SETTINGS)))
+    const local = this.#backend instanceof LocalCluster ? this.#backend : null
+    const login = local?.users?.login(user) ?? null
+    if (login === null && user !== undefined)
+      throw invalid('the user', user, "none, or a cluster with the option 'sasl' or 'acls'")
+    const socketFactory = local?.transport === 'memory' ? this.socketFactory : null
+    if (socketFactory !== null && client !== 'kafkajs')
+      throw invalid('the kind of client', client, "'kafkajs', because this cluster has no ports")
+    return CLIENT_SETTINGS[client]({ addresses: this.addresses, ca: this.ca, login, socketFactory })
   }
 
   topic(name: string): Topic {
@@ -69,7 +94,7 @@ export class ClusterHandle implements TestCluster {
 
   group(id: string): Group {
     check('the id of a group', id, text)
-    this.#backend.noteGroup?.(id)
+    if (!(this.#backend instanceof LocalCluster)) this.#backend.noteGroup(id)
     return new GroupHandle(this.#backend, id)
   }
 
@@ -78,8 +103,10 @@ export class ClusterHandle implements TestCluster {
   }
 
   async reset(): Promise<void> {
+    const topics = readTopics(this.#options.topics ?? [])
+    if (this.#backend instanceof LocalCluster) return await resetCluster(this.#backend, topics)
     await this.#backend.clear()
-    await this.createTopics(this.#options.topics ?? [])
+    await this.#backend.createTopics(topics)
   }
 
   close(): Promise<CloseReport> {
@@ -124,6 +151,18 @@ export class ClusterHandle implements TestCluster {
 
   coordinatorOf(group: string): Broker {
     return this.#own('coordinatorOf()').nodes.coordinatorOf(group)
+  }
+
+  async moveLeader(topic: string, options: MoveOptions = {}): Promise<Broker> {
+    return await moveLeader(this.#own('moveLeader()'), topic, options)
+  }
+
+  async addBroker(options: BrokerOptions = {}): Promise<Broker> {
+    return await this.#own('addBroker()').addBroker(options)
+  }
+
+  async removeBroker(broker: Broker | number): Promise<void> {
+    await this.#own('removeBroker()').removeBroker(broker)
   }
 
   requests(filter: RequestFilter = {}): ClientRequest[] {

@@ -40,8 +40,8 @@ export class ExistingKafka implements Backend {
   readonly #olderGroups = new Set<string>()
 
   constructor(bootstrap: string, options: ClusterOptions) {
-    const { config, dir, http, transport } = options
-    const asked = { config, dir, http, transport: transport === 'memory' }
+    const { config, dir, http, port, sasl, tls, acls, transport } = options
+    const asked = { config, dir, http, port, sasl, tls, acls, transport: transport === 'memory' }
     for (const [name, value] of Object.entries(asked)) {
       if (value) throw needsOwnCluster(`the option '${name}'`)
     }
@@ -54,13 +54,14 @@ export class ExistingKafka implements Backend {
     this.timeoutMs = options.timeoutMs ?? TIMEOUT_MS
   }
 
-  start(): Promise<void> {
-    return this.#administer(`a Kafka at ${this.addresses.join(',')}`, async (client) => {
+  async start(topics: ReadonlyMap<string, TopicOptions>): Promise<void> {
+    await this.#administer(`a Kafka at ${this.addresses.join(',')}`, async (client) => {
       if (((await client.any()).versionOf(DeleteTopicsRequest) ?? 0) < DELETE_BY_ID_SINCE) {
         throw new Error('It cannot delete topics by id, which needs Kafka 2.8 or later')
       }
       for (const { group } of await listGroups(client)) this.#olderGroups.add(group)
     })
+    await this.createTopics(topics)
   }
 
   client(timeoutMs = POLL_TIMEOUT_MS): ClusterClient {
@@ -71,6 +72,7 @@ export class ExistingKafka implements Backend {
     return [`This test runs on the existing Kafka at ${this.addresses.join(',')}.`]
   }
 
+  /** The test has named this group. */
   noteGroup(id: string): void {
     this.#namedGroups.add(id)
   }
@@ -101,6 +103,7 @@ export class ExistingKafka implements Backend {
     return Promise.reject(needsOwnCluster('configure()'))
   }
 
+  /** Deletes the topics and groups that belong to the test. */
   async clear(): Promise<void> {
     if (this.#topics.size === 0) return
     await this.#administer("the test's topics and groups to be deleted", async (client) => {

@@ -2,6 +2,7 @@
 export type * from './api/cluster.ts'
 export type * from './api/faults.ts'
 export type * from './api/observing.ts'
+export type * from './api/security.ts'
 export type * from './api/simulation.ts'
 export { TestClusterError } from './errors.ts'
 export type { TestClusterErrorCode } from './errors.ts'

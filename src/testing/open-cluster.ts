@@ -4,14 +4,16 @@ import { ClusterHandle } from './cluster-handle.ts'
 import { ExistingKafka } from './existing-kafka.ts'
 import { LocalCluster } from './local/local-cluster.ts'
 import { checkClusterOptions } from './options.ts'
+import { checkSocketsWork } from './real-time.ts'
 
-export function openCluster(
+export async function openCluster(
   options: ClusterOptions,
   existingByDefault: string | false,
 ): Promise<TestCluster> {
   checkClusterOptions(options)
+  await checkSocketsWork()
   const { existing = existingByDefault } = options
   const backend =
     existing === false ? new LocalCluster(options, null) : new ExistingKafka(existing, options)
-  return ClusterHandle.open(backend, options)
+  return await ClusterHandle.open(backend, options)
 }

@@ -16,6 +16,8 @@ import {
   text,
 } from './arguments.ts'
 
+export const PORT_MAX = 65_535
+
 /** The options that `startCluster` and `simulate` share. */
 export const SHARED_RULES = {
   brokers: integer(1, 26),
@@ -28,6 +30,9 @@ export const SHARED_RULES = {
   // `readTopics` checks them.
   topics: anything,
   config: either(object, callable),
+  // `Users` checks their contents.
+  sasl: either(flag, object),
+  acls: either(flag, { wanted: 'an array of rules', test: Array.isArray }),
   dir: text,
   timeoutMs: milliseconds,
   openConnections: oneOf('warn', 'throw', 'ignore'),
@@ -37,12 +42,21 @@ export function checkClusterOptions(options: ClusterOptions): void {
   checkFields('the options of startCluster', options, {
     ...SHARED_RULES,
     transport: oneOf('tcp', 'memory'),
+    port: integer(0, PORT_MAX),
+    tls: flag,
     http: flag,
     existing: either(text, oneOf(false)),
   })
-  if (options.http === true && options.transport === 'memory') {
-    throw invalid("this transport with 'http'", options.transport, "'tcp'")
+  for (const name of ['http', 'port', 'tls'] as const) {
+    if (options[name] && options.transport === 'memory')
+      throw invalid(`this transport with '${name}'`, options.transport, "'tcp'")
   }
+  if (options.http === true && options.tls === true)
+    throw invalid(
+      "'http' with 'tls'",
+      true,
+      'only one of them, because the web console would connect without TLS',
+    )
 }
 
 export function readTopics(topics: Topics): Map<string, TopicOptions> {

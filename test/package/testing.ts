@@ -7,12 +7,14 @@ import { expect } from '../clients/records.ts'
 import { installNode, NODES, userPath } from '../harness/nodes.ts'
 import { projectRoot, runOk } from '../harness/processes.ts'
 import type { Suite } from '../harness/suite.ts'
+import { checkClusterJobs } from './cluster-jobs.ts'
 import { buildConfluent, CONFLUENT } from './confluent.ts'
 import type { Project } from './project.ts'
 
 /** Vitest and @platformatic/kafka need later releases than the oldest that Highwater supports. */
 const LONG_FORM_NODES = ['22.24.0', '24.21.0']
 const JEST_VERSION = '30.5.2'
+const SINON_VERSION = '22.1.0'
 
 interface Runner {
   readonly module: string
@@ -65,7 +67,7 @@ const CLIENTS: Readonly<Record<string, (example: string) => string>> = {
       ),
 }
 
-/** The short form, for CI, uses only kafkajs, and tries all runners only on one Node. */
+/** The short form, for CI, tries all runners only with kafkajs and on one Node. */
 export async function checkTesting(
   suite: Suite,
   installed: Project,
@@ -74,14 +76,10 @@ export async function checkTesting(
   const project = installed.on(userPath(dirname(process.execPath)))
   const check = (what: string, body: () => Promise<void>): Promise<boolean> =>
     suite.check(`highwater/testing: ${what}`, body, 300_000)
-  const names = [
-    'kafkajs',
-    'vitest',
-    '@types/node',
-    ...(isLong ? ['@platformatic/kafka' as const] : []),
-  ] as const
+  const names = ['kafkajs', 'vitest', '@types/node', '@platformatic/kafka'] as const
   await project.add(
     `jest@${JEST_VERSION}`,
+    `sinon@${SINON_VERSION}`,
     ...names.map((name) => `${name}@${manifest.devDependencies[name]}`),
   )
 
@@ -89,6 +87,7 @@ export async function checkTesting(
   await check("jest's fake timers, and the web console", () =>
     passes(project, JEST_REQUIRE, EXTRAS),
   )
+  await checkClusterJobs(check, project)
   await check('the example suites', () => examplesPass(project))
   for (const version of Object.values(NODES)) {
     const on = project.on(userPath(await installNode(version)))
@@ -179,6 +178,10 @@ needsFaults(test)('typed', async () => {
   using cut = kafka.cut(kafka.leaderOf('orders'), 'clients')
   new Kafka({ brokers: kafka.addresses, socketFactory: kafka.socketFactory })
   const values: (Buffer | null)[] = await kafka.topic('orders').values({ as: 'buffer' })
+  new Kafka({ ...kafka.settingsFor('kafkajs', 'shop'), clientId: 'shop' })
+  const found: Buffer | null = (await kafka.topic('orders').waitFor(({ key }) => key?.length, { as: 'buffer' })).value
+  await kafka.removeBroker(await kafka.moveLeader('orders', { to: await kafka.addBroker() }))
+  await startCluster({ port: 9092, tls: true, acls: [{ user: 'shop', topic: 'orders', allow: ['read'] }] })
   // @ts-expect-error: Kafka has no such error.
   kafka.answer('Produce', {}, 'OOPS')
 })

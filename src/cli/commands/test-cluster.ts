@@ -1,5 +1,7 @@
 import { spawn } from 'node:child_process'
-import { constants } from 'node:os'
+import { mkdtempSync, rmSync } from 'node:fs'
+import { constants, tmpdir } from 'node:os'
+import { join } from 'node:path'
 import type { Command } from 'commander'
 import { fromCommandLine } from '../../node/index.ts'
 import { startCluster, TestClusterError } from '../../testing/index.ts'
@@ -9,10 +11,13 @@ import { examples } from '../command-kit.ts'
 import { UsageError } from '../failure.ts'
 import { printErr } from '../output.ts'
 import { stopSignals } from '../stop-signal.ts'
+import { securityEnvironment, securityOptions } from '../test-cluster-security.ts'
+import type { SecurityFlags } from '../test-cluster-security.ts'
 import { onWindows } from '../windows-command.ts'
 
-interface Flags {
+interface Flags extends SecurityFlags {
   readonly brokers: string
+  readonly port?: string
   readonly topic?: readonly string[]
   readonly set?: readonly string[]
   readonly dir?: string
@@ -35,18 +40,36 @@ export function register(program: Command): void {
     .argument('[arguments...]', 'its arguments')
     .passThroughOptions()
     .option('--brokers <count>', 'the number of brokers', '3')
+    .option(
+      '--port <port>',
+      'the port of the first broker; the others follow it (default: free ports)',
+    )
     .option('--topic <name[:partitions]>', 'create this topic first; may be repeated', collect)
     .option('--set <key=value>', 'a broker setting; may be repeated', collect)
     .option('--dir <directory>', "save the nodes' files in a new folder there at the end")
+    .option('--sasl', 'clients must log in; the user admin has the password admin-secret')
+    .option(
+      '--sasl-mechanism <name>',
+      "PLAIN (default), SCRAM-SHA-256 or SCRAM-SHA-512, for the command's settings; turns on --sasl",
+    )
+    .option('--user <name:password>', 'a further user; may be repeated; turns on --sasl', collect)
+    .option('--tls', 'clients must use TLS')
+    .option('--acls', 'users other than admin may do only what ACLs allow; turns on --sasl')
+    .option(
+      '--allow <user:operations:resource>',
+      'an ACL, such as shop:read,write:topic:orders; may be repeated; turns on --acls',
+      collect,
+    )
     .addHelpText(
       'after',
-      '\nIf HIGHWATER_TEST_BOOTSTRAP is set, the command gets that Kafka, and only the topics of --topic are created and deleted.\n',
+      '\nWith TLS or SASL, the command finds the settings of admin in KAFKA_SECURITY_PROTOCOL, KAFKA_SASL_MECHANISM, KAFKA_SASL_USERNAME, KAFKA_SASL_PASSWORD and KAFKA_SSL_CA_LOCATION, and in the files that KAFKA_CLIENT_PROPERTIES (Java), KCAT_CONFIG and HIGHWATER_COMMAND_CONFIG name.\n\nIf HIGHWATER_TEST_BOOTSTRAP is set, the command gets that Kafka, and only the topics of --topic are created and deleted.\n',
     )
     .addHelpText(
       'after',
       examples(
         'highwater test-cluster -- pytest',
         'highwater test-cluster --brokers 1 --topic orders:3 -- go test ./...',
+        'highwater test-cluster --port 9092 --tls --allow shop:write:topic:orders -- npm test',
       ),
     )
     .action(runWithCluster)
@@ -57,23 +80,34 @@ async function runWithCluster(command: string, args: string[], flags: Flags): Pr
     const isUsage = error instanceof TestClusterError && error.code === 'INVALID_ARGUMENT'
     throw isUsage ? new UsageError(error.message) : error
   })
+  let folder: string | null = null
   try {
-    process.exitCode = await run(command, args, kafka.bootstrap)
+    if (kafka.settingsFor('librdkafka')['security.protocol'] !== 'plaintext')
+      folder = mkdtempSync(join(tmpdir(), 'highwater-test-cluster-'))
+    const security = folder === null ? {} : securityEnvironment(kafka, folder)
+    process.exitCode = await run(command, args, kafka.bootstrap, security)
   } finally {
+    if (folder !== null) rmSync(folder, { recursive: true, force: true })
     await kafka.close()
   }
   if (kafka.dir !== null) printErr(`The nodes' files are in ${kafka.dir}\n`)
 }
 
-function clusterOptions({ brokers, topic = [], set, dir }: Flags): ClusterOptions {
-  if (!/^\d+$/.test(brokers))
-    throw new UsageError(`Cannot read --brokers ${brokers}: it must be a number`)
+function clusterOptions(flags: Flags): ClusterOptions {
+  const { brokers, port, topic = [], set, dir } = flags
   return {
-    brokers: Number(brokers),
+    ...securityOptions(flags),
+    brokers: readNumber('--brokers', brokers),
+    ...(port !== undefined && { port: readNumber('--port', port) }),
     topics: Object.fromEntries(topic.map(readTopic)),
     ...(set !== undefined && { config: Object.fromEntries(fromCommandLine(set).properties) }),
     ...(dir !== undefined && { dir }),
   }
+}
+
+function readNumber(flag: string, text: string): number {
+  if (/^\d+$/.test(text)) return Number(text)
+  throw new UsageError(`Cannot read ${flag} ${text}: it must be a number`)
 }
 
 function readTopic(text: string): [string, TopicOptions] {
@@ -83,9 +117,15 @@ function readTopic(text: string): [string, TopicOptions] {
 }
 
 /** Returns the command's exit code. The cluster outlives a signal, so that the command can clean up. */
-function run(command: string, args: readonly string[], bootstrap: string): Promise<number> {
+function run(
+  command: string,
+  args: readonly string[],
+  bootstrap: string,
+  security: Readonly<Record<string, string>>,
+): Promise<number> {
   const env = {
     ...process.env,
+    ...security,
     KAFKA_BOOTSTRAP: bootstrap,
     KAFKA_BOOTSTRAP_SERVERS: bootstrap,
     HIGHWATER_BOOTSTRAP: bootstrap,

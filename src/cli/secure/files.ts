@@ -13,7 +13,7 @@ import {
 } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { UsageError } from '../failure.ts'
-import { issueCertificate, keyStoreText, makeCa } from './certificates.ts'
+import { issueCertificate, keyStoreText, makeCa } from '../../io/node/certificates/index.ts'
 import {
   ADMIN_MECHANISM,
   certificateClient,

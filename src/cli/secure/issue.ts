@@ -4,8 +4,13 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { UsageError } from '../failure.ts'
 import { readServerProperties } from '../server-properties-file.ts'
-import { DAY_MS, hostsOf, issueCertificate, keyStoreText } from './certificates.ts'
-import type { CertificateRequest, Identity } from './certificates.ts'
+import {
+  DAY_MS,
+  hostsOf,
+  issueCertificate,
+  keyStoreText,
+} from '../../io/node/certificates/index.ts'
+import type { CertificateRequest, Identity } from '../../io/node/certificates/index.ts'
 import { certificateClient } from './configurations.ts'
 import { clientFiles, replaceFile, writeFiles } from './files.ts'
 import type { Files } from './files.ts'

@@ -1,4 +1,5 @@
 export { readClientSasl } from './client-settings.ts'
+export { formatJaas } from './jaas.ts'
 export { JaasFile } from './jaas-file.ts'
 export { readMechanism, refuseCustomClass } from './keys.ts'
 export { jaasKeyOf, jaasOf, readSaslSettings, usesSasl } from './listener-settings.ts'

@@ -17,6 +17,7 @@ import {
   TOPIC_OPERATIONS,
   withClusterOperations,
 } from '../authorized-operations.ts'
+import { untilKnown } from '../created-topics.ts'
 import { defineHandler } from '../handler.ts'
 import type { RequestContext } from '../handler.ts'
 import { offlineReplicas } from '../offline-replicas.ts'
@@ -50,6 +51,10 @@ export const metadata = defineHandler(MetadataApi, {
     for (const name of isRefused ? [] : missingTopics(broker, request)) {
       const refusal = useGate?.(name) || createGate?.(name)
       failures.set(name, refusal || (await ensureTopicWithinQuota(broker, name, context)))
+    }
+    if (failures.size > 0) {
+      const created = [...failures.keys()].filter((name) => failures.get(name) === 0)
+      await untilKnown(broker, created)
     }
     const image = broker.image()
     const listed = [...image.cluster.brokers.values()]
@@ -135,8 +140,9 @@ function topicsOf(
 }
 
 function errorOfUnknown(name: string, failures: ReadonlyMap<string, number>): number {
-  const failure = failures.get(name) ?? 0
-  if (failure !== 0) return failure
+  const failure = failures.get(name)
+  // After 0 the topic exists, but this node lags. Clients ask again after that error.
+  if (failure !== undefined) return failure || errorCodes.LEADER_NOT_AVAILABLE
   return topicNameProblem(name) === null
     ? errorCodes.UNKNOWN_TOPIC_OR_PARTITION
     : errorCodes.INVALID_TOPIC_EXCEPTION

@@ -1,7 +1,7 @@
 /** The APIs with which producers and coordinators run transactions (KIP-98, KIP-679, KIP-890). */
 import { partitionName, partitionsOf } from '../../base/index.ts'
 import { transactionRequests } from '../../coordinators/transactions/index.ts'
-import { Pace, sleep } from '../../io/index.ts'
+import { Pace } from '../../io/index.ts'
 import { OFFSETS_TOPIC } from '../../metadata/index.ts'
 import {
   AddOffsetsToTxnApi,
@@ -14,6 +14,7 @@ import {
 import type { AddPartitionsToTxnRequest } from '../../protocol/index.ts'
 import type { Access } from '../../security/acls/index.ts'
 import type { Decoded } from '../../wire/index.ts'
+import { untilKnown } from '../created-topics.ts'
 import { defineHandler } from '../handler.ts'
 import type { Handler } from '../handler.ts'
 import { needs, readGroup, writeTransaction } from '../rights.ts'
@@ -27,8 +28,6 @@ type Asked = Decoded<typeof AddPartitionsToTxnRequest>['transactions'][number]
 const BATCHED_SINCE = 4
 /** From this version of EndTxn on, the producer gets a new epoch after each transaction (TV2). */
 const BUMPS_EPOCH_SINCE = 5
-const POLL_MS = 20
-const POLLS_MAX = 100
 
 export const transactionHandlers: readonly Handler[] = [
   // An id and epoch for an idempotent or transactional producer (KIP-98).
@@ -205,9 +204,7 @@ async function add(broker: Broker, asked: Asked, apiVersion: number) {
  * yet. Wait until this node sees it, because kafkajs does not retry.
  */
 async function ensureOffsetsTopic(broker: Broker): Promise<void> {
-  const exists = (): boolean => broker.image().topics.byName(OFFSETS_TOPIC) !== undefined
-  if (exists() || (await broker.controller.ensureTopic(OFFSETS_TOPIC)) !== 0) return
-  for (let polls = 0; polls < POLLS_MAX && !exists(); polls++) {
-    await sleep(broker.io.clock, POLL_MS)
-  }
+  if (broker.image().topics.byName(OFFSETS_TOPIC) !== undefined) return
+  if ((await broker.controller.ensureTopic(OFFSETS_TOPIC)) === 0)
+    await untilKnown(broker, [OFFSETS_TOPIC])
 }

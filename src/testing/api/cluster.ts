@@ -2,6 +2,7 @@
 import type { Socket } from 'node:net'
 import type { Answer, AnswerFilter, Broker, ClusterNode, CutSide, Fault, Outage } from './faults.ts'
 import type { ClientRequest, Config, Group, RequestFilter, Topic } from './observing.ts'
+import type { AclRule, ClientSettings, SaslOptions, SocketFactory } from './security.ts'
 
 /** Milliseconds, or a number with a unit: `'500 ms'`, `'30 s'`, `'5 minutes'`, `'1 hour'`, `'8 days'`. */
 export type Duration = number | string
@@ -32,6 +33,14 @@ export interface ClusterOptions {
   readonly dir?: string
   /** `tcp` (default): free ports on 127.0.0.1. `memory`: no ports; clients use `socketFactory` or `connect`. */
   readonly transport?: 'tcp' | 'memory'
+  /** The port of broker 1. Broker 2 has the next one, and so on. Default: free ports. */
+  readonly port?: number
+  /** Clients must log in. `true` makes only the user `admin`. See `settingsFor()`. */
+  readonly sasl?: boolean | SaslOptions
+  /** Clients must use TLS, and trust `ca`. See `settingsFor()`. */
+  readonly tls?: boolean
+  /** Users other than `admin` may do only what these rules, or later ACLs, allow. Turns on `sasl`. */
+  readonly acls?: boolean | readonly AclRule[]
   /** Gives each broker an HTTP port, with metrics and the web console. Default false. */
   readonly http?: boolean
   /** The limit of every wait. Default: 4 s; 30 s on an existing Kafka; 60 s in a simulation. */
@@ -43,6 +52,18 @@ export interface ClusterOptions {
    * Default: the environment variable HIGHWATER_TEST_BOOTSTRAP.
    */
   readonly existing?: string | false
+}
+
+export interface MoveOptions {
+  /** Default 0. */
+  readonly partition?: number
+  /** The new leader, or its id. Default: a follower that is in sync, or else another broker. */
+  readonly to?: Broker | number
+}
+
+export interface BrokerOptions {
+  /** Default: the next one, as for the first brokers. */
+  readonly rack?: string
 }
 
 export interface ClusterTime {
@@ -68,13 +89,6 @@ export interface CloseReport {
   readonly openConnections: readonly OpenConnection[]
 }
 
-/** Has the shape of the kafkajs option of the same name. */
-export type SocketFactory = (options: {
-  host: string
-  port: number
-  onConnect: () => void
-}) => Socket
-
 export interface TestCluster extends AsyncDisposable {
   /** `host:port,host:port,…`, for `bootstrap.servers`. */
   readonly bootstrap: string
@@ -82,12 +96,22 @@ export interface TestCluster extends AsyncDisposable {
   readonly addresses: string[]
   /** The folder that `close()` fills; null without the option `dir`. */
   readonly dir: string | null
+  /** The certificate that clients must trust, in PEM; null without the option `tls`. */
+  readonly ca: string | null
 
+  /** The options with which a client connects: addresses, TLS, and the login of `user`, by default `admin`. */
+  settingsFor<Client extends keyof ClientSettings>(
+    client: Client,
+    user?: string,
+  ): ClientSettings[Client]
   topic(name: string): Topic
   group(id: string): Group
   /** Resolves when every running broker knows the topics. */
   createTopics(topics: Topics): Promise<void>
-  /** Ends all faults, deletes the topics, the groups and their settings, and creates the initial topics again. */
+  /**
+   * Ends all faults, deletes the topics, the groups and their settings, and creates the initial topics
+   * again. Clients may stay connected: it resolves when their consumers read the new, empty topics.
+   */
   reset(): Promise<void>
   /** Ends the cluster and its faults. Further calls return the same result. */
   close(): Promise<CloseReport>
@@ -102,6 +126,12 @@ export interface TestCluster extends AsyncDisposable {
   leaderOf(topic: string, partition?: number): Broker
   /** The broker that coordinates a group now. Throws if there is none. */
   coordinatorOf(group: string): Broker
+  /** Makes another broker lead a partition, and returns it. One without a replica takes the old leader's. */
+  moveLeader(topic: string, options?: MoveOptions): Promise<Broker>
+  /** Starts a broker with the next id. It has no replicas yet. */
+  addBroker(options?: BrokerOptions): Promise<Broker>
+  /** Moves a broker's replicas to the others, stops it and unregisters it. Throws if they cannot take them. */
+  removeBroker(broker: Broker | number): Promise<void>
   /** The last 10,000 requests of clients, oldest first. The library's own are left out. */
   requests(filter?: RequestFilter): ClientRequest[]
   /** Lets no bytes pass between the two sides. Connections stay open and silent. */

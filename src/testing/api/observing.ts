@@ -60,6 +60,11 @@ export interface Topic {
   values<As extends ValueFormat = 'text'>(options?: FormatOptions<As>): Promise<ValueFormats[As][]>
   /** Waits until the topic exists and has at least `count` records. */
   has(count: number, options?: ReadOptions): Promise<void>
+  /** Waits until the topic has a record, old or new, for which `matches` is true, and returns it. */
+  waitFor<As extends ValueFormat = 'text'>(
+    matches: (record: TopicRecord<As>) => unknown,
+    options?: FormatOptions<As>,
+  ): Promise<TopicRecord<As>>
 }
 
 export interface GroupMember {

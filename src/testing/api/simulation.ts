@@ -1,7 +1,10 @@
 /** The public types of `simulate`. */
 import type { ClusterOptions, Duration, TestCluster } from './cluster.ts'
 
-export interface SimulationOptions extends Omit<ClusterOptions, 'transport' | 'http' | 'existing'> {
+export interface SimulationOptions extends Omit<
+  ClusterOptions,
+  'transport' | 'port' | 'tls' | 'http' | 'existing'
+> {
   /** Decides all delays, elections and random numbers. From 0 to 2^32 - 1. */
   readonly seed: number
   /** The run fails after this much virtual time. Default: 10 minutes. */

@@ -1,6 +1,6 @@
 /**
  * A broker's real port. While the broker is down, the port must refuse connections: some clients
- * try the next bootstrap server only then. A connection to itself keeps the port in use meanwhile,
+ * try the next bootstrap server only then. A connection to itself keeps a free port in use meanwhile,
  * so that the kernel does not offer it to another test as a free one.
  */
 import { once } from 'node:events'
@@ -17,14 +17,21 @@ export class ClientPort {
   /** Changes run one after the other. */
   #changing = Promise.resolve()
 
-  async open(accept: (socket: Socket) => void): Promise<Address> {
+  /** @param port 0 for a free one */
+  async open(port: number, accept: (socket: Socket) => void): Promise<Address> {
+    this.#port = port
     await this.setListening(true)
+    // Clients may be trying a fixed port already, so its first connection need not be our own.
+    if (port === 0) await this.#keepInUse()
+    this.#server.on('connection', accept)
+    return { host: HOST, port: this.#port }
+  }
+
+  async #keepInUse(): Promise<void> {
     this.#port = (this.#server.address() as AddressInfo).port
     const own = this.#hold(connect(this.#port, HOST))
     const [[accepted]] = await Promise.all([once(this.#server, 'connection'), once(own, 'connect')])
     this.#hold(accepted as Socket)
-    this.#server.on('connection', accept)
-    return { host: HOST, port: this.#port }
   }
 
   setListening(isWanted: boolean): Promise<void> {

@@ -19,6 +19,7 @@ import type { Stage } from '../stage/stage.ts'
 import type { AnswerRule, Answers } from './answers.ts'
 import { forEachField } from './request-log.ts'
 import type { LoggedRequest, RequestLog } from './request-log.ts'
+import type { Survivors } from './survivors.ts'
 
 /** A batch whose timestamp is this close to the real time was stamped by its client's clock. */
 const RECENT_MS = 300_000
@@ -27,31 +28,46 @@ export interface ExchangeContext {
   readonly stage: Stage
   readonly requests: RequestLog
   readonly answers: Answers
+  readonly survivors: Survivors
 }
 
 export class Exchange {
   readonly request: LoggedRequest
   readonly rule: AnswerRule | null
   readonly #context: ExchangeContext
+  readonly #connection: object
   readonly #frame: RequestFrame
+  /** The code for a request about a topic that `reset()` has replaced, or null. */
+  readonly #codeAfterReset: number | null
   readonly #errors = new Set<string>()
 
   /** May change the record batches in `bytes`. Returns null if the request cannot be decoded. */
-  static begin(context: ExchangeContext, broker: number, bytes: Buffer): Exchange | null {
+  static begin(
+    context: ExchangeContext,
+    connection: object,
+    broker: number,
+    bytes: Buffer,
+  ): Exchange | null {
     const frame = decodeRequest(bytes)
     try {
-      return frame.ok ? new Exchange(context, broker, frame) : null
+      return frame.ok ? new Exchange(context, connection, broker, frame) : null
     } catch (error) {
       if (error instanceof WireError) return null
       throw error
     }
   }
 
-  private constructor(context: ExchangeContext, broker: number, frame: RequestFrame) {
+  private constructor(
+    context: ExchangeContext,
+    connection: object,
+    broker: number,
+    frame: RequestFrame,
+  ) {
     const { api, version, header } = frame
     const body = api.request.decode(frame.body, version) as Record<string, unknown>
     const timestampMs = context.stage.time.nowMs()
     this.#context = context
+    this.#connection = connection
     this.#frame = frame
     this.request = context.requests.add({
       api: api.name,
@@ -61,7 +77,8 @@ export class Exchange {
       timestampMs,
       body,
     })
-    this.rule = context.answers.take(this.request)
+    this.#codeAfterReset = context.survivors.answerTo(this.request, connection)
+    this.rule = this.#codeAfterReset === null ? context.answers.take(this.request) : null
     if (api.name === 'Produce') this.#prepareBatches(body as Decoded<typeof ProduceRequest>)
   }
 
@@ -69,12 +86,18 @@ export class Exchange {
     return this.request.api !== 'Produce' || this.request.body['acks'] !== 0
   }
 
+  /** True if the client has not yet noticed a reset. */
+  get isOutdated(): boolean {
+    return this.#codeAfterReset !== null || this.#context.survivors.isOldFetch(this.request)
+  }
+
   /** The response, if the broker must not see this request. */
   refusal(): Buffer | null {
     const { api, body } = this.request
-    if (this.#errorCode === 0 || api === 'Produce' || api === 'Metadata') return null
-    this.#errors.add(errorName(this.#errorCode))
-    const response = this.#frame.api.refuse(body, this.#errorCode) as object
+    const errorCode = this.#codeAfterReset ?? (this.#errorCode || null)
+    if (errorCode === null || api === 'Produce' || api === 'Metadata') return null
+    if (errorCode !== 0) this.#errors.add(errorName(errorCode))
+    const response = this.#frame.api.refuse(body, errorCode) as object
     // Clients take an error at the top of a Fetch for one of the session. It stays there only if
     // the request lists no partitions, which a session allows (KIP-227).
     const isInPartitions = api === 'Fetch' && (body['topics'] as unknown[]).length > 0
@@ -86,10 +109,11 @@ export class Exchange {
     const { api, version } = this.#frame
     const response = decodeResponse(api.response, version, openResponse(bytes))
     if (this.#errorCode !== 0) this.#insertError(response)
+    const isAmended = this.#context.survivors.amend(this.request, this.#connection, response)
     forEachField(response, (name, value) => {
       if (value !== 0 && /errorCode$/i.test(name)) this.#errors.add(errorName(value as number))
     })
-    return this.#errorCode === 0 ? framed(bytes) : this.#encode(response)
+    return this.#errorCode === 0 && !isAmended ? framed(bytes) : this.#encode(response)
   }
 
   delivered(): void {

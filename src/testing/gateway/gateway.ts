@@ -4,6 +4,7 @@ import type { Duplex } from 'node:stream'
 import { formatAddress } from '../../client/index.ts'
 import type { Address } from '../../client/index.ts'
 import type { Network } from '../../io/index.ts'
+import type { TopicImage } from '../../metadata/index.ts'
 import type { Machine } from '../../world/index.ts'
 import type { OpenConnection } from '../api/cluster.ts'
 import { invalid } from '../arguments.ts'
@@ -17,6 +18,9 @@ import type { MembersView } from './members.ts'
 import { memorySocket } from './memory-socket.ts'
 import { Relay } from './relay.ts'
 import { RequestLog } from './request-log.ts'
+import { Survivors } from './survivors.ts'
+import type { SurvivorsView } from './survivors.ts'
+import type { GatewayTls } from './tls.ts'
 
 /** Linux gives up a connection attempt after about two minutes. */
 const CONNECT_MS_MAX = 120_000
@@ -24,7 +28,7 @@ const CONNECT_MS_MAX = 120_000
 const CLOSE_ROUNDS = 20
 const CLOSE_PAUSE_MS = 5
 
-export interface ClusterView extends MembersView {
+export interface ClusterView extends MembersView, SurvivorsView {
   readonly isStopped: (brokerId: number) => boolean
 }
 
@@ -35,11 +39,16 @@ export class Gateway {
   readonly requests: RequestLog
   readonly answers: Answers
   readonly members: Members
+  readonly survivors: Survivors
   readonly #view: ClusterView
   readonly #network: Network
   readonly #addresses = new Map<number, Address>()
   readonly #ports = new Map<number, ClientPort>()
   readonly #relays = new Set<Relay>()
+  #tls: GatewayTls | null = null
+  #holdCount = 0
+  /** Each of these passes on a request that waits. */
+  readonly #held: (() => void)[] = []
 
   constructor(stage: Stage, view: ClusterView) {
     this.machine = stage.machine('clients')
@@ -47,21 +56,78 @@ export class Gateway {
     this.requests = new RequestLog(view.topicName)
     this.answers = new Answers(stage)
     this.members = new Members(stage, view)
+    this.survivors = new Survivors(view)
     this.#view = view
     this.#network = stage.ioOf(this.machine.process('gateway')).network
   }
 
-  /** Returns a broker's address. */
-  async open(brokerId: number, transport: 'tcp' | 'memory'): Promise<Address> {
+  /** The certificate that clients must trust; null without TLS. */
+  get ca(): string | null {
+    return this.#tls?.ca ?? null
+  }
+
+  async requireTls(): Promise<void> {
+    const { gatewayTls } = await import('./tls.ts')
+    this.#tls = await gatewayTls()
+  }
+
+  /**
+   * Returns a broker's address.
+   *
+   * @param port 0 for a free one; null for none
+   */
+  async open(brokerId: number, port: number | null): Promise<Address> {
     // No host has a name in `.invalid` (RFC 2606), so a real socket cannot reach a stranger.
     let address = { host: `broker-${brokerId}.invalid`, port: 9092 }
-    if (transport === 'tcp') {
-      const port = new ClientPort()
-      this.#ports.set(brokerId, port)
-      address = await port.open((socket) => this.#accept(socket, brokerId, address))
+    if (port !== null) {
+      const real = new ClientPort()
+      this.#ports.set(brokerId, real)
+      address = await real
+        .open(port, (socket) => this.#accept(this.#secured(socket, brokerId), brokerId, address))
+        .catch((cause: unknown) => {
+          throw portError(brokerId, port, cause)
+        })
     }
     this.#addresses.set(brokerId, address)
     return address
+  }
+
+  #secured(socket: Socket, brokerId: number): Duplex {
+    const text = `A client did not finish the TLS handshake with broker ${brokerId}: it must use TLS, and trust kafka.ca`
+    return this.#tls?.secure(socket, () => this.stage.story.add(text)) ?? socket
+  }
+
+  /** Frees the address of a broker that is gone for good. */
+  async remove(brokerId: number): Promise<void> {
+    const port = this.#ports.get(brokerId)
+    this.#ports.delete(brokerId)
+    this.#addresses.delete(brokerId)
+    await port?.close()
+  }
+
+  /** New requests of clients wait until `work` is done. */
+  async holdingRequests<T>(work: () => Promise<T>): Promise<T> {
+    this.#holdCount += 1
+    try {
+      return await work()
+    } finally {
+      if (--this.#holdCount === 0) for (const pass of this.#held.splice(0)) pass()
+    }
+  }
+
+  /** Returns false if requests need not wait. Otherwise it calls `pass` later. */
+  holds(pass: () => void): boolean {
+    if (this.#holdCount > 0) this.#held.push(pass)
+    return this.#holdCount > 0
+  }
+
+  /** Call it before a reset deletes these topics. Returns the groups whose consumers are connected. */
+  beginReset(topics: readonly TopicImage[]): Set<string> {
+    const relays = [...this.#relays]
+    const clientIds = new Set(relays.map(({ summary }) => summary.clientId))
+    const members = this.members.consuming().filter(({ clientId }) => clientIds.has(clientId))
+    this.survivors.begin({ topics, connections: relays, members })
+    return new Set(members.map(({ groupId }) => groupId))
   }
 
   /** A broker's process has begun or ended. */
@@ -83,6 +149,8 @@ export class Gateway {
       const known = [...this.#addresses.values()].map(formatAddress).join(', ')
       throw invalid('the address', to, `{ host, port } of one of ${known}`)
     }
+    if (this.#tls !== null)
+      throw invalid('connect()', 'tls: true', 'a cluster without TLS, or a connection to its port')
     const [socket, peer] = memorySocket()
     this.stage.io.clock.soon(() => {
       if (socket.destroyed) return
@@ -124,4 +192,13 @@ export class Gateway {
     for (const relay of open) relay.drop()
     return open.map(({ summary }) => summary)
   }
+}
+
+function portError(brokerId: number, port: number, cause: unknown): TestClusterError {
+  const reason =
+    (cause as NodeJS.ErrnoException).code === 'EADDRINUSE'
+      ? 'it is taken. Stop the program that has it, choose another port, or run the test files that share it one after the other'
+      : messageOf(cause)
+  const message = `Cannot open port ${port} for broker ${brokerId}: ${reason}`
+  return new TestClusterError('FAILED', message, { cause })
 }

@@ -29,6 +29,7 @@ const LEAVES = -1
 const PAUSES = -2
 
 interface Session {
+  readonly groupId: string
   readonly memberId: string
   readonly sessionMs: number
   /** Starts the session anew. */
@@ -37,7 +38,7 @@ interface Session {
 
 interface Member extends Session {
   readonly clientId: string | null
-  /** The partitions that a client with the member's client id has fetched since it first joined. */
+  /** The partitions that a client with the member's client id has fetched since it joined, or since a reset. */
   readonly fetched: Set<string>
   /** The connection and the broker of its last heartbeat. Null if the client has closed it. */
   connection: object | null
@@ -64,6 +65,8 @@ export class Members {
   readonly #members = new Map<string, Member>()
   /** The longest session timeout that each group's members have asked for. */
   readonly #sessionsMs = new Map<string, number>()
+  /** The client ids that have fetched. */
+  readonly #readers = new Set<string | null>()
   #isWatching = false
 
   constructor(stage: Stage, view: MembersView) {
@@ -73,6 +76,7 @@ export class Members {
 
   observe(request: ClientRequest, connection: object): void {
     const { api, body, clientId } = request
+    if (api === 'Fetch' || api === 'ShareFetch') this.#readers.add(clientId)
     if (api === 'SyncGroup' || api === 'Heartbeat') this.#heardClassic(request, connection)
     else if (api === 'ConsumerGroupHeartbeat') this.#heardByEpoch('consumer', request, connection)
     else if (api === 'ShareGroupHeartbeat') this.#heardByEpoch('share', request, connection)
@@ -97,6 +101,17 @@ export class Members {
     return this.#members.get(memberId)?.fetched.has(partitionName(partition)) !== true
   }
 
+  /** The connected members that read: their client has sent a fetch, with or without success. */
+  consuming(): Pick<Member, 'groupId' | 'memberId' | 'clientId'>[] {
+    return [...this.#members.values()].filter(
+      (it) => this.#readers.has(it.clientId) && this.#isConnected(it),
+    )
+  }
+
+  forgetFetches(): void {
+    for (const { fetched } of this.#members.values()) fetched.clear()
+  }
+
   /** The world time that must pass until all members that are not connected have expired. */
   abandonedSessionMs(): number {
     const gone = [...this.#members.values()].filter((member) => !this.#isConnected(member))
@@ -109,7 +124,7 @@ export class Members {
     const { memberId, groupId } = heartbeat
     const sessionMs = this.#sessionsMs.get(groupId) ?? 0
     const renew = (): void => void this.#sendHeartbeat(heartbeat)
-    this.#heard({ memberId, sessionMs, renew }, request, connection)
+    this.#heard({ groupId, memberId, sessionMs, renew }, request, connection)
   }
 
   #heardByEpoch(kind: 'consumer' | 'share', request: ClientRequest, connection: object): void {
@@ -120,7 +135,11 @@ export class Members {
     if (memberEpoch === LEAVES) return void this.#members.delete(memberId)
     const sessionMs = this.#view.sessionMsOf(kind, groupId)
     const renew = (): void => this.#view.renewSession(groupId, memberId)
-    this.#heard({ memberId, sessionMs, renew }, request, memberEpoch === PAUSES ? null : connection)
+    this.#heard(
+      { groupId, memberId, sessionMs, renew },
+      request,
+      memberEpoch === PAUSES ? null : connection,
+    )
   }
 
   #heard(session: Session, { clientId, broker }: ClientRequest, connection: object | null): void {

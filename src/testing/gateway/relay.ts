@@ -12,6 +12,7 @@ const FRAME_BYTES_MAX = 2 ** 28
 
 interface RelayContext extends ExchangeContext {
   readonly members: Members
+  holds(pass: () => void): boolean
 }
 
 /** A response that the client waits for. */
@@ -86,12 +87,19 @@ export class Relay {
   }
 
   #onRequest(frame: Buffer): void {
+    const pass = (): void => {
+      if (!this.#socket.destroyed) this.#pass(frame)
+    }
+    if (!this.#context.holds(pass)) this.#pass(frame)
+  }
+
+  #pass(frame: Buffer): void {
     const { broker } = this.summary
-    const exchange = Exchange.begin(this.#context, broker, frame)
+    const exchange = Exchange.begin(this.#context, this, broker, frame)
     if (exchange !== null) {
       const { request } = exchange
       this.summary = { clientId: request.clientId, broker, lastRequest: request.api }
-      this.#context.members.observe(request, this)
+      if (!exchange.isOutdated) this.#context.members.observe(request, this)
     }
     if (exchange?.expectsResponse === false) {
       this.#forward(frame)

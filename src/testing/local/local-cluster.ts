@@ -3,27 +3,40 @@ import { mkdirSync, mkdtempSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { randomUuid } from '../../base/index.ts'
 import type { TopicPartition } from '../../base/index.ts'
-import { alterConfigs, committedOffsets, findGroup, listGroups } from '../../client/admin/index.ts'
+import { alterConfigs, committedOffsets, unregisterBroker } from '../../client/admin/index.ts'
 import type { ClusterClient } from '../../client/index.ts'
 import type { Clock } from '../../io/index.ts'
-import { configResourceTypes, OFFSETS_TOPIC } from '../../metadata/index.ts'
-import type { ClusterOptions, OpenConnection, TopicOptions } from '../api/cluster.ts'
+import { configResourceTypes } from '../../metadata/index.ts'
+import type { ClientSecurity } from '../../rpc/index.ts'
+import type { BrokerOptions, ClusterOptions, OpenConnection, TopicOptions } from '../api/cluster.ts'
+import type { Broker } from '../api/faults.ts'
+import { check, checkFields, integer, text } from '../arguments.ts'
 import { CLIENT_ID } from '../backend.ts'
 import type { Backend, Subject } from '../backend.ts'
 import { closedError, messageOf, TestClusterError } from '../errors.ts'
 import { Gateway } from '../gateway/gateway.ts'
 import type { Lifetime } from '../lifetime.ts'
-import { createTopic, deleteGroup, deleteTopics } from '../observe/admin.ts'
 import { SingleUseClient } from '../observe/single-use-client.ts'
+import { PORT_MAX } from '../options.ts'
 import { Stage } from '../stage/stage.ts'
 import { Cuts } from './cuts.ts'
 import { openHttpPort } from './http-port.ts'
 import type { HttpPort } from './http-port.ts'
-import { brokerIds, controllerIds, LOG_DIR, nodeProperties, rackOf } from './node-config.ts'
+import { moveReplicasOff } from './moves.ts'
+import {
+  brokerIds,
+  controllerIds,
+  FIRST_CONTROLLER_ID,
+  LOG_DIR,
+  nodeProperties,
+  rackOf,
+} from './node-config.ts'
 import { copyOut } from './node-disk.ts'
 import { NodeProcess } from './node-process.ts'
 import { Nodes } from './nodes.ts'
 import { RunningGroups } from './running-groups.ts'
+import { LocalTopics } from './topics.ts'
+import { Users } from './users.ts'
 
 /** Vitest and Jest end a test after 5 s. A wait must fail before that, or nobody sees its story. */
 const TIMEOUT_MS = 4_000
@@ -38,28 +51,42 @@ export class LocalCluster implements Backend {
   readonly groups: RunningGroups
   readonly gateway: Gateway
   readonly cuts: Cuts
+  readonly topics: LocalTopics
+  /** Null if nobody has to log in. */
+  readonly users: Users | null
+  readonly transport: 'tcp' | 'memory'
   readonly lifetime: Lifetime
   readonly timeoutMs: number
   readonly waitClock: Clock
   dir: string | null = null
   readonly #options: ClusterOptions
+  readonly #security: ClientSecurity | undefined
   readonly #httpPorts: HttpPort[] = []
+  #clusterId = ''
+  #lastBrokerId = 0
 
   /** @param seed null to run in real time */
   constructor(options: ClusterOptions, seed: number | null) {
+    this.users = Users.of(options)
     const stage = new Stage(seed)
     this.stage = stage
     this.nodes = new Nodes(stage, (id) => this.gateway.disconnect(id))
     this.groups = new RunningGroups(this.nodes)
     this.gateway = new Gateway(stage, {
       topicName: (id) => this.nodes.image?.topics.byId(id)?.name,
-      isStopped: (id) => this.nodes.brokers[id - 1]?.state === 'stopped',
+      logEnd: (topic, partition) =>
+        Math.max(...this.nodes.all.map((node) => node.logEndOf(topic, partition))),
+      isStopped: (id) =>
+        (this.nodes.brokers.find((it) => it.id === id)?.state ?? 'stopped') === 'stopped',
       isCutOff: (id) => this.cuts.hidesFromClients(id),
       client: () => this.client(),
       sessionMsOf: (kind, id) => this.groups.sessionMsOf(kind, id),
       renewSession: (id, memberId) => this.groups.renewSession(id, memberId),
     })
     this.cuts = new Cuts(stage, this.nodes, this.gateway.machine)
+    this.topics = new LocalTopics(this, options.racks !== undefined)
+    this.transport = options.transport ?? 'tcp'
+    this.#security = this.users?.adminSecurity(stage.io)
     this.lifetime = stage.lifetime
     this.timeoutMs = options.timeoutMs ?? (stage.isSimulation ? SIMULATION_TIMEOUT_MS : TIMEOUT_MS)
     this.waitClock = stage.testClock
@@ -70,40 +97,88 @@ export class LocalCluster implements Backend {
     return this.nodes.brokers.map(({ address }) => address)
   }
 
-  async start(): Promise<void> {
-    const { stage, nodes } = this
-    const options = this.#options
-    for (const id of brokerIds(options)) await this.#addBroker(id)
-    for (const id of controllerIds(options)) {
-      nodes.add(new NodeProcess(stage, id, nodeProperties(id, null, options), null), null)
-    }
-    const clusterId = randomUuid((size) => stage.io.entropy.randomBytes(size))
-    await stage.pacer.fastForward(() =>
-      Promise.all(nodes.all.map((node) => node.format(clusterId))),
-    )
-    await nodes.start(nodes.all)
-    // This creates the offsets topic. Otherwise the first consumer would get an error and back off.
-    await this.#administer((client) => committedOffsets(client, CLIENT_ID, null))
-    if (options.dir !== undefined) this.dir = newFolderIn(options.dir)
-    stage.story.restart()
+  async start(topics: ReadonlyMap<string, TopicOptions>): Promise<void> {
+    const { stage, gateway, users } = this
+    const { tls, dir } = this.#options
+    if (tls === true) await gateway.requireTls()
+    // A client that knows the port must not create the topics first.
+    await gateway.holdingRequests(async () => {
+      await this.#startNodes()
+      // This creates the offsets topic. Otherwise the first consumer would get an error and back off.
+      await this.administer((client) => committedOffsets(client, CLIENT_ID, null))
+      if (users !== null) {
+        await this.administer((client) => users.store(client))
+        await this.nodes.settle((image) => users.areStoredIn(image))
+      }
+      if (dir !== undefined) this.dir = newFolderIn(dir)
+      stage.story.restart()
+      await this.createTopics(topics)
+    })
   }
 
-  async #addBroker(id: number): Promise<void> {
+  async #startNodes(): Promise<void> {
+    const { stage, nodes, users } = this
     const options = this.#options
-    const address = await this.gateway.open(id, options.transport ?? 'tcp')
+    for (const id of brokerIds(options)) await this.#placeBroker(id, rackOf(id, options))
+    this.#lastBrokerId = nodes.brokers.length
+    for (const id of controllerIds(options)) {
+      nodes.add(new NodeProcess(stage, id, nodeProperties(id, null, options, users), null), null)
+    }
+    this.#clusterId = randomUuid((size) => stage.io.entropy.randomBytes(size))
+    await this.#formatAndStart(nodes.all)
+  }
+
+  async #formatAndStart(processes: readonly NodeProcess[]): Promise<void> {
+    await this.stage.pacer.fastForward(() =>
+      Promise.all(processes.map((node) => node.format(this.#clusterId))),
+    )
+    await this.nodes.start(processes)
+  }
+
+  /** Gives a new broker its ports and its machine. */
+  async #placeBroker(id: number, rack: string): Promise<NodeProcess> {
+    const options = this.#options
+    const port = options.port ? options.port + id - 1 : 0
+    check(`the port of broker ${id}`, port, integer(0, PORT_MAX))
+    const address = await this.gateway.open(id, this.transport === 'tcp' ? port : null)
     const http = options.http === true ? await openHttpPort() : null
     if (http !== null) this.#httpPorts.push(http)
-    const place = { ...address, rack: rackOf(id, options), http }
-    const process = new NodeProcess(this.stage, id, nodeProperties(id, place, options), http)
+    const place = { ...address, rack, http }
+    const properties = nodeProperties(id, place, options, this.users)
+    const process = new NodeProcess(this.stage, id, properties, http)
     process.onAliveChange = (isAlive) => this.gateway.setListening(id, isAlive)
     this.stage.route(address, process.machine)
     this.nodes.add(process, place)
+    return process
+  }
+
+  async addBroker(options: BrokerOptions): Promise<Broker> {
+    checkFields('the options of addBroker', options, { rack: text })
+    const id = ++this.#lastBrokerId
+    check('the id of a new broker', id, integer(1, FIRST_CONTROLLER_ID - 1))
+    const process = await this.#placeBroker(id, options.rack ?? rackOf(id, this.#options))
+    await this.#formatAndStart([process])
+    await this.nodes.settle(({ cluster }) => cluster.isAlive(id))
+    return this.nodes.broker(id)
+  }
+
+  async removeBroker(given: Broker | number): Promise<void> {
+    const broker = this.nodes.brokerOf(given)
+    // A client could create a topic on the broker after its replicas have moved.
+    await this.gateway.holdingRequests(async () => {
+      await moveReplicasOff(this, broker)
+      if (broker.state !== 'stopped') await broker.stop()
+      await this.administer((client) => unregisterBroker(client, broker.id))
+      this.nodes.remove(broker)
+      await this.nodes.settle(({ cluster }) => cluster.broker(broker.id) === undefined)
+    })
+    await this.gateway.remove(broker.id)
   }
 
   client(timeoutMs = POLL_TIMEOUT_MS): ClusterClient {
     // Sorted again at each use, because a broker that is cut off keeps naming the old leaders.
     const bootstrap = { [Symbol.iterator]: () => this.nodes.brokersByFreshness.values() }
-    return new SingleUseClient(this.stage.io, bootstrap, timeoutMs)
+    return new SingleUseClient(this.stage.io, bootstrap, timeoutMs, this.#security)
   }
 
   story(subject: Subject | null): string[] {
@@ -123,19 +198,13 @@ export class LocalCluster implements Backend {
     return this.gateway.members.isYetToFetch(memberId, partition)
   }
 
-  async createTopics(topics: ReadonlyMap<string, TopicOptions>): Promise<void> {
-    await this.#administer(async (client) => {
-      for (const [name, options] of topics)
-        await createTopic(client, name, options, this.#placement())
-    })
-    await this.nodes.settle((image) =>
-      [...topics.keys()].every((name) => image.topics.byName(name)),
-    )
+  createTopics(topics: ReadonlyMap<string, TopicOptions>): Promise<void> {
+    return this.topics.create(topics)
   }
 
   async configureGroup(id: string, config: ReadonlyMap<string, string | null>): Promise<void> {
     const changes = Array.from(config, ([name, value]) => ({ name, value }))
-    await this.#administer((client) =>
+    await this.administer((client) =>
       alterConfigs(client, { kind: 'group', name: id }, changes, false),
     )
     await this.nodes.settle(({ configs }) => {
@@ -144,44 +213,11 @@ export class LocalCluster implements Backend {
     })
   }
 
-  /**
-   * The brokers for new replicas, with the group coordinator last. With random placement, a test
-   * that kills a leader would also kill the coordinator in some of its runs.
-   */
-  #placement(): number[] | null {
-    const { image, brokers } = this.nodes
-    const ids = brokers.map(({ id }) => id)
-    if (this.#options.racks !== undefined || !ids.every((id) => image?.cluster.isAlive(id)))
-      return null
-    const coordinator = image?.topics.byName(OFFSETS_TOPIC)?.partitions[0]?.leader
-    return ids.sort((a, b) => Number(a === coordinator) - Number(b === coordinator))
-  }
-
   async heal(): Promise<void> {
     this.stage.endFaults()
     // A node that has just met a disk fault needs a moment to stop.
     await this.stage.runFor(POLL_TIMEOUT_MS)
     await this.nodes.start(this.nodes.all)
-  }
-
-  async clear(): Promise<void> {
-    await this.heal()
-    await this.#administer(async (client) => {
-      for (const { group: id } of await listGroups(client)) {
-        const group = await findGroup(client, id)
-        if (group !== null) await deleteGroup(client, group)
-      }
-      const { topics } = await client.metadata(null)
-      const ids = topics.filter(({ isInternal }) => !isInternal).map(({ topicId }) => topicId)
-      await deleteTopics(client, ids)
-    })
-    // A group's settings outlive it.
-    for (const { resource, values } of this.nodes.image?.configs.resources() ?? []) {
-      if (resource.type !== configResourceTypes.GROUP) continue
-      await this.configureGroup(resource.name, new Map([...values.keys()].map((it) => [it, null])))
-    }
-    this.gateway.requests.clear()
-    this.stage.story.restart()
   }
 
   async close(): Promise<OpenConnection[]> {
@@ -198,10 +234,10 @@ export class LocalCluster implements Backend {
     return open
   }
 
-  async #administer(work: (client: ClusterClient) => Promise<unknown>): Promise<void> {
+  async administer<T>(work: (client: ClusterClient) => Promise<T>): Promise<T> {
     const client = this.client(ADMIN_TIMEOUT_MS)
     try {
-      await this.stage.pacer.fastForward(() => work(client))
+      return await this.stage.pacer.fastForward(() => work(client))
     } catch (cause) {
       if (cause instanceof TestClusterError) throw cause
       throw new TestClusterError('FAILED', [messageOf(cause), ...this.story(null)].join('\n  '), {

@@ -7,6 +7,8 @@ import type { ClusterOptions } from '../api/cluster.ts'
 import type { Config } from '../api/observing.ts'
 import { TestClusterError } from '../errors.ts'
 import { readConfig } from '../options.ts'
+import { SASL_LISTENER } from './users.ts'
+import type { Users } from './users.ts'
 
 export const LOG_DIR = '/data'
 /** How often the coordinators look for expired offsets and transactions. `time.skip` waits for that. */
@@ -14,7 +16,7 @@ export const EXPIRY_CHECK_MS = 500
 /** A member of a consumer or share group learns of a rebalance at its next heartbeat. */
 const MEMBER_HEARTBEAT_MS = 100
 const CONTROLLER_PORT = 9093
-const FIRST_CONTROLLER_ID = 101
+export const FIRST_CONTROLLER_ID = 101
 
 /** These keys connect the nodes to each other and to the library. */
 const RESERVED =
@@ -38,7 +40,7 @@ export function machineName(id: number): string {
 }
 
 export function rackOf(id: number, { racks }: ClusterOptions): string {
-  return racks?.[(id - 1) % racks.length] ?? 'abcdefghijklmnopqrstuvwxyz'.charAt(id - 1)
+  return racks?.[(id - 1) % racks.length] ?? 'abcdefghijklmnopqrstuvwxyz'.charAt((id - 1) % 26)
 }
 
 /** @param place null for a controller */
@@ -46,7 +48,9 @@ export function nodeProperties(
   id: number,
   place: BrokerPlace | null,
   options: ClusterOptions,
+  users: Users | null,
 ): Map<string, string> {
+  const listener = users === null ? 'PLAINTEXT' : SASL_LISTENER
   const endpointOf = (voter: number): string => `${machineName(voter)}:${CONTROLLER_PORT}`
   const voters = controllerIds(options).map((voter) => `${voter}@${endpointOf(voter)}`)
   const role: Config =
@@ -54,20 +58,21 @@ export function nodeProperties(
       ? { 'process.roles': 'controller', listeners: `CONTROLLER://${endpointOf(id)}` }
       : {
           'process.roles': 'broker',
-          listeners: `PLAINTEXT://:${place.port}`,
-          'advertised.listeners': `PLAINTEXT://${formatAddress(place)}`,
+          listeners: `${listener}://:${place.port}`,
+          'advertised.listeners': `${listener}://${formatAddress(place)}`,
           'broker.rack': place.rack,
         }
   const own = readConfig({
     ...defaults(brokerIds(options).length),
     ...role,
+    ...users?.nodeConfig,
     'node.id': id,
     'log.dirs': LOG_DIR,
     'http.listener': place?.http ? formatAddress(place.http) : '',
     'controller.listener.names': 'CONTROLLER',
     'controller.quorum.voters': voters.join(','),
   })
-  return new Map([...own, ...givenConfig(id, options)])
+  return new Map([...own, ...givenConfig(id, options, users)])
 }
 
 /** docs/guides/testing.md lists these. */
@@ -110,33 +115,41 @@ function defaults(brokerCount: number): Config {
   }
 }
 
-function givenConfig(id: number, { config = {} }: ClusterOptions): Map<string, string> {
+function givenConfig(
+  id: number,
+  { config = {} }: ClusterOptions,
+  users: Users | null,
+): Map<string, string> {
   const given = readConfig(typeof config === 'function' ? config(id) : config)
-  const reserved = [...given.keys()].find((key) => RESERVED.test(key))
+  const ofUsers = users?.nodeConfig ?? {}
+  const reserved = [...given.keys()].find(
+    (key) => RESERVED.test(key) || Object.hasOwn(ofUsers, key),
+  )
   if (reserved !== undefined) {
-    const message = `Cannot set ${reserved}: the test cluster sets it. See the options brokers, controllers, racks, http and dir`
+    const message = `Cannot set ${reserved}: the test cluster sets it. See the options brokers, controllers, racks, port, sasl, acls, http and dir`
     throw new TestClusterError('INVALID_ARGUMENT', message)
   }
-  checkSecurityKeys(id, given)
+  checkSecurityKeys(id, given, users !== null)
   // Nobody reads the nodes' logs, so show a mistyped key here. Once is enough.
   if (id === 1) for (const { message } of checkBrokerConfigs(given).warnings) console.warn(message)
   return given
 }
 
-/** The cluster reads every request to inject faults, so it cannot have TLS or SASL. */
-function checkSecurityKeys(id: number, given: ReadonlyMap<string, string>): void {
-  const reason = 'a test cluster has only PLAINTEXT listeners, without TLS or SASL'
+/** Only the options turn on TLS and SASL, because the gateway and the library's client must know of them. */
+function checkSecurityKeys(id: number, given: ReadonlyMap<string, string>, hasSasl: boolean): void {
+  const reason = "a test cluster gets TLS and SASL only from the options 'tls' and 'sasl'"
   const key = 'security.inter.broker.protocol'
-  if ((given.get(key)?.trim() ?? 'PLAINTEXT') !== 'PLAINTEXT') {
+  if (given.has(key) && (hasSasl || given.get(key)?.trim() !== 'PLAINTEXT')) {
     throw new TestClusterError('INVALID_ARGUMENT', `Cannot set ${key}: ${reason}`)
   }
   const admitsNodes =
     given.get('super.users')?.includes(ANONYMOUS) ||
     given.get('allow.everyone.if.no.acl.found')?.toLowerCase() === 'true'
   if (given.get('authorizer.class.name') && !admitsNodes) {
-    const message = `Cannot set authorizer.class.name without allow.everyone.if.no.acl.found: ${reason}, so its nodes and clients are all ${ANONYMOUS}`
+    const message = `Cannot set authorizer.class.name without allow.everyone.if.no.acl.found: the nodes and clients are all ${ANONYMOUS}. Use the option 'acls'`
     throw new TestClusterError('INVALID_ARGUMENT', message)
   }
-  const unused = [...given.keys()].filter((name) => /(^|\.)(ssl|sasl)\./.test(name))
+  const ignored = hasSasl ? /(^|\.)ssl\./ : /(^|\.)(ssl|sasl)\./
+  const unused = [...given.keys()].filter((name) => ignored.test(name))
   if (id === 1 && unused.length > 0) console.warn(`Ignoring ${unused.join(', ')}: ${reason}`)
 }

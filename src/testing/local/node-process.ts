@@ -135,6 +135,13 @@ export class NodeProcess {
     }
   }
 
+  /** 0 if the node does not have the partition's log open. */
+  logEndOf(topic: string, partition: number): number {
+    if (this.state !== 'running') return 0
+    const logs = [...(this.#node?.logs.opened() ?? [])]
+    return logs.find((log) => log.topic === topic && log.partition === partition)?.logEnd ?? 0
+  }
+
   kill(): void {
     this.#process?.kill()
   }

@@ -1,6 +1,7 @@
 /** The nodes of a local cluster: finds them, stops and starts them, and waits for the others to react. */
 import { partitionName } from '../../base/index.ts'
 import { formatAddress } from '../../client/index.ts'
+import type { ClusterClient } from '../../client/index.ts'
 import { coordinatorPartition } from '../../coordinators/runtime/index.ts'
 import type { MetadataImage } from '../../metadata/index.ts'
 import { ConfigError } from '../../node/index.ts'
@@ -20,6 +21,13 @@ const STOP_MS_MAX = 30_000
 const REACTION_MS_MAX = 12_000
 /** After a change, followers learn the high watermark within `replica.fetch.wait.max.ms`. */
 const FOLLOW_MS = 600
+
+/** What changing the metadata of a local cluster takes. */
+export interface Administered {
+  readonly nodes: Nodes
+  /** Runs `work` with a new client, and leaves out the pauses meanwhile. */
+  administer<T>(work: (client: ClusterClient) => Promise<T>): Promise<T>
+}
 
 export class Nodes {
   readonly brokers: Broker[] = []
@@ -63,6 +71,12 @@ export class Nodes {
     }
   }
 
+  /** Forgets a broker that has stopped. */
+  remove(broker: Broker): void {
+    this.#processes.delete(broker)
+    this.brokers.splice(this.brokers.indexOf(broker), 1)
+  }
+
   /** Takes one node or an array of nodes, as the test has passed them. */
   processesOf(nodes: unknown): NodeProcess[] {
     return [nodes].flat().map((node) => {
@@ -74,8 +88,19 @@ export class Nodes {
 
   broker(id: number): Broker {
     const found = this.brokers.find((broker) => broker.id === id)
-    if (found === undefined) throw invalid('the broker id', id, `1 to ${this.brokers.length}`)
+    if (found === undefined) throw invalid('the broker id', id, `one of ${this.#ids}`)
     return found
+  }
+
+  /** Takes a broker or its id, as the test has passed it. */
+  brokerOf(given: Broker | number): Broker {
+    if (typeof given === 'number') return this.broker(given)
+    if (this.brokers.includes(given)) return given
+    throw invalid('the broker', given, `a broker of this cluster, or one of the ids ${this.#ids}`)
+  }
+
+  get #ids(): string {
+    return this.brokers.map(({ id }) => id).join(', ')
   }
 
   /** The brokers, beginning with those that run and have the newest metadata. */
@@ -101,7 +126,7 @@ export class Nodes {
         `one of the topics ${[...image.topics].map((it) => it.name).join(', ')}`,
       )
     if (partition !== undefined && partition.leader >= 0) return this.broker(partition.leader)
-    throw this.#failure(`Cannot find the leader of ${name}: it has none now`)
+    throw this.failure(`Cannot find the leader of ${name}: it has none now`)
   }
 
   coordinatorOf(group: string): Broker {
@@ -144,7 +169,8 @@ export class Nodes {
       processes.every((it) => !isStopped(it) || !cluster.isAlive(it.id)),
     )
     const end = async (): Promise<void> => {
-      if (stage.lifetime.reason === null) await this.start(processes)
+      if (stage.lifetime.reason === null)
+        await this.start(processes.filter((it) => this.all.includes(it)))
     }
     return { end, [Symbol.asyncDispose]: end }
   }
@@ -153,6 +179,8 @@ export class Nodes {
   async start(processes: readonly NodeProcess[]): Promise<void> {
     const stage = this.#stage
     stage.lifetime.check()
+    const removed = processes.find((process) => !this.all.includes(process))
+    if (removed !== undefined) throw this.failure(`Cannot start ${removed.name}: it was removed`)
     const stopped = processes.filter(isStopped)
     if (stopped.length > 0) stage.story.add(`The test started ${namesOf(stopped)}`)
     for (const process of stopped) process.launch()
@@ -162,10 +190,10 @@ export class Nodes {
     const { name, problem = null } = failed() ?? {}
     if (problem instanceof ConfigError)
       throw new TestClusterError('INVALID_ARGUMENT', problem.message)
-    if (problem !== null) throw this.#failure(`Cannot start ${name}: ${messageOf(problem)}`)
+    if (problem !== null) throw this.failure(`Cannot start ${name}: ${messageOf(problem)}`)
     if (starting().length > 0) {
       const advice = 'A node needs a majority of the controllers. heal() starts all nodes together'
-      throw this.#failure(`Cannot finish the start of ${namesOf(starting())}. ${advice}`)
+      throw this.failure(`Cannot finish the start of ${namesOf(starting())}. ${advice}`)
     }
     await this.settle((image) => processes.every(({ id }) => isInSync(image, id)))
   }
@@ -187,7 +215,8 @@ export class Nodes {
     await this.#stage.runFor(FOLLOW_MS)
   }
 
-  #failure(message: string): TestClusterError {
+  /** An error with the story. */
+  failure(message: string): TestClusterError {
     return new TestClusterError('FAILED', [message, ...this.#stage.story.lines()].join('\n  '))
   }
 }

@@ -25,8 +25,10 @@ const FIRST_FETCH_MS_MAX = 2_000
 export class GroupHandle implements Group {
   readonly id: string
   readonly #backend: Backend
+  readonly #firstFetchMsMax: number
 
-  constructor(backend: Backend, id: string) {
+  constructor(backend: Backend, id: string, firstFetchMsMax = FIRST_FETCH_MS_MAX) {
+    this.#firstFetchMsMax = firstFetchMsMax
     this.id = id
     this.#backend = backend
   }
@@ -51,7 +53,7 @@ export class GroupHandle implements Group {
       const nowMs = this.#backend.waitClock.monotonicMs()
       stableSinceMs ??= nowMs
       const late = members.filter((member) => this.#isYetToFetch(member))
-      if (late.length > 0 && nowMs - stableSinceMs < FIRST_FETCH_MS_MAX) {
+      if (late.length > 0 && nowMs - stableSinceMs < this.#firstFetchMsMax) {
         return new NotYet(`no fetch yet from ${describeMembers(late)}`)
       }
       return members.map(({ memberId, clientId, partitions }) => ({

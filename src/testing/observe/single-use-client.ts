@@ -2,6 +2,7 @@ import { ClusterClient } from '../../client/index.ts'
 import type { Address } from '../../client/index.ts'
 import { nodeFetchJson } from '../../io/index.ts'
 import type { Io, Network } from '../../io/index.ts'
+import type { ClientSecurity } from '../../rpc/index.ts'
 import { CLIENT_ID } from '../backend.ts'
 import { closedError } from '../errors.ts'
 
@@ -13,13 +14,14 @@ export class SingleUseClient extends ClusterClient {
     io: Pick<Io, 'clock' | 'network' | 'entropy'>,
     bootstrap: Iterable<Address>,
     timeoutMs: number,
+    security?: ClientSecurity,
   ) {
     const state = { isClosed: false }
     const network: Network = {
       ...io.network,
       connect: (to) => (state.isClosed ? Promise.reject(closedError()) : io.network.connect(to)),
     }
-    super({ ...io, network, fetchJson: nodeFetchJson }, bootstrap, timeoutMs, CLIENT_ID)
+    super({ ...io, network, fetchJson: nodeFetchJson }, bootstrap, timeoutMs, CLIENT_ID, security)
     this.#state = state
   }
 

@@ -1,4 +1,5 @@
 /** Seeds and reads a topic as an ordinary client, so that it also works on an existing Kafka. */
+import { inspect } from 'node:util'
 import { Producer } from '../../client/producer/index.ts'
 import type { ClusterClient } from '../../client/index.ts'
 import type {
@@ -11,7 +12,15 @@ import type {
   ValueFormats,
   WaitOptions,
 } from '../api/observing.ts'
-import { check, checkFields, integer, invalid, milliseconds, oneOf } from '../arguments.ts'
+import {
+  callable,
+  check,
+  checkFields,
+  integer,
+  invalid,
+  milliseconds,
+  oneOf,
+} from '../arguments.ts'
 import type { Backend } from '../backend.ts'
 import { messageOf } from '../errors.ts'
 import { readableRanges, readRange } from './reading.ts'
@@ -26,6 +35,8 @@ const READ_RULES = {
   isolation: oneOf('read_committed', 'read_uncommitted'),
 }
 const FORMAT_RULES = { ...READ_RULES, as: oneOf('text', 'json', 'buffer') }
+/** A wait for a record that fails shows this many of the others. */
+const SHOWN_MAX = 5
 const PRODUCER = {
   acks: -1,
   codec: 'uncompressed',
@@ -113,6 +124,36 @@ export class TopicHandle implements Topic {
     })
   }
 
+  async waitFor<As extends ValueFormat = 'text'>(
+    matches: (record: TopicRecord<As>) => unknown,
+    options: FormatOptions<As> = {},
+  ): Promise<TopicRecord<As>> {
+    check('the condition', matches, callable)
+    checkFields('the options of waitFor', options, FORMAT_RULES)
+    const where = options.partition === undefined ? '' : ` in partition ${options.partition}`
+    const wait = this.#wait(`have a matching record${where}`, options)
+    const readEnds = new Map<number, number>()
+    const latest: TopicRecord<As>[] = []
+    let count = 0
+    return await waitFor(this.#backend, wait, async (client) => {
+      const ranges = await this.#ranges(client, options)
+      if (ranges === null) return new NotYet('no such topic')
+      for (const range of ranges) {
+        const readEnd = readEnds.get(range.partition) ?? 0
+        // A log that has become shorter has other records at the old offsets.
+        const start = readEnd > range.end ? range.start : Math.max(range.start, readEnd)
+        for (const bytes of await readRange(client, { ...range, start })) {
+          const record = decodeRecord(bytes, range.partition, options.as)
+          if (await matches(record)) return record
+          count += 1
+          if (latest.push(record) > SHOWN_MAX) latest.shift()
+        }
+        readEnds.set(range.partition, range.end)
+      }
+      return new NotYet(describeOthers(count, latest))
+    })
+  }
+
   #ranges(client: ClusterClient, { isolation, partition }: ReadOptions): Promise<Range[] | null> {
     return readableRanges(client, this.name, isolation ?? 'read_committed', partition)
   }
@@ -121,4 +162,21 @@ export class TopicHandle implements Topic {
     const { name } = this
     return { subject: { kind: 'topic', name }, wanted: `topic '${name}' to ${goal}`, timeoutMs }
   }
+}
+
+function describeOthers(count: number, latest: readonly TopicRecord<ValueFormat>[]): string {
+  if (count === 0) return 'no records'
+  const layout = {
+    depth: 4,
+    breakLength: Infinity,
+    compact: true,
+    maxStringLength: 200,
+    maxArrayLength: 10,
+  }
+  const lines = latest.map(
+    ({ partition, offset, key, value, headers }) =>
+      `partition ${partition}, offset ${offset}: ${inspect({ key, value, headers }, layout)}`,
+  )
+  const which = count > latest.length ? `; the last ${latest.length}` : ''
+  return [`only ${counted(count, 'other record')}${which}:`, ...lines].join('\n    ')
 }

@@ -93,13 +93,13 @@ test('a path that is a key in base64 is not repeated', () => {
   )
 })
 
-test('a test cluster says that it has no TLS and no SASL', () => {
+test('a test cluster says that only its options turn on TLS and SASL', () => {
   const warn = vi.spyOn(console, 'warn').mockImplementation(() => {})
   onTestFinished(() => warn.mockRestore())
   const config = { 'security.inter.broker.protocol': 'SSL' }
-  expect(() => nodeProperties(1, null, { config })).toThrow('only PLAINTEXT listeners')
+  expect(() => nodeProperties(1, null, { config }, null)).toThrow('only from the options')
   const authorizer = { 'authorizer.class.name': 'StandardAuthorizer' }
-  expect(() => nodeProperties(1, null, { config: authorizer })).toThrow('all User:ANONYMOUS')
-  nodeProperties(1, null, { config: { 'ssl.client.auth': 'required' } })
-  expect(warn).toHaveBeenCalledWith(expect.stringMatching(/ssl.client.auth.*only PLAINTEXT/))
+  expect(() => nodeProperties(1, null, { config: authorizer }, null)).toThrow('all User:ANONYMOUS')
+  nodeProperties(1, null, { config: { 'ssl.client.auth': 'required' } }, null)
+  expect(warn).toHaveBeenCalledWith(expect.stringMatching(/ssl.client.auth.*only from the options/))
 })

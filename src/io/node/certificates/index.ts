@@ -18,6 +18,8 @@ export interface CertificateRequest {
   /** The subject is `CN=<name>`. */
   readonly name: string
   readonly days: number
+  /** When the days begin. Default: now. */
+  readonly nowMs?: number
   /** A node's host names and IP addresses. Without any, only a client can use the certificate. */
   readonly hosts?: readonly string[]
 }
@@ -65,7 +67,7 @@ export function keyStoreText({ key, certificate }: Identity): string {
 /** Without a CA, the certificate is self-signed. */
 async function makeIdentity(
   ca: Identity | null,
-  { name, days }: CertificateRequest,
+  { name, days, nowMs = Date.now() }: CertificateRequest,
   extensions: readonly object[],
 ): Promise<Identity> {
   const { publicKey, privateKey: key } = await promisify(generateKeyPair)('rsa', {
@@ -78,8 +80,8 @@ async function makeIdentity(
   certificate.publicKey = pki.publicKeyFromPem(publicKey)
   // The first byte keeps the number positive and without leading zeros, as strict parsers require.
   certificate.serialNumber = `01${randomBytes(15).toString('hex')}`
-  certificate.validity.notBefore = new Date(Date.now() - BACKDATE_MS)
-  certificate.validity.notAfter = new Date(Date.now() + days * DAY_MS)
+  certificate.validity.notBefore = new Date(nowMs - BACKDATE_MS)
+  certificate.validity.notAfter = new Date(nowMs + days * DAY_MS)
   certificate.setSubject([{ shortName: 'CN', value: name }])
   certificate.setIssuer(issuer.subject.attributes)
   const keyIdentifier = issuer.generateSubjectKeyIdentifier().getBytes()

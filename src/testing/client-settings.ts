@@ -1,0 +1,45 @@
+/** Writes how to reach a cluster in the words of each client. Pure. */
+import type { ClientSettings, SaslMechanism, SocketFactory } from './api/security.ts'
+
+export interface Login {
+  readonly mechanism: SaslMechanism
+  readonly username: string
+  readonly password: string
+}
+
+export interface Access {
+  readonly addresses: string[]
+  /** The certificate to trust, in PEM; null without TLS. */
+  readonly ca: string | null
+  readonly login: Login | null
+  /** Null if the brokers have ports. */
+  readonly socketFactory: SocketFactory | null
+}
+
+export const CLIENT_SETTINGS: {
+  readonly [Client in keyof ClientSettings]: (access: Access) => ClientSettings[Client]
+} = {
+  kafkajs: ({ addresses, ca, login, socketFactory }) => ({
+    brokers: addresses,
+    ...(ca !== null && { ssl: { ca } }),
+    ...(login !== null && {
+      sasl: { ...login, mechanism: login.mechanism.toLowerCase() as Lowercase<SaslMechanism> },
+    }),
+    ...(socketFactory !== null && { socketFactory }),
+  }),
+  platformatic: ({ addresses, ca, login }) => ({
+    bootstrapBrokers: addresses,
+    ...(ca !== null && { tls: { ca } }),
+    ...(login !== null && { sasl: { ...login } }),
+  }),
+  librdkafka: ({ addresses, ca, login }) => ({
+    'bootstrap.servers': addresses.join(','),
+    'security.protocol': `${login === null ? '' : 'sasl_'}${ca === null ? 'plaintext' : 'ssl'}`,
+    ...(ca !== null && { 'ssl.ca.pem': ca }),
+    ...(login !== null && {
+      'sasl.mechanism': login.mechanism,
+      'sasl.username': login.username,
+      'sasl.password': login.password,
+    }),
+  }),
+}

@@ -1,0 +1,239 @@
+/**
+ * Leads the consumers that stay connected through `reset()` to the start of the new topics.
+ *
+ * Such a consumer remembers a position, a topic id and a leader epoch that are gone. A broker's own
+ * answers to those make some clients skip records, and end the stream of others. So the gateway
+ * gives answers that each client recovers from. Without such clients it changes nothing.
+ */
+import { partitionName } from '../../base/index.ts'
+import type { Uuid } from '../../base/index.ts'
+import { COORDINATOR_TOPICS } from '../../metadata/index.ts'
+import type { TopicImage } from '../../metadata/index.ts'
+import { errorCodes } from '../../protocol/index.ts'
+import type {
+  FetchRequest,
+  FetchResponse,
+  ListOffsetsResponse,
+  MetadataResponse,
+  OffsetCommitRequest,
+} from '../../protocol/index.ts'
+import type { Decoded } from '../../wire/index.ts'
+import type { ClientRequest } from '../api/observing.ts'
+import type { TopicNames } from './request-log.ts'
+
+const FETCH_BY_ID_SINCE = 13
+/**
+ * What @platformatic/kafka gets for fetches with the id of a deleted topic, in turn: nothing new; go
+ * to offset 0; ask for metadata. It repeats a failed fetch with the old id until that succeeds, and
+ * ends its stream if a repetition is out of range. Other clients do better with the broker's error.
+ */
+const STEPS = [errorCodes.NONE, errorCodes.OFFSET_OUT_OF_RANGE, errorCodes.NOT_LEADER_OR_FOLLOWER]
+const NO_EPOCH = -1
+const EMPTY_LOG = {
+  highWatermark: 0,
+  lastStableOffset: 0,
+  logStartOffset: 0,
+  records: Buffer.alloc(0),
+}
+
+export interface SurvivorsView {
+  readonly topicName: TopicNames
+  readonly logEnd: (topic: string, partition: number) => number
+}
+
+export interface Reset {
+  readonly topics: readonly TopicImage[]
+  readonly connections: readonly object[]
+  readonly members: readonly { readonly memberId: string; readonly clientId: string | null }[]
+}
+
+/** A connection on which a client has fetched before the last reset. */
+interface Reader {
+  /** It has had an error since. */
+  isTold: boolean
+  /** The partitions of which it has had new records. */
+  readonly served: Set<string>
+}
+
+export class Survivors {
+  readonly #view: SurvivorsView
+  readonly #hasFetched = new WeakSet<object>()
+  /** The client ids of @platformatic/kafka. */
+  readonly #platformatic = new Set<string | null>()
+  /** The topics of which a client may remember a higher leader epoch than the present one. */
+  readonly #outrun = new Set<string | null>()
+  #topicIds = new Set<Uuid>()
+  #memberIds = new Set<string>()
+  /** The members' client ids that have not asked for metadata since the reset. */
+  #uninformed = new Set<string | null>()
+  #readers = new WeakMap<object, Reader>()
+  /** How many of the {@link STEPS} each connection has had. */
+  #stepCounts = new WeakMap<object, number>()
+  #isResetting = false
+
+  constructor(view: SurvivorsView) {
+    this.#view = view
+  }
+
+  /** Call it before the topics are deleted, while requests are held. */
+  begin({ topics, connections, members }: Reset): void {
+    const hasClients = connections.length > 0
+    const remembered = topics.filter(({ name }) => hasClients && !COORDINATOR_TOPICS.includes(name))
+    if (!hasClients) this.#outrun.clear()
+    for (const { name, partitions } of remembered)
+      if (partitions.some(({ leaderEpoch }) => leaderEpoch > 0)) this.#outrun.add(name)
+    this.#topicIds = new Set(remembered.map(({ id }) => id))
+    this.#memberIds = new Set(members.map(({ memberId }) => memberId))
+    this.#uninformed = new Set(members.map(({ clientId }) => clientId))
+    this.#readers = new WeakMap(
+      connections
+        .filter((connection) => this.#hasFetched.has(connection))
+        .map((connection) => [connection, { isTold: false, served: new Set() }]),
+    )
+    this.#stepCounts = new WeakMap()
+    this.#isResetting = true
+  }
+
+  /** From now on, a position beyond the end of a log may be the test's intention. */
+  end(): void {
+    this.#isResetting = false
+    this.#uninformed.clear()
+  }
+
+  /** The code with which the gateway answers in the broker's place, or null. It may be 0. */
+  answerTo({ api, version, clientId, body }: ClientRequest, connection: object): number | null {
+    switch (api) {
+      case 'ApiVersions':
+        if (String(body['clientSoftwareName']).includes('platformatic'))
+          this.#platformatic.add(clientId)
+        return null
+      case 'Fetch': {
+        this.#hasFetched.add(connection)
+        const reader = this.#readers.get(connection)
+        if (version >= FETCH_BY_ID_SINCE || reader?.isTold !== false) return null
+        reader.isTold = true
+        // After this error kafkajs joins its group again, and forgets its positions.
+        return errorCodes.NOT_LEADER_OR_FOLLOWER
+      }
+      case 'Metadata':
+        this.#uninformed.delete(clientId)
+        return null
+      // @platformatic/kafka drops an assignment whose topic id its metadata lacks.
+      case 'ConsumerGroupHeartbeat':
+        return this.#uninformed.has(clientId) ? errorCodes.COORDINATOR_LOAD_IN_PROGRESS : null
+      case 'OffsetCommit':
+        return this.#isOldCommit(body as Decoded<typeof OffsetCommitRequest>)
+          ? errorCodes.NONE
+          : null
+      default:
+        return null
+    }
+  }
+
+  #isOldCommit({ memberId, topics }: Decoded<typeof OffsetCommitRequest>): boolean {
+    return (
+      this.#memberIds.has(memberId) &&
+      topics.every((topic) =>
+        topic.partitions.every((it) =>
+          this.#isBeyond(topic, it.partitionIndex, it.committedOffset),
+        ),
+      )
+    )
+  }
+
+  /** True for a fetch, during a reset, from a position that only the old topic had. */
+  isOldFetch({ api, body }: ClientRequest): boolean {
+    if (!this.#isResetting || api !== 'Fetch') return false
+    return (body as Decoded<typeof FetchRequest>).topics.some(({ topic, topicId, partitions }) =>
+      partitions.some((it) =>
+        this.#isBeyond({ name: topic, topicId }, it.partition, it.fetchOffset),
+      ),
+    )
+  }
+
+  /** Changes a broker's response. Returns false if it has left it as it was. */
+  amend(request: ClientRequest, connection: object, response: unknown): boolean {
+    if (this.#topicIds.size === 0) return false
+    switch (request.api) {
+      case 'Metadata':
+        return this.#hideEpochs(response as Decoded<typeof MetadataResponse>)
+      case 'ListOffsets':
+        return this.#hideNewRecords(connection, response as Decoded<typeof ListOffsetsResponse>)
+      case 'Fetch':
+        return this.#amendFetch(request, connection, response as Decoded<typeof FetchResponse>)
+      default:
+        return false
+    }
+  }
+
+  /** librdkafka ignores a leader with a lower epoch than it has seen, even in a new topic. */
+  #hideEpochs({ topics }: Decoded<typeof MetadataResponse>): boolean {
+    const partitions = topics.flatMap((it) => (this.#outrun.has(it.name) ? it.partitions : []))
+    for (const partition of partitions) partition.leaderEpoch = NO_EPOCH
+    return partitions.length > 0
+  }
+
+  /** librdkafka may look for the end of the log once more when the next test has begun to write. */
+  #hideNewRecords(connection: object, { topics }: Decoded<typeof ListOffsetsResponse>): boolean {
+    const reader = this.#readers.get(connection)
+    if (reader === undefined) return false
+    const unread = topics.flatMap(({ name, partitions }) =>
+      partitions.filter(
+        ({ partitionIndex, offset, timestamp }) =>
+          offset > 0 && timestamp < 0 && !reader.served.has(partitionName(name, partitionIndex)),
+      ),
+    )
+    for (const partition of unread) partition.offset = 0
+    return unread.length > 0
+  }
+
+  #amendFetch(
+    request: ClientRequest,
+    connection: object,
+    { responses }: Decoded<typeof FetchResponse>,
+  ): boolean {
+    const reader = this.#readers.get(connection)
+    const stepCount = this.#stepCounts.get(connection) ?? 0
+    let isChanged = false
+    for (const { topic, topicId, partitions } of responses) {
+      const needsSteps = this.#topicIds.has(topicId) && this.#platformatic.has(request.clientId)
+      if (needsSteps) this.#stepCounts.set(connection, stepCount + 1)
+      for (const partition of partitions) {
+        if (reader !== undefined && partition.errorCode !== errorCodes.NONE) reader.isTold = true
+        const errorCode = needsSteps
+          ? STEPS[stepCount % STEPS.length]
+          : this.#correction(request, topicId, partition)
+        if (errorCode !== undefined) {
+          Object.assign(partition, EMPTY_LOG, { errorCode })
+          isChanged = true
+        } else if (partition.highWatermark > 0) {
+          const name = topic || (this.#view.topicName(topicId) ?? '')
+          reader?.served.add(partitionName(name, partition.partitionIndex))
+        }
+      }
+    }
+    return isChanged
+  }
+
+  /** For a client that knows the new topic's id, but has kept its position or its epoch. */
+  #correction(
+    { body }: ClientRequest,
+    topicId: Uuid,
+    { partitionIndex, errorCode }: { partitionIndex: number; errorCode: number },
+  ): number | undefined {
+    if (this.#topicIds.has(topicId)) return undefined
+    const asked = (body as Decoded<typeof FetchRequest>).topics
+      .flatMap((topic) => (topic.topicId === topicId && !topic.topic ? topic.partitions : []))
+      .find(({ partition }) => partition === partitionIndex)
+    if (this.#isResetting && this.#isBeyond({ topicId }, partitionIndex, asked?.fetchOffset ?? 0))
+      return errorCodes.OFFSET_OUT_OF_RANGE
+    // Clients wait for the broker to learn an unknown epoch, but drop one that is fenced.
+    if (errorCode === errorCodes.UNKNOWN_LEADER_EPOCH) return errorCodes.FENCED_LEADER_EPOCH
+    return undefined
+  }
+
+  #isBeyond(topic: { name?: string; topicId: Uuid }, partition: number, offset: number): boolean {
+    const name = topic.name || this.#view.topicName(topic.topicId)
+    return offset > 0 && offset > (name === undefined ? 0 : this.#view.logEnd(name, partition))
+  }
+}

@@ -1,0 +1,85 @@
+/**
+ * `reset()`. The clients' requests wait while the topics are replaced, so that none of them finds a
+ * topic missing, or creates it. A group whose consumers are still connected keeps its members. Its
+ * offsets go with the topics.
+ */
+import { findGroup, listGroups } from '../../client/admin/index.ts'
+import { configResourceTypes } from '../../metadata/index.ts'
+import type { TopicOptions } from '../api/cluster.ts'
+import { TestClusterError } from '../errors.ts'
+import { deleteGroup, deleteTopics } from '../observe/admin.ts'
+import { GroupHandle } from '../observe/group.ts'
+import type { LocalCluster } from './local-cluster.ts'
+
+/** Long enough for the requests that are on their way to a broker. */
+const ARRIVAL_MS = 100
+/** A member that does not fetch for this long is taken to have paused its partitions. */
+const RETURN_MS_MAX = 10_000
+
+export async function resetCluster(
+  local: LocalCluster,
+  initial: ReadonlyMap<string, TopicOptions>,
+): Promise<void> {
+  const { gateway, stage, nodes } = local
+  await local.heal()
+  await gateway.noticeClosedSockets()
+  try {
+    const living = await gateway.holdingRequests(async () => {
+      await stage.runFor(ARRIVAL_MS)
+      const groups = gateway.beginReset([...(nodes.image?.topics ?? [])])
+      const read = await deleteAll(local, groups)
+      await deleteGroupSettings(local)
+      await local.topics.createAgain(initial, read)
+      gateway.members.forgetFetches()
+      return groups
+    })
+    await Promise.all([...living].map((id) => untilReading(local, id)))
+  } finally {
+    gateway.survivors.end()
+  }
+  gateway.requests.clear()
+  stage.story.restart()
+}
+
+/** Spares the living groups. Returns the number of partitions of each topic that they read. */
+function deleteAll(local: LocalCluster, living: ReadonlySet<string>): Promise<Map<string, number>> {
+  return local.administer(async (client) => {
+    const read = new Set<string | null>()
+    for (const { group: id } of await listGroups(client)) {
+      const group = await findGroup(client, id)
+      if (group === null) continue
+      if (!living.has(id)) await deleteGroup(client, group)
+      else
+        for (const { topics, partitions } of group.members)
+          for (const topic of [...topics, ...partitions.map((it) => it.topic)]) read.add(topic)
+    }
+    const topics = (await client.metadata(null)).topics.filter(({ isInternal }) => !isInternal)
+    await deleteTopics(
+      client,
+      topics.map(({ topicId }) => topicId),
+    )
+    return new Map(
+      topics
+        .filter(({ name }) => read.has(name))
+        .map((it) => [it.name ?? '', it.partitions.length]),
+    )
+  })
+}
+
+/** A group's settings outlive it. */
+async function deleteGroupSettings(local: LocalCluster): Promise<void> {
+  for (const { resource, values } of local.nodes.image?.configs.resources() ?? []) {
+    if (resource.type !== configResourceTypes.GROUP) continue
+    await local.configureGroup(resource.name, new Map([...values.keys()].map((it) => [it, null])))
+  }
+}
+
+/** A consumer that starts at the end of a log would miss what the next test writes before this. */
+async function untilReading(local: LocalCluster, groupId: string): Promise<void> {
+  try {
+    await new GroupHandle(local, groupId, RETURN_MS_MAX).stable()
+  } catch (error) {
+    if (!(error instanceof TestClusterError) || error.code !== 'TIMED_OUT') throw error
+    console.warn(`reset() goes on, but a consumer may miss the next records. ${error.message}`)
+  }
+}
