@@ -1,9 +1,17 @@
 /** Chooses how to show a key or value. The automatic order is: registry frame, JSON, text, hex. */
 import { read } from '../state/calls.ts'
-import { spellingsOf, unescapeJson } from '../state/contract.ts'
 import type { Bytes, Message, Schema } from '../state/contract.ts'
 import { session } from '../state/live.ts'
-import { fromBase64, isJson, readFrame, SCHEMA_NAMES, toHex, toText, writeFrame } from './bytes.ts'
+import {
+  fromBase64,
+  isJson,
+  readFrame,
+  SCHEMA_NAMES,
+  toHex,
+  toText,
+  unescapeJson,
+  writeFrame,
+} from './bytes.ts'
 import { runJob } from './worker-client.ts'
 
 export interface Decoding {
@@ -25,7 +33,7 @@ export const AUTOMATIC: Decoding = { format: '', schemaText: '' }
 const RETRY_MS = 10_000
 const schemas = new Map<number | string, Promise<Schema>>()
 
-function schemaById(id: number | string): Promise<Schema> {
+export function schemaById(id: number | string): Promise<Schema> {
   if (!session.value?.hasRegistry) {
     return Promise.reject(
       new Error(`schema ${id} is needed, but console.schema.registry.url is not set`),
@@ -82,20 +90,6 @@ export async function decodeBySchema(
   } catch (error) {
     return { ...decodePlain(field), problem: `Not decoded: ${(error as Error).message}` }
   }
-}
-
-/** Whether a schema shows the text in the key or the value. Null if not, and one of them could not be decoded. */
-export async function showsText(
-  message: Message,
-  decoding: Decoding,
-  search: string,
-): Promise<boolean | null> {
-  const parts = [
-    await decodeBySchema(message, 'key', AUTOMATIC),
-    await decodeBySchema(message, 'value', decoding),
-  ]
-  if (spellingsOf(search).some((it) => parts.some((part) => part?.text.includes(it)))) return true
-  return parts.some((part) => part?.problem) ? null : false
 }
 
 /** JSON text as a registry frame. With a JSON Schema, only the syntax is checked. */

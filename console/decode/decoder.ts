@@ -1,15 +1,22 @@
 /** The entry of the web worker that runs Avro and Protobuf. Each library loads when it is first needed. */
 import { compile } from '../../src/client/decoding/codecs/index.ts'
-import type { Codec } from '../../src/client/decoding/index.ts'
+import type { Codec, Schema } from '../../src/client/decoding/index.ts'
 import type { Job, Reply } from './job.ts'
+import { search } from './search.ts'
 
 const codecs = new Map<string, Codec>()
 
+async function codecOf(schema: Schema): Promise<Codec> {
+  const key = JSON.stringify(schema)
+  const codec = codecs.get(key) ?? (await compile(schema))
+  codecs.set(key, codec)
+  return codec
+}
+
 async function run(job: Job): Promise<Reply> {
   try {
-    const key = JSON.stringify(job.schema)
-    const codec = codecs.get(key) ?? (await compile(job.schema))
-    codecs.set(key, codec)
+    if ('candidates' in job) return { result: await search(job, codecOf) }
+    const codec = await codecOf(job.schema)
     return {
       result: 'json' in job ? codec.encode(job.json, true) : codec.decode(job.bytes, job.isFramed),
     }

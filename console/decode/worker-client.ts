@@ -2,7 +2,7 @@
  * Runs jobs in the decoder worker, which answers them in order. A job that takes too long ends the
  * worker, so no message can freeze the page.
  */
-import type { Job, Reply } from './job.ts'
+import type { Job, Reply, Result } from './job.ts'
 
 /** The worker's file name, which the bundler fills in. */
 declare const DECODER_FILE: string
@@ -14,7 +14,7 @@ const waiting: Array<{ readonly job: Job; readonly resolve: (reply: Reply) => vo
 let worker: Worker | null = null
 let timer: number | undefined
 
-export async function runJob(job: Job): Promise<string | Uint8Array> {
+export async function runJob(job: Job): Promise<Result> {
   const { promise, resolve } = Promise.withResolvers<Reply>()
   if (waiting.push({ job, resolve }) === 1) watchFirst()
   send(job)

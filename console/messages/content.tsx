@@ -2,7 +2,6 @@
 import { useEffect, useMemo, useState } from 'preact/hooks'
 import { decodeBySchema, decodePlain } from '../decode/decode.ts'
 import type { Decoded, Decoding } from '../decode/decode.ts'
-import { spellingsOf } from '../state/contract.ts'
 import type { Message } from '../state/contract.ts'
 import { visible } from '../state/format.ts'
 
@@ -10,7 +9,8 @@ export interface ContentProps {
   message: Message
   part: 'key' | 'value'
   decoding: Decoding
-  search: string
+  /** What to mark. Its one group is the whole match. */
+  search: RegExp | null
 }
 
 const EXCERPT_CHARS = 160
@@ -45,7 +45,7 @@ export function Absent({ message, part }: ContentProps) {
 export function Excerpt(props: ContentProps) {
   const text = useDecoded(props)?.text
   if (!text) return <Absent {...props} />
-  const start = Math.max(0, text.indexOf(spellingIn(text, props.search)) - CONTEXT_CHARS)
+  const start = Math.max(0, (props.search ? text.search(props.search) : 0) - CONTEXT_CHARS)
   const end = start + EXCERPT_CHARS
   return (
     <>
@@ -56,22 +56,9 @@ export function Excerpt(props: ContentProps) {
   )
 }
 
-function spellingIn(text: string, search: string): string {
-  return spellingsOf(search).find((it) => text.includes(it)) ?? search
-}
-
-export function Highlighted({ text, search: given }: { text: string; search: string }) {
-  const search = spellingIn(text, given)
-  const pieces = search === '' ? [text] : text.split(search)
-  if (pieces.length > MARKS_MAX) pieces.push(pieces.splice(MARKS_MAX).join(search))
-  return (
-    <>
-      {pieces.map((piece, index) => (
-        <>
-          {index > 0 && <mark>{visible(search)}</mark>}
-          {visible(piece)}
-        </>
-      ))}
-    </>
-  )
+export function Highlighted({ text, search }: Pick<ContentProps, 'search'> & { text: string }) {
+  // Every second piece is a match.
+  const pieces = search ? text.split(search) : [text]
+  if (pieces.length > 2 * MARKS_MAX) pieces.push(pieces.splice(2 * MARKS_MAX).join(''))
+  return <>{pieces.map((it, index) => (index % 2 ? <mark>{visible(it)}</mark> : visible(it)))}</>
 }

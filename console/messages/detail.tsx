@@ -14,6 +14,7 @@ import { number, size, visible } from '../state/format.ts'
 import { href, setParams } from '../state/route.ts'
 import { Absent, Highlighted, useDecoded } from './content.tsx'
 import type { ContentProps } from './content.tsx'
+import { download } from './export.tsx'
 import { TransactionNote } from './transaction.tsx'
 
 const HEADER_BYTES_MAX = 3_000
@@ -41,7 +42,7 @@ export function Detail({
   topic: string
   id: string
   decoding: Decoding
-  search: string
+  search: RegExp | null
 }) {
   const { result: message, error } = useMessage(topic, id)
   const heading = useRef<HTMLHeadingElement>(null)
@@ -132,7 +133,10 @@ function Part(props: ContentProps) {
           {decoded?.format}, {size(field.size)}
           {field.size > SHOWN_BYTES_MAX && `, the first ${size(SHOWN_BYTES_MAX)} shown`}.
         </span>{' '}
-        <button class="link" onClick={() => download(field, `${idOf(message)}.${part}.bin`)}>
+        <button
+          class="link"
+          onClick={() => download([fromBase64(field.base64)], `${idOf(message)}.${part}.bin`)}
+        >
           Download {part}
         </button>
       </p>
@@ -146,14 +150,4 @@ function Part(props: ContentProps) {
       </pre>
     </>
   )
-}
-
-function download({ base64 }: Bytes, name: string): void {
-  const link = document.createElement('a')
-  link.href = URL.createObjectURL(
-    new Blob([fromBase64(base64)], { type: 'application/octet-stream' }),
-  )
-  link.download = name
-  link.click()
-  URL.revokeObjectURL(link.href)
 }

@@ -1,6 +1,8 @@
 /** Browse, search and follow the messages of a topic. */
 import { useEffect, useMemo } from 'preact/hooks'
-import { AUTOMATIC, showsText } from '../decode/decode.ts'
+import { finderOf, whyImpossible } from '../../src/client/search/index.ts'
+import type { Filter } from '../../src/client/search/index.ts'
+import { AUTOMATIC } from '../decode/decode.ts'
 import type { Decoding } from '../decode/decode.ts'
 import { ParamInput, Search, Select } from '../parts/controls.tsx'
 import { PositionInput, usePosition } from '../parts/position.tsx'
@@ -13,8 +15,10 @@ import { count, number, size } from '../state/format.ts'
 import { session, useLive } from '../state/live.ts'
 import { setParams, useNumberParam, useParam } from '../state/route.ts'
 import { useRemembered, useStore } from '../state/store.ts'
+import { Conditions, useFilter } from './conditions.tsx'
 import { Excerpt } from './content.tsx'
 import { Detail, idOf } from './detail.tsx'
+import { judge } from './judge.ts'
 import { LeaderNews, Progress } from './progress.tsx'
 import { Reader } from './reader.ts'
 import { TransactionMark } from './transaction.tsx'
@@ -46,6 +50,8 @@ function Browser({ topic }: OfTopic) {
   const format = useParam('format') || remembered
   const decoding = useMemo(() => ({ format, schemaText }), [format, schemaText])
   const isFollowing = useParam('follow') !== ''
+  const filter = useFilter()
+  const impossible = whyImpossible(filter)
   const choose = (next: string): void => {
     remember(next)
     setParams({ format: next })
@@ -66,6 +72,7 @@ function Browser({ topic }: OfTopic) {
           Follow
         </button>
       </div>
+      <Conditions />
       {(format === 'AVRO' || format === 'PROTOBUF') && (
         <label>
           <span class="soft">
@@ -78,28 +85,35 @@ function Browser({ topic }: OfTopic) {
           />
         </label>
       )}
-      <Results topic={topic} decoding={decoding} isFollowing={isFollowing} />
+      <Problem text={impossible} />
+      {!impossible && (
+        <Results topic={topic} filter={filter} decoding={decoding} isFollowing={isFollowing} />
+      )}
     </>
   )
 }
 
 function Results({
   topic,
+  filter,
   decoding,
   isFollowing,
-}: OfTopic & { decoding: Decoding; isFollowing: boolean }) {
+}: OfTopic & { filter: Filter; decoding: Decoding; isFollowing: boolean }) {
   const query = {
     topic,
     partition: useNumberParam('partition'),
     from: usePosition(),
-    search: useParam('q'),
+    search: filter.text ?? '',
+    filter,
     format: decoding.format,
     hasRegistry: session.value?.hasRegistry,
   }
-  const { partition, search } = query
+  const { partition } = query
+  const marked = filter.text ?? filter.fields?.[0]?.value
+  const search = marked ? finderOf(marked, filter.ignoresCase) : null
   const open = useParam('open')
   const reader = useMemo(
-    () => new Reader(query, { read, matches: (it) => showsText(it, decoding, search) }),
+    () => new Reader(query, { read, judge: (it) => judge(it, filter, decoding) }),
     [JSON.stringify(query), decoding],
   )
   const reading = useStore(reader.state)
@@ -120,7 +134,7 @@ function Results({
       <div>
         <Problem text={reading.problem ?? error} />
         <LeaderNews ends={ends} />
-        <Progress reader={reader} reading={reading} ends={ends} search={search} />
+        <Progress topic={topic} reader={reader} reading={reading} ends={ends} filter={filter} />
         <Table
           label="Messages"
           rows={reader.isNewestFirst ? sorted.toReversed() : sorted}

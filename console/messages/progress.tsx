@@ -1,27 +1,37 @@
 /** Tells what the message browser has read, what is left, and what happened to the leaders meanwhile. */
 import { useEffect, useRef, useState } from 'preact/hooks'
+import { doubtsOf, hasConditions } from '../../src/client/search/index.ts'
+import type { Filter } from '../../src/client/search/index.ts'
 import { Mark } from '../parts/text.tsx'
 import type { PartitionEnds } from '../state/contract.ts'
 import { count, duration, number } from '../state/format.ts'
+import { Export } from './export.tsx'
 import type { Reader, Reading } from './reader.ts'
 
 interface Props {
+  topic: string
   reader: Reader
   reading: Reading
   ends: readonly PartitionEnds[]
-  search: string
+  filter: Filter
 }
 
-export function Progress({ reader, reading, ends, search }: Props) {
-  const { messages, dropped, scanned, left, unsettled, undecoded, offsetsPerMs, isBusy, problem } =
-    reading
+export function Progress({ topic, reader, reading, ends, filter }: Props) {
+  const { messages, dropped, scanned, left, unsettled, offsetsPerMs, isBusy, problem } = reading
+  const isSearch = hasConditions(filter)
   const behind = reader.behind(ends)
   const uncommitted = ends.reduce((sum, it) => sum + it.uncommitted, 0)
-  const action = `${search ? 'Search' : 'Show'} ${reader.isNewestFirst ? 'older' : 'newer'} ones`
-  const found = `${number(messages.length + dropped)} found with "${search}" in ${count(scanned, 'record')}. `
+  const action = `${isSearch ? 'Search' : 'Show'} ${reader.isNewestFirst ? 'older' : 'newer'} ones`
+  const text = filter.text ? ` with "${filter.text}"` : ''
+  const found = `${number(messages.length + dropped)} found${text} in ${count(scanned, 'record')}. `
   return (
     <p class="soft wide" aria-busy={isBusy}>
-      {search ? found : `${count(scanned, 'record')} read. `}
+      {isSearch ? found : `${count(scanned, 'record')} read. `}
+      {doubtsOf(reading.undecoded, isBusy ? {} : reading.paths).map((doubt) => (
+        <>
+          <Mark tone="warn">{doubt}.</Mark>{' '}
+        </>
+      ))}
       {dropped > 0 && `The list keeps the last ${messages.length}. `}
       {behind > 0 && `Up to ${number(behind)} arrived since. `}
       {left > 0 && `Up to ${number(left)} not read yet. `}
@@ -29,21 +39,29 @@ export function Progress({ reader, reading, ends, search }: Props) {
         unsettled > 0 &&
         messages.length > 0 &&
         `The list may lack records of ${count(unsettled, 'partition')}. `}
-      {undecoded > 0 &&
-        `${count(undecoded, 'record')} could not be decoded: only the bytes were searched. `}
       {isBusy &&
-        search &&
+        isSearch &&
         offsetsPerMs > 0 &&
         `Reading all takes about ${duration(left / offsetsPerMs)}. `}
-      {(isBusy || left > 0 || problem) && (
-        <button class="link" onClick={() => (isBusy ? reader.stop() : void reader.more())}>
-          {isBusy ? 'Stop' : problem ? 'Try again' : action}
-        </button>
-      )}{' '}
       {!isBusy &&
         !problem &&
         scanned + left + behind === 0 &&
-        'There is nothing here yet. Produce a record, or follow the topic.'}
+        (filter.sinceMs === undefined
+          ? 'There is nothing here yet. Produce a record, or follow the topic.'
+          : 'All records are older than that.')}
+      <span class="links">
+        {(isBusy || left > 0 || problem) && (
+          <button class="link" onClick={() => (isBusy ? reader.stop() : void reader.more())}>
+            {isBusy ? 'Stop' : problem ? 'Try again' : action}
+          </button>
+        )}
+        {isSearch && !isBusy && left > 0 && (
+          <button class="link" onClick={() => void reader.more(true)}>
+            Search all
+          </button>
+        )}
+        {!isBusy && messages.length > 0 && <Export topic={topic} offsets={reader.offsets} />}
+      </span>
       {uncommitted > 0 && <br />}
       {uncommitted > 0 &&
         `${count(uncommitted, 'newer record is', 'newer records are')} not committed yet: no consumer sees them.`}

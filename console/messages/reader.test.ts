@@ -3,14 +3,14 @@ import fc from 'fast-check'
 import { expect, it } from 'vitest'
 import { scanRanges } from '../../src/console/messages/scan.ts'
 import type { ScanSource } from '../../src/console/messages/scan.ts'
-import type { ScanQuery } from '../state/contract.ts'
+import type { Message, ScanQuery } from '../state/contract.ts'
 import { Reader } from './reader.ts'
-import type { ReaderQuery, ReaderSource } from './reader.ts'
+import type { ReaderQuery } from './reader.ts'
 
 interface Options extends Partial<ReaderQuery> {
   readonly isHurried?: boolean
   readonly failing?: ReadonlySet<number>
-  readonly matches?: ReaderSource['matches']
+  readonly matches?: (candidate: Message) => boolean | null
 }
 
 /** @param topic the timestamps of each partition's records */
@@ -30,7 +30,11 @@ function readerOf(topic: number[][], { isHurried, failing, matches, ...query }: 
     name === 'ranges' ? Promise.resolve(ranges) : scanRanges(source, request as ScanQuery)
   return new Reader(
     { topic: 't', partition: null, from: { kind: 'end' }, search: '', ...query },
-    { read, matches: matches ?? (() => Promise.resolve(true)) },
+    {
+      read,
+      judge: (all) =>
+        Promise.resolve({ verdicts: all.map(matches ?? (() => true)), paths: {}, clues: {} }),
+    },
   )
 }
 
@@ -96,7 +100,7 @@ it('keeps the candidates that match when decoded, and counts those that cannot b
   const reader = readerOf([upTo(3_000)], {
     search: 'PAID',
     format: 'AVRO',
-    matches: ({ offset }) => Promise.resolve(offset < 3 ? null : offset % 1_000 === 7),
+    matches: ({ offset }) => (offset < 3 ? null : offset % 1_000 === 7),
   })
   await reader.more()
   expect(listed(reader, 'offset')).toEqual([7, 1_007, 2_007])
@@ -113,4 +117,13 @@ it('drops the oldest messages while it follows', async () => {
   ])
   expect(listed(reader, 'offset')).toEqual(upTo(600).slice(100))
   expect(reader.state.value).toMatchObject({ scanned: 600, dropped: 100 })
+})
+
+it('finds all of a range of time in any order of timestamps, and keeps more offsets than it lists', async () => {
+  const times = upTo(3_000).map((it) => (it * 7) % 10)
+  const reader = readerOf([times, times], { filter: { sinceMs: 3, untilMs: 5 } })
+  await reader.more(true)
+  const wanted = upTo(3_000).filter((it) => times[it] === 3 || times[it] === 4)
+  expect([0, 1].map((it) => reader.offsets.get(it)?.toSorted(ascending))).toEqual([wanted, wanted])
+  expect(reader.state.value).toMatchObject({ scanned: 6_000, left: 0, dropped: 700 })
 })

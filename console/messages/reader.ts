@@ -2,6 +2,9 @@
  * Holds the reading position in a topic, and the messages found so far. A position moves only
  * together with the messages of the same answer. So a failed request loses and repeats nothing.
  */
+import { joinPaths } from '../../src/client/search/index.ts'
+import type { PathsSeen } from '../../src/client/search/index.ts'
+import type { Judged } from '../decode/job.ts'
 import type { read } from '../state/calls.ts'
 import type {
   Message,
@@ -18,7 +21,7 @@ import type { Page } from './merge.ts'
 
 export interface ReaderQuery extends Pick<
   ScanQuery,
-  'topic' | 'search' | 'format' | 'hasRegistry'
+  'topic' | 'search' | 'filter' | 'format' | 'hasRegistry'
 > {
   readonly partition: number | null
   readonly from: Position
@@ -26,8 +29,8 @@ export interface ReaderQuery extends Pick<
 
 export interface ReaderSource {
   readonly read: typeof read
-  /** Decodes a candidate, and tells whether it matches the search. Null if it cannot be decoded. */
-  matches(candidate: Message): Promise<boolean | null>
+  /** Decodes candidates, and tells which of them match. */
+  judge(candidates: Message[]): Promise<Judged>
 }
 
 export interface Reading {
@@ -37,8 +40,9 @@ export interface Reading {
   readonly left: number
   /** Partitions that may have messages which belong between those in the list. */
   readonly unsettled: number
-  /** Records of which only the bytes were searched, because their schema did not decode them. */
+  /** Records that may match, but could not be decoded. */
   readonly undecoded: number
+  readonly paths: PathsSeen
   /** Messages that were removed from the list to keep the page fast. */
   readonly dropped: number
   readonly offsetsPerMs: number
@@ -48,8 +52,11 @@ export interface Reading {
 
 const PAGE_MESSAGES = 50
 const KEPT_MAX = 500
-/** Most candidates turn out not to match, so a scan fetches many at once. */
-const CANDIDATES_PER_SCAN = 1_000
+/** While all is searched, or most candidates turn out not to match, a scan fetches more at once. */
+const LARGE_LIMIT = 250
+const MANY_MISSES = 100
+/** Following can find records without end, and an export needs the offset of each. */
+const EXPORTED_MAX = 1_000_000
 /** A scan shares its limit among its partitions, and a small share wastes most of a fetch. */
 const PARTITIONS_PER_SCAN = 10
 const RETRY_MS = 500
@@ -61,12 +68,15 @@ export class Reader {
     left: 0,
     unsettled: 0,
     undecoded: 0,
+    paths: {},
     dropped: 0,
     offsetsPerMs: 0,
     isBusy: true,
     problem: null,
   })
   readonly isNewestFirst: boolean
+  /** By partition, the offsets of the first {@link EXPORTED_MAX} messages that were listed. */
+  readonly offsets = new Map<number, number[]>()
   readonly #query: ReaderQuery
   readonly #source: ReaderSource
   /** What existed at the start and was not read yet. Null before the first answer. */
@@ -81,7 +91,10 @@ export class Reader {
   #scanned = 0
   #undecoded = 0
   #offsetsPerMs = 0
-  #hasCandidates = false
+  #paths: PathsSeen = {}
+  #clues: ScanQuery['clues'] = {}
+  /** How many candidates of the last scan did not match. */
+  #misses = 0
   /** For each partition, the offset at which following continues. */
   readonly #tail = new Map<number, number>()
   #ends: readonly PartitionEnds[] = []
@@ -94,15 +107,18 @@ export class Reader {
     this.isNewestFirst = query.from.kind === 'end'
   }
 
-  /** Reads on until it has the next page of messages, has reached the end, or is stopped. */
-  async more(): Promise<void> {
+  /** Reads on until it has the next page of messages (or all), has reached the end, or is stopped. */
+  async more(wantsAll = false): Promise<void> {
     this.stop()
     this.#search = new AbortController()
     const { signal } = this.#search
     this.#update({ isBusy: true, problem: null })
     try {
       this.#backlog ??= await this.#begin(signal)
-      await this.#fillPage(signal)
+      do {
+        await this.#fillPage(wantsAll ? LARGE_LIMIT : PAGE_MESSAGES, signal)
+        this.#finishPage()
+      } while (wantsAll && this.#left() > 0 && this.state.value.problem === null)
     } catch (error) {
       if (!signal.aborted) this.#update({ problem: (error as Error).message })
     }
@@ -142,24 +158,32 @@ export class Reader {
   }
 
   async #begin(signal: AbortSignal): Promise<Range[]> {
-    const from: Position = this.isNewestFirst ? { kind: 'start' } : this.#query.from
-    const ranges = await this.#source.read('ranges', { ...this.#query, from }, signal)
+    const { topic, partition: only, filter, from: chosen } = this.#query
+    // The time index finds the first record that is late enough. Any record behind it may be
+    // earlier again, so a range of time never ends a scan.
+    const oldest: Position =
+      filter?.sinceMs === undefined
+        ? { kind: 'start' }
+        : { kind: 'time', timestampMs: filter.sinceMs }
+    const from = chosen.kind === 'end' || chosen.kind === 'start' ? oldest : chosen
+    const ranges = await this.#source.read('ranges', { topic, partition: only, from }, signal)
     for (const { partition, to } of ranges) this.#tail.set(partition, to)
     return ranges.filter((it) => it.from < it.to)
   }
 
   /** A partition that fails is left for the next try, and does not hold up the others. */
-  async #fillPage(signal: AbortSignal): Promise<void> {
+  async #fillPage(size: number, signal: AbortSignal): Promise<void> {
     const failed = new Set<number>()
     for (;;) {
       const backlog = this.#backlog ?? []
-      this.#page = nextPage(this.#found, backlog, PAGE_MESSAGES, this.isNewestFirst)
+      this.#page = nextPage(this.#found, backlog, size, this.isNewestFirst)
       this.#update({})
       const open = this.#page.unsettled.filter(({ partition }) => !failed.has(partition))
       if (open.length === 0) return
       const unread = open.filter(({ reachedMs }) => reachedMs === undefined)
-      const turn = new Set(unread.length > 0 ? unread : open.slice(0, PARTITIONS_PER_SCAN))
-      const limit = this.#hasCandidates ? CANDIDATES_PER_SCAN : PAGE_MESSAGES
+      const [partitions, limit] =
+        this.#misses >= MANY_MISSES ? [1, LARGE_LIMIT] : [PARTITIONS_PER_SCAN, size]
+      const turn = new Set(unread.length > 0 ? unread : open.slice(0, partitions))
       const scan = await this.#scan([...turn], this.isNewestFirst, limit, signal)
       this.#backlog = [...backlog.filter((it) => !turn.has(it)), ...scan.rest]
       this.#found.push(...scan.messages)
@@ -176,7 +200,10 @@ export class Reader {
   }
 
   #list(messages: readonly Message[]): void {
-    this.#listedEver += messages.length
+    for (const { partition, offset } of messages) {
+      if (this.#listedEver++ >= EXPORTED_MAX) continue
+      if (!this.offsets.get(partition)?.push(offset)) this.offsets.set(partition, [offset])
+    }
     this.#listed = [...this.#listed, ...messages]
   }
 
@@ -205,18 +232,25 @@ export class Reader {
   ): Promise<Scan> {
     const direction = isBackward ? 'backward' : 'forward'
     const startedMs = performance.now()
-    const query = { ...this.#query, ranges, direction, limit } as const
+    const query = { ...this.#query, clues: this.#clues, ranges, direction, limit } as const
     const scan = await this.#source.read('scan', query, signal)
-    const verdicts = await Promise.all(
-      scan.messages.map(async (it) => !it.isCandidate || this.#source.matches(it)),
-    )
+    const candidates = scan.messages.filter((it) => it.isCandidate)
+    const { verdicts, paths, clues } = await this.#source.judge(candidates)
     signal?.throwIfAborted()
-    const messages = scan.messages.filter((_, index) => verdicts[index])
-    this.#hasCandidates = messages.length < scan.messages.length
+    let next = 0
+    const messages = scan.messages.filter((it) => !it.isCandidate || verdicts[next++])
+    this.#misses = scan.messages.length - messages.length
+    this.#clues = { ...this.#clues, ...clues }
+    this.#paths = joinPaths(this.#paths, scan.paths, paths)
     this.#scanned += scan.scanned
-    this.#undecoded += verdicts.filter((it) => it === null).length
+    this.#undecoded += scan.undecoded + verdicts.filter((it) => it === null).length
     this.#offsetsPerMs = (sizeOf(ranges) - sizeOf(scan.rest)) / (performance.now() - startedMs)
     return { ...scan, messages }
+  }
+
+  /** Offsets that were not read, and messages that wait for a later page. */
+  #left(): number {
+    return sizeOf(this.#backlog ?? []) + this.#found.length - this.#page.messages.length
   }
 
   #update(change: Partial<Reading>): void {
@@ -229,9 +263,10 @@ export class Reader {
       ...this.state.value,
       messages: [...this.#listed, ...page],
       scanned: this.#scanned - waiting,
-      left: sizeOf(this.#backlog ?? []) + waiting,
+      left: this.#left(),
       unsettled: this.#page.unsettled.length,
       undecoded: this.#undecoded,
+      paths: this.#paths,
       offsetsPerMs: this.#offsetsPerMs,
       dropped: this.#listedEver - this.#listed.length,
       ...change,

@@ -1,4 +1,5 @@
 /** Choosing a place in a log. The parameters `from` and `at` of the address hold it. */
+import { useLayoutEffect, useRef } from 'preact/hooks'
 import type { Position } from '../state/contract.ts'
 import { setParams, useChoiceParam, useNumberParam } from '../state/route.ts'
 import { Field, ParamInput, Select } from './controls.tsx'
@@ -38,23 +39,37 @@ export function PositionInput({
       {position.kind === 'offset' && (
         <ParamInput name="at" type="number" label="Offset" placeholder="0" />
       )}
-      {position.kind === 'time' && <TimeInput ms={position.timestampMs} />}
+      {position.kind === 'time' && <TimeInput name="at" label="Local time" />}
     </>
   )
 }
 
+interface TimeProps {
+  name: string
+  label: string
+  /** An empty field removes the parameter. */
+  isOptional?: boolean
+}
+
 /** The address holds milliseconds since 1970, so a link means the same in every time zone. */
-function TimeInput({ ms }: { ms: number }) {
+export function TimeInput({ name, label, isOptional }: TimeProps) {
+  const ms = useNumberParam(name)
+  const input = useRef<HTMLInputElement>(null)
+  // A time that is half typed has no value, so the address must not overwrite it.
+  useLayoutEffect(() => {
+    if (input.current === null || input.current === document.activeElement) return
+    input.current.value = ms === null ? '' : new Date(ms).toLocaleString('sv').replace(' ', 'T')
+  }, [ms])
   const take = (text: string): void => {
     const at = new Date(text).getTime()
-    if (at >= 0) setParams({ at })
+    if (at >= 0 || isOptional) setParams({ [name]: at >= 0 ? at : null })
   }
   return (
-    <Field label="Local time">
+    <Field label={label}>
       <input
+        ref={input}
         type="datetime-local"
         step={1}
-        defaultValue={new Date(ms).toLocaleString('sv').replace(' ', 'T')}
         onChange={(event) => take(event.currentTarget.value)}
       />
     </Field>

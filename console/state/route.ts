@@ -34,8 +34,12 @@ export function usePage(): string {
   return parse(useStore(hash)).page
 }
 
+export function useParams(): URLSearchParams {
+  return parse(useStore(hash)).params
+}
+
 export function useParam(name: string): string {
-  return parse(useStore(hash)).params.get(name) ?? ''
+  return useParams().get(name) ?? ''
 }
 
 /** Null unless the parameter is a whole number. */

@@ -49,3 +49,21 @@ export class Progress {
     this.#bar?.stop()
   }
 }
+
+/**
+ * A short line on stderr of a terminal. Unlike the bar, it can share the terminal with other output,
+ * because it leaves the cursor at the beginning of its line.
+ */
+export class StatusLine {
+  #shownMs = 0
+
+  show(text: () => string): void {
+    if (!process.stderr.isTTY || Date.now() - this.#shownMs < 1_000 / REFRESH_PER_SECOND) return
+    this.#shownMs = Date.now()
+    process.stderr.write(`${text().slice(0, (process.stderr.columns || 80) - 1)}\u001b[K\r`)
+  }
+
+  clear(): void {
+    if (process.stderr.isTTY) process.stderr.write('\u001b[K')
+  }
+}

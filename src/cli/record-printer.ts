@@ -1,7 +1,7 @@
 /** Prints consumed records, up to a maximum count. What a `RecordDecoder` has decoded is printed decoded. */
 import type { FetchedBatch } from '../client/consumer/index.ts'
 import { toJsonLine } from '../client/decoding/index.ts'
-import type { DecodedRecord } from '../client/decoding/index.ts'
+import type { DecodedRecord, RecordDecoder } from '../client/decoding/index.ts'
 import type { ConsumedRecord, RecordSource } from '../client/index.ts'
 import { UsageError } from './failure.ts'
 import { harmless, writeRecords } from './output.ts'
@@ -19,6 +19,7 @@ const TEXT_FORMAT = '%s\\n'
 export class RecordPrinter {
   readonly #write: WriteRecord
   readonly #out = new ByteBuilder()
+  readonly #decoder: RecordDecoder | null
   #left: number
 
   /**
@@ -26,9 +27,20 @@ export class RecordPrinter {
    * @param nullText stands for a key or value that is null
    * @throws UsageError
    */
-  constructor(format: string, nullText: string, countMax: number) {
+  constructor(
+    format: string,
+    nullText: string,
+    countMax: number,
+    decoder: RecordDecoder | null = null,
+  ) {
+    this.#decoder = decoder
     this.#write = writerFor(format, nullText, process.stdout.isTTY)
     this.#left = countMax
+  }
+
+  /** How many more records {@link print} takes. */
+  get left(): number {
+    return this.#left
   }
 
   /**
@@ -47,8 +59,9 @@ export class RecordPrinter {
   }
 
   /** Prints without regard to the count. Resolves when they are written; false if stdout is closed. */
-  printAll(source: RecordSource, records: readonly ConsumedRecord[]): Promise<boolean> {
-    for (const record of records) this.#write(this.#out, source, record)
+  async printAll(source: RecordSource, records: readonly ConsumedRecord[]): Promise<boolean> {
+    const shown = this.#decoder === null ? records : await this.#decoder.decode(source, records)
+    for (const record of shown) this.#write(this.#out, source, record)
     return writeRecords(this.#out.take())
   }
 }

@@ -7,6 +7,7 @@ import type { AddressInfo } from 'node:net'
 import type { Transaction } from 'kafkajs'
 import { soon } from './checks.ts'
 import type { Checks } from './checks.ts'
+import { SHOP_ROUTES } from './shop.ts'
 
 const MARKUP = '<img src=x onerror=alert(1)><script>alert(2)</script>'
 const AVRO =
@@ -30,6 +31,7 @@ const SCHEMAS: Readonly<Record<string, object>> = {
     references: [{ subject: 'b', version: 1 }],
   },
   '/schemas/ids/3': { schema: BILL },
+  ...SHOP_ROUTES,
   '/subjects/b/versions/1': {
     schema: 'syntax = "proto3"; package p; message B { string item = 1; }',
   },
@@ -42,12 +44,12 @@ const AVRO_JSON = '{"id":9007199254740993,"item":{"string":"hi"}}'
 const hex = (digits: string): Buffer => Buffer.from(digits, 'hex')
 
 /** A stand-in for a schema registry. Returns its URL. */
-export async function startRegistry(): Promise<string> {
+export async function startRegistry(port = 0): Promise<string> {
   const server = createServer((request, response) => {
     const schema = SCHEMAS[request.url ?? '']
     response.writeHead(schema ? 200 : 404).end(JSON.stringify(schema ?? {}))
   })
-  await once(server.listen(0, '127.0.0.1').unref(), 'listening')
+  await once(server.listen(port, '127.0.0.1').unref(), 'listening')
   return `http://127.0.0.1:${(server.address() as AddressInfo).port}`
 }
 

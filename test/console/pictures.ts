@@ -109,6 +109,7 @@ async function shootStates(into: string): Promise<void> {
   let sent = 0
   const load = setInterval(() => void site.send('orders', orders((sent += 300), 300)), 300)
   await shootAll(into, 'load').finally(() => clearInterval(load))
+  await shootAll(into, 'search', [['messages?topic=orders&field=item=rope&header=source', '']])
   await shootGroups(into)
   await shootAccess(browser, into)
   if (nodes === '1') return

@@ -13,6 +13,7 @@ import { groupRemedyChecks } from './group-remedies.ts'
 import { groupChecks } from './groups.ts'
 import { nodeChecks, securedNodeChecks } from './nodes.ts'
 import { panelChecks } from './panels.ts'
+import { searchChecks, searchRightsChecks } from './search.ts'
 import { loginChecks, Secured } from './secured.ts'
 import type { SecuredChecks } from './secured.ts'
 import { Site } from './site.ts'
@@ -30,6 +31,7 @@ const checks = {
   ...taskChecks,
   ...topicChecks,
   ...contentChecks,
+  ...searchChecks,
   ...walkChecks,
   ...openAccessChecks,
   ...groupChecks,
@@ -43,6 +45,7 @@ const securedChecks: SecuredChecks = {
   ...securedNodeChecks,
   ...groupRemedyChecks,
   ...securedTopicChecks,
+  ...searchRightsChecks,
 }
 
 async function checkOpenSite(suite: Suite, browser: Browser): Promise<void> {

@@ -36,6 +36,7 @@ const VIEWS = [
   'manage?topic=t7',
   'replicas?topic=t7',
   'messages?topic=t7',
+  'messages?topic=t7&field=id=7',
   'groups',
   'groups?sort=lag',
   'groups?topic=t7',

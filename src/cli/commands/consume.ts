@@ -16,15 +16,27 @@ import {
 } from '../command-kit.ts'
 import type { ClusterOptions } from '../command-kit.ts'
 import { groupTypeOption } from '../group-type.ts'
+import type { ChosenCluster } from '../profile.ts'
 import { Progress } from '../progress.ts'
 import { RecordPrinter } from '../record-printer.ts'
+import { makeDecoder, withDecoding } from '../schemas/decoding.ts'
+import type { DecodingOptions } from '../schemas/decoding.ts'
 import { stopSignal } from '../stop-signal.ts'
 import { OFFSET_HELP, parseOffsetRange } from '../text/offset-spec.ts'
 import { FORMAT_HELP } from '../text/record-format.ts'
 import { checkGroupFlags, consumeInGroup } from './consume/in-group.ts'
 import type { GroupFlags } from './consume/in-group.ts'
+import {
+  filterOf,
+  narrowToTime,
+  offsetsIn,
+  search,
+  SEARCH_HELP,
+  withFilters,
+} from './consume/search.ts'
+import type { SearchFlags } from './consume/search.ts'
 
-interface ConsumeOptions extends ClusterOptions, GroupFlags {
+interface ConsumeOptions extends ClusterOptions, GroupFlags, SearchFlags, DecodingOptions {
   readonly offset: string
   readonly format: string
   readonly null?: true
@@ -32,7 +44,7 @@ interface ConsumeOptions extends ClusterOptions, GroupFlags {
 }
 
 export function register(program: Command): void {
-  withCluster(
+  const command = withCluster(
     program
       .command('consume')
       .description('Read records of topics')
@@ -61,28 +73,35 @@ export function register(program: Command): void {
         .choices(['read_committed', 'read_uncommitted'])
         .default('read_committed'),
     )
+  withDecoding(withFilters(command))
     .addHelpText(
       'after',
       FORMAT_HELP +
+        SEARCH_HELP +
         examples(
           'highwater consume orders',
           'highwater consume orders -o -10 -e                       the last ten of each partition',
           'highwater consume orders -o @2026-01-31T12:00:00Z.. -e    since then',
           'highwater consume orders -o 100..200 -p 0',
           "highwater consume orders -f '%t/%p@%o %k = %s\\n' -c 5",
+          'highwater consume orders --key customer-7 --format json > found.jsonl',
+          'highwater consume orders --field customer.id=7 --since -2d --schema-registry http://registry:8081',
           'highwater consume orders payments -G billing --format json',
           'highwater consume orders -G billing --group-type consumer',
           'highwater consume jobs -G workers --group-type share -c 1   take one job from a queue',
         ),
     )
-    .action((topics: string[], options: ConsumeOptions, command: Command) => {
+    .action((topics: string[], options: ConsumeOptions) => {
       const isGiven = (name: string): boolean => command.getOptionValueSource(name) === 'cli'
-      return useClient(options, (client) => consume(client, [...new Set(topics)], options, isGiven))
+      return useClient(options, (client, cluster) =>
+        consume(client, cluster, [...new Set(topics)], options, isGiven),
+      )
     })
 }
 
 async function consume(
   client: ClusterClient,
+  cluster: ChosenCluster,
   topics: readonly string[],
   options: ConsumeOptions,
   isGiven: (option: string) => boolean,
@@ -90,10 +109,14 @@ async function consume(
   checkGroupFlags(options)
   const range = parseOffsetRange(options.offset, Date.now())
   noteTimes(options.offset, [range.from, range.to])
+  const filter = filterOf(options, Date.now())
+  const isForPeople = process.stdout.isTTY && options.format !== 'json'
+  const decoder = await makeDecoder(options, cluster, isForPeople || filter !== null)
   const printer = new RecordPrinter(
     options.format,
     options.null ? 'NULL' : '',
     options.count ?? Infinity,
+    decoder,
   )
   if (options.count === 0) return
   const common = {
@@ -110,8 +133,12 @@ async function consume(
   const plans = await planPartitions(client, partitions, {
     ...common,
     range,
-    stopsAtEnd: options.exit === true,
+    stopsAtEnd: options.exit === true || (filter !== null && options.follow !== true),
   })
+  if (filter !== null) {
+    const narrowed = await narrowToTime(client, plans, filter)
+    return search(client, narrowed, { ...common, filter, decoder, printer })
+  }
   await withProgress(plans, { ...common, take }, (wrapped) =>
     new FetchLoop(client, plans, wrapped).run(),
   )
@@ -123,10 +150,7 @@ async function withProgress(
   options: FetchLoopOptions,
   run: (options: FetchLoopOptions) => Promise<void>,
 ): Promise<void> {
-  const sizes = plans.map(({ from, to }) => (to === null ? Infinity : Math.max(to - from, 0)))
-  const total = sizes.reduce((sum, size) => sum + size, 0)
-  const known = Number.isFinite(total) ? total : null
-  const progress = await Progress.start('records', known, !process.stdout.isTTY)
+  const progress = await Progress.start('records', offsetsIn(plans), !process.stdout.isTTY)
   try {
     await run({
       ...options,

@@ -48,7 +48,7 @@ export async function openRegistry(
 /** Loads the schema's library. Rejects if the schema is not valid. */
 export async function compileSchema(schema: Schema): Promise<Compiled> {
   const { compile } = await import('../../client/decoding/codecs/index.ts')
-  return { type: schema.type, codec: await compile(schema) }
+  return { type: schema.type, codec: await compile(schema), schema }
 }
 
 /** Rejects with UsageError. */

@@ -40,6 +40,15 @@ export function parseOffsetSpec(text: string, nowMs: number): OffsetSpec {
   return { kind: 'time', timestampMs }
 }
 
+/** A time as in an offset, with or without its `@`. Throws UsageError. */
+export function parseTimeFlag(text: string, nowMs: number): number {
+  const timestampMs = parseTime(`@${text.trim().replace(/^@/, '')}`, nowMs)
+  if (timestampMs !== null) return timestampMs
+  throw new UsageError(
+    `Cannot read the time '${text}': allowed are ISO such as 2026-01-31T12:00+01:00 (UTC without a zone), ms, and -1h (an hour ago)`,
+  )
+}
+
 /** `@ms`, `@ISO date`, `@-1h` and `-1h`. */
 function parseTime(text: string, nowMs: number): number | null {
   const body = text.startsWith('@') ? text.slice(1) : text

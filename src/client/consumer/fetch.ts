@@ -46,6 +46,7 @@ export async function fetchOnce(
   node: NodeConnection,
   positions: readonly FetchPosition[],
   isolation: Isolation,
+  partitionBytesMax = PARTITION_BYTES_MAX,
 ): Promise<Fetched> {
   const answer = await node.send(
     FetchRequest,
@@ -60,7 +61,7 @@ export async function fetchOnce(
         partitions: items.map(({ partition, position }) => ({
           partition,
           fetchOffset: position,
-          partitionMaxBytes: PARTITION_BYTES_MAX,
+          partitionMaxBytes: partitionBytesMax,
         })),
       })),
     },

@@ -1,7 +1,6 @@
 import fc from 'fast-check'
 import { expect, it } from 'vitest'
-import { unescapeJson } from '../../console/contract/text.ts'
-import { fromHex, indentJson, toText } from './bytes.ts'
+import { fromHex, indentJson, toText, unescapeJson } from './bytes.ts'
 
 it('indents JSON as JSON.stringify does', () => {
   fc.assert(

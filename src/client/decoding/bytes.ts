@@ -58,6 +58,18 @@ export function isJson(text: string): boolean {
   }
 }
 
+/**
+ * Replaces the escapes that JSON allows but does not need, such as `\u00fc` and `\/`, with their
+ * characters. Valid JSON stays valid and means the same.
+ */
+export function unescapeJson(json: string): string {
+  return json.replaceAll(/\\ud[89ab]..\\ud[c-f]..|\\u.{4}|\\./gi, (escape) => {
+    if (!/^(\\\/|(\\u[\da-fA-F]{4})+)$/.test(escape)) return escape
+    const char = JSON.parse(`"${escape}"`) as string
+    return JSON.stringify(char) === `"${char}"` ? char : escape
+  })
+}
+
 /** Puts valid JSON on one line, and changes only white space. */
 export function compactJson(json: string): string {
   if (!/[\n\r]/.test(json)) return json

@@ -12,6 +12,8 @@ import type { Codec, DecodedParts, Part, Schema, SchemaId, Shown } from './schem
 export interface Compiled {
   readonly type: Schema['type']
   readonly codec: Codec
+  /** What it was compiled from. A search reads Avro's unions by it. */
+  readonly schema?: Schema
 }
 
 /** How to read a key or value. A schema is the user's own, for framed and for plain data. */
@@ -89,6 +91,36 @@ export class RecordDecoder {
     return result
   }
 
+  /**
+   * For a search, which needs only some parts of some records. Loads their schemas, and returns a
+   * function that decodes one part. That gives null for a part that is shown as it is stored.
+   */
+  async onDemand(
+    { topic, partition }: Pick<Problem, 'topic' | 'partition'>,
+    records: readonly LineRecord[],
+  ): Promise<(record: LineRecord, part: Part) => Shown | null | 'undecoded'> {
+    const { key, value, decoderOf, onProblem } = this.#options
+    const ofTopic = key === 'auto' && value === 'auto' ? await decoderOf(topic) : null
+    if (this.#schemas.size > SCHEMAS_MAX) this.#schemas.clear()
+    for (const record of ofTopic === null ? records : []) {
+      for (const id of this.#missingSchemas(record)) await this.#load(id)
+    }
+    return (record, part) => {
+      try {
+        if (ofTopic) return ofTopic(record)?.[part] ?? null
+        const shown = this.#show(record, part)
+        // Another batch may have cleared the schemas meanwhile.
+        return (
+          shown ?? (this.#options[part] === 'auto' && frameOf(record, part) ? 'undecoded' : null)
+        )
+      } catch (error) {
+        const reason = (error as Error).message
+        onProblem({ topic, partition, offset: record.offset, part, reason })
+        return 'undecoded'
+      }
+    }
+  }
+
   #missingSchemas(record: LineRecord): SchemaId[] {
     const missing = []
     for (const part of PARTS) {
@@ -137,8 +169,8 @@ export class RecordDecoder {
   }
 }
 
-function showBy({ type, codec }: Compiled, bytes: Uint8Array, isFramed: boolean): Shown {
+function showBy({ type, codec, schema }: Compiled, bytes: Uint8Array, isFramed: boolean): Shown {
   const json = codec.decode(bytes, isFramed)
   const text = type === 'JSON' ? compactJson(json) : json
-  return { format: SCHEMA_NAMES[type], text, isJson: true }
+  return { format: SCHEMA_NAMES[type], text, isJson: true, ...(schema && { schema }) }
 }

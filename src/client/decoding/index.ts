@@ -2,11 +2,21 @@
  * Keys and values as people read them. Pure, and free of Node's modules: the console's page imports
  * it too. What needs a library is in `codecs/`, and the internal topics are in `internal/`.
  */
-export { fromBase64, fromHex, indentJson, isJson, toBase64, toHex, toText } from './bytes.ts'
+export {
+  fromBase64,
+  fromHex,
+  indentJson,
+  isJson,
+  toBase64,
+  toHex,
+  toText,
+  unescapeJson,
+} from './bytes.ts'
 export { RecordDecoder } from './decoder.ts'
 export type { Compiled, DecodedRecord, Problem, Reading, TopicDecoder } from './decoder.ts'
 export { frameOf, readFrame, writeFrame } from './frame.ts'
 export { bytesToJson, toJsonLine } from './json-line.ts'
+export type { LineRecord } from './json-line.ts'
 export { encodeNumber, guessNumber, isNumberFormat, NUMBER_FORMATS, showNumber } from './numbers.ts'
 export type { NumberFormat } from './numbers.ts'
 export { SCHEMA_NAMES } from './schema.ts'

@@ -29,6 +29,8 @@ export interface Shown {
   readonly format: string
   readonly text: string
   readonly isJson: boolean
+  /** The schema that has decoded it. */
+  readonly schema?: Schema
 }
 
 /** What was decoded of a record. A part that is missing is shown as it is stored. */

@@ -1,6 +1,7 @@
 /** The calls that the page makes once, by POST. Bytes travel as base64. */
 import type { AccessChanges, AccessQuestions } from './access.ts'
 import type { Schema } from '../../client/decoding/index.ts'
+import type { Clue, Filter, PathsSeen } from '../../client/search/index.ts'
 import type { PlannedSkip, Skip } from './groups.ts'
 import type { NewTopic, PurgeCut, TopicDefaults, TopicPlan, TopicSize } from './topics.ts'
 import type { Acks, Findings, Survival, WalkSettings } from './views.ts'
@@ -28,6 +29,7 @@ export interface MessageCalls {
   ranges: { query: { topic: string; partition: number | null; from: Position }; value: Range[] }
   scan: { query: ScanQuery; value: Scan }
   record: { query: { topic: string; partition: number; offset: number }; value: Message }
+  lines: { query: { topic: string; partition: number; offsets: number[] }; value: Lines }
   schema: { query: { id: number | string }; value: Schema }
 }
 
@@ -89,11 +91,15 @@ export interface ScanQuery {
   direction: 'forward' | 'backward'
   /** Text that the page must show in the key, the value or a header. */
   search: string
+  /** The other conditions. */
+  filter?: Omit<Filter, 'text'> | undefined
+  /** What the page has learnt from schemas, by their id. The empty id is the user's own schema. */
+  clues?: Record<string, Clue[]> | undefined
   /** How the page shows values: `text`, `hex`, `AVRO` or `PROTOBUF`. Otherwise it chooses by itself. */
   format?: string | undefined
   /** Whether the page decodes the frames of a schema registry. */
   hasRegistry?: boolean | undefined
-  /** The ranges share it equally, and each gets at least one. A large message counts as several. */
+  /** The ranges share it equally, and each gets at least one. A large message counts as several, and a small candidate as a fraction. */
   limit: number
 }
 
@@ -101,10 +107,22 @@ export interface Scan {
   messages: Message[]
   /** How many records were looked at. Offsets do not tell: markers and compaction leave gaps. */
   scanned: number
+  /** How many of them may match, but cannot be decoded by the page either. */
+  undecoded: number
+  paths: PathsSeen
   /** Pass these to the next scan to continue. */
   rest: Rest[]
   /** The partitions that could not be read. They stay in `rest`. */
   failures: Array<{ partition: number; problem: string }>
+}
+
+/** Whole records as `highwater consume --format json` prints them. */
+export interface Lines {
+  text: string
+  /** How many of the offsets this answer covers. Ask again for the others. */
+  taken: number
+  /** Those without a line: they are gone, or their transaction is not committed. */
+  skipped: number
 }
 
 /** The first bytes of a key or value, and its whole size. */
@@ -124,7 +142,7 @@ export interface Message {
   headerCount: number
   /** Null: it was not sent in a transaction. */
   transaction: Transaction | null
-  /** It needs a schema, so only the page can tell whether it matches the search. */
+  /** It needs a schema, so only the page can tell whether it matches the search. It is whole. */
   isCandidate?: true
 }
 

@@ -1,26 +1,33 @@
-/** Reading messages. The console fetches from the leaders as a consumer without a group does. */
+/** The calls that read, search and export messages. */
 import * as v from 'valibot'
 import { partitionName } from '../../base/index.ts'
-import { checkError, findLeaders, KafkaError } from '../../client/index.ts'
-import { fetchOnce, planPartitions } from '../../client/consumer/index.ts'
-import type { FetchedPartition } from '../../client/consumer/index.ts'
-import { listOffsets, partitionsOf, START } from '../../client/offsets/index.ts'
-import type { Isolation } from '../../client/offsets/index.ts'
-import { errorCodes } from '../../protocol/index.ts'
-import type { MessageCalls, Range } from '../contract/index.ts'
+import { findLeaders } from '../../client/index.ts'
+import { planPartitions } from '../../client/consumer/index.ts'
+import { partitionsOf } from '../../client/offsets/index.ts'
+import type { MessageCalls } from '../contract/index.ts'
 import { BadRequest, int32, natural, position, rowLimit, topicName } from '../core/endpoint.ts'
-import type { Context, Endpoint } from '../core/endpoint.ts'
-import { readChunk } from './chunk.ts'
-import type { Chunk } from './chunk.ts'
+import type { Endpoint } from '../core/endpoint.ts'
+import { linesOf } from './lines.ts'
 import { messageOf, WHOLE } from './message.ts'
 import { scanRanges } from './scan.ts'
+import { openSource } from './source.ts'
 
-/** A scan answers after about this time, so that the page can show progress. */
-const SCAN_MS = 1_000
-/** 20 MB/s. A faster search of old records would push new ones out of the page cache. */
-const BYTES_PER_MS = 20_000
-/** The broker delays each try by up to a second. */
-const THROTTLED_TRIES_MAX = 20
+const CONDITIONS_MAX = 20
+const OFFSETS_MAX = 5_000
+
+const text = v.pipe(v.string(), v.maxLength(10_000, 'wanted at most 10,000 characters'))
+const few = <T extends v.GenericSchema>(item: T) =>
+  v.pipe(v.array(item), v.maxLength(CONDITIONS_MAX, `wanted at most ${CONDITIONS_MAX}`))
+const named = few(v.object({ name: text, value: v.optional(text) }))
+const filter = v.object({
+  key: v.optional(text),
+  headers: v.optional(named),
+  fields: v.optional(named),
+  sinceMs: v.optional(natural),
+  untilMs: v.optional(natural),
+  ignoresCase: v.optional(v.boolean()),
+})
+const clue = v.object({ text: v.optional(text), bytes: v.optional(few(natural)) })
 
 /** The committed offsets that `from` means in each partition that has a leader. */
 export const ranges: Endpoint<MessageCalls['ranges']> = {
@@ -48,23 +55,22 @@ export const scan: Endpoint<MessageCalls['scan']> = {
     ),
     direction: v.picklist(['forward', 'backward']),
     search: v.string(),
+    filter: v.optional(filter),
+    clues: v.optional(v.record(v.string(), few(clue))),
     format: v.optional(v.string()),
     hasRegistry: v.optional(v.boolean()),
     limit: rowLimit,
   }),
   async run(context, query) {
-    const read = await readerOf(context, query.topic)
-    const { client } = context
-    const endMs = client.nowMs() + SCAN_MS
-    return scanRanges({ read, isOver: () => client.nowMs() > endMs }, query)
+    return scanRanges(await openSource(context, query.topic), query)
   },
 }
 
 export const record: Endpoint<MessageCalls['record']> = {
   query: v.object({ topic: topicName, partition: int32, offset: natural }),
   async run(context, { topic, partition, offset }) {
-    const read = await readerOf(context, topic)
-    const [found] = (await read({ partition, from: offset, to: offset + 1 })).records
+    const source = await openSource(context, topic)
+    const [found] = (await source.read({ partition, from: offset, to: offset + 1 })).records
     if (found !== undefined) return messageOf(partition, found, WHOLE)
     throw new BadRequest(
       `Cannot read ${partitionName(topic, partition)}: it has no record at offset ${offset}. Retention or compaction has removed it, or a transaction marker has that offset`,
@@ -72,44 +78,18 @@ export const record: Endpoint<MessageCalls['record']> = {
   },
 }
 
-async function readerOf(
-  { client, signal }: Context,
-  topic: string,
-): Promise<(range: Range) => Promise<Chunk>> {
-  const leaders = await findLeaders(client, [topic])
-  let nextFetchMs = 0
-  return async ({ partition, from, to }) => {
-    if (nextFetchMs > client.nowMs()) await client.pause(nextFetchMs - client.nowMs())
-    signal.throwIfAborted()
-    const place = { topic, partition, position: from }
-    const name = partitionName(place)
-    const action = `read ${name} at offset ${from}`
-    const leader = leaders.get(name)
-    if (leader === undefined) throw new BadRequest(`Cannot ${action}: there is no such partition`)
-    if (leader < 0) checkError(errorCodes.LEADER_NOT_AVAILABLE, action)
-    nextFetchMs = client.nowMs()
-    const fetch = async (isolation: Isolation): Promise<FetchedPartition> => {
-      const node = await client.node(leader)
-      let answer = await fetchOnce(node, [place], isolation)
-      for (let tries = 1; answer.isThrottled; tries++) {
-        if (tries === THROTTLED_TRIES_MAX)
-          throw new BadRequest(`Cannot ${action}: the consumer_byte_rate quota is used up`)
-        answer = await fetchOnce(node, [place], isolation)
-      }
-      const [fetched] = answer.partitions
-      if (fetched === undefined) throw new KafkaError(answer.errorCode || -1, action)
-      checkError(fetched.errorCode, action)
-      nextFetchMs += (fetched.records?.length ?? 0) / BYTES_PER_MS
-      return fetched
-    }
-    const chunk = await readChunk(fetch, { partition, from, to }).catch(async (error: unknown) => {
-      if (!(error instanceof KafkaError && error.code === 'OFFSET_OUT_OF_RANGE')) throw error
-      // Retention may have deleted the beginning of the range.
-      const start = (await listOffsets(client, [place], START)).get(name) ?? 0
-      if (start <= from) throw error
-      return { records: [], next: Math.min(start, to) }
-    })
-    if (chunk.next <= from) throw new BadRequest(`Cannot ${action}: it is not committed yet`)
-    return chunk
-  }
+export const lines: Endpoint<MessageCalls['lines']> = {
+  query: v.object({
+    topic: topicName,
+    partition: int32,
+    offsets: v.pipe(
+      v.array(natural),
+      v.maxLength(OFFSETS_MAX),
+      v.check((all) => all.every((it, at) => it > (all[at - 1] ?? -1)), 'wanted ascending offsets'),
+    ),
+  }),
+  async run(context, { topic, partition, offsets }) {
+    const source = await openSource(context, topic)
+    return linesOf(source, { topic, partition, nodeId: source.leaderOf(partition) }, offsets)
+  },
 }

@@ -7,7 +7,9 @@ import type { RecordView } from '../../records/index.ts'
 import type { Range, Transaction } from '../contract/index.ts'
 
 export interface ChunkRecord extends RecordView {
-  readonly transaction?: Transaction
+  readonly transaction?: Transaction | undefined
+  /** The broker has set its timestamp. */
+  readonly hasAppendTime?: boolean
 }
 
 /** The records of one fetch. `next` is where the next fetch begins, and at most the range's `to`. */
@@ -19,6 +21,7 @@ export interface Chunk {
 /** Compressed batches grow when they are read. A chunk ends with the batch that passes this size. */
 const CHUNK_BYTES = 16 * 1024 * 1024
 const RECORD_OVERHEAD_BYTES = 200
+const HEADER_OVERHEAD_BYTES = 32
 
 /**
  * Reads from the start of `range`. Transaction markers, empty batches and the gaps of compaction
@@ -34,6 +37,14 @@ export async function readChunk(
   const all = await fetch('read_uncommitted')
   const hasEnded = [...transactionsOf(all).values()].includes('committed')
   return chunkOf(hasEnded ? await fetch('read_committed') : all, range)
+}
+
+/** About how many bytes a record takes in memory, or in an answer. */
+export function sizeOf({ key, value, headers }: RecordView): number {
+  let sizeBytes = RECORD_OVERHEAD_BYTES + (key?.length ?? 0) + (value?.length ?? 0)
+  for (const it of headers)
+    sizeBytes += HEADER_OVERHEAD_BYTES + it.key.length + (it.value?.length ?? 0)
+  return sizeBytes
 }
 
 /** The state of each transactional batch, by the offset at which the batch ends. */
@@ -58,10 +69,11 @@ function chunkOf(fetched: FetchedPartition, { from, to }: Range): Chunk {
   // Without the list of aborted transactions, `batchesOf` hides none of their records.
   for (const batch of batchesOf({ ...fetched, abortedTransactions: null }, from, -1)) {
     const transaction = transactions.get(batch.offsetEnd)
+    const hasAppendTime = batch.source.timestampType === 'logappend'
     for (const it of batch.records) {
-      if (it.offset < to) records.push(transaction ? { ...it, transaction } : it)
-      sizeBytes += RECORD_OVERHEAD_BYTES + (it.key?.length ?? 0) + (it.value?.length ?? 0)
-      for (const header of it.headers) sizeBytes += header.key.length + (header.value?.length ?? 0)
+      if (it.offset < to)
+        records.push(transaction || hasAppendTime ? { ...it, transaction, hasAppendTime } : it)
+      sizeBytes += sizeOf(it)
     }
     next = Math.min(batch.offsetEnd, to)
     if (next === to || sizeBytes > CHUNK_BYTES) break

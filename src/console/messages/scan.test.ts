@@ -136,3 +136,40 @@ it.each(['forward', 'backward'] as const)(
     expect(new Set(offsets).size).toBe(40)
   },
 )
+
+it.each(['forward', 'backward'] as const)(
+  'counts each record that is no JSON once, wherever a scan ends: %s',
+  async (direction) => {
+    const source = sourceOf(
+      Array.from({ length: 30 }, (_, at) => Buffer.from(at % 3 ? 'x' : '{"a":1}')),
+    )
+    const query = {
+      ...NEWEST,
+      direction,
+      limit: 3,
+      filter: { fields: [{ name: 'a', value: '1' }] },
+    }
+    let [found, undecoded] = [0, 0]
+    for (let ranges = [{ partition: 0, from: 0, to: 30 }]; ranges.length > 0;) {
+      const scan = await scanRanges(source, { ...query, ranges })
+      found += scan.messages.length
+      undecoded += scan.undecoded
+      ranges = scan.rest
+    }
+    expect([found, undecoded]).toEqual([10, 20])
+  },
+)
+
+it('drops by a clue only the records of that schema', async () => {
+  const source = sourceOf(
+    ['\0\0\0\0\x01 ann', '\0\0\0\0\x01 bob', '\0\0\0\0\x02 bob'].map((it) => Buffer.from(it)),
+  )
+  const { messages } = await scanRanges(source, {
+    ...NEWEST,
+    ranges: [{ partition: 0, from: 0, to: 3 }],
+    hasRegistry: true,
+    filter: { fields: [{ name: 'name', value: 'ann' }] },
+    clues: { 1: [{ text: 'ann' }] },
+  })
+  expect(messages.map(({ offset }) => offset)).toEqual([0, 2])
+})

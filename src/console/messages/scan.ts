@@ -5,7 +5,7 @@
 import type { Message, Range, Rest, Scan, ScanQuery } from '../contract/index.ts'
 import type { Chunk } from './chunk.ts'
 import { searchOf } from './search.ts'
-import type { Search } from './search.ts'
+import type { Finding, Search } from './search.ts'
 
 export interface ScanSource {
   /** The chunk's `next` must lie after `from`. */
@@ -17,17 +17,17 @@ export interface ScanSource {
 interface Part {
   readonly messages: Message[]
   readonly scanned: number
+  readonly undecoded: number
   readonly rest: Rest
 }
 
-/** More than the preview of a key and a value, as base64. */
-const CHARS_PER_WEIGHT = 16_384
+/** A search reads this many offsets first, and then as many as seem to fill its answer. */
+const FIRST_WIDTH = 1_000
+const GROWTH = 8
 
-/** How much of the limit a message takes. So the limit also bounds the size of an answer. */
-function weightOf({ key, value }: Message): number {
-  return (
-    1 + Math.floor(((key?.base64.length ?? 0) + (value?.base64.length ?? 0)) / CHARS_PER_WEIGHT)
-  )
+/** @param weight what the last `width` offsets have added to the answer */
+function widthToFill(room: number, width: number, weight: number): number {
+  return weight === 0 ? Infinity : Math.ceil((1.1 * width * room) / weight)
 }
 
 export async function scanRanges(source: ScanSource, query: ScanQuery): Promise<Scan> {
@@ -35,12 +35,14 @@ export async function scanRanges(source: ScanSource, query: ScanQuery): Promise<
   const share = Math.ceil(query.limit / waiting.length)
   const search = searchOf(query)
   const scanOne = query.direction === 'forward' ? forward : backward
-  const scan: Scan = { messages: [], scanned: 0, rest: [], failures: [] }
+  const { paths } = search
+  const scan: Scan = { messages: [], scanned: 0, undecoded: 0, paths, rest: [], failures: [] }
   for (let range = waiting.shift(); range !== undefined; range = waiting.shift()) {
     try {
-      const { messages, scanned, rest } = await scanOne(source, range, search, share)
-      scan.messages.push(...messages)
+      const { messages, scanned, undecoded, rest } = await scanOne(source, range, search, share)
+      for (const message of messages) scan.messages.push(message)
       scan.scanned += scanned
+      scan.undecoded += undecoded
       if (rest.from < rest.to) scan.rest.push(rest)
     } catch (error) {
       scan.failures.push({ partition: range.partition, problem: (error as Error).message })
@@ -58,25 +60,29 @@ async function forward(
   search: Search,
   limit: number,
 ): Promise<Part> {
-  const messages: Message[] = []
+  const { partition } = range
+  const part = { messages: [] as Message[], scanned: 0, undecoded: 0 }
   let { from, reachedMs } = range
-  let scanned = 0
   let room = limit
+  let width = search.isEmpty ? limit : FIRST_WIDTH
   do {
-    const { records, next } = await source.read({ ...range, from })
+    const to = Math.min(from + width, range.to)
+    const { records, next } = await source.read({ partition, from, to })
+    const roomBefore = room
     for (const record of records) {
-      scanned += 1
+      part.scanned += 1
       reachedMs = record.timestampMs
-      if (!search.wants(record)) continue
-      const message = search.messageOf(range.partition, record)
-      messages.push(message)
-      room -= weightOf(message)
-      if (room <= 0)
-        return { messages, scanned, rest: { ...range, from: record.offset + 1, reachedMs } }
+      const finding = search.look(record)
+      if (finding === 'undecoded') part.undecoded += 1
+      if (typeof finding === 'string') continue
+      part.messages.push(search.messageOf(partition, finding))
+      room -= finding.weight
+      if (room <= 0) return { ...part, rest: { ...range, from: record.offset + 1, reachedMs } }
     }
+    width = Math.min(width * GROWTH, widthToFill(room, next - from, roomBefore - room))
     from = next
   } while (from < range.to && !source.isOver())
-  return { messages, scanned, rest: { ...range, from, reachedMs } }
+  return { ...part, rest: { ...range, from, reachedMs } }
 }
 
 /** A log can only be read forward. So this reads windows, each before the last, and widens them while one fetch covers a window. */
@@ -86,36 +92,44 @@ async function backward(
   search: Search,
   limit: number,
 ): Promise<Part> {
-  let messages: Message[] = []
+  const part = { messages: [] as Message[], scanned: 0, undecoded: 0 }
   let { to, reachedMs } = range
-  let scanned = 0
   let room = limit
-  let width = search.isEmpty ? limit : 1_000
+  let width = search.isEmpty ? limit : FIRST_WIDTH
   do {
     const from = Math.max(range.from, to - width)
     const window = await lastMatches(source, { ...range, from, to }, search, room)
-    messages = [...window.matches.map(({ message }) => message), ...messages]
-    room -= window.weight
+    part.messages = [...window.matches.map(({ message }) => message), ...part.messages]
     // When the page is full, the next scan continues below its oldest message.
-    const oldest = room <= 0 ? window.matches[0] : undefined
+    const oldest = window.weight >= room ? window.matches[0] : undefined
+    room -= window.weight
     to = oldest?.message.offset ?? from
     reachedMs = oldest?.message.timestampMs ?? window.firstMs ?? reachedMs
-    scanned += window.scanned - (oldest?.index ?? 0)
-    if (window.fetches === 1) width *= 8
+    part.scanned += window.scanned - (oldest?.index ?? 0)
+    part.undecoded += window.undecoded - (oldest?.undecoded ?? 0)
+    const widest = window.fetches === 1 ? width * GROWTH : width
+    width = Math.min(widest, widthToFill(room, width, window.weight))
     // Do not stop in a gap that compaction has left: the next scan would start with a narrow window again.
-    const isInGap = scanned === 0 && window.fetches === 1
+    const isInGap = part.scanned === 0 && window.fetches === 1
     if (!isInGap && source.isOver()) break
   } while (to > range.from && room > 0)
-  return { messages, scanned, rest: { ...range, to, reachedMs } }
+  return { ...part, rest: { ...range, to, reachedMs } }
+}
+
+/** `index` and `undecoded` count the records of the window that come before the match. */
+interface Match {
+  readonly weight: number
+  readonly index: number
+  readonly undecoded: number
 }
 
 interface Window {
-  /** `index` counts the records of the window that come before the match. */
-  matches: Array<{ message: Message; index: number }>
+  matches: Array<Match & { message: Message }>
   weight: number
   /** The timestamp of its first record. */
   firstMs?: number | undefined
   scanned: number
+  undecoded: number
   fetches: number
 }
 
@@ -126,23 +140,37 @@ async function lastMatches(
   search: Search,
   room: number,
 ): Promise<Window> {
-  const window: Window = { matches: [], weight: 0, scanned: 0, fetches: 0 }
+  const window: Window = { matches: [], weight: 0, scanned: 0, undecoded: 0, fetches: 0 }
   for (let from = start; from < to; window.fetches++) {
     const { records, next } = await source.read({ partition, from, to })
-    const found = [...records.entries()]
-      .filter(([, record]) => search.wants(record))
-      .slice(-room)
-      .map(([index, record]) => ({
-        message: search.messageOf(partition, record),
-        index: window.scanned + index,
-      }))
-    const all = [...window.matches, ...found]
-    window.weight = 0
-    const first = all.findLastIndex(({ message }) => (window.weight += weightOf(message)) >= room)
-    window.matches = all.slice(Math.max(first, 0))
+    const found: Array<Match & { finding: Finding }> = []
+    for (const record of records) {
+      const finding = search.look(record)
+      const { scanned: index, undecoded } = window
+      if (finding === 'undecoded') window.undecoded += 1
+      else if (finding !== 'other')
+        found.push({ finding, weight: finding.weight, index, undecoded })
+      window.scanned += 1
+    }
+    // A finding holds on to the bytes of its whole fetch, and a message does not.
+    const kept = lastOf(found, room).map(({ finding, weight, index, undecoded }) => {
+      return { message: search.messageOf(partition, finding), weight, index, undecoded }
+    })
+    window.matches = lastOf([...window.matches, ...kept], room)
     window.firstMs ??= records[0]?.timestampMs
-    window.scanned += records.length
     from = next
   }
+  window.weight = window.matches.reduceRight((sum, { weight }) => sum + weight, 0)
   return window
+}
+
+/** The last matches that fill `room`, or all if they do not. */
+function lastOf<T extends Match>(matches: readonly T[], room: number): T[] {
+  let sum = 0
+  return matches.slice(
+    Math.max(
+      matches.findLastIndex(({ weight }) => (sum += weight) >= room),
+      0,
+    ),
+  )
 }

@@ -1,69 +1,92 @@
 /**
  * Decides which records a scan sends to the page. A search must find what the page shows, and only
- * the page can decode by a schema. So such records go to it as candidates. Pure.
+ * the page can decode by a schema. So such records go to it as candidates, unless their other
+ * parts or the page's clues rule them out. Pure.
  */
-import { isUtf8 } from 'node:buffer'
+import { frameOf, guessNumber } from '../../client/decoding/index.ts'
+import { clueTest, hasConditions, Matcher } from '../../client/search/index.ts'
+import type { PathsSeen } from '../../client/search/index.ts'
 import type { Message, ScanQuery } from '../contract/index.ts'
-import { SHOWN_BYTES_MAX, spellingsOf, unescapeJson } from '../contract/text.ts'
+import { SHOWN_BYTES_MAX } from '../contract/text.ts'
+import { sizeOf } from './chunk.ts'
 import type { ChunkRecord } from './chunk.ts'
-import { messageOf, PREVIEW } from './message.ts'
+import { messageOf, PREVIEW, WHOLE } from './message.ts'
+
+/** A record that matches, or that the page has to judge. */
+export interface Finding {
+  readonly record: ChunkRecord
+  readonly isCandidate: boolean
+  /** How much of the scan's limit it takes. So the limit also bounds the size of an answer. */
+  readonly weight: number
+}
 
 export interface Search {
   readonly isEmpty: boolean
-  /** Whether the record matches, or may match. */
-  wants(record: ChunkRecord): boolean
-  messageOf(partition: number, record: ChunkRecord): Message
+  readonly paths: PathsSeen
+  /** `undecoded`: it may match, and the page could not tell either. */
+  look(record: ChunkRecord): Finding | 'undecoded' | 'other'
+  messageOf(partition: number, finding: Finding): Message
 }
 
 /** The beginning of a key or value cannot be decoded, so a list gets more of those that have a schema. */
 const DECODED_BYTES_MAX = 64_000
+/** More than the preview of a key and a value. */
+const BYTES_PER_WEIGHT = 12_288
 
-export function searchOf({ search, format = '', hasRegistry = false }: ScanQuery): Search {
-  const hasOwnSchema = format === 'AVRO' || format === 'PROTOBUF'
-  const needsSchema = (record: ChunkRecord): boolean =>
-    (hasOwnSchema && record.value !== null) ||
-    (hasRegistry && (isFramed(record, 'key') || (format === '' && isFramed(record, 'value'))))
-  const shows = finderOf(search)
-  const matches = ({ key, value, headers }: ChunkRecord): boolean =>
-    search === '' ||
-    shows(key) ||
-    shows(value, format === 'hex') ||
-    headers.some((it) => it.key.includes(search) || shows(it.value))
+export function searchOf(query: ScanQuery): Search {
+  const { format = '', hasRegistry = false } = query
+  const filter = { ...query.filter, text: query.search }
+  const matcher = new Matcher(filter, format === 'hex')
+  const clueTests = new Map(
+    Object.entries(query.clues ?? {}).map(([id, it]) => [id, clueTest(it, filter.ignoresCase)]),
+  )
+
+  /** The id of the schema that the page would decode by: empty for the user's own, null for none. */
+  const schemaOf = (record: ChunkRecord, part: 'key' | 'value'): string | null => {
+    if (record[part] === null) return null
+    if (part === 'value' && format !== '') return ['AVRO', 'PROTOBUF'].includes(format) ? '' : null
+    return hasRegistry ? (frameOf(record, part)?.id.toString() ?? null) : null
+  }
+  const hasSchema = (record: ChunkRecord): boolean =>
+    (schemaOf(record, 'value') ?? schemaOf(record, 'key')) !== null
+  const shownBytesOf = (record: ChunkRecord): number =>
+    longestOf(record) <= DECODED_BYTES_MAX && hasSchema(record) ? DECODED_BYTES_MAX : PREVIEW.bytes
+
   return {
-    isEmpty: search === '',
-    wants: (record) => needsSchema(record) || matches(record),
-    messageOf(partition, record) {
-      if (!needsSchema(record)) return messageOf(partition, record, PREVIEW)
-      const isCandidate = !matches(record)
-      const size = Math.max(record.key?.length ?? 0, record.value?.length ?? 0)
-      const fits = size <= (isCandidate ? SHOWN_BYTES_MAX : DECODED_BYTES_MAX)
-      const message = messageOf(partition, record, fits ? { ...PREVIEW, bytes: size } : PREVIEW)
-      return isCandidate ? { ...message, isCandidate } : message
+    isEmpty: !hasConditions(filter),
+    paths: matcher.paths,
+    look(record) {
+      const schemas = { key: schemaOf(record, 'key'), value: schemaOf(record, 'value') }
+      const mayMatch = schemas.value === null ? undefined : clueTests.get(schemas.value)
+      if (record.value !== null && mayMatch?.(record.value) === false) return 'other'
+      const verdict = matcher.judge(record, (_, part) => {
+        if (schemas[part] !== null) return 'undecoded'
+        const bytes = record[part]
+        const isAutomatic = part === 'key' || format === ''
+        if (bytes === null || !isAutomatic) return null
+        // Without a registry nobody can tell what a frame holds.
+        return guessNumber(bytes) ?? (frameOf(record, part) && 'undecoded')
+      })
+      if (verdict === false) return 'other'
+      if (verdict === true) {
+        const limit = shownBytesOf(record)
+        const bytes =
+          Math.min(record.key?.length ?? 0, limit) + Math.min(record.value?.length ?? 0, limit)
+        return { record, isCandidate: false, weight: 1 + Math.floor(bytes / BYTES_PER_WEIGHT) }
+      }
+      const bytes = sizeOf(record)
+      if ((schemas.key ?? schemas.value) === null || bytes > SHOWN_BYTES_MAX) return 'undecoded'
+      const weight = bytes / BYTES_PER_WEIGHT
+      return { record, isCandidate: true, weight: weight < 1 ? weight : Math.ceil(weight) }
+    },
+    messageOf(partition, { record, isCandidate }) {
+      if (!isCandidate)
+        return messageOf(partition, record, { ...PREVIEW, bytes: shownBytesOf(record) })
+      return Object.assign(messageOf(partition, record, WHOLE), { isCandidate })
     },
   }
 }
 
-/** Confluent's serializers name the schema after a zero byte, or in a header. */
-function isFramed(record: ChunkRecord, part: 'key' | 'value'): boolean {
-  const field = record[part]
-  if (field === null) return false
-  const hasId = field[0] === 0 && field.length >= 5 && field.readUInt32BE(1) !== 0
-  return hasId || record.headers.some(({ key }) => key === `__${part}_schema_id`)
-}
-
-/** The result tells whether some bytes contain the text: as they are, as JSON, or as hex. */
-function finderOf(search: string): (field: Buffer | null, isHex?: boolean) => boolean {
-  const spellings = spellingsOf(search).map((text) => Buffer.from(text))
-  const has = (bytes: Buffer): boolean => spellings.some((it) => bytes.includes(it))
-  const hex = /^[\da-f]{2}( [\da-f]{2})*$/.test(search.trim())
-    ? Buffer.from(search.replaceAll(' ', ''), 'hex')
-    : null
-  return (field, isHex = false) => {
-    if (field === null) return false
-    if (has(field)) return true
-    if (hex !== null && field.includes(hex) && (isHex || field[0] === 0 || !isUtf8(field)))
-      return true
-    const isEscaped = field.includes('\\u') || field.includes('\\/')
-    return isEscaped && has(Buffer.from(unescapeJson(field.toString())))
-  }
+function longestOf({ key, value }: ChunkRecord): number {
+  return Math.max(key?.length ?? 0, value?.length ?? 0)
 }

@@ -8,7 +8,7 @@ import { exportOffsets, moveOffsets, planImport, planOffsets } from '../actions/
 import { produce } from '../actions/produce.ts'
 import { addPartitions, deleteTopic, planDeletion, planPurge, purge } from '../actions/topics.ts'
 import type { Changes, MessageCalls, Questions, Views } from '../contract/index.ts'
-import { ranges, record, scan } from '../messages/calls.ts'
+import { lines, ranges, record, scan } from '../messages/calls.ts'
 import { schema } from '../messages/registry.ts'
 import { events } from '../views/events.ts'
 import { allDisksLost, exposure, plug } from '../views/exposure.ts'
@@ -59,7 +59,14 @@ export const questions: Endpoints<Questions> = {
   planDeletion,
 }
 
-export const messageCalls: Endpoints<MessageCalls> = { ranges, scan, record, schema, planSkip }
+export const messageCalls: Endpoints<MessageCalls> = {
+  ranges,
+  scan,
+  record,
+  lines,
+  schema,
+  planSkip,
+}
 
 export const changes: Endpoints<Changes> = {
   ...accessChanges,

@@ -62,6 +62,7 @@ const CALLS = [
   callRows('POST /console/messages/:name', messageCalls, {
     ranges: 'the offsets to read from a position on',
     scan: 'the next records of those ranges that match a search',
+    lines: 'whole records as the JSON lines that `highwater produce` reads',
     record: 'one record',
     planSkip: 'the record that a group would skip',
     schema: 'a schema of the registry',

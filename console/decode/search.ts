@@ -1,0 +1,51 @@
+/** In the web worker: decodes the candidates of a search, and judges them. */
+import { cluesOf, Matcher } from '../../src/client/search/index.ts'
+import type { Decode } from '../../src/client/search/index.ts'
+import type { Bytes } from '../state/contract.ts'
+import { fromBase64, RecordDecoder } from './bytes.ts'
+import type { Codec, Compiled, Schema, SchemaId } from './bytes.ts'
+import type { Judged, SearchJob } from './job.ts'
+
+export async function search(
+  { candidates, filter, format, schemas }: SearchJob,
+  codecOf: (schema: Schema) => Promise<Codec>,
+): Promise<Judged> {
+  const schemaById = async (id: SchemaId): Promise<Compiled> => {
+    const schema = schemas.get(id)
+    if (schema === undefined) throw new Error(`schema ${id} was not fetched`)
+    return { type: schema.type, codec: await codecOf(schema), schema }
+  }
+  const decoder = new RecordDecoder({
+    key: 'auto',
+    value: schemas.has('') ? await schemaById('') : format === '' ? 'auto' : 'raw',
+    schemaById,
+    decoderOf: () => Promise.resolve(null),
+    nowMs: Date.now,
+    onProblem: () => {},
+  })
+  const records = candidates.map(({ offset, timestampMs, key, value, headers }) => ({
+    offset,
+    timestampMs,
+    key: bytesOf(key),
+    value: bytesOf(value),
+    headers: headers.map((it) => ({ key: it.key, value: bytesOf(it.value) })),
+  }))
+  const decodePart = await decoder.onDemand({ topic: '', partition: 0 }, records)
+  // A schema that fits no value must not rule any out: they have to be counted as undecoded.
+  const fitting = new Set<Schema | undefined>()
+  const decode: Decode = (record, part) => {
+    const shown = decodePart(record, part)
+    if (part === 'value' && shown !== 'undecoded') fitting.add(shown?.schema)
+    return shown
+  }
+  const matcher = new Matcher(filter, format === 'hex')
+  const verdicts = records.map((record) => matcher.judge(record, decode))
+  const clues = [...schemas]
+    .filter(([, schema]) => fitting.has(schema))
+    .map(([id, schema]) => [id, cluesOf(filter, schema)] as const)
+  return { verdicts, paths: matcher.paths, clues: Object.fromEntries(clues) }
+}
+
+function bytesOf(field: Bytes | null): Uint8Array | null {
+  return field && fromBase64(field.base64)
+}

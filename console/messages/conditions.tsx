@@ -1,0 +1,59 @@
+/**
+ * The conditions of a search. The address holds them: `q`, `key`, `since`, `until`, `case=any`, and
+ * `field`, `field2` … and `header`, `header2` … as `name=value`.
+ */
+import { parseNamed } from '../../src/client/search/index.ts'
+import type { Filter, Named } from '../../src/client/search/index.ts'
+import { ParamInput, Tick } from '../parts/controls.tsx'
+import { TimeInput } from '../parts/position.tsx'
+import { setParams, useNumberParam, useParams } from '../state/route.ts'
+
+const SUFFIXES = ['', '2', '3', '4', '5']
+
+export function useFilter(): Filter {
+  const params = useParams()
+  const all = (name: string): Named[] =>
+    SUFFIXES.flatMap((suffix) => params.get(name + suffix) || []).map(parseNamed)
+  return {
+    text: params.get('q') || undefined,
+    key: params.get('key') || undefined,
+    fields: all('field'),
+    headers: all('header'),
+    sinceMs: useNumberParam('since') ?? undefined,
+    untilMs: useNumberParam('until') ?? undefined,
+    ignoresCase: params.get('case') === 'any',
+  }
+}
+
+export function Conditions() {
+  const params = useParams()
+  /** One empty input follows the last that is filled. */
+  const inputs = (name: string, label: string, placeholder: string) =>
+    SUFFIXES.slice(0, SUFFIXES.findLastIndex((it) => params.has(name + it)) + 2).map((suffix) => (
+      <ParamInput
+        key={name + suffix}
+        name={name + suffix}
+        type="text"
+        label={`${label} ${suffix}`.trim()}
+        placeholder={placeholder}
+      />
+    ))
+  return (
+    <div role="group" aria-label="Conditions that must all hold">
+      <div class="controls conditions">
+        <ParamInput name="key" type="text" label="Exact key" />
+        {inputs('field', 'Field', 'customer.id=7')}
+        {inputs('header', 'Header', 'name=value')}
+      </div>
+      <div class="controls">
+        <TimeInput name="since" label="Since, local time" isOptional />
+        <TimeInput name="until" label="Before" isOptional />
+        <Tick
+          label="Ignore case"
+          value={params.get('case') === 'any'}
+          onChange={(ignores) => setParams({ case: ignores ? 'any' : null })}
+        />
+      </div>
+    </div>
+  )
+}

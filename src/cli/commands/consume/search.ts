@@ -1,0 +1,181 @@
+/** `consume` with a filter: its flags, and the reading that prints only what matches. */
+import { InvalidArgumentError } from 'commander'
+import type { Command } from 'commander'
+import { isoTime, partitionName } from '../../../base/index.ts'
+import { FetchLoop } from '../../../client/consumer/index.ts'
+import type {
+  FetchedBatch,
+  FetchLoopOptions,
+  PartitionPlan,
+} from '../../../client/consumer/index.ts'
+import type { RecordDecoder } from '../../../client/decoding/index.ts'
+import type { ClusterClient } from '../../../client/index.ts'
+import { END, listOffsets } from '../../../client/offsets/index.ts'
+import {
+  doubtsOf,
+  hasConditions,
+  judgeByClues,
+  Matcher,
+  parseNamed,
+  whyImpossible,
+} from '../../../client/search/index.ts'
+import type { Filter } from '../../../client/search/index.ts'
+import { collect } from '../../collect.ts'
+import { note } from '../../command-kit.ts'
+import { UsageError } from '../../failure.ts'
+import { oneLine } from '../../output.ts'
+import { StatusLine } from '../../progress.ts'
+import type { RecordPrinter } from '../../record-printer.ts'
+import { parseTimeFlag } from '../../text/offset-spec.ts'
+
+export interface SearchFlags {
+  readonly key?: string
+  readonly header?: readonly string[]
+  readonly field?: readonly string[]
+  readonly grep?: string
+  readonly since?: string
+  readonly until?: string
+  readonly ignoreCase?: true
+  readonly follow?: true
+}
+
+export const SEARCH_HELP = `
+A search prints the records for which all its conditions hold, and ends at the end of the topic.
+In a path, any item of an array will do (lines.sku), and the wrapper of an Avro union is left out.
+`
+
+export function withFilters(command: Command): Command {
+  return command
+    .option('--key <key>', 'search: exactly this key', once('--key'))
+    .option('--header <name[=value]>', 'search: with this header; repeatable', collect)
+    .option(
+      '--field <path[=value]>',
+      'search: a field of the decoded value, such as customer.id=7; repeatable',
+      collect,
+    )
+    .option('--grep <text>', 'search: this text in the key, the value or a header', once('--grep'))
+    .option('--since <time>', 'search: at or after this time: ISO (UTC without a zone), ms, or -1h')
+    .option('--until <time>', 'search: before this time')
+    .option('-i, --ignore-case', 'search without regard to letter case')
+    .option('--follow', 'search: wait for new records at the end')
+}
+
+/** Commander would drop all values but the last. */
+function once(flag: string): (value: string, previous: string | undefined) => string {
+  return (value, previous) => {
+    if (previous === undefined) return value
+    throw new InvalidArgumentError(`A search takes ${flag} once.`)
+  }
+}
+
+/** Null if the flags ask for no search. Says how it has read times. Throws UsageError. */
+export function filterOf(
+  flags: SearchFlags & { readonly group?: string; readonly exit?: true },
+  nowMs: number,
+): Filter | null {
+  const timeOf = (flag: 'since' | 'until'): number | undefined => {
+    const text = flags[flag]
+    if (text === undefined) return undefined
+    const timestampMs = parseTimeFlag(text, nowMs)
+    note(`--${flag} ${text} is ${isoTime(timestampMs)}`)
+    return timestampMs
+  }
+  if (flags.grep === '')
+    throw new UsageError('Cannot search for an empty text: every record has it')
+  const filter: Filter = {
+    key: flags.key,
+    text: flags.grep,
+    headers: flags.header?.map(parseNamed),
+    fields: flags.field?.map(parseNamed),
+    sinceMs: timeOf('since'),
+    untilMs: timeOf('until'),
+    ignoresCase: flags.ignoreCase,
+  }
+  if (!hasConditions(filter)) {
+    if (!flags.ignoreCase && !flags.follow) return null
+    throw new UsageError(
+      `Cannot use ${flags.follow ? '--follow' : '--ignore-case'} without a search: add --key, --header, --field, --grep, --since or --until`,
+    )
+  }
+  if (flags.group !== undefined)
+    throw new UsageError('Cannot search in a group: it would lose the records that do not match')
+  if (flags.follow && flags.exit) throw new UsageError('Cannot use both --follow and --exit')
+  const impossible = whyImpossible(filter)
+  if (impossible !== null) throw new UsageError(impossible)
+  return filter
+}
+
+/**
+ * Begins each partition at its first record that is late enough, which the time index finds. The
+ * ends stay: producers set timestamps, so any later record may be earlier again.
+ */
+export async function narrowToTime(
+  client: ClusterClient,
+  plans: readonly PartitionPlan[],
+  { sinceMs }: Filter,
+): Promise<readonly PartitionPlan[]> {
+  if (sinceMs === undefined) return plans
+  // Read first: "all records are older" holds at least up to these ends.
+  const ends = await listOffsets(client, plans, END)
+  const firsts = await listOffsets(client, plans, sinceMs)
+  return plans.map((plan) => {
+    const first = firsts.get(partitionName(plan)) ?? 0
+    const from = first >= 0 ? first : (ends.get(partitionName(plan)) ?? 0)
+    return { ...plan, from: Math.max(plan.from, from) }
+  })
+}
+
+interface SearchOptions extends Omit<FetchLoopOptions, 'take'> {
+  readonly filter: Filter
+  /** Null: nothing is decoded. */
+  readonly decoder: RecordDecoder | null
+  readonly printer: RecordPrinter
+}
+
+export async function search(
+  client: ClusterClient,
+  plans: readonly PartitionPlan[],
+  { filter, decoder, printer, ...options }: SearchOptions,
+): Promise<void> {
+  const matcher = new Matcher(filter)
+  const judge = judgeByClues(matcher, filter)
+  const status = new StatusLine()
+  const total = offsetsIn(plans)
+  let [looked, found, undecoded] = [0, 0, 0]
+  const result = (): string =>
+    `${count(found)} found in ${count(looked)} ${looked === 1 ? 'record' : 'records'}`
+  const take = async (batch: FetchedBatch): Promise<number | null> => {
+    const decode = (await decoder?.onDemand(batch.source, batch.records)) ?? (() => null)
+    const records = []
+    for (const record of batch.records) {
+      if (records.length === printer.left) break
+      const verdict = judge(record, decode)
+      looked += 1
+      if (verdict === null) undecoded += 1
+      if (verdict === true) records.push(record)
+    }
+    found += records.length
+    status.show(() => result() + (total ? `, ${Math.floor((100 * looked) / total)} %` : ''))
+    if (records.length === 0) return null
+    status.clear()
+    return printer.print({ ...batch, records })
+  }
+  try {
+    await new FetchLoop(client, plans, { ...options, take }).run()
+  } finally {
+    status.clear()
+    note(options.signal.aborted ? `stopped: ${result()}` : result())
+    for (const doubt of doubtsOf(undecoded, matcher.paths)) note(oneLine(doubt))
+  }
+}
+
+/** Null if a plan has no end. */
+export function offsetsIn(plans: readonly PartitionPlan[]): number | null {
+  const sizes = plans.map(({ from, to }) => (to === null ? Infinity : Math.max(to - from, 0)))
+  const total = sizes.reduce((sum, size) => sum + size, 0)
+  return Number.isFinite(total) ? total : null
+}
+
+function count(value: number): string {
+  return value.toLocaleString('en-US')
+}

@@ -1,0 +1,95 @@
+/**
+ * Rules records out without decoding them. Avro stores a string as its UTF-8 and an integer as its
+ * zigzag varint, so a record without these bytes cannot have that value in a field. Pure.
+ */
+import { frameOf } from '../decoding/index.ts'
+import type { LineRecord, Schema, SchemaId } from '../decoding/index.ts'
+import { shapeOf } from './avro-shape.ts'
+import type { Shape } from './avro-shape.ts'
+import { pathAfter } from './field.ts'
+import type { Filter } from './filter.ts'
+import type { Decode, Matcher, Verdict } from './matcher.ts'
+import { finderOf, hasBytes, lossyText } from './text.ts'
+
+/** A value that matches contains the text or the bytes. With neither, no value matches. */
+export interface Clue {
+  readonly text?: string | undefined
+  readonly bytes?: readonly number[] | undefined
+}
+
+/** One clue for each field of the filter that has one in this schema. */
+export function cluesOf({ fields = [] }: Filter, schema: Schema): Clue[] {
+  const shape = shapeOf(schema)
+  if (shape === undefined) return []
+  return fields.flatMap(({ name, value }) => {
+    // U+FFFD can stand for any bytes that are no UTF-8.
+    if (!value || /^null$|\ufffd/i.test(value)) return []
+    const kinds = kindsAt(shape, name)
+    const hasIntegers = kinds.includes('integer') && /^-?\d/.test(value)
+    if (kinds.includes('other') || (hasIntegers && !/^-?\d{1,19}$/.test(value))) return []
+    return {
+      text: kinds.includes('string') ? value : undefined,
+      bytes: hasIntegers ? varintOf(BigInt(value)) : undefined,
+    }
+  })
+}
+
+/** The kinds of all that `valuesAt` may find at the path. */
+function kindsAt(shape: Shape, path: string): Array<Shape['kind']> {
+  if ('parts' in shape) {
+    return [...shape.parts].flatMap(([name, part]) => {
+      const rest = pathAfter(path, name)
+      const passed = shape.kind === 'union' ? kindsAt(part, path) : []
+      return rest === null ? passed : [...passed, ...kindsAt(part, rest)]
+    })
+  }
+  if (!('item' in shape)) return path === '' ? [shape.kind] : []
+  if (path === '') return shape.kind === 'map' ? [] : kindsAt(shape.item, '')
+  // An index takes one step of the path or none, and the key of a map any number.
+  const steps = path.split('.')
+  const rests = steps.map((_, index) => steps.slice(index + 1).join('.'))
+  const tried = shape.kind === 'map' ? rests : /^\d+(\.|$)/.test(path) ? [path, rests[0]] : [path]
+  return tried.flatMap((rest = '') => kindsAt(shape.item, rest))
+}
+
+function varintOf(value: bigint): number[] {
+  const bytes = []
+  let rest = value < 0n ? -2n * value - 1n : 2n * value
+  for (; rest >= 128n; rest >>= 7n) bytes.push(Number(rest & 127n) | 128)
+  return [...bytes, Number(rest)]
+}
+
+/** Tells whether a value with that schema is worth decoding. */
+export function clueTest(
+  clues: readonly Clue[],
+  ignoresCase?: boolean,
+): (value: Uint8Array) => boolean {
+  const tests = clues.map(({ text, bytes }) => {
+    const finder = text === undefined ? null : finderOf(text, ignoresCase)
+    return (value: Uint8Array) =>
+      (bytes !== undefined && hasBytes(value, bytes)) || finder?.test(lossyText(value)) === true
+  })
+  return (value) => tests.every((test) => test(value))
+}
+
+/** For a caller that decodes by itself: judges as the matcher does, with the clues of each schema that has fitted a value. */
+export function judgeByClues(
+  matcher: Matcher,
+  filter: Filter,
+): (record: LineRecord, decode: Decode) => Verdict {
+  const tests = new Map<SchemaId | undefined, (value: Uint8Array) => boolean>()
+  return (record, decode) => {
+    const id = frameOf(record, 'value')?.id
+    const mayMatch = tests.get(id)
+    if (mayMatch)
+      return record.value !== null && !mayMatch(record.value)
+        ? false
+        : matcher.judge(record, decode)
+    return matcher.judge(record, (_, part) => {
+      const shown = decode(record, part)
+      if (part === 'value' && shown !== 'undecoded' && shown?.schema)
+        tests.set(id, clueTest(cluesOf(filter, shown.schema), filter.ignoresCase))
+      return shown
+    })
+  }
+}

@@ -1,0 +1,155 @@
+import fc from 'fast-check'
+import { expect, it } from 'vitest'
+import { compile } from '../decoding/codecs/index.ts'
+import type { LineRecord, Schema } from '../decoding/index.ts'
+import { cluesOf, clueTest, doubtsOf, joinPaths, Matcher, parseNamed } from './index.ts'
+import type { Decode, Filter } from './index.ts'
+
+const bytes = (text: string): Buffer => Buffer.from(text)
+const RECORD: LineRecord = {
+  offset: 0,
+  timestampMs: 100,
+  key: bytes('customer-773'),
+  value: bytes('Grüße (a.b)'),
+  headers: [
+    { key: 'Source', value: bytes('app') },
+    { key: 'Source', value: bytes('a=b') },
+    { key: 'none', value: null },
+  ],
+}
+const plain: Decode = () => null
+const field = (...texts: string[]): Filter => ({ fields: texts.map(parseNamed) })
+const header = (text: string): Filter => ({ headers: [parseNamed(text)] })
+
+it.each<[Filter, boolean | null]>([
+  [{ key: 'customer-7' }, false],
+  [{ key: 'customer-773' }, true],
+  [{ key: 'CUSTOMER-773' }, false],
+  [{ key: 'CUSTOMER-773', ignoresCase: true }, true],
+  [{ key: 'CUSTOMER.773', ignoresCase: true }, false],
+  [{ key: 'CUSTOMER-7', ignoresCase: true }, false],
+  [header('Source=a=b'), true],
+  [header('Source=ap'), false],
+  [header('source'), false],
+  [header('none'), true],
+  [header('none='), false],
+  [{ text: 'GRÜ', ignoresCase: true }, true],
+  [{ text: 'GRÜ' }, false],
+  [{ text: '(a.b' }, true],
+  [{ sinceMs: 100, untilMs: 101 }, true],
+  [{ untilMs: 100 }, false],
+  [{ sinceMs: 101 }, false],
+  [{ key: 'customer-773', text: 'other' }, false],
+  [field('a=1'), null],
+  [{ ...field('a=1'), text: 'other' }, false],
+])('%j gives %s', (filter, wanted) => {
+  expect(new Matcher(filter).judge(RECORD, plain)).toBe(wanted)
+})
+
+it.each([
+  ['id=9007199254740993', '{"id":9007199254740993}', true],
+  ['id=9007199254740993', '{"id":9007199254740992,"other":9007199254740993}', false],
+  ['id=9007199254740993', '{"id":"9007199254740993"}', true],
+  ['sum=1.5', '{"sum":15.0e-1}', true],
+  ['sum=100', '{"sum":1e2}', true],
+  ['sum=0', '{"sum":-0.0}', true],
+  ['sum=', '{"sum":0}', false],
+  ['zip=1', '{"zip":"01"}', false],
+  ['a.b=x', '{"a":[{"b":"y"},{"b":["x"]}]}', true],
+  ['a.0.b=x', '{"a":[{"b":"y"},{"b":"x"}]}', false],
+  ['a.1.b=x', '{"a":[{"b":"y"},{"b":"x"}]}', true],
+  ['a.b.c=true', '{"a.b":{"c":true}}', true],
+  ['a=x', '{"a":{"string":"x"}}', false],
+  ['a=null', '{"a":null}', true],
+  ['a', '{"a":null}', false],
+  ['a', '{"a":{}}', true],
+  ['constructor', '{}', false],
+  ['a=1', '{"a":', null],
+  ['a=1', `${'['.repeat(50_000)}${']'.repeat(50_000)}`, null],
+])('the field %s (%#)', (condition, json, wanted) => {
+  expect(new Matcher(field(condition)).judge({ ...RECORD, value: bytes(json) }, plain)).toBe(wanted)
+})
+
+it('decodes only what the stored bytes leave open', () => {
+  const asked: string[] = []
+  const decode: Decode = (_, part) => {
+    asked.push(part)
+    return part === 'key' ? { format: 'Avro', text: '"ann"', isJson: true } : 'undecoded'
+  }
+  const judge = (filter: Filter) => new Matcher(filter).judge(RECORD, decode)
+  expect([judge({ ...field('a'), sinceMs: 101 }), asked]).toEqual([false, []])
+  expect([judge({ key: 'ann' }), asked]).toEqual([true, ['key']])
+  expect([judge({ key: 'an' }), judge({ text: 'bob' }), judge(field('a'))]).toEqual([
+    false,
+    null,
+    null,
+  ])
+})
+
+it('names the paths that no record had', () => {
+  const matcher = new Matcher(field('a', 'b'))
+  matcher.judge({ ...RECORD, value: bytes('{"a":1}') }, plain)
+  expect(doubtsOf(0, joinPaths(matcher.paths, { a: false }))).toEqual([
+    'No record that was decoded has the field "b"',
+  ])
+})
+
+const SCHEMA: Schema = {
+  type: 'AVRO',
+  references: ['{"type":"enum","name":"x.State","symbols":["a","NEW"]}'],
+  text: `{"type":"record","name":"Node","namespace":"x","fields":[
+    {"name":"v","type":["null","string","long"]},
+    {"name":"state","type":"State"},
+    {"name":"one","type":{"type":"record","name":"One","fields":[{"name":"string","type":"string"}]}},
+    {"name":"tags","type":["null",{"type":"map","values":{"type":"array","items":"int"}}]},
+    {"name":"day","type":{"type":"int","logicalType":"date"}},
+    {"name":"next","type":["null","Node"]}]}`,
+}
+const codec = await compile(SCHEMA)
+const byAvro: Decode = ({ value }) => {
+  const text = codec.decode(value ?? new Uint8Array(), false)
+  return { format: 'Avro', text, isJson: true, schema: SCHEMA }
+}
+const node = (v: string, next = 'null'): string =>
+  `{"v":${v},"state":"NEW","one":{"string":"b"},"tags":{"map":{"k.1":[5,-300]}},"day":"2024-02-29","next":${next}}`
+const NESTED = codec.encode(
+  node('{"string":"Ä"}', `{"x.Node":${node('{"long":-9007199254740993}')}}`),
+  false,
+)
+
+it.each([
+  ['v=Ä', true, 'passes'],
+  ['v.string=Ä', true, 'passes'],
+  ['v=B', false, 'drops'],
+  ['next.v=-9007199254740993', true, 'passes'],
+  ['next.x.Node.v.long=-9007199254740993', true, 'passes'],
+  ['next.v=-9007199254740992', false, 'drops'],
+  ['next.next=null', true, 'passes'],
+  ['tags.k.1=-300', true, 'passes'],
+  ['tags.k.1.1=-3e2', true, 'passes'],
+  ['state=NEW', true, 'passes'],
+  ['day=2024-02-29', true, 'passes'],
+  // A record with one field is no union.
+  ['one=b', false, 'drops'],
+  ['one.string=b', true, 'passes'],
+])('in Avro, %s gives %s, and its clue %s the record', (condition, wanted, byClue) => {
+  const filter = field(condition)
+  expect(new Matcher(filter).judge({ ...RECORD, value: NESTED }, byAvro)).toBe(wanted)
+  expect(clueTest(cluesOf(filter, SCHEMA))(NESTED) ? 'passes' : 'drops').toBe(byClue)
+})
+
+it('no clue drops a record that matches', () => {
+  const values = fc.oneof(
+    fc.string({ unit: 'grapheme' }).map((it) => [it, `{"string":${JSON.stringify(it)}}`] as const),
+    fc.bigInt(-(2n ** 63n), 2n ** 63n - 1n).map((it) => [`${it}`, `{"long":${it}}`] as const),
+  )
+  fc.assert(
+    fc.property(values, fc.boolean(), ([text, json], ignoresCase) => {
+      const wanted = ignoresCase ? text.replaceAll(/[a-zä]/g, (it) => it.toUpperCase()) : text
+      const filter = { ...field(`v=${wanted}`), ignoresCase }
+      const value = codec.encode(node(json), false)
+      expect(new Matcher(filter).judge({ ...RECORD, value }, byAvro)).toBe(true)
+      expect(clueTest(cluesOf(filter, SCHEMA), ignoresCase)(value)).toBe(true)
+    }),
+  )
+})

@@ -1,0 +1,87 @@
+/** `consume` finds records by key, header, field, text and time. */
+import { afterAll, beforeAll, expect, it } from 'vitest'
+import type { TestCluster } from '../../src/testing/index.ts'
+import { startRegistry } from '../console/content.ts'
+import { produceAll, shopOrders } from '../console/shop.ts'
+import { TestClient } from '../harness/client.ts'
+import { MAIN } from '../harness/command.ts'
+import { Child, run, temporaryFolder } from '../harness/processes.ts'
+import type { Finished } from '../harness/processes.ts'
+import { eventually } from '../harness/suite.ts'
+import { startTestCluster } from '../harness/test-cluster.ts'
+
+const ORDERS = [...shopOrders(300, Date.now())]
+let kafka: TestCluster
+let env: Record<string, string | undefined>
+
+beforeAll(async () => {
+  kafka = await startTestCluster({ brokers: 1, config: { 'num.partitions': 1 } })
+  const client = new TestClient(kafka.bootstrap, 30_000)
+  const broken = {
+    key: Buffer.from('0000002a', 'hex'),
+    value: Buffer.from('0000000009ff', 'hex'),
+    headers: [],
+  }
+  await produceAll(client, 'shop', [...ORDERS, broken])
+  await client.close()
+  env = {
+    HIGHWATER_BOOTSTRAP: kafka.bootstrap,
+    HIGHWATER_SCHEMA_REGISTRY: await startRegistry(),
+    XDG_CONFIG_HOME: temporaryFolder('home'),
+    NODE_OPTIONS: undefined,
+  }
+})
+afterAll(() => kafka.close())
+
+const argsOf = (line: string): string[] => [
+  MAIN,
+  'consume',
+  'shop',
+  '-f',
+  '%k,',
+  ...line.split(' '),
+]
+const search = (line: string): Promise<Finished> => run(process.execPath, argsOf(line), { env })
+
+// This order is an hour late, so it lies behind newer ones.
+const LATE_MS = ORDERS[199]?.timestampMs ?? 0
+
+it.each([
+  ['--key ORDER-7 -i --header source=app', 'order-7,', '1 found in 301 records'],
+  ['--key 42', '42,', '1 found in 301 records'],
+  [
+    '--field customer.id=customer-7 --since -2d --until -1d',
+    'order-107,',
+    /1 found in 20\d records/,
+  ],
+  [
+    '--field customer.id=customer-7 --field lines.count=2',
+    'order-7,order-207,',
+    /1 record could not be decoded/,
+  ],
+  [`--since ${LATE_MS} --until ${LATE_MS + 1}`, 'order-199,', '1 found'],
+  ['--grep SHIPPED --count 2', 'order-2,order-5,', '2 found in 6 records'],
+  ['--field custmer.id=7', '', 'has the field "custmer.id"'],
+])('consume %s', async (line, keys, remark) => {
+  const { code, stdout, stderr } = await search(line)
+  expect([code, stdout]).toEqual([0, keys])
+  expect(stderr).toMatch(remark)
+})
+
+it.each([
+  ['--key a -G g', 'Cannot search in a group'],
+  ['--since -1h --until -2h', 'must end after it begins'],
+])('consume %s is refused', async (line, cause) => {
+  expect(await search(line)).toMatchObject({
+    code: 2,
+    stderr: expect.stringContaining(cause) as string,
+  })
+})
+
+it('a search that follows runs until it is stopped, and then says how far it came', async () => {
+  const child = new Child(process.execPath, argsOf('--key 42 --follow'), { env })
+  await eventually('the record', () => child.stdout === '42,' || undefined)
+  child.kill('SIGINT')
+  expect(await child.ended).toMatchObject({ code: 0 })
+  expect(child.stderr).toContain('stopped: 1 found in 301 records')
+})
