@@ -115,10 +115,12 @@ export class Reader {
     this.#update({ isBusy: true, problem: null })
     try {
       this.#backlog ??= await this.#begin(signal)
+      const goesOn = (): boolean =>
+        wantsAll && this.#left() > 0 && this.state.value.problem === null
       do {
         await this.#fillPage(wantsAll ? LARGE_LIMIT : PAGE_MESSAGES, signal)
         this.#finishPage()
-      } while (wantsAll && this.#left() > 0 && this.state.value.problem === null)
+      } while (goesOn())
     } catch (error) {
       if (!signal.aborted) this.#update({ problem: (error as Error).message })
     }

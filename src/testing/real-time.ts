@@ -64,7 +64,7 @@ export function sleep(clock: Clock, durationMs: number): Promise<void> {
 
 /** Throws if Node's own sockets stand still. Jest's fake `nextTick` does not reach them; sinon's does. */
 export async function checkSocketsWork(): Promise<void> {
-  if (!('clock' in process.nextTick)) return
+  if (!Object.hasOwn(Reflect.get(process, 'nextTick'), 'clock')) return
   let hasTicked = false
   new PassThrough().once('close', () => (hasTicked = true)).destroy()
   await new Promise<void>((resolve) => setImmediate(resolve))

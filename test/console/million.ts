@@ -70,7 +70,7 @@ async function measure(registryUrl: string): Promise<void> {
       await timed('the same in the console', async () => {
         await tab.page.goto('about:blank')
         await tab.page.goto(
-          `${site.origin()}/#/messages?topic=${TOPIC}&${new URLSearchParams(search)}`,
+          `${site.origin()}/#/messages?topic=${TOPIC}&${new URLSearchParams(search).toString()}`,
         )
         return tab.page
           .locator('p[aria-busy=false]', { hasText: ' found in ' })

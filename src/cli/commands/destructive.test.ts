@@ -55,11 +55,14 @@ function pathsIn(list: Readonly<Record<string, string>>): string[] {
 it('the destructive commands have --dry-run and --yes, and all others are known to be harmless', async () => {
   const program = new Command('highwater').enablePositionalOptions()
   for (const { load } of commands) (await load()).register(program)
-  const { asks = [], others = [] } = Object.groupBy(leavesOf(program), ({ options }) =>
+  const asks = ({ options }: Command): boolean =>
     ['--dry-run', '--yes'].every((flag) => options.some(({ long }) => long === flag))
-      ? 'asks'
-      : 'others',
-  )
-  expect(asks.map(pathOf).sort()).toEqual(pathsIn(DESTRUCTIVE))
-  expect(others.map(pathOf).sort()).toEqual(pathsIn(HARMLESS))
+  const leaves = leavesOf(program)
+  expect(leaves.filter(asks).map(pathOf).sort()).toEqual(pathsIn(DESTRUCTIVE))
+  expect(
+    leaves
+      .filter((leaf) => !asks(leaf))
+      .map(pathOf)
+      .sort(),
+  ).toEqual(pathsIn(HARMLESS))
 })

@@ -42,8 +42,9 @@ export async function moveLeader(
   const others = replicas.filter((id) => id !== replaced.id)
   await reassign(cluster, action, [{ ...place, replicas: [target.id, ...others] }])
   await cluster.administer(async (client) => {
-    const [{ errorCode = 0, errorMessage } = {}] = await electLeaders(client, 'preferred', [place])
-    if (errorCode !== errorCodes.ELECTION_NOT_NEEDED) checkError(errorCode, action, errorMessage)
+    for (const { errorCode, errorMessage } of await electLeaders(client, 'preferred', [place])) {
+      if (errorCode !== errorCodes.ELECTION_NOT_NEEDED) checkError(errorCode, action, errorMessage)
+    }
   })
   await nodes.settle((image) => stateOf(image, place)?.leader === target.id)
   return target
