@@ -54,9 +54,9 @@ function pathsIn(list: Readonly<Record<string, string>>): string[] {
 
 it('the destructive commands have --dry-run and --yes, and all others are known to be harmless', async () => {
   const program = new Command('highwater').enablePositionalOptions()
-  for (const { load } of commands) (await load()).register(program)
-  const asks = ({ options }: Command): boolean =>
-    ['--dry-run', '--yes'].every((flag) => options.some(({ long }) => long === flag))
+  for (const command of commands) (await command.load()).register(program)
+  const asks = (command: Command): boolean =>
+    ['--dry-run', '--yes'].every((flag) => command.options.some(({ long }) => long === flag))
   const leaves = leavesOf(program)
   expect(leaves.filter(asks).map(pathOf).sort()).toEqual(pathsIn(DESTRUCTIVE))
   expect(
