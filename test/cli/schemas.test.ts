@@ -92,7 +92,9 @@ it('encodes and decodes Avro with a login, and stops at a line that does not fit
   const refused = await hw('consume orders -e --context c --decode -f %S')
   expect(refused).toMatchObject({ code: 1, stdout: '17' })
   expect(refused.stderr).toMatch(/key at offset 0 of orders-0 is not decoded.*wants a login/)
-  expect(await ok('consume orders -e --command-config login -f %k=%s')).toBe(`"7"=${ORDER}`)
+  expect(await ok('consume orders -e --decode --command-config login -f %k=%s')).toBe(
+    `"7"=${ORDER}`,
+  )
 })
 
 it('takes a Protobuf file without a registry, and numbers as Kafka writes them', async () => {
@@ -118,10 +120,12 @@ it('takes back an export to the byte, also a decoded one', async () => {
   ]
   await producer.send({ topic: 'mixed', messages })
   await producer.disconnect()
-  const lines = await ok('consume mixed -e -f json --command-config login')
+  const lines = await ok('consume mixed -e -f json --decode --command-config login')
   expect(lines).toContain(`"decoded":{"key":42,"value":${ORDER}}}\n`)
   expect(lines).toContain('"decoded":{"value":{"a":1.10}}}\n')
-  expect(await ok('consume mixed -e -f json')).toBe(lines.replaceAll(/,"decoded":.*/g, '}'))
+  expect(await ok('consume mixed -e -f json --command-config login')).toBe(
+    lines.replaceAll(/,"decoded":.*/g, '}'),
+  )
 
   const { stderr } = await hw('produce mixxed -f json', lines)
   expect(stderr).toContain("created the topic 'mixxed', which did not exist. Did you mean 'mixed'?")

@@ -29,7 +29,7 @@ export function withDecoding(command: Command): Command {
     .option(...REGISTRY_FLAG)
     .option(
       '--decode',
-      'decode registry frames, integers and internal topics; the default with a registry, and for text on a terminal',
+      'decode registry frames, integers and internal topics; the default with --schema-registry, and for text on a terminal',
     )
     .addOption(
       new Option('--raw', 'decode nothing').conflicts(['decode', 'schemaRegistry', ...PART_FLAGS]),
@@ -64,11 +64,12 @@ export async function makeDecoder(
     if (options[`${part}Message`] !== undefined && options[`${part}Schema`] === undefined)
       throw new UsageError(`Cannot use --${part}-message without --${part}-schema`)
   }
-  if (options.raw) return null
   const isAsked =
     options.decode === true ||
     options.schemaRegistry !== undefined ||
     PART_FLAGS.some((flag) => options[flag] !== undefined && options[flag] !== 'raw')
+  // A script's properties may name a registry. That must not change the bytes that it reads.
+  if (options.raw || !(isAsked || isWanted)) return null
   const registry = await openRegistry(options, cluster).catch((error: unknown) => {
     // An application's own properties may name a registry that only its serializers understand.
     if (isAsked) throw error
@@ -76,7 +77,6 @@ export async function makeDecoder(
     return null
   })
   const isAutomatic = isWanted || options.decode === true || registry !== null
-  if (!isAutomatic && !isAsked) return null
   const readingOf = async (part: Part): Promise<Reading> => {
     const path = options[`${part}Schema`]
     if (path !== undefined) return compileFile(path, options[`${part}Message`])
