@@ -1,10 +1,13 @@
-/** Chooses how to show a key or value. The automatic order is: registry frame, JSON, text, hex. */
+/** Chooses how to show a key or value. The automatic order is: registry frame, number, JSON, text, hex. */
 import { read } from '../state/calls.ts'
 import type { Bytes, Message, Schema } from '../state/contract.ts'
 import { session } from '../state/live.ts'
 import {
   fromBase64,
+  guessNumber,
   isJson,
+  isNumberFormat,
+  numberOf,
   readFrame,
   SCHEMA_NAMES,
   toHex,
@@ -15,7 +18,7 @@ import {
 import { runJob } from './worker-client.ts'
 
 export interface Decoding {
-  /** Empty for automatic, `text`, `hex`, or `AVRO` and `PROTOBUF` with a pasted schema. */
+  /** Empty for automatic, `text`, `hex`, a number's format, or `AVRO` and `PROTOBUF` with a pasted schema. */
   readonly format: string
   readonly schemaText: string
 }
@@ -53,6 +56,17 @@ export function decodePlain(field: Bytes, format = ''): Decoded {
   const bytes = fromBase64(field.base64)
   if (format === 'text') return { format, text: new TextDecoder().decode(bytes) }
   const isCut = bytes.length < field.size
+  if (isNumberFormat(format))
+    return (
+      numberOf(format, bytes) ?? {
+        ...decodePlain(field, 'hex'),
+        problem: `Not decoded: no ${format} has this size`,
+      }
+    )
+  if (format === '' && field.decoded)
+    return { format: 'Kafka', text: field.decoded, isJson: isJson(field.decoded) }
+  const number = format === '' && !isCut && guessNumber(bytes)
+  if (number) return number
   const text = format === 'hex' || bytes[0] === 0 ? null : toText(bytes, isCut)
   if (text === null) return { format: 'hex', text: toHex(bytes) }
   if (isJson(text)) return { format: 'JSON', text: unescapeJson(text), isJson: true }
@@ -67,7 +81,7 @@ export async function decodeBySchema(
   { format, schemaText }: Decoding,
 ): Promise<Decoded | null> {
   const field = message[part]
-  if (field === null) return null
+  if (field === null || (format === '' && field.decoded)) return null
   const idHeader = message.headers.findLast(({ key }) => key === `__${part}_schema_id`)?.value
   const bytes = fromBase64(field.base64)
   const frame = readFrame(bytes, idHeader ? fromBase64(idHeader.base64) : null)
@@ -88,6 +102,8 @@ export async function decodeBySchema(
     }
     return format === '' && frame ? await decode(await schemaById(frame.id), frame.payload) : null
   } catch (error) {
+    // A long from 2^24 on looks like a frame.
+    if (format === '' && !idHeader && guessNumber(bytes)) return null
     return { ...decodePlain(field), problem: `Not decoded: ${(error as Error).message}` }
   }
 }

@@ -2,7 +2,7 @@
 import { cluesOf, Matcher } from '../../src/client/search/index.ts'
 import type { Decode } from '../../src/client/search/index.ts'
 import type { Bytes } from '../state/contract.ts'
-import { fromBase64, RecordDecoder } from './bytes.ts'
+import { fromBase64, isNumberFormat, RecordDecoder } from './bytes.ts'
 import type { Codec, Compiled, Schema, SchemaId } from './bytes.ts'
 import type { Judged, SearchJob } from './job.ts'
 
@@ -17,7 +17,13 @@ export async function search(
   }
   const decoder = new RecordDecoder({
     key: 'auto',
-    value: schemas.has('') ? await schemaById('') : format === '' ? 'auto' : 'raw',
+    value: schemas.has('')
+      ? await schemaById('')
+      : format === ''
+        ? 'auto'
+        : isNumberFormat(format)
+          ? format
+          : 'raw',
     schemaById,
     decoderOf: () => Promise.resolve(null),
     nowMs: Date.now,

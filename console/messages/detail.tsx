@@ -14,7 +14,7 @@ import { number, size, visible } from '../state/format.ts'
 import { href, setParams } from '../state/route.ts'
 import { Absent, Highlighted, useDecoded } from './content.tsx'
 import type { ContentProps } from './content.tsx'
-import { download } from './export.tsx'
+import { download } from '../state/download.ts'
 import { TransactionNote } from './transaction.tsx'
 
 const HEADER_BYTES_MAX = 3_000

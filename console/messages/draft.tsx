@@ -1,12 +1,22 @@
 /** A key, value or header value while the user edits it. Null and empty are different choices. */
-import { fromBase64, fromHex, toBase64, toHex, toText } from '../decode/bytes.ts'
+import {
+  encodeNumber,
+  fromBase64,
+  fromHex,
+  isNumberFormat,
+  NUMBER_FORMATS,
+  toBase64,
+  toHex,
+  toText,
+} from '../decode/bytes.ts'
+import type { NumberFormat } from '../decode/bytes.ts'
 import { encodeBySchema } from '../decode/decode.ts'
 import { Input, Select } from '../parts/controls.tsx'
 import type { Bytes } from '../state/contract.ts'
 import { session } from '../state/live.ts'
 
 export interface Draft {
-  readonly format: 'text' | 'hex' | 'null' | 'schema'
+  readonly format: 'text' | 'hex' | 'null' | 'schema' | NumberFormat
   readonly text: string
   readonly schemaId: string
 }
@@ -17,6 +27,7 @@ const FORMATS = [
   ['text', 'text'],
   ['hex', 'hex'],
   ['null', 'null'],
+  ...NUMBER_FORMATS.map((it) => [it, it] as const),
   ['schema', 'JSON, encoded by a schema'],
 ] as const
 
@@ -32,6 +43,7 @@ export function draftOf(field: Bytes | null): Draft {
 /** Base64, or null. */
 export async function encodeDraft({ format, text, schemaId }: Draft): Promise<string | null> {
   if (format === 'null') return null
+  if (isNumberFormat(format)) return toBase64(encodeNumber(format, text))
   if (format === 'schema') return toBase64(await encodeBySchema(Number(schemaId), text))
   return toBase64(format === 'hex' ? fromHex(text) : new TextEncoder().encode(text))
 }

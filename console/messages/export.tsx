@@ -2,6 +2,7 @@
 import { useEffect, useRef, useState } from 'preact/hooks'
 import { Mark } from '../parts/text.tsx'
 import { read, useTask } from '../state/calls.ts'
+import { download } from '../state/download.ts'
 import { count, number } from '../state/format.ts'
 
 const OFFSETS_PER_CALL = 5_000
@@ -60,12 +61,4 @@ export function Export({ topic, offsets }: Props) {
       </span>
     </>
   )
-}
-
-export function download(parts: BlobPart[], name: string): void {
-  const link = document.createElement('a')
-  link.href = URL.createObjectURL(new Blob(parts, { type: 'application/octet-stream' }))
-  link.download = name
-  link.click()
-  URL.revokeObjectURL(link.href)
 }

@@ -2,6 +2,7 @@
 import { useEffect, useMemo } from 'preact/hooks'
 import { finderOf, whyImpossible } from '../../src/client/search/index.ts'
 import type { Filter } from '../../src/client/search/index.ts'
+import { NUMBER_FORMATS } from '../decode/bytes.ts'
 import { AUTOMATIC } from '../decode/decode.ts'
 import type { Decoding } from '../decode/decode.ts'
 import { ParamInput, Search, Select } from '../parts/controls.tsx'
@@ -27,6 +28,7 @@ const FORMATS = [
   ['', 'automatic'],
   ['text', 'text'],
   ['hex', 'hex'],
+  ...NUMBER_FORMATS.map((it) => [it, it] as const),
   ['AVRO', 'Avro, own schema'],
   ['PROTOBUF', 'Protobuf, own schema'],
 ] as const

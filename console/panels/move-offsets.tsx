@@ -7,6 +7,7 @@ import { Table } from '../parts/table.tsx'
 import { Problem } from '../parts/text.tsx'
 import { ask, change, useTask } from '../state/calls.ts'
 import type { Done, OffsetMove } from '../state/contract.ts'
+import { download } from '../state/download.ts'
 import { count, number } from '../state/format.ts'
 import { PAGE_ROWS } from '../state/route.ts'
 
@@ -78,11 +79,7 @@ export function ExportOffsets({ group }: { group: string }) {
   const task = useTask<void>()
   const save = async (): Promise<void> => {
     const { csv } = await ask('exportOffsets', { group })
-    const link = document.createElement('a')
-    link.href = URL.createObjectURL(new Blob([csv], { type: 'text/csv' }))
-    link.download = `${group}-offsets.csv`
-    link.click()
-    URL.revokeObjectURL(link.href)
+    download([csv], `${group}-offsets.csv`)
   }
   return (
     <>

@@ -1,10 +1,8 @@
 /** Hostile and binary content. The Avro and Protobuf bytes are written out from the formats' specifications. */
 import assert from 'node:assert/strict'
-import { once } from 'node:events'
 import { statSync } from 'node:fs'
-import { createServer } from 'node:http'
-import type { AddressInfo } from 'node:net'
 import type { Transaction } from 'kafkajs'
+import { startRegistry as startStandIn } from '../harness/registry.ts'
 import { soon } from './checks.ts'
 import type { Checks } from './checks.ts'
 import { SHOP_ROUTES } from './shop.ts'
@@ -43,14 +41,11 @@ const AVRO_JSON = '{"id":9007199254740993,"item":{"string":"hi"}}'
 
 const hex = (digits: string): Buffer => Buffer.from(digits, 'hex')
 
-/** A stand-in for a schema registry. Returns its URL. */
-export async function startRegistry(port = 0): Promise<string> {
-  const server = createServer((request, response) => {
-    const schema = SCHEMAS[request.url ?? '']
-    response.writeHead(schema ? 200 : 404).end(JSON.stringify(schema ?? {}))
-  })
-  await once(server.listen(port, '127.0.0.1').unref(), 'listening')
-  return `http://127.0.0.1:${(server.address() as AddressInfo).port}`
+export const REGISTRY_LOGIN = 'console:canary'
+
+/** Returns the URL of a registry with the schemas above. */
+export async function startRegistry(port = 0, login?: string): Promise<string> {
+  return (await startStandIn(SCHEMAS, login && `Basic ${btoa(login)}`, port)).url
 }
 
 export const contentChecks: Checks = {

@@ -7,9 +7,10 @@ import type { Suite } from '../harness/suite.ts'
 import { accessChecks, openAccessChecks } from './access.ts'
 import { installBrowser, launchBrowser, Tab } from './browser.ts'
 import { checkBundle } from './bundle.ts'
-import { contentChecks, startRegistry } from './content.ts'
+import { contentChecks, REGISTRY_LOGIN, startRegistry } from './content.ts'
 import { failureChecks } from './failures.ts'
 import { groupRemedyChecks } from './group-remedies.ts'
+import { formatChecks, formatRightsChecks } from './formats.ts'
 import { groupChecks } from './groups.ts'
 import { nodeChecks, securedNodeChecks } from './nodes.ts'
 import { panelChecks } from './panels.ts'
@@ -31,6 +32,7 @@ const checks = {
   ...taskChecks,
   ...topicChecks,
   ...contentChecks,
+  ...formatChecks,
   ...searchChecks,
   ...walkChecks,
   ...openAccessChecks,
@@ -41,6 +43,7 @@ const checks = {
 
 const securedChecks: SecuredChecks = {
   ...loginChecks,
+  ...formatRightsChecks,
   ...accessChecks,
   ...securedNodeChecks,
   ...groupRemedyChecks,
@@ -50,8 +53,11 @@ const securedChecks: SecuredChecks = {
 
 async function checkOpenSite(suite: Suite, browser: Browser): Promise<void> {
   if (!Object.keys(checks).some((name) => suite.wants(name))) return
-  const registryUrl = await startRegistry()
-  const site = await Site.start(3, () => ({ 'console.schema.registry.url': registryUrl }))
+  const registryUrl = await startRegistry(0, REGISTRY_LOGIN)
+  const site = await Site.start(3, () => ({
+    'console.schema.registry.url': registryUrl,
+    'console.schema.registry.basic.auth.user.info': REGISTRY_LOGIN,
+  }))
   await site.fill()
   const tab = await Tab.open(browser, site.origin())
   for (const [name, check] of Object.entries(checks)) {

@@ -18,6 +18,7 @@ export interface Registry {
 export async function startRegistry(
   answers: Readonly<Record<string, object | string>>,
   authorization?: string,
+  port = 0,
 ): Promise<Registry> {
   const requests: Registry['requests'] = []
   const server = createServer(({ url = '', headers }, response) => {
@@ -28,6 +29,6 @@ export async function startRegistry(
     else if (typeof answer === 'string') response.writeHead(307, { Location: answer }).end()
     else response.writeHead(answer ? 200 : 404).end(JSON.stringify(answer ?? {}))
   })
-  await once(server.listen(0, '127.0.0.1').unref(), 'listening')
+  await once(server.listen(port, '127.0.0.1').unref(), 'listening')
   return { url: `http://127.0.0.1:${(server.address() as AddressInfo).port}`, requests }
 }

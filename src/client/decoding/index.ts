@@ -17,7 +17,7 @@ export type { Compiled, DecodedRecord, Problem, Reading, TopicDecoder } from './
 export { frameOf, readFrame, writeFrame } from './frame.ts'
 export { bytesToJson, toJsonLine } from './json-line.ts'
 export type { LineRecord } from './json-line.ts'
-export { encodeNumber, guessNumber, isNumberFormat, NUMBER_FORMATS, showNumber } from './numbers.ts'
+export { encodeNumber, guessNumber, isNumberFormat, NUMBER_FORMATS, numberOf } from './numbers.ts'
 export type { NumberFormat } from './numbers.ts'
 export { SCHEMA_NAMES } from './schema.ts'
 export type { Codec, DecodedParts, Part, Schema, SchemaId, Shown } from './schema.ts'

@@ -16,12 +16,18 @@ export function isNumberFormat(format: string): format is NumberFormat {
   return Object.hasOwn(SIZES, format)
 }
 
-/** Kafka writes a UUID as text. Others write its 16 bytes, so both are read. Throws for a wrong size. */
+/** Like {@link numberOf}, but throws for a wrong size. */
 export function showNumber(format: NumberFormat, bytes: Uint8Array): Shown {
+  const shown = numberOf(format, bytes)
+  if (shown !== null) return shown
+  throw new Error(`the format ${format} takes ${SIZES[format]} bytes, found ${bytes.length}`)
+}
+
+/** Kafka writes a UUID as text. Others write its 16 bytes, so both are read. Null for a wrong size. */
+export function numberOf(format: NumberFormat, bytes: Uint8Array): Shown | null {
   const written = format === 'uuid' ? toText(bytes) : null
   if (written !== null && UUID.test(written)) return { format, text: written, isJson: false }
-  if (bytes.length !== SIZES[format])
-    throw new Error(`the format ${format} takes ${SIZES[format]} bytes, found ${bytes.length}`)
+  if (bytes.length !== SIZES[format]) return null
   if (format === 'uuid') return { format, text: toUuid(bytes), isJson: false }
   if (format !== 'float' && format !== 'double')
     return { format, text: String(fromSigned(bytes)), isJson: true }

@@ -129,6 +129,8 @@ export interface Lines {
 export interface Bytes {
   base64: string
   size: number
+  /** What a record of a coordinator's topic means, as JSON. A preview has only its beginning. */
+  decoded?: string
 }
 
 export interface Message {

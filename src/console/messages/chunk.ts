@@ -1,6 +1,7 @@
 /** Turns one fetch into records, and finds out what became of their transactions. */
 import { AbortedFilter, batchesOf } from '../../client/consumer/index.ts'
 import type { FetchedPartition } from '../../client/consumer/index.ts'
+import type { DecodedParts } from '../../client/decoding/index.ts'
 import type { Isolation } from '../../client/offsets/index.ts'
 import { isTransactional, offsetEndOf, wholeBatches } from '../../records/index.ts'
 import type { RecordView } from '../../records/index.ts'
@@ -10,6 +11,8 @@ export interface ChunkRecord extends RecordView {
   readonly transaction?: Transaction | undefined
   /** The broker has set its timestamp. */
   readonly hasAppendTime?: boolean
+  /** Only in the coordinators' topics. */
+  readonly decoded?: DecodedParts | undefined
 }
 
 /** The records of one fetch. `next` is where the next fetch begins, and at most the range's `to`. */

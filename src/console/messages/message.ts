@@ -11,8 +11,8 @@ export function messageOf(partition: number, record: ChunkRecord, limits: typeof
     partition,
     offset: record.offset,
     timestampMs: record.timestampMs,
-    key: bytesOf(record.key, limits.bytes),
-    value: bytesOf(record.value, limits.bytes),
+    key: bytesOf(record.key, limits.bytes, record.decoded?.key?.text),
+    value: bytesOf(record.value, limits.bytes, record.decoded?.value?.text),
     headers: record.headers.slice(0, limits.headers).map(({ key, value }) => ({
       key: key.length > limits.headerBytes ? `${key.slice(0, limits.headerBytes)}…` : key,
       value: bytesOf(value, limits.headerBytes),
@@ -22,6 +22,8 @@ export function messageOf(partition: number, record: ChunkRecord, limits: typeof
   }
 }
 
-function bytesOf(buffer: Buffer | null, limit: number): Bytes | null {
-  return buffer && { base64: buffer.subarray(0, limit).toString('base64'), size: buffer.length }
+function bytesOf(buffer: Buffer | null, limit: number, decoded?: string): Bytes | null {
+  if (buffer === null) return null
+  const bytes = { base64: buffer.subarray(0, limit).toString('base64'), size: buffer.length }
+  return decoded === undefined ? bytes : { ...bytes, decoded: decoded.slice(0, limit) }
 }

@@ -3,7 +3,7 @@
  * the page can decode by a schema. So such records go to it as candidates, unless their other
  * parts or the page's clues rule them out. Pure.
  */
-import { frameOf, guessNumber } from '../../client/decoding/index.ts'
+import { frameOf, guessNumber, isNumberFormat, numberOf } from '../../client/decoding/index.ts'
 import { clueTest, hasConditions, Matcher } from '../../client/search/index.ts'
 import type { PathsSeen } from '../../client/search/index.ts'
 import type { Message, ScanQuery } from '../contract/index.ts'
@@ -45,7 +45,7 @@ export function searchOf(query: ScanQuery): Search {
   const schemaOf = (record: ChunkRecord, part: 'key' | 'value'): string | null => {
     if (record[part] === null) return null
     if (part === 'value' && format !== '') return ['AVRO', 'PROTOBUF'].includes(format) ? '' : null
-    return hasRegistry ? (frameOf(record, part)?.id.toString() ?? null) : null
+    return hasRegistry && !record.decoded ? (frameOf(record, part)?.id.toString() ?? null) : null
   }
   const hasSchema = (record: ChunkRecord): boolean =>
     (schemaOf(record, 'value') ?? schemaOf(record, 'key')) !== null
@@ -63,7 +63,9 @@ export function searchOf(query: ScanQuery): Search {
         if (schemas[part] !== null) return 'undecoded'
         const bytes = record[part]
         const isAutomatic = part === 'key' || format === ''
-        if (bytes === null || !isAutomatic) return null
+        if (bytes === null) return null
+        if (!isAutomatic) return isNumberFormat(format) ? numberOf(format, bytes) : null
+        if (record.decoded) return record.decoded[part] ?? null
         // Without a registry nobody can tell what a frame holds.
         return guessNumber(bytes) ?? (frameOf(record, part) && 'undecoded')
       })

@@ -12,6 +12,7 @@ import { BadRequest } from '../core/endpoint.ts'
 import type { Context } from '../core/endpoint.ts'
 import { readChunk } from './chunk.ts'
 import type { Chunk } from './chunk.ts'
+import { decodeInternal } from './internal.ts'
 import type { ScanSource } from './scan.ts'
 
 /** A call answers after about this time, so that the page can show progress. */
@@ -67,7 +68,7 @@ export async function openSource(
       return { records: [], next: Math.min(start, to) }
     })
     if (chunk.next <= from) throw new BadRequest(`Cannot ${action}: it is not committed yet`)
-    return chunk
+    return decodeInternal(topic, chunk)
   }
   return {
     read,
