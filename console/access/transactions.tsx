@@ -65,9 +65,13 @@ export function Transactions() {
                 ['Partitions', (it) => it.open?.partitions ?? '–', 'code'],
                 [
                   'Actions',
-                  ({ id, state }) =>
+                  ({ id, state, open }) =>
                     state === 'Ongoing' && (
-                      <ChangeButton {...ABORT} name="abortTransaction" form={{ id }} />
+                      <ChangeButton
+                        {...ABORT}
+                        name="abortTransaction"
+                        form={{ id, sinceMs: open?.sinceMs ?? -1 }}
+                      />
                     ),
                   'word',
                 ],

@@ -187,6 +187,13 @@ export const accessChecks: SecuredChecks = {
 
       await open(admin, 'Abort', 'ledger-stuck')
       await confirm(admin, 'from offset 0 on', 'Aborted the transaction of producer')
+      // The dialog is about one transaction, and spares the next one of its producer.
+      await open(admin, 'Abort', 'ledger-writer')
+      await admin.sees('would be fenced')
+      await running.end('commit')
+      await running.send('k:c')
+      await confirm(admin, 'would be fenced', 'the producer has begun another')
+      await admin.page.reload()
       await open(admin, 'Abort', 'ledger-writer')
       await confirm(admin, 'would be fenced', "Aborted the transaction of 'ledger-writer'")
       await assert.rejects(running.end('commit'), /PRODUCER_FENCED/)

@@ -164,14 +164,20 @@ export async function abortable(
  * Aborts the open transaction of an id in the way a new producer would: InitProducerId fences the
  * old producer, and succeeds once the markers are written. Returns the transaction as it was before.
  *
- * @throws KafkaError INVALID_TXN_STATE if no transaction is open; the producer is then not fenced
+ * @param startMs of the transaction that the user has seen, so that no later one is aborted
+ * @throws KafkaError INVALID_TXN_STATE if that transaction is not open; the producer is then not fenced
  */
 export async function abortTransaction(
   client: ClusterClient,
   transactionalId: string,
+  startMs?: number,
 ): Promise<TransactionDescription> {
   const action = `abort the transaction of '${transactionalId}'`
   const found = await abortable(client, transactionalId)
+  if (startMs !== undefined && startMs !== (found.startMs ?? -1)) {
+    const detail = 'it has ended, and the producer has begun another'
+    throw new KafkaError(errorCodes.INVALID_TXN_STATE, action, detail)
+  }
   await withRetries(client, async () => {
     const node = await client.transactionCoordinator(transactionalId)
     const { errorCode } = await node.send(InitProducerIdRequest, InitProducerIdResponse, {

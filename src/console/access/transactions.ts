@@ -94,14 +94,14 @@ async function whereToLook(
 }
 
 export const abortTransaction: PlannedChange<'abortTransaction'> = {
-  query: v.object({ id: v.string() }),
+  query: v.object({ id: v.string(), sinceMs: v.number() }),
   plan: async ({ client }, { id }) => ({
     lines: txn.abortCosts(await txn.abortable(client, id)),
     warnings: [],
   }),
-  async run({ client }, { id }) {
+  async run({ client }, { id, sinceMs }) {
     const right = 'WRITE on the transactional id'
-    const { producerId } = await needing(right, txn.abortTransaction(client, id))
+    const { producerId } = await needing(right, txn.abortTransaction(client, id, sinceMs))
     return { done: `Aborted the transaction of '${id}', and fenced producer ${producerId}` }
   },
 }

@@ -25,7 +25,8 @@ export interface AccessForms {
   removeAcls: AclForm
   setQuota: QuotaForm
   removeQuota: QuotaForm
-  abortTransaction: { id: string }
+  /** `sinceMs` tells the transaction that was shown from a later one of the same id. */
+  abortTransaction: { id: string; sinceMs: number }
   abortHanging: { topic: string; partition: number; startOffset: number }
 }
 

@@ -9,6 +9,7 @@ import type { TopicOptions } from '../api/cluster.ts'
 import { TestClusterError } from '../errors.ts'
 import { deleteGroup, deleteTopics } from '../observe/admin.ts'
 import { GroupHandle } from '../observe/group.ts'
+import { NotYet, waitFor } from '../observe/wait.ts'
 import type { LocalCluster } from './local-cluster.ts'
 
 /** Long enough for the requests that are on their way to a broker. */
@@ -76,7 +77,18 @@ async function deleteGroupSettings(local: LocalCluster): Promise<void> {
 
 /** A consumer that starts at the end of a log would miss what the next test writes before this. */
 async function untilReading(local: LocalCluster, groupId: string): Promise<void> {
+  const subject = { kind: 'group', name: groupId } as const
   try {
+    // Until their next heartbeat, members of the newer protocols are stable with the deleted topics.
+    await waitFor(
+      local,
+      { subject, wanted: `group '${groupId}' to read again` },
+      async (client) => {
+        const members = (await findGroup(client, groupId))?.members ?? []
+        const hasPartitions = members.some(({ partitions }) => partitions.length > 0)
+        return hasPartitions ? undefined : new NotYet('no member with a partition')
+      },
+    )
     await new GroupHandle(local, groupId, RETURN_MS_MAX).stable()
   } catch (error) {
     if (!(error instanceof TestClusterError) || error.code !== 'TIMED_OUT') throw error

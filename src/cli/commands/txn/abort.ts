@@ -59,9 +59,14 @@ export function register(txn: Command): void {
 async function abortById(client: ClusterClient, id: string, options: AbortOptions): Promise<void> {
   const { topic, partition, startOffset, format } = options
   if ((topic ?? partition ?? startOffset) !== undefined) throw new UsageError(USAGE)
-  const findLoss = async () => ({ question, lines: abortCosts(await abortable(client, id)) })
+  let shownStartMs: number | undefined
+  const findLoss = async () => {
+    const found = await abortable(client, id)
+    shownStartMs = found.startMs ?? -1
+    return { question, lines: abortCosts(found) }
+  }
   if (!(await confirmed(options, findLoss))) return
-  const aborted = await abortTransaction(client, id)
+  const aborted = await abortTransaction(client, id, shownStartMs)
   if (format === 'json') return printJson({ aborted })
   printText(`Fenced producer ${aborted.producerId}; what it had not committed is aborted`)
 }
