@@ -2,7 +2,7 @@
  * Judges records by a filter. It decodes nothing itself, and asks for a decoded key or value only
  * when the stored bytes do not settle the question. Pure.
  */
-import { unescapeJson } from '../decoding/index.ts'
+import { numberOf, unescapeJson } from '../decoding/index.ts'
 import type { LineRecord, Part, Shown } from '../decoding/index.ts'
 import { shapeOf } from './avro-shape.ts'
 import { documentOf, fieldTest, valuesAt } from './field.ts'
@@ -69,7 +69,10 @@ function hasKey(wanted: string, ignoresCase?: boolean): Condition {
   return ({ key }, show) => {
     if (isStored(key)) return true
     const shown = show('key')
-    if (typeof shown === 'string') return shown === 'plain' ? false : null
+    if (shown === 'undecoded') return null
+    // A large number is not shown as one, because its bytes could be anything.
+    if (shown === 'plain')
+      return key !== null && numberOf(key.length === 4 ? 'int' : 'long', key)?.text === wanted
     if (isWanted(shown.text)) return true
     // A schema shows a string in quotes, which nobody should have to type.
     const document = documentOf(shown.text, shapeOf(shown.schema))

@@ -47,6 +47,15 @@ it.each<[Filter, boolean | null]>([
 })
 
 it.each([
+  ['01312d00', '20000000', true],
+  ['01312d00', '2000000', false],
+  ['1122334455667788', '1234605616436508552', true],
+])('the key %s, too large to be shown as a number, is %s: %s', (hex, key, wanted) => {
+  const record = { ...RECORD, key: Buffer.from(hex, 'hex') }
+  expect(new Matcher({ key }).judge(record, plain)).toBe(wanted)
+})
+
+it.each([
   ['id=9007199254740993', '{"id":9007199254740993}', true],
   ['id=9007199254740993', '{"id":9007199254740992,"other":9007199254740993}', false],
   ['id=9007199254740993', '{"id":"9007199254740993"}', true],
