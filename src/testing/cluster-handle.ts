@@ -1,4 +1,5 @@
 /** The object that a test holds. `api/cluster.ts` documents its members. */
+import { counted } from '../base/index.ts'
 import type {
   BrokerOptions,
   CloseReport,
@@ -31,12 +32,12 @@ import { resetCluster } from './local/reset.ts'
 import { skipTime } from './local/skip.ts'
 import { GroupHandle } from './observe/group.ts'
 import { TopicHandle } from './observe/topic.ts'
-import { counted } from './observe/wait.ts'
 import { readTopics } from './options.ts'
 
 type Backend = LocalCluster | ExistingKafka
 
 export class ClusterHandle implements TestCluster {
+  declare readonly bootstrap: string
   readonly dir: string | null
   readonly ca: string | null
   readonly #backend: Backend
@@ -48,6 +49,9 @@ export class ClusterHandle implements TestCluster {
     this.ca = backend instanceof LocalCluster ? backend.gateway.ca : null
     this.#backend = backend
     this.#options = options
+    // It changes with the brokers, and must still be part of `{ ...cluster }`.
+    const get = (): string => backend.addresses.join(',')
+    Object.defineProperty(this, 'bootstrap', { enumerable: true, get })
   }
 
   /** Starts the backend and creates the topics. A failure leaves nothing running. */
@@ -61,10 +65,6 @@ export class ClusterHandle implements TestCluster {
       await backend.close().catch(() => {})
       throw error
     }
-  }
-
-  get bootstrap(): string {
-    return this.#backend.addresses.join(',')
   }
 
   /** A copy, because some clients shuffle the array that they get. */

@@ -39,8 +39,9 @@ const after: Clock['after'] = isGenuine(setTimeout, 'setTimeout')
       return { cancel: () => control.abort() }
     }
 
-/** sinon replaces `performance.now`, even that of `node:perf_hooks`. */
-const monotonicMs = (Object.getPrototypeOf(performance) as typeof performance).now.bind(performance)
+/** sinon replaces `performance.now`, even that of `node:perf_hooks`. Bun has none in the prototype. */
+const inherited = Object.getPrototypeOf(performance) as Partial<typeof performance>
+const monotonicMs = inherited.now?.bind(performance) ?? performance.now.bind(performance)
 const { timeOrigin } = performance
 
 /** The world uses a tick to wait until no microtask is left. An immediate does that too, more slowly. */

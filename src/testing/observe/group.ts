@@ -1,5 +1,5 @@
 /** Waits for a group of any kind as an ordinary client, so that it also works on an existing Kafka. */
-import { partitionName } from '../../base/index.ts'
+import { counted, partitionName } from '../../base/index.ts'
 import { findGroup, groupOffsets } from '../../client/admin/index.ts'
 import type { Committed, GroupDescription } from '../../client/admin/index.ts'
 import type { ClusterClient } from '../../client/index.ts'
@@ -15,7 +15,7 @@ import { checkFields, integer, milliseconds } from '../arguments.ts'
 import type { Backend } from '../backend.ts'
 import { readConfig } from '../options.ts'
 import { readableRanges, readRange } from './reading.ts'
-import { counted, NotYet, waitFor } from './wait.ts'
+import { NotYet, waitFor } from './wait.ts'
 import type { Wait } from './wait.ts'
 
 const WAIT_RULES = { timeoutMs: milliseconds }

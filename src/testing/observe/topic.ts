@@ -1,4 +1,5 @@
 /** Seeds and reads a topic as an ordinary client, so that it also works on an existing Kafka. */
+import { counted } from '../../base/index.ts'
 import { inspect } from 'node:util'
 import { Producer } from '../../client/producer/index.ts'
 import type { ClusterClient } from '../../client/index.ts'
@@ -26,7 +27,7 @@ import { messageOf } from '../errors.ts'
 import { readableRanges, readRange } from './reading.ts'
 import type { Range } from './reading.ts'
 import { decodeRecord, encodeRecord } from './record-formats.ts'
-import { counted, NotYet, waitFor } from './wait.ts'
+import { NotYet, waitFor } from './wait.ts'
 import type { Wait } from './wait.ts'
 
 const READ_RULES = {
