@@ -67,6 +67,8 @@ export function fromCommandLine(settings: readonly string[]): PropertySource {
 function withoutUnit(key: string, text: string): string {
   // An unknown key gets a warning later, whatever its value is.
   if (brokerConfig(withoutListenerPrefix(key) ?? key) === undefined) return text
+  // A further line may hold a secret. The check of the value refuses it without repeating that.
+  if (/[\r\n]/.test(text)) return text
   try {
     return plainSetting(key, text)
   } catch (error) {
