@@ -27,8 +27,9 @@ export function printOut(text: string, style = (it: string): string => it): void
   process.stdout.write(style(harmless(text)))
 }
 
-export function printErr(text: string): void {
-  process.stderr.write(harmless(text))
+/** @param style as for {@link printOut} */
+export function printErr(text: string, style = (it: string): string => it): void {
+  process.stderr.write(style(harmless(text)))
 }
 
 /**

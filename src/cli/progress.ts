@@ -1,5 +1,6 @@
 /** A progress bar on stderr, shown only on a terminal. */
 import type { SingleBar } from 'cli-progress'
+import { printErr } from './output.ts'
 
 const REFRESH_PER_SECOND = 5
 
@@ -60,10 +61,15 @@ export class StatusLine {
   show(text: () => string): void {
     if (!process.stderr.isTTY || Date.now() - this.#shownMs < 1_000 / REFRESH_PER_SECOND) return
     this.#shownMs = Date.now()
-    process.stderr.write(`${text().slice(0, (process.stderr.columns || 80) - 1)}\u001b[K\r`)
+    printErr(text().slice(0, (process.stderr.columns || 80) - 1), overwriting)
   }
 
   clear(): void {
-    if (process.stderr.isTTY) process.stderr.write('\u001b[K')
+    if (process.stderr.isTTY) printErr('', overwriting)
   }
+}
+
+/** Erases the rest of the line, and returns to its beginning. */
+function overwriting(line: string): string {
+  return `${line}\u001b[K\r`
 }
