@@ -120,7 +120,10 @@ it('takes back an export to the byte, also a decoded one', async () => {
   ]
   await producer.send({ topic: 'mixed', messages })
   await producer.disconnect()
-  const lines = await ok('consume mixed -e -f json --decode --command-config login')
+  const { stdout: lines, code } = await hw(
+    'consume mixed -e -f json --decode --command-config login',
+  )
+  expect(code, 'one record names a schema that does not exist').toBe(1)
   expect(lines).toContain(`"decoded":{"key":42,"value":${ORDER}}}\n`)
   expect(lines).toContain('"decoded":{"value":{"a":1.10}}}\n')
   expect(await ok('consume mixed -e -f json --command-config login')).toBe(

@@ -6,6 +6,9 @@ import type { Checks } from './checks.ts'
 import { Site } from './site.ts'
 import { walk } from './walk.ts'
 
+/** Those in a table's head only sort. */
+const BUTTONS = 'main button:not(th button)'
+
 export const failureChecks: Checks = {
   async 'failure: a leader killed while following loses and doubles nothing'({ site, tab }) {
     await site.create('followed', [2, 3, 1])
@@ -79,7 +82,7 @@ export const failureChecks: Checks = {
     for (const view of ['walk', 'topics', 'exposure', 'produce?topic=t', 'group?group=g']) {
       await tab.go(view)
       await tab.sees('Read only: console.access is read')
-      assert.deepEqual(await tab.page.locator('main button').allInnerTexts(), [])
+      assert.deepEqual(await tab.page.locator(BUTTONS).allInnerTexts(), [])
     }
     assert.match(
       await site.cli('cluster', 'flush'),
@@ -89,7 +92,7 @@ export const failureChecks: Checks = {
     await site.create('t')
     await tab.go('manage?topic=t')
     await tab.sees('This console cannot add partitions, purge or delete')
-    assert.deepEqual(await tab.page.locator('main button').allInnerTexts(), [])
+    assert.deepEqual(await tab.page.locator(BUTTONS).allInnerTexts(), [])
     const statusOf = async (path: string): Promise<number> =>
       (await fetch(site.origin() + path, { headers: { Origin: 'http://other.example' } })).status
     assert.deepEqual(

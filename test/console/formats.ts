@@ -55,7 +55,7 @@ export const formatRightsChecks: SecuredChecks = {
       assert.match(`${row[3]} ${row[4]}`, /"secret-audit".*"secret-payroll".* \{"offset":1,/)
     })
     await guest.go('messages?topic=__consumer_offsets')
-    await guest.sees('TOPIC_AUTHORIZATION_FAILED')
+    await guest.sees('There is no topic __consumer_offsets that you may see')
     assert.doesNotMatch(await guest.page.innerText('body'), /secret/)
   },
 }
