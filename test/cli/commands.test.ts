@@ -553,7 +553,7 @@ describe('every command', () => {
     [['topik'], 'Did you mean topic?'],
     [['topic', 'list', '--nonsense'], 'unknown option'],
     [['topic', 'list', '--format', 'xml'], 'Allowed choices'],
-    [['consume', 't', '-o', 'yesterday'], 'Cannot read the offset'],
+    [['consume', 't', '-o', 'someday'], 'Cannot read the offset'],
     [['consume', 't', '-f', '%q'], 'Cannot read the format'],
     [['topic', 'list', '-b', 'a:b'], 'host:port'],
     [['topic', 'list', '--context', 'none'], "Cannot use the context 'none'"],

@@ -85,7 +85,7 @@ export function register(program: Command): void {
           'highwater consume orders -o 100..200 -p 0',
           "highwater consume orders -f '%t/%p@%o %k = %s\\n' -c 5",
           'highwater consume orders --key customer-7 --format json > found.jsonl',
-          'highwater consume orders --field customer.id=7 --since -2d --schema-registry http://registry:8081',
+          'highwater consume orders --field customer.id=7 --since yesterday --schema-registry http://registry:8081',
           'highwater consume orders payments -G billing --format json',
           'highwater consume orders -G billing --group-type consumer',
           'highwater consume jobs -G workers --group-type share -c 1   take one job from a queue',

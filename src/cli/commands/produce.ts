@@ -26,7 +26,7 @@ import { makeEncoders, withEncoding } from '../schemas/encoding.ts'
 import type { EncodingOptions } from '../schemas/encoding.ts'
 import { stopSignal } from '../stop-signal.ts'
 import { unescape } from '../text/escapes.ts'
-import { parseMoment, TIME_UNITS } from '../text/time.ts'
+import { parseMoment, parseRelativeTime, TIME_UNITS } from '../text/time.ts'
 import type { TimeUnit } from '../text/time.ts'
 import { isUnknown, noteCreation } from './produce/new-topic.ts'
 
@@ -114,7 +114,7 @@ function addInputOptions(command: Command): void {
     .option('-p, --partition <number>', 'for all records; default: by the key', countArgument(0))
     .option(
       '-T, --timestamp <time>',
-      'for all records: ISO 8601 (UTC unless it names a zone) or ms; default: now',
+      'for all records: ISO 8601 (UTC unless it names a zone), ms, -1h, today or yesterday; default: now',
     )
     .addOption(
       new Option(
@@ -238,7 +238,7 @@ function inputOptions(options: ProduceOptions, encoders: Encoders): InputOptions
 function timestampOf({ timestamp, timestampUnit }: ProduceOptions): number | null {
   if (timestamp === undefined) return null
   try {
-    return parseMoment(timestamp, timestampUnit ?? null)
+    return parseRelativeTime(timestamp, Date.now()) ?? parseMoment(timestamp, timestampUnit ?? null)
   } catch (error) {
     throw new UsageError(`Cannot use --timestamp: ${(error as Error).message}`)
   }

@@ -54,7 +54,7 @@ export function readingOf(args: Arguments): Reading {
     topic: args.required('--topic'),
     partition,
     groupId: partition === undefined ? args.value('--group') : undefined,
-    from: parseOffsetSpec(offset ?? (args.has('--from-beginning') ? 'start' : 'end'), 0),
+    from: parseOffsetSpec(offset ?? (args.has('--from-beginning') ? 'start' : 'end'), Date.now()),
     isolation,
     format: formatOf(propertiesOf(args, '--property', '--formatter-property')),
     countMax: unlessNegative(args.integer('--max-messages')) ?? Infinity,

@@ -19,6 +19,8 @@ describe('parseOffsetSpec', () => {
     ['@2026-01-31 12:00+01:00', { kind: 'time', timestampMs: Date.UTC(2026, 0, 31, 11) }],
     ['-1h', { kind: 'time', timestampMs: NOW_MS - 3_600_000 }],
     ['@-30s', { kind: 'time', timestampMs: NOW_MS - 30_000 }],
+    ['today', { kind: 'time', timestampMs: Date.UTC(2027, 0, 15) }],
+    ['@Yesterday', { kind: 'time', timestampMs: Date.UTC(2027, 0, 14) }],
     [' end ', { kind: 'end' }],
   ])('reads %s', (text, spec) => {
     expect(parseOffsetSpec(text, NOW_MS)).toEqual(spec)

@@ -3,12 +3,12 @@
  *
  *     start  end  42  -10 (the last ten)  +10 (past the first ten)
  *     @<time> (the first record at or after; UTC unless it names a zone)  -1h (an hour ago)
+ *     today  yesterday (from 00:00 UTC)
  *     from..to   from..   ..to     `to` is not included
  */
 import type { OffsetRange, OffsetSpec } from '../../client/offsets/index.ts'
 import { UsageError } from '../failure.ts'
-import { parseDuration } from '../../base/index.ts'
-import { momentOf, parseIsoTime } from './time.ts'
+import { momentOf, parseIsoTime, parseRelativeTime } from './time.ts'
 
 const NAMES: ReadonlyMap<string, OffsetSpec> = new Map([
   ['start', { kind: 'start' }],
@@ -19,7 +19,7 @@ const NAMES: ReadonlyMap<string, OffsetSpec> = new Map([
 ])
 
 export const OFFSET_HELP =
-  'start, end, a number, -N (the last N), +N (after the first N), @time (ISO, UTC without a zone, or ms), -1h (an hour ago)'
+  'start, end, a number, -N (the last N), +N (after the first N), @time (ISO, UTC without a zone, or ms), -1h (an hour ago), today, yesterday'
 
 /** @param nowMs wall clock, for times like `-1h`. Throws UsageError. */
 export function parseOffsetSpec(text: string, nowMs: number): OffsetSpec {
@@ -45,18 +45,15 @@ export function parseTimeFlag(text: string, nowMs: number): number {
   const timestampMs = parseTime(`@${text.trim().replace(/^@/, '')}`, nowMs)
   if (timestampMs !== null) return timestampMs
   throw new UsageError(
-    `Cannot read the time '${text}': allowed are ISO such as 2026-01-31T12:00+01:00 (UTC without a zone), ms, and -1h (an hour ago)`,
+    `Cannot read the time '${text}': allowed are ISO such as 2026-01-31T12:00+01:00 (UTC without a zone), ms, -1h (an hour ago), today and yesterday`,
   )
 }
 
-/** `@ms`, `@ISO date`, `@-1h` and `-1h`. */
+/** `@ms`, `@ISO date`, and a relative time with or without `@`. */
 function parseTime(text: string, nowMs: number): number | null {
   const body = text.startsWith('@') ? text.slice(1) : text
-  if (body.startsWith('-')) {
-    const agoMs = parseDuration(body.slice(1))
-    return agoMs === null ? null : Math.max(nowMs - agoMs, 0)
-  }
-  if (body === text) return null
+  const relativeMs = parseRelativeTime(body, nowMs)
+  if (relativeMs !== null || body === text) return relativeMs
   return /^\d{1,19}$/.test(body) ? momentOfOffset(body) : parseIsoTime(body)
 }
 

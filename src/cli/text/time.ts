@@ -6,7 +6,7 @@
  * milliseconds fall in January 1970, and retention deletes such a record at once. So we refuse a
  * number that makes sense only in another unit, unless the user names the unit.
  */
-import { isoTime } from '../../base/index.ts'
+import { isoTime, parseDuration } from '../../base/index.ts'
 import { InputError } from './input-error.ts'
 
 export const TIME_UNITS = ['s', 'ms', 'us', 'ns'] as const
@@ -60,6 +60,16 @@ export function parseIsoTime(text: string): number | null {
   const minutes = zone.length === 3 ? ':00' : ''
   const timestampMs = Date.parse(`${day}T${time}${zone.toUpperCase()}${minutes}`)
   return timestampMs >= 0 ? timestampMs : null
+}
+
+const DAY_MS = 86_400_000
+
+/** Parses `-1h`, and `today` and `yesterday`, which begin at 00:00 UTC. Returns null for other text. */
+export function parseRelativeTime(text: string, nowMs: number): number | null {
+  const daysAgo = ['today', 'yesterday'].indexOf(text.toLowerCase())
+  if (daysAgo >= 0) return (Math.floor(nowMs / DAY_MS) - daysAgo) * DAY_MS
+  const agoMs = text.startsWith('-') ? parseDuration(text.slice(1)) : null
+  return agoMs === null ? null : Math.max(nowMs - agoMs, 0)
 }
 
 /** The formats of email (RFC 5322) and of the `date` command. */

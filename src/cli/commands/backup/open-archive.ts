@@ -4,7 +4,7 @@ import { InvalidArgumentError, Option } from 'commander'
 import type { Command } from 'commander'
 import { ArchiveError, ArchiveReader, findArchives } from '../../../archive/index.ts'
 import type { ArchiveIdentity } from '../../../archive/index.ts'
-import { isoTime, parseDuration } from '../../../base/index.ts'
+import { isoTime } from '../../../base/index.ts'
 import { keepingAlive, nodeIo, nodeOpenStore } from '../../../io/index.ts'
 import type { Io, ObjectStore } from '../../../io/index.ts'
 import {
@@ -20,7 +20,7 @@ import type { FormatOptions } from '../../command-kit.ts'
 import { UsageError } from '../../failure.ts'
 import { nodeSources } from '../../node-sources.ts'
 import { InputError } from '../../text/input-error.ts'
-import { parseMoment } from '../../text/time.ts'
+import { parseMoment, parseRelativeTime } from '../../text/time.ts'
 
 export interface ArchiveOptions extends FormatOptions {
   readonly from?: string
@@ -51,17 +51,16 @@ export function withArchive(command: Command): Command {
 
 /** `--time`, in milliseconds. */
 export function timeOption(purpose: string): Option {
-  const forms = 'ISO 8601 (UTC without a zone), milliseconds, or -1h for an hour ago'
+  const forms =
+    'ISO 8601 (UTC without a zone), milliseconds, -1h for an hour ago, today or yesterday'
   return new Option('--time <time>', `${purpose}: ${forms}`).argParser(timeArgument)
 }
 
 function timeArgument(text: string): number {
   const body = text.trim().replace(/^@/, '')
-  const agoMs = body.startsWith('-') ? parseDuration(body.slice(1)) : null
-  if (agoMs !== null) return Math.max(Date.now() - agoMs, 0)
   if (body === 'now') return Date.now()
   try {
-    return parseMoment(body, null)
+    return parseRelativeTime(body, Date.now()) ?? parseMoment(body, null)
   } catch (error) {
     if (!(error instanceof InputError)) throw error
     throw new InvalidArgumentError(`Cannot read the time: ${error.message}.`)

@@ -54,7 +54,10 @@ export function withFilters(command: Command): Command {
       collect,
     )
     .option('--grep <text>', 'search: this text in the key, the value or a header', once('--grep'))
-    .option('--since <time>', 'search: at or after this time: ISO (UTC without a zone), ms, or -1h')
+    .option(
+      '--since <time>',
+      'search: at or after this time: ISO (UTC without a zone), ms, -1h, today or yesterday',
+    )
     .option('--until <time>', 'search: before this time')
     .option('-i, --ignore-case', 'search without regard to letter case')
     .option('--follow', 'search: wait for new records at the end')
