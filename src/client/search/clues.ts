@@ -5,8 +5,7 @@
 import { frameOf } from '../decoding/index.ts'
 import type { LineRecord, Schema, SchemaId } from '../decoding/index.ts'
 import { shapeOf } from './avro-shape.ts'
-import type { Shape } from './avro-shape.ts'
-import { pathAfter } from './field.ts'
+import { kindsAt } from './field.ts'
 import type { Filter } from './filter.ts'
 import type { Decode, Matcher, Verdict } from './matcher.ts'
 import { finderOf, hasBytes, lossyText } from './text.ts'
@@ -32,24 +31,6 @@ export function cluesOf({ fields = [] }: Filter, schema: Schema): Clue[] {
       bytes: hasIntegers ? varintOf(BigInt(value)) : undefined,
     }
   })
-}
-
-/** The kinds of all that `valuesAt` may find at the path. */
-function kindsAt(shape: Shape, path: string): Array<Shape['kind']> {
-  if ('parts' in shape) {
-    return [...shape.parts].flatMap(([name, part]) => {
-      const rest = pathAfter(path, name)
-      const passed = shape.kind === 'union' ? kindsAt(part, path) : []
-      return rest === null ? passed : [...passed, ...kindsAt(part, rest)]
-    })
-  }
-  if (!('item' in shape)) return path === '' ? [shape.kind] : []
-  if (path === '') return shape.kind === 'map' ? [] : kindsAt(shape.item, '')
-  // An index takes one step of the path or none, and the key of a map any number.
-  const steps = path.split('.')
-  const rests = steps.map((_, index) => steps.slice(index + 1).join('.'))
-  const tried = shape.kind === 'map' ? rests : /^\d+(\.|$)/.test(path) ? [path, rests[0]] : [path]
-  return tried.flatMap((rest = '') => kindsAt(shape.item, rest))
 }
 
 function varintOf(value: bigint): number[] {

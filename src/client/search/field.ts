@@ -10,7 +10,7 @@ import type { Shape } from './avro-shape.ts'
 import { equalTo } from './text.ts'
 
 /** What is left of a path after a name. Null if the path does not begin with that name. */
-export function pathAfter(path: string, name: string): string | null {
+function pathAfter(path: string, name: string): string | null {
   if (path === name) return ''
   return path[name.length] === '.' && path.startsWith(name) ? path.slice(name.length + 1) : null
 }
@@ -28,6 +28,24 @@ export function valuesAt(value: unknown, path: string, shape: Shape | undefined)
     if (isPassed) found.push(valuesAt(item, path, partOf(shape, name)))
   }
   return found.flat()
+}
+
+/** The kinds of all that `valuesAt` may find at the path. */
+export function kindsAt(shape: Shape, path: string): Array<Shape['kind']> {
+  if ('parts' in shape) {
+    return [...shape.parts].flatMap(([name, part]) => {
+      const rest = pathAfter(path, name)
+      const passed = shape.kind === 'union' ? kindsAt(part, path) : []
+      return rest === null ? passed : [...passed, ...kindsAt(part, rest)]
+    })
+  }
+  if (!('item' in shape)) return path === '' ? [shape.kind] : []
+  if (path === '') return shape.kind === 'map' ? [] : kindsAt(shape.item, '')
+  // An index takes one step of the path or none, and the key of a map any number.
+  const steps = path.split('.')
+  const rests = steps.map((_, index) => steps.slice(index + 1).join('.'))
+  const tried = shape.kind === 'map' ? rests : /^\d+(\.|$)/.test(path) ? [path, rests[0]] : [path]
+  return tried.flatMap((rest = '') => kindsAt(shape.item, rest))
 }
 
 /** JSON, with the text that it was parsed from. */

@@ -41,7 +41,7 @@ export function whyImpossible({ fields, sinceMs = 0, untilMs = Infinity }: Filte
     : null
 }
 
-/** For each path that was looked up in a decoded value, whether any had it. */
+/** For each path that was looked up in a decoded value, whether any had it, or its Avro schema did. */
 export type PathsSeen = Record<string, boolean>
 
 export function joinPaths(...parts: PathsSeen[]): PathsSeen {

@@ -5,7 +5,7 @@
 import { numberOf, unescapeJson } from '../decoding/index.ts'
 import type { LineRecord, Part, Shown } from '../decoding/index.ts'
 import { shapeOf } from './avro-shape.ts'
-import { documentOf, fieldTest, valuesAt } from './field.ts'
+import { documentOf, fieldTest, kindsAt, valuesAt } from './field.ts'
 import type { Filter, Named, PathsSeen } from './filter.ts'
 import { equalTo, finderOf, hasBytes, lossyText, parseShownHex } from './text.ts'
 
@@ -66,13 +66,15 @@ function hasKey(wanted: string, ignoresCase?: boolean): Condition {
   const isStored = bytesEqualTo(wanted, ignoresCase)
   const isWanted = equalTo(wanted, ignoresCase)
   const isValue = fieldTest('', wanted, ignoresCase)
+  const isInteger = /^-?\d+$/.test(wanted)
   return ({ key }, show) => {
     if (isStored(key)) return true
+    // A large number may not be shown as one: its bytes could be anything, even a frame.
+    if (isInteger && key && numberOf(key.length === 4 ? 'int' : 'long', key)?.text === wanted)
+      return true
     const shown = show('key')
     if (shown === 'undecoded') return null
-    // A large number is not shown as one, because its bytes could be anything.
-    if (shown === 'plain')
-      return key !== null && numberOf(key.length === 4 ? 'int' : 'long', key)?.text === wanted
+    if (shown === 'plain') return false
     if (isWanted(shown.text)) return true
     // A schema shows a string in quotes, which nobody should have to type.
     const document = documentOf(shown.text, shapeOf(shown.schema))
@@ -94,10 +96,13 @@ function hasFields(fields: readonly Named[], paths: PathsSeen, ignoresCase?: boo
         ? documentOf(lossyText(value))
         : documentOf(shown.text, shapeOf(shown.schema))
     if (document === null) return null
+    const { root, shape } = document
     try {
       return tests.every(([path, test]) => {
-        const values = valuesAt(document.root, path, document.shape)
-        paths[path] ||= values.length > 0
+        const values = valuesAt(root, path, shape)
+        // Clues leave few records to decode, and those may all lack an optional field.
+        paths[path] ||=
+          values.length > 0 || (shape !== undefined && kindsAt(shape, path).length > 0)
         return test(document, values)
       })
     } catch (error) {
@@ -113,17 +118,26 @@ function hasText(wanted: string, showsHex: boolean, ignoresCase?: boolean): Cond
   const hex = parseShownHex(ignoresCase ? wanted.trim().toLowerCase() : wanted.trim())
   const isInText = (text: string): boolean =>
     finder.test(text) || (/\\[u/]/.test(text) && finder.test(unescapeJson(text)))
-  const isIn = (bytes: Uint8Array | null, isHex = false): boolean => {
-    if (bytes === null) return false
-    const text = lossyText(bytes)
-    return isInText(text) || (hex !== null && (isHex || isBinary(text)) && hasBytes(bytes, hex))
-  }
-  return ({ key, value, headers }, show) => {
-    if (isIn(key) || isIn(value, showsHex)) return true
-    if (headers.some((it) => finder.test(it.key) || isIn(it.value))) return true
-    const parts = [show('key'), show('value')]
-    if (parts.some((it) => typeof it === 'object' && isInText(it.text))) return true
-    return parts.includes('undecoded') ? null : false
+  const isStored = (bytes: Uint8Array | null): boolean =>
+    bytes !== null && isInText(lossyText(bytes))
+  const isInHex = (bytes: Uint8Array | null, isHex = false): boolean =>
+    hex !== null && bytes !== null && hasBytes(bytes, hex) && (isHex || isBinary(lossyText(bytes)))
+  return (record, show) => {
+    if (isStored(record.key) || isStored(record.value)) return true
+    if (
+      record.headers.some(({ key, value }) => finder.test(key) || isStored(value) || isInHex(value))
+    )
+      return true
+    let verdict: Verdict = false
+    for (const part of ['key', 'value'] as const) {
+      const shown = show(part)
+      const decoded = typeof shown === 'object' ? shown : null
+      if (decoded && isInText(decoded.text)) return true
+      // What a schema decodes is not shown as hex, so `42` must not find its byte 0x42.
+      if (!decoded?.schema && isInHex(record[part], showsHex && part === 'value')) return true
+      if (shown === 'undecoded') verdict = null
+    }
+    return verdict
   }
 }
 

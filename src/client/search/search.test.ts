@@ -162,3 +162,21 @@ it('no clue drops a record that matches', () => {
     }),
   )
 })
+
+it('does not doubt a path that the schema has', () => {
+  const matcher = new Matcher(field('next.next.v=a'))
+  expect(matcher.judge({ ...RECORD, value: NESTED }, byAvro)).toBe(false)
+  expect(doubtsOf(0, matcher.paths)).toEqual([])
+})
+
+it('finds no hex in what a schema decodes', () => {
+  const matcher = new Matcher({ text: 'c3' })
+  const record = { ...RECORD, key: null, value: NESTED }
+  expect([matcher.judge(record, plain), matcher.judge(record, byAvro)]).toEqual([true, false])
+})
+
+it('finds a long key whose bytes happen to fit a schema', () => {
+  const record = { ...RECORD, key: Buffer.from('0000000001046162', 'hex') }
+  const decode: Decode = () => ({ format: 'Avro', text: '"ab"', isJson: true })
+  expect(new Matcher({ key: `${0x1046162}` }).judge(record, decode)).toBe(true)
+})

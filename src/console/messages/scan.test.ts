@@ -109,6 +109,7 @@ it.each([
   ['match', '"a": 1', '{"a":1}', {}],
   ['match', String.raw`\u001b`, '\u001b', {}],
   ['match', 'f2 c0', FRAME, {}],
+  ['candidate', 'f2', FRAME, { hasRegistry: true }],
   ['match', '41 42', 'AB', { format: 'hex' }],
   ['nothing', '41 42', 'AB', {}],
   ['candidate', '12345', FRAME, { hasRegistry: true }],

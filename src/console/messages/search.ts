@@ -59,7 +59,9 @@ export function searchOf(query: ScanQuery): Search {
       const schemas = { key: schemaOf(record, 'key'), value: schemaOf(record, 'value') }
       const mayMatch = schemas.value === null ? undefined : clueTests.get(schemas.value)
       if (record.value !== null && mayMatch?.(record.value) === false) return 'other'
+      let needsSchema = false
       const verdict = matcher.judge(record, (_, part) => {
+        needsSchema ||= schemas[part] !== null
         if (schemas[part] !== null) return 'undecoded'
         const bytes = record[part]
         const isAutomatic = part === 'key' || format === ''
@@ -70,16 +72,15 @@ export function searchOf(query: ScanQuery): Search {
         return guessNumber(bytes) ?? (frameOf(record, part) && 'undecoded')
       })
       if (verdict === false) return 'other'
-      if (verdict === true) {
-        const limit = shownBytesOf(record)
-        const bytes =
-          Math.min(record.key?.length ?? 0, limit) + Math.min(record.value?.length ?? 0, limit)
-        return { record, isCandidate: false, weight: 1 + Math.floor(bytes / BYTES_PER_WEIGHT) }
+      if (needsSchema && sizeOf(record) <= SHOWN_BYTES_MAX) {
+        const weight = sizeOf(record) / BYTES_PER_WEIGHT
+        return { record, isCandidate: true, weight: weight < 1 ? weight : Math.ceil(weight) }
       }
-      const bytes = sizeOf(record)
-      if ((schemas.key ?? schemas.value) === null || bytes > SHOWN_BYTES_MAX) return 'undecoded'
-      const weight = bytes / BYTES_PER_WEIGHT
-      return { record, isCandidate: true, weight: weight < 1 ? weight : Math.ceil(weight) }
+      if (verdict === null) return 'undecoded'
+      const limit = shownBytesOf(record)
+      const bytes =
+        Math.min(record.key?.length ?? 0, limit) + Math.min(record.value?.length ?? 0, limit)
+      return { record, isCandidate: false, weight: 1 + Math.floor(bytes / BYTES_PER_WEIGHT) }
     },
     messageOf(partition, { record, isCandidate }) {
       if (!isCandidate)
