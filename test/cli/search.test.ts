@@ -1,11 +1,13 @@
 /** `consume` finds records by key, header, field, text and time. */
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
 import { afterAll, beforeAll, expect, it } from 'vitest'
 import type { TestCluster } from '../../src/testing/index.ts'
 import { startRegistry } from '../console/content.ts'
 import { produceAll, shopOrders } from '../console/shop.ts'
 import { TestClient } from '../harness/client.ts'
 import { MAIN } from '../harness/command.ts'
-import { Child, run, temporaryFolder } from '../harness/processes.ts'
+import { Child, projectRoot, run, temporaryFolder } from '../harness/processes.ts'
 import type { Finished } from '../harness/processes.ts'
 import { eventually } from '../harness/suite.ts'
 import { startTestCluster } from '../harness/test-cluster.ts'
@@ -61,11 +63,20 @@ it.each([
   ],
   [`--since ${LATE_MS} --until ${LATE_MS + 1}`, 'order-199,', '1 found'],
   ['--grep SHIPPED --count 2', 'order-2,order-5,', '2 found in 6 records'],
-  ['--field custmer.id=7', '', 'has the field "custmer.id"'],
+  ['--field custmer.id=7 --header source', '', 'has the field "custmer.id"'],
+  ['--key 42 --since yesterday', '42,', /yesterday is .*T00:00:00.000Z/],
 ])('consume %s', async (line, keys, remark) => {
   const { code, stdout, stderr } = await search(line)
   expect([code, stdout]).toEqual([0, keys])
   expect(stderr).toMatch(remark)
+})
+
+it('fails if it finds nothing and could not judge every record', async () => {
+  const { code, stdout, stderr } = await run(process.execPath, argsOf('--field id=7'), {
+    env: { ...env, HIGHWATER_SCHEMA_REGISTRY: undefined },
+  })
+  expect([code, stdout]).toEqual([1, ''])
+  expect(stderr).toMatch(/301 records could not be decoded.*cannot tell.*--schema-registry/s)
 })
 
 it.each([
@@ -84,4 +95,33 @@ it('a search that follows runs until it is stopped, and then says how far it cam
   child.kill('SIGINT')
   expect(await child.ended).toMatchObject({ code: 0 })
   expect(child.stderr).toContain('stopped: 1 found in 301 records')
+})
+
+/** Searches on a pseudo-terminal, with stdout in a file. The last line has the exit code. */
+function onTerminal(line: string, file: string): Child {
+  const terminal = join(projectRoot, 'test/harness/in-terminal.py')
+  const redirected = ['sh', '-c', 'exec "$@" > "$0"', file, process.execPath, ...argsOf(line)]
+  return new Child('python3', [terminal, ...redirected], { env })
+}
+
+const ERASE = '\u001b[K\r'
+
+it('shows on a terminal how far it is, and erases that at its end', async () => {
+  const child = onTerminal('--key nobody', '/dev/null')
+  await child.ended
+  expect(child.stdout.replaceAll(ERASE, '|')).toMatch(
+    /^(0 found in \d+ records?, \d+ %\|)+\|.*0 found in 301 records\s+exit 0/,
+  )
+})
+
+it('keeps its progress in view during an export, and Ctrl-C leaves what was found', async () => {
+  const file = join(temporaryFolder('export'), 'found')
+  const child = onTerminal('--key order-0 --follow', file)
+  await eventually('the record', () => readFileSync(file, 'utf8') === 'order-0,' || undefined)
+  await child.waitForOutput(/1 found/, 30_000)
+  child.write('\u0003')
+  await child.ended
+  expect(child.stdout.replaceAll(ERASE, '|')).toMatch(
+    /^(1 found in \d+ records?\|)+\^C.*stopped: 1 found in \d+ records?\s+exit 0/,
+  )
 })

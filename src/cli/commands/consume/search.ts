@@ -1,4 +1,5 @@
 /** `consume` with a filter: its flags, and the reading that prints only what matches. */
+import { fstatSync } from 'node:fs'
 import { InvalidArgumentError } from 'commander'
 import type { Command } from 'commander'
 import { isoTime, partitionName } from '../../../base/index.ts'
@@ -21,7 +22,7 @@ import {
 } from '../../../client/search/index.ts'
 import type { Filter } from '../../../client/search/index.ts'
 import { collect } from '../../collect.ts'
-import { note } from '../../command-kit.ts'
+import { failPartly, note } from '../../command-kit.ts'
 import { UsageError } from '../../failure.ts'
 import { oneLine } from '../../output.ts'
 import { StatusLine } from '../../progress.ts'
@@ -42,6 +43,7 @@ export interface SearchFlags {
 export const SEARCH_HELP = `
 A search prints the records for which all its conditions hold, and ends at the end of the topic.
 In a path, any item of an array will do (lines.sku), and the wrapper of an Avro union is left out.
+If it finds nothing and could not decode some records, it exits with 1.
 `
 
 export function withFilters(command: Command): Command {
@@ -143,7 +145,8 @@ export async function search(
   const matcher = new Matcher(filter)
   const judge = judgeByClues(matcher, filter)
   const status = new StatusLine()
-  const total = offsetsIn(plans)
+  // What goes into a pipe may reach the terminal too.
+  const sharesTerminal = !fstatSync(process.stdout.fd).isFile()
   let [looked, found, undecoded] = [0, 0, 0]
   const result = (): string =>
     `${count(found)} found in ${count(looked)} ${looked === 1 ? 'record' : 'records'}`
@@ -158,18 +161,34 @@ export async function search(
       if (verdict === true) records.push(record)
     }
     found += records.length
-    status.show(() => result() + (total ? `, ${Math.floor((100 * looked) / total)} %` : ''))
+    status.show(() => result() + shareRead(plans, loop))
     if (records.length === 0) return null
-    status.clear()
+    if (sharesTerminal) status.clear()
     return printer.print({ ...batch, records })
   }
+  const loop = new FetchLoop(client, plans, { ...options, take })
   try {
-    await new FetchLoop(client, plans, { ...options, take }).run()
+    await loop.run()
   } finally {
     status.clear()
     note(options.signal.aborted ? `stopped: ${result()}` : result())
     for (const doubt of doubtsOf(undecoded, matcher.paths)) note(oneLine(doubt))
   }
+  if (found > 0 || undecoded === 0) return
+  note(
+    'cannot tell whether a record matches: what is not JSON needs its schema, from --schema-registry, --value-schema or --key-schema',
+  )
+  failPartly()
+}
+
+/** Counts offsets, because compaction and transactions leave some without a record. Empty without an end. */
+function shareRead(plans: readonly PartitionPlan[], { positions }: FetchLoop): string {
+  const total = offsetsIn(plans)
+  const read = plans.reduce(
+    (sum, { from }, at) => sum + (positions[at]?.position ?? from) - from,
+    0,
+  )
+  return total ? `, ${Math.floor((100 * read) / total)} %` : ''
 }
 
 /** Null if a plan has no end. */
