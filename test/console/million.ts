@@ -4,13 +4,18 @@
  *     node test/console/million.ts                                 times searches on three nodes of its own
  *     node test/console/million.ts --bootstrap 127.0.0.1:9092      fills that cluster, then serves the registry until Ctrl-C
  *
+ * Beside each search it prints how long writes with acks=all took meanwhile. Their leader is the node
+ * that serves the console. The searching command and the browser share the machine with the nodes.
+ *
  * `--records N` changes the number; 0 only serves the registry. `--port` is the registry's, by default
  * 8081 with `--bootstrap`. For the console, start the nodes with `console.schema.registry.url`.
  */
 import assert from 'node:assert/strict'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { parseArgs } from 'node:util'
 import { createTopic } from '../../src/client/admin/index.ts'
-import { TestClient } from '../harness/client.ts'
+import { checkError } from '../../src/client/index.ts'
+import { produce, TestClient } from '../harness/client.ts'
 import { endAllChildren } from '../harness/processes.ts'
 import { launchBrowser, Tab } from './browser.ts'
 import { startRegistry } from './content.ts'
@@ -19,6 +24,7 @@ import { Site } from './site.ts'
 
 const TOPIC = 'shop-orders'
 const DAY_MS = 86_400_000
+const PROBE = { topic: 'probe', pauseMs: 5, aloneMs: 5_000 }
 
 const { values } = parseArgs({
   options: {
@@ -40,19 +46,50 @@ async function fill(bootstrap: string): Promise<void> {
   }
 }
 
-async function timed(what: string, search: () => Promise<string>): Promise<void> {
+/** Writes one small record at a time until `signal` aborts. Returns the latencies as text. */
+async function probe(client: TestClient, signal: AbortSignal): Promise<string> {
+  const topic = await client.state(PROBE.topic)
+  const leader = await client.node(topic.leader)
+  const timesMs: number[] = []
+  do {
+    const startedMs = performance.now()
+    checkError(await produce(leader, topic, 'probe'), `write to ${topic.name}`)
+    timesMs.push(performance.now() - startedMs)
+    await sleep(PROBE.pauseMs)
+  } while (!signal.aborted)
+  timesMs.sort((a, b) => a - b)
+  const at = (share: number) => timesMs[Math.ceil(share * timesMs.length) - 1]?.toFixed(1)
+  return `${timesMs.length} writes, median ${at(0.5)} ms, p99 ${at(0.99)} ms, longest ${at(1)} ms`
+}
+
+async function timed(
+  client: TestClient,
+  what: string,
+  search: () => Promise<string>,
+): Promise<void> {
   const startedMs = performance.now()
-  const result = await search()
+  const done = new AbortController()
+  const [result, latencies] = await Promise.all([
+    search().finally(() => done.abort()),
+    probe(client, done.signal),
+  ])
   console.log(`${((performance.now() - startedMs) / 1_000).toFixed(1)} s  ${what}: ${result}`)
+  console.log(`       meanwhile ${latencies}`)
 }
 
 async function measure(registryUrl: string): Promise<void> {
   const browser = (await launchBrowser()) ?? assert.fail('Cannot measure: no Chromium on the path')
   const site = await Site.start(3, () => ({ 'console.schema.registry.url': registryUrl }))
+  const client = new TestClient(site.cluster.bootstrap)
+  const probeAlone = () => probe(client, AbortSignal.timeout(PROBE.aloneMs))
   try {
     await fill(site.cluster.bootstrap)
+    await site.create(PROBE.topic, [1, 2, 3])
     const tab = await Tab.open(browser, site.origin())
     await tab.go(`messages?topic=${TOPIC}`)
+    // The first round warms up the nodes.
+    await probeAlone()
+    console.log(`before the searches: ${await probeAlone()}`)
     const yesterday = { since: `${nowMs - 2 * DAY_MS}`, until: `${nowMs - DAY_MS}` }
     const searches: Array<Record<string, string>> = [
       { field: 'customer.id=customer-77', ...yesterday },
@@ -63,11 +100,11 @@ async function measure(registryUrl: string): Promise<void> {
     ]
     for (const search of searches) {
       const flags = Object.entries(search).flatMap(([name, value]) => [`--${name}`, value])
-      await timed(`consume ${flags.join(' ')}`, async () => {
+      await timed(client, `consume ${flags.join(' ')}`, async () => {
         const args = [...flags, '--schema-registry', registryUrl, '--format', '%k ']
         return site.cli('consume', TOPIC, ...args)
       })
-      await timed('the same in the console', async () => {
+      await timed(client, 'the same in the console', async () => {
         await tab.page.goto('about:blank')
         await tab.page.goto(
           `${site.origin()}/#/messages?topic=${TOPIC}&${new URLSearchParams(search).toString()}`,
@@ -77,7 +114,9 @@ async function measure(registryUrl: string): Promise<void> {
           .innerText({ timeout: 300_000 })
       })
     }
+    console.log(`after the searches: ${await probeAlone()}`)
   } finally {
+    await client.close()
     await browser.close()
     await site.stop()
     await endAllChildren()
