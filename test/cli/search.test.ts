@@ -64,7 +64,7 @@ it.each([
   [`--since ${LATE_MS} --until ${LATE_MS + 1}`, 'order-199,', '1 found'],
   ['--grep SHIPPED --count 2', 'order-2,order-5,', '2 found in 6 records'],
   ['--field custmer.id=7 --header source', '', 'has the field "custmer.id"'],
-  ['--key 42 --since yesterday', '42,', /yesterday is .*T00:00:00.000Z/],
+  ['--offset -1 --since yesterday', '42,', /yesterday is .*T00:00:00.000Z/],
 ])('consume %s', async (line, keys, remark) => {
   const { code, stdout, stderr } = await search(line)
   expect([code, stdout]).toEqual([0, keys])

@@ -1,8 +1,17 @@
 import fc from 'fast-check'
 import { expect, it } from 'vitest'
 import { compile } from '../decoding/codecs/index.ts'
+import { writeFrame } from '../decoding/index.ts'
 import type { LineRecord, Schema } from '../decoding/index.ts'
-import { cluesOf, clueTest, doubtsOf, joinPaths, Matcher, parseNamed } from './index.ts'
+import {
+  cluesOf,
+  clueTest,
+  doubtsOf,
+  joinPaths,
+  judgeByClues,
+  Matcher,
+  parseNamed,
+} from './index.ts'
 import type { Decode, Filter } from './index.ts'
 
 const bytes = (text: string): Buffer => Buffer.from(text)
@@ -111,6 +120,7 @@ const SCHEMA: Schema = {
     {"name":"state","type":"State"},
     {"name":"one","type":{"type":"record","name":"One","fields":[{"name":"string","type":"string"}]}},
     {"name":"tags","type":["null",{"type":"map","values":{"type":"array","items":"int"}}]},
+    {"name":"list","type":{"type":"array","items":"int"}},
     {"name":"day","type":{"type":"int","logicalType":"date"}},
     {"name":"next","type":["null","Node"]}]}`,
 }
@@ -120,7 +130,7 @@ const byAvro: Decode = ({ value }) => {
   return { format: 'Avro', text, isJson: true, schema: SCHEMA }
 }
 const node = (v: string, next = 'null'): string =>
-  `{"v":${v},"state":"NEW","one":{"string":"b"},"tags":{"map":{"k.1":[5,-300]}},"day":"2024-02-29","next":${next}}`
+  `{"v":${v},"state":"NEW","one":{"string":"b"},"tags":{"map":{"k.1":[5,-300]}},"list":[6,7],"day":"2024-02-29","next":${next}}`
 const NESTED = codec.encode(
   node('{"string":"Ä"}', `{"x.Node":${node('{"long":-9007199254740993}')}}`),
   false,
@@ -135,6 +145,7 @@ it.each([
   ['next.v=-9007199254740992', false, 'drops'],
   ['next.next=null', true, 'passes'],
   ['tags.k.1=-300', true, 'passes'],
+  ['list.1=7', true, 'passes'],
   ['tags.k.1.1=-3e2', true, 'passes'],
   ['state=NEW', true, 'passes'],
   ['day=2024-02-29', true, 'passes'],
@@ -178,5 +189,33 @@ it('finds no hex in what a schema decodes', () => {
 it('finds a long key whose bytes happen to fit a schema', () => {
   const record = { ...RECORD, key: Buffer.from('0000000001046162', 'hex') }
   const decode: Decode = () => ({ format: 'Avro', text: '"ab"', isJson: true })
-  expect(new Matcher({ key: `${0x1046162}` }).judge(record, decode)).toBe(true)
+  expect(new Matcher({ key: String(0x1046162) }).judge(record, decode)).toBe(true)
+})
+
+it('gives no clue for a text that stands for damaged bytes', () => {
+  expect(cluesOf(field('v=a\ufffd'), SCHEMA)).toEqual([])
+})
+
+it('spares decoding by the clues of each schema, in any letter case', async () => {
+  // The second version stores the field as an enum, without its text.
+  const versions = await Promise.all(
+    ['"string"', '{"type":"enum","name":"E","symbols":["NEW","PAID"]}'].map(async (type) => {
+      const text = `{"type":"record","name":"R","fields":[{"name":"state","type":${type}}]}`
+      const schema: Schema = { type: 'AVRO', text, references: [] }
+      return { schema, ...(await compile(schema)) }
+    }),
+  )
+  const filter = { ...field('state=paid'), ignoresCase: true }
+  const judge = judgeByClues(new Matcher(filter), filter)
+  let decoded = 0
+  const verdicts = versions.flatMap((version, index) =>
+    ['NEW', 'NEW', 'PAID'].map((state) => {
+      const text = `{"state":"${state}"}`
+      return judge({ ...RECORD, value: writeFrame(index + 1, version.encode(text, true)) }, () => {
+        decoded += 1
+        return { format: 'Avro', text, isJson: true, schema: version.schema }
+      })
+    }),
+  )
+  expect([verdicts, decoded]).toEqual([[false, false, true, false, false, true], 5])
 })

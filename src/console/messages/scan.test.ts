@@ -161,15 +161,15 @@ it.each(['forward', 'backward'] as const)(
   },
 )
 
-it('drops by a clue only the records of that schema', async () => {
+it('drops by a clue only the records of that schema, in any letter case', async () => {
   const source = sourceOf(
-    ['\0\0\0\0\x01 ann', '\0\0\0\0\x01 bob', '\0\0\0\0\x02 bob'].map((it) => Buffer.from(it)),
+    ['\0\0\0\0\x01 Ann', '\0\0\0\0\x01 bob', '\0\0\0\0\x02 bob'].map((it) => Buffer.from(it)),
   )
   const { messages } = await scanRanges(source, {
     ...NEWEST,
     ranges: [{ partition: 0, from: 0, to: 3 }],
     hasRegistry: true,
-    filter: { fields: [{ name: 'name', value: 'ann' }] },
+    filter: { fields: [{ name: 'name', value: 'ann' }], ignoresCase: true },
     clues: { 1: [{ text: 'ann' }] },
   })
   expect(messages.map(({ offset }) => offset)).toEqual([0, 2])
