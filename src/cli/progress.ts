@@ -1,4 +1,5 @@
 /** A progress bar on stderr, shown only on a terminal. */
+import { fstatSync } from 'node:fs'
 import type { SingleBar } from 'cli-progress'
 import { printErr } from './output.ts'
 
@@ -56,12 +57,19 @@ export class Progress {
  * because it leaves the cursor at the beginning of its line.
  */
 export class StatusLine {
+  /** What goes into a pipe may reach the terminal too. */
+  readonly #sharesTerminal = process.stderr.isTTY && !fstatSync(process.stdout.fd).isFile()
   #shownMs = 0
 
   show(text: () => string): void {
     if (!process.stderr.isTTY || Date.now() - this.#shownMs < 1_000 / REFRESH_PER_SECOND) return
     this.#shownMs = Date.now()
     printErr(text().slice(0, (process.stderr.columns || 80) - 1), overwriting)
+  }
+
+  /** Call it before a write to stdout. */
+  makeRoom(): void {
+    if (this.#sharesTerminal) this.clear()
   }
 
   clear(): void {

@@ -1,5 +1,4 @@
 /** `consume` with a filter: its flags, and the reading that prints only what matches. */
-import { fstatSync } from 'node:fs'
 import { InvalidArgumentError } from 'commander'
 import type { Command } from 'commander'
 import { isoTime, partitionName } from '../../../base/index.ts'
@@ -145,8 +144,6 @@ export async function search(
   const matcher = new Matcher(filter)
   const judge = judgeByClues(matcher, filter)
   const status = new StatusLine()
-  // What goes into a pipe may reach the terminal too.
-  const sharesTerminal = !fstatSync(process.stdout.fd).isFile()
   let [looked, found, undecoded] = [0, 0, 0]
   const result = (): string =>
     `${count(found)} found in ${count(looked)} ${looked === 1 ? 'record' : 'records'}`
@@ -163,7 +160,7 @@ export async function search(
     found += records.length
     status.show(() => result() + shareRead(plans, loop))
     if (records.length === 0) return null
-    if (sharesTerminal) status.clear()
+    status.makeRoom()
     return printer.print({ ...batch, records })
   }
   const loop = new FetchLoop(client, plans, { ...options, take })
