@@ -1,11 +1,11 @@
 /** The dialog of every change of access: a form, and below it what the change would do. */
 import { useEffect, useState } from 'preact/hooks'
-import { IfAllowed } from '../parts/actions.tsx'
+import { IfAllowed, Outcome } from '../parts/actions.tsx'
 import { Confirm } from '../parts/confirm.tsx'
 import { Input, Select } from '../parts/controls.tsx'
 import { Mark, Unknown } from '../parts/text.tsx'
-import { ask, change } from '../state/calls.ts'
-import type { AccessDone, AccessForms, Questions } from '../state/contract.ts'
+import { ask, change, useTask } from '../state/calls.ts'
+import type { AccessDone, AccessForms, Done, Questions } from '../state/contract.ts'
 import { visible } from '../state/format.ts'
 import { Store, useStore } from '../state/store.ts'
 
@@ -120,11 +120,30 @@ function Secrets({ secrets }: Required<Pick<AccessDone, 'secrets'>>) {
         <Mark tone="warn">Copy the password now: it cannot be shown again.</Mark>
       </p>
       {secrets.map(([title, text]) => (
-        <>
-          <h3>{title}</h3>
-          <pre class="whole">{text}</pre>
-        </>
+        <ToCopy title={title} text={text} />
       ))}
+    </>
+  )
+}
+
+/** A page has a clipboard only on loopback or with HTTPS. Elsewhere, one click selects the text. */
+function ToCopy({ title, text }: { title: string; text: string }) {
+  const task = useTask<Done>()
+  const copy = () => navigator.clipboard.writeText(text).then(() => ({ done: 'Copied' }))
+  return (
+    <>
+      <div class="to-copy">
+        <h3>{title}</h3>
+        <Outcome task={task} />
+        {isSecureContext && (
+          <button aria-label={`Copy: ${title}`} onClick={() => task.run(copy)}>
+            Copy
+          </button>
+        )}
+      </div>
+      <pre class="whole" tabIndex={0}>
+        {text}
+      </pre>
     </>
   )
 }

@@ -30,7 +30,7 @@ const COLUMNS: Array<Column<TopicRow>> = [
 function override(text: string) {
   const [key = ''] = text.split('=')
   return (
-    <div title={text}>
+    <div class="override" title={text}>
       {key}={written(key, text.slice(key.length + 1))}
     </div>
   )

@@ -38,7 +38,6 @@ export function App() {
         <span role="status">
           <Trouble />
         </span>
-        <Glossary />
       </header>
       <main ref={main} tabIndex={-1} aria-label={page?.title}>
         <Outage />
@@ -46,6 +45,7 @@ export function App() {
       </main>
       <footer>
         <ServedBy />
+        <Glossary />
         <SchemeSwitch />
         <Shortcuts page={page} />
       </footer>

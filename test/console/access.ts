@@ -3,6 +3,7 @@ import assert from 'node:assert/strict'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Locator } from 'playwright-core'
+import { listQuotas } from '../../src/client/quotas/index.ts'
 import { projectRoot, run, temporaryFolder } from '../harness/processes.ts'
 import { ManualProducer } from '../harness/transactions.ts'
 import type { Tab } from './browser.ts'
@@ -33,6 +34,12 @@ async function confirm(tab: Tab, preview: string, outcome: string): Promise<stri
   await dialogOf(tab).locator('form button').click()
   await tab.sees(outcome)
   const texts = await dialogOf(tab).locator('pre').allTextContents()
+  if (texts.length > 0) {
+    await tab.page.context().grantPermissions(['clipboard-read', 'clipboard-write'])
+    await open(tab, 'Copy: Password')
+    await tab.sees('Copied.')
+    assert.equal(await tab.page.evaluate('navigator.clipboard.readText()'), texts[0])
+  }
   await dialogOf(tab).getByRole('button', { name: 'Close' }).click()
   return texts
 }
@@ -91,11 +98,15 @@ export const accessChecks: SecuredChecks = {
     admin,
   }) {
     await secured.addUser('leaver', [])
+    const quotas = () =>
+      withClient(secured.site.cluster.node(1).port, (client) => listQuotas(client, [], false))
     await admin.go('quotas')
     await open(admin, 'Set a quota')
     await fill(admin, { User: 'leaver', Limit: 'much' })
     await admin.sees("found 'much', wanted bytes per second")
     await fill(admin, { Limit: '1.5 MB' })
+    await admin.sees('Would set')
+    assert.deepEqual(await quotas(), [])
     await confirm(admin, 'Would set', "Set producer_byte_rate=1500000 for user 'leaver'")
     await admin.sees('1.5 MB/s')
     await admin.assertAccessible()
@@ -108,6 +119,8 @@ export const accessChecks: SecuredChecks = {
 
     await admin.go('quotas?q=leaver')
     await open(admin, 'Remove', 'leaver')
+    await admin.sees('Would remove')
+    assert.equal((await quotas()).length, 1)
     await confirm(admin, 'Would remove', 'Removed producer_byte_rate')
     await admin.sees('0 quotas found')
   },

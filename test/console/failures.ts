@@ -36,6 +36,9 @@ export const failureChecks: Checks = {
     await tab.go('node?node=2')
     await tab.sees('Node 2 is down. It has')
     await tab.sees('To start node 2 again: highwater start --data cluster --again 2')
+    await tab.page.locator('header .mark').waitFor()
+    const header = await tab.page.locator('header').boundingBox()
+    assert.ok(header && header.height < 60, 'the header keeps to one line beside a fault')
     await tab.go('replicas?topic=followed')
     await soon(async () => {
       const [first] = await tab.cells('Replicas')

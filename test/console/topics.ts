@@ -104,6 +104,10 @@ export const securedTopicChecks: SecuredChecks = {
     await admin.use('Create')
     await admin.sees('Created topic made')
     await admin.sees('retention.ms=2d')
+    await admin.page.setViewportSize({ width: 390, height: 800 })
+    const row = await admin.page.locator('tr', { hasText: 'retention.ms=2d' }).boundingBox()
+    assert.ok(row && row.height < 40, 'on a phone, two settings take one line')
+    await admin.page.setViewportSize({ width: 1280, height: 800 })
     const wanted = ['retention.bytes=1073741824', 'retention.ms=172800000']
     assert.deepEqual(await ownSettings(site, 'made'), wanted)
 
