@@ -37,12 +37,14 @@ type Ask<Item, Answer> = (node: NodeConnection, items: readonly Item[]) => Promi
  * Sends each item to its partition's leader. Retries items with a retriable error or no response,
  * using fresh metadata. When the client's timeout has passed, returns their last response.
  *
+ * @param instead answers for an item that no leader has answered; by default that throws
  * @returns answers in the order of `items`
  */
 export async function askLeaders<Item extends TopicPartition, Answer extends PartitionAnswer>(
   client: ClusterClient,
   items: readonly Item[],
   ask: Ask<Item, Answer>,
+  instead: (item: Item, failure: unknown) => Answer = unanswered,
 ): Promise<Answer[]> {
   const answers = new Map<string, Answer>()
   const backoff = new Backoff(client, client.timeoutMs)
@@ -65,7 +67,7 @@ export async function askLeaders<Item extends TopicPartition, Answer extends Par
       return answer === undefined || isRetriable(answer.errorCode)
     })
     if (open.length === 0 || !(await backoff.pause())) {
-      return items.map((item) => answers.get(partitionName(item)) ?? unanswered(item, failure))
+      return items.map((item) => answers.get(partitionName(item)) ?? instead(item, failure))
     }
   }
 }

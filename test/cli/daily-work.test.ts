@@ -1,6 +1,6 @@
 /** Settings with units, sizes, misspelt names, and the rule for destructive commands. */
 import { join } from 'node:path'
-import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
 import {
   alterConfigs,
   alterReassignments,
@@ -9,9 +9,11 @@ import {
   describeConfigs,
   describeTopics,
   listReassignments,
+  trim,
   visibleTopics,
 } from '../../src/client/admin/index.ts'
 import type { ConfigTarget } from '../../src/client/admin/index.ts'
+import { errorCodes } from '../../src/protocol/index.ts'
 import type { TestCluster } from '../../src/testing/index.ts'
 import { TestClient } from '../harness/client.ts'
 import { MAIN } from '../harness/command.ts'
@@ -149,6 +151,14 @@ describe('a destructive command', () => {
     expect(output).toMatch(/Nothing was changed\n\nexit 1\n$/)
   })
 
+  it.concurrent.each([
+    ['broker unregister 2 --force', 'UnregisterBroker'],
+    ['quorum remove-voter 3 -d AAAAAAAAAAAAAAAAAAAAAQ', 'RemoveRaftVoter'],
+  ])('%s --dry-run sends no %s', async (line, api) => {
+    expect((await hw(`${line} --dry-run`)).stdout).toContain('Nothing was changed')
+    expect(kafka.requests({ api })).toEqual([])
+  })
+
   it('does not ask if nothing is lost', async () => {
     expect(await onTerminal('topic alter orders -s retention.ms=3d')).toMatch(/^Changed /)
   })
@@ -225,4 +235,13 @@ it('moves, elections and sizes while a node is down', async () => {
   expect(list.stdout).toMatch(/^orders +1 +3 +\S+KiB +unknown\nrisky +1 +2 +unknown +unknown$/m)
   expect(await risky()).toMatchObject({ leader: -1 })
   expect(await listReassignments(client)).toHaveLength(1)
+
+  // A leader that is lost after the preview does not hide what the others did.
+  const hasty = new TestClient(kafka.broker(1).address, 500)
+  onTestFinished(() => hasty.close())
+  const cut = { partition: 0, start: 0, end: 1, newStart: 1 }
+  const cuts = ['orders', 'risky'].map((topic) => ({ ...cut, topic }))
+  await expect
+    .poll(() => trim(hasty, cuts), { timeout: WAIT_MS })
+    .toMatchObject([{ topic: 'orders' }, { errorCode: errorCodes.LEADER_NOT_AVAILABLE }])
 })

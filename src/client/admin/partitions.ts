@@ -6,6 +6,7 @@ import {
   DeleteRecordsResponse,
   ElectLeadersRequest,
   ElectLeadersResponse,
+  errorCodes,
 } from '../../protocol/index.ts'
 import type { ClusterClient } from '../cluster-client.ts'
 import { checkError } from '../errors.ts'
@@ -56,28 +57,39 @@ export function deleteRecords(
   client: ClusterClient,
   cuts: ReadonlyArray<TopicPartition & { readonly newStart: number }>,
 ): Promise<PartitionAnswer[]> {
-  return askLeaders(client, cuts, async (node, led) => {
-    const { timeoutMs } = client
-    const request = {
-      timeoutMs,
-      topics: byTopic(led).map(({ topic, items }) => ({
-        name: topic,
-        partitions: items.map(({ partition, newStart }) => ({
-          partitionIndex: partition,
-          offset: newStart,
+  return askLeaders(
+    client,
+    cuts,
+    async (node, led) => {
+      const { timeoutMs } = client
+      const request = {
+        timeoutMs,
+        topics: byTopic(led).map(({ topic, items }) => ({
+          name: topic,
+          partitions: items.map(({ partition, newStart }) => ({
+            partitionIndex: partition,
+            offset: newStart,
+          })),
         })),
-      })),
-    }
-    // The broker waits up to `timeoutMs` for followers. Wait longer, so that its error can arrive.
-    const { topics } = await node.send(DeleteRecordsRequest, DeleteRecordsResponse, request, {
-      timeoutMs: timeoutMs * 2,
-    })
-    return topics.flatMap(({ name, partitions }) =>
-      partitions.map(({ partitionIndex, errorCode }) => ({
-        topic: name,
-        partition: partitionIndex,
-        errorCode,
-      })),
-    )
-  })
+      }
+      // The broker waits up to `timeoutMs` for followers. Wait longer, so that its error can arrive.
+      const { topics } = await node.send(DeleteRecordsRequest, DeleteRecordsResponse, request, {
+        timeoutMs: timeoutMs * 2,
+      })
+      return topics.flatMap(({ name, partitions }) =>
+        partitions.map(({ partitionIndex, errorCode }) => ({
+          topic: name,
+          partition: partitionIndex,
+          errorCode,
+        })),
+      )
+    },
+    withoutAnswer,
+  )
+}
+
+/** An exception would hide that the other leaders have deleted their records. */
+function withoutAnswer({ topic, partition }: TopicPartition, failure: unknown): PartitionAnswer {
+  const name = failure === null ? 'LEADER_NOT_AVAILABLE' : 'NETWORK_EXCEPTION'
+  return { topic, partition, errorCode: errorCodes[name] }
 }

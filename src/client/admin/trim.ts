@@ -83,6 +83,8 @@ export function explainTrimError(errorCode: number): string | null {
       return 'That needs the right DELETE on the topic'
     case errorCodes.REQUEST_TIMED_OUT:
       return 'The leader has deleted the records, but not every follower has confirmed it yet'
+    case errorCodes.NETWORK_EXCEPTION:
+      return 'The leader did not answer, so it is not known whether it has deleted the records'
     default:
       return null
   }
