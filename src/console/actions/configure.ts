@@ -5,7 +5,7 @@ import type { ClusterClient } from '../../client/index.ts'
 import { alterConfigs, alterTopicConfigs, plainSetting } from '../../client/admin/index.ts'
 import type { ConfigChange } from '../../client/admin/index.ts'
 import type { Changes } from '../contract/index.ts'
-import { BadRequest, namesOf, topicName } from '../core/endpoint.ts'
+import { after, BadRequest, namesOf, PartlyDone, topicName } from '../core/endpoint.ts'
 import type { Context, Endpoint } from '../core/endpoint.ts'
 import { describeBrokers } from '../views/settings.ts'
 
@@ -21,7 +21,7 @@ export const configure: Endpoint<Changes['configure']> = {
     const done = `${value === null ? `Reset ${key}` : `Set ${key}=${value}`} on ${namesOf(changed)}`
     const [reason] = refused.values()
     if (reason === undefined) return { done: warning === null ? done : `${done}. ${warning}` }
-    throw new BadRequest(changed.length === 0 ? reason : `${reason}. ${done}`)
+    throw changed.length === 0 ? new BadRequest(reason) : new PartlyDone(reason, done)
   },
 }
 
@@ -37,11 +37,11 @@ export function plainValue(key: string, text: string): string {
 /** The sentence goes into the log, and a broker's setting can be a secret. So it leaves out the value. */
 async function configureBrokers(context: Context, change: ConfigChange): Promise<string> {
   const warning = await alterConfigs(context.client, { kind: 'broker', name: '' }, [change], false)
-  const { answers } = await describeBrokers(context)
+  const done = `${change.value === null ? 'Reset' : 'Set'} ${change.name} on all brokers`
+  const { answers } = await after([done], describeBrokers(context))
   const exceptions = [...answers]
     .filter(([, values]) => values.some((it) => it.name === change.name && it.source === 'broker'))
     .map(([id]) => `Node ${id} keeps the value that is set for it alone`)
-  const done = `${change.value === null ? 'Reset' : 'Set'} ${change.name} on all brokers`
   return [done, ...(warning === null ? [] : [warning]), ...exceptions].join('. ')
 }
 

@@ -14,7 +14,15 @@ import {
 import type { GroupDescription } from '../../client/admin/index.ts'
 import * as groups from '../../client/groups/index.ts'
 import type { Changes, OffsetMove, Questions } from '../contract/index.ts'
-import { BadRequest, int32, namesOf, natural, position, topicName } from '../core/endpoint.ts'
+import {
+  BadRequest,
+  int32,
+  namesOf,
+  natural,
+  PartlyDone,
+  position,
+  topicName,
+} from '../core/endpoint.ts'
 import type { Endpoint } from '../core/endpoint.ts'
 import { checkGroupsExist } from '../views/groups.ts'
 
@@ -91,7 +99,7 @@ export const moveOffsets: Endpoint<Changes['moveOffsets']> = {
     const refused = results.find(({ errorCode }) => errorCode !== 0)
     if (refused === undefined) return { done }
     const error = new KafkaError(refused.errorCode, `${action} in ${partitionName(refused)}`)
-    throw moved.length === 0 ? error : new BadRequest(`${error.message}. ${done}`)
+    throw moved.length === 0 ? error : new PartlyDone(error.message, done)
   },
 }
 

@@ -17,9 +17,10 @@ import {
 } from '../../client/admin/index.ts'
 import type { Cut, GroupLag, TopicState } from '../../client/admin/index.ts'
 import { afterDeletion, measureBackup } from '../../durability/index.ts'
+import { errorCodes } from '../../protocol/index.ts'
 import type { Changes, Questions } from '../contract/index.ts'
 import { topicFacts } from '../core/cluster.ts'
-import { BadRequest, int32, natural, position, topicName } from '../core/endpoint.ts'
+import { BadRequest, int32, natural, PartlyDone, position, topicName } from '../core/endpoint.ts'
 import type { Endpoint } from '../core/endpoint.ts'
 import { sizesOfSome } from '../views/topic-sizes.ts'
 import { WHY_INTERNAL_STAYS } from '../views/topics.ts'
@@ -60,14 +61,17 @@ export const purge: Endpoint<Changes['purge']> = {
   async run({ client }, { topic, topicId, cuts }) {
     await ordinaryTopic(client, `purge topic '${topic}'`, topic, topicId)
     const results = await trim(client, cuts.map((it) => ({ ...it, topic })).filter(deletesRecords))
-    const purged = results.filter(({ errorCode }) => errorCode === 0)
+    // After a timeout the records are gone too: only a follower's confirmation is missing.
+    const purged = results.filter(
+      ({ errorCode }) => errorCode === 0 || errorCode === errorCodes.REQUEST_TIMED_OUT,
+    )
     const done = `Purged ${trimmedText(purged)} of ${topic}`
     const failed = results.filter(({ errorCode }) => errorCode !== 0)
     const errorCode = failed[0]?.errorCode
     if (errorCode === undefined) return { done }
     const action = `purge partition ${someOf(failed.map((it) => it.partition))} of topic '${topic}'`
     const { message } = new KafkaError(errorCode, action, explainTrimError(errorCode))
-    throw new BadRequest(purged.length === 0 ? message : `${message}. ${done}`)
+    throw purged.length === 0 ? new BadRequest(message) : new PartlyDone(message, done)
   },
 }
 

@@ -33,6 +33,25 @@ export type Endpoints<Table extends Record<keyof Table, Shape>> = {
 /** The user asked for something that cannot be done. */
 export class BadRequest extends Error {}
 
+/** A change failed after a part of it was made. The answer has `done`, as that of a whole change does. */
+export class PartlyDone extends BadRequest {
+  readonly done: string
+
+  constructor(reason: string, done: string) {
+    super(`${reason}. ${done}`)
+    this.done = done
+  }
+}
+
+/** Waits for a later step of a change. If that fails, the error tells what was `done` before it. */
+export async function after<T>(done: readonly string[], step: Promise<T>): Promise<T> {
+  try {
+    return await step
+  } catch (error) {
+    throw done.length === 0 ? error : new PartlyDone((error as Error).message, done.join('. '))
+  }
+}
+
 const ROWS_MAX = 1_000
 
 export const natural = v.pipe(v.number(), v.safeInteger(), v.minValue(0))

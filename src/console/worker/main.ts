@@ -5,7 +5,7 @@ import { nodeFetchJson, nodeIo } from '../../io/index.ts'
 import { answerParent } from '../../io/node/host/index.ts'
 import { filesQuery, readLogFiles } from '../views/segment-files.ts'
 import type { WorkerSetup } from '../core/cluster.ts'
-import { BadRequest, bind, parseJson, validate } from '../core/endpoint.ts'
+import { BadRequest, bind, parseJson, PartlyDone, validate } from '../core/endpoint.ts'
 import { Clusters } from './clusters.ts'
 import { parseSubscriptions, streamViews } from './live.ts'
 import { changes, messageCalls, questions } from './routes.ts'
@@ -43,7 +43,8 @@ for (const [kind, table] of Object.entries(tables)) {
 app.onError((error) => {
   const isRefusal =
     error instanceof BadRequest || ['ArgumentError', 'KafkaError'].includes(error.name)
-  return Response.json({ error: error.message }, { status: isRefusal ? 400 : 502 })
+  const part = error instanceof PartlyDone && { done: error.done }
+  return Response.json({ error: error.message, ...part }, { status: isRefusal ? 400 : 502 })
 })
 
 answerParent((request, setup) => app.fetch(request, setup as WorkerSetup))
