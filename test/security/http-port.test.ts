@@ -7,8 +7,11 @@ import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { text } from 'node:stream/consumers'
 import { afterAll, expect, onTestFinished, test, vi } from 'vitest'
+import { ClusterClient } from '../../src/client/index.ts'
+import { findScramListener } from '../../src/client/security/index.ts'
+import type { AccessDone } from '../../src/console/contract/index.ts'
 import { encodeUser } from '../../src/http/index.ts'
-import { nodeIo, serveHttp } from '../../src/io/index.ts'
+import { nodeFetchJson, nodeIo, serveHttp } from '../../src/io/index.ts'
 import type { Io } from '../../src/io/index.ts'
 import { NodeConnection } from '../../src/rpc/index.ts'
 import { readClientSecurity } from '../../src/security/index.ts'
@@ -49,6 +52,8 @@ function startMember(id: number, kafka: number, http: number) {
     'controller.quorum.voters': `1@127.0.0.1:${quorum}`,
     'controller.listener.names': 'CONTROLLER',
     listeners: `IN://127.0.0.1:${kafka}${id === 1 ? `,CONTROLLER://127.0.0.1:${quorum}` : ''}`,
+    'sasl.enabled.mechanisms': 'PLAIN,SCRAM-SHA-512',
+    'listener.name.in.scram-sha-512.sasl.jaas.config': 'ScramLoginModule required;',
     'sasl.mechanism.inter.broker.protocol': 'PLAIN',
     'listener.name.in.plain.sasl.jaas.config': jaas(`username=admin password="a:b" ${USERS}`),
     'http.listener': `https://127.0.0.1:${http}`,
@@ -206,6 +211,51 @@ test('the overviews work for a user with few rights, and name no hidden topic', 
   ]) {
     expect(await view(reader, name, query)).toMatch(/"value":(?!.*(hidden|could not be asked))/)
   }
+})
+
+test('the client settings of a new user connect as the console shows them', async () => {
+  const rights = { produce: '', consume: 'topic', groups: '', transactionalIds: '', password: '' }
+  const create = (name: string) => call(admin, '/console/change/createUser', { ...rights, name })
+  expect(await create('*')).toMatch(/^400.*is everybody/)
+  const { secrets = [] } = JSON.parse((await create('mail')).slice(4)) as AccessDone
+  const cwd = temporaryFolder('user')
+  for (const [index, file] of ['password', 'java', 'librdkafka', 'ca.pem'].entries())
+    writeFileSync(join(cwd, file), secrets[index]?.[1] ?? '')
+  for (const file of ['java', 'librdkafka']) {
+    const list = () =>
+      run(process.execPath, [MAIN, 'topic', 'list', '--command-config', file], { cwd })
+    await expect.poll(list, { timeout: 20_000 }).toMatchObject({ code: 0 })
+  }
+})
+
+test('a new user does not get the CA of a listener with another key store', async () => {
+  const [port] = await freePorts(1)
+  const own = Object.entries(storeFiles(stranger, ca)).map(
+    ([key, it]) => [`listener.name.out.${key}`, it] as const,
+  )
+  const node = await startInProcess({
+    ...SECURED,
+    ...Object.fromEntries(own),
+    listeners: `IN://127.0.0.1:0,OUT://127.0.0.1:${port}`,
+    'listener.security.protocol.map': 'IN:SASL_SSL,OUT:SASL_SSL',
+    'listener.name.out.sasl.enabled.mechanisms': 'SCRAM-SHA-512',
+    'listener.name.out.scram-sha-512.sasl.jaas.config': 'ScramLoginModule required;',
+  })
+  onTestFinished(() => node.stop())
+  const security = readClientSecurity((key) => clientKeys('admin')[key], nodeIo())
+  const to = [{ host: '127.0.0.1', port: node.port('IN') }]
+  const client = new ClusterClient(
+    { ...nodeIo(), fetchJson: nodeFetchJson },
+    to,
+    30_000,
+    'test',
+    security,
+  )
+  onTestFinished(() => client.close())
+  expect(await findScramListener(client)).toMatchObject({
+    servers: [`127.0.0.1:${port}`],
+    trusted: null,
+  })
 })
 
 test('a client that is no super user cannot name another user', async () => {

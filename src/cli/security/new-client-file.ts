@@ -6,6 +6,7 @@ import {
   findScramListener,
   NO_SCRAM_LISTENER,
 } from '../../client/security/index.ts'
+import type { StoredPassword } from '../../client/security/index.ts'
 import { note } from '../command-kit.ts'
 import { UsageError } from '../failure.ts'
 
@@ -19,8 +20,8 @@ export async function withClientFile(
   client: ClusterClient,
   path: string | undefined,
   login: Parameters<typeof clientSettings>[1],
-  store: () => Promise<void>,
-): Promise<void> {
+  store: () => Promise<StoredPassword>,
+): Promise<StoredPassword> {
   if (path === undefined) return store()
   const listener = await findScramListener(client)
   try {
@@ -31,13 +32,16 @@ export async function withClientFile(
       `Cannot write ${path}: it exists, and may hold a password. Name a new file`,
     )
   }
-  try {
-    await store()
-  } catch (error) {
+  const stored = await store().catch((error: unknown) => {
     rmSync(path)
     throw error
-  }
+  })
+  if (stored.problem !== null)
+    writeFileSync(path, clientSettings(listener, { ...login, mechanisms: stored.mechanisms }).java)
   if (listener === 'none') note(NO_SCRAM_LISTENER)
-  if (listener === 'unknown')
+  else if (listener === 'unknown')
     note(`Cannot find the address of a SCRAM listener: fill it in, in ${path}`)
+  else if (listener.protocol === 'SASL_SSL' && listener.trusted === null)
+    note(`If a private CA signed the brokers' certificates, name its file at the end of ${path}`)
+  return stored
 }

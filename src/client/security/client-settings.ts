@@ -16,6 +16,9 @@ export interface ScramListener {
 
 /** The node has chosen a free port, which its settings do not show. */
 const ANY_PORT = 0
+const KEY_STORE_KEYS = ['ssl.keystore.type', 'ssl.keystore.location']
+
+export const CA_FILE = 'ca.pem'
 
 export const NO_SCRAM_LISTENER =
   "No listener offers SCRAM, so no Kafka client can log in as a user. 'highwater secure --init DIRECTORY' makes the files of a cluster with SCRAM, TLS and ACLs"
@@ -57,12 +60,17 @@ export async function findScramListener(
   if (first === undefined) return 'none'
   if (first.port === ANY_PORT) return 'unknown'
   const servers = all.filter(({ name }) => name === first.name).map(({ server }) => server)
-  return { servers, protocol: first.protocol, mechanisms: first.mechanisms, trusted: null }
+  // What lets this client trust its own listener also fits another one with the same certificate.
+  const trusted = all.every((it) => it.sharesCertificate) ? (tls?.trusted ?? null) : null
+  return { servers, protocol: first.protocol, mechanisms: first.mechanisms, trusted }
 }
 
 /** The listener between brokers comes last. `ownHost` stands in for an empty host. */
 function scramListenersOf(settings: BrokerSettings, ownHost: string) {
   const { advertised, interBrokerName } = planListeners(settings).plan
+  const keyStores = new Set(
+    advertised.map(({ name }) => KEY_STORE_KEYS.map((key) => settings.lookup(name)(key)).join()),
+  )
   return advertised
     .filter(({ securityProtocol }) => usesSasl(securityProtocol))
     .sort((a, b) => Number(a.name === interBrokerName) - Number(b.name === interBrokerName))
@@ -74,6 +82,7 @@ function scramListenersOf(settings: BrokerSettings, ownHost: string) {
         port,
         protocol,
         mechanisms,
+        sharesCertificate: keyStores.size === 1,
         server: formatAddress({ host: host || ownHost, port }),
       }
     })
@@ -87,12 +96,14 @@ export interface Login {
   readonly mechanisms: readonly string[]
 }
 
-/** Texts of properties files. Both hold the password. */
+/** Texts of files. The first two hold the password. */
 export interface ClientSettings {
   /** For Kafka's Java client and tools, and for `--command-config`. */
   readonly java: string
   /** For librdkafka and the clients that are built on it. */
   readonly librdkafka: string
+  /** The text of {@link CA_FILE}, which librdkafka needs. Null without TLS, or if it is not known. */
+  readonly ca: string | null
 }
 
 const UNKNOWN_LISTENER: ScramListener = {
@@ -120,14 +131,21 @@ export function clientSettings(
   const jaas = `org.apache.kafka.common.security.scram.ScramLoginModule required username=${quoted(name)} password=${quoted(password)};`
   const java = [...common, `sasl.jaas.config=${escaped(jaas)}`]
   const librdkafka = [...common, `sasl.username=${name}`, `sasl.password=${password}`]
-  if (protocol === 'SASL_SSL') {
-    const hint = "# If the brokers' certificates are not from a public CA:"
-    const store = 'ssl.truststore.type=PEM'
-    if (trusted === null) java.push(hint, `#${store}`, '#ssl.truststore.location=ca.pem')
-    else java.push(store, `ssl.truststore.certificates=${escaped(trusted.join('\n'))}`)
-    librdkafka.push(hint, '#ssl.ca.location=ca.pem')
+  const isTls = protocol === 'SASL_SSL'
+  const ca = isTls && trusted !== null ? trusted.join('\n') : null
+  const store = 'ssl.truststore.type=PEM'
+  // Before version 2.0, librdkafka checks the host name only if it is told to.
+  if (isTls) librdkafka.push('ssl.endpoint.identification.algorithm=https')
+  if (ca !== null) {
+    java.push(store, `ssl.truststore.certificates=${escaped(ca)}`)
+    // A value in kcat's file cannot hold the line ends of PEM.
+    librdkafka.push(`# Save ${CA_FILE} where the client runs.`, `ssl.ca.location=${CA_FILE}`)
+  } else if (isTls) {
+    const hint = `# If a private CA signed the brokers' certificates, save its certificate as ${CA_FILE} and uncomment:`
+    java.push(hint, `#${store}`, `#ssl.truststore.location=${CA_FILE}`)
+    librdkafka.push(hint, `#ssl.ca.location=${CA_FILE}`)
   }
-  return { java: `${java.join('\n')}\n`, librdkafka: `${librdkafka.join('\n')}\n` }
+  return { java: `${java.join('\n')}\n`, librdkafka: `${librdkafka.join('\n')}\n`, ca }
 }
 
 /** A value in a JAAS entry. */

@@ -1,6 +1,6 @@
 export { createAcls, deleteAcls, listAcls } from './acls.ts'
 export type { AclResult } from './acls.ts'
-export { clientSettings, findScramListener, NO_SCRAM_LISTENER } from './client-settings.ts'
+export { CA_FILE, clientSettings, findScramListener, NO_SCRAM_LISTENER } from './client-settings.ts'
 export {
   leftBehind,
   planAclCreation,
@@ -31,8 +31,8 @@ export {
   newCredentials,
   NO_USER,
   renewedCredentials,
-  storeUser,
+  storePassword,
 } from './user-changes.ts'
-export type { CredentialChoice } from './user-changes.ts'
+export type { CredentialChoice, StoredPassword } from './user-changes.ts'
 export { deleteCredential, listUsers, setPassword } from './users.ts'
 export type { Credential } from './users.ts'

@@ -96,6 +96,8 @@ export function serviceAcls(user: string, rights: ServiceRights): Acl[] {
     ...as('producer', named('TOPIC', produce), named('TRANSACTIONAL_ID', transactionalIds)),
     ...as('consumer', named('TOPIC', consume), named('GROUP', groups), ownGroup),
   ]
+  if (user === WILDCARD && acls.length > 0)
+    throw new ArgumentError(`Cannot give rights to user '*': in an ACL, ${ANY_USER} is everybody`)
   checkCanMatch(acls)
   return [...new Map(acls.map((acl) => [formatAcl(acl), acl])).values()]
 }

@@ -73,15 +73,35 @@ export async function createAllAcls(client: ClusterClient, acls: readonly Acl[])
     checkError(result.errorCode, `create ${formatAcl(result)}`, result.errorMessage)
 }
 
+export interface StoredPassword {
+  /** The names of the mechanisms that have it; at least one. */
+  readonly mechanisms: readonly string[]
+  /** Why another mechanism may lack it, and what to do. Null if all have it. */
+  readonly problem: string | null
+}
+
 /**
- * Gives a user these ACLs and this password. The ACLs come first: if they are refused, there is no
- * user whose password nobody has seen, and the call can be repeated.
+ * Sets the password with one request for each mechanism. Throws only if the first one fails: after
+ * that the password is in force, and the caller must show it. For the same reason, do all else that
+ * can fail, such as creating ACLs, before this call.
  */
-export async function storeUser(
+export async function storePassword(
   client: ClusterClient,
-  user: { name: string; password: string; credentials: readonly Credential[] },
-  acls: readonly Acl[] = [],
-): Promise<void> {
-  await createAllAcls(client, acls)
-  for (const it of user.credentials) await setPassword(client, user.name, it, user.password)
+  { name, password }: { name: string; password: string },
+  credentials: readonly Credential[],
+): Promise<StoredPassword> {
+  const mechanisms: string[] = []
+  for (const credential of credentials) {
+    const mechanism = credential.mechanism.name
+    try {
+      await setPassword(client, name, credential, password)
+    } catch (error) {
+      if (mechanisms.length === 0) throw error
+      const state = `The new password works with ${mechanisms.join(', ')}, but ${mechanism} may be as before`
+      const remedy = `Set it with 'highwater user update --mechanism ${mechanism}'`
+      return { mechanisms, problem: `${state}. ${(error as Error).message}. ${remedy}` }
+    }
+    mechanisms.push(mechanism)
+  }
+  return { mechanisms, problem: null }
 }

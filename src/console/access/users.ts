@@ -4,6 +4,7 @@ import { someOf } from '../../base/index.ts'
 import {
   aclsIfAny,
   aclTexts,
+  CA_FILE,
   clientSettings,
   createAllAcls,
   credentialsOf,
@@ -18,14 +19,13 @@ import {
   planPasswordChange,
   planUserCreation,
   planUserDeletion,
-  renewedCredentials,
   serviceAcls,
-  storeUser,
+  storePassword,
 } from '../../client/security/index.ts'
 import type { Credential } from '../../client/security/index.ts'
 import type { Acl } from '../../security/acls/index.ts'
 import type { AccessDone, RightsForm, Views } from '../contract/index.ts'
-import { BadRequest, firstOf, inOrder, listQuery, matches } from '../core/endpoint.ts'
+import { after, BadRequest, firstOf, inOrder, listQuery, matches } from '../core/endpoint.ts'
 import type { Context, Endpoint } from '../core/endpoint.ts'
 import { ALTER_CLUSTER, authorOf, listOf, needing } from './change.ts'
 import type { PlannedChange } from './change.ts'
@@ -80,8 +80,9 @@ export const createUser: PlannedChange<'createUser'> = {
   async run(context, form) {
     const acls = aclsOf(form)
     const credentials = await newCredentials(context.client, form.name)
-    const secrets = await store(context, form, credentials, acls)
-    return { done: [`Created user '${form.name}'`, ...added(acls)].join('. '), secrets }
+    await needing(ALTER_CLUSTER, createAllAcls(context.client, acls))
+    const done = [`Created user '${form.name}'`, ...added(acls)].join('. ')
+    return after(added(acls), store(context, form, credentials, done))
   },
 }
 
@@ -103,8 +104,7 @@ export const setPassword: PlannedChange<'setPassword'> = {
   },
   async run(context, form) {
     const known = await credentialsOf(context.client, form.name, 'update')
-    const secrets = await store(context, form, renewedCredentials(known, {}), [])
-    return { done: `Changed the password of user '${form.name}'`, secrets }
+    return store(context, form, known, `Changed the password of user '${form.name}'`)
   },
 }
 
@@ -117,8 +117,11 @@ export const deleteUser: PlannedChange<'deleteUser'> = {
   async run({ client }, form) {
     const credentials = await credentialsOf(client, form.name, 'delete')
     const remaining = await leftBehind(client, form.name)
-    for (const { mechanism } of credentials)
-      await needing(ALTER_CLUSTER, deleteCredential(client, form.name, mechanism))
+    const steps: string[] = []
+    for (const { mechanism } of credentials) {
+      await after(steps, needing(ALTER_CLUSTER, deleteCredential(client, form.name, mechanism)))
+      steps.push(`Deleted the ${mechanism.name} password of user '${form.name}'`)
+    }
     return { done: someOf([`Deleted user '${form.name}'`, ...remaining], '. ') }
   },
 }
@@ -127,18 +130,20 @@ async function store(
   { client }: Context,
   form: { name: string; password: string },
   credentials: readonly Credential[],
-  acls: readonly Acl[],
-): Promise<NonNullable<AccessDone['secrets']>> {
+  done: string,
+): Promise<AccessDone> {
   const login = { name: form.name, password: form.password || generatePassword(client.io.entropy) }
   // Nothing may fail after the password is stored, or nobody would see it.
   const listener = await findScramListener(client)
-  const settings = clientSettings(listener, { ...login, mechanisms: namesOf(credentials) })
-  await needing(ALTER_CLUSTER, storeUser(client, { ...login, credentials }, acls))
-  return [
+  const stored = await needing(ALTER_CLUSTER, storePassword(client, login, credentials))
+  const settings = clientSettings(listener, { ...login, mechanisms: stored.mechanisms })
+  const secrets: AccessDone['secrets'] = [
     ['Password', login.password],
     ['Java clients and the command line', settings.java],
     ['librdkafka and its clients', settings.librdkafka],
   ]
+  if (settings.ca !== null) secrets.push([`${CA_FILE}, for librdkafka`, settings.ca])
+  return { done: stored.problem === null ? done : `${done}. ${stored.problem}`, secrets }
 }
 
 function aclsOf(form: RightsForm): Acl[] {

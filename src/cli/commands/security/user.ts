@@ -5,6 +5,7 @@ import type { ClusterClient } from '../../../client/index.ts'
 import {
   aclTexts,
   callerOf,
+  createAllAcls,
   credentialsOf,
   deleteCredential,
   listUsers,
@@ -15,7 +16,7 @@ import {
   planUserDeletion,
   renewedCredentials,
   serviceAcls,
-  storeUser,
+  storePassword,
   wordsOf,
 } from '../../../client/security/index.ts'
 import type { Credential, CredentialChoice } from '../../../client/security/index.ts'
@@ -31,6 +32,7 @@ import type { ScramMechanism } from '../../../security/sasl/index.ts'
 import { collect } from '../../collect.ts'
 import {
   examples,
+  failPartly,
   note,
   printJson,
   printTable,
@@ -167,10 +169,15 @@ async function store(
     isOnlyInFile ? { generate: true } : options,
     client.io.entropy,
   )
-  const mechanisms = credentials.map(({ mechanism }) => mechanism.name)
-  await withClientFile(client, clientConfig, { name, password, mechanisms }, () =>
-    storeUser(client, { name, password, credentials }, acls),
-  )
+  const login = { name, password, mechanisms: credentials.map(({ mechanism }) => mechanism.name) }
+  const { mechanisms, problem } = await withClientFile(client, clientConfig, login, async () => {
+    await createAllAcls(client, acls)
+    return storePassword(client, login, credentials)
+  })
+  if (problem !== null) {
+    note(oneLine(problem))
+    failPartly()
+  }
   if (format === 'json') {
     const rights = acls.length > 0 && { acls: acls.map(wordsOf) }
     return printJson({ name, mechanisms, ...(generate && { password }), ...rights, clientConfig })
