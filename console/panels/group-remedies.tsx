@@ -1,10 +1,11 @@
 /** Why a group lags, and what can be done about it from its page. */
 import { useEffect } from 'preact/hooks'
+import { ChangeButton } from '../access/change-dialog.tsx'
 import { Confirm } from '../parts/confirm.tsx'
 import { Problem, Time } from '../parts/text.tsx'
 import type { Parent } from '../parts/text.tsx'
 import { change, read, useTask } from '../state/calls.ts'
-import type { Diagnosis, Place, PlannedSkip } from '../state/contract.ts'
+import type { Diagnosis, LagCause, Place, PlannedSkip } from '../state/contract.ts'
 import { count, number, visible } from '../state/format.ts'
 import { session } from '../state/live.ts'
 import { href } from '../state/route.ts'
@@ -17,45 +18,17 @@ export function RecordLink({ topic, partition, offset, children }: Place & Paren
   return isShown ? <a href={href('messages', params)}>{children}</a> : <>{children}</>
 }
 
-/** @param onSkip null where nothing can be skipped */
-export function Causes({
-  findings,
-  needsLongerLook,
-  onSkip,
-}: Diagnosis & { onSkip: ((place: Place) => void) | null }) {
+/** Null where nothing can be skipped. */
+type OnSkip = ((place: Place) => void) | null
+
+export function Causes({ findings, needsLongerLook, onSkip }: Diagnosis & { onSkip: OnSkip }) {
   // What comes and goes in a healthy group would flicker here. So it shows only until more is known.
   const shown = findings.filter(({ isSettled }) => isSettled || needsLongerLook)
   return (
     <>
-      {shown.map(
-        ({ cause, reason, isSettled, advice, commands = [], place, transaction }, index) => {
-          const skip = cause === 'standstill' && place && onSkip && (() => onSkip(place))
-          const hasButton = skip || (cause === 'no-members' && session.value?.noChanges === null)
-          return (
-            <>
-              <p>
-                {(!isSettled || index > 0) &&
-                  `${isSettled ? 'Also' : 'At this moment'}, ${visible(reason)}. `}
-                {transaction?.sinceMs && (
-                  <>
-                    It has been open since <Time ms={transaction.sinceMs} />.{' '}
-                  </>
-                )}
-                {isSettled && visible(advice)}{' '}
-                {place && (
-                  <RecordLink {...place}>The record at offset {number(place.offset)}</RecordLink>
-                )}
-              </p>
-              {skip && (
-                <p>
-                  <button onClick={skip}>Skip this record…</button>
-                </p>
-              )}
-              {isSettled && !hasButton && commands.map((command) => <pre>{visible(command)}</pre>)}
-            </>
-          )
-        },
-      )}
+      {shown.map((it, index) => (
+        <Cause {...it} isFirst={index === 0} onSkip={onSkip} />
+      ))}
       {needsLongerLook && (
         <p class="soft">
           Still watching: what stands still or is too slow shows only after a few commits.
@@ -63,6 +36,45 @@ export function Causes({
       )}
     </>
   )
+}
+
+function Cause({ isFirst, onSkip, ...found }: LagCause & { isFirst: boolean; onSkip: OnSkip }) {
+  const { cause, reason, isSettled, advice, commands = [], place, transaction } = found
+  const mayChange = useStore(session)?.noChanges === null
+  const button = isSettled && mayChange && buttonFor(found, onSkip)
+  // The page always has the button that deletes the group.
+  const hasButton = button || (cause === 'no-members' && mayChange)
+  return (
+    <>
+      <p>
+        {!(isSettled && isFirst) &&
+          `${isSettled ? 'Also' : 'At this moment'}, ${visible(reason)}. `}
+        {transaction?.sinceMs && (
+          <>
+            <a href={href('transactions', { search: transaction.transactionalId })}>
+              The transaction
+            </a>{' '}
+            has been open since <Time ms={transaction.sinceMs} />.{' '}
+          </>
+        )}
+        {isSettled && visible(advice)}{' '}
+        {place && <RecordLink {...place}>The record at offset {number(place.offset)}</RecordLink>}
+      </p>
+      {button && <p>{button}</p>}
+      {isSettled && !hasButton && commands.map((command) => <pre>{visible(command)}</pre>)}
+    </>
+  )
+}
+
+function buttonFor({ cause, place, transaction }: LagCause, onSkip: OnSkip) {
+  if (cause === 'standstill' && place && onSkip)
+    return <button onClick={() => onSkip(place)}>Skip this record…</button>
+  if (transaction === undefined) return null
+  const title = 'Abort the transaction'
+  const { isHanging, transactionalId: id, sinceMs } = transaction
+  if (isHanging) return <ChangeButton title={title} name="abortHanging" form={transaction} />
+  if (id === null || sinceMs === null) return null
+  return <ChangeButton title={title} name="abortTransaction" form={{ id, sinceMs }} />
 }
 
 interface Remedy {

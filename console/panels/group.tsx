@@ -1,5 +1,6 @@
 /** One group of any kind. */
 import { useState } from 'preact/hooks'
+import { OpenChange } from '../access/change-dialog.tsx'
 import { IfAllowed } from '../parts/actions.tsx'
 import { Chart } from '../parts/chart.tsx'
 import { Search } from '../parts/controls.tsx'
@@ -33,6 +34,7 @@ function Details({ group, ...value }: Group & { group: string }) {
   const [skipped, setSkipped] = useState<Place | null>(null)
   const [isDeleting, setDeleting] = useState(false)
   const mayChange = useStore(session)?.noChanges === null
+  const isRead = diagnosis.findings[0]?.cause === 'only-markers'
   const onSkip = mayChange && !queue ? setSkipped : null
   const samples = useHistory(lag)
   return (
@@ -41,7 +43,8 @@ function Details({ group, ...value }: Group & { group: string }) {
         <Causes {...diagnosis} onSkip={onSkip} />
         <p class="soft">
           Kind: {KINDS[kind]}. State: {stateText(state)}
-          {kind === 'consumer' && `, at epoch ${epoch}`}. Outlook: {outlook(value, samples)}.
+          {kind === 'consumer' && `, at epoch ${epoch}`}. Outlook:{' '}
+          {isRead ? 'caught up' : outlook(value, samples)}.
         </p>
         {uncounted > 0 && !queue && (
           <p>
@@ -70,6 +73,7 @@ function Details({ group, ...value }: Group & { group: string }) {
       </div>
       <Partitions {...value} onSkip={onSkip} />
       {queue && <QueueNotes {...queue} />}
+      <OpenChange />
       {skipped && (
         <SkipRecord
           group={group}

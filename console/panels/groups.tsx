@@ -55,7 +55,8 @@ function GroupList({ topic }: { topic: string }) {
       <Lead title={found ?? 'Groups'}>
         <p class="soft">
           The consumers of a group share the work of reading. Its lag is the number of records that
-          it has yet to read. A share group is a queue: its lag is its backlog.
+          it has yet to read, with the markers that end transactions. A share group is a queue: its
+          lag is its backlog.
           {topic && ' Only the lag in this topic is counted here.'}
         </p>
       </Lead>
@@ -108,7 +109,7 @@ export function outlook({ lag, uncounted }: Lag, samples: readonly Sample[]): st
   if (lag === 0) return 'caught up'
   if (rate === null) return 'measuring'
   if (rate < 0) return `done in ${duration(Math.ceil(lag / -rate) * 1_000)}`
-  return rate === 0 ? 'not catching up' : 'falling behind'
+  return rate === 0 ? 'unchanged' : 'falling behind'
 }
 
 /** Kafka's "Empty" could be read as "has nothing left to read". */

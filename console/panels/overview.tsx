@@ -12,6 +12,7 @@ import { useLive } from '../state/live.ts'
 import { href } from '../state/route.ts'
 import { ExposureChart, ExposureMeaning, exposureSentence } from './exposure.tsx'
 import { NodeTable } from './nodes.tsx'
+import { StalledGroups } from './stalled-groups.tsx'
 
 const TONES = { critical: 'bad', warning: 'warn', note: 'calm' } as const
 
@@ -24,6 +25,7 @@ export function Overview() {
       <Loaded live={findings} title="Overview">
         {(value) => <Headline {...value} exposure={exposure.value} />}
       </Loaded>
+      <StalledGroups />
       <p>
         New here? <a href={href('walk')}>Follow one record</a> from the producer to the disk, or see{' '}
         <a href={href('plug')}>what a power cut would lose</a>.

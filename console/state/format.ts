@@ -23,7 +23,7 @@ export function size(bytes: number | null): string {
 export function duration(ms: number): string {
   if (ms < 1_000) return `${number(ms)} ms`
   if (ms < 120_000) return `${number(ms / 1_000)} s`
-  return ms < 7_200_000 ? `${Math.round(ms / 60_000)} min` : `${number(ms / 3_600_000)} h`
+  return ms < 7_200_000 ? `${Math.floor(ms / 60_000)} min` : `${number(ms / 3_600_000)} h`
 }
 
 export function loss({ records, atWorst }: Loss): string {

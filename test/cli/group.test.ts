@@ -32,6 +32,7 @@ beforeAll(async () => {
     'super.users': 'User:admin;User:ANONYMOUS',
     ...withoutVerification,
     'transaction.state.log.num.partitions': '1',
+    'share.coordinator.state.topic.num.partitions': '1',
     'group.consumer.assignment.interval.ms': '0',
   }
   teams = await startTeams(settings, saslPort)
@@ -134,6 +135,25 @@ describe.concurrent('group', () => {
       'stands at offset 2',
     )
     expect(await offsetsOf('stuck')).toEqual([2, 0])
+    const cured = await teams.admin('group describe stuck')
+    expect(cured.stderr).toContain('Group stuck has read all committed records: its lag of 1')
+    expect(cured.stderr).not.toContain('highwater')
+  })
+
+  it('blames a transaction for the backlog of a queue only if that reads committed records', async () => {
+    const writer = await prepare('jobs', 0)
+    await writer.send('c:3')
+    const starts = [3, 0].map((offset, partition) => ({ topic: 'jobs', partition, offset }))
+    await setGroupOffsets(client, { group: 'workers', kind: 'share' }, starts)
+    expect(await diagnosisOf(teams.admin, 'workers')).toMatchObject({
+      sentence: 'Queue workers has a backlog of 1 record: it has no members.',
+      findings: [{ cause: 'no-members' }],
+    })
+    await ok('config set group workers share.isolation.level=read_committed')
+    expect((await diagnosisOf(teams.admin, 'workers'))?.findings).toMatchObject([
+      { cause: 'no-members' },
+      { cause: 'open-transaction', transaction: { transactionalId: 'jobs-writer' } },
+    ])
   })
 
   it('exports and imports both forms of CSV, and a bad file changes nothing', async () => {

@@ -22,13 +22,12 @@ export async function standStill(site: Site, client: TestClient): Promise<() => 
 }
 
 /** The group `ledger` stands before a transaction of `secret-writer`. */
-async function holdByTransaction(site: Site, client: TestClient): Promise<ManualProducer> {
+async function holdByTransaction(site: Site, client: TestClient): Promise<void> {
   await site.create('entries')
   const writer = await ManualProducer.start(client, 'secret-writer', 'entries')
   await writer.send('a:1')
   await site.commit('ledger', 'entries', 0)
   await joinIdly(client, 'ledger', 'entries')
-  return writer
 }
 
 async function offsetsOn(tab: Tab, wanted: string): Promise<void> {
@@ -48,8 +47,19 @@ function importFile(tab: Tab, csv: string): Promise<void> {
   })
 }
 
+async function abortFromOverview(tab: Tab): Promise<void> {
+  await tab.go('overview')
+  await tab.sees("Group ledger is 1 record behind: an open transaction of 'secret-writer'")
+  await tab.use('What to do', 'link')
+  await click(tab, 'Abort the transaction')
+  await tab.sees(/fence/)
+  await tab.page.getByRole('dialog').getByRole('button', { name: 'Abort the transaction' }).click()
+  await tab.sees('Group ledger has read all committed records: its lag of 2')
+  await tab.sees('Outlook: caught up')
+}
+
 export const groupRemedyChecks: SecuredChecks = {
-  async 'groups: says what holds a group, and skips the record at which one stands'({
+  async 'groups: says what holds a group, skips a record, and aborts a transaction'({
     secured,
     site,
     admin,
@@ -57,19 +67,21 @@ export const groupRemedyChecks: SecuredChecks = {
     const client = new TestClient(site.cluster.bootstrap)
     try {
       const leave = await standStill(site, client)
-      const writer = await holdByTransaction(site, client)
+      await holdByTransaction(site, client)
       // Both pages watch at the same time, because each verdict takes 15 s.
       const clerk = await secured.addUser('clerk', ['READ TOPIC entries', 'DESCRIBE GROUP ledger'])
       await clerk.go('group?group=ledger')
       await admin.go('group?group=ledger')
       await admin.sees("an open transaction of 'secret-writer'")
-      await admin.sees('It has been open since')
+      await admin.sees('The transaction has been open since')
       await admin.go('group?group=packing')
       await admin.sees('Still watching')
       await admin.sees('Group packing is 1 record behind: parcels-0 has stood still at offset 1')
       await clerk.sees(/is 1 record behind: an open transaction of producer \d+ holds/)
       assert.doesNotMatch(await clerk.page.innerText('body'), /secret|hanging/)
-      await writer.end('abort')
+      await clerk.go('overview')
+      await clerk.sees('Group ledger is 1 record behind')
+      assert.doesNotMatch(await clerk.page.innerText('body'), /secret|packing/)
       await admin.assertAccessible()
       await admin.use('Skip this record…')
       await admin.sees('with the key order-3')
@@ -78,6 +90,9 @@ export const groupRemedyChecks: SecuredChecks = {
       await admin.use('Skip the record')
       await admin.sees('has skipped the record at offset 1 of parcels-0')
       await admin.sees('Group packing is 0 records behind.')
+      // The member sends no heartbeats, so its session is renewed.
+      await joinIdly(client, 'ledger', 'entries')
+      await abortFromOverview(admin)
     } finally {
       await client.close()
     }

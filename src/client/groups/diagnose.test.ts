@@ -113,7 +113,6 @@ test('one partition stands still while another moves', () => {
 
 test.for<[string, (second: number) => Scene]>([
   ['has only just got a record', (s) => ({ logs: [[7, s < 18 ? 7 : 8]] })],
-  ['has only a marker left', () => ({ logs: [[7, 8, { hasRecords: false }]] })],
   ['has only just got a member', (s) => ({ logs: [[7, 9]], group: s < 18 ? EMPTY : {} })],
 ])('a partition that %s does not stand still', ([, sceneAt]) => {
   expect(after(20, sceneAt)).toMatchObject({ findings: [], isProblem: false })
@@ -128,6 +127,29 @@ test.for([0, 1, 2, 3, 4])('commits do not make a group look slow, from second %i
     isProblem: true,
     findings: [{ cause: 'too-slow', rates: { in: 100, out: 40 } }],
   })
+})
+
+test.for([{}, EMPTY])('a group with only a marker left has read all: %o', (group) => {
+  const marker: Scene['logs'][number] = [7, 8, { hasRecords: false }]
+  for (const seconds of [0, 20]) {
+    expect(after(seconds, () => ({ logs: [marker], group }))).toMatchObject({
+      sentence:
+        'Group g has read all committed records: its lag of 1 counts only transaction markers or aborted records.',
+      isProblem: false,
+      needsLongerLook: false,
+    })
+  }
+  const mixed = after(20, () => ({ logs: [marker, [7, 9]], group }))
+  expect(mixed.sentence).toMatch(/is 3 records behind: (t-1 has stood still|it has no members)/)
+})
+
+test('a queue is offered no skip, and more consumers than it has partitions', () => {
+  const group = { kind: 'share' } as const
+  const still = after(15, () => ({ logs: [[7, 9]], group }))
+  expect(still.sentence).toContain('Queue g has a backlog of 2 records: t-0 has stood still')
+  expect(still.findings[0]?.commands).toEqual([expect.stringContaining('highwater consume t')])
+  const slow = after(15, (s) => ({ logs: [[10 * s, 100 + 50 * s]], group }))
+  expect(slow.findings[0]?.advice).toContain('more of them than partitions')
 })
 
 test('rates do not span a reset', () => {

@@ -9,6 +9,7 @@ import { totalLag, unknownLags } from '../admin/lag.ts'
 import { commandLine, readCommand } from './commands.ts'
 import { counted, figure, namesOf } from './finding.ts'
 import type { Case, Finding } from './finding.ts'
+import { isRead } from './observe.ts'
 import type { Backlog, Observation } from './observe.ts'
 import { openTransactions, pendingOffsets } from './transaction-causes.ts'
 import { conditions, lastedMs } from './watch.ts'
@@ -51,9 +52,10 @@ export function diagnose(
   const seen = CAUSES.flatMap((cause) => cause(given))
   const settled = seen.filter(({ isSettled }) => isSettled)
   const isBehind = watch.last.backlogs.some(({ hasRecords }) => hasRecords !== false)
-  const pace = settled.length === 0 && isBehind && !isShort ? paceOf(given) : []
-  const findings = [...settled, ...pace, ...seen.filter(({ isSettled }) => !isSettled)]
-  const [first] = [...settled, ...pace]
+  const pace = isBehind && !isShort ? paceOf(given) : []
+  const known = settled.length > 0 ? settled : [...onlyMarkers(given), ...pace]
+  const findings = [...known, ...seen.filter(({ isSettled }) => !isSettled)]
+  const [first] = known
   const isOpen = seen.length > settled.length || (settled.length === 0 && isBehind)
   return {
     sentence: `${lagOf(watch.last)}${first === undefined ? '' : `: ${first.reason}`}.`,
@@ -75,7 +77,15 @@ const CAUSES: ReadonlyArray<(given: Case) => Finding[]> = [
   unassigned,
 ]
 
-function lagOf({ group: { group, kind }, partitions }: Observation): string {
+function hasOnlyMarkers({ backlogs, partitions }: Observation): boolean {
+  return backlogs.length > 0 && backlogs.every(isRead) && unknownLags(partitions) === 0
+}
+
+function lagOf(look: Observation): string {
+  const { partitions } = look
+  const { group, kind } = look.group
+  if (hasOnlyMarkers(look))
+    return `${kind === 'share' ? 'Queue' : 'Group'} ${group} has read all committed records`
   const lag = totalLag(partitions)
   const records = `${unknownLags(partitions) > 0 ? 'at least ' : ''}${counted(lag ?? 0, 'record')}`
   if (kind === 'share')
@@ -83,9 +93,22 @@ function lagOf({ group: { group, kind }, partitions }: Observation): string {
   return `Group ${group} ${lag === null ? 'has no known lag' : `is ${records} behind`}`
 }
 
+function onlyMarkers({ watch: { last } }: Case): Finding[] {
+  if (!hasOnlyMarkers(last)) return []
+  const lag = figure(totalLag(last.partitions) ?? 0)
+  return [
+    {
+      cause: 'only-markers',
+      reason: `its lag of ${lag} counts only transaction markers or aborted records`,
+      isSettled: true,
+      advice: 'Many consumers commit beyond those only after the next record.',
+    },
+  ]
+}
+
 function noMembers({ watch: { last, flows }, patienceMs, connection }: Case): Finding[] {
   const { group, members, isServed } = last.group
-  if (members.length > 0 || !isServed || last.backlogs.length === 0) return []
+  if (members.length > 0 || !isServed || last.backlogs.every(isRead)) return []
   // Consumers that choose their own partitions commit without joining. One step may be a reset.
   const steps = flows.filter((it, index) => {
     const before = flows[index - 1]

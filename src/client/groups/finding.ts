@@ -17,6 +17,7 @@ export type Cause =
   | 'too-slow'
   | 'steady'
   | 'catching-up'
+  | 'only-markers'
 
 export interface Finding {
   readonly cause: Cause

@@ -61,6 +61,11 @@ export function isHeld({ stableEnd, end, hasRecords }: Backlog): boolean {
   return stableEnd < end && hasRecords === false
 }
 
+/** True if only markers and aborted records lie before the group. */
+export function isRead({ stableEnd, end, hasRecords }: Backlog): boolean {
+  return stableEnd === end && hasRecords === false
+}
+
 /**
  * Throws KafkaError if the group cannot be described. What cannot be learnt about transactions is
  * left out. A group that is not behind costs no request for them.
@@ -139,7 +144,7 @@ async function pendingIn(
   return new Set(pending.map(partitionName))
 }
 
-/** Fills in `hasRecords` shortly before an open transaction, and where the group has not moved. */
+/** Fills in `hasRecords` at the first look, shortly before an open transaction, and where the group has not moved. */
 async function withRecords(
   client: ClusterClient,
   backlogs: ReadonlyArray<Backlog & LedPartition>,
@@ -148,7 +153,9 @@ async function withRecords(
   const keyOf = (it: Backlog): string => `${partitionName(it)} ${it.position} ${it.stableEnd}`
   const known = new Map(previous?.backlogs.map((it) => [keyOf(it), it.hasRecords]))
   const open = backlogs.filter((it) => {
-    const isWanted = known.has(keyOf(it)) ? known.get(keyOf(it)) === null : it.stableEnd < it.end
+    const isWanted = known.has(keyOf(it))
+      ? known.get(keyOf(it)) === null
+      : previous === null || it.stableEnd < it.end
     return isWanted && it.hasRecords === null && it.stableEnd - it.position <= PEEKED_OFFSETS_MAX
   })
   await askEachLeader(open, async (nodeId, some) => {

@@ -1,4 +1,4 @@
-/** The values of the views `groups` and `group`. A null figure means "unknown", unless its comment says something else. */
+/** The values of the views of groups. A null figure means "unknown", unless its comment says something else. */
 
 export interface Lag {
   /** The sum over the partitions whose lag is known. */
@@ -35,7 +35,23 @@ export interface LagCause {
   advice: string
   commands?: readonly string[]
   place?: Place
-  transaction?: { sinceMs: number | null }
+  transaction?: {
+    topic: string
+    partition: number
+    startOffset: number
+    transactionalId: string | null
+    sinceMs: number | null
+    isHanging: boolean | null
+  }
+}
+
+export interface StalledGroups {
+  problems: ReadonlyArray<{ group: string; sentence: string }>
+  /** These groups are not diagnosed. */
+  withoutMembers: number
+  /** Groups with members that may be behind, but are hidden or lie beyond the limits of this view. */
+  unwatched: number
+  unknown: readonly string[]
 }
 
 export interface Place {

@@ -4,7 +4,7 @@
  */
 
 import type { AccessViews } from './access.ts'
-import type { Group, GroupRow } from './groups.ts'
+import type { Group, GroupRow, StalledGroups } from './groups.ts'
 import type { Listed, ListQuery } from './lists.ts'
 import type { NodeReplicas, PastLag, Traffic } from './nodes.ts'
 import type { MissingTopic, TopicDetail, TopicRow } from './topics.ts'
@@ -34,6 +34,7 @@ export interface Views extends AccessViews {
     value: Listed<GroupRow> & { unknown: readonly string[] }
   }
   group: { query: ListQuery & { group: string }; value: Group }
+  stalledGroups: { query: NoQuery; value: StalledGroups }
   nodes: { query: NoQuery; value: readonly NodeRow[] }
   nodeReplicas: { query: ListQuery & { node: number }; value: NodeReplicas }
   traffic: { query: { topic: string | null; node: number | null }; value: Traffic }

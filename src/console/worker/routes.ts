@@ -19,6 +19,7 @@ import { nodeReplicas } from '../views/node.ts'
 import { ends, replicas } from '../views/replicas.ts'
 import { segments } from '../views/segments.ts'
 import { settings } from '../views/settings.ts'
+import { stalledGroups } from '../views/stalled-groups.ts'
 import { missingTopic, topic, topicNames, topics } from '../views/topics.ts'
 import { startWalk, walk } from '../walk/walk.ts'
 import type { Endpoints } from '../core/endpoint.ts'
@@ -38,6 +39,7 @@ export const views: Endpoints<Views> = {
   ends,
   groups,
   group,
+  stalledGroups,
   nodes,
   nodeReplicas,
   traffic,

@@ -38,6 +38,7 @@ const CALLS = [
     nodes: 'nodes and their log directories',
     nodeReplicas: "a node's replicas with their roles and sizes",
     traffic: 'records and bytes of the last hour',
+    stalledGroups: 'running groups that need somebody to act',
     pastLag: "a group's lag in the last hour",
     segments: 'the files of a replica',
     settings: 'the settings of the brokers and of a topic',

@@ -1,0 +1,44 @@
+/** The groups that the overview warns of. A group's own page gives the same diagnosis. */
+import * as v from 'valibot'
+import { lagOfGroups, listGroups, totalLag } from '../../client/admin/index.ts'
+import { COMMIT_INTERVAL_MS, diagnose } from '../../client/groups/index.ts'
+import { orMissing } from '../../client/index.ts'
+import type { Views } from '../contract/index.ts'
+import type { Endpoint } from '../core/endpoint.ts'
+import { lookAtGroup } from './group-watches.ts'
+
+/** The overview is often left open, so its cost must not grow with the number of groups. */
+const COMPARED_MAX = 100
+const WATCHED_MAX = 10
+
+export const stalledGroups: Endpoint<Views['stalledGroups']> = {
+  query: v.object({}),
+  everyMs: 2_000,
+  async run({ cluster, client }) {
+    const unknown: string[] = []
+    const onMissing = ({ message }: Error): void => void unknown.push(message)
+    const all = await listGroups(client, onMissing)
+    // Asking for the lag of a group without members would open logs that nobody uses.
+    const running = all.filter(({ state }) => state !== 'Empty')
+    const lags = await lagOfGroups(client, running.slice(0, COMPARED_MAX), { isHasty: true })
+    const compared = lags.filter(({ failure }) => failure === undefined)
+    const behind = compared
+      .map(({ group, partitions }) => ({ group, lag: totalLag(partitions) }))
+      .filter(({ lag }) => lag !== 0)
+      .sort((a, b) => (b.lag ?? 0) - (a.lag ?? 0))
+    const watched = behind.slice(0, WATCHED_MAX)
+    const problems = await Promise.all(
+      watched.map(async ({ group }) => {
+        const watch = await orMissing(lookAtGroup(cluster, client, group), onMissing)
+        const diagnosis = watch && diagnose(watch, COMMIT_INTERVAL_MS)
+        return diagnosis?.isProblem ? [{ group, sentence: diagnosis.sentence }] : []
+      }),
+    )
+    return {
+      problems: problems.flat(),
+      withoutMembers: all.length - running.length,
+      unwatched: running.length - compared.length + (behind.length - watched.length),
+      unknown,
+    }
+  },
+}
