@@ -1,4 +1,5 @@
 /** Calculates what a power cut would lose now, from the nodes' reports on their replicas. Pure. */
+import { comparePartitions } from '../base/index.ts'
 import type { NodeReplicas } from '../client/http/index.ts'
 import type { ReplicaDurability } from '../http/index.ts'
 import { recordsLost, recordsOnFewerDisks } from '../replication/index.ts'
@@ -27,6 +28,7 @@ export interface PartitionExposure {
   readonly lostWith: ReadonlyMap<string, Loss>
 }
 
+export const NO_LOSS: Loss = { records: 0, atWorst: 0 }
 export const NO_RACK = '(no rack)'
 export const EVERYTHING = '(all)'
 
@@ -43,20 +45,26 @@ export function exposureOf(
   racks: Racks,
   diskCount: number | null,
 ): PartitionExposure[] {
-  const durable = durableEnds(disks)
+  const durableEndOf = durableEnds(disks)
   const domains = [...new Set(Array.from(racks.values(), (rack) => rack ?? NO_RACK)), EVERYTHING]
-  const found = leaders.flatMap(({ nodeId, replicas }) =>
-    replicas.flatMap((replica) => {
+  // Most partitions of a large cluster are at rest, and share this.
+  const noLosses = new Map(domains.map((domain) => [domain, NO_LOSS]))
+  const found: PartitionExposure[] = []
+  for (const { nodeId, replicas } of leaders) {
+    for (const replica of replicas) {
       const { leader, topic, partition, highWatermark, logStart } = replica
-      if (leader === null) return []
+      if (leader === null) continue
       const ends = leader.isr.map((id) => ({
         nodeId: id,
         // An in-sync replica has every committed record, even if its own report is older.
         ackedEnd: highWatermark,
-        durableEnd: durable.get(keyOf(id, replica)) ?? -1,
+        durableEnd: durableEndOf(id, replica),
       }))
+      const isFlushed = ends.length > 0 && ends.every((it) => it.durableEnd >= highWatermark)
       const onFewer = (count: number): number =>
-        recordsOnFewerDisks(ends, count, logStart, highWatermark)
+        isFlushed && count <= ends.length
+          ? 0
+          : recordsOnFewerDisks(ends, count, logStart, highWatermark)
       const lossIn = (domain: string): Loss => {
         const isDark = (id: number): boolean =>
           domain === EVERYTHING || (racks.get(id) ?? NO_RACK) === domain
@@ -64,38 +72,54 @@ export function exposureOf(
         return { records: recordsLost(ends, isDark, logStart, highWatermark), atWorst }
       }
       const count = diskCount ?? leader.minIsr
-      return [
-        {
-          topic,
-          partition,
-          leader: nodeId,
-          logStart,
-          highWatermark,
-          isr: leader.isr,
-          onNoDisk: onFewer(1),
-          onFewerDisks: onFewer(count),
-          disks: count,
-          lostWith: new Map(domains.map((domain) => [domain, lossIn(domain)])),
-        },
-      ]
-    }),
-  )
-  return found.sort((a, b) =>
-    a.topic === b.topic ? a.partition - b.partition : a.topic < b.topic ? -1 : 1,
-  )
-}
-
-function durableEnds(nodes: readonly NodeReplicas[]): Map<string, number> {
-  const ends = new Map<string, number>()
-  for (const { nodeId, replicas } of nodes) {
-    for (const replica of replicas) ends.set(keyOf(nodeId, replica), replica.durableEnd)
+      found.push({
+        topic,
+        partition,
+        leader: nodeId,
+        logStart,
+        highWatermark,
+        isr: leader.isr,
+        onNoDisk: onFewer(1),
+        onFewerDisks: onFewer(count),
+        disks: count,
+        lostWith: isFlushed ? noLosses : new Map(domains.map((it) => [it, lossIn(it)])),
+      })
+    }
   }
-  return ends
+  return found.sort(comparePartitions)
 }
 
-/** The key includes the leader epoch, because offsets of different epochs cannot be compared. */
-function keyOf(nodeId: number, { topic, partition, leaderEpoch }: ReplicaDurability): string {
-  return `${nodeId} ${topic} ${partition} ${leaderEpoch}`
+/** The topics in which an in-sync replica seems to lack a committed record on its disk. */
+export function exposedTopics(nodes: readonly NodeReplicas[]): Set<string> {
+  const durableEndOf = durableEnds(nodes)
+  const isExposed = (it: ReplicaDurability): boolean =>
+    it.leader?.isr.some((id) => durableEndOf(id, it) < it.highWatermark) ?? false
+  return new Set(nodes.flatMap(({ replicas }) => replicas.filter(isExposed).map((it) => it.topic)))
+}
+
+/**
+ * Looks up a node's durable end in a leader's partition. It is -1 unless the node has reported one
+ * in the leader's epoch, because offsets of different epochs cannot be compared.
+ */
+function durableEnds(
+  nodes: readonly NodeReplicas[],
+): (nodeId: number, led: ReplicaDurability) => number {
+  const byNode = new Map(nodes.map(({ nodeId, replicas }) => [nodeId, indexOf(replicas)]))
+  return (nodeId, { topic, partition, leaderEpoch }) => {
+    const replica = byNode.get(nodeId)?.get(topic)?.[partition]
+    return replica?.leaderEpoch === leaderEpoch ? replica.durableEnd : -1
+  }
+}
+
+/** By topic, then by partition. */
+function indexOf(replicas: readonly ReplicaDurability[]): Map<string, ReplicaDurability[]> {
+  const topics = new Map<string, ReplicaDurability[]>()
+  for (const replica of replicas) {
+    const partitions = topics.get(replica.topic) ?? []
+    partitions[replica.partition] = replica
+    topics.set(replica.topic, partitions)
+  }
+  return topics
 }
 
 export interface ClusterExposure {
@@ -113,10 +137,10 @@ export function sumOf(partitions: readonly PartitionExposure[]): ClusterExposure
   for (const partition of partitions) {
     onNoDisk += partition.onNoDisk
     onFewerDisks += partition.onFewerDisks
-    for (const [domain, { records, atWorst }] of partition.lostWith) {
-      const sum = lostWith.get(domain) ?? { records: 0, atWorst: 0 }
+    partition.lostWith.forEach(({ records, atWorst }, domain) => {
+      const sum = lostWith.get(domain) ?? NO_LOSS
       lostWith.set(domain, { records: sum.records + records, atWorst: sum.atWorst + atWorst })
-    }
+    })
   }
   return { partitions: partitions.length, onNoDisk, onFewerDisks, lostWith }
 }

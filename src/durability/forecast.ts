@@ -1,5 +1,5 @@
 /** What a failure of some nodes would cost right now, and the cheapest cure. Pure. */
-import { EVERYTHING } from './exposure.ts'
+import { EVERYTHING, NO_LOSS } from './exposure.ts'
 import type { Loss, PartitionExposure } from './exposure.ts'
 import type { FailureKind } from './survival.ts'
 import { effectiveMinIsr, isFlushedBeforeAck } from './facts/topic-facts.ts'
@@ -44,8 +44,6 @@ interface Scenario {
   readonly fails: (node: number) => boolean
   readonly survives: (node: number) => boolean
 }
-
-const NO_LOSS: Loss = { records: 0, atWorst: 0 }
 
 export function forecast(
   now: ClusterNow,

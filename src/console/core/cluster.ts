@@ -1,19 +1,26 @@
 /** The cluster as the console sees it: through the same client code as the command line. */
 import { ClusterClient, UnreachableError } from '../../client/index.ts'
 import { listBrokers, tryQuorum } from '../../client/admin/index.ts'
-import { findHttpNodes, getJson, readReplicasOfAll } from '../../client/http/index.ts'
+import { findHttpNodes, getJson } from '../../client/http/index.ts'
 import type { Address } from '../../client/index.ts'
 import type { Broker, QuorumState } from '../../client/admin/index.ts'
-import type { HttpNodes, NodeReplicas } from '../../client/http/index.ts'
+import type { HttpNodes } from '../../client/http/index.ts'
 import {
   allDisksLost,
   exposureOf,
+  gatherReadings,
   gatherSetup,
   gatherTopics,
   measureBackup,
   racksOf,
 } from '../../durability/index.ts'
-import type { AllDisksLost, PartitionExposure, Racks, TopicFacts } from '../../durability/index.ts'
+import type {
+  AllDisksLost,
+  PartitionExposure,
+  Racks,
+  Readings,
+  TopicFacts,
+} from '../../durability/index.ts'
 import type { RegistryLogin } from '../../client/registry/index.ts'
 import type { FetchJson, Io } from '../../io/index.ts'
 import type { Findings, Session } from '../contract/index.ts'
@@ -38,13 +45,6 @@ export interface Nodes extends HttpNodes {
   readonly racks: Racks
   /** Brokers that are fenced or accept no connection. */
   readonly down: ReadonlySet<number>
-}
-
-/** Two readings of all replicas, one after the other, as `exposureOf` wants them. */
-export interface Readings {
-  readonly first: readonly NodeReplicas[]
-  readonly second: readonly NodeReplicas[]
-  readonly missing: ReadonlyMap<number, string>
 }
 
 interface AllReadings extends Readings {
@@ -103,13 +103,7 @@ export class Cluster {
 
   /** @param topics null: all */
   async readReplicas(client: ClusterClient, topics: readonly string[] | null): Promise<Readings> {
-    const nodes = await this.nodes.get()
-    const missing = new Map(nodes.missing)
-    const first = await readReplicasOfAll(client, nodes.found, topics, missing)
-    // A single node reports each high watermark and durable end at the same moment.
-    if (first.length === 1) return { first, second: first, missing }
-    const second = await readReplicasOfAll(client, nodes.found, topics, missing)
-    return { first, second, missing }
+    return gatherReadings(client, await this.nodes.get(), topics)
   }
 
   /** Sends a GET to one node. Throws UnreachableError. */

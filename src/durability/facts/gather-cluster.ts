@@ -8,7 +8,7 @@ import {
   lookAtCluster,
 } from '../../client/admin/index.ts'
 import type { Broker } from '../../client/admin/index.ts'
-import { findHttpNodes, readReplicasOfAll } from '../../client/http/index.ts'
+import { findHttpNodes } from '../../client/http/index.ts'
 import type { HttpNode } from '../../client/http/index.ts'
 import type { Address, ClusterClient } from '../../client/index.ts'
 import { newestTimestamps } from '../../client/offsets/index.ts'
@@ -20,6 +20,7 @@ import type { BrokerFacts, ClusterFacts } from './cluster-facts.ts'
 import { exposureOf } from '../exposure.ts'
 import { readBackup } from './gather-backup.ts'
 import { gatherIneffective } from './gather-ineffective.ts'
+import { gatherReadings } from './gather-readings.ts'
 import { gatherSecurity } from './gather-security.ts'
 import { gatherTopics } from './gather-topics.ts'
 import { agesOut } from './topic-facts.ts'
@@ -50,10 +51,9 @@ export async function gatherCluster(
   const hanging = await attempt('Hanging transactions', unknown, () =>
     findHanging(client, ledPartitions(setup.topics), missingFrom('Hanging transactions')),
   )
-  const nodes = setup.nodes.found
-  const missing = new Map<number, string>()
-  const first = await readReplicasOfAll(client, nodes, null, missing)
-  const second = await readReplicasOfAll(client, nodes, null, missing)
+  // `unknown` already names the nodes that were not found.
+  const nodes = { found: setup.nodes.found, missing: new Map<number, string>() }
+  const { first, second, missing } = await gatherReadings(client, nodes, null)
   for (const [id, why] of missing) unknown.push(`What is on the disk of broker ${id}: ${why}`)
   const exposure = exposureOf(first, second, racksOf(setup), null)
   return {

@@ -1,11 +1,12 @@
 /** Asks all nodes how much of each replica is on disk. */
 import { partitionName } from '../../base/index.ts'
 import { listBrokers } from '../../client/admin/index.ts'
-import { findHttpNodes, readReplicasOfAll } from '../../client/http/index.ts'
+import { findHttpNodes } from '../../client/http/index.ts'
 import type { HttpNodes } from '../../client/http/index.ts'
 import type { Address, ClusterClient } from '../../client/index.ts'
 import { exposureOf } from '../exposure.ts'
 import type { PartitionExposure } from '../exposure.ts'
+import { gatherReadings } from './gather-readings.ts'
 
 export interface GatheredExposure {
   readonly partitions: readonly PartitionExposure[]
@@ -34,9 +35,7 @@ export async function gatherExposure(
   const metadata = await client.metadata(topics)
   const brokers = await listBrokers(client, metadata)
   const nodes = await findHttpNodes(client, metadata.clusterId, brokers, http)
-  const why = new Map(nodes.missing)
-  const first = await readReplicasOfAll(client, nodes.found, topics, why)
-  const second = await readReplicasOfAll(client, nodes.found, topics, why)
+  const { first, second, missing } = await gatherReadings(client, nodes, topics)
   const racks = new Map(brokers.map(({ id, rack }) => [id, rack]))
   const partitions = exposureOf(first, second, racks, disks)
   const known = new Set(partitions.map(partitionName))
@@ -45,5 +44,5 @@ export async function gatherExposure(
       all.map((it) => partitionName(name ?? '', it.partitionIndex)),
     )
     .filter((name) => !known.has(name))
-  return { partitions, unknown, missing: why, nodes }
+  return { partitions, unknown, missing, nodes }
 }
