@@ -57,10 +57,19 @@ export const describeTopicPartitions = defineHandler(DescribeTopicPartitionsApi,
 })
 
 /** The topics asked for, or all, in order of their names, from the cursor on. */
-function namesOf(image: MetadataImage, { topics, cursor }: Request): string[] {
-  const all = topics.length > 0 ? topics : [...image.topics]
-  const names = [...new Set(all.map(({ name }) => name))].sort()
+function namesOf(image: MetadataImage, { topics, cursor }: Request): readonly string[] {
+  const names =
+    topics.length > 0 ? [...new Set(topics.map(({ name }) => name))].sort() : allNamesOf(image)
   return cursor === null ? names : names.filter((name) => name >= cursor.topicName)
+}
+
+/** Every page of a listing needs all names in order. */
+const sortedNames = new WeakMap<MetadataImage['topics'], readonly string[]>()
+
+function allNamesOf({ topics }: MetadataImage): readonly string[] {
+  const names = sortedNames.get(topics) ?? Array.from(topics, ({ name }) => name).sort()
+  sortedNames.set(topics, names)
+  return names
 }
 
 /** A cursor must lie in one of the topics asked for. */
