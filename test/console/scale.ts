@@ -1,30 +1,34 @@
 /**
- * Measures the console with 10,000 partitions and 1,000 groups on one node: how long each panel
- * takes to open, and the longest turn of the broker's event loop meanwhile.
+ * Measures the console with 10,000 partitions and 1,000 groups: how long each panel takes to open,
+ * and the longest turn of the serving broker's event loop meanwhile.
  *
- *     node test/console/scale.ts                    the checkout
- *     node test/console/scale.ts dist/cli/main.js   the package, after `npm run build`
+ *     node test/console/scale.ts [--nodes 3]
+ *
+ * It measures the package after `npm run build`, and otherwise the checkout. On three nodes, each
+ * partition has three replicas.
  */
 import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { parseArgs } from 'node:util'
+import { present } from '../../src/base/index.ts'
 import { createTopic } from '../../src/client/admin/index.ts'
+import { checkError } from '../../src/client/index.ts'
 import type { ClusterClient } from '../../src/client/index.ts'
-import { logEnds, partitionsOf } from '../../src/client/offsets/index.ts'
-import { singleNodeSettings } from '../harness/broker.ts'
-import {
-  Child,
-  endAllChildren,
-  freePorts,
-  projectRoot,
-  temporaryFolder,
-} from '../harness/processes.ts'
+import { produce } from '../harness/client.ts'
+import { HighwaterCluster } from '../harness/cluster.ts'
+import type { ClusterNode } from '../harness/cluster.ts'
+import { joinIdly } from '../harness/groups.ts'
+import { endAllChildren, freePorts, projectRoot } from '../harness/processes.ts'
+import type { Child } from '../harness/processes.ts'
+import { eventually } from '../harness/suite.ts'
 import { launchBrowser, Tab } from './browser.ts'
 import { commitAll, withClient } from './site.ts'
 
 const TOPICS = 1_000
 const PARTITIONS = 10
+const GROUPS_WITH_MEMBERS = 500
 /** Each page stays open this long, so that its live updates are measured too. */
 const STAY_MS = 4_000
 const VIEWS = [
@@ -55,31 +59,50 @@ const VIEWS = [
   'walk',
 ]
 
+async function writeToEach(client: ClusterClient, name: string): Promise<void> {
+  const { topicId, partitions } = present((await client.metadata([name])).topics[0], name)
+  assert.equal(partitions.length, PARTITIONS)
+  const written = partitions.map(async ({ partitionIndex: partition, leaderId }) => {
+    const node = await client.node(leaderId)
+    checkError(await produce(node, { name, topicId }, '{"id":7}', { partition }), 'produce')
+  })
+  await Promise.all(written)
+}
+
+/** Each partition gets a record, and each topic a group that has not read it. */
 async function fill(client: ClusterClient): Promise<void> {
   const addTopicAndGroup = async (topic: string): Promise<void> => {
     await createTopic(client, { name: topic, partitions: PARTITIONS })
-    // This opens the logs. Unused ones would cost the console nothing.
-    await logEnds(client, await partitionsOf(client, [topic], null))
-    await commitAll(client, topic, topic, 0)
+    await eventually(`topic ${topic}`, async () => {
+      await commitAll(client, topic, topic, 0)
+      await writeToEach(client, topic)
+      return true
+    })
   }
   for (let first = 0; first < TOPICS; first += 50) {
     await Promise.all(
       Array.from({ length: 50 }, (_, index) => addTopicAndGroup(`t${first + index}`)),
     )
   }
+  for (let index = 0; index < GROUPS_WITH_MEMBERS; index++)
+    await joinIdly(client, `t${index}`, `t${index}`)
 }
 
-async function startNode(main: string, kafkaPort: number, httpPort: number): Promise<Child> {
-  const settings = Object.entries({
-    ...singleNodeSettings,
-    'log.dirs': temporaryFolder('scale'),
-    listeners: `PLAINTEXT://127.0.0.1:${kafkaPort}`,
-    'http.listener': `127.0.0.1:${httpPort}`,
-  }).flatMap(([key, value]) => ['--set', `${key}=${value}`])
-  const watcher = join(import.meta.dirname, 'watch-turns.ts')
-  const node = new Child(process.execPath, ['--import', watcher, main, 'start', ...settings])
-  await node.waitForOutput(/Highwater is ready/, 60_000)
-  return node
+async function startCluster(httpPorts: readonly number[]): Promise<ClusterNode> {
+  const watched = ['env', `NODE_OPTIONS=--import=${import.meta.resolve('./watch-turns.ts')}`]
+  const cluster = await HighwaterCluster.create({
+    nodes: httpPorts.length,
+    program: join(projectRoot, 'bin', 'highwater.cjs'),
+    // The members send no heartbeats.
+    settings: {
+      'group.consumer.session.timeout.ms': '3600000',
+      'group.consumer.max.session.timeout.ms': '3600000',
+    },
+    settingsOf: (id) => ({ 'http.listener': `127.0.0.1:${httpPorts[id - 1]}` }),
+    placeOf: (id) => ({ host: '127.0.0.1', within: id === 1 ? watched : [] }),
+  })
+  await cluster.start()
+  return cluster.node(1)
 }
 
 /** User and system time of all threads: fields 14 and 15 of proc_pid_stat(5), in units of 10 ms. */
@@ -103,12 +126,12 @@ async function measure(node: Child, name: string, action: () => Promise<unknown>
   console.log(`${name}: ${tookMs} ms (the node's CPU: ${cpuMs}), ${line.exec(node.stdout)?.[1]}`)
 }
 
-const [main = join(projectRoot, 'src', 'cli', 'main.ts')] = process.argv.slice(2)
+const { values } = parseArgs({ options: { nodes: { type: 'string', default: '1' } } })
 const browser = (await launchBrowser()) ?? assert.fail('Cannot measure: no Chromium on the path')
 try {
-  const [kafkaPort = 0, httpPort = 0] = await freePorts(2)
-  const origin = `http://127.0.0.1:${httpPort}`
-  const node = await startNode(main, kafkaPort, httpPort)
+  const httpPorts = await freePorts(Number(values.nodes))
+  const origin = `http://127.0.0.1:${httpPorts[0]}`
+  const { child: node, port: kafkaPort } = await startCluster(httpPorts)
   const tab = await Tab.open(browser, origin)
   await measure(node, 'creating topics and groups', () => withClient(kafkaPort, fill))
   // Long enough for the broker's own periodic work, such as the check of in-sync replicas.

@@ -3,6 +3,7 @@
  * uses in each turn of its event loop. At SIGUSR2 it prints one line and starts again.
  */
 import { PerformanceObserver } from 'node:perf_hooks'
+import { isMainThread } from 'node:worker_threads'
 
 const LIMIT_MS = 10
 
@@ -53,6 +54,8 @@ function report(): void {
   collections = []
 }
 
-new PerformanceObserver((list) => collections.push(...list.getEntries())).observe({ type: 'gc' })
-process.on('SIGUSR2', report)
-watchTurn()
+if (isMainThread) {
+  new PerformanceObserver((list) => collections.push(...list.getEntries())).observe({ type: 'gc' })
+  process.on('SIGUSR2', report)
+  watchTurn()
+}
