@@ -36,6 +36,11 @@ export function Transactions() {
         />
       </div>
       <Problem text={error} />
+      {!hanging && !error && (
+        <p class="soft" aria-busy="true">
+          Searching for hanging transactions…
+        </p>
+      )}
       <Table
         label="Hanging transactions"
         rows={hanging?.rows ?? []}

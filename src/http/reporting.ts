@@ -69,8 +69,11 @@ function durabilityOf(partition: Partition): ReplicaDurability {
     dirtyBytes: log.dirtyBytes,
     flushedAtMs: log.flushedAtMs,
     flushBeforeAck: policy.log.flushBeforeAck,
-    leader:
-      leader === null ? null : { isr: leader.state.isr.committed, minIsr: leader.state.minIsr },
+    leader: leader && {
+      isr: leader.state.isr.committed,
+      minIsr: leader.state.minIsr,
+      hasOpenTransaction: log.firstUnstableOffset !== null,
+    },
     ...(compaction === null ? {} : { compaction }),
   }
 }

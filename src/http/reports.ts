@@ -78,6 +78,8 @@ export interface ReplicaCompaction {
 export interface LeaderKnowledge {
   readonly isr: readonly number[]
   readonly minIsr: number
+  /** Absent in the report of an older node. */
+  readonly hasOpenTransaction?: boolean
 }
 
 export interface ShareGroupReport {

@@ -70,7 +70,7 @@ export const hanging: Endpoint<Views['hanging']> = {
   },
 }
 
-/** A leader opens a log to answer. So unless `everywhere`, only logs that are open and have records count. */
+/** A leader opens a log to answer. So unless `everywhere`, only open logs with a transaction count. */
 async function whereToLook(
   cluster: Cluster,
   everywhere: boolean,
@@ -84,12 +84,14 @@ async function whereToLook(
     leaderless.length > 0 ? [`Not checked, without a leader: ${someOf(leaderless)}`] : []
   if (everywhere) return { partitions: led, notes }
   const { first, missing } = await cluster.readings.recent()
-  const inUse = new Set(
+  const candidates = new Set(
     first.flatMap(({ replicas }) =>
-      replicas.filter((it) => it.logEnd > it.logStart).map((it) => partitionName(it)),
+      replicas
+        .filter(({ leader }) => leader !== null && leader.hasOpenTransaction !== false)
+        .map((it) => partitionName(it)),
     ),
   )
-  const partitions = led.filter((it) => inUse.has(partitionName(it)))
+  const partitions = led.filter((it) => candidates.has(partitionName(it)))
   return { partitions, notes: [...notes, ...missingTexts(missing)] }
 }
 

@@ -18,11 +18,12 @@ export function sortedBy<Row>(
   keyOf: (row: Row) => SortKey,
   isDescending: boolean,
 ): Row[] {
-  const collator = new Intl.Collator('en', { numeric: true })
+  // The first one takes tens of milliseconds to load, and numbers need none.
+  let collator: Intl.Collator | undefined
   const compare = (a: string | number, b: string | number): number =>
     typeof a === 'number' && typeof b === 'number'
       ? Number(a > b) - Number(a < b)
-      : collator.compare(String(a), String(b))
+      : (collator ??= new Intl.Collator('en', { numeric: true })).compare(String(a), String(b))
   return rows
     .map((row) => ({ row, key: keyOf(row) ?? null }))
     .sort(({ key: a }, { key: b }) => {
