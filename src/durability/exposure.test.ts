@@ -57,6 +57,15 @@ describe('exposureOf', () => {
     )
   })
 
+  it('counts exactly where some or all in-sync replicas have flushed everything', () => {
+    const leader = node(1, { durableEnd: 100, isr: [1, 2] })
+    const some = exposed([leader, node(2, { durableEnd: 99 })])
+    expect(some).toMatchObject({ onNoDisk: 0, onFewerDisks: 1 })
+    expect(some?.lostWith.get(EVERYTHING)).toEqual({ records: 0, atWorst: 1 })
+    const all = [leader, node(2, { durableEnd: 100 })]
+    expect([2, 3].map((disks) => exposed(all, disks)?.onFewerDisks)).toEqual([0, 90])
+  })
+
   it("counts what a rack's loss takes if it has the whole ISR, and ignores replicas outside the ISR", () => {
     const nodes = [
       node(1, { durableEnd: 100 }),

@@ -4,6 +4,7 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { committedOffsets, findGroup, setGroupOffsets } from '../../src/client/admin/index.ts'
 import { createAcls } from '../../src/client/security/index.ts'
+import { planSkip, skipRecord } from '../../src/client/groups/index.ts'
 import type { Diagnosis } from '../../src/client/groups/index.ts'
 import {
   operations,
@@ -15,6 +16,7 @@ import { TestClient } from '../harness/client.ts'
 import { MAIN } from '../harness/command.ts'
 import { commitInTransaction, joinIdly } from '../harness/groups.ts'
 import { freePorts, run, temporaryFolder } from '../harness/processes.ts'
+import { eventually } from '../harness/suite.ts'
 import { startTeams } from '../harness/teams.ts'
 import type { Commands, Teams } from '../harness/teams.ts'
 import { ManualProducer, withoutVerification } from '../harness/transactions.ts'
@@ -138,6 +140,48 @@ describe.concurrent('group', () => {
     const cured = await teams.admin('group describe stuck')
     expect(cured.stderr).toContain('Group stuck has read all committed records: its lag of 1')
     expect(cured.stderr).not.toContain('highwater')
+  })
+
+  it('skips one record beyond a marker, also an uncommitted one, and never by an old plan', async () => {
+    const writer = await prepare('gap', 2)
+    await writer.send('c:3', 'd:4')
+    const old = await planSkip(client, 'gap', { topic: 'gap', partition: 0 }, null)
+    expect(await ok('group skip gap -t gap:0')).toContain("offset 3 of gap-0 (key 'c'")
+    expect(await offsetsOf('gap')).toEqual([4, 0])
+    await expect(skipRecord(client, old)).rejects.toThrow('no longer stands at offset 2')
+    // A group that stands inside a transaction does not wait for it.
+    await joinIdly(client, 'gap', 'gap')
+    const { stderr } = await teams.admin('group describe gap --commit-interval 20ms')
+    expect(stderr).toContain('gap-0 has stood still at offset 4')
+    expect(stderr).not.toContain('open transaction')
+  })
+
+  it('names the member that holds up a rebalance', async () => {
+    await prepare('moving', 0)
+    await joinIdly(client, 'moving', 'moving', 'sleeper')
+    await joinIdly(client, 'moving', 'moving', 'newcomer')
+    const { stderr } = await teams.admin('group describe moving --commit-interval 20ms')
+    expect(stderr).toMatch(/rebalance has not ended.* to give up moving-\d\.\n.*member sleeper:/)
+  })
+
+  it('calls a group too slow that finishes one record while twenty arrive', async () => {
+    const writer = await prepare('slow', 0)
+    const seen = new AbortController()
+    const work = async (): Promise<void> => {
+      for (let offset = 1; !seen.signal.aborted; offset++) {
+        await writer.send(...Array.from({ length: 20 }, () => 'a:1'))
+        await writer.end('commit')
+        const place = { topic: 'slow', partition: 0, offset }
+        await setGroupOffsets(client, { group: 'slow', kind: 'classic' }, [place])
+        await client.pause(20)
+      }
+    }
+    const watch = eventually('the verdict', async () => {
+      const { stderr } = await teams.admin('group describe slow --commit-interval 500ms')
+      expect(stderr).toMatch(/it is too slow, as [\d,.]+ records a second arrive/)
+      return true
+    })
+    await Promise.all([work(), watch.finally(() => seen.abort())])
   })
 
   it('blames a transaction for the backlog of a queue only if that reads committed records', async () => {

@@ -21,8 +21,9 @@ export async function joinIdly(
   client: ClusterClient,
   groupId: string,
   topic: string,
+  memberId = 'idler',
 ): Promise<() => Promise<void>> {
-  const member = { groupId, memberId: 'idler', rebalanceTimeoutMs: 60_000 }
+  const member = { groupId, memberId, rebalanceTimeoutMs: 60_000 }
   const beat = (memberEpoch: number): Promise<void> =>
     askCoordinator(client, groupId, async (node) => {
       const request = { ...member, memberEpoch, subscribedTopicNames: [topic], topicPartitions: [] }

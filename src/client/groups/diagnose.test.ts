@@ -34,13 +34,15 @@ interface Scene {
   readonly group?: Partial<GroupDescription>
   readonly holders?: readonly Holder[]
   readonly clientId?: null
+  /** The leader of this partition does not answer. */
+  readonly silent?: number
 }
 
 /** Looks once a second. */
 function after(seconds: number, sceneAt: (second: number) => Scene): Diagnosis {
   let watch: Watch | null = null
   for (let second = 0; second <= seconds; second++) {
-    const { logs, group, holders = [], clientId = 'ann' } = sceneAt(second)
+    const { logs, group, holders = [], clientId = 'ann', silent } = sceneAt(second)
     const places = logs.map(([position, end, more], partition) => {
       const plain = { stableEnd: end, hasRecords: null, isPending: false }
       return { topic: 't', partition, position, end, ...plain, ...more }
@@ -51,7 +53,7 @@ function after(seconds: number, sceneAt: (second: number) => Scene): Diagnosis {
       group: { ...GROUP, ...group },
       partitions: places.map((it) => ({
         ...it,
-        ...compareWithLog(it.position, { start: 0, end: it.end }),
+        ...compareWithLog(it.position, it.partition === silent ? null : { start: 0, end: it.end }),
         clientId,
         host: '/h',
       })),
@@ -139,6 +141,8 @@ test.for([{}, EMPTY])('a group with only a marker left has read all: %o', (group
       needsLongerLook: false,
     })
   }
+  const partly = after(0, () => ({ logs: [marker, [0, 0]], group, silent: 1 }))
+  expect(partly.sentence).toBe('Group g is at least 1 record behind.')
   const mixed = after(20, () => ({ logs: [marker, [7, 9]], group }))
   expect(mixed.sentence).toMatch(/is 3 records behind: (t-1 has stood still|it has no members)/)
 })
