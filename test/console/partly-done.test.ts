@@ -28,6 +28,7 @@ async function post(path: string, query: object): Promise<Record<string, unknown
 async function expectPart(name: string, query: object, done: string): Promise<void> {
   const error = expect.stringMatching(`^Cannot .*${done}$`)
   expect(await post(`change/${name}`, query)).toEqual({ status: 400, error, done })
+  expect(await (await fetch(`${origin}/api/events`)).text()).toContain(JSON.stringify(done))
 }
 
 /** The first request that changes a password passes, and the second gets no answer. */

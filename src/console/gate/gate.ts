@@ -36,11 +36,13 @@ export function openGate(host: ConsoleHost): WebConsole {
     ask,
     async change(request, visitor) {
       const response = await ask(request, visitor)
-      if (!response.ok) return response
-      const result = (await response.json()) as Done
+      if (!response.ok && response.status !== 400) return response
+      // A refusal has `done` too, if a part of the change was made.
+      const result = (await response.json()) as Partial<Done>
       const principal = visitor?.session.principal
-      host.telemetry.log('info', 'console.change', result.done, principal ? { principal } : {})
-      return Response.json(result)
+      if (result.done !== undefined)
+        host.telemetry.log('info', 'console.change', result.done, principal ? { principal } : {})
+      return Response.json(result, { status: response.status })
     },
     close: () => worker.close(),
   }
