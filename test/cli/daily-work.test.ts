@@ -154,6 +154,7 @@ describe('a destructive command', () => {
   it.concurrent.each([
     ['broker unregister 2 --force', 'UnregisterBroker'],
     ['quorum remove-voter 3 -d AAAAAAAAAAAAAAAAAAAAAQ', 'RemoveRaftVoter'],
+    ['quorum unregister 9', 'UnregisterController'],
   ])('%s --dry-run sends no %s', async (line, api) => {
     expect((await hw(`${line} --dry-run`)).stdout).toContain('Nothing was changed')
     expect(kafka.requests({ api })).toEqual([])
@@ -161,6 +162,16 @@ describe('a destructive command', () => {
 
   it('does not ask if nothing is lost', async () => {
     expect(await onTerminal('topic alter orders -s retention.ms=3d')).toMatch(/^Changed /)
+  })
+
+  it('keeps a feature level and a quota in a dry run', async () => {
+    const quotas = async (): Promise<string> => (await hw('quota list')).stdout
+    await hw('quota set --user ann producer_byte_rate=1000')
+    await expect.poll(quotas, { timeout: WAIT_MS }).toContain('ann')
+    const lines = ['feature downgrade share.version=0', 'quota delete --user ann']
+    for (const line of lines) expect(await hw(`${line} --dry-run`)).toMatchObject({ code: 0 })
+    expect(await quotas()).toContain('ann')
+    expect(await onTerminal('feature downgrade share.version=0')).toContain('turn off queues')
   })
 
   it('keeps a context in a dry run', async () => {
