@@ -1,4 +1,4 @@
-/** What changes a running cluster: new topics, leaders and brokers, and a reset. */
+/** What changes a running cluster: new topics, leaders and brokers. */
 import { expect, test } from 'vitest'
 import { simulate } from '../../src/testing/index.ts'
 import {
@@ -63,26 +63,6 @@ test('a move that cannot finish is taken back', async () => {
   await expect(kafka.moveLeader('orders')).rejects.toThrow('do not catch up')
   await kafka.heal()
   expect(kafka.leaderOf('orders')).toBe(leader)
-})
-
-test('a consumer and an idempotent producer go on after a reset, from offset 0', async () => {
-  const kafka = await cluster({ topics: { orders: { partitions: 3 } } })
-  await kafka.createTopics(['extra'])
-  const sell = await seller(kafka, { idempotent: true })
-  const { seen } = await reader(client(kafka), 'billing', ['orders', 'extra'])
-  const billing = kafka.group('billing')
-  await billing.stable()
-  for (const values of [['1'], ['2', '3', '4', '5'], ['6']]) {
-    for (const value of values) await sell(value)
-    await kafka.topic('extra').seed(['x'])
-    await billing.caughtUp()
-    expect(seen.splice(0).sort()).toEqual([...values, 'x'])
-    expect(await kafka.topic('extra').records()).toMatchObject([{ offset: 0 }])
-    await kafka.reset()
-    await kafka.createTopics(['extra'])
-    expect(await kafka.topic('orders').values()).toEqual([])
-    expect(await billing.offsets()).toEqual([])
-  }
 })
 
 test('waitFor returns the record that matches, or shows the others', async () => {

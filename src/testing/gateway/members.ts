@@ -38,8 +38,11 @@ interface Session {
 
 interface Member extends Session {
   readonly clientId: string | null
-  /** The partitions that a client with the member's client id has fetched since it joined, or since a reset. */
-  readonly fetched: Set<string>
+  /**
+   * For each partition, the connections on which the member's client id has fetched it since the
+   * member joined, or since a reset. A Fetch does not name its member.
+   */
+  readonly fetched: Map<string, Set<object>>
   /** The connection and the broker of its last heartbeat. Null if the client has closed it. */
   connection: object | null
   broker: number
@@ -80,8 +83,8 @@ export class Members {
     if (api === 'SyncGroup' || api === 'Heartbeat') this.#heardClassic(request, connection)
     else if (api === 'ConsumerGroupHeartbeat') this.#heardByEpoch('consumer', request, connection)
     else if (api === 'ShareGroupHeartbeat') this.#heardByEpoch('share', request, connection)
-    else if (api === 'Fetch') this.#fetched(clientId, body as Decoded<typeof FetchRequest>)
-    else if (api === 'ShareFetch') this.#acquired(body as Decoded<typeof ShareFetchRequest>)
+    else if (api === 'Fetch') this.#fetched(request, connection)
+    else if (api === 'ShareFetch') this.#acquired(request, connection)
     else if (api === 'JoinGroup') {
       const { groupId, sessionTimeoutMs } = body as Decoded<typeof JoinGroupRequest>
       this.#sessionsMs.set(groupId, Math.max(sessionTimeoutMs, this.#sessionsMs.get(groupId) ?? 0))
@@ -97,12 +100,13 @@ export class Members {
     }
   }
 
-  isYetToFetch(memberId: string, partition: TopicPartition): boolean {
-    return this.#members.get(memberId)?.fetched.has(partitionName(partition)) !== true
+  /** On how many connections the member, or another with its client id, has fetched the partition. */
+  fetcherCount(memberId: string, partition: TopicPartition): number {
+    return this.#members.get(memberId)?.fetched.get(partitionName(partition))?.size ?? 0
   }
 
   /** The connected members that read: their client has sent a fetch, with or without success. */
-  consuming(): Pick<Member, 'groupId' | 'memberId' | 'clientId'>[] {
+  consuming(): Pick<Member, 'groupId' | 'memberId' | 'clientId' | 'fetched'>[] {
     return [...this.#members.values()].filter(
       (it) => this.#readers.has(it.clientId) && this.#isConnected(it),
     )
@@ -144,7 +148,7 @@ export class Members {
 
   #heard(session: Session, { clientId, broker }: ClientRequest, connection: object | null): void {
     const { memberId } = session
-    const fetched = this.#members.get(memberId)?.fetched ?? new Set<string>()
+    const fetched = this.#members.get(memberId)?.fetched ?? new Map<string, Set<object>>()
     const heardMs = this.#stage.testClock.monotonicMs()
     const keptMs = this.#stage.world.nowMs
     this.#members.set(memberId, {
@@ -159,23 +163,25 @@ export class Members {
     if (!this.#isWatching) void this.#watch()
   }
 
-  #acquired({ memberId, topics }: Decoded<typeof ShareFetchRequest>): void {
-    const fetched = this.#members.get(memberId ?? '')?.fetched
+  #acquired({ body }: ClientRequest, connection: object): void {
+    const { memberId, topics } = body as Decoded<typeof ShareFetchRequest>
+    const member = this.#members.get(memberId ?? '')
+    if (member === undefined) return
     for (const { topicId, partitions } of topics) {
       const topic = this.#view.topicName(topicId) ?? ''
       for (const { partitionIndex } of partitions)
-        fetched?.add(partitionName(topic, partitionIndex))
+        noteFetch(member, partitionName(topic, partitionIndex), connection)
     }
   }
 
-  #fetched(clientId: string | null, { topics }: Decoded<typeof FetchRequest>): void {
+  #fetched({ clientId, body }: ClientRequest, connection: object): void {
+    const { topics } = body as Decoded<typeof FetchRequest>
+    const members = [...this.#members.values()].filter((it) => it.clientId === clientId)
     const names = topics.flatMap(({ topic: name, topicId, partitions }) => {
       const topic = name || (this.#view.topicName(topicId) ?? '')
       return partitions.map(({ partition }) => partitionName(topic, partition))
     })
-    for (const member of this.#members.values()) {
-      if (member.clientId === clientId) for (const name of names) member.fetched.add(name)
-    }
+    for (const member of members) for (const name of names) noteFetch(member, name, connection)
   }
 
   #isConnected({ connection, broker, heardMs, sessionMs }: Member): boolean {
@@ -211,4 +217,8 @@ export class Members {
       await client.close()
     }
   }
+}
+
+function noteFetch({ fetched }: Member, partition: string, connection: object): void {
+  fetched.set(partition, (fetched.get(partition) ?? new Set<object>()).add(connection))
 }

@@ -13,12 +13,13 @@ import { errorCodes } from '../../protocol/index.ts'
 import type {
   FetchRequest,
   FetchResponse,
-  ListOffsetsResponse,
   MetadataResponse,
   OffsetCommitRequest,
+  OffsetFetchResponse,
 } from '../../protocol/index.ts'
 import type { Decoded } from '../../wire/index.ts'
 import type { ClientRequest } from '../api/observing.ts'
+import type { Members } from './members.ts'
 import type { TopicNames } from './request-log.ts'
 
 const FETCH_BY_ID_SINCE = 13
@@ -44,15 +45,7 @@ export interface SurvivorsView {
 export interface Reset {
   readonly topics: readonly TopicImage[]
   readonly connections: readonly object[]
-  readonly members: readonly { readonly memberId: string; readonly clientId: string | null }[]
-}
-
-/** A connection on which a client has fetched before the last reset. */
-interface Reader {
-  /** It has had an error since. */
-  isTold: boolean
-  /** The partitions of which it has had new records. */
-  readonly served: Set<string>
+  readonly members: ReturnType<Members['consuming']>
 }
 
 export class Survivors {
@@ -62,11 +55,16 @@ export class Survivors {
   readonly #platformatic = new Set<string | null>()
   /** The topics of which a client may remember a higher leader epoch than the present one. */
   readonly #outrun = new Set<string | null>()
-  #topicIds = new Set<Uuid>()
-  #memberIds = new Set<string>()
+  /** The deleted topics. A client may still repeat a fetch from before an earlier reset. */
+  readonly #topicIds = new Set<Uuid>()
+  /** The partitions that each member has fetched before the last reset, by member id. */
+  #partitionsOf = new Map<string, ReadonlySet<string>>()
+  /** The member id that each connection has named last. An OffsetFetch need not have one. */
+  readonly #memberIdOf = new WeakMap<object, string>()
   /** The members' client ids that have not asked for metadata since the reset. */
   #uninformed = new Set<string | null>()
-  #readers = new WeakMap<object, Reader>()
+  /** The connections that have fetched before the last reset, and have had no error since. */
+  #untold = new WeakSet<object>()
   /** How many of the {@link STEPS} each connection has had. */
   #stepCounts = new WeakMap<object, number>()
   #isResetting = false
@@ -79,17 +77,17 @@ export class Survivors {
   begin({ topics, connections, members }: Reset): void {
     const hasClients = connections.length > 0
     const remembered = topics.filter(({ name }) => hasClients && !COORDINATOR_TOPICS.includes(name))
-    if (!hasClients) this.#outrun.clear()
-    for (const { name, partitions } of remembered)
+    if (!hasClients) {
+      this.#outrun.clear()
+      this.#topicIds.clear()
+    }
+    for (const { id, name, partitions } of remembered) {
+      this.#topicIds.add(id)
       if (partitions.some(({ leaderEpoch }) => leaderEpoch > 0)) this.#outrun.add(name)
-    this.#topicIds = new Set(remembered.map(({ id }) => id))
-    this.#memberIds = new Set(members.map(({ memberId }) => memberId))
+    }
+    this.#partitionsOf = new Map(members.map((it) => [it.memberId, new Set(it.fetched.keys())]))
     this.#uninformed = new Set(members.map(({ clientId }) => clientId))
-    this.#readers = new WeakMap(
-      connections
-        .filter((connection) => this.#hasFetched.has(connection))
-        .map((connection) => [connection, { isTold: false, served: new Set() }]),
-    )
+    this.#untold = new WeakSet(connections.filter((it) => this.#hasFetched.has(it)))
     this.#stepCounts = new WeakMap()
     this.#isResetting = true
   }
@@ -102,19 +100,17 @@ export class Survivors {
 
   /** The code with which the gateway answers in the broker's place, or null. It may be 0. */
   answerTo({ api, version, clientId, body }: ClientRequest, connection: object): number | null {
+    if (typeof body['memberId'] === 'string') this.#memberIdOf.set(connection, body['memberId'])
     switch (api) {
       case 'ApiVersions':
         if (String(body['clientSoftwareName']).includes('platformatic'))
           this.#platformatic.add(clientId)
         return null
-      case 'Fetch': {
+      case 'Fetch':
         this.#hasFetched.add(connection)
-        const reader = this.#readers.get(connection)
-        if (version >= FETCH_BY_ID_SINCE || reader?.isTold !== false) return null
-        reader.isTold = true
+        if (version >= FETCH_BY_ID_SINCE || !this.#untold.delete(connection)) return null
         // After this error kafkajs joins its group again, and forgets its positions.
         return errorCodes.NOT_LEADER_OR_FOLLOWER
-      }
       case 'Metadata':
         this.#uninformed.delete(clientId)
         return null
@@ -132,7 +128,7 @@ export class Survivors {
 
   #isOldCommit({ memberId, topics }: Decoded<typeof OffsetCommitRequest>): boolean {
     return (
-      this.#memberIds.has(memberId) &&
+      this.#partitionsOf.has(memberId) &&
       topics.every((topic) =>
         topic.partitions.every((it) =>
           this.#isBeyond(topic, it.partitionIndex, it.committedOffset),
@@ -157,8 +153,8 @@ export class Survivors {
     switch (request.api) {
       case 'Metadata':
         return this.#hideEpochs(response as Decoded<typeof MetadataResponse>)
-      case 'ListOffsets':
-        return this.#hideNewRecords(connection, response as Decoded<typeof ListOffsetsResponse>)
+      case 'OffsetFetch':
+        return this.#startAtZero(connection, response as Decoded<typeof OffsetFetchResponse>)
       case 'Fetch':
         return this.#amendFetch(request, connection, response as Decoded<typeof FetchResponse>)
       default:
@@ -173,18 +169,22 @@ export class Survivors {
     return partitions.length > 0
   }
 
-  /** librdkafka may look for the end of the log once more when the next test has begun to write. */
-  #hideNewRecords(connection: object, { topics }: Decoded<typeof ListOffsetsResponse>): boolean {
-    const reader = this.#readers.get(connection)
-    if (reader === undefined) return false
-    const unread = topics.flatMap(({ name, partitions }) =>
-      partitions.filter(
-        ({ partitionIndex, offset, timestamp }) =>
-          offset > 0 && timestamp < 0 && !reader.served.has(partitionName(name, partitionIndex)),
+  /**
+   * A member may get its partitions anew after it has fetched them, when the next test has begun to
+   * write. Without a committed offset it would go to the end of the log.
+   */
+  #startAtZero(connection: object, response: Decoded<typeof OffsetFetchResponse>): boolean {
+    const read = this.#partitionsOf.get(this.#memberIdOf.get(connection) ?? '')
+    if (read === undefined) return false
+    const topics = [...response.topics, ...response.groups.flatMap((group) => group.topics)]
+    const unset = topics.flatMap((topic) =>
+      topic.partitions.filter(
+        ({ partitionIndex, committedOffset }) =>
+          committedOffset < 0 && read.has(partitionName(this.#nameOf(topic), partitionIndex)),
       ),
     )
-    for (const partition of unread) partition.offset = 0
-    return unread.length > 0
+    for (const partition of unset) partition.committedOffset = 0
+    return unset.length > 0
   }
 
   #amendFetch(
@@ -192,23 +192,19 @@ export class Survivors {
     connection: object,
     { responses }: Decoded<typeof FetchResponse>,
   ): boolean {
-    const reader = this.#readers.get(connection)
     const stepCount = this.#stepCounts.get(connection) ?? 0
     let isChanged = false
-    for (const { topic, topicId, partitions } of responses) {
+    for (const { topicId, partitions } of responses) {
       const needsSteps = this.#topicIds.has(topicId) && this.#platformatic.has(request.clientId)
       if (needsSteps) this.#stepCounts.set(connection, stepCount + 1)
       for (const partition of partitions) {
-        if (reader !== undefined && partition.errorCode !== errorCodes.NONE) reader.isTold = true
+        if (partition.errorCode !== errorCodes.NONE) this.#untold.delete(connection)
         const errorCode = needsSteps
           ? STEPS[stepCount % STEPS.length]
           : this.#correction(request, topicId, partition)
         if (errorCode !== undefined) {
           Object.assign(partition, EMPTY_LOG, { errorCode })
           isChanged = true
-        } else if (partition.highWatermark > 0) {
-          const name = topic || (this.#view.topicName(topicId) ?? '')
-          reader?.served.add(partitionName(name, partition.partitionIndex))
         }
       }
     }
@@ -233,7 +229,11 @@ export class Survivors {
   }
 
   #isBeyond(topic: { name?: string; topicId: Uuid }, partition: number, offset: number): boolean {
-    const name = topic.name || this.#view.topicName(topic.topicId)
-    return offset > 0 && offset > (name === undefined ? 0 : this.#view.logEnd(name, partition))
+    return offset > 0 && offset > this.#view.logEnd(this.#nameOf(topic), partition)
+  }
+
+  /** Empty for the id of a deleted topic. */
+  #nameOf({ name, topicId }: { name?: string; topicId?: Uuid }): string {
+    return name || (topicId && this.#view.topicName(topicId)) || ''
   }
 }

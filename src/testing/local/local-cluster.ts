@@ -195,7 +195,7 @@ export class LocalCluster implements Backend {
   }
 
   isYetToFetch(memberId: string, partition: TopicPartition): boolean {
-    return this.gateway.members.isYetToFetch(memberId, partition)
+    return this.gateway.members.fetcherCount(memberId, partition) === 0
   }
 
   createTopics(topics: ReadonlyMap<string, TopicOptions>): Promise<void> {

@@ -3,12 +3,14 @@
  * topic missing, or creates it. A group whose consumers are still connected keeps its members. Its
  * offsets go with the topics.
  */
+import { partitionName } from '../../base/index.ts'
 import { findGroup, listGroups } from '../../client/admin/index.ts'
+import type { GroupDescription } from '../../client/admin/index.ts'
 import { configResourceTypes } from '../../metadata/index.ts'
 import type { TopicOptions } from '../api/cluster.ts'
 import { TestClusterError } from '../errors.ts'
 import { deleteGroup, deleteTopics } from '../observe/admin.ts'
-import { GroupHandle } from '../observe/group.ts'
+import { unassignedOf } from '../observe/group.ts'
 import { NotYet, waitFor } from '../observe/wait.ts'
 import type { LocalCluster } from './local-cluster.ts'
 
@@ -34,7 +36,7 @@ export async function resetCluster(
       gateway.members.forgetFetches()
       return groups
     })
-    await Promise.all([...living].map((id) => untilReading(local, id)))
+    if (living.size > 0) await untilReading(local, living)
   } finally {
     gateway.survivors.end()
   }
@@ -76,22 +78,49 @@ async function deleteGroupSettings(local: LocalCluster): Promise<void> {
 }
 
 /** A consumer that starts at the end of a log would miss what the next test writes before this. */
-async function untilReading(local: LocalCluster, groupId: string): Promise<void> {
-  const subject = { kind: 'group', name: groupId } as const
+async function untilReading(local: LocalCluster, groupIds: ReadonlySet<string>): Promise<void> {
+  const wait = { subject: null, wanted: 'the connected consumers to read again' }
+  let unstableMs = local.waitClock.monotonicMs()
   try {
-    // Until their next heartbeat, members of the newer protocols are stable with the deleted topics.
-    await waitFor(
-      local,
-      { subject, wanted: `group '${groupId}' to read again` },
-      async (client) => {
-        const members = (await findGroup(client, groupId))?.members ?? []
-        const hasPartitions = members.some(({ partitions }) => partitions.length > 0)
-        return hasPartitions ? undefined : new NotYet('no member with a partition')
-      },
-    )
-    await new GroupHandle(local, groupId, RETURN_MS_MAX).stable()
+    await waitFor(local, wait, async (client) => {
+      const groups: GroupDescription[] = []
+      for (const id of groupIds) {
+        const group = await findGroup(client, id)
+        // Until their next heartbeat, members of the newer protocols are stable with the deleted topics.
+        const isAssigned =
+          group?.state === 'Stable' && group.members.some(({ partitions }) => partitions.length > 0)
+        if (!isAssigned || (await unassignedOf(client, group)).length > 0) {
+          unstableMs = local.waitClock.monotonicMs()
+          return new NotYet(`group '${id}' without its partitions`)
+        }
+        groups.push(group)
+      }
+      const late = missingFetches(local, groups)
+      const arePaused = local.waitClock.monotonicMs() - unstableMs >= RETURN_MS_MAX
+      return late.length === 0 || arePaused
+        ? undefined
+        : new NotYet(`no fetch of ${late.join(', ')}`)
+    })
   } catch (error) {
     if (!(error instanceof TestClusterError) || error.code !== 'TIMED_OUT') throw error
     console.warn(`reset() goes on, but a consumer may miss the next records. ${error.message}`)
   }
+}
+
+/**
+ * Members of several groups often share a client id, and a Fetch has no other name. Each has its
+ * own connections, so a partition needs as many of those as it has such members.
+ */
+function missingFetches({ gateway }: LocalCluster, groups: readonly GroupDescription[]): string[] {
+  const reads = groups.flatMap(({ kind, members }) =>
+    members.flatMap(({ memberId, clientId, partitions }) =>
+      partitions.map((partition) => ({
+        name: `${partitionName(partition)} by '${kind === 'share' ? memberId : clientId}'`,
+        fetcherCount: gateway.members.fetcherCount(memberId, partition),
+      })),
+    ),
+  )
+  return [...Map.groupBy(reads, ({ name }) => name)]
+    .filter(([, alike]) => alike.every(({ fetcherCount }) => fetcherCount < alike.length))
+    .map(([name]) => name)
 }

@@ -25,10 +25,8 @@ const FIRST_FETCH_MS_MAX = 2_000
 export class GroupHandle implements Group {
   readonly id: string
   readonly #backend: Backend
-  readonly #firstFetchMsMax: number
 
-  constructor(backend: Backend, id: string, firstFetchMsMax = FIRST_FETCH_MS_MAX) {
-    this.#firstFetchMsMax = firstFetchMsMax
+  constructor(backend: Backend, id: string) {
     this.id = id
     this.#backend = backend
   }
@@ -53,7 +51,7 @@ export class GroupHandle implements Group {
       const nowMs = this.#backend.waitClock.monotonicMs()
       stableSinceMs ??= nowMs
       const late = members.filter((member) => this.#isYetToFetch(member))
-      if (late.length > 0 && nowMs - stableSinceMs < this.#firstFetchMsMax) {
+      if (late.length > 0 && nowMs - stableSinceMs < FIRST_FETCH_MS_MAX) {
         return new NotYet(`no fetch yet from ${describeMembers(late)}`)
       }
       return members.map(({ memberId, clientId, partitions }) => ({
@@ -114,7 +112,10 @@ export class GroupHandle implements Group {
  * The partitions that a share group subscribes to, and that no member has yet. Such a group is
  * `Stable` from its first member on, but gets a partition only once its start offset is stored.
  */
-async function unassignedOf(client: ClusterClient, group: GroupDescription): Promise<string[]> {
+export async function unassignedOf(
+  client: ClusterClient,
+  group: GroupDescription,
+): Promise<string[]> {
   const names = new Set(group.kind === 'share' ? group.members.flatMap(({ topics }) => topics) : [])
   if (names.size === 0) return []
   const assigned = new Set(group.members.flatMap(({ partitions }) => partitions.map(partitionName)))
