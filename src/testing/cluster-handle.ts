@@ -43,6 +43,7 @@ export class ClusterHandle implements TestCluster {
   readonly #backend: Backend
   readonly #options: ClusterOptions
   #closing: Promise<CloseReport> | null = null
+  #changing: Promise<unknown> = Promise.resolve()
 
   private constructor(backend: Backend, options: ClusterOptions) {
     this.dir = backend.dir
@@ -104,7 +105,8 @@ export class ClusterHandle implements TestCluster {
 
   async reset(): Promise<void> {
     const topics = readTopics(this.#options.topics ?? [])
-    if (this.#backend instanceof LocalCluster) return await resetCluster(this.#backend, topics)
+    if (this.#backend instanceof LocalCluster)
+      return await this.#change('reset()', (local) => resetCluster(local, topics))
     await this.#backend.clear()
     await this.#backend.createTopics(topics)
   }
@@ -154,15 +156,15 @@ export class ClusterHandle implements TestCluster {
   }
 
   async moveLeader(topic: string, options: MoveOptions = {}): Promise<Broker> {
-    return await moveLeader(this.#own('moveLeader()'), topic, options)
+    return await this.#change('moveLeader()', (local) => moveLeader(local, topic, options))
   }
 
   async addBroker(options: BrokerOptions = {}): Promise<Broker> {
-    return await this.#own('addBroker()').addBroker(options)
+    return await this.#change('addBroker()', (local) => local.addBroker(options))
   }
 
   async removeBroker(broker: Broker | number): Promise<void> {
-    await this.#own('removeBroker()').removeBroker(broker)
+    await this.#change('removeBroker()', (local) => local.removeBroker(broker))
   }
 
   requests(filter: RequestFilter = {}): ClientRequest[] {
@@ -190,6 +192,13 @@ export class ClusterHandle implements TestCluster {
 
   readonly socketFactory: SocketFactory = ({ onConnect, host, port }) =>
     this.connect({ host, port }).once('connect', onConnect)
+
+  /** Changes run one after the other, because each plans with the topics and brokers that it finds. */
+  #change<T>(what: string, work: (local: LocalCluster) => Promise<T>): Promise<T> {
+    const done = this.#changing.then(() => work(this.#own(what)))
+    this.#changing = done.catch(() => {})
+    return done
+  }
 
   #own(what: string): LocalCluster {
     if (!(this.#backend instanceof LocalCluster)) throw needsOwnCluster(what)

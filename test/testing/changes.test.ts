@@ -65,6 +65,33 @@ test('a move that cannot finish is taken back', async () => {
   expect(kafka.leaderOf('orders')).toBe(leader)
 })
 
+test('a leader moves only to a follower that is in sync', async () => {
+  await simulate({ seed: 1, topics: ['orders'] }, async ({ kafka }) => {
+    const to = kafka.coordinatorOf('billing')
+    const cut = kafka.cut(to, 'brokers')
+    await kafka.topic('orders').seed(['tea'])
+    await expect(kafka.moveLeader('orders', { to })).rejects.toThrow('it is not in sync')
+    await expect(kafka.moveLeader('orders', { partition: 1 })).rejects.toThrow('from 0 to 0')
+    cut.end()
+    await kafka.moveLeader('orders', { to })
+    expect(kafka.leaderOf('orders')).toBe(to)
+  })
+})
+
+test('changes that overlap run in turn', async () => {
+  const kafka = await cluster({ brokers: 1 })
+  await Promise.all([kafka.addBroker(), kafka.removeBroker(1), kafka.reset(), kafka.reset()])
+  expect(kafka.leaderOf('orders').id).toBe(2)
+})
+
+test('close() ends an addBroker() that is opening its port', async () => {
+  const kafka = await cluster({ brokers: 1 })
+  const adding = failureOf(() => kafka.addBroker())
+  await Promise.resolve()
+  await kafka.close()
+  expect((await adding).code).toBe('CLOSED')
+})
+
 test('waitFor returns the record that matches, or shows the others', async () => {
   const orders = (await cluster({ brokers: 1 })).topic('orders')
   await orders.seed([{ key: 'a', value: { n: 1 } }])

@@ -6,7 +6,6 @@ const ORDERS = [{ topic: 'orders' }]
 
 test('a consumer and an idempotent producer go on after a reset, from offset 0', async () => {
   const kafka = await cluster({ topics: { orders: { partitions: 3 } } })
-  await kafka.createTopics(['extra'])
   const sell = await seller(kafka, { idempotent: true })
   const { seen } = await reader(client(kafka), 'billing', ['orders', 'extra'])
   const billing = kafka.group('billing')

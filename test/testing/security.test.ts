@@ -24,6 +24,7 @@ test('TLS, SCRAM and ACLs hold together, and the helpers go on working', async (
   ])
   await kafka.topic('orders-secret').seed(['cake'])
   await expect(producer.send({ ...tea, topic: 'orders-secret' })).rejects.toThrow('Not authorized')
+  await expect(kafka.topic('orders').has(2, { timeoutMs: 0 })).rejects.toThrow('is denied')
   await kafka.reset()
   await producer.send(tea)
   expect(await kafka.topic('orders').values()).toEqual(['tea'])
@@ -37,7 +38,9 @@ test('TLS, SCRAM and ACLs hold together, and the helpers go on working', async (
   ).rejects.toThrow('Invalid username or password')
   await expect(dial({ ssl: true })).rejects.toThrow('certificate')
   await expect(dial({ ssl: false })).rejects.toThrow(/connection/i)
-  await expect(kafka.topic('orders').has(2, { timeoutMs: 0 })).rejects.toThrow('must use TLS')
+  await expect(kafka.topic('orders').has(2, { timeoutMs: 0 })).rejects.toThrow(
+    /Failed authentication.*must use TLS/s,
+  )
 })
 
 test('a simulation with ACLs and moves repeats from its seed', async () => {

@@ -64,6 +64,8 @@ export class LocalCluster implements Backend {
   readonly #httpPorts: HttpPort[] = []
   #clusterId = ''
   #lastBrokerId = 0
+  /** Settles when the broker that was added last has opened its ports. */
+  #placing: Promise<unknown> = Promise.resolve()
 
   /** @param seed null to run in real time */
   constructor(options: ClusterOptions, seed: number | null) {
@@ -156,8 +158,9 @@ export class LocalCluster implements Backend {
     checkFields('the options of addBroker', options, { rack: text })
     const id = ++this.#lastBrokerId
     check('the id of a new broker', id, integer(1, FIRST_CONTROLLER_ID - 1))
-    const process = await this.#placeBroker(id, options.rack ?? rackOf(id, this.#options))
-    await this.#formatAndStart([process])
+    const placing = this.#placeBroker(id, options.rack ?? rackOf(id, this.#options))
+    this.#placing = placing.catch(() => {})
+    await this.#formatAndStart([await placing])
     await this.nodes.settle(({ cluster }) => cluster.isAlive(id))
     return this.nodes.broker(id)
   }
@@ -225,6 +228,7 @@ export class LocalCluster implements Backend {
     // No event runs after this, so the nodes need no shutdown.
     this.lifetime.end(closedError())
     this.stage.pacer.release()
+    await this.#placing
     const open = await this.gateway.close()
     await Promise.all(this.#httpPorts.map((port) => port.close()))
     for (const { machine } of this.nodes.all) {

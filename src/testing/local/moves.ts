@@ -37,6 +37,14 @@ export async function moveLeader(
   if (target.state !== 'running')
     throw nodes.failure(`Cannot ${action} to broker ${target.id}: it is ${target.state}`)
 
+  if (replicas.includes(target.id) && !isr.includes(target.id)) {
+    const isInSync = (image: MetadataImage | null): boolean =>
+      stateOf(image, place)?.isr.includes(target.id) === true
+    await nodes.settle(isInSync)
+    if (!isInSync(nodes.image))
+      throw nodes.failure(`Cannot ${action} to broker ${target.id}: it is not in sync`)
+  }
+
   // As the first replica it is the preferred leader, so no automatic election takes the lead back.
   const replaced = replicas.includes(target.id) ? target : old
   const others = replicas.filter((id) => id !== replaced.id)

@@ -8,7 +8,7 @@ import { ConfigError } from '../../node/index.ts'
 import { OFFSETS_TOPIC } from '../../metadata/index.ts'
 import type { TestCluster } from '../api/cluster.ts'
 import type { Broker, ClusterNode, Outage } from '../api/faults.ts'
-import { check, checkFields, invalid, object, oneOf, text } from '../arguments.ts'
+import { check, checkFields, integer, invalid, object, oneOf, text } from '../arguments.ts'
 import { messageOf, TestClusterError } from '../errors.ts'
 import type { Stage } from '../stage/stage.ts'
 import type { BrokerPlace } from './node-config.ts'
@@ -118,7 +118,10 @@ export class Nodes {
   leaderOf(topic: string, index: number): Broker {
     const { image } = this
     const name = partitionName(topic, index)
-    const partition = image?.topics.byName(topic)?.partitions[index]
+    const partitions = image?.topics.byName(topic)?.partitions
+    const partition = partitions?.[index]
+    if (partitions !== undefined && partition === undefined)
+      throw invalid('the partition', name, integer(0, partitions.length - 1).wanted)
     if (image !== null && partition === undefined)
       throw invalid(
         'the partition',

@@ -21,7 +21,7 @@ export class LocalTopics {
     await this.#cluster.administer(async (client) => {
       for (const [name, options] of topics) {
         // A test that creates its topic after each reset need not know who still reads it.
-        const isSame = JSON.stringify(options) === JSON.stringify(this.#given.get(name))
+        const isSame = textOf(options) === textOf(this.#given.get(name))
         if (isSame && this.#kept.delete(name)) continue
         await createTopic(client, name, options, this.#placement())
         this.#given.set(name, options)
@@ -45,6 +45,7 @@ export class LocalTopics {
       .filter(([name]) => !initial.has(name))
       .map(([name, partitions]) => [name, this.#given.get(name) ?? { partitions }] as const)
     this.#given.clear()
+    this.#kept.clear()
     await this.create(new Map([...initial, ...kept]))
     this.#kept = new Set(kept.map(([name]) => name))
   }
@@ -60,4 +61,9 @@ export class LocalTopics {
     const coordinator = image?.topics.byName(OFFSETS_TOPIC)?.partitions[0]?.leader
     return ids.sort((a, b) => Number(a === coordinator) - Number(b === coordinator))
   }
+}
+
+/** A topic that a client has made is kept with its number of partitions, by default 1. */
+function textOf({ partitions = 1, replicationFactor, config = {} }: TopicOptions = {}): string {
+  return JSON.stringify([partitions, replicationFactor, config])
 }

@@ -80,5 +80,3 @@ export async function waitFor<T>(backend: Backend, wait: Wait, attempt: Attempt<
 function problemOf(error: unknown): string {
   return `an error: ${messageOf(error).split('\n', 1).join('')}`
 }
-
-/** `1 record`, `2 records` */

@@ -6,7 +6,7 @@ import { COORDINATOR_TOPICS, OFFSETS_TOPIC } from '../../metadata/index.ts'
 const LINES_MAX = 20
 /** Log events that help to understand a failed test. Errors are always kept. */
 const TOLD =
-  /^(broker\.(un)?fenced|partition\.|isr\.(expand|shrink)|group\.|share\.|transaction\.|log\.(retention|truncated)|disk\.|controller\.active)/
+  /^(broker\.(un)?fenced|partition\.|isr\.(expand|shrink)|group\.|share\.|transaction\.|log\.(retention|truncated)|disk\.|controller\.active|sasl\.refused|authorizer\.denied)/
 /** Every node logs the same metadata change, at almost the same time. */
 const REPEAT_MS = 50
 
