@@ -1,6 +1,8 @@
 /** What changes a running cluster: new topics, leaders and brokers. */
-import { expect, test } from 'vitest'
+import { expect, onTestFinished, test } from 'vitest'
+import { unregisterBroker } from '../../src/client/admin/index.ts'
 import { simulate } from '../../src/testing/index.ts'
+import { TestClient } from '../harness/client.ts'
 import {
   client,
   cluster,
@@ -82,6 +84,9 @@ test('changes that overlap run in turn', async () => {
   const kafka = await cluster({ brokers: 1 })
   await Promise.all([kafka.addBroker(), kafka.removeBroker(1), kafka.reset(), kafka.reset()])
   expect(kafka.leaderOf('orders').id).toBe(2)
+  const admin = new TestClient(kafka.bootstrap)
+  onTestFinished(() => admin.close())
+  await expect(unregisterBroker(admin, 1)).rejects.toThrow('BROKER_ID_NOT_REGISTERED')
 })
 
 test('close() ends an addBroker() that is opening its port', async () => {

@@ -1,5 +1,6 @@
 /** `reset()` beside connected clients. */
-import { expect, test } from 'vitest'
+import { expect, onTestFinished, test } from 'vitest'
+import { TestClient } from '../harness/client.ts'
 import { client, cluster, connected, PATIENT, reader, seller } from './clusters.fixture.ts'
 
 const ORDERS = [{ topic: 'orders' }]
@@ -56,4 +57,16 @@ test('a reset waits for each of the groups that share a client id', async () => 
   expect(isDone).toBe(false)
   consumer.resume(ORDERS)
   await resetting
+})
+
+test('a client that keeps asking for a topic does not create it during a reset', async () => {
+  const kafka = await cluster({ brokers: 1, topics: { orders: { partitions: 2 } } })
+  const asker = new TestClient(kafka.bootstrap)
+  onTestFinished(() => asker.close())
+  const done = new AbortController()
+  const ask = async (): Promise<void> => {
+    while (!done.signal.aborted)
+      expect((await asker.topic('orders', true)).partitions).toHaveLength(2)
+  }
+  await Promise.all([ask(), kafka.reset().finally(() => done.abort())])
 })

@@ -15,6 +15,7 @@ test('TLS, SCRAM and ACLs hold together, and the helpers go on working', async (
     ],
   })
   const settings = kafka.settingsFor('kafkajs', 'shop')
+  expect(settings.sasl?.mechanism).toBe('scram-sha-512')
   const producer = await connected(client(kafka, settings).producer())
   kafka.answer('Produce', {}, 'NOT_ENOUGH_REPLICAS')
   await producer.send(tea)
