@@ -2,6 +2,7 @@ import { expect, test } from 'vitest'
 import { parseProperties } from '../../security/index.ts'
 import { readClientSasl } from '../../security/sasl/index.ts'
 import { clientSettings } from './client-settings.ts'
+import { serviceAcls } from './rules.ts'
 
 const listener = {
   servers: ['a:1', 'b:2'],
@@ -10,13 +11,18 @@ const listener = {
   trusted: ['one\ntwo\n'],
 }
 
+const groups = ['a\ngroup.id=b', 'c*']
+const acls = serviceAcls('a', { produce: [], consume: ['t'], groups, transactionalIds: [] })
+
 test.each(['plain', ' "a" \\n\\ ;=#', 'é€😀\t'])(
   'a client reads back the password %j',
   async (password) => {
-    const login = { name: 'a"b', password, mechanisms: ['SCRAM-SHA-256', 'SCRAM-SHA-512'] }
+    const login = { name: 'a"b', password, acls, mechanisms: ['SCRAM-SHA-256', 'SCRAM-SHA-512'] }
     const { java } = clientSettings(listener, login)
     expect(java).toMatch(/^[ -~\n]+$/)
     const read = parseProperties(java)
+    expect(java).toContain('# Or set group.id to a name that starts with "c".')
+    expect(read.has('group.id')).toBe(false)
     const sasl = readClientSasl((key) => read.get(key), {} as never)
     expect(sasl.mechanism).toBe('SCRAM-SHA-256')
     expect(await sasl.httpAuthorization()).toBe(

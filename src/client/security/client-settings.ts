@@ -1,8 +1,10 @@
 /** The settings with which a SCRAM user's clients reach the cluster. */
 import { BrokerSettings, planListeners } from '../../metadata/index.ts'
+import type { Acl } from '../../security/acls/index.ts'
 import { SCRAM_MECHANISMS, scramMechanism, usesSasl } from '../../security/sasl/index.ts'
 import { formatAddress } from '../address.ts'
 import type { ClusterClient } from '../cluster-client.ts'
+import { wordsOf } from './rules.ts'
 import { settingsOfBroker } from './setup.ts'
 
 /** A listener that takes SCRAM logins. */
@@ -94,14 +96,18 @@ export interface Login {
   readonly password: string
   /** Those for which the user has this password. */
   readonly mechanisms: readonly string[]
+  /** The rights that the user is given, which tell its groups. */
+  readonly acls: readonly Acl[]
 }
 
-/** Texts of files. The first two hold the password. */
+/** Texts of files. The first three hold the password. */
 export interface ClientSettings {
   /** For Kafka's Java client and tools, and for `--command-config`. */
   readonly java: string
   /** For librdkafka and the clients that are built on it. */
   readonly librdkafka: string
+  /** JSON for `new Kafka(...)`. It can hold no comment, so show {@link groupHints} beside it. */
+  readonly kafkajs: string
   /** The text of {@link CA_FILE}, which librdkafka needs. Null without TLS, or if it is not known. */
   readonly ca: string | null
 }
@@ -113,20 +119,25 @@ const UNKNOWN_LISTENER: ScramListener = {
   trusted: null,
 }
 
+/** @param caPath where the caller saves `ca`. Without it, a comment asks the user to do so. */
 export function clientSettings(
   found: ScramListener | 'none' | 'unknown',
-  { name, password, mechanisms }: Login,
+  { name, password, mechanisms, acls }: Login,
+  caPath?: string,
 ): ClientSettings {
   const { servers, protocol, trusted, ...listener } =
     typeof found === 'string' ? UNKNOWN_LISTENER : found
   const usable = mechanisms.filter((it) => listener.mechanisms.includes(it))
+  const mechanism = (usable.length > 0 ? usable : mechanisms).toSorted().at(-1)
   const common = [
+    // Only a comment: producers warn of the setting, and a tool would join the service's group.
+    ...groupHints(acls, 'group.id').map((it) => `# ${it}.`),
     ...(typeof found === 'string'
       ? ['# Fill in the address and protocol of a SCRAM listener.']
       : []),
     `bootstrap.servers=${servers.join()}`,
     `security.protocol=${protocol}`,
-    `sasl.mechanism=${(usable.length > 0 ? usable : mechanisms).toSorted().at(-1)}`,
+    `sasl.mechanism=${mechanism}`,
   ]
   const jaas = `org.apache.kafka.common.security.scram.ScramLoginModule required username=${quoted(name)} password=${quoted(password)};`
   const java = [...common, `sasl.jaas.config=${escaped(jaas)}`]
@@ -139,13 +150,36 @@ export function clientSettings(
   if (ca !== null) {
     java.push(store, `ssl.truststore.certificates=${escaped(ca)}`)
     // A value in kcat's file cannot hold the line ends of PEM.
-    librdkafka.push(`# Save ${CA_FILE} where the client runs.`, `ssl.ca.location=${CA_FILE}`)
+    if (caPath === undefined) librdkafka.push(`# Save ${CA_FILE} where the client runs.`)
+    librdkafka.push(`ssl.ca.location=${caPath ?? CA_FILE}`)
   } else if (isTls) {
     const hint = `# If a private CA signed the brokers' certificates, save its certificate as ${CA_FILE} and uncomment:`
     java.push(hint, `#${store}`, `#ssl.truststore.location=${CA_FILE}`)
     librdkafka.push(hint, `#ssl.ca.location=${CA_FILE}`)
   }
-  return { java: `${java.join('\n')}\n`, librdkafka: `${librdkafka.join('\n')}\n`, ca }
+  const kafkajs = {
+    brokers: servers,
+    ssl: ca === null ? isTls : { ca },
+    sasl: { mechanism: mechanism?.toLowerCase(), username: name, password },
+  }
+  return {
+    java: `${java.join('\n')}\n`,
+    librdkafka: `${librdkafka.join('\n')}\n`,
+    kafkajs: `${JSON.stringify(kafkajs, null, 2)}\n`,
+    ca,
+  }
+}
+
+/** One line for each group that these rights name. `setting` is the client's word for the group id. */
+export function groupHints(acls: readonly Acl[], setting: string): string[] {
+  return acls
+    .map(wordsOf)
+    .filter(({ type, resource }) => type === 'GROUP' && resource !== '*')
+    .map(({ resource, pattern }, index) => {
+      const lead = index === 0 ? 'In a consumer, set' : 'Or set'
+      const prefix = pattern === 'PREFIXED' ? 'a name that starts with ' : ''
+      return `${lead} ${setting} to ${prefix}${JSON.stringify(resource)}`
+    })
 }
 
 /** A value in a JAAS entry. */

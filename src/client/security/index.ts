@@ -1,6 +1,12 @@
 export { createAcls, deleteAcls, listAcls } from './acls.ts'
 export type { AclResult } from './acls.ts'
-export { CA_FILE, clientSettings, findScramListener, NO_SCRAM_LISTENER } from './client-settings.ts'
+export {
+  CA_FILE,
+  clientSettings,
+  findScramListener,
+  groupHints,
+  NO_SCRAM_LISTENER,
+} from './client-settings.ts'
 export {
   leftBehind,
   planAclCreation,

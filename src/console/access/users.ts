@@ -11,6 +11,7 @@ import {
   deleteCredential,
   findScramListener,
   generatePassword,
+  groupHints,
   leftBehind,
   listUsers,
   newCredentials,
@@ -82,7 +83,7 @@ export const createUser: PlannedChange<'createUser'> = {
     const credentials = await newCredentials(context.client, form.name)
     await needing(ALTER_CLUSTER, createAllAcls(context.client, acls))
     const done = [`Created user '${form.name}'`, ...added(acls)].join('. ')
-    return after(added(acls), store(context, form, credentials, done))
+    return after(added(acls), store(context, form, credentials, done, acls))
   },
 }
 
@@ -131,18 +132,21 @@ async function store(
   form: { name: string; password: string },
   credentials: readonly Credential[],
   done: string,
+  acls: readonly Acl[] = [],
 ): Promise<AccessDone> {
   const login = { name: form.name, password: form.password || generatePassword(client.io.entropy) }
   // Nothing may fail after the password is stored, or nobody would see it.
   const listener = await findScramListener(client)
   const stored = await needing(ALTER_CLUSTER, storePassword(client, login, credentials))
-  const settings = clientSettings(listener, { ...login, mechanisms: stored.mechanisms })
+  const settings = clientSettings(listener, { ...login, mechanisms: stored.mechanisms, acls })
   const secrets: AccessDone['secrets'] = [
     ['Password', login.password],
     ['Java clients and the command line', settings.java],
     ['librdkafka and its clients', settings.librdkafka],
   ]
   if (settings.ca !== null) secrets.push([`${CA_FILE}, for librdkafka`, settings.ca])
+  const title = ['kafkajs, for new Kafka(…)', ...groupHints(acls, 'groupId')].join('. ')
+  secrets.push([title, settings.kafkajs])
   return { done: stored.problem === null ? done : `${done}. ${stored.problem}`, secrets }
 }
 

@@ -1,13 +1,15 @@
 /** The `highwater` command against one node with TLS, SASL and an authorizer. */
-import { existsSync, statSync, writeFileSync } from 'node:fs'
+import { existsSync, readFileSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { Kafka } from 'kafkajs'
+import type { KafkaConfig } from 'kafkajs'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import type { Finding } from '../../../src/durability/index.ts'
 import type { Settings } from '../../harness/broker.ts'
 import { MAIN } from '../../harness/command.ts'
 import { startInProcess } from '../../harness/in-process-node.ts'
 import type { InProcessNode } from '../../harness/in-process-node.ts'
-import { run, temporaryFolder } from '../../harness/processes.ts'
+import { hasProgram, run, temporaryFolder } from '../../harness/processes.ts'
 import { ca, otherCa } from './nodes.fixture.ts'
 import { issue, storeFiles } from '../../harness/tls/pki.ts'
 
@@ -132,6 +134,30 @@ test('one command gives a service a user, its rights and its client settings', a
   )
   expect(await hw('acl delete --principal mail --dry-run')).toMatch(/last ACL on group 'mail'/)
   expect(await hw('acl delete --principal mail')).toMatch(/^0: Deleted/)
+})
+
+test('kafkajs connects with its client settings as they are written', async () => {
+  const create = 'user create web --consume orders --client-format kafkajs'
+  expect(await hw(create)).toMatch(/^2.*without --client-config/)
+  expect(await hw(`${create} --client-config web.json`)).toMatch(/^0[^]*groupId to "web"/)
+  const settings = JSON.parse(readFileSync(join(folder, 'web.json'), 'utf8')) as KafkaConfig
+  const admin = new Kafka(settings).admin()
+  await admin.connect()
+  const topics = await admin.listTopics()
+  await admin.disconnect()
+  expect(topics).toContain('orders')
+})
+
+test('kcat connects with its client settings from another directory', async ({ skip }) => {
+  const create = 'user create cat --consume orders --client-format librdkafka --client-config'
+  expect(await hw(`${create} cat.conf --password-stdin`, 'canary ')).toMatch(/^2[^]*one line/)
+  writeFileSync(join(folder, 'taken.ca.pem'), '')
+  expect(await hw(`${create} taken`)).toMatch(/^2.*taken.ca.pem: it exists/)
+  expect(existsSync(join(folder, 'taken'))).toBe(false)
+  expect(await hw(`${create} cat.conf`)).toMatch(/^0/)
+  skip(!(await hasProgram('kcat')), 'no kcat on the path')
+  const { stdout, stderr } = await run('kcat', ['-F', join(folder, 'cat.conf'), '-L', '-m', '30'])
+  expect(stdout + stderr).toContain('topic "orders"')
 })
 
 test('acl create refuses an ACL that can never match', async () => {

@@ -42,16 +42,17 @@ import {
 } from '../../command-kit.ts'
 import type { CommonOptions } from '../../command-kit.ts'
 import { withConfirmation } from '../../confirm.ts'
+import { UsageError } from '../../failure.ts'
 import { oneLine } from '../../output.ts'
-import { withClientFile } from '../../security/new-client-file.ts'
+import { CLIENT_FORMATS, withClientFile } from '../../security/new-client-file.ts'
+import type { ClientFileFlags } from '../../security/new-client-file.ts'
 import { confirmedIfRisky, confirmedPlan, withWarnings } from '../../security/confirm-plan.ts'
 import type { PlanOptions } from '../../security/confirm-plan.ts'
 import { readPassword } from '../../security/password.ts'
 import type { PasswordFlags } from '../../security/password.ts'
 
-interface UserOptions extends PlanOptions, PasswordFlags, CredentialChoice {
+interface UserOptions extends PlanOptions, PasswordFlags, CredentialChoice, ClientFileFlags {
   readonly ifExists?: true
-  readonly clientConfig?: string
   readonly produce?: readonly string[]
   readonly consume?: readonly string[]
   readonly group?: readonly string[]
@@ -64,7 +65,11 @@ export function register(program: Command): void {
     withCommon(user.command(verb).argument('<name>', "without 'User:'"))
       .option('--mechanism <name>', 'only SCRAM-SHA-256 or SCRAM-SHA-512', mechanismArgument)
       .action((name: string, options: UserOptions) =>
-        runCommand(options, (client) => run(client, name, options)),
+        runCommand(options, (client) => {
+          if (options.clientFormat !== undefined && options.clientConfig === undefined)
+            throw new UsageError('Cannot use --client-format without --client-config FILE')
+          return run(client, name, options)
+        }),
       )
   withCommon(user.command('list').alias('ls').description('List the SCRAM users'))
     .addHelpText('after', examples('highwater user list'))
@@ -86,6 +91,7 @@ export function register(program: Command): void {
       examples(
         'highwater user create alice',
         'highwater user create billing --consume orders --produce invoices --client-config billing.properties',
+        'highwater user create web --produce orders --client-config web.json --client-format kafkajs',
         'test -s shop.password || highwater user create shop --generate > shop.password',
       ),
     )
@@ -112,6 +118,12 @@ function withPassword(command: Command): Command {
     .option(
       '--client-config <file>',
       "write the user's client settings to this new file; without another flag, with a random password",
+    )
+    .addOption(
+      new Option(
+        '--client-format <client>',
+        'of that file, java unless given; kcat reads librdkafka',
+      ).choices(CLIENT_FORMATS),
     )
     .option(
       '--iterations <count>',
@@ -169,8 +181,13 @@ async function store(
     isOnlyInFile ? { generate: true } : options,
     client.io.entropy,
   )
-  const login = { name, password, mechanisms: credentials.map(({ mechanism }) => mechanism.name) }
-  const { mechanisms, problem } = await withClientFile(client, clientConfig, login, async () => {
+  const login = {
+    name,
+    password,
+    acls,
+    mechanisms: credentials.map(({ mechanism }) => mechanism.name),
+  }
+  const { mechanisms, problem } = await withClientFile(client, options, login, async () => {
     await createAllAcls(client, acls)
     return storePassword(client, login, credentials)
   })
