@@ -49,7 +49,11 @@ export function OpenChange() {
 function ChangeDialog({ title, name, form: first, fields = [] }: Change) {
   const [form, setForm] = useState(first as Record<string, string>)
   const [secrets, setSecrets] = useState<AccessDone['secrets']>()
-  const plan = usePlan(name, { ...form, password: '' })
+  const plan = usePlan(name, form)
+  // A form that is complete as it opens shows its refusal at once. A password may stay empty.
+  const awaitsInput =
+    plan.form === first &&
+    fields.some(([key]) => key !== 'password' && !(first as typeof form)[key])
   return (
     <Confirm
       title={title}
@@ -84,25 +88,27 @@ function ChangeDialog({ title, name, form: first, fields = [] }: Change) {
             <Mark tone="warn">{visible(it)}.</Mark>
           </p>
         ))}
-        <Unknown reasons={plan.problem ? [plan.problem] : []} />
+        <Unknown reasons={plan.problem && !awaitsInput ? [plan.problem] : []} />
       </div>
     </Confirm>
   )
 }
 
-type Plan = Partial<Questions['planAccess']['value']> & { problem?: string }
+/** `form` is the one that the plan answers. */
+type Plan = Partial<Questions['planAccess']['value']> & { problem?: string; form?: object }
 
 /** The previous plan stays until the next one is there. `isReady`: it is the plan of this form, and possible. */
 function usePlan(name: keyof AccessForms, form: object): Plan & { isReady: boolean } {
-  const request = JSON.stringify(form)
+  const sent = { ...form, password: '' }
+  const request = JSON.stringify(sent)
   const [[answered, plan], setPlan] = useState<[string, Plan]>(['', {}])
   useEffect(() => {
     let isWanted = true
     const load = async (): Promise<void> => {
-      const next = await ask('planAccess', { change: name, form }).catch((error: Error) => ({
+      const next = await ask('planAccess', { change: name, form: sent }).catch((error: Error) => ({
         problem: error.message,
       }))
-      if (isWanted) setPlan([request, next])
+      if (isWanted) setPlan([request, { ...next, form }])
     }
     const timer = setTimeout(() => void load(), answered ? TYPING_PAUSE_MS : 0)
     return () => {

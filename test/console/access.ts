@@ -2,6 +2,8 @@
 import assert from 'node:assert/strict'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { Kafka } from 'kafkajs'
+import type { KafkaConfig } from 'kafkajs'
 import type { Locator } from 'playwright-core'
 import { listQuotas } from '../../src/client/quotas/index.ts'
 import { projectRoot, run, temporaryFolder } from '../harness/processes.ts'
@@ -64,11 +66,15 @@ export const accessChecks: SecuredChecks = {
       sent.push(it.url() + (it.url().includes('/change/') ? '' : it.postData()))
     })
     await admin.go('users')
-    await open(admin, 'Create a user')
+    await Promise.all([admin.page.waitForResponse('**/planAccess'), open(admin, 'Create a user')])
+    await admin.assertAccessible()
+    assert.doesNotMatch(await dialogOf(admin).innerText(), /Cannot/)
+    await fill(admin, { 'Reads topics': 'orders' })
+    await admin.sees('wanted the name of a user')
     await fill(admin, { Name: 'mailer', 'Writes to topics': 'mail.*', 'Reads topics': 'orders' })
     await admin.sees("ALLOW User:mailer to READ group 'mailer'")
     await admin.assertAccessible()
-    const [password = '', java = '', librdkafka] = await confirm(
+    const [password = '', java = '', librdkafka, ...others] = await confirm(
       admin,
       "WRITE, CREATE, DESCRIBE every topic that starts with 'mail.'",
       'it cannot be shown again',
@@ -76,6 +82,12 @@ export const accessChecks: SecuredChecks = {
     assert.match(password, /^[\w-]{32}$/)
     assert.ok(librdkafka?.includes(`sasl.password=${password}\n`))
     assert.match(await withSettings(java, 'produce mail.sent', 'a\n'), /^0/)
+    assert.match(java, /^# In a consumer, set group.id to "mailer"/)
+    const kafkajs = new Kafka(JSON.parse(others.at(-1) ?? '') as KafkaConfig).admin()
+    await kafkajs.connect()
+    const topics = await kafkajs.listTopics()
+    await kafkajs.disconnect()
+    assert.ok(topics.includes('orders'))
     await admin.sees('6 ACLs')
 
     const typed = 'a "typed" \\ pässword'
@@ -162,6 +174,14 @@ export const accessChecks: SecuredChecks = {
     await confirm(guest, 'every topic', 'You need ALTER on the cluster')
     await open(guest, 'New password', 'admin')
     assert.deepEqual(await confirm(guest, 'Would replace', 'You need ALTER on the cluster'), [])
+    // These dialogs wait for no input, so they show a refusal at once.
+    for (const button of ['Delete', 'New password']) {
+      await guest.go('users')
+      const refusal = { status: 400, json: { error: 'The user is gone' } }
+      await guest.page.route('**/planAccess', (it) => it.fulfill(refusal), { times: 1 })
+      await open(guest, button, 'admin')
+      await guest.sees('The user is gone')
+    }
     await guest.go('quotas')
     await guest.sees('You need DESCRIBE_CONFIGS on the cluster')
     await admin.go('acls?principal=intruder')
