@@ -2,6 +2,7 @@
  * The conditions of a search. The address holds them: `q`, `key`, `since`, `until`, `case=any`, and
  * `field`, `field2` … and `header`, `header2` … as `name=value`.
  */
+import { useState } from 'preact/hooks'
 import { parseNamed } from '../../src/client/search/index.ts'
 import type { Filter, Named } from '../../src/client/search/index.ts'
 import { ParamInput, Tick } from '../parts/controls.tsx'
@@ -25,7 +26,16 @@ export function useFilter(): Filter {
   }
 }
 
+/** Local midnight. It goes by the calendar, because a day can have 23 or 25 hours. */
+function midnightMs(daysAgo: number): number {
+  return new Date().setHours(-24 * daysAgo, 0, 0, 0)
+}
+
+/** On a phone they begin folded, to leave room for the records. */
 export function Conditions() {
+  const [isWide] = useState(() => matchMedia('(width >= 44rem)').matches)
+  const { key, fields, headers, sinceMs, untilMs } = useFilter()
+  const used = [key, fields, headers, sinceMs, untilMs].flat().filter((it) => it !== undefined)
   const params = useParams()
   /** One empty input follows the last that is filled. */
   const inputs = (name: string, label: string, placeholder: string) =>
@@ -39,7 +49,8 @@ export function Conditions() {
       />
     ))
   return (
-    <div role="group" aria-label="Conditions that must all hold">
+    <details open={isWide} aria-label="Conditions that must all hold">
+      <summary>Key, fields, headers and time{used.length > 0 && `: ${used.length} set`}</summary>
       <div class="controls conditions">
         <ParamInput name="key" type="text" label="Exact key" />
         {inputs('field', 'Field', 'customer.id=7')}
@@ -48,12 +59,26 @@ export function Conditions() {
       <div class="controls">
         <TimeInput name="since" label="Since, local time" isOptional />
         <TimeInput name="until" label="Before" isOptional />
+        {['Today', 'Yesterday'].map((day, daysAgo) => {
+          const isChosen = sinceMs === midnightMs(daysAgo) && untilMs === midnightMs(daysAgo - 1)
+          const toggle = (): void =>
+            setParams(
+              isChosen
+                ? { since: null, until: null }
+                : { since: midnightMs(daysAgo), until: midnightMs(daysAgo - 1) },
+            )
+          return (
+            <button aria-pressed={isChosen} onClick={toggle}>
+              {day}
+            </button>
+          )
+        })}
         <Tick
           label="Ignore case"
           value={params.get('case') === 'any'}
           onChange={(ignores) => setParams({ case: ignores ? 'any' : null })}
         />
       </div>
-    </div>
+    </details>
   )
 }

@@ -27,6 +27,9 @@ export function Progress({ topic, reader, reading, ends, filter }: Props) {
   return (
     <p class="soft wide" aria-busy={isBusy}>
       {isSearch ? found : `${count(scanned, 'record')} read. `}
+      {filter.untilMs !== undefined &&
+        scanned > 0 &&
+        'The search also reads past the range of time, as timestamps can be out of order. '}
       {doubtsOf(reading.undecoded, isBusy ? {} : reading.paths).map((doubt) => (
         <>
           <Mark tone="warn">{doubt}.</Mark>{' '}

@@ -44,11 +44,29 @@ export const searchChecks: Checks = {
     await tab.page.getByLabel('Since, local time').fill(local(nowMs - 2 * DAY_MS))
     await tab.page.getByLabel('Before').fill(local(nowMs - DAY_MS))
     await showsKeys(tab, ['order-3007'])
-    await tab.sees(/^1 found in 6,0\d\d records/)
+    await tab.sees(/^1 found in 6,0\d\d records.*timestamps can be out of order/)
     await tab.type('Field 2', 'lines.count=2')
     await tab.page.waitForURL(/field2=.*%3D2/)
     await showsKeys(tab, ['order-3007'])
     await tab.assertAccessible()
+
+    await tab.page.setViewportSize({ width: 390, height: 800 })
+    await tab.go('messages?topic=shop&key=order-7')
+    await tab.page.setViewportSize({ width: 1280, height: 800 })
+    assert.equal(await tab.page.getByLabel('Exact key').isVisible(), false)
+    await tab.page.getByText('Key, fields, headers and time: 1 set').click()
+    const midnight = (days: number): number => {
+      const now = new Date()
+      return new Date(now.getFullYear(), now.getMonth(), now.getDate() + days).getTime()
+    }
+    for (const [day, ending] of [
+      ['Today', `since=${midnight(0)}&until=${midnight(1)}`],
+      ['Yesterday', `since=${midnight(-1)}&until=${midnight(0)}`],
+      ['Yesterday', 'key=order-7'],
+    ] as const) {
+      await tab.use(day)
+      await tab.page.waitForURL(({ hash }) => hash.endsWith(ending))
+    }
 
     // Order 99 is an hour late, so it lies behind records that are too new.
     const lateMs = records[99]?.timestampMs ?? 0
