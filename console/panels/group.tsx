@@ -64,6 +64,7 @@ function Details({ group, ...value }: Group & { group: string }) {
         <Members {...value} />
       </div>
       <Waits {...value} />
+      <Partitions {...value} onSkip={onSkip} />
       <IfAllowed>
         <MoveOffsets group={group} isQueue={queue !== null} topics={topics} />
       </IfAllowed>
@@ -71,7 +72,6 @@ function Details({ group, ...value }: Group & { group: string }) {
         <ExportOffsets group={group} />
         {mayChange && <button onClick={() => setDeleting(true)}>Delete the group…</button>}
       </div>
-      <Partitions {...value} onSkip={onSkip} />
       {queue && <QueueNotes {...queue} />}
       <OpenChange />
       {skipped && (

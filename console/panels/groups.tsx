@@ -10,6 +10,7 @@ import { rateOf, useHistory } from '../state/history.ts'
 import type { Sample } from '../state/history.ts'
 import { useLive } from '../state/live.ts'
 import { href, useChoiceParam, useListQuery, useParam } from '../state/route.ts'
+import { StalledGroups } from './stalled-groups.tsx'
 
 export const KINDS: Record<GroupKind, string> = {
   classic: 'classic',
@@ -25,6 +26,7 @@ const COLUMNS: Array<Column<GroupRow>> = [
     undefined,
     'group',
   ],
+  ['Lag', lagText, 'number', 'lag'],
   ['State', (it) => stateText(it.state), 'word', 'state'],
   ['Kind', (it) => KINDS[it.kind], 'word', 'kind'],
   [
@@ -32,7 +34,6 @@ const COLUMNS: Array<Column<GroupRow>> = [
     ({ topics, problem }) =>
       problem ? 'unknown' : topics.length > 3 ? count(topics.length, 'topic') : topics.join(', '),
   ],
-  ['Lag', lagText, 'number', 'lag'],
   ['Lag over time', (it) => <LagLine {...it} />, 'picture'],
 ]
 const PROBLEM: Column<GroupRow> = ['Why unknown', (it) => visible(it.problem ?? ''), 'prose']
@@ -60,6 +61,7 @@ function GroupList({ topic }: { topic: string }) {
           {topic && ' Only the lag in this topic is counted here.'}
         </p>
       </Lead>
+      {!topic && <StalledGroups hasList />}
       <div class="controls">
         <Search label="Search groups" />
       </div>

@@ -1,13 +1,14 @@
-/** For the overview: the groups that need somebody to act, and how many were not looked at. */
+/** The groups that need somebody to act, and how many were not looked at. */
 import { Loaded, Mark, Unknown } from '../parts/text.tsx'
 import { count, visible } from '../state/format.ts'
 import { useLive } from '../state/live.ts'
 import { href } from '../state/route.ts'
 
-export function StalledGroups() {
+/** @param hasList the page lists all groups, with their states and with what is unknown */
+export function StalledGroups({ hasList = false }) {
   return (
     <Loaded live={useLive('stalledGroups', {})}>
-      {({ problems, withoutMembers, unwatched, unknown }) => (
+      {({ problems, withoutMembers: idle, unwatched, unknown }) => (
         <>
           {problems.map(({ group, sentence }) => (
             <p key={group}>
@@ -15,16 +16,25 @@ export function StalledGroups() {
               <a href={href('group', { group })}>What to do</a>
             </p>
           ))}
-          {withoutMembers + unwatched > 0 && (
+          {!hasList && idle.total > 0 && (
+            <p>
+              {count(idle.total, 'group has', 'groups have')} no members
+              {idle.rows.map((group, index) => (
+                <>
+                  {index > 0 ? ', ' : idle.total > idle.rows.length ? ', such as ' : ': '}
+                  <a href={href('group', { group })}>{visible(group) || '(no name)'}</a>
+                </>
+              ))}
+              .
+            </p>
+          )}
+          {unwatched > 0 && (
             <p class="soft">
-              {withoutMembers > 0 &&
-                `${count(withoutMembers, 'group has', 'groups have')} no members. `}
-              {unwatched > 0 &&
-                `${count(unwatched, 'running group is', 'running groups are')} not watched here. `}
+              {count(unwatched, 'running group is', 'running groups are')} not watched here.{' '}
               <a href={href('groups', { order: '-lag' })}>All groups by lag</a>
             </p>
           )}
-          <Unknown reasons={unknown} />
+          {!hasList && <Unknown reasons={unknown} />}
         </>
       )}
     </Loaded>

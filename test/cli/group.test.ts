@@ -156,6 +156,14 @@ describe.concurrent('group', () => {
     expect(stderr).not.toContain('open transaction')
   })
 
+  it('names the oldest unread record of a group without members, not the longest backlog', async () => {
+    await prepare('crashed', 0)
+    await ok('produce crashed -p 1 -T yesterday', 'broken\n')
+    const { stderr } = await teams.admin('group describe crashed')
+    expect(stderr).toMatch(/no members\.\n.*If they crash.*offset 0 of crashed-1.*\n.* -p 1 -o 0 /)
+    expect(stderr).not.toContain('crashed-0')
+  })
+
   it('names the member that holds up a rebalance', async () => {
     await prepare('moving', 0)
     await joinIdly(client, 'moving', 'moving', 'sleeper')

@@ -82,6 +82,7 @@ export const groupRemedyChecks: SecuredChecks = {
       await clerk.go('overview')
       await clerk.sees('Group ledger is 1 record behind')
       assert.doesNotMatch(await clerk.page.innerText('body'), /secret|packing/)
+      await admin.sees('stands still')
       await admin.assertAccessible()
       await admin.use('Skip this record…')
       await admin.sees('with the key order-3')

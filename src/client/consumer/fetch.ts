@@ -123,3 +123,8 @@ export function* batchesOf(
     yield { source, records, offsetEnd }
   }
 }
+
+/** True for what {@link batchesOf} throws at a batch that no consumer can read. */
+export function isUnreadable(error: unknown): boolean {
+  return error instanceof DamagedBatchError || (error as Error).name === 'RecordsError'
+}

@@ -59,6 +59,7 @@ function after(seconds: number, sceneAt: (second: number) => Scene): Diagnosis {
       })),
       backlogs: places.filter(({ position, end }) => position < end),
       holders,
+      oldest: null,
     })
   }
   return diagnose(present(watch, 'a look'), COMMIT_INTERVAL_MS)
@@ -154,6 +155,29 @@ test('a queue is offered no skip, and more consumers than it has partitions', ()
   expect(still.findings[0]?.commands).toEqual([expect.stringContaining('highwater consume t')])
   const slow = after(15, (s) => ({ logs: [[10 * s, 100 + 50 * s]], group }))
   expect(slow.findings[0]?.advice).toContain('more of them than partitions')
+})
+
+test('a consumer that fails on a record and joins again is never called slow', () => {
+  // As kafkajs does: it tries for 12 s, leaves, and waits. Each time it gets through the other partition.
+  const sceneAt = (second: number): Scene => {
+    const phase = second % 30
+    const away = phase < 27 ? EMPTY : { state: 'PreparingRebalance' }
+    const done = phase < 12 ? second : second - phase + 11
+    return {
+      logs: [
+        [done, second],
+        [4, 100 + second],
+      ],
+      group: phase < 12 ? {} : away,
+    }
+  }
+  for (let start = 0; start < 30; start++) {
+    const at = (seconds: number) => causesOf(after(seconds, (s) => sceneAt(start + s)))
+    for (const seconds of [15, 25, 35])
+      expect(at(seconds).join()).not.toMatch(/slow|steady|catching/)
+    const [first] = after(60, (s) => sceneAt(start + s)).findings
+    expect(first).toMatchObject({ cause: 'standstill', place: { partition: 1, offset: 4 } })
+  }
 })
 
 test('rates do not span a reset', () => {

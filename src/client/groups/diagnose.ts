@@ -9,8 +9,9 @@ import { totalLag, unknownLags } from '../admin/lag.ts'
 import { commandLine, readCommand } from './commands.ts'
 import { counted, figure, namesOf } from './finding.ts'
 import type { Case, Finding } from './finding.ts'
-import { isRead } from './observe.ts'
+import { isRead, mayHaveRecords } from './observe.ts'
 import type { Backlog, Observation } from './observe.ts'
+import { mayStandStill, standstill } from './standstill.ts'
 import { openTransactions, pendingOffsets } from './transaction-causes.ts'
 import { conditions, lastedMs } from './watch.ts'
 import type { Flow, Watch } from './watch.ts'
@@ -48,10 +49,10 @@ export function diagnose(
 ): Diagnosis {
   const given = { watch, patienceMs: patienceMs(commitIntervalMs), connection }
   const watchedMs = watch.last.atMs - (watch.flows[0]?.atMs ?? watch.last.atMs)
-  const isShort = watchedMs < given.patienceMs
+  const isShort = watchedMs < given.patienceMs || mayStandStill(watch, given.patienceMs)
   const seen = CAUSES.flatMap((cause) => cause(given))
   const settled = seen.filter(({ isSettled }) => isSettled)
-  const isBehind = watch.last.backlogs.some(({ hasRecords }) => hasRecords !== false)
+  const isBehind = watch.last.backlogs.some(mayHaveRecords)
   const pace = isBehind && !isShort ? paceOf(given) : []
   const known = settled.length > 0 ? settled : [...onlyMarkers(given), ...pace]
   const findings = [...known, ...seen.filter(({ isSettled }) => !isSettled)]
@@ -106,7 +107,9 @@ function onlyMarkers({ watch: { last } }: Case): Finding[] {
   ]
 }
 
-function noMembers({ watch: { last, flows }, patienceMs, connection }: Case): Finding[] {
+function noMembers(given: Case): Finding[] {
+  const { patienceMs, connection } = given
+  const { last, flows } = given.watch
   const { group, members, isServed } = last.group
   if (members.length > 0 || !isServed || last.backlogs.every(isRead)) return []
   // Consumers that choose their own partitions commit without joining. One step may be a reset.
@@ -115,13 +118,23 @@ function noMembers({ watch: { last, flows }, patienceMs, connection }: Case): Fi
     return before !== undefined && it.done > before.done && last.atMs - it.atMs <= patienceMs
   })
   if (steps.length > 1) return []
+  // Its members have failed on that record, or were stopped so that it can be skipped.
+  if (standstill(given).length > 0) return []
+  const { oldest } = last
+  const suspect = oldest
+    ? `, and at its oldest unread record: offset ${figure(oldest.offset)} of ${partitionName(oldest)}`
+    : ''
   return [
     {
       cause: 'no-members',
       reason: 'it has no members',
       isSettled: true,
-      advice: 'Start its consumers. If it is no longer used, delete it.',
-      commands: [commandLine('group delete', group, connection)],
+      advice: `Start its consumers. If they crash, look at their log${suspect}. Delete the group only if it is no longer used.`,
+      ...(oldest && { place: oldest }),
+      commands: [
+        ...(oldest ? [readCommand(oldest, connection)] : []),
+        commandLine('group delete', group, connection),
+      ],
     },
   ]
 }
@@ -154,62 +167,6 @@ function rebalance({ watch, patienceMs }: Case): Finding[] {
       ? `It waits for ${awaited}, and the classic protocol does not tell which member is late. Look for one that does not poll: it is removed after its max.poll.interval.ms.`
       : 'No one member holds it up. Look for members that come and go.'
   return [{ ...finding, reason: fact, advice }]
-}
-
-function standstill({ watch, patienceMs, connection }: Case): Finding[] {
-  const { last, flows } = watch
-  const stillMs = (it: Backlog): number => lastedMs(watch, conditions.still(it)) ?? -1
-  const still = last.backlogs
-    .filter((it) => stillMs(it) >= patienceMs && !it.isPending)
-    .sort((a, b) => stillMs(b) - stillMs(a))
-  const [first] = still
-  if (first === undefined) return []
-  const { group, kind } = last.group
-  // It may have begun before the first look. And a sentence that counts seconds cannot be read.
-  const time = `${formatAgo(patienceMs)} or more`
-  const before = flows.findLast(({ atMs }) => last.atMs - atMs >= patienceMs) ?? flows[0]
-  const othersMove = (flows.at(-1)?.done ?? 0) > (before?.done ?? 0)
-  if (still.length > 1 && !othersMove) {
-    const verb = kind === 'share' ? 'finished' : 'committed'
-    const reason = `its members have ${verb} nothing for ${time}`
-    const advice =
-      'Look at their logs: they may be paused, wait for another system, or commit less often than that.'
-    return [{ cause: 'no-commits', reason, isSettled: true, advice }]
-  }
-  const { topic, partition, position: offset } = first
-  const place = { topic, partition, offset }
-  const name = partitionName(first)
-  const skip = [`--topic=${topic}:${partition}`, '--offset', offset, ...connection]
-  const reader = last.partitions.find((it) => partitionName(it) === name)
-  const log = reader?.clientId ? `the log of ${reader.clientId} on ${reader.host}` : 'the logs'
-  const advice = [
-    kind === 'share'
-      ? 'A member has not finished this record. The queue gives it up after its last allowed delivery.'
-      : `Look at the record, and at ${log}. If the record cannot be processed, stop the members and skip it.`,
-    ...(othersMove && kind !== 'share'
-      ? ['A slow consumer may also be busy with its other partitions.']
-      : []),
-    ...(first.stableEnd < first.end && first.hasRecords === null
-      ? [`The group may also wait for the open transaction at offset ${figure(first.stableEnd)}.`]
-      : []),
-    ...(first.end - offset === 1 && first.hasRecords === null
-      ? ['This offset could not be read, and may only be the marker of a transaction.']
-      : []),
-    ...(still.length > 1 ? [`Standing still too: ${namesOf(still.slice(1))}.`] : []),
-  ]
-  return [
-    {
-      cause: 'standstill',
-      reason: `${name} has stood still at offset ${figure(offset)} for ${time}${othersMove ? ', while the group moves on' : ''}`,
-      isSettled: true,
-      advice: advice.join(' '),
-      place,
-      commands: [
-        readCommand(place, connection),
-        ...(kind === 'share' ? [] : [commandLine('group skip', group, skip)]),
-      ],
-    },
-  ]
 }
 
 function changingMembers({ watch: { last, flows } }: Case): Finding[] {
@@ -264,8 +221,9 @@ function paceOf({ watch: { last, flows } }: Case): Finding[] {
   const perSecond = (count: number): number =>
     Number(((1_000 * count) / (to.atMs - from.atMs)).toPrecision(3))
   const rates = { in: perSecond(to.arrived - from.arrived), out: perSecond(to.done - from.done) }
-  const text = (rate: number): string => (rate < 1_000 ? String(rate) : figure(rate))
-  const figures = `${text(rates.in)} records a second arrive, and it finishes ${text(rates.out)}`
+  const text = (rate: number): string =>
+    rate < 100 ? String(Number(rate.toPrecision(2))) : figure(rate)
+  const figures = `${text(rates.in)} records a second arrive, and it finishes ${text(rates.out)} a second`
   const finding = { isSettled: true, rates, advice: '' }
   const noise = NOISE_LOOKS / (flows.indexOf(to) - flows.indexOf(from))
   if (rates.out > rates.in * (1 + noise))

@@ -13,11 +13,13 @@ import { fetchOffsets } from '../admin/groups.ts'
 import { groupLag } from '../admin/lag.ts'
 import type { PartitionLag } from '../admin/lag.ts'
 import type { ClusterClient } from '../cluster-client.ts'
-import { batchesOf, DamagedBatchError, fetchOnce } from '../consumer/fetch.ts'
+import { batchesOf, fetchOnce, isUnreadable } from '../consumer/fetch.ts'
 import type { FetchedPartition } from '../consumer/fetch.ts'
 import { orMissing } from '../partial.ts'
 import { findHolders } from '../transactions/holders.ts'
 import type { Holder } from '../transactions/holders.ts'
+import type { Place } from './commands.ts'
+import { oldestUnread } from './oldest-unread.ts'
 
 /** A partition in which the group has offsets before it. */
 export interface Backlog extends TopicPartition {
@@ -45,6 +47,8 @@ export interface Observation {
   readonly backlogs: readonly Backlog[]
   /** The transactions that are open in held partitions, and where the group's offsets are stored. */
   readonly holders: readonly Holder[]
+  /** The oldest record that a group without members has not read, if that is known. */
+  readonly oldest: Place | null
 }
 
 /** More offsets than these are taken to hold a record, and are not fetched. */
@@ -59,6 +63,10 @@ const ignore = (): void => {}
 /** True if the group has read all that it can before an open transaction. */
 export function isHeld({ stableEnd, end, hasRecords }: Backlog): boolean {
   return stableEnd < end && hasRecords === false
+}
+
+export function mayHaveRecords({ hasRecords }: Backlog): boolean {
+  return hasRecords !== false
 }
 
 /** True if only markers and aborted records lie before the group. */
@@ -88,7 +96,25 @@ export async function observeGroup(
     ...backlogs.filter(isHeld).slice(0, NAMED_PARTITIONS_MAX),
     ...(backlogs.some(({ isPending }) => isPending) ? await storeOf(client, name) : []),
   ]
-  return { atMs, wallMs, group, partitions, backlogs, holders: await findHolders(client, places) }
+  const holders = await findHolders(client, places)
+  const oldest = group.members.length > 0 ? null : await oldestOf(client, backlogs, previous)
+  return { atMs, wallMs, group, partitions, backlogs, holders, oldest }
+}
+
+/** Fetches only if the group has moved, or has just lost its members. */
+async function oldestOf(
+  client: ClusterClient,
+  backlogs: readonly Backlog[],
+  previous: Observation | null,
+): Promise<Place | null> {
+  const keyOf = (all: readonly Backlog[]): string =>
+    all
+      .filter(mayHaveRecords)
+      .map((it) => `${partitionName(it)} ${it.position}`)
+      .join()
+  const isSame =
+    previous?.group.members.length === 0 && keyOf(previous.backlogs) === keyOf(backlogs)
+  return isSame ? previous.oldest : await oldestUnread(client, backlogs.filter(mayHaveRecords))
 }
 
 async function backlogsOf(
@@ -184,7 +210,7 @@ function hasRecordsIn(answer: FetchedPartition, backlog: Backlog, nodeId: number
     return null
   } catch (error) {
     // The group's consumers cannot get past this batch either.
-    if (error instanceof DamagedBatchError || (error as Error).name === 'RecordsError') return true
+    if (isUnreadable(error)) return true
     throw error
   }
 }

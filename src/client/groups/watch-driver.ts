@@ -2,10 +2,13 @@
 import type { ClusterClient } from '../cluster-client.ts'
 import { patienceMs } from './diagnose.ts'
 import { observeGroup } from './observe.ts'
+import { mayStandStill } from './standstill.ts'
 import { see } from './watch.ts'
 import type { Watch } from './watch.ts'
 
 const LOOKS_PER_INTERVAL = 5
+/** How many times as long it may look while members come and go. */
+const LONGER_FACTOR = 4
 
 /**
  * Throws KafkaError.
@@ -18,8 +21,10 @@ export async function watchGroup(
   commitIntervalMs: number,
 ): Promise<Watch> {
   let watch = see(null, await observeGroup(client, group, null))
-  const endMs = watch.last.atMs + patienceMs(commitIntervalMs)
-  while (watch.last.atMs < endMs) {
+  const startMs = watch.last.atMs
+  const usualMs = patienceMs(commitIntervalMs)
+  const wantedMs = (): number => usualMs * (mayStandStill(watch, usualMs) ? LONGER_FACTOR : 1)
+  while (watch.last.atMs - startMs < wantedMs()) {
     await client.pause(Math.ceil(commitIntervalMs / LOOKS_PER_INTERVAL))
     watch = see(watch, await observeGroup(client, group, watch.last))
   }

@@ -1,7 +1,7 @@
 /** What several looks at a group add up to. Pure, and its size does not grow with their number. */
 import { partitionName } from '../../base/index.ts'
 import type { GroupDescription, GroupMember } from '../admin/group-description.ts'
-import { isHeld } from './observe.ts'
+import { isHeld, mayHaveRecords } from './observe.ts'
 import type { Backlog, Observation } from './observe.ts'
 
 /** The offsets that were appended, and those that the group has finished, since the first look. */
@@ -15,8 +15,8 @@ export interface Flow {
 
 export interface Watch {
   readonly last: Observation
-  /** Since which look each of the {@link conditions} has held without a break. */
-  readonly since: ReadonlyMap<string, number>
+  /** For how long each of the {@link conditions} has held without a break. */
+  readonly lastedMs: ReadonlyMap<string, number>
   /** One entry for each recent look. */
   readonly flows: readonly Flow[]
 }
@@ -35,6 +35,8 @@ export const conditions = {
   late: (member: GroupMember) => `late ${member.memberId}`,
   held: (it: Backlog) => `held ${partitionName(it)} ${it.stableEnd}`,
   pending: (it: Backlog) => `pending ${partitionName(it)} ${it.position}`,
+  unmoved: (it: Backlog) => `unmoved ${partitionName(it)} ${it.position}`,
+  /** Like `unmoved`, but only the time counts in which a member had the partition. */
   still: (it: Backlog) => `still ${partitionName(it)} ${it.position}`,
   unassigned: (it: Backlog) => `unassigned ${partitionName(it)}`,
 } as const
@@ -42,22 +44,30 @@ export const conditions = {
 /** Adds a look. One that began before the last is ignored. */
 export function see(watch: Watch | null, look: Observation): Watch {
   if (watch !== null && look.atMs <= watch.last.atMs) return watch
-  const since = new Map(conditionsOf(look).map((it) => [it, watch?.since.get(it) ?? look.atMs]))
+  const stepMs = look.atMs - (watch?.last.atMs ?? look.atMs)
+  const { found, paused } = conditionsOf(look)
+  const lasted = found.map((it): [string, number] => {
+    const beforeMs = watch?.lastedMs.get(it)
+    return [it, beforeMs === undefined ? 0 : beforeMs + (paused.has(it) ? 0 : stepMs)]
+  })
   const flow = watch && flowOf(watch, look)
   const first = { atMs: look.atMs, arrived: 0, done: 0, hasNewMembers: false }
   const flows = watch && flow ? [...watch.flows.slice(1 - FLOWS_MAX), flow] : [first]
-  return { last: look, since, flows }
+  return { last: look, lastedMs: new Map(lasted), flows }
 }
 
 /** For how long a condition has held; null if it does not hold now. */
-export function lastedMs({ last, since }: Watch, condition: string): number | null {
-  const sinceMs = since.get(condition)
-  return sinceMs === undefined ? null : last.atMs - sinceMs
+export function lastedMs(watch: Watch, condition: string): number | null {
+  return watch.lastedMs.get(condition) ?? null
 }
 
-function conditionsOf({ group, partitions, backlogs }: Observation): string[] {
+function conditionsOf({ group, partitions, backlogs }: Observation): {
+  found: string[]
+  paused: Set<string>
+} {
   const isRebalancing = REBALANCING.has(group.state)
   const found = isRebalancing ? [conditions.rebalance, ...lateOf(group).map(conditions.late)] : []
+  const paused = new Set<string>()
   const byName = new Map(partitions.map((it) => [partitionName(it), it]))
   const moving = new Set(group.waits.map(partitionName))
   // All members of a classic group may stop for a rebalance.
@@ -66,14 +76,19 @@ function conditionsOf({ group, partitions, backlogs }: Observation): string[] {
     const name = partitionName(backlog)
     if (isHeld(backlog)) found.push(conditions.held(backlog))
     if (backlog.isPending) found.push(conditions.pending(backlog))
-    if (!isReading || moving.has(name) || backlog.hasRecords === false) continue
+    if (!mayHaveRecords(backlog)) continue
     const { clientId = null, committed = null } = byName.get(name) ?? {}
+    const isAssignable = isReading && !moving.has(name)
     // The members of a streams group have tasks, which do not name their partitions.
-    if (clientId === null && group.kind !== 'streams') {
-      if (!isRebalancing) found.push(conditions.unassigned(backlog))
-    } else if (committed !== null) found.push(conditions.still(backlog))
+    const hasReader = isAssignable && (clientId !== null || group.kind === 'streams')
+    if (isAssignable && !hasReader && !isRebalancing) found.push(conditions.unassigned(backlog))
+    else if (committed !== null) {
+      found.push(conditions.unmoved(backlog), conditions.still(backlog))
+      // A consumer that fails on a record often leaves its group, and comes back to fail again.
+      if (!hasReader) paused.add(conditions.still(backlog))
+    }
   }
-  return found
+  return { found, paused }
 }
 
 /** The members that keep a partition which another waits for, or else those in an old epoch. */

@@ -48,7 +48,7 @@ export interface LagCause {
 export interface StalledGroups {
   problems: ReadonlyArray<{ group: string; sentence: string }>
   /** These groups are not diagnosed. */
-  withoutMembers: number
+  withoutMembers: { rows: readonly string[]; total: number }
   /** Groups with members that may be behind, but are hidden or lie beyond the limits of this view. */
   unwatched: number
   unknown: readonly string[]

@@ -92,16 +92,21 @@ export const group: Endpoint<Views['group']> = {
     const { group: described, partitions: lags } = watch.last
     const { state, kind, groupEpoch, members } = described
     const facts = kind === 'share' ? await queueFacts(cluster, client, group, lags) : null
+    const diagnosis = diagnose(watch, COMMIT_INTERVAL_MS)
+    const still = diagnosis.findings.find(({ cause }) => cause === 'standstill')?.place
+    const stillText = (it: PartitionLag): string | null =>
+      still && partitionName(still) === partitionName(it) ? 'stands still' : null
     const rows = lags
       .filter(({ topic }) => matches(topic, search))
       .map((it) => ({
         ...it,
-        problem: facts?.problemIn(it) ?? outOfRangeText(it),
+        problem: facts?.problemIn(it) ?? outOfRangeText(it) ?? stillText(it),
         ...(facts && { deliveries: facts.deliveriesIn(it) }),
       }))
+      .sort((a, b) => Number(b.problem !== null) - Number(a.problem !== null))
     const waits = described.waits.filter(({ topic }) => matches(topic, search))
     return {
-      diagnosis: diagnose(watch, COMMIT_INTERVAL_MS),
+      diagnosis,
       obstacle: whyNotNow(described),
       state,
       kind,

@@ -45,7 +45,7 @@ export function register(group: Command): void {
     .option('--members', 'list the members, too')
     .option(
       '-w, --watch',
-      'look for three commit intervals, to tell what stands still or is too slow',
+      'look for three commit intervals or more, to tell what stands still or is too slow',
     )
     .addOption(
       new Option(

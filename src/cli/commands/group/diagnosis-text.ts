@@ -40,7 +40,8 @@ export function noteDiagnosis(
   }
   if (needsLongerLook && !options.watch)
     lines.push('One look cannot tell what lasts, stands still or is too slow: add --watch.')
-  if (!findings.some(({ cause }) => cause === 'standstill' || cause === 'only-markers'))
+  const namesRecord = findings.some(({ cause, place }) => place && cause !== 'open-transaction')
+  if (!namesRecord && findings[0]?.cause !== 'only-markers')
     lines.push(...nextRecordOf(partitions, connectionOf(options)))
   printErr(`${lines.map(oneLine).join('\n')}\n`)
 }
