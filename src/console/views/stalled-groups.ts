@@ -20,6 +20,8 @@ export const stalledGroups: Endpoint<Views['stalledGroups']> = {
   query: v.object({}),
   everyMs: 2_000,
   async run({ cluster, client }) {
+    // In a thread that has just started, the cluster's health goes first.
+    await cluster.findings.recent().catch(() => {})
     const unknown: string[] = []
     const onMissing = ({ message }: Error): void => void unknown.push(message)
     const all = await listGroups(client, onMissing)
