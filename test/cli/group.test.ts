@@ -161,6 +161,7 @@ describe.concurrent('group', () => {
     await ok('produce crashed -p 1 -T yesterday', 'broken\n')
     const { stderr } = await teams.admin('group describe crashed')
     expect(stderr).toMatch(/no members\.\n.*If they crash.*offset 0 of crashed-1.*\n.* -p 1 -o 0 /)
+    expect(stderr).toContain('group skip crashed --topic=crashed:1 --offset 0')
     expect(stderr).not.toContain('crashed-0')
   })
 

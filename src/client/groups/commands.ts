@@ -1,5 +1,6 @@
 /** Commands that a user may copy into a POSIX shell. Other people choose the names in them. */
 import type { TopicPartition } from '../../base/index.ts'
+import type { GroupRef } from '../admin/groups.ts'
 
 export interface Place extends TopicPartition {
   readonly offset: number
@@ -33,4 +34,16 @@ export function readCommand(
 ): string {
   const one = ['-p', partition, '-o', offset, '-c', 1, '-e', '-f', 'json']
   return commandLine('consume', topic, [...one, '--isolation', 'read_uncommitted', ...connection])
+}
+
+/** Reads the record, then skips it. A queue needs no skip. */
+export function readAndSkip(
+  { group, kind }: GroupRef,
+  place: Place,
+  connection: readonly string[],
+): string[] {
+  const read = readCommand(place, connection)
+  const options = [`--topic=${place.topic}:${place.partition}`, '--offset', place.offset]
+  const skip = commandLine('group skip', group, [...options, ...connection])
+  return kind === 'share' ? [read] : [read, skip]
 }

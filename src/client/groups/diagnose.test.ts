@@ -6,7 +6,7 @@ import type { Holder } from '../transactions/holders.ts'
 import { COMMIT_INTERVAL_MS, diagnose } from './diagnose.ts'
 import type { Diagnosis } from './diagnose.ts'
 import type { Backlog } from './observe.ts'
-import { see } from './watch.ts'
+import { see, seeAgain } from './watch.ts'
 import type { Watch } from './watch.ts'
 
 function member(clientId: string, epoch: number | null = null): GroupMember {
@@ -39,7 +39,7 @@ interface Scene {
 }
 
 /** Looks once a second. */
-function after(seconds: number, sceneAt: (second: number) => Scene): Diagnosis {
+function watchFor(seconds: number, sceneAt: (second: number) => Scene): Watch {
   let watch: Watch | null = null
   for (let second = 0; second <= seconds; second++) {
     const { logs, group, holders = [], clientId = 'ann', silent } = sceneAt(second)
@@ -62,8 +62,11 @@ function after(seconds: number, sceneAt: (second: number) => Scene): Diagnosis {
       oldest: null,
     })
   }
-  return diagnose(present(watch, 'a look'), COMMIT_INTERVAL_MS)
+  return present(watch, 'a look')
 }
+
+const after = (...args: Parameters<typeof watchFor>): Diagnosis =>
+  diagnose(watchFor(...args), COMMIT_INTERVAL_MS)
 
 const causesOf = ({ findings }: Diagnosis): string[] => findings.map(({ cause }) => cause)
 /** What a consumer has committed that reads so many records a second, and commits every five. */
@@ -178,6 +181,24 @@ test('a consumer that fails on a record and joins again is never called slow', (
     const [first] = after(60, (s) => sceneAt(start + s)).findings
     expect(first).toMatchObject({ cause: 'standstill', place: { partition: 1, offset: 4 } })
   }
+})
+
+test('a standstill outlasts a time without looks and the stop of its members, and a rebalance does not', () => {
+  const later = (before: Scene, now: Scene): Diagnosis => {
+    const look = watchFor(90, () => now).last
+    return diagnose(
+      seeAgain(
+        watchFor(15, () => before),
+        look,
+      ),
+      COMMIT_INTERVAL_MS,
+    )
+  }
+  const stuck: Scene = { logs: [[7, 9]] }
+  expect(causesOf(later(stuck, { ...stuck, group: EMPTY }))).toEqual(['standstill'])
+  expect(causesOf(later(stuck, { logs: [[8, 9]] }))).toEqual([])
+  const rebalancing = { ...stuck, group: { state: 'PreparingRebalance' } }
+  expect(later(rebalancing, rebalancing).isProblem).toBe(false)
 })
 
 test('rates do not span a reset', () => {

@@ -6,7 +6,7 @@
  */
 import { formatAgo, partitionName, someOf } from '../../base/index.ts'
 import { totalLag, unknownLags } from '../admin/lag.ts'
-import { commandLine, readCommand } from './commands.ts'
+import { commandLine, readAndSkip } from './commands.ts'
 import { counted, figure, namesOf } from './finding.ts'
 import type { Case, Finding } from './finding.ts'
 import { isRead, mayHaveRecords } from './observe.ts'
@@ -122,7 +122,7 @@ function noMembers(given: Case): Finding[] {
   if (standstill(given).length > 0) return []
   const { oldest } = last
   const suspect = oldest
-    ? `, and at its oldest unread record: offset ${figure(oldest.offset)} of ${partitionName(oldest)}`
+    ? `, and at its oldest unread record: offset ${figure(oldest.offset)} of ${partitionName(oldest)}. Skip it only if they fail on it`
     : ''
   return [
     {
@@ -132,7 +132,7 @@ function noMembers(given: Case): Finding[] {
       advice: `Start its consumers. If they crash, look at their log${suspect}. Delete the group only if it is no longer used.`,
       ...(oldest && { place: oldest }),
       commands: [
-        ...(oldest ? [readCommand(oldest, connection)] : []),
+        ...(oldest ? readAndSkip(last.group, oldest, connection) : []),
         commandLine('group delete', group, connection),
       ],
     },

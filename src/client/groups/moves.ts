@@ -110,7 +110,7 @@ export function effectOf(moves: readonly Move[]): string {
 export function whyNotNow({ members }: GroupDescription): string | null {
   if (members.length === 0) return null
   const names = someOf(members.map(({ clientId, host }) => `${clientId} on ${host}`))
-  return `stop its members first: ${names}. Kafka refuses this while a group has members. One that was killed counts until its session times out`
+  return `stop its members first: ${names}. Kafka refuses this while a group has members. One that was killed counts until its session times out, usually within 45 s`
 }
 
 /** Returns the moves, with the error of each that was refused. Throws KafkaError. */

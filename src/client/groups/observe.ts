@@ -97,7 +97,9 @@ export async function observeGroup(
     ...(backlogs.some(({ isPending }) => isPending) ? await storeOf(client, name) : []),
   ]
   const holders = await findHolders(client, places)
-  const oldest = group.members.length > 0 ? null : await oldestOf(client, backlogs, previous)
+  // A queue gives up a bad record by itself.
+  const mayHaveCrashed = group.members.length === 0 && group.kind !== 'share'
+  const oldest = mayHaveCrashed ? await oldestOf(client, backlogs, previous) : null
   return { atMs, wallMs, group, partitions, backlogs, holders, oldest }
 }
 

@@ -1,6 +1,6 @@
 /** Partitions that have records and a reader, and whose offset does not move. Pure. */
 import { formatAgo, partitionName } from '../../base/index.ts'
-import { commandLine, readCommand } from './commands.ts'
+import { readAndSkip } from './commands.ts'
 import { figure, namesOf } from './finding.ts'
 import type { Case, Finding } from './finding.ts'
 import type { Backlog } from './observe.ts'
@@ -25,7 +25,7 @@ export function standstill({ watch, patienceMs, connection }: Case): Finding[] {
     .sort((a, b) => stillMs(b) - stillMs(a))
   const [first] = still
   if (first === undefined) return []
-  const { group, kind, members } = last.group
+  const { kind, members } = last.group
   // It may have begun before the first look. And a sentence that counts seconds cannot be read.
   const time = `${formatAgo(patienceMs)} or more`
   const before = flows.findLast(({ atMs }) => last.atMs - atMs >= patienceMs) ?? flows[0]
@@ -41,7 +41,6 @@ export function standstill({ watch, patienceMs, connection }: Case): Finding[] {
   const { topic, partition, position: offset } = first
   const place = { topic, partition, offset }
   const name = partitionName(first)
-  const skip = [`--topic=${topic}:${partition}`, '--offset', offset, ...connection]
   const reader = last.partitions.find((it) => partitionName(it) === name)
   const log = reader?.clientId
     ? `the log of ${reader.clientId} on ${reader.host}`
@@ -69,10 +68,7 @@ export function standstill({ watch, patienceMs, connection }: Case): Finding[] {
       isSettled: true,
       advice: advice.join(' '),
       place,
-      commands: [
-        readCommand(place, connection),
-        ...(kind === 'share' ? [] : [commandLine('group skip', group, skip)]),
-      ],
+      commands: readAndSkip(last.group, place, connection),
     },
   ]
 }

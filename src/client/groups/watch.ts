@@ -56,6 +56,16 @@ export function see(watch: Watch | null, look: Observation): Watch {
   return { last: look, lastedMs: new Map(lasted), flows }
 }
 
+/** Adds a look after a time without any. Only an offset that is still the same is known to have lasted. */
+export function seeAgain(old: Watch, look: Observation): Watch {
+  const watch = see(null, look)
+  const kept = new Set(
+    look.backlogs.flatMap((it) => [conditions.unmoved(it), conditions.still(it)]),
+  )
+  const lasted = [...old.lastedMs].filter(([name]) => kept.has(name) && watch.lastedMs.has(name))
+  return { ...watch, lastedMs: new Map([...watch.lastedMs, ...lasted]) }
+}
+
 /** For how long a condition has held; null if it does not hold now. */
 export function lastedMs(watch: Watch, condition: string): number | null {
   return watch.lastedMs.get(condition) ?? null

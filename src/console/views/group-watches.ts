@@ -2,14 +2,16 @@
  * Remembers what each user's open pages have seen of a group. A page subscribes anew whenever its
  * address changes, and a diagnosis must outlast that.
  */
-import { observeGroup, see } from '../../client/groups/index.ts'
+import { observeGroup, see, seeAgain } from '../../client/groups/index.ts'
 import type { Watch } from '../../client/groups/index.ts'
 import type { ClusterClient } from '../../client/index.ts'
 import type { Cluster } from '../core/cluster.ts'
 import { REST_MS_MAX } from '../core/shared.ts'
 
-/** After a longer gap between two looks, nothing can be said to have lasted. */
+/** After a longer gap between two looks, little can be said to have lasted. */
 const GAP_MS_MAX = 2 * REST_MS_MAX
+/** Long enough to read a record on another page, stop the consumers, and come back. */
+const KEPT_MS = 600_000
 
 const watchesOf = new WeakMap<Cluster, Map<string, Watch>>()
 
@@ -22,10 +24,11 @@ export async function lookAtGroup(
   const watches = watchesOf.get(cluster) ?? new Map<string, Watch>()
   watchesOf.set(cluster, watches)
   for (const [name, { last }] of watches) {
-    if (client.nowMs() - last.atMs > GAP_MS_MAX) watches.delete(name)
+    if (client.nowMs() - last.atMs > KEPT_MS) watches.delete(name)
   }
   const look = await observeGroup(client, group, watches.get(group)?.last ?? null)
-  const watch = see(watches.get(group) ?? null, look)
+  const old = watches.get(group) ?? null
+  const watch = old && look.atMs - old.last.atMs > GAP_MS_MAX ? seeAgain(old, look) : see(old, look)
   watches.set(group, watch)
   return watch
 }
