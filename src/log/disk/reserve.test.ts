@@ -1,10 +1,12 @@
-import { expect, test } from 'vitest'
+import { gzipSync } from 'node:zlib'
+import { expect, test, vi } from 'vitest'
 import { World } from '../../../sim/index.ts'
 import { writeDurably } from '../../io/index.ts'
 import { LogError } from '../errors.ts'
 import { LogManager } from '../log-manager.ts'
 import type { PartitionLog } from '../partition-log.ts'
 import { batch, EPOCH, SMALL } from '../logs.fixture.ts'
+import { Reserve } from './reserve.ts'
 
 const KIB = 1024
 const DIR = '/log'
@@ -136,4 +138,20 @@ test.each([
   expect(held()).toBe(RESERVE_BYTES)
   await start(setting, machine)
   expect(held()).toBe(size)
+})
+
+test('the file grows from one buffer, yet it does not compress and has no equal sectors', async () => {
+  const sizeBytesMax = 3 * 1024 * KIB
+  const world = new World({ seed: 1 })
+  const { io } = world.machine('a').process('node')
+  await world.settle(io.disk.makeDirectoryLater(DIR))
+  const randomBytes = vi.spyOn(io.entropy, 'randomBytes')
+  const reserve = new Reserve({ ...io, path: DIR, sizeBytesMax, onError: () => {} })
+  reserve.open()
+  reserve.keepUp()
+  await world.run({ forMs: 5_000 })
+  expect(randomBytes).toHaveBeenCalledOnce()
+  const bytes = io.disk.readFile(FILE)
+  expect(gzipSync(bytes).length).toBeGreaterThan(sizeBytesMax)
+  expect(new Set(bytes.toString('latin1').match(/.{512}/gs)).size).toBe(sizeBytesMax / 512)
 })

@@ -50,6 +50,8 @@ export class Reserve {
   #isDrawn = false
   #isKeptUp = false
   #timer: Timer | null = null
+  /** Kept while the file grows: an idle node would be slow to collect a new buffer for each step. */
+  #filler: Buffer | null = null
   /** The last change of the file off the loop. These run one at a time. Never rejects. */
   #changes: Promise<unknown> = Promise.resolve()
 
@@ -172,6 +174,7 @@ export class Reserve {
       const message = `The reserve of ${path} is whole again`
       telemetry.log('info', 'log.reserve.restored', message, { dir: path })
     }
+    if (this.heldBytes === this.#wantedBytes) this.#filler = null
     this.#timer = null
     // Records wait for a drawn reserve, so that one grows without a pause.
     this.#adjustAfter(this.#isDrawn && hasChanged ? 0 : INTERVAL_MS)
@@ -179,7 +182,7 @@ export class Reserve {
 
   /** Returns false if the disk has no room for the step. */
   async #step(): Promise<boolean> {
-    const { disk, path, entropy } = this.#options
+    const { disk, path } = this.#options
     this.#noticeLoss()
     const position = this.heldBytes
     if (position >= this.#wantedBytes) {
@@ -191,8 +194,7 @@ export class Reserve {
     if (freeBytes < sizeBytes + SPARE_BYTES || (position === 0 && freeFiles < 2)) return false
     try {
       const file = await disk.openLater(this.#path, 'create')
-      // Zeros would take no space on a file system that compresses.
-      await file.writeLater([entropy.randomBytes(sizeBytes)], position).finally(() => file.close())
+      await file.writeLater([this.#nextFiller(sizeBytes)], position).finally(() => file.close())
       // After a draw on the loop meanwhile, the write has left a hole.
       if (this.heldBytes === position) {
         this.heldBytes += sizeBytes
@@ -203,6 +205,12 @@ export class Reserve {
     }
     await this.#shrinkTo(this.heldBytes)
     return false
+  }
+
+  /** Random, and shifted for each step: a file system may compress, or store equal blocks once. */
+  #nextFiller(sizeBytes: number): Buffer {
+    if (this.#filler?.length === sizeBytes) return this.#filler.copyWithin(0, 1)
+    return (this.#filler = this.#options.entropy.randomBytes(sizeBytes))
   }
 
   async #shrinkTo(sizeBytes: number): Promise<void> {
