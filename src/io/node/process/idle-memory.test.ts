@@ -39,8 +39,12 @@ describe('mustCollect()', () => {
       expect(flagsFor({ ...large, burstMs: 94_000, ...other })).toMatch(/^--no-opt.*trigger=0$/)
   })
 
+  it('is true after the start, even if the heap is full of its garbage', () => {
+    expect(mustCollect({ ...IDLE, heapTotal: 23 * MIB, heapUsed: 18 * MIB }, -Infinity)).toBe(true)
+  })
+
   it('is false if a collection would free little or take long', () => {
-    expect(mustCollect({ ...IDLE, heapTotal: 40 * MIB }, -Infinity)).toBe(false)
+    expect(mustCollect({ ...IDLE, heapTotal: 40 * MIB }, 0)).toBe(false)
     const large = { ...IDLE, heapTotal: 900 * MIB, heapUsed: 400 * MIB }
     expect(mustCollect(large, -Infinity)).toBe(false)
   })

@@ -43,7 +43,7 @@ export interface MemorySeen {
   readonly heapUsed: number
 }
 
-/** Decides whether to collect now. `collectedMs` is the time of the last collection. */
+/** Decides whether to collect now. `collectedMs` is the time of the last collection, or -Infinity. */
 export function mustCollect(seen: MemorySeen, collectedMs: number): boolean {
   const { nowMs, burstMs, utilization, heapTotal, heapUsed } = seen
   const isDue =
@@ -51,7 +51,9 @@ export function mustCollect(seen: MemorySeen, collectedMs: number): boolean {
   if (utilization === null || utilization > IDLE_MAX || !isDue) return false
   const slackBytes = heapTotal - heapUsed
   const isLoose = slackBytes > SLACK_BYTES_MIN && slackBytes > SLACK_SHARE_MIN * heapUsed
-  return isLoose && heapUsed < USED_BYTES_MAX
+  // A start always leaves garbage, which counts as used.
+  const isFirst = collectedMs === -Infinity
+  return (isFirst || isLoose) && heapUsed < USED_BYTES_MAX
 }
 
 /**
