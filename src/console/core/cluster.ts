@@ -72,12 +72,12 @@ export class Cluster {
     this.io = io
     this.setup = setup
     this.#link = setup.user && new UserLink(io, setup.user, TIMEOUT_MS)
-    this.nodes = this.#share(1_000, (client) => this.#findNodes(client))
-    this.topics = this.#share(500, (client) => this.#readTopics(client))
-    this.quorum = this.#share(2_000, tryQuorum)
-    this.findings = this.#share(2_000, (client) => this.#check(client))
-    this.readings = this.#share(400, (client) => this.#readAllReplicas(client))
-    this.allDisksLost = this.#share(5_000, (client) => this.#measureBackup(client))
+    this.nodes = this.share(1_000, (client) => this.#findNodes(client))
+    this.topics = this.share(500, (client) => this.#readTopics(client))
+    this.quorum = this.share(2_000, tryQuorum)
+    this.findings = this.share(2_000, (client) => this.#check(client))
+    this.readings = this.share(400, (client) => this.#readAllReplicas(client))
+    this.allDisksLost = this.share(5_000, (client) => this.#measureBackup(client))
   }
 
   /** Where the nodes' HTTP routes are. Null: at their `http.listener`. */
@@ -99,6 +99,13 @@ export class Cluster {
     } finally {
       await client.close()
     }
+  }
+
+  /** An answer for all pages of this user, with connections of its own. */
+  share<T>(freshMs: number, load: (client: ClusterClient) => Promise<T>): Shared<T> {
+    const client = this.#newClient()
+    this.#sharedClients.push(client)
+    return new Shared(this.io.clock, freshMs, () => load(client))
   }
 
   /** @param topics null: all */
@@ -140,12 +147,6 @@ export class Cluster {
       this.#link?.newClient() ??
       new ClusterClient(this.io, this.setup.kafka, TIMEOUT_MS, 'highwater-console')
     )
-  }
-
-  #share<T>(freshMs: number, load: (client: ClusterClient) => Promise<T>): Shared<T> {
-    const client = this.#newClient()
-    this.#sharedClients.push(client)
-    return new Shared(this.io.clock, freshMs, () => load(client))
   }
 
   /** Reads all topics only if one has changed. The version comes first, so a change during the read is found next time. */

@@ -4,57 +4,71 @@ import { lagOfGroups, listGroups, totalLag } from '../../client/admin/index.ts'
 import type { GroupSummary } from '../../client/admin/index.ts'
 import { COMMIT_INTERVAL_MS, diagnose } from '../../client/groups/index.ts'
 import { orMissing } from '../../client/index.ts'
+import type { ClusterClient } from '../../client/index.ts'
 import type { Listed, Views } from '../contract/index.ts'
-import type { Context, Endpoint } from '../core/endpoint.ts'
+import type { Cluster } from '../core/cluster.ts'
+import type { Endpoint } from '../core/endpoint.ts'
+import type { Shared } from '../core/shared.ts'
 import { lookAtGroup } from './group-watches.ts'
 
 /** The overview is often left open, so its cost must not grow with the number of groups. */
 const COMPARED_MAX = 100
 const WATCHED_MAX = 10
 const NAMED_MAX = 5
+const FRESH_MS = 2_000
 
-/** What each open view has watched last. It stays with a group whose members crash. A view has a client of its own. */
-const watchedBy = new WeakMap<Context['client'], ReadonlySet<string>>()
+type Stalled = Views['stalledGroups']['value']
+
+/** A page subscribes anew whenever it is sorted or searched. That must not repeat the work. */
+const answers = new WeakMap<Cluster, Shared<Stalled>>()
+/** What was watched last. The view stays with a group whose members crash. */
+const watchedIn = new WeakMap<Cluster, ReadonlySet<string>>()
 
 export const stalledGroups: Endpoint<Views['stalledGroups']> = {
   query: v.object({}),
-  everyMs: 2_000,
-  async run({ cluster, client }) {
-    // In a thread that has just started, the cluster's health goes first.
-    await cluster.findings.recent().catch(() => {})
-    const unknown: string[] = []
-    const onMissing = ({ message }: Error): void => void unknown.push(message)
-    const all = await listGroups(client, onMissing)
-    // Asking for the lag of a group without members would open logs that nobody uses.
-    const isIdle = ({ group, state }: GroupSummary): boolean =>
-      state === 'Empty' && !watchedBy.get(client)?.has(group)
-    const running = all.filter((it) => !isIdle(it))
-    const lags = await lagOfGroups(client, running.slice(0, COMPARED_MAX), { isHasty: true })
-    const compared = lags.filter(({ failure }) => failure === undefined)
-    const behind = compared
-      .map(({ group, partitions }) => ({ group, lag: totalLag(partitions) }))
-      .filter(({ lag }) => lag !== 0)
-      .sort((a, b) => (b.lag ?? 0) - (a.lag ?? 0))
-    const watched = behind.slice(0, WATCHED_MAX).map(({ group }) => group)
-    watchedBy.set(client, new Set(watched))
-    const problems = await Promise.all(
-      watched.map(async (group) => {
-        const watch = await orMissing(lookAtGroup(cluster, client, group), onMissing)
-        const diagnosis = watch && diagnose(watch, COMMIT_INTERVAL_MS)
-        return diagnosis?.isProblem ? [{ group, sentence: diagnosis.sentence }] : []
-      }),
-    )
-    return {
-      problems: problems.flat(),
-      withoutMembers: await namesOf(client, all.filter(isIdle)),
-      unwatched: running.length - compared.length + (behind.length - watched.length),
-      unknown,
-    }
+  run({ cluster }) {
+    const shared =
+      answers.get(cluster) ?? cluster.share(FRESH_MS, (client) => findStalled(cluster, client))
+    answers.set(cluster, shared)
+    return shared.recent()
   },
 }
 
+async function findStalled(cluster: Cluster, client: ClusterClient): Promise<Stalled> {
+  // In a thread that has just started, the cluster's health goes first.
+  await cluster.findings.recent().catch(() => {})
+  const unknown: string[] = []
+  const onMissing = ({ message }: Error): void => void unknown.push(message)
+  const all = await listGroups(client, onMissing)
+  // Asking for the lag of a group without members would open logs that nobody uses.
+  const isIdle = ({ group, state }: GroupSummary): boolean =>
+    state === 'Empty' && !watchedIn.get(cluster)?.has(group)
+  const running = all.filter((it) => !isIdle(it))
+  const lags = await lagOfGroups(client, running.slice(0, COMPARED_MAX), { isHasty: true })
+  const compared = lags.filter(({ failure }) => failure === undefined)
+  const behind = compared
+    .map(({ group, partitions }) => ({ group, lag: totalLag(partitions) }))
+    .filter(({ lag }) => lag !== 0)
+    .sort((a, b) => (b.lag ?? 0) - (a.lag ?? 0))
+  const watched = behind.slice(0, WATCHED_MAX).map(({ group }) => group)
+  watchedIn.set(cluster, new Set(watched))
+  const problems = await Promise.all(
+    watched.map(async (group) => {
+      const watch = await orMissing(lookAtGroup(cluster, client, group), onMissing)
+      const diagnosis = watch && diagnose(watch, COMMIT_INTERVAL_MS)
+      return diagnosis?.isProblem ? [{ group, sentence: diagnosis.sentence }] : []
+    }),
+  )
+  return {
+    problems: problems.flat(),
+    withoutMembers: await namesOf(client, all.filter(isIdle)),
+    unwatched: running.length - compared.length + (behind.length - watched.length),
+    unknown,
+  }
+}
+
 /** Names only groups that the user may describe, because each name is a link. Opens no log. */
-async function namesOf(client: Context['client'], groups: GroupSummary[]): Promise<Listed<string>> {
+async function namesOf(client: ClusterClient, groups: GroupSummary[]): Promise<Listed<string>> {
   const first = await lagOfGroups(client, groups.slice(0, NAMED_MAX), { topics: [] })
   const rows = first.flatMap(({ group, failure }) => (failure === undefined ? group : []))
   return { rows, total: groups.length }
