@@ -23,6 +23,9 @@ const NO_ELEMENTS: readonly unknown[] = Object.freeze([])
 /** A struct gets code of its own after this many uses. Rare ones thus cost no time or memory. */
 export const USES_BEFORE_COMPILING = 200
 
+/** Enough for a list of replicas, of which Metadata has three for each partition. */
+const NUMBERS_PER_STEP = 16
+
 /** Allows null from version `since` on. */
 export function nullable<T, D>(type: Type<T, D>, since = 0): Type<T | null, D | null> {
   return { ...type, nullableSince: since }
@@ -84,6 +87,8 @@ function arrayCodec(element: Type, { version, flexible, nullable }: Context): Co
       for (const item of writeHead(writer, value)) inner.write(writer, item)
     },
     inSteps: {
+      isOneStep: (value) =>
+        element.kind === 'int32' && Array.isArray(value) && value.length <= NUMBERS_PER_STEP,
       *read(reader) {
         const length = readLength(reader)
         if (length < 0) return null
@@ -96,7 +101,7 @@ function arrayCodec(element: Type, { version, flexible, nullable }: Context): Co
       },
       *write(writer, value) {
         for (const item of writeHead(writer, value)) {
-          if (stepwise === undefined) inner.write(writer, item)
+          if (stepwise === undefined || stepwise.isOneStep(item)) inner.write(writer, item)
           else yield* stepwise.write(writer, item)
           yield
         }
@@ -154,6 +159,7 @@ function structCodec(shape: Shape, context: Context): Codec {
     if (isTagged) tagged.push({ ...bound, tag })
   }
   const plain = all.filter(({ isPlain }) => isPlain)
+  const nested = plain.filter(({ codec }) => codec.inSteps)
   tagged.sort((a, b) => a.tag - b.tag)
   const sizeMin = Math.max(
     1,
@@ -165,6 +171,10 @@ function structCodec(shape: Shape, context: Context): Codec {
   // Every version decodes to objects of one shape: all fields, in declaration order.
   // Tagged fields are short, so they are read and written in one step.
   const inSteps: StepwiseCodec = {
+    isOneStep(value) {
+      const draft = value as Record<string, unknown>
+      return nested.every(({ name, codec }) => codec.inSteps?.isOneStep(draft[name] ?? NO_ELEMENTS))
+    },
     *read(reader) {
       const value: Record<string, unknown> = {}
       for (const { name, codec, fallback, isPlain } of all) {
@@ -189,7 +199,7 @@ function structCodec(shape: Shape, context: Context): Codec {
     if (++uses === USES_BEFORE_COMPILING) Object.assign(body, compileStruct(all, tags))
   }
   const body: Codec = {
-    ...(plain.some(({ codec }) => codec.inSteps) && { inSteps }),
+    ...(nested.length > 0 && { inSteps }),
     sizeMin,
     read(reader) {
       countUse()

@@ -124,6 +124,18 @@ describe('message', () => {
     expect(count(Nested.decodeInSteps(reader, 0))).toBe(3 + 3 + 2)
   })
 
+  it('writes an element in one step if all its lists of brokers are short', () => {
+    const Topic = message(
+      { name: 'Topic', versions: [0, 0] },
+      { partitions: array({ replicas: array(int32), offline: field(array(int32)) }) },
+    )
+    const many = Array.from({ length: 100 }, (_, id) => id)
+    const draft = { partitions: [{ replicas: [1, 2, 3] }, { replicas: [], offline: many }] }
+    const writer = new Writer()
+    expect([...Topic.encodeInSteps(writer, 0, draft)]).toHaveLength(2 + many.length)
+    expect(writer.toBuffer()).toEqual(Topic.toBuffer(0, draft))
+  })
+
   it('restarts the element count for each message of a reader', () => {
     const Flat = message({ name: 'Flat', versions: [0, 0] }, { all: array({ id: int8 }) })
     const size = Buffer.alloc(4)

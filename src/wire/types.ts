@@ -33,6 +33,8 @@ export interface Codec {
 }
 
 export interface StepwiseCodec {
+  /** True if `value` is so short that steps would cost more than writing it. */
+  isOneStep(value: unknown): boolean
   read(reader: Reader): Steps<unknown>
   write(writer: Writer, value: unknown): Steps<void>
 }
