@@ -234,12 +234,14 @@ async function logsOf(
 ): Promise<Logs> {
   const all = await partitionsInBulk(client, [...new Set(used.map(({ topic }) => topic))])
   const ends = await logEndsInBulk(client, all)
-  const usedNames = new Set(isHasty ? [] : used.map(partitionName))
+  const logs = { partitionsByTopic: Map.groupBy(all, ({ topic }) => topic), ends }
+  if (isHasty || ends.size === all.length) return logs
+  const usedNames = new Set(used.map(partitionName))
   const open = all.filter((it) => usedNames.has(partitionName(it)) && !ends.has(partitionName(it)))
   // The rest is asked for with retries, topic by topic, so that one failure hides no other topic.
   const lists = await Promise.all(
     byTopic(open).map(({ items }) => orMissing(logEnds(client, items), () => {})),
   )
   for (const [name, found] of lists.flatMap((list) => [...(list ?? [])])) ends.set(name, found)
-  return { partitionsByTopic: Map.groupBy(all, ({ topic }) => topic), ends }
+  return logs
 }
