@@ -1,7 +1,8 @@
 /** What the pages say about how the cluster is secured. */
 import { findScramListener, readPolicy } from '../../client/security/index.ts'
+import type { ClusterClient } from '../../client/index.ts'
 import type { Cluster } from '../core/cluster.ts'
-import { Shared } from '../core/shared.ts'
+import type { Shared } from '../core/shared.ts'
 
 export const NO_AUTHORIZER =
   "This cluster has no authorizer, so every client may do everything. To use ACLs, set authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer and super.users on every node, or begin with 'highwater secure --init DIRECTORY'"
@@ -13,16 +14,13 @@ const setups = new WeakMap<Cluster, Shared<Setup>>()
 
 type Setup = Awaited<ReturnType<typeof readSetup>>
 
-function readSetup(cluster: Cluster) {
-  return cluster.withClient(async (client) => {
-    const { superUsers, allowsWithoutAcl } = await readPolicy(client, [])
-    return { superUsers, allowsWithoutAcl, listener: await findScramListener(client) }
-  })
+async function readSetup(client: ClusterClient) {
+  const { superUsers, allowsWithoutAcl } = await readPolicy(client, [])
+  return { superUsers, allowsWithoutAcl, listener: await findScramListener(client) }
 }
 
 export function setupOf(cluster: Cluster): Promise<Setup> {
-  const shared =
-    setups.get(cluster) ?? new Shared(cluster.io.clock, FRESH_MS, () => readSetup(cluster))
+  const shared = setups.get(cluster) ?? cluster.share(FRESH_MS, readSetup)
   setups.set(cluster, shared)
   return shared.get()
 }
