@@ -38,7 +38,7 @@ export interface Message<T, D> extends MessageInfo {
    */
   decode(reader: Reader, version: number): T
   encode(writer: Writer, version: number, draft: D): void
-  /** Like {@link decode} and {@link encode}, but yield after each array element. */
+  /** Like {@link decode} and {@link encode}, but yield between array elements. */
   decodeInSteps(reader: Reader, version: number): Steps<T>
   encodeInSteps(writer: Writer, version: number, draft: D): Steps<void>
   /** The message alone, as one buffer. */
