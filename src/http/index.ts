@@ -21,7 +21,7 @@ export type { LogCopy, LogFacts, LogSize } from './local-logs.ts'
 export type { DurabilityReport, NodeEvent, NodeReport, ReplicaDurability } from './reports.ts'
 export type { ShareGroupReport, SharePartitionReport } from './reports.ts'
 export { asBroker } from './route.ts'
-export type { ServedNode, WebConsole } from './route.ts'
+export type { ConsoleJob, ServedNode, WebConsole } from './route.ts'
 export { WATCH_MS } from './stopwatch.ts'
 export type { Sightings } from './stopwatch.ts'
 

@@ -43,6 +43,12 @@ export interface ServedNode {
   console(): Promise<WebConsole>
 }
 
+/** What a route wants of the console's thread. The thread reads no URL, so it does only what the route has allowed. */
+export type ConsoleJob =
+  | { readonly kind: 'live'; readonly views: string }
+  | { readonly kind: 'files'; readonly query: string }
+  | { readonly kind: 'ask' | 'messages' | 'change'; readonly name: string }
+
 /** What the room `console` does for the routes. They have checked the visitor's access before. */
 export interface WebConsole {
   /** Null if the console's files are installed. */
@@ -50,10 +56,8 @@ export interface WebConsole {
   /** Starts the worker thread, so that the first call need not wait for it. */
   warmUp(): void
   pageFile(name: string, request: Request): Promise<Response>
-  /** Lets the worker thread answer, with the visitor's rights. */
-  ask(request: Request, visitor: Visitor | null): Promise<Response>
-  /** Like {@link ask}, and logs what was changed. */
-  change(request: Request, visitor: Visitor | null): Promise<Response>
+  /** Lets the worker thread answer, with the visitor's rights. Logs what it has changed. */
+  ask(job: ConsoleJob, request: Request, visitor: Visitor | null): Promise<Response>
   /** Ends the live streams and the worker thread. */
   close(): Promise<void>
 }

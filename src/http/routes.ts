@@ -19,7 +19,7 @@ import {
 } from './reporting.ts'
 import type { NodeEvent, NodeReport } from './reports.ts'
 import { asBroker, errorResponse, get, post } from './route.ts'
-import type { Call, Route, ServedNode } from './route.ts'
+import type { Call, ConsoleJob, Route, ServedNode } from './route.ts'
 import type { Sightings } from './stopwatch.ts'
 
 const SOME_TOPICS = { topic: 'only this topic; may be repeated' }
@@ -136,25 +136,29 @@ export const ROUTES: readonly Route[] = [
     async answer(call) {
       const { clock } = asBroker(call.node)
       const check = call.visitor?.isStillAdmitted
-      const response = await ask(call)
+      const response = await ask(call, { kind: 'live', views: call.query('views')?.[0] ?? '' })
       return check ? whileAdmitted(response, check, clock) : response
     },
   }),
-  post('/console/ask/:name', { who: ['client'], doc: 'The answer to a question.', answer: ask }),
+  post('/console/ask/:name', {
+    who: ['client'],
+    doc: 'The answer to a question.',
+    answer: (call) => ask(call, { kind: 'ask', name: call.param('name') }),
+  }),
   post('/console/messages/:name', {
     who: ['messages', 'client'],
     doc: 'Records, or a schema.',
-    answer: ask,
+    answer: (call) => ask(call, { kind: 'messages', name: call.param('name') }),
   }),
   post('/console/change/flush', {
     who: ['alter'],
     doc: 'Calls `/api/flush` on the brokers, and answers like any other change.',
-    answer: change,
+    answer: (call) => ask(call, { kind: 'change', name: 'flush' }),
   }),
   post('/console/change/:name', {
     who: ['changes', 'client'],
     doc: '`{done}`: a sentence about the change, which the node also logs.',
-    answer: change,
+    answer: (call) => ask(call, { kind: 'change', name: call.param('name') }),
   }),
 
   // What the consoles of the cluster ask this node about itself.
@@ -229,7 +233,7 @@ export const ROUTES: readonly Route[] = [
     who: ['client'],
     query: { query: 'JSON with `topic`, `partition`, `segment`, `limit` and optionally `order`' },
     doc: 'The segment files of one log, and the batches of one segment. It calls the route above, so it needs DESCRIBE on the topic.',
-    answer: ask,
+    answer: (call) => ask(call, { kind: 'files', query: call.query('query')?.[0] ?? '' }),
   }),
   post('/console/node/watch/:topic/:offset{[0-9]+}', {
     who: ['alter', 'topic'],
@@ -253,10 +257,6 @@ function streamJson({ clock }: ServedNode, pieces: Iterable<string>): Response {
   return new Response(ReadableStream.from(inTurns(pieces, clock)), { headers })
 }
 
-async function ask({ node, request, visitor }: Call<never>): Promise<Response> {
-  return (await node.console()).ask(request, visitor)
-}
-
-async function change({ node, request, visitor }: Call<never>): Promise<Response> {
-  return (await node.console()).change(request, visitor)
+async function ask({ node, request, visitor }: Call<never>, job: ConsoleJob): Promise<Response> {
+  return (await node.console()).ask(job, request, visitor)
 }

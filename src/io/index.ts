@@ -69,6 +69,7 @@ export {
   nodeEntropy,
   nodeFetchJson,
   nodeFetchJsonAs,
+  nodeFetchJsonPlainly,
   nodeIo,
   nodeOpenStore,
   nodeUsage,

@@ -27,15 +27,14 @@ export interface ConsoleHost {
 export function openGate(host: ConsoleHost): WebConsole {
   const page = new PageFiles()
   const worker = new HandlerThread(WORKER_ENTRY)
-  const ask: WebConsole['ask'] = (request, visitor) =>
-    worker.fetch(request, () => setupOf(host, visitor))
   return {
     whyNoFiles: WHY_NO_FILES,
     warmUp: () => void worker.start(),
     pageFile: (name, request) => page.serve(name, request),
-    ask,
-    async change(request, visitor) {
-      const response = await ask(request, visitor)
+    async ask(job, request, visitor) {
+      const extra = async () => ({ job, setup: await setupOf(host, visitor) })
+      const response = await worker.fetch(request, extra)
+      if (job.kind !== 'change') return response
       if (!response.ok && response.status !== 400) return response
       // A refusal has `done` too, if a part of the change was made.
       const result = (await response.json()) as Partial<Done>

@@ -1,5 +1,4 @@
 /** Sends the views that a page shows as server-sent events: each at once, and again whenever it has changed. */
-import type { SSEStreamingApi } from 'hono/streaming'
 import * as v from 'valibot'
 import type { Views } from '../contract/index.ts'
 import type { Cluster } from '../core/cluster.ts'
@@ -24,11 +23,9 @@ export function parseSubscriptions(text: string): Subscription[] {
 export async function streamViews(
   cluster: Cluster,
   subscriptions: readonly Subscription[],
-  stream: SSEStreamingApi,
+  write: (text: string) => Promise<void>,
+  signal: AbortSignal,
 ): Promise<void> {
-  const left = new AbortController()
-  const { signal } = left
-  stream.onAbort(() => left.abort())
   const follow = (subscription: Subscription, index: number): Promise<void> =>
     cluster.withClient(async (client) => {
       const everyMs = views[subscription[0]].everyMs ?? EVERY_MS
@@ -38,7 +35,7 @@ export async function streamViews(
         const result = await evaluate({ cluster, client, signal }, subscription)
         const restMs = Math.min(REST_FACTOR * (client.nowMs() - startedMs), REST_MS_MAX)
         const data = JSON.stringify({ index, ...result })
-        if (data !== sent) await stream.writeSSE({ data })
+        if (data !== sent) await write(`data: ${data}\n\n`)
         sent = data
         await client.pause(Math.max(everyMs, restMs))
       }

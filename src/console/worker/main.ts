@@ -1,8 +1,8 @@
 /** The entry of the console's worker thread. Every request comes through a route of `http/routes.ts`, which has checked its access. */
-import { Hono } from 'hono'
-import { streamSSE } from 'hono/streaming'
-import { nodeFetchJson, nodeIo } from '../../io/index.ts'
+import type { ConsoleJob } from '../../http/index.ts'
+import { nodeFetchJsonPlainly, nodeIo } from '../../io/index.ts'
 import { answerParent } from '../../io/node/host/index.ts'
+import type { ThreadRequest, ThreadResponse } from '../../io/node/host/index.ts'
 import { filesQuery, readLogFiles } from '../views/segment-files.ts'
 import type { WorkerSetup } from '../core/cluster.ts'
 import { BadRequest, bind, parseJson, PartlyDone, validate } from '../core/endpoint.ts'
@@ -10,41 +10,46 @@ import { Clusters } from './clusters.ts'
 import { parseSubscriptions, streamViews } from './live.ts'
 import { changes, messageCalls, questions } from './routes.ts'
 
-const clusters = new Clusters({ ...nodeIo(), fetchJson: nodeFetchJson })
-const app = new Hono<{ Bindings: WorkerSetup }>()
-
-app.get('/console/live', (context) => {
-  const subscriptions = parseSubscriptions(context.req.query('views') ?? '')
-  // Nobody would read or cancel the stream of a HEAD request.
-  if (context.req.method === 'HEAD') return context.body(null)
-  return streamSSE(context, (stream) =>
-    clusters.use(context.env, (cluster) => streamViews(cluster, subscriptions, stream)),
-  )
-})
-
-app.get('/console/node/files', async ({ req, env }) => {
-  const query = validate(filesQuery, parseJson(req.query('query') ?? ''))
-  return Response.json(await clusters.use(env, (cluster) => readLogFiles(cluster, query)))
-})
-
-const tables = { ask: questions, messages: messageCalls, change: changes }
-for (const [kind, table] of Object.entries(tables)) {
-  app.post(`/console/${kind}/:name`, async ({ req, env }) => {
-    const run = bind(table, req.param('name'), parseJson(await req.text()))
-    const { signal } = req.raw
-    return Response.json(
-      await clusters.use(env, (cluster) =>
-        cluster.withClient((client) => run({ cluster, client, signal })),
-      ),
-    )
-  })
+const TABLES = { ask: questions, messages: messageCalls, change: changes }
+const STREAM_HEADERS = {
+  'Content-Type': 'text/event-stream',
+  'Cache-Control': 'no-cache',
+  'Transfer-Encoding': 'chunked',
 }
 
-app.onError((error) => {
+const clusters = new Clusters({ ...nodeIo(), fetchJson: nodeFetchJsonPlainly })
+
+async function answer({ extra, body, signal }: ThreadRequest): Promise<ThreadResponse> {
+  const { job, setup } = extra as { job: ConsoleJob; setup: WorkerSetup }
+  if (job.kind === 'live') {
+    const subscriptions = parseSubscriptions(job.views)
+    return {
+      status: 200,
+      headers: STREAM_HEADERS,
+      body: (write) =>
+        clusters.use(setup, (cluster) => streamViews(cluster, subscriptions, write, signal)),
+    }
+  }
+  if (job.kind === 'files') {
+    const query = validate(filesQuery, parseJson(job.query))
+    return json(200, await clusters.use(setup, (cluster) => readLogFiles(cluster, query)))
+  }
+  const run = bind(TABLES[job.kind], job.name, parseJson(body))
+  const value = await clusters.use(setup, (cluster) =>
+    cluster.withClient((client) => run({ cluster, client, signal })),
+  )
+  return json(200, value)
+}
+
+function refuse(error: Error): ThreadResponse {
   const isRefusal =
     error instanceof BadRequest || ['ArgumentError', 'KafkaError'].includes(error.name)
   const part = error instanceof PartlyDone && { done: error.done }
-  return Response.json({ error: error.message, ...part }, { status: isRefusal ? 400 : 502 })
-})
+  return json(isRefusal ? 400 : 502, { error: error.message, ...part })
+}
 
-answerParent((request, setup) => app.fetch(request, setup as WorkerSetup))
+function json(status: number, value: unknown): ThreadResponse {
+  return { status, headers: { 'Content-Type': 'application/json' }, body: JSON.stringify(value) }
+}
+
+answerParent((request) => answer(request).catch(refuse))

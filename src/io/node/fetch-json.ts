@@ -1,3 +1,4 @@
+import type { RequestOptions } from 'node:https'
 import type { FetchJson } from '../fetch-json.ts'
 import { isLoopback } from '../network.ts'
 import type { TlsClientOptions } from '../tls.ts'
@@ -15,32 +16,51 @@ interface Call {
   readonly signal: AbortSignal
 }
 
+interface Answer {
+  readonly status: number
+  readonly text: string
+}
+
 /** Sends a password or token only when the server asks for it, and only over HTTPS or loopback. */
 export function nodeFetchJsonAs({ tls, sasl }: Credentials = {}): FetchJson {
+  // `fetch` takes neither a trust store nor a client certificate.
+  return fetchJsonBy(
+    (url, call) =>
+      url.protocol === 'https:' && tls
+        ? sendPlainly(url, { ...call, ...connectionOptions(tls), agent: false })
+        : sendByFetch(url, call),
+    sasl,
+  )
+}
+
+export const nodeFetchJson = nodeFetchJsonAs()
+
+/** Follows no redirect. It is for a new thread, which would need longer to load `fetch` than to get its answer. */
+export const nodeFetchJsonPlainly = fetchJsonBy(sendPlainly, null)
+
+function fetchJsonBy(
+  send: (url: URL, call: Call) => Promise<Answer>,
+  sasl: Credentials['sasl'],
+): FetchJson {
   return async (address, timeoutMs, method = 'GET', redirect = 'follow', given = {}) => {
     try {
       const url = new URL(address)
-      const isTls = url.protocol === 'https:'
-      const send = (it: Call) => (isTls && tls ? fetchWithStores(url, it, tls) : fetch(url, it))
       // A node accepts a POST only with these headers, which a foreign web page cannot send.
       const headers =
         method === 'POST'
           ? { ...given, Origin: url.origin, 'Content-Type': 'application/json' }
           : given
       const call: Call = { method, headers, redirect, signal: AbortSignal.timeout(timeoutMs) }
-      let response = await send(call)
-      if (
-        response.status === 401 &&
-        sasl &&
-        (isTls || isLoopback(url.hostname.replaceAll(/[[\]]/g, '')))
-      ) {
-        await response.body?.cancel()
+      let answer = await send(url, call)
+      if (answer.status === 401 && sasl && isPrivate(url)) {
         const withLogin = { ...headers, Authorization: await sasl.httpAuthorization() }
-        response = await send({ ...call, headers: withLogin, redirect: 'error' })
+        answer = await send(url, { ...call, headers: withLogin, redirect: 'error' })
       }
-      if (!response.ok)
-        throw Object.assign(new Error(await refusalOf(response)), { status: response.status })
-      return await response.json()
+      const { status, text } = answer
+      if (status >= 200 && status < 300) return JSON.parse(text) as unknown
+      throw Object.assign(new Error(`it answered with status ${status}${reasonIn(text)}`), {
+        status,
+      })
     } catch (error) {
       // The error of `fetch` says only "fetch failed". The reason is in its cause.
       const { cause } = error as Error
@@ -49,27 +69,40 @@ export function nodeFetchJsonAs({ tls, sasl }: Credentials = {}): FetchJson {
   }
 }
 
-export const nodeFetchJson = nodeFetchJsonAs()
+function isPrivate({ protocol, hostname }: URL): boolean {
+  return protocol === 'https:' || isLoopback(hostname.replaceAll(/[[\]]/g, ''))
+}
 
-/** `fetch` takes neither a trust store nor a client certificate. This follows no redirect. */
-function fetchWithStores(url: URL, call: Call, tls: TlsClientOptions): Promise<Response> {
+async function sendByFetch(url: URL, call: Call): Promise<Answer> {
+  const response = await fetch(url, call)
+  return { status: response.status, text: await response.text() }
+}
+
+function sendPlainly(url: URL, options: RequestOptions): Promise<Answer> {
+  const { request } = process.getBuiltinModule(
+    url.protocol === 'https:' ? 'node:https' : 'node:http',
+  )
   return new Promise((resolve, reject) => {
-    process
-      .getBuiltinModule('node:https')
-      .request(url, { ...call, ...connectionOptions(tls), agent: false }, (incoming) => {
-        const status = incoming.statusCode ?? 500
-        incoming
-          .toArray()
-          .then((chunks: Buffer[]) => new Response(Buffer.concat(chunks), { status }))
-          .then(resolve, reject)
-      })
+    request(url, options, (incoming) => {
+      const status = incoming.statusCode ?? 500
+      incoming
+        .toArray()
+        .then((chunks: Buffer[]) => ({
+          status,
+          text: new TextDecoder().decode(Buffer.concat(chunks)),
+        }))
+        .then(resolve, reject)
+    })
       .on('error', reject)
       .end()
   })
 }
 
-async function refusalOf(response: Response): Promise<string> {
-  const body = (await response.json().catch(() => null)) as { error?: unknown } | null
-  const reason = typeof body?.error === 'string' ? ` (${body.error})` : ''
-  return `it answered with status ${response.status}${reason}`
+function reasonIn(text: string): string {
+  try {
+    const { error } = JSON.parse(text) as { error?: unknown }
+    return typeof error === 'string' ? ` (${error})` : ''
+  } catch {
+    return ''
+  }
 }

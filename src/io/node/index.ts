@@ -14,7 +14,7 @@ import { nodeNetwork } from './network/network.ts'
 import { nodeTelemetry } from './telemetry.ts'
 import type { NodeTelemetryOptions } from './telemetry.ts'
 
-export { nodeFetchJson, nodeFetchJsonAs } from './fetch-json.ts'
+export { nodeFetchJson, nodeFetchJsonAs, nodeFetchJsonPlainly } from './fetch-json.ts'
 export { keepingAlive, machineMs, nodeClock } from './clock.ts'
 export { nodeDisk } from './disk/disk.ts'
 export { nodeEntropy } from './entropy.ts'

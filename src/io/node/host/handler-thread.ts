@@ -1,23 +1,43 @@
 /**
  * Runs an HTTP handler in a worker thread, which exists only while somebody uses it.
  *
- * Each request has its own message channel. The worker sends the head of the response, then one
- * chunk of the body for each message it gets, then null. So a slow browser slows its stream down,
- * and nothing piles up in memory. Either side cancels by closing the channel.
+ * Each request has its own message channel. The worker sends the head of the response, the chunks
+ * of the body, and then null. After each chunk, its writer waits until the parent asks for more. So
+ * a slow browser slows its stream down, and nothing piles up in memory. Either side cancels by
+ * closing the channel.
+ *
+ * The handler gets no `Request` and returns no `Response`: a new thread would have to load Node's
+ * `fetch` for them, while the first page waits.
  */
 import { MessageChannel, parentPort, Worker } from 'node:worker_threads'
 import type { MessagePort } from 'node:worker_threads'
+import { expectWork } from '../process/idle-memory.ts'
 
 const IDLE_MS = 60_000
 const BODY_BYTES_MAX = 4 * 1024 * 1024
 /** A worker that needs more heap ends with an error, and the broker goes on. */
 const HEAP_MB_MAX = 512
 
-type Handler = (request: Request, extra: unknown) => Response | Promise<Response>
+export interface ThreadRequest {
+  readonly extra: unknown
+  readonly body: string
+  /** Aborted when the caller no longer waits. */
+  readonly signal: AbortSignal
+}
+
+export interface ThreadResponse {
+  readonly status: number
+  readonly headers: Readonly<Record<string, string>>
+  /** The whole text, or a function that writes it piece by piece. */
+  readonly body: string | ((write: Write) => Promise<void>)
+}
+
+/** Resolves when the caller wants more, or has left. */
+type Write = (text: string) => Promise<void>
+type Handler = (request: ThreadRequest) => Promise<ThreadResponse>
 
 interface Call {
   readonly extra: unknown
-  readonly url: string
   readonly method: string
   readonly body: Uint8Array | null
   readonly port: MessagePort
@@ -40,6 +60,7 @@ export class HandlerThread {
   start(): Worker {
     if (this.#isClosed) throw new Error('Cannot answer the request: the node is stopping')
     if (this.#worker !== null) return this.#worker
+    expectWork()
     const worker = new Worker(this.#entry, {
       // Modules that were preloaded for the broker, such as monitoring agents, must not run twice.
       execArgv: [],
@@ -64,7 +85,7 @@ export class HandlerThread {
     request.signal.throwIfAborted()
     const worker = this.start()
     const { port1: port, port2 } = new MessageChannel()
-    const call: Call = { url: request.url, method: request.method, body, extra: data, port: port2 }
+    const call: Call = { method: request.method, body, extra: data, port: port2 }
     worker.postMessage(call, [port2])
     this.#countCalls(1)
     request.signal.addEventListener('abort', () => port.close())
@@ -134,26 +155,33 @@ export function answerParent(handler: Handler): void {
   })
 }
 
-async function answer(handler: Handler, { extra, url, method, body, port }: Call): Promise<void> {
+async function answer(handler: Handler, { extra, method, body, port }: Call): Promise<void> {
   const cancelled = new AbortController()
-  let reader: ReadableStreamDefaultReader<Uint8Array> | undefined = undefined
-  const cancelBody = (): void => void reader?.cancel().catch(() => {})
-  const sendChunk = async (): Promise<void> => {
-    const chunk = (await reader?.read())?.value
-    // A copy owns its memory, so it can move to the other thread at no cost there.
-    const copy = chunk === undefined ? null : new Uint8Array(chunk)
-    port.postMessage(copy, copy === null ? [] : [copy.buffer])
+  const { signal } = cancelled
+  const writers: Array<() => void> = []
+  const resume = (): void => {
+    for (const writer of writers.splice(0)) writer()
   }
-  port.on('message', () => void sendChunk().catch(() => port.close()))
+  port.on('message', resume)
   port.once('close', () => {
     cancelled.abort()
-    cancelBody()
+    resume()
   })
-  const response = await handler(
-    new Request(url, { method, body, signal: cancelled.signal }),
-    extra,
-  )
-  reader = response.body?.getReader()
-  if (cancelled.signal.aborted) return cancelBody()
-  port.postMessage({ status: response.status, headers: [...response.headers] }, [])
+  const send = (text: string): void => {
+    // The chunk owns its memory, so it can move to the other thread at no cost there.
+    const chunk = new TextEncoder().encode(text)
+    port.postMessage(chunk, [chunk.buffer])
+  }
+  const write: Write = async (text) => {
+    if (signal.aborted) return
+    send(text)
+    await new Promise<void>((resolve) => writers.push(resolve))
+  }
+  const text = body === null ? '' : new TextDecoder().decode(body)
+  const { body: content, ...head } = await handler({ extra, body: text, signal })
+  port.postMessage(head, [])
+  if (typeof content === 'string') send(content)
+  // Nobody would read or cancel the stream of a HEAD request.
+  else if (method !== 'HEAD') await content(write)
+  port.postMessage(null, [])
 }

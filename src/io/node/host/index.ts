@@ -4,5 +4,6 @@
  */
 export { filesWrittenBy, readFolder } from './folders.ts'
 export { answerParent, HandlerThread } from './handler-thread.ts'
+export type { ThreadRequest, ThreadResponse } from './handler-thread.ts'
 export { bytesInPageCache } from './page-cache.ts'
 export { joinParent, startPeerThread } from './peer-thread.ts'

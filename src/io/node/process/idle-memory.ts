@@ -84,12 +84,24 @@ export function collectGarbage(): void {
   else collect({ type: 'major', execution: 'sync', flavor: 'last-resort' })
 }
 
+let flags = USUAL_FLAGS
+let expectedUntilMs = -Infinity
+
+function setFlags(wanted: string): void {
+  if (wanted !== flags) setFlagsFromString((flags = wanted))
+}
+
+/** Call this before a worker thread starts. V8's flags hold for all threads, and those of an idle process slow it down. */
+export function expectWork(): void {
+  expectedUntilMs = performance.now() + AFTER_BURST_MS
+  setFlags(USUAL_FLAGS)
+}
+
 /** Limits the garbage of bursts, and starts the periodic check, which keeps no process alive. */
 export function returnMemoryWhenIdle(): void {
   setFlagsFromString(`--heap-growing-percent=${GROWTH_PERCENT}`)
   let collectedMs = -Infinity
   let burstMs: number | null = null
-  let flags = USUAL_FLAGS
   let last = performance.eventLoopUtilization()
   setInterval(() => {
     const now = performance.eventLoopUtilization()
@@ -102,7 +114,7 @@ export function returnMemoryWhenIdle(): void {
     // Not process.memoryUsage(), which opens a file and throws when no descriptor is left.
     const { total_heap_size: heapTotal, used_heap_size: heapUsed } = getHeapStatistics()
     const seen = { heapTotal, heapUsed, nowMs, burstMs, utilization }
-    if (flagsFor(seen) !== flags) setFlagsFromString((flags = flagsFor(seen)))
+    setFlags(nowMs < expectedUntilMs ? USUAL_FLAGS : flagsFor(seen))
     if (!mustCollect(seen, collectedMs)) return
     collectedMs = nowMs
     burstMs = null
