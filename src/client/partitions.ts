@@ -1,5 +1,5 @@
 /** Finds the leaders of partitions, and sends requests to them. */
-import { partitionName } from '../base/index.ts'
+import { PartitionMap, partitionName } from '../base/index.ts'
 import type { TopicPartition } from '../base/index.ts'
 import { errorCodes, isRetriable } from '../protocol/index.ts'
 import type { NodeConnection } from '../rpc/index.ts'
@@ -46,7 +46,7 @@ export async function askLeaders<Item extends TopicPartition, Answer extends Par
   ask: Ask<Item, Answer>,
   instead: (item: Item, failure: unknown) => Answer = unanswered,
 ): Promise<Answer[]> {
-  const answers = new Map<string, Answer>()
+  const answers = new PartitionMap<Answer>()
   const backoff = new Backoff(client, client.timeoutMs)
   let open: readonly Item[] = items
   for (;;) {
@@ -55,7 +55,7 @@ export async function askLeaders<Item extends TopicPartition, Answer extends Par
     const round = [...groups].map(async ([leaderId, group]) => {
       if (leaderId < 0) return
       for (const answer of await ask(await client.node(leaderId), group)) {
-        answers.set(partitionName(answer), answer)
+        answers.set(answer, answer)
       }
     })
     for (const result of await Promise.allSettled(round)) {
@@ -63,11 +63,11 @@ export async function askLeaders<Item extends TopicPartition, Answer extends Par
     }
     if (failure !== null && !mayPass(failure)) throw failure
     open = open.filter((item) => {
-      const answer = answers.get(partitionName(item))
+      const answer = answers.get(item)
       return answer === undefined || isRetriable(answer.errorCode)
     })
     if (open.length === 0 || !(await backoff.pause())) {
-      return items.map((item) => answers.get(partitionName(item)) ?? instead(item, failure))
+      return items.map((item) => answers.get(item) ?? instead(item, failure))
     }
   }
 }

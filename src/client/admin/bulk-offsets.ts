@@ -4,7 +4,7 @@
  *
  * Nothing is retried here. What fails is left out, and the caller asks for it separately.
  */
-import { partitionName } from '../../base/index.ts'
+import { PartitionMap, partitionName } from '../../base/index.ts'
 import type { TopicPartition } from '../../base/index.ts'
 import {
   DescribeShareGroupOffsetsRequest,
@@ -114,26 +114,23 @@ export async function partitionsInBulk(
   return found
 }
 
-/** The start and the high watermark by {@link partitionName}. */
+/** The start and the high watermark of each partition. */
 export async function logEndsInBulk(
   client: ClusterClient,
   partitions: readonly LedPartition[],
-): Promise<Map<string, LogEnds>> {
-  const found = new Map<string, LogEnds>()
+): Promise<PartitionMap<LogEnds>> {
+  const found = new PartitionMap<LogEnds>()
   await askEachLeader(partitions, async (nodeId, some) => {
     const node = await client.node(nodeId)
     const [first, last] = await Promise.all([
       offsetsOnNode(client, node, some, START),
       offsetsOnNode(client, node, some, END),
     ])
-    const starts = new Map<string, number>()
-    for (const it of first) {
-      if (it.errorCode === 0) starts.set(partitionName(it), it.offset)
-    }
+    const starts = PartitionMap.of(first)
     for (const it of last) {
-      const name = partitionName(it)
-      const start = starts.get(name)
-      if (it.errorCode === 0 && start !== undefined) found.set(name, { start, end: it.offset })
+      const start = starts.get(it)
+      if (it.errorCode === 0 && start?.errorCode === 0)
+        found.set(it, { start: start.offset, end: it.offset })
     }
   })
   return found

@@ -1,5 +1,6 @@
 /** Says what a change of settings would destroy: values that are removed, and records. */
 import { counted, formatSize, partitionName } from '../../base/index.ts'
+import type { PartitionMap } from '../../base/index.ts'
 import { synonymsOfTopicKey } from '../../metadata/index.ts'
 import type { ClusterClient, TopicMetadata } from '../cluster-client.ts'
 import { listOffsets } from '../offsets/list-offsets.ts'
@@ -125,7 +126,7 @@ function threatsOf(before: Values, after: Values): Threats {
 
 /** What the logs of the threatened topics hold. */
 interface Contents {
-  readonly ends: ReadonlyMap<string, LogEnds>
+  readonly ends: PartitionMap<LogEnds>
   /** Where each log would start. A partition is missing if that is not known. */
   readonly young: ReadonlyMap<string, number>
   readonly sizes: ReadonlyMap<string, TopicSize>
@@ -158,16 +159,19 @@ async function firstYoungOffsets(
   client: ClusterClient,
   partitions: readonly LedPartition[],
   threats: ReadonlyMap<string, Threats>,
-  ends: ReadonlyMap<string, LogEnds>,
+  ends: PartitionMap<LogEnds>,
 ): Promise<Map<string, number>> {
   const young = new Map<string, number>()
-  const reachable = partitions.filter((it) => ends.has(partitionName(it)))
+  const reachable = partitions.filter((it) => ends.get(it) !== undefined)
   const byAge = Map.groupBy(reachable, ({ topic }) => threats.get(topic)?.retentionMs ?? null)
   for (const [retentionMs, some] of byAge) {
     if (retentionMs === null) continue
     const sinceMs = Math.max(Math.floor(client.io.clock.wallMs()) - retentionMs, 0)
-    for (const [name, offset] of await listOffsets(client, some, sinceMs))
-      young.set(name, offset < 0 ? (ends.get(name)?.end ?? 0) : offset)
+    const offsets = await listOffsets(client, some, sinceMs)
+    for (const it of some) {
+      const offset = offsets.get(partitionName(it)) ?? -1
+      young.set(partitionName(it), offset < 0 ? (ends.get(it)?.end ?? 0) : offset)
+    }
   }
   return young
 }

@@ -1,5 +1,5 @@
 /** Computes consumer lag, and finds committed offsets that are out of range. */
-import { byTopic, comparePartitions, partitionName } from '../../base/index.ts'
+import { byTopic, comparePartitions, PartitionMap, partitionName } from '../../base/index.ts'
 import type { TopicPartition } from '../../base/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
 import type { ClusterClient } from '../cluster-client.ts'
@@ -61,8 +61,7 @@ export async function groupLag(
 /** What is known about the topics that groups read. */
 interface Logs {
   readonly partitionsByTopic: ReadonlyMap<string, readonly TopicPartition[]>
-  /** By {@link partitionName}. */
-  readonly ends: ReadonlyMap<string, LogEnds>
+  readonly ends: PartitionMap<LogEnds>
 }
 
 function lagsOf(
@@ -70,35 +69,27 @@ function lagsOf(
   committed: readonly Committed[],
   { partitionsByTopic, ends }: Logs,
 ): PartitionLag[] {
-  const owners = new Map<string, GroupMember>()
-  const partitions = new Map<string, TopicPartition>()
-  const offsets = new Map<string, Committed>()
-  for (const item of committed) {
-    const name = partitionName(item)
-    partitions.set(name, item)
-    offsets.set(name, item)
-  }
-  for (const member of members) {
-    for (const partition of member.partitions) {
-      partitions.set(partitionName(partition), partition)
-      owners.set(partitionName(partition), member)
+  const offsets = PartitionMap.of(committed)
+  const owners = new PartitionMap<GroupMember>()
+  for (const member of members) for (const it of member.partitions) owners.set(it, member)
+  const used = [...committed, ...members.flatMap(({ partitions }) => partitions)]
+  const lags: PartitionLag[] = []
+  for (const { topic, items } of byTopic(used)) {
+    const all = items.concat(partitionsByTopic.get(topic) ?? [])
+    for (const partition of new Set(all.map((it) => it.partition))) {
+      const place = { topic, partition }
+      const owner = owners.get(place)
+      const known = offsets.get(place)
+      lags.push({
+        topic,
+        partition,
+        ...compareWithLog(known?.offset ?? null, ends.get(place) ?? null, known?.lag),
+        clientId: owner?.clientId ?? null,
+        host: owner?.host ?? null,
+      })
     }
   }
-  for (const { topic } of byTopic([...partitions.values()])) {
-    for (const it of partitionsByTopic.get(topic) ?? []) partitions.set(partitionName(it), it)
-  }
-  const sorted = [...partitions].sort(([, a], [, b]) => comparePartitions(a, b))
-  return sorted.map(([name, { topic, partition }]) => {
-    const owner = owners.get(name)
-    const known = offsets.get(name)
-    return {
-      topic,
-      partition,
-      ...compareWithLog(known?.offset ?? null, ends.get(name) ?? null, known?.lag),
-      clientId: owner?.clientId ?? null,
-      host: owner?.host ?? null,
-    }
-  })
+  return lags.sort(comparePartitions)
 }
 
 /**
@@ -128,8 +119,9 @@ export function compareWithLog(
  * sum is only a lower bound unless {@link unknownLags} is 0.
  */
 export function totalLag(partitions: readonly PartitionLag[]): number | null {
-  const known = partitions.flatMap(({ lag }) => (lag === null ? [] : [Math.max(lag, 0)]))
-  return known.length === 0 ? null : known.reduce((sum, lag) => sum + lag, 0)
+  let total: number | null = null
+  for (const { lag } of partitions) if (lag !== null) total = (total ?? 0) + Math.max(lag, 0)
+  return total
 }
 
 /**
@@ -235,13 +227,17 @@ async function logsOf(
   const all = await partitionsInBulk(client, [...new Set(used.map(({ topic }) => topic))])
   const ends = await logEndsInBulk(client, all)
   const logs = { partitionsByTopic: Map.groupBy(all, ({ topic }) => topic), ends }
-  if (isHasty || ends.size === all.length) return logs
-  const usedNames = new Set(used.map(partitionName))
-  const open = all.filter((it) => usedNames.has(partitionName(it)) && !ends.has(partitionName(it)))
+  const missing = isHasty ? [] : all.filter((it) => ends.get(it) === undefined)
+  if (missing.length === 0) return logs
+  const wanted = PartitionMap.of(used)
   // The rest is asked for with retries, topic by topic, so that one failure hides no other topic.
-  const lists = await Promise.all(
-    byTopic(open).map(({ items }) => orMissing(logEnds(client, items), () => {})),
-  )
-  for (const [name, found] of lists.flatMap((list) => [...(list ?? [])])) ends.set(name, found)
+  const asked = byTopic(missing.filter((it) => wanted.get(it))).map(async ({ items }) => {
+    const answers = await orMissing(logEnds(client, items), () => {})
+    for (const it of items) {
+      const found = answers?.get(partitionName(it))
+      if (found !== undefined) ends.set(it, found)
+    }
+  })
+  await Promise.all(asked)
   return logs
 }

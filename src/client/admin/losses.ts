@@ -1,6 +1,6 @@
 /** Says what the deletion of topics or an unclean election would destroy, in one sentence for each. */
 import { counted, formatSize, partitionName } from '../../base/index.ts'
-import type { TopicPartition } from '../../base/index.ts'
+import type { PartitionMap, TopicPartition } from '../../base/index.ts'
 import type { ClusterClient, ClusterMetadata, TopicMetadata } from '../cluster-client.ts'
 import type { LogEnds } from '../offsets/offset-spec.ts'
 import { logEndsInBulk } from './bulk-offsets.ts'
@@ -25,14 +25,14 @@ export function ledPartitions(topics: readonly TopicMetadata[]): LedPartition[] 
  */
 export function recordsIn(
   partitions: readonly TopicPartition[],
-  ends: ReadonlyMap<string, LogEnds>,
+  ends: PartitionMap<LogEnds>,
   until?: ReadonlyMap<string, number>,
 ): number | null {
   let records = 0
-  for (const name of partitions.map((it) => partitionName(it))) {
-    const known = ends.get(name)
+  for (const it of partitions) {
+    const known = ends.get(it)
     if (known === undefined) return null
-    records += Math.max((until?.get(name) ?? known.end) - known.start, 0)
+    records += Math.max((until?.get(partitionName(it)) ?? known.end) - known.start, 0)
   }
   return records
 }

@@ -144,7 +144,12 @@ export async function openTransactions(
       })),
     })
     return topics.flatMap(({ name, partitions }) =>
-      partitions.map((it) => ({ ...it, topic: name, partition: it.partitionIndex })),
+      partitions.map(({ partitionIndex: partition, errorCode, activeProducers }) => ({
+        topic: name,
+        partition,
+        errorCode,
+        activeProducers,
+      })),
     )
   })
   return answers.flatMap(({ topic, partition, errorCode, activeProducers }) => {
