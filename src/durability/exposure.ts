@@ -1,7 +1,6 @@
 /** Calculates what a power cut would lose now, from the nodes' reports on their replicas. Pure. */
-import { comparePartitions } from '../base/index.ts'
-import type { NodeReplicas } from '../client/http/index.ts'
-import type { ReplicaDurability } from '../http/index.ts'
+import { comparePartitions, PartitionMap } from '../base/index.ts'
+import type { NodeReplicas, ReplicaEnds } from '../client/http/index.ts'
 import { recordsLost, recordsOnFewerDisks } from '../replication/index.ts'
 import type { Racks } from './facts/topic-facts.ts'
 
@@ -92,7 +91,7 @@ export function exposureOf(
 /** The topics in which an in-sync replica seems to lack a committed record on its disk. */
 export function exposedTopics(nodes: readonly NodeReplicas[]): Set<string> {
   const durableEndOf = durableEnds(nodes)
-  const isExposed = (it: ReplicaDurability): boolean =>
+  const isExposed = (it: ReplicaEnds): boolean =>
     it.leader?.isr.some((id) => durableEndOf(id, it) < it.highWatermark) ?? false
   return new Set(nodes.flatMap(({ replicas }) => replicas.filter(isExposed).map((it) => it.topic)))
 }
@@ -101,25 +100,12 @@ export function exposedTopics(nodes: readonly NodeReplicas[]): Set<string> {
  * Looks up a node's durable end in a leader's partition. It is -1 unless the node has reported one
  * in the leader's epoch, because offsets of different epochs cannot be compared.
  */
-function durableEnds(
-  nodes: readonly NodeReplicas[],
-): (nodeId: number, led: ReplicaDurability) => number {
-  const byNode = new Map(nodes.map(({ nodeId, replicas }) => [nodeId, indexOf(replicas)]))
-  return (nodeId, { topic, partition, leaderEpoch }) => {
-    const replica = byNode.get(nodeId)?.get(topic)?.[partition]
-    return replica?.leaderEpoch === leaderEpoch ? replica.durableEnd : -1
+function durableEnds(nodes: readonly NodeReplicas[]): (nodeId: number, led: ReplicaEnds) => number {
+  const byNode = new Map(nodes.map(({ nodeId, replicas }) => [nodeId, PartitionMap.of(replicas)]))
+  return (nodeId, led) => {
+    const replica = byNode.get(nodeId)?.get(led)
+    return replica?.leaderEpoch === led.leaderEpoch ? replica.durableEnd : -1
   }
-}
-
-/** By topic, then by partition. */
-function indexOf(replicas: readonly ReplicaDurability[]): Map<string, ReplicaDurability[]> {
-  const topics = new Map<string, ReplicaDurability[]>()
-  for (const replica of replicas) {
-    const partitions = topics.get(replica.topic) ?? []
-    partitions[replica.partition] = replica
-    topics.set(replica.topic, partitions)
-  }
-  return topics
 }
 
 export interface ClusterExposure {
@@ -138,6 +124,7 @@ export function sumOf(partitions: readonly PartitionExposure[]): ClusterExposure
     onNoDisk += partition.onNoDisk
     onFewerDisks += partition.onFewerDisks
     partition.lostWith.forEach(({ records, atWorst }, domain) => {
+      if (records + atWorst === 0 && lostWith.has(domain)) return
       const sum = lostWith.get(domain) ?? NO_LOSS
       lostWith.set(domain, { records: sum.records + records, atWorst: sum.atWorst + atWorst })
     })

@@ -19,11 +19,12 @@ export type { CommitsReport, EndsReport, NodeHistory, TrafficReport } from './hi
 export type { Remembered, Steps, TopicFilter, TrafficFigure } from './history-report.ts'
 export type { LogCopy, LogFacts, LogSize } from './local-logs.ts'
 export type { DurabilityReport, NodeEvent, NodeReport, ReplicaDurability } from './reports.ts'
-export type { ShareGroupReport, SharePartitionReport } from './reports.ts'
+export type { BriefReplica, ShareGroupReport, SharePartitionReport } from './reports.ts'
 export { asBroker } from './route.ts'
 export type { ConsoleJob, ServedNode, WebConsole } from './route.ts'
 export { WATCH_MS } from './stopwatch.ts'
 export type { Sightings } from './stopwatch.ts'
+export type { TopicLayout } from './topic-layouts.ts'
 
 /** The routes of a node, for a visitor who has been let in. */
 export async function loadRoutes(node: ServedNode): Promise<VisitorHandler> {

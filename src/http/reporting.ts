@@ -6,7 +6,14 @@ import type { LogDirStatus } from '../log/index.ts'
 import type { Partition } from '../replication/index.ts'
 import { seesTopic } from './access.ts'
 import type { Visitor } from './access.ts'
-import type { LogDirDurability, NodeEvent, NodeReport, ReplicaDurability } from './reports.ts'
+import type {
+  BriefReplica,
+  LeaderKnowledge,
+  LogDirDurability,
+  NodeEvent,
+  NodeReport,
+  ReplicaDurability,
+} from './reports.ts'
 import type { ServedNode } from './route.ts'
 
 export function nodeReport(node: ServedNode): NodeReport {
@@ -35,11 +42,13 @@ function logDirDurability(dir: LogDirStatus): LogDirDurability {
  * The text of a `DurabilityReport`, in pieces.
  *
  * @param topics null for all
+ * @param isBrief each replica is a {@link BriefReplica}
  */
 export function* durabilityJson(
   node: ServedNode,
   topics: readonly string[] | null,
   visitor: Visitor | null,
+  isBrief: boolean,
 ): Generator<string> {
   const { clusterId, nodeId } = node
   const wanted = topics && new Set(topics)
@@ -48,14 +57,14 @@ export function* durabilityJson(
   for (const partition of node.partitions()?.active() ?? []) {
     const { topic } = partition
     if (wanted?.has(topic) === false || !partition.isUsable || !seesTopic(visitor, topic)) continue
-    yield separator + JSON.stringify(durabilityOf(partition))
+    yield separator + JSON.stringify(isBrief ? briefOf(partition) : durabilityOf(partition))
     separator = ','
   }
   yield ']}'
 }
 
 function durabilityOf(partition: Partition): ReplicaDurability {
-  const { topic, index, log, leaderEpoch, highWatermark, leader, policy } = partition
+  const { topic, index, log, leaderEpoch, highWatermark, policy } = partition
   const { compaction } = log
   return {
     topic,
@@ -69,13 +78,30 @@ function durabilityOf(partition: Partition): ReplicaDurability {
     dirtyBytes: log.dirtyBytes,
     flushedAtMs: log.flushedAtMs,
     flushBeforeAck: policy.log.flushBeforeAck,
-    leader: leader && {
-      isr: leader.state.isr.committed,
-      minIsr: leader.state.minIsr,
-      hasOpenTransaction: log.firstUnstableOffset !== null,
-    },
+    leader: knowledgeOf(partition),
     ...(compaction === null ? {} : { compaction }),
   }
+}
+
+function briefOf(partition: Partition): BriefReplica {
+  const { topic, index, log, leaderEpoch, highWatermark, policy } = partition
+  return [
+    topic,
+    index,
+    leaderEpoch,
+    log.logStart,
+    highWatermark,
+    log.logEnd,
+    log.durableEnd,
+    policy.log.flushBeforeAck,
+    knowledgeOf(partition),
+  ]
+}
+
+function knowledgeOf({ leader, log }: Partition): LeaderKnowledge | null {
+  if (leader === null) return null
+  const { isr, minIsr } = leader.state
+  return { isr: isr.committed, minIsr, hasOpenTransaction: log.firstUnstableOffset !== null }
 }
 
 /** The text of a `ShareGroupReport`, in pieces. */
@@ -96,9 +122,10 @@ export function* shareGroupJson(
 }
 
 /** The text of a long list, in pieces, between `before` and `after`. */
-export function* listJson(items: readonly unknown[], before = '', after = ''): Generator<string> {
+export function* listJson(items: Iterable<unknown>, before = '', after = ''): Generator<string> {
   yield `${before}[`
-  for (const [index, item] of items.entries()) yield (index > 0 ? ',' : '') + JSON.stringify(item)
+  let count = 0
+  for (const item of items) yield (count++ > 0 ? ',' : '') + JSON.stringify(item)
   yield `]${after}`
 }
 

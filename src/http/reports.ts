@@ -65,6 +65,19 @@ export interface ReplicaDurability {
   readonly compaction?: ReplicaCompaction
 }
 
+/** What the exposure needs of a {@link ReplicaDurability}, in a fraction of its bytes. */
+export type BriefReplica = readonly [
+  topic: string,
+  partition: number,
+  leaderEpoch: number,
+  logStart: number,
+  highWatermark: number,
+  logEnd: number,
+  durableEnd: number,
+  flushBeforeAck: boolean,
+  leader: LeaderKnowledge | null,
+]
+
 export interface ReplicaCompaction {
   readonly cleanBytes: number
   /** Bytes that were never compacted, including the active segment. */

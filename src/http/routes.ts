@@ -21,6 +21,7 @@ import type { NodeEvent, NodeReport } from './reports.ts'
 import { asBroker, errorResponse, get, post } from './route.ts'
 import type { Call, ConsoleJob, Route, ServedNode } from './route.ts'
 import type { Sightings } from './stopwatch.ts'
+import { topicLayouts } from './topic-layouts.ts'
 
 const SOME_TOPICS = { topic: 'only this topic; may be repeated' }
 
@@ -63,10 +64,17 @@ export const ROUTES: readonly Route[] = [
   }),
   get('/api/durability', {
     who: ['reader'],
-    query: SOME_TOPICS,
+    query: {
+      ...SOME_TOPICS,
+      brief:
+        '`true` gives each replica as a list: `[topic, partition, leaderEpoch, logStart, highWatermark, logEnd, durableEnd, flushBeforeAck, leader]`',
+    },
     doc: "A `DurabilityReport`, with this node's replicas of the topics that the caller may describe.",
     answer: ({ node, query, visitor }) =>
-      streamJson(node, durabilityJson(node, query('topic'), visitor)),
+      streamJson(
+        node,
+        durabilityJson(node, query('topic'), visitor, query('brief')?.[0] === 'true'),
+      ),
   }),
   get('/api/share-group', {
     who: ['reader'],
@@ -166,6 +174,12 @@ export const ROUTES: readonly Route[] = [
     who: ['reader'],
     doc: 'A number that changes when a topic, a partition, a setting or an ACL does.',
     answer: ({ node, topicsVersion }): number => topicsVersion.of(asBroker(node).image()),
+  }),
+  get('/console/node/topics', {
+    who: ['reader'],
+    doc: 'Leaders and replicas of the topics that the caller may describe, and which topics have the same settings.',
+    answer: ({ node, visitor }) =>
+      streamJson(node, listJson(topicLayouts(asBroker(node).image(), visitor))),
   }),
   get('/console/node/sizes', {
     who: ['reader'],

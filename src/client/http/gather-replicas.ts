@@ -4,7 +4,8 @@ import type { Address } from '../address.ts'
 import { listBrokers } from '../admin/brokers.ts'
 import type { TopicState } from '../admin/topic-partitions.ts'
 import type { ClusterClient } from '../cluster-client.ts'
-import { findHttpNodes, readReplicasOfAll } from './node-http.ts'
+import { findHttpNodes } from './node-http.ts'
+import { readReplicasOfAll } from './read-replicas.ts'
 
 export interface ReplicaRow extends ReplicaDurability {
   readonly broker: number

@@ -3,7 +3,7 @@
  * client gets each port from the broker's `http.listener` with DescribeConfigs. The HTTP response
  * identifies the node that sent it.
  */
-import type { DurabilityReport, NodeEvent, NodeReport } from '../../http/index.ts'
+import type { NodeEvent, NodeReport } from '../../http/index.ts'
 import type { FetchJson } from '../../io/index.ts'
 import { formatAddress } from '../address.ts'
 import type { Broker } from '../admin/brokers.ts'
@@ -130,38 +130,6 @@ async function configuredPlace(
     if (mayPass(error) || isDenied) return (error as Error).message
     throw error
   }
-}
-
-/** One node's report on its replicas. */
-export type NodeReplicas = Pick<DurabilityReport, 'nodeId' | 'replicas'>
-
-/**
- * Reads `/api/durability` from all nodes.
- *
- * @param topics null for all topics
- * @param missing receives the reason for each node that could not be read
- */
-export async function readReplicasOfAll(
-  client: ClusterClient,
-  nodes: ReadonlyMap<number, HttpNode>,
-  topics: readonly string[] | null,
-  missing: Map<number, string>,
-): Promise<NodeReplicas[]> {
-  const query = (topics ?? []).map((topic) => `topic=${encodeURIComponent(topic)}`).join('&')
-  const path = `/api/durability${query && `?${query}`}`
-  const answers = await Promise.all(
-    Array.from(nodes, async ([nodeId, { address }]) => {
-      try {
-        const answer = await getJson(client.io.fetchJson, address, path, client.timeoutMs)
-        return [{ nodeId, replicas: (answer as DurabilityReport).replicas }]
-      } catch (error) {
-        if (!(error instanceof UnreachableError)) throw error
-        missing.set(nodeId, error.message)
-        return []
-      }
-    }),
-  )
-  return answers.flat()
 }
 
 export interface EventOfNode extends NodeEvent {

@@ -24,6 +24,7 @@ import type {
 import type { RegistryLogin } from '../../client/registry/index.ts'
 import type { FetchJson, Io } from '../../io/index.ts'
 import type { Findings, Session } from '../contract/index.ts'
+import { AllTopics } from './all-topics.ts'
 import { findingsOf } from './findings.ts'
 import { Shared } from './shared.ts'
 import { UserLink } from './user-link.ts'
@@ -66,14 +67,14 @@ export class Cluster {
   readonly allDisksLost: Shared<AllDisksLost>
   readonly #link: UserLink | null
   readonly #sharedClients: ClusterClient[] = []
-  #known: { readonly version: number; readonly topics: readonly TopicFacts[] } | null = null
 
   constructor(io: Cluster['io'], setup: WorkerSetup) {
     this.io = io
     this.setup = setup
     this.#link = setup.user && new UserLink(io, setup.user, TIMEOUT_MS)
     this.nodes = this.share(1_000, (client) => this.#findNodes(client))
-    this.topics = this.share(500, (client) => this.#readTopics(client))
+    const allTopics = new AllTopics((path) => this.askNode(setup.http, path))
+    this.topics = this.share(500, (client) => allTopics.read(client))
     this.quorum = this.share(2_000, tryQuorum)
     this.findings = this.share(2_000, (client) => this.#check(client))
     this.readings = this.share(400, (client) => this.#readAllReplicas(client))
@@ -147,21 +148,6 @@ export class Cluster {
       this.#link?.newClient() ??
       new ClusterClient(this.io, this.setup.kafka, TIMEOUT_MS, 'highwater-console')
     )
-  }
-
-  /** Reads all topics only if one has changed. The version comes first, so a change during the read is found next time. */
-  async #readTopics(client: ClusterClient): Promise<readonly TopicFacts[]> {
-    const version = await this.askNode<number>(
-      this.setup.http,
-      '/console/node/topics-version',
-    ).catch(
-      // A node that is not ready refuses this route, but its Kafka port may still answer.
-      () => NaN,
-    )
-    if (this.#known?.version === version) return this.#known.topics
-    const topics = await gatherTopics(client, null, { skipsDenied: true })
-    this.#known = { version, topics }
-    return topics
   }
 
   async #check(client: ClusterClient): Promise<Findings> {

@@ -3,7 +3,7 @@ import * as v from 'valibot'
 import { partitionName } from '../../base/index.ts'
 import { mayPass } from '../../client/index.ts'
 import { END, listOffsets } from '../../client/offsets/index.ts'
-import type { NodeReplicas } from '../../client/http/index.ts'
+import type { NodeReplicas, ReplicaEnds } from '../../client/http/index.ts'
 import {
   effectiveMinIsr,
   explainDurability,
@@ -11,7 +11,6 @@ import {
   isFlushedBeforeAck,
 } from '../../durability/index.ts'
 import type { PartitionFacts } from '../../durability/index.ts'
-import type { ReplicaDurability } from '../../http/index.ts'
 import type { PartitionReplicas, Replica, Views } from '../contract/index.ts'
 import { parseOrder } from '../contract/order.ts'
 import { hasSettings, topicFacts } from '../core/cluster.ts'
@@ -128,7 +127,7 @@ async function askHighWatermarks(
   }
 }
 
-function byReplica(nodes: readonly NodeReplicas[]): Map<string, ReplicaDurability> {
+function byReplica(nodes: readonly NodeReplicas[]): Map<string, ReplicaEnds> {
   return new Map(
     nodes.flatMap(({ nodeId, replicas }) =>
       replicas.map((it) => [`${nodeId} ${it.partition}`, it] as const),

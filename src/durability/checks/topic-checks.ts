@@ -164,11 +164,11 @@ function flushing(facts: ClusterFacts): Finding[] {
 
 /** Whether one power cut can lose acknowledged records: they are not flushed, and the replicas are not known to span two racks. */
 function isLostWithOneDomain(topic: TopicFacts, partition: PartitionFacts, racks: Racks): boolean {
-  const { replicas: ids } = partition
-  const { flushedBy } = guardOf(topic, partition, 'all', racks)
-  if (flushedBy === 'all') return false
-  const named = new Set(ids.map((id) => racks.get(id) ?? null).filter((rack) => rack !== null))
-  return named.size < 2
+  const named = partition.replicas
+    .map((id) => racks.get(id) ?? null)
+    .filter((rack) => rack !== null)
+  const spansRacks = named.some((rack) => rack !== named[0])
+  return !spansRacks && guardOf(topic, partition, 'all', racks).flushedBy !== 'all'
 }
 
 function eachTopic(
@@ -185,10 +185,13 @@ function eachPartition(
   topics: readonly TopicFacts[],
   look: (topic: TopicFacts, partition: PartitionFacts) => string | null,
 ): string[] {
-  return topics.flatMap((topic) =>
-    topic.partitions.flatMap((partition) => {
+  const evidence: string[] = []
+  for (const topic of topics) {
+    for (const partition of topic.partitions) {
       const found = look(topic, partition)
-      return found === null ? [] : [`${partitionName(topic.topic, partition.partition)}: ${found}`]
-    }),
-  )
+      if (found !== null)
+        evidence.push(`${partitionName(topic.topic, partition.partition)}: ${found}`)
+    }
+  }
+  return evidence
 }

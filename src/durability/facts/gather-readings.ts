@@ -1,5 +1,5 @@
 /** Reads the replicas of all nodes in the order that `exposureOf` needs. */
-import { readReplicasOfAll } from '../../client/http/index.ts'
+import { readEndsOfAll } from '../../client/http/index.ts'
 import type { HttpNodes, NodeReplicas } from '../../client/http/index.ts'
 import type { ClusterClient } from '../../client/index.ts'
 import { exposedTopics } from '../exposure.ts'
@@ -24,7 +24,7 @@ export async function gatherReadings(
 ): Promise<Readings> {
   const missing = new Map(nodes.missing)
   const read = (some: readonly string[] | null): Promise<NodeReplicas[]> =>
-    readReplicasOfAll(client, nodes.found, some, missing)
+    readEndsOfAll(client, nodes.found, some, missing)
   const first = await read(topics)
   // A single node reports each high watermark and durable end at the same moment.
   const exposed = first.length > 1 ? exposedTopics(first) : new Set<string>()

@@ -2,6 +2,7 @@
 import { describeTopics, topicSettings } from '../../client/admin/index.ts'
 import type { Setting, Settings, TopicState } from '../../client/admin/index.ts'
 import type { ClusterClient } from '../../client/index.ts'
+import type { TopicLayout } from '../../http/index.ts'
 import {
   asksForFlush,
   COORDINATOR_TOPICS,
@@ -56,6 +57,16 @@ export async function gatherTopics(
   )
 }
 
+/** Like {@link gatherTopics} for all topics, from a node's own list. Throws KafkaError. */
+export async function completeTopics(
+  client: ClusterClient,
+  all: readonly TopicLayout[],
+): Promise<TopicFacts[]> {
+  const sorted = all.toSorted((a, b) => (a.topic < b.topic ? -1 : 1))
+  const topics = await withSettings(client, sorted, true)
+  return withTransactionFlush(topics, topics)
+}
+
 /** The topics that decide about queues. None before the first queue, or if the caller may not see them. */
 export async function gatherQueueTopics(client: ClusterClient): Promise<TopicFacts[]> {
   const { topics } = await client.metadata(QUEUE_TOPICS)
@@ -95,26 +106,45 @@ async function readTopics(
   skipsDenied: boolean,
 ): Promise<TopicFacts[]> {
   const topics = await describeTopics(client, names)
-  const node = await client.any()
-  const settings: Settings[] = []
-  for (let first = 0; first < topics.length; first += TOPICS_PER_REQUEST) {
-    const some = topics.slice(first, first + TOPICS_PER_REQUEST).map(({ name }) => name)
-    settings.push(...(await topicSettings(node, some, KEYS, skipsDenied)))
-  }
-  return topics.map((topic, index) => factsOf(topic, settings[index] ?? new Map()))
+  return withSettings(client, topics.map(layoutOf), skipsDenied)
 }
 
-function factsOf({ name, isInternal, partitions }: TopicState, settings: Settings): TopicFacts {
+function layoutOf({ name, isInternal, partitions }: TopicState): TopicLayout {
   return {
-    ...(settings.size === 0 && { areSettingsHidden: true }),
     topic: name,
     isInternal,
+    settingsOf: name,
     partitions: partitions.map(({ partition, leader, replicas, isr }) => ({
       partition,
       leader,
       replicas,
       inSync: isr,
     })),
+  }
+}
+
+async function withSettings(
+  client: ClusterClient,
+  topics: readonly TopicLayout[],
+  skipsDenied: boolean,
+): Promise<TopicFacts[]> {
+  const node = await client.any()
+  const names = [...new Set(topics.map(({ settingsOf }) => settingsOf))]
+  const settings: Settings[] = []
+  for (let first = 0; first < names.length; first += TOPICS_PER_REQUEST) {
+    const some = names.slice(first, first + TOPICS_PER_REQUEST)
+    settings.push(...(await topicSettings(node, some, KEYS, skipsDenied)))
+  }
+  const byName = new Map(names.map((name, index) => [name, settings[index]]))
+  return topics.map((it) => factsOf(it, byName.get(it.settingsOf) ?? new Map()))
+}
+
+function factsOf({ topic, isInternal, partitions }: TopicLayout, settings: Settings): TopicFacts {
+  return {
+    ...(settings.size === 0 && { areSettingsHidden: true }),
+    topic,
+    isInternal,
+    partitions,
     minInsyncReplicas: settings.get(MIN_ISR) ?? unsaid(MIN_ISR, '1'),
     uncleanElection: settings.get(UNCLEAN) ?? unsaid(UNCLEAN, 'false'),
     flushBeforeAck: settings.get(FLUSH_BEFORE_ACK) ?? null,

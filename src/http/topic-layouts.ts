@@ -1,0 +1,45 @@
+/** All topics in one answer. Over Kafka's protocol, a thousand topics cost the console sixty requests. */
+import { COORDINATOR_TOPICS } from '../metadata/index.ts'
+import type { MetadataImage } from '../metadata/index.ts'
+import { seesTopic } from './access.ts'
+import type { Visitor } from './access.ts'
+
+export interface TopicLayout {
+  readonly topic: string
+  readonly isInternal: boolean
+  /** A topic, perhaps this one, for which DescribeConfigs gives the caller the same answer. */
+  readonly settingsOf: string
+  readonly partitions: ReadonlyArray<{
+    readonly partition: number
+    readonly leader: number
+    readonly replicas: readonly number[]
+    readonly inSync: readonly number[]
+  }>
+}
+
+/** The topics that the visitor may describe, in no order. */
+export function* topicLayouts(
+  image: MetadataImage,
+  visitor: Visitor | null,
+): Generator<TopicLayout> {
+  // In an image, topics with equal settings mostly share one object.
+  const examples = new Map<object | 'hidden', string>()
+  for (const { name: topic, partitions } of image.topics) {
+    if (!seesTopic(visitor, topic)) continue
+    const isHidden = visitor?.access?.has('DESCRIBE_CONFIGS', 'TOPIC', topic) === false
+    const settings = isHidden ? 'hidden' : image.configs.ofTopic(topic)
+    const settingsOf = examples.get(settings) ?? topic
+    examples.set(settings, settingsOf)
+    yield {
+      topic,
+      isInternal: COORDINATOR_TOPICS.includes(topic),
+      settingsOf,
+      partitions: partitions.map(({ index, leader, replicas, isr }) => ({
+        partition: index,
+        leader,
+        replicas,
+        inSync: isr,
+      })),
+    }
+  }
+}
