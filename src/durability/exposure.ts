@@ -47,41 +47,52 @@ export function exposureOf(
   const durableEndOf = durableEnds(disks)
   const domains = [...new Set(Array.from(racks.values(), (rack) => rack ?? NO_RACK)), EVERYTHING]
   // Most partitions of a large cluster are at rest, and share this.
-  const noLosses = new Map(domains.map((domain) => [domain, NO_LOSS]))
+  const atRest = {
+    onNoDisk: 0,
+    onFewerDisks: 0,
+    lostWith: new Map(domains.map((it) => [it, NO_LOSS])),
+  }
+  const risksOf = (led: ReplicaEnds, isr: readonly number[], count: number): typeof atRest => {
+    const { logStart, highWatermark } = led
+    const ends = isr.map((id) => ({
+      nodeId: id,
+      // An in-sync replica has every committed record, even if its own report is older.
+      ackedEnd: highWatermark,
+      durableEnd: durableEndOf(id, led),
+    }))
+    const onFewer = (than: number): number =>
+      recordsOnFewerDisks(ends, than, logStart, highWatermark)
+    const lossIn = (domain: string): Loss => {
+      const isDark = (id: number): boolean =>
+        domain === EVERYTHING || (racks.get(id) ?? NO_RACK) === domain
+      const atWorst = isr.every(isDark) ? onFewer(ends.length) : 0
+      return { records: recordsLost(ends, isDark, logStart, highWatermark), atWorst }
+    }
+    const lostWith = new Map(domains.map((it) => [it, lossIn(it)]))
+    return { onNoDisk: onFewer(1), onFewerDisks: onFewer(count), lostWith }
+  }
   const found: PartitionExposure[] = []
   for (const { nodeId, replicas } of leaders) {
-    for (const replica of replicas) {
-      const { leader, topic, partition, highWatermark, logStart } = replica
+    for (const led of replicas) {
+      const { leader, topic, partition, highWatermark, logStart } = led
       if (leader === null) continue
-      const ends = leader.isr.map((id) => ({
-        nodeId: id,
-        // An in-sync replica has every committed record, even if its own report is older.
-        ackedEnd: highWatermark,
-        durableEnd: durableEndOf(id, replica),
-      }))
-      const isFlushed = ends.length > 0 && ends.every((it) => it.durableEnd >= highWatermark)
-      const onFewer = (count: number): number =>
-        isFlushed && count <= ends.length
-          ? 0
-          : recordsOnFewerDisks(ends, count, logStart, highWatermark)
-      const lossIn = (domain: string): Loss => {
-        const isDark = (id: number): boolean =>
-          domain === EVERYTHING || (racks.get(id) ?? NO_RACK) === domain
-        const atWorst = leader.isr.every(isDark) ? onFewer(ends.length) : 0
-        return { records: recordsLost(ends, isDark, logStart, highWatermark), atWorst }
-      }
+      const { isr } = leader
       const count = diskCount ?? leader.minIsr
+      const isAtRest =
+        Math.max(count, 1) <= isr.length &&
+        isr.every((id) => durableEndOf(id, led) >= highWatermark)
+      const { onNoDisk, onFewerDisks, lostWith } = isAtRest ? atRest : risksOf(led, isr, count)
       found.push({
         topic,
         partition,
         leader: nodeId,
         logStart,
         highWatermark,
-        isr: leader.isr,
-        onNoDisk: onFewer(1),
-        onFewerDisks: onFewer(count),
+        isr,
+        onNoDisk,
+        onFewerDisks,
         disks: count,
-        lostWith: isFlushed ? noLosses : new Map(domains.map((it) => [it, lossIn(it)])),
+        lostWith,
       })
     }
   }

@@ -44,23 +44,24 @@ function logDirDurability(dir: LogDirStatus): LogDirDurability {
  * @param topics null for all
  * @param isBrief each replica is a {@link BriefReplica}
  */
-export function* durabilityJson(
+export function durabilityJson(
   node: ServedNode,
   topics: readonly string[] | null,
   visitor: Visitor | null,
   isBrief: boolean,
-): Generator<string> {
+): Iterable<string> {
   const { clusterId, nodeId } = node
   const wanted = topics && new Set(topics)
-  yield `${JSON.stringify({ clusterId, nodeId }).slice(0, -1)},"replicas":[`
-  let separator = ''
-  for (const partition of node.partitions()?.active() ?? []) {
-    const { topic } = partition
-    if (wanted?.has(topic) === false || !partition.isUsable || !seesTopic(visitor, topic)) continue
-    yield separator + JSON.stringify(isBrief ? briefOf(partition) : durabilityOf(partition))
-    separator = ','
+  function* replicas(): Generator<BriefReplica | ReplicaDurability> {
+    for (const partition of node.partitions()?.active() ?? []) {
+      const { topic } = partition
+      if (wanted?.has(topic) === false || !partition.isUsable || !seesTopic(visitor, topic))
+        continue
+      yield isBrief ? briefOf(partition) : durabilityOf(partition)
+    }
   }
-  yield ']}'
+  const head = `${JSON.stringify({ clusterId, nodeId }).slice(0, -1)},"replicas":`
+  return listJson(replicas(), head, '}')
 }
 
 function durabilityOf(partition: Partition): ReplicaDurability {
@@ -121,11 +122,21 @@ export function* shareGroupJson(
   yield ']}'
 }
 
+/** Each piece costs a call of `JSON.stringify` and a look at the clock. */
+const ITEMS_PER_PIECE = 20
+
 /** The text of a long list, in pieces, between `before` and `after`. */
 export function* listJson(items: Iterable<unknown>, before = '', after = ''): Generator<string> {
   yield `${before}[`
-  let count = 0
-  for (const item of items) yield (count++ > 0 ? ',' : '') + JSON.stringify(item)
+  const some: unknown[] = []
+  let separator = ''
+  const piece = (): string => separator + JSON.stringify(some.splice(0)).slice(1, -1)
+  for (const item of items) {
+    if (some.push(item) < ITEMS_PER_PIECE) continue
+    yield piece()
+    separator = ','
+  }
+  if (some.length > 0) yield piece()
   yield `]${after}`
 }
 

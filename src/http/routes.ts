@@ -21,7 +21,7 @@ import type { NodeEvent, NodeReport } from './reports.ts'
 import { asBroker, errorResponse, get, post } from './route.ts'
 import type { Call, ConsoleJob, Route, ServedNode } from './route.ts'
 import type { Sightings } from './stopwatch.ts'
-import { topicLayouts } from './topic-layouts.ts'
+import { topicLayoutsJson } from './topic-layouts.ts'
 
 const SOME_TOPICS = { topic: 'only this topic; may be repeated' }
 
@@ -179,7 +179,7 @@ export const ROUTES: readonly Route[] = [
     who: ['reader'],
     doc: 'Leaders and replicas of the topics that the caller may describe, and which topics have the same settings.',
     answer: ({ node, visitor }) =>
-      streamJson(node, listJson(topicLayouts(asBroker(node).image(), visitor))),
+      streamJson(node, topicLayoutsJson(asBroker(node).image(), visitor)),
   }),
   get('/console/node/sizes', {
     who: ['reader'],

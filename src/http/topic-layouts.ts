@@ -3,6 +3,7 @@ import { COORDINATOR_TOPICS } from '../metadata/index.ts'
 import type { MetadataImage } from '../metadata/index.ts'
 import { seesTopic } from './access.ts'
 import type { Visitor } from './access.ts'
+import { listJson } from './reporting.ts'
 
 export interface TopicLayout {
   readonly topic: string
@@ -17,29 +18,34 @@ export interface TopicLayout {
   }>
 }
 
-/** The topics that the visitor may describe, in no order. */
-export function* topicLayouts(
+/** The text of a {@link TopicLayout} for each topic that the visitor may describe, in no order, in pieces. */
+export function* topicLayoutsJson(
   image: MetadataImage,
   visitor: Visitor | null,
-): Generator<TopicLayout> {
+): Generator<string> {
   // In an image, topics with equal settings mostly share one object.
   const examples = new Map<object | 'hidden', string>()
+  let separator = ''
+  yield '['
   for (const { name: topic, partitions } of image.topics) {
     if (!seesTopic(visitor, topic)) continue
     const isHidden = visitor?.access?.has('DESCRIBE_CONFIGS', 'TOPIC', topic) === false
     const settings = isHidden ? 'hidden' : image.configs.ofTopic(topic)
     const settingsOf = examples.get(settings) ?? topic
     examples.set(settings, settingsOf)
-    yield {
+    const head = JSON.stringify({
       topic,
       isInternal: COORDINATOR_TOPICS.includes(topic),
       settingsOf,
-      partitions: partitions.map(({ index, leader, replicas, isr }) => ({
-        partition: index,
-        leader,
-        replicas,
-        inSync: isr,
-      })),
-    }
+    })
+    const rows: TopicLayout['partitions'] = partitions.map(({ index, leader, replicas, isr }) => ({
+      partition: index,
+      leader,
+      replicas,
+      inSync: isr,
+    }))
+    yield* listJson(rows, `${separator}${head.slice(0, -1)},"partitions":`, '}')
+    separator = ','
   }
+  yield ']'
 }

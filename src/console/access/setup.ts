@@ -2,15 +2,12 @@
 import { findScramListener, readPolicy } from '../../client/security/index.ts'
 import type { ClusterClient } from '../../client/index.ts'
 import type { Cluster } from '../core/cluster.ts'
-import type { Shared } from '../core/shared.ts'
 
 export const NO_AUTHORIZER =
   "This cluster has no authorizer, so every client may do everything. To use ACLs, set authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer and super.users on every node, or begin with 'highwater secure --init DIRECTORY'"
 
 /** These settings hardly change, and the node logs each request for them that it refuses. */
 const FRESH_MS = 30_000
-
-const setups = new WeakMap<Cluster, Shared<Setup>>()
 
 type Setup = Awaited<ReturnType<typeof readSetup>>
 
@@ -20,7 +17,5 @@ async function readSetup(client: ClusterClient) {
 }
 
 export function setupOf(cluster: Cluster): Promise<Setup> {
-  const shared = setups.get(cluster) ?? cluster.share(FRESH_MS, readSetup)
-  setups.set(cluster, shared)
-  return shared.get()
+  return cluster.share(FRESH_MS, readSetup).get()
 }

@@ -66,7 +66,7 @@ export class Cluster {
   readonly readings: Shared<AllReadings>
   readonly allDisksLost: Shared<AllDisksLost>
   readonly #link: UserLink | null
-  readonly #sharedClients: ClusterClient[] = []
+  readonly #shared = new Map<unknown, { client: ClusterClient; answer: Shared<unknown> }>()
 
   constructor(io: Cluster['io'], setup: WorkerSetup) {
     this.io = io
@@ -89,7 +89,8 @@ export class Cluster {
   }
 
   async close(): Promise<void> {
-    await Promise.all([...this.#sharedClients.map((client) => client.close()), this.#link?.close()])
+    const closed = Array.from(this.#shared.values(), ({ client }) => client.close())
+    await Promise.all([...closed, this.#link?.close()])
   }
 
   /** Runs `work` with connections of its own. */
@@ -102,11 +103,18 @@ export class Cluster {
     }
   }
 
-  /** An answer for all pages of this user, with connections of its own. */
-  share<T>(freshMs: number, load: (client: ClusterClient) => Promise<T>): Shared<T> {
-    const client = this.#newClient()
-    this.#sharedClients.push(client)
-    return new Shared(this.io.clock, freshMs, () => load(client))
+  /** An answer for all pages of this user, with connections of its own. The same `load` gives the same answer. */
+  share<T>(
+    freshMs: number,
+    load: (client: ClusterClient, cluster: Cluster) => Promise<T>,
+  ): Shared<T> {
+    let entry = this.#shared.get(load)
+    if (entry === undefined) {
+      const client = this.#newClient()
+      entry = { client, answer: new Shared(this.io.clock, freshMs, () => load(client, this)) }
+      this.#shared.set(load, entry)
+    }
+    return entry.answer as Shared<T>
   }
 
   /** @param topics null: all */

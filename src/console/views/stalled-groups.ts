@@ -8,7 +8,6 @@ import type { ClusterClient } from '../../client/index.ts'
 import type { Listed, Views } from '../contract/index.ts'
 import type { Cluster } from '../core/cluster.ts'
 import type { Endpoint } from '../core/endpoint.ts'
-import type { Shared } from '../core/shared.ts'
 import { lookAtGroup } from './group-watches.ts'
 
 /** The overview is often left open, so its cost must not grow with the number of groups. */
@@ -19,24 +18,16 @@ const FRESH_MS = 2_000
 
 type Stalled = Views['stalledGroups']['value']
 
-/** A page subscribes anew whenever it is sorted or searched. That must not repeat the work. */
-const answers = new WeakMap<Cluster, Shared<Stalled>>()
 /** What was watched last. The view stays with a group whose members crash. */
 const watchedIn = new WeakMap<Cluster, ReadonlySet<string>>()
 
 export const stalledGroups: Endpoint<Views['stalledGroups']> = {
   query: v.object({}),
-  run({ cluster }) {
-    const shared =
-      answers.get(cluster) ?? cluster.share(FRESH_MS, (client) => findStalled(cluster, client))
-    answers.set(cluster, shared)
-    return shared.recent()
-  },
+  // A page subscribes anew whenever it is sorted or searched. That must not repeat the work.
+  run: ({ cluster }) => cluster.share(FRESH_MS, findStalled).recent(),
 }
 
-async function findStalled(cluster: Cluster, client: ClusterClient): Promise<Stalled> {
-  // In a thread that has just started, the cluster's health goes first.
-  await cluster.findings.recent().catch(() => {})
+async function findStalled(client: ClusterClient, cluster: Cluster): Promise<Stalled> {
   const unknown: string[] = []
   const onMissing = ({ message }: Error): void => void unknown.push(message)
   const all = await listGroups(client, onMissing)
