@@ -4,12 +4,15 @@ import {
   alterConfigs,
   askCoordinator,
   committedOffsets,
+  createTopic,
   describeConfigs,
 } from '../../src/client/admin/index.ts'
 import { ClusterClient } from '../../src/client/index.ts'
+import { AllTopics } from '../../src/console/core/all-topics.ts'
 import { Cluster } from '../../src/console/core/cluster.ts'
 import { bind } from '../../src/console/core/endpoint.ts'
 import { changes, questions, views } from '../../src/console/worker/routes.ts'
+import { gatherTopics } from '../../src/durability/index.ts'
 import { nodeFetchJson, nodeIo } from '../../src/io/index.ts'
 import { OffsetCommitRequest, OffsetCommitResponse } from '../../src/protocol/index.ts'
 import { startInProcess } from '../harness/in-process-node.ts'
@@ -184,6 +187,43 @@ test('a record sent with acks=0 is not called produced', async () => {
   expect(
     await change('produce', { ...RECORD, acks: '0', topic: 'orders', partition: 2 }),
   ).toMatchObject({ done: 'Sent a record to orders-2. With acks=0, no broker confirms it' })
+})
+
+const askOwnNode = (path: string) => cluster.askNode(cluster.setup.http, path)
+const overKafka = () => gatherTopics(client, null, { skipsDenied: true })
+
+test("the node's own list of topics shows what Kafka's requests show this user", async () => {
+  for (const name of ['same-a', 'same-b', 'same-c', 'unread', 'unseen'])
+    await createTopic(client, { name, partitions: 21 })
+  await allowOnly('DESCRIBE TOPIC', 'unread')
+  await allowOnly('CREATE TOPIC', 'unseen')
+  await soon(async () => expect(JSON.stringify(await overKafka())).not.toContain('unseen'))
+  const wanted = await overKafka()
+  const describesPartitions = vi.spyOn(client, 'send')
+  expect(await new AllTopics(askOwnNode).read(client)).toEqual(wanted)
+  expect(describesPartitions).not.toHaveBeenCalled()
+  describesPartitions.mockRestore()
+  expect(await new AllTopics(() => Promise.reject(new Error('not ready'))).read(client)).toEqual(
+    wanted,
+  )
+})
+
+test('a setting that changes during the read is not shown for other topics', async () => {
+  const askAndChange = async (path: string) => {
+    const answer = await askOwnNode(path)
+    if (!Array.isArray(answer)) return answer
+    const name = answer.find(({ topic }) => topic === 'same-a').settingsOf
+    await alterConfigs(client, { kind: 'topic', name }, [{ name: 'flush.ms', value: '777' }], false)
+    await soon(async () => expect(JSON.stringify(await overKafka())).toContain('"777"'))
+    return answer
+  }
+  const topics = await new AllTopics(askAndChange).read(client)
+  expect(topics.filter(({ flushMs }) => flushMs.value === '777')).toHaveLength(1)
+})
+
+test('pages share one search for stalled groups', async () => {
+  const [one, other] = await Promise.all([view('stalledGroups'), view('stalledGroups')])
+  expect(one).toBe(other)
 })
 
 test('a node that does not answer spoils no page, and no flush is claimed without one', async () => {

@@ -158,6 +158,7 @@ test('the routes of a node leave out the topics that the user may not describe',
     '/api/durability',
     '/console/node/sizes?topic=hidden&topic=topic',
     '/console/node/sizes/all',
+    '/console/node/topics',
   ]) {
     expect(await call({ ...admin, port: http2 }, path)).toContain('hidden')
     expect(await call({ ...reader, port: http2 }, path)).toMatch(/^200(?!.*hidden).*"topic"/)
