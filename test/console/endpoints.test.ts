@@ -26,6 +26,7 @@ const node = await startInProcess({
   'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
   'allow.everyone.if.no.acl.found': 'true',
   'offsets.topic.num.partitions': '1',
+  'transaction.state.log.num.partitions': '1',
 })
 const io = { ...nodeIo(), fetchJson: nodeFetchJson }
 const kafka = [{ host: '127.0.0.1', port: node.port('PLAINTEXT') }]
@@ -195,6 +196,8 @@ const overKafka = () => gatherTopics(client, null, { skipsDenied: true })
 test("the node's own list of topics shows what Kafka's requests show this user", async () => {
   for (const name of ['same-a', 'same-b', 'same-c', 'unread', 'unseen'])
     await createTopic(client, { name, partitions: 21 })
+  await client.transactionCoordinator('creates its topic')
+  await change('configure', { topics: ['same-c'], key: 'flush.before.ack', value: 'true' })
   await allowOnly('DESCRIBE TOPIC', 'unread')
   await allowOnly('CREATE TOPIC', 'unseen')
   await soon(async () => expect(JSON.stringify(await overKafka())).not.toContain('unseen'))

@@ -63,7 +63,7 @@ async function askAll<Replica>(
   query: readonly string[],
   missing: Map<number, string>,
 ): Promise<NodeReplicas<Replica>[]> {
-  const path = `/api/durability?${query.join('&')}`
+  const path = `/api/durability${query.length > 0 ? '?' : ''}${query.join('&')}`
   const answers = await Promise.all(
     Array.from(nodes, async ([nodeId, { address }]) => {
       try {

@@ -1,7 +1,6 @@
 /** Hands schemas to the page, which decodes by them. The registry's login stays here. */
 import * as v from 'valibot'
 import { registryAccess, SchemaRegistry } from '../../client/registry/index.ts'
-import { nodeFetchJson } from '../../io/index.ts'
 import type { MessageCalls } from '../contract/index.ts'
 import { TIMEOUT_MS } from '../core/cluster.ts'
 import { BadRequest, natural } from '../core/endpoint.ts'
@@ -17,8 +16,7 @@ export const schema: Endpoint<MessageCalls['schema']> = {
     // A new client each time: the page keeps what it gets, and a reload asks the registry again.
     const registry = new SchemaRegistry({
       access: registryAccess(registryUrl, registryLogin),
-      // A registry may be behind a proxy, so it gets the same client as on the command line.
-      fetchJson: nodeFetchJson,
+      fetchJson: cluster.io.fetchFromRegistry ?? cluster.io.fetchJson,
       timeoutMs: TIMEOUT_MS,
       loginAdvice:
         'set console.schema.registry.basic.auth.user.info or console.schema.registry.bearer.auth.token',

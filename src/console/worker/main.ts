@@ -1,6 +1,6 @@
 /** The entry of the console's worker thread. Every request comes through a route of `http/routes.ts`, which has checked its access. */
 import type { ConsoleJob } from '../../http/index.ts'
-import { nodeFetchJsonPlainly, nodeIo } from '../../io/index.ts'
+import { nodeFetchJson, nodeFetchJsonPlainly, nodeIo } from '../../io/index.ts'
 import { answerParent } from '../../io/node/host/index.ts'
 import type { ThreadRequest, ThreadResponse } from '../../io/node/host/index.ts'
 import { filesQuery, readLogFiles } from '../views/segment-files.ts'
@@ -17,7 +17,12 @@ const STREAM_HEADERS = {
   'Transfer-Encoding': 'chunked',
 }
 
-const clusters = new Clusters({ ...nodeIo(), fetchJson: nodeFetchJsonPlainly })
+const clusters = new Clusters({
+  ...nodeIo(),
+  fetchJson: nodeFetchJsonPlainly,
+  // A registry may be behind a proxy, so it gets the same client as on the command line.
+  fetchFromRegistry: nodeFetchJson,
+})
 
 async function answer({ extra, body, signal }: ThreadRequest): Promise<ThreadResponse> {
   const { job, setup } = extra as { job: ConsoleJob; setup: WorkerSetup }

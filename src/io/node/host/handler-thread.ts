@@ -151,7 +151,10 @@ function bodyFrom(port: MessagePort): ReadableStream<Uint8Array> {
 /** The worker's side: answers the requests that {@link HandlerThread} passes on. */
 export function answerParent(handler: Handler): void {
   parentPort?.on('message', (call: Call) => {
-    answer(handler, call).catch(() => call.port.close())
+    answer(handler, call).catch((error: Error) => {
+      process.emitWarning(error)
+      call.port.close()
+    })
   })
 }
 
