@@ -111,19 +111,25 @@ function cpuMsOf({ pid }: Child): number {
   return 10 * (Number(fields[13]) + Number(fields[14]))
 }
 
+/** The time that the host of a virtual machine has kept from all its cores: `steal` in proc_stat(5). */
+function stolenMs(): number {
+  return 10 * Number(readFileSync('/proc/stat', 'utf8').split(/ +/)[8])
+}
+
 let reports = 0
 
 async function measure(node: Child, name: string, action: () => Promise<unknown>): Promise<void> {
   const startedMs = performance.now()
   const usedMs = cpuMsOf(node)
+  const stolenBeforeMs = stolenMs()
   await action()
-  const cpuMs = cpuMsOf(node) - usedMs
+  const cpu = `the node's CPU: ${cpuMsOf(node) - usedMs}, stolen: ${stolenMs() - stolenBeforeMs}`
   const tookMs = Math.round(performance.now() - startedMs)
   await sleep(STAY_MS)
   const line = new RegExp(`^report ${++reports}: (.*)\n`, 'm')
   process.kill(node.pid, 'SIGUSR2')
   await node.waitForOutput(line, 60_000)
-  console.log(`${name}: ${tookMs} ms (the node's CPU: ${cpuMs}), ${line.exec(node.stdout)?.[1]}`)
+  console.log(`${name}: ${tookMs} ms (${cpu}), ${line.exec(node.stdout)?.[1]}`)
 }
 
 const { values } = parseArgs({ options: { nodes: { type: 'string', default: '1' } } })
