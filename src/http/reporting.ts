@@ -60,8 +60,7 @@ export function durabilityJson(
       yield isBrief ? briefOf(partition) : durabilityOf(partition)
     }
   }
-  const head = `${JSON.stringify({ clusterId, nodeId }).slice(0, -1)},"replicas":`
-  return listJson(replicas(), head, '}')
+  return objectJson({ clusterId, nodeId }, 'replicas', replicas())
 }
 
 function durabilityOf(partition: Partition): ReplicaDurability {
@@ -112,22 +111,29 @@ export function* shareGroupJson(
   visitor: Visitor | null,
 ): Generator<string> {
   const { clusterId, nodeId } = node
-  yield `${JSON.stringify({ clusterId, nodeId }).slice(0, -1)},"partitions":[`
-  let separator = ''
-  for (const partition of node.sharePartitions(groupId)) {
-    if (!seesTopic(visitor, partition.topic)) continue
-    yield separator + JSON.stringify(partition)
-    separator = ','
+  function* partitions(): Generator {
+    for (const it of node.sharePartitions(groupId)) if (seesTopic(visitor, it.topic)) yield it
   }
-  yield ']}'
+  yield* objectJson({ clusterId, nodeId }, 'partitions', partitions())
 }
 
 /** Each piece costs a call of `JSON.stringify` and a look at the clock. */
 const ITEMS_PER_PIECE = 20
 
-/** The text of a long list, in pieces, between `before` and `after`. */
-export function* listJson(items: Iterable<unknown>, before = '', after = ''): Generator<string> {
-  yield `${before}[`
+/** The text of an object, in pieces: at least one of `fields`, and then a long list under `name`. */
+export function* objectJson(
+  fields: object,
+  name: string,
+  items: Iterable<unknown>,
+): Generator<string> {
+  yield `${JSON.stringify(fields).slice(0, -1)},"${name}":`
+  yield* listJson(items)
+  yield '}'
+}
+
+/** The text of a long list, in pieces. */
+export function* listJson(items: Iterable<unknown>): Generator<string> {
+  yield '['
   const some: unknown[] = []
   let separator = ''
   const piece = (): string => separator + JSON.stringify(some.splice(0)).slice(1, -1)
@@ -137,7 +143,7 @@ export function* listJson(items: Iterable<unknown>, before = '', after = ''): Ge
     separator = ','
   }
   if (some.length > 0) yield piece()
-  yield `]${after}`
+  yield ']'
 }
 
 /** These events name no topic and no group. */

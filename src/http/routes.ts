@@ -14,6 +14,7 @@ import {
   inTurns,
   listJson,
   nodeReport,
+  objectJson,
   seesEvent,
   shareGroupJson,
 } from './reporting.ts'
@@ -233,8 +234,7 @@ export const ROUTES: readonly Route[] = [
     async answer({ node, query, visitor }) {
       const topics = [...new Set(query('topic'))].filter((it) => seesTopic(visitor, it))
       const { partitions, ...rest } = await (await asBroker(node).history()).ends(topics)
-      const head = `${JSON.stringify(rest).slice(0, -1)},"partitions":`
-      return streamJson(node, listJson(partitions, head, '}'))
+      return streamJson(node, objectJson(rest, 'partitions', partitions))
     },
   }),
   get('/console/node/log/:topic/:partition{[0-9]+}', {

@@ -3,7 +3,7 @@ import { COORDINATOR_TOPICS } from '../metadata/index.ts'
 import type { MetadataImage } from '../metadata/index.ts'
 import { seesTopic } from './access.ts'
 import type { Visitor } from './access.ts'
-import { listJson } from './reporting.ts'
+import { objectJson } from './reporting.ts'
 
 export interface TopicLayout {
   readonly topic: string
@@ -33,18 +33,15 @@ export function* topicLayoutsJson(
     const settings = isHidden ? 'hidden' : image.configs.ofTopic(topic)
     const settingsOf = examples.get(settings) ?? topic
     examples.set(settings, settingsOf)
-    const head = JSON.stringify({
-      topic,
-      isInternal: COORDINATOR_TOPICS.includes(topic),
-      settingsOf,
-    })
+    const isInternal = COORDINATOR_TOPICS.includes(topic)
     const rows: TopicLayout['partitions'] = partitions.map(({ index, leader, replicas, isr }) => ({
       partition: index,
       leader,
       replicas,
       inSync: isr,
     }))
-    yield* listJson(rows, `${separator}${head.slice(0, -1)},"partitions":`, '}')
+    yield separator
+    yield* objectJson({ topic, isInternal, settingsOf }, 'partitions', rows)
     separator = ','
   }
   yield ']'
