@@ -4,13 +4,7 @@ import { racksOf } from '../facts/cluster-facts.ts'
 import type { ClusterFacts } from '../facts/cluster-facts.ts'
 import { findingOf } from './finding.ts'
 import type { Finding } from './finding.ts'
-import {
-  commonRack,
-  effectiveMinIsr,
-  guardOf,
-  isFlushedBeforeAck,
-  settingText,
-} from '../facts/topic-facts.ts'
+import { commonRack, effectiveMinIsr, guardOf, settingText } from '../facts/topic-facts.ts'
 import type { PartitionFacts, Racks, TopicFacts } from '../facts/topic-facts.ts'
 
 export function checkTopics(facts: ClusterFacts): Finding[] {
@@ -170,7 +164,6 @@ function flushing(facts: ClusterFacts): Finding[] {
 
 /** Whether one power cut can lose acknowledged records: they are not flushed, and the replicas are not known to span two racks. */
 function isLostWithOneDomain(topic: TopicFacts, partition: PartitionFacts, racks: Racks): boolean {
-  if (isFlushedBeforeAck(topic, partition, racks)) return false
   const named = partition.replicas
     .map((id) => racks.get(id) ?? null)
     .filter((rack) => rack !== null)
