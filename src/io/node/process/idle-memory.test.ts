@@ -83,3 +83,24 @@ describe('collectGarbage()', () => {
     })
   })
 })
+
+/** V8's version tag changes with its flags. Prints whether they are still those of an idle process. */
+const WAKING = `
+  import { cachedDataVersionTag } from 'node:v8'
+  import { expectWork, returnMemoryWhenIdle } from ${JSON.stringify(new URL('idle-memory.ts', import.meta.url).href)}
+  let check
+  globalThis.setInterval = (callback) => ((check = callback), { unref() {} })
+  globalThis.kept = new Array(8_000_000).fill(0.5)
+  performance.now = () => 0
+  performance.eventLoopUtilization = () => ({ idle: 1, utilization: 0 })
+  returnMemoryWhenIdle()
+  check()
+  const idle = cachedDataVersionTag()
+  const later = () => ((performance.now = () => 60_000), check())
+  console.log([expectWork, check, later].map((step) => (step(), cachedDataVersionTag() === idle)).join())
+`
+
+it('expectWork() ends the flags of an idle process at once, and for a while', () => {
+  const output = execFileSync(process.execPath, ['--input-type=module', '--eval', WAKING])
+  expect(output.toString().trim()).toBe('false,false,true')
+})
