@@ -1,5 +1,6 @@
 /** The simulated world: machines, disks, network and clocks that one seed decides. */
 export type { DiskEffect, DiskFault, DiskOperation } from './disk/disk-faults.ts'
+export type { DiskSnapshot } from './disk/snapshot.ts'
 export type { SimNetworkOptions } from './network/medium.ts'
 export { KilledError } from './core/killed-error.ts'
 export { Volume } from './disk/volume.ts'

@@ -11,6 +11,8 @@ import { PAGE_BYTES } from './file-image.ts'
 import { HeldFiles } from './held-files.ts'
 import { DirectoryNode, FileNode, Names, walk } from './names.ts'
 import type { NameChange, Node } from './names.ts'
+import { copyTree } from './snapshot.ts'
+import type { DiskSnapshot, SnapshotView } from './snapshot.ts'
 
 export interface VolumeOptions {
   readonly capacityBytes?: number
@@ -132,6 +134,39 @@ export class Volume {
       node.allocatedBytes = 0
       this.account(node)
     }
+  }
+
+  /**
+   * Copies the directory at `path`, also while programs write to it. One that does not exist counts
+   * as empty. Draws no random number.
+   */
+  snapshot(path = '/', view: SnapshotView = 'files'): DiskSnapshot {
+    const node = this.node(path)
+    return { path, tree: node?.kind === 'directory' ? copyTree(node, view) : new DirectoryNode() }
+  }
+
+  /**
+   * Replaces all that is in the directory at `path` by a snapshot of this or another volume, and
+   * syncs it. Stop the programs that use the directory first. Draws no random number.
+   */
+  restore(snapshot: DiskSnapshot, path = snapshot.path): void {
+    let directory = this.#names.root
+    for (const name of partsOf(path)) {
+      const next = this.#place(directory, name).node ?? this.#createDirectory(directory, name)
+      if (next.kind === 'file') throw new DiskError('EXISTS', 'restore', path)
+      this.beginDirectorySync(directory)()
+      directory = next
+    }
+    if ([...walk(directory)].some((node) => node.kind === 'file' && node.openCount > 0)) {
+      throw new Error(`Cannot restore ${path} on ${this.machine.name}: a file in it is open`)
+    }
+    this.machine.world.note(`restore ${this.machine.name} ${path}`)
+    for (const [name, node] of directory.entries) this.remove({ directory, name, node })
+    for (const [name, node] of copyTree(snapshot.tree, 'files').entries) {
+      this.#names.apply(node, [{ directory, name, node }])
+    }
+    this.beginDirectorySync(directory)()
+    for (const node of walk(directory)) if (node.kind === 'file') this.account(node)
   }
 
   /** How long the device takes for a call. */
