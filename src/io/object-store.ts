@@ -67,10 +67,24 @@ export interface S3Settings {
   readonly addressing?: 'path' | 'host'
   /** `aws` takes the credentials from the AWS SDK, which may ask the cloud's metadata service. Default: `keys`. */
   readonly credentials?: 'keys' | 'aws'
+  /** A file like `~/.aws/credentials`, in place of the keys. It is read for each request, so they may change. */
+  readonly credentialsFile?: string
+  /** Asks the store to encrypt each object, as a bucket's policy may demand. */
+  readonly serverSideEncryption?: 'AES256' | 'aws:kms' | 'aws:kms:dsse'
+  /** The id or ARN of the key for `aws:kms` and `aws:kms:dsse`. Default: the account's own for S3. */
+  readonly kmsKeyId?: string
 }
 
-/** Checks the settings, and sends no request. Rejects with {@link StoreError} INVALID. */
-export type OpenStore = (settings: StoreSettings) => Promise<ObjectStore>
+/**
+ * Checks the settings, and sends no request. Rejects with {@link StoreError} INVALID.
+ *
+ * The store is probed before it takes its first content, and `put` rejects if it is unfit.
+ * `onWarning` is told of a flaw that harms no backup.
+ */
+export type OpenStore = (
+  settings: StoreSettings,
+  onWarning?: (message: string) => void,
+) => Promise<ObjectStore>
 
 /**
  * - `UNAVAILABLE`: a timeout, a broken connection, 429 or 5xx. Another attempt may succeed.

@@ -20,9 +20,10 @@ export async function call<T>(work: () => Promise<T>): Promise<T> {
   }
 }
 
-export function openStore({ url, s3 = {} }: StoreOptions): Promise<ObjectStore> {
+export function openStore(options: StoreOptions): Promise<ObjectStore> {
+  const { url, s3 = {} } = options
   if (typeof url !== 'string') throw invalid('url', typeof url, 'text')
-  return nodeOpenStore({ url, s3 })
+  return nodeOpenStore({ url, s3 }, (message) => queueMicrotask(() => warn(options, message)))
 }
 
 export function keyOf({ encryptionKey }: StoreOptions): Buffer | undefined {
@@ -35,6 +36,10 @@ export function keyOf({ encryptionKey }: StoreOptions): Buffer | undefined {
 export function tell({ onEvent }: StoreOptions, event: LogEvent): void {
   if (onEvent !== undefined) onEvent(event)
   else if (event.level !== 'info') process.emitWarning(event.message, 'HighwaterWarning')
+}
+
+export function warn(options: StoreOptions, message: string): void {
+  tell(options, { level: 'warn', event: 'backup.warning', message })
 }
 
 export function backupPointOf({ id, timeMs, isExact, logs }: Point): BackupPoint {

@@ -11,10 +11,10 @@ export function startArchiving(io: Io, setup: ArchiverSetup, broker: BrokerSide)
   const source = new ClusterSource(io, broker, nodeId)
   let { isBegun } = setup
   const failed = Promise.withResolvers<string>()
-  const opening = present(
-    io.openStore,
-    'The node can open a store',
-  )(setup.store).then((store) => {
+  const opening = present(io.openStore, 'The node can open a store')(
+    setup.store,
+    (message) => void broker.tell({ kind: 'warning', message }),
+  ).then((store) => {
     const archiver = new Archiver(io, store, source, {
       id: clusterId,
       kind: 'cluster',

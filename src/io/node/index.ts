@@ -33,8 +33,8 @@ export interface NodeIoOptions {
   readonly telemetry?: NodeTelemetryOptions
 }
 
-export const nodeOpenStore: OpenStore = async (settings) =>
-  (await import('./store/open-store.ts')).openStore(settings)
+export const nodeOpenStore: OpenStore = async (settings, onWarning) =>
+  (await import('./store/open-store.ts')).openStore(settings, onWarning)
 
 /** The real seams. Cheap to call: slow modules load at their first use. */
 export function nodeIo(options: NodeIoOptions = {}): Io {

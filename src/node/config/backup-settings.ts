@@ -35,6 +35,9 @@ export function s3SettingsOf(settings: BrokerSettings): S3Settings {
   const secretAccessKey = settings.get('backup.s3.secret.access.key')?.trim()
   const sessionToken = settings.get('backup.s3.session.token')?.trim()
   const addressing = settings.get('backup.s3.addressing')
+  const credentialsFile = settings.get('backup.s3.credentials.file')
+  const serverSideEncryption = settings.get('backup.s3.server.side.encryption')
+  const kmsKeyId = settings.get('backup.s3.kms.key.id')
   return {
     ...(endpoint && { endpoint }),
     ...(region && { region }),
@@ -42,6 +45,9 @@ export function s3SettingsOf(settings: BrokerSettings): S3Settings {
     ...(secretAccessKey && { secretAccessKey }),
     ...(sessionToken && { sessionToken }),
     ...(addressing !== 'auto' && { addressing }),
+    ...(credentialsFile && { credentialsFile }),
+    ...(serverSideEncryption !== 'none' && { serverSideEncryption }),
+    ...(kmsKeyId && { kmsKeyId }),
     credentials: settings.get('backup.s3.credentials'),
   }
 }

@@ -31,6 +31,7 @@ const VARIABLES: Readonly<Record<string, string>> = {
   AWS_ACCESS_KEY_ID: "The key for a backup's S3 store, if `backup.s3.access.key.id` is not set.",
   AWS_SECRET_ACCESS_KEY: 'Its secret, if `backup.s3.secret.access.key` is not set.',
   AWS_SESSION_TOKEN: 'The token of a temporary key in `AWS_ACCESS_KEY_ID`.',
+  AWS_PROFILE: 'The profile in `backup.s3.credentials.file`, in place of `default`.',
   AWS_REGION: "The bucket's region, if `backup.s3.region` is not set.",
   AWS_DEFAULT_REGION: 'Stands in for `AWS_REGION`.',
   AWS_ENDPOINT_URL_S3: "The store's address, if `backup.s3.endpoint` is not set.",

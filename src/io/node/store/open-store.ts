@@ -6,11 +6,18 @@ import { StoreError } from '../../object-store.ts'
 import type { ObjectStore, StoreSettings } from '../../object-store.ts'
 import { nodeDisk } from '../disk/disk.ts'
 import { nodeEntropy } from '../entropy.ts'
+import { withProbe } from './probe.ts'
 import { s3AddressOf } from './s3-address.ts'
 import { credentialSourceOf } from './s3-credentials.ts'
 
-export async function openStore(settings: StoreSettings): Promise<ObjectStore> {
-  const { url, s3 = {} } = settings
+export async function openStore(
+  settings: StoreSettings,
+  onWarning: (message: string) => void = () => {},
+): Promise<ObjectStore> {
+  return withProbe(await storeAt(settings), nodeEntropy, onWarning)
+}
+
+async function storeAt({ url, s3 = {} }: StoreSettings): Promise<ObjectStore> {
   try {
     if (/^file:/i.test(url)) return folderStore(nodeDisk, nodeEntropy, pathOf(url))
     if (/^s3:\/\//i.test(url)) {

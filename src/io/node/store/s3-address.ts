@@ -1,4 +1,4 @@
-/** Where the requests for an `s3://` URL go. */
+/** Where the requests for an `s3://` URL go, and what that bucket wants of them. */
 import { isIP } from 'node:net'
 import { withoutSecrets } from '../../../base/index.ts'
 import { StoreError } from '../../object-store.ts'
@@ -15,6 +15,8 @@ export interface S3Address {
   readonly region: string
   /** The bucket's HTTP address, without a last `/`. */
   readonly bucketUrl: string
+  /** What each write must say about server-side encryption. */
+  readonly encryptionHeaders: Readonly<Record<string, string>>
 }
 
 /** Throws StoreError INVALID. The prefix is taken as it is written, as Amazon's tools do. */
@@ -52,6 +54,25 @@ export function s3AddressOf(url: string, settings: S3Settings, env: Environment)
       addressing === 'host'
         ? `${protocol}//${bucket}.${host}${path}`
         : `${protocol}//${host}${path}/${bucket}`,
+    encryptionHeaders: encryptionHeadersOf(settings),
+  }
+}
+
+/** The headers of PutObject in Amazon's API reference. A read needs none. */
+function encryptionHeadersOf(settings: S3Settings): Record<string, string> {
+  const { serverSideEncryption: kind, kmsKeyId } = settings
+  if (kind && !['AES256', 'aws:kms', 'aws:kms:dsse'].includes(kind)) {
+    throw invalid('allowed as server-side encryption are AES256, aws:kms and aws:kms:dsse')
+  }
+  if (kmsKeyId && (!kind || kind === 'AES256')) {
+    throw invalid('backup.s3.kms.key.id needs backup.s3.server.side.encryption=aws:kms')
+  }
+  if (kmsKeyId && !/^[!-~]+$/.test(kmsKeyId)) {
+    throw invalid("allowed as backup.s3.kms.key.id is a key's id, alias or ARN")
+  }
+  return {
+    ...(kind && { 'x-amz-server-side-encryption': kind }),
+    ...(kmsKeyId && { 'x-amz-server-side-encryption-aws-kms-key-id': kmsKeyId }),
   }
 }
 

@@ -1,6 +1,6 @@
-/** Reads what an S3 server answers: listings and errors. Their XML is flat enough for patterns. */
+/** Reads what an S3 server answers: listings, ranges and errors. The XML is flat enough for patterns. */
 import { StoreError } from '../../object-store.ts'
-import type { ListCursor, ObjectPage, StoreErrorCode } from '../../object-store.ts'
+import type { ByteRange, ListCursor, ObjectPage, StoreErrorCode } from '../../object-store.ts'
 import type { HttpAnswer } from './exchange.ts'
 import type { S3Address } from './s3-address.ts'
 import { quotable } from './s3-credentials.ts'
@@ -38,6 +38,25 @@ export function readListing(body: Buffer, prefix: string, cursor?: ListCursor): 
     throw notS3('is a page that leads to no next one, as ListObjectsV2 must')
   }
   return { objects, folders, next: { token } }
+}
+
+/**
+ * The wanted bytes of an answer to GetObject. `Content-Range` says what the body is, whatever the
+ * status: `rclone serve s3` sends a range with 200. A server that ignores ranges sends all, without
+ * that header. Too few bytes are an error here, because a reader would take them for damage.
+ */
+export function readRange({ status, headers, body }: HttpAnswer, range: ByteRange): Buffer {
+  const { position, sizeBytes } = range
+  const header = headers['content-range']
+  if (header === undefined && status !== 206) return body.subarray(position, position + sizeBytes)
+  const [, first, total] = /^bytes (\d+)-(?:-1|\d+)\/(\d+|\*)$/.exec(header ?? '') ?? []
+  const bodyEnd = Number(first) + body.length
+  const wantedEnd = Math.min(position + sizeBytes, total === '*' ? bodyEnd : Number(total))
+  if (body.length === 0 && !(wantedEnd > position)) return body
+  if (!(Number(first) <= position && bodyEnd >= wantedEnd)) {
+    throw notS3('holds another range than was asked for')
+  }
+  return body.subarray(position - Number(first), wantedEnd - Number(first))
 }
 
 /** @param what completes "the answer …" */
@@ -109,7 +128,9 @@ function meaningOf(
       return ['UNAVAILABLE', 'the request did not arrive whole, or met another']
   }
   if (status === 401 || status === 403) {
-    return ['DENIED', `access is denied; the key must be valid and have the right ${right}`]
+    const advice = `access is denied; the key must be valid and have the right ${right}`
+    const policy = ", and the bucket's policy may demand backup.s3.server.side.encryption"
+    return ['DENIED', right === 's3:PutObject' ? advice + policy : advice]
   }
   if (status >= 300 && status < 400) {
     return ['INVALID', 'a redirect is not followed; check backup.s3.{endpoint,region}']

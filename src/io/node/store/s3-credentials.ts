@@ -1,4 +1,6 @@
 /** The keys that sign requests, and keeping them out of messages. */
+import { readFileSync } from 'node:fs'
+import { readFile } from 'node:fs/promises'
 import { loadPackage } from '../../../base/index.ts'
 import { StoreError } from '../../object-store.ts'
 import type { S3Settings } from '../../object-store.ts'
@@ -23,6 +25,14 @@ export function credentialSourceOf(
   env: Environment,
   load = loadPackage,
 ): CredentialSource {
+  if (settings.credentialsFile) {
+    const { credentials, accessKeyId, secretAccessKey, sessionToken } = settings
+    if (credentials !== 'aws' && !accessKeyId && !secretAccessKey && !sessionToken) {
+      return fileSource(settings.credentialsFile, env['AWS_PROFILE'] || 'default')
+    }
+    const message = 'found other credentials beside backup.s3.credentials.file; remove one'
+    throw new StoreError('INVALID', message)
+  }
   if (settings.credentials === 'aws') {
     if (!settings.accessKeyId && !settings.secretAccessKey) return sdkSource(load)
     throw new StoreError('INVALID', 'found keys beside backup.s3.credentials=aws; remove one')
@@ -41,6 +51,39 @@ export function credentialSourceOf(
   }
   const credentials = checked({ accessKeyId, secretAccessKey, sessionToken })
   return () => Promise.resolve(credentials)
+}
+
+/** While the file is missing or lacks a key, as when it is being replaced, the last keys stay. */
+function fileSource(path: string, profile: string): CredentialSource {
+  let credentials: Credentials
+  try {
+    credentials = profileIn(readFileSync(path, 'utf8'), profile)
+  } catch (error) {
+    const message = `cannot use backup.s3.credentials.file ${path}: ${(error as Error).message}`
+    throw new StoreError('INVALID', message)
+  }
+  return () =>
+    readFile(path, 'utf8')
+      .then((text) => (credentials = profileIn(text, profile)))
+      .catch(() => credentials)
+}
+
+/** Reads Amazon's shared credentials file: lines of `name = value` below a `[profile]`. */
+function profileIn(text: string, profile: string): Credentials {
+  const values = new Map<string, string>()
+  let isInside = false
+  for (const line of text.split('\n').map((it) => it.trim())) {
+    const [, name, value = ''] = /^(\w+)\s*=(.*)$/.exec(line) ?? []
+    if (line.startsWith('[')) isInside = line.startsWith(`[${profile}]`)
+    else if (isInside && name !== undefined) values.set(name.toLowerCase(), value)
+  }
+  const accessKeyId = values.get('aws_access_key_id')
+  const secretAccessKey = values.get('aws_secret_access_key')
+  if (accessKeyId && secretAccessKey) {
+    return checked({ accessKeyId, secretAccessKey, sessionToken: values.get('aws_session_token') })
+  }
+  const message = `found no aws_access_key_id and aws_secret_access_key below [${profile}]`
+  throw new StoreError('INVALID', message)
 }
 
 function sdkSource(load: typeof loadPackage): CredentialSource {

@@ -1,8 +1,11 @@
 import { createHash } from 'node:crypto'
 import { once } from 'node:events'
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:http'
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import type { AddressInfo } from 'node:net'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
 import { buffer } from 'node:stream/consumers'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { StoreError } from '../../object-store.ts'
@@ -16,8 +19,13 @@ const KEYS = { accessKeyId: 'the-id', secretAccessKey: 'the/secret', sessionToke
 
 type Answer = (response: ServerResponse, request: IncomingMessage) => unknown
 
+type Mocking = { silenceMs?: number; scheme?: string; s3?: S3Settings }
+
 /** A store whose server gives these answers in turn, and then the last one again. */
-async function mocked(answers: Answer[], { silenceMs = 60_000, scheme = 'http' } = {}) {
+async function mocked(
+  answers: Answer[],
+  { silenceMs = 60_000, scheme = 'http', s3 = KEYS }: Mocking = {},
+) {
   const seen: Array<{ request: IncomingMessage; body: Buffer }> = []
   const server = createServer((request, response) => {
     void buffer(request).then((body) => {
@@ -27,8 +35,8 @@ async function mocked(answers: Answer[], { silenceMs = 60_000, scheme = 'http' }
   })
   await once(server.listen(0, '127.0.0.1'), 'listening')
   const endpoint = `${scheme}://127.0.0.1:${(server.address() as AddressInfo).port}`
-  const address = s3AddressOf('s3://bucket/a&b c', { endpoint }, {})
-  const store = new S3Store(address, credentialSourceOf(KEYS, {}), silenceMs)
+  const address = s3AddressOf('s3://bucket/a&b c', { ...s3, endpoint }, {})
+  const store = new S3Store(address, credentialSourceOf(s3, {}), silenceMs)
   onTestFinished(() => {
     store.close()
     server.close().closeAllConnections()
@@ -78,11 +86,60 @@ describe('requests to S3', () => {
     expect(String(await store.get('k'))).toBe('b')
   })
 
-  it('cuts a range out itself if the server ignores it, and refuses a wrong one', async () => {
-    const wrong = reply(206, '01', { 'content-range': 'bytes 0-1/4' })
-    const { store } = await mocked([reply(200, '0123'), wrong])
-    expect(String(await store.get('k', { position: 1, sizeBytes: 2 }))).toBe('12')
-    expect(await failureOf(store.get('k', { position: 1, sizeBytes: 2 }))).toMatch(/another range/)
+  it.each([
+    [200, '0123', null, '12'],
+    [200, '12', 'bytes 1-2/4', '12'],
+    [200, '0123', 'bytes 0-3/4', '12'],
+    [206, '12', 'bytes 1-2/*', '12'],
+    [206, '1', 'bytes 1-1/2', '1'],
+    [206, '', 'bytes 1-0/1', ''],
+    [206, '01', 'bytes 0-1/4', null],
+    [200, '23', 'bytes 2-3/4', null],
+    [206, '1', 'bytes 1-1/4', null],
+    [206, '', 'bytes 1-2/4', null],
+    [206, '12', null, null],
+  ])('finds the range 1-2 in the answer %i %j with %s', async (status, body, header, wanted) => {
+    const { store } = await mocked([reply(status, body, header ? { 'content-range': header } : {})])
+    const reading = store.get('k', { position: 1, sizeBytes: 2 })
+    if (wanted === null) expect(await failureOf(reading)).toMatch(/another range/)
+    else expect(String(await reading)).toBe(wanted)
+  })
+
+  it('asks for server-side encryption in each write, with signed headers, and in no read', async () => {
+    const s3 = { ...KEYS, serverSideEncryption: 'aws:kms', kmsKeyId: 'alias/backup' } as const
+    const { store, seen } = await mocked([reply(200, '', { etag: '"1"' })], { s3 })
+    await store.put('k', [])
+    await store.get('k')
+    const name = 'x-amz-server-side-encryption'
+    expect(seen[0]?.request.headers).toMatchObject({
+      [name]: 'aws:kms',
+      [`${name}-aws-kms-key-id`]: 'alias/backup',
+      authorization: expect.stringContaining(`${name};${name}-aws-kms-key-id`) as string,
+    })
+    expect(seen[1]?.request.headers).not.toHaveProperty(name)
+  })
+
+  it('signs with the keys that their file has now, or had last', async () => {
+    const folder = mkdtempSync(join(tmpdir(), 'highwater-keys-'))
+    onTestFinished(() => rmSync(folder, { recursive: true }))
+    const credentialsFile = join(folder, 'credentials')
+    const profile = (name: string, id: string) =>
+      `[${name}]\r\naws_access_key_id = ${id}\r\n# a note\naws_secret_access_key=s\n`
+    expect(() => credentialSourceOf({ credentialsFile }, {})).toThrow(/credentials.file .*ENOENT/)
+    writeFileSync(credentialsFile, profile('default', 'first') + profile('other', 'foreign'))
+    const ofProfile = credentialSourceOf({ credentialsFile }, { AWS_PROFILE: 'other' })
+    expect(await ofProfile()).toMatchObject({ accessKeyId: 'foreign' })
+    const { store, seen } = await mocked([reply(200)], { s3: { credentialsFile } })
+    await store.get('k')
+    for (const text of [`${profile('default', 'second')}aws_session_token = t==`, '[default]']) {
+      writeFileSync(credentialsFile, text)
+      await store.get('k')
+    }
+    const used = seen.map(({ request: { headers } }) => [
+      /Credential=(\w+)/.exec(headers.authorization ?? '')?.[1],
+      headers['x-amz-security-token'],
+    ])
+    expect(used.map((pair) => pair.join())).toEqual(['first,', 'second,t==', 'second,t=='])
   })
 
   it('never takes half an answer for the object', async () => {
@@ -207,6 +264,10 @@ describe('the settings of a store', () => {
     ['s3://bucket', { region: 'a.test/' }],
     ['s3://bucket', { sessionToken: 'hunter\n2' }],
     ['s3://bucket', { credentials: 'aws' }],
+    ['s3://bucket', { credentialsFile: '/keys' }],
+    ['s3://bucket', { kmsKeyId: 'k' }],
+    ['s3://bucket', { serverSideEncryption: 'aws:kms', kmsKeyId: 'a\nb' }],
+    ['s3://bucket', { serverSideEncryption: 'kms' as never }],
     ['https://id:hunter@s.test', {}],
     ['file://relative/path', {}],
     ['file:relative', {}],

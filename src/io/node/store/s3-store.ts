@@ -12,7 +12,7 @@ import { nodeClock } from '../clock.ts'
 import { HttpClient } from './exchange.ts'
 import type { HttpAnswer, HttpRequest } from './exchange.ts'
 import type { S3Address } from './s3-address.ts'
-import { isNoSuchKey, notS3, readListing, refusalOf } from './s3-answers.ts'
+import { isNoSuchKey, notS3, readListing, readRange, refusalOf } from './s3-answers.ts'
 import type { Listing } from './s3-answers.ts'
 import type { CredentialSource } from './s3-credentials.ts'
 
@@ -51,7 +51,7 @@ export class S3Store implements ObjectStore {
 
   put(key: string, body: readonly Uint8Array[]): Promise<void> {
     return this.#calls.run('write', key, async () => {
-      const headers = await describeBody(body)
+      const headers = { ...(await describeBody(body)), ...this.#address.encryptionHeaders }
       const target = this.#pathOf(key)
       const answer = await this.#ask({ method: 'PUT', target, right: 'PutObject', headers, body })
       // A login page also answers 200.
@@ -62,22 +62,17 @@ export class S3Store implements ObjectStore {
   get(key: string, range?: ByteRange): Promise<Buffer | null> {
     return this.#calls.run('read', key, async () => {
       const { position = 0, sizeBytes = Infinity } = range ?? {}
-      const { status, headers, body } = await this.#ask({
+      const answer = await this.#ask({
         method: 'GET',
         target: this.#pathOf(key),
         // Without the second, Amazon answers 403 for a missing object.
         right: 'GetObject and s3:ListBucket',
         headers: range ? { range: `bytes=${position}-${position + sizeBytes - 1}` } : {},
         answerBytesMax: OBJECT_BYTES_MAX,
-        allows: (answer) => isNoSuchKey(answer) || (answer.status === 416 && range !== undefined),
+        allows: (it) => isNoSuchKey(it) || (it.status === 416 && range !== undefined),
       })
-      if (status === 404) return null
-      if (status === 416) return Buffer.alloc(0)
-      if (status !== 206) return body.subarray(position, position + sizeBytes)
-      if (body.length > 0 && !headers['content-range']?.startsWith(`bytes ${position}-`)) {
-        throw notS3('holds another range than was asked for')
-      }
-      return body.subarray(0, sizeBytes)
+      if (answer.status === 404) return null
+      return answer.status === 416 ? Buffer.alloc(0) : readRange(answer, { position, sizeBytes })
     })
   }
 

@@ -60,6 +60,22 @@ export const backupConfigs = {
     ...OWN,
     doc: "With keys, credentials come only from these settings and their variables. With aws, the package @aws-sdk/credential-provider-node finds them, which may ask the cloud's metadata service.",
   }),
+  'backup.s3.credentials.file': text('', {
+    ...OWN,
+    doc: 'A file like ~/.aws/credentials, in place of the keys. It is read for each request, so its keys may change while the node runs. The profile is default, or the variable AWS_PROFILE.',
+  }),
+  'backup.s3.server.side.encryption': choice(
+    'none',
+    ['none', 'AES256', 'aws:kms', 'aws:kms:dsse'],
+    {
+      ...OWN,
+      doc: "Asks the store to encrypt each object, with the header x-amz-server-side-encryption that a bucket's policy may demand. With none, the bucket's default applies.",
+    },
+  ),
+  'backup.s3.kms.key.id': text('', {
+    ...OWN,
+    doc: "Id, alias or ARN of the key for server-side encryption with aws:kms or aws:kms:dsse. Default: the account's own key for S3.",
+  }),
   'backup.archive.begun': text('', {
     ...OWN,
     update: 'cluster-wide',
