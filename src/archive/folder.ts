@@ -3,10 +3,14 @@ import { retryDelayMs } from '../base/index.ts'
 import { StoreError } from '../io/index.ts'
 import type { ByteRange, Io, ListCursor, ObjectPage, ObjectStore, Timer } from '../io/index.ts'
 import { ArchiveError } from './errors.ts'
+import type { Patience } from './patience.ts'
 
-export type Deps = Pick<Io, 'clock' | 'entropy'>
+export interface Deps extends Pick<Io, 'clock' | 'entropy'> {
+  /** For reads and listings. All that a reader writes is its hold, which it can do without. */
+  readonly patience?: Patience | undefined
+}
 
-/** No attempt begins later than this after the first has failed. */
+/** Without patience, no attempt begins later than this after the first has failed. */
 const RETRY_MS = 20_000
 const ATTEMPT_COUNT_MAX = 10
 const DELAY_MS_FIRST = 50
@@ -44,7 +48,7 @@ export class Folder {
   }
 
   get(key: string, range?: ByteRange): Promise<Buffer | null> {
-    return this.#retry(() => this.store.get(this.pathOf(key), range))
+    return this.#read(() => this.store.get(this.pathOf(key), range))
   }
 
   delete(key: string): Promise<void> {
@@ -53,7 +57,7 @@ export class Folder {
 
   /** The folders at the top of the store. */
   folders(): Promise<string[]> {
-    return this.#retry(() => this.store.folders())
+    return this.#read(() => this.store.folders())
   }
 
   /**
@@ -67,7 +71,7 @@ export class Folder {
     let cursor: ListCursor | undefined = after === '' ? undefined : { after: path + after }
     do {
       const from: ListCursor | undefined = cursor
-      const page: ObjectPage = await this.#retry(() => this.store.list(path, from))
+      const page: ObjectPage = await this.#read(() => this.store.list(path, from))
       for (const { key } of page.objects) yield key.slice(path.length)
       cursor = page.next ?? undefined
     } while (cursor !== undefined)
@@ -79,21 +83,31 @@ export class Folder {
     for (const abort of this.#aborts) abort()
   }
 
-  #retry<T>(call: () => Promise<T>): Promise<T> {
+  #read<T>(call: () => Promise<T>): Promise<T> {
+    return this.#retry(call, this.deps.patience)
+  }
+
+  #retry<T>(call: () => Promise<T>, patience?: Patience): Promise<T> {
     if (this.#isClosed) return Promise.reject(this.#closedError())
     const { clock, entropy } = this.deps
     const { promise, resolve, reject } = Promise.withResolvers<T>()
     let timer: Timer | undefined
-    let endMs: number | undefined
+    let sinceMs: number | undefined
     const attempt = (count: number): void => {
-      call().then(resolve, (error: unknown) => {
-        endMs ??= clock.monotonicMs() + RETRY_MS
+      const onFailure = (error: unknown): void => {
+        const nowMs = clock.monotonicMs()
+        sinceMs ??= nowMs
         const mayPass = error instanceof StoreError && error.code === 'UNAVAILABLE'
-        const isSpent = count >= ATTEMPT_COUNT_MAX || clock.monotonicMs() >= endMs
-        if (!mayPass || isSpent || this.#isClosed) return reject(error)
+        const isSpent =
+          patience === undefined
+            ? count >= ATTEMPT_COUNT_MAX || nowMs >= sinceMs + RETRY_MS
+            : nowMs >= sinceMs + patience.waitMs
+        if (!mayPass || isSpent || this.#isClosed) throw error
+        patience?.noteRetry(error, sinceMs, nowMs)
         const delayMs = retryDelayMs(count - 1, DELAY_MS_MAX, DELAY_MS_FIRST)
         timer = clock.after(delayMs * (0.5 + entropy.random() / 2), () => attempt(count + 1))
-      })
+      }
+      call().then(resolve, onFailure).catch(reject)
     }
     const abort = (): void => {
       timer?.cancel()

@@ -4,6 +4,7 @@ export { ArchiveError, isDamage } from './errors.ts'
 export type { ArchiveErrorCode } from './errors.ts'
 export { parseArchiveKey } from './format/cipher.ts'
 export type { ArchiveIdentity } from './format/identity.ts'
+export { Patience, WAIT_MS_DEFAULT } from './patience.ts'
 export { sizeOf } from './point.ts'
 export type {
   ArchivedLog,

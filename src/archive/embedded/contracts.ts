@@ -23,6 +23,8 @@ export interface BackupOptions extends StoreOptions {
 export interface ArchiveOptions extends StoreOptions {
   /** The archive's id. Needed only if the store has archives of several logs. */
   readonly archive?: string
+  /** How long to wait for a store that is busy or does not answer. Default 10 min for a restore or a check; may be Infinity. */
+  readonly waitMs?: number
 }
 
 export interface VerifyOptions extends ArchiveOptions {

@@ -1,12 +1,14 @@
 /** Looks at the archives of logs. All these functions reject with BackupError. */
 import { nodeClock, nodeEntropy } from '../../io/index.ts'
 import type { ObjectStore } from '../../io/index.ts'
+import { Patience } from '../patience.ts'
 import type { PointSummary } from '../point.ts'
 import { findArchives } from '../reading/find.ts'
 import { ArchiveReader } from '../reading/reader.ts'
 import type { Verdict } from '../reading/verify.ts'
-import { call, keyOf, openStore, tell } from './calls.ts'
+import { call, keyOf, openStore, warn } from './calls.ts'
 import type { ArchiveInfo, ArchiveOptions, StoreOptions, VerifyOptions } from './contracts.ts'
+import { invalid } from './errors.ts'
 
 const DEPS = { clock: nodeClock, entropy: nodeEntropy }
 
@@ -21,7 +23,10 @@ export function listArchives(options: StoreOptions): Promise<ArchiveInfo[]> {
 
 /** An archive's points, oldest first. */
 export function listPoints(options: ArchiveOptions): Promise<PointSummary[]> {
-  return withStore(options, async (store) => (await openReader(store, options)).points())
+  return withStore(options, async (store) => {
+    const patience = options.waitMs === undefined ? undefined : patienceOf(options)
+    return (await openReader(store, options, patience)).points()
+  })
 }
 
 /** Reads and checks an archive. Damaged and missing objects are named in the result. */
@@ -36,10 +41,8 @@ export function withHeldArchive<T>(
   work: (reader: ArchiveReader) => Promise<T>,
 ): Promise<T> {
   return withStore(options, async (store) => {
-    const reader = await openReader(store, options)
-    const hold = await reader.hold((message) =>
-      tell(options, { level: 'warn', event: 'backup.warning', message }),
-    )
+    const reader = await openReader(store, options, patienceOf(options))
+    const hold = await reader.hold((message) => warn(options, message))
     try {
       return await work(reader)
     } finally {
@@ -48,8 +51,24 @@ export function withHeldArchive<T>(
   })
 }
 
-function openReader(store: ObjectStore, options: ArchiveOptions): Promise<ArchiveReader> {
-  return ArchiveReader.open(DEPS, store, { id: options.archive, kind: 'log', key: keyOf(options) })
+function patienceOf(options: ArchiveOptions): Patience {
+  const { waitMs } = options
+  if (waitMs !== undefined && !(typeof waitMs === 'number' && waitMs >= 0)) {
+    throw invalid('waitMs', waitMs, 'a number of at least 0')
+  }
+  return new Patience((message) => warn(options, message), waitMs)
+}
+
+function openReader(
+  store: ObjectStore,
+  options: ArchiveOptions,
+  patience: Patience | undefined,
+): Promise<ArchiveReader> {
+  return ArchiveReader.open({ ...DEPS, patience }, store, {
+    id: options.archive,
+    kind: 'log',
+    key: keyOf(options),
+  })
 }
 
 function withStore<T>(options: StoreOptions, work: (store: ObjectStore) => Promise<T>): Promise<T> {

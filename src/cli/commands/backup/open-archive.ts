@@ -21,12 +21,14 @@ import { UsageError } from '../../failure.ts'
 import { nodeSources } from '../../node-sources.ts'
 import { InputError } from '../../text/input-error.ts'
 import { parseMoment, parseRelativeTime } from '../../text/time.ts'
+import { patienceOf } from './waiting.ts'
 
 export interface ArchiveOptions extends FormatOptions {
   readonly from?: string
   readonly config?: string
   readonly set?: readonly string[]
   readonly archive?: string
+  readonly wait?: number
 }
 
 export interface OpenArchive {
@@ -77,7 +79,7 @@ export async function useArchive<T>(
   body: (archive: OpenArchive) => Promise<T>,
   likelyId?: () => Promise<string | null>,
 ): Promise<T> {
-  const io = nodeIo()
+  const io = { ...nodeIo(), patience: patienceOf(options.wait) }
   const sources = nodeSources(options.config, fromCommandLine(options.set ?? []))
   const settings = readSettings(withProvidedValues(sources, io))
   const from = options.from ?? settings.get('backup.url')

@@ -14,6 +14,7 @@ import { restoreCluster } from './restore-cluster.ts'
 import type { ClusterRestoreOptions } from './restore-cluster.ts'
 import { restoreOneTopic } from './restore-topic.ts'
 import type { TopicRestoreOptions } from './restore-topic.ts'
+import { waitOption } from './waiting.ts'
 
 type RestoreOptions = ClusterRestoreOptions &
   Omit<TopicRestoreOptions, 'topic'> & { readonly topic?: string }
@@ -36,6 +37,7 @@ export function register(backup: Command): void {
     .addOption(timeOption('the newest point at or before this time').conflicts('point'))
     .option('--point <id>', "a point of 'highwater backup list' (default: the newest)")
     .option('--allow-inexact', 'also take a point whose partitions may not fit together')
+    .addOption(waitOption())
     .option('--dry-run', 'show the point and the warnings, and change nothing')
     .option('--suspend-retention', 'keep old records and group offsets until you resume retention')
     .addOption(

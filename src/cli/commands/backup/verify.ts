@@ -13,6 +13,7 @@ import { oneLine } from '../../output.ts'
 import { Progress } from '../../progress.ts'
 import { timeOption, useArchive, withArchive } from './open-archive.ts'
 import type { ArchiveOptions, OpenArchive } from './open-archive.ts'
+import { waitOption } from './waiting.ts'
 
 interface VerifyOptions extends ArchiveOptions {
   readonly point?: string
@@ -29,6 +30,7 @@ export function register(backup: Command): void {
   )
     .option('--point <id>', 'only what this point needs (default: all points)')
     .addOption(timeOption('only what a restore at this time needs').conflicts('point'))
+    .addOption(waitOption())
     .addHelpText(
       'after',
       examples(

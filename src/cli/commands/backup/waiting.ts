@@ -1,0 +1,20 @@
+/** `--wait`: how the commands that read for a long time sit out an outage of the store. */
+import { Option } from 'commander'
+import { Patience, WAIT_MS_DEFAULT } from '../../../archive/index.ts'
+import { durationArgument, note } from '../../command-kit.ts'
+import { oneLine } from '../../output.ts'
+
+export function waitOption(): Option {
+  return new Option(
+    '--wait <duration>',
+    'how long to wait for a store that is busy or does not answer',
+  )
+    .argParser(durationArgument)
+    .default(WAIT_MS_DEFAULT, `${WAIT_MS_DEFAULT / 60_000}m`)
+}
+
+/** Undefined for a command without {@link waitOption}. */
+export function patienceOf(waitMs: number | undefined): Patience | undefined {
+  if (waitMs === undefined) return undefined
+  return new Patience((message) => note(oneLine(message)), waitMs)
+}
