@@ -2,8 +2,9 @@
  * Producers whose batches rotted: what a log still knows of them after a crash, and what it knows
  * once the damage is repaired.
  */
-import { afterEach, beforeEach, expect, test } from 'vitest'
+import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
 import { readBatchHeader } from '../../records/index.ts'
+import { LogFile } from '../disk/log-file.ts'
 import type { LogManager } from '../log-manager.ts'
 import type { PartitionLog } from '../partition-log.ts'
 import {
@@ -55,6 +56,7 @@ beforeEach(async () => {
 })
 
 afterEach(async () => {
+  vi.restoreAllMocks()
   await manager.close()
   realDisk.removeTree(path)
 })
@@ -168,4 +170,40 @@ test('an older batch of a producer may be there too, where a header cannot be re
   expect(log.hasHiddenBatches).toBe(true)
   await repair()
   expect(log.append(numbered(2, 0), EPOCH)).toMatchObject({ kind: 'duplicate', baseOffset: 2 })
+})
+
+describe('batches that arrive while the log is replayed after a repair', () => {
+  /** Runs `work` whenever a replay has begun to read the repaired segment. */
+  async function repairWith(work: () => void): Promise<void> {
+    spoil(3)
+    await start()
+    const reads = vi.spyOn(LogFile.prototype, 'readLater')
+    reads.mockImplementation(async function (this: LogFile, target, position) {
+      if (this.path.endsWith(LOG) && position === 0 && log.damage.length === 0) work()
+      return this.read(target, position)
+    })
+    await repair()
+    reads.mockRestore()
+  }
+
+  test('are part of the new producer state, however often they come', async () => {
+    let sequence = 0
+    await repairWith(() => log.append(numbered(3, sequence++), EPOCH))
+    expect(log.append(numbered(2, 1), EPOCH)).toMatchObject({ kind: 'duplicate', baseOffset: 3 })
+    expect(log.append(numbered(3, sequence - 1), EPOCH)).toMatchObject({ kind: 'duplicate' })
+  })
+
+  test('are not forgotten behind one whose header is damaged', async () => {
+    await repairWith(() => {
+      if (log.logEnd > 5) return
+      const magicAt = log.sizeBytes + 16
+      log.append(batch(), EPOCH)
+      log.append(numbered(1, 2), EPOCH)
+      const file = realDisk.open(`${path}/${LOG}`, 'write')
+      file.write([Buffer.of(7)], magicAt)
+      file.close()
+    })
+    expect(log.append(numbered(1, 2), EPOCH)).toMatchObject({ kind: 'duplicate', baseOffset: 6 })
+    expect(log.damage).toMatchObject([{ offset: 5, offsetEnd: 6 }])
+  })
 })
