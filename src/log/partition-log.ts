@@ -35,7 +35,7 @@ import type {
 } from './results.ts'
 import { SharedTask } from './tasks/shared-task.ts'
 import { retain } from './write/retain.ts'
-import { rollTo } from './write/roll.ts'
+import { createSegment, rollTo } from './write/roll.ts'
 import { restartAtTruncation, run, runLater } from './disk/steps.ts'
 import type { Steps } from './disk/steps.ts'
 import { findMaxTimestamp, findTimestamp } from './read/timestamps.ts'
@@ -334,11 +334,18 @@ export class PartitionLog {
     return restartAt(this.#log, Math.max(offset, 0))
   }
 
-  /** Makes a truncation durable that a killed process may have left in the page cache only. */
-  confirmEnd(): Promise<void> {
-    if (this.#pause !== null) return this.#pause.ended.then(() => this.confirmEnd())
+  /**
+   * Makes both ends of a newly opened log durable: its first segment, which an empty log gets only
+   * now, and a truncation that a killed process may have left in the page cache only.
+   */
+  confirmEnds(): Promise<void> {
+    if (this.#pause !== null) return this.#pause.ended.then(() => this.confirmEnds())
     const log = this.#log
-    return log.lock.run('flush', () => syncEnd(log))
+    const confirm = (): Promise<void> => {
+      if (!activeSegment(log).onDisk) createSegment(log, activeSegment(log))
+      return syncEnd(log)
+    }
+    return log.lock.run('flush', () => log.env.health.guard(confirm))
   }
 
   /**

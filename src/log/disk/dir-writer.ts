@@ -127,6 +127,22 @@ export class DirWriter {
   }
 
   /**
+   * Holds all later changes back until the earlier changes to the names in a directory are durable.
+   * Does nothing if this writer never queues: its user must sync those names in advance.
+   */
+  syncDirectoryFirst(path: string): void {
+    if (this.#writesNow) return
+    const sync = (): Promise<void> => this.device.sync(() => this.#disk.syncDirectory(path))
+    this.queue.add(() =>
+      sync().catch((error: unknown) => {
+        // The queue would try again after a full disk, but a failed sync must never be repeated.
+        const isFull = error instanceof DiskError && error.code === 'NO_SPACE'
+        throw isFull ? new DiskError('IO', 'sync', path, error.cause) : error
+      }),
+    )
+  }
+
+  /**
    * Makes an earlier {@link writeFile} durable, unless the file is gone. Rejects with DiskError.
    */
   async syncFile(path: string): Promise<void> {

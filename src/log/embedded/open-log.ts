@@ -81,8 +81,9 @@ async function openIn({ manager, path, io, options, watchers }: Opening): Promis
   const partition = await (found?.open() ?? manager.openOrCreate(TOPIC, PARTITION, newId(), config))
   const { verifiedBytes, cut, rebuilt } = partition.recovery
   // A killed process may leave appends and truncations in the page cache only. Make them durable,
-  // so that the state on which the program acts survives a power cut.
-  if (!clean) await partition.confirmEnd()
+  // so that the state on which the program acts survives a power cut. An empty log needs its first
+  // segment on disk before a roll, which cannot wait for that here (`syncDirectoryFirst`).
+  if (!clean || partition.sizeBytes === 0) await partition.confirmEnds()
   await partition.flush()
   const snapshots = new SnapshotStore(io.disk, path)
   snapshots.open()

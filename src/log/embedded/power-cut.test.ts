@@ -68,6 +68,24 @@ describe('power cuts, in the simulator', () => {
     expect(cutCount).toBeGreaterThan(5)
   })
 
+  test('a new log that has rolled before its first flush keeps its start', async () => {
+    for (let seed = 1; seed <= 30; seed++) {
+      const world = new World({ seed })
+      const machine = world.machine('a')
+      const log = await world.settle(openLog('/log', { io: machine.process('one').io }))
+      // As the first write of a checkpoint does.
+      await world.settle(machine.process('other').io.disk.syncDirectory('/log'))
+      for (const value of ['a', 'b', 'c']) {
+        log.append(value)
+        log.roll()
+      }
+      machine.powerCut()
+      machine.powerOn()
+      const next = await world.settle(openLog('/log', { io: machine.process('two').io }))
+      expect(next.start, `seed ${seed}`).toBe(0)
+    }
+  })
+
   test('what was durable is there, what is there is right, and offsets go on', async () => {
     for (let seed = 1; seed <= 60; seed++) {
       const world = new World({ seed })

@@ -5,7 +5,7 @@
 import { describe, expect, test } from 'vitest'
 import type { PartitionLog } from '../partition-log.ts'
 import { batch, BY_COORDINATOR, EPOCH, marker, numbered } from '../logs.fixture.ts'
-import { LEADER_EPOCHS } from '../names.ts'
+import { CLEAN_ENDS, LEADER_EPOCHS, LOG_STARTS, RECOVERY_POINTS } from '../names.ts'
 import { FIRST_SEGMENT, Lives } from './processes.fixture.ts'
 import type { LivesOptions } from './processes.fixture.ts'
 
@@ -69,26 +69,98 @@ test('deleted segments of the metadata log do not come back with a gap after the
     return (await lives.reopenAfter('powerCut')).logEnd
   }))
 
-test('a new log that has rolled does not keep a later segment without its first one', () =>
-  expectOfEachSeed({}, 0, async (lives, log) => {
-    for (let i = 0; i < 3; i++) {
-      log.append(batch(), EPOCH)
-      log.roll()
-    }
-    await lives.world.run({ forMs: 500 })
-    return (await lives.reopenAfter('powerCut')).logStart
-  }))
+describe('a new log that has rolled does not keep a later segment without its first one', () => {
+  test.each([
+    { isUnlisted: false, isKilled: false },
+    { isUnlisted: false, isKilled: true },
+    { isUnlisted: true, isKilled: false },
+  ])('metadata log: $isUnlisted, killed before the roll: $isKilled', ({ isUnlisted, isKilled }) =>
+    expectOfEachSeed({ isUnlisted }, 0, async (lives, first) => {
+      first.append(batch(), EPOCH)
+      const log = isKilled ? await lives.reopenAfter('kill') : first
+      for (let i = 0; i < 3; i++) {
+        log.roll()
+        log.append(batch(), EPOCH)
+      }
+      await lives.world.run({ forMs: (lives.world.seed % 4) ** 3 })
+      return (await lives.reopenAfter('powerCut')).logStart
+    }),
+  )
+})
 
-test('records that come back get their epochs again, although the epoch file had dropped them', async () => {
-  const lives = new Lives(1)
-  const log = await lives.open()
-  for (const leaderEpoch of [0, 1, 2]) log.append(batch(), { ...EPOCH, leaderEpoch })
-  await lives.rest()
-  // As retention leaves it, if the power fails before the deletion is durable.
-  const { disk } = lives.machine.process('other').io
-  disk.writeFile(FIRST_SEGMENT.replace(/\d+$/, LEADER_EPOCHS), Buffer.from('0\n1\n2 2\n'))
-  const reopened = await lives.reopenAfter('kill')
-  expect([0, 1, 2].map((offset) => reopened.epochAt(offset))).toEqual([0, 1, 2])
+describe('the epochs of deleted records', () => {
+  const EPOCH_FILE = FIRST_SEGMENT.replace(/\d+$/, LEADER_EPOCHS)
+
+  test('stay in the epoch file until the deletion is durable', async () => {
+    const lives = new Lives(1)
+    const log = await lives.open()
+    const { disk } = lives.machine.process('other').io
+    for (const leaderEpoch of [0, 1, 2]) log.append(batch(), { leaderEpoch })
+    log.highWatermark = 3
+    const path = new RegExp(LOG_STARTS)
+    const mend = lives.machine.volume.inject({ path, effect: NO_SPACE, times: Infinity })
+    await expect(lives.world.settle(log.deleteRecordsBefore(2))).rejects.toThrow(/full|space/i)
+    await lives.rest()
+    expect(disk.readFile(EPOCH_FILE).toString()).toBe('0\n3\n0 0\n1 1\n2 2\n')
+
+    mend()
+    await lives.world.settle(log.deleteRecordsBefore(2))
+    await lives.stop()
+    expect(disk.readFile(EPOCH_FILE).toString()).toBe('0\n1\n2 2\n')
+  })
+
+  test.each([false, true])(
+    'are read from the batches that come back, if the epoch file has dropped them (compacted: %s)',
+    async (cleanupCompact) => {
+      const lives = new Lives(1, { cleanupCompact })
+      const log = await lives.open()
+      for (const leaderEpoch of [0, 1, 2]) log.append(batch(), { leaderEpoch })
+      await lives.rest()
+      // As Apache Kafka leaves it, if it crashes before it has checkpointed the log start.
+      lives.machine.process('other').io.disk.writeFile(EPOCH_FILE, Buffer.from('0\n1\n2 2\n'))
+      const reopened = await lives.reopenAfter('kill')
+      expect([0, 1, 2].map((offset) => reopened.epochAt(offset))).toEqual([0, 1, 2])
+    },
+  )
+
+  test('are not missed in a log that begins with a gap, so its epoch file is kept', async () => {
+    const lives = new Lives(1, { cleanupCompact: true })
+    const log = await lives.open()
+    log.appendFollower(batch({ baseOffset: 5, leaderEpoch: 1 }).buffer)
+    // Only the file knows where this epoch begins.
+    log.assignEpoch(2)
+    log.appendFollower(batch({ baseOffset: 9, leaderEpoch: 2 }).buffer)
+    await lives.rest()
+    expect((await lives.reopenAfter('kill')).epochEndOffset(1).endOffset).toBe(6)
+  })
+})
+
+describe.each([
+  { logStart: 0, logEnd: 1 },
+  { logStart: 5, logEnd: 5 },
+])('a truncation after an unknown gap, which ends the log at $logEnd', ({ logStart, logEnd }) => {
+  test('lowers the recovery point that far, so later unflushed records are verified', async () => {
+    const lives = new Lives(1)
+    const first = await lives.open()
+    const { disk } = lives.machine.process('other').io
+    for (const baseOffset of [0, 10]) first.appendFollower(batch({ baseOffset, ...EPOCH }).buffer)
+    first.highWatermark = logStart
+    await lives.world.settle(first.deleteRecordsBefore(logStart))
+    await lives.stop()
+    // The clean end is the only note of the gap.
+    disk.removeFile(`/d/log/${CLEAN_ENDS}`)
+
+    const log = await lives.open()
+    await lives.world.settle(log.truncateTo(10))
+    expect(log.logEnd).toBe(logEnd)
+    const [, checkpointed] = /t 0 (\d+)/.exec(String(disk.readFile(`/d/log/${RECOVERY_POINTS}`)))!
+    expect(Number(checkpointed)).toBeLessThanOrEqual(logEnd)
+
+    log.append(batch(), EPOCH)
+    await lives.world.settle(log.advanceAckEnd())
+    const next = await lives.reopenAfter('kill')
+    expect(next.recovery.verifiedBytes).toBe(batch().buffer.length)
+  })
 })
 
 test('the snapshots that a killed process wrote are synced before their records go', () =>

@@ -7,6 +7,7 @@ import { LogError } from '../errors.ts'
 import { examine } from '../damage/examine.ts'
 import { KeptAside } from './keep-aside.ts'
 import { LeaderEpochs } from '../epochs/leader-epochs.ts'
+import { loadEpochs } from './load-epochs.ts'
 import { lowerCleanEnd, removeOldSnapshots, settleSoon } from '../flush/log-flush.ts'
 import { LogEnds } from '../log-ends.ts'
 import { LogLock } from '../write/log-lock.ts'
@@ -140,7 +141,7 @@ async function recoverRecords(log: LogState, request: LoadRequest): Promise<Reco
   const fileSizes = new Map(log.segments.map((segment) => [segment, segment.sizeBytes]))
   const isEmpty = fileSizes.size === 0
   if (isEmpty) startEmpty(log)
-  const hasEpochs = loadEpochs(log, isClean)
+  const hasEpochs = await runLater(loadEpochs(log, isClean))
   if (!hasEpochs && !isEmpty) log.epochFile.markStale()
 
   const checkpointed = listed ? env.checkpoints.offsetOf(name, 'recoveryPoint') : 0
@@ -185,17 +186,6 @@ async function recoverRecords(log: LogState, request: LoadRequest): Promise<Reco
   // in their place.
   if (recovered.outcome.cut !== null) await syncEnd(log)
   return recovered
-}
-
-/** Returns false if the epoch file does not list the epochs of all flushed records. */
-function loadEpochs(log: LogState, isClean: boolean): boolean {
-  if (!log.epochFile.load()) return false
-  // After a gap, and in the metadata log, the first epoch may rightly begin above the log start.
-  if (isClean || !log.listed || mayHaveGapsIn(log)) return true
-  if ((log.epochs.entries[0]?.startOffset ?? 0) <= log.ends.logStart) return true
-  // A power cut has brought back deleted segments, whose epochs the file has already lost.
-  log.epochs.truncateFromEnd(0)
-  return false
 }
 
 function checkMayCut(request: LoadRequest, offset: number, reason: string): void {

@@ -74,8 +74,6 @@ function moveStart(log: LogState, offset: number): void {
   log.ends.deletedBefore(offset)
   log.onStartMoved?.()
   log.backlog.needsSealing = true
-  // The epoch file need not be saved now: opening the log drops the epochs below the log start.
-  log.epochs.truncateFromStart(offset)
 }
 
 /**
@@ -107,6 +105,10 @@ function commitStart(log: LogState): Promise<boolean> {
     deleteSegments(log, expired)
     const firstOffset = log.segments[0]?.baseOffset ?? 0
     log.snapshots.remove((offset) => offset < firstOffset)
+    // Any flush may save the epochs, so they go only when no power cut can bring their records back.
+    // The file need not be saved now: opening the log drops the epochs below the log start.
+    log.epochs.truncateFromStart(isCommitted ? logStart : firstOffset)
+    log.backlog.needsSealing ||= log.epochFile.isStale
     return isCommitted
   }
   return log.lock.run('start', () => health.guard(work))

@@ -17,6 +17,8 @@ export function rollTo(log: LogState, baseOffset: number): Segment {
     throw log.ends.bug(`begin a segment at ${baseOffset} after the one at ${active.baseOffset}`)
   }
   active.seal()
+  // Otherwise a power cut could keep only the new segment, which would pass for the log's start.
+  if (!isStartDurable(log)) log.env.writer.syncDirectoryFirst(log.path)
   const segment = newSegment(log, baseOffset)
   try {
     createSegment(log, segment)
@@ -29,12 +31,18 @@ export function rollTo(log: LogState, baseOffset: number): Segment {
   }
   log.segments = log.segments.concat(segment)
   backlog.unsnapshottedBytes = 0
-  // Until the first segment's name is durable, a power cut may keep only this one, which would then
-  // pass for the log's start. And the cleaner compacts only settled segments.
-  const isStartUnsettled = log.ends.recoveryPoint <= log.ends.logStart
-  if (isStartUnsettled || log.config.cleanupCompact) settleSoon(log)
+  // The cleaner compacts only settled segments, so settle a compacted log soon.
+  if (log.config.cleanupCompact) settleSoon(log)
   else if (backlog.unsettledBytes > 0) log.env.wantsSettling(log)
   return segment
+}
+
+/** True if the name of the first segment survives a power cut, or will before any later one. */
+function isStartDurable(log: LogState): boolean {
+  const { segments, directory, ends } = log
+  const isFlushed = ends.durableEnd > activeSegment(log).baseOffset
+  const hasRolled = segments.at(-2)?.onDisk === true
+  return hasRolled || isFlushed || directory.isDurable
 }
 
 /** An empty segment that has no files yet. */

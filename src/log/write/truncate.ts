@@ -7,6 +7,7 @@
  */
 import { present } from '../../base/index.ts'
 import { findEnd, planSegmentCut } from './cut-segment.ts'
+import type { SegmentCut } from './cut-segment.ts'
 import { checkpointStart } from './drop-front.ts'
 import { damageAt } from '../damage/damage.ts'
 import { LogError } from '../errors.ts'
@@ -15,7 +16,15 @@ import { activeSegment, checkUsable, unsyncedBytesOf } from '../log-state.ts'
 import type { LogState } from '../log-state.ts'
 import { reloadProducers } from '../producers/producer-replay.ts'
 import { createSegment, deleteSegments, newSegment, rollTo } from './roll.ts'
+import type { Segment } from '../segments/segment.ts'
 import { runLater, runNow } from '../disk/steps.ts'
+
+interface EndChange {
+  /** The recovery point must come down to here first. It is at most the new log end. */
+  readonly trustedEnd: number
+  /** Runs in one turn, so no reader sees half of it. Call it in the turn of the plan. */
+  apply(): void
+}
 
 /** Removes all batches that reach `offset` or beyond, and epochs that have no batch. */
 export async function truncateEnd(log: LogState, offset: number): Promise<void> {
@@ -32,11 +41,7 @@ export async function truncateEnd(log: LogState, offset: number): Promise<void> 
   }
   await exclusively(log, async () => {
     const end = await runLater(findEnd(log, offset))
-    await changeEnd(log, end, () => {
-      // Decide this only now, because retention may have moved the log start meanwhile.
-      if (end >= log.ends.logStart) cutAt(log, offset)
-      else emptyAt(log, Math.min(offset, log.ends.logStart))
-    })
+    await changeEnd(log, () => planTruncation(log, offset, end))
   })
 }
 
@@ -47,7 +52,8 @@ export async function restartAt(log: LogState, offset: number): Promise<void> {
   if (!log.listed) await truncateEnd(log, log.ends.logStart)
   // Lower the recovery point to 0. A crash may leave any part of the old log on disk, and recovery
   // must then verify all of it.
-  return exclusively(log, () => changeEnd(log, 0, () => emptyAt(log, offset)))
+  const change = { trustedEnd: 0, apply: () => emptyAt(log, offset) }
+  return exclusively(log, () => changeEnd(log, () => change))
 }
 
 /** Makes the log's end durable, so that a power cut cannot bring truncated records back. */
@@ -72,18 +78,26 @@ function exclusively(log: LogState, work: () => Promise<void>): Promise<void> {
   })
 }
 
-/** The steps of every truncation. `apply` runs in one turn, so no reader sees half of it. */
-async function changeEnd(log: LogState, end: number, apply: () => void): Promise<void> {
+/** The steps of every truncation. */
+async function changeEnd(log: LogState, plan: () => EndChange): Promise<void> {
   const { backlog, env } = log
   backlog.needsSealing = true
-  await lowerCleanEnd(log, end)
-  await lowerRecoveryPoint(log, end)
-  await env.journal?.release(log)
-  checkUsable(log)
+  let change = plan()
+  // Plan again after waiting, because retention may have moved the log start meanwhile.
+  for (let loweredTo = Infinity; change.trustedEnd < loweredTo; change = plan()) {
+    loweredTo = change.trustedEnd
+    await lowerCleanEnd(log, loweredTo)
+    await lowerRecoveryPoint(log, loweredTo)
+    await env.journal?.release(log)
+    checkUsable(log)
+  }
 
+  const { recoveryPoint } = log.ends
   backlog.isHalfCut = true
-  apply()
+  change.apply()
   const { logStart, logEnd } = log.ends
+  // Recovery would trust the unflushed records that get these offsets next.
+  if (recoveryPoint > logEnd) throw log.ends.bug(`cut below the recovery point ${recoveryPoint}`)
   const target = log.ends.flushTarget()
   const isEmpty = log.segments[0]?.baseOffset === logEnd
   await runLater(reloadProducers(log, logEnd))
@@ -134,16 +148,26 @@ function emptyAt(log: LogState, offset: number): void {
   createSegment(log, activeSegment(log))
 }
 
-function cutAt(log: LogState, offset: number): void {
+/** `foundEnd` is the result of {@link findEnd}. Changes nothing. */
+function planTruncation(log: LogState, offset: number, foundEnd: number): EndChange {
+  const { logStart } = log.ends
+  const empty = (): void => emptyAt(log, Math.min(offset, logStart))
+  if (foundEnd < logStart) return { trustedEnd: foundEnd, apply: empty }
   // The segment with the log start stays even if it becomes empty. Without it, later segments that
   // a power cut brings back would look like the start of the log.
   const removed = log.segments.filter(
-    ({ baseOffset }) => baseOffset >= offset && baseOffset > log.ends.logStart,
+    ({ baseOffset }) => baseOffset >= offset && baseOffset > logStart,
   )
   const last = present(log.segments.at(-1 - removed.length), 'the first segment stays')
   const plan = runNow(planSegmentCut(log, last, offset))
-  // Damage or an unknown gap before the cut may leave no record above the log start.
-  if (plan.offsetEnd < log.ends.logStart) return emptyAt(log, log.ends.logStart)
+  // Damage or an unknown gap before the cut may end the log earlier, even below its start.
+  return {
+    trustedEnd: Math.min(foundEnd, plan.offsetEnd),
+    apply: plan.offsetEnd < logStart ? empty : () => cut(log, removed, plan),
+  }
+}
+
+function cut(log: LogState, removed: readonly Segment[], plan: SegmentCut): void {
   deleteSegments(log, removed.toReversed())
   if (removed.length > 0) log.directory.changed()
   try {
