@@ -96,10 +96,7 @@ export class LogShadow {
     if (start < this.startMin) {
       fail('undeleted', `the log begins at ${start}, truncated was up to ${this.startMin}`)
     }
-    // If no file name is durable yet, the simulated disk may keep a later segment and lose the
-    // first. ext4 and XFS would keep them in order.
-    const isNameless = this.mayHaveLostTail && this.durableEnd === 0
-    if (start > this.startMax && !isNameless) {
+    if (start > this.startMax) {
       fail('lost', `the log begins at ${start}, truncated was at most up to ${this.startMax}`)
     }
     // An empty log may start at the offset of `truncateBefore`, even in the middle of an append.

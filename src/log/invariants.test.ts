@@ -5,16 +5,21 @@ import { AssertionError, INT32_MAX } from '../base/index.ts'
 import { failureOf } from '../world/index.ts'
 import { DirHealth } from './dirs/dir-health.ts'
 import { openLog } from './embedded/index.ts'
+import { LeaderEpochs } from './epochs/leader-epochs.ts'
 import { Lives } from './flush/processes.fixture.ts'
 import { JournaledSegments } from './journal/journaled-segments.ts'
+import { JournalRing } from './journal/ring.ts'
 import { LogEnds } from './log-ends.ts'
 import { batch, EPOCH, numbered } from './logs.fixture.ts'
 import { CLEAN_SHUTDOWN, RECOVERY_POINTS } from './names.ts'
 import { Producers } from './producers/producers.ts'
+import { RewritingWindow } from './recovery/rewriting-window.ts'
 import { Segment } from './segments/segment.ts'
 
 const BUG = /an assertion failed, which is a bug in Highwater/
 const FAILED = { code: 'FAILED', message: expect.stringMatching(BUG) }
+/** A frame that begins a whole number of rings after the first, which is still needed. */
+const LAPPED = { number: 2 ** 20, previous: -1, oldest: 0 }
 
 afterEach(() => void vi.restoreAllMocks())
 
@@ -98,6 +103,21 @@ describe('a failed assertion takes the log dir offline, without a clean-shutdown
       true,
       () => vi.spyOn(JournaledSegments.prototype, 'oldest').mockReturnValue(-1),
     ],
+    [
+      'a journal that forgets who needs a frame',
+      true,
+      () => vi.spyOn(JournaledSegments.prototype, 'add').mockReturnValue(),
+    ],
+    [
+      'a journal that would overwrite a frame',
+      true,
+      () => vi.spyOn(JournalRing.prototype, 'place').mockReturnValue(LAPPED),
+    ],
+    [
+      'a journal entry that lacks bytes',
+      true,
+      () => vi.spyOn(Segment.prototype, 'takeRecent').mockReturnValue([Buffer.of(1)]),
+    ],
   ])('in %s, which acknowledges nothing', async (_, hasJournal, addBug) => {
     const lives = new Lives(1, { hasJournal })
     const log = await lives.open()
@@ -106,6 +126,27 @@ describe('a failed assertion takes the log dir offline, without a clean-shutdown
     addBug()
     await expect(lives.commit(log, 1)).rejects.toMatchObject(FAILED)
     expect(await restart(lives)).toBeGreaterThanOrEqual(10)
+  })
+
+  test.each<[string, () => unknown]>([
+    [
+      'does not write unflushed batches again',
+      () => vi.spyOn(RewritingWindow.prototype, 'rewriteUpTo').mockReturnValue(),
+    ],
+    ['would cut verified batches', () => vi.spyOn(Segment.prototype, 'note').mockReturnValue()],
+    [
+      'keeps an epoch beyond the log end',
+      () => {
+        const entries = [{ epoch: 0, startOffset: 9 }]
+        vi.spyOn(LeaderEpochs.prototype, 'entries', 'get').mockReturnValue(entries)
+      },
+    ],
+  ])('in a recovery that %s, before the log opens', async (_, addBug) => {
+    const lives = new Lives(1)
+    await lives.commit(await lives.open(), 2)
+    addBug()
+    await expect(lives.reopenAfter('kill')).rejects.toThrow(AssertionError)
+    expect(await restart(lives)).toBe(2)
   })
 
   test('in background work, which also ends the process', async () => {

@@ -341,11 +341,13 @@ export class PartitionLog {
   confirmEnds(): Promise<void> {
     if (this.#pause !== null) return this.#pause.ended.then(() => this.confirmEnds())
     const log = this.#log
+    const { health, writer } = log.env
     const confirm = (): Promise<void> => {
-      if (!activeSegment(log).onDisk) createSegment(log, activeSegment(log))
-      return syncEnd(log)
+      if (activeSegment(log).onDisk) return syncEnd(log)
+      createSegment(log, activeSegment(log))
+      return health.synced(writer.syncDirectory(log.path))
     }
-    return log.lock.run('flush', () => log.env.health.guard(confirm))
+    return log.lock.run('flush', () => health.guard(confirm))
   }
 
   /**

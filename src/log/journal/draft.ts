@@ -4,7 +4,7 @@
  * replay to ignore all older entries of a partition that is truncated or created anew. journal.ts
  * makes one draft per flush and writes it; format.ts defines the bytes.
  */
-import { uuidToBytes, ZERO_UUID } from '../../base/index.ts'
+import { assert, uuidToBytes, ZERO_UUID } from '../../base/index.ts'
 import { DiskError } from '../../io/index.ts'
 import { entryBytes } from './format.ts'
 import type { VoidEntry, WrittenDraft } from './format.ts'
@@ -48,6 +48,8 @@ export class JournalDraft {
     const segment = activeSegment(log)
     const from = segment.durability.durableBytes
     const end = segment.sizeBytes
+    assert(log.directory.isDurable, 'a replay finds the segment file that it must write to')
+    assert(segment.durability.isEndSynced, 'no old bytes can follow those that a replay writes')
     const member = { log, segment, end, target: log.ends.flushTarget() }
     // The log needs no entry: another commit made its bytes durable, or it has none to flush.
     if (from >= end) {
@@ -64,6 +66,7 @@ export class JournalDraft {
       fill: filler(segment, from),
     }
     const bytes = entryBytes(entry)
+    assert(bytes <= FRAME_BYTES_MAX, 'an entry fits an empty frame, so no commit waits for ever')
     if (this.#entriesBytes + bytes > FRAME_BYTES_MAX) return 'later'
     this.#entriesBytes += bytes
     this.entries.push(entry)
@@ -92,6 +95,7 @@ function filler(segment: Segment, from: number): WrittenDraft['fill'] {
   return (into) => {
     let at = 0
     for (const bytes of recent) at += bytes.copy(into, at)
+    assert(at === into.length, 'the copy of the latest appends fills its journal entry')
     return true
   }
 }

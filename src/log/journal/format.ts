@@ -34,7 +34,14 @@
  * | 4 | of 1: position of the bytes in its file |
  * | 4 | of 1: how many bytes, and the bytes |
  */
-import { crc32c, readInt64, uuidFromBytes, uuidToBytes, writeInt64 } from '../../base/index.ts'
+import {
+  assert,
+  crc32c,
+  readInt64,
+  uuidFromBytes,
+  uuidToBytes,
+  writeInt64,
+} from '../../base/index.ts'
 import type { Uuid } from '../../base/index.ts'
 import { parsePartitionDirName } from '../names.ts'
 
@@ -183,6 +190,8 @@ export function encodeFrame(
     if (!entry.fill(frame.subarray(at, at + entry.sizeBytes))) return null
     at += entry.sizeBytes
   }
+  // A replay would skip any other frame, as it skips a torn one.
+  assert(at === sizeBytes && at === frame.length, 'the entries fill their journal frame exactly')
   frame.writeUInt32BE(FRAME_MAGIC, 0)
   frame.writeUInt32BE(sizeBytes, SIZE_AT)
   uuidToBytes(id).copy(frame, ID_AT)

@@ -5,6 +5,7 @@
  * writes the same bytes, and no segment has to be flushed first. The frames keep their numbers. None
  * of them crosses the end of the new ring, because its size is a multiple of the old one.
  */
+import { assert } from '../../base/index.ts'
 import type { Uuid } from '../../base/index.ts'
 import type { LogFile } from '../disk/log-file.ts'
 import type { LogEnv } from '../log-state.ts'
@@ -43,10 +44,16 @@ export class LargerJournal {
   #copiedEnd = 0
 
   constructor(host: LogEnv, old: OldJournal, ringBytes: number) {
+    assert(ringBytes % old.ring.ringBytes === 0, 'no frame crosses the end of the larger ring')
     this.path = largerJournalPath(host.path)
     this.ringBytes = ringBytes
     this.#host = host
     this.#old = old
+  }
+
+  /** True if the old journal has got no frame since the last {@link copyFrames} began. */
+  get hasAllFrames(): boolean {
+    return this.#copiedEnd === this.#old.ring.head
   }
 
   /** Does all that is possible while frames are being written, so that little is left to copy. */

@@ -26,7 +26,7 @@
  * The file is long because commits, the growth (growth.ts) and the removal all take their turns in
  * one loop, `#run`, which is what keeps them apart.
  */
-import { AssertionError, randomUuid } from '../../base/index.ts'
+import { assert, AssertionError, randomUuid } from '../../base/index.ts'
 import type { Uuid } from '../../base/index.ts'
 import { DiskError, nextTurn } from '../../io/index.ts'
 import { LogFile } from '../disk/log-file.ts'
@@ -137,6 +137,7 @@ export class Journal implements CommitJournal {
    * declines: flush the segments then. Rejects with LogError if the log dir fails.
    */
   commit(log: LogState): Promise<boolean> {
+    assert(!log.lock.isFree('end'), 'no log is truncated while its commit waits for the journal')
     if (this.#isStopped || !log.listed) return Promise.resolve(false)
     if (this.#ready === null) {
       this.#asked += 1
@@ -158,9 +159,9 @@ export class Journal implements CommitJournal {
     if (ready?.unsynced !== null || this.#isRunning || !this.wouldTake(log)) return false
     const { clock, health } = this.#host
     const draft = this.#newDraft([])
-    draft.add(log)
     let place: FramePlace | null = null
     try {
+      draft.add(log)
       if (draft.entries.length > 0) place = this.#write(ready, draft.entries, draft.members)
     } catch (error) {
       health.failed(error)
@@ -180,6 +181,7 @@ export class Journal implements CommitJournal {
   }
 
   async release(log: LogState): Promise<void> {
+    assert(!log.lock.isFree('flush'), 'no commit journals a log again while it is released')
     if (!this.#mayHold(log.name)) return
     await syncSegments(log)
     this.forget(log)
@@ -283,7 +285,11 @@ export class Journal implements CommitJournal {
   }
 
   #markDurable(members: readonly Member[]): void {
+    const oldestDurable = this.#ready?.ring.oldestDurable ?? Infinity
     for (const { log, segment, end, target } of members) {
+      if (!this.#segments.isSafe(segment, end, oldestDurable)) {
+        throw log.ends.bug(`count ${end} bytes as durable that no needed journal frame holds`)
+      }
       segment.durability.journaledBytes = Math.max(segment.durability.journaledBytes, end)
       log.ends.flushed(target)
     }
@@ -347,7 +353,7 @@ export class Journal implements CommitJournal {
    * filled. Throws DiskError, which leaves no valid frame.
    */
   #write(
-    { file, id, ring }: Ready,
+    { file, id, ring, unsynced }: Ready,
     entries: readonly (WrittenDraft | VoidEntry)[],
     members: readonly Member[],
   ): FramePlace | null {
@@ -357,10 +363,8 @@ export class Journal implements CommitJournal {
     const isForRoom = entries.every(({ kind }) => kind === 'void')
     const place = ring.place(size, this.#segments.oldest(), isForRoom)
     if (place === null) return null
-    if (place.oldest < ring.oldestDurable || place.oldest > place.number) {
-      const message = `Cannot write journal frame ${place.number}: it needs frame ${place.oldest}, but the ring holds those from ${ring.oldestDurable} on`
-      throw this.#host.health.bug(message)
-    }
+    assert(unsynced === null, 'no power cut can take the file that gets a journal frame')
+    ring.assertFits(place, size)
     const { buffers } = this.#host.writer
     const frame = encodeFrame(id, place, entries, (sizeBytes) => buffers.take(sizeBytes))
     if (frame === null) return null
@@ -486,6 +490,7 @@ export class Journal implements CommitJournal {
     const { disk, path, writer, health } = this.#host
     await health.guard(() => larger.copyFrames())
     health.check()
+    assert(larger.hasAllFrames, 'the larger journal has all frames of the one that it replaces')
     // Windows cannot replace an open file. A LogFile opens its path at the first use.
     ready.file.close()
     ready.file = new LogFile(writer, journalPath(path))
@@ -510,6 +515,7 @@ export class Journal implements CommitJournal {
     await this.#chore
     const { path, disk, health } = this.#host
     await this.#flushUntil(() => false)
+    assert(this.#segments.oldest() === null, 'a journal is removed only when no segment needs it')
     await disk.removeLater(journalPath(path))
     ready.unsynced = 'removal'
     await health.synced(disk.syncDirectory(path))

@@ -46,6 +46,19 @@ export class JournaledSegments {
     return oldest === Infinity ? null : oldest
   }
 
+  /**
+   * For assertions. False if a power cut could take some of the segment's bytes below `end`, when a
+   * replay reads the frames from `oldestDurable` on.
+   */
+  isSafe(segment: Segment, end: number, oldestDurable: number): boolean {
+    const { isEndSynced, syncedBytes } = segment.durability
+    // A roll keeps a running sync from counting the bytes that it has made durable.
+    if (segment.retired || syncedBytes >= end || !isEndSynced) return true
+    const holds = (entry: JournaledSegment | undefined): boolean =>
+      entry?.segment === segment && entry.end >= end && entry.first >= oldestDurable
+    return holds(this.#segments.get(segment)) || [...this.#flushing].some(holds)
+  }
+
   /** Syncs the segment that needs the oldest frame. False if no segment is left to begin with. */
   async flushOldest(): Promise<boolean> {
     if (this.oldest() === null) return false

@@ -4,6 +4,7 @@
  * A frame's number is the byte position that it would have if the ring never wrapped around. Each
  * frame names the oldest frame that is still needed, and so frees the space before that one.
  */
+import { assert } from '../../base/index.ts'
 import type { FramePlace } from './format.ts'
 
 /**
@@ -56,6 +57,16 @@ export class JournalRing {
       : this.ringBytes - Math.floor(this.ringBytes / RESERVED_SHARE)
     if (number + bytes - this.#oldestDurable > usable) return null
     return { number, previous: this.#previous, oldest: oldest ?? number }
+  }
+
+  /** Asserts that a replay will find such a frame, and still all the needed ones. */
+  assertFits({ number, oldest }: FramePlace, bytes: number): void {
+    const { ringBytes, head, oldestDurable } = this
+    assert(number >= head, 'a journal frame follows the previous one')
+    assert((number % ringBytes) + bytes <= ringBytes, 'a journal frame ends within the ring')
+    assert(number + bytes - oldestDurable <= ringBytes, 'a journal frame overwrites no needed one')
+    assert(oldest >= oldestDurable, 'a journal frame that was freed is not needed again')
+    assert(oldest <= number, 'a journal frame does not free itself')
   }
 
   /** The frame is in the page cache. */

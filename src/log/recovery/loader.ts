@@ -1,4 +1,5 @@
 /** Opens a log: from a partition's directory to a {@link LogState}. */
+import { assert } from '../../base/index.ts'
 import { Backlog } from '../flush/backlog.ts'
 import type { LogConfig } from '../config.ts'
 import { DirectorySync } from '../flush/directory-sync.ts'
@@ -11,7 +12,7 @@ import { loadEpochs } from './load-epochs.ts'
 import { lowerCleanEnd, removeOldSnapshots, settleSoon } from '../flush/log-flush.ts'
 import { LogEnds } from '../log-ends.ts'
 import { LogLock } from '../write/log-lock.ts'
-import { activeSegment, mayHaveGapsIn, unsyncedBytesOf } from '../log-state.ts'
+import { activeSegment, mayHaveGapsIn, segmentAt, unsyncedBytesOf } from '../log-state.ts'
 import type { LogEnv, LogState } from '../log-state.ts'
 import { readPartitionDir } from './partition-dir.ts'
 import type { PartitionFiles } from './partition-dir.ts'
@@ -71,6 +72,7 @@ export async function loadLog(request: LoadRequest): Promise<LoadedLog> {
   try {
     const { outcome, damaged, endsInDamage } = await recoverRecords(log, request)
     await deriveState(log, request, outcome)
+    assertRecovered(log)
     log.phase = 'open'
     // A repair may change a segment's size, so no append may follow the damage in the same file.
     if (endsInDamage && activeSegment(log).baseOffset < log.ends.logEnd)
@@ -265,6 +267,19 @@ async function deriveState(
   const isRepaired = outcome.cut !== null || outcome.rebuilt.length > 0
   // Every start rebuilds the metadata log's indexes, so every close must write them again.
   backlog.needsSealing = isRepaired || !request.isClean || !log.listed
+}
+
+/** What the first append and the first flush rely on, whatever the files held. */
+function assertRecovered(log: LogState): void {
+  const { segments, epochs, snapshots, ends } = log
+  const { logStart, logEnd } = ends
+  assert(!segments.some(({ retired }) => retired), 'a recovered log lists no removed segment')
+  assert(segmentAt(log, logStart) === segments[0], 'the first segment holds the log start')
+  assert(activeSegment(log).baseOffset <= logEnd, 'no recovered segment is beyond the log end')
+  // Either would pass for the state of the records that get these offsets next.
+  assert(snapshots.latest <= logEnd, 'no producer snapshot is beyond the recovered log end')
+  const lastEpochStart = epochs.entries.at(-1)?.startOffset ?? 0
+  assert(lastEpochStart <= logEnd, 'no leader epoch begins beyond the recovered log end')
 }
 
 /** Hands the log to the checkpoints and the background flusher of its log dir. */

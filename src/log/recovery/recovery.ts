@@ -15,7 +15,10 @@
  * - Its cost depends on the unflushed bytes, not on the log's size. Reading begins at the last
  *   index entry below the recovery point, or at the last producer snapshot if that is earlier.
  *   (Kafka reads the whole segment.)
+ *
+ * The files may hold anything, so the assertions here are only about what recovery does with them.
  */
+import { assert } from '../../base/index.ts'
 import { baseOffsetAt, BATCH_HEADER_SIZE, BatchWalker, offsetEndOf } from '../../records/index.ts'
 import type { BatchHeader } from '../../records/index.ts'
 import type { Damage } from '../results.ts'
@@ -146,7 +149,17 @@ class Recovery {
     if (this.#doubtfulEpoch !== null && !hasEpochs) this.#assignEpoch(this.#doubtfulEpoch)
     this.logEnd = Math.max(offsetEnd, log.segments.at(-1)?.baseOffset ?? 0)
     for (const segment of log.segments.slice(first, -1)) segment.indexes.addTimeEntry()
+    this.#assertResult()
     return { verifiedBytes: this.#verifiedBytes, cut: this.#cut, rebuilt: this.#notes }
+  }
+
+  #assertResult(): void {
+    const { segments, ends } = this.#log
+    const first = segments[0]?.baseOffset ?? Infinity
+    assert(first <= ends.logStart, 'recovery keeps the segment that holds the log start')
+    if (this.torn === null) return
+    assert(this.torn === segments.at(-1), 'recovery cuts only the last segment, and leaves no hole')
+    assert(this.#cut !== null, 'recovery reports its cut, so that it is synced')
   }
 
   /**
@@ -180,6 +193,8 @@ class Recovery {
     const dropped = log.segments.slice(index)
     const first = dropped[0]
     if (first === undefined) return
+    const isUnflushed = first.baseOffset >= this.#findings.recoveryPoint
+    assert(isUnflushed, 'recovery drops no segment that begins below the recovery point')
     this.#findings.beforeCut(offsetEnd, reason)
     log.segments = log.segments.slice(0, index)
     const { aside, fileSizes } = this.#findings
@@ -254,7 +269,8 @@ class Recovery {
     if (scan.position < end && scan.problem === null) {
       scan = yield* this.#verify(segment, scan.position, end, scan.offsetEnd)
     }
-    if (segment.sizeBytes >= end) return scan.offsetEnd
+    assert(segment.sizeBytes <= end, 'a recovered segment claims only bytes that its file has')
+    if (segment.sizeBytes === end) return scan.offsetEnd
     const isComplete = segmentAfter(this.#log, segment)?.baseOffset === scan.offsetEnd
     if (isComplete) this.#cutExcess(segment, end)
     else this.#noteTornTail(segment, end, scan)
@@ -363,6 +379,10 @@ class Recovery {
       rewriting,
     )
     rewriting?.rewriteUpTo(scan.position)
+    const isRewritten = rewriting === undefined || rewriting.rewrittenBytes === scan.position - from
+    assert(isRewritten, 'recovery writes all batches again that a failed sync may have lost')
+    const isNoted = scan.position === from || segment.sizeBytes === scan.position
+    assert(isNoted, 'a recovered segment ends with its last verified batch')
     this.#verifiedBytes += scan.position - from
     if (scan.problem !== null && this.#hasGaps && !mayHaveGaps) {
       // The scan has shown that the log is compacted. Judge the refused batch again, knowing that.

@@ -10,6 +10,7 @@ import type { Steps } from '../disk/steps.ts'
  * has read are written back.
  */
 export class RewritingWindow extends FileWindow {
+  rewrittenBytes = 0
   readonly #file: LogFile
 
   constructor(file: LogFile, end: number, chunkBytes: number) {
@@ -26,5 +27,6 @@ export class RewritingWindow extends FileWindow {
   rewriteUpTo(position: number): void {
     const passed = this.bytes.subarray(0, position - this.start)
     if (passed.length > 0) this.#file.rewrite(passed, this.start)
+    this.rewrittenBytes += passed.length
   }
 }
