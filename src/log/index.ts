@@ -32,6 +32,7 @@ export type { PartitionDir } from './dirs/partition-dirs.ts'
 export { surveyLogDir } from './dirs/survey.ts'
 export type { LogDirSurvey } from './dirs/survey.ts'
 export {
+  BEFORE_RESTORE,
   canMove,
   LOCK,
   META_PROPERTIES,

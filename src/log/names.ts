@@ -41,6 +41,8 @@ export const RESERVE = 'highwater.reserve'
 export const RESTORING = 'highwater.restoring'
 /** Its name once the restore is complete, until the node has first run. */
 export const RESTORED = 'highwater.restored'
+/** Begins the name of a folder with what the log dir held before a restore. It is made only on request. */
+export const BEFORE_RESTORE = 'highwater.before.'
 
 /**
  * The longest file name that common file systems take, and the one that encrypted directories of

@@ -41,6 +41,7 @@ import type { NodeCore } from './node-core.ts'
 import { registrationRequest } from './cluster/registration.ts'
 import type { RemoteController } from './remote/remote-controller.ts'
 import { declareLostReplicas, removeDeletedTopics, reportStrays } from './storage/reconcile.ts'
+import { refuseUnrestoredBroker } from './storage/restored-cluster.ts'
 
 const CONNECT_MS_MAX = 2_000
 
@@ -98,6 +99,7 @@ export async function startBroker(
 
   await quorum.whenCaughtUp()
   if (core.authorizer !== null) await checkController(core, controller)
+  refuseUnrestoredBroker(core)
   await lifecycle.register()
   teardown.push(() => leave(core, lifecycle))
   await declareLostReplicas(core, broker.partitions)

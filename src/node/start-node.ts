@@ -40,6 +40,7 @@ import { checkEvidence, forgetRestore } from './storage/evidence.ts'
 import { formatNewNode } from './storage/first-start.ts'
 import { establishIdentity } from './storage/identity.ts'
 import { LastRun } from './storage/last-run.ts'
+import { checkRestoredCluster } from './storage/restored-cluster.ts'
 import { Leadership } from './cluster/leadership.ts'
 import { MetadataFollower } from './cluster/metadata-follower.ts'
 import { startQuorum } from './cluster/metadata-quorum.ts'
@@ -120,6 +121,7 @@ async function assemble(
   teardown.push(() => security.close())
   await security.load()
   await checkBackup(io, config)
+  checkRestoredCluster(io.disk, config)
   checkEvidence(io, config)
   await formatNewNode(io, config, security, refusal)
   const failed = Promise.withResolvers<Error>()

@@ -7,6 +7,7 @@ import { someOf } from '../../base/index.ts'
 import { writeDurably } from '../../io/index.ts'
 import type { Disk } from '../../io/index.ts'
 import {
+  BEFORE_RESTORE,
   BUILT_FILES,
   LOCK,
   parsePartitionDirName,
@@ -49,7 +50,7 @@ const OWN_FILES = [
  */
 export function inspect(disk: Disk, path: string): FoundMarker | null {
   if (disk.stat(path) === null) return null
-  const names = disk.list(path).flatMap(({ name }) => (NO_DATA.has(name) ? [] : name))
+  const names = dataIn(disk, path)
   if (names.length === 0) return null
   const name = [RESTORING, RESTORED].find((marker) => names.includes(marker))
   const marker = name === undefined ? null : parseMarker(disk.readFile(`${path}/${name}`))
@@ -59,6 +60,12 @@ export function inspect(disk: Disk, path: string): FoundMarker | null {
     throw notEmpty(path, 'a node has run on it since an earlier restore began')
   }
   return { ...marker, isFinished: name === RESTORED }
+}
+
+/** The names that show a use of the directory. What a restore has moved aside shows none. */
+export function dataIn(disk: Disk, path: string): string[] {
+  const names = disk.list(path).map(({ name }) => name)
+  return names.filter((name) => !NO_DATA.has(name) && !name.startsWith(BEFORE_RESTORE))
 }
 
 /** Markers and archives are input, and their names become paths. */

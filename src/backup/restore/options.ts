@@ -27,11 +27,15 @@ export interface RestoreOptions extends VoterFlags {
   readonly mayBeInexact?: boolean | undefined
   /** What the first node's restore has made. It fits only that point, brokers and retention. */
   readonly clusterId?: string | undefined
+  /** Without a `clusterId`: the UUID that the new one begins like. Default: a random one. */
+  readonly idBeginning?: string | undefined
   /** All brokers of the new cluster. Default: see `defaultBrokers`. */
   readonly brokers?: readonly NewBroker[] | undefined
   readonly suspendsRetention?: boolean | undefined
   /** Checks and plans, and leaves the directories alone. */
   readonly isDryRun?: boolean | undefined
+  /** For a dry run: plans as if the directories were empty. */
+  readonly assumesEmpty?: boolean | undefined
   /** Called before the first write. */
   readonly onPlan?: (report: RestoreReport) => void | Promise<void>
   /** `sizeBytes` more of {@link RestoreReport.sizeBytes} are written. */

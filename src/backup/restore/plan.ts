@@ -7,7 +7,7 @@ import type { Io } from '../../io/index.ts'
 import { METADATA_VERSION, topicSettings } from '../../metadata/index.ts'
 import type { BrokerSettings, MetadataImage } from '../../metadata/index.ts'
 import type { LogOutline } from '../../log/index.ts'
-import { planFormat } from '../../quorum/index.ts'
+import { isRestoredClusterId, planFormat } from '../../quorum/index.ts'
 import type { FormatOptions } from '../../quorum/index.ts'
 import { decodeMetadataFile } from '../metadata-file.ts'
 import { logNameOf, METADATA_FILE } from '../names.ts'
@@ -51,7 +51,8 @@ export async function planRestore(
   options: RestoreOptions,
 ): Promise<Plan> {
   const first = present(nodes[0], 'A restore has a node')
-  const found = new Map(nodes.flatMap(pathsOf).map((path) => [path, inspect(deps.disk, path)]))
+  const markerOf = (path: string) => (options.assumesEmpty ? null : inspect(deps.disk, path))
+  const found = new Map(nodes.flatMap(pathsOf).map((path) => [path, markerOf(path)]))
   const archiveId = reader.identity.id
   const earlier = [...found.values()].find((marker) => marker?.archiveId === archiveId) ?? null
   const { point, newerInexact } = await choosePoint(reader, options, earlier)
@@ -60,7 +61,7 @@ export async function planRestore(
   const layout = layOut(image, options.brokers ?? defaultBrokers(image, first, options))
   const suspendsRetention = options.suspendsRetention === true
   const agreement = { archiveId, pointId: point.id, layout, suspendsRetention }
-  const clusterId = chooseClusterId(deps, agreement, options.clusterId, earlier)
+  const clusterId = chooseClusterId(deps, agreement, options, earlier)
   const nowMs = deps.clock.wallMs()
   const records = [...restoredRecords(image, { layout, suspendsRetention, nowMs })]
   const formats = nodes.map((node) => ({ ...formatOf(node, image, clusterId, options), records }))
@@ -118,16 +119,19 @@ async function readMetadata(reader: ArchiveReader, point: Point): Promise<Metada
 function chooseClusterId(
   { entropy }: RestoreDeps,
   agreement: Agreement,
-  given: string | undefined,
+  { clusterId: given, idBeginning }: RestoreOptions,
   earlier: FoundMarker | null,
 ): string {
   const known = given ?? earlier?.clusterId
   if (known !== undefined && fits(known, agreement)) return known
   if (given === undefined)
-    return clusterIdFor(
-      randomUuid((size) => entropy.randomBytes(size)),
-      agreement,
+    return clusterIdFor(idBeginning ?? randomUuid((size) => entropy.randomBytes(size)), agreement)
+  if (isRestoredClusterId(given)) {
+    throw new RestoreError(
+      'INVALID',
+      `Cannot restore the point ${agreement.pointId} of the archive ${agreement.archiveId} to the brokers ${agreement.layout.brokers.map(({ id }) => id).join()} as the cluster ${given}: that id was made for another point, other brokers or other options. Run the command that --prepare has printed with it, or make a new id with --prepare`,
     )
+  }
   throw new RestoreError(
     'INVALID',
     `Cannot use --cluster-id ${given}: no restore of the point ${agreement.pointId} with these --brokers and this retention has made it. Leave it out on the first node, and run on the others the command which that one prints`,
@@ -254,7 +258,7 @@ function spaceWarnings(
   return [`${path} needs ${formatSize(sizeBytes)}, but has ${formatSize(freeBytes)} free`]
 }
 
-function pathsOf({ dirs, metadataLogDir }: RestoreTarget): string[] {
+export function pathsOf({ dirs, metadataLogDir }: RestoreTarget): string[] {
   return [...new Set([...dirs, metadataLogDir])]
 }
 

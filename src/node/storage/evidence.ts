@@ -107,7 +107,7 @@ export function isOnlyVoter(disk: Disk, config: NodeConfig): boolean {
 }
 
 /** A directory that cannot be read is no evidence. It goes offline when the node opens it. */
-function unlessUnreadable<T>(read: () => T): T[] {
+export function unlessUnreadable<T>(read: () => T): T[] {
   try {
     return [read()]
   } catch (error) {

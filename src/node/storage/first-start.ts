@@ -7,6 +7,7 @@ import type { HttpServer, Io } from '../../io/index.ts'
 import {
   askPeer,
   formatDirectories,
+  isRestoredClusterId,
   judgeNewVoter,
   listenAsUnformatted,
   planFormat,
@@ -16,6 +17,7 @@ import type { NodeSecurity } from '../../security/node/index.ts'
 import { formatNodeOf } from './format-node.ts'
 import { storedIdentity } from './identity.ts'
 import type { Identity } from './identity.ts'
+import { RESTORE_HERE } from './restored-cluster.ts'
 import { httpAddress } from '../config/node-config.ts'
 import type { NodeConfig } from '../config/node-config.ts'
 import { ConfigError } from '../config/server-properties.ts'
@@ -87,12 +89,16 @@ async function checkVoterIsNew(
   givenUp: Promise<Error>,
 ): Promise<void> {
   const peers = config.staticVoters.filter(({ id }) => id !== identity.nodeId)
-  if (peers.length === 0) return
+  // An empty voter that won the first election would begin a cluster without the restored topics.
+  const needsRestore = isRestoredClusterId(identity.clusterId)
+  if (peers.length === 0 && !needsRestore) return
   let reports: PeerReport[] = []
   const findings = (): string =>
     peers.map((peer, i) => `${showVoter(peer)} ${REPORT_TEXTS[reports[i] ?? 'silent']}`).join(', ')
   const reason = (): string =>
-    `this voter is not formatted, and waits until a majority of the voters is new too, or their leader says that it was never a member: ${findings()}`
+    needsRestore
+      ? `this voter has no data, and CLUSTER_ID names the restored cluster ${identity.clusterId}, which never begins empty. ${RESTORE_HERE}. If all nodes have lost their data since, begin with --prepare again`
+      : `this voter is not formatted, and waits until a majority of the voters is new too, or their leader says that it was never a member: ${findings()}`
 
   const deps = { ...io, security: security.toControllers }
   let stop: Error | null = null
@@ -103,8 +109,8 @@ async function checkVoterIsNew(
       reports = await Promise.all(peers.map((peer) => askPeer(deps, peer, identity)))
       if (stop !== null) throw stop
       const verdict = judgeNewVoter(reports, io.clock.monotonicMs() - startMs)
-      if (verdict === 'format') return
-      if (verdict !== 'wait') {
+      if (verdict === 'format' && !needsRestore) return
+      if (verdict !== 'wait' && verdict !== 'format') {
         const action = `Cannot format ${config.metadataLogDir} for node ${identity.nodeId}`
         throw new ConfigError(`${action}: ${findings()}. ${REMEDIES[verdict]}`)
       }

@@ -1,7 +1,6 @@
 /** `backup restore` for the nodes of a new cluster: what it asks for, and what it tells the user. */
 import { resolve } from 'node:path'
 import { ArchiveError } from '../../../archive/index.ts'
-import { restoreNodes } from '../../../backup/restore/index.ts'
 import type { NewBroker, RestoreReport, RestoreTarget } from '../../../backup/restore/index.ts'
 import { formatAgo, formatSize, isoTime } from '../../../base/index.ts'
 import type { Io } from '../../../io/index.ts'
@@ -15,9 +14,11 @@ import { nodeSources } from '../../node-sources.ts'
 import { oneLine } from '../../output.ts'
 import { Progress } from '../../progress.ts'
 import { quoteForShell } from '../../secure/instructions.ts'
-import type { ArchiveOptions, OpenArchive } from './open-archive.ts'
+import type { OpenArchive } from './open-archive.ts'
+import { preparedIdOf, restorerFor } from './restore-prepared.ts'
+import type { PreparedRestoreOptions } from './restore-prepared.ts'
 
-export interface ClusterRestoreOptions extends ArchiveOptions {
+export interface ClusterRestoreOptions extends PreparedRestoreOptions {
   readonly time?: number
   readonly point?: string
   readonly allowInexact?: true
@@ -26,7 +27,6 @@ export interface ClusterRestoreOptions extends ArchiveOptions {
   readonly data?: string
   readonly nodes?: number
   readonly brokers?: readonly NewBroker[]
-  readonly clusterId?: string
   readonly standalone?: true
   /** Commander's name for `--no-initial-controllers` and `--initial-controllers` together. */
   readonly initialControllers?: string | boolean
@@ -49,7 +49,8 @@ export async function restoreCluster(
   let progress = null as Progress | null
   let doneBytes = 0
   let totalBytes = 0
-  const report = await restoreNodes(io, reader, nodes, {
+  const restore = await restorerFor(options)
+  const report = await restore(io, reader, nodes, {
     pointId: options.point,
     timeMs: options.time,
     mayBeInexact: options.allowInexact,
@@ -80,7 +81,8 @@ export async function restoreCluster(
     resumeRetention: options.suspendRetention ? RESUME : null,
   }
   if (!isText) return printJson({ ...report, isDryRun: options.dryRun === true, commands })
-  if (options.dryRun) return printText('Nothing was written (--dry-run)')
+  if (options.dryRun)
+    return printText(`Nothing was written (${options.prepare ? '--prepare' : '--dry-run'})`)
   const where = report.directories.join(', ')
   const took = formatAgo(io.clock.monotonicMs() - startedMs)
   printText(
@@ -90,7 +92,8 @@ export async function restoreCluster(
   )
   if (options.suspendRetention)
     printText(`Retention is suspended. To resume it in the running cluster:\n  ${RESUME}`)
-  printText(`Start it with:\n  ${commands.start}`)
+  if (preparedIdOf(options) === null) printText(`Start it with:\n  ${commands.start}`)
+  else printText('Start the nodes when all of them are restored')
   if (nodes.some(({ settings }) => settings.get('backup.url') === '')) {
     note('warning: The new cluster has no backup. Start it with the backup.* settings to get one')
   }
@@ -125,7 +128,7 @@ function brokerOf({ nodeId, settings }: RestoreTarget): NewBroker {
 
 function printPlan(
   plan: RestoreReport,
-  { time }: ClusterRestoreOptions,
+  { time, prepare }: ClusterRestoreOptions,
   forOthers: string | null,
 ): void {
   const { point, archiveId, clusterId, brokers, topicCount, partitionCount } = plan
@@ -139,11 +142,13 @@ function printPlan(
   for (const warning of plan.warnings) note(`warning: ${oneLine(warning)}`)
   if (forOthers === null) return
   printText(
-    `On each other node, controllers too, run this with the node's own configuration:\n  ${forOthers}`,
+    prepare
+      ? `Stop all nodes, and give them this id from now on:\n  CLUSTER_ID=${clusterId}\nThen run this on each of them, controllers too:\n  ${forOthers}`
+      : `On each other node, controllers too, run this with the node's own configuration:\n  ${forOthers}`,
   )
 }
 
-/** Null if there is no other node, or this one is not the first. */
+/** Null if there is no other node, or this one is not the first. With `--prepare`, it is for all. */
 function commandForOthers(
   { archiveId, point, clusterId, brokers }: RestoreReport,
   url: string,
@@ -152,13 +157,17 @@ function commandForOthers(
 ): string | null {
   const [node] = nodes
   const isWhole = node === undefined || node.standsAlone || options.nodes !== undefined
-  if (isWhole || options.clusterId !== undefined || options.dryRun) return null
+  const isFirst = options.clusterId === undefined && preparedIdOf(options) === null
+  if (!options.prepare && (isWhole || !isFirst || options.dryRun)) return null
   const { initialControllers: voters } = options
   const named = (options.brokers ?? brokers.map(({ id }): NewBroker => ({ id }))).map(
     ({ id, rack }) => (rack === undefined ? id : `${id}:${rack ?? ''}`),
   )
-  const source = ['--from', url, '--archive', archiveId, '--point', point.id]
-  const cluster = ['--cluster-id', clusterId, '--brokers', named.join()]
+  const from = options.prepare && options.from === undefined ? [] : ['--from', url]
+  const source = [...from, '--archive', archiveId, '--point', point.id]
+  const cluster = options.prepare
+    ? ['--brokers', named.join(), '--old-data', 'keep']
+    : ['--cluster-id', clusterId, '--brokers', named.join()]
   return commandLine([
     'backup',
     'restore',
@@ -169,6 +178,7 @@ function commandForOthers(
     ...(typeof voters === 'string' ? ['--initial-controllers', voters] : []),
     ...(options.standalone ? ['--no-initial-controllers'] : []),
     ...(options.config === undefined ? [] : ['--config', options.config]),
+    ...(options.prepare && options.data !== undefined ? ['--data', options.data] : []),
   ])
 }
 

@@ -12,6 +12,7 @@ import { UsageError } from '../../failure.ts'
 import { timeOption, useArchive, withArchive } from './open-archive.ts'
 import { restoreCluster } from './restore-cluster.ts'
 import type { ClusterRestoreOptions } from './restore-cluster.ts'
+import { preparedOptions } from './restore-prepared.ts'
 import { restoreOneTopic } from './restore-topic.ts'
 import type { TopicRestoreOptions } from './restore-topic.ts'
 import { waitOption } from './waiting.ts'
@@ -24,6 +25,8 @@ const ONLY_FOR_NODES = ['data', 'nodes', 'brokers', 'clusterId', 'standalone', '
 const NOTES = `
 Run it on each node in place of 'highwater format'. The first prints the command for the others. It writes only into empty
 directories. If it is interrupted, run it again: until it is complete, the node does not start.
+
+Under compose or Kubernetes, begin with --prepare. It changes nothing, and prints the new CLUSTER_ID and one command for all nodes.
 
 With --topic it is a client of a running cluster, and brings one topic back. It never overwrites a topic, and can be run again too.
 `
@@ -65,6 +68,7 @@ export function register(backup: Command): void {
     .option('-s, --standalone', 'this controller is the only voter, for now')
     .option('-I, --initial-controllers <id@host:port:dirId,...>', 'the first voters')
     .option('-N, --no-initial-controllers', 'this controller joins the first voters later')
+  for (const option of preparedOptions()) command.addOption(option)
   withCluster(command)
     .addHelpText('after', NOTES)
     .addHelpText(
