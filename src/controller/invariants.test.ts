@@ -9,6 +9,7 @@ import {
   applyRecords,
   configResourceTypes,
   ImageEditor,
+  isDirectoryOnline,
   metadataRecord,
 } from '../metadata/index.ts'
 import type {
@@ -28,7 +29,6 @@ import {
   electPreferredLeaders,
   electUncleanLeaders,
 } from './partitions/elect-leaders.ts'
-import { isDirectoryOnline } from './partitions/elections.ts'
 import { fence, fenceTogether } from './brokers/fencing.ts'
 import {
   brokerRecord,

@@ -8,6 +8,7 @@
  * {@link checkImage} judges everything, and runs only in the simulator.
  */
 import { assert, AssertionError, partitionName } from '../base/index.ts'
+import { isDirectoryOnline } from '../metadata/index.ts'
 import type {
   ClusterImage,
   MetadataDelta,
@@ -17,7 +18,6 @@ import type {
   TopicImage,
 } from '../metadata/index.ts'
 import { PRODUCER_ID_BLOCK_SIZE } from './cluster/producer-ids.ts'
-import { isDirectoryOnline } from './partitions/elections.ts'
 import { isReassigning } from './partitions/reassignment-progress.ts'
 
 /** Asserts that a decision's `records`, which cause `delta`, may be appended. */

@@ -103,6 +103,7 @@ export type { ClientQuota, ClientQuotaEntity, ClientQuotasImage } from './image/
 export { configResourceTypes } from './image/configs.ts'
 export type { ConfigResource, ConfigsImage, ResourceConfig } from './image/configs.ts'
 export type { DelegationToken, DelegationTokensImage } from './image/delegation-tokens.ts'
+export { hasDirectory, isDirectoryOnline } from './image/directories.ts'
 export type { FeaturesImage } from './image/features.ts'
 export { applyRecords, emptyImage, ImageEditor } from './image/image.ts'
 export type { MetadataDelta, MetadataImage, Provenance } from './image/image.ts'

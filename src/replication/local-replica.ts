@@ -59,6 +59,8 @@ export class LocalReplica {
    * replaced the missing ones lie below it. 0 if it has copied none since the node started.
    */
   copiedReplacingEnd = 0
+  /** How far the log had reached before it lost records. 0 once they are back, or given up. */
+  knownEnd = 0
   #highWatermark: number
 
   constructor(log: PartitionLog, topicId: Uuid, traffic = new TopicTraffic()) {

@@ -49,6 +49,7 @@ export class Partition {
   #next: (() => void) | null = null
   /** Resolves when the truncation has finished and the next role has started. */
   #resting: Promise<void> | null = null
+  #hold: PromiseWithResolvers<void> | null = null
 
   constructor(log: PartitionLog, topicId: Uuid, policy: TopicPolicy, traffic?: TopicTraffic) {
     this.replica = new LocalReplica(log, topicId, traffic)
@@ -232,6 +233,18 @@ export class Partition {
     if (leaderEpoch > this.#leaderEpoch) this.#become(leaderEpoch, () => {})
   }
 
+  /** This node is elected, but may not lead yet: see `vetting/`. */
+  hold(leaderEpoch: number, policy: TopicPolicy): void {
+    this.#adopt(policy)
+    this.stand(leaderEpoch)
+    this.#hold ??= Promise.withResolvers()
+  }
+
+  /** Resolves when the {@link hold} ends, by whatever role. Null if there is none. */
+  get held(): Promise<void> | null {
+    return this.#hold?.promise ?? null
+  }
+
   /**
    * Ends the role for good and fails the waiting requests. Resolves when a running truncation has
    * finished; null if none is running.
@@ -274,6 +287,8 @@ export class Partition {
     // Clear the roles first: the requests that are woken below read them.
     this.#leader = null
     this.#follower = null
+    this.#hold?.resolve()
+    this.#hold = null
     leader?.resign(isToLead)
     follower?.stop()
     return follower?.busy ?? null

@@ -19,6 +19,7 @@ import type {
   TopicImage,
   TopicsImage,
 } from '../metadata/index.ts'
+import { errorCodes } from '../protocol/index.ts'
 import type { NodeConnection } from '../rpc/index.ts'
 import { timingOf } from '../silence/index.ts'
 import { Fetchers, fetcherSettings } from './follower/fetchers.ts'
@@ -43,7 +44,12 @@ import { RefusedTopics } from './refused-topics.ts'
 import { Repairs } from './repair/repair-driver.ts'
 import type { RepairCounts } from './repair/repair-driver.ts'
 import { ReplicaDirectories } from './replica-directories.ts'
+import { failedFetch } from './requests/partition-read.ts'
+import type { FetchOutcome } from './requests/partition-read.ts'
+import type { FetchTarget } from './requests/session-partitions.ts'
 import { isThrottledReplica, ReplicationThrottle } from './throttle.ts'
+import { answerQuestion } from './vetting/questions.ts'
+import { Vetting } from './vetting/vetting-driver.ts'
 
 /** A change reaches this many partitions at once, so that a failover waits behind no other change. */
 const REFRESHES_AT_ONCE = 200
@@ -83,6 +89,7 @@ export class Partitions {
   readonly #opener: Opener
   readonly #repairs: Repairs
   readonly #refused: RefusedTopics
+  readonly #vetting: Vetting
   readonly #leaderEnv: LeaderEnv
   /** Passes opens and deletions on to the logs in their order, a few per turn of the loop. */
   readonly #logCalls: Turns
@@ -120,6 +127,15 @@ export class Partitions {
       logCalls: this.#logCalls,
       isOpen: (topicId, index) => this.peek(topicId, index) !== undefined,
       add: (log, topicId, image) => this.#add(log, topicId, image),
+    })
+    this.#vetting = new Vetting(options, {
+      current: (topicId, index) => this.#current(topicId, index),
+      refresh: (topicId, index) => this.#refreshNow(topicId, index),
+      withdraw: ({ topicId, index }) => this.#directories.declareShort(topicId, index),
+      offer: (topic, image) => {
+        const opened = Promise.resolve(this.get(topic, image))
+        opened.then((partition) => this.#directories.offer(partition)).catch(ignoreLogError)
+      },
     })
     const { doubtMs, dropsEarly } = timingOf(options.settings())
     const vigil = new Vigil(clock, dropsEarly)
@@ -216,6 +232,20 @@ export class Partitions {
     return partition?.follower?.isReady === true ? partition : null
   }
 
+  /** Answers an elected replica that vets its log: see `vetting/questions.ts`. */
+  answer(question: FetchTarget): FetchOutcome {
+    const { topicId, topic: name, partition: index } = question
+    const followed = this.followed(topicId, name, index)
+    if (followed?.isUsable === true) return answerQuestion(followed, question)
+    const topic = this.#options.image().topics.byId(topicId)
+    const isBroken =
+      topic === undefined ||
+      this.#refused.has(topic.name) ||
+      this.isUnopened(topic, index) ||
+      this.peek(topicId, index)?.isUsable === false
+    return failedFetch(isBroken ? errorCodes.KAFKA_STORAGE_ERROR : errorCodes.OFFSET_NOT_AVAILABLE)
+  }
+
   /** An open partition in the role that the newest image gives it, so a request sees no other. */
   #current(topicId: Uuid, index: number): Partition | undefined {
     const partition = this.#byTopic.get(topicId)?.get(index)
@@ -225,11 +255,26 @@ export class Partitions {
   }
 
   /**
+   * Call it when this node has found a controller, before {@link start}.
+   *
+   * @param isStopProven the log dirs are as this broker's last process has left them in a clean stop
+   */
+  recall(isStopProven: boolean): void {
+    this.#vetting.recall(isStopProven)
+  }
+
+  /** True if a replica that can be elected may have lost records, and is not vetted yet. */
+  get hasSuspects(): boolean {
+    return this.#vetting.hasSuspects
+  }
+
+  /**
    * Starts the replicas in the image; pass later changes to {@link apply}. The image must contain
    * this process's registration. Otherwise leaders would credit our fetches to the previous
    * process, which may have had other disks.
    */
   start(image: MetadataImage): void {
+    this.#vetting.start()
     this.#directories.reportMoves(image)
     this.#leaveOthers(image.topics)
     this.#scheduleCheck()
@@ -306,6 +351,7 @@ export class Partitions {
     this.#timer?.cancel()
     this.#leaderEnv.vigil.close()
     this.#isrChanges.close()
+    this.#vetting.close()
     this.#directories.close()
     const closing = Array.from(this.active(), (partition) => partition.close())
     await Promise.all([this.#fetchers.close(), this.#repairs.close(), ...closing])
@@ -398,12 +444,13 @@ export class Partitions {
       return
     }
     if (this.#refused.has(topic.name)) return this.#refuse(topic, image)
+    this.#vetting.see(topic.id, image)
     if (partition === undefined) {
       const { logs } = this.#options
       logs.makeWayFor(topic.name, image.index, topic.id).catch(ignoreLogError)
       // The only replica that can lead may be here, in a log dir unknown to the controller.
       const stored = image.leader < 0 ? logs.get(topic.name, image.index) : null
-      if (stored !== null)
+      if (stored !== null && !this.#vetting.isWithdrawn(topic.id, image.index))
         this.#directories.report(topic.id, stored.logDir, image, () => stored.belongsTo(topic.id))
       this.#opener.openIfNeeded(topic, image)
       return
@@ -427,6 +474,7 @@ export class Partitions {
     const traffic = this.#traffic.get(topicId) ?? new TopicTraffic()
     this.#traffic.set(topicId, traffic)
     const partition = new Partition(log, topicId, policy, traffic)
+    partition.replica.knownEnd = this.#options.logs.get(log.topic, image.index)?.lostEnd ?? 0
     this.#assign(partition, image, policy)
     const partitions = this.#byTopic.get(topicId) ?? new Map<number, Partition>()
     this.#byTopic.set(topicId, partitions.set(image.index, partition))
@@ -439,10 +487,16 @@ export class Partitions {
     if (image.replicas.length > 1) partition.endWhileClosed = null
     partition.log.configure(policy.log)
     this.#setThrottles(partition, image)
-    this.#directories.report(partition.topicId, partition.log.logDir, image)
-    if (leader === nodeId) partition.lead(image, policy, this.#leaderEnv)
-    else if (leader < 0) partition.stand(leaderEpoch)
+    if (!this.#vetting.isWithdrawn(partition.topicId, image.index)) {
+      this.#directories.report(partition.topicId, partition.log.logDir, image)
+    }
+    if (leader === nodeId) {
+      if (this.#vetting.mayLead(partition, image)) partition.lead(image, policy, this.#leaderEnv)
+      else partition.hold(leaderEpoch, policy)
+    } else if (leader < 0) partition.stand(leaderEpoch)
     else {
+      // Whoever has forced this election has given the missing records up.
+      if (image.leaderRecovering) partition.replica.knownEnd = 0
       const options = { leaderId: leader, leaderEpoch, telemetry }
       partition.follow(options, policy, (follower) => this.#fetchers.add(follower))
     }
@@ -480,6 +534,7 @@ export class Partitions {
     partitions?.delete(index)
     if (partition !== undefined) this.#outdated.delete(partition)
     this.#opener.withdraw(topic, index)
+    this.#vetting.forget(topic.id, index)
     void partition?.close()
     return partition
   }

@@ -6,6 +6,7 @@ import type { MetadataImage, PartitionImage } from '../metadata/index.ts'
 import { DirectoryAssignments } from './directories-driver.ts'
 import type { DirectoriesEnv } from './directories-driver.ts'
 import { ignoreLogError } from './log-errors.ts'
+import type { Partition } from './partition.ts'
 import type { RefusedTopics } from './refused-topics.ts'
 
 interface Env extends DirectoriesEnv {
@@ -32,16 +33,26 @@ export class ReplicaDirectories {
 
   /** Reports the log dir if the image names another. `isOurs` may read a file, so it is last. */
   report(topicId: Uuid, logDir: string, image: PartitionImage, isOurs = (): boolean => true): void {
-    const { nodeId, logs } = this.#env
-    const dir = logs.dirs.find(({ path }) => path === logDir)
-    const recorded = image.directories[image.replicas.indexOf(nodeId)]
-    const directoryId = dir?.failure === null ? dir.directoryId : null
+    const recorded = image.directories[image.replicas.indexOf(this.#env.nodeId)]
+    const directoryId = this.#idOf(logDir)
     if (directoryId === null || directoryId === recorded || !isOurs()) return
     this.#assignments.note(topicId, image.index, directoryId)
   }
 
   declareLost(topicId: Uuid, index: number): void {
     this.#assignments.note(topicId, index, directoryIds.LOST)
+  }
+
+  /** Keeps the controller from electing the replica, until its log dir is reported again. */
+  declareShort(topicId: Uuid, index: number): void {
+    if (this.#env.image().features.metadataVersion < LOG_DIRECTORIES_SINCE) return
+    this.#assignments.note(topicId, index, directoryIds.SHORT)
+  }
+
+  /** Reports the log dir even if the image names it, which makes the controller try an election. */
+  offer({ topicId, index, log }: Partition): void {
+    const directoryId = this.#idOf(log.logDir)
+    if (directoryId !== null) this.#assignments.note(topicId, index, directoryId)
   }
 
   /** From now on, and for the moves of which the last process could not tell the controller. */
@@ -61,6 +72,12 @@ export class ReplicaDirectories {
 
   close(): void {
     this.#assignments.close()
+  }
+
+  /** Null if the log dir has failed. */
+  #idOf(logDir: string): Uuid | null {
+    const dir = this.#env.logs.dirs.find(({ path }) => path === logDir)
+    return dir?.failure === null ? dir.directoryId : null
   }
 
   /**

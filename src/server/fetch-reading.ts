@@ -5,7 +5,7 @@ import type { FoundPartition, TopicRef } from '../leading/index.ts'
 import { errorCodes } from '../protocol/index.ts'
 import type { FetchRequest } from '../protocol/index.ts'
 import { LogError } from '../log/index.ts'
-import { emptyFetch, failedFetch } from '../replication/index.ts'
+import { emptyFetch, failedFetch, isQuestion } from '../replication/index.ts'
 import type {
   DataWaiters,
   FetchOutcome,
@@ -225,6 +225,9 @@ export class Reading {
   }
 
   #readFrom(target: FetchTarget, led: FoundPartition): Read | Promise<Read> {
+    if (led === errorCodes.NOT_LEADER_OR_FOLLOWER && this.#replica === null && isQuestion(target)) {
+      return { ...notRead(target, led), outcome: this.#broker.partitions.answer(target) }
+    }
     const found = this.#orFollower(target, led)
     if (typeof found === 'number') return notRead(target, found)
     const mayWait = this.#replica === null && !this.#isLate

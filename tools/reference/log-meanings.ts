@@ -291,6 +291,18 @@ export const MEANINGS: Readonly<Record<string, Meaning>> = {
     'A partition has no leader.',
     'Start one of its in-sync replicas. `highwater topic describe` names them.',
   ],
+  'partition.shortened': [
+    'A partition goes on without records that it once had, because no replica that answers has them.',
+    `Check the disks, and restore the records from a backup: see ${RECOVERY}.`,
+  ],
+  'partition.waiting': [
+    'The replica that should lead knows that it lacks records, and waits for the replicas that may have them.',
+    `Start the brokers that the message names, or accept the loss: see ${RECOVERY}.`,
+  ],
+  'partition.yielded': [
+    'An elected replica has found one with more records, and hands the partition over to it.',
+    'Nothing after a power cut without `flush.before.ack`. Otherwise check the disk.',
+  ],
   'quorum.disk.full': [
     'The disk of the metadata log is full, and the node waits for room.',
     FREE_SPACE,

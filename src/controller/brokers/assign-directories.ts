@@ -2,7 +2,7 @@
  * AssignReplicasToDirs (ReplicationControlManager in Apache Kafka, KIP-858): a broker reports which
  * log dir holds each of its replicas.
  */
-import { LOG_DIRECTORIES_SINCE } from '../../metadata/index.ts'
+import { hasDirectory, LOG_DIRECTORIES_SINCE } from '../../metadata/index.ts'
 import type { MetadataImage, MetadataRecord } from '../../metadata/index.ts'
 import type { Uuid } from '../../base/index.ts'
 import { AssignReplicasToDirsApi, errorCodes } from '../../protocol/index.ts'
@@ -12,7 +12,6 @@ import type {
 } from '../../protocol/index.ts'
 import { brokerEpochError } from './broker-epoch.ts'
 import type { ControllerContext, Decision, RequestOf, ResponseOf } from '../decision.ts'
-import { hasDirectory } from '../partitions/elections.ts'
 import { changePartition } from '../partitions/partition-change.ts'
 import { rulesByTopic } from '../partitions/topic-rules.ts'
 

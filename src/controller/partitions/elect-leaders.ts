@@ -3,7 +3,7 @@
  * (ReplicationControlManager in Apache Kafka, KIP-460).
  */
 import type { Uuid } from '../../base/index.ts'
-import { topicSettings } from '../../metadata/index.ts'
+import { isDirectoryOnline, topicSettings } from '../../metadata/index.ts'
 import type {
   BrokerSettings,
   MetadataImage,
@@ -15,7 +15,6 @@ import { ElectLeadersApi, errorCodes, errorMessage } from '../../protocol/index.
 import type { ElectLeadersRequest, ElectLeadersResponse } from '../../protocol/index.ts'
 import { errorFields, noError } from '../decision.ts'
 import type { ApiError, ControllerContext, Decision, RequestOf, ResponseOf } from '../decision.ts'
-import { isDirectoryOnline } from './elections.ts'
 import type { ElectionKind } from './elections.ts'
 import { changePartition } from './partition-change.ts'
 import type { PartitionRules } from './partition-change.ts'

@@ -8,9 +8,7 @@
  *
  * The last two are unclean, because records may be lost.
  */
-import type { Uuid } from '../../base/index.ts'
-import { directoryIds } from '../../metadata/index.ts'
-import type { ClusterImage, PartitionImage } from '../../metadata/index.ts'
+import type { PartitionImage } from '../../metadata/index.ts'
 
 /**
  * `preferred`: the first replica if it is valid. `online`: the present leader as long as it is
@@ -57,18 +55,6 @@ export function electLeader(
   return any === undefined ? { leader: -1, unclean: false } : { leader: any, unclean: true }
 }
 
-/** The log directory that holds the replica is online, as far as the controller was told. */
-export function isDirectoryOnline(
-  cluster: ClusterImage,
-  { replicas, directories }: PartitionImage,
-  brokerId: number,
-): boolean {
-  const directory = directories[replicas.indexOf(brokerId)]
-  if (directory === undefined || directory === directoryIds.LOST) return false
-  if (directory === directoryIds.MIGRATING || directory === directoryIds.UNASSIGNED) return true
-  return hasDirectory(cluster, brokerId, directory)
-}
-
 /** True if this change of a partition gives it a leader that was neither in sync nor eligible. */
 export function isUncleanElection(change: {
   readonly before?: PartitionImage | undefined
@@ -78,13 +64,4 @@ export function isUncleanElection(change: {
   const { leader, leaderRecovering } = partition
   if (before === undefined || leader < 0 || leader === before.leader) return false
   return leaderRecovering && !before.isr.includes(leader) && !before.elr.includes(leader)
-}
-
-/**
- * A broker that registered before metadata.version 17 lists no directories. All count as online
- * until it registers again (KAFKA-16162).
- */
-export function hasDirectory(cluster: ClusterImage, brokerId: number, directory: Uuid): boolean {
-  const directories = cluster.broker(brokerId)?.directories
-  return directories?.length === 0 || directories?.includes(directory) === true
 }

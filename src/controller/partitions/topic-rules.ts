@@ -1,6 +1,6 @@
 /** Derives a topic's `PartitionRules` from its configuration, the features and the brokers. */
 import type { Uuid } from '../../base/index.ts'
-import { directoryIds, topicSettings } from '../../metadata/index.ts'
+import { directoryIds, isDirectoryOnline, topicSettings } from '../../metadata/index.ts'
 import type {
   BrokerSettings,
   ClusterImage,
@@ -8,7 +8,6 @@ import type {
   TopicImage,
 } from '../../metadata/index.ts'
 import { ELR_FEATURE } from '../cluster/activation.ts'
-import { isDirectoryOnline } from './elections.ts'
 import type { ElectionKind } from './elections.ts'
 import type { PartitionRules } from './partition-change.ts'
 

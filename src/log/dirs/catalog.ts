@@ -322,8 +322,9 @@ export class Catalog {
       throw new LogError('FAILED', `Cannot create ${name}: it may be in a log dir that has failed`)
     }
     const lostIn = this.#missing.get(name)
+    const lostEnd = lostIn?.checkpoints.endOf(name) ?? 0
     if (lostIn !== undefined) {
-      const message = `${lostIn.path}/${name} is gone, although it had records up to offset ${lostIn.checkpoints.endOf(name)}. A new log starts at 0`
+      const message = `${lostIn.path}/${name} is gone, although it had records up to offset ${lostEnd}. A new log starts at 0`
       lostIn.telemetry.log('error', 'log.lost', message, { partition: name })
       await this.#forgetMissing(name)
     }
@@ -331,6 +332,7 @@ export class Catalog {
     if (this.traces.has(name)) await this.traces.release(name, 'unknown')
     const dir = this.#homeOf(name) ?? this.#takePreferred(name) ?? this.#emptiestDir()
     const stored = new StoredLog(dir, which, 'created', this.#options)
+    stored.lostEnd = lostEnd
     this.#names.get(dir)?.add(stored.name)
     await dir.checkpoints.remove(name)
     await dir.journal?.invalidate(name)

@@ -35,6 +35,8 @@ export class StoredLog {
   home: LogDir
   /** The log, once it is open. */
   opened: PartitionLog | null = null
+  /** The end that the checkpoints had recorded, if the log has turned out shorter; otherwise 0. */
+  lostEnd = 0
   readonly #options: LogManagerOptions
   readonly #origin: Origin
   #topicId: Uuid | null = null
@@ -264,7 +266,8 @@ export class StoredLog {
   }
 
   #reportLostEnd(logEnd: number, knownEnd: number): void {
-    const message = `${this.dir} ends at offset ${logEnd}, but had reached ${knownEnd}: it is an older copy, or has lost files or unflushed records. Unless it copies them from a leader, new records get the offsets from ${logEnd} on again`
+    this.lostEnd = knownEnd
+    const message = `${this.dir} ends at offset ${logEnd}, but had reached ${knownEnd}: it is an older copy, or has lost files or unflushed records. Unless another replica has them, new records get the offsets from ${logEnd} on again`
     this.home.telemetry.log('warn', 'log.lost', message, { partition: this.name, logEnd, knownEnd })
   }
 

@@ -37,6 +37,11 @@ export const directoryIds = {
   UNASSIGNED: 'AAAAAAAAAAAAAAAAAAAAAQ',
   /** The broker lost the directory. Counts as offline. */
   LOST: 'AAAAAAAAAAAAAAAAAAAAAg',
+  /**
+   * Our own: the replica lacks records that another one may have, and must not be elected. No
+   * broker registers this id, so every controller counts it as offline.
+   */
+  SHORT: 'highwater-short-log-AA',
 } as const
 
 const NO_LEADER_CHANGE = -2

@@ -25,6 +25,8 @@ export class PartitionShardLog implements ShardLog {
   async open(): Promise<void> {
     try {
       this.#opened ??= await this.#open()
+      const { held } = this.#opened
+      if (held !== null) await held
     } catch (error) {
       throw storageError(error)
     }

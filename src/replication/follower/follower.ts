@@ -255,7 +255,10 @@ export class Follower {
     const { replica } = this
     const { log } = replica
     this.#leaderHighWatermark = highWatermark
-    if (log.logEnd >= highWatermark) replica.firstCopyFrom = null
+    if (log.logEnd >= highWatermark) {
+      replica.firstCopyFrom = null
+      replica.knownEnd = 0
+    }
     const end = Math.min(highWatermark, log.logEnd)
     if (end > replica.highWatermark) replica.raiseHighWatermark(end, sizeBytes)
     if (logStartOffset > log.logStart) {

@@ -6,7 +6,7 @@
 import { untilTickMs, ZERO_UUID } from '../../base/index.ts'
 import { errorCodes, FetchApi } from '../../protocol/index.ts'
 import type { FetchRequest, FetchResponse } from '../../protocol/index.ts'
-import { awaitBytes } from '../../replication/index.ts'
+import { awaitBytes, isQuestion } from '../../replication/index.ts'
 import type {
   DataWaiters,
   FetchNews,
@@ -36,6 +36,7 @@ export const fetch = defineHandler(FetchApi, {
     const { access, apiVersion, serve } = guard
     if (fetchingReplica(request, apiVersion) === null) {
       if (isArchiver(guard.clientId, access)) return serve(request)
+      if (isVetting(request) && access.has('CLUSTER_ACTION', 'CLUSTER')) return serve(request)
       return serve(request, { useGate: topicGate(guard, 'READ') })
     }
     const useGate = () =>
@@ -59,6 +60,13 @@ export const fetch = defineHandler(FetchApi, {
     return new Fetching(broker, request, context, plan, targets).answer()
   },
 })
+
+/** True if a broker only asks what this node's logs hold. It reads no record, so it needs no READ. */
+function isVetting({ topics, sessionEpoch }: Request): boolean {
+  const asksOnly =
+    topics.length > 0 && topics.every(({ partitions }) => partitions.every(isQuestion))
+  return asksOnly && sessionEpoch === -1
+}
 
 function targetsOf(request: Request): FetchTarget[] {
   const targets: FetchTarget[] = []

@@ -2,9 +2,8 @@
  * Metrics of replication, under the names of Kafka's JMX exporter where Kafka has them. Everything
  * here runs only during a scrape.
  */
-import { isDirectoryOnline } from '../../controller/index.ts'
 import type { Samples } from '../../io/index.ts'
-import { topicSettings } from '../../metadata/index.ts'
+import { isDirectoryOnline, topicSettings } from '../../metadata/index.ts'
 import type { PartitionImage, TopicImage } from '../../metadata/index.ts'
 import { recordsLost, recordsOnFewerDisks } from '../../replication/index.ts'
 import type { Partition } from '../../replication/index.ts'

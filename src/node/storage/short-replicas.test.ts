@@ -1,0 +1,177 @@
+/** A replica that has lost records does not lead while another one has them. */
+import { describe, expect, test } from 'vitest'
+import { UpdateFeaturesRequest, UpdateFeaturesResponse } from '../../protocol/index.ts'
+import { cluster } from './nodes.fixture.ts'
+import type { TestNode } from './nodes.fixture.ts'
+
+const SEGMENT = '/a/t-0/00000000000000000000.log'
+const RECORDS = 5
+const SETTINGS = { 'min.insync.replicas': '2', 'log.flush.before.ack': 'true' }
+/** Longer than a replica waits for a broker that is down, and than checkpoints take. */
+const LONG_MS = 12_000
+
+/** A controller and three brokers with the partition `t-0`, which the first of them leads. */
+async function started(settings: Record<string, string> = {}) {
+  const roles = ['controller', 'broker', 'broker', 'broker'] as const
+  const [controller, ...brokers] = await cluster(roles, { ...SETTINGS, ...settings })
+  await controller.start({}, brokers)
+  await brokers[0].create('t', [2, 3, 4])
+  return brokers
+}
+
+async function fill(leader: TestNode, count = RECORDS): Promise<void> {
+  for (let i = 0; i < count; i++) expect(await leader.produce('t')).toBeTypeOf('number')
+}
+
+/** Kills the leader last, so that it is the one replica that the controller may elect. */
+async function killAll(brokers: readonly TestNode[]): Promise<void> {
+  for (const node of brokers.toReversed()) {
+    node.kill()
+    await node.pass(500)
+  }
+}
+
+/** Takes the journal and the last records away. The checkpoints still say how many there were. */
+function shorten(node: TestNode, count: number): void {
+  node.disk.removeTree('/a/highwater.journal')
+  const bytes = node.disk.readFile(SEGMENT)
+  node.disk.writeFile(SEGMENT, bytes.subarray(0, (bytes.length / RECORDS) * (RECORDS - count)))
+}
+
+/** A stopped cluster whose brokers have lost so many records each, and can tell. */
+async function shortened(counts: readonly number[], settings: Record<string, string> = {}) {
+  const brokers = await started(settings)
+  await fill(brokers[0])
+  await brokers[0].pass(LONG_MS)
+  await killAll(brokers)
+  for (const [i, node] of brokers.entries()) shorten(node, counts[i] ?? 0)
+  return brokers
+}
+
+const imageOn = (node: TestNode) => node.running.metadata.image.topics.byName('t')?.partitions[0]
+const linesOf = ({ log }: TestNode, event: string) => log.filter((line) => line.includes(event))
+
+/** The offset that the next record gets. All these brokers must be in sync. */
+async function nextOffset(...brokers: [TestNode, ...TestNode[]]) {
+  await brokers[0].pass(LONG_MS)
+  const image = imageOn(brokers[0])
+  expect(image?.isr.toSorted((a, b) => a - b)).toEqual(brokers.map(({ id }) => id))
+  return brokers.find(({ id }) => id === image?.leader)?.produce('t')
+}
+
+describe('the last leader hands over to a replica with all records', () => {
+  test('if it has lost its journal and its last batches', async () => {
+    const [two, three, four] = await shortened([2])
+    await two.start({}, [three, four])
+    expect(await nextOffset(two, three, four)).toBe(RECORDS)
+    expect(linesOf(two, 'partition.yielded')).toEqual([expect.stringContaining('at offset 3')])
+  })
+
+  test.each(['running', 'stopped'])('if its disk went back to when it was %s', async (when) => {
+    const [two, three, four] = await started()
+    await fill(two, 2)
+    if (when === 'stopped') for (const node of [four, three, two]) await node.stop()
+    const snapshot = two.machine.volume.snapshot('/a')
+    if (when === 'stopped') await two.start({}, [three, four])
+    await fill(two, RECORDS - 2)
+    for (const node of [four, three, two]) await node.stop()
+    two.machine.volume.restore(snapshot)
+    // A clean stop before the comparison must not make the next start trust the log.
+    await two.start()
+    await two.stop()
+    await two.start({}, [three, four])
+    expect(await nextOffset(two, three, four)).toBe(RECORDS)
+  })
+
+  test('if only its folder is an older copy, after a clean stop', async () => {
+    const [two, three, four] = await started()
+    await fill(two, 2)
+    const snapshot = two.machine.volume.snapshot('/a/t-0')
+    await fill(two, RECORDS - 2)
+    for (const node of [four, three, two]) await node.stop()
+    two.machine.volume.restore(snapshot)
+    await two.start({}, [three, four])
+    expect(await nextOffset(two, three, four)).toBe(RECORDS)
+  })
+
+  test.each(['/a/t-0', '/a'])('if %s is gone', async (path) => {
+    const [two, three, four] = await shortened([])
+    two.disk.removeTree(path)
+    await two.format()
+    await two.start({}, [three, four])
+    expect(await nextOffset(two, three, four)).toBe(RECORDS)
+  })
+
+  test('with eligible leader replicas, however late the others start', async () => {
+    const [two, three, four] = await started()
+    const featureUpdates = [{ feature: 'eligible.leader.replicas.version', maxVersionLevel: 1 }]
+    await two.ask((to) =>
+      to.send(UpdateFeaturesRequest, UpdateFeaturesResponse, { featureUpdates }),
+    )
+    await fill(two)
+    await killAll([two, three, four])
+    shorten(two, 2)
+    await two.start()
+    await two.pass(LONG_MS)
+    expect(imageOn(two)).toMatchObject({ leader: -1, lastKnownElr: [2] })
+    await three.start({}, [four])
+    expect(await nextOffset(two, three, four)).toBe(RECORDS)
+  })
+})
+
+describe('a replica that knows that it is short', () => {
+  test('waits for the others, also after a restart, until one has the records', async () => {
+    const [two, three, four] = await shortened([2, 1])
+    await two.start({}, [three])
+    await two.pass(LONG_MS)
+    const cause = /ends at offset 3.* reached 5.* waits for broker 4.*--accept-data-loss/
+    expect(linesOf(two, 'partition.waiting')).toEqual([expect.stringMatching(cause)])
+    two.kill()
+    await two.start()
+    await two.pass(LONG_MS)
+    expect(imageOn(two)?.leader).toBe(-1)
+    await four.start()
+    expect(await nextOffset(two, three, four)).toBe(RECORDS)
+  })
+
+  test.each([
+    [2, 1],
+    [1, 2],
+  ])('gives way to a forced election, which the longest log wins (%i, %i)', async (...counts) => {
+    const [two, three] = await shortened(counts)
+    await two.start({}, [three])
+    await two.pass(LONG_MS)
+    await two.electUnclean('t')
+    expect(await nextOffset(two, three)).toBe(RECORDS - 1)
+  })
+
+  test('leads after a forced election if it is alone', async () => {
+    const [two] = await shortened([2], { 'min.insync.replicas': '1' })
+    await two.start()
+    await two.pass(LONG_MS)
+    expect(imageOn(two)?.leader).toBe(-1)
+    await two.electUnclean('t')
+    expect(await nextOffset(two)).toBe(RECORDS - 2)
+  })
+
+  test('does not wait for good if the topic allows unclean elections', async () => {
+    const [two, three] = await shortened([2, 1], { 'unclean.leader.election.enable': 'true' })
+    await two.start({}, [three])
+    expect(await nextOffset(two, three)).toBe(RECORDS - 1)
+  })
+
+  test('lets the longest log lead if all are short, and says what is lost', async () => {
+    const [two, three, four] = await shortened([3, 2, 1])
+    await two.start({}, [three, four])
+    expect(await nextOffset(two, three, four)).toBe(RECORDS - 1)
+    const loss = /^error .* ends at offset 4, but the partition had reached 5/
+    expect(linesOf(four, 'partition.shortened')).toEqual([expect.stringMatching(loss)])
+  })
+})
+
+test('a whole replica waits only briefly for one that stays down', async () => {
+  const [two, three] = await shortened([])
+  await two.start({}, [three])
+  expect(await nextOffset(two, three)).toBe(RECORDS)
+  expect([imageOn(two)?.leader, two.warnings]).toEqual([2, []])
+})
