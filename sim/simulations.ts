@@ -14,6 +14,7 @@ export interface Profiles {
   storage: StorageProfile
   cluster: ClusterProfile
   transactions: ClusterProfile
+  disks: ClusterProfile
   groups: GroupsProfile
   slow: ClusterProfile
   outage: ClusterProfile
@@ -30,6 +31,7 @@ export const simulations: { [Name in ProfileName]: () => Promise<Simulation<Prof
   storage: async () => (await import('./storage/index.ts')).storage,
   cluster: async () => (await import('./cluster/index.ts')).cluster,
   transactions: async () => (await import('./cluster/transactions/index.ts')).transactions,
+  disks: async () => (await import('./cluster/disks/index.ts')).disks,
   groups: async () => (await import('./groups/index.ts')).groups,
   slow: async () => (await import('./cluster/slow.ts')).slow,
   outage: async () => (await import('./outage/index.ts')).outage,

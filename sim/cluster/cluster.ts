@@ -40,6 +40,15 @@ export class ClusterNode {
     this.machine = world.machine(plan.host, { driftPpm: plan.driftPpm, disk })
   }
 
+  get isVoter(): boolean {
+    return this.#plan.isController
+  }
+
+  /** The first one holds the metadata log. */
+  get logDirs(): string[] {
+    return (this.#plan.properties.get('log.dirs') ?? LOG_DIR).split(',')
+  }
+
   /** The node has finished starting, and its process is alive. */
   get isUp(): boolean {
     return this.#node !== null && this.isAlive
@@ -65,7 +74,7 @@ export class ClusterNode {
     await formatDirectories(process.io, {
       clusterId: CLUSTER_ID,
       nodeId: this.id,
-      dirs: [LOG_DIR],
+      dirs: this.logDirs,
       metadataLogDir: LOG_DIR,
       standalone: null,
       features: new Map([[METADATA_VERSION, METADATA_VERSION_LATEST]]),
@@ -145,11 +154,13 @@ export class ClusterNode {
   async #wipe(): Promise<void> {
     const process = this.machine.process(`wipe ${this.starts}`)
     const { disk } = process.io
-    for (const { name } of disk.list(LOG_DIR)) {
-      if (this.#plan.isController && VOICE.has(name)) continue
-      disk.removeTree(`${LOG_DIR}/${name}`)
+    for (const dir of this.logDirs) {
+      for (const { name } of disk.list(dir)) {
+        if (this.#plan.isController && VOICE.has(name)) continue
+        disk.removeTree(`${dir}/${name}`)
+      }
+      await disk.syncDirectory(dir)
     }
-    await disk.syncDirectory(LOG_DIR)
     process.kill()
     if (!this.#plan.isController) await this.format()
   }

@@ -1,4 +1,5 @@
 import type { Simulation } from '../seeds.ts'
+import { withDiskLosses } from './disks/plan.ts'
 import { describeCluster, drawCluster } from './profile.ts'
 import type { ClusterProfile } from './profile.ts'
 import { runCluster } from './run.ts'
@@ -6,7 +7,10 @@ import { runCluster } from './run.ts'
 /** One to five nodes, and their clients. */
 export const cluster: Simulation<ClusterProfile> = {
   name: 'cluster',
-  draw: drawCluster,
+  draw(seed, bounds) {
+    const profile = drawCluster(seed, bounds)
+    return seed % 5 === 3 ? withDiskLosses(profile) : profile
+  },
   describe: describeCluster,
   run: runCluster,
 }

@@ -28,6 +28,7 @@ export class Nemesis {
   #undo: (() => void)[] = []
   #failure: Error | null = null
   #marks = 0
+  #isResting = false
   /** A fault that strikes once clients have received `left` more responses. */
   #atAnswer: { left: number; readonly strike: (node: ClusterNode) => void } | null = null
 
@@ -86,6 +87,20 @@ export class Nemesis {
   /** Throws the error of a fault that runs in the background, if it had one. */
   rethrow(): void {
     if (this.#failure !== null) throw this.#failure
+  }
+
+  /** True from {@link rest} to {@link wake}. The caller must not strike then. */
+  get isResting(): boolean {
+    return this.#isResting
+  }
+
+  rest(): void {
+    this.#isResting = true
+    this.heal()
+  }
+
+  wake(): void {
+    this.#isResting = false
   }
 
   /** Ends all faults that are still active. */

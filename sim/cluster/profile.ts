@@ -6,7 +6,8 @@
  * connections, stalls, and partitions in one or both directions. Disks stall. Clocks drift and
  * jump. A node that has left every ISR may lose its data, except for its metadata log. With
  * `flush.before.ack`, machines also lose power, writes and syncs fail, and disks fill up. In one
- * seed of seven, bits flip in flushed batches of one node, if another node has a good copy.
+ * seed of seven, bits flip in flushed batches of one node, if another node has a good copy. In
+ * one seed of five, disks lose records that other nodes have, and replicas move between log dirs.
  *
  * Checks. Each record that was acknowledged with acks=all, or read by a consumer, stays in the log
  * exactly once and at its offset. Within two minutes after the last fault, all replicas are in sync
@@ -83,6 +84,8 @@ export interface ClusterProfile {
   readonly rottingNode: number | null
   /** Null in seeds without transactions. */
   readonly transactions: TransactionPlan | null
+  /** How often a disk loses what it had stored: see `disks/losses.ts`. Default: never. */
+  readonly diskLosses?: number
 }
 
 export type ClusterPlan = Pick<ClusterProfile, 'nodes' | 'disk'>
@@ -197,7 +200,7 @@ function withRot(kinds: readonly FaultKind[]): FaultKind[] {
 export function describeCluster(profile: ClusterProfile): string {
   const { nodes, flushBeforeAck, replicationFactor, minInsyncReplicas, clients } = profile
   const { operations, faults, faultKinds, faultGapMs, network } = profile
-  return `nodes=${nodes.length} flush.before.ack=${flushBeforeAck} rf=${replicationFactor} min.isr=${minInsyncReplicas} preallocate=${profile.preallocates} deletes=${profile.deletesTopics} clients=${clients} operations=${operations} faults=${faults} (${faultKinds.join(' ')}) every ${faultGapMs.join('-')} ms transactions=${JSON.stringify(profile.transactions)} network=${JSON.stringify(network)} ${[...(nodes[0]?.properties ?? [])].map(([key, value]) => `${key}=${value}`).join(' ')}`
+  return `nodes=${nodes.length} flush.before.ack=${flushBeforeAck} rf=${replicationFactor} min.isr=${minInsyncReplicas} preallocate=${profile.preallocates} deletes=${profile.deletesTopics} clients=${clients} operations=${operations} faults=${faults} (${faultKinds.join(' ')}) every ${faultGapMs.join('-')} ms disk losses=${profile.diskLosses ?? 0} transactions=${JSON.stringify(profile.transactions)} network=${JSON.stringify(network)} ${[...(nodes[0]?.properties ?? [])].map(([key, value]) => `${key}=${value}`).join(' ')}`
 }
 
 interface Size {

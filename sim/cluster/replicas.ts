@@ -26,7 +26,10 @@ export function checkReplicas(cluster: Cluster, partitions: readonly ReplicatedP
     cluster.nodes.map(({ id, machine }) => [id, machine.process('reader').io.disk]),
   )
   for (const { name, nodeIds, committedEnd } of partitions) {
-    const replicas = nodeIds.map((nodeId) => readReplica(disks.get(nodeId) as Disk, nodeId, name))
+    const replicas = nodeIds.map((nodeId) => {
+      const dirs = cluster.node(nodeId)?.logDirs.map((logDir) => `${logDir}/${name}`)
+      return readReplica(disks.get(nodeId) as Disk, nodeId, dirs ?? [])
+    })
     compare(name, replicas, committedEnd)
   }
 }
@@ -49,9 +52,10 @@ function compare(name: string, replicas: readonly Replica[], committedEnd: numbe
   }
 }
 
-function readReplica(disk: Disk, nodeId: number, name: string): Replica {
-  const dir = `${LOG_DIR}/${name}`
-  if (!disk.exists(dir)) return { nodeId, batches: new Map(), logStart: 0, logEnd: 0 }
+/** @param dirs where the replica may be */
+function readReplica(disk: Disk, nodeId: number, dirs: readonly string[]): Replica {
+  const dir = dirs.find((path) => disk.exists(path))
+  if (dir === undefined) return { nodeId, batches: new Map(), logStart: 0, logEnd: 0 }
   const files = disk.list(dir).flatMap((entry) => (entry.name.endsWith('.log') ? entry.name : []))
   files.sort()
   const batches = new Map<number, Buffer>()

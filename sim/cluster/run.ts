@@ -12,8 +12,11 @@ import type { SimClient } from '../client.ts'
 import type { Workload } from '../workload.ts'
 import { Cluster } from './cluster.ts'
 import { whatIsMissing } from './convergence.ts'
+import { DiskLosses } from './disks/losses.ts'
+import { moveBetween } from './disks/move.ts'
 import { Nemesis } from './nemesis.ts'
 import type { ClusterOperation } from './operation.ts'
+import { operations as usualOperations } from './operations/index.ts'
 import type { ClusterProfile } from './profile.ts'
 import { checkReplicas } from './replicas.ts'
 import { keepRunning } from './service-manager.ts'
@@ -39,7 +42,7 @@ export async function runCluster(
   const run = new ClusterRun(profile, options.trace ?? new Trace(0))
   options.sabotage?.(run)
   const failure = await run.toEnd()
-  return outcomeOf(run.world, run.cluster.starts, failure)
+  return { ...outcomeOf(run.world, run.cluster.starts, failure), counts: run.losses.counts }
 }
 
 export class ClusterRun {
@@ -49,6 +52,7 @@ export class ClusterRun {
   readonly workload: Workload<ClusterShadow>
   readonly transactions: TransactionWorkload | null
   readonly inspector: SimClient
+  readonly losses: DiskLosses
   /** Called before the replicas are compared. Tests of the checkers use it to damage one. */
   beforeComparison: () => void = () => {}
   readonly #profile: ClusterProfile
@@ -68,11 +72,15 @@ export class ClusterRun {
     this.shadow.mayDelete = profile.deletesTopics
     this.shadow.preallocates = profile.preallocates
     this.shadow.mayRot = profile.rottingNode !== null
-    this.workload = workloadOf(this.world, profile, this.shadow, operations)
+    const logDirs = this.cluster.nodes[0]?.logDirs ?? []
+    const moves = logDirs.length > 1 ? [moveBetween(logDirs)] : []
+    const all = [...(operations ?? usualOperations), ...moves]
+    this.workload = workloadOf(this.world, profile, this.shadow, all)
     const machine = this.world.machine('inspector')
     this.inspector = clientOf(machine.process('inspector'))
     this.#clerk = machine.process('clerk')
     this.#nemesis = new Nemesis(this.world, this.cluster, this.inspector, profile)
+    this.losses = new DiskLosses(this.cluster, this.#nemesis, this.inspector, profile)
     this.transactions =
       profile.transactions && new TransactionWorkload(this.world, profile, profile.transactions)
     for (const client of [...this.workload.clients, ...(this.transactions?.clients ?? [])]) {
@@ -97,18 +105,21 @@ export class ClusterRun {
     // Start the faults only when a topic exists.
     await this.#until(() => this.shadow.targets().length > 0 || failure !== null, WHOLE_MS_MAX)
     await this.#deposeCoordinator()
+    const isLosing = this.losses.run()
+    isLosing.catch((error: unknown) => (failure = error))
     const startMs = this.world.nowMs
     for (let faults = 0; !this.workload.isDone;) {
       await this.#sleep(this.#nemesis.gapMs())
       if (this.transactions !== null && faults % 2 === 0) await this.transactions.criticalMoment()
       if (failure !== null) throw failure
       if (this.world.nowMs > startMs + WORK_MS_MAX) break
-      if (faults++ < this.#profile.faults) this.#nemesis.strike()
+      if (!this.#nemesis.isResting && faults++ < this.#profile.faults) this.#nemesis.strike()
       this.#nemesis.rethrow()
     }
     await isWorking
     this.transactions?.stop()
     this.#nemesis.heal()
+    await isLosing
     await this.#until(() => this.cluster.nodes.every(({ isHeld }) => !isHeld), WHOLE_MS_MAX)
     this.#nemesis.rethrow()
     await isTransacting

@@ -13,6 +13,9 @@ export async function keepRunning(
   while (!isOver()) {
     await new Promise<void>((resolve) => clerk.io.clock.after(100, resolve))
     for (const node of cluster.nodes) {
+      // A node goes on while one of its log dirs works. The operator restarts it some time later.
+      const hasFailedDir = node.logDirs.length > 1 && node.running?.logs.dirs.some(hasFailed)
+      if (hasFailedDir === true && prng.chance(0.03)) node.kill()
       if (node.isAlive || node.isHeld || restarting.has(node.id)) continue
       restarting.add(node.id)
       const waitMs = prng.float() * prng.pick([200, 4_000])
@@ -22,4 +25,8 @@ export async function keepRunning(
       })
     }
   }
+}
+
+function hasFailed({ failure }: { readonly failure: unknown }): boolean {
+  return failure !== null
 }

@@ -1,5 +1,6 @@
 import type { Exhibit } from '../exhibit.ts'
 import { hasThreeNodes } from '../needs.ts'
+import { shortReplicaLeads } from './short-replica-leads.ts'
 
 export const firstOneBackLeads: Exhibit = {
   name: 'first-one-back-leads',
@@ -15,5 +16,6 @@ export const firstOneBackLeads: Exhibit = {
       find: 'lastLeader: isBack(partition, returned) ? leader : null,',
       replace: 'lastLeader: null,',
     },
+    ...shortReplicaLeads.patches,
   ],
 }

@@ -65,6 +65,7 @@ import { deposedCoordinatorAnswers } from './93-deposed-coordinator-answers.ts'
 import { gapAfterARefusal } from './94-gap-after-a-refusal.ts'
 import { liveOffsetsDifferFromLog } from './92-live-offsets-differ-from-log.ts'
 import { sessionNeverEnds } from './session-never-ends.ts'
+import { shortReplicaLeads } from './short-replica-leads.ts'
 import { deletedUserLogsIn } from './deleted-user-logs-in.ts'
 import { allowHidesDeny } from './allow-hides-deny.ts'
 import { fetchOutlivesItsRight } from './fetch-outlives-its-right.ts'
@@ -130,6 +131,7 @@ export const exhibits: readonly Exhibit[] = [
   twoChangesAtATime,
   sameIdAnotherDisk,
   firstOneBackLeads,
+  shortReplicaLeads,
   fullMapCommitsAbortedData,
   markerTakenForAKey,
   markerGoesBeforeItsData,

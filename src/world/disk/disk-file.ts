@@ -84,7 +84,7 @@ export class SimDiskFile implements DiskFile, Owned {
       'sync',
       this.path,
       () => {
-        if (!this.#gate.volume.liesAboutSyncs) image.completeSync(mark)
+        if (!this.#isSyncDropped) image.completeSync(mark)
       },
       {
         fail: () => image.failSync(mark, this.#gate.volume.prng),
@@ -102,8 +102,13 @@ export class SimDiskFile implements DiskFile, Owned {
       throw injected(effect.code, 'sync', this.path)
     }
     const mark = image.beginSync()
-    if (!this.#gate.volume.liesAboutSyncs) image.completeSync(mark)
+    if (!this.#isSyncDropped) image.completeSync(mark)
     this.#gate.leave(effect)
+  }
+
+  get #isSyncDropped(): boolean {
+    const lies = this.#gate.volume.liesAboutSyncs
+    return typeof lies === 'boolean' ? lies : lies.test(this.path)
   }
 
   truncate(sizeBytes: number): void {

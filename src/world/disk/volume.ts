@@ -53,10 +53,10 @@ export class Volume {
   capacityBytes: number
   usedBytes = 0
   /**
-   * File syncs succeed without storing anything, as on a drive with a volatile cache. It tests the
-   * checkers.
+   * File syncs succeed without storing anything, as on a drive with a volatile cache. A pattern
+   * limits that to the paths that it matches.
    */
-  liesAboutSyncs = false
+  liesAboutSyncs: boolean | RegExp = false
   /** Every sync takes this much longer. */
   extraSyncMs = 0
   /** The locked files, each with its holder's token. */

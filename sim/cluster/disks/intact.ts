@@ -1,0 +1,35 @@
+/** The condition under which the simulator may take records from a disk: every other copy is intact. */
+import type { RunningNode } from '../../../src/node/index.ts'
+import type { Cluster } from '../cluster.ts'
+
+/**
+ * True if all nodes serve, and every replica is in sync and has all committed records. It reads
+ * the nodes' memory, so that the fault can strike in the same instant.
+ */
+export function isEveryCopyIntact({ nodes }: Cluster): boolean {
+  const running = nodes.flatMap((node) => node.running ?? [])
+  if (running.length < nodes.length || nodes.some(({ isHeld }) => isHeld)) return false
+  return running.every(({ metadata, logs, parts }) => {
+    const isSound = logs.dirs.every(({ failure }) => failure === null)
+    if (!isSound || parts.membership.partitions?.hasSuspects !== false) return false
+    return [...metadata.image.topics].every(({ id, partitions }) =>
+      partitions.every(({ index, replicas, leader, isr }) => {
+        const replicaOn = (nodeId: number) =>
+          running
+            .find((node) => node.nodeId === nodeId)
+            ?.parts.membership.partitions?.peek(id, index)
+        const led = replicaOn(leader)
+        if (isr.length < replicas.length || led?.isUsable !== true) return false
+        if (led.leader?.state.isWhole !== true || led.isRecovering) return false
+        return replicas
+          .map(replicaOn)
+          .every((replica) => replica?.isUsable === true && replica.log.logEnd >= led.highWatermark)
+      }),
+    )
+  })
+}
+
+/** True if the voters have the same metadata log, so that one of them can lose its end. */
+export function doVotersAgree(voters: readonly RunningNode[]): boolean {
+  return new Set(voters.map(({ parts }) => parts.quorum.nextOffset)).size === 1
+}

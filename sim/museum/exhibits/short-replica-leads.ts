@@ -1,0 +1,19 @@
+import type { Exhibit } from '../exhibit.ts'
+import { hasThreeNodes } from '../needs.ts'
+
+export const shortReplicaLeads: Exhibit = {
+  name: 'short-replica-leads',
+  title:
+    'The last leader leads again although its disk has lost records, and the others cut theirs',
+  source: 'our own; KIP-966',
+  profile: 'disks',
+  needs: hasThreeNodes,
+  seeds: 20,
+  patches: [
+    {
+      file: 'src/replication/vetting/vetting-driver.ts',
+      find: 'if (!isSuspect) return true',
+      replace: 'if (isSuspect) this.forget(topicId, index)\n    if (image.leader >= 0) return true',
+    },
+  ],
+}
