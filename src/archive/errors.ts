@@ -1,3 +1,5 @@
+import type { ForkCause } from './format/lines.ts'
+
 /**
  * - `NO_ARCHIVE`: the store has no such archive, or has it no more.
  * - `AMBIGUOUS`: it has several, and the caller named none.
@@ -32,6 +34,22 @@ export class ArchiveError extends Error {
     this.code = code
     this.object = object
   }
+}
+
+/** The source has another history than the archive. The archiver then begins a new line. */
+export class Divergence extends Error {
+  override readonly name = 'Divergence'
+  readonly kind: ForkCause
+
+  constructor(kind: ForkCause, evidence: string) {
+    super(evidence)
+    this.kind = kind
+  }
+}
+
+/** A machine that was rolled back with its memory goes on with a run that is further already. */
+export function writtenByTwin(object: string): Divergence {
+  return new Divergence('rolled back', `Another copy of this process has written ${object}`)
 }
 
 export function damaged(object: string, reason: string): ArchiveError {

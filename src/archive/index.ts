@@ -1,10 +1,12 @@
 export { Archiver } from './archiver/archiver.ts'
-export type { ArchiverEvent, ArchiverOptions, ArchiverStatus } from './archiver/contracts.ts'
+export type { ArchiverEvent, ArchiverOptions, ArchiverStatus, Line } from './archiver/contracts.ts'
 export { ArchiveError, isDamage } from './errors.ts'
 export type { ArchiveErrorCode } from './errors.ts'
 export { parseArchiveKey } from './format/cipher.ts'
 export type { ArchiveIdentity } from './format/identity.ts'
 export { Patience, WAIT_MS_DEFAULT } from './patience.ts'
+export { clauseOf, sourceIdOf } from './format/lines.ts'
+export type { ForkCause } from './format/lines.ts'
 export { sizeOf } from './point.ts'
 export type {
   ArchivedLog,
@@ -17,8 +19,8 @@ export type {
   PointSummary,
 } from './point.ts'
 export { inStoredOrder } from './reading/blocks.ts'
-export { findArchives } from './reading/find.ts'
+export { beginningOf, findArchives, warningOfLines } from './reading/find.ts'
 export { ArchiveReader } from './reading/reader.ts'
 export type { Problem, Verdict } from './reading/verify.ts'
-export type { Fetched, LogBounds, Reading, Source, SourceFile, Want } from './source.ts'
+export type { Ancestry, Fetched, LogBounds, Reading, Source, SourceFile, Want } from './source.ts'
 export { ArchiveWriter } from './writing/writer.ts'

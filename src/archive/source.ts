@@ -1,7 +1,10 @@
 /** What the archiver copies from: a cluster, or an embedded log. */
 import type { BatchHeader } from '../records/index.ts'
+import type { ForkCause } from './format/lines.ts'
+import type { Point } from './point.ts'
 
 export interface Source {
+  readonly ancestry: Ancestry
   /**
    * Finds where all logs start and end, in a way that makes the result look like a crash. Rejects
    * only if it can tell nothing at all.
@@ -20,7 +23,30 @@ export interface Source {
   markOf(header: BatchHeader): number
 }
 
+/** How a source proves that it descends from a point. See `format/stamps.ts`. */
+export interface Ancestry {
+  stamps(): Promise<readonly string[]>
+  /**
+   * Stores stamps durably, where a snapshot or a loss of the source's disks takes them along. When it
+   * resolves, {@link stamps} knows all that were stored before. False if the source can store none.
+   */
+  keep(stamps: readonly string[]): Promise<boolean>
+  /**
+   * How the source differs from what has written a point, or null if it may be the same. It decides
+   * only about a point without a stamp.
+   */
+  compare(
+    point: Point,
+    readFile: (name: string) => Promise<Buffer | null>,
+  ): Promise<ForkCause | null>
+}
+
 export interface Reading {
+  /**
+   * Points get a new stamp when this changes. A source that goes back to an earlier state of the same
+   * version must answer `diverged` for each log that loses archived records by that.
+   */
+  readonly version: string
   /** Sentences that say why the bounds may not fit together. */
   readonly doubts: readonly string[]
   /** All logs that exist. Null for one that cannot be reached, which a doubt explains. */
@@ -36,6 +62,8 @@ export interface LogBounds {
   readonly version: number
   /** How long the log keeps a tombstone or a transaction's marker at least. Null if it is not compacted. */
   readonly tombstoneMs: number | null
+  /** Its owner takes records back from its end on purpose. If another log is cut, a new line begins. */
+  readonly mayBeCut: boolean
 }
 
 export interface SourceFile {

@@ -15,6 +15,8 @@ export interface ArchiverReport {
   readonly isEncrypted: boolean
   readonly intervalMs: number
   readonly retentionMs: number
+  /** The archive that is written. Missing until the archiver has opened one. */
+  readonly line?: ReportedLine
   /** The newest exact point. Null while none is known. */
   readonly point: ReportedPoint | null
   /**
@@ -28,6 +30,17 @@ export interface ArchiverReport {
   readonly gaps: readonly ReportedGap[]
   /** The brokers that have `backup.url`, and so can take over. */
   readonly candidateIds: readonly number[]
+}
+
+/** A cluster has one archive for each history that its disks have had. */
+export interface ReportedLine {
+  /** What `--archive` takes. */
+  readonly id: string
+  readonly createdMs: number
+  /** Null for the cluster's first. `reason` completes "It was begun because". */
+  readonly fork: { readonly reason: string; readonly isAccident: boolean } | null
+  /** The ids of the cluster's other archives, which it neither continues nor cleans. */
+  readonly others: readonly string[]
 }
 
 export interface ReportedPoint {
@@ -49,4 +62,12 @@ export interface ReportedGap {
   readonly offset: number
   readonly offsetEnd: number
   readonly noticedMs: number
+}
+
+/** For so long after an accident, a new line is a warning. */
+const FORK_IS_NEW_MS = 24 * 3_600_000
+
+/** Whether an accident has begun this line lately, so that somebody should look at the others. */
+export function isNewFork({ createdMs, fork, others }: ReportedLine, nowMs: number): boolean {
+  return fork?.isAccident === true && others.length > 0 && nowMs - createdMs < FORK_IS_NEW_MS
 }

@@ -40,4 +40,11 @@ export async function loadGuard(
   const { HttpGuard } = await import('./guard.ts')
   return new HttpGuard(options).inFrontOf(routes)
 }
-export type { ArchiverReport, BackupReport, ReportedGap, ReportedPoint } from './backup-report.ts'
+export { isNewFork } from './backup-report.ts'
+export type {
+  ArchiverReport,
+  BackupReport,
+  ReportedGap,
+  ReportedLine,
+  ReportedPoint,
+} from './backup-report.ts'

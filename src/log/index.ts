@@ -2,7 +2,13 @@ export { syncAncestors } from './dirs/ancestors.ts'
 export type { AppendOptions } from './write/append.ts'
 export { LOG_CONFIG_DEFAULTS } from './config.ts'
 export type { LogConfig } from './config.ts'
-export { EMBEDDED_IDENTITY, EMBEDDED_TOPIC, LOG_INSIDE } from './embedded/inside.ts'
+export {
+  EMBEDDED_IDENTITY,
+  EMBEDDED_TOPIC,
+  LINEAGE_FILE,
+  LOG_INSIDE,
+  TRUNCATED_FILE,
+} from './embedded/inside.ts'
 export type { LogInside } from './embedded/inside.ts'
 export { DEFAULTS as EMBEDDED_DEFAULTS } from './embedded/options.ts'
 export {

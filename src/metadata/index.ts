@@ -1,4 +1,5 @@
 export { archiverCandidates, BACKUP_FEATURE, electedArchiver } from './archiver-election.ts'
+export { isOnlyStamped, STAMPS_KEY, stampsIn } from './archiver-stamps.ts'
 export { brokerConfig, brokerConfigNames, brokerConfigs } from './configs/broker/broker-configs.ts'
 export type { BrokerConfigName, BrokerConfigValue } from './configs/broker/broker-configs.ts'
 export { consumerAssignorOf } from './configs/broker/groups.ts'

@@ -6,7 +6,6 @@ import { encodeUser } from '../http/index.ts'
 import { StoreError } from '../io/index.ts'
 import type { Io } from '../io/index.ts'
 import { configResourceTypes } from '../metadata/index.ts'
-import { errorName } from '../protocol/index.ts'
 import { QuorumError } from '../quorum/index.ts'
 import { ANONYMOUS } from '../security/index.ts'
 import { archiverHandlers, withDelegation } from '../server/index.ts'
@@ -56,7 +55,7 @@ export async function startBackup(core: NodeCore, broker: Broker): Promise<void>
       const { tls, sasl } = security.toBrokers
       return { tls, sasl: sasl?.settings ?? null }
     },
-    storeBegun: (value) => storeBegun(broker, value),
+    storeSetting: (...change) => storeSetting(broker, ...change),
   })
   membership.backup = service
   teardown.push(() => service.stop())
@@ -88,19 +87,23 @@ async function openPrivatePort(
   return { host, port, proof: encodeUser({ principal: ANONYMOUS, clientHost: host, secret }) }
 }
 
-async function storeBegun({ controller }: Broker, value: string): Promise<string | null> {
-  const configs = [{ name: 'backup.archive.begun', configOperation: SET, value }]
+async function storeSetting(
+  { controller }: Broker,
+  resourceName: string,
+  name: string,
+  value: string,
+): Promise<number | string> {
+  const configs = [{ name, configOperation: SET, value }]
   try {
     const { responses } = await controller.ask(
       // Without an Envelope, the node's own principal counts.
       { ...controllerRequests.incrementalAlterConfigs, asker: 'broker' },
       {
-        resources: [{ resourceType: configResourceTypes.BROKER, resourceName: '', configs }],
+        resources: [{ resourceType: configResourceTypes.BROKER, resourceName, configs }],
         validateOnly: false,
       },
     )
-    const refusal = responses.find(({ errorCode }) => errorCode !== 0)
-    return refusal === undefined ? null : `the controller answered ${errorName(refusal.errorCode)}`
+    return responses.find(({ errorCode }) => errorCode !== 0)?.errorCode ?? 0
   } catch (error) {
     if (!(error instanceof QuorumError)) throw error
     return error.message

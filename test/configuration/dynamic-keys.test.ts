@@ -22,6 +22,7 @@ const NOT_NEEDED_HERE = [
   'follower.replication.throttled.rate',
   'replica.alter.log.dirs.io.max.bytes.per.second',
   'backup.archive.begun',
+  'backup.archive.stamps',
   'group.consumer.assignment.interval.ms',
   'group.share.assignment.interval.ms',
   'errors.deadletterqueue.topic.name.prefix',

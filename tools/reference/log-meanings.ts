@@ -37,6 +37,10 @@ export const MEANINGS: Readonly<Record<string, Meaning>> = {
     'A round of the backup has ended without an exact point. While that lasts, the line comes again every ten minutes, or after one with a new reason.',
     'If no `backup.recovered` follows, mend what the message names. Producers are not affected.',
   ],
+  'backup.forked': [
+    'The cluster does not descend from the newest point of its archive, and has begun another one beside it. That is an error unless it was restored.',
+    'Disks were lost, rolled back or cloned, or a partition has lost records. The older archive may have what the cluster lacks: see [lines](../operations/backup.md#lines).',
+  ],
   'backup.gap': [
     'Retention or DeleteRecords removed records before they were archived. No point has them.',
     "Keep the topic's retention above the longest outage of the store that you expect.",
@@ -44,7 +48,7 @@ export const MEANINGS: Readonly<Record<string, Meaning>> = {
   'backup.recovered': ['The troubles of the backup are over.'],
   'backup.resigned': ['This broker was fenced, or one with an older registration is back.'],
   'backup.unmarked': [
-    'The cluster could not store that it has begun an archive. The broker keeps trying.',
+    'The cluster could not store that it has begun an archive, or a stamp. The broker keeps trying.',
     "Check the quorum, and that the node's principal is a super user or has ALTER_CONFIGS on the cluster.",
   ],
   'backup.warning': [

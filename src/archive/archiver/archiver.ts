@@ -2,13 +2,14 @@
 import { AssertionError, describeBug, present, retryDelayMs } from '../../base/index.ts'
 import { within } from '../../io/index.ts'
 import type { ObjectStore } from '../../io/index.ts'
-import { ArchiveError } from '../errors.ts'
+import { ArchiveError, Divergence } from '../errors.ts'
 import type { Deps } from '../folder.ts'
+import { clauseOf } from '../format/lines.ts'
 import type { Gap, Point } from '../point.ts'
 import type { Source } from '../source.ts'
-import { ArchiveWriter } from '../writing/writer.ts'
 import { Connections, stopped } from './connections.ts'
-import type { ArchiverEvent, ArchiverOptions, ArchiverStatus } from './contracts.ts'
+import type { ArchiverEvent, ArchiverOptions, ArchiverStatus, Line } from './contracts.ts'
+import { LineFinder } from './line-finder.ts'
 import { Mirror } from './mirror.ts'
 import { runRound } from './round.ts'
 import type { RoundResult } from './round.ts'
@@ -34,12 +35,14 @@ export class Archiver {
   readonly #deps: Deps
   readonly #connections: Connections
   readonly #options: ArchiverOptions
+  readonly #lines: LineFinder
   readonly #waiters = new Set<Waiter>()
   #state: 'new' | 'running' | 'stopped' = 'new'
   #mirror: Mirror | null = null
   #wake: (() => void) | null = null
   #hasNewWaiter = false
   #isCleaning = false
+  #line: Line | null = null
   #point: Point | null = null
   /** When the source was last known to equal the point, by the monotonic clock. */
   #currentMs: number
@@ -55,11 +58,13 @@ export class Archiver {
     this.#deps = deps
     this.#connections = new Connections(store, source)
     this.#options = options
+    this.#lines = new LineFinder(deps, this.#connections.store, this.#connections.source.ancestry)
     this.#currentMs = deps.clock.monotonicMs()
   }
 
   get status(): ArchiverStatus {
     return {
+      line: this.#line,
       point: this.#point,
       ageMs: Math.max(0, Math.round(this.#deps.clock.monotonicMs() - this.#currentMs)),
       troubles: this.#troubles,
@@ -147,7 +152,7 @@ export class Archiver {
     const { clock } = this.#deps
     const options = this.#options
     const { id, kind, key, retentionMs, intervalMs } = options
-    const writer = await ArchiveWriter.open(this.#deps, this.#connections.store, {
+    const { writer, others, parting } = await this.#lines.open({
       id,
       kind,
       key,
@@ -163,7 +168,12 @@ export class Archiver {
     })
     this.#mirror = mirror
     if (this.#state === 'stopped') throw stopped()
-    const { lastExact } = writer
+    const { lastExact, identity } = writer
+    if (parting !== null && identity.id !== this.#line?.identity.id) {
+      const message = `${parting.message}. The backup begins the new archive ${identity.id}, because ${clauseOf(parting.kind)}. It leaves ${others.join(', ')} untouched`
+      this.#emit({ kind: 'fork', id: identity.id, cause: parting.kind, message })
+    }
+    this.#line = { identity, others }
     if (lastExact !== null && lastExact.id !== this.#point?.id) {
       this.#currentMs = clock.monotonicMs() - Math.max(0, clock.wallMs() - lastExact.timeMs)
     }
@@ -202,14 +212,21 @@ export class Archiver {
 
   /** Drops the writer and all that no point has. Returns when to try again. */
   async #fail(thrown: unknown, waiters: readonly Waiter[]): Promise<number> {
-    const error = await this.#report(thrown)
+    const error = thrown instanceof Divergence ? this.#leave(thrown) : await this.#report(thrown)
     this.#unfinished = 0
     if (this.#state === 'running') this.#troubles = [error.message]
     const isSuperseded = error instanceof ArchiveError && error.code === 'SUPERSEDED'
-    if (!isSuperseded) this.#reject(waiters, error)
+    if (!isSuperseded && !(error instanceof Divergence)) this.#reject(waiters, error)
     await this.#mirror?.writer.abandon()
     this.#mirror = null
     return this.#deps.clock.monotonicMs() + this.#retryDelayMs()
+  }
+
+  /** The line's points are of another history, so they back up nothing of this one. */
+  #leave(reason: Divergence): Divergence {
+    if (this.#mirror !== null) this.#lines.leave(reason)
+    this.#point = null
+    return reason
   }
 
   /** After a base: looks for lost packs, and deletes what has passed the retention. */

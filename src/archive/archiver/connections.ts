@@ -27,7 +27,13 @@ export class Connections {
       delete: (key) => request(() => store.delete(key)),
       close: () => this.close(),
     }
+    const { ancestry } = source
     this.source = {
+      ancestry: {
+        stamps: () => this.#whileOpen(() => ancestry.stamps()),
+        keep: (stamps) => this.#whileOpen(() => ancestry.keep(stamps)),
+        compare: (point, readFile) => this.#whileOpen(() => ancestry.compare(point, readFile)),
+      },
       read: () => this.#whileOpen(() => source.read()),
       fetch: (wants, bytesMax) => this.#whileOpen(() => source.fetch(wants, bytesMax)),
       markOf: (header) => source.markOf(header),

@@ -1,5 +1,6 @@
 /** Brings the archive's copy of one log up to the end that a reading has found. */
 import { present, retryDelayMs } from '../../base/index.ts'
+import { Divergence } from '../errors.ts'
 import { sizeOf } from '../point.ts'
 import type { ArchivedLog, Block, Extent, Gap } from '../point.ts'
 import type { Fetched, LogBounds, Want } from '../source.ts'
@@ -251,8 +252,12 @@ export class FollowedLog implements Job {
 
   /** Drops the last extent. A compacted log drops all: they may lack what the lost records replaced. */
   async #stepBack(): Promise<boolean> {
-    const { start, tombstoneMs } = present(this.#bounds, 'a queued log has a goal')
+    const { start, tombstoneMs, mayBeCut } = present(this.#bounds, 'a queued log has a goal')
     if (this.#tail?.followsBatch !== true) return this.#fail('it was cut after the reading')
+    if (!mayBeCut) {
+      const evidence = `The log ${this.log} has lost archived records below offset ${this.#tail.next}`
+      throw new Divergence('cut', evidence)
+    }
     await this.flush()
     const extents = tombstoneMs === null ? this.archived.extents.slice(0, -1) : []
     const end = extents.at(-1)?.offsetEnd

@@ -1,6 +1,7 @@
 /** What the next point will hold. It lives as long as one writer, and goes on from that one's last point. */
 import { AssertionError } from '../../base/index.ts'
 import type { Clock } from '../../io/index.ts'
+import { isStampFile, stampFileOf } from '../format/stamps.ts'
 import type { Block, Gap, Point } from '../point.ts'
 import type { Reading, Source } from '../source.ts'
 import type { ArchiveWriter } from '../writing/writer.ts'
@@ -8,10 +9,12 @@ import { runJobs } from './fetching.ts'
 import { FollowedLog } from './followed-log.ts'
 import type { FollowTools } from './followed-log.ts'
 import { emptyLog, gapsAfter, sparsePacksOf } from './rules.ts'
+import { Stamper } from './stamper.ts'
 import { UpkeepQueue } from './upkeep.ts'
 
 const FILE_BLOCK_BYTES = 4 * 1024 * 1024
 const DOUBTS_MAX = 10
+const NO_BLOCKS: readonly Block[] = []
 
 export interface MirrorOptions {
   readonly retentionMs: number
@@ -30,6 +33,8 @@ export class Mirror {
   readonly #files: Map<string, readonly Block[]>
   readonly #fileVersions = new Map<string, string>()
   readonly #upkeep: UpkeepQueue
+  readonly #stamper: Stamper
+  #stamp: string | null = null
   /** The logs that have not reached the reading's end. */
   readonly #behind = new Map<string, FollowedLog>()
   /** The logs that needed a fetch for this reading. */
@@ -54,7 +59,8 @@ export class Mirror {
       onRenewal: (log) => options.onRenewal(log),
     }
     this.#upkeep = new UpkeepQueue(this.#tools)
-    this.#files = new Map(writer.last?.files)
+    this.#stamper = new Stamper(source.ancestry, writer)
+    this.#files = new Map([...(writer.last?.files ?? [])].filter(([name]) => !isStampFile(name)))
     this.#lastReadingMs = writer.lastExact === null ? null : (writer.last?.timeMs ?? null)
     for (const [name, log] of writer.last?.logs ?? []) {
       const pointEnd = writer.lastExact === null && log.extents.length === 0 ? null : log.end
@@ -88,6 +94,11 @@ export class Mirror {
   /** From the next reading on, points do without these packs. */
   noteLost(packs: Iterable<string>): void {
     for (const pack of packs) this.#lostPacks.add(pack)
+  }
+
+  /** Call it before {@link aim}: no point may hold a state that is later than its stamp. */
+  async stamp({ version }: Reading): Promise<undefined> {
+    this.#stamp = await this.#stamper.stampFor(version)
   }
 
   /** Makes `reading`, which began at `beganMs`, the goal, and copies its files. */
@@ -149,10 +160,9 @@ export class Mirror {
     const gaps = gapsAfter(writer.last?.gaps ?? [], found, keptSinceMs)
     const logs = new Map(Array.from(this.#logs, ([name, log]) => [name, log.archived]))
     const isBase = writer.isBaseDue
-    const point = await writer.commit(
-      { timeMs, doubts, logs, files: this.#files, gaps },
-      this.#pending(),
-    )
+    const files = new Map(this.#files)
+    if (this.#stamp !== null) files.set(stampFileOf(this.#stamp), NO_BLOCKS)
+    const point = await writer.commit({ timeMs, doubts, logs, files, gaps }, this.#pending())
     for (const log of isBase ? this.#logs.values() : this.#touched) this.#upkeep.consider(log)
     this.#touched.clear()
     this.#hasOtherChanges = false

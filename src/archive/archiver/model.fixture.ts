@@ -8,7 +8,7 @@ import type { BatchHeader } from '../../records/index.ts'
 import { SimStore, World } from '../../world/index.ts'
 import type { Point } from '../point.ts'
 import { ArchiveReader } from '../reading/reader.ts'
-import type { Fetched, LogBounds, Reading, Source, Want } from '../source.ts'
+import type { Ancestry, Fetched, LogBounds, Reading, Source, Want } from '../source.ts'
 import { Archiver } from './archiver.ts'
 import type { ArchiverEvent, ArchiverOptions } from './contracts.ts'
 
@@ -37,6 +37,7 @@ export class ModelLog {
   /** Where each epoch ends. The current one is not listed. */
   epochEnds: number[] = []
   isReachable = true
+  mayBeCut = true
   tombstoneMs: number | null
 
   constructor(tombstoneMs: number | null) {
@@ -113,6 +114,12 @@ function bytesOf(batch: Batch): Buffer {
 export class ModelSource implements Source {
   readonly logs = new Map<string, ModelLog>()
   file = 'first'
+  stamps: readonly string[] = []
+  readonly ancestry: Ancestry = {
+    stamps: async () => this.stamps,
+    keep: async (stamps) => Boolean((this.stamps = stamps)),
+    compare: async () => null,
+  }
   fetchMs = 1
   /** Of one answer, and of one fetch. */
   batchesMax = Infinity
@@ -137,8 +144,9 @@ export class ModelSource implements Source {
   async read(): Promise<Reading> {
     await sleep(this.#clock, 1)
     const logs = new Map<string, LogBounds | null>()
-    for (const [name, { start, end, epochEnds, tombstoneMs, isReachable }] of this.logs) {
-      logs.set(name, isReachable ? { start, end, version: epochEnds.length, tombstoneMs } : null)
+    for (const [name, { start, end, epochEnds, tombstoneMs, mayBeCut, isReachable }] of this.logs) {
+      const bounds = { start, end, version: epochEnds.length, tombstoneMs, mayBeCut }
+      logs.set(name, isReachable ? bounds : null)
     }
     this.#versions = new Map([...this.logs].map(([name, log]) => [name, log.epochEnds.length]))
     const { file, states } = this
@@ -148,6 +156,7 @@ export class ModelSource implements Source {
       states.set(nowMs, [...(states.get(nowMs) ?? []), state.set('file', file)])
     }
     return {
+      version: file,
       doubts: [...logs.values()].includes(null) ? ['A log has no leader.'] : [],
       logs,
       files: new Map([['file', { version: file, read: async () => Buffer.from(file) }]]),

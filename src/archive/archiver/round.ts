@@ -41,10 +41,7 @@ export async function runRound(
   let fetchedBytes = 0
   for (let count = 1; ; count++) {
     const [readingMs, beganMs] = [clock.monotonicMs(), clock.wallMs()]
-    const reading = await source.read().catch((error: unknown) => {
-      if (error instanceof AssertionError || !(error instanceof Error)) throw error
-      return error
-    })
+    const reading = await source.read().catch(asValue)
     if (reading instanceof Error) {
       return { doubts: [reading.message], readingMs, unfinished: 0, fetchedBytes }
     }
@@ -54,6 +51,8 @@ export async function runRound(
       await sleep(clock, retryDelayMs(count - 1, READING_DELAY_MS.max, READING_DELAY_MS.first))
       continue
     }
+    const failure = await mirror.stamp(reading).catch(asValue)
+    if (failure) return { doubts: [failure.message], readingMs, unfinished: 0, fetchedBytes }
     await mirror.aim(reading, beganMs)
     const { backlog } = mirror
     const mustFinish = lastUnfinished > 0 && backlog >= lastUnfinished && !isLastTry
@@ -70,6 +69,12 @@ export async function runRound(
     await writePoint(tools, mirror, timeMs)
     return { doubts, readingMs, unfinished: 0, fetchedBytes }
   }
+}
+
+/** A failure of the source ends the round, and leaves the writer usable. */
+function asValue(error: unknown): Error {
+  if (error instanceof AssertionError || !(error instanceof Error)) throw error
+  return error
 }
 
 async function writePoint(tools: RoundTools, mirror: Mirror, timeMs: number): Promise<void> {

@@ -1,15 +1,17 @@
 /** Implements {@link Backup}, where the members are documented. */
 import type { ObjectStore, Timer } from '../../io/index.ts'
 import type { Log } from '../../log/embedded/index.ts'
-import { LOG_INSIDE } from '../../log/index.ts'
+import { LINEAGE_FILE, LOG_INSIDE } from '../../log/index.ts'
 import type { LogInside } from '../../log/index.ts'
 import { Archiver } from '../archiver/archiver.ts'
 import type { ArchiverEvent } from '../archiver/contracts.ts'
 import { ArchiveError } from '../errors.ts'
+import { isStampFile } from '../format/stamps.ts'
+import type { Ancestry } from '../source.ts'
 import { backupPointOf, call, keyOf, openStore, tell } from './calls.ts'
 import type { Backup, BackupOptions, BackupPoint, BackupStatus } from './contracts.ts'
 import { BackupError, invalid } from './errors.ts'
-import { LINEAGE_FILE, loadLineage, saveLineage } from './lineage.ts'
+import { loadLineage, saveLineage } from './lineage.ts'
 import type { Lineage } from './lineage.ts'
 import { LogSource } from './log-source.ts'
 
@@ -73,36 +75,42 @@ interface Parts {
 }
 
 class RunningBackup implements Backup {
-  readonly archive: string
   readonly #parts: Parts
+  readonly #source: LogSource
   readonly #archiver: Archiver
   #closing: Promise<void> | null = null
   /** An outage is told once, and so is its end. */
   #isFailing = false
-  #isBegun: boolean
+  #lineage: Lineage
+  #saving: Promise<void> = Promise.resolve()
   #watchTimer: Timer | null = null
 
   constructor(parts: Parts) {
     const { log, inside, store, lineage, settings } = parts
-    this.archive = lineage.archive
     this.#parts = parts
-    this.#isBegun = lineage.begunAt.includes(store.url)
-    this.#archiver = new Archiver(inside.io, store, new LogSource(log.path, inside), {
+    this.#lineage = lineage
+    this.#source = new LogSource(log.path, inside, this.#ancestry())
+    this.#archiver = new Archiver(inside.io, store, this.#source, {
       ...settings,
       id: lineage.archive,
       kind: 'log',
-      isBegun: () => this.#isBegun,
-      onBegun: () => this.#noteBeginning(),
+      isBegun: () => this.#lineage.begunAt.includes(store.url),
+      onBegun: () => this.#save({ begunAt: [...this.#lineage.begunAt, store.url] }),
       onEvent: (event) => this.#onEvent(event),
     })
     this.#archiver.start()
     this.#watch()
   }
 
+  get archive(): string {
+    return this.#archiver.status.line?.identity.id ?? this.#lineage.archive
+  }
+
   status(): BackupStatus {
-    const { point, gaps, ...rest } = this.#archiver.status
+    const { line, point, gaps, ...rest } = this.#archiver.status
     return {
       ...rest,
+      otherArchives: line?.others ?? [],
       point: point === null ? null : backupPointOf(point),
       gaps: gaps.map(({ offset, offsetEnd, noticedMs }) => ({ offset, offsetEnd, noticedMs })),
     }
@@ -153,6 +161,8 @@ class RunningBackup implements Backup {
   async #stop(): Promise<void> {
     this.#watchTimer?.cancel()
     await this.#archiver.stop()
+    // The directory may have another owner next. The archiver has reported a failure of this write.
+    await this.#saving.catch(() => {})
     this.#parts.store.close()
     backedUp.delete(this.#parts.log)
   }
@@ -170,22 +180,39 @@ class RunningBackup implements Backup {
     this.#tell('info', 'backup.resumed', `The backup of ${log.path} is current again`)
   }
 
-  async #noteBeginning(): Promise<void> {
-    const { log, inside, store, lineage } = this.#parts
+  #ancestry(): Ancestry {
+    const { url } = this.#parts.store
+    return {
+      stamps: async () => this.#lineage.stamps[url] ?? [],
+      keep: async (stamps) => {
+        await this.#save({ stamps: { ...this.#lineage.stamps, [url]: stamps } })
+        return true
+      },
+      // A point without a stamp is continued for as long as the log has its last batch.
+      compare: async () => null,
+    }
+  }
+
+  async #save(change: Partial<Lineage>): Promise<void> {
+    const { log, inside } = this.#parts
+    const lineage = { ...this.#lineage, ...change }
     // Another process may own the directory of a closed log.
     if (inside.state() === 'closed') throw new ArchiveError('CLOSED', `${log.path} is closed`)
-    await saveLineage(inside.io, log.path, { ...lineage, begunAt: [...lineage.begunAt, store.url] })
-    this.#isBegun = true
+    await (this.#saving = saveLineage(inside.io, log.path, lineage))
+    this.#lineage = lineage
   }
 
   #onEvent(event: ArchiverEvent): void {
     const { path } = this.#parts.log
     if (event.kind === 'warning') this.#tell('warn', 'backup.warning', event.message)
+    if (event.kind === 'fork') this.#tell('error', 'backup.forked', `${path}: ${event.message}`)
+    if (event.kind === 'point' && event.point.isExact) this.#source.noteArchived()
     if (event.kind === 'gap') {
       const { offset, offsetEnd } = event.gap
       const message = `${path} removed the offsets ${offset} to ${offsetEnd - 1} before they were archived`
       // A program that truncates behind its snapshots does this all the time, and loses no state.
-      const isCovered = (this.#archiver.status.point?.files.size ?? 0) > 0
+      const files = [...(this.#archiver.status.point?.files.keys() ?? [])]
+      const isCovered = files.some((name) => !isStampFile(name))
       this.#tell(isCovered ? 'info' : 'warn', 'backup.gap', message)
     }
     if (event.kind === 'failure') {

@@ -21,7 +21,7 @@ export interface BackupOptions extends StoreOptions {
 }
 
 export interface ArchiveOptions extends StoreOptions {
-  /** The archive's id. Needed only if the store has archives of several logs. */
+  /** The archive's id. Needed only if the store has archives of several logs, or several of one. */
   readonly archive?: string
   /** How long to wait for a store that is busy or does not answer. Default 10 min for a restore or a check; may be Infinity. */
   readonly waitMs?: number
@@ -47,7 +47,10 @@ export interface RestoreOptions extends ArchiveOptions {
 
 /** A running backup. It does not keep the process alive, except while one of its promises is open. */
 export interface Backup extends AsyncDisposable {
-  /** The archive's id, which is its folder in the store. */
+  /**
+   * The archive's id, which is its folder in the store. A log that was rolled back or cloned has
+   * several, and this names its present one from the first round on.
+   */
   readonly archive: string
   status(): BackupStatus
   /**
@@ -72,6 +75,8 @@ export interface BackupPoint extends PointSummary {
 }
 
 export interface BackupStatus {
+  /** The archives of other histories of this log, which the backup neither continues nor cleans. */
+  readonly otherArchives?: readonly string[]
   /** The newest exact point. Null while none is known. */
   readonly point: BackupPoint | null
   /** How long ago the log's durable records were last known to be those of {@link point}. */

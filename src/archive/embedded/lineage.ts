@@ -1,24 +1,31 @@
 /**
- * `backup.json` in the log's directory names its archive, and the stores where that was begun. A
- * restore does not write it, so a restored log never continues the archive that it came from.
+ * `backup.json` in the log's directory names its archive and the stores where that was begun, and
+ * holds its stamps. A restore does not write it, so a restored log never continues the archive that it
+ * came from.
  */
 import { writeDurably } from '../../io/index.ts'
 import type { LogIo } from '../../log/embedded/index.ts'
+import { LINEAGE_FILE } from '../../log/index.ts'
 import { isArchiveId } from '../format/identity.ts'
 import { BackupError } from './errors.ts'
 
-export const LINEAGE_FILE = 'backup.json'
-
 export interface Lineage {
+  /** The id of the log's first line. */
   readonly archive: string
   readonly begunAt: readonly string[]
+  /** By the store's URL. */
+  readonly stamps: Readonly<Record<string, readonly string[]>>
 }
 
 /** Gives the log an archive's id if it has none. */
 export async function loadLineage({ disk, entropy }: LogIo, path: string): Promise<Lineage> {
   const file = `${path}/${LINEAGE_FILE}`
   if (!disk.exists(file)) {
-    const lineage = { archive: `log-${entropy.randomBytes(8).toString('hex')}`, begunAt: [] }
+    const lineage = {
+      archive: `log-${entropy.randomBytes(8).toString('hex')}`,
+      begunAt: [],
+      stamps: {},
+    }
     await saveLineage({ disk }, path, lineage)
     return lineage
   }
@@ -42,7 +49,8 @@ function parse(text: string): Lineage | null {
   } catch {
     return null
   }
-  const { archive, begunAt } = found ?? {}
+  const { archive, begunAt, stamps } = found ?? {}
   if (typeof archive !== 'string' || !isArchiveId(archive) || !Array.isArray(begunAt)) return null
-  return { archive, begunAt: begunAt.map(String) }
+  const lists = Object.entries(stamps ?? {}).filter(([, list]) => Array.isArray(list))
+  return { archive, begunAt: begunAt.map(String), stamps: Object.fromEntries(lists) }
 }

@@ -1,16 +1,22 @@
 /** An open embedded log as the archiver's source: its durable records, and its snapshots as files. */
 import type { Disk } from '../../io/index.ts'
-import { decodeSnapshot, SNAPSHOT_HEADER_BYTES, snapshotOffsetOf } from '../../log/index.ts'
+import {
+  decodeSnapshot,
+  SNAPSHOT_HEADER_BYTES,
+  snapshotOffsetOf,
+  TRUNCATED_FILE,
+} from '../../log/index.ts'
 import type { LogInside } from '../../log/index.ts'
 import { offsetEndOf, readBatchHeader } from '../../records/index.ts'
 import type { BatchHeader } from '../../records/index.ts'
-import type { Fetched, Reading, Source, SourceFile, Want } from '../source.ts'
+import type { Ancestry, Fetched, Reading, Source, SourceFile, Want } from '../source.ts'
 import { LOG_NAME } from './calls.ts'
 
 /** Small, because the checksums are computed on the program's event loop. */
 const READ_BYTES_MAX = 2 * 1024 * 1024
 
 export class LogSource implements Source {
+  readonly ancestry: Ancestry
   readonly #path: string
   readonly #log: LogInside
   /** The versions of the snapshots that have failed their checksum. */
@@ -19,7 +25,8 @@ export class LogSource implements Source {
   #readCutCount: number
   #agreedCutCount: number
 
-  constructor(path: string, log: LogInside) {
+  constructor(path: string, log: LogInside, ancestry: Ancestry) {
+    this.ancestry = ancestry
     this.#path = path
     this.#log = log
     this.#readCutCount = this.#agreedCutCount = log.cuts.count
@@ -43,9 +50,12 @@ export class LogSource implements Source {
     }
     const isUncovered = damagedName !== null && start > 0 && files.size === 0
     this.#readCutCount = cuts.count
+    const bounds = { start, end, version: cuts.count, tombstoneMs: null }
+    const mayBeCut = io.disk.exists(`${this.#path}/${TRUNCATED_FILE}`)
     return {
+      version: [start, end, cuts.count, ...Array.from(files.values(), (it) => it.version)].join(),
       doubts: isUncovered ? [`${damagedName} is damaged, and no other covers the start.`] : [],
-      logs: new Map([[LOG_NAME, { start, end, version: cuts.count, tombstoneMs: null }]]),
+      logs: new Map([[LOG_NAME, { ...bounds, mayBeCut }]]),
       files,
     }
   }
@@ -56,6 +66,14 @@ export class LogSource implements Source {
     const answer = await this.#answer(want, Math.min(bytesMax, READ_BYTES_MAX))
     const isCut = this.#log.cuts.tookBelow(want.offsetEnd, this.#readCutCount)
     return [isCut ? { log: want.log, kind: 'failed', reason: 'it was truncated' } : answer]
+  }
+
+  /** Call it when an exact point has the last reading. A later cut must be announced anew. */
+  noteArchived(): void {
+    const { io, cuts } = this.#log
+    const file = `${this.#path}/${TRUNCATED_FILE}`
+    const isFollowed = this.#log.state() === 'open' && cuts.count === this.#readCutCount
+    if (isFollowed && io.disk.exists(file)) io.disk.removeFile(file)
   }
 
   markOf(header: BatchHeader): number {

@@ -3,7 +3,7 @@ import { nodeClock, nodeEntropy } from '../../io/index.ts'
 import type { ObjectStore } from '../../io/index.ts'
 import { Patience } from '../patience.ts'
 import type { PointSummary } from '../point.ts'
-import { findArchives } from '../reading/find.ts'
+import { findArchives, warningOfLines } from '../reading/find.ts'
 import { ArchiveReader } from '../reading/reader.ts'
 import type { Verdict } from '../reading/verify.ts'
 import { call, keyOf, openStore, warn } from './calls.ts'
@@ -59,16 +59,20 @@ function patienceOf(options: ArchiveOptions): Patience {
   return new Patience((message) => warn(options, message), waitMs)
 }
 
-function openReader(
+async function openReader(
   store: ObjectStore,
   options: ArchiveOptions,
   patience: Patience | undefined,
 ): Promise<ArchiveReader> {
-  return ArchiveReader.open({ ...DEPS, patience }, store, {
+  const deps = { ...DEPS, patience }
+  const reader = await ArchiveReader.open(deps, store, {
     id: options.archive,
     kind: 'log',
     key: keyOf(options),
   })
+  const message = await warningOfLines(deps, store, reader.identity)
+  if (message !== null) warn(options, message)
+  return reader
 }
 
 function withStore<T>(options: StoreOptions, work: (store: ObjectStore) => Promise<T>): Promise<T> {

@@ -1,6 +1,8 @@
 /** `archive.json`: what an archive is. It is plain text, so that people and every version can read it. */
 import { crc32c } from '../../base/index.ts'
 import { ArchiveError, damaged } from '../errors.ts'
+import { FORK_CAUSES } from './lines.ts'
+import type { ForkCause } from './lines.ts'
 
 export const FORMAT_VERSION = 1
 export const IDENTITY_BYTES_MAX = 64 * 1024
@@ -12,6 +14,8 @@ export interface ArchiveIdentity {
   readonly kind: ArchiveKind
   readonly createdMs: number
   readonly isEncrypted: boolean
+  /** Why this line was begun beside an earlier one. */
+  readonly forkCause?: ForkCause | undefined
 }
 
 export interface IdentityFile {
@@ -20,6 +24,7 @@ export interface IdentityFile {
   readonly createdMs: number
   /** Null if the archive is not encrypted. */
   readonly keyCheck: string | null
+  readonly forkCause?: ForkCause | undefined
 }
 
 /** An id is also the name of a folder. */
@@ -42,8 +47,9 @@ function endingOf(head: Buffer): Buffer {
   return Buffer.from(`"checksum": "${crc32c(head).toString(16).padStart(8, '0')}"\n}\n`)
 }
 
-export function encodeIdentity({ id, kind, createdMs, keyCheck }: IdentityFile): Buffer {
-  const json = JSON.stringify({ version: FORMAT_VERSION, id, kind, createdMs, keyCheck }, null, 2)
+export function encodeIdentity({ id, kind, createdMs, keyCheck, forkCause }: IdentityFile): Buffer {
+  const fields = { version: FORMAT_VERSION, id, kind, createdMs, keyCheck, forkCause }
+  const json = JSON.stringify(fields, null, 2)
   const head = Buffer.from(`${json.slice(0, -'\n}'.length)},\n  `)
   return Buffer.concat([head, endingOf(head)])
 }
@@ -72,5 +78,6 @@ export function decodeIdentity(bytes: Buffer, object: string): IdentityFile {
   ) {
     throw damaged(object, 'a field is missing or wrong')
   }
-  return { id, kind, createdMs, keyCheck }
+  const forkCause = FORK_CAUSES.find((cause) => cause === fields['forkCause'])
+  return { id, kind, createdMs, keyCheck, ...(forkCause && { forkCause }) }
 }

@@ -52,11 +52,6 @@ export function isPlace(name: string): boolean {
   return PLACE.test(name)
 }
 
-/** Sorts after every name of the run, and before those of later runs. */
-export function endOfRun(run: string): string {
-  return `${run}.z`
-}
-
 export interface PointName {
   readonly key: string
   readonly place: string

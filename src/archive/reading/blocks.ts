@@ -129,3 +129,16 @@ export function inStoredOrder(
   }
   return ordered
 }
+
+/** Null if the point has no such file. */
+export async function readFile(
+  archive: Archive,
+  point: Point,
+  name: string,
+): Promise<Buffer | null> {
+  const blocks = point.files.get(name)
+  if (blocks === undefined) return null
+  const parts: Buffer[] = []
+  for await (const { bytes } of readBlocks(archive, blocks)) parts.push(bytes)
+  return Buffer.concat(parts)
+}

@@ -1,5 +1,6 @@
 /** Finds the archives in a store, and checks that a key fits one. */
 import { isoTime } from '../../base/index.ts'
+import { StoreError } from '../../io/index.ts'
 import type { ObjectStore } from '../../io/index.ts'
 import type { Archive } from '../archive.ts'
 import { ArchiveError, missing } from '../errors.ts'
@@ -8,6 +9,7 @@ import type { Deps } from '../folder.ts'
 import { Cipher } from '../format/cipher.ts'
 import { decodeIdentity, IDENTITY_BYTES_MAX, isArchiveId } from '../format/identity.ts'
 import type { ArchiveIdentity, ArchiveKind, IdentityFile } from '../format/identity.ts'
+import { clauseOf, lineId, lineNumbersOf, sourceIdOf } from '../format/lines.ts'
 import { BASES, IDENTITY } from '../format/names.ts'
 import { ahead } from './ahead.ts'
 import { listPoints } from './catalog.ts'
@@ -29,6 +31,39 @@ const AHEAD_COUNT = 8
 /** Oldest first. The store's URL may also name an archive's own folder. */
 export async function findArchives(deps: Deps, store: ObjectStore): Promise<ArchiveIdentity[]> {
   return (await findAll(deps, store)).map(identityOf)
+}
+
+/**
+ * A sentence for whoever reads one line of a source that has several, or null. Its id is the
+ * source's if it is the first, so to name it is not always to choose it.
+ */
+export async function warningOfLines(
+  deps: Deps,
+  store: ObjectStore,
+  { id, kind }: ArchiveIdentity,
+): Promise<string | null> {
+  const sourceId = sourceIdOf(id)
+  const ids = await findLines(deps, store, sourceId)
+  const others = ids.filter((other) => other !== id).toReversed()
+  if (others.length === 0) return null
+  const rank = ids[0] === id ? 'the newest' : 'not the newest'
+  return `The archive ${id} is ${rank} of ${others.length + 1} histories of this ${kind}. The store also has ${others.join(', ')}`
+}
+
+/** The ids of a source's lines, the newest first. */
+export async function findLines(
+  deps: Deps,
+  store: ObjectStore,
+  sourceId: string,
+): Promise<string[]> {
+  try {
+    const folders = await new Folder(deps, store, '').folders()
+    return lineNumbersOf(sourceId, folders).map((number) => lineId(sourceId, number))
+  } catch (error) {
+    // Keys may be valid for the first line's folder alone. They can have begun no other.
+    if (error instanceof StoreError && error.code === 'DENIED') return [sourceId]
+    throw error
+  }
 }
 
 /** Null if the folder has no `archive.json`. */
@@ -101,12 +136,18 @@ async function findIn(folder: Folder): Promise<Found | null> {
   return file === null ? null : { folder, file }
 }
 
-function identityOf({ file: { id, kind, createdMs, keyCheck } }: Found): ArchiveIdentity {
-  return { id, kind, createdMs, isEncrypted: keyCheck !== null }
+function identityOf({ file: { keyCheck, ...rest } }: Found): ArchiveIdentity {
+  return { ...rest, isEncrypted: keyCheck !== null }
 }
 
 function listOf(all: readonly Found[]): string {
-  return all
-    .map(({ file }) => `${file.id} (of a ${file.kind}, begun ${isoTime(file.createdMs)})`)
-    .join(', ')
+  return all.map(({ file }) => `${file.id} (of a ${file.kind}, ${beginningOf(file)})`).join(', ')
+}
+
+/** When and why an archive was begun, for people. */
+export function beginningOf({
+  createdMs,
+  forkCause,
+}: Omit<ArchiveIdentity, 'isEncrypted'>): string {
+  return `begun ${isoTime(createdMs)}${forkCause ? ` because ${clauseOf(forkCause)}` : ''}`
 }

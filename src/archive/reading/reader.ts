@@ -10,7 +10,7 @@ import type { PointName } from '../format/names.ts'
 import { takeHold } from '../holds.ts'
 import type { Hold } from '../holds.ts'
 import type { Block, Point, PointSummary } from '../point.ts'
-import { readBlocks } from './blocks.ts'
+import { readBlocks, readFile } from './blocks.ts'
 import { Catalog } from './catalog.ts'
 import type { Chain } from './catalog.ts'
 import { openArchive } from './find.ts'
@@ -134,12 +134,8 @@ export class ArchiveReader {
   }
 
   /** Null if the point has no such file. */
-  async readFile(point: Point, name: string): Promise<Buffer | null> {
-    const blocks = point.files.get(name)
-    if (blocks === undefined) return null
-    const parts: Buffer[] = []
-    for await (const { bytes } of this.read(blocks)) parts.push(bytes)
-    return Buffer.concat(parts)
+  readFile(point: Point, name: string): Promise<Buffer | null> {
+    return readFile(this.#archive, point, name)
   }
 
   /** Reads and checks all that one point needs, or all points. Take a {@link hold} first. */

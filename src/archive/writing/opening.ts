@@ -7,6 +7,7 @@ import { encodeClaim } from '../format/bodies.ts'
 import { Cipher } from '../format/cipher.ts'
 import { encodeIdentity } from '../format/identity.ts'
 import type { ArchiveKind } from '../format/identity.ts'
+import type { ForkCause } from '../format/lines.ts'
 import {
   CLAIMS,
   IDENTITY,
@@ -19,6 +20,7 @@ import {
 import type { PointName } from '../format/names.ts'
 import { HoldWatch } from '../holds.ts'
 import type { Point } from '../point.ts'
+import { readFile } from '../reading/blocks.ts'
 import { Catalog, readFloor } from '../reading/catalog.ts'
 import { readIdentity, unlock } from '../reading/find.ts'
 import { Replay } from '../reading/replay.ts'
@@ -35,11 +37,26 @@ export interface WriterOptions {
   readonly mayBegin: boolean
   /** Cleans before the run writes anything, since the store may be full. */
   readonly followsFailure?: boolean
+  /** For `archive.json`, if the archive is begun. */
+  readonly forkCause?: ForkCause | undefined
+  /** Rejects if the writer must not go on from what it has found. Nothing was changed until then. */
+  vet?(found: Found): Promise<void>
   onWarning(message: string): void
+}
+
+/** What an archive holds before a run. */
+export interface Found {
+  readonly id: string
+  readonly hasPoints: boolean
+  /** The newest point that can be read. */
+  readonly last: Point | null
+  readonly readFile: (point: Point, name: string) => Promise<Buffer | null>
 }
 
 export interface Run {
   readonly name: string
+  /** No earlier run had a base. */
+  readonly isFirst: boolean
   /** The newest points of earlier runs that can be read. */
   readonly last: Point | null
   readonly lastExact: Point | null
@@ -64,10 +81,13 @@ export async function findOwnArchive(folder: Folder, options: WriterOptions): Pr
 }
 
 /** Two writers may begin at once. Their files differ only in the time, on which nothing rests. */
-async function begin(folder: Folder, { id, kind, key }: WriterOptions): Promise<Archive> {
+async function begin(
+  folder: Folder,
+  { id, kind, key, forkCause }: WriterOptions,
+): Promise<Archive> {
   const { clock, entropy } = folder.deps
   const keyCheck = key === undefined ? null : new Cipher(key, id, entropy).keyCheck
-  const file = { id, kind, createdMs: clock.wallMs(), keyCheck }
+  const file = { id, kind, createdMs: clock.wallMs(), keyCheck, forkCause }
   const archive = unlock({ folder, file }, key)
   // If only this file was lost, the new one must not lock the old points out by another key.
   const base = (await Catalog.read(folder)).bases.at(-1)
@@ -95,6 +115,10 @@ export async function beginRun(archive: Archive, options: WriterOptions): Promis
       : (await newestReadable(archive, catalog, (point) => point.isExact, damage))?.toPoint()
 
   const base = catalog.bases.at(-1)
+  const hasPoints = base !== undefined || damage.size > 0
+  const { id } = archive.identity
+  await options.vet?.({ id, hasPoints, last, readFile: (...what) => readFile(archive, ...what) })
+
   const { followsFailure = false, retentionMs } = options
   if (followsFailure && base !== undefined && retentionMs >= 0 && retentionMs < Infinity) {
     const exactPlace = lastExact ? placeOfId(lastExact.id) : null
@@ -112,7 +136,7 @@ export async function beginRun(archive: Archive, options: WriterOptions): Promis
 
   const sequel = last === null ? 'copies everything anew' : `goes on from the point ${last.id}`
   for (const message of damage) options.onWarning(`${message}. The backup ${sequel}`)
-  return { name, last, lastExact: lastExact ?? null }
+  return { name, isFirst: base === undefined, last, lastExact: lastExact ?? null }
 }
 
 export function superseded({ store }: Folder): ArchiveError {

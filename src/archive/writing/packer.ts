@@ -1,6 +1,7 @@
 /** Gathers blocks into packs, and uploads full packs in the background. */
 import { assert, BufferPool, crc32c, joinCrc32c } from '../../base/index.ts'
 import type { Archive } from '../archive.ts'
+import { writtenByTwin } from '../errors.ts'
 import { PACK_BYTES_LIMIT } from '../format/bodies.ts'
 import { SEAL_BYTES } from '../format/cipher.ts'
 import { PACKS, placeOf } from '../format/names.ts'
@@ -35,6 +36,8 @@ export class Packer {
   #sealed = new Map<string, Pack>()
   /** They never reject: a failure is kept for the next call. */
   readonly #uploads = new Set<Promise<void>>()
+  /** The first pack whose name was not seen to be free. From it on, packs may be a twin's. */
+  #unprovenNumber = Infinity
   #failure: { readonly error: unknown } | null = null
 
   constructor(archive: Archive, run: string) {
@@ -77,7 +80,7 @@ export class Packer {
   /** Waits for the uploads, and names the packs from `number` on that may be in the store. */
   async sentFrom(number: number): Promise<string[]> {
     await Promise.all(this.#uploads)
-    const length = this.#number - number
+    const length = Math.min(this.#number, this.#unprovenNumber) - number
     return Array.from({ length }, (_, index) => placeOf(this.#run, number + index))
   }
 
@@ -96,7 +99,7 @@ export class Packer {
     const sizeBytes = this.#sizeBytes
     const parts = this.#slabs.map((slab, index) => slab.subarray(0, sizeBytes - index * SLAB_BYTES))
     this.#sealed.set(this.#name, { sizeBytes, crc: this.#crc })
-    const upload = this.#upload(PACKS + this.#name, parts).then(() => {
+    const upload = this.#upload(this.#number, parts).then(() => {
       this.#uploads.delete(upload)
     })
     this.#uploads.add(upload)
@@ -108,12 +111,18 @@ export class Packer {
     this.#hasBlock = false
   }
 
-  async #upload(key: string, parts: readonly Buffer[]): Promise<void> {
+  async #upload(number: number, parts: readonly Buffer[]): Promise<void> {
+    const { folder } = this.#archive
+    const key = PACKS + placeOf(this.#run, number)
+    let isFree = false
     try {
+      isFree = (await folder.get(key, { position: 0, sizeBytes: 1 })) === null
+      if (!isFree) throw writtenByTwin(folder.pathOf(key))
       // An attempt that has failed may still send these bytes, so they must never change.
-      const isUnshared = await this.#archive.folder.put(key, parts)
+      const isUnshared = await folder.put(key, parts)
       if (isUnshared) for (const part of parts) this.#pool.give(part)
     } catch (error) {
+      if (!isFree) this.#unprovenNumber = Math.min(this.#unprovenNumber, number)
       this.#failure ??= { error }
     }
   }

@@ -3,14 +3,15 @@ import { assert, isoTime, present } from '../../base/index.ts'
 import type { ObjectStore } from '../../io/index.ts'
 import { putBody } from '../archive.ts'
 import type { Archive } from '../archive.ts'
-import { ArchiveError } from '../errors.ts'
+import { ArchiveError, writtenByTwin } from '../errors.ts'
 import { Folder } from '../folder.ts'
 import type { Deps } from '../folder.ts'
 import { encodePoint } from '../format/bodies.ts'
 import { deltaOf, forEachAdded, isInOrder, NOTHING } from '../format/delta.ts'
 import type { Delta, Holdings } from '../format/delta.ts'
 import { isArchiveId } from '../format/identity.ts'
-import { BASES, CLAIMS, endOfRun, PACKS, placeOfId, pointName, summaryOf } from '../format/names.ts'
+import type { ArchiveIdentity } from '../format/identity.ts'
+import { BASES, CLAIMS, PACKS, placeOf, placeOfId, pointName, summaryOf } from '../format/names.ts'
 import type { PointName } from '../format/names.ts'
 import { PackUse } from '../format/pack-use.ts'
 import { HoldWatch } from '../holds.ts'
@@ -44,16 +45,18 @@ interface OpenChain {
 
 /** After a failure of {@link add} or {@link commit}, call {@link abandon} and open a new writer. */
 export class ArchiveWriter {
+  readonly run: string
   readonly #archive: Archive
   readonly #options: WriterOptions
   readonly #retentionMs: number
-  readonly #run: string
   readonly #packer: Packer
   readonly #holds: HoldWatch
   #last: Point | null
   #lastExact: Point | null
   /** Null until the run has a point. */
   #lastName: PointName | null = null
+  /** A base that sorts after this name is none of this writer's. */
+  #basesEnd: string
   #chain: OpenChain | null = null
   #pendingPacks: ReadonlyMap<string, Pack> = new Map()
   /** A commit that fails leaves it set: its point may still appear, so its number is used up. */
@@ -68,9 +71,10 @@ export class ArchiveWriter {
     this.#archive = archive
     this.#options = { ...options, mayBegin: false }
     this.#retentionMs = options.retentionMs < 0 ? Infinity : options.retentionMs
-    this.#run = run.name
+    this.run = run.name
     this.#packer = new Packer(archive, run.name)
     this.#holds = new HoldWatch(archive.folder)
+    this.#basesEnd = run.isFirst ? '' : run.name
     this.#last = run.last
     this.#lastExact = run.lastExact
   }
@@ -87,6 +91,10 @@ export class ArchiveWriter {
     const archive = await findOwnArchive(new Folder(deps, store, `${options.id}/`), options)
     const run = await beginRun(archive, options)
     return new ArchiveWriter(archive, run, options)
+  }
+
+  get identity(): ArchiveIdentity {
+    return this.#archive.identity
   }
 
   /** The store's newest point at first, and then this writer's. */
@@ -110,6 +118,13 @@ export class ArchiveWriter {
     )
   }
 
+  /** Whether `point` is of this run, and yet later than all that this writer has tried to store. */
+  isOvertakenBy({ id }: Point): boolean {
+    const place = placeOfId(id) ?? ''
+    const triedCount = (this.#lastName?.number ?? 0) + Number(this.#isCommitting)
+    return place.startsWith(this.run) && place > placeOf(this.run, triedCount)
+  }
+
   /** Copies `bytes` at once. It resolves late while too many packs are on their way to the store. */
   add(bytes: Buffer): Promise<Block> {
     return this.#packer.add(bytes)
@@ -129,7 +144,7 @@ export class ArchiveWriter {
     }
     this.#isCommitting = true
     const name = pointName({
-      run: this.#run,
+      run: this.run,
       number: (this.#lastName?.number ?? 0) + 1,
       isBase: this.isBaseDue,
       timeMs: Math.max(0, Math.ceil(content.timeMs)),
@@ -148,6 +163,7 @@ export class ArchiveWriter {
     this.#warnOfJump(point.timeMs)
     if (name.isBase) this.#beginChain(sizeBytes, use)
     else this.#extendChain(sizeBytes, delta)
+    if (name.isBase) this.#basesEnd = name.key.slice(BASES.length)
     this.#pendingPacks = pendingPacks
     this.#lastName = name
     this.#last = point
@@ -189,7 +205,7 @@ export class ArchiveWriter {
     const { folder } = this.#archive
     const packs = await this.#packer.sentFrom(this.#packNumberEnd ?? 1)
     const keys = packs.map((pack) => PACKS + pack)
-    if (this.#packNumberEnd === null) keys.push(CLAIMS + this.#run)
+    if (this.#packNumberEnd === null) keys.push(CLAIMS + this.run)
     await ifPossible(async () => {
       for (const key of keys) await folder.delete(key)
     })
@@ -243,15 +259,17 @@ export class ArchiveWriter {
 
   /**
    * The archive must still be there, and no later run may have a point: readers take the last run's
-   * points for the newest.
+   * points for the newest. A run that found no point gives way to any, which may be another source's.
    */
   async #checkStore(): Promise<void> {
     const { folder } = this.#archive
     const [, later] = await Promise.all([
       this.#findArchive(),
-      listPoints(folder, BASES, endOfRun(this.#run)).next(),
+      listPoints(folder, BASES, this.#basesEnd).next(),
     ])
-    if (later.done !== true) throw superseded(folder)
+    if (later.done === true) return
+    const { run, key } = later.value
+    throw run === this.run ? writtenByTwin(folder.pathOf(key)) : superseded(folder)
   }
 
   async #findArchive(): Promise<void> {

@@ -9,6 +9,8 @@ import { Diary } from './diary.ts'
 import type { Launch } from './launch.ts'
 import type { ArchiverSetup, BrokerSide } from './link.ts'
 import { registerArchiverMetrics } from './metrics.ts'
+import { StampKeeper } from './stamp-keeper.ts'
+import type { MarkingNode } from './stamp-keeper.ts'
 import { Term } from './term.ts'
 import { Views } from './views.ts'
 import type { FollowedMetadata } from './views.ts'
@@ -17,13 +19,11 @@ import type { FollowedMetadata } from './views.ts'
 const FINAL_POINT_MS = 3_000
 
 /** What the service needs of its node. */
-export interface BackupNode extends Omit<ArchiverSetup, 'isBegun'> {
+export interface BackupNode extends Omit<ArchiverSetup, 'isBegun'>, MarkingNode {
   readonly io: Io
   readonly metadata: FollowedMetadata & { onChange(listener: () => void): void }
   readonly interBrokerName: string
   access(brokerId: number): Promise<BrokerAccess>
-  /** Sets `backup.archive.begun` for the cluster. Resolves with null, or with what went wrong. */
-  storeBegun(value: string): Promise<string | null>
 }
 
 export class BackupService {
@@ -50,7 +50,7 @@ export class BackupService {
   /** Null unless this broker is the archiver. */
   async report(withEnds: boolean): Promise<ArchiverReport | null> {
     if (this.#elected === null) return null
-    const { point, ageMs, troubles, gaps } = await this.#elected.term.refresh(withEnds)
+    const { line, point, ageMs, troubles, gaps } = await this.#elected.term.refresh(withEnds)
     const { nodeId, store, key, intervalMs, retentionMs, metadata } = this.#node
     const candidates = archiverCandidates(metadata.image.cluster)
     return {
@@ -60,6 +60,7 @@ export class BackupService {
       isEncrypted: key !== undefined,
       intervalMs,
       retentionMs,
+      ...(line && { line }),
       point,
       ageMs,
       troubles,
@@ -93,7 +94,7 @@ export class BackupService {
     const setup = { nodeId, clusterId, store, key, intervalMs, retentionMs }
     const broker = this.#brokerSide()
     const term = new Term(io, () => this.#launch({ ...setup, isBegun: this.#begun.isSet }, broker))
-    this.#elected = { term, removeMetrics: registerArchiverMetrics(io.telemetry.metrics, term) }
+    this.#elected = { term, removeMetrics: registerArchiverMetrics(io, term) }
   }
 
   async #resign(finalPointMs: number): Promise<void> {
@@ -106,11 +107,14 @@ export class BackupService {
   #brokerSide(): BrokerSide {
     const { io, metadata, interBrokerName, store } = this.#node
     const views = new Views(io.clock, metadata, interBrokerName)
+    const keeper = new StampKeeper(this.#node)
     const diary = new Diary(io, store.url)
     return {
       view: async (known) => views.view(known),
       catchUp: (offsetLast) => views.catchUp(offsetLast),
       metadataFile: (version) => views.metadataFile(version),
+      stamps: async () => keeper.stamps,
+      keepStamps: (stamps) => keeper.keep(stamps),
       access: (brokerId) => this.#node.access(brokerId),
       noteBegun: () => this.#begun.set(),
       tell: async (news) => diary.note(news),

@@ -1,15 +1,10 @@
 import { LogLimiter } from '../../io/index.ts'
-import type { Io, Timer } from '../../io/index.ts'
-import type { FollowedMetadata } from './views.ts'
+import type { Timer } from '../../io/index.ts'
+import { problemOf } from './stamp-keeper.ts'
+import type { MarkingNode } from './stamp-keeper.ts'
 
 const RETRY_MS = 5_000
 const LOG_EVERY_MS = 10 * 60_000
-
-interface MarkingNode {
-  readonly io: Pick<Io, 'clock' | 'telemetry'>
-  readonly metadata: FollowedMetadata
-  storeBegun(value: string): Promise<string | null>
-}
 
 /**
  * The cluster's memory that it has begun an archive at this place: `backup.archive.begun`. Without
@@ -58,9 +53,9 @@ export class BegunMark {
 
   async #store(): Promise<void> {
     if (this.#state !== 'pending') return
-    const problem = await this.#node.storeBegun(this.#place)
-    if (problem === null || this.#isClosed) return
-    const message = `Cannot set backup.archive.begun, so after a restart an empty store would not count as a failure: ${problem}`
+    const outcome = await this.#node.storeSetting('', 'backup.archive.begun', this.#place)
+    if (outcome === 0 || this.#isClosed) return
+    const message = `Cannot set backup.archive.begun, so after a restart an empty store would not count as a failure: ${problemOf(outcome)}`
     this.#limiter.log('warn', 'backup.unmarked', message)
     this.#retry = this.#node.io.clock.after(RETRY_MS, () => void this.#store())
   }

@@ -29,6 +29,9 @@ export class Diary {
       const partition = partitionName(news.gap)
       const message = `The backup has a gap: offsets ${offset} to ${offsetEnd - 1} of ${partition} were removed before they were archived`
       telemetry.log('error', 'backup.gap', message, { partition, offset, offsetEnd })
+    } else if (news.kind === 'fork') {
+      const level = news.cause === 'restored' ? 'info' : 'error'
+      telemetry.log(level, 'backup.forked', news.message, { archive: news.id })
     } else if (news.message !== this.#lastWarning) {
       this.#lastWarning = news.message
       telemetry.log('warn', 'backup.warning', news.message)

@@ -1,4 +1,5 @@
 /** What a broker and its archiver ask of each other. All of it is plain data, and may cross threads. */
+import type { ForkCause } from '../../archive/index.ts'
 import type { ArchiverReport, ReportedGap } from '../../http/index.ts'
 import type { StoreSettings } from '../../io/index.ts'
 import type { Home } from '../source/home.ts'
@@ -26,7 +27,10 @@ export interface ArchiverSide {
   stop(finalPointMs: number): Promise<void>
 }
 
-export interface Standing extends Pick<ArchiverReport, 'point' | 'ageMs' | 'troubles' | 'gaps'> {
+export interface Standing extends Pick<
+  ArchiverReport,
+  'line' | 'point' | 'ageMs' | 'troubles' | 'gaps'
+> {
   readonly uploadedBytes: number
   readonly requests: number
   readonly failures: number
@@ -38,6 +42,13 @@ export type News =
   /** A round has ended without that. */
   | { readonly kind: 'troubles'; readonly troubles: readonly string[] }
   | { readonly kind: 'gap'; readonly gap: ReportedGap }
+  /** A new line was begun. After a restore that is no accident. */
+  | {
+      readonly kind: 'fork'
+      readonly id: string
+      readonly cause: ForkCause
+      readonly message: string
+    }
   | { readonly kind: 'warning'; readonly message: string }
 
 /** An archiver that runs, in a thread or on the broker's loop. */

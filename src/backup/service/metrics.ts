@@ -1,8 +1,10 @@
-import type { Metrics } from '../../io/index.ts'
+import { isNewFork } from '../../http/index.ts'
+import type { Io } from '../../io/index.ts'
 import type { Term } from './term.ts'
 
 /** Returns a function that removes them. */
-export function registerArchiverMetrics(metrics: Metrics, term: Term): () => void {
+export function registerArchiverMetrics({ clock, telemetry }: Io, term: Term): () => void {
+  const { metrics } = telemetry
   const removals = [
     metrics.register({
       name: 'highwater_backup_age_seconds',
@@ -16,6 +18,15 @@ export function registerArchiverMetrics(metrics: Metrics, term: Term): () => voi
       help: 'Ranges of records that were removed before they were archived',
       kind: 'gauge',
       collect: () => [{ value: term.standing.gaps.length }],
+    }),
+    metrics.register({
+      name: 'highwater_backup_forked',
+      help: '1 for a day after the backup began a new archive because disks were lost, rolled back or cloned',
+      kind: 'gauge',
+      collect() {
+        const { line } = term.standing
+        return [{ value: Number(line !== undefined && isNewFork(line, clock.wallMs())) }]
+      },
     }),
     metrics.register({
       name: 'highwater_backup_uploaded_bytes_total',

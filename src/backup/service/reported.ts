@@ -1,7 +1,14 @@
-/** A point and a gap in the words of a cluster, for reports. */
-import type { Gap, Point } from '../../archive/index.ts'
-import type { ReportedGap, ReportedPoint } from '../../http/index.ts'
+/** A line, a point and a gap in the words of a cluster, for reports. */
+import { clauseOf } from '../../archive/index.ts'
+import type { Gap, Line, Point } from '../../archive/index.ts'
+import type { ReportedGap, ReportedLine, ReportedPoint } from '../../http/index.ts'
 import { partitionOfLog } from '../names.ts'
+
+export function reportedLine({ identity, others }: Line): ReportedLine {
+  const { id, createdMs, forkCause } = identity
+  const fork = forkCause && { reason: clauseOf(forkCause), isAccident: forkCause !== 'restored' }
+  return { id, createdMs, fork: fork ?? null, others }
+}
 
 export function reportedPoint({ id, timeMs, logs }: Point, withEnds: boolean): ReportedPoint {
   let sizeBytes = 0

@@ -44,7 +44,8 @@ export class Term {
     const answer = asked && (await within(this.#io.clock, ANSWER_MS_MAX, asked))
     if (!answer || running !== this.#running) return this.standing
     // A new thread knows no point until it has read the archive.
-    const { point, ageMs } = answer.point === null ? this.standing : answer
+    const hasRead = answer.line !== undefined || answer.point !== null
+    const { point, ageMs } = hasRead ? answer : this.standing
     this.#knownAtMs = this.#io.clock.monotonicMs()
     this.#known = {
       ...answer,

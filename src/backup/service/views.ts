@@ -2,6 +2,7 @@
 import { present } from '../../base/index.ts'
 import { nextTurn, sleep } from '../../io/index.ts'
 import type { Clock } from '../../io/index.ts'
+import { isOnlyStamped } from '../../metadata/index.ts'
 import type { BrokerSettings, MetadataImage } from '../../metadata/index.ts'
 import { metadataFileParts } from '../metadata-file.ts'
 import { viewOf } from '../source/view.ts'
@@ -20,7 +21,7 @@ export class Views {
   readonly #metadata: FollowedMetadata
   readonly #listenerName: string
   /** The last two that were shown, the newest first. */
-  #shown: ReadonlyArray<{ readonly version: number; readonly image: MetadataImage }> = []
+  #shown: ReadonlyArray<{ readonly version: number; image: MetadataImage }> = []
 
   constructor(clock: Clock, metadata: FollowedMetadata, listenerName: string) {
     this.#clock = clock
@@ -36,16 +37,14 @@ export class Views {
       newest = { version: (newest?.version ?? 0) + 1, image }
       this.#shown = [newest, ...this.#shown.slice(0, 1)]
     }
+    // The next comparison is then one of identities.
+    newest.image = image
     const { version } = newest
     return version === known ? null : { version, ...viewOf(image, settings, this.#listenerName) }
   }
 
-  async catchUp(offsetLast: number): Promise<boolean> {
-    for (let steps = 0; this.#metadata.image.provenance.offsetLast < offsetLast; steps++) {
-      if (steps === CATCH_UP_STEPS_MAX) return false
-      await sleep(this.#clock, CATCH_UP_STEP_MS)
-    }
-    return true
+  catchUp(offsetLast: number): Promise<boolean> {
+    return waitFor(this.#clock, () => this.#metadata.image.provenance.offsetLast >= offsetLast)
   }
 
   async metadataFile(version: number): Promise<Buffer> {
@@ -59,8 +58,29 @@ export class Views {
   }
 }
 
+/** Waits briefly until the broker's metadata shows something. False if it does not. */
+export async function waitFor(clock: Clock, isShown: () => boolean): Promise<boolean> {
+  for (let steps = 0; !isShown(); steps++) {
+    if (steps === CATCH_UP_STEPS_MAX) return false
+    await sleep(clock, CATCH_UP_STEP_MS)
+  }
+  return true
+}
+
 /** Images share the parts that no record has touched, so a no-op record changes none. */
 function hasSameContent(a: MetadataImage, b: MetadataImage): boolean {
   const parts = Object.keys(a) as Array<keyof MetadataImage>
-  return parts.every((part) => part === 'provenance' || a[part] === b[part])
+  const isSame = (part: keyof MetadataImage): boolean =>
+    part === 'configs' ? hasSameSettings(a.configs, b.configs) : a[part] === b[part]
+  return parts.every((part) => part === 'provenance' || isSame(part))
+}
+
+/** A stamp follows each change, so it must not count as one. */
+function hasSameSettings(a: MetadataImage['configs'], b: MetadataImage['configs']): boolean {
+  if (a === b) return true
+  return [...a.resources(), ...b.resources()].every(
+    ({ resource }) =>
+      a.of(resource.type, resource.name) === b.of(resource.type, resource.name) ||
+      isOnlyStamped(a, b, resource),
+  )
 }

@@ -3,7 +3,7 @@ import { ArchiveError } from '../../archive/index.ts'
 import type { Archiver, ArchiverEvent } from '../../archive/index.ts'
 import type { Clock, Timer } from '../../io/index.ts'
 import type { News, Standing } from './link.ts'
-import { reportedGap, reportedPoint } from './reported.ts'
+import { reportedGap, reportedLine, reportedPoint } from './reported.ts'
 
 /** A round that finds nothing new has no event, so the status is looked at this often. */
 const LOOK_MS = 1_000
@@ -28,9 +28,10 @@ export class Watch {
   }
 
   standing(withEnds: boolean): Standing {
-    const { point, gaps, ...figures } = this.#archiver.status
+    const { line, point, gaps, ...figures } = this.#archiver.status
     return {
       ...figures,
+      ...(line && { line: reportedLine(line) }),
       point: point && reportedPoint(point, withEnds),
       troubles: this.#troubles(),
       gaps: gaps.map(reportedGap),
@@ -39,7 +40,7 @@ export class Watch {
 
   take(event: ArchiverEvent): void {
     if (event.kind === 'gap') this.#tell({ kind: 'gap', gap: reportedGap(event.gap) })
-    else if (event.kind === 'warning') this.#tell(event)
+    else if (event.kind === 'warning' || event.kind === 'fork') this.#tell(event)
     else if (event.kind === 'point' && event.point.isExact) this.#works(event.point.id)
     else if (event.kind === 'failure') [this.#lastFailure, this.#isFailureNew] = [event.error, true]
   }

@@ -77,8 +77,8 @@ function boundsOf(partitions: readonly LedPartition[], starts: Offsets, ends: Of
   for (const one of partitions) {
     const [start, end] = [starts.get(one), ends.get(one)]
     if (typeof start === 'number' && typeof end === 'number') {
-      const { epoch: version, tombstoneMs } = one
-      logs.set(one.log, { start: Math.min(start, end), end, version, tombstoneMs })
+      const { epoch: version, tombstoneMs, mayBeCut } = one
+      logs.set(one.log, { start: Math.min(start, end), end, version, tombstoneMs, mayBeCut })
     } else {
       logs.set(one.log, null)
       unread.push({ one, reason: String(typeof start === 'string' ? start : end) })

@@ -26,6 +26,8 @@ function sourceOn(node: TestNode, beforeConfirming = async (): Promise<unknown> 
       view: async (known) => views.view(known),
       catchUp: (offsetLast) => beforeConfirming().then(() => views.catchUp(offsetLast)),
       metadataFile: (version) => views.metadataFile(version),
+      stamps: async () => [],
+      keepStamps: async () => false,
       access: async () => ({ tls: null, sasl: null }),
     },
     node.id,

@@ -1,9 +1,10 @@
 /** A cluster as the archiver's source. It asks the brokers as a client does. */
-import type { Fetched, Reading, Source, Want } from '../../archive/index.ts'
+import type { Ancestry, Fetched, Reading, Source, Want } from '../../archive/index.ts'
 import { present } from '../../base/index.ts'
 import type { Io } from '../../io/index.ts'
 import { ApiVersionsRequest, ApiVersionsResponse, errorCodes } from '../../protocol/index.ts'
 import type { BatchHeader } from '../../records/index.ts'
+import { decodeMetadataFile } from '../metadata-file.ts'
 import { METADATA_FILE } from '../names.ts'
 import { readBounds } from './bounds.ts'
 import { Brokers, refusalBy } from './brokers.ts'
@@ -11,6 +12,7 @@ import type { Reason } from './brokers.ts'
 import { fetchFrom } from './fetching.ts'
 import type { OutOfRange, Wanted } from './fetching.ts'
 import type { Home } from './home.ts'
+import { compareMetadata } from './kinship.ts'
 import { OffsetQuestions } from './offsets.ts'
 import { changeBetween, partitionsIn } from './view.ts'
 import type { ClusterView, LedPartition } from './view.ts'
@@ -25,6 +27,16 @@ interface Layout {
 }
 
 export class ClusterSource implements Source {
+  readonly ancestry: Ancestry = {
+    stamps: () => this.#home.stamps(),
+    keep: (stamps) => this.#home.keepStamps(stamps),
+    compare: async (_, readFile) => {
+      const archived = await readFile(METADATA_FILE)
+      if (archived === null) return 'rolled back'
+      const live = await this.#metadataFile((await this.#view()).version)
+      return compareMetadata(decodeMetadataFile(archived), decodeMetadataFile(live))
+    },
+  }
   readonly #home: Home
   readonly #nodeId: number
   readonly #brokers: Brokers
@@ -50,11 +62,9 @@ export class ClusterSource implements Source {
     if (typeof confirmed === 'string') doubts.push(confirmed)
     // The later metadata has all that the records rely on, such as the blocks of producer ids.
     const { version } = typeof confirmed === 'string' ? view : confirmed
-    const read = async (): Promise<Buffer> => {
-      const { buffer, byteOffset, length } = await this.#home.metadataFile(version)
-      return Buffer.from(buffer, byteOffset, length)
-    }
-    return { doubts, logs, files: new Map([[METADATA_FILE, { version: String(version), read }]]) }
+    const file = { version: String(version), read: () => this.#metadataFile(version) }
+    // While the metadata stays the same, leader epochs tell whether a log has gone back.
+    return { version: file.version, doubts, logs, files: new Map([[METADATA_FILE, file]]) }
   }
 
   async fetch(wants: readonly Want[], bytesMax: number): Promise<readonly Fetched[]> {
@@ -86,6 +96,11 @@ export class ClusterSource implements Source {
   /** Fails the running requests, and all later ones. */
   close(): void {
     this.#brokers.close()
+  }
+
+  async #metadataFile(version: number): Promise<Buffer> {
+    const { buffer, byteOffset, length } = await this.#home.metadataFile(version)
+    return Buffer.from(buffer, byteOffset, length)
   }
 
   async #view(): Promise<ClusterView> {

@@ -9,6 +9,10 @@ export interface Home {
   catchUp(offsetLast: number): Promise<boolean>
   /** The metadata file of one of the last two views. */
   metadataFile(version: number): Promise<Uint8Array>
+  /** The stamps in the broker's metadata. */
+  stamps(): Promise<readonly string[]>
+  /** See `Ancestry.keep`. */
+  keepStamps(stamps: readonly string[]): Promise<boolean>
   /** Call it for each connection, because certificates can be replaced. */
   access(brokerId: number): Promise<BrokerAccess>
 }

@@ -16,6 +16,8 @@ export interface ClusterView {
 interface TopicView {
   readonly name: string
   readonly tombstoneMs: number | null
+  /** Its owner allows unclean elections. */
+  readonly mayBeCut: boolean
   /** By partition, like `epochs`. -1: no leader. */
   readonly leaders: readonly number[]
   readonly epochs: readonly number[]
@@ -27,6 +29,7 @@ export interface LedPartition extends ArchivedPartition {
   readonly leader: number
   readonly epoch: number
   readonly tombstoneMs: number | null
+  readonly mayBeCut: boolean
 }
 
 export function viewOf(
@@ -39,10 +42,14 @@ export function viewOf(
     const own = configs.ofTopic(name)
     // Nobody can read a topic that is being restored, and its records are in a backup already.
     if (isRestoring(own)) continue
-    const { cleanupCompact, deleteRetentionMs } = topicSettings(own, settings)
+    const { cleanupCompact, deleteRetentionMs, uncleanLeaderElection } = topicSettings(
+      own,
+      settings,
+    )
     views.set(id, {
       name,
       tombstoneMs: cleanupCompact ? deleteRetentionMs : null,
+      mayBeCut: uncleanLeaderElection,
       leaders: partitions.map(({ leader }) => leader),
       epochs: partitions.map(({ leaderEpoch }) => leaderEpoch),
     })
@@ -57,11 +64,11 @@ export function viewOf(
 /** By the names of their logs. */
 export function partitionsIn({ topics }: ClusterView): Map<string, LedPartition> {
   const partitions = new Map<string, LedPartition>()
-  for (const [topicId, { name: topic, tombstoneMs, leaders, epochs }] of topics) {
+  for (const [topicId, { name: topic, tombstoneMs, mayBeCut, leaders, epochs }] of topics) {
     for (const [partition, leader] of leaders.entries()) {
       const log = logNameOf({ topic, topicId, partition })
       const epoch = epochs[partition] ?? -1
-      partitions.set(log, { log, topic, topicId, partition, leader, epoch, tombstoneMs })
+      partitions.set(log, { log, topic, topicId, partition, leader, epoch, tombstoneMs, mayBeCut })
     }
   }
   return partitions

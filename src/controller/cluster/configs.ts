@@ -11,6 +11,7 @@ import {
   metadataRecord,
   RESTORE_KEY,
   SHARE_VERSION,
+  STAMPS_KEY,
 } from '../../metadata/index.ts'
 import type { ConfigResource, MetadataImage, MetadataRecord } from '../../metadata/index.ts'
 import { errorCodes, errorMessage } from '../../protocol/index.ts'
@@ -70,7 +71,12 @@ export function alterConfigs(
 }
 
 /** Backup and restore set these to protect records, and no operator's list of settings names them. */
-const MARKS: readonly string[] = [RESTORE_KEY, 'backup.archive.begun', 'retention.suspended']
+const MARKS: readonly string[] = [
+  RESTORE_KEY,
+  STAMPS_KEY,
+  'backup.archive.begun',
+  'retention.suspended',
+]
 
 /**
  * Removes the keys that are missing from the request, except those that this version does not know:

@@ -1,6 +1,7 @@
 /** Checks on a backup that is turned on. To have none is a choice, and no finding. Pure. */
 import { formatAgo, isoTime, partitionName } from '../../base/index.ts'
 import type { Broker } from '../../client/admin/index.ts'
+import { isNewFork } from '../../http/index.ts'
 import type { ArchiverReport, ReportedGap } from '../../http/index.ts'
 import type { Backup } from '../backup.ts'
 import { findingOf } from './finding.ts'
@@ -26,6 +27,7 @@ export function checkBackup({ backup, brokers, nowMs }: BackupFacts, ageMsMax?: 
   const { archiver } = backup
   return [
     ...oldPoint(archiver, ageMsMax ?? Math.max(3 * archiver.intervalMs, TAKEOVER_MS)),
+    ...otherLines(archiver, nowMs),
     ...gaps(archiver, nowMs),
     ...bystanders(archiver, brokers),
   ]
@@ -53,6 +55,22 @@ function oldPoint(
           : `The backup is ${formatAgo(ageMs)} old: the loss of all disks would take what was written since`,
       advice:
         "Mend the cause; the archiver then catches up by itself. 'highwater backup status' shows how far it is",
+    },
+  )
+}
+
+function otherLines({ line }: ArchiverReport, nowMs: number): Finding[] {
+  if (line === undefined) return []
+  const { id, createdMs, fork, others } = line
+  const origin = fork && `began the archive ${id} at ${isoTime(createdMs)}, because ${fork.reason}`
+  return findingOf(
+    others.map((other) => `archive ${other}`),
+    {
+      check: 'backup-forked',
+      severity: isNewFork(line, nowMs) ? 'warning' : 'note',
+      problem: `The backup ${origin ?? `writes the archive ${id}`}. Other histories of this cluster may have records that it lacks`,
+      advice:
+        "'highwater backup list' shows them, and 'highwater backup restore --archive ID' restores one. Nothing cleans them: delete their folders when you no longer need them",
     },
   )
 }

@@ -14,6 +14,14 @@ export const EMBEDDED_TOPIC = 'log'
  */
 export const EMBEDDED_IDENTITY = { clusterId: 'embedded', nodeId: 0 } as const
 
+/** It is in the directory of a log that has, or has had, a backup. */
+export const LINEAGE_FILE = 'backup.json'
+/**
+ * Such a log writes this empty file before it truncates its end, and the backup removes it once it has
+ * followed. So the backup can tell records that were taken back from records that were lost.
+ */
+export const TRUNCATED_FILE = 'backup.truncated'
+
 /** The property of an open log that holds its {@link LogInside}. Change the number with that shape. */
 export const LOG_INSIDE: unique symbol = Symbol.for('highwater.log.inside.1')
 

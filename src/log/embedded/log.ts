@@ -1,5 +1,6 @@
 /** Implements {@link Log}, where the members are documented. */
-import type { Clock } from '../../io/index.ts'
+import { DiskError, writeDurably } from '../../io/index.ts'
+import type { Clock, Disk } from '../../io/index.ts'
 import { readBatchHeader } from '../../records/index.ts'
 import { LogError } from '../errors.ts'
 import type { LogManager } from '../log-manager.ts'
@@ -18,7 +19,7 @@ import { Commits } from './commits.ts'
 import { Cuts } from './cuts.ts'
 import { encodeRecords } from './encoding.ts'
 import type { RecordInput } from './encoding.ts'
-import { LOG_INSIDE } from './inside.ts'
+import { LINEAGE_FILE, LOG_INSIDE, TRUNCATED_FILE } from './inside.ts'
 import type { LogInside } from './inside.ts'
 import type { LogIo, OpenLogOptions, SnapshotHook, StateAt } from './options.ts'
 import { Reader } from './reader.ts'
@@ -49,6 +50,7 @@ export class OpenedLog implements Log {
   readonly #partition: PartitionLog
   readonly #snapshots: SnapshotStore
   readonly #clock: Clock
+  readonly #disk: Disk
   readonly #options: OpenLogOptions
   readonly #batchBytesMax: number
   readonly #watchers: Watchers
@@ -68,6 +70,7 @@ export class OpenedLog implements Log {
     this.#partition = parts.partition
     this.#snapshots = parts.snapshots
     this.#clock = parts.io.clock
+    this.#disk = parts.io.disk
     this.#options = parts.options
     this.#watchers = parts.watchers
     this.#commits = new Commits(parts.partition, (batches) => this.#appendTogether(batches))
@@ -232,6 +235,7 @@ export class OpenedLog implements Log {
       await this.#snapshotting
       this.#checkOffset(offset, this.start)
       await this.#checkBoundary(offset)
+      await this.#announceTruncation()
       const takeBack = this.#cuts.add(offset)
       try {
         await this.#partition.truncateTo(offset)
@@ -454,6 +458,18 @@ export class OpenedLog implements Log {
       throw this.#manager.failDir(this.#partition.logDir, error)
     }
     this.#unsnapshottedBytes = 0
+  }
+
+  async #announceTruncation(): Promise<void> {
+    const disk = this.#disk
+    const has = (name: string): boolean => disk.exists(`${this.path}/${name}`)
+    if (!has(LINEAGE_FILE) || has(TRUNCATED_FILE)) return
+    try {
+      await writeDurably(disk, this.path, TRUNCATED_FILE, '')
+    } catch (error) {
+      // A full disk must not prevent a truncation. The backup then begins a new archive.
+      if (!(error instanceof DiskError)) throw error
+    }
   }
 
   #noteForSnapshot(sizeBytes: number): void {

@@ -1,6 +1,11 @@
 import type { AnyCoordinator } from '../../coordinators/runtime/index.ts'
 import type { Telemetry } from '../../io/index.ts'
-import { configResourceTypes, emptyImage, MetadataLoader } from '../../metadata/index.ts'
+import {
+  configResourceTypes,
+  emptyImage,
+  isOnlyStamped,
+  MetadataLoader,
+} from '../../metadata/index.ts'
 import type {
   BrokerSettings,
   CommittedBatch,
@@ -108,7 +113,9 @@ export class MetadataFollower implements MetadataListener {
   }
 
   #apply(delta: MetadataDelta): void {
-    this.#tellFollowers(delta)
+    const { before, image } = delta
+    const configs = delta.configs.filter((it) => !isOnlyStamped(before.configs, image.configs, it))
+    this.#tellFollowers(configs.length < delta.configs.length ? { ...delta, configs } : delta)
     for (const listener of this.#waiting) listener()
   }
 

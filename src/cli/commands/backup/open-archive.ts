@@ -2,9 +2,18 @@
 import { pathToFileURL } from 'node:url'
 import { InvalidArgumentError, Option } from 'commander'
 import type { Command } from 'commander'
-import { ArchiveError, ArchiveReader, findArchives } from '../../../archive/index.ts'
+import {
+  ArchiveError,
+  ArchiveReader,
+  beginningOf,
+  findArchives,
+  sizeOf,
+  sourceIdOf,
+  warningOfLines,
+} from '../../../archive/index.ts'
 import type { ArchiveIdentity } from '../../../archive/index.ts'
-import { isoTime } from '../../../base/index.ts'
+import { partitionOfLog } from '../../../backup/index.ts'
+import { formatSize, isoTime } from '../../../base/index.ts'
 import { keepingAlive, nodeIo, nodeOpenStore } from '../../../io/index.ts'
 import type { Io, ObjectStore } from '../../../io/index.ts'
 import {
@@ -15,7 +24,7 @@ import {
   withProvidedValues,
 } from '../../../node/index.ts'
 import { collect } from '../../collect.ts'
-import { withFormat } from '../../command-kit.ts'
+import { note, withFormat } from '../../command-kit.ts'
 import type { FormatOptions } from '../../command-kit.ts'
 import { UsageError } from '../../failure.ts'
 import { nodeSources } from '../../node-sources.ts'
@@ -48,7 +57,10 @@ export function withArchive(command: Command): Command {
       "a node's server.properties, which also has the store's keys; the environment is read too",
     )
     .option('--set <key=value>', 'one configuration key, as for start; may be repeated', collect)
-    .option('--archive <id>', 'the id of the cluster that wrote it, if the store has several')
+    .option(
+      '--archive <id>',
+      'which archive, if the store has several; without it, they are listed',
+    )
 }
 
 /** `--time`, in milliseconds. */
@@ -94,6 +106,8 @@ export async function useArchive<T>(
     // The timers between retries do not keep the process alive.
     return await keepingAlive(async () => {
       const reader = await openReader(io, store, options.archive, backupKeyOf(settings), likelyId)
+      const warning = await warningOfLines(io, store, reader.identity)
+      if (warning !== null) note(warning)
       return body({ io, reader, url: store.url })
     })
   } finally {
@@ -122,16 +136,16 @@ async function openReader(
   }
   const archives = (await findArchives(io, store)).filter(({ kind }) => kind === 'cluster')
   const likely = await likelyId?.()
-  const own = archives.find((archive) => archive.id === likely)
-  if (own !== undefined) return openReader(io, store, own.id, key)
+  const [own, otherLine] = archives.filter((archive) => sourceIdOf(archive.id) === likely)
+  if (own !== undefined && otherLine === undefined) return openReader(io, store, own.id, key)
   const lines: string[] = []
   for (const archive of archives.toReversed()) {
     const newest = await newestOf(io, store, archive, key)
-    lines.push(`  --archive ${archive.id}   begun ${isoTime(archive.createdMs)}, ${newest}`)
+    lines.push(`  --archive ${archive.id}`, `      ${beginningOf(archive)}`, `      ${newest}`)
   }
   throw new ArchiveError(
     'AMBIGUOUS',
-    `${store.url} has the archives of ${archives.length} clusters. (A restored cluster begins a new one.) Add one of:\n${lines.join('\n')}`,
+    `${store.url} has ${archives.length} archives. (A cluster begins a new one when it is restored, and when its disks are lost or rolled back.) Add one of:\n${lines.join('\n')}`,
   )
 }
 
@@ -144,7 +158,11 @@ async function newestOf(
   try {
     const reader = await ArchiveReader.open(io, store, { id, key: isEncrypted ? key : undefined })
     const { point } = await reader.choose({ mayBeInexact: true })
-    return `newest point ${isoTime(point.timeMs)}`
+    const { logs } = await reader.load(point.id)
+    const topics = new Set([...logs.keys()].map((log) => partitionOfLog(log)?.topic ?? log))
+    const topicCount = [...topics].filter((topic) => !topic.startsWith('__')).length
+    const size = formatSize(sizeOf([...logs.values()].flatMap(({ extents }) => extents)))
+    return `newest point ${isoTime(point.timeMs)}: ${topicCount} ${topicCount === 1 ? 'topic' : 'topics'}, ${size}`
   } catch (error) {
     if (!(error instanceof ArchiveError)) throw error
     if (error.code === 'NO_POINT') return 'no point'

@@ -24,8 +24,8 @@ interface StatusOptions extends CommonOptions, HttpOptions {
 }
 
 const EXIT_CODE = `
-It exits with 0 only if the archiver reports a point that is new enough, and has noticed no gap within the last day. So it
-exits with 1 also if the backup is off, or if the archiver cannot be asked. It asks the nodes, and does not read the store.
+It exits with 0 only if the archiver reports a point that is new enough, and has within the last day neither noticed a gap
+nor had to begin a new archive. So it exits with 1 also if the backup is off, or if the archiver cannot be asked. It asks the nodes, and does not read the store.
 `
 
 export function register(backup: Command): void {
@@ -80,10 +80,11 @@ async function show(client: ClusterClient, { http, maxAge, format }: StatusOptio
 }
 
 function linesOf(archiver: ArchiverReport): string[] {
-  const { archiverId, url, isEncrypted, intervalMs, retentionMs, point, troubles } = archiver
+  const { archiverId, url, isEncrypted, intervalMs, retentionMs, line, point, troubles } = archiver
   const others = archiver.candidateIds.filter((id) => id !== archiverId)
   return [
     `Archive:       ${url}, ${isEncrypted ? 'encrypted' : 'not encrypted'}`,
+    ...(line ? [`Archive id:    ${line.id}`] : []),
     `Archiver:      broker ${archiverId}${others.length > 0 ? `; ${others.join(', ')} can take over` : ''}`,
     `Points:        every ${formatAgo(intervalMs)}, kept for ${retentionMs < 0 ? 'ever' : formatAgo(retentionMs)}`,
     `Newest point:  ${point === null ? 'none known' : `${point.id} of ${isoTime(point.timeMs)}, ${formatSize(point.sizeBytes)}`}`,

@@ -82,4 +82,10 @@ export const backupConfigs = {
     importance: 'LOW',
     doc: 'The cluster sets this when it has begun an archive, so that an empty store counts as a failure, such as a folder that is not mounted. Delete it to let the cluster begin a new archive there.',
   }),
+  'backup.archive.stamps': text('', {
+    ...OWN,
+    update: 'per-broker',
+    importance: 'LOW',
+    doc: 'The broker that archives sets this, so that the cluster can prove that it descends from the newest point of its archive. Without that proof it begins a new archive. Do not change it.',
+  }),
 }

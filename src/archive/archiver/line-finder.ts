@@ -1,0 +1,121 @@
+/**
+ * Finds the line whose newest point the source descends from, or begins another. No other line is
+ * written to or cleaned. docs/internals/backup-lines.md has the argument.
+ */
+import { isoTime } from '../../base/index.ts'
+import type { ObjectStore } from '../../io/index.ts'
+import { ArchiveError, Divergence, isDamage } from '../errors.ts'
+import type { Deps } from '../folder.ts'
+import { lineId, lineNumbersOf } from '../format/lines.ts'
+import type { ForkCause } from '../format/lines.ts'
+import { TOKEN_BYTES } from '../format/names.ts'
+import { hasStamp, stampOf, stampsToKeep } from '../format/stamps.ts'
+import type { Point } from '../point.ts'
+import { findLines } from '../reading/find.ts'
+import type { Ancestry } from '../source.ts'
+import type { Found, WriterOptions } from '../writing/opening.ts'
+import { ArchiveWriter } from '../writing/writer.ts'
+
+export interface OpenLine {
+  readonly writer: ArchiveWriter
+  /** The ids of the source's other lines. */
+  readonly others: readonly string[]
+  /** Why the source has left those, if this line has no point yet. */
+  readonly parting: Divergence | null
+}
+
+/** A line without a point, which is anybody's. */
+class Vacancy extends Error {}
+
+export class LineFinder {
+  readonly #deps: Deps
+  readonly #store: ObjectStore
+  readonly #ancestry: Ancestry
+  /** The lines whose stamps the source holds, although it has been seen to differ from them. */
+  readonly #left = new Map<string, Divergence>()
+  #writer: ArchiveWriter | null = null
+
+  constructor(deps: Deps, store: ObjectStore, ancestry: Ancestry) {
+    this.#deps = deps
+    this.#store = store
+    this.#ancestry = ancestry
+  }
+
+  /** Never opens the line of the last writer again. */
+  leave(reason: Divergence): void {
+    if (this.#writer !== null) this.#left.set(this.#writer.identity.id, reason)
+  }
+
+  /** @param options `id` is the source's, and `mayBegin` concerns its first line */
+  async open(options: WriterOptions): Promise<OpenLine> {
+    const ids = await findLines(this.#deps, this.#store, options.id)
+    const opened = (writer: ArchiveWriter, parting: Divergence | null): OpenLine => {
+      this.#writer = writer
+      return { writer, parting, others: ids.filter((id) => id !== writer.identity.id).toReversed() }
+    }
+    const partings: Divergence[] = []
+    let number = (lineNumbersOf(options.id, ids)[0] ?? 0) + 1
+    for (const id of ids) {
+      const outcome = this.#left.get(id) ?? (await this.#continue({ ...options, id }))
+      if (outcome instanceof ArchiveWriter) return opened(outcome, null)
+      if (outcome instanceof Divergence) partings.push(outcome)
+      else if (id === ids[0]) number -= 1
+    }
+    // A restored source also differs from the empty one that its nodes had made by themselves.
+    const parting = partings.find(({ kind }) => kind === 'restored') ?? partings[0] ?? null
+    const writer = await ArchiveWriter.open(this.#deps, this.#store, {
+      ...options,
+      id: lineId(options.id, number),
+      mayBegin: options.mayBegin || parting !== null,
+      forkCause: parting?.kind,
+      vet: (found) => this.#vet(found),
+    })
+    return opened(writer, parting)
+  }
+
+  async #continue(options: WriterOptions): Promise<ArchiveWriter | Divergence | Vacancy> {
+    const vet = (found: Found) =>
+      found.hasPoints ? this.#vet(found) : Promise.reject(new Vacancy())
+    try {
+      return await ArchiveWriter.open(this.#deps, this.#store, { ...options, mayBegin: false, vet })
+    } catch (error) {
+      if (error instanceof Divergence || error instanceof Vacancy) return error
+      if (error instanceof ArchiveError && error.code === 'NO_ARCHIVE') return new Vacancy()
+      throw error
+    }
+  }
+
+  /** Rejects with Divergence unless the source descends from what the line holds. */
+  async #vet({ id, hasPoints, last, readFile }: Found): Promise<void> {
+    if (!hasPoints) return
+    if (last === null) throw new Divergence('rolled back', `No point of ${id} can be read`)
+    const stamp = stampOf(last)
+    const isTwins = this.#writer?.isOvertakenBy(last) === true
+    if (stamp !== null && !isTwins && (await this.#holds(stamp))) return
+    const cause = await this.#compare(last, readFile)
+    if (stamp === null && !isTwins && cause === null) return
+    throw new Divergence(
+      cause ?? 'rolled back',
+      `The data does not descend from the point ${last.id} of ${isoTime(last.timeMs)}, the newest of ${id}`,
+    )
+  }
+
+  async #holds(stamp: string): Promise<boolean> {
+    const held = await this.#ancestry.stamps()
+    if (hasStamp(held, stamp)) return true
+    // This node may not have heard of the stamp yet. It has, once it hears of a later one.
+    const later = `${this.#deps.entropy.randomBytes(TOKEN_BYTES).toString('hex')}.0`
+    await this.#ancestry.keep([...stampsToKeep(held), later])
+    return hasStamp(await this.#ancestry.stamps(), stamp)
+  }
+
+  async #compare(point: Point, readFile: Found['readFile']): Promise<ForkCause | null> {
+    try {
+      return await this.#ancestry.compare(point, (name) => readFile(point, name))
+    } catch (error) {
+      // What cannot be compared proves no descent.
+      if (isDamage(error)) return 'rolled back'
+      throw error
+    }
+  }
+}
