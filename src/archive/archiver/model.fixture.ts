@@ -265,7 +265,8 @@ export class Rig {
   }
 
   async #stateAt(point: Point, opened?: ArchiveReader): Promise<Map<string, string>> {
-    const reader = opened ?? (await ArchiveReader.open(this.#io, this.store, {}))
+    const id = this.archiver.status.line?.identity.id
+    const reader = opened ?? (await ArchiveReader.open(this.#io, this.store, { id }))
     const state = new Map([['file', String(await reader.readFile(point, 'file'))]])
     for (const [name, log] of point.logs) {
       const entries: Entry[] = []

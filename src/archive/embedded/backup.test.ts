@@ -1,4 +1,12 @@
-import { mkdirSync, mkdtempSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs'
+import {
+  cpSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
@@ -83,6 +91,7 @@ it('follows a truncation, even if the last batch comes back the same or no backu
   await log.close()
   await (await start('log')).backup.close()
   expect(await restored()).toEqual(['0 a', '1 B', '2 C'])
+  expect(readdirSync(at('log'))).not.toContain('backup.truncated')
 })
 
 it('follows a log that begins anew, and reports the gap', async () => {
@@ -120,6 +129,54 @@ it('a restored log does not continue the old archive', async () => {
   await expect(restored()).rejects.toMatchObject({ code: 'AMBIGUOUS' })
   expect(await restored({ archive: copy.backup.archive })).toEqual(['0 a', '1 of the copy'])
   expect(await restored({ archive: original.backup.archive })).toEqual(['0 a', '1 of the original'])
+})
+
+it.each([
+  ['rolled back', ['log']],
+  ['left without its last records', ['log', 'log-0']],
+])('a log that was %s begins another archive, and a restore must choose', async (_, part) => {
+  const write = async (...values: string[]) => {
+    const { log, backup } = await start('log')
+    for (const value of values) await log.commit(value)
+    await backup.close()
+    await log.close()
+    return backup
+  }
+  const { archive } = await write('first')
+  cpSync(at(...part), at('snapshot'), { recursive: true })
+  await write('abandoned')
+  rmSync(at(...part), { recursive: true })
+  renameSync(at('snapshot'), at(...part))
+  await write('second')
+  const backup = await write('third')
+
+  expect(events).toMatchObject([{ level: 'error', event: 'backup.forked' }])
+  expect([backup.archive, backup.status().otherArchives]).toEqual([`${archive}.2`, [archive]])
+  await expect(restored()).rejects.toMatchObject({ code: 'AMBIGUOUS' })
+  const onEvent = (event: LogEvent) => events.push(event)
+  expect(await restored({ archive, onEvent })).toEqual(['0 first', '1 abandoned'])
+  expect(events.at(-1)?.message).toContain('is not the newest of 2 histories')
+  const newest = await restored({ archive: backup.archive, onEvent })
+  expect(newest).toEqual(['0 first', '1 second', '2 third'])
+})
+
+it('a copy of a log that runs beside it gets an archive of its own', async () => {
+  const original = await start('log')
+  await original.log.commit('a')
+  await original.backup.archiveNow()
+  cpSync(at('log'), at('clone'), { recursive: true })
+  const clone = await start('clone')
+  for (const round of [1, 2]) {
+    for (const [name, { log, backup }] of Object.entries({ clone, original })) {
+      await log.commit(`${name} ${round}`)
+      await backup.archiveNow()
+    }
+  }
+  expect(await listArchives({ url })).toHaveLength(2)
+  for (const [name, { backup }] of Object.entries({ clone, original })) {
+    const found = await restored({ archive: backup.archive, onEvent() {} })
+    expect(found).toEqual(['0 a', `1 ${name} 1`, `2 ${name} 2`])
+  }
 })
 
 it('a missing object is named, the half-restored directory does not open, and the restore can run again', async () => {

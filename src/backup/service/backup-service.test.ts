@@ -1,26 +1,12 @@
 /** The backup on whole simulated nodes. */
 import { expect, test } from 'vitest'
-import { ArchiveReader } from '../../archive/index.ts'
 import { alterConfigs, describeConfigs } from '../../client/admin/index.ts'
 import { ClusterClient } from '../../client/index.ts'
 import type { ArchiverReport } from '../../http/index.ts'
 import { cluster, standalone } from '../../node/storage/nodes.fixture.ts'
 import type { TestNode } from '../../node/storage/nodes.fixture.ts'
 import * as api from '../../protocol/index.ts'
-import { SimStore } from '../../world/index.ts'
-
-const BOTH = 'broker,controller'
-const BACKUP = {
-  'backup.url': 's3://bucket/x',
-  'backup.interval.ms': '1000',
-  'http.listener': '127.0.0.1:9644',
-}
-
-function storeFor(...nodes: [TestNode, ...TestNode[]]): SimStore {
-  const store = new SimStore(nodes[0].io.clock)
-  for (const node of nodes) node.openStore = async () => store.handle(node.process.io.clock)
-  return store
-}
+import { archivedEnd, BACKUP, BOTH, get, reportOf, settle, storeFor } from './service.fixture.ts'
 
 async function single(settings = {}) {
   const node = standalone({ ...BACKUP, ...settings })
@@ -28,28 +14,6 @@ async function single(settings = {}) {
   await node.start()
   await node.create('t', [1])
   return { node, store }
-}
-
-function settle<T>(node: TestNode, work: Promise<T>): Promise<T> {
-  return node.machine.world.settle(work, { forMs: 120_000 })
-}
-
-async function get(node: TestNode, path: string): Promise<string> {
-  return (await node.get(path))?.text() ?? ''
-}
-
-async function reportOf(node: TestNode): Promise<ArchiverReport> {
-  return JSON.parse(await get(node, '/api/backup?ends=true')) as ArchiverReport
-}
-
-/** Where `t-0` ends in the store's newest exact point. */
-function archivedEnd(node: TestNode, store: SimStore): Promise<number | undefined> {
-  const read = async () => {
-    const reader = await ArchiveReader.open(node.io, store, {})
-    const { logs } = await reader.load((await reader.choose({})).point.id)
-    return [...logs].find(([log]) => log.startsWith('t/'))?.[1].end
-  }
-  return settle(node, read())
 }
 
 function clientOf({ io }: TestNode, clientId = 'test'): ClusterClient {

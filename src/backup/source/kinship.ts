@@ -14,16 +14,11 @@ export function compareMetadata(archived: MetadataImage, live: MetadataImage): F
     const isRestored = pairs.some(([old, now]) => now.leaderEpoch > old.leaderEpoch)
     return isRestored ? 'restored' : 'replaced'
   }
-  const hasRestarted = (id: number): boolean =>
-    archived.cluster.broker(id)?.incarnationId !== live.cluster.broker(id)?.incarnationId
-  const isBrokerBehind = [...archived.cluster.brokers.values()].some(({ id, epoch }) => {
-    const liveEpoch = live.cluster.broker(id)?.epoch ?? Infinity
-    return liveEpoch < epoch + Number(hasRestarted(id))
+  const isBrokerBehind = [...archived.cluster.brokers.values()].some((old) => {
+    const now = live.cluster.broker(old.id)
+    return now !== undefined && now.incarnationId !== old.incarnationId && now.epoch <= old.epoch
   })
-  // A leader does not keep its epoch through a restart.
-  const isPartitionBehind = pairs.some(
-    ([old, now]) => now.leaderEpoch < old.leaderEpoch + Number(hasRestarted(old.leader)),
-  )
+  const isPartitionBehind = pairs.some(([old, now]) => now.leaderEpoch < old.leaderEpoch)
   return isBrokerBehind || isPartitionBehind ? 'rolled back' : null
 }
 

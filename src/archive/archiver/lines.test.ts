@@ -1,0 +1,130 @@
+/** A source continues only the line that it descends from. */
+import { expect, test } from 'vitest'
+import { hasStamp, stampsToKeep } from '../format/stamps.ts'
+import { HOUR_MS, MINUTE_MS, Rig } from './model.fixture.ts'
+
+/** An archive with two records, whose retention passes within a test. */
+async function archived() {
+  const rig = new Rig(1, { retentionMs: 4 * MINUTE_MS })
+  const log = rig.source.create('plain')
+  log.mayBeCut = false
+  await rig.run(15_000, 2, (step) => log.append(['k', `${step}`]))
+  return { rig, log }
+}
+
+const forksOf = ({ events }: Rig) =>
+  events.flatMap((event) => (event.kind === 'fork' ? `${event.id} ${event.cause}` : []))
+
+const contentOf = ({ store }: Rig, id: string) =>
+  store.keys().flatMap((key) => (key.startsWith(`${id}/`) ? [[key, store.peek(key)]] : []))
+
+test('a source that lacks the newest stamp neither writes to that line nor cleans it', async () => {
+  const { rig, log } = await archived()
+  const { stamps } = rig.source
+  await rig.run(15_000, 1, () => (rig.source.file = 'abandoned'))
+  await rig.finish(rig.archiver.stop())
+  const before = contentOf(rig, 'a')
+  for (const id of ['a.2', 'a.3']) {
+    rig.source.stamps = stamps
+    await rig.restart()
+    await rig.run(MINUTE_MS, 10, () => log.append(['k', id]))
+    expect(rig.archiver.status).toMatchObject({ line: { identity: { id } }, troubles: [] })
+    expect((await rig.stateAt(rig.point)).get('plain')).toBe(log.state)
+    await rig.finish(rig.archiver.stop())
+  }
+  expect(forksOf(rig)).toEqual(['a.2 rolled back', 'a.3 rolled back'])
+  expect(rig.archiver.status.line?.others).toEqual(['a', 'a.2'])
+  expect(contentOf(rig, 'a')).toEqual(before)
+})
+
+test('the original goes on with its line when it comes back after a stand-in', async () => {
+  const { rig } = await archived()
+  await rig.finish(rig.archiver.stop())
+  const { stamps } = rig.source
+  for (const held of [[], stamps]) {
+    rig.source.stamps = held
+    await rig.restart()
+    await rig.run(15_000)
+  }
+  expect(rig.archiver.status.line).toMatchObject({ identity: { id: 'a' }, others: ['a.2'] })
+})
+
+test('a log that has lost archived records begins a line, unless it may be cut', async () => {
+  for (const mayBeCut of [false, true]) {
+    const { rig, log } = await archived()
+    log.mayBeCut = mayBeCut
+    log.cut(1)
+    log.append(['k', 'other'])
+    await rig.finish(rig.archiver.archiveNow())
+    await rig.restart()
+    await rig.run(15_000)
+    expect(forksOf(rig)).toEqual(mayBeCut ? [] : ['a.2 cut'])
+    expect((await rig.stateAt(rig.point)).get('plain')).toBe(log.state)
+  }
+})
+
+test('runs that store a stamp and get no point do not make the source forget its line', async () => {
+  const { rig, log } = await archived()
+  rig.store.intercept = ({ operation, key }) =>
+    operation === 'put' && key.includes('bases/') ? 'fail' : undefined
+  await rig.restart()
+  await rig.run(HOUR_MS / 6, 1, () => log.append(['k', 'v']))
+  expect(rig.archiver.status.failures).toBeGreaterThan(10)
+  rig.store.intercept = () => undefined
+  await rig.run(MINUTE_MS)
+  expect(rig.archiver.status).toMatchObject({ line: { others: [] }, troubles: [] })
+})
+
+test('a node that has not yet heard of the newest stamp asks before it begins a line', async () => {
+  const { rig } = await archived()
+  const { ancestry, stamps } = rig.source
+  const { keep } = ancestry
+  rig.source.stamps = []
+  ancestry.keep = (own) => keep.call(ancestry, [...own, ...stamps])
+  await rig.restart()
+  await rig.run(15_000)
+  expect(forksOf(rig)).toEqual([])
+})
+
+test('no point is written while its stamp cannot be stored', async () => {
+  const { rig } = await archived()
+  const { point } = rig
+  rig.source.ancestry.keep = () => Promise.reject(new Error('There is no controller'))
+  await rig.run(MINUTE_MS, 1, () => (rig.source.file = 'later'))
+  expect(rig.points.at(-1)).toBe(point)
+  expect(rig.archiver.status.troubles).toEqual(['There is no controller'])
+})
+
+test.each(['up', 'down'] as const)(
+  'a process that was rolled back with its memory overwrites nothing, with the store %s at first',
+  async (condition) => {
+    // Both worlds draw the same numbers, so the twin's run has the same name.
+    const [{ rig, log }, twin] = [await archived(), await archived()]
+    await twin.rig.run(15_000, 3, () => twin.log.append(['k', 'abandoned']))
+    const before = contentOf(twin.rig, 'a')
+    for (const key of twin.rig.store.keys()) rig.store.plant(key, twin.rig.store.peek(key))
+    rig.store.condition = condition
+    await rig.run(MINUTE_MS, 1, () => 'abcd'.split('').forEach((key) => log.append([key, 'v'])))
+    rig.store.condition = 'up'
+    await rig.run(MINUTE_MS)
+    expect(forksOf(rig)).toEqual(['a.2 rolled back'])
+    expect(contentOf(rig, 'a')).toEqual(before)
+    expect((await rig.stateAt(rig.point)).get('plain')).toBe(log.state)
+  },
+)
+
+test('a line whose points cannot be read is left alone', async () => {
+  const { rig } = await archived()
+  await rig.finish(rig.archiver.stop())
+  for (const key of rig.store.keys('bases/')) rig.store.plant(key, Buffer.from('damaged'))
+  await rig.restart()
+  await rig.run(15_000)
+  expect(rig.archiver.status).toMatchObject({ line: { others: ['a'] }, troubles: [] })
+})
+
+test('a stamp stands for the earlier ones of its run', () => {
+  const kept = stampsToKeep(['b.1', 'a.9', 'a.10', 'b.0'])
+  expect(kept).toEqual(['b.1', 'a.10'])
+  const known = ['a.9', 'a.10', 'a.11', 'c.1'].map((stamp) => hasStamp(kept, stamp))
+  expect(known).toEqual([true, true, false, false])
+})
