@@ -391,3 +391,17 @@ tests:
             exp_annotations:
               summary: 'The backup has 2 gaps: records were deleted before they were archived.'
               runbook_url: docs/operations/runbook.md#highwaterbackupgap
+
+  - interval: 1m
+    input_series:
+      - series: highwater_backup_forked{job="highwater", instance="a:9644"}
+        values: 0x9 1x9
+    alert_rule_test:
+      - { alertname: HighwaterBackupForked, eval_time: 9m, exp_alerts: [] }
+      - alertname: HighwaterBackupForked
+        eval_time: 11m
+        exp_alerts:
+          - exp_labels: { severity: critical, job: highwater }
+            exp_annotations:
+              summary: 'The cluster has lost history that its backup holds, and has begun another archive.'
+              runbook_url: docs/operations/runbook.md#highwaterbackupforked

@@ -140,6 +140,13 @@ groups:
           summary: 'The backup has {{ $value }} gaps: records were deleted before they were archived.'
           runbook_url: docs/operations/runbook.md#highwaterbackupgap
 
+      - alert: HighwaterBackupForked
+        expr: max by (job) (max_over_time(highwater_backup_forked{job="highwater"}[5m])) > 0
+        labels: { severity: critical }
+        annotations:
+          summary: 'The cluster has lost history that its backup holds, and has begun another archive.'
+          runbook_url: docs/operations/runbook.md#highwaterbackupforked
+
   - name: highwater-node
     rules:
       - alert: HighwaterEventLoopBusy
