@@ -57,11 +57,22 @@ export type RangeRepair =
   | { readonly kind: 'none' }
 
 /**
+ * An empty log has no epoch that could show where it diverges. After an unclean election its start may
+ * belong to another history, and would hide the leader's records below it once this replica leads. So
+ * it takes the leader's start. It keeps its own if both end alike, because then it may be in sync.
+ */
+export function startsTooLate(own: LogEnds, leader: LogEnds): boolean {
+  const isEmpty = own.logStart === own.logEnd
+  return isEmpty && leader.logStart < own.logStart && leader.logEnd !== own.logEnd
+}
+
+/**
  * Decides how to recover from OFFSET_OUT_OF_RANGE. The follower's log can end after the leader's
  * because of an unclean election. It can end before the leader's start if the follower was away for
- * longer than the retention time.
+ * longer than the retention time. See also {@link startsTooLate}.
  */
 export function repairFor(own: LogEnds, leader: LogEnds): RangeRepair {
+  if (startsTooLate(own, leader)) return { kind: 'restartAt', offset: leader.logStart }
   if (leader.logEnd < own.logEnd) return { kind: 'truncateTo', offset: leader.logEnd }
   if (leader.logStart > own.logEnd) return { kind: 'restartAt', offset: leader.logStart }
   return { kind: 'none' }

@@ -10,7 +10,7 @@ import type { FollowerAppendResult } from '../../log/index.ts'
 import { SHARE_STATE_TOPIC } from '../../metadata/index.ts'
 import { errorName, isRetriable } from '../../protocol/index.ts'
 import { BATCH_PREFIX_SIZE, verifyBatch, wholeBatches } from '../../records/index.ts'
-import { remedyFor, repairFor, truncationOffset } from './follower-rules.ts'
+import { remedyFor, repairFor, startsTooLate, truncationOffset } from './follower-rules.ts'
 import type { FetchRemedy, LogEnds } from './follower-rules.ts'
 import type { LocalReplica } from '../local-replica.ts'
 
@@ -160,6 +160,12 @@ export class Follower {
     try {
       if (this.replica.log.logEnd !== fetchOffset) return 'ok'
       if (answer.divergingEpoch.epoch >= 0) return this.#diverged(answer.divergingEpoch)
+      // A replica that lacks committed records is not in sync, so it may give up its own start.
+      if (answer.highWatermark > fetchOffset) {
+        const committed = { logStart: answer.logStartOffset, logEnd: answer.highWatermark }
+        if (committed.logStart >= 0 && startsTooLate(this.replica.log, committed))
+          return this.repair(committed)
+      }
       const { pause } = this.replica.log
       if (pause === null || (answer.records?.length ?? 0) === 0) return this.#append(answer)
       // The log is about to change its log dir. Fetch these records again afterwards.
