@@ -10,7 +10,7 @@ import type { Partition, Partitions } from '../replication/index.ts'
 export interface LeadingNode {
   readonly io: Pick<Io, 'clock' | 'telemetry'>
   readonly nodeId: number
-  readonly partitions: Pick<Partitions, 'get'>
+  readonly partitions: Pick<Partitions, 'get' | 'peek'>
   /** The newest committed metadata. */
   image(): MetadataImage
   brokerSettings(): BrokerSettings

@@ -19,6 +19,8 @@ export interface BatchedApi<Call, Key, Result> {
   /** The calls that are made in one go share a request, even while connections are idle. */
   readonly gathers?: boolean
   keyOf(call: Call): Key
+  /** True if two waiting calls of one key may have one result. Otherwise they go one after the other. */
+  isSame?(a: Call, b: Call): boolean
   /** Rejects with RpcError. */
   send(connection: NodeConnection, calls: readonly Call[]): Promise<ReadonlyMap<Key, Result>>
 }
@@ -27,6 +29,8 @@ interface Queued<Call, Result> {
   readonly call: Call
   resolve(result: Result | null): void
 }
+
+type SameCalls<Call, Result> = [Queued<Call, Result>, ...Array<Queued<Call, Result>>]
 
 interface Peer<Call, Result> {
   readonly id: number
@@ -74,20 +78,24 @@ export class PeerCalls<Call, Key, Result> {
     if (this.#api.gathers === true) await Promise.resolve()
     while (peer.queue.length > 0) {
       const batch = this.#takeBatch(peer)
-      const calls = Array.from(batch.values(), ({ call }) => call)
+      const calls = Array.from(batch.values(), ([{ call }]) => call)
       const results = await this.#send(peer, lane, calls)
-      for (const [key, queued] of batch) queued.resolve(results?.get(key) ?? null)
+      for (const [key, same] of batch) {
+        for (const queued of same) queued.resolve(results?.get(key) ?? null)
+      }
     }
     peer.idle.push(lane)
   }
 
-  /** Takes the first call of each key from the queue. */
-  #takeBatch(peer: Peer<Call, Result>): Map<Key, Queued<Call, Result>> {
-    const batch = new Map<Key, Queued<Call, Result>>()
+  /** Takes the first call of each key from the queue, with those that are the same. */
+  #takeBatch(peer: Peer<Call, Result>): Map<Key, SameCalls<Call, Result>> {
+    const batch = new Map<Key, SameCalls<Call, Result>>()
     for (const queued of peer.queue.splice(0)) {
       const key = this.#api.keyOf(queued.call)
-      if (batch.has(key)) peer.queue.push(queued)
-      else batch.set(key, queued)
+      const same = batch.get(key)
+      if (same === undefined) batch.set(key, [queued])
+      else if (this.#api.isSame?.(same[0].call, queued.call)) same.push(queued)
+      else peer.queue.push(queued)
     }
     return batch
   }

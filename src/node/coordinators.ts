@@ -5,6 +5,7 @@ import type { GroupOptions } from '../coordinators/groups/index.ts'
 import { ShardLogError } from '../coordinators/runtime/index.ts'
 import type { CoordinatorOptions } from '../coordinators/runtime/index.ts'
 import { shareCoordinator, shareStateConfig } from '../coordinators/share-state/index.ts'
+import type { ShareStateOptions } from '../coordinators/share-state/index.ts'
 import { transactionConfig, transactionCoordinator } from '../coordinators/transactions/index.ts'
 import type { MarkerJob } from '../coordinators/transactions/index.ts'
 import { coordinatorTopics, isRestoring, TRANSACTION_VERSION } from '../metadata/index.ts'
@@ -20,13 +21,17 @@ const CODECS = ['uncompressed', 'gzip', 'snappy', 'lz4', 'zstd'] as const
 /** How long a producer's request waits for the replicas of `__transaction_state`. */
 const TRANSACTION_COMMIT_TIMEOUT_MS = 5_000
 
+/** How coordinators reach the leaders of partitions, and each other. */
+type OtherBrokers = Pick<GroupOptions, 'histories' | 'shareStates' | 'endOffsetOf'> &
+  Pick<ShareStateOptions, 'deadLetters'>
+
 /** Returns each coordinator by name, and all of them as `coordinators`. */
 export function makeCoordinators(
   core: NodeCore,
   partitions: Partitions,
   producerIds: ProducerIds,
   sendMarkers: (job: MarkerJob) => void,
-  forShareGroups: Pick<GroupOptions, 'shareStates' | 'endOffsetOf'>,
+  { deadLetters, ...others }: OtherBrokers,
 ) {
   const { io, metadata } = core
   const { settings } = core.config
@@ -39,7 +44,7 @@ export function makeCoordinators(
       codec: CODECS[settings.get('offsets.topic.compression.codec')] ?? 'uncompressed',
       entropy: io.entropy,
       isRestoring: (topic) => isRestoring(metadata.image.configs.ofTopic(topic)),
-      ...forShareGroups,
+      ...others,
     }),
     transactions: transactionCoordinator({
       ...optionsFor(core, partitions, coordinatorTopics['transactional id']),
@@ -52,6 +57,8 @@ export function makeCoordinators(
     shareCoordinator: shareCoordinator({
       ...optionsFor(core, partitions, coordinatorTopics['share partition']),
       config: shareStateConfig(settings),
+      histories: others.histories,
+      deadLetters,
       commitTimeoutMs: settings.get('share.coordinator.write.timeout.ms'),
       codec:
         CODECS[settings.get('share.coordinator.state.topic.compression.codec')] ?? 'uncompressed',

@@ -10,6 +10,8 @@ import {
   MarkerSender,
   MarkerWriter,
   PartitionEnds,
+  PartitionHistories,
+  Reminders,
   ShareLeader,
   ShareStateClient,
   Verifier,
@@ -171,10 +173,6 @@ function makeBroker(
     connectTo: (brokerId) => connectTo(core, brokerId, 'fetcher'),
   })
   const producerIds = new ProducerIds(() => nextProducerIds(controller, nodeId, lifecycle.epoch))
-  const coordinators = makeCoordinators(core, partitions, producerIds, (job) => sender.send(job), {
-    shareStates: () => shareStates,
-    endOffsetOf: (topic, partition) => ends.of(topic, partition),
-  })
   const node: LeadingNode = {
     io,
     nodeId,
@@ -182,6 +180,20 @@ function makeBroker(
     image: () => metadata.image,
     brokerSettings: () => metadata.settings,
   }
+  const histories = new PartitionHistories(node, (id) => connectTo(core, id, 'histories'))
+  core.teardown.push(() => histories.close())
+  const deadLetters: Reminders = new Reminders(
+    node,
+    (key) => shares.load(key),
+    (brokerId) => connectTo(core, brokerId, 'reminders'),
+  )
+  core.teardown.push(() => deadLetters.close())
+  const coordinators = makeCoordinators(core, partitions, producerIds, (job) => sender.send(job), {
+    histories,
+    deadLetters,
+    shareStates: () => shareStates,
+    endOffsetOf: (topic, partition) => ends.of(topic, partition),
+  })
   const connect = (brokerId: number) => connectTo(core, brokerId, 'transactions')
   const verifier = new Verifier(node, coordinators.transactions, connect)
   const markers = new MarkerWriter(node, verifier, coordinators.groups)

@@ -44,6 +44,8 @@ export interface Layout {
   /** The replicas of each partition of `jobs`. */
   readonly jobs?: number[][]
   readonly settings?: Settings
+  /** Node 1 also coordinates all groups and transactions. */
+  readonly coordinatesAll?: boolean
 }
 
 /** Node 1 is the controller and the share coordinator. */
@@ -64,8 +66,14 @@ export class Queue extends SecuredWorld {
     'test',
   )
   #stateEpoch = 0
+  #settings: Settings = {}
 
-  async #open({ nodeCount = 1, jobs = [[1]], settings = {} }: Layout): Promise<void> {
+  async #open({
+    nodeCount = 1,
+    jobs = [[1]],
+    settings = {},
+    coordinatesAll,
+  }: Layout): Promise<void> {
     const all = {
       'share.coordinator.state.topic.num.partitions': '1',
       'share.coordinator.state.topic.replication.factor': '1',
@@ -73,17 +81,22 @@ export class Queue extends SecuredWorld {
       'transaction.state.log.num.partitions': '1',
       ...settings,
     }
+    this.#settings = all
     await this.start(1, all)
-    await this.send(1, (to) =>
-      to.send(FindCoordinatorRequest, FindCoordinatorResponse, {
-        keyType: 2,
-        coordinatorKeys: [`${GROUP}:AAAAAAAAAAAAAAAAAAAAAQ:0`],
-      }),
-    )
+    const coordinatorKeys = [`${GROUP}:AAAAAAAAAAAAAAAAAAAAAQ:0`]
+    for (const keyType of coordinatesAll ? [0, 1, 2] : [2]) {
+      await this.send(1, (to) =>
+        to.send(FindCoordinatorRequest, FindCoordinatorResponse, { keyType, coordinatorKeys }),
+      )
+    }
     for (let id = 2; id <= nodeCount; id++) await this.start(id, all)
     await updateFeatures(this.client, [{ name: 'share.version', level: 2 }], 'upgrade', false)
     await this.create('jobs', jobs)
     await this.resetTo(0)
+  }
+
+  restart(id: number): Promise<void> {
+    return this.start(id, this.#settings)
   }
 
   shares(id = 1) {
@@ -168,9 +181,9 @@ export class Queue extends SecuredWorld {
   }
 
   /** The records of partition 0 of a topic. */
-  async read(name: string): Promise<RecordView[]> {
+  async read(name: string, fetchOffset = 0): Promise<RecordView[]> {
     const { id: topicId, partitions } = this.topic(name)
-    const asked = [{ partition: 0, fetchOffset: 0, partitionMaxBytes: 1 << 22 }]
+    const asked = [{ partition: 0, fetchOffset, partitionMaxBytes: 1 << 22 }]
     const request = { maxWaitMs: 0, minBytes: 1, topics: [{ topicId, partitions: asked }] }
     const { responses } = await this.send(present(partitions[0], 'It exists').leader, (to) =>
       to.send(FetchRequest, FetchResponse, request),

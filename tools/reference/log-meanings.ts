@@ -135,6 +135,10 @@ export const MEANINGS: Readonly<Record<string, Meaning>> = {
     'A regular expression of a consumer group matches too many topics. Its members keep the topics that they have.',
     'Narrow the expression.',
   ],
+  'group.offset_rewound': [
+    'Partitions have lost records that a group had read, in a power cut or an unclean election. Its consumers get the offsets of the cuts, and so read all records that were written since.',
+    'Set `flush.before.ack=true` on the topic if it must not lose records.',
+  ],
   'group.share.not_initialized': [
     'The share coordinator has not made the state of a share group for some partitions, so nobody is assigned them yet. The group tries again.',
     'Check that `__share_group_state` has leaders. If it is missing, there may be fewer brokers than `share.coordinator.state.topic.replication.factor`.',
@@ -142,6 +146,10 @@ export const MEANINGS: Readonly<Record<string, Meaning>> = {
   'group.share.refused': [
     'A consumer used the id of a share group.',
     'Use another group id, or delete the group.',
+  ],
+  'group.share.rewound': [
+    'A partition has lost records that a share group had got, in a power cut or an unclean election. The group goes back to the cut, and so gets all records that were written since.',
+    'Set `flush.before.ack=true` on the topic if it must not lose records.',
   ],
   'group.share.state_lost': [
     '`__share_group_state` has nothing of partitions that a share group consumes. They go on from the last start that the coordinator of the group saw, or else as `share.auto.offset.reset` says.',
@@ -400,8 +408,8 @@ export const MEANINGS: Readonly<Record<string, Meaning>> = {
     "Mend what the message names, or delete the group's `errors.deadletterqueue.topic.name` to give up the letters.",
   ],
   'share.start_beyond_end': [
-    'The state of a share group reaches beyond the end of a partition: the partition has lost records, or the offsets were reset too far.',
-    "Stop the members, and reset the offsets to where the log was cut, or to the group's start if that is lower.",
+    'The state of a share group reaches beyond the end of a partition: the offsets were reset that far, or the partition has lost records under a share coordinator of Apache Kafka.',
+    "Unless that is wanted, stop the members, and reset the offsets to where the log was cut, or to the group's start if that is lower.",
   ],
   'share.state_unavailable': [
     "A partition's leader cannot read or store what a share group has done, and delivers nothing meanwhile.",

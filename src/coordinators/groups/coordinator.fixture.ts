@@ -1,5 +1,12 @@
 /** A group coordinator on fake logs, and the requests that tests send to it. */
-import { FakeClock, FakeLog, fakeTelemetry, fakeTopics, settle } from '../runtime/fakes.fixture.ts'
+import {
+  FakeClock,
+  FakeLog,
+  fakeTelemetry,
+  fakeTopics,
+  NO_HISTORIES,
+  settle,
+} from '../runtime/fakes.fixture.ts'
 import type { Join } from './classic/group.ts'
 import { ClassicGroups } from './classic/stored.ts'
 import type { GroupCoordinator } from './kind.ts'
@@ -10,8 +17,9 @@ import type { OffsetFetch } from './offsets/fetch.ts'
 
 export const TOPIC = { name: 't', id: 'zUhHqU_ERA2xxZOFJsHWlA', partitions: [{}, {}] }
 
-/** The options that only share groups use. */
+/** The options that lead to other brokers. */
 export const WITHOUT_SHARE_GROUPS = {
+  histories: NO_HISTORIES,
   shareStates: (): never => {
     throw new Error('This test has no share coordinator')
   },

@@ -18,6 +18,7 @@ import { Step } from '../runtime/index.ts'
 import type {
   Coordinator,
   CoordinatorOptions,
+  Histories,
   LoggedRecord,
   RequestId,
   TopicsView,
@@ -254,6 +255,7 @@ export function describeMissing(groupId: string, apiVersion: number, why: string
 export interface GroupOptions extends CoordinatorOptions {
   readonly entropy: Entropy
   readonly config: GroupConfig
+  readonly histories: Histories
   /** For share groups: the way to the share coordinator. */
   readonly shareStates: () => ShareStateCalls
   /** For share groups: a partition's high watermark, or -1 if its leader does not tell. */

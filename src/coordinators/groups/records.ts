@@ -1,7 +1,7 @@
 /**
  * The records of `__consumer_offsets` that all kinds of group share, byte for byte as Apache Kafka
  * 4.3 writes them (org.apache.kafka.coordinator.group.GroupCoordinatorRecordHelpers, and the schemas
- * in kafka-group-coordinator).
+ * in kafka-group-coordinator). An offset may also have a tagged field of our own, its history epoch.
  *
  * Besides offsets, that is GroupMetadata. It holds a classic group, but its tombstone also ends a
  * simple one, and the other kinds must know when it replaces their records.
@@ -24,7 +24,7 @@ import {
   WireError,
 } from '../../wire/index.ts'
 import type { Decoded, Draft, Message } from '../../wire/index.ts'
-import { encodePrefixed } from '../runtime/index.ts'
+import { encodePrefixed, historyEpochField, NO_HISTORY } from '../runtime/index.ts'
 import type { DraftRecord } from '../runtime/index.ts'
 
 /**
@@ -49,6 +49,7 @@ export const OffsetCommitValue = message(
     commitTimestamp: int64,
     expireTimestamp: field(int64, { since: 1, until: 1, default: -1 }),
     topicId: field(uuid, { since: 4, tag: 0 }),
+    historyEpoch: historyEpochField(4),
   },
 )
 
@@ -79,7 +80,7 @@ export const GroupMetadataValue = message(
 )
 
 const OFFSET_COMMIT_VERSION = 4
-/** The only version with an expiry timestamp. It lacks leader epoch and topic id. */
+/** The only version with an expiry timestamp. It lacks both epochs and the topic id. */
 const OFFSET_COMMIT_VERSION_WITH_EXPIRY = 1
 const GROUP_METADATA_VERSION = 3
 
@@ -106,6 +107,8 @@ export interface CommittedOffset {
   readonly expireTimestampMs: number
   /** All zero: unknown. */
   readonly topicId: Uuid
+  /** See `../runtime/histories.ts`. Absent if the offset is taken as it is. */
+  readonly historyEpoch?: number
 }
 
 /**
@@ -137,6 +140,7 @@ export function readOffsetCommit(value: Buffer): CommittedOffset {
     commitTimestampMs: decoded.commitTimestamp,
     expireTimestampMs: decoded.expireTimestamp,
     topicId: decoded.topicId,
+    ...(decoded.historyEpoch === NO_HISTORY ? {} : { historyEpoch: decoded.historyEpoch }),
   }
 }
 
@@ -175,6 +179,7 @@ export function offsetCommitRecord(
     commitTimestamp: committed.commitTimestampMs,
     expireTimestamp: committed.expireTimestampMs,
     topicId: committed.topicId,
+    historyEpoch: committed.historyEpoch ?? NO_HISTORY,
   })
   return { key: offsetKey(group, topic, partition), value }
 }

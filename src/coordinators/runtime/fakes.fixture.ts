@@ -2,6 +2,8 @@
 import type { Clock, LogLevel, Telemetry, Timer } from '../../io/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
 import { offsetEndOf, readBatchHeader, stampBatch } from '../../records/index.ts'
+import { NO_HISTORY } from './histories.ts'
+import type { Histories } from './histories.ts'
 import type { KnownTopic, TopicsView } from './machine.ts'
 import { ShardLogError } from './shard-log.ts'
 import type { AppendedBatch, ShardLog } from './shard-log.ts'
@@ -160,4 +162,11 @@ export class FakeLog implements ShardLog {
     for (const { reject } of waiting) reject(new ShardLogError(errorCode, 'Lost'))
     await settle()
   }
+}
+
+/** Partitions that vouch for no position, so that each is taken as it is. */
+export const NO_HISTORIES: Histories = {
+  epochOf: () => 0,
+  vouchFor: () => NO_HISTORY,
+  endOf: () => Promise.resolve(Infinity),
 }

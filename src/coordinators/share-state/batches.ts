@@ -3,11 +3,13 @@
  * Rules: org.apache.kafka.coordinator.share.PersisterStateBatchCombiner.
  */
 
+export const [AVAILABLE, ACKNOWLEDGED, ARCHIVING, ARCHIVED] = [0, 2, 3, 4]
+
 export interface StateBatch {
   readonly firstOffset: number
   /** Inclusive. */
   readonly lastOffset: number
-  /** 0 available, 2 acknowledged, 3 archiving, 4 archived. */
+  /** One of the four above. */
   readonly deliveryState: number
   readonly deliveryCount: number
 }

@@ -1,7 +1,14 @@
 import { describe, expect, test } from 'vitest'
 import { Prng } from '../../base/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
-import { FakeClock, FakeLog, fakeTelemetry, fakeTopics, settle } from '../runtime/fakes.fixture.ts'
+import {
+  FakeClock,
+  FakeLog,
+  fakeTelemetry,
+  fakeTopics,
+  NO_HISTORIES,
+  settle,
+} from '../runtime/fakes.fixture.ts'
 import type { StateBatch } from './batches.ts'
 import { shareCoordinator } from './machine.ts'
 import { SURPLUS_RECORDS_MAX } from './pruning.ts'
@@ -29,6 +36,8 @@ class Bench {
     clock: this.clock,
     telemetry: fakeTelemetry(),
     config: { updatesPerSnapshot: 3, pruneIntervalMs: INTERVAL_MS, coldSnapshotMs: INTERVAL_MS },
+    histories: NO_HISTORIES,
+    deadLetters: { deliveriesMaxOf: () => null, remind() {} },
     commitTimeoutMs: 5_000,
     codec: 'uncompressed',
     partitionCount: () => 1,
@@ -79,7 +88,7 @@ test('the records are those of Apache Kafka', () => {
     deliveryCompleteCount: 5,
     stateBatches: [batch(8, 9)],
   }
-  const snapshot = { ...update, stateEpoch: 2, createTimestamp: 6, writeTimestamp: 7 }
+  const snapshot = { ...NO_STATE, ...update, stateEpoch: 2, createTimestamp: 6, writeTimestamp: 7 }
   const records = [snapshotRecord(KEY, snapshot), updateRecord(KEY, update)]
   // From ShareCoordinatorRecordSerde of Apache Kafka 4.3.1.
   expect(

@@ -5,6 +5,7 @@ import { Coordinator } from '../runtime/index.ts'
 import type { Machine } from '../runtime/index.ts'
 import { keepPruned } from './pruning.ts'
 import { snapshotRecord } from './records.ts'
+import { awaitingLetters, remindLater } from './reminders.ts'
 import { ShareStates, ShareStateStep } from './state.ts'
 import type { ShareCoordinator, ShareStateOptions } from './state.ts'
 
@@ -13,7 +14,10 @@ export function shareCoordinator(options: ShareStateOptions): ShareCoordinator {
     {
       topic: coordinatorTopics['share partition'],
       machine: shareStateMachine(options),
-      onEmitted: (offset, shard) => shard.deleteBefore(offset),
+      onEmitted(work, shard) {
+        if ('remindOf' in work) options.deadLetters.remind(work.remindOf)
+        else shard.deleteBefore(work.pruneBefore)
+      },
     },
     options,
   )
@@ -23,9 +27,12 @@ function shareStateMachine(options: ShareStateOptions): Machine<ShareStateStep> 
   return {
     blank: () => new ShareStates(),
     apply: (state, record) => state.apply(record),
-    step: (state, nowMs) => new ShareStateStep(state, nowMs, options.config, options.topics()),
-    // Topics may have been deleted while this partition had no leader.
-    loaded: (step) => forgetTopics(step, (topicId) => step.topics.byId(topicId) === undefined),
+    step: (state, nowMs) => new ShareStateStep(state, nowMs, options),
+    loaded(step) {
+      // Topics may have been deleted while this partition had no leader.
+      forgetTopics(step, (topicId) => step.topics.byId(topicId) === undefined)
+      if (awaitingLetters(step).length > 0) remindLater(step)
+    },
     topicsDeleted(step, topics) {
       const deleted = new Set(topics.map(({ id }) => id))
       forgetTopics(step, (topicId) => deleted.has(topicId))

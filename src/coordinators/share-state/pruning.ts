@@ -64,7 +64,7 @@ function awaitSnapshots(step: ShareStateStep): void {
     const { state } = next
     if (errorCode === 0 && offset > state.logStart) {
       state.logStart = offset
-      next.emit(offset)
+      next.emit({ pruneBefore: offset })
     }
     state.pruning = 'nothing'
     if (surplusOf(state) > 0) pruneLater(next)

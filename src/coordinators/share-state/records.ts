@@ -2,6 +2,8 @@
  * The records of `__share_group_state`, byte for byte as Apache Kafka 4.3 writes them (the schemas
  * in kafka-share-coordinator). A *snapshot* holds the whole state of a share-partition, an *update*
  * what one write has changed. The tombstone of the snapshot's key deletes the state.
+ *
+ * A snapshot may also have a tagged field of our own, its history epoch.
  */
 import type { Uuid } from '../../base/index.ts'
 import {
@@ -18,7 +20,7 @@ import {
   WireError,
 } from '../../wire/index.ts'
 import type { Message } from '../../wire/index.ts'
-import { encodePrefixed } from '../runtime/index.ts'
+import { encodePrefixed, historyEpochField } from '../runtime/index.ts'
 import type { DraftRecord } from '../runtime/index.ts'
 import type { StateBatch } from './batches.ts'
 
@@ -47,6 +49,8 @@ export interface Snapshot extends Update {
   readonly createTimestamp: number
   /** Later than `createTimestamp` if the snapshot was only written to free the log. */
   readonly writeTimestamp: number
+  /** See `../runtime/histories.ts`. It covers the start offset and the batches. */
+  readonly historyEpoch: number
 }
 
 export type StateRecord = { readonly key: SharePartitionKey } & (
@@ -81,6 +85,7 @@ export const SnapshotValue = message(
     createTimestamp: int64,
     writeTimestamp: int64,
     stateBatches,
+    historyEpoch: historyEpochField(0),
   },
 )
 

@@ -3,12 +3,14 @@
  * Rules: org.apache.kafka.coordinator.share.ShareCoordinatorShard.
  */
 import { errorCodes, errorMessage } from '../../protocol/index.ts'
-import { hasPartition } from '../runtime/index.ts'
-import { mergeBatches } from './batches.ts'
+import { hasPartition, NO_HISTORY } from '../runtime/index.ts'
+import { ARCHIVED, mergeBatches } from './batches.ts'
 import type { StateBatch } from './batches.ts'
+import { fitToLog } from './history.ts'
 import { keepPruned } from './pruning.ts'
 import { shareKeyOf, snapshotRecord, updateRecord } from './records.ts'
 import type { SharePartitionKey, Snapshot, Update } from './records.ts'
+import { awaitsLetters, remindLater } from './reminders.ts'
 import { nextSnapshot, NO_STATE, updated } from './state.ts'
 import type { ShareCoordinator, ShareStateStep, Stored } from './state.ts'
 
@@ -16,7 +18,6 @@ import type { ShareCoordinator, ShareStateStep, Stored } from './state.ts'
 const BATCHES_MAX = 40_000
 /** A record's key has an int16 for the length. */
 const GROUP_ID_BYTES_MAX = 32_767
-const ARCHIVED = 4
 /** An epoch that is not checked, or a start offset that is not given. */
 const NONE = -1
 
@@ -28,7 +29,7 @@ export interface StateResult {
 /** An entry of {@link shareStateRequests}. */
 export interface StateRequest<Call extends SharePartitionKey, Result extends StateResult> {
   (coordinator: ShareCoordinator, call: Call): Promise<Result>
-  refuse(errorCode: number, errorMessage?: string): Result
+  readonly refuse: (errorCode: number, errorMessage?: string) => Result
 }
 
 type Decided<Values> = Values | StateResult
@@ -88,11 +89,13 @@ function isOlder(epoch: number, stored: number): boolean {
   return epoch !== NONE && epoch < stored
 }
 
+type Initialize = SharePartitionKey & Pick<Snapshot, 'stateEpoch' | 'startOffset'>
+
 /** Replaces whatever state there is. Earlier leaders of the partition stay fenced. */
-const initialize = stateRequest(
+const replace = stateRequest(
   {},
-  (step, call: SharePartitionKey & Pick<Snapshot, 'stateEpoch' | 'startOffset'>, known) => {
-    const { stateEpoch, startOffset } = call
+  (step, call: Initialize & Pick<Snapshot, 'historyEpoch'>, known) => {
+    const { stateEpoch, startOffset, historyEpoch } = call
     const before = known?.value ?? NO_STATE
     if (!isStartOffset(startOffset)) return invalid(`Cannot start at offset ${startOffset}.`)
     if (isOlder(stateEpoch, before.stateEpoch)) return refusal(errorCodes.FENCED_STATE_EPOCH)
@@ -102,14 +105,59 @@ const initialize = stateRequest(
       startOffset,
       deliveryCompleteCount: startOffset === NONE ? -1 : 0,
       stateBatches: [],
+      historyEpoch,
     })
     return {}
   },
 )
 
+const initialize: StateRequest<Initialize, StateResult> = Object.assign(
+  async (coordinator: ShareCoordinator, call: Initialize) => {
+    const told = coordinator.options.histories.vouchFor(call, call.startOffset)
+    const historyEpoch = (told instanceof Promise ? await told : told) ?? NO_HISTORY
+    return replace(coordinator, { ...call, historyEpoch })
+  },
+  { refuse: replace.refuse },
+)
+
+/**
+ * A request that shows the state, once that fits the partition's log.
+ *
+ * @param show returns the state that it has seen in `seen`
+ * @param leaderOf the epoch of the leader that is asking, which must not go on with a state that may
+ *   not fit; {@link NONE} for anybody else
+ */
+function fitted<Call extends SharePartitionKey, Values extends StateResult & Seen>(
+  show: StateRequest<Call, Values>,
+  leaderOf: (call: Call) => number,
+): StateRequest<Call, Omit<Values, 'seen'> & StateResult> {
+  const serve = async (coordinator: ShareCoordinator, call: Call) => {
+    const asker = leaderOf(call)
+    const leaderEpoch = asker === NONE ? coordinator.options.histories.epochOf(call) : asker
+    const first = await show(coordinator, call)
+    const verdict = await fitToLog(coordinator, call, first.seen, leaderEpoch)
+    if (verdict === 'unknown' && asker !== NONE) {
+      const why = "Cannot compare the state with the partition's log: its leader does not answer."
+      return refuse(errorCodes.COORDINATOR_LOAD_IN_PROGRESS, why)
+    }
+    return withoutSeen(verdict === 'stale' ? await show(coordinator, call) : first)
+  }
+  const refuse = (errorCode: number, why?: string) => withoutSeen(show.refuse(errorCode, why))
+  return Object.assign(serve, { refuse })
+}
+
+interface Seen {
+  readonly seen: Snapshot
+}
+
+function withoutSeen<Values extends StateResult & Seen>(shown: Values) {
+  const { seen: _seen, ...values } = shown
+  return values as Omit<Values, 'seen'> & StateResult
+}
+
 /** Stores a new leader's epoch first, so that its predecessors can change nothing behind its back. */
-const read = stateRequest(
-  { stateEpoch: 0, startOffset: NONE, stateBatches: [] as readonly StateBatch[] },
+const fenceAndRead = stateRequest(
+  { seen: NO_STATE, stateEpoch: 0, startOffset: NONE, stateBatches: [] as readonly StateBatch[] },
   (step, { leaderEpoch }: SharePartitionKey & Pick<Update, 'leaderEpoch'>, known) => {
     if (known === undefined) return UNINITIALIZED
     const { value } = known
@@ -118,9 +166,11 @@ const read = stateRequest(
       appendUpdate(step, known, { ...value, leaderEpoch, stateBatches: [] })
     }
     const { stateEpoch, startOffset, stateBatches } = value
-    return { stateEpoch, startOffset, stateBatches }
+    return { seen: value, stateEpoch, startOffset, stateBatches }
   },
 )
+
+const read = fitted(fenceAndRead, ({ leaderEpoch }) => leaderEpoch)
 
 type Write = SharePartitionKey & Omit<Update, 'snapshotEpoch'> & Pick<Snapshot, 'stateEpoch'>
 
@@ -135,6 +185,7 @@ const write = stateRequest({}, (step, call: Write, known) => {
   const problem = problemOfWrite(call, value)
   if (problem !== null) return invalid(problem)
   step.count('share state writes')
+  if (awaitsLetters(step, call.groupId, call.stateBatches)) remindLater(step)
   const startOffset = Math.max(call.startOffset, value.startOffset)
   appendUpdate(step, known, {
     snapshotEpoch: value.snapshotEpoch,
@@ -167,12 +218,15 @@ function isWellFormed({ firstOffset, lastOffset, deliveryState, deliveryCount }:
   return isRange && deliveryState >= 0 && deliveryState <= ARCHIVED && deliveryCount >= 0
 }
 
-const summary = stateRequest(summaryOf(NO_STATE), (_step, _call: SharePartitionKey, known) =>
+const summarize = stateRequest(summaryOf(NO_STATE), (_step, _call: SharePartitionKey, known) =>
   summaryOf(known?.value ?? NO_STATE),
 )
 
-function summaryOf({ stateEpoch, leaderEpoch, startOffset, deliveryCompleteCount }: Snapshot) {
-  return { stateEpoch, leaderEpoch, startOffset, deliveryCompleteCount }
+const summary = fitted(summarize, () => NONE)
+
+function summaryOf(seen: Snapshot) {
+  const { stateEpoch, leaderEpoch, startOffset, deliveryCompleteCount } = seen
+  return { seen, stateEpoch, leaderEpoch, startOffset, deliveryCompleteCount }
 }
 
 const remove = stateRequest({}, (step, call: SharePartitionKey, known) => {

@@ -1,8 +1,14 @@
 /** What the share coordinator works with: its settings, the state of one partition, and a step. */
 import { assert } from '../../base/index.ts'
 import type { BrokerSettings } from '../../metadata/index.ts'
-import { Step } from '../runtime/index.ts'
-import type { Coordinator, CoordinatorOptions, LoggedRecord, TopicsView } from '../runtime/index.ts'
+import { NO_HISTORY, Step } from '../runtime/index.ts'
+import type {
+  Coordinator,
+  CoordinatorOptions,
+  Histories,
+  LoggedRecord,
+  TopicsView,
+} from '../runtime/index.ts'
 import { mergeBatches } from './batches.ts'
 import { readStateRecord, shareKeyOf } from './records.ts'
 import type { SharePartitionKey, Snapshot, Update } from './records.ts'
@@ -43,6 +49,7 @@ export const NO_STATE: Snapshot = {
   createTimestamp: 0,
   writeTimestamp: 0,
   stateBatches: [],
+  historyEpoch: NO_HISTORY,
 }
 
 /** The share-partitions of one `__share_group_state` partition. */
@@ -55,6 +62,8 @@ export class ShareStates {
   logEnd = -1
   /** Not in the log: what `pruning.ts` is waiting for. */
   pruning: 'nothing' | 'timer' | 'commit' = 'nothing'
+  /** Not in the log: the timer of `reminders.ts` runs. */
+  isReminding = false
 
   apply(logged: LoggedRecord): void {
     const { offset } = logged
@@ -102,12 +111,17 @@ export class ShareStates {
 /**
  * Unlike in Apache Kafka, the start offset never moves back: the batches below it are gone, so a
  * write that arrives late would have accepted records delivered again.
+ *
+ * A leader that reports on records shows that its log has them, so its epoch becomes the history
+ * epoch. The update that only stores a new leader's epoch shows nothing.
  */
 export function updated(before: Snapshot, update: Update): Snapshot {
   const startOffset = Math.max(before.startOffset, update.startOffset)
   const isLate = update.startOffset >= 0 && update.startOffset < startOffset
+  const isReport = startOffset > before.startOffset || update.stateBatches.length > 0
   return {
     ...before,
+    historyEpoch: Math.max(before.historyEpoch, isReport ? update.leaderEpoch : NO_HISTORY),
     leaderEpoch: Math.max(before.leaderEpoch, update.leaderEpoch),
     startOffset,
     deliveryCompleteCount: (isLate ? before : update).deliveryCompleteCount,
@@ -120,22 +134,34 @@ export function nextSnapshot(value: Snapshot, writeTimestamp: number): Snapshot 
   return { ...value, snapshotEpoch: (value.snapshotEpoch + 1) | 0, writeTimestamp }
 }
 
-/** Asks for the deletion of the records below this offset. */
-type PruneBefore = number
+/** The deletion of the records below an offset, or a reminder for a partition's leader. */
+type Work = { readonly pruneBefore: number } | { readonly remindOf: SharePartitionKey }
 
-export class ShareStateStep extends Step<ShareStates, PruneBefore> {
+/** What `reminders.ts` needs of the partitions' leaders. */
+interface DeadLetterLeaders {
+  /** The group's `share.delivery.count.limit`; null if it writes no dead letters. */
+  deliveriesMaxOf(groupId: string): number | null
+  /** Has the leader load the share-partition. It may fail in silence. */
+  remind(key: SharePartitionKey): void
+}
+
+export class ShareStateStep extends Step<ShareStates, Work> {
   readonly config: ShareStateConfig
   readonly topics: TopicsView
+  readonly deadLetters: Pick<DeadLetterLeaders, 'deliveriesMaxOf'>
 
-  constructor(state: ShareStates, nowMs: number, config: ShareStateConfig, topics: TopicsView) {
+  constructor(state: ShareStates, nowMs: number, options: ShareStateOptions) {
     super(state, nowMs)
-    this.config = config
-    this.topics = topics
+    this.config = options.config
+    this.topics = options.topics()
+    this.deadLetters = options.deadLetters
   }
 }
 
 export interface ShareStateOptions extends CoordinatorOptions {
   readonly config: ShareStateConfig
+  readonly histories: Histories
+  readonly deadLetters: DeadLetterLeaders
 }
 
 export type ShareCoordinator = Coordinator<ShareStateStep, ShareStateOptions>

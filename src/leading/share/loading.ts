@@ -41,8 +41,8 @@ export async function loadState(env: ShareEnv, led: LedShare): Promise<LoadedSta
 }
 
 /**
- * The state names records by their offsets alone, so it takes new records for those that the log has
- * lost. Only a reset mends that: a leader can move neither the start back nor a record out of "done".
+ * Our share coordinator fits the state to the log before it answers. That of Apache Kafka does not,
+ * and an operator may have reset the group beyond the end.
  */
 function warnIfBeyondEnd(env: ShareEnv, led: LedShare, stored: StoredState): void {
   const { logEnd } = led.partition.log

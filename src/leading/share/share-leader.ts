@@ -1,12 +1,13 @@
 /** Serves ShareFetch and ShareAcknowledge for the partitions that this node leads (KIP-932). */
 import type { BufferPool, Uuid } from '../../base/index.ts'
+import type { SharePartitionKey } from '../../coordinators/share-state/index.ts'
 import { LogLimiter } from '../../io/index.ts'
 import { SHARE_VERSION } from '../../metadata/index.ts'
 import { errorCodes } from '../../protocol/index.ts'
 import type { ShareAcknowledgeRequest, ShareFetchRequest } from '../../protocol/index.ts'
 import { awaitBytes } from '../../replication/index.ts'
 import type { Decoded } from '../../wire/index.ts'
-import { findPartition } from '../lookup.ts'
+import { findPartition, withPartition } from '../lookup.ts'
 import type { LeadingNode } from '../lookup.ts'
 import { parseAcknowledgements, refusal } from './acknowledgements.ts'
 import type { AcknowledgementBatch, Refusal } from './acknowledgements.ts'
@@ -15,9 +16,10 @@ import { NOT_LEADER } from './environment.ts'
 import type { ShareEnv } from './environment.ts'
 import { Fetching, RECORD_LIMIT } from './fetching.ts'
 import type { Caller, Fetched } from './fetching.ts'
+import { isReminder } from './reminders.ts'
 import { CLOSING_EPOCH, OPENING_EPOCH, partitionRef, ShareSessions } from './sessions.ts'
 import type { Member, PartitionRef, ShareSession } from './sessions.ts'
-import { SharePartitions } from './share-partitions.ts'
+import { partitionKey, SharePartitions } from './share-partitions.ts'
 
 type FetchRequest = Decoded<typeof ShareFetchRequest>
 type AcknowledgeRequest = Decoded<typeof ShareAcknowledgeRequest>
@@ -87,12 +89,26 @@ export class ShareLeader {
     this.#shares.close()
   }
 
+  /** Loads a share-partition without a fetch, which takes up its dead letters. */
+  load({ groupId, topicId, partition }: SharePartitionKey): void {
+    void withPartition(this.#node, { topicId }, partition, undefined, (found) => {
+      if (typeof found === 'number' || found.leader === null) return
+      if (this.#shares.find(groupId, partitionKey(topicId, partition)) !== undefined) return
+      this.#shares.load(groupId, found, found.leader)
+    })
+  }
+
   /** Acknowledges, then acquires. Resolves when the acknowledgements are committed or have failed. */
   async fetch(request: FetchRequest, caller: Caller): Promise<ShareAnswer[] | Refusal> {
     const named = namedIn(request)
     const acknowledging = named.filter(({ batches }) => batches.length > 0)
     const member = this.#memberOf(request, problemOf(request, acknowledging.length > 0))
     if ('errorCode' in member) return member
+    if (isReminder(request)) {
+      for (const { topicId, index } of named)
+        this.load({ groupId: member.groupId, topicId, partition: index })
+      return []
+    }
     const session = this.#sessionFor(member, request, named, caller)
     if ('errorCode' in session) {
       // A client asks again at once, and the limit will not have changed by then.

@@ -1,5 +1,5 @@
 /** The APIs for committed offsets. Each needs a right on the group and one on each topic. */
-import { groupRequests } from '../../coordinators/groups/index.ts'
+import { groupRequests, vouchForTxnOffsets } from '../../coordinators/groups/index.ts'
 import { Pace } from '../../io/index.ts'
 import { findPartition, UNVERIFIED } from '../../leading/index.ts'
 import { OFFSETS_TOPIC } from '../../metadata/index.ts'
@@ -74,6 +74,7 @@ export const offsetHandlers: readonly Handler[] = [
       const { apiVersion } = context
       if (!Number.isSafeInteger(producerId))
         return TxnOffsetCommitApi.refuse(request, errorCodes.INVALID_PRODUCER_ID_MAPPING)
+      const vouchers = await vouchForTxnOffsets(broker.groups, request, context)
       const index = broker.groups.partitionFor(groupId)
       const found = await findPartition(broker, { name: OFFSETS_TOPIC }, index)
       if (typeof found === 'number')
@@ -87,7 +88,8 @@ export const offsetHandlers: readonly Handler[] = [
       return broker.verifier.verify(write, async (verification) => {
         const verdict = verification.check(found, request)
         if (verdict !== 0) return TxnOffsetCommitApi.refuse(request, errorOf(verdict, apiVersion))
-        const { topics } = await broker.groups.ask(groupRequests.txnOffsetCommit, request, context)
+        const { txnOffsetCommit } = groupRequests
+        const { topics } = await broker.groups.ask(txnOffsetCommit, request, context, vouchers)
         return {
           topics: topics.map((topic) => ({
             ...topic,

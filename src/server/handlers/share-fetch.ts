@@ -2,6 +2,7 @@
  * ShareFetch (78) and ShareAcknowledge (79): a member of a share group acquires records at their
  * partition's leader, and says what became of them. `leading/share/` does the work.
  */
+import { isReminder } from '../../leading/index.ts'
 import type { ShareAnswer } from '../../leading/index.ts'
 import { groupSettings } from '../../metadata/index.ts'
 import { ShareAcknowledgeApi, ShareFetchApi } from '../../protocol/index.ts'
@@ -17,7 +18,11 @@ const NO_ERROR = { errorCode: 0, errorMessage: null }
 const UNKNOWN_LEADER = { leaderId: -1, leaderEpoch: -1 }
 
 const shareFetch = defineHandler(ShareFetchApi, {
-  rights: readGroupAndTopics,
+  rights(request, guard) {
+    if (!isReminder(request)) return readGroupAndTopics(request, guard)
+    const errorCode = guard.access.check('CLUSTER_ACTION', 'CLUSTER')
+    return errorCode === 0 ? guard.serve(request) : guard.refuse(request, errorCode)
+  },
   async handle(broker, request, context) {
     const answers = await broker.shares.fetch(request, context)
     if ('errorCode' in answers) {

@@ -9,6 +9,7 @@ import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { layouts as consumerLayouts } from '../../../src/coordinators/groups/consumer/records.ts'
 import { layouts as shareLayouts } from '../../../src/coordinators/groups/share/records.ts'
+import { OWN_TAG } from '../../../src/coordinators/runtime/index.ts'
 import { apis } from '../../../src/protocol/index.ts'
 import type { Field, Message, Shape, Type } from '../../../src/wire/index.ts'
 import { common, factLine, kafkaFacts, parseRange, readKafkaSchemas } from './kafka-schemas.ts'
@@ -178,7 +179,8 @@ function ourFacts(shape: Shape, versions: Range, prefix = ''): FieldFacts[] {
     const { type, options }: Field = isField(entry) ? entry : { type: entry, options: {} }
     const { since = 0, until = Infinity, tag, tagSince = since } = options
     const range = common([since, until], versions)
-    if (range === null) continue
+    // Apache Kafka keeps a tag that it does not know, as `bytes.ts` shows.
+    if (range === null || tag === OWN_TAG) continue
     const { nullableSince, element } = type
     all.push({
       path: prefix + name,

@@ -2,16 +2,18 @@
  * OffsetCommit and TxnOffsetCommit. Rules: KIP-447; kafka.server.KafkaApis,
  * org.apache.kafka.coordinator.group.OffsetMetadataManager.
  */
-import { INT64_MAX } from '../../../base/index.ts'
-import { errorCodes, OffsetCommitApi, TxnOffsetCommitApi } from '../../../protocol/index.ts'
-import type { OffsetCommitRequest } from '../../../protocol/index.ts'
+import { INT64_MAX, partitionName } from '../../../base/index.ts'
+import { errorCodes, OffsetCommitApi } from '../../../protocol/index.ts'
+import type { OffsetCommitRequest, TxnOffsetCommitRequest } from '../../../protocol/index.ts'
 import type { Decoded } from '../../../wire/index.ts'
 import { hasPartition } from '../../runtime/index.ts'
 import type { RecordsProducer, RequestId, TopicsView } from '../../runtime/index.ts'
 import { findGroup } from '../kind.ts'
-import type { GroupCoordinator, GroupStep } from '../kind.ts'
+import type { CallContext, GroupCoordinator, GroupStep } from '../kind.ts'
 import { offsetCommitRecord } from '../records.ts'
 import { routed } from '../request.ts'
+import { historyEpochOf, vouchFor } from './history.ts'
+import type { Vouched } from './history.ts'
 
 /** From this version on, a missing group is GROUP_ID_NOT_FOUND instead of ILLEGAL_GENERATION. */
 const GROUP_ID_NOT_FOUND_SINCE = 9
@@ -21,7 +23,11 @@ const TOPIC_IDS_SINCE = 10
 const TXN_TOPIC_IDS_SINCE = 6
 
 export type OffsetCommit = Decoded<typeof OffsetCommitRequest>
+type TxnOffsetCommit = Decoded<typeof TxnOffsetCommitRequest>
 type Topic = OffsetCommit['topics'][number]
+
+/** By {@link keyOf}. */
+type Vouchers = ReadonlyMap<string, Vouched>
 
 /** `refusal` is the error from the topic lookup, or 0. */
 type CommittingPartition = Topic['partitions'][number] & { readonly refusal: number }
@@ -42,28 +48,71 @@ interface Committing {
   readonly apiVersion: number
   /** A non-member commits for topics that are being restored, which no member can be reading. */
   readonly isRestore?: boolean
+  readonly vouchers?: Vouchers | undefined
 }
 
-export const offsetCommit = routed(OffsetCommitApi, (groups, call, { apiVersion }) =>
-  commit(groups, call, apiVersion, null),
-)
+export const offsetCommit = routed(OffsetCommitApi, async (groups, call, { apiVersion }) => {
+  const vouchers = vouchForAll(groups, call.topics, apiVersion >= TOPIC_IDS_SINCE)
+  const known = vouchers instanceof Promise ? await vouchers : vouchers
+  return commit(groups, call, apiVersion, null, known)
+})
+
+/** The part of a TxnOffsetCommit that may wait, and so comes before its verification. */
+export function vouchForTxnOffsets(
+  groups: GroupCoordinator,
+  { topics }: TxnOffsetCommit,
+  { apiVersion }: CallContext,
+): Vouchers | Promise<Vouchers> {
+  return vouchForAll(groups, topics, apiVersion >= TXN_TOPIC_IDS_SINCE)
+}
 
 /** Appends the offsets before it returns, so the caller's verification is still valid then. */
-export const txnOffsetCommit = routed(TxnOffsetCommitApi, (groups, call, { apiVersion }) => {
+export function txnOffsetCommit(
+  groups: GroupCoordinator,
+  call: TxnOffsetCommit,
+  { apiVersion }: CallContext,
+  vouchers?: Vouchers,
+): Promise<CommitAnswer> {
   const { producerId, producerEpoch } = call
   // The version of OffsetCommit that names topics in the same way and has the same errors.
   const likeVersion = apiVersion >= TXN_TOPIC_IDS_SINCE ? TOPIC_IDS_SINCE : 8
-  return commit(groups, { ...call, retentionTimeMs: -1 }, likeVersion, {
-    producerId,
-    producerEpoch,
-  })
-})
+  const producer = { producerId, producerEpoch }
+  return commit(groups, { ...call, retentionTimeMs: -1 }, likeVersion, producer, vouchers)
+}
+
+/** Returns a promise only if a leader must be asked. */
+function vouchForAll(
+  { options }: GroupCoordinator,
+  topics: readonly Topic[],
+  isById: boolean,
+): Vouchers | Promise<Vouchers> {
+  const vouchers = new Map<string, Vouched>()
+  const questions: Array<Promise<unknown>> = []
+  for (const topic of topics) {
+    const { topicId, partitions } = lookUp(options.topics(), topic, isById)
+    for (const one of partitions) {
+      if (one.refusal !== 0) continue
+      const id = { topicId, partition: one.partitionIndex }
+      const vouched = vouchFor(options.histories, id, one.committedOffset)
+      const note = (known: Vouched) => vouchers.set(keyOf(topicId, one), known)
+      if (vouched instanceof Promise) questions.push(vouched.then(note))
+      else note(vouched)
+    }
+  }
+  return questions.length === 0 ? vouchers : Promise.all(questions).then(() => vouchers)
+}
+
+/** A request may name a partition twice, with different offsets. */
+function keyOf(topicId: string, { partitionIndex, committedOffset }: CommittingPartition): string {
+  return `${partitionName(topicId, partitionIndex)}@${committedOffset}`
+}
 
 async function commit(
   groups: GroupCoordinator,
   call: OffsetCommit,
   apiVersion: number,
   producer: RecordsProducer | null,
+  vouchers: Vouchers | undefined,
 ): Promise<CommitAnswer> {
   const known = groups.options.topics()
   const topics = call.topics.map((topic) => lookUp(known, topic, apiVersion >= TOPIC_IDS_SINCE))
@@ -75,7 +124,7 @@ async function commit(
     topics.every(({ name }) => groups.options.isRestoring?.(name) === true)
   const outcome = await groups.handle<CommitAnswer>(
     call.groupId,
-    (step, id) => onCommit(step, id, { call, topics, producer, apiVersion, isRestore }),
+    (step, id) => onCommit(step, id, { call, topics, producer, apiVersion, isRestore, vouchers }),
     // A transaction could end while its offsets wait for the shard.
     producer === null ? undefined : 0,
   )
@@ -112,6 +161,8 @@ function failedCommit(topics: readonly CommittingTopic[], errorCode: number) {
 export function onCommit(step: GroupStep, id: RequestId<CommitAnswer>, event: Committing): void {
   const errorCode = checkCommitter(step, event)
   step.producer = event.producer
+  const isMember = event.call.generationIdOrMemberEpoch >= 0
+  const before = step.state.offsets.committed.get(event.call.groupId)
   const topics = event.topics.map(({ name, topicId, partitions }) => ({
     name,
     topicId,
@@ -129,6 +180,11 @@ export function onCommit(step: GroupStep, id: RequestId<CommitAnswer>, event: Co
         commitTimestampMs: step.nowMs,
         expireTimestampMs,
         topicId,
+        historyEpoch: historyEpochOf(
+          event.vouchers?.get(keyOf(topicId, partition)),
+          isMember,
+          before?.get(name)?.get(partitionIndex),
+        ),
       }
       step.append(offsetCommitRecord(event.call.groupId, name, partitionIndex, committed))
       step.count('offset commits')

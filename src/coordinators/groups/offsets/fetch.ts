@@ -2,7 +2,7 @@
  * OffsetFetch. Rules: kafka.server.KafkaApis;
  * org.apache.kafka.coordinator.group.OffsetMetadataManager (`fetchOffsets`, `fetchAllOffsets`).
  */
-import { ZERO_UUID } from '../../../base/index.ts'
+import { partitionName, ZERO_UUID } from '../../../base/index.ts'
 import type { Uuid } from '../../../base/index.ts'
 import { errorCodes, OffsetFetchApi } from '../../../protocol/index.ts'
 import type { OffsetFetchRequest, OffsetFetchResponse } from '../../../protocol/index.ts'
@@ -11,6 +11,8 @@ import type { TopicsView } from '../../runtime/index.ts'
 import { findGroup } from '../kind.ts'
 import type { GroupCoordinator, GroupStep } from '../kind.ts'
 import { routed } from '../request.ts'
+import { findCuts } from './history.ts'
+import type { Claim } from './history.ts'
 import type { StoredOffset } from './stored.ts'
 
 /** From this version on, the response has a top-level error code. */
@@ -87,10 +89,11 @@ async function fetchGroup(
   apiVersion: number,
 ): Promise<FetchedGroupAnswer> {
   const { groupId } = group
+  const claims: Claim[] = []
   const outcome = await groups.handle<FetchedTopicAnswer[] | number>(groupId, (step, id) =>
     step.answerWhenCommitted(
       id,
-      checkFetcher(step, group) || fetchOffsets(step, group, requireStable),
+      checkFetcher(step, group) || fetchOffsets(step, group, requireStable, claims),
     ),
   )
   if (!outcome.ok) {
@@ -100,8 +103,15 @@ async function fetchGroup(
     const errorCode = isUnknown ? errorCodes.NOT_COORDINATOR : outcome.errorCode
     return { groupId, topics: [], errorCode }
   }
-  const topics = outcome.response
+  let topics = outcome.response
   if (typeof topics === 'number') return { groupId, topics: [], errorCode: topics }
+  if (claims.length > 0) {
+    // Consumers name their partitions. A tool that lists all offsets gets them during an outage too.
+    const cuts = await findCuts(groups.options, groupId, claims, group.topics !== null)
+    const errorCode = errorCodes.COORDINATOR_LOAD_IN_PROGRESS
+    if (cuts === null) return { groupId, topics: [], errorCode }
+    if (cuts.size > 0) topics = topics.map((topic) => rewound(topic, cuts))
+  }
   if (group.topics !== null || apiVersion < TOPIC_IDS_SINCE) return { groupId, topics }
   const known = groups.options.topics()
   // A topic whose id is unknown cannot be named.
@@ -110,6 +120,15 @@ async function fetchGroup(
     return topicId === undefined ? [] : [{ ...topic, topicId }]
   })
   return { groupId, topics: withIds }
+}
+
+/** The leader epoch is left out: it is that of a record which the log has lost. */
+function rewound(topic: FetchedTopicAnswer, cuts: ReadonlyMap<string, number>): FetchedTopicAnswer {
+  const partitions = topic.partitions.map((one) => {
+    const cut = cuts.get(partitionName(topic.name ?? '', one.partitionIndex))
+    return cut === undefined ? one : { ...one, committedOffset: cut, committedLeaderEpoch: -1 }
+  })
+  return { ...topic, partitions }
 }
 
 /** Returns 0 if the caller may fetch, otherwise an error code. */
@@ -126,23 +145,30 @@ function checkFetcher(
 /**
  * A group or partition without an offset is no error: consumers then begin where
  * `auto.offset.reset` says.
+ *
+ * @param claims gets the offsets of the answer that have a history epoch
  */
 export function fetchOffsets(
   { state }: GroupStep,
   { groupId, topics }: FetchedGroup,
   requireStable: boolean,
+  claims: Claim[] = [],
 ): FetchedTopicAnswer[] {
   const offsets = state.offsets.committed.get(groupId)
   // With `requireStable`, an open transaction makes the client retry. Without it, the client gets
   // the last committed offset.
   const isUnstable = (topic: string, partition: number): boolean =>
     requireStable && state.offsets.isPending(groupId, topic, partition)
+  const found = (topic: string, partition: number, stored: StoredOffset) => {
+    if (stored.historyEpoch !== undefined) claims.push({ topic, partition, stored })
+    return answerOf(partition, stored)
+  }
   if (topics === null) {
     return [...(offsets ?? [])].map(([name, partitions]) => ({
       name,
       topicId: ZERO_UUID,
       partitions: [...partitions].map(([partition, stored]) =>
-        isUnstable(name, partition) ? unstable(partition) : answerOf(partition, stored),
+        isUnstable(name, partition) ? unstable(partition) : found(name, partition, stored),
       ),
     }))
   }
@@ -154,7 +180,7 @@ export function fetchOffsets(
       if (isUnstable(name, partition)) return unstable(partition)
       const stored = offsets?.get(name)?.get(partition)
       const isOfThisTopic = stored !== undefined && isSameTopic(stored.topicId, topicId)
-      return isOfThisTopic ? answerOf(partition, stored) : missing(partition, 0)
+      return isOfThisTopic ? found(name, partition, stored) : missing(partition, 0)
     }),
   }))
 }

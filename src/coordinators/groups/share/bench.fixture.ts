@@ -13,7 +13,13 @@ import {
 import type { MetadataRecord } from '../../../metadata/index.ts'
 import { errorCodes } from '../../../protocol/index.ts'
 import { readBatchHeader, readRecords } from '../../../records/index.ts'
-import { FakeClock, FakeLog, fakeTelemetry, settle } from '../../runtime/fakes.fixture.ts'
+import {
+  FakeClock,
+  FakeLog,
+  fakeTelemetry,
+  NO_HISTORIES,
+  settle,
+} from '../../runtime/fakes.fixture.ts'
 import type { LogLine } from '../../runtime/fakes.fixture.ts'
 import type { DraftRecord } from '../../runtime/index.ts'
 import { shareCoordinator, shareStateConfig, shareStateRequests } from '../../share-state/index.ts'
@@ -40,6 +46,8 @@ export class ShareBench {
   readonly states: ShareStateCalls
   /** The end of every partition. */
   endOffset = 100
+  /** Where the first leader epoch of every partition ends; null while no leader tells. */
+  epochEnd: number | null = Infinity
   /** What becomes of a call to the share coordinator. It fails either before or after it counts. */
   fate: (request: string) => 'served' | 'lost' | 'unanswered' | Promise<'served'> = () => 'served'
   /** What each member was told last. */
@@ -56,10 +64,16 @@ export class ShareBench {
       commitTimeoutMs: 5_000,
       codec: 'uncompressed',
       partitionCount: () => 1,
+      histories: { ...NO_HISTORIES, endOf: () => Promise.resolve(this.epochEnd) },
       topics: () => this.cluster.image.topics,
     } as const
     const config = shareStateConfig(broker)
-    this.#shares = shareCoordinator({ ...options, config, openLog: () => new FakeLog() })
+    this.#shares = shareCoordinator({
+      ...options,
+      config,
+      deadLetters: { deliveriesMaxOf: () => null, remind() {} },
+      openLog: () => new FakeLog(),
+    })
     this.#shares.onElected(0, 1)
     this.states = {
       initialize: this.#caller('initialize', shareStateRequests.initialize),

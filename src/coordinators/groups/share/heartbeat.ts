@@ -20,7 +20,9 @@ import type { GroupStep } from '../kind.ts'
 import { routed } from '../request.ts'
 import type { Asked } from '../request.ts'
 import { isAdministered } from './errand-driver.ts'
-import { nameOf, unlisted, withInitializing } from './ledger.ts'
+import { endsOfNew, firstStartOf, startsAtLatest } from './first-starts.ts'
+import type { Ends } from './first-starts.ts'
+import { unlisted, withInitializing } from './ledger.ts'
 import { hashWith, raiseEpoch, removeMember, restartSession } from './members.ts'
 import { currentRecord, ledgerRecord, sortedNames, subscriptionRecord } from './records.ts'
 import type { Subscription } from './records.ts'
@@ -44,15 +46,17 @@ const LEAVE = -1
 const MEMBER_ID_LENGTH_MAX = 36
 
 export const shareGroupHeartbeat = routed(ShareGroupHeartbeatApi, async (groups, call, context) => {
-  const { groupId } = call
+  const { groupId, subscribedTopicNames: named } = call
   const refused = checkFeature(groups.options.config) ?? checkForm(call, context.clientId)
   if (refused !== null) return answerWith(call, refused).response
+  const isLatest = named !== null && startsAtLatest(groups.options, groupId)
+  const ends = isLatest ? await endsOfNew(groups, groupId, named) : null
   if (call.memberEpoch === JOIN && isAdministered(groups, groupId)) {
     const why = 'The offsets of the group are being changed.'
     return ShareGroupHeartbeatApi.refuse(call, errorCodes.COORDINATOR_LOAD_IN_PROGRESS, why)
   }
   const outcome = await groups.handle<Answer>(groupId, (step, id) =>
-    onHeartbeat(step, { id, call, context }),
+    onHeartbeat(step, { id, call, context }, ends),
   )
   if (!outcome.ok) return ShareGroupHeartbeatApi.refuse(call, outcome.errorCode)
   if (outcome.response.isUpkeepDue === true) startUpkeep(groups, groupId)
@@ -82,7 +86,7 @@ function checkForm(call: Heartbeat, clientId: string): Refusal | null {
   return invalid(`An id or a topic name has more than ${STRING_BYTES_MAX} bytes.`)
 }
 
-function onHeartbeat(step: GroupStep, asked: Asked<Heartbeat, Answer>): void {
+function onHeartbeat(step: GroupStep, asked: Asked<Heartbeat, Answer>, ends: Ends | null): void {
   const { id, call } = asked
   const { groupId, memberId, memberEpoch } = call
   const known = findShareGroup(step.state, groupId)
@@ -97,15 +101,10 @@ function onHeartbeat(step: GroupStep, asked: Asked<Heartbeat, Answer>): void {
   }
   restartSession(step, groupId, memberId)
   const group = known ?? new ShareGroup(groupId)
-  const starts = subscribe(step, group, asked)
-  const rememberStarts = (next: GroupStep): void => {
-    for (const [name, start] of starts) stored(next).starts.set(name, start)
-    if (starts.size > 0) stored(next).isResting = false
-  }
+  subscribe(step, group, asked, ends)
   inSteps(
     step,
     [
-      rememberStarts,
       (next) => updateTarget(next, stored(next)),
       (next) => next.answerWhenCommitted(id, reconcile(next, stored(next), call)),
     ],
@@ -134,13 +133,14 @@ function checkMember(step: GroupStep, group: ShareGroup | undefined, call: Heart
 
 /**
  * Stores what has changed about the member, the partitions that the group meets for the first time,
- * and the epoch that follows from both, in one batch. Returns where those partitions start.
+ * where those start, and the epoch that follows from it all, in one batch.
  */
 function subscribe(
   step: GroupStep,
   group: ShareGroup,
   { call, context }: Asked<Heartbeat, Answer>,
-): Map<string, number> {
+  ends: Ends | null,
+): void {
   const { memberId, subscribedTopicNames: named } = call
   const before = group.members.get(memberId)?.subscription
   const isSameTopics = named === null || isSameList(sortedNames(named), before?.topics ?? [])
@@ -162,10 +162,10 @@ function subscribe(
     ? []
     : subscription.topics.filter((name) => !group.subscribed.has(name))
   const places = unlisted(step, group.ledger, [...group.subscribed.names(), ...added])
-  if (places.length > 0) step.append(ledgerRecord(group.id, withInitializing(group.ledger, places)))
-  // A partition that appears under a running subscription has only records that came after it. With
-  // `latest`, Apache Kafka skips those that came before the first fetch.
-  return new Map(places.map((place) => [nameOf(place), group.subscribed.has(place.topic) ? 0 : -1]))
+  if (places.length === 0) return
+  const listed = places.map((place) => ({ ...place, start: firstStartOf(group, place, ends) }))
+  step.append(ledgerRecord(group.id, withInitializing(group.ledger, listed)))
+  group.isResting = false
 }
 
 function isSameClient(a: Subscription, b: Subscription | undefined): boolean {

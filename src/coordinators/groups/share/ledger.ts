@@ -7,7 +7,7 @@ import { partitionName } from '../../../base/index.ts'
 import type { Uuid } from '../../../base/index.ts'
 import type { GroupStep } from '../kind.ts'
 import { blankEntry, ledgerRecord } from './records.ts'
-import type { Ledger } from './records.ts'
+import type { FirstStart, Ledger } from './records.ts'
 import { shareGroupsOf } from './stored.ts'
 
 export interface Place {
@@ -51,12 +51,17 @@ export function unlisted(step: GroupStep, ledger: Ledger, topics: Iterable<strin
 }
 
 /** Adds partitions that are not listed yet. That also ends an unfinished deletion of their topic. */
-export function withInitializing(ledger: Ledger, places: readonly Place[]): Ledger {
+export function withInitializing(
+  ledger: Ledger,
+  places: ReadonlyArray<Place & { readonly start?: FirstStart | undefined }>,
+): Ledger {
   const next = new Map(ledger)
   for (const [topicId, own] of Map.groupBy(places, (place) => place.topicId)) {
     const entry = ledger.get(topicId) ?? blankEntry(own[0]?.topic ?? '')
     const initializing = new Set([...entry.initializing, ...own.map(({ partition }) => partition)])
-    next.set(topicId, { ...entry, initializing, isDeleting: false })
+    const starts = new Map(entry.starts)
+    for (const { partition, start } of own) if (start !== undefined) starts.set(partition, start)
+    next.set(topicId, { ...entry, initializing, starts, isDeleting: false })
   }
   return next
 }
@@ -69,7 +74,8 @@ export function withInitialized(ledger: Ledger, places: readonly Place[]): Ledge
     if (entry === undefined) continue
     const initialized = new Set([...entry.initialized, ...own.map(({ partition }) => partition)])
     const initializing = new Set([...entry.initializing].filter((one) => !initialized.has(one)))
-    next.set(topicId, { ...entry, initialized, initializing })
+    const starts = new Map([...entry.starts].filter(([one]) => initializing.has(one)))
+    next.set(topicId, { ...entry, initialized, initializing, starts })
   }
   return next
 }

@@ -1,9 +1,21 @@
 /**
  * The records of share groups in `__consumer_offsets`, byte for byte as Apache Kafka 4.3 writes them
- * (GroupCoordinatorRecordHelpers). Keys and targets have the layouts of `../epochs/records.ts`.
+ * (GroupCoordinatorRecordHelpers). Keys and targets have the layouts of `../epochs/records.ts`. While
+ * partitions wait for their state, the ledger also has a tagged field of our own: where they start.
  */
 import type { Uuid } from '../../../base/index.ts'
-import { array, int32, int8, message, nullable, string, uuid } from '../../../wire/index.ts'
+import {
+  array,
+  field,
+  int32,
+  int64,
+  int8,
+  message,
+  nullable,
+  string,
+  uuid,
+} from '../../../wire/index.ts'
+import { OWN_TAG } from '../../runtime/index.ts'
 import type { DraftRecord } from '../../runtime/index.ts'
 import { assignmentOf, topicsOf } from '../assignment/assignment.ts'
 import type { Assignment } from '../assignment/assignment.ts'
@@ -23,6 +35,8 @@ export const TYPES = {
 
 /** A member of a share group has no other state: it gives nothing back, and waits for nobody. */
 const STABLE = 0
+/** The starts of so many partitions take a third of the largest batch. More are not stored. */
+const STARTS_MAX = 20_000
 
 export interface Subscription {
   readonly rackId: string | null
@@ -42,12 +56,21 @@ export interface Current {
 /** The topics for which the share coordinator may have state of the group, by id. */
 export type Ledger = ReadonlyMap<Uuid, LedgerEntry>
 
+/** Where a partition starts: at `offset`, or where `leaderEpoch` ends if that is lower. */
+export interface FirstStart {
+  /** -1 leaves it to the partition's leader. */
+  readonly offset: number
+  readonly leaderEpoch: number
+}
+
 export interface LedgerEntry {
   readonly name: string
   /** These partitions have state. Only they are assigned. */
   readonly initialized: ReadonlySet<number>
   /** These shall get state, and may have it already. */
   readonly initializing: ReadonlySet<number>
+  /** Of those that are initializing. Apache Kafka lists them without, and so does a reset. */
+  readonly starts: ReadonlyMap<number, FirstStart>
   /** The deletion of the topic's state has begun, and is not known to be complete. */
   readonly isDeleting: boolean
 }
@@ -74,13 +97,14 @@ const CurrentValue = message(
   },
 )
 
-const topicPartitions = array({ topicId: uuid, name: string, partitions: array(int32) })
+const topicPartitions = { topicId: uuid, name: string, partitions: array(int32) }
+const firstStarts = array({ partition: int32, offset: int64, leaderEpoch: int32 })
 
 const LedgerValue = message(
   { name: 'ShareGroupStatePartitionMetadataValue', ...versions },
   {
-    initializing: topicPartitions,
-    initialized: topicPartitions,
+    initializing: array({ ...topicPartitions, starts: field(firstStarts, { tag: OWN_TAG }) }),
+    initialized: array(topicPartitions),
     deleting: array({ topicId: uuid, name: string }),
   },
 )
@@ -128,8 +152,15 @@ export function ledgerRecord(groupId: string, ledger: Ledger): DraftRecord {
     entries
       .filter((entry) => entry[part].size > 0)
       .map((entry) => ({ ...entry, partitions: [...entry[part]].sort((a, b) => a - b) }))
+  const hasRoom = entries.reduce((sum, { starts }) => sum + starts.size, 0) <= STARTS_MAX
   const value = valueOf(LedgerValue, {
-    initializing: listOf('initializing'),
+    initializing: listOf('initializing').map((entry) => ({
+      ...entry,
+      starts: Array.from(hasRoom ? entry.starts : [], ([partition, one]) => ({
+        partition,
+        ...one,
+      })),
+    })),
     initialized: listOf('initialized'),
     deleting: entries.filter(({ isDeleting }) => isDeleting),
   })
@@ -143,11 +174,12 @@ export function readLedger(value: Buffer): Ledger {
   for (const { topicId, name, partitions } of initialized) {
     ledger.set(topicId, { ...blankEntry(name), initialized: new Set(partitions) })
   }
-  for (const { topicId, name, partitions } of initializing) {
+  for (const { topicId, name, partitions, starts } of initializing) {
     // During a reset Apache Kafka lists a partition twice. It has state, which must not be replaced.
     const entry = entryOf(topicId, name)
     const others = partitions.filter((partition) => !entry.initialized.has(partition))
-    ledger.set(topicId, { ...entry, initializing: new Set(others) })
+    const byPartition = new Map(starts.map(({ partition, ...start }) => [partition, start]))
+    ledger.set(topicId, { ...entry, initializing: new Set(others), starts: byPartition })
   }
   for (const { topicId, name } of deleting) {
     ledger.set(topicId, { ...entryOf(topicId, name), isDeleting: true })
@@ -156,7 +188,13 @@ export function readLedger(value: Buffer): Ledger {
 }
 
 export function blankEntry(name: string): LedgerEntry {
-  return { name, initialized: new Set(), initializing: new Set(), isDeleting: false }
+  return {
+    name,
+    initialized: new Set(),
+    initializing: new Set(),
+    starts: new Map(),
+    isDeleting: false,
+  }
 }
 
 /** Apache Kafka loads the tombstones of a member only in this order. */

@@ -39,7 +39,7 @@ test('the records are those of Apache Kafka', () => {
     subscriptionRecord('g', 'a', { rackId: 'r', clientId: 'c', clientHost: '/h', topics: ['t'] }),
     groupEpochRecord('g', 2, -9007199254740993n),
     currentRecord('g', 'a', { memberEpoch: 3, previousEpoch: 2, assigned }),
-    ledgerRecord('g', new Map([[topicId, { name: 't', ...entry }]])),
+    ledgerRecord('g', new Map([[topicId, { name: 't', starts: new Map(), ...entry }]])),
   ]
   // From GroupCoordinatorRecordSerde of Apache Kafka 4.3.1.
   expect(
@@ -172,6 +172,30 @@ describe('where a group starts', () => {
     bench.endOffset = 200
     bench.fate = () => 'served'
     await bench.clock.advance(1_000)
+    await bench.beat('a')
+    expect([await bench.partitionsOf('a'), bench.starts()]).toEqual(['t0 t1', { t0: 100, t1: 100 }])
+  })
+
+  test('the next coordinator knows the starts of the join, though no state has them yet', async () => {
+    const bench = benchOf()
+    bench.fate = () => 'lost'
+    await bench.join('a', 't')
+    bench.grow('t', 3)
+    await bench.beat('a')
+    bench.endOffset = 200
+    bench.fate = () => 'served'
+    await bench.failOver()
+    await bench.beat('a')
+    expect(bench.starts()).toEqual({ t0: 100, t1: 100, t2: 0 })
+  })
+
+  test('no member gets a partition before a leader has told where it starts', async () => {
+    const bench = benchOf()
+    bench.endOffset = -1
+    bench.epochEnd = null
+    expect([await bench.join('a', 't'), bench.starts()]).toEqual(['', {}])
+    bench.endOffset = 200
+    bench.epochEnd = 100
     await bench.beat('a')
     expect([await bench.partitionsOf('a'), bench.starts()]).toEqual(['t0 t1', { t0: 100, t1: 100 }])
   })

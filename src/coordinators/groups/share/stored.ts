@@ -35,12 +35,7 @@ export class ShareGroup {
   // The rest is not stored.
   /** False from a change of the ledger until a heartbeat finds all its partitions in the target. */
   isTargetWhole = false
-  /**
-   * Where the partitions start that this coordinator has listed as initializing, by `nameOf`.
-   * -1: as `share.auto.offset.reset` says.
-   */
-  readonly starts = new Map<string, number>()
-  /** The starts that the share coordinator had when it was last asked, likewise. */
+  /** The starts that the share coordinator had when it was last asked, by `nameOf`. */
   storedStarts = new Map<string, number>()
   /** While this is set, heartbeats start no upkeep. */
   isResting = false

@@ -7,13 +7,14 @@
  * it away, and their leaders would then refuse the group for ever.
  */
 import { partitionName, retryDelayMs } from '../../../base/index.ts'
-import { shareOffsetReset } from '../../../metadata/index.ts'
 import { errorCodes } from '../../../protocol/index.ts'
 import type { GroupCoordinator, GroupStep } from '../kind.ts'
 import { hasErrand, runErrand } from './errand-driver.ts'
 import type { Errand } from './errand-driver.ts'
+import { offsetOf } from './first-starts.ts'
 import { nameOf, placesIn } from './ledger.ts'
 import type { Place } from './ledger.ts'
+import type { Ledger } from './records.ts'
 import { isRefusal } from './refusals.ts'
 import type { Refusal } from './refusals.ts'
 import { decideFor, initialize, summarize } from './state-driver.ts'
@@ -35,7 +36,7 @@ async function upkeep(errand: Errand): Promise<void> {
   const waiting = placesIn(ledger, 'initializing')
   const starts =
     waiting.length > 0
-      ? await firstStarts(errand, group, waiting)
+      ? await firstStarts(errand, ledger, waiting)
       : await lostStarts(errand, group, placesIn(ledger, 'initialized'))
   const results = await initialize(errand, starts)
   await decideFor(errand, (step) => {
@@ -45,25 +46,18 @@ async function upkeep(errand: Errand): Promise<void> {
   })
 }
 
-/**
- * With `latest`, a partition starts where it ends now, before any member gets it. Apache Kafka leaves
- * that to the first fetch, and skips what is produced until then.
- */
-async function firstStarts(errand: Errand, group: ShareGroup, places: Place[]): Promise<Start[]> {
-  const { config, endOffsetOf } = errand.groups.options
-  const isLatest = shareOffsetReset(config.settingsOf(group.id)).to === 'latest'
+/** Leaves out the partitions whose start cannot be found yet. They stay in the ledger as they are. */
+async function firstStarts(errand: Errand, ledger: Ledger, places: Place[]): Promise<Start[]> {
+  const { groups, groupId } = errand
   const chosen = await errand.callEach(places, async (place) => {
-    const name = nameOf(place)
-    const known = group.starts.get(name)
-    const asks = isLatest && (known ?? -1) < 0
-    const startOffset = asks ? await endOffsetOf(place.topic, place.partition) : (known ?? -1)
-    if (known !== undefined) group.starts.set(name, startOffset)
-    return { ...place, startOffset, isInherited: known === undefined }
+    const stored = ledger.get(place.topicId)?.starts.get(place.partition)
+    const startOffset = await offsetOf(groups.options, groupId, place, stored)
+    return startOffset === null ? [] : [{ ...place, startOffset, isListed: stored !== undefined }]
   })
-  // The previous coordinator of the group may have chosen a start already.
-  return (await summarize(errand, chosen)).map((one) => {
+  // Whoever has listed a partition without a start may have given it one at the share coordinator.
+  return (await summarize(errand, chosen.flat())).map((one) => {
     const { startOffset } = one.summary
-    return one.isInherited && startOffset >= 0 ? { ...one, startOffset } : one
+    return !one.isListed && startOffset >= 0 ? { ...one, startOffset } : one
   })
 }
 
@@ -93,7 +87,6 @@ function noteLoss(step: GroupStep, { id }: ShareGroup, lost: readonly Place[]): 
 function rest(step: GroupStep, group: ShareGroup, failure: Refusal | undefined): void {
   const { id } = group
   const isComplete = placesIn(group.ledger, 'initializing').length === 0
-  if (isComplete) group.starts.clear()
   group.failureCount = failure === undefined ? 0 : group.failureCount + 1
   // The share coordinator may learn of a new topic a moment after this node.
   if (failure !== undefined && failure.errorCode !== errorCodes.UNKNOWN_TOPIC_OR_PARTITION) {

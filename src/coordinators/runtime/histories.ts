@@ -1,0 +1,42 @@
+/**
+ * An offset alone does not name a record: a log that has lost its end, in a power cut or an unclean
+ * election, gives the same offsets to new records. So a coordinator stores each position with its
+ * *history epoch*, a leader epoch in which the partition's log reached that far. No record of a later
+ * epoch can have been read by then. Where the later epochs begin, the position ends at the latest.
+ */
+import type { Uuid } from '../../base/index.ts'
+import { field, int32 } from '../../wire/index.ts'
+
+/** The history epoch of a position that is taken as it is. */
+export const NO_HISTORY = -1
+
+/** Highwater's own tag in the records of coordinators. Apache Kafka skips it, and counts from 0. */
+export const OWN_TAG = 10_000
+
+/** @param since the first flexible version of the record */
+export function historyEpochField(since: number) {
+  return field(int32, { since, tag: OWN_TAG, default: NO_HISTORY })
+}
+
+export interface PartitionId {
+  readonly topicId: Uuid
+  readonly partition: number
+}
+
+/** What the logs of partitions tell a coordinator. Null: no leader has answered in time. */
+export interface Histories {
+  /** The partition's leader epoch in this node's metadata; {@link NO_HISTORY} if it is unknown. */
+  epochOf(id: PartitionId): number
+  /**
+   * The history epoch for a position that is about to be stored. {@link NO_HISTORY} if the log does
+   * not reach it: then it counts no records that were read, and means what its author meant.
+   */
+  vouchFor(id: PartitionId, offset: number): number | Promise<number | null>
+  /**
+   * Where the records of epochs after `epoch` begin, or else the log end. Infinity if the metadata
+   * does not know that epoch, and while the topic is being restored.
+   *
+   * @param leaderEpochMin the answer of a leader from before this epoch does not count
+   */
+  endOf(id: PartitionId, epoch: number, leaderEpochMin?: number): Promise<number | null>
+}

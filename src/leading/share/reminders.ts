@@ -1,0 +1,78 @@
+/**
+ * Brings the share coordinator's reminders of dead letters to the partitions' leaders: see
+ * `coordinators/share-state/reminders.ts`.
+ *
+ * Kafka has no request for that. A reminder is a ShareFetch that closes a session which cannot exist,
+ * so Apache Kafka refuses it without harm.
+ */
+import { shareKeyOf } from '../../coordinators/share-state/index.ts'
+import type { SharePartitionKey } from '../../coordinators/share-state/index.ts'
+import { ShareFetchRequest, ShareFetchResponse } from '../../protocol/index.ts'
+import type { LeadingNode } from '../lookup.ts'
+import { PEER_TIMEOUT_MS, PeerCalls } from '../peer-calls.ts'
+import type { BatchedApi, ConnectTo } from '../peer-calls.ts'
+import { rulesOf } from './rules.ts'
+import { CLOSING_EPOCH } from './sessions.ts'
+
+/** A UUID in Kafka's notation, as Apache Kafka demands. Clients choose theirs at random. */
+const MEMBER_ID = 'highwater-reminder-AAA'
+
+export function isReminder(request: { memberId: string | null; shareSessionEpoch: number }) {
+  return request.memberId === MEMBER_ID && request.shareSessionEpoch === CLOSING_EPOCH
+}
+
+export class Reminders {
+  readonly #node: LeadingNode
+  readonly #load: (key: SharePartitionKey) => void
+  readonly #peers
+
+  /** @param load takes the reminders for the partitions that this node leads */
+  constructor(node: LeadingNode, load: (key: SharePartitionKey) => void, connectTo: ConnectTo) {
+    this.#node = node
+    this.#load = load
+    this.#peers = new PeerCalls(reminderApi, connectTo)
+  }
+
+  /** Null if the group writes no dead letters. */
+  deliveriesMaxOf(groupId: string): number | null {
+    const { deadLetterTopic, deliveriesMax } = rulesOf(this.#node, groupId)
+    return deadLetterTopic === null ? null : deliveriesMax
+  }
+
+  remind(key: SharePartitionKey): void {
+    const topic = this.#node.image().topics.byId(key.topicId)
+    const leader = topic?.partitions[key.partition]?.leader ?? -1
+    if (leader === this.#node.nodeId) this.#load(key)
+    else if (leader >= 0) void this.#peers.ask(leader, key)
+  }
+
+  close(): void {
+    this.#peers.close()
+  }
+}
+
+const reminderApi: BatchedApi<SharePartitionKey, string, never> = {
+  gathers: true,
+  keyOf: shareKeyOf,
+  isSame: () => true,
+  async send(connection, keys) {
+    for (const [groupId, ofGroup] of Map.groupBy(keys, (key) => key.groupId)) {
+      const topics = Array.from(
+        Map.groupBy(ofGroup, (key) => key.topicId),
+        ([topicId, ofTopic]) => ({
+          topicId,
+          partitions: ofTopic.map(({ partition }) => ({
+            partitionIndex: partition,
+            acknowledgementBatches: [],
+          })),
+        }),
+      )
+      const member = { groupId, memberId: MEMBER_ID, shareSessionEpoch: CLOSING_EPOCH }
+      const nothing = { maxWaitMs: 0, minBytes: 0, maxRecords: 0, batchSize: 0 }
+      const request = { ...member, ...nothing, topics, forgottenTopicsData: [] }
+      const options = { timeoutMs: PEER_TIMEOUT_MS }
+      await connection.send(ShareFetchRequest, ShareFetchResponse, request, options)
+    }
+    return new Map<string, never>()
+  },
+}

@@ -1,0 +1,229 @@
+/** Positions that outlive the records behind them. Node 1 coordinates, and never fails. */
+import { describe, expect, it } from 'vitest'
+import { deleteRecords } from '../../src/client/admin/index.ts'
+import * as kafka from '../../src/protocol/index.ts'
+import { ManualProducer } from '../harness/transactions.ts'
+import { ACCEPT, GROUP, Queue, REJECT, RELEASE } from './queue.fixture.ts'
+
+const WAIT = { maxWaitMs: 5_000 }
+const LAYOUT = {
+  nodeCount: 3,
+  coordinatesAll: true,
+  jobs: [[2, 3]],
+  settings: { 'unclean.leader.election.enable': 'true', 'offsets.topic.num.partitions': '1' },
+}
+const { COORDINATOR_LOAD_IN_PROGRESS } = kafka.errorCodes
+
+const partitionOf = (queue: Queue) => queue.topic().partitions[0]
+
+async function stop(queue: Queue, id: number): Promise<void> {
+  queue.node(id).kill()
+  await queue.until(() => queue.node(1).running.metadata.image.cluster.broker(id)?.fenced === true)
+}
+
+async function restart(queue: Queue, id: number): Promise<void> {
+  await queue.restart(id)
+  await queue.until(() => partitionOf(queue)?.isr.includes(id) === true)
+  await queue.sleep(500)
+}
+
+/** Node 3 has the offsets 0 to 3, and stops. Node 2 has 0 to 9. */
+async function leaveBehind(queue: Queue): Promise<void> {
+  await queue.produce(4)
+  await stop(queue, 3)
+  await queue.produce(6)
+}
+
+/** Node 3 takes over, and so the records from 4 on are lost. */
+async function loseTail(queue: Queue): Promise<void> {
+  await stop(queue, 2)
+  await restart(queue, 3)
+}
+
+async function commit(queue: Queue, groupId: string, offset: number, leaderEpoch = -1) {
+  const partitions = [
+    { partitionIndex: 0, committedOffset: offset, committedLeaderEpoch: leaderEpoch },
+  ].map((one) => ({ ...one, committedMetadata: 'note' }))
+  const request = { groupId, memberId: '', topics: [{ name: 'jobs', partitions }] }
+  const { topics } = await queue.send(1, (to) =>
+    to.send(kafka.OffsetCommitRequest, kafka.OffsetCommitResponse, request, { version: 9 }),
+  )
+  expect(topics[0]?.partitions[0]?.errorCode).toBe(0)
+}
+
+/** `offset/epoch`, or an error code. A consumer names its partitions, and a tool lists all. */
+async function committed(queue: Queue, groupId: string, who: 'consumer' | 'tool' = 'consumer') {
+  const topics = who === 'tool' ? null : [{ name: 'jobs', partitionIndexes: [0] }]
+  const request = { groups: [{ groupId, topics }], requireStable: true }
+  const { groups } = await queue.send(1, (to) =>
+    to.send(kafka.OffsetFetchRequest, kafka.OffsetFetchResponse, request, { version: 9 }),
+  )
+  const found = groups[0]?.topics[0]?.partitions[0]
+  return found ? `${found.committedOffset}/${found.committedLeaderEpoch}` : groups[0]?.errorCode
+}
+
+async function commitInTransaction(queue: Queue, groupId: string, offset: number): Promise<void> {
+  const producer = await ManualProducer.start(queue.client, 'txn', 'jobs')
+  const call = { ...producer.identity, groupId }
+  const partitions = [{ partitionIndex: 0, committedOffset: offset, committedMetadata: '' }]
+  await queue.send(1, async (to) => {
+    await to.send(kafka.AddOffsetsToTxnRequest, kafka.AddOffsetsToTxnResponse, call)
+    const request = { ...call, topics: [{ name: 'jobs', partitions }] }
+    await to.send(kafka.TxnOffsetCommitRequest, kafka.TxnOffsetCommitResponse, request, {
+      version: 4,
+    })
+  })
+  await producer.end('commit')
+}
+
+async function heartbeat(queue: Queue, memberEpoch: number) {
+  const request = { groupId: 'late', memberId: 'a', memberEpoch, subscribedTopicNames: ['jobs'] }
+  return queue.send(1, (to) =>
+    to.send(kafka.ShareGroupHeartbeatRequest, kafka.ShareGroupHeartbeatResponse, request),
+  )
+}
+
+async function startOf(queue: Queue, groupId: string): Promise<number | undefined> {
+  const topics = [{ topicId: queue.topic().id, partitions: [{ partition: 0, leaderEpoch: -1 }] }]
+  const { results } = await queue.send(1, (to) =>
+    to.send(kafka.ReadShareGroupStateSummaryRequest, kafka.ReadShareGroupStateSummaryResponse, {
+      groupId,
+      topics,
+    }),
+  )
+  return results[0]?.partitions[0]?.startOffset
+}
+
+describe('after an unclean election', () => {
+  it('a committed offset goes back to the cut, unless it lay beyond the end on purpose', () =>
+    Queue.play(async (queue) => {
+      await leaveBehind(queue)
+      await commit(queue, 'plain', 10)
+      await commit(queue, 'with epoch', 10, 0)
+      await commit(queue, 'early', 3, 0)
+      await commit(queue, 'ahead', 15)
+      await commitInTransaction(queue, 'transactional', 10)
+
+      // Without a leader, only a consumer that can check its offset gets it.
+      await stop(queue, 2)
+      expect(await committed(queue, 'plain')).toBe(COORDINATOR_LOAD_IN_PROGRESS)
+      expect(await committed(queue, 'plain', 'tool')).toBe('10/-1')
+      expect(await committed(queue, 'with epoch')).toBe('10/0')
+
+      await restart(queue, 3)
+      expect(await committed(queue, 'plain')).toBe('4/-1')
+      await queue.produce(20)
+      const all = async (who?: 'tool') => {
+        const groups = ['plain', 'with epoch', 'transactional', 'early', 'ahead']
+        return (await Promise.all(groups.map((id) => committed(queue, id, who)))).join(' ')
+      }
+      expect(await all()).toBe('4/-1 4/-1 4/-1 3/0 15/-1')
+      expect(await all('tool')).toBe('4/-1 4/-1 4/-1 3/0 15/-1')
+      expect(queue.log.filter((line) => line.includes('group.offset_rewound'))).toHaveLength(3)
+
+      // The same offset means other records now, also after the coordinator's replay.
+      await commit(queue, 'plain', 10)
+      await queue.node(1).running.stop()
+      await queue.restart(1)
+      await queue.sleep(5_000)
+      expect(await all()).toBe('10/-1 4/-1 4/-1 3/0 15/-1')
+    }, LAYOUT))
+
+  it('a queue delivers all new records, and remembers what it has done below the cut', () =>
+    Queue.play(async (queue) => {
+      await leaveBehind(queue)
+      const a = await queue.member('a', 2)
+      expect(await a.fetch(WAIT)).toBe('0-9#1')
+      expect(await a.acknowledge([0, 0, ACCEPT], [1, 1, RELEASE], [2, 9, ACCEPT])).toBe('NONE')
+      await loseTail(queue)
+      await queue.produce(20)
+      expect(await (await queue.member('b', 3)).fetch(WAIT)).toBe('1-1#2 4-23#1')
+      expect(await queue.stored()).toEqual([1, '1-1 0/1', '2-3 2/1'])
+      expect(queue.log.join()).toMatch(/group.share.rewound: .* offset 10 of jobs-0, .* from 4 on/)
+    }, LAYOUT))
+
+  it.each([
+    ['at the end goes back, before any member asks', 10, 4],
+    ['beyond the end stays', 15, 15],
+  ])('the start of a queue that was reset %s', (_name, reset, start) =>
+    Queue.play(async (queue) => {
+      await leaveBehind(queue)
+      await queue.resetTo(reset)
+      await loseTail(queue)
+      await queue.produce(20)
+      expect(await startOf(queue, GROUP)).toBe(start)
+    }, LAYOUT),
+  )
+
+  it.each([
+    ['is still shorter', 3],
+    ['has grown past it', 8],
+  ])("a follower's log start hides no record of a leader that %s", (_name, count) =>
+    Queue.play(async (queue) => {
+      await leaveBehind(queue)
+      await deleteRecords(queue.client, [{ topic: 'jobs', partition: 0, newStart: 10 }])
+      await loseTail(queue)
+      for (let i = 0; i < count; i++) await queue.produce(1)
+      await restart(queue, 2)
+      await stop(queue, 3)
+      await queue.sleep(500)
+      const offsets = (await queue.read('jobs', 4)).map(({ offset }) => offset)
+      expect(offsets).toEqual(Array.from({ length: count }, (_, i) => 4 + i))
+    }, LAYOUT),
+  )
+})
+
+describe('after a failover', () => {
+  it('a position that was set under a later leader stays where it is', () =>
+    Queue.play(async (queue) => {
+      await queue.produce(4)
+      const a = await queue.member('a', 2)
+      await a.fetch(WAIT)
+      await a.acknowledge([0, 3, ACCEPT])
+      await commit(queue, 'plain', 4)
+      await stop(queue, 2)
+      await queue.produce(6)
+      await queue.resetTo(8)
+      // Some clients repeat the epoch that they have fetched with each later offset.
+      await commit(queue, 'plain', 8, 0)
+      await restart(queue, 2)
+      await stop(queue, 3)
+      expect(await committed(queue, 'plain')).toBe('8/0')
+      expect(await (await queue.member('b', 2)).fetch(WAIT)).toBe('8-9#1')
+    }, LAYOUT))
+
+  it('a queue at latest starts where the log ended at the join, though its leader was dead', () =>
+    Queue.play(
+      async (queue) => {
+        await queue.produce(4)
+        await stop(queue, 2)
+        const { memberEpoch } = await heartbeat(queue, 0)
+        await queue.sleep(1_000)
+        await restart(queue, 2)
+        await queue.produce(3)
+        await heartbeat(queue, memberEpoch)
+        await queue.sleep(1_000)
+        expect(await startOf(queue, 'late')).toBe(4)
+      },
+      { ...LAYOUT, nodeCount: 2, jobs: [[2]] },
+    ))
+
+  it.each([1, 3])('node %i writes the waiting dead letters, though no member fetches', (heir) =>
+    Queue.play(
+      async (queue) => {
+        const limit = { 'share.delivery.count.limit': '2' }
+        await queue.set({ 'errors.deadletterqueue.topic.name': 'dlq.jobs', ...limit })
+        await queue.produce(2)
+        const a = await queue.member('a', 2)
+        await a.fetch(WAIT)
+        expect(await a.fetch(WAIT, [0, 1, REJECT, RELEASE])).toBe('1-1#2')
+        await stop(queue, 2)
+        await queue.create('dlq.jobs', [[1]], { 'errors.deadletterqueue.group.enable': 'true' })
+        await queue.sleep(15_000)
+        expect(await queue.read('dlq.jobs')).toHaveLength(2)
+        expect(await queue.stored()).toEqual([2])
+      },
+      { ...LAYOUT, jobs: [[2, heir]] },
+    ),
+  )
+})
