@@ -35,7 +35,7 @@ const COMMON = 'new epochs, revocations, commits, accepts, releases, rejects, re
 const RARE =
   'upgrades, downgrades, static returns, regexes, members fenced, leaves, late commits refused, ' +
   'commits in transactions, added partitions, renews, redeliveries after a failover, ' +
-  'aborted records, dead letters, last power cuts'
+  'aborted records, dead letters, last power cuts, lost tails'
 /** What the report of each profile must have counted. */
 const REACH: Partial<Record<string, string>> = {
   groups: IS_LATER ? `${COMMON}, ${RARE}` : COMMON,

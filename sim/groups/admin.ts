@@ -38,7 +38,7 @@ export async function administer(admin: Caller): Promise<void> {
   }
 }
 
-async function addTopic(
+export async function addTopic(
   admin: Caller,
   name: string,
   partitionCount: number,

@@ -3,9 +3,10 @@
  *
  * Faults. Those of the cluster profile, except lost and rotting disks. Leaders and coordinators also
  * move by election. Members crash, stall, leave, lose answers and change their subscriptions, and
- * topics gain partitions. Some runs end with a kill or a power cut of all nodes.
+ * topics gain partitions. Some runs end with a kill or a power cut of all nodes. Some go on
+ * with power cuts that take records from a topic, and leave the positions of its readers.
  *
- * Checks. `consumer/workload.ts` and `share/workload.ts` list them.
+ * Checks. `consumer/workload.ts`, `share/workload.ts` and `lost-tail/workload.ts` list them.
  */
 import type { Prng } from '../../src/base/index.ts'
 import { describeCluster, drawOfSize, FAULT_KINDS, POWER_FAULT_KINDS } from '../cluster/profile.ts'
@@ -51,6 +52,8 @@ export interface GroupsProfile extends ClusterProfile {
   readonly deposes: 'coordinator' | 'leader' | null
   /** Once all is well, all nodes go down, and all must become well again. */
   readonly endsWithOutage: boolean
+  /** How many power cuts of all nodes follow at the very end, for `lost-tail/workload.ts`. */
+  readonly lostTails: number
 }
 
 export function drawGroups(seed: number, bounds: ProfileBounds = {}): GroupsProfile {
@@ -84,12 +87,15 @@ export function drawGroups(seed: number, bounds: ProfileBounds = {}): GroupsProf
     transactionVersion: prng.pick([null, null, 0, 2]),
     deposes: mayDepose ? prng.pick(['coordinator', 'leader']) : null,
     endsWithOutage: prng.chance(0.3),
+    // The positions survive only if the coordinators flush.
+    lostTails: cluster.flushBeforeAck ? prng.pick([0, 0, 0, 1, 1, 2]) : 0,
   }
 }
 
 export function describeGroups(profile: GroupsProfile): string {
-  const { consumers, shares, transactionVersion, deposes, endsWithOutage } = profile
-  const own = JSON.stringify({ consumers, shares, transactionVersion, deposes, endsWithOutage })
+  const { consumers, shares, transactionVersion, deposes, endsWithOutage, lostTails } = profile
+  const ending = { endsWithOutage, lostTails }
+  const own = JSON.stringify({ consumers, shares, transactionVersion, deposes, ...ending })
   return `${own} ${describeCluster(profile)}`
 }
 

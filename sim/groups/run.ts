@@ -18,6 +18,7 @@ import type { Outcome } from '../seeds.ts'
 import { Violation } from '../violation.ts'
 import { administer, setUp } from './admin.ts'
 import { ConsumerWorkload } from './consumer/workload.ts'
+import { LostTailWorkload } from './lost-tail/workload.ts'
 import { TICK_MS } from './profile.ts'
 import type { GroupsProfile } from './profile.ts'
 import { CONSUMER_GROUP, JOBS, Scene } from './scene.ts'
@@ -74,6 +75,7 @@ class GroupsRun {
       this.#takeAllDown()
       await this.#comeToRest(workloads)
     }
+    if (scene.profile.lostTails > 0) await new LostTailWorkload(scene).run()
     for (const node of scene.cluster.nodes) node.kill()
   }
 

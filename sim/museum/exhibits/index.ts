@@ -82,6 +82,8 @@ import { releaseStopsAtForeignLock } from './release-stops-at-foreign-lock.ts'
 import { lockWithoutATimer } from './lock-without-a-timer.ts'
 import { expiredLockIgnoresLimit } from './expired-lock-ignores-limit.ts'
 import { acceptedBeforeItIsStored } from './accepted-before-it-is-stored.ts'
+import { queueSkipsAfterALostTail } from './queue-skips-after-a-lost-tail.ts'
+import { offsetOutlivesItsRecords } from './offset-outlives-its-records.ts'
 import { noSecondLook } from './no-second-look.ts'
 import { offsetsReadLast } from './offsets-read-last.ts'
 import { archiveMissesTombstone } from './archive-misses-tombstone.ts'
@@ -174,6 +176,8 @@ export const exhibits: readonly Exhibit[] = [
   lockWithoutATimer,
   expiredLockIgnoresLimit,
   acceptedBeforeItIsStored,
+  queueSkipsAfterALostTail,
+  offsetOutlivesItsRecords,
   noSecondLook,
   offsetsReadLast,
   archiveMissesTombstone,
