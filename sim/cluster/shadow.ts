@@ -1,7 +1,7 @@
 import type { Uuid } from '../../src/base/index.ts'
 import type { MetadataResponse } from '../../src/protocol/index.ts'
 import type { Decoded } from '../../src/wire/index.ts'
-import { CommittedOffset, GROUPS } from '../storage/group-shadow.ts'
+import { CommittedOffset, GROUPS, MADE_UP_OFFSET } from '../storage/group-shadow.ts'
 import { PartitionShadow } from '../storage/partition-shadow.ts'
 import type { FlushMode } from '../storage/profile.ts'
 import { Violation } from '../violation.ts'
@@ -73,7 +73,7 @@ export class ClusterShadow {
   readonly #producerIds = new Set<number>()
   readonly #promise: FlushMode
   #nextBatchId = 1
-  #nextCommit = 1
+  #nextCommit = MADE_UP_OFFSET
 
   /** @param promise says which acknowledged records the profile's faults may lose */
   constructor(

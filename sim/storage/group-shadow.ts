@@ -1,5 +1,11 @@
 import { Violation } from '../violation.ts'
 
+/**
+ * Made-up offsets begin here, beyond the end of every log, where a coordinator must keep them as they
+ * are. An offset within a log would go back when that log loses its end.
+ */
+export const MADE_UP_OFFSET = 1_000_000_000
+
 /** The model of a group's committed offset for one partition. -1 means none. */
 export class CommittedOffset {
   readonly name: string

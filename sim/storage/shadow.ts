@@ -1,5 +1,5 @@
 import type { Uuid } from '../../src/base/index.ts'
-import { CommittedOffset, GROUPS } from './group-shadow.ts'
+import { CommittedOffset, GROUPS, MADE_UP_OFFSET } from './group-shadow.ts'
 import { IdempotentProducer } from './idempotent-producer.ts'
 import { PartitionShadow } from './partition-shadow.ts'
 import type { FlushMode } from './profile.ts'
@@ -68,7 +68,7 @@ export class Shadow {
    */
   readonly #deletes = new Set<{ readonly name: string; readonly offset: number }>()
   #nextBatchId = 1
-  #nextCommit = 1
+  #nextCommit = MADE_UP_OFFSET
 
   constructor(flush: FlushMode, names: readonly string[]) {
     this.flush = flush

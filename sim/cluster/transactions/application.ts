@@ -1,5 +1,6 @@
 import type { Prng, TopicPartition } from '../../../src/base/index.ts'
 import { errorCodes } from '../../../src/protocol/index.ts'
+import { offsetOf } from './ledger.ts'
 import type { Entry, Ledger } from './ledger.ts'
 import { FIRST, PARTITIONS, TIMEOUT_CHECK_MS } from './plan.ts'
 import { TransactionalProducer } from './producer.ts'
@@ -72,7 +73,7 @@ export class Application {
     }
     if (prng.chance(0.6)) return true
     entry.groupId = id
-    const errorCode = await this.#producer.sendOffset(id, FIRST, entry.number)
+    const errorCode = await this.#producer.sendOffset(id, FIRST, offsetOf(entry))
     expectOneOf('TxnOffsetCommit', errorCode, ...WRITE_REFUSED)
     return errorCode === 0
   }

@@ -1,4 +1,5 @@
 /** What the producers have done, and therefore what read_committed consumers may and must see. */
+import { MADE_UP_OFFSET } from '../../storage/group-shadow.ts'
 import { Violation } from '../../violation.ts'
 
 export interface Entry {
@@ -39,11 +40,11 @@ export class Ledger {
 
   /** The stable offset of a group must be that of its last committed transaction. */
   sawOffset(groupId: string, offset: number): void {
-    if (offset >= 0) this.#saw(offset, `offset ${offset} of group ${groupId}`)
+    if (offset >= 0) this.#saw(offset - MADE_UP_OFFSET, `offset ${offset} of group ${groupId}`)
     const last = this.entries.findLast(
       (one) => one.groupId === groupId && one.status === 'committed',
     )
-    if (offset === (last?.number ?? -1)) return
+    if (offset === (last === undefined ? -1 : offsetOf(last))) return
     throw new Violation(
       'torn transaction',
       `group ${groupId} has offset ${offset}, but transaction ${last?.number} is committed`,
@@ -68,4 +69,9 @@ export class Ledger {
     }
     entry.status = 'committed'
   }
+}
+
+/** The offset that a transaction commits for its group. */
+export function offsetOf({ number }: Entry): number {
+  return MADE_UP_OFFSET + number
 }

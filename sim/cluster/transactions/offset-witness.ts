@@ -1,5 +1,5 @@
 import * as kafka from '../../../src/protocol/index.ts'
-import { CommittedOffset } from '../../storage/group-shadow.ts'
+import { CommittedOffset, MADE_UP_OFFSET } from '../../storage/group-shadow.ts'
 import { FIRST } from './plan.ts'
 import { expectOneOf } from './requests.ts'
 import { groupShard } from './router.ts'
@@ -18,7 +18,7 @@ export class OffsetWitness {
   readonly #router: Router
   readonly #nodeIds: readonly number[]
   readonly #committed = new CommittedOffset(`group ${GROUP}`)
-  #offset = 0
+  #offset = MADE_UP_OFFSET
   /** The coordinator that took the last commit. */
   #coordinator: { readonly leaderId: number; readonly leaderEpoch: number } | null = null
 
