@@ -26,6 +26,11 @@ export interface LogManagerOptions {
    * fails with UNREADABLE instead.
    */
   readonly isOnlyMetadataCopy?: () => boolean
+  /**
+   * Asked when a log has lost the flushed records from `offset` up to `offsetEnd`. Returns how far a
+   * snapshot of the log's user covers them, or null. The log then goes on from there.
+   */
+  readonly snapshotWithin?: (offset: number, offsetEnd: number) => number | null
   readonly clusterId: string
   readonly nodeId: number
   /** Write a missing `meta.properties` instead of refusing with NOT_FORMATTED. */

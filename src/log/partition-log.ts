@@ -10,7 +10,7 @@ import { LogError } from './errors.ts'
 import { checkLog } from './invariants.ts'
 import { scrubLog } from './damage/examine.ts'
 import type { LoadedLog } from './recovery/loader.ts'
-import { seal, whenDurable } from './flush/log-flush.ts'
+import { checkpointUpTo, seal, whenDurable } from './flush/log-flush.ts'
 import { activeSegment, closedError, dirtyBytesOf, sizeOf, watchChanges } from './log-state.ts'
 import type { LogEnv, LogState } from './log-state.ts'
 import type { Pause } from './moves/pause.ts'
@@ -412,6 +412,11 @@ export class PartitionLog {
   /** Throws AssertionError: see invariants.ts. */
   checkInvariants(): void {
     if (this.isUsable) checkLog(this.#state)
+  }
+
+  /** Makes the records below `offset` durable, and keeps recovery from ever cutting them. */
+  checkpointUpTo(offset: number): Promise<void> {
+    return checkpointUpTo(this.#log, offset)
   }
 
   /** Why the log is uncleanable. */

@@ -12,8 +12,18 @@ export const snapshotOfAnotherHistory: Exhibit = {
   patches: [
     {
       file: 'src/log/embedded/open-log.ts',
-      find: '  await snapshots.dropAbove(partition.logEnd)\n',
+      find: 'await snapshots.dropAbove(partition.logEnd)',
+      replace: '[]',
+    },
+    {
+      file: 'src/log/embedded/log.ts',
+      find: '      await this.#snapshots.dropAbove(offset)\n',
       replace: '',
+    },
+    {
+      file: 'src/log/embedded/log.ts',
+      find: 'await this.#partition.truncateTo(offset)',
+      replace: 'await this.#partition.truncateTo(offset)\nawait this.#snapshots.dropAbove(offset)',
     },
   ],
 }

@@ -243,6 +243,7 @@ export class StoredLog {
       listed: this.#origin !== 'unlisted',
       isClean: this.#isClean,
       isNewDirectory: !this.#hasRecoveryPoint,
+      snapshotWithin: this.#options.snapshotWithin,
       mustStayWhole: () =>
         this.#origin === 'unlisted' &&
         this.#isClean &&

@@ -129,3 +129,11 @@ test('while the end is truncated, and after the close, it is refused', async () 
   await log.close()
   expect(await codeOf(() => log.commit('e'))).toBe('CLOSED')
 })
+
+test('a failed flush fails the log, because the record is there and must not be tried again', async () => {
+  const faults = new FaultyDisk()
+  await open(path, { io: { ...realIo, disk: faults.disk } })
+  faults.fault = (action) => (action === 'syncDirectory' ? 'TOO_MANY_FILES' : null)
+  await expect(log.commit('a')).rejects.toMatchObject({ code: 'FAILED' })
+  expect(log.failure?.code).toBe('FAILED')
+})

@@ -1,8 +1,10 @@
 import { LogError } from '../errors.ts'
+import type { LogErrorCode } from '../errors.ts'
 import type { PartitionLog } from '../partition-log.ts'
 
 /** Limit for one combined write. Combining copies the batches, which pays only for small ones. */
 const BYTES_MAX = 256 * 1024
+const PASSING: ReadonlySet<LogErrorCode> = new Set(['NO_SPACE', 'TOO_MANY_FILES'])
 
 interface Commit {
   readonly batch: Buffer
@@ -13,6 +15,13 @@ interface Commit {
   readonly reject: (error: unknown) => void
 }
 
+interface CommitsHost {
+  /** Writes as many batches as fit one write (at least one), and returns their count. */
+  append(batches: readonly Buffer[]): number
+  /** Fails the log for good, and returns the error for its callers. */
+  fail(cause: LogError): LogError
+}
+
 /**
  * Collects commits until the pending microtasks have run, so that they share one write as well as
  * one flush. The delay is safe because a commit promises nothing until it resolves. For a small
@@ -20,18 +29,15 @@ interface Commit {
  */
 export class Commits {
   readonly #partition: PartitionLog
-  readonly #append: (batches: readonly Buffer[]) => number
+  readonly #host: CommitsHost
   /** Not yet written. */
   #waiting: Commit[] = []
   /** Written, and not yet answered. Ascending by offset. */
   readonly #written: Commit[] = []
 
-  /**
-   * @param append writes as many batches as fit one write (at least one) and returns their count
-   */
-  constructor(partition: PartitionLog, append: (batches: readonly Buffer[]) => number) {
+  constructor(partition: PartitionLog, host: CommitsHost) {
     this.#partition = partition
-    this.#append = append
+    this.#host = host
   }
 
   /**
@@ -54,7 +60,7 @@ export class Commits {
     try {
       while (rest.length > 0) {
         const start = this.#partition.logEnd
-        const count = this.#append(firstOf(rest))
+        const count = this.#host.append(firstOf(rest))
         let end = start
         for (const commit of rest.slice(0, count)) {
           commit.offset = end
@@ -76,7 +82,10 @@ export class Commits {
       () => {
         for (const { resolve, offset } of this.#take(0, end)) resolve(offset)
       },
-      (error: unknown) => {
+      (cause: unknown) => {
+        // These codes would tell the caller to try again, although its records are in the log.
+        const isPassing = cause instanceof LogError && PASSING.has(cause.code)
+        const error = isPassing ? this.#host.fail(cause) : cause
         // A truncation may have left the first of them in the log.
         const isCut = error instanceof LogError && error.code === 'TRUNCATED' && partition.isUsable
         const keptEnd = isCut ? Math.max(start, Math.min(partition.logEnd, end)) : start

@@ -45,7 +45,7 @@ export interface Log extends AsyncDisposable {
    * promised before that. Many concurrent commits are faster than {@link append}, because those of
    * one callback share a write. Offsets follow the order of the calls, including calls of
    * {@link append}, and commits resolve in offset order. Rejects with the errors of {@link append},
-   * and TRUNCATED.
+   * and TRUNCATED. Only after FAILED or CLOSED may the record be in the log all the same.
    */
   commit(record: RecordInput): Promise<number>
   /**
@@ -88,7 +88,8 @@ export interface Log extends AsyncDisposable {
    *
    * First waits for a snapshot in progress, and rejects with LogError OUT_OF_RANGE if that moves
    * the start past `offset`. Rejects with INSIDE_BATCH if `offset` would split records that were
-   * appended together. Other errors: BUSY, FAILED, CLOSED, NO_SPACE, SNAPSHOT_FAILED.
+   * appended together. Other errors: BUSY, FAILED, CLOSED, NO_SPACE, SNAPSHOT_FAILED. After these,
+   * the snapshots beyond `offset` may be gone while the records are not.
    */
   truncateFrom(offset: number): Promise<void>
   /**
@@ -103,20 +104,23 @@ export interface Log extends AsyncDisposable {
   retain(): Promise<number>
   /**
    * Stores the program's state, so that the next start replays only later records. Flushes the log
-   * up to there first: a snapshot is never ahead of its log. The data is copied at once. With
-   * `truncate` the records that it covers are removed once it is safe. The log keeps the two
-   * snapshots with the highest offsets, and the oldest one that covers its removed records.
+   * up to there first: a snapshot is never ahead of its log. The data is copied at once. The log
+   * keeps the two snapshots with the highest offsets, and the oldest one that covers its removed
+   * records.
    *
-   * With `truncate`, the offset may lie beyond the end, up to 2^52. The log then begins anew: all
-   * records are removed, and the next one gets that offset. A crash leaves the old log, or the new
-   * one with this snapshot. Earlier commits resolve first. Appends, snapshots and truncations are
-   * refused until it is done, and readers of the old log get OUT_OF_RANGE.
+   * The offset is the one after the last record that the state includes. That is not {@link end}
+   * while commits are under way. `openStateMachine` keeps track of it for you.
+   *
+   * With `truncate: true`, the offset may lie beyond the end, up to 2^52. The log then begins anew:
+   * all records are removed, and the next one gets that offset. A crash leaves the old log, or the
+   * new one with this snapshot. Earlier commits resolve first. Appends, snapshots and truncations
+   * are refused until it is done, and readers of the old log get OUT_OF_RANGE.
    *
    * Rejects with LogError INVALID, TOO_LARGE (2 GiB), OUT_OF_RANGE, BUSY (also if that began while
    * this waited for another snapshot), SNAPSHOT_FAILED (the log is as before), NO_SPACE, FAILED,
    * CLOSED.
    */
-  saveSnapshot(state: StateAt, options?: { readonly truncate?: boolean }): Promise<void>
+  saveSnapshot(state: StateAt, options?: SaveSnapshotOptions): Promise<void>
   /**
    * The newest undamaged snapshot from which the log continues. Null if there is none: replay the
    * whole log. Throws LogError CORRUPT if records were truncated and no sound snapshot covers them.
@@ -164,6 +168,17 @@ export interface Appended {
    * FAILED, TRUNCATED, CLOSED.
    */
   readonly durable: Promise<void>
+}
+
+export interface SaveSnapshotOptions {
+  /**
+   * Which records to remove once the snapshot is safe. Default: none.
+   *
+   * - `'toPrevious'`: those that the previous undamaged snapshot covers. If the new one is ever
+   *   damaged, that one and the remaining records give the same state.
+   * - `true`: all that the new one covers. It is then the only copy of the state.
+   */
+  readonly truncate?: boolean | 'toPrevious'
 }
 
 export interface ReadOptions {

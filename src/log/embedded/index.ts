@@ -11,6 +11,7 @@ export type {
   LogStats,
   ReadOptions,
   Recovery,
+  SaveSnapshotOptions,
   TailOptions,
 } from './contracts.ts'
 export { machineIo, openLog } from './open-log.ts'

@@ -13,6 +13,7 @@ import type {
   LogStats,
   ReadOptions,
   Recovery,
+  SaveSnapshotOptions,
   TailOptions,
 } from './contracts.ts'
 import { Commits } from './commits.ts'
@@ -73,7 +74,10 @@ export class OpenedLog implements Log {
     this.#disk = parts.io.disk
     this.#options = parts.options
     this.#watchers = parts.watchers
-    this.#commits = new Commits(parts.partition, (batches) => this.#appendTogether(batches))
+    this.#commits = new Commits(parts.partition, {
+      append: (batches) => this.#appendTogether(batches),
+      fail: (cause) => this.#fail(cause),
+    })
     this.#batchBytesMax = parts.partition.config.maxMessageBytes
     this.#unsnapshottedBytes = parts.partition.sizeBytes
     // Retention and front deletion stop at the high watermark. Without replicas, that is the end.
@@ -235,6 +239,8 @@ export class OpenedLog implements Log {
       await this.#snapshotting
       this.#checkOffset(offset, this.start)
       await this.#checkBoundary(offset)
+      // First, so that no failure or crash leaves a snapshot that would hide new records.
+      await this.#snapshots.dropAbove(offset)
       await this.#announceTruncation()
       const takeBack = this.#cuts.add(offset)
       try {
@@ -245,10 +251,8 @@ export class OpenedLog implements Log {
         // cut. Appends may follow even then: this log has no producer state to leave incomplete,
         // and their flush also syncs the shortened file and the directory.
         if (this.end > offset) takeBack()
-        else await this.#snapshots.dropAbove(offset)
         throw error
       }
-      await this.#snapshots.dropAbove(offset)
     } finally {
       this.#cuts.ended = this.#cuts.count
       this.#truncating = false
@@ -265,20 +269,19 @@ export class OpenedLog implements Log {
     return this.#written.retain(this.#clock.wallMs())
   }
 
-  async saveSnapshot(state: StateAt, options: { readonly truncate?: boolean } = {}): Promise<void> {
+  async saveSnapshot(state: StateAt, options: SaveSnapshotOptions = {}): Promise<void> {
     if (this.#closing !== null) {
       throw new LogError('CLOSED', `Cannot save a snapshot of ${this.path}: the log is closed`)
     }
     const { offset } = state
     // Copy before the first `await`, because the program may then change its buffer.
     const bytes = encodeSnapshot(state)
-    const truncate = options.truncate === true
-    if (truncate && this.#isBeyondEnd(offset)) return this.#restartAt(offset, bytes)
+    if (options.truncate === true && this.#isBeyondEnd(offset)) return this.#restartAt(offset, bytes)
     while (this.#snapshotting !== null) await this.#snapshotting
     this.#refuseWhileTruncating('save a snapshot of')
     this.#refuseBeyondEnd('save a snapshot at', offset)
     this.#checkOffset(offset, this.start)
-    return this.#noteSnapshotting(this.#save(offset, bytes, truncate))
+    return this.#noteSnapshotting(this.#save(offset, bytes, options))
   }
 
   loadSnapshot(): StateAt | null {
@@ -336,6 +339,10 @@ export class OpenedLog implements Log {
     } finally {
       await this.#manager.close()
     }
+  }
+
+  #fail(cause: LogError): LogError {
+    return this.#manager.failDir(this.#partition.logDir, cause)
   }
 
   /** Throws LogError OUT_OF_RANGE if `offset` is invalid or outside the log. */
@@ -415,11 +422,16 @@ export class OpenedLog implements Log {
     return work
   }
 
-  async #save(offset: number, bytes: Buffer, truncate: boolean): Promise<void> {
-    await this.#partition.whenDurable(offset)
+  async #save(offset: number, bytes: Buffer, { truncate }: SaveSnapshotOptions): Promise<void> {
+    // A flush is not enough: recovery would cut at a flipped bit below the snapshot, and drop it.
+    await this.#partition.checkpointUpTo(offset)
     await this.#snapshots.write(offset, bytes)
     this.#unsnapshottedBytes = 0
-    if (truncate) await this.#partition.deleteRecordsBefore(offset)
+    if (truncate === true) await this.#partition.deleteRecordsBefore(offset)
+    if (truncate === 'toPrevious') {
+      const previous = this.#snapshots.read(this.start, offset - 1)?.offset
+      if (previous !== undefined) await this.#partition.deleteRecordsBefore(previous)
+    }
     this.#snapshots.prune(this.#partition.logStart)
   }
 
@@ -443,9 +455,8 @@ export class OpenedLog implements Log {
     // Earlier commits resolve as usual, and hold if the old log stays.
     await this.#partition.flush()
     // After a failed `truncateFrom`, a power cut could bring back records beyond the snapshot, which
-    // would pass for new ones. It may also have left snapshots, which the new log would grow past.
+    // would pass for new ones.
     if (this.#partition.isHalfCut) await this.#partition.truncateTo(this.end)
-    await this.#snapshots.dropAbove(this.end)
     let isStored = false
     try {
       await this.#snapshots.write(offset, bytes, { isPending: true })
@@ -455,7 +466,7 @@ export class OpenedLog implements Log {
       if (!(error instanceof LogError) || (!isStored && this.#snapshots.pending === null))
         throw error
       // The next start may finish the work, and would remove whatever was appended until then.
-      throw this.#manager.failDir(this.#partition.logDir, error)
+      throw this.#fail(error)
     }
     this.#unsnapshottedBytes = 0
   }
@@ -487,9 +498,7 @@ export class OpenedLog implements Log {
       this.#refuseWhileTruncating('take a snapshot of')
       const state = take()
       if (state.offset <= this.start) return
-      // The program's own state is never ahead of its log, so this must not begin the log anew.
-      this.#checkOffset(state.offset)
-      await this.saveSnapshot(state, { truncate: true })
+      await this.saveSnapshot(state, { truncate: 'toPrevious' })
     } catch (error) {
       if (error instanceof LogError && error.code === 'BUSY') {
         // Ask the program again at the next append.

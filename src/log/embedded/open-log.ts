@@ -7,6 +7,7 @@ import { LogManager } from '../log-manager.ts'
 import type { Log } from './contracts.ts'
 import { EMBEDDED_IDENTITY, EMBEDDED_TOPIC as TOPIC } from './inside.ts'
 import { OpenedLog } from './log.ts'
+import type { LogParts } from './log.ts'
 import { configOf, DEFAULTS, journalOptionsOf } from './options.ts'
 import type { LogEvent, LogIo, OpenLogOptions } from './options.ts'
 import { finishRestart } from './restart.ts'
@@ -42,6 +43,7 @@ export async function openLog(path: string, options: OpenLogOptions = {}): Promi
   const telemetry = eventsOnly(options.onEvent)
   warnOfWeakFlush(io, options)
   const watchers = new Watchers()
+  const snapshots = new SnapshotStore(io.disk, path, telemetry)
   const manager = await LogManager.open(
     { ...io, telemetry },
     {
@@ -55,25 +57,21 @@ export async function openLog(path: string, options: OpenLogOptions = {}): Promi
       buffers: new BufferPool(POOL_BYTES),
       ...journalOptions,
       onDirFailure: () => watchers.wake(),
+      snapshotWithin: (offset, offsetEnd) => snapshots.read(offset, offsetEnd)?.offset ?? null,
     },
   )
   try {
-    return await openIn({ manager, path, io, options, watchers })
+    return await openIn({ manager, path, io, options, watchers, snapshots })
   } catch (error) {
     await manager.close()
     throw error
   }
 }
 
-interface Opening {
-  readonly manager: LogManager
-  readonly path: string
-  readonly io: LogIo
-  readonly options: OpenLogOptions
-  readonly watchers: Watchers
-}
-
-async function openIn({ manager, path, io, options, watchers }: Opening): Promise<Log> {
+async function openIn(parts: Omit<LogParts, 'partition' | 'recovery'>): Promise<Log> {
+  const { manager, io, options, snapshots } = parts
+  // Recovery may ask for them.
+  snapshots.open()
   const config = configOf(options)
   const newId = (): Uuid => randomUuid((size) => io.entropy.randomBytes(size))
   const found = manager.get(TOPIC, PARTITION)
@@ -85,24 +83,15 @@ async function openIn({ manager, path, io, options, watchers }: Opening): Promis
   // segment on disk before a roll, which cannot wait for that here (`syncDirectoryFirst`).
   if (!clean || partition.sizeBytes === 0) await partition.confirmEnds()
   await partition.flush()
-  const snapshots = new SnapshotStore(io.disk, path)
-  snapshots.open()
   const { pending } = snapshots
-  const notes = pending === null ? rebuilt : [...rebuilt, `finished beginning anew at ${pending}`]
+  const notes = [...rebuilt]
+  if (pending !== null) notes.push(`finished beginning anew at ${pending}`)
   await finishRestart(partition, snapshots)
-  // A crash in the middle of truncateFrom can leave snapshots that include removed records. Delete
-  // them now, because they would look valid once the log has grown past their offsets.
-  await snapshots.dropAbove(partition.logEnd)
-  return new OpenedLog({
-    path,
-    manager,
-    partition,
-    snapshots,
-    recovery: { clean, verifiedBytes, cut, notes },
-    io,
-    options,
-    watchers,
-  })
+  // Nothing shows that these snapshots belong to this log's history, and they would look valid once
+  // it has grown past their offsets.
+  const dropped = await snapshots.dropAbove(partition.logEnd)
+  for (const offset of dropped) notes.push(`removed the snapshot at ${offset}, beyond the end`)
+  return new OpenedLog({ ...parts, partition, recovery: { clean, verifiedBytes, cut, notes } })
 }
 
 /** Unlike other events, this one is not dropped without a listener: it limits what `commit` promises. */

@@ -73,7 +73,7 @@ export interface OpenLogOptions {
   readonly journalBytes?: number
   /** Default 'uncompressed'. Reading needs no setting: each batch says how it was written. */
   readonly compression?: Codec
-  /** Takes snapshots of the program's state automatically, and deletes the records they cover. */
+  /** Takes snapshots of the program's state automatically, with `truncate: 'toPrevious'`. */
   readonly snapshot?: SnapshotHook
   /** Receives events for the operator. By default they are dropped. */
   readonly onEvent?: (event: LogEvent) => void

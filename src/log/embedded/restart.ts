@@ -7,8 +7,8 @@
  * 3. Give the snapshot its usual name.
  *
  * A crash before the first step leaves the old log. After it, opening the log finishes the others.
- * The usual name could not serve as the commit point, because a crash in `truncateFrom` also leaves
- * snapshots beyond the end, and those must be deleted.
+ * The usual name could not serve as the commit point, because any other snapshot beyond the end may
+ * belong to another history, and is deleted.
  */
 import type { PartitionLog } from '../partition-log.ts'
 import type { SnapshotStore } from './snapshot-store.ts'

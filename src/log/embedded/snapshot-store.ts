@@ -11,7 +11,7 @@
  */
 import { crc32c, present, readInt64, writeInt64 } from '../../base/index.ts'
 import { DiskError } from '../../io/index.ts'
-import type { Disk } from '../../io/index.ts'
+import type { Disk, Telemetry } from '../../io/index.ts'
 import { LogError } from '../errors.ts'
 import { offsetFileName } from '../names.ts'
 import type { StateAt } from './options.ts'
@@ -32,15 +32,17 @@ const FILE_BYTES_MAX = 2 ** 31 - 1
 export class SnapshotStore {
   readonly #disk: Disk
   readonly #path: string
+  readonly #telemetry: Telemetry
   /** The newest first. */
   #offsets: number[] = []
   #pending: number | null = null
   /** {@link dropAbove} has failed before its sync, so a power cut could bring a snapshot back. */
   #hasUnsyncedDrop = false
 
-  constructor(disk: Disk, path: string) {
+  constructor(disk: Disk, path: string, telemetry: Telemetry) {
     this.#disk = disk
     this.#path = path
+    this.#telemetry = telemetry
   }
 
   /** Lists the snapshots and removes those that a crash left half written. Throws LogError. */
@@ -76,6 +78,8 @@ export class SnapshotStore {
       if (offset < offsetMin || offset > offsetMax) continue
       const state = this.#readOne(offset)
       if (state !== null) return state
+      const message = `Cannot use ${this.#file(offset)}: it is damaged or missing`
+      this.#telemetry.log('warn', 'log.snapshot.damaged', message)
     }
     return null
   }
@@ -127,14 +131,15 @@ export class SnapshotStore {
     attempt(() => this.#remove(obsolete))
   }
 
-  /** Durably removes the snapshots above `offset`, after a truncation. Rejects with LogError. */
-  async dropAbove(offset: number): Promise<void> {
+  /** Durably removes the snapshots above `offset`, and returns theirs. Rejects with LogError. */
+  async dropAbove(offset: number): Promise<number[]> {
     const obsolete = this.#offsets.filter((each) => each > offset)
-    if (obsolete.length === 0 && !this.#hasUnsyncedDrop) return
+    if (obsolete.length === 0 && !this.#hasUnsyncedDrop) return obsolete
     this.#hasUnsyncedDrop = true
     attempt(() => this.#remove(obsolete))
     await this.sync()
     this.#hasUnsyncedDrop = false
+    return obsolete
   }
 
   #list(offset: number): void {

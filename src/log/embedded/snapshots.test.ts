@@ -81,13 +81,13 @@ describe('truncation', () => {
     expect(log.loadSnapshot()).toBeNull()
   })
 
-  test('interrupted by a full disk: what is gone is gone, with its snapshots', async () => {
+  test('interrupted by an error that passes: what is gone is gone, with its snapshots', async () => {
     const faulty = new FaultyDisk()
     await open(path, { io: { ...realIo, disk: faulty.disk } })
     for (let i = 0; i < 10; i++) log.append(`${i}`)
     await log.saveSnapshot({ offset: 8, data: Buffer.from('eight') })
-    faulty.fault = (_, name) => (name.includes('leader-epoch') ? 'NO_SPACE' : null)
-    expect(await codeOf(() => log.truncateFrom(5))).toBe('NO_SPACE')
+    faulty.fault = (_, name) => (name.endsWith('log-0') ? 'TOO_MANY_FILES' : null)
+    expect(await codeOf(() => log.truncateFrom(5))).toBe('TOO_MANY_FILES')
     faulty.fault = () => null
     expect(log.end).toBe(5)
     for (let i = 0; i < 10; i++) log.append('other')
@@ -265,7 +265,7 @@ describe('snapshots', () => {
     expect(log.loadSnapshot()).toBeNull()
   })
 
-  test('the hook is asked when enough was appended, and what it covers is removed', async () => {
+  test('the hook is asked when enough was appended, and old records are removed', async () => {
     let count = 0
     const take = (): { offset: number; data: Buffer } => ({
       offset: log.end,
@@ -299,7 +299,7 @@ describe('snapshots', () => {
     await soon()
     expect([asked, log.start, log.end]).toEqual([[], 0, 1])
     log.append('c')
-    await vi.waitFor(() => expect(log.start).toBe(2))
+    await vi.waitFor(() => expect(log.stats().snapshotOffset).toBe(2))
     expect([asked, events]).toEqual([[2], []])
   })
 

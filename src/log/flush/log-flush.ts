@@ -45,11 +45,16 @@ function commitNow(log: LogState): boolean {
 
 /**
  * Syncs the records and what is derived from them (indexes, epochs, producer snapshots). Then moves
- * the recovery point, which keeps recovery short. Runs in the background; the caller must not
- * settle the same log twice at a time.
+ * the recovery point, which keeps recovery short. Commits go on meanwhile.
  */
 export function settle(log: LogState): Promise<void> {
-  return log.lock.run('flush', () => log.env.health.guard(() => syncEverything(log)))
+  return log.lock.run('settle', () => log.env.health.guard(() => syncEverything(log)))
+}
+
+/** Durably moves the recovery point to `offset` or beyond, so that no recovery cuts below it. */
+export async function checkpointUpTo(log: LogState, offset: number): Promise<void> {
+  if (log.ends.recoveryPoint < offset) await settle(log)
+  await log.env.checkpoints.save(log.name, 'recoveryPoint')
 }
 
 /** Settles the log while nothing else works on it, and makes it independent of the journal. */

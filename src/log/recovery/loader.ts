@@ -14,6 +14,7 @@ import { LogEnds } from '../log-ends.ts'
 import { LogLock } from '../write/log-lock.ts'
 import { activeSegment, mayHaveGapsIn, segmentAt, unsyncedBytesOf } from '../log-state.ts'
 import type { LogEnv, LogState } from '../log-state.ts'
+import type { LogManagerOptions } from '../manager-options.ts'
 import { readPartitionDir } from './partition-dir.ts'
 import type { PartitionFiles } from './partition-dir.ts'
 import { loadSnapshot, reloadProducers } from '../producers/producer-replay.ts'
@@ -58,6 +59,7 @@ export interface LoadRequest extends Pick<LogState, 'path' | 'name' | 'listed'> 
   readonly isNewDirectory: boolean
   /** Asked before a cut. If true, the load fails with UNREADABLE, and the records stay. */
   readonly mustStayWhole?: () => boolean
+  readonly snapshotWithin?: LogManagerOptions['snapshotWithin']
 }
 
 export interface LoadedLog {
@@ -179,7 +181,9 @@ async function recoverRecords(log: LogState, request: LoadRequest): Promise<Reco
     await aside?.keepTail(torn, fileSizes.get(torn) ?? 0)
     torn.cut()
   }
-  const logEnd = finishFrontDeletion(log, recovered.logEnd)
+  const foundEnd = finishFrontDeletion(log, recovered.logEnd)
+  const isShort = checkpointed !== null && foundEnd < checkpointed
+  const logEnd = (isShort ? request.snapshotWithin?.(foundEnd, checkpointed) : null) ?? foundEnd
   const highWatermark = env.checkpoints.offsetOf(name, 'highWatermark') ?? 0
   log.ends.recovered({ logEnd, recoveryPoint, highWatermark })
   // The loaded snapshot may include batches that the log no longer has.
@@ -187,7 +191,10 @@ async function recoverRecords(log: LogState, request: LoadRequest): Promise<Reco
   // Sync the cut. Otherwise a power cut could bring the removed records back, after new records or
   // in their place.
   if (recovered.outcome.cut !== null) await syncEnd(log)
-  return recovered
+  if (logEnd === foundEnd) return recovered
+  // The snapshot would hide new records at these offsets, so they count as damage instead.
+  const damaged = new Set([...recovered.damaged, activeSegment(log)])
+  return { ...recovered, damaged, endsInDamage: true }
 }
 
 function checkMayCut(request: LoadRequest, offset: number, reason: string): void {

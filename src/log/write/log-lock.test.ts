@@ -6,6 +6,8 @@ test.each([
   ['flush', 'beside', 'flush'],
   ['flush', 'beside', 'start'],
   ['flush', 'after', 'end'],
+  ['flush', 'beside', 'settle'],
+  ['settle', 'after', 'settle'],
   ['start', 'beside', 'flush'],
   ['start', 'after', 'start'],
   ['start', 'after', 'end'],

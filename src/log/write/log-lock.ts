@@ -1,10 +1,10 @@
 import { NO_ITEMS, trimmed } from '../../base/index.ts'
 
 /**
- * `flush` runs beside other flushes and beside a change of the log start. `start` (deleting from
- * the front) excludes other changes. `end` (truncating, closing) excludes everything.
+ * `flush` runs beside all but `end`. So do `settle` and `start` (deleting from the front), but each
+ * one at a time. `end` (truncating, closing) excludes everything.
  */
-export type LockMode = 'flush' | 'start' | 'end'
+export type LockMode = 'flush' | 'settle' | 'start' | 'end'
 
 interface Claim {
   readonly mode: LockMode
@@ -38,5 +38,5 @@ export class LogLock {
 }
 
 function conflicts(a: LockMode, b: LockMode): boolean {
-  return a === 'end' || b === 'end' || (a === 'start' && b === 'start')
+  return a === 'end' || b === 'end' || (a === b && a !== 'flush')
 }
