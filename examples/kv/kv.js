@@ -1,11 +1,10 @@
 /**
- * A key-value store: a Map in memory, and a log that can make it again.
+ * A key-value store: a Map in memory, as the state of a state machine.
  *
- * Write before apply: a change is committed to the log, then applied to the Map. What `get` answers has survived a power cut already.
- * Recovery: the newest snapshot, and what the log has behind it. A snapshot is taken whenever the log has grown by `snapshotBytes`; what it
- * covers is removed from the log, so that a start stays short.
+ * The machine commits each change to its log, and only then applies it. So what `get` answers has survived a power cut already. A start loads the
+ * newest snapshot and replays the changes after it. A snapshot is taken whenever the log has grown by `snapshotBytes`, so that a start stays short.
  */
-import { openLog } from 'highwater/log'
+import { openStateMachine } from 'highwater/log'
 
 /**
  * @typedef {{ key: string, value: string | null }} Change null deletes the key
@@ -17,47 +16,53 @@ import { openLog } from 'highwater/log'
  * @param {StoreOptions} [options]
  */
 export async function openStore(path, { io, snapshotBytes = 1024 * 1024 } = {}) {
-  const log = await openLog(path, {
-    ...(io === undefined ? {} : { io }),
+  const machine = await openStateMachine(path, {
+    initial: () => /** @type {Map<string, string>} */ (new Map()),
+    apply,
+    // JSON has no Map, so a snapshot lists the entries.
+    stateFormat: {
+      encode: (map) => JSON.stringify([...map]),
+      decode: (bytes) => new Map(JSON.parse(bytes.toString())),
+    },
+    snapshotBytes,
     segmentBytes: Math.max(snapshotBytes, 4096),
-    snapshot: { everyBytes: snapshotBytes, take: () => store.snapshot() },
+    ...(io === undefined ? {} : { io }),
   })
-  const snapshot = log.loadSnapshot()
-  const store = new Store(log, snapshot)
-  for await (const { value, offset } of log.iterate(snapshot?.offset)) {
-    store.apply(decode(value), offset + 1)
+  return new Store(machine)
+}
+
+/**
+ * The same for what is written now and what is replayed.
+ *
+ * @param {Map<string, string>} map
+ * @param {readonly Change[]} changes
+ */
+function apply(map, changes) {
+  for (const { key, value } of changes) {
+    if (value === null) map.delete(key)
+    else map.set(key, value)
   }
-  return store
 }
 
 export class Store {
-  #log
-  /** @type {Map<string, string>} */
-  #map
-  /** All records below are in the Map. */
-  #applied
+  #machine
 
-  /**
-   * @param {import('highwater/log').Log} log
-   * @param {import('highwater/log').StateAt | null} snapshot
-   */
-  constructor(log, snapshot) {
-    this.#log = log
-    this.#map = new Map(snapshot === null ? [] : JSON.parse(Buffer.from(snapshot.data).toString()))
-    this.#applied = snapshot?.offset ?? log.start
+  /** @param {import('highwater/log').StateMachine<Map<string, string>, readonly Change[]>} machine */
+  constructor(machine) {
+    this.#machine = machine
   }
 
   /** @param {string} key */
   get(key) {
-    return this.#map.get(key)
+    return this.#machine.state.get(key)
   }
 
   get size() {
-    return this.#map.size
+    return this.#machine.state.size
   }
 
   entries() {
-    return this.#map.entries()
+    return this.#machine.state.entries()
   }
 
   /**
@@ -78,45 +83,16 @@ export class Store {
    *
    * @param {readonly Change[]} changes
    */
-  async write(changes) {
-    const offset = await this.#log.commit(JSON.stringify(changes))
-    // Commits resolve in the order of the log, and so the changes are applied in that order.
-    this.apply(changes, offset + 1)
-  }
-
-  /**
-   * The same for what is written now and what is replayed.
-   *
-   * @param {readonly Change[]} changes
-   * @param {number} offsetEnd
-   */
-  apply(changes, offsetEnd) {
-    for (const { key, value } of changes) {
-      if (value === null) this.#map.delete(key)
-      else this.#map.set(key, value)
-    }
-    this.#applied = offsetEnd
-  }
-
-  /** The state and the offset that it has reached. */
-  snapshot() {
-    return { offset: this.#applied, data: Buffer.from(JSON.stringify([...this.#map])) }
+  write(changes) {
+    return this.#machine.commit(changes)
   }
 
   /** What opening found: see `recovery` of the log. */
   get recovery() {
-    return this.#log.recovery
+    return this.#machine.log.recovery
   }
 
   close() {
-    return this.#log.close()
+    return this.#machine.close()
   }
-}
-
-/**
- * @param {Buffer | null} value
- * @returns {Change[]}
- */
-function decode(value) {
-  return JSON.parse(/** @type {Buffer} */ (value).toString())
 }

@@ -1,134 +1,126 @@
 /**
- * A transactional outbox: an order and the message about it are appended together, so that after a crash both are there or neither. A relay reads the
- * log behind the writers and delivers the messages, in order.
+ * A transactional outbox: one change stores an order and queues the message about it, so that after a crash both are there or neither. A relay
+ * delivers the queued messages, in order.
  *
- * Write before apply: the order is in the list, and its message on its way, only when both survive a power cut (`tail` with `durable`). A message
- * that was sent can therefore not be about an order that a power cut has taken.
+ * The state machine applies a change only when it survives a power cut. So a message that was sent cannot be about an order that a power cut has taken.
+ * The relay runs outside `apply`, because a replay must not send anything.
  *
  * Delivery is at least once: a crash may fall between a delivery and the note of it. Each message has an id that never changes (its offset), ascending,
  * by which the receiver knows what it has seen.
  */
-import { openLog } from 'highwater/log'
+import { openStateMachine } from 'highwater/log'
 
 /**
  * @typedef {{ id: number, customer: string }} Order
  * @typedef {{ id: number, order: Order }} Message
  * @typedef {(message: Message) => Promise<void>} Deliver rejects, or never settles, when the receiver did not take it
- * @typedef {{ deliver: Deliver, io?: import('highwater/log').LogIo, snapshotBytes?: number, retryMs?: number }} OutboxOptions
+ * @typedef {{ deliver: Deliver, io?: import('highwater/log').LogIo, snapshotBytes?: number }} OutboxOptions
+ * @typedef {{ orders: Map<number, Order>, pending: Map<number, Order> }} State the orders by their id, and the undelivered messages by theirs
+ * @typedef {Order | number} Change a new order, or the id below which all messages were delivered
  */
 
 /**
  * @param {string} path
  * @param {OutboxOptions} options
  */
-export async function openOutbox(path, options) {
-  const { io, snapshotBytes = 1024 * 1024 } = options
-  const log = await openLog(path, {
-    ...(io === undefined ? {} : { io }),
+export async function openOutbox(path, { deliver, io, snapshotBytes = 1024 * 1024 }) {
+  const machine = await openStateMachine(path, {
+    initial: () => stateOf({ orders: [], pending: [] }),
+    apply,
+    stateFormat: {
+      encode: ({ orders, pending }) =>
+        JSON.stringify({ orders: [...orders.values()], pending: [...pending] }),
+      decode: (bytes) => stateOf(JSON.parse(bytes.toString())),
+    },
+    snapshotBytes,
     segmentBytes: Math.max(snapshotBytes, 4096),
-    snapshot: { everyBytes: snapshotBytes, take: () => outbox.snapshot() },
+    ...(io === undefined ? {} : { io }),
   })
-  const snapshot = log.loadSnapshot()
-  const outbox = new Outbox(log, snapshot, options)
-  for await (const record of log.iterate(snapshot?.offset)) outbox.apply(record)
-  outbox.startRelay()
-  return outbox
+  return new Outbox(machine, deliver)
+}
+
+/**
+ * @param {{ orders: Order[], pending: [number, Order][] }} lists
+ * @returns {State}
+ */
+function stateOf({ orders, pending }) {
+  return { orders: new Map(orders.map((order) => [order.id, order])), pending: new Map(pending) }
+}
+
+/**
+ * @param {State} state
+ * @param {Change} change
+ * @param {number} offset
+ */
+function apply({ orders, pending }, change, offset) {
+  if (typeof change === 'number') {
+    for (const id of pending.keys()) if (id < change) pending.delete(id)
+  } else if (!orders.has(change.id)) {
+    orders.set(change.id, change)
+    pending.set(offset, change)
+  }
 }
 
 export class Outbox {
-  #log
+  #machine
   #deliver
-  /** @type {Order[]} */
-  orders = []
-  /** Messages below this offset were delivered, and that was noted. */
-  #relayed = 0
-  /** Messages that were not delivered yet, by offset. @type {Map<number, Order>} */
-  #pending = new Map()
-  #applied
-  #stopping = new AbortController()
-  /** @type {Promise<void>} */
+  #isClosing = false
+  #isRelaying = false
   #relay = Promise.resolve()
 
   /**
-   * @param {import('highwater/log').Log} log
-   * @param {import('highwater/log').StateAt | null} snapshot
-   * @param {OutboxOptions} options
+   * @param {import('highwater/log').StateMachine<State, Change>} machine
+   * @param {Deliver} deliver
    */
-  constructor(log, snapshot, { deliver }) {
-    this.#log = log
+  constructor(machine, deliver) {
+    this.#machine = machine
     this.#deliver = deliver
-    this.#applied = snapshot?.offset ?? log.start
-    if (snapshot === null) return
-    const state = JSON.parse(Buffer.from(snapshot.data).toString())
-    this.orders = state.orders
-    this.#relayed = state.relayed
-    this.#pending = new Map(state.pending)
+    this.#wakeRelay()
+  }
+
+  get orders() {
+    return [...this.#machine.state.orders.values()]
   }
 
   /**
-   * Resolves when the order is safe, and its message will be delivered.
+   * Resolves when the order is safe, and its message will be delivered. An id counts once, so a caller who got no answer may try again.
    *
    * @param {Order} order
    */
   async place(order) {
-    const json = JSON.stringify(order)
-    await this.#log.commitAll([
-      { key: 'order', value: json },
-      { key: 'message', value: json },
-    ])
-  }
-
-  /**
-   * The only place where state changes, for the live path and for replay.
-   *
-   * @param {import('highwater/log').LogRecord} record
-   */
-  apply({ offset, key, value }) {
-    const kind = String(key)
-    const content = JSON.parse(String(value))
-    if (kind === 'order') this.orders.push(content)
-    if (kind === 'message') this.#pending.set(offset, content)
-    if (kind === 'relayed') {
-      this.#relayed = content
-      for (const id of this.#pending.keys()) if (id < content) this.#pending.delete(id)
-    }
-    this.#applied = offset + 1
-  }
-
-  snapshot() {
-    const state = { orders: this.orders, relayed: this.#relayed, pending: [...this.#pending] }
-    return { offset: this.#applied, data: Buffer.from(JSON.stringify(state)) }
-  }
-
-  startRelay() {
-    // A log that has failed or was closed ends the relay; whoever places an order is told the same.
-    this.#relay = this.#run().catch(() => undefined)
+    await this.#machine.commit(order)
+    this.#wakeRelay()
   }
 
   async close() {
-    this.#stopping.abort()
+    this.#isClosing = true
     await this.#relay
-    await this.#log.close()
+    await this.#machine.close()
+  }
+
+  #wakeRelay() {
+    if (!this.#isRelaying) this.#relay = this.#run()
   }
 
   async #run() {
-    for (const [id, order] of this.#pending) await this.#send(id, order)
-    const { signal } = this.#stopping
-    for await (const record of this.#log.tail(this.#applied, { durable: true, signal })) {
-      this.apply(record)
-      const order = this.#pending.get(record.offset)
-      if (order !== undefined) await this.#send(record.offset, order)
+    this.#isRelaying = true
+    try {
+      while (!this.#isClosing && this.#machine.state.pending.size > 0) await this.#deliverPending()
+    } catch {
+      // The messages stay pending, and the next order or start tries again. If the log has failed, whoever places an order is told.
     }
+    this.#isRelaying = false
   }
 
-  /**
-   * @param {number} id
-   * @param {Order} order
-   */
-  async #send(id, order) {
-    if (this.#stopping.signal.aborted) return
-    await this.#deliver({ id, order })
-    // Not flushed: if a power cut takes the note, the message is delivered again.
-    this.#log.append({ key: 'relayed', value: String(id + 1) })
+  /** One note covers many deliveries, so that the relay keeps up with the writers. */
+  async #deliverPending() {
+    let deliveredEnd = 0
+    const messages = [...this.#machine.state.pending]
+    for (const [id, order] of messages) {
+      if (this.#isClosing) break
+      await this.#deliver({ id, order })
+      deliveredEnd = id + 1
+    }
+    await this.#machine.commit(deliveredEnd)
   }
 }

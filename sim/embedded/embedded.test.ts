@@ -2,6 +2,7 @@ import { describe, expect, test } from 'vitest'
 import { allHold } from '../all-hold.ts'
 import { Violation } from '../violation.ts'
 import { embedded } from './index.ts'
+import { MachineShadow } from './machine-shadow.ts'
 import { drawEmbedded } from './profile.ts'
 import { runEmbedded } from './run.ts'
 import { LogShadow } from './shadow.ts'
@@ -17,6 +18,7 @@ test.each([
     restarts: false,
     journalBytes: 0,
     blockingFlush: false,
+    machine: null,
   })
   expect(failure).toBeNull()
 })
@@ -103,11 +105,25 @@ describe('the checks report', () => {
     expect(() => body(shadow)).toThrow(new RegExp(`^${checker}: `))
   })
 
+  /** Change 0 is acknowledged, 1 is refused, and 2 and 3 are under way. */
+  test.each<[string, string, number[]]>([
+    ['an acknowledged change', 'lost', [2]],
+    ['a refusal', 'phantom', [0, 1]],
+    ['the order of the calls', 'phantom', [0, 3, 2]],
+    ['that a change counts once', 'phantom', [0, 0]],
+  ])('a state machine that ignores %s', (_name, checker, state) => {
+    const shadow = new MachineShadow()
+    for (let count = 0; count < 4; count++) shadow.trying()
+    shadow.acknowledged(0, 0)
+    shadow.refused(1)
+    expect(() => shadow.opened(state)).toThrow(new RegExp(`^${checker}: `))
+  })
+
   test('a log that is damaged while its program is down', async () => {
     const found = new Set<string>()
     for (const seed of [1, 2, 3, 4]) {
       const { failure } = await runEmbedded(
-        { ...drawEmbedded(seed), faultKinds: ['kill'], faults: 5 },
+        { ...drawEmbedded(seed), faultKinds: ['kill'], faults: 5, machine: null },
         {
           whileDown: ({ machine: { volume } }) => {
             const path = '/data/log/log-0/00000000000000000000.log'

@@ -2,11 +2,13 @@
  * What a seed decides in the embedded profile, where one program uses `highwater/log`.
  *
  * Faults. The process is killed or the machine loses power, between events or inside a disk call.
- * Writes and flushes fail, the disk fills up or stalls, and the wall clock jumps. Bits do not rot.
+ * Writes and flushes fail, the disk fills up or stalls, and the wall clock jumps. Bits rot only in
+ * the newest snapshot of a state machine.
  *
  * Checks. Appended records survive a crash of the process, and durable ones survive any crash.
  * Records of one append are all there or all gone. A record keeps its offset until the program
  * truncates it, and never comes back afterwards. A restart of the log at a snapshot is atomic.
+ * A state machine has each acknowledged change once and in its place, and none that it refused.
  */
 import type { Prng } from '../../src/base/index.ts'
 import type { Codec } from '../../src/records/index.ts'
@@ -28,6 +30,11 @@ const FAULT_KINDS = [
 ] as const
 export type FaultKind = (typeof FAULT_KINDS)[number]
 
+export interface MachineProfile {
+  readonly callers: number
+  readonly snapshotBytes: number
+}
+
 export interface EmbeddedProfile {
   readonly seed: number
   readonly segmentBytes: number
@@ -44,6 +51,8 @@ export interface EmbeddedProfile {
   readonly restarts: boolean
   readonly journalBytes: number
   readonly blockingFlush: boolean
+  /** Set if the program uses a state machine instead of the log itself. */
+  readonly machine: MachineProfile | null
 }
 
 export function drawEmbedded(seed: number, bounds: ProfileBounds = {}): EmbeddedProfile {
@@ -68,7 +77,12 @@ export function drawEmbedded(seed: number, bounds: ProfileBounds = {}): Embedded
     faultGapMs: prng.pick([[5, 60] as const, [30, 400] as const]),
     restarts: prng.chance(0.5),
     ...drawJournal(prng),
+    machine: prng.chance(0.3) ? drawMachine(prng) : null,
   }
+}
+
+function drawMachine(prng: Prng): MachineProfile {
+  return { callers: prng.pick([1, 3, 10]), snapshotBytes: prng.pick([1, 2_000, 20_000]) }
 }
 
 /** Small journals, so that a short run fills them. The larger one starts at a quarter, and grows. */
@@ -79,5 +93,5 @@ function drawJournal(prng: Prng): Pick<EmbeddedProfile, 'journalBytes' | 'blocki
 
 export function describeEmbedded(profile: EmbeddedProfile): string {
   const { segmentBytes, flushMs, compression, operations, faults, faultKinds, restarts } = profile
-  return `segmentBytes=${segmentBytes} flushMs=${flushMs} compression=${compression} operations=${operations} restarts=${restarts} journalBytes=${profile.journalBytes} blockingFlush=${profile.blockingFlush} faults=${faults} (${faultKinds.join(' ')}) disk=${JSON.stringify(profile.disk)}`
+  return `segmentBytes=${segmentBytes} flushMs=${flushMs} compression=${compression} operations=${operations} restarts=${restarts} journalBytes=${profile.journalBytes} blockingFlush=${profile.blockingFlush} machine=${JSON.stringify(profile.machine)} faults=${faults} (${faultKinds.join(' ')}) disk=${JSON.stringify(profile.disk)}`
 }

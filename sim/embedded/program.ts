@@ -6,11 +6,7 @@ import type { SimProcess } from '../index.ts'
 import type { EmbeddedProfile } from './profile.ts'
 import { fail, stateFromElsewhere } from './shadow.ts'
 import type { LogShadow } from './shadow.ts'
-
-const PATH = '/data/log'
-
-/** The errors that disk faults may cause. The program reopens the log after them. */
-const TROUBLE: ReadonlySet<string> = new Set(['FAILED', 'NO_SPACE', 'SNAPSHOT_FAILED'])
+import { codeOfTrouble, PATH } from './trouble.ts'
 
 /**
  * Opens a log, checks its content, and runs random operations until none is left or the log fails.
@@ -236,10 +232,8 @@ export class Program {
    * Rethrows an error unless a disk fault explains it. After FAILED, unflushed records may be lost.
    */
   #troubled(error: unknown): void {
-    if (!(error instanceof LogError) || !TROUBLE.has(error.code)) throw error
-    this.#process.world.note(`program: ${error.code}`)
-    if (this.#profile.faultKinds.length === 0) throw error
-    if (error.code === 'FAILED') this.#shadow.mayHaveLostTail = true
+    const code = codeOfTrouble(error, this.#process, this.#profile)
+    if (code === 'FAILED') this.#shadow.mayHaveLostTail = true
   }
 
   #sleep(delayMs: number): Promise<void> {

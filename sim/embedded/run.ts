@@ -3,6 +3,7 @@
  * done.
  */
 import type { Prng } from '../../src/base/index.ts'
+import { snapshotOffsetOf } from '../../src/log/index.ts'
 import { reportAssertions } from '../cluster/invariants.ts'
 import { Trace, World } from '../index.ts'
 import type { DiskEffect, DiskOperation, Machine, SimProcess } from '../index.ts'
@@ -10,9 +11,12 @@ import { failureOf } from '../../src/world/index.ts'
 import { outcomeOf } from '../seeds.ts'
 import type { Outcome } from '../seeds.ts'
 import { Violation } from '../violation.ts'
+import { runMachine } from './machine-program.ts'
+import { MachineShadow } from './machine-shadow.ts'
 import type { EmbeddedProfile, FaultKind } from './profile.ts'
 import { Program } from './program.ts'
 import { LogShadow } from './shadow.ts'
+import { PATH } from './trouble.ts'
 
 const RUN_MS_MAX = 30 * 60_000
 /** The log must open within this many tries after the last fault. A disk can stay full for 2 s. */
@@ -46,6 +50,9 @@ export class EmbeddedRun {
   readonly #whileDown: (run: EmbeddedRun) => void
   readonly #prng: Prng
   readonly #clerk: SimProcess
+  readonly #machineShadow = new MachineShadow()
+  /** The path of the snapshot that rotted last. */
+  #rotten: string | null = null
   #operationsLeft: number
   #faultsLeft: number
   #undo: (() => void)[] = []
@@ -79,14 +86,20 @@ export class EmbeddedRun {
     }
     for (const undo of this.#undo) undo()
     // A last run without operations or faults checks the content of the log.
+    const { opens } = this.#machineShadow
     await this.#life()
-    if (this.shadow.mayHaveLostTail) throw new Violation('recovery', 'a healthy disk fails')
+    const isChecked =
+      this.#profile.machine === null
+        ? !this.shadow.mayHaveLostTail
+        : this.#machineShadow.opens > opens
+    if (!isChecked) throw new Violation('recovery', 'a healthy disk fails')
   }
 
   /** Starts the program, and resolves when it has exited or was killed. */
   async #life(): Promise<void> {
     await this.#sleep(RESTART_MS)
     if (!this.machine.isOn) this.machine.powerOn()
+    if (this.#profile.machine !== null && this.#prng.chance(0.3)) this.#rotSnapshot()
     this.#whileDown(this)
     this.starts += 1
     let process: SimProcess | null = null
@@ -94,19 +107,35 @@ export class EmbeddedRun {
       process = this.machine.start('program', (self) => {
         self.own({ die: (isPowerCut) => this.#died(isPowerCut, resolve) })
         void this.#harm(self)
-        const program = new Program(
-          self,
-          this.#profile,
-          this.shadow,
-          this.world.prng(`program ${this.starts}`),
-          () => this.#operationsLeft > 0 && this.#operationsLeft-- > 0,
-        )
-        program.run().then(resolve, (error: Error) => {
+        this.#runProgram(self).then(resolve, (error: Error) => {
           if (!self.isDead) reject(error)
         })
       })
     })
     ;(process as SimProcess | null)?.kill()
+  }
+
+  #runProgram(process: SimProcess): Promise<void> {
+    const profile = this.#profile
+    const { machine } = profile
+    const prng = this.world.prng(`program ${this.starts}`)
+    const take = (): boolean => this.#operationsLeft > 0 && this.#operationsLeft-- > 0
+    if (machine === null) return new Program(process, profile, this.shadow, prng, take).run()
+    return runMachine({ process, profile, machine, shadow: this.#machineShadow, prng, take })
+  }
+
+  /** Flips a bit in the newest snapshot, unless the last one that rotted is still there. */
+  #rotSnapshot(): void {
+    const { volume } = this.machine
+    const directory = volume.has(PATH) ? volume.node(PATH) : null
+    if (directory?.kind !== 'directory') return
+    if (this.#rotten !== null && volume.has(this.#rotten)) return
+    const names = [...directory.entries.keys()].filter((name) => snapshotOffsetOf(name) !== null)
+    const newest = names.sort().at(-1)
+    if (newest === undefined) return
+    this.#rotten = `${PATH}/${newest}`
+    const position = this.#prng.int(0, volume.file(this.#rotten).image.sizeBytes - 1)
+    volume.flipBit(this.#rotten, position, this.#prng.int(0, 7))
   }
 
   #died(isPowerCut: boolean, resolve: () => void): void {

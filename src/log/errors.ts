@@ -21,6 +21,7 @@
  *
  * Only in the embedded log:
  *
+ * - FAILED: also that a state machine's `apply` has thrown, or its format cannot read what is stored.
  * - INVALID: also an invalid option or argument.
  * - TOO_LARGE: also data that exceeds the limit for one append.
  * - OUT_OF_RANGE: the offset is outside the log.

@@ -95,10 +95,19 @@ const use = async (): Promise<number> => {
   for await (const { value } of log.tail(offset, { durable: true })) return value?.length ?? 0
   // @ts-expect-error there is no such option
   await openLog('x', { segmentByte: 1 })
-  return log.recovery.cut?.sizeBytes ?? 0
+  const counter = await openStateMachine('y', {
+    initial: () => ({ total: 0 }),
+    apply: (state, amount: number) => (state.total += amount),
+  })
+  // @ts-expect-error a change is a number
+  await counter.commit('1')
+  return (await counter.commit(log.recovery.cut?.sizeBytes ?? 0)) + counter.state.total
 }
 `
-    write('esm.mts', `import { openLog, type Log } from 'highwater/log'\n${body}\nexport { use }\n`)
+    write(
+      'esm.mts',
+      `import { openLog, openStateMachine, type Log } from 'highwater/log'\n${body}\nexport { use }\n`,
+    )
     write(
       'backup.mts',
       `import { openLog } from 'highwater/log'\nimport { startBackup } from 'highwater/log/backup'\nawait startBackup(await openLog('x'), { url: 'y' })\n`,
@@ -109,7 +118,7 @@ const use = async (): Promise<number> => {
     )
     write(
       'cjs.cts',
-      `import log = require('highwater/log')\nimport openLog = log.openLog\ntype Log = log.Log\n${body}\nexport = use\n`,
+      `import log = require('highwater/log')\nimport openLog = log.openLog\nimport openStateMachine = log.openStateMachine\ntype Log = log.Log\n${body}\nexport = use\n`,
     )
     const settings = { strict: true, module: 'nodenext', target: 'es2024', noEmit: true }
     const types = join(projectRoot, 'node_modules', '@types')

@@ -7,7 +7,7 @@ export const snapshotOfAnotherHistory: Exhibit = {
     'A crash while the end of the log is truncated leaves snapshots of what is gone: the log grows past them, and they are believed',
   source: 'found here; Raft on snapshots, etcd #18055',
   profile: 'embedded',
-  needs: (run) => hasMany(run, 'killInCall', 'powerCutInCall'),
+  needs: (run) => run.machine === null && hasMany(run, 'killInCall', 'powerCutInCall'),
   seeds: 300,
   patches: [
     {

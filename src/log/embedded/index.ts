@@ -14,6 +14,8 @@ export type {
   SaveSnapshotOptions,
   TailOptions,
 } from './contracts.ts'
+export type { Serializer, StateMachine, StateMachineOptions } from './machine/contracts.ts'
+export { openStateMachine } from './machine/state-machine.ts'
 export { machineIo, openLog } from './open-log.ts'
 export type { LogEvent, LogIo, OpenLogOptions, SnapshotHook, StateAt } from './options.ts'
 export type { DamagedRange, LogRecord } from './reading.ts'

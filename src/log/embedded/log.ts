@@ -276,7 +276,8 @@ export class OpenedLog implements Log {
     const { offset } = state
     // Copy before the first `await`, because the program may then change its buffer.
     const bytes = encodeSnapshot(state)
-    if (options.truncate === true && this.#isBeyondEnd(offset)) return this.#restartAt(offset, bytes)
+    if (options.truncate === true && this.#isBeyondEnd(offset))
+      return this.#restartAt(offset, bytes)
     while (this.#snapshotting !== null) await this.#snapshotting
     this.#refuseWhileTruncating('save a snapshot of')
     this.#refuseBeyondEnd('save a snapshot at', offset)

@@ -1,15 +1,15 @@
 import { BufferPool, randomUuid } from '../../base/index.ts'
 import type { Uuid } from '../../base/index.ts'
 import { nodeClock, nodeDisk, nodeEntropy } from '../../io/index.ts'
-import type { Telemetry } from '../../io/index.ts'
 import { LogError } from '../errors.ts'
 import { LogManager } from '../log-manager.ts'
 import type { Log } from './contracts.ts'
+import { eventsOnly, insistOn } from './events.ts'
 import { EMBEDDED_IDENTITY, EMBEDDED_TOPIC as TOPIC } from './inside.ts'
 import { OpenedLog } from './log.ts'
 import type { LogParts } from './log.ts'
 import { configOf, DEFAULTS, journalOptionsOf } from './options.ts'
-import type { LogEvent, LogIo, OpenLogOptions } from './options.ts'
+import type { LogIo, OpenLogOptions } from './options.ts'
 import { finishRestart } from './restart.ts'
 import { SnapshotStore } from './snapshot-store.ts'
 import { Watchers } from './watchers.ts'
@@ -43,7 +43,7 @@ export async function openLog(path: string, options: OpenLogOptions = {}): Promi
   const telemetry = eventsOnly(options.onEvent)
   warnOfWeakFlush(io, options)
   const watchers = new Watchers()
-  const snapshots = new SnapshotStore(io.disk, path, telemetry)
+  const snapshots = new SnapshotStore(io.disk, path, options.onEvent)
   const manager = await LogManager.open(
     { ...io, telemetry },
     {
@@ -94,18 +94,8 @@ async function openIn(parts: Omit<LogParts, 'partition' | 'recovery'>): Promise<
   return new OpenedLog({ ...parts, partition, recovery: { clean, verifiedBytes, cut, notes } })
 }
 
-/** Unlike other events, this one is not dropped without a listener: it limits what `commit` promises. */
+/** This event limits what `commit` promises. */
 function warnOfWeakFlush({ disk }: LogIo, { onEvent }: OpenLogOptions): void {
   const message = disk.flushWarning
-  if (!message) return
-  if (onEvent === undefined) process.emitWarning(message, 'HighwaterWarning')
-  else eventsOnly(onEvent).log('warn', 'log.flush.weak', message)
-}
-
-/** Passes the engine's log lines to the listener. Has no metrics: see {@link Log.stats}. */
-function eventsOnly(listener: ((event: LogEvent) => void) | undefined): Telemetry {
-  return {
-    log: (level, event, message) => listener?.({ level, event, message }),
-    metrics: { register: () => () => undefined, all: () => [] },
-  }
+  if (message) insistOn({ level: 'warn', event: 'log.flush.weak', message }, onEvent)
 }

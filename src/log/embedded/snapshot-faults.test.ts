@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest'
 import { World } from '../../../sim/index.ts'
 import { LOG_SUFFIX, offsetFileName } from '../names.ts'
 import { openLog } from './index.ts'
-import type { DamagedRange, Log, LogEvent, OpenLogOptions } from './index.ts'
+import type { Log, LogEvent, OpenLogOptions } from './index.ts'
 
 const snapshotFile = (offset: number): string => `/d/snapshot-${offsetFileName(offset, '')}`
 const segmentFile = (offset: number): string => `/d/log-0/${offsetFileName(offset, LOG_SUFFIX)}`
@@ -11,7 +11,7 @@ const segmentFile = (offset: number): string => `/d/log-0/${offsetFileName(offse
 /** One simulated machine, whose program keeps the values of all records as its state. */
 class Bench {
   readonly world = new World({ seed: 1 })
-  readonly machine = this.world.machine('a')
+  readonly machine = this.world.machine('a', { disk: { mayStopLoops: true } })
   readonly events: LogEvent[] = []
   state = ''
   log!: Log
@@ -22,13 +22,14 @@ class Bench {
     this.log = await this.world.settle(openLog('/d', { ...options, io, onEvent }))
     const snapshot = this.log.loadSnapshot()
     this.state = snapshot?.data.toString() ?? ''
-    this.state += await this.valuesFrom(snapshot?.offset ?? 0)
+    this.state += await this.world.settle(this.valuesFrom(snapshot?.offset ?? 0))
   }
 
-  async valuesFrom(offset: number, damage?: DamagedRange[]): Promise<string> {
-    const options = damage && { onDamage: (range: DamagedRange) => void damage.push(range) }
-    const records = await this.world.settle(Array.fromAsync(this.log.iterate(offset, options)))
-    return records.map(({ value }) => String(value)).join('')
+  async valuesFrom(offset: number, skipsDamage = false): Promise<string> {
+    const options = skipsDamage ? { onDamage: () => {} } : {}
+    let values = ''
+    for await (const { value } of this.log.iterate(offset, options)) values += String(value)
+    return values
   }
 
   /** Each letter is a record. */
@@ -117,7 +118,7 @@ describe('a snapshot whose records are lost in a crash', () => {
     bench.cutPower()
     await bench.start()
     expect(bench.state).toBe('abcdexy')
-    expect(await bench.valuesFrom(bench.log.start, [])).toBe(readable)
+    expect(await bench.world.settle(bench.valuesFrom(bench.log.start, true))).toBe(readable)
   })
 })
 

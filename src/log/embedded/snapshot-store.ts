@@ -11,10 +11,10 @@
  */
 import { crc32c, present, readInt64, writeInt64 } from '../../base/index.ts'
 import { DiskError } from '../../io/index.ts'
-import type { Disk, Telemetry } from '../../io/index.ts'
+import type { Disk } from '../../io/index.ts'
 import { LogError } from '../errors.ts'
 import { offsetFileName } from '../names.ts'
-import type { StateAt } from './options.ts'
+import type { OpenLogOptions, StateAt } from './options.ts'
 
 const PREFIX = 'snapshot-'
 const PENDING = '.pending'
@@ -32,17 +32,17 @@ const FILE_BYTES_MAX = 2 ** 31 - 1
 export class SnapshotStore {
   readonly #disk: Disk
   readonly #path: string
-  readonly #telemetry: Telemetry
+  readonly #onEvent: OpenLogOptions['onEvent']
   /** The newest first. */
   #offsets: number[] = []
   #pending: number | null = null
   /** {@link dropAbove} has failed before its sync, so a power cut could bring a snapshot back. */
   #hasUnsyncedDrop = false
 
-  constructor(disk: Disk, path: string, telemetry: Telemetry) {
+  constructor(disk: Disk, path: string, onEvent?: OpenLogOptions['onEvent']) {
     this.#disk = disk
     this.#path = path
-    this.#telemetry = telemetry
+    this.#onEvent = onEvent
   }
 
   /** Lists the snapshots and removes those that a crash left half written. Throws LogError. */
@@ -79,7 +79,7 @@ export class SnapshotStore {
       const state = this.#readOne(offset)
       if (state !== null) return state
       const message = `Cannot use ${this.#file(offset)}: it is damaged or missing`
-      this.#telemetry.log('warn', 'log.snapshot.damaged', message)
+      this.#onEvent?.({ level: 'warn', event: 'log.snapshot.damaged', message })
     }
     return null
   }

@@ -1,0 +1,74 @@
+/** A state machine over an embedded log, as a program sees it. */
+import type { Log } from '../contracts.ts'
+import type { Bytes } from '../encoding.ts'
+import type { OpenLogOptions } from '../options.ts'
+
+/** Turns a value into bytes and back. Text is stored as UTF-8. */
+export interface Serializer<Value> {
+  encode(value: Value): Bytes
+  /** May keep `bytes`. */
+  decode(bytes: Buffer): Value
+}
+
+/** These options of `openLog` would remove records that the state machine needs. */
+export const REMOVING_OPTIONS = ['snapshot', 'retentionMs', 'retentionBytes'] as const
+
+export interface StateMachineOptions<State extends object, Change, Result> extends Omit<
+  OpenLogOptions,
+  (typeof REMOVING_OPTIONS)[number]
+> {
+  /** Makes the state before the first change. */
+  readonly initial: () => State
+  /**
+   * Changes `state` in place, for new changes and for replayed ones alike. The result goes to the
+   * caller of {@link StateMachine.commit}.
+   *
+   * It must be synchronous, depend only on its arguments, and change nothing else. To refuse a
+   * change, leave the state as it is and return a result that says so. If it throws, the state is in
+   * doubt and the machine fails.
+   */
+  readonly apply: (state: State, change: Change, offset: number) => Result
+  /** Default: JSON, which refuses what it would not bring back, such as a Map or a Date. */
+  readonly changeFormat?: Serializer<NoInfer<Change>>
+  /** For snapshots. Default: JSON, as for changes. */
+  readonly stateFormat?: Serializer<NoInfer<State>>
+  /**
+   * A snapshot is taken when the changes since the last one take this many bytes in the log, and at
+   * least as many as that snapshot. Infinity takes none. Default 4 MiB.
+   */
+  readonly snapshotBytes?: number
+}
+
+/**
+ * State in memory that survives crashes. Made by `openStateMachine`.
+ *
+ * It is always the result of applying the log's changes in order, and includes only those that
+ * survive a power cut. Any number of callers may commit at once.
+ */
+export interface StateMachine<State extends object, Change, Result = void> extends AsyncDisposable {
+  /** The live state: read it, but change it only in `apply`. Throws LogError if that has failed. */
+  readonly state: Readonly<State>
+  /** The state includes exactly the changes below this offset. */
+  readonly appliedEnd: number
+  /** For `recovery`, `stats()`, reading and backups. Never append to it or truncate it. */
+  readonly log: Log
+  /**
+   * Stores the change, waits until it survives a power cut, applies it, and resolves with the result
+   * of `apply`. Changes are applied in the order of the calls. `apply` gets a decoded copy, as it does
+   * in a replay.
+   *
+   * Rejects with LogError. After INVALID, TOO_LARGE, NO_SPACE, TOO_MANY_FILES or CLOSED the change
+   * was not stored. After FAILED it may be: close the machine, and open it again to see.
+   */
+  commit(change: Change): Promise<Result>
+  /**
+   * Stores the state, with at least the changes that were applied before the call. Then removes the
+   * records that the previous snapshot covers. Commits go on meanwhile. Rejects with LogError;
+   * nothing is lost then.
+   */
+  snapshot(): Promise<void>
+  /** Finishes the commits and snapshots that have begun, and closes the log as `Log.close` does. */
+  close(): Promise<void>
+  /** `await using machine = await openStateMachine(...)` closes it. */
+  [Symbol.asyncDispose](): Promise<void>
+}

@@ -1,0 +1,118 @@
+import { LogError } from '../../errors.ts'
+import type { LogErrorCode } from '../../errors.ts'
+import type { Bytes } from '../encoding.ts'
+import { REMOVING_OPTIONS } from './contracts.ts'
+import type { Serializer, StateMachineOptions } from './contracts.ts'
+import { exactJson } from './json.ts'
+
+const SNAPSHOT_BYTES = 4 * 1024 * 1024
+
+/** The program's functions, checked. Whatever they throw becomes the cause of a LogError. */
+export class Definition<State extends object, Change, Result> {
+  readonly snapshotBytes: number
+  readonly #path: string
+  readonly #options: StateMachineOptions<State, Change, Result>
+  readonly #changes: Serializer<Change>
+  readonly #states: Serializer<State>
+
+  /** Throws LogError INVALID. */
+  constructor(path: string, options: StateMachineOptions<State, Change, Result>) {
+    const problem = problemOf(options ?? {})
+    if (problem !== null) throw new LogError('INVALID', `Cannot open a state machine: ${problem}`)
+    this.snapshotBytes = options.snapshotBytes ?? SNAPSHOT_BYTES
+    this.#path = path
+    this.#options = options
+    this.#changes = options.changeFormat ?? exactJson()
+    this.#states = options.stateFormat ?? exactJson()
+  }
+
+  /** Also tries the format on it, so that a wrong one shows now and not at the first snapshot. */
+  initial(): State {
+    const state = this.#call('INVALID', 'make the initial state', () =>
+      objectOf(this.#options.initial()),
+    )
+    const bytes = this.encodeState(state)
+    return this.#call('INVALID', 'decode the initial state', () => this.#decodeState(bytes))
+  }
+
+  encodeState(state: State): Buffer {
+    const encode = (): Buffer => bufferOf(this.#states.encode(state))
+    return this.#call('INVALID', 'encode the state (see stateFormat)', encode)
+  }
+
+  decodeSnapshot(bytes: Uint8Array): State {
+    return this.#call('FAILED', 'decode the snapshot', () => this.#decodeState(bufferOf(bytes)))
+  }
+
+  /**
+   * Returns the bytes of a change, and what a replay will make of them. So a change that cannot be
+   * decoded never enters the log, and the caller may go on to modify its own object.
+   */
+  encodeChange(change: Change): { readonly bytes: Buffer; readonly copy: Change } {
+    return this.#call('INVALID', 'encode a change (see changeFormat)', () => {
+      const bytes = bufferOf(this.#changes.encode(change))
+      return { bytes, copy: this.#changes.decode(Buffer.from(bytes)) }
+    })
+  }
+
+  decodeChange(bytes: Buffer | null, offset: number): Change {
+    // Copy, or a state that keeps the bytes would keep the whole chunk that was read.
+    const decode = (): Change => this.#changes.decode(Buffer.from(bytes ?? []))
+    return this.#call('FAILED', `decode the change at offset ${offset}`, decode)
+  }
+
+  apply(state: State, change: Change, offset: number): Result {
+    return this.#call('FAILED', `apply the stored change at offset ${offset}`, () => {
+      const result = this.#options.apply(state, change, offset)
+      if (result instanceof Promise) throw new TypeError('apply returned a promise')
+      return result
+    })
+  }
+
+  #decodeState(bytes: Buffer): State {
+    return objectOf(this.#states.decode(bytes))
+  }
+
+  #call<T>(code: LogErrorCode, action: string, work: () => T): T {
+    try {
+      return work()
+    } catch (error) {
+      const reason = error instanceof Error ? error.message : String(error)
+      throw new LogError(code, `Cannot ${action} in ${this.#path}: ${reason}`, error)
+    }
+  }
+}
+
+/** What is wrong with the options that `openLog` does not check; null if nothing is. */
+function problemOf(options: object): string | null {
+  const given: Readonly<Record<string, unknown>> = { ...options }
+  for (const name of ['initial', 'apply']) {
+    const value = given[name]
+    if (typeof value !== 'function') return `${name} is ${typeof value}, need a function`
+    if (value.constructor.name === 'AsyncFunction') return `${name} is async, need it synchronous`
+  }
+  for (const name of ['changeFormat', 'stateFormat']) {
+    const format = given[name] as Partial<Serializer<unknown>> | null | undefined
+    const isWhole = typeof format?.encode === 'function' && typeof format.decode === 'function'
+    if (format !== undefined && !isWhole) return `${name} needs the functions encode and decode`
+  }
+  const { snapshotBytes = SNAPSHOT_BYTES } = given
+  if (typeof snapshotBytes !== 'number' || !(snapshotBytes >= 1)) {
+    return `snapshotBytes is ${String(snapshotBytes)}, need a number of at least 1`
+  }
+  const removing = REMOVING_OPTIONS.find((name) => given[name] !== undefined)
+  if (removing === undefined) return null
+  return `${removing} would remove changes that it needs. It takes its own snapshots: see snapshotBytes`
+}
+
+function objectOf<State>(state: State): State {
+  if (typeof state === 'object' && state !== null) return state
+  throw new TypeError(`the state is ${String(state)}, need an object that apply can change`)
+}
+
+/** Shares the memory of bytes. */
+function bufferOf(bytes: Bytes): Buffer {
+  if (typeof bytes === 'string') return Buffer.from(bytes)
+  if (bytes instanceof Uint8Array) return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length)
+  throw new TypeError(`encode returned ${typeof bytes}, need a string or a Uint8Array`)
+}

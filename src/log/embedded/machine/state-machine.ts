@@ -1,0 +1,160 @@
+/**
+ * Implements {@link StateMachine}, where the members are documented.
+ *
+ * It rests on two promises of `Log.commit`: commits resolve in the order of their offsets, and one
+ * that is refused leaves no record unless the log has failed. The state and `appliedEnd` change
+ * together in one synchronous step, and a snapshot reads both in another.
+ */
+import { BATCH_HEADER_SIZE } from '../../../records/index.ts'
+import { LogError } from '../../errors.ts'
+import { SharedTask } from '../../tasks/shared-task.ts'
+import type { Log } from '../contracts.ts'
+import { insistOn } from '../events.ts'
+import { openLog } from '../open-log.ts'
+import type { OpenLogOptions } from '../options.ts'
+import type { StateMachine, StateMachineOptions } from './contracts.ts'
+import { Definition } from './definition.ts'
+
+/**
+ * Opens the log in the directory `path` as {@link openLog} does. Then loads its newest undamaged
+ * snapshot, and applies the changes after it.
+ *
+ * Rejects with the errors of `openLog`, with LogError CORRUPT if damage hides a part of the state,
+ * and with FAILED if `apply` or a format throws at what is stored. Nothing is removed then.
+ */
+export async function openStateMachine<State extends object, Change, Result = void>(
+  path: string,
+  options: StateMachineOptions<State, Change, Result>,
+): Promise<StateMachine<State, Change, Result>> {
+  const definition = new Definition(path, options)
+  const initial = definition.initial()
+  const log = await openLog(path, options)
+  try {
+    const machine = new OpenedMachine(log, definition, initial, options.onEvent)
+    await machine.replay()
+    return machine
+  } catch (error) {
+    // The first error says more than one from closing.
+    await log.close().catch(() => undefined)
+    throw error
+  }
+}
+
+class OpenedMachine<State extends object, Change, Result> implements StateMachine<
+  State,
+  Change,
+  Result
+> {
+  readonly log: Log
+  readonly #definition: Definition<State, Change, Result>
+  readonly #onEvent: OpenLogOptions['onEvent']
+  readonly #state: State
+  #appliedEnd: number
+  readonly #snapshots = new SharedTask(() => this.#saveSnapshot())
+  /** The size of the last snapshot, and about that of the records after it. */
+  #snapshotBytes: number
+  #laterBytes = 0
+  /** Why the state may differ from what a replay would give; null while it does not. */
+  #failure: LogError | null = null
+  #closing: Promise<void> | null = null
+
+  constructor(
+    log: Log,
+    definition: Definition<State, Change, Result>,
+    initial: State,
+    onEvent: OpenLogOptions['onEvent'],
+  ) {
+    this.log = log
+    this.#definition = definition
+    this.#onEvent = onEvent
+    const snapshot = log.loadSnapshot()
+    this.#state = snapshot === null ? initial : definition.decodeSnapshot(snapshot.data)
+    this.#appliedEnd = snapshot?.offset ?? 0
+    this.#snapshotBytes = snapshot?.data.length ?? 0
+  }
+
+  get state(): Readonly<State> {
+    if (this.#failure !== null) throw this.#failure
+    return this.#state
+  }
+
+  get appliedEnd(): number {
+    return this.#appliedEnd
+  }
+
+  async replay(): Promise<void> {
+    for await (const { value, offset } of this.log.iterate(this.#appliedEnd)) {
+      this.#apply(this.#definition.decodeChange(value, offset), offset, value?.length ?? 0)
+    }
+  }
+
+  async commit(change: Change): Promise<Result> {
+    this.#checkOpen('commit to')
+    const { bytes, copy } = this.#definition.encodeChange(change)
+    const offset = await this.log.commit(bytes)
+    const result = this.#apply(copy, offset, bytes.length)
+    this.#snapshotIfDue()
+    return result
+  }
+
+  async snapshot(): Promise<void> {
+    this.#checkOpen('take a snapshot of')
+    await this.#snapshots.request()
+  }
+
+  close(): Promise<void> {
+    return (this.#closing ??= this.#snapshots.idle().then(() => this.log.close()))
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close()
+  }
+
+  #checkOpen(action: string): void {
+    if (this.#closing !== null) {
+      throw new LogError('CLOSED', `Cannot ${action} ${this.log.path}: it is closed`)
+    }
+    if (this.#failure !== null) throw this.#failure
+  }
+
+  /** The only place where the state changes. After one failure it applies nothing more. */
+  #apply(change: Change, offset: number, sizeBytes: number): Result {
+    if (offset !== this.#appliedEnd) {
+      const message = `Cannot apply offset ${offset} in ${this.log.path}: ${this.#appliedEnd} is next. Only the state machine may change its log`
+      this.#failure ??= new LogError('FAILED', message)
+    }
+    if (this.#failure !== null) throw this.#failure
+    try {
+      const result = this.#definition.apply(this.#state, change, offset)
+      this.#appliedEnd = offset + 1
+      this.#laterBytes += BATCH_HEADER_SIZE + sizeBytes
+      return result
+    } catch (error) {
+      if (error instanceof LogError) this.#failure = error
+      throw error
+    }
+  }
+
+  /** Waits for as many bytes as the last snapshot had, so that a large state is rarely written. */
+  #snapshotIfDue(): void {
+    const dueBytes = Math.max(this.#definition.snapshotBytes, this.#snapshotBytes)
+    if (this.#laterBytes < dueBytes || this.#closing !== null) return
+    this.#laterBytes = 0
+    this.#snapshots.request().catch((error: unknown) => {
+      if (!(error instanceof LogError)) throw error
+      // Every commit tells of a failed log or machine.
+      if (error.code === 'FAILED') return
+      const message = `Cannot take a snapshot of ${this.log.path}, so its log grows: ${error.message}`
+      insistOn({ level: 'error', event: 'log.snapshot.failed', message }, this.#onEvent)
+    })
+  }
+
+  async #saveSnapshot(): Promise<void> {
+    // If `apply` itself has asked, let it finish.
+    await Promise.resolve()
+    const data = this.#definition.encodeState(this.state)
+    this.#snapshotBytes = data.length
+    this.#laterBytes = 0
+    await this.log.saveSnapshot({ offset: this.#appliedEnd, data }, { truncate: 'toPrevious' })
+  }
+}
