@@ -1,4 +1,7 @@
-/** Implements {@link Log}, where the members are documented. */
+/**
+ * Implements {@link Log}, where the members are documented. The file is long because appends, readers,
+ * truncations and snapshots must each know which of the others is under way.
+ */
 import { DiskError, writeDurably } from '../../io/index.ts'
 import type { Clock, Disk } from '../../io/index.ts'
 import { readBatchHeader } from '../../records/index.ts'
