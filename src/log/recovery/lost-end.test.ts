@@ -25,6 +25,23 @@ test.each(['kill', 'stop'] as const)(
   },
 )
 
+test('damage across the recovery point ends the log there, and so does its segment', async () => {
+  const lives = new Lives(1, { hasJournal: false })
+  const first = await lives.open()
+  await lives.commit(first, BATCHES)
+  await lives.rest()
+  const { sizeBytes } = first
+  for (let i = 0; i < 3; i++) first.append(numbered(7, i), EPOCH)
+  await lives.world.run({ forMs: 1 })
+  const { length } = batch().buffer
+  await lives.overwrite(`${FIRST_SEGMENT}.log`, Buffer.alloc(length + 30), sizeBytes - length)
+
+  const log = await lives.reopenAfter('kill')
+  expect(log.logEnd).toBe(BATCHES)
+  expect(log.damage).toMatchObject([{ offset: BATCHES - 1, offsetEnd: BATCHES }])
+  expect(log.recovery.cut).toMatchObject({ offset: BATCHES })
+})
+
 describe('after recovery has found the last flushed batch damaged', () => {
   /** Returns the reopened log, and the batch as it was. The first batch is of producer 7. */
   async function damageEnd(lives: Lives): Promise<[PartitionLog, Buffer]> {

@@ -32,6 +32,7 @@ import { loadSnapshot, positionIn } from '../producers/producer-replay.ts'
 import type { CutTail, RecoveryOutcome } from '../results.ts'
 import { deleteSegments } from '../write/roll.ts'
 import { RewritingWindow } from './rewriting-window.ts'
+import { findNextBatch } from '../segments/resync.ts'
 import { scanBatches, VERIFY_CHUNK_BYTES } from '../segments/scan.ts'
 import type { ScanEnd } from '../segments/scan.ts'
 import type { Segment } from '../segments/segment.ts'
@@ -333,11 +334,14 @@ class Recovery {
     if (!isLost || recoveryPoint === Infinity) return { position, offsetEnd, problem: null }
     // Flushed records are missing at the end. Report them as damage, and continue the log after
     // them, so that no new record gets their offsets.
-    segment.sizeBytes = end
+    // If the damage reaches beyond them, the sound batches after it are a torn tail.
+    const tail = yield* findNextBatch({ ...range, from: position + 1, offsetMin: recoveryPoint })
+    segment.sizeBytes = tail ?? end
     this.damaged.add(segment)
     this.#log.producers.markMissing({ offset: offsetEnd, offsetEnd: recoveryPoint })
     this.endsInDamage = true
-    return { position: end, offsetEnd: recoveryPoint, problem: null }
+    const problem = tail === null ? null : 'the batches before it are damaged'
+    return { position: segment.sizeBytes, offsetEnd: recoveryPoint, problem }
   }
 
   #flushedRange(segment: Segment, from: number, end: number, offsetEnd: number): FlushedRange {
