@@ -33,6 +33,7 @@ import type {
   RecoveryOutcome,
   TimestampedOffset,
 } from './results.ts'
+import { KeptAside } from './recovery/keep-aside.ts'
 import { SharedTask } from './tasks/shared-task.ts'
 import { retain } from './write/retain.ts'
 import { createSegment, rollTo } from './write/roll.ts'
@@ -326,6 +327,29 @@ export class PartitionLog {
   truncateTo(offset: number): Promise<void> {
     if (this.#pause !== null) return this.#pause.ended.then(() => this.truncateTo(offset))
     return truncateEnd(this.#log, Math.max(offset, 0))
+  }
+
+  /**
+   * Copies the sound batches from `offset` on into a `…-stray` directory, and returns its path.
+   * Rejects with LogError.
+   */
+  keepAside(offset: number): Promise<string> {
+    const log = this.#log
+    const from = Math.max(offset, this.logStart)
+    return log.env.health.guard(() => new KeptAside(log).keepBatches(from, this.#batchesFrom(from)))
+  }
+
+  async *#batchesFrom(from: number): AsyncGenerator<Buffer> {
+    for (let offset = from; offset < this.logEnd;) {
+      const options = { maxBytes: 1024 * 1024, offsetEndMax: this.logEnd, minOneBatch: true }
+      const result = await this.read(offset, options)
+      if (result.kind === 'batches') yield result.buffer
+      const damage = this.damage.find((one) => one.offset <= offset && offset < one.offsetEnd)
+      const next =
+        result.kind === 'batches' ? result.offsetEnd : (damage?.offsetEnd ?? this.logStart)
+      if (next <= offset) return
+      offset = next
+    }
   }
 
   /** Removes everything and starts the log at `offset`. Append nothing until it resolves. */

@@ -233,7 +233,7 @@ export const MEANINGS: Readonly<Record<string, Meaning>> = {
   ],
   'log.journal.replayed': ['After a crash, the node restored records from the commit journal.'],
   'log.lost': [
-    'A partition, the end of a log, or a part of the metadata is missing, although the node had it.',
+    'A partition, the end of a log, or a part of the metadata is missing, although the node had it; or a follower must cut committed records, and keeps a copy.',
     `Put the directory or volume back, or accept the loss: see ${RECOVERY}.`,
   ],
   'log.rebuilt': [

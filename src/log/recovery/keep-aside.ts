@@ -8,7 +8,8 @@ import { runLater } from '../disk/steps.ts'
 const COPY_BYTES = 1024 * 1024
 
 /**
- * Saves the records that recovery removes from a log that may have been restored from a backup.
+ * Saves the records that recovery removes from a log that may have been restored from a backup, and
+ * the committed ones that a follower has to cut.
  * Nobody asked to delete them, so they are put into a `…-stray` directory beside the partition's.
  */
 export class KeptAside {
@@ -55,6 +56,33 @@ export class KeptAside {
     }
     await disk.syncDirectory(directory)
     await disk.syncDirectory(logDir)
+  }
+
+  /** Durably copies batches into one segment, and returns its directory. Rejects with DiskError. */
+  async keepBatches(baseOffset: number, chunks: AsyncIterable<Buffer>): Promise<string> {
+    const { disk, writer, path: logDir } = this.#log.env
+    const directory = (this.#path ??= this.#createDirectory())
+    await writer.written()
+    const path = `${directory}/${offsetFileName(baseOffset, LOG_SUFFIX)}`
+    const copy = await disk.openLater(path, 'exclusive')
+    let isWhole = false
+    try {
+      let position = 0
+      for await (const chunk of chunks) {
+        writer.budget.checkRoomForData(chunk.length, path)
+        await copy.writeLater([chunk], position)
+        position += chunk.length
+      }
+      await copy.sync()
+      isWhole = true
+    } finally {
+      copy.close()
+      // Half a copy would leave the disk full.
+      if (!isWhole) await disk.removeLater(path)
+    }
+    await disk.syncDirectory(directory)
+    await disk.syncDirectory(logDir)
+    return directory
   }
 
   #createDirectory(): string {

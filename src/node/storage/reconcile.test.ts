@@ -153,6 +153,7 @@ test('a log that ends before its checkpoints is reported', async () => {
   await node.start()
   await node.produce('t')
   expect(losses(node)).toEqual([expect.stringContaining('t-0 ends at offset 0, but had reached 1')])
+  expect(node.log).toContainEqual(expect.stringMatching(/^error partition.shortened: t-0 has lost/))
 })
 
 describe('a topic that was deleted while the broker was down', () => {

@@ -169,6 +169,18 @@ describe('a replica that knows that it is short', () => {
   })
 })
 
+test('a follower that is back too late keeps the committed records that it must cut', async () => {
+  const [two, three, four] = await shortened([2, 2])
+  const lost = four.disk.readFile(SEGMENT).subarray(two.disk.readFile(SEGMENT).length)
+  await two.start({}, [three])
+  await two.pass(LONG_MS)
+  await two.electUnclean('t')
+  await four.start()
+  expect(await nextOffset(two, three, four)).toBe(RECORDS - 2)
+  const path = /^error log.lost: .* kept in (.*-stray)$/m.exec(four.log.join('\n'))?.[1] ?? '/none'
+  expect(four.files(path)).toEqual(new Map([['00000000000000000003.log', lost]]))
+})
+
 test('a whole replica waits only briefly for one that stays down', async () => {
   const [two, three] = await shortened([])
   await two.start({}, [three])

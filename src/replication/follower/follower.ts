@@ -354,12 +354,32 @@ export class Follower {
     return 'busy'
   }
 
+  #truncateTo(offset: number): Promise<void> {
+    const { logStart, highWatermark } = this.replica.log
+    if (Math.max(offset, logStart) >= highWatermark) return this.#dropFrom(offset)
+    return this.#keepAside(offset).then(() => this.#dropFrom(offset))
+  }
+
+  /** The leader lacks committed records, so this may be their last copy. */
+  async #keepAside(offset: number): Promise<void> {
+    const { log, name, highWatermark } = this.replica
+    const fate = await log.keepAside(offset).then(
+      (path) => `They are kept in ${path}`,
+      (error: unknown) => {
+        if (!(error instanceof LogError) || !log.isUsable) throw error
+        return `They cannot be kept: ${error.message}`
+      },
+    )
+    const message = `${name} must drop its records from offset ${offset} on, although they were committed up to ${highWatermark}: its leader, broker ${this.leaderId}, does not have them. ${fate}`
+    this.#telemetry.log('error', 'log.lost', message, { partition: name })
+  }
+
   /**
    * After an unclean election, the follower may have to truncate committed records. If a cleaner
    * has removed older values of their keys, the follower would be left with no value for those keys.
    * So it empties its log instead, and fetches all records from the new leader.
    */
-  #truncateTo(offset: number): Promise<void> {
+  #dropFrom(offset: number): Promise<void> {
     const { log, copiedReplacingEnd } = this.replica
     const end = Math.max(log.replacingEnd, Math.min(copiedReplacingEnd, log.highWatermark))
     if (offset >= end) return log.truncateTo(offset)
