@@ -23,6 +23,7 @@ import { exactlyOnceChecks } from './exactly-once/checks.ts'
 import { groupChecks } from './single-node/groups.ts'
 import { groupKindChecks } from './groups/checks.ts'
 import { mixedQuorumChecks } from './mixed/quorum.ts'
+import { shortReplicaCheck } from './mixed/short-replica.ts'
 import { newestChecks } from './newest/checks.ts'
 import { recordChecks } from './single-node/records.ts'
 import { compareBytes } from './schemas/bytes.ts'
@@ -112,6 +113,7 @@ async function runAll(suite: Suite): Promise<void> {
   if (chosen('disks') && !options.apache) await diskChecks(suite, host, options.long)
   if (chosen('cluster')) await clusterChecks(suite, await ownCluster(), host)
   if (chosen('quorum') && !options.apache) await mixedQuorumChecks(suite, host)
+  if (chosen('short') && !options.apache) await shortReplicaCheck(suite)
   if (chosen('changing') && !options.apache) {
     await thereAndBackChecks(suite, host, Number(options.rounds))
   }
