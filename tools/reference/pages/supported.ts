@@ -45,7 +45,7 @@ const PRESENT: readonly (readonly [feature: string, notes: string])[] = [
   ],
   [
     '[eligible leader replicas](../concepts/durability.md#eligible-leader-replicas) (KIP-966)',
-    'Off in a new cluster, unlike in Apache Kafka. With them, only the last leader may lead after a power cut of all nodes.',
+    'Off in a new cluster, unlike in Apache Kafka. With them, only the last leader can be elected after a power cut of all nodes.',
   ],
   [
     'KRaft controllers',
