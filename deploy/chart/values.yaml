@@ -29,6 +29,30 @@ settings: {}
 # The same from Secrets: `ssl.key.password: { name: my-secret, key: password }`.
 secretSettings: {}
 
+# The continuous backup. Its other keys, such as backup.retention.ms, go into `settings`.
+backup:
+  # s3://bucket/prefix turns it on.
+  url: ''
+  # For a store that is not Amazon's: https://minio.example.com:9000
+  endpoint: ''
+  region: ''
+  # A Secret with the entries AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY.
+  secret: ''
+  # A Secret whose entry `key` encrypts the archive. Keep a copy of it outside Kubernetes.
+  encryptionSecret: ''
+
+# The id that `highwater backup restore --prepare` has printed. It replaces clusterId for the nodes,
+# and stays here after the restore.
+restoredClusterId: ''
+# While these name a point, no node runs, and one Job restores each volume.
+restore:
+  archive: ''
+  point: ''
+  # What the volumes hold now: keep moves it into a folder there, delete frees its room.
+  oldData: keep
+  # The further options that --prepare has printed, such as [--suspend-retention].
+  options: []
+
 tls:
   # A Secret that turns TLS on for all Kafka listeners. Nodes then log in with their certificate.
   secret: ''

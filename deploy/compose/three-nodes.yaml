@@ -31,6 +31,15 @@ x-settings: &settings
   KAFKA_MIN_INSYNC_REPLICAS: 2
   # The nodes lose power together. In one rack they flush before they acknowledge.
   KAFKA_BROKER_RACK: one-host
+  # The backup is off until the shell or the file .env beside this one sets these.
+  HIGHWATER_BACKUP_URL:
+  HIGHWATER_BACKUP_S3_ENDPOINT:
+  HIGHWATER_BACKUP_S3_REGION:
+  HIGHWATER_BACKUP_S3_ACCESS_KEY_ID:
+  HIGHWATER_BACKUP_S3_SECRET_ACCESS_KEY:
+  HIGHWATER_BACKUP_ENCRYPTION_KEY:
+  HIGHWATER_BACKUP_INTERVAL_MS:
+  HIGHWATER_BACKUP_RETENTION_MS:
 
 services:
   highwater-1:

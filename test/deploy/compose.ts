@@ -1,13 +1,15 @@
 /** The files of `deploy/compose`: their nodes run from the image. Prometheus and Grafana do not run. */
 import assert from 'node:assert/strict'
-import { existsSync, readFileSync } from 'node:fs'
+import { existsSync, readFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 
 import { projectRoot } from '../harness/processes.ts'
+import { eventually } from '../harness/suite.ts'
 import type { Suite } from '../harness/suite.ts'
 import type { Image } from './image/build.ts'
 import { prepareEngine, Project } from './image/engine.ts'
-import type { Services } from './image/engine.ts'
+import type { Engine, Services } from './image/engine.ts'
+import { isAllArchived, readPrepared } from './prepared.ts'
 
 const FOLDER = join(projectRoot, 'deploy', 'compose')
 const NODES = ['highwater-1', 'highwater-2', 'highwater-3']
@@ -22,6 +24,9 @@ export async function compose(suite: Suite): Promise<void> {
   )
   await suite.check('compose: three nodes form a cluster, and take writes without one', () =>
     threeNodes(engine.image, three),
+  )
+  await suite.check('compose: three nodes lose all disks, start empty, and are restored', () =>
+    restoreAfterLoss(engine),
   )
   await suite.check('compose: the mounted files exist', () => {
     const mounts = Object.values(three).flatMap(({ volumes = [] }) => volumes)
@@ -74,5 +79,63 @@ function threeNodes(image: Image, services: Services): Promise<void> {
     const topics = 'kafka-topics --bootstrap-server highwater-3:19092 --describe --topic orders'
     assert.match(await inClient(project, topics), /Isr: \d,\d,\d\t/)
     assert.equal(await inClient(project, 'highwater consume orders -e'), 'first\nsecond\n')
+  })
+}
+
+/** Follows 'Restore' in docs/operations/deploy.md. A volume that all nodes share stands in for the bucket. */
+async function restoreAfterLoss(engine: Engine): Promise<void> {
+  // The root is read-only, so the volume must cover a folder that the image has.
+  const backups = { type: 'volume', source: 'backups', target: '/tmp' } as const
+  const configured = async (...more: string[]): Promise<Services> => {
+    const services = await engine.read(join(FOLDER, 'three-nodes.yaml'), [
+      `HIGHWATER_BACKUP_URL=file://${backups.target}`,
+      'HIGHWATER_BACKUP_INTERVAL_MS=500',
+      ...more,
+    ])
+    return Object.fromEntries(
+      NODES.map((node) => {
+        const { volumes = [], ...service } = services[node] ?? {}
+        return [node, { ...service, volumes: [...volumes, backups] }]
+      }),
+    )
+  }
+  await Project.use(engine.image, await configured(), async (project) => {
+    const inNode = async (script: string, node = 'highwater-1'): Promise<string> => {
+      const bootstrap = 'export HIGHWATER_BOOTSTRAP=highwater-1:19092'
+      const { code, stdout, stderr } = await project.run(node, [
+        'sh',
+        '-ec',
+        `${bootstrap}; ${script}`,
+      ])
+      assert.equal(code, 0, stdout + stderr)
+      return stdout
+    }
+    const up = async (): Promise<void> => {
+      const nodes = await Promise.all(NODES.map((node) => project.start(node)))
+      const isReady = () => nodes.every(({ stdout }) => stdout.includes('is ready')) || undefined
+      await eventually('the nodes', isReady, 90_000).catch((cause: unknown) => {
+        throw new Error(nodes.map((node) => node.lastWords()).join('\n'), { cause })
+      })
+    }
+    const stop = () => Promise.all(NODES.map((node) => project.stop(node)))
+
+    await up()
+    await inNode('echo archived | highwater produce orders')
+    const isSaved = async () =>
+      isAllArchived(await inNode('highwater backup status --json')) || undefined
+    await eventually('the backup', isSaved, 90_000)
+    await stop()
+    for (const id of [1, 2, 3]) rmSync(project.volume(`data-${id}`), { recursive: true })
+    await up()
+
+    const { clusterId, command } = readPrepared(
+      await inNode('highwater backup restore --archive highwater-cluster --prepare'),
+    )
+    await stop()
+    project.change(await configured(`CLUSTER_ID=${clusterId}`))
+    assert.match((await project.run('highwater-3')).stderr, /names the restored cluster/)
+    for (const node of NODES) await inNode(command, node)
+    await up()
+    assert.equal(await inNode('highwater consume orders -e'), 'archived\n')
   })
 }

@@ -42,6 +42,16 @@
 {{- if and $needsTls (not .Values.tls.secret) }}
   {{- fail "Cannot use SSL, SASL_SSL or tls.http without tls.secret" }}
 {{- end }}
+
+{{- $restore := .Values.restore | default dict }}
+{{- if or $restore.archive $restore.point }}
+  {{- if not (and $restore.archive $restore.point .Values.restoredClusterId) }}
+    {{- fail "Cannot restore without restore.archive, restore.point and restoredClusterId: 'highwater backup restore --prepare' prints all three" }}
+  {{- end }}
+  {{- if eq $replicas 0 }}
+    {{- fail "Cannot restore 0 replicas: give their real number. The restore stops the nodes itself" }}
+  {{- end }}
+{{- end }}
 {{- end }}
 
 {{/*
@@ -60,7 +70,7 @@ highwater/voters: {{ int .Values.voters | quote }}
 {{- range $key, $wanted := include "highwater.fixed" . | fromYaml }}
   {{- $found := dig "metadata" "annotations" $key $wanted $claim }}
   {{- if ne $found $wanted }}
-    {{- fail (printf "Cannot change %s from %s to %s: the volume %s belongs to that cluster" (base $key) $found $wanted $name) }}
+    {{- fail (printf "Cannot change %s from %s to %s: the volume %s belongs to that cluster. The id of a restore goes into restoredClusterId" (base $key) $found $wanted $name) }}
   {{- end }}
 {{- end }}
 {{- end }}

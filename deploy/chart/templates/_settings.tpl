@@ -49,6 +49,24 @@ ssl.truststore.location: {{ printf "/etc/highwater/tls/%s" .Values.tls.truststor
 listener.name.broker.ssl.client.auth: required
 listener.name.controller.ssl.client.auth: required
 {{- end }}
+{{- range $value, $key := dict "url" "backup.url" "endpoint" "backup.s3.endpoint" "region" "backup.s3.region" }}
+{{- with get ($.Values.backup | default dict) $value }}
+{{ $key }}: {{ toJson . }}
+{{- end }}
+{{- end }}
+{{- end }}
+
+{{/* `secretSettings`, and the Secrets of `backup`. */}}
+{{- define "highwater.secretSettings" -}}
+{{- $all := dict }}
+{{- with (.Values.backup).secret }}
+  {{- $_ := set $all "backup.s3.access.key.id" (dict "name" . "key" "AWS_ACCESS_KEY_ID") }}
+  {{- $_ := set $all "backup.s3.secret.access.key" (dict "name" . "key" "AWS_SECRET_ACCESS_KEY") }}
+{{- end }}
+{{- with (.Values.backup).encryptionSecret }}
+  {{- $_ := set $all "backup.encryption.key" (dict "name" . "key" "key") }}
+{{- end }}
+{{- merge (deepCopy .Values.secretSettings) $all | toYaml }}
 {{- end }}
 
 {{/* The variable of a key. HIGHWATER_… wins over any KAFKA_… that the image or `env` sets. */}}
@@ -66,15 +84,16 @@ HIGHWATER_{{ . | upper | replace "_" "__" | replace "-" "___" | replace "." "_" 
 {{- range $key, $value := .Values.settings }}
   {{- $_ := set $settings $key $value }}
 {{- end }}
+{{- $secrets := include "highwater.secretSettings" . | fromYaml }}
 {{- range $key, $value := $settings }}
-{{- if not (hasKey $.Values.secretSettings $key) }}
+{{- if not (hasKey $secrets $key) }}
 {{- /* Helm would print a large number as 1e+09, and Kubernetes would expand $(…) and $$. */}}
 {{- $text := ternary $value (toJson $value) (kindIs "string" $value) }}
 - name: {{ include "highwater.variable" $key }}
   value: {{ replace "$" "$$" $text | toJson }}
 {{- end }}
 {{- end }}
-{{- range $key, $source := .Values.secretSettings }}
+{{- range $key, $source := $secrets }}
 - name: {{ include "highwater.variable" $key }}
   valueFrom:
     secretKeyRef: {{ toJson $source }}

@@ -8,7 +8,8 @@ metadata:
   namespace: {{ .Release.Namespace | quote }}
   labels: {{- include "highwater.labels" . | nindent 4 }}
 spec:
-  replicas: {{ int .Values.replicas }}
+  {{- /* No node runs during a restore. Afterwards all start at once, which a rolling update would not do. */}}
+  replicas: {{ if (.Values.restore).point }}0{{ else }}{{ int .Values.replicas }}{{ end }}
   serviceName: {{ .Release.Name }}-nodes
   # The first pod cannot be ready without a quorum, so an ordered start would never end.
   podManagementPolicy: Parallel
@@ -27,16 +28,7 @@ spec:
       {{- end }}
     spec:
       terminationGracePeriodSeconds: {{ int .Values.terminationGracePeriodSeconds }}
-      automountServiceAccountToken: false
-      # The variables of a service named highwater or kafka would look like settings.
-      enableServiceLinks: false
-      securityContext: {{- toYaml .Values.podSecurityContext | nindent 8 }}
-      {{- with .Values.image.pullSecrets }}
-      imagePullSecrets:
-        {{- range . }}
-        - name: {{ quote . }}
-        {{- end }}
-      {{- end }}
+      {{- include "highwater.podBasics" . | nindent 6 }}
       {{- $selector := dict "matchLabels" (include "highwater.selector" . | fromYaml) }}
       {{- $sameHost := dict "topologyKey" "kubernetes.io/hostname" "labelSelector" $selector }}
       affinity:
@@ -56,18 +48,12 @@ spec:
       {{- end }}
       containers:
         - name: highwater
-          image: {{ printf "%s:%s" .Values.image.repository (.Values.image.tag | default .Chart.AppVersion) | quote }}
-          imagePullPolicy: {{ .Values.image.pullPolicy }}
+          {{- include "highwater.image" . | nindent 10 }}
           command:
             - sh
             - -ec
             - |
-              # All pods have one template, but those after the voters are only brokers.
-              if [ "$POD_INDEX" -ge {{ int .Values.voters }} ]; then
-                HIGHWATER_PROCESS_ROLES=broker
-                HIGHWATER_LISTENERS=${HIGHWATER_LISTENERS%,CONTROLLER:*}
-                HIGHWATER_ADVERTISED_LISTENERS=${HIGHWATER_ADVERTISED_LISTENERS%,CONTROLLER:*}
-              fi
+              {{- include "highwater.chooseRoles" . | nindent 14 }}
               # A voter that has lost its volume does not format itself. The operator may allow it.
               if [ "$REPLACE_POD_UID" = "$POD_UID" ]; then highwater format --ignore-formatted; fi
               exec highwater start --log-format {{ .Values.logFormat }}
@@ -91,12 +77,7 @@ spec:
                   name: {{ .Release.Name }}-replace
                   key: uid
                   optional: true
-            - name: CLUSTER_ID
-              value: {{ include "highwater.clusterId" . | quote }}
-            {{- include "highwater.settingsEnv" . | trim | nindent 12 }}
-            {{- with .Values.env }}
-            {{- toYaml . | nindent 12 }}
-            {{- end }}
+            {{- include "highwater.env" . | nindent 12 }}
           ports:
             - { name: client, containerPort: 9092 }
             - { name: controller, containerPort: 9093 }
@@ -124,26 +105,9 @@ spec:
             initialDelaySeconds: {{ int .Values.dnsCacheSeconds }}
             periodSeconds: 2
             timeoutSeconds: 5
-          terminationMessagePolicy: FallbackToLogsOnError
-          resources: {{- toYaml .Values.resources | nindent 12 }}
-          securityContext: {{- toYaml .Values.securityContext | nindent 12 }}
-          volumeMounts:
-            - { name: data, mountPath: /var/lib/kafka/data }
-            - { name: tmp, mountPath: /tmp }
-            {{- if .Values.tls.secret }}
-            - { name: tls, mountPath: /etc/highwater/tls, readOnly: true }
-            {{- end }}
-            {{- with .Values.volumeMounts }}
-            {{- toYaml . | nindent 12 }}
-            {{- end }}
+          {{- include "highwater.containerBasics" . | nindent 10 }}
       volumes:
-        - { name: tmp, emptyDir: {} }
-        {{- with .Values.tls.secret }}
-        - { name: tls, secret: { secretName: {{ quote . }} } }
-        {{- end }}
-        {{- with .Values.volumes }}
-        {{- toYaml . | nindent 8 }}
-        {{- end }}
+        {{- include "highwater.volumes" . | nindent 8 }}
   volumeClaimTemplates:
     - apiVersion: v1
       kind: PersistentVolumeClaim

@@ -58,6 +58,7 @@ export interface Pod {
     readonly containers: readonly [Container]
     readonly volumes: readonly Volume[]
     readonly securityContext: { readonly runAsUser: number; readonly fsGroup: number }
+    readonly restartPolicy: 'Always' | 'Never'
     readonly terminationGracePeriodSeconds: number
   }
 }
@@ -90,8 +91,8 @@ export class Runtime {
   }
 
   /** The command line that runs the container. Like a kubelet, it reads the variables anew at each start. */
-  async commandLine(pod: Pod): Promise<string[]> {
-    const { containers, securityContext } = pod.spec
+  async commandLine(pod: Pod, command = pod.spec.containers[0].command): Promise<string[]> {
+    const { securityContext } = pod.spec
     const env = await this.environment(pod)
     const modules = join(projectRoot, 'node_modules')
     const files = [...SYSTEM, modules, realpathSync(modules)]
@@ -109,7 +110,7 @@ export class Runtime {
       ['--remount-ro', '/', '--chdir', '/', 'setpriv', ...ids, '--clear-groups'],
       ['env', '--ignore-environment', '--default-signal=TERM', ...IMAGE_ENV],
       Array.from(env, ([name, value]) => `${name}=${value}`),
-      containers[0].command.map((word) => expand(word, env)),
+      command.map((word) => expand(word, env)),
     ].flat()
   }
 

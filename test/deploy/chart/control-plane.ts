@@ -21,7 +21,7 @@ export const APPS = `/apis/apps/v1/namespaces/${NAMESPACE}`
 /** The network namespace is new, so the usual ports are free. */
 const SERVER = 'https://127.0.0.1:6443'
 const ETCD = 'http://127.0.0.1:2379'
-const CONTROLLERS = 'statefulset,disruption,endpointslice,serviceaccount'
+const CONTROLLERS = 'statefulset,job,disruption,endpointslice,serviceaccount'
 
 export class ControlPlane {
   readonly #programs: string

@@ -24,7 +24,7 @@ export interface Setup {
 }
 
 const KUBERNETES = ['kubernetes-helm=4', 'kubernetes-server=1.34', 'etcd']
-const HOSTS = [1, 2, 3, 4]
+const POD_COUNT = 4
 
 export async function chart(suite: Suite, { isLong }: { isLong: boolean }): Promise<void> {
   const need = (install: Parameters<typeof installOrReport>[2]) =>
@@ -38,9 +38,11 @@ export async function chart(suite: Suite, { isLong }: { isLong: boolean }): Prom
 
   const hostsFile = join(temporaryFolder('hosts'), 'hosts')
   writeFileSync(hostsFile, '127.0.0.1 localhost\n')
-  const network = await HostNetwork.create(HOSTS.length)
+  // The Jobs of a restore begin while the nodes stop.
+  const hostCount = isLong ? 2 * POD_COUNT : POD_COUNT
+  const network = await HostNetwork.create(hostCount)
   try {
-    const places = HOSTS.map((host) => network.placeOf(host))
+    const places = Array.from({ length: hostCount }, (_, index) => network.placeOf(index + 1))
     const setup: Setup = { programs: dirname(helm), places, hostsFile, only: suite.only, isLong }
     const withHosts = [
       'unshare',

@@ -130,6 +130,7 @@ export class Kubelet {
     await ip(place, 'add', `${address}/24`)
     await this.#report(running, false)
     await this.beforeStart()
+    if (pod.spec.restartPolicy === 'Never') return this.#runOnce(running)
     while (!running.isDeleted) {
       if (this.held.has(name)) await sleep(POLL_MS)
       else await this.#runContainer(running)
@@ -139,11 +140,25 @@ export class Kubelet {
     await this.#plane.call('DELETE', path, { gracePeriodSeconds: 0 })
   }
 
-  async #runContainer(running: RunningPod): Promise<void> {
-    const { pod, place } = running
+  /** The pod of a Job. */
+  async #runOnce(running: RunningPod): Promise<void> {
+    const { code } = await (await this.#startContainer(running)).ended
+    await ip(running.place, 'flush')
+    this.#free.push(running.place)
+    const status = { phase: code === 0 ? 'Succeeded' : 'Failed' }
+    await this.#plane.call('PATCH', `${CORE}/pods/${running.pod.metadata.name}/status`, { status })
+  }
+
+  async #startContainer({ pod, place, processes }: RunningPod): Promise<Child> {
     const [program = '', ...args] = [...place.within, ...(await this.#runtime.commandLine(pod))]
     const child = new Child(program, args)
-    running.processes.push(child)
+    processes.push(child)
+    return child
+  }
+
+  async #runContainer(running: RunningPod): Promise<void> {
+    const { pod } = running
+    const child = await this.#startContainer(running)
     while (child.running && !running.isDeleted) {
       const answer = await this.probe(running, pod.spec.containers[0].readinessProbe).catch(
         () => '',

@@ -16,7 +16,13 @@ import { killAllAndStart, moveBehindStaleName, replaceLostVolume } from './fault
 import type { Setup } from './index.ts'
 import { Kubelet } from './kubelet.ts'
 import { Release } from './release.ts'
-import { refusesFixedValues, refusesWrongValues, rendersMonitoring } from './values.ts'
+import { restoreAfterLoss } from './restore.ts'
+import {
+  refusesFixedValues,
+  refusesWrongValues,
+  rendersMonitoring,
+  rendersRestore,
+} from './values.ts'
 
 class RelayedSuite extends Suite {
   override record(result: CheckResult): void {
@@ -59,6 +65,11 @@ const STEPS: readonly Step[] = [
   { name: 'starts after a full stop, with a partition that has no leader', run: killAllAndStart },
   { name: 'scales down after a decommission', run: scaleDown },
   { name: 'runs as a single node', run: installSingleNode, isLong: true },
+  {
+    name: 'restores all nodes after the loss of their volumes',
+    run: restoreAfterLoss,
+    isLong: true,
+  },
   { name: 'runs with TLS, an authorizer and another listener', run: installWithTls, isLong: true },
 ]
 
@@ -68,6 +79,7 @@ const plane = new ControlPlane(programs)
 for (const [name, check] of [
   ['refuses wrong values, and says why', refusesWrongValues],
   ['renders a PodMonitor and scrape annotations', rendersMonitoring],
+  ['renders a Job for each volume, and no node, during a restore', rendersRestore],
 ] as const) {
   if (isWanted(name)) await suite.check(`chart: ${name}`, () => check(plane))
 }

@@ -16,6 +16,7 @@ const WRONG: readonly (readonly [object, RegExp])[] = [
   [{ clientProtocol: 'SASL_SSL' }, /without tls\.secret/],
   [{ extraListeners: [{ ...OUTSIDE, port: 9094 }] }, /another one has that name or port/],
   [{ extraListeners: [{ ...OUTSIDE, advertised: 'k:9095' }] }, /put \{id\} into it/],
+  [{ restore: { archive: 'a', point: 'p' } }, /Cannot restore without .*restoredClusterId/],
 ]
 
 export async function refusesWrongValues(plane: ControlPlane): Promise<void> {
@@ -37,6 +38,28 @@ export async function rendersMonitoring(plane: ControlPlane): Promise<void> {
   )
   assert.match(monitored, /prometheus\.io\/port: "9644"/)
   assert.doesNotMatch(await render({}), /PodMonitor|prometheus\.io/)
+}
+
+export async function rendersRestore(plane: ControlPlane): Promise<void> {
+  const { stdout } = await plane.helm('template', 'kafka', {
+    ...BASE_VALUES,
+    backup: { url: 's3://bucket/kafka', secret: 'store' },
+    restoredClusterId: 'restored-5f0c2a9Yw3kLQ',
+    restore: { archive: 'old', point: '1-5f0c2a9e.7', options: ['--suspend-retention'] },
+  })
+  assert.match(stdout, /kind: StatefulSet[^]*replicas: 0[^]*highwater\/clusterId: "\w{22}"/)
+  const jobs = stdout.split('\n---').filter((it) => it.includes('kind: Job'))
+  assert.equal(jobs.length, 3)
+  for (const [id, job] of jobs.entries()) {
+    const words = Array.from(job.matchAll(/- "(.*)"/g), ([, word]) => word).join(' ')
+    assert.equal(
+      words,
+      '--archive old --point 1-5f0c2a9e.7 --old-data keep --brokers 0,1,2 --suspend-retention',
+    )
+    assert.match(job, /CLUSTER_ID\s+value: "restored-5f0c2a9Yw3kLQ"/)
+    assert.match(job, /HIGHWATER_BACKUP_S3_SECRET_ACCESS_KEY\s+valueFrom:\s+.*"name":"store"/)
+    assert.ok(job.includes(`claimName: data-kafka-${id} `))
+  }
 }
 
 export async function refusesFixedValues({ kubernetes, name, values }: Release): Promise<void> {

@@ -21,7 +21,8 @@ export interface Service {
   readonly read_only?: boolean
   readonly entrypoint?: readonly string[] | null
   readonly command?: readonly string[] | null
-  readonly environment?: Readonly<Record<string, string>>
+  /** Null: the variable is not set. */
+  readonly environment?: Readonly<Record<string, string | null>>
   readonly healthcheck?: { readonly test: readonly string[] }
   readonly volumes?: ReadonlyArray<{ type: 'bind' | 'volume'; source: string; target: string }>
 }
@@ -30,8 +31,12 @@ export type Services = Readonly<Record<string, Service>>
 
 export interface Engine {
   readonly image: Image
-  /** The services of a compose file. Throws if `docker-compose` does not accept it. */
-  read(file: string): Promise<Services>
+  /**
+   * The services of a compose file. Throws if `docker-compose` does not accept it.
+   *
+   * @param variables the lines of its `.env`
+   */
+  read(file: string, variables?: readonly string[]): Promise<Services>
 }
 
 const DEBIAN_PACKAGES = {
@@ -63,8 +68,11 @@ async function prepare(suite: Suite): Promise<Engine | undefined> {
       installFromCondaForge('docker-compose', ['docker-compose']),
     )) ?? []
   if (compose === undefined) return undefined
-  const read = async (file: string): Promise<Services> => {
-    const { stdout } = await runOk(compose, ['--file', file, 'config', '--format', 'json'])
+  const read = async (file: string, variables: readonly string[] = []): Promise<Services> => {
+    const envFile = join(temporaryFolder('compose'), '.env')
+    writeFileSync(envFile, variables.join('\n'))
+    const files = ['--file', file, '--env-file', envFile]
+    const { stdout } = await runOk(compose, [...files, 'config', '--format', 'json'])
     return (JSON.parse(stdout.replaceAll('$$', '$')) as { services: Services }).services
   }
   const built: Image[] = []
@@ -77,7 +85,7 @@ async function prepare(suite: Suite): Promise<Engine | undefined> {
 /** The containers of one compose file. */
 export class Project {
   readonly #image: Image
-  readonly #services: Services
+  #services: Services
   readonly #network: HostNetwork
   readonly #folder = temporaryFolder('project')
   readonly #running = new Map<string, Child>()
@@ -106,6 +114,11 @@ export class Project {
       await Promise.all([...project.#running.values()].map((child) => child.stop(0)))
       await network.close()
     }
+  }
+
+  /** For containers that start from now on, as after a change of the compose file. */
+  change(services: Services): void {
+    this.#services = { ...this.#services, ...services }
   }
 
   async start(name: string): Promise<Child> {
@@ -193,7 +206,8 @@ export class Project {
     const { root, config } = this.#image
     const { hostname = name, user = config.User, environment = {} } = this.#service(name)
     const [uid, gid = '0'] = user.split(':')
-    const variables = [...config.Env, ...Object.entries(environment).map((it) => it.join('='))]
+    const own = Object.entries(environment).filter(([, value]) => value !== null)
+    const variables = [...config.Env, ...own.map((it) => it.join('='))]
     return [
       this.#enter(name),
       ['bwrap', '--ro-bind', root, '/', '--dev', '/dev', '--proc', '/proc', '--chdir', '/'],
