@@ -172,7 +172,7 @@ describe('a prepared restore', () => {
   })
 
   it.each(['keep', 'delete'] as const)(
-    'with %s, lets nothing start on what an interruption leaves, and goes on',
+    'lets nothing start on what an interruption leaves, and goes on (%s)',
     async (oldData) => {
       const cluster = await afterTheLoss([ALONE])
       const id = await cluster.prepare()
