@@ -19,8 +19,11 @@ export type {
   PointSummary,
 } from './point.ts'
 export { inStoredOrder } from './reading/blocks.ts'
+export type { LogExtent } from './reading/blocks.ts'
 export { beginningOf, findArchives, warningOfLines } from './reading/find.ts'
 export { ArchiveReader } from './reading/reader.ts'
-export type { Problem, Verdict } from './reading/verify.ts'
+export { Salvage } from './reading/salvage.ts'
+export type { Hole } from './reading/salvage.ts'
+export type { OnProgress, Problem, Verdict } from './reading/verify.ts'
 export type { Ancestry, Fetched, LogBounds, Reading, Source, SourceFile, Want } from './source.ts'
 export { ArchiveWriter } from './writing/writer.ts'

@@ -8,7 +8,8 @@ import { folderStore } from '../../src/io/folder-store.ts'
 import { nodeIo } from '../../src/io/index.ts'
 import { readIdentity } from '../../src/quorum/index.ts'
 import { expect, expectEqual } from '../clients/records.ts'
-import { TestClient } from '../harness/client.ts'
+import { FolderArchive } from '../harness/archive.ts'
+import { fetchValues, TestClient } from '../harness/client.ts'
 import { HighwaterCluster } from '../harness/cluster.ts'
 import { MAIN } from '../harness/command.ts'
 import { HighwaterNode } from '../harness/highwater.ts'
@@ -95,6 +96,7 @@ export async function restore(suite: Suite): Promise<void> {
   )
   const restored = await Site.start(folder, dir)
   const ofOriginal = [...from, '--archive', original.clusterId]
+  await new FolderArchive(folder, restored.clusterId).awaitEnd(TOPIC, 1)
 
   await suite.check('a node comes back as of a time, and gives no producer id twice', async () => {
     expectText(stdout, /^Point .* ago\).*highwater start --data \S+\n$/s)
@@ -129,6 +131,17 @@ export async function restore(suite: Suite): Promise<void> {
   await suite.check('three nodes are restored by the command that the first one prints', () =>
     restoreThree([...from, '--archive', restored.clusterId], ['early', 'of the restored']),
   )
+  await suite.check('three nodes leave out the same damaged records', async () => {
+    const archive = [...from, '--archive', restored.clusterId]
+    await new FolderArchive(folder, restored.clusterId).damage(TOPIC, 0)
+    const into = [...archive, '--data', newDir()]
+    const refused = await backup('restore', ...into)
+    expectEqual('exit code', refused.code, 1)
+    expectText(refused.stderr, /is damaged.*--skip-damaged restores the rest/)
+    const { stdout: text } = await backupOk('restore', ...into, '--skip-damaged')
+    expectText(text, /Going on with.*orders-0: offsets 0 to 0\n/s)
+    await restoreThree(archive, ['of the restored'], ['--skip-damaged'])
+  })
   await suite.check('verify names a damaged object', async () => {
     expectText((await backupOk('verify', ...ofOriginal)).stdout, /nothing is damaged/)
     const packs = join(folder, original.clusterId, 'packs')
@@ -140,7 +153,11 @@ export async function restore(suite: Suite): Promise<void> {
   })
 }
 
-async function restoreThree(archive: readonly string[], values: readonly string[]): Promise<void> {
+async function restoreThree(
+  archive: readonly string[],
+  values: readonly string[],
+  more: readonly string[] = [],
+): Promise<void> {
   const cluster = await HighwaterCluster.create()
   const [first = '', ...others] = cluster.nodes.map(({ logDir, properties }) => {
     io.disk.removeTree(logDir)
@@ -148,14 +165,18 @@ async function restoreThree(archive: readonly string[], values: readonly string[
     writeFileSync(file, Array.from(properties, (pair) => `${pair.join('=')}\n`).join(''))
     return file
   })
-  const { stdout } = await backupOk('restore', ...archive, '--config', first, '--json')
+  const { stdout } = await backupOk('restore', ...archive, '--config', first, '--json', ...more)
   const { commands } = JSON.parse(stdout) as { commands: { otherNodes: string } }
   await Promise.all(
     others.map((file) => backupOk(...commands.otherNodes.replace(first, file).split(' ').slice(2))),
   )
   await cluster.start()
   const client = new TestClient(cluster.bootstrap)
-  expectEqual('records', await client.read(TOPIC), values)
+  const found = await eventually('the records', async () => {
+    const state = await client.state(TOPIC)
+    return fetchValues(await client.node(state.leader), state)
+  })
+  expectEqual('records', found.values, values)
   await client.close()
   await Promise.all(cluster.nodes.map((node) => node.kill()))
 }

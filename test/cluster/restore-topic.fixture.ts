@@ -107,6 +107,14 @@ export class RestoreScene extends TestWorld {
     return this.#writer.commit({ timeMs, doubts: [], logs, files, gaps: this.gaps }, [])
   }
 
+  /** Flips a bit in the store. A second call mends it. */
+  flip({ pack, position }: Extent): void {
+    const path = `/backup/${CLUSTER_ID}/packs/${pack}`
+    const bytes = this.io.disk.readFile(path)
+    bytes.writeUInt8(bytes.readUInt8(position) ^ 1, position)
+    this.io.disk.writeFile(path, bytes)
+  }
+
   async restore(
     options: Partial<RestoreTopicOptions> = {},
     client = this.client,

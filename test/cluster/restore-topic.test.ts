@@ -1,7 +1,7 @@
 /** A topic comes back from an archive into simulated brokers. */
 import { describe, expect, test } from 'vitest'
 
-import { ZERO_UUID } from '../../src/base/index.ts'
+import { present, ZERO_UUID } from '../../src/base/index.ts'
 import {
   alterConfigs,
   committedOffsets,
@@ -83,6 +83,38 @@ async function boundsOf({ client }: RestoreScene, partition: number): Promise<un
 }
 
 describe('the records', () => {
+  scenario('come back around damage, if that is asked for', 2, async (scene) => {
+    const inTxn = { producerId: 5, producerEpoch: 0, baseSequence: 0, transactional: true }
+    const values = ['a', 'b', 'c', 'd', 'e'].map((value) => Buffer.alloc(600_000, value))
+    const { logs } = await scene.archive(
+      orders(...values.map((value, offset) => batch(offset, value, offset === 0 ? inTxn : {}))),
+      {
+        name: '__consumer_offsets',
+        topicId: idOf('o'),
+        partitions: [{ batches: [batch(0, 'unreadable')] }],
+      },
+    )
+    const extents = [...logs.values()].flatMap((log) => log.extents)
+    for (const index of [1, 4, 5]) scene.flip(present(extents[index], 'It is archived'))
+    await expect(scene.restore()).rejects.toMatchObject({ code: 'DAMAGED' })
+    // The first run leaves a topic with another hole, which the second must not continue.
+    scene.flip(present(extents[2], 'It is archived'))
+    await scene.interrupt(0.7, { skipDamaged: true })
+    scene.flip(present(extents[2], 'It is archived'))
+    await scene.interrupt(0.7, { skipDamaged: true })
+    const { missing, isResumed } = await scene.restore({ skipDamaged: true })
+    expect(isResumed).toBe(true)
+    expect(missing).toMatchObject([
+      { topic: '__consumer_offsets' },
+      { topic: 'orders', offset: 1, offsetEnd: 2, abortedTransactions: [{ producerId: 5 }] },
+      { topic: 'orders', offset: 4, offsetEnd: 5 },
+    ])
+    expect(await boundsOf(scene, 0)).toEqual([0, 5])
+    const bytes = scene.bytesOn(1)
+    expect(values.map((value) => bytes.includes(value))).toEqual([true, false, true, true, false])
+    expect(scene.bytesOn(2).equals(bytes)).toBe(true)
+  })
+
   scenario('are equal in every byte on each replica, although leaders die', 3, async (scene) => {
     const batches = Array.from({ length: 16 }, (_, index) =>
       batch(3 * index, Buffer.alloc(350_000, index), { leaderEpoch: index >> 1 }),

@@ -40,6 +40,8 @@ export interface RestoreOptions extends ArchiveOptions {
   readonly time?: Date | number
   /** Also takes a point that lacks records, because they were still being copied or could not be read. */
   readonly allowInexact?: boolean
+  /** Leaves out the records and snapshots that are damaged or missing in the store. The result names them. */
+  readonly skipDamaged?: boolean
   readonly onProgress?: (doneBytes: number, totalBytes: number) => void
   /** For the restored directory, as in `openLog`. */
   readonly io?: LogIo
@@ -72,6 +74,13 @@ export interface Backup extends AsyncDisposable {
 export interface BackupPoint extends PointSummary {
   readonly start: number
   readonly end: number
+}
+
+export interface RestoredLog extends BackupPoint {
+  /** The offsets whose records `skipDamaged` has left out. They are not used again. */
+  readonly missing: ReadonlyArray<{ readonly offset: number; readonly offsetEnd: number }>
+  /** The offsets of the snapshots that it has left out. */
+  readonly missingSnapshots: readonly number[]
 }
 
 export interface BackupStatus {

@@ -11,6 +11,7 @@ export type {
   BackupOptions,
   BackupPoint,
   BackupStatus,
+  RestoredLog,
   RestoreOptions,
   StoreOptions,
   VerifyOptions,

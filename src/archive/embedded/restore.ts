@@ -16,25 +16,37 @@ import {
   snapshotOffsetOf,
   syncAncestors,
 } from '../../log/index.ts'
+import { ArchiveError, isDamage } from '../errors.ts'
 import { sizeOf } from '../point.ts'
-import type { Point } from '../point.ts'
+import type { Block, Point } from '../point.ts'
+import { inStoredOrder } from '../reading/blocks.ts'
 import type { ArchiveReader } from '../reading/reader.ts'
-import { backupPointOf, LOG_NAME, tell } from './calls.ts'
-import type { BackupPoint, RestoreOptions } from './contracts.ts'
+import { Salvage } from '../reading/salvage.ts'
+import { backupPointOf, LOG_NAME, warn } from './calls.ts'
+import type { RestoredLog, RestoreOptions } from './contracts.ts'
 import { BackupError, invalid } from './errors.ts'
 import { withHeldArchive } from './reading.ts'
 
-/** Tells the marker from that of a cluster's restore. */
+/** A marker begins with this, which tells it from that of a cluster's restore. */
 const MARKER = 'an embedded log\n'
 const NO_DATA = new Set(['lost+found', LOCK, `${RESTORING}.tmp`])
 
+/** What is restored of a point. */
+interface Content extends Pick<RestoredLog, 'missing' | 'missingSnapshots'> {
+  readonly point: Point
+  readonly salvage: Salvage
+  /** By the names of their files. */
+  readonly snapshots: ReadonlyMap<string, readonly Block[]>
+}
+
 /**
  * Restores a log, with its offsets and snapshots, into the directory `path`, which must be missing or
- * empty. After an interruption `openLog` refuses the directory, and this can be called again.
+ * empty. After an interruption `openLog` refuses the directory, and this can be called again. With
+ * the same point it goes on where it was.
  *
  * Rejects with BackupError.
  */
-export async function restoreLog(path: string, options: RestoreOptions): Promise<BackupPoint> {
+export async function restoreLog(path: string, options: RestoreOptions): Promise<RestoredLog> {
   if (typeof path !== 'string' || path === '') throw invalid('path', JSON.stringify(path), 'text')
   const { disk, entropy } = options.io ?? { disk: nodeDisk, entropy: nodeEntropy }
   const wish = { id: options.point, timeMs: timeOf(options), mayBeInexact: options.allowInexact }
@@ -44,21 +56,24 @@ export async function restoreLog(path: string, options: RestoreOptions): Promise
     const point = await reader.load(chosen.id)
     const notes = [...point.doubts]
     if (newerInexact !== null) notes.push(`The point ${newerInexact.id} is newer, but inexact.`)
-    for (const message of notes) tell(options, { level: 'warn', event: 'backup.warning', message })
+    for (const message of notes) warn(options, message)
+    const content = await contentOf(reader, point, options)
 
     disk.makeDirectory(path)
     await syncAncestors(disk, path)
     const unlock = disk.lock(`${path}/${LOCK}`)
     try {
-      for (const name of leftoversIn(disk, path)) await disk.removeLater(`${path}/${name}`)
-      await writeDurably(disk, path, RESTORING, MARKER)
-      await writeLog({ disk, entropy, path }, reader, point, options.onProgress)
+      await begin(disk, path, reader.identity.id, content)
+      await writeLog({ disk, entropy, path }, reader, content, options.onProgress).catch(
+        offerToSkip,
+      )
       await disk.removeLater(`${path}/${RESTORING}`)
       await disk.syncDirectory(path)
     } finally {
       unlock()
     }
-    return backupPointOf(point)
+    const { missing, missingSnapshots } = content
+    return { ...backupPointOf(point), missing, missingSnapshots }
   })
 }
 
@@ -72,8 +87,7 @@ function timeOf({ time, point }: RestoreOptions): number | undefined {
 
 /** What an interrupted restore has written. Throws NOT_EMPTY if there is anything else. */
 function leftoversIn(disk: Disk, path: string): string[] {
-  const marker = `${path}/${RESTORING}`
-  const isOurs = disk.exists(marker) && disk.readFile(marker).toString('utf8') === MARKER
+  const isOurs = markerIn(disk, path).startsWith(MARKER)
   const names = disk.list(path).flatMap(({ name }) => (NO_DATA.has(name) ? [] : [name]))
   const other = names.find((name) => !isOurs || !isRestored(name.replace(/\.tmp$/, '')))
   if (other === undefined) return names.filter((name) => name !== RESTORING)
@@ -81,37 +95,101 @@ function leftoversIn(disk: Disk, path: string): string[] {
   throw new BackupError('NOT_EMPTY', message)
 }
 
+/** Empty if there is none. */
+function markerIn(disk: Disk, path: string): string {
+  const file = `${path}/${RESTORING}`
+  return disk.exists(file) ? disk.readFile(file).toString('utf8') : ''
+}
+
 function isRestored(name: string): boolean {
   const names = [RESTORING, LOG_NAME, META_PROPERTIES, ...BUILT_FILES]
   return names.includes(name) || snapshotOffsetOf(name) !== null
 }
 
+/** With `skipDamaged` it reads the whole point, and tells what is left out. */
+async function contentOf(
+  reader: ArchiveReader,
+  point: Point,
+  options: RestoreOptions,
+): Promise<Content> {
+  const lostOf = async <B extends Block>(blocks: readonly B[]): Promise<B[]> =>
+    options.skipDamaged === true ? reader.findDamaged(blocks) : []
+  const salvage = new Salvage(point, await lostOf(inStoredOrder(point, [LOG_NAME])))
+  const missing = salvage.holes.map(({ offset, offsetEnd }) => ({ offset, offsetEnd }))
+  for (const { offset, offsetEnd } of missing) {
+    warn(
+      options,
+      `The offsets ${offset} to ${offsetEnd - 1} are damaged in the backup, and left out`,
+    )
+  }
+  const snapshots = new Map<string, readonly Block[]>()
+  const missingSnapshots: number[] = []
+  for (const [name, blocks] of point.files) {
+    const offset = snapshotOffsetOf(name)
+    if (offset === null) continue
+    if ((await lostOf(blocks)).length === 0) snapshots.set(name, blocks)
+    else {
+      missingSnapshots.push(offset)
+      warn(options, `The snapshot at offset ${offset} is damaged in the backup, and left out`)
+    }
+  }
+  return { point, salvage, snapshots, missing, missingSnapshots }
+}
+
+/**
+ * Marks the directory. The log and the snapshots of an interrupted restore stay if it was of the same
+ * point, and neither run leaves anything out.
+ */
+async function begin(disk: Disk, path: string, archive: string, content: Content): Promise<void> {
+  const isWhole = content.missing.length + content.missingSnapshots.length === 0
+  const marker = isWhole ? `${MARKER}${archive} ${content.point.id}\n` : MARKER
+  const isSame = isWhole && markerIn(disk, path) === marker
+  for (const name of leftoversIn(disk, path)) {
+    const stays = isSame && (name === LOG_NAME || content.snapshots.has(name))
+    if (!stays) await disk.removeLater(`${path}/${name}`)
+  }
+  // A marker must never vouch for the records of another point.
+  await disk.syncDirectory(path)
+  await writeDurably(disk, path, RESTORING, marker)
+}
+
 async function writeLog(
   { disk, entropy, path }: { disk: Disk; entropy: Entropy; path: string },
   reader: ArchiveReader,
-  point: Point,
+  { point, salvage, snapshots }: Content,
   onProgress: RestoreOptions['onProgress'],
 ): Promise<void> {
   const newId = () => randomUuid((size) => entropy.randomBytes(size))
   const { start = 0, end = 0, extents = [] } = point.logs.get(LOG_NAME) ?? {}
-  const snapshots = [...point.files].filter(([name]) => snapshotOffsetOf(name) !== null)
-  const totalBytes = sizeOf([...extents, ...snapshots.flatMap(([, blocks]) => blocks)])
-  let doneBytes = 0
+  const totalBytes = sizeOf([...extents, ...[...snapshots.values()].flat()])
 
   const { segmentBytes } = EMBEDDED_DEFAULTS
   const config = { ...LOG_CONFIG_DEFAULTS, segmentBytes, segmentMs: Infinity }
   const log = new LogBuilder(disk, path, { name: LOG_NAME, topicId: newId(), start, end, config })
-  for await (const { block, bytes } of reader.read(extents)) {
+  await log.resume()
+  const lacking = inStoredOrder(point, [LOG_NAME]).filter((it) => it.offsetEnd > log.keptEnd)
+  let doneBytes = sizeOf(extents) - sizeOf(lacking)
+  if (doneBytes > 0) onProgress?.(doneBytes, totalBytes)
+  for await (const { block, bytes } of salvage.read(reader, lacking)) {
     log.append(bytes)
     doneBytes += block.sizeBytes
     onProgress?.(doneBytes, totalBytes)
   }
   for (const [name, blocks] of snapshots) {
-    await writeDurably(disk, path, name, (await reader.readFile(point, name)) ?? '')
+    // A snapshot gets its name only when it is whole and durable.
+    if (!disk.exists(`${path}/${name}`)) {
+      await writeDurably(disk, path, name, (await reader.readFile(point, name)) ?? '')
+    }
     doneBytes += sizeOf(blocks)
     onProgress?.(doneBytes, totalBytes)
   }
   const meta = encodeMetaProperties({ ...EMBEDDED_IDENTITY, directoryId: newId() })
   await writeDurably(disk, path, META_PROPERTIES, meta)
   await finishLogDir(disk, path, [log])
+}
+
+function offerToSkip(error: unknown): never {
+  if (!isDamage(error)) throw error
+  const message = `${error.message}. With skipDamaged, restoreLog restores the rest and names what is missing`
+  throw new ArchiveError(error.code, message, error.object)
 }

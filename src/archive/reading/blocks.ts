@@ -1,7 +1,7 @@
 /** Reads blocks with few requests and bounded memory. */
 import { crc32c, MinHeap } from '../../base/index.ts'
 import type { Archive } from '../archive.ts'
-import { damaged, missing } from '../errors.ts'
+import { damaged, isDamage, missing } from '../errors.ts'
 import { PACKS } from '../format/names.ts'
 import type { Block, Extent, Point } from '../point.ts'
 import { ahead } from './ahead.ts'
@@ -13,6 +13,10 @@ const WINDOW_BLOCKS = 16_384
 const WINDOWS_AHEAD = 2
 /** Reading so many unwanted bytes between two blocks is cheaper than another request. */
 const SKIPPED_BYTES_MAX = 256 * 1024
+
+export interface LogExtent extends Extent {
+  readonly log: string
+}
 
 interface Range {
   readonly pack: string
@@ -31,6 +35,38 @@ export async function* readBlocks<B extends Block>(
   archive: Archive,
   blocks: Iterable<B>,
 ): AsyncGenerator<{ block: B; bytes: Buffer }> {
+  for await (const window of fetchWindows(archive, blocks)) {
+    for (const { block, range } of window.blocks) {
+      yield { block, bytes: contentOf(archive, block, range) }
+    }
+  }
+}
+
+/** Those of the blocks that are damaged or missing. `onRead` is told of each block. */
+export async function damagedBlocks<B extends Block>(
+  archive: Archive,
+  blocks: Iterable<B>,
+  onRead: (block: B) => void = () => {},
+): Promise<B[]> {
+  const found: B[] = []
+  for await (const window of fetchWindows(archive, blocks)) {
+    for (const { block, range } of window.blocks) {
+      try {
+        contentOf(archive, block, range)
+      } catch (error) {
+        if (!isDamage(error)) throw error
+        found.push(block)
+      }
+      onRead(block)
+    }
+  }
+  return found
+}
+
+function fetchWindows<B extends Block>(
+  archive: Archive,
+  blocks: Iterable<B>,
+): AsyncGenerator<Window<B>> {
   const fetchRange = async (range: Range): Promise<void> => {
     const { pack, position, positionEnd } = range
     const sizeBytes = positionEnd - position
@@ -38,11 +74,7 @@ export async function* readBlocks<B extends Block>(
     else range.bytes = await archive.folder.get(PACKS + pack, { position, sizeBytes })
   }
   const fetch = (window: Window<B>) => Promise.all(window.ranges.map(fetchRange)).then(() => window)
-  for await (const window of ahead(windowsOf(blocks), WINDOWS_AHEAD, fetch)) {
-    for (const { block, range } of window.blocks) {
-      yield { block, bytes: contentOf(archive, block, range) }
-    }
-  }
+  return ahead(windowsOf(blocks), WINDOWS_AHEAD, fetch)
 }
 
 function* windowsOf<B extends Block>(blocks: Iterable<B>): Generator<Window<B>> {
@@ -95,10 +127,7 @@ function contentOf({ folder, cipher }: Archive, block: Block, range: Range): Buf
  * The extents of `logs`: each log's in the order of their offsets, and interleaved so that each
  * pack is read about once. A name that the point lacks has none.
  */
-export function inStoredOrder(
-  point: Pick<Point, 'logs'>,
-  logs: Iterable<string>,
-): Array<Extent & { log: string }> {
+export function inStoredOrder(point: Pick<Point, 'logs'>, logs: Iterable<string>): LogExtent[] {
   const heads = new MinHeap<{ log: string; extent: Extent; index: number }>(
     ({ extent: one }, { extent: other }) =>
       one.pack === other.pack ? one.position - other.position : one.pack < other.pack ? -1 : 1,
@@ -108,7 +137,7 @@ export function inStoredOrder(
     if (extent !== undefined) heads.push({ log, extent, index })
   }
   for (const log of new Set(logs)) advance(log, 0)
-  const ordered: Array<Extent & { log: string }> = []
+  const ordered: LogExtent[] = []
   for (let head = heads.pop(); head !== undefined; head = heads.pop()) {
     // A spread is several times slower, and there may be millions.
     const { log, extent, index } = head

@@ -9,8 +9,9 @@ import { placeOfId, summaryOf } from '../format/names.ts'
 import type { PointName } from '../format/names.ts'
 import { takeHold } from '../holds.ts'
 import type { Hold } from '../holds.ts'
+import { sizeOf } from '../point.ts'
 import type { Block, Point, PointSummary } from '../point.ts'
-import { readBlocks, readFile } from './blocks.ts'
+import { damagedBlocks, readBlocks, readFile } from './blocks.ts'
 import { Catalog } from './catalog.ts'
 import type { Chain } from './catalog.ts'
 import { openArchive } from './find.ts'
@@ -131,6 +132,16 @@ export class ArchiveReader {
    */
   read<B extends Block>(blocks: Iterable<B>): AsyncGenerator<{ block: B; bytes: Buffer }> {
     return readBlocks(this.#archive, blocks)
+  }
+
+  /** Those of the blocks that are damaged or missing. It reads each of them twice, since the fault may be the network's. */
+  async findDamaged<B extends Block>(blocks: readonly B[], onProgress?: OnProgress): Promise<B[]> {
+    const totalBytes = sizeOf(blocks)
+    let doneBytes = 0
+    const suspects = await damagedBlocks(this.#archive, blocks, ({ sizeBytes }) =>
+      onProgress?.((doneBytes += sizeBytes), totalBytes),
+    )
+    return damagedBlocks(this.#archive, suspects)
   }
 
   /** Null if the point has no such file. */

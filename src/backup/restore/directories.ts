@@ -27,10 +27,22 @@ export interface Marker {
   readonly directoryCount: number
   /** The directories that the restore makes here. */
   readonly partitions: readonly string[]
+  /** Absent unless the restore leaves out damaged records, here or on another node. */
+  readonly holes?: MarkedHoles | undefined
+}
+
+interface MarkedHoles {
+  readonly checksum: number
+  /** Those of {@link Marker.partitions} that have one. */
+  readonly partitions: readonly string[]
+  /** Where the damage is, which spares the next run the search. Empty once more has been met. */
+  readonly packs: readonly string[]
 }
 
 export interface FoundMarker extends Marker {
   readonly isFinished: boolean
+  /** A node has kept its metadata log here. */
+  readonly hasRun: boolean
 }
 
 /** These say nothing about a directory's use. */
@@ -56,10 +68,11 @@ export function inspect(disk: Disk, path: string): FoundMarker | null {
   const marker = name === undefined ? null : parseMarker(disk.readFile(`${path}/${name}`))
   if (marker === null) throw notEmpty(path, `it holds ${someOf(names.sort())}`)
   // Apache Kafka knows no marker, and may have started between the formatting and the last step.
-  if (name === RESTORING && disk.exists(`${path}/${METADATA_LOG_DIRECTORY}/${QUORUM_STATE_FILE}`)) {
+  const hasRun = disk.exists(`${path}/${METADATA_LOG_DIRECTORY}/${QUORUM_STATE_FILE}`)
+  if (name === RESTORING && hasRun) {
     throw notEmpty(path, 'a node has run on it since an earlier restore began')
   }
-  return { ...marker, isFinished: name === RESTORED }
+  return { ...marker, isFinished: name === RESTORED, hasRun }
 }
 
 /** The names that show a use of the directory. What a restore has moved aside shows none. */
@@ -92,8 +105,32 @@ function parseMarker(bytes: Buffer): Marker | null {
   const isWhole =
     texts.every((text) => typeof text === 'string') &&
     Array.isArray(marker?.partitions) &&
-    marker.partitions.every(isReplicaName)
+    marker.partitions.every(isReplicaName) &&
+    (marker.holes === undefined || areHoles(marker.holes))
   return isWhole ? (marker as Marker) : null
+}
+
+function areHoles(value: unknown): boolean {
+  const holes = value as Partial<Record<keyof MarkedHoles, unknown>> | null
+  return Array.isArray(holes?.partitions) && Array.isArray(holes.packs)
+}
+
+/** Whether both runs put the same partitions of the same point into a directory. */
+export function hasSameContent(earlier: Marker | null, marker: Marker): earlier is Marker {
+  const contentOf = (it: Marker) => [it.archiveId, it.pointId, it.nodeId, it.partitions].join()
+  return earlier !== null && contentOf(earlier) === contentOf(marker)
+}
+
+/**
+ * The partitions from which a run may go on. One with a hole begins anew, because the two runs may
+ * not have found the same damage.
+ */
+export function keptPartitions(earlier: Marker | null, marker: Marker): Set<string> {
+  if (!hasSameContent(earlier, marker)) return new Set()
+  const holed = [earlier, marker].flatMap(({ holes }) => holes?.partitions ?? [])
+  const kept = new Set(marker.partitions)
+  for (const name of holed) kept.delete(name)
+  return kept
 }
 
 /** Makes the directory, and keeps other restores out. Returns how to let go. */
@@ -103,7 +140,18 @@ export async function lockDirectory(disk: Disk, path: string): Promise<() => voi
   return disk.lock(`${path}/${LOCK}`)
 }
 
-/** Removes what an unfinished run has written, and nothing else. Then marks the directory anew. */
+/** Takes back the end of a restore that no node has used. Do it in all directories before any {@link begin}. */
+export async function reopen(disk: Disk, path: string): Promise<void> {
+  if (disk.exists(`${path}/${RESTORED}`)) {
+    await disk.renameLater(`${path}/${RESTORED}`, `${path}/${RESTORING}`)
+  }
+  await disk.syncDirectory(path)
+}
+
+/**
+ * Removes what an unfinished run has written, but for the {@link keptPartitions}. Only when that is
+ * durable does it mark the directory anew, so a marker never vouches for another run's records.
+ */
 export async function begin(
   disk: Disk,
   path: string,
@@ -114,10 +162,20 @@ export async function begin(
   const taken = marker.partitions.find((name) => !own.has(name) && disk.exists(`${path}/${name}`))
   if (taken !== undefined) throw notEmpty(path, `it holds ${taken}`)
   if (earlier !== null) {
-    for (const name of [...OWN_FILES, ...own]) await disk.removeLater(`${path}/${name}`)
+    const kept = keptPartitions(earlier, marker)
+    for (const name of [...OWN_FILES, ...own]) {
+      if (!kept.has(name)) await disk.removeLater(`${path}/${name}`)
+    }
     await disk.syncDirectory(path)
   }
   await writeDurably(disk, path, RESTORING, JSON.stringify(marker))
+}
+
+/** Makes the next run search the whole point for damage. */
+export async function forgetDamage(disk: Disk, path: string, marker: Marker): Promise<void> {
+  if (marker.holes === undefined) return
+  const holes = { ...marker.holes, packs: [] }
+  await writeDurably(disk, path, RESTORING, JSON.stringify({ ...marker, holes }))
 }
 
 export async function finish(disk: Disk, path: string): Promise<void> {

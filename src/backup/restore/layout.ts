@@ -110,13 +110,15 @@ export interface Agreement {
   readonly pointId: string
   readonly layout: Layout
   readonly suspendsRetention: boolean
+  /** Of the extents that are left out. Null if none is. */
+  readonly holesChecksum: number | null
 }
 
 const CHECKSUM_POSITION = 12
 
 /**
  * Replaces the end of a random id by a checksum of the rest and the agreement. Nodes join only a
- * cluster with their own id, so they cannot mix points or layouts.
+ * cluster with their own id, so they cannot mix points, layouts or holes.
  */
 export function clusterIdFor(random: Uuid, { layout, ...rest }: Agreement): Uuid {
   const bytes = Buffer.from(uuidToBytes(random))
@@ -125,6 +127,7 @@ export function clusterIdFor(random: Uuid, { layout, ...rest }: Agreement): Uuid
     [rest.archiveId, rest.pointId, rest.suspendsRetention],
     idsOf(layout.brokers),
     layout.topics.map(({ replicas }) => replicas),
+    ...(rest.holesChecksum === null ? [] : [rest.holesChecksum]),
   ])
   bytes.writeUInt32BE(crc32c(Buffer.from(text)), CHECKSUM_POSITION)
   return uuidFromBytes(bytes)

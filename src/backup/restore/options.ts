@@ -1,5 +1,6 @@
 import type { BrokerSettings } from '../../metadata/index.ts'
 import type { FormatFlags, FormatNode } from '../../quorum/index.ts'
+import type { DamageOptions, MissingRange } from '../damage.ts'
 
 /** A node of the new cluster, as `readRestoreNode` makes it from a configuration. */
 export interface RestoreTarget extends FormatNode {
@@ -19,13 +20,13 @@ export type VoterFlags = Partial<
   Pick<FormatFlags, 'standalone' | 'noInitialControllers' | 'initialControllers'>
 >
 
-export interface RestoreOptions extends VoterFlags {
+export interface RestoreOptions extends VoterFlags, DamageOptions {
   /** Default: that of an earlier attempt in these directories, else the newest. */
   readonly pointId?: string | undefined
   /** Takes the newest point at or before this time. */
   readonly timeMs?: number | undefined
   readonly mayBeInexact?: boolean | undefined
-  /** What the first node's restore has made. It fits only that point, brokers and retention. */
+  /** What the first node's restore has made. It fits only that point, brokers, retention and damage. */
   readonly clusterId?: string | undefined
   /** Without a `clusterId`: the UUID that the new one begins like. Default: a random one. */
   readonly idBeginning?: string | undefined
@@ -38,7 +39,7 @@ export interface RestoreOptions extends VoterFlags {
   readonly assumesEmpty?: boolean | undefined
   /** Called before the first write. */
   readonly onPlan?: (report: RestoreReport) => void | Promise<void>
-  /** `sizeBytes` more of {@link RestoreReport.sizeBytes} are written. */
+  /** `sizeBytes` more of {@link RestoreReport.sizeBytes} are written, or were found written. */
   readonly onProgress?: (sizeBytes: number) => void
 }
 
@@ -56,6 +57,12 @@ export interface RestoreReport {
   readonly directories: readonly string[]
   /** What an earlier run of this restore has left in the directories. */
   readonly found: 'nothing' | 'unfinished' | 'finished'
+  /** It goes on from the records that an unfinished run has written. */
+  readonly isResumed: boolean
+  /** What `skipDamaged` leaves out, in the whole cluster. */
+  readonly missing: readonly MissingRange[]
+  /** The other nodes' `skipDamaged`, unless it is empty. */
+  readonly damagedPacks: readonly string[]
   /** Whole sentences. */
   readonly warnings: readonly string[]
 }

@@ -9,10 +9,12 @@ import type { BrokerSettings, MetadataImage } from '../../metadata/index.ts'
 import type { LogOutline } from '../../log/index.ts'
 import { isRestoredClusterId, planFormat } from '../../quorum/index.ts'
 import type { FormatOptions } from '../../quorum/index.ts'
+import { damageWarnings, findDamage, missingRanges } from '../damage.ts'
+import type { Damage } from '../damage.ts'
 import { decodeMetadataFile } from '../metadata-file.ts'
 import { logNameOf, METADATA_FILE } from '../names.ts'
-import { inspect, isReplicaName, notEmpty } from './directories.ts'
-import type { FoundMarker } from './directories.ts'
+import { hasSameContent, inspect, isReplicaName, notEmpty } from './directories.ts'
+import type { FoundMarker, Marker } from './directories.ts'
 import { RestoreError } from './error.ts'
 import { clusterIdFor, defaultBrokers, fits, layOut } from './layout.ts'
 import type { Agreement, Layout } from './layout.ts'
@@ -26,13 +28,14 @@ export type RestoreDeps = Pick<Io, 'clock' | 'disk' | 'entropy'>
 export interface Plan {
   readonly report: RestoreReport
   readonly point: Point
+  readonly damage: Damage
   readonly formats: readonly FormatOptions[]
   readonly directories: readonly PlannedDirectory[]
 }
 
 export interface PlannedDirectory {
   readonly path: string
-  readonly nodeId: number
+  readonly marker: Marker
   readonly earlier: FoundMarker | null
   readonly replicas: readonly PlannedReplica[]
 }
@@ -60,18 +63,26 @@ export async function planRestore(
 
   const layout = layOut(image, options.brokers ?? defaultBrokers(image, first, options))
   const suspendsRetention = options.suspendsRetention === true
-  const agreement = { archiveId, pointId: point.id, layout, suspendsRetention }
+  const damage = await damageOf(reader, point, options, earlier)
+  const holesChecksum = damage.salvage.checksumOf()
+  const agreement = { archiveId, pointId: point.id, layout, suspendsRetention, holesChecksum }
   const clusterId = chooseClusterId(deps, agreement, options, earlier)
   const nowMs = deps.clock.wallMs()
   const records = [...restoredRecords(image, { layout, suspendsRetention, nowMs })]
   const formats = nodes.map((node) => ({ ...formatOf(node, image, clusterId, options), records }))
   const directories = nodes.flatMap((node) => {
     const shares = spread(replicasOf(node, point, image, layout), node.dirs)
-    return pathsOf(node).map((path) => {
-      const { nodeId } = node
-      return { path, nodeId, earlier: found.get(path) ?? null, replicas: shares.get(path) ?? [] }
+    const paths = pathsOf(node)
+    const { nodeId } = node
+    const ofNode = { archiveId, pointId: point.id, clusterId, nodeId, directoryCount: paths.length }
+    return paths.map((path) => {
+      const replicas = shares.get(path) ?? []
+      const marker = { ...ofNode, ...contentsOf(replicas, damage) }
+      return { path, marker, earlier: found.get(path) ?? null, replicas }
     })
   })
+  const settings = settingsOf(first, image)
+  const progress = progressOf(directories)
 
   const sizes = new Map(
     directories.flatMap((it) => it.replicas).map((it) => [it.log, it.sizeBytes]),
@@ -85,18 +96,24 @@ export async function planRestore(
     partitionCount: image.topics.partitionCount,
     sizeBytes: sum([...sizes.values()]),
     directories: [...found.keys()],
-    found: progressOf(directories, clusterId),
+    found: progress,
+    isResumed:
+      progress === 'unfinished' && directories.some((it) => hasSameContent(it.earlier, it.marker)),
+    missing: missingRanges(damage),
+    damagedPacks: damage.packs,
     warnings: [
       ...pointWarnings(point, newerInexact),
+      ...damageWarnings(
+        damage,
+        (topic) => topicSettings(image.configs.ofTopic(topic), settings).cleanupCompact,
+      ),
       ...layoutWarnings(layout),
       ...unfinishedWarnings(image),
-      ...(suspendsRetention
-        ? []
-        : retentionWarnings(point, image, settingsOf(first, image), nowMs)),
+      ...(suspendsRetention ? [] : retentionWarnings(point, image, settings, nowMs)),
       ...directories.flatMap((directory) => spaceWarnings(deps, directory)),
     ],
   }
-  return { report, point, formats, directories }
+  return { report, point, damage, formats, directories }
 }
 
 /** The same command goes on with the same point, because other nodes may have it already. */
@@ -108,6 +125,33 @@ async function choosePoint(
   const id = pointId ?? (timeMs === undefined ? earlier?.pointId : undefined)
   const { point, newerInexact } = await reader.choose({ id, timeMs, mayBeInexact })
   return { point: await reader.load(point.id), newerInexact }
+}
+
+/**
+ * Each node looks at the partitions of all nodes, so that the cluster id can vouch for equal holes.
+ * The same command looks only where an interrupted run has found damage.
+ */
+function damageOf(
+  reader: ArchiveReader,
+  point: Point,
+  options: RestoreOptions,
+  earlier: FoundMarker | null,
+): Promise<Damage> {
+  const known = earlier?.pointId === point.id ? (earlier.holes?.packs ?? []) : []
+  const skipDamaged = options.skipDamaged === true && known.length > 0 ? known : options.skipDamaged
+  return findDamage(reader, point, point.logs.keys(), { ...options, skipDamaged })
+}
+
+function contentsOf(
+  replicas: readonly PlannedReplica[],
+  { salvage, packs }: Damage,
+): Pick<Marker, 'partitions' | 'holes'> {
+  const checksum = salvage.checksumOf()
+  const holed = replicas.filter(({ log }) => salvage.hasHoleIn(log)).map(({ name }) => name)
+  return {
+    partitions: replicas.map(({ name }) => name),
+    holes: checksum === null ? undefined : { checksum, partitions: holed, packs },
+  }
 }
 
 async function readMetadata(reader: ArchiveReader, point: Point): Promise<MetadataImage> {
@@ -129,12 +173,12 @@ function chooseClusterId(
   if (isRestoredClusterId(given)) {
     throw new RestoreError(
       'INVALID',
-      `Cannot restore the point ${agreement.pointId} of the archive ${agreement.archiveId} to the brokers ${agreement.layout.brokers.map(({ id }) => id).join()} as the cluster ${given}: that id was made for another point, other brokers or other options. Run the command that --prepare has printed with it, or make a new id with --prepare`,
+      `Cannot restore the point ${agreement.pointId} of the archive ${agreement.archiveId} to the brokers ${agreement.layout.brokers.map(({ id }) => id).join()} as the cluster ${given}: that id was made for another point, other brokers, other options or other damage. Run the command that --prepare has printed with it, or make a new id with --prepare`,
     )
   }
   throw new RestoreError(
     'INVALID',
-    `Cannot use --cluster-id ${given}: no restore of the point ${agreement.pointId} with these --brokers and this retention has made it. Leave it out on the first node, and run on the others the command which that one prints`,
+    `Cannot use --cluster-id ${given}: no restore of the point ${agreement.pointId} with these --brokers, this retention and the same damage has made it. Leave it out on the first node, and run on the others the command which that one prints`,
   )
 }
 
@@ -224,20 +268,27 @@ function spread(
 }
 
 /** One finished marker proves that all directories were complete, if they are still the same ones. */
-function progressOf(
-  directories: readonly PlannedDirectory[],
-  clusterId: string,
-): RestoreReport['found'] {
+function progressOf(directories: readonly PlannedDirectory[]): RestoreReport['found'] {
   const finished = directories.find(({ earlier }) => earlier?.isFinished === true)
   if (!finished?.earlier)
     return directories.some(({ earlier }) => earlier) ? 'unfinished' : 'nothing'
   const isSame = directories.every(
-    ({ earlier, nodeId, replicas }) =>
-      earlier?.clusterId === clusterId &&
-      earlier.nodeId === nodeId &&
-      earlier.partitions.length === replicas.length,
+    ({ earlier, marker }) =>
+      earlier?.clusterId === marker.clusterId &&
+      earlier.nodeId === marker.nodeId &&
+      earlier.partitions.length === marker.partitions.length &&
+      earlier.holes?.checksum === marker.holes?.checksum,
   )
   if (isSame) return 'finished'
+  // This node was done before another met damage, and must now leave out the same records.
+  const joinsDamage = directories.every(
+    ({ earlier, marker }) =>
+      earlier?.hasRun === false &&
+      hasSameContent(earlier, marker) &&
+      marker.holes !== undefined &&
+      marker.holes.checksum !== earlier.holes?.checksum,
+  )
+  if (joinsDamage) return 'unfinished'
   const { pointId, nodeId } = finished.earlier
   throw notEmpty(
     finished.path,

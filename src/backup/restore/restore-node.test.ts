@@ -5,35 +5,23 @@ import { ClusterClient } from '../../client/index.ts'
 import { verifyLogDir } from '../../log/index.ts'
 import { sourceOf } from '../../node/test-world.fixture.ts'
 import type { Settings } from '../../node/test-world.fixture.ts'
-import { FetchRequest, FetchResponse } from '../../protocol/index.ts'
 import { formatDirectories } from '../../quorum/index.ts'
-import { buildEndTransactionMarker, wholeBatches } from '../../records/index.ts'
+import { buildEndTransactionMarker } from '../../records/index.ts'
 import { logNameOf } from '../names.ts'
 import type { RestoreOptions } from './options.ts'
-import { ALONE, clusterOf, OLD_CLUSTER, OLD_EPOCH, Scene, topicIdOf } from './restoring.fixture.ts'
+import {
+  ALONE,
+  clusterOf,
+  fetchFrom,
+  OLD_CLUSTER,
+  OLD_EPOCH,
+  Scene,
+  topicIdOf,
+} from './restoring.fixture.ts'
 
 const DAY_MS = 86_400_000
 const BOTH = 'broker,controller'
 const UNFINISHED = 'a restore from a backup has begun here and is not complete'
-
-/** What a `read_committed` consumer is told. */
-function fetchFrom(scene: Scene, id: number, topic: string, fetchOffset = 0) {
-  return scene.world.run(async () => {
-    const connection = await scene.world.connectTo(id)
-    const partitions = [{ partition: 0, fetchOffset, partitionMaxBytes: 1 << 20 }]
-    const request = {
-      maxWaitMs: 0,
-      minBytes: 0,
-      isolationLevel: 1,
-      topics: [{ topicId: topicIdOf(topic), partitions }],
-    }
-    const { responses } = await connection.send(FetchRequest, FetchResponse, request)
-    connection.close()
-    const found = present(responses[0]?.partitions[0], 'It names the partition')
-    const batches = [...wholeBatches(found.records ?? Buffer.alloc(0))]
-    return { ...found, offsets: batches.map(({ baseOffset }) => baseOffset) }
-  })
-}
 
 /** As an operator does it: the first node decides, and the others are told. */
 async function restoreAll(

@@ -1,16 +1,35 @@
 /** Builds a node's directories from a point of an archive, in place of formatting them. */
-import { inStoredOrder } from '../../archive/index.ts'
+import { inStoredOrder, isDamage, sizeOf } from '../../archive/index.ts'
 import type { ArchiveReader } from '../../archive/index.ts'
 import { finishLogDir, LogBuilder } from '../../log/index.ts'
 import { formatDirectories } from '../../quorum/index.ts'
-import { begin, finish, inspect, lockDirectory, notEmpty } from './directories.ts'
+import { missingRanges } from '../damage.ts'
+import {
+  begin,
+  finish,
+  forgetDamage,
+  inspect,
+  keptPartitions,
+  lockDirectory,
+  notEmpty,
+  reopen,
+} from './directories.ts'
 import type { RestoreOptions, RestoreReport, RestoreTarget } from './options.ts'
 import { planRestore } from './plan.ts'
 import type { Plan, RestoreDeps } from './plan.ts'
 
+/** One replica while it is written. */
+interface Copy {
+  /** Of its log dir. */
+  readonly path: string
+  readonly log: string
+  readonly builder: LogBuilder
+}
+
 /**
- * Give the other nodes the `point.id`, `clusterId` and `brokers` of the first one's report. After a
- * failure or a crash, call it again: until it has finished, the directories do not start.
+ * Give the other nodes the `point.id`, `clusterId`, `brokers` and `damagedPacks` of the first one's
+ * report. After a failure or a crash, call it again, and it goes on from what it finds written. Until
+ * it has finished, the directories do not start.
  *
  * Rejects with RestoreError, ArchiveError, StoreError, MetadataError, LogError or DiskError.
  */
@@ -39,14 +58,13 @@ export async function restoreNodes(
     if (options.isDryRun) return report
     for (const { path, earlier } of plan.directories) {
       unlocks.push(await lockDirectory(deps.disk, path))
-      const now = inspect(deps.disk, path)
-      if (now?.clusterId !== earlier?.clusterId || now?.isFinished !== earlier?.isFinished) {
+      if (JSON.stringify(inspect(deps.disk, path)) !== JSON.stringify(earlier)) {
         throw notEmpty(path, 'another restore has used it meanwhile')
       }
     }
     if (report.found !== 'finished') await write(deps, reader, plan, options)
     for (const { path } of plan.directories) await finish(deps.disk, path)
-    return report
+    return { ...report, missing: missingRanges(plan.damage) }
   } finally {
     for (const unlock of unlocks) unlock()
     await hold?.release()
@@ -56,33 +74,27 @@ export async function restoreNodes(
 async function write(
   deps: RestoreDeps,
   reader: ArchiveReader,
-  { report, point, directories, formats }: Plan,
-  { onProgress }: RestoreOptions,
+  plan: Plan,
+  { onProgress = () => {} }: RestoreOptions,
 ): Promise<void> {
   const { disk } = deps
-  const { archiveId, clusterId } = report
-  for (const { path, nodeId, earlier, replicas } of directories) {
-    const partitions = replicas.map(({ name }) => name)
-    await begin(disk, path, earlier, {
-      archiveId,
-      pointId: point.id,
-      clusterId,
-      nodeId,
-      directoryCount: directories.filter((other) => other.nodeId === nodeId).length,
-      partitions,
-    })
+  const { directories, formats } = plan
+  for (const { path, earlier } of directories) if (earlier !== null) await reopen(disk, path)
+  for (const { path, earlier, marker } of directories) await begin(disk, path, earlier, marker)
+  const copies: Copy[] = []
+  for (const { path, earlier, marker, replicas } of directories) {
+    const kept = keptPartitions(earlier, marker)
+    for (const replica of replicas) {
+      const builder = new LogBuilder(disk, path, replica)
+      if (kept.has(replica.name)) await builder.resume()
+      copies.push({ path, log: replica.log, builder })
+    }
   }
-  const copies = directories.flatMap(({ path, replicas }) =>
-    replicas.map((replica) => ({
-      path,
-      log: replica.log,
-      builder: new LogBuilder(disk, path, replica),
-    })),
-  )
-  const byLog = Map.groupBy(copies, ({ log }) => log)
-  for await (const { block, bytes } of reader.read(inStoredOrder(point, byLog.keys()))) {
-    for (const { builder } of byLog.get(block.log) ?? []) builder.append(bytes)
-    onProgress?.(block.sizeBytes)
+  try {
+    await fill(reader, plan, copies, onProgress)
+  } catch (error) {
+    if (isDamage(error)) for (const it of directories) await forgetDamage(disk, it.path, it.marker)
+    throw error
   }
   for (const [path, here] of Map.groupBy(copies, (copy) => copy.path)) {
     await finishLogDir(
@@ -93,4 +105,26 @@ async function write(
   }
   // Last, because Apache Kafka knows no marker, but starts only on formatted directories.
   for (const format of formats) await formatDirectories(deps, format)
+}
+
+/** Reads each extent that a copy lacks, once for all copies. */
+async function fill(
+  reader: ArchiveReader,
+  { report, point, damage }: Plan,
+  copies: readonly Copy[],
+  onProgress: (sizeBytes: number) => void,
+): Promise<void> {
+  const byLog = Map.groupBy(copies, ({ log }) => log)
+  const lacking = inStoredOrder(point, byLog.keys()).filter(({ log, offsetEnd }) =>
+    byLog.get(log)?.some(({ builder }) => builder.keptEnd < offsetEnd),
+  )
+  const keptBytes = report.sizeBytes - sizeOf(lacking)
+  if (keptBytes > 0) onProgress(keptBytes)
+  for await (const { block, bytes, offsetEnd } of damage.salvage.read(reader, lacking)) {
+    for (const { builder } of byLog.get(block.log) ?? []) {
+      builder.raiseEnd(offsetEnd)
+      builder.append(bytes)
+    }
+    onProgress(block.sizeBytes)
+  }
 }

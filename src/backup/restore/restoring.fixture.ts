@@ -1,7 +1,7 @@
 /** An archive of a made-up cluster, and simulated machines to restore it on. */
 import { ArchiveReader, ArchiveWriter } from '../../archive/index.ts'
 import type { ArchivedLog, Extent, PointContent } from '../../archive/index.ts'
-import { uuidFromBytes } from '../../base/index.ts'
+import { present, uuidFromBytes } from '../../base/index.ts'
 import type { Io } from '../../io/index.ts'
 import {
   applyRecords,
@@ -13,8 +13,9 @@ import type { MetadataImage, MetadataRecord } from '../../metadata/index.ts'
 import { readRestoreNode } from '../../node/index.ts'
 import { sourceOf, TestWorld } from '../../node/test-world.fixture.ts'
 import type { Settings, SimulatedNode } from '../../node/test-world.fixture.ts'
+import { FetchRequest, FetchResponse } from '../../protocol/index.ts'
 import { featureRecords, NEW_CLUSTER_LEVELS } from '../../quorum/format/format.ts'
-import { buildBatch, offsetEndOf, readBatchHeader } from '../../records/index.ts'
+import { buildBatch, offsetEndOf, readBatchHeader, wholeBatches } from '../../records/index.ts'
 import type { BatchOptions } from '../../records/index.ts'
 import { SimStore } from '../../world/index.ts'
 import { encodeMetadataFile } from '../metadata-file.ts'
@@ -31,6 +32,8 @@ export interface OldTopic {
   readonly start?: number
   readonly end?: number
   readonly configs?: Settings
+  /** A point is written after this topic, so the next begins another pack. */
+  readonly endsPack?: boolean
 }
 
 export function topicIdOf(name: string): string {
@@ -115,7 +118,7 @@ export class Scene {
         onWarning: () => {},
       }))
       const logs = new Map<string, ArchivedLog>()
-      for (const [topic, { batches, start = 0, end }] of Object.entries(topics)) {
+      for (const [topic, { batches, start = 0, end, endsPack }] of Object.entries(topics)) {
         const extents: Extent[] = []
         for (const batch of batches) {
           const header = readBatchHeader(batch, 0)
@@ -136,12 +139,28 @@ export class Scene {
           wholeCopyBytes: 0,
           currentAtMs: this.nowMs,
         })
+        const part = {
+          timeMs: this.nowMs,
+          doubts: [],
+          gaps: [],
+          logs: new Map(logs),
+          files: new Map(),
+        }
+        if (endsPack) await writer.commit(part, [])
       }
       const metadata = await writer.add(encodeMetadataFile(imageOf(topics, more)))
       const files = new Map([[METADATA_FILE, [metadata]]])
       const point = { timeMs: this.nowMs, doubts: [], gaps: [], logs, files, ...content }
       return (await writer.commit(point, [])).id
     })
+  }
+
+  /** Flips a bit of a batch in the newest pack that has it. A second call mends it. */
+  flip(batch: Buffer): void {
+    const unflipped = batch.subarray(1)
+    const key = this.store.keys('packs/').findLast((it) => this.store.peek(it).includes(unflipped))
+    const pack = present(key, 'The batch is archived')
+    this.store.flip(pack, this.store.peek(pack).indexOf(unflipped) - 1)
   }
 
   /** Does not let time pass. */
@@ -191,4 +210,23 @@ export function clusterOf(...roles: readonly string[]): Settings[] {
       .replace('broker', `PLAINTEXT://m${i + 1}:9092`)
       .replace('controller', `CONTROLLER://m${i + 1}:9093`),
   }))
+}
+
+/** What a `read_committed` consumer is told. */
+export function fetchFrom(scene: Scene, id: number, topic: string, fetchOffset = 0) {
+  return scene.world.run(async () => {
+    const connection = await scene.world.connectTo(id)
+    const partitions = [{ partition: 0, fetchOffset, partitionMaxBytes: 1 << 20 }]
+    const request = {
+      maxWaitMs: 0,
+      minBytes: 0,
+      isolationLevel: 1,
+      topics: [{ topicId: topicIdOf(topic), partitions }],
+    }
+    const { responses } = await connection.send(FetchRequest, FetchResponse, request)
+    connection.close()
+    const found = present(responses[0]?.partitions[0], 'It names the partition')
+    const batches = [...wholeBatches(found.records ?? Buffer.alloc(0))]
+    return { ...found, offsets: batches.map(({ baseOffset }) => baseOffset) }
+  })
 }

@@ -1,6 +1,6 @@
 /** What the coordinators' logs in a point say about one topic, folded with the coordinators' own code. */
 import { inStoredOrder } from '../../archive/index.ts'
-import type { ArchiveReader, Point } from '../../archive/index.ts'
+import type { LogExtent, Point } from '../../archive/index.ts'
 import { present, ZERO_UUID } from '../../base/index.ts'
 import { readKey, StoredOffsets } from '../../coordinators/groups/index.ts'
 import { applyBatch } from '../../coordinators/runtime/index.ts'
@@ -12,6 +12,11 @@ import { OFFSETS_TOPIC, SHARE_STATE_TOPIC, TRANSACTIONS_TOPIC } from '../../meta
 import { wholeBatches } from '../../records/index.ts'
 import type { TopicPlan } from './plan.ts'
 
+/** An archive's reader, or one that reads around damage. */
+interface ExtentReader {
+  read(extents: readonly LogExtent[]): AsyncIterable<{ block: LogExtent; bytes: Buffer }>
+}
+
 export interface GroupOffset {
   readonly partition: number
   readonly offset: number
@@ -20,7 +25,7 @@ export interface GroupOffset {
 }
 
 /** The transactions that were decided to commit, but may lack markers. All other open ones abort. */
-export async function readCommitting(reader: ArchiveReader, point: Point): Promise<Transaction[]> {
+export async function readCommitting(reader: ExtentReader, point: Point): Promise<Transaction[]> {
   const committing = new Map<string, Transaction>()
   const fold: Fold = {
     apply({ key, value }) {
@@ -38,7 +43,7 @@ export async function readCommitting(reader: ArchiveReader, point: Point): Promi
 
 /** Each group's offsets in the topic. */
 export async function readOffsets(
-  reader: ArchiveReader,
+  reader: ExtentReader,
   { point, mark, topicId, partitions }: TopicPlan,
   committing: readonly Transaction[],
 ): Promise<Map<string, GroupOffset[]>> {
@@ -77,7 +82,7 @@ export async function readOffsets(
  * tells the operator where each one stood.
  */
 export async function queueWarnings(
-  reader: ArchiveReader,
+  reader: ExtentReader,
   { point, topicId }: TopicPlan,
 ): Promise<string[]> {
   const starts = new Map<string, Map<number, number>>()
@@ -104,7 +109,7 @@ export async function queueWarnings(
 
 /** Applies each partition of the topic to a fold of its own. */
 async function foldTopic(
-  reader: ArchiveReader,
+  reader: ExtentReader,
   point: Point,
   topic: string,
   newFold: () => Fold,

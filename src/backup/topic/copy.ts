@@ -3,7 +3,7 @@
  * the rest. After any failure a new pass begins, so a retry is the same as running the command again.
  */
 import { inStoredOrder } from '../../archive/index.ts'
-import type { ArchiveReader } from '../../archive/index.ts'
+import type { ArchiveReader, Salvage } from '../../archive/index.ts'
 import { present } from '../../base/index.ts'
 import { describeTopics } from '../../client/admin/index.ts'
 import type { TopicState } from '../../client/admin/index.ts'
@@ -22,6 +22,7 @@ const NO_BATCHES = Buffer.alloc(0)
 
 export interface CopyJob {
   readonly plan: TopicPlan
+  readonly salvage: Salvage
   /** The topic that is filled. */
   readonly name: string
   readonly topicId: string
@@ -47,7 +48,7 @@ export function copyTopic(
     const pipe = new StepPipe(client, await currentState(client, job))
     try {
       const cursors = await findEnds(pipe, job.plan)
-      await sendBatches(pipe, reader, job.plan, cursors, (doneBytes) => {
+      await sendBatches(pipe, reader, job, cursors, (doneBytes) => {
         if (doneBytes > doneBytesMax) onProgress()
         doneBytesMax = Math.max(doneBytesMax, doneBytes)
         job.onProgress(doneBytes, job.plan.sizeBytes)
@@ -87,22 +88,23 @@ async function findEnds(pipe: StepPipe, { partitions }: TopicPlan): Promise<Curs
 async function sendBatches(
   pipe: StepPipe,
   reader: ArchiveReader,
-  { point, sizeBytes }: TopicPlan,
+  { plan: { point, sizeBytes }, salvage }: CopyJob,
   cursors: readonly Cursor[],
   onDone: (doneBytes: number) => void,
 ): Promise<void> {
   const byLog = new Map(cursors.map((cursor) => [cursor.log, cursor]))
   const cursorOf = (log: string): Cursor => present(byLog.get(log), 'Only these logs are read')
   const missing = inStoredOrder(point, byLog.keys()).filter(
-    ({ log, offsetEnd }) => offsetEnd > cursorOf(log).sentEnd,
+    ({ log, offsetEnd }) => offsetEnd > cursorOf(log).sentEnd || salvage.hasHoleIn(log),
   )
   let doneBytes = missing.reduce((rest, extent) => rest - extent.sizeBytes, sizeBytes)
   onDone(doneBytes)
-  for await (const { block, bytes } of reader.read(missing)) {
+  for await (const { block, bytes, offsetEnd: lastEnd } of salvage.read(reader, missing)) {
     const cursor = cursorOf(block.log)
+    if (lastEnd <= cursor.sentEnd) onDone((doneBytes += block.sizeBytes))
     for (const { batches, offsetEnd } of piecesOf(bytes, cursor.sentEnd)) {
       await pipe.add(cursor.index, { after: cursor.sentEnd, ending: null, batches }, () => {
-        if (offsetEnd === block.offsetEnd) onDone((doneBytes += block.sizeBytes))
+        if (offsetEnd === lastEnd) onDone((doneBytes += block.sizeBytes))
       })
       cursor.sentEnd = offsetEnd
     }

@@ -4,6 +4,7 @@ import type { ArchivedLog, Point } from '../../archive/index.ts'
 import { isoTime } from '../../base/index.ts'
 import { parseConfig, RESTORE_KEY, topicConfig } from '../../metadata/index.ts'
 import type { MetadataImage, RestoreMark } from '../../metadata/index.ts'
+import type { Damage } from '../damage.ts'
 import { logNameOf } from '../names.ts'
 import { topicIdIn } from './choose.ts'
 import { TopicRestoreError } from './error.ts'
@@ -72,6 +73,21 @@ export function planTopic(point: Point, image: MetadataImage, topic: string): To
       ...unknown.map(([key]) => `The setting ${key} is left out: Highwater cannot apply it.`),
     ],
   }
+}
+
+/**
+ * The mark of a topic with holes names them, as `POINT+CHECKSUM`. So no run goes on from records
+ * with other holes than those that it reports.
+ */
+export function withHoles(plan: TopicPlan, { salvage }: Damage): TopicPlan {
+  const checksum = salvage.checksumOf(plan.partitions.map(({ log }) => log))
+  if (checksum === null) return plan
+  return { ...plan, mark: { ...plan.mark, pointId: `${plan.point.id}+${checksum}` } }
+}
+
+/** Without what {@link withHoles} adds. */
+export function pointIdOf({ pointId }: RestoreMark): string {
+  return pointId.replace(/\+\d+$/, '')
 }
 
 function isKnown([key, text]: readonly [string, string]): boolean {

@@ -9,11 +9,13 @@
  * The mark is all the state that a restore has, and each step can be repeated. So an interrupted
  * restore goes on when it is run again, and two of the same point do no harm to each other.
  */
-import type { ArchiveReader, Point } from '../../archive/index.ts'
+import type { ArchiveReader, LogExtent, Point } from '../../archive/index.ts'
 import { isoTime } from '../../base/index.ts'
 import type { ClusterClient } from '../../client/index.ts'
 import { COORDINATOR_TOPICS, formatRestoreMark } from '../../metadata/index.ts'
 import type { RestoreMark } from '../../metadata/index.ts'
+import { damageWarnings, findDamage, missingRanges } from '../damage.ts'
+import type { DamageOptions, MissingRange } from '../damage.ts'
 import { decodeMetadataFile } from '../metadata-file.ts'
 import { METADATA_FILE } from '../names.ts'
 import { choosePoint, findNamesake, sequelOf, topicIdIn } from './choose.ts'
@@ -22,14 +24,14 @@ import { queueWarnings, readCommitting, readOffsets } from './coordinator-state.
 import { copyTopic } from './copy.ts'
 import { TopicRestoreError } from './error.ts'
 import { restoreOffsets } from './group-offsets.ts'
-import { planTopic, retentionWarning } from './plan.ts'
+import { planTopic, pointIdOf, retentionWarning, withHoles } from './plan.ts'
 import type { TopicPlan } from './plan.ts'
-import { checkBrokers, create, handOver, lookAt } from './target.ts'
+import { checkBrokers, create, discard, handOver, lookAt } from './target.ts'
 import type { Target } from './target.ts'
 
 const NO_RETENTION = ['retention.ms', 'retention.bytes'].map((name) => ({ name, value: '-1' }))
 
-export interface RestoreTopicOptions extends Wish {
+export interface RestoreTopicOptions extends Wish, DamageOptions {
   /** The name that the topic gets. Default: its old one. */
   readonly as?: string | undefined
   /** Leaves the topic with `retention.ms` and `retention.bytes` at -1. */
@@ -56,6 +58,9 @@ export interface RestoreStart {
 export interface RestoredTopic extends RestoreStart {
   /** One for each partition of each transaction that was open at the point. 0 in a dry run. */
   readonly markerCount: number
+  /** What `skipDamaged` leaves out of the topic, and of the coordinators' logs that were consulted. */
+  readonly missing: readonly MissingRange[]
+  readonly damagedPacks: readonly string[]
 }
 
 /** Rejects with TopicRestoreError, the client's errors, ArchiveError or StoreError. */
@@ -92,33 +97,51 @@ async function restoreHeld(
   options: Options,
 ): Promise<RestoredTopic> {
   const { topic, as: name, dryRun = false, onProgress = () => {} } = options
-  const existing = await lookAt(client, name)
-  const point = await findPoint(client, reader, options, existing)
+  const earlier = await lookAt(client, name)
+  const point = await findPoint(client, reader, options, earlier)
   const metadata = await reader.readFile(point, METADATA_FILE)
   if (metadata === null) {
     throw new TopicRestoreError('NOT_IN_BACKUP', topic, `point ${point.id} has no metadata`)
   }
-  const plan = planTopic(point, decodeMetadataFile(metadata), topic)
-  const committing = await readCommitting(reader, point)
-  const offsets = await readOffsets(reader, plan, committing)
-  const aboutQueues = await queueWarnings(reader, plan)
+  const whole = planTopic(point, decodeMetadataFile(metadata), topic)
+  const damage = await findDamage(reader, point, logsFor(point, topic), options)
+  const { salvage, packs: damagedPacks } = damage
+  const plan = withHoles(whole, damage)
+  const states = { read: (extents: readonly LogExtent[]) => salvage.read(reader, extents) }
+  const committing = await readCommitting(states, point)
+  const offsets = await readOffsets(states, plan, committing)
+  const aboutQueues = await queueWarnings(states, plan)
   const sequel = await sequelOf(reader, point, topic)
 
+  const existing = earlier === null ? null : await unlessOutdated(client, plan, options)
   const target = existing ?? (await create(client, name, plan, dryRun))
   if (target.mark === null) throw alreadyExists(options, point, target)
-  if (formatRestoreMark(target.mark) !== formatRestoreMark(plan.mark)) {
+  const isSame = formatRestoreMark(target.mark) === formatRestoreMark(plan.mark)
+  if (!isSame && !(dryRun && isOutdated(target.mark, plan, options)))
     throw otherRestore(options, target.mark)
-  }
   const { topicId, replicationFactor } = target
   const groups = [...offsets.keys()].sort()
-  const start = { name, plan, replicationFactor, sequel, groups, isResumed: existing !== null }
+  const start = {
+    name,
+    plan,
+    replicationFactor,
+    sequel,
+    groups,
+    isResumed: existing !== null && isSame,
+  }
   await options.onStart?.(start)
-  const warnings = [...warningsOf(client, plan, target, options), ...aboutQueues]
+  const isCompacted = target.settings.get('cleanup.policy')?.includes('compact') === true
+  const warnings = [
+    ...warningsOf(client, plan, target, options),
+    ...damageWarnings(damage, () => isCompacted),
+    ...aboutQueues,
+  ]
   for (const warning of warnings) options.onWarning(warning)
-  if (dryRun) return { ...start, markerCount: 0 }
+  if (dryRun) return { ...start, markerCount: 0, missing: missingRanges(damage), damagedPacks }
 
   const markerCount = await copyTopic(client, reader, {
     plan,
+    salvage,
     name,
     topicId,
     committing,
@@ -126,7 +149,31 @@ async function restoreHeld(
   })
   for (const [group, own] of offsets) await restoreOffsets(client, group, name, own)
   await handOver(client, name, options.suspendRetention === true ? NO_RETENTION : [])
-  return { ...start, markerCount }
+  return { ...start, markerCount, missing: missingRanges(damage), damagedPacks }
+}
+
+/** All that the restore of a topic reads. */
+function logsFor({ logs }: Point, topic: string): string[] {
+  const topics = [topic, ...COORDINATOR_TOPICS]
+  return [...logs.keys()].filter((log) => topics.some((it) => log.startsWith(`${it}/`)))
+}
+
+/** The topic that has the wanted name now. One that {@link isOutdated} is deleted instead. */
+async function unlessOutdated(
+  client: ClusterClient,
+  plan: TopicPlan,
+  options: Options,
+): Promise<Target | null> {
+  const found = await lookAt(client, options.as)
+  if (!found?.mark || options.dryRun || !isOutdated(found.mark, plan, options)) return found
+  await discard(client, options.as, found)
+  return null
+}
+
+/** Whether the mark is of a run of this restore that knew of other damage, or of none. */
+function isOutdated(mark: RestoreMark, plan: TopicPlan, { skipDamaged }: Options): boolean {
+  const isOfPoint = mark.topic === plan.mark.topic && pointIdOf(mark) === plan.point.id
+  return Boolean(skipDamaged) && isOfPoint && mark.pointId !== plan.mark.pointId
 }
 
 /** @param existing the topic that has the wanted name now */
@@ -140,9 +187,9 @@ async function findPoint(
   const isOpen = timeMs === undefined && pointId === undefined
   const mark = existing?.mark ?? null
   if (mark !== null && isOpen) {
-    const isKept = (await reader.points()).some(({ id }) => id === mark.pointId)
+    const isKept = (await reader.points()).some(({ id }) => id === pointIdOf(mark))
     if (mark.topic !== topic || !isKept) throw otherRestore(options, mark, isKept)
-    return reader.load(mark.pointId)
+    return reader.load(pointIdOf(mark))
   }
   const live = name === topic ? existing : await lookAt(client, topic)
   const point = await choosePoint(reader, options, live?.topicId ?? null)
@@ -181,9 +228,11 @@ function alreadyExists({ topic, as: name }: Options, point: Point, target: Targe
 }
 
 function otherRestore({ topic, as: name }: Options, mark: RestoreMark, isKept = true): Error {
+  const pointId = pointIdOf(mark)
+  const skip = pointId === mark.pointId ? '' : ' --skip-damaged'
   const finish = isKept
-    ? `. Finish that with --topic ${mark.topic} --as ${name} --point ${mark.pointId}, or delete`
+    ? `. Finish that with --topic ${mark.topic} --as ${name} --point ${pointId}${skip}, or delete`
     : ', which this backup does not have. Delete'
-  const why = `'${name}' is being restored from point ${mark.pointId}${finish} topic '${name}' to begin anew`
+  const why = `'${name}' is being restored from point ${pointId}${finish} topic '${name}' to begin anew`
   return new TopicRestoreError('OTHER_RESTORE', topic, why)
 }

@@ -2,6 +2,7 @@
 import {
   alterConfigs,
   createTopics,
+  deleteTopics,
   describeTopicConfigs,
   describeTopics,
 } from '../../client/admin/index.ts'
@@ -83,6 +84,16 @@ export function create(
       checkError(created?.topicConfigErrorCode ?? 0, `describe the settings of topic '${name}'`)
       return targetOf(created?.topicId ?? '', replicationFactor, created?.configs ?? [])
     }
+  })
+}
+
+/** Deletes a topic that an earlier run has left unfinished. It may be gone already. */
+export function discard(client: ClusterClient, name: string, { topicId }: Target): Promise<void> {
+  return persist(client, async () => {
+    const [deleted] = await deleteTopics(client, [{ topicId }])
+    const { errorCode = errorCodes.UNKNOWN_SERVER_ERROR, errorMessage } = deleted ?? {}
+    if (errorCode === errorCodes.UNKNOWN_TOPIC_ID) return
+    checkError(errorCode, `delete the unfinished topic '${name}'`, errorMessage)
   })
 }
 

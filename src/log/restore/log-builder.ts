@@ -8,7 +8,7 @@
  */
 import { INT32_MAX } from '../../base/index.ts'
 import type { Uuid } from '../../base/index.ts'
-import type { Disk } from '../../io/index.ts'
+import type { Disk, DiskFile } from '../../io/index.ts'
 import { buildEmptyBatch, offsetEndOf, wholeBatches } from '../../records/index.ts'
 import type { BatchHeader } from '../../records/index.ts'
 import type { LogConfig } from '../config.ts'
@@ -21,6 +21,8 @@ import {
   LEADER_EPOCHS,
   LOG_SUFFIX,
   offsetFileName,
+  offsetOfFileName,
+  offsetsOf,
   PARTITION_METADATA,
   SNAPSHOT_SUFFIX,
   TIME_INDEX_SUFFIX,
@@ -34,6 +36,7 @@ import { encodeOffsetEntries } from '../segments/offset-index.ts'
 import { encodeTimeEntries } from '../segments/time-index.ts'
 import { encodeAbortedTxns } from '../segments/txn-index.ts'
 import type { AbortedTxn } from '../segments/txn-index.ts'
+import { soundBatches } from './sound-batches.ts'
 
 export interface LogOutline {
   /** The name of its directory: `topic-partition`. */
@@ -61,7 +64,9 @@ interface OpenSegment {
 
 /** Its methods throw DiskError. Finish with `finishLogDir`, which makes everything durable. */
 export class LogBuilder {
-  readonly outline: LogOutline
+  outline: LogOutline
+  /** {@link resume} has found the batches below this offset. */
+  keptEnd = 0
   /** Some offsets have no batch, as after compaction. */
   hasHoles = false
   readonly #disk: Disk
@@ -72,7 +77,7 @@ export class LogBuilder {
   #offsetEnd: number
   #lastTimestampMs = -1
 
-  /** Makes the directory in the log dir `dirPath`, where it must not exist. */
+  /** Makes the directory in the log dir `dirPath`, where it must not exist, unless {@link resume} follows. */
   constructor(disk: Disk, dirPath: string, outline: LogOutline) {
     this.outline = outline
     this.#disk = disk
@@ -82,7 +87,45 @@ export class LogBuilder {
   }
 
   /**
-   * Adds whole batches whose checksums the caller vouches for. Those below the start are left out.
+   * Takes over what an interrupted builder has written of the same batches. Call it first.
+   *
+   * Nothing there was flushed, so a power cut may have torn any file. A batch stays only if it is
+   * sound, lies where this builder would put it, and all before it have stayed. All other files
+   * are made anew from those batches.
+   */
+  async resume(): Promise<void> {
+    const disk = this.#disk
+    const names = disk.list(this.#path).map(({ name }) => name)
+    for (const name of names) {
+      if (offsetOfFileName(name, LOG_SUFFIX) === null) disk.removeFile(`${this.#path}/${name}`)
+    }
+    let isUnbroken = true
+    for (const baseOffset of offsetsOf(names, LOG_SUFFIX)) {
+      const path = `${this.#path}/${offsetFileName(baseOffset, LOG_SUFFIX)}`
+      const file = disk.open(path, 'write')
+      let keptBytes = 0
+      try {
+        if (isUnbroken) keptBytes = await this.#takeOver(file, baseOffset)
+        if (keptBytes < file.size()) {
+          isUnbroken = false
+          await file.truncateLater(keptBytes)
+        }
+      } finally {
+        file.close()
+      }
+      if (keptBytes === 0) await disk.removeLater(path)
+    }
+    if (this.#segment !== null) this.keptEnd = this.#offsetEnd
+  }
+
+  /** Allows batches up to `end`, if that lies beyond the outline's. */
+  raiseEnd(end: number): void {
+    if (end > this.outline.end) this.outline = { ...this.outline, end }
+  }
+
+  /**
+   * Adds whole batches whose checksums the caller vouches for. Those below the start are left out,
+   * and so are those that were kept.
    *
    * @throws LogError UNREADABLE if they do not go on where the last ones ended, or pass the end
    */
@@ -91,11 +134,15 @@ export class LogBuilder {
     let to = 0
     for (const header of wholeBatches(bytes)) {
       to = header.position + header.sizeBytes
-      if (this.#segment === null && offsetEndOf(header) <= this.outline.start) {
+      if (from === header.position && offsetEndOf(header) <= this.#unwantedEnd) {
         from = to
         continue
       }
-      this.#check(header)
+      if (!this.#follows(header)) {
+        throw this.#unreadable(
+          `a batch from offset ${header.baseOffset} to ${offsetEndOf(header)}, wanted one between ${this.#offsetEnd} and ${this.outline.end}`,
+        )
+      }
       if (this.#segment === null || !this.#fits(this.#segment, header)) {
         this.#write(bytes.subarray(from, header.position))
         from = header.position
@@ -123,19 +170,51 @@ export class LogBuilder {
   async sync(): Promise<void> {
     for (const { name } of this.#disk.list(this.#path)) {
       const file = this.#disk.open(`${this.#path}/${name}`, 'write')
-      await file.sync().finally(() => file.close())
+      try {
+        await file.sync().finally(() => file.close())
+      } catch (error) {
+        // The page cache may still show what the disk has lost, and `resume` would believe it.
+        await this.#disk.removeLater(file.path)
+        throw error
+      }
     }
     await this.#disk.syncDirectory(this.#path)
   }
 
-  #check(header: BatchHeader): void {
+  get #unwantedEnd(): number {
+    return this.#segment === null ? this.outline.start : this.keptEnd
+  }
+
+  /** Notes the batches that stay in one segment, and returns their size. */
+  async #takeOver(file: DiskFile, baseOffset: number): Promise<number> {
+    let segment: OpenSegment | null = null
+    for await (const bytes of soundBatches(file)) {
+      for (const header of wholeBatches(bytes)) {
+        const isInPlace =
+          segment === null ? this.#begins(baseOffset, header) : this.#fits(segment, header)
+        if (!isInPlace || !this.#follows(header)) return segment?.sizeBytes ?? 0
+        segment ??= this.#segment = this.#roll(header)
+        this.#note(segment, header, bytes)
+      }
+      if (segment !== null) this.#writePending(segment)
+    }
+    return segment?.sizeBytes ?? 0
+  }
+
+  /** Whether the batch begins a segment of this name, which proves that the last one lacks no batch. */
+  #begins(baseOffset: number, header: BatchHeader): boolean {
+    const isDue =
+      this.#segment === null
+        ? offsetEndOf(header) > this.outline.start
+        : !this.#fits(this.#segment, header)
+    return isDue && baseOffset <= this.#offsetEnd && baseOffset === this.#baseOffsetFor(header)
+  }
+
+  #follows(header: BatchHeader): boolean {
     const { baseOffset } = header
     const offsetEnd = offsetEndOf(header)
     const overlaps = this.#segment !== null && baseOffset < this.#offsetEnd
-    if (!overlaps && offsetEnd > baseOffset && offsetEnd <= this.outline.end) return
-    throw this.#unreadable(
-      `a batch from offset ${baseOffset} to ${offsetEnd}, wanted one between ${this.#offsetEnd} and ${this.outline.end}`,
-    )
+    return !overlaps && offsetEnd > baseOffset && offsetEnd <= this.outline.end
   }
 
   #unreadable(found: string): LogError {
@@ -154,9 +233,13 @@ export class LogBuilder {
   }
 
   /** A segment begins where the last one ends, unless the hole is too wide for its index. */
-  #roll(header: BatchHeader): OpenSegment {
+  #baseOffsetFor(header: BatchHeader): number {
     const isNear = offsetEndOf(header) - this.#offsetEnd <= INT32_MAX
-    const baseOffset = isNear ? Math.min(this.#offsetEnd, header.baseOffset) : header.baseOffset
+    return isNear ? Math.min(this.#offsetEnd, header.baseOffset) : header.baseOffset
+  }
+
+  #roll(header: BatchHeader): OpenSegment {
+    const baseOffset = this.#baseOffsetFor(header)
     if (this.#segment !== null) this.#seal(this.#segment, baseOffset)
     return this.#newSegment(baseOffset)
   }
@@ -184,6 +267,10 @@ export class LogBuilder {
     const segment = this.#segment
     if (segment === null || batches.length === 0) return
     this.#add(offsetFileName(segment.baseOffset, LOG_SUFFIX), batches)
+    this.#writePending(segment)
+  }
+
+  #writePending(segment: OpenSegment): void {
     this.#producers.onHighWatermark(this.#offsetEnd)
     const entries = segment.index.take(PENDING_ENTRIES_MAX)
     if (entries !== null) this.#writeIndexes(segment, entries)

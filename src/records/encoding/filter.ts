@@ -146,9 +146,9 @@ export function emptiedBatch(buffer: Buffer, header: BatchHeader): Buffer {
   return batch
 }
 
-/** A batch that takes one offset and has no record, as compaction leaves one at a log's end. */
+/** A batch without a record, as compaction leaves one at a log's end. By default it takes one offset. */
 export function buildEmptyBatch(
-  options: Pick<BatchOptions, 'baseOffset' | 'leaderEpoch' | 'timestampMs'>,
+  options: Pick<BatchOptions, 'baseOffset' | 'lastOffsetDelta' | 'leaderEpoch' | 'timestampMs'>,
 ): Buffer {
   const batch = buildBatch([{ key: null, value: null }], options)
   return emptiedBatch(batch, readBatchHeader(batch, 0))

@@ -6,6 +6,7 @@ import { commitOffsets, outsider } from '../../../src/client/offsets/index.ts'
 import { checkError } from '../../../src/client/index.ts'
 import { expectEqual } from '../../clients/records.ts'
 import { ApacheNode } from '../../harness/apache.ts'
+import { FolderArchive } from '../../harness/archive.ts'
 import { TestClient } from '../../harness/client.ts'
 import { MAIN } from '../../harness/command.ts'
 import { HighwaterNode } from '../../harness/highwater.ts'
@@ -17,19 +18,24 @@ import type { ToolHost } from '../tools/tool-host.ts'
 import { Tools } from '../tools/tools.ts'
 
 const TOPIC = 'orders'
+const DAMAGED = 'damaged'
 const GROUP = 'readers'
 
 export async function restoredCheck(suite: Suite, host: ToolHost): Promise<void> {
   await suite.check('Apache Kafka serves a restored directory', async () => {
-    const url = `file://${temporaryFolder('backups')}`
+    const folder = temporaryFolder('backups')
+    const url = `file://${folder}`
     const highwater = await HighwaterNode.create({
-      settings: { ...fewCoordinators, 'backup.url': url },
+      settings: { ...fewCoordinators, 'backup.url': url, 'backup.interval.ms': '200' },
     })
     const client = new TestClient(highwater.bootstrap)
     await highwater.start()
+    const archive = new FolderArchive(folder)
+    await writeAroundMarker(client, archive)
     const producer = await writeHistory(client)
     // A clean stop writes a last point.
     await highwater.stop()
+    await archive.damage(DAMAGED, 1)
 
     const logDir = join(temporaryFolder('apache'), 'data')
     const apache = await ApacheNode.adopt(logDir, highwater.bootstrap, '1', fewCoordinators)
@@ -41,6 +47,7 @@ export async function restoredCheck(suite: Suite, host: ToolHost): Promise<void>
       url,
       '--config',
       apache.configFile,
+      '--skip-damaged',
     ])
     await apache.start()
     await producer.send('d:ended by Apache Kafka')
@@ -51,6 +58,11 @@ export async function restoredCheck(suite: Suite, host: ToolHost): Promise<void>
       await readCommitted(new Tools(apache.bootstrap, host), TOPIC, wanted.length),
       wanted,
     )
+    expectEqual(
+      'records around a hole',
+      await readCommitted(new Tools(apache.bootstrap, host), DAMAGED, 1),
+      ['after the hole'],
+    )
     const offsets = await committedOffsets(client, GROUP, null)
     expectEqual(
       "the group's offsets",
@@ -60,6 +72,21 @@ export async function restoredCheck(suite: Suite, host: ToolHost): Promise<void>
     await client.close()
     await apache.kill()
   })
+}
+
+/** The marker at offset 1 aborts the first record, and lies in another extent than that and the last. */
+async function writeAroundMarker(client: TestClient, archive: FolderArchive): Promise<void> {
+  await client.createTopic(DAMAGED)
+  const producer = await ManualProducer.start(client, 'unlucky', DAMAGED)
+  await producer.send('a:aborted')
+  await archive.awaitEnd(DAMAGED, 1)
+  await producer.end('abort')
+  await producer.send('b:aborted too')
+  await producer.end('abort')
+  await archive.awaitEnd(DAMAGED, 4)
+  await producer.send('c:after the hole')
+  await producer.end('commit')
+  await archive.awaitEnd(DAMAGED, 6)
 }
 
 /** Returns a producer whose transaction is open. */

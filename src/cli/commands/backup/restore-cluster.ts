@@ -15,10 +15,12 @@ import { oneLine } from '../../output.ts'
 import { Progress } from '../../progress.ts'
 import { quoteForShell } from '../../secure/instructions.ts'
 import type { OpenArchive } from './open-archive.ts'
+import { OFFER_TO_SKIP, printMissing, showSearch, skipArguments } from './restore-damage.ts'
+import type { SkipOptions } from './restore-damage.ts'
 import { preparedIdOf, restorerFor } from './restore-prepared.ts'
 import type { PreparedRestoreOptions } from './restore-prepared.ts'
 
-export interface ClusterRestoreOptions extends PreparedRestoreOptions {
+export interface ClusterRestoreOptions extends PreparedRestoreOptions, SkipOptions {
   readonly time?: number
   readonly point?: string
   readonly allowInexact?: true
@@ -57,6 +59,8 @@ export async function restoreCluster(
     clusterId: options.clusterId,
     brokers: options.nodes === undefined ? options.brokers : nodes.map(brokerOf),
     suspendsRetention: options.suspendRetention,
+    skipDamaged: options.skipDamaged,
+    onSearch: showSearch(),
     isDryRun: options.dryRun,
     standalone: options.standalone === true,
     noInitialControllers: initialControllers === false,
@@ -72,7 +76,7 @@ export async function restoreCluster(
       if (doneBytes === totalBytes) progress?.detail('flushing')
     },
   })
-    .catch(withAdvice)
+    .catch((error: unknown) => withAdvice(error, progress === null ? '' : offerFor(nodes, options)))
     .finally(() => progress?.stop())
 
   const commands = {
@@ -81,6 +85,7 @@ export async function restoreCluster(
     resumeRetention: options.suspendRetention ? RESUME : null,
   }
   if (!isText) return printJson({ ...report, isDryRun: options.dryRun === true, commands })
+  printMissing(report.missing)
   if (options.dryRun)
     return printText(`Nothing was written (${options.prepare ? '--prepare' : '--dry-run'})`)
   const where = report.directories.join(', ')
@@ -138,7 +143,9 @@ function printPlan(
   printText(
     `Cluster ${archiveId} becomes ${clusterId}: ${topicCount} topic(s) with ${partitionCount} partition(s), on broker(s) ${brokers.map(({ id }) => id).join()}`,
   )
-  if (plan.found === 'unfinished') printText('Beginning again what an interrupted restore has left')
+  if (plan.isResumed) printText('Going on with an interrupted restore')
+  else if (plan.found === 'unfinished')
+    printText('Replacing what another restore has left unfinished')
   for (const warning of plan.warnings) note(`warning: ${oneLine(warning)}`)
   if (forOthers === null) return
   printText(
@@ -150,15 +157,14 @@ function printPlan(
 
 /** Null if there is no other node, or this one is not the first. With `--prepare`, it is for all. */
 function commandForOthers(
-  { archiveId, point, clusterId, brokers }: RestoreReport,
+  { archiveId, point, clusterId, brokers, damagedPacks }: RestoreReport,
   url: string,
   nodes: readonly RestoreTarget[],
   options: ClusterRestoreOptions,
 ): string | null {
-  const [node] = nodes
-  const isWhole = node === undefined || node.standsAlone || options.nodes !== undefined
   const isFirst = options.clusterId === undefined && preparedIdOf(options) === null
-  if (!options.prepare && (isWhole || !isFirst || options.dryRun)) return null
+  if (!options.prepare && (isWholeCluster(nodes, options) || !isFirst || options.dryRun))
+    return null
   const { initialControllers: voters } = options
   const named = (options.brokers ?? brokers.map(({ id }): NewBroker => ({ id }))).map(
     ({ id, rack }) => (rack === undefined ? id : `${id}:${rack ?? ''}`),
@@ -175,11 +181,16 @@ function commandForOthers(
     ...cluster,
     ...(point.isExact ? [] : ['--allow-inexact']),
     ...(options.suspendRetention ? ['--suspend-retention'] : []),
+    ...skipArguments(damagedPacks),
     ...(typeof voters === 'string' ? ['--initial-controllers', voters] : []),
     ...(options.standalone ? ['--no-initial-controllers'] : []),
     ...(options.config === undefined ? [] : ['--config', options.config]),
     ...(options.prepare && options.data !== undefined ? ['--data', options.data] : []),
   ])
+}
+
+function isWholeCluster([node]: readonly RestoreTarget[], options: ClusterRestoreOptions): boolean {
+  return node === undefined || node.standsAlone || options.nodes !== undefined
 }
 
 function startCommand({ config, data, nodes, set = [] }: ClusterRestoreOptions): string {
@@ -199,12 +210,20 @@ function commandLine(words: readonly string[]): string {
   return ['highwater', ...words.map(quoteForShell)].join(' ')
 }
 
-function withAdvice(error: unknown): never {
-  if (!(error instanceof ArchiveError)) throw error
+function offerFor(nodes: readonly RestoreTarget[], options: ClusterRestoreOptions): string {
+  if (preparedIdOf(options) !== null)
+    return `${OFFER_TO_SKIP}: begin again with --prepare --skip-damaged. Or `
+  if (isWholeCluster(nodes, options)) return `${OFFER_TO_SKIP}. Or `
+  return `${OFFER_TO_SKIP}: add it on this node, without --cluster-id, and run the command that it prints on all others, also on those that are done. Or `
+}
+
+/** @param offer empty until records are read: no restore can do without the point and its metadata */
+function withAdvice(error: unknown, offer: string): never {
+  if (!(error instanceof ArchiveError) || error.code === 'INVALID') throw error
   const { code, message, object } = error
   const advice =
     object !== null
-      ? "'highwater backup verify' names the newest point that is whole, for --point"
+      ? `${offer}'highwater backup verify' names the newest point that is whole, for --point`
       : code === 'NO_POINT' && message.includes('inexact')
         ? '--allow-inexact takes such a point'
         : "'highwater backup list' shows the points, for --point or --time"

@@ -1,4 +1,5 @@
 /** `backup restore --topic`: what it tells the user. */
+import { ArchiveError } from '../../../archive/index.ts'
 import { restoreTopic, TopicRestoreError } from '../../../backup/topic/index.ts'
 import type { RestoredTopic, RestoreStart } from '../../../backup/topic/index.ts'
 import { formatAgo, formatSize, isoTime } from '../../../base/index.ts'
@@ -7,8 +8,10 @@ import type { ClusterOptions } from '../../command-kit.ts'
 import { oneLine } from '../../output.ts'
 import { Progress } from '../../progress.ts'
 import type { ArchiveOptions, OpenArchive } from './open-archive.ts'
+import { OFFER_TO_SKIP, printMissing, showSearch } from './restore-damage.ts'
+import type { SkipOptions } from './restore-damage.ts'
 
-export interface TopicRestoreOptions extends ArchiveOptions, ClusterOptions {
+export interface TopicRestoreOptions extends ArchiveOptions, ClusterOptions, SkipOptions {
   readonly topic: string
   readonly as?: string
   readonly time?: number
@@ -39,6 +42,8 @@ export async function restoreOneTopic(
       suspendRetention,
       dryRun,
       mayBeInexact: options.allowInexact,
+      skipDamaged: options.skipDamaged,
+      onSearch: showSearch(),
       async onStart(start) {
         if (isText) printStart(start)
         progress = await Progress.start('MiB', Math.floor(start.plan.sizeBytes / MIB), !dryRun)
@@ -60,10 +65,18 @@ export async function restoreOneTopic(
         'The restore is not finished, and clients do not see the topic. Run the command again to go on.',
       )
     }
-    throw error
+    if (!(error instanceof ArchiveError) || error.object === null) throw error
+    // No restore can do without the point and its metadata, which come before the search.
+    const offer =
+      progress === null && options.skipDamaged === true
+        ? ''
+        : `If that holds records, ${OFFER_TO_SKIP}. `
+    const advice = `${offer}'highwater backup verify' names the newest point that is whole, for --point`
+    throw new ArchiveError(error.code, `${error.message}. ${advice}`, error.object)
   })
   progress?.stop()
   if (!isText) return printJson({ ...jsonOf(restored), isDryRun: dryRun, warnings })
+  printMissing(restored.missing)
   if (dryRun) return printText('Nothing was changed (--dry-run)')
   printEnd(restored, io.clock.monotonicMs() - startedMs, options)
 }

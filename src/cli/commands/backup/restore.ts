@@ -12,6 +12,7 @@ import { UsageError } from '../../failure.ts'
 import { timeOption, useArchive, withArchive } from './open-archive.ts'
 import { restoreCluster } from './restore-cluster.ts'
 import type { ClusterRestoreOptions } from './restore-cluster.ts'
+import { skipOption } from './restore-damage.ts'
 import { preparedOptions } from './restore-prepared.ts'
 import { restoreOneTopic } from './restore-topic.ts'
 import type { TopicRestoreOptions } from './restore-topic.ts'
@@ -24,7 +25,7 @@ const ONLY_FOR_NODES = ['data', 'nodes', 'brokers', 'clusterId', 'standalone', '
 
 const NOTES = `
 Run it on each node in place of 'highwater format'. The first prints the command for the others. It writes only into empty
-directories. If it is interrupted, run it again: until it is complete, the node does not start.
+directories. If it is interrupted, run it again, and it goes on. Until it is complete, the node does not start.
 
 Under compose or Kubernetes, begin with --prepare. It changes nothing, and prints the new CLUSTER_ID and one command for all nodes.
 
@@ -40,6 +41,7 @@ export function register(backup: Command): void {
     .addOption(timeOption('the newest point at or before this time').conflicts('point'))
     .option('--point <id>', "a point of 'highwater backup list' (default: the newest)")
     .option('--allow-inexact', 'also take a point whose partitions may not fit together')
+    .addOption(skipOption())
     .addOption(waitOption())
     .option('--dry-run', 'show the point and the warnings, and change nothing')
     .option('--suspend-retention', 'keep old records and group offsets until you resume retention')

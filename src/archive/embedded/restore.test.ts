@@ -1,0 +1,83 @@
+import { once } from 'node:events'
+import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { createServer } from 'node:http'
+import type { AddressInfo } from 'node:net'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { pathToFileURL } from 'node:url'
+import { expect, it, onTestFinished } from 'vitest'
+import { openLog } from '../../log/embedded/index.ts'
+import { restoreLog, startBackup, verifyArchive } from './index.ts'
+
+/** An archive with one pack for each of the records a, b and c, and then one for a snapshot. */
+async function archived() {
+  const root = mkdtempSync(join(tmpdir(), 'highwater-restore-'))
+  onTestFinished(() => rmSync(root, { recursive: true }))
+  mkdirSync(join(root, 'store'))
+  const options = { url: pathToFileURL(join(root, 'store')).href, onEvent() {} }
+  const log = await openLog(join(root, 'log'))
+  const backup = await startBackup(log, options)
+  for (const value of ['a', 'b', 'c']) {
+    log.append(value)
+    await backup.archiveNow()
+  }
+  await log.saveSnapshot({ offset: 1, data: Buffer.from('a') })
+  await backup.close()
+  await log.close()
+  const packs = join(root, 'store', backup.archive, 'packs')
+  const flip = (index: number): void => {
+    const path = join(packs, readdirSync(packs).sort()[index] ?? '')
+    const bytes = readFileSync(path)
+    writeFileSync(path, bytes.fill(bytes.readUInt8(0) ^ 1, 0, 1))
+  }
+  return { options, flip, path: join(root, 'restored') }
+}
+
+/** The records after one more is committed, and the snapshot's offset. */
+async function contentOf(path: string): Promise<unknown[]> {
+  const log = await openLog(path)
+  await log.commit('new')
+  const found: unknown[] = [log.loadSnapshot()?.offset]
+  for await (const { offset, value } of log.iterate()) found.push(`${offset} ${String(value)}`)
+  await log.close()
+  return found
+}
+
+it('a second restore does not read what the first has written', async () => {
+  const { options, flip, path } = await archived()
+  flip(2)
+  await expect(restoreLog(path, options)).rejects.toThrow('With skipDamaged')
+  for (const index of [0, 1, 2]) flip(index)
+  expect(await restoreLog(path, options)).toMatchObject({ missing: [], missingSnapshots: [] })
+  expect(await contentOf(path)).toEqual([1, '0 a', '1 b', '2 c', '3 new'])
+})
+
+it('skipDamaged names what it leaves out, and those offsets are not used again', async () => {
+  const { options, flip, path } = await archived()
+  for (const index of [0, 2, 3]) flip(index)
+  expect(await restoreLog(path, { ...options, skipDamaged: true })).toMatchObject({
+    missing: [
+      { offset: 0, offsetEnd: 1 },
+      { offset: 2, offsetEnd: 3 },
+    ],
+    missingSnapshots: [1],
+  })
+  expect(await contentOf(path)).toEqual([undefined, '1 b', '3 new'])
+})
+
+it('waits while the store is busy and says so, but not for a missing bucket', async () => {
+  const notices: string[] = []
+  const server = createServer((_, response) => {
+    const [status, code] = notices.length === 0 ? [503, 'SlowDown'] : [404, 'NoSuchBucket']
+    response.writeHead(status).end(`<Error><Code>${code}</Code></Error>`)
+  })
+  await once(server.listen(0, '127.0.0.1'), 'listening')
+  onTestFinished(() => server.close().closeAllConnections())
+  const endpoint = `http://127.0.0.1:${(server.address() as AddressInfo).port}`
+  const store = { url: 's3://bucket', s3: { endpoint, accessKeyId: 'a', secretAccessKey: 'b' } }
+  await expect(verifyArchive({ ...store, waitMs: NaN })).rejects.toMatchObject({ code: 'INVALID' })
+  await expect(
+    verifyArchive({ ...store, onEvent: ({ message }) => notices.push(message) }),
+  ).rejects.toMatchObject({ code: 'NO_STORE' })
+  expect(notices).toEqual([expect.stringMatching(/^Waiting for up to 10 min .*503 SlowDown/)])
+}, 60_000)

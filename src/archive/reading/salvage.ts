@@ -1,0 +1,171 @@
+/**
+ * Reads the logs of a point around extents that are lost. The offsets of those are a *hole*. What
+ * takes its place follows from the point and the lost extents alone, so all replicas get the same bytes:
+ *
+ * - An abort marker for each transaction that is open where the hole begins. Its own marker may
+ *   have been in the hole, and the producer's next one would then decide it.
+ * - An empty batch over the other offsets, as compaction leaves them. So no offset is used again,
+ *   and no replica takes the hole for damage of its own.
+ */
+import { assert, crc32c, INT32_MAX, present } from '../../base/index.ts'
+import {
+  buildEmptyBatch,
+  buildEndTransactionMarker,
+  isControl,
+  isTransactional,
+  offsetEndOf,
+  wholeBatches,
+} from '../../records/index.ts'
+import type { BatchHeader } from '../../records/index.ts'
+import type { Extent, Point } from '../point.ts'
+import type { LogExtent } from './blocks.ts'
+import type { ArchiveReader } from './reader.ts'
+
+export interface Hole {
+  readonly log: string
+  readonly offset: number
+  /** Reading raises it if the hole has fewer offsets than it needs markers. */
+  offsetEnd: number
+  /** Reading finds these: the transactions that the hole ends, each with its first offset. */
+  readonly aborted: Array<{ readonly producerId: number; readonly offset: number }>
+}
+
+/** What stands for one extent in the restored log. */
+interface Salvaged {
+  readonly block: LogExtent
+  readonly bytes: Buffer
+  /** Where the log ends after these bytes. Markers may reach beyond the extent. */
+  readonly offsetEnd: number
+}
+
+export class Salvage {
+  readonly #holes: Hole[] = []
+  /** For each log that has a hole: the hole of each lost extent, by the extent's offset. */
+  readonly #holesOfLogs = new Map<string, Map<number, Hole>>()
+  readonly #checksums = new Map<string, number>()
+
+  /** @param lost without any, the logs are read as they are */
+  constructor(point: Pick<Point, 'logs'>, lost: readonly LogExtent[] = []) {
+    const byLog = Map.groupBy(lost, ({ log }) => log)
+    for (const log of [...byLog.keys()].sort()) {
+      const { start, extents } = present(point.logs.get(log), 'A lost extent has a log')
+      const offsets = new Set(byLog.get(log)?.map(({ offset }) => offset))
+      const holes = new Map<number, Hole>()
+      for (const [index, { offset, offsetEnd }] of extents.entries()) {
+        if (!offsets.has(offset)) continue
+        let hole = holes.get(extents[index - 1]?.offset ?? -1)
+        if (hole === undefined) {
+          hole = { log, offset: Math.max(offset, start), offsetEnd, aborted: [] }
+          this.#holes.push(hole)
+        }
+        hole.offsetEnd = offsetEnd
+        holes.set(offset, hole)
+      }
+      this.#holesOfLogs.set(log, holes)
+      this.#checksums.set(log, crc32c(Buffer.from([...holes.keys()].join())))
+    }
+  }
+
+  /** By the logs' names, and then by offset. Nothing counts below a log's start. */
+  get holes(): Hole[] {
+    return this.#holes.filter(({ offset, offsetEnd }) => offset < offsetEnd)
+  }
+
+  hasHoleIn(log: string): boolean {
+    return this.#holesOfLogs.has(log)
+  }
+
+  /** Equal for two salvages of a point that lack the same extents of these logs. Null if they lack none. */
+  checksumOf(logs: Iterable<string> = this.#checksums.keys()): number | null {
+    const parts = [...logs].flatMap((log) =>
+      this.hasHoleIn(log) ? [log, this.#checksums.get(log)] : [],
+    )
+    return parts.length === 0 ? null : crc32c(Buffer.from(parts.join()))
+  }
+
+  /** Like `ArchiveReader.read`. A log that has a hole must be read from its first extent. */
+  async *read(reader: ArchiveReader, extents: readonly LogExtent[]): AsyncGenerator<Salvaged> {
+    const holeOf = ({ log, offset }: LogExtent) => this.#holesOfLogs.get(log)?.get(offset)
+    const patches = new Map([...this.#holesOfLogs.keys()].map((log) => [log, new Patch()]))
+    const sound = reader.read(extents.filter((extent) => holeOf(extent) === undefined))
+    for (const block of extents) {
+      const patch = patches.get(block.log)
+      const hole = holeOf(block)
+      let bytes: Buffer
+      if (patch !== undefined && hole !== undefined) bytes = patch.fill(block, hole)
+      else {
+        const next = await sound.next()
+        assert(next.done !== true && next.value.block === block, 'Blocks come in the given order')
+        bytes = patch?.pass(next.value.bytes) ?? next.value.bytes
+      }
+      yield { block, bytes, offsetEnd: patch?.offsetEnd ?? block.offsetEnd }
+    }
+  }
+}
+
+/** Follows one log that has holes, extent by extent. */
+class Patch {
+  /** Where the log ends so far. */
+  offsetEnd = 0
+  #leaderEpoch = 0
+  #lastHole: Hole | null = null
+  /** By producer id: the first offset of its open transaction, and its latest epoch. */
+  readonly #open = new Map<number, { offset: number; producerEpoch: number }>()
+
+  /** The batches for a lost extent. */
+  fill(extent: Extent, hole: Hole): Buffer {
+    if (hole !== this.#lastHole) hole.aborted.length = 0
+    this.#lastHole = hole
+    this.offsetEnd = Math.max(this.offsetEnd, extent.offset)
+    const timestampMs = Math.max(extent.newestMs, 0)
+    const batches: Buffer[] = []
+    for (const [producerId, { offset, producerEpoch }] of this.#open) {
+      // The lowest coordinator epoch fences no coordinator.
+      const marker = { commit: false, coordinatorEpoch: 0, producerId, producerEpoch }
+      const place = { baseOffset: this.offsetEnd++, leaderEpoch: this.#leaderEpoch, timestampMs }
+      batches.push(buildEndTransactionMarker(marker, place))
+      hole.aborted.push({ producerId, offset })
+    }
+    this.#open.clear()
+    return Buffer.concat([...batches, ...this.#emptyUntil(extent.offsetEnd, timestampMs)])
+  }
+
+  /** The batches of a sound extent, without those whose offsets markers have taken. */
+  pass(bytes: Buffer): Buffer {
+    const empty: Buffer[] = []
+    let position = 0
+    for (const header of wholeBatches(bytes)) {
+      if (header.baseOffset >= this.offsetEnd) this.#note(header)
+      else {
+        empty.push(...this.#emptyUntil(offsetEndOf(header), header.maxTimestamp))
+        position = header.position + header.sizeBytes
+      }
+    }
+    return position === 0 ? bytes : Buffer.concat([...empty, bytes.subarray(position)])
+  }
+
+  #note(header: BatchHeader): void {
+    const { baseOffset, leaderEpoch, producerId, producerEpoch, recordCount } = header
+    this.offsetEnd = offsetEndOf(header)
+    this.#leaderEpoch = Math.max(this.#leaderEpoch, leaderEpoch)
+    if (!isTransactional(header)) return
+    if (!isControl(header)) {
+      const offset = this.#open.get(producerId)?.offset ?? baseOffset
+      this.#open.set(producerId, { offset, producerEpoch })
+    } else if (recordCount > 0) this.#open.delete(producerId)
+  }
+
+  /** Lets the last hole reach `offsetEnd`, and returns the empty batches for that. */
+  #emptyUntil(offsetEnd: number, timestampMs: number): Buffer[] {
+    const batches: Buffer[] = []
+    while (this.offsetEnd < offsetEnd) {
+      const count = Math.min(offsetEnd - this.offsetEnd, INT32_MAX)
+      const place = { baseOffset: this.offsetEnd, lastOffsetDelta: count - 1 }
+      batches.push(buildEmptyBatch({ ...place, leaderEpoch: this.#leaderEpoch, timestampMs }))
+      this.offsetEnd += count
+    }
+    const hole = present(this.#lastHole, 'Only a hole lets batches overlap')
+    hole.offsetEnd = Math.max(hole.offsetEnd, this.offsetEnd)
+    return batches
+  }
+}
