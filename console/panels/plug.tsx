@@ -1,6 +1,5 @@
 /** What a failure of the ticked nodes would cost. It only calculates. */
 import { IfAllowed, Outcome as TaskOutcome } from '../parts/actions.tsx'
-import { AllDisksLost } from '../parts/all-disks.tsx'
 import { Choice, Tick } from '../parts/controls.tsx'
 import { StartAgain } from '../parts/start-again.tsx'
 import { Table } from '../parts/table.tsx'
@@ -17,7 +16,7 @@ const MEANINGS = {
   power: 'A power cut empties memory. Each node restarts with what is on its own disk.',
   process:
     'A killed process loses nothing: the page cache belongs to the operating system, which keeps running.',
-  disk: 'The nodes lose everything that they had. The figures count no restore from a backup.',
+  disk: 'The nodes lose everything that they had. Only a backup can bring it back.',
 }
 
 export function PlugPanel() {
@@ -72,7 +71,6 @@ function Experiment({ nodes }: { nodes: readonly NodeRow[] }) {
             )
           }
         </Loaded>
-        {kind === 'disk' && <AllDisksLost />}
         {nodes.length > 1 && live.value?.hasTopics && <OtherFailures {...live.value} />}
       </section>
     </div>
@@ -155,7 +153,7 @@ function lossText(outcome: Outcome): string {
   return outcome.records === 0 ? 'unknown' : `${number(outcome.records)} or more`
 }
 
-function Result({ total, hasQuorum, topics, cure, unknown }: Plug) {
+function Result({ total, hasQuorum, topics, cure, restore, unknown }: Plug) {
   const { atWorst, offline, readOnly, uncounted } = total
   const mayLose = atWorst + uncounted > 0
   const counted =
@@ -181,6 +179,7 @@ function Result({ total, hasQuorum, topics, cure, unknown }: Plug) {
         {hasQuorum === null &&
           'The controllers do not answer now, so this assumes that no leader can be elected.'}
       </p>
+      {restore !== null && (mayLose || offline > 0) && <p>{restore}</p>}
       <Cure cure={cure} />
       <Table
         label="Affected topics"

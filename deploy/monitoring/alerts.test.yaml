@@ -354,6 +354,21 @@ tests:
               summary: 'The backup is 8m 0s old.'
               runbook_url: docs/operations/runbook.md#highwaterbackupold
 
+  # The archiver mends damage at minute 10. At minute 30 the archive is emptied.
+  - interval: 1m
+    input_series:
+      - series: highwater_backup_restorable{job="highwater", instance="a:9644"}
+        values: 1x9 0x1 1x17 0x30
+    alert_rule_test:
+      - { alertname: HighwaterBackupNotRestorable, eval_time: 11m, exp_alerts: [] }
+      - alertname: HighwaterBackupNotRestorable
+        eval_time: 36m
+        exp_alerts:
+          - exp_labels: { severity: warning, job: highwater }
+            exp_annotations:
+              summary: 'The backup has no point that is known to be restorable.'
+              runbook_url: docs/operations/runbook.md#highwaterbackupnotrestorable
+
   # The backup is off until minute 10. At minute 20, b takes over from a; at minute 30 it dies too.
   - interval: 1m
     input_series:
@@ -389,7 +404,7 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, job: highwater }
             exp_annotations:
-              summary: 'The backup has 2 gaps: records were deleted before they were archived.'
+              summary: 'The backup has 2 gaps: records were deleted or damaged before they were archived.'
               runbook_url: docs/operations/runbook.md#highwaterbackupgap
 
   - interval: 1m

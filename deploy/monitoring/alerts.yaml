@@ -122,6 +122,14 @@ groups:
           summary: 'The backup is {{ $value | humanizeDuration }} old.'
           runbook_url: docs/operations/runbook.md#highwaterbackupold
 
+      - alert: HighwaterBackupNotRestorable
+        expr: max by (job) (highwater_backup_restorable{job="highwater"}) == 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: 'The backup has no point that is known to be restorable.'
+          runbook_url: docs/operations/runbook.md#highwaterbackupnotrestorable
+
       - alert: HighwaterBackupNoArchiver
         expr: |
           max by (job) (highwater_backup_enabled{job="highwater"}) == 1
@@ -137,7 +145,7 @@ groups:
         expr: max by (job) (max_over_time(highwater_backup_gaps{job="highwater"}[5m])) > 0
         labels: { severity: warning }
         annotations:
-          summary: 'The backup has {{ $value }} gaps: records were deleted before they were archived.'
+          summary: 'The backup has {{ $value }} gaps: records were deleted or damaged before they were archived.'
           runbook_url: docs/operations/runbook.md#highwaterbackupgap
 
       - alert: HighwaterBackupForked

@@ -21,7 +21,7 @@ export interface PointContent {
   readonly logs: ReadonlyMap<string, ArchivedLog>
   /** State that is no log: a cluster's metadata, or a program's snapshots. */
   readonly files: ReadonlyMap<string, readonly Block[]>
-  /** The newest gaps within the archive's retention, oldest first. */
+  /** The newest gaps within the archive's retention, and all that lie within a log. Oldest first. */
   readonly gaps: readonly Gap[]
 }
 
@@ -75,7 +75,7 @@ export interface Pack {
   readonly crc: number
 }
 
-/** Records that a log removed before they were archived. No point has them. */
+/** Records that a point lacks: the log removed them before they were archived, or cannot read them. */
 export interface Gap {
   readonly log: string
   readonly offset: number

@@ -95,6 +95,8 @@ export type Fetched = { readonly log: string } & (
   | { readonly kind: 'removed'; readonly start: number }
   /** The log was cut below the end of `previous`. */
   | { readonly kind: 'diverged' }
+  /** The batch at the wanted offset is damaged. Later ones may be sound. `reason` is as for `failed`. */
+  | { readonly kind: 'damaged'; readonly reason: string }
   /** The log cannot be read now, or exists no more. `reason` completes "Cannot read the log: ". */
   | { readonly kind: 'failed'; readonly reason: string }
 )

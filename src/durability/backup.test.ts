@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest'
 import type { HttpNode } from '../client/http/index.ts'
 import type { ClientIo } from '../client/index.ts'
 import type { ArchiverReport, BackupReport } from '../http/index.ts'
-import { afterDeletion, allDisksLost, backupOf, unarchivedOf } from './backup.ts'
+import { afterDeletion, allDisksLost, backupOf, restoreAfterLoss, unarchivedOf } from './backup.ts'
 import type { Backup } from './backup.ts'
 import { checkBackup } from './checks/backup-checks.ts'
 import { readBackup } from './facts/gather-backup.ts'
@@ -72,13 +72,23 @@ describe('the loss of all disks', () => {
 
   it('counts the records beyond the point that still exist, also in a new partition', () => {
     const partitions = [log(0, 41), log(50, 70), log(0, 30), log(0, 300), null]
-    expect(unarchivedOf(point, [{ topic: 'a', topicId: 'old', partitions }])).toEqual([
-      { topic: 'a', records: 321, uncounted: 1 },
+    expect(unarchivedOf(point, [], [{ topic: 'a', topicId: 'old', partitions }])).toEqual([
+      { topic: 'a', records: 321, uncounted: 1, partitions: [1, 20, 0, 300, null] },
     ])
   })
 
+  it('counts the records that are damaged in the log, and no others of a gap', () => {
+    const hole = { ...GAP, partition: 0, hole: { topicId: 'old' } }
+    const topics = [{ topic: 'a', topicId: 'old', partitions: [log(12, 41)] }]
+    expect(unarchivedOf(point, [hole, { ...GAP, partition: 0 }], topics)[0]?.records).toBe(9)
+  })
+
   it('does not take a deleted topic for the new one of the same name', () => {
-    const [topic] = unarchivedOf(point, [{ topic: 'a', topicId: 'new', partitions: [log(0, 30)] }])
+    const [topic] = unarchivedOf(
+      point,
+      [],
+      [{ topic: 'a', topicId: 'new', partitions: [log(0, 30)] }],
+    )
     expect(topic?.records).toBe(30)
   })
 
@@ -107,7 +117,12 @@ describe('the loss of all disks', () => {
     ['lost', { state: 'off' }],
     ['unknown', { state: 'no archiver' }],
     ['unknown', on({ point: null })],
-  ])('is %s, and never 0, without a point (%#)', (verdict, backup) => {
+    ['lost', on({ point: null, condition: 'broken' })],
+    ['unknown', on({ condition: 'unconfirmed' })],
+    ['lost', on({ sharesDisk: true })],
+  ])('is %s, and never 0, without a point that outlives them (%#)', (verdict, backup) => {
+    const topics = [{ topic: 'a', records: 0, uncounted: 0, partitions: [0] }]
+    expect(restoreAfterLoss(backup, topics, new Set([1, 2])).lacking.size).toBe(0)
     expect(allDisksLost(backup, [])).toMatchObject({ verdict, records: null, ageMs: null })
   })
 })
@@ -127,6 +142,15 @@ describe('the checks', () => {
     [on({ ageMs: 1, point: null, troubles: ['no folder'] }), /^warning backup-old: .*no folder$/],
     [on({ gaps: [GAP] }), /^warning backup-gap: a-3: offsets 10 to 19,/],
     [on({ gaps: [{ ...GAP, noticedMs: 8 * DAY_MS }] }), /^note backup-gap/],
+    [
+      on({ point: null, condition: 'broken', troubles: ['gone'] }),
+      /^critical backup-broken: .*gone$/,
+    ],
+    [on({ condition: 'unconfirmed', troubles: ['down'] }), /^warning backup-unconfirmed: .*down$/],
+    [on({ gaps: [{ ...GAP, noticedMs: 0, hole: { topicId: '' } }] }), /^warning backup-hole: a-3/],
+    [on({ check: { intervalMs: 7 * DAY_MS, checkedAtMs: 0 } }), /^$/],
+    [on({ check: { intervalMs: DAY_MS, checkedAtMs: 0 } }), /^note backup-unchecked/],
+    [on({ sharesDisk: true }), /^note backup-same-disk/],
     [on({ candidateIds: [1] }), /^note backup-no-takeover: broker 2$/],
   ])('find what is wrong, and nothing else (%#)', (backup, wanted) => {
     expect(check(backup)).toMatch(wanted)
@@ -147,6 +171,13 @@ describe('after the deletion of a topic', () => {
     expect(afterDeletion(on({ point, gaps: [GAP] }), 'id', lacking)).toMatch(
       /^The backup can bring it back.*7.2 s old, and lacks 3 newer records. 1 partition cannot.*1 gap$/,
     )
+  })
+
+  it('a point that is broken or cannot be confirmed is not promised, but one on the same disk is', () => {
+    const said = (change: Partial<ArchiverReport>) => afterDeletion(on(change), 'id', lacking)
+    expect(said({ point: null, condition: 'broken' })).toMatch(/^Do not count on a restore/)
+    expect(said({ point, condition: 'unconfirmed' })).toMatch(/^It is unknown/)
+    expect(said({ point, sharesDisk: true })).toMatch(/^The backup can bring it back/)
   })
 
   it('an older topic of the same name is no backup of it', () => {

@@ -1,6 +1,6 @@
 /** What the loss of all disks would take now. Only a backup helps against that failure. Pure. */
 import { formatAgo } from '../base/index.ts'
-import type { ArchiverReport, BackupReport, ReportedPoint } from '../http/index.ts'
+import type { ArchiverReport, BackupReport, ReportedGap, ReportedPoint } from '../http/index.ts'
 
 /** What the nodes' reports say together. */
 export type Backup =
@@ -14,10 +14,11 @@ export function backupOf(
   reports: readonly BackupReport[],
   missing: ReadonlyMap<number, string>,
 ): Backup {
-  // During a takeover two brokers may archive. The points of both restore, so the newer one counts.
+  // During a takeover two brokers may archive. The points of both restore, so the newer one counts,
+  // unless one of them has found damage.
   const [archiver] = reports
     .filter((it) => it.role === 'archiver')
-    .sort((a, b) => Number(a.point === null) - Number(b.point === null) || a.ageMs - b.ageMs)
+    .sort((a, b) => rankOf(a) - rankOf(b) || a.ageMs - b.ageMs)
   if (archiver !== undefined) return { state: 'on', archiver }
   const named = reports.filter((it) => it.role === 'standby').map((it) => it.archiverId)
   const id = named.find((it) => it !== null)
@@ -32,6 +33,10 @@ export function backupOf(
   return { state: 'unknown', reason: `no broker says whether there is a backup${example}` }
 }
 
+function rankOf({ point, condition }: ArchiverReport): number {
+  return condition === 'broken' ? 0 : point === null ? 2 : 1
+}
+
 export interface TopicBounds {
   readonly topic: string
   readonly topicId: string
@@ -39,7 +44,7 @@ export interface TopicBounds {
   readonly partitions: ReadonlyArray<{ readonly start: number; readonly end: number } | null>
 }
 
-/** The committed records of a topic that the newest point lacks. */
+/** The committed records of a topic that the newest point lacks: newer ones, and those in its gaps. */
 export interface Unarchived {
   readonly topic: string
   readonly records: number
@@ -47,24 +52,70 @@ export interface Unarchived {
   readonly uncounted: number
 }
 
+export interface UnarchivedPartitions extends Unarchived {
+  /** The same by partition index. Null for one that is not counted. */
+  readonly partitions: ReadonlyArray<number | null>
+}
+
 /** @param topics read after the point was reported, so that the count is never too low */
-export function unarchivedOf(point: ReportedPoint, topics: readonly TopicBounds[]): Unarchived[] {
+export function unarchivedOf(
+  point: ReportedPoint,
+  gaps: readonly ReportedGap[],
+  topics: readonly TopicBounds[],
+): UnarchivedPartitions[] {
   // By id, because the point may hold a deleted topic of the same name.
   const archived = new Map(point.topics?.map(({ topicId, ends }) => [topicId, ends]))
-  return topics.map(({ topic, topicId, partitions }) => {
-    let records = 0
-    let uncounted = 0
-    for (const [index, bounds] of partitions.entries()) {
+  const gapsOf = Map.groupBy(gaps, ({ hole, partition }) => `${hole?.topicId} ${partition}`)
+  return topics.map(({ topic, topicId, partitions: all }) => {
+    const partitions = all.map((bounds, index) => {
+      if (bounds === null) return null
       const archivedEnd = archived.get(topicId)?.[index] ?? 0
-      if (bounds === null) uncounted += 1
-      else records += Math.max(0, bounds.end - Math.max(bounds.start, archivedEnd))
-    }
-    return { topic, records, uncounted }
+      const beyond = { offset: archivedEnd, offsetEnd: Infinity }
+      const lacking = [...(gapsOf.get(`${topicId} ${index}`) ?? []), beyond]
+      return lacking.reduce((sum, { offset, offsetEnd }) => {
+        return sum + Math.max(0, Math.min(bounds.end, offsetEnd) - Math.max(bounds.start, offset))
+      }, 0)
+    })
+    const records = partitions.reduce<number>((sum, it) => sum + (it ?? 0), 0)
+    return { topic, records, uncounted: partitions.filter((it) => it === null).length, partitions }
   })
 }
 
+/** Why no restore can be counted on. */
+interface NoRestore {
+  readonly verdict: 'lost' | 'unknown'
+  /** A clause, without a full stop. */
+  readonly reason: string
+}
+
+/** The archiver's report if its point is known to be restorable while all disks work. */
+export function restorableOf(backup: Backup): ArchiverReport | NoRestore {
+  if (backup.state === 'off') return { verdict: 'lost', reason: 'there is no backup' }
+  if (backup.state === 'unknown') return { verdict: 'unknown', reason: backup.reason }
+  if (backup.state === 'no archiver') {
+    return { verdict: 'unknown', reason: 'no broker that has backup.url is alive' }
+  }
+  const { point, condition, troubles } = backup.archiver
+  const cause = troubles[0] === undefined ? '' : ` (${troubles[0].replace(/\.$/, '')})`
+  if (condition === 'broken') {
+    return { verdict: 'lost', reason: `the backup has no point that is known to be whole${cause}` }
+  }
+  // A new archiver that cannot read the store does not know the points of the one before it.
+  if (point === null)
+    return { verdict: 'unknown', reason: 'the archiver knows no point to restore' }
+  if (condition !== 'unconfirmed') return backup.archiver
+  return { verdict: 'unknown', reason: `the newest point cannot be confirmed${cause}` }
+}
+
+function sharedDiskText({ archiverId }: ArchiverReport): string {
+  return `the backup lies on the same disk as the data of broker ${archiverId}`
+}
+
 export interface AllDisksLost {
-  /** `lost`: there is no backup. `may lose`: a restore brings back all but the newest records. */
+  /**
+   * `lost`: no backup is known to be whole and to outlive the disks. `may lose`: a restore brings back
+   * all but the newest records.
+   */
   readonly verdict: 'lost' | 'may lose' | 'unknown'
   /** Committed records that no restore brings back. Null unless the verdict is `may lose`. */
   readonly records: number | null
@@ -77,21 +128,21 @@ export interface AllDisksLost {
 
 /** @param topics those that the answer is about */
 export function allDisksLost(backup: Backup, topics: readonly Unarchived[]): AllDisksLost {
-  switch (backup.state) {
-    case 'off':
-      return withoutFigures(
-        'lost',
-        'Everything would be lost: there is no backup. The broker setting backup.url turns it on.',
-      )
-    case 'no archiver':
-      return unknown('no broker that has backup.url is alive')
-    case 'unknown':
-      return unknown(backup.reason)
-    case 'on':
-      // A new archiver that cannot read the store does not know the points of the one before it.
-      if (backup.archiver.point === null) return unknown('the archiver knows no point to restore')
-      return sinceThePoint(backup.archiver, topics)
+  const restorable = restorableOf(backup)
+  if ('verdict' in restorable) {
+    const { verdict, reason } = restorable
+    if (verdict === 'unknown') return withoutFigures(verdict, `The loss is unknown: ${reason}.`)
+    const advice = backup.state === 'off' ? ' The broker setting backup.url turns it on.' : ''
+    return withoutFigures(verdict, `Everything would be lost: ${reason}.${advice}`)
   }
+  const loss = sinceThePoint(restorable, topics)
+  if (restorable.sharesDisk === true) {
+    const otherwise = `With that disk intact, ${loss.sentence.replace(/^A/, 'a')}`
+    const sentence = `Everything would be lost: ${sharedDiskText(restorable)}. ${otherwise}`
+    return withoutFigures('lost', sentence)
+  }
+  if (!restorable.url.startsWith('file:')) return loss
+  return { ...loss, sentence: `${loss.sentence} That holds if its folder outlives the machines.` }
 }
 
 function sinceThePoint(
@@ -111,6 +162,31 @@ function sinceThePoint(
   return { verdict: 'may lose', records, uncounted, ageMs, sentence }
 }
 
+export interface RestoreAfterLoss {
+  /** By topic and partition, the records that a restore would lack. Empty if none can be counted on. */
+  readonly lacking: ReadonlyMap<string, UnarchivedPartitions['partitions']>
+  /** Says whether the figures of a forecast count a restore, and why not. */
+  readonly sentence: string
+}
+
+/** What the backup is worth once the nodes `failed` have lost their disks. */
+export function restoreAfterLoss(
+  backup: Backup,
+  topics: readonly UnarchivedPartitions[],
+  failed: ReadonlySet<number>,
+): RestoreAfterLoss {
+  const none = (why: string) => ({ lacking: new Map(), sentence: `No restore is counted: ${why}.` })
+  const restorable = restorableOf(backup)
+  if ('verdict' in restorable) return none(restorable.reason)
+  const { sharesDisk, archiverId, ageMs, url } = restorable
+  if (sharesDisk === true && failed.has(archiverId)) return none(sharedDiskText(restorable))
+  const proviso = url.startsWith('file:') ? ' Its folder must outlive these machines.' : ''
+  return {
+    lacking: new Map(topics.map(({ topic, partitions }) => [topic, partitions])),
+    sentence: `This counts a restore from the backup, which is ${formatAgo(ageMs)} old.${proviso}`,
+  }
+}
+
 /**
  * Whether the backup could bring a topic back if it were deleted now, as a sentence without its full stop.
  *
@@ -123,26 +199,25 @@ export function afterDeletion(
 ): string {
   const unsure = 'It is unknown whether a backup can bring it back'
   if (backup.state === 'off') return 'Nothing can bring it back: the cluster has no backup'
-  if (backup.state === 'unknown') return `${unsure}: ${backup.reason}`
-  if (backup.state === 'no archiver') return `${unsure}: no broker that has backup.url is alive`
-  const { point, ageMs, gaps } = backup.archiver
-  if (point === null || lacking === undefined)
-    return `${unsure}: the archiver knows no point to restore`
+  const restorable = restorableOf(backup)
+  if ('verdict' in restorable) {
+    const { verdict, reason } = restorable
+    return `${verdict === 'lost' ? 'Do not count on a restore' : unsure}: ${reason}`
+  }
+  if (lacking === undefined) return `${unsure}: its records cannot be counted`
+  const { point, ageMs, gaps } = restorable
   const newest = `Its newest point is ${formatAgo(ageMs)} old`
-  if (!point.topics?.some((it) => it.topicId === topicId))
+  if (!point?.topics?.some((it) => it.topicId === topicId))
     return `The backup cannot bring it back yet. ${newest}, and does not have this topic`
   const { topic, records, uncounted } = lacking
-  const gapCount = gaps.filter((it) => it.topic === topic).length
+  const own = gaps.filter((it) => it.topic === topic)
+  const noun = own.some(({ hole }) => hole !== undefined) ? 'record' : 'newer record'
   return [
     `The backup can bring it back, with 'highwater backup restore --topic ${topic}'`,
-    `${newest}, and lacks ${records + uncounted === 0 ? 'no newer record' : count(records, 'newer record')}`,
+    `${newest}, and lacks ${records + uncounted === 0 ? 'no newer record' : count(records, noun)}`,
     ...(uncounted > 0 ? [`${count(uncounted, 'partition')} cannot be counted`] : []),
-    ...(gapCount > 0 ? [`It also has ${count(gapCount, 'gap')}`] : []),
+    ...(own.length > 0 ? [`It also has ${count(own.length, 'gap')}`] : []),
   ].join('. ')
-}
-
-function unknown(reason: string): AllDisksLost {
-  return withoutFigures('unknown', `The loss is unknown: ${reason}.`)
 }
 
 function withoutFigures(verdict: AllDisksLost['verdict'], sentence: string): AllDisksLost {

@@ -57,3 +57,12 @@ it.each<[string, FailureKind, number[], Partial<ClusterNow>, Partial<Outcome>, s
   expect(total).toEqual({ ...NOTHING, ...outcome })
   expect(cure?.text ?? 'no cure needed').toContain(advice)
 })
+
+it('counts of lost disks only what a restore would lack, and no restore after a power cut', () => {
+  const lacking = new Map(NOW.topics.map(({ topic }) => [topic, [7]]))
+  expect(forecast(NOW, 'disk', new Set(ALL), lacking).total).toMatchObject({
+    records: 7,
+    atWorst: 7,
+  })
+  expect(forecast(NOW, 'power', new Set(ALL), lacking).total.atWorst).toBe(60)
+})

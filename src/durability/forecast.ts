@@ -1,4 +1,5 @@
 /** What a failure of some nodes would cost right now, and the cheapest cure. Pure. */
+import type { RestoreAfterLoss } from './backup.ts'
 import { EVERYTHING, NO_LOSS } from './exposure.ts'
 import type { Loss, PartitionExposure } from './exposure.ts'
 import type { FailureKind } from './survival.ts'
@@ -40,20 +41,23 @@ export interface Forecast {
 interface Scenario {
   readonly now: ClusterNow
   readonly kind: FailureKind
+  readonly lacking: RestoreAfterLoss['lacking'] | undefined
   readonly hasQuorum: boolean | null
   readonly fails: (node: number) => boolean
   readonly survives: (node: number) => boolean
 }
 
+/** @param lacking if disks are lost, the records that a restore from the backup would not bring back */
 export function forecast(
   now: ClusterNow,
   kind: FailureKind,
   failed: ReadonlySet<number>,
+  lacking?: RestoreAfterLoss['lacking'],
 ): Forecast {
   const fails = (node: number): boolean => failed.has(node)
   const survives = (node: number): boolean => !failed.has(node) && !now.down.has(node)
   const hasQuorum = now.voters && now.voters.filter(survives).length * 2 > now.voters.length
-  const scenario = { now, kind, hasQuorum, fails, survives }
+  const scenario = { now, kind, lacking, hasQuorum, fails, survives }
   const byTopic = Map.groupBy(now.exposure, ({ topic }) => topic)
   const topics = now.topics
     .map((facts) => {
@@ -89,23 +93,25 @@ function outageOf(
 
 /** Null if records may be lost but cannot be counted. */
 function lossOf(
-  { now, kind, fails, survives }: Scenario,
+  { now, kind, lacking, fails, survives }: Scenario,
   topic: TopicFacts,
-  { leader, inSync, replicas }: PartitionFacts,
+  { partition, leader, inSync, replicas }: PartitionFacts,
   exposure: PartitionExposure | undefined,
 ): Loss | null {
   if (!replicas.some(fails) || inSync.some(survives)) return NO_LOSS
   // A replica that is out of sync takes over, and what it lacks is lost.
   if (topic.uncleanElection.value === 'true' && replicas.some(survives)) return null
   if (kind === 'process') return NO_LOSS
+  const losing = (all: number): Loss => ({ records: replicas.every(fails) ? all : 0, atWorst: all })
+  const unarchived = kind === 'disk' ? lacking?.get(topic.topic)?.[partition] : undefined
+  if (unarchived !== undefined) return unarchived === null ? null : losing(unarchived)
   if (exposure === undefined) {
     // A leader does not report a log that it has not opened, and has written nothing to it.
     const isUnopened = leader >= 0 && !now.silent.has(leader)
     return isUnopened && kind === 'power' ? NO_LOSS : null
   }
   if (kind === 'power') return exposure.lostWith.get(EVERYTHING) ?? null
-  const all = Math.max(0, exposure.highWatermark - exposure.logStart)
-  return { records: replicas.every(fails) ? all : 0, atWorst: all }
+  return losing(Math.max(0, exposure.highWatermark - exposure.logStart))
 }
 
 /** Loss comes before outage, and a setting before more hardware. */

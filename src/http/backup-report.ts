@@ -17,16 +17,25 @@ export interface ArchiverReport {
   readonly retentionMs: number
   /** The archive that is written. Missing until the archiver has opened one. */
   readonly line?: ReportedLine
-  /** The newest exact point. Null while none is known. */
+  /** The newest exact point. Null while none is known, and while it is broken. */
   readonly point: ReportedPoint | null
+  /**
+   * `broken`: the newest exact point is damaged or gone. `unconfirmed`: the archiver cannot tell now
+   * whether the store still has it. Earlier versions send neither this nor the next two.
+   */
+  readonly condition?: 'whole' | 'unconfirmed' | 'broken'
+  /** All that the point needs was written or read after `checkedAtMs`. An interval of -1: nothing is read. */
+  readonly check?: { readonly intervalMs: number; readonly checkedAtMs: number | null }
+  /** The archive is a folder on the same file system as a log dir of the archiver. */
+  readonly sharesDisk?: boolean
   /**
    * How long ago the cluster was last known to equal {@link point}, so an idle cluster's backup does
    * not age. Without a point, how long this broker has been the archiver.
    */
   readonly ageMs: number
-  /** Why the last round wrote no exact point: the store's error, or the doubts. Empty if all is well. */
+  /** Why the point is not whole, lacks damaged records, or has no successor. Empty if all is well. */
   readonly troubles: readonly string[]
-  /** Records that were removed before they were archived, oldest first. */
+  /** Records that were removed or damaged before they were archived, oldest first. */
   readonly gaps: readonly ReportedGap[]
   /** The brokers that have `backup.url`, and so can take over. */
   readonly candidateIds: readonly number[]
@@ -62,6 +71,8 @@ export interface ReportedGap {
   readonly offset: number
   readonly offsetEnd: number
   readonly noticedMs: number
+  /** Only for a gap within the log, whose records are damaged. A repair of the log closes it. */
+  readonly hole?: { readonly topicId: string }
 }
 
 /** For so long after an accident, a new line is a warning. */

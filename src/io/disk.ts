@@ -117,6 +117,8 @@ export interface FileStat {
   readonly kind: 'file' | 'directory' | 'other'
   readonly sizeBytes: number
   readonly modifiedMs: number
+  /** The same for all paths of one file system. Absent where the disk cannot tell. */
+  readonly device?: number
 }
 
 export interface DirectoryEntry {

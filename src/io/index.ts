@@ -1,4 +1,4 @@
-export { replaceAtomically, writeDurably, writeWholeFile } from './awaited-disk.ts'
+export { replaceAtomically, statLater, writeDurably, writeWholeFile } from './awaited-disk.ts'
 export type { AwaitedDisk, AwaitedFile } from './awaited-disk.ts'
 export { nextTurn, sleep, within } from './clock.ts'
 export type { Clock, Timer } from './clock.ts'

@@ -47,6 +47,7 @@ export async function startBackup(core: NodeCore, broker: Broker): Promise<void>
   const service = await startBackupService({
     ...identity,
     ...backup,
+    logDirs: config.logDirs,
     io,
     metadata,
     interBrokerName: config.listeners.interBrokerName,

@@ -32,9 +32,13 @@ export const MEANINGS: Readonly<Record<string, Meaning>> = {
     'Add it to `super.users` on every node.',
   ],
   'backup.crashed': ["The archiver's thread has ended, and the broker starts a new one.", BUG],
+  'backup.damaged': [
+    'The check has found a damaged or missing object that the newest point needs. The archiver copies again what the cluster still has.',
+    'Find out what harms the store. `highwater backup verify` names the earlier points that stay broken.',
+  ],
   'backup.elected': ["This broker now archives the cluster's backup."],
   'backup.failing': [
-    'A round of the backup has ended without an exact point. While that lasts, the line comes again every ten minutes, or after one with a new reason.',
+    'The backup gets no new exact point, or its newest one is broken, unconfirmed, or lacks damaged records. While that lasts, the line comes again every ten minutes, or after one with a new reason.',
     'If no `backup.recovered` follows, mend what the message names. Producers are not affected.',
   ],
   'backup.forked': [
@@ -42,8 +46,8 @@ export const MEANINGS: Readonly<Record<string, Meaning>> = {
     'Disks were lost, rolled back or cloned, or a partition has lost records. The older archive may have what the cluster lacks: see [lines](../operations/backup.md#lines).',
   ],
   'backup.gap': [
-    'Retention or DeleteRecords removed records before they were archived. No point has them.',
-    "Keep the topic's retention above the longest outage of the store that you expect.",
+    'Retention or DeleteRecords removed records before they were archived, or no replica can read them. The newest point lacks them.',
+    "Keep the topic's retention above the longest outage of the store that you expect. For damaged records, start a replica that has them.",
   ],
   'backup.recovered': ['The troubles of the backup are over.'],
   'backup.resigned': ['This broker was fenced, or one with an older registration is back.'],

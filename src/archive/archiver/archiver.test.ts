@@ -240,6 +240,22 @@ describe('cost', () => {
     expect(rig.archiver.status.ageMs).toBeLessThanOrEqual(MINUTE_MS)
   })
 
+  it('a few updates to a large compacted log add little, however often it is compacted', async () => {
+    const rig = new Rig()
+    rig.source.states = null
+    const table = rig.source.create('compacted', 24 * HOUR_MS)
+    table.append(['large', 'x'.repeat(LARGE_EXTENT_BYTES)])
+    await rig.run(5_000)
+    const { uploadedBytes } = rig.archiver.status
+    await rig.run(10_000, 150, (step) => {
+      table.append([`k${step % 3}`, 'x'.repeat(1_000)])
+      table.compact(rig.nowMs)
+    })
+    expect(rig.archiver.status.uploadedBytes - uploadedBytes).toBeLessThan(4 * 150_000)
+    expect(rig.point.logs.get('compacted')?.extents.length).toBeLessThan(32)
+    expect((await rig.restored()).get('compacted')).toBe(table.state)
+  })
+
   it('keeps extents and stored bytes bounded over days', async () => {
     const rig = new Rig(1, { intervalMs: 10 * MINUTE_MS, retentionMs: 4 * HOUR_MS })
     rig.source.states = null
@@ -304,16 +320,15 @@ describe('failures', () => {
     expect((await rig.stateAt(before)).get('plain')).toBe('0..1 0:k=v')
   })
 
-  it('keeps a damaged batch out, and says so', async () => {
+  it('keeps out a damaged batch that the source sends, and says so', async () => {
     const rig = new Rig()
     const log = rig.source.create('plain')
-    for (const key of 'ab') log.append([key, 'v'])
+    for (const key of 'abc') log.append([key, 'v'])
     Object.assign(log.batches[1] ?? {}, { bytes: Buffer.alloc(80) })
     await expect(rig.finish(rig.archiver.archiveNow())).rejects.toThrow(
-      /plain: the batch at offset 1 is damaged/,
+      /plain is damaged, so the backup lacks its offsets 1 to 1/,
     )
-    expect(rig.points).toMatchObject([{ isExact: false }])
-    expect(rig.points[0]?.logs.get('plain')?.end).toBe(1)
+    expect((await rig.restored()).get('plain')).toBe('0..3 0:a=v 2:c=v')
   })
 
   it('an unmounted folder begins no new archive', async () => {
@@ -337,22 +352,6 @@ describe('failures', () => {
     await idle.run(3 * MINUTE_MS)
     expect(idle.archiver.status.troubles.join()).toContain('may not be mounted')
     expect(idle.archiver.status.ageMs).toBeGreaterThan(MINUTE_MS)
-  })
-
-  it('a lost pack breaks no point after the next base', async () => {
-    const rig = new Rig(1, { intervalMs: MINUTE_MS })
-    const log = rig.source.create('plain')
-    await rig.run(MINUTE_MS, 3, (step) => log.append(['k', `${step}`]))
-    const [first = ''] = rig.store.keys().filter((key) => key.includes('/packs/'))
-    await rig.finish(rig.store.delete(first))
-    await expect(rig.stateAt(rig.point)).rejects.toThrow(first)
-    await rig.run(HOUR_MS)
-    expect(Object.fromEntries(await rig.stateAt(rig.point))).toEqual({
-      file: 'first',
-      plain: log.state,
-    })
-    expect(rig.point.gaps).toEqual([])
-    expect(rig.events.filter(({ kind }) => kind === 'warning')).toHaveLength(1)
   })
 
   it('writes a last point when it stops, but does not wait for a store that is down', async () => {

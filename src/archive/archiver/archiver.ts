@@ -1,14 +1,17 @@
 /** Keeps an archive close behind its source: runs rounds, and starts anew after each failure. */
 import { AssertionError, describeBug, present, retryDelayMs } from '../../base/index.ts'
-import { within } from '../../io/index.ts'
+import { StoreError, within } from '../../io/index.ts'
 import type { ObjectStore } from '../../io/index.ts'
-import { ArchiveError, Divergence } from '../errors.ts'
+import { Check } from '../checking/check.ts'
+import { ArchiveError, Divergence, isDamage } from '../errors.ts'
 import type { Deps } from '../folder.ts'
 import { clauseOf } from '../format/lines.ts'
 import type { Gap, Point } from '../point.ts'
 import type { Source } from '../source.ts'
+import type { ArchiveWriter } from '../writing/writer.ts'
 import { Connections, stopped } from './connections.ts'
 import type { ArchiverEvent, ArchiverOptions, ArchiverStatus, Line } from './contracts.ts'
+import { holesOf } from './holes.ts'
 import { LineFinder } from './line-finder.ts'
 import { Mirror } from './mirror.ts'
 import { runRound } from './round.ts'
@@ -24,6 +27,7 @@ const CONFIRM_MS = 60_000
 const UPKEEP_BYTES_MIN = 16 * 1024 * 1024
 /** {@link Archiver.archiveNow} gives up after so many rounds that end with doubts. */
 const DOUBTFUL_ROUNDS_MAX = 8
+const HOLES_NAMED_MAX = 3
 
 interface Waiter {
   doubtfulRounds: number
@@ -39,14 +43,22 @@ export class Archiver {
   readonly #waiters = new Set<Waiter>()
   #state: 'new' | 'running' | 'stopped' = 'new'
   #mirror: Mirror | null = null
+  /** Of the last writer that was opened. */
+  #check: Check | null = null
+  /** The last failure says that the archive is gone, or cannot be opened for damage. */
+  #isArchiveLost = false
   #wake: (() => void) | null = null
-  #hasNewWaiter = false
+  /** A caller waits, or there is damage to mend, so the next round begins at once. */
+  #isUrgent = false
   #isCleaning = false
   #line: Line | null = null
   #point: Point | null = null
   /** When the source was last known to equal the point, by the monotonic clock. */
   #currentMs: number
   #gaps: readonly Gap[] = []
+  #holes: readonly Gap[] = []
+  /** The holes of the newest exact point, as sentences. */
+  #lacks: readonly string[] = []
   #troubles: readonly string[] = []
   #failures = 0
   /** Rounds in a row without an exact point. */
@@ -63,12 +75,21 @@ export class Archiver {
   }
 
   get status(): ArchiverStatus {
+    const damage = this.#check?.damageOf(this.#point) ?? null
+    const doubt = this.#check?.doubt ?? null
+    const isBroken = damage !== null || this.#isArchiveLost
+    const troubles = [...this.#troubles, ...this.#lacks]
+    if (damage !== null && !this.#isArchiveLost) troubles.unshift(damage)
+    else if (doubt !== null && !isBroken) troubles.unshift(`Cannot check the archive: ${doubt}`)
     return {
       line: this.#line,
-      point: this.#point,
+      point: isBroken ? null : this.#point,
+      condition: isBroken ? 'broken' : doubt === null ? 'whole' : 'unconfirmed',
+      checkedAtMs: this.#check?.checkedAtMs ?? null,
       ageMs: Math.max(0, Math.round(this.#deps.clock.monotonicMs() - this.#currentMs)),
-      troubles: this.#troubles,
+      troubles,
       gaps: this.#gaps,
+      holes: this.#holes,
       uploadedBytes: this.#connections.uploadedBytes,
       requests: this.#connections.requests,
       failures: this.#failures,
@@ -84,15 +105,19 @@ export class Archiver {
 
   /**
    * An exact point that holds all that was committed before the call. Rejects if the round for it
-   * fails, if doubts last for several rounds, and when the archiver stops.
+   * fails, if doubts last for several rounds, if the source cannot read some records, and when the archiver stops.
    */
   archiveNow(): Promise<Point> {
     if (this.#state === 'stopped') return Promise.reject(stopped())
     return new Promise((resolve, reject) => {
       this.#waiters.add({ doubtfulRounds: 0, resolve, reject })
-      this.#hasNewWaiter = true
-      this.#wake?.()
+      this.#hurry()
     })
+  }
+
+  /** Resolves when {@link status} rests on a listing of the last few seconds. Never rejects. */
+  async look(): Promise<void> {
+    await this.#check?.lookNow()
   }
 
   /** Tries a last point for `finalPointMs`. Afterwards no call to the store or the source begins. */
@@ -100,12 +125,14 @@ export class Archiver {
     if (this.#state === 'running' && finalPointMs > 0) {
       await within(this.#deps.clock, finalPointMs, this.archiveNow())
     }
+    if (this.#check?.isWriting === true) await this.#check.finish()
     await this.#halt(stopped())
   }
 
   async #halt(reason: Error): Promise<void> {
     this.#state = 'stopped'
     this.#connections.close()
+    this.#check?.close()
     this.#wake?.()
     this.#reject([...this.#waiters], reason)
     await this.#mirror?.writer.close()
@@ -115,7 +142,7 @@ export class Archiver {
     const { clock } = this.#deps
     while (this.#state === 'running') {
       const waiters = [...this.#waiters]
-      this.#hasNewWaiter = false
+      this.#isUrgent = false
       const nextMs = await this.#step(waiters).catch((error: unknown) => this.#fail(error, waiters))
       await this.#rest(nextMs - clock.monotonicMs())
     }
@@ -126,6 +153,9 @@ export class Archiver {
     const { clock } = this.#deps
     const { intervalMs } = this.#options
     const mirror = this.#mirror ?? (await this.#open())
+    const check = present(this.#check, 'an open writer has a check')
+    if (check.isArchiveLost) await this.#findArchiveAgain(mirror.writer, check)
+    await mirror.leave(check.badPacks)
     const beganMs = clock.monotonicMs()
     const tools = {
       clock,
@@ -136,12 +166,13 @@ export class Archiver {
     const result = await runRound(tools, mirror, this.#unfinished)
     await mirror.writer.confirmArchive(waiters.length > 0 ? beganMs : beganMs - CONFIRM_MS)
     const endedMs = clock.monotonicMs()
+    check.noteRound()
     this.#conclude(result, waiters)
 
     const upkeepEndMs = endedMs + Math.max(intervalMs, endedMs - beganMs) / 4
     const upkeepBytes = Math.max(UPKEEP_BYTES_MIN, result.fetchedBytes)
     await mirror.keepUp(
-      (bytes) => bytes >= upkeepBytes || this.#hasNewWaiter || clock.monotonicMs() >= upkeepEndMs,
+      (bytes) => bytes >= upkeepBytes || this.#isUrgent || clock.monotonicMs() >= upkeepEndMs,
     )
     if (result.unfinished > 0) return endedMs
     if (result.doubts.length > 0) return endedMs + this.#retryDelayMs()
@@ -163,6 +194,7 @@ export class Archiver {
     })
     const mirror = new Mirror(clock, this.#connections.source, writer, {
       retentionMs,
+      repairMs: options.repairMs ?? 0,
       awayMs: Math.max(AWAY_MS_MIN, 3 * intervalMs),
       onRenewal: (log) => this.#emit({ kind: 'renewal', log }),
     })
@@ -174,20 +206,55 @@ export class Archiver {
       this.#emit({ kind: 'fork', id: identity.id, cause: parting.kind, message })
     }
     this.#line = { identity, others }
+    await this.#beginCheck(writer)
     if (lastExact !== null && lastExact.id !== this.#point?.id) {
       this.#currentMs = clock.monotonicMs() - Math.max(0, clock.wallMs() - lastExact.timeMs)
     }
-    this.#point = lastExact
-    this.#gaps = writer.last?.gaps ?? []
+    this.#isArchiveLost = false
+    this.#takePointsOf(writer)
     if (!options.isBegun()) await options.onBegun()
     return mirror
   }
 
+  /** Until it resolves, the status speaks of the last writer's point, and by its check. */
+  async #beginCheck(writer: ArchiveWriter): Promise<void> {
+    const { checkIntervalMs, intervalMs } = this.#options
+    const check = new Check(writer, {
+      passMs: checkIntervalMs < 0 ? Infinity : checkIntervalMs,
+      pointMs: intervalMs,
+      badPacks: this.#check?.badPacks,
+      onDamage: (message) => {
+        this.#emit({ kind: 'damage', message })
+        this.#hurry()
+      },
+      onLoss: () => this.#hurry(),
+      onBug: (error) => void this.#report(asBug(error)),
+    })
+    await check.start()
+    this.#check?.close()
+    this.#check = check
+    if (this.#state === 'running') return
+    check.close()
+    throw stopped()
+  }
+
+  /** Rejects unless the archive is back, or the writer can write its file anew. */
+  async #findArchiveAgain(writer: ArchiveWriter, check: Check): Promise<void> {
+    await writer.confirmArchive(Infinity)
+    await check.lookAgain()
+  }
+
+  #takePointsOf({ last, lastExact }: ArchiveWriter): void {
+    this.#point = lastExact
+    this.#gaps = last?.gaps ?? []
+    this.#holes = last === null ? [] : holesOf(last)
+    this.#lacks = lacksOf(lastExact === null ? [] : holesOf(lastExact))
+  }
+
   #onRoundEvent(mirror: Mirror, event: ArchiverEvent): void {
     if (event.kind === 'point') {
-      this.#gaps = event.point.gaps
       this.#troubles = event.point.doubts
-      this.#point = mirror.writer.lastExact
+      this.#takePointsOf(mirror.writer)
       if (!this.#isCleaning) void this.#clean(mirror)
     }
     this.#emit(event)
@@ -197,8 +264,14 @@ export class Archiver {
     this.#troubles = doubts
     this.#unfinished = unfinished
     if (doubts.length === 0) {
+      // Damage that was found during the round is mended by the next one.
+      if (this.#check?.damageOf(this.#point) !== null) return
       this.#currentMs = readingMs
       this.#retryCount = 0
+      if (this.#lacks.length > 0) {
+        const message = `Cannot write a complete point. ${this.#lacks.join(' ')}`
+        return this.#reject(waiters, new ArchiveError('NO_POINT', message))
+      }
       for (const waiter of waiters) {
         this.#waiters.delete(waiter)
         waiter.resolve(present(this.#point, 'a round without doubts leaves an exact point'))
@@ -215,6 +288,8 @@ export class Archiver {
     const error = thrown instanceof Divergence ? this.#leave(thrown) : await this.#report(thrown)
     this.#unfinished = 0
     if (this.#state === 'running') this.#troubles = [error.message]
+    this.#isArchiveLost = isLossOfArchive(error)
+    this.#check?.lookSoon()
     const isSuperseded = error instanceof ArchiveError && error.code === 'SUPERSEDED'
     if (!isSuperseded && !(error instanceof Divergence)) this.#reject(waiters, error)
     await this.#mirror?.writer.abandon()
@@ -225,16 +300,17 @@ export class Archiver {
   /** The line's points are of another history, so they back up nothing of this one. */
   #leave(reason: Divergence): Divergence {
     if (this.#mirror !== null) this.#lines.leave(reason)
-    this.#point = null
+    this.#check?.close()
+    this.#point = this.#check = null
     return reason
   }
 
-  /** After a base: looks for lost packs, and deletes what has passed the retention. */
+  /** After a base: deletes what has passed the retention. */
   async #clean(mirror: Mirror): Promise<void> {
     const { writer } = mirror
     this.#isCleaning = true
     try {
-      const [{ points, packs }] = await Promise.all([writer.clean(), this.#makeUpForLosses(mirror)])
+      const { points, packs } = await writer.clean()
       if (points + packs > 0) this.#emit({ kind: 'cleaned', points, packs })
     } catch (error) {
       if (writer === this.#mirror?.writer || error instanceof AssertionError) {
@@ -243,17 +319,6 @@ export class Archiver {
     } finally {
       this.#isCleaning = false
     }
-  }
-
-  /** Without this, one lost pack would break every later point that shares its records. */
-  async #makeUpForLosses(mirror: Mirror): Promise<void> {
-    const lost = await mirror.writer.findLostPacks()
-    const [first] = lost
-    if (first === undefined) return
-    mirror.noteLost(lost)
-    const others = lost.size > 1 ? ` and ${lost.size - 1} more` : ''
-    const message = `The store has lost the pack ${first}${others}, so some points cannot be restored. The backup copies those logs anew`
-    this.#emit({ kind: 'warning', message })
   }
 
   async #report(thrown: unknown): Promise<Error> {
@@ -273,9 +338,14 @@ export class Archiver {
     return delayMs * (0.75 + this.#deps.entropy.random() / 4)
   }
 
-  /** Ends early for a new caller of {@link archiveNow}, and for a stop. */
+  #hurry(): void {
+    this.#isUrgent = true
+    this.#wake?.()
+  }
+
+  /** Ends early for {@link hurry}, and for a stop. */
   #rest(delayMs: number): Promise<void> {
-    if (this.#hasNewWaiter || this.#state !== 'running') return Promise.resolve()
+    if (this.#isUrgent || this.#state !== 'running') return Promise.resolve()
     return new Promise((resolve) => {
       const wake = (): void => {
         this.#wake = null
@@ -297,4 +367,23 @@ export class Archiver {
   #emit(event: ArchiverEvent): void {
     if (this.#state !== 'stopped') this.#options.onEvent(event)
   }
+}
+
+function isLossOfArchive(error: Error): boolean {
+  if (error instanceof StoreError) return error.code === 'NO_STORE'
+  return isDamage(error) || (error instanceof ArchiveError && error.code === 'NO_ARCHIVE')
+}
+
+function lacksOf(holes: readonly Gap[]): string[] {
+  const lacks = holes.slice(0, HOLES_NAMED_MAX).map(({ log, offset, offsetEnd }) => {
+    return `The log ${log} is damaged, so the backup lacks its offsets ${offset} to ${offsetEnd - 1}.`
+  })
+  const otherCount = holes.length - lacks.length
+  return otherCount > 0 ? [...lacks, `It lacks ${otherCount} more damaged ranges.`] : lacks
+}
+
+/** An archiver without its check would promise what nobody confirms, so it must stop. */
+function asBug(cause: unknown): AssertionError {
+  if (cause instanceof AssertionError) return cause
+  return new AssertionError(`the check handles its errors, but not ${String(cause)}`, { cause })
 }

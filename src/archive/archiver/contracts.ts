@@ -11,6 +11,10 @@ export interface ArchiverOptions {
   readonly intervalMs: number
   /** Negative for ever. */
   readonly retentionMs: number
+  /** All that the newest point needs is read once in this time. Negative for never. */
+  readonly checkIntervalMs: number
+  /** How long the source may take to repair a damaged batch, before points do without it. Default 0. */
+  readonly repairMs?: number
   /** Whether the archive was begun before. If so, a store that lacks it is an error. */
   isBegun(): boolean
   /** Must make {@link isBegun} true for good. No point is written until it has succeeded. */
@@ -20,7 +24,10 @@ export interface ArchiverOptions {
 
 export type ArchiverEvent =
   | { readonly kind: 'point'; readonly point: Point }
-  | { readonly kind: 'gap'; readonly gap: Gap }
+  /** A hole is a gap that the source may still fill: it has the offsets, but cannot read them. */
+  | { readonly kind: 'gap'; readonly gap: Gap; readonly isHole: boolean }
+  /** The check has found that the newest point cannot be restored. The archiver mends that. */
+  | { readonly kind: 'damage'; readonly message: string }
   /** The source has left its lines, and begins the line `id`. */
   | {
       readonly kind: 'fork'
@@ -44,13 +51,19 @@ export interface Line {
 export interface ArchiverStatus {
   /** The archive that is written. Null until one was opened. */
   readonly line: Line | null
-  /** The newest exact point. */
+  /** The newest exact point. Null if there is none, or if it is known to be broken. */
   readonly point: Point | null
+  /** `broken`: the newest exact point is damaged or gone. `unconfirmed`: the store cannot be read. */
+  readonly condition: 'whole' | 'unconfirmed' | 'broken'
+  /** All that {@link point} needs was written or read after this time. Null until the check has come round. */
+  readonly checkedAtMs: number | null
   /** How long ago the source was last known to equal {@link point}. Without one, the archiver's age. */
   readonly ageMs: number
-  /** Why the last round gave no exact point. */
+  /** Why the point is not whole, has holes, or has no successor. Empty if all is well. */
   readonly troubles: readonly string[]
   readonly gaps: readonly Gap[]
+  /** Those of the gaps that the source may still fill. */
+  readonly holes: readonly Gap[]
   readonly uploadedBytes: number
   readonly requests: number
   readonly failures: number

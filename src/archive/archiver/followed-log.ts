@@ -1,21 +1,26 @@
-/** Brings the archive's copy of one log up to the end that a reading has found. */
+/** Brings the archive's copy of one log up to the end that a reading has found, and fills its holes. */
 import { present, retryDelayMs } from '../../base/index.ts'
 import { Divergence } from '../errors.ts'
 import { sizeOf } from '../point.ts'
 import type { ArchivedLog, Block, Extent, Gap } from '../point.ts'
 import type { Fetched, LogBounds, Want } from '../source.ts'
+import { Detour } from './detour.ts'
 import type { Job } from './fetching.ts'
+import { Holes } from './holes.ts'
 import { scanBatches } from './piece.ts'
 import { RangeCopy } from './range-copy.ts'
 import type { CopyTools } from './range-copy.ts'
 import { Recopy } from './recopy.ts'
-import { emptyLog, mayLackTombstone, nextOffsetOf, startingAt } from './rules.ts'
+import type { RecopyStep } from './recopy.ts'
+import { emptyLog, mayLackTombstone, nextOffsetOf, replacing, startingAt } from './rules.ts'
 
 /** After so many new copies in a row that did not help, the next one waits. */
 const RENEWALS_AT_ONCE = 4
 const RENEWAL_DELAY_MS = { first: 10_000, max: 15 * 60_000 }
 
 export interface FollowTools extends CopyTools {
+  /** For so long the source may try to repair a damaged batch, before the copy goes around it. */
+  readonly repairMs: number
   /** Hears that a log is copied anew because it may lack a tombstone. */
   onRenewal(log: string): void
 }
@@ -28,6 +33,7 @@ export class FollowedLog implements Job {
   doubt: string | null = null
   /** Counts the times that extents were dropped for another reason than the log's start. */
   generation = 0
+  readonly holes: Holes
   readonly #tools: FollowTools
   /** The log's end in the last point. Null until a point has its complete first copy. */
   #pointEnd: number | null
@@ -41,6 +47,11 @@ export class FollowedLog implements Job {
   /** When the source last answered, which was before it read the next answer. */
   #askedMs = 0
   #tail: RangeCopy | null = null
+  /** The copy of one hole. Holes come after the tail, which shows that the log was not cut. */
+  #filling: RangeCopy | null = null
+  /** Interrupts any copy that has met damage in the source. */
+  #detour: Detour | null = null
+  #damagedSinceMs: number | null = null
   /** Replaces all extents. Until it is complete, points keep the old ones. */
   #renewal: Recopy | null = null
   #renewalCount = 0
@@ -48,7 +59,13 @@ export class FollowedLog implements Job {
   /** See {@link noteAbsence}. It holds until the copy has caught up, or is made anew. */
   #wasUnwatched = false
 
-  constructor(tools: FollowTools, log: string, archived: ArchivedLog, pointEnd: number | null) {
+  constructor(
+    tools: FollowTools,
+    log: string,
+    archived: ArchivedLog,
+    { pointEnd, holes }: { pointEnd: number | null; holes: readonly Gap[] },
+  ) {
+    this.holes = new Holes(log, holes)
     this.#tools = tools
     this.log = log
     this.archived = archived
@@ -62,6 +79,7 @@ export class FollowedLog implements Job {
 
   /** How many offsets are still to copy. */
   get backlog(): number {
+    if (this.#filling !== null) return this.#filling.until - this.#filling.next
     const copy = this.#renewal?.copy ?? this.#tail
     return copy === null ? 0 : (this.#bounds?.end ?? 0) - copy.next
   }
@@ -72,7 +90,7 @@ export class FollowedLog implements Job {
   }
 
   get bufferedBytes(): number {
-    return (this.#renewal?.copy ?? this.#tail)?.bufferedBytes ?? 0
+    return (this.#renewal?.copy ?? this.#filling ?? this.#tail)?.bufferedBytes ?? 0
   }
 
   /** Nobody has read the log's settings for long, so it may have dropped tombstones at any age. */
@@ -80,10 +98,29 @@ export class FollowedLog implements Job {
     this.#wasUnwatched = this.archived.extents.length > 0
   }
 
-  /** Makes the next reading copy the log from its start. */
-  dropCopy(): void {
-    this.archived = emptyLog(this.archived.start)
+  /**
+   * Puts other extents in the place of some, between two rounds.
+   *
+   * @param successorOf null for an extent that is lost. The next reading copies its range again.
+   */
+  exchange(successorOf: (extent: Extent) => Extent | null, nowMs: number): void {
+    const old = this.archived
+    const extents: Extent[] = []
+    for (const extent of old.extents) {
+      const { offset, offsetEnd } = extent
+      const successor = successorOf(extent)
+      if (successor !== null) extents.push(successor)
+      else this.holes.add({ offset: Math.max(offset, old.start), offsetEnd }, nowMs)
+    }
+    this.archived = { ...old, extents }
     this.generation++
+    const end = nextOffsetOf(this.archived)
+    if (end === nextOffsetOf(old)) return
+    // The copy is as it was at some unknown time, since when the log may have dropped tombstones.
+    this.archived = { ...this.archived, end, currentAtMs: (this.#currentAtMs = 0) }
+    this.#pointEnd &&= Math.min(this.#pointEnd, end)
+    this.noteAbsence()
+    this.holes.fitTo(this.archived)
   }
 
   /**
@@ -96,7 +133,7 @@ export class FollowedLog implements Job {
     this.#bounds = bounds
     this.#askedMs = readingMs
     this.#readingMs = isSure ? readingMs : 0
-    this.doubt = this.#tail = null
+    this.doubt = this.#tail = this.#filling = this.#detour = null
     this.archived = startingAt(this.archived, bounds.start)
     if (this.archived.extents.length === 0) {
       this.#renewal = null
@@ -104,47 +141,58 @@ export class FollowedLog implements Job {
       const { start, end } = this.archived
       if (bounds.start < start || bounds.end < end) this.archived = emptyLog(bounds.start)
     }
+    this.holes.fitTo(this.archived)
     if (this.#renewal !== null) return true
-    if (bounds.end !== this.archived.end || bounds.version !== this.#checkedVersion) {
-      return this.#goOn()
-    }
+    const isChanged = bounds.end !== this.archived.end || bounds.version !== this.#checkedVersion
+    if (isChanged || this.holes.isDue(readingMs)) return this.#goOn()
     this.#currentAtMs = Math.max(this.#currentAtMs, this.#readingMs)
     this.#renewalCount = this.#nextRenewalMs = 0
     this.#wasUnwatched = false
     return false
   }
 
-  /** Notes that {@link archived} enters a point. Returns the records that no point has got. */
-  enterPoint(noticedMs: number): Gap | null {
+  /** Notes that {@link archived} enters a point. Returns the records that have gone for good since the last. */
+  enterPoint(noticedMs: number): Gap[] {
     const { start, end } = this.archived
     const offset = this.#pointEnd
     if (offset !== null || end === this.#bounds?.end) this.#pointEnd = end
-    if (offset === null || offset >= start) return null
-    return { log: this.log, offset, offsetEnd: start, noticedMs }
+    this.holes.fitTo(this.archived)
+    const lost = this.holes.takeLost()
+    if (offset === null || offset >= start) return lost
+    return [...lost, { log: this.log, offset, offsetEnd: start, noticedMs }]
   }
 
   want(): Want {
-    return present(this.#renewal ?? this.#tail, 'a queued log has a copy').want(this.log)
+    const copy = this.#detour ?? this.#renewal ?? this.#filling ?? this.#tail
+    return present(copy, 'a queued log has a copy').want(this.log)
   }
 
   async take(answer: Fetched, nowMs: number): Promise<boolean> {
-    const wantsMore =
-      this.#renewal === null
-        ? await this.#takeTail(answer, nowMs)
-        : await this.#takeRenewal(this.#renewal, answer, nowMs)
+    const wantsMore = await this.#take(answer, nowMs)
     this.#askedMs = nowMs
     return wantsMore
   }
 
   async flush(): Promise<void> {
     if (this.#renewal !== null) return this.#renewal.copy.flush()
-    if (this.#tail === null) return
-    await this.#tail.flush()
-    this.#append(this.#tail.extents.splice(0))
+    const copy = this.#filling ?? this.#tail
+    if (copy === null) return
+    await copy.flush()
+    if (copy === this.#filling) this.#insert(copy)
+    else this.#append(copy)
+  }
+
+  async #take(answer: Fetched, nowMs: number): Promise<boolean> {
+    if (this.#detour !== null) return this.#takeProbe(this.#detour, answer, nowMs)
+    if (this.#filling !== null) return this.#takeFilling(this.#filling, answer, nowMs)
+    const renewal = this.#renewal
+    if (renewal === null) return this.#takeTail(answer, nowMs)
+    return this.#followRenewal(renewal, await renewal.take(answer, nowMs, this.tombstoneMs), nowMs)
   }
 
   async #takeTail(answer: Fetched, nowMs: number): Promise<boolean> {
     const tail = present(this.#tail, 'a queued log has a copy')
+    if (answer.kind === 'damaged') return this.#meetDamage(tail.next, answer.reason, nowMs)
     if (answer.kind === 'failed') return this.#fail(answer.reason)
     if (answer.kind === 'removed') return this.#skipTo(answer.start)
     if (answer.kind === 'diverged') return this.#stepBack()
@@ -152,31 +200,95 @@ export class FollowedLog implements Job {
     if (tail.overlaps(scan)) return this.#stepBack()
     // A tombstone outlives the values of its key, so only one for what is archived can be missed.
     if (!tail.followsBatch) this.#currentAtMs = this.#askedMs
-    if (scan.holeEnd > this.archived.end) {
+    // What the source could not read before is new to the archive, and may be old.
+    const hole = this.holes.open.find(({ offsetEnd }) => offsetEnd > tail.next)
+    if (scan.holeEnd > (hole?.offset ?? this.archived.end)) {
       this.doubt = `The log ${this.log} was compacted while it was copied.`
       const isLate = mayLackTombstone(this.#currentAtMs, nowMs, this.tombstoneMs)
-      if (tail.followsBatch && (isLate || this.#wasUnwatched)) {
+      if (tail.followsBatch && (isLate || this.#wasUnwatched || hole !== undefined)) {
         await this.flush()
         return this.#renew(nowMs)
       }
     }
     await tail.keep(scan)
-    if (scan.problem !== null) return this.#fail(scan.problem)
-    return tail.isComplete ? this.#arrive(tail) : true
+    if (scan.problem === null) return tail.isComplete ? this.#arrive(tail, nowMs) : true
+    return scan.isDamaged
+      ? this.#meetDamage(tail.next, scan.problem, nowMs)
+      : this.#fail(scan.problem)
   }
 
-  async #takeRenewal(renewal: Recopy, answer: Fetched, nowMs: number): Promise<boolean> {
-    const step = await renewal.take(answer, nowMs, this.tombstoneMs)
+  async #takeFilling(filling: RangeCopy, answer: Fetched, nowMs: number): Promise<boolean> {
+    if (answer.kind === 'damaged') return this.#meetDamage(filling.next, answer.reason, nowMs)
+    if (answer.kind !== 'batches') return this.#fail(reasonOf(answer))
+    const scan = scanBatches(answer.bytes, filling.next, filling.until)
+    if (scan.isDamaged) return this.#meetDamage(filling.next, scan.problem ?? '', nowMs)
+    // Compaction may have removed a tombstone here whose value an earlier extent has.
+    if (scan.holeEnd >= 0 || scan.problem !== null || filling.overlaps(scan)) {
+      await this.flush()
+      this.doubt = `The log ${this.log} was compacted while it was copied.`
+      return this.#renew(nowMs)
+    }
+    await filling.keep(scan)
+    return !filling.isComplete || this.#fillAfter(filling, nowMs)
+  }
+
+  /** Begins on the next hole that lies between extents. Returns false if there is none. */
+  #fillAfter(done: RangeCopy | null, nowMs: number): boolean {
+    if (done !== null) this.#insert(done)
+    const { extents } = this.archived
+    const hole = this.holes.open.find(({ offset }) => offset >= (done?.until ?? 0))
+    this.#filling = null
+    if (hole === undefined || hole.offset >= nextOffsetOf(this.archived)) {
+      this.holes.noteTried(nowMs)
+      if (this.holes.open.length === 0) this.#damagedSinceMs = null
+      return false
+    }
+    const previous = extents.findLast(({ offsetEnd }) => offsetEnd <= hole.offset)
+    this.#filling = new RangeCopy(this.#tools, hole.offset, hole.offsetEnd, previous)
+    return true
+  }
+
+  async #meetDamage(offset: number, reason: string, nowMs: number): Promise<boolean> {
+    this.#damagedSinceMs ??= nowMs
+    if (Math.abs(nowMs - this.#damagedSinceMs) < this.#tools.repairMs) return this.#fail(reason)
+    const { end } = present(this.#bounds, 'a queued log has a goal')
+    this.#detour = new Detour(offset, Math.max(end, offset + 1))
+    return this.#followDetour(this.#detour, nowMs)
+  }
+
+  #takeProbe(detour: Detour, answer: Fetched, nowMs: number): Promise<boolean> {
+    if (answer.kind !== 'batches' && answer.kind !== 'damaged') return this.#fail(reasonOf(answer))
+    detour.take(answer)
+    return this.#followDetour(detour, nowMs)
+  }
+
+  async #followDetour({ offsetEnd }: Detour, nowMs: number): Promise<boolean> {
+    if (offsetEnd === null) return true
+    this.#detour = null
+    const renewal = this.#renewal
+    if (renewal !== null)
+      return this.#followRenewal(renewal, await renewal.skipTo(offsetEnd), nowMs)
+    const copy = present(this.#filling ?? this.#tail, 'a queued log has a copy')
+    await copy.skipTo(offsetEnd)
+    if (!copy.isComplete) return true
+    return copy === this.#filling ? this.#fillAfter(copy, nowMs) : this.#arrive(copy, nowMs)
+  }
+
+  async #followRenewal(renewal: Recopy, step: RecopyStep, nowMs: number): Promise<boolean> {
+    if (step.kind === 'damaged') return this.#meetDamage(renewal.next, step.reason, nowMs)
     if (step.kind === 'more') return true
     if (step.kind === 'failed') return this.#fail(step.reason)
     this.#renewal = null
     this.doubt = `The log ${this.log} was compacted while it was copied.`
     if (step.kind === 'removed') this.archived = startingAt(this.archived, step.start)
     if (step.kind !== 'done') return this.#renew(nowMs)
-    const { extents, from, until } = renewal.copy
+    const { extents, skipped, from, until } = renewal.copy
     const [wholeCopyBytes, currentAtMs] = [sizeOf(extents), renewal.beganMs]
     const fresh = { start: from, end: until, extents, wholeCopyBytes, currentAtMs }
     this.archived = startingAt(fresh, this.archived.start)
+    this.holes.replace({ offset: from, offsetEnd: Infinity }, skipped, nowMs)
+    this.holes.fitTo(this.archived)
+    this.holes.noteTried(nowMs)
     this.#currentAtMs = currentAtMs
     this.#wasUnwatched = false
     this.generation++
@@ -191,7 +303,7 @@ export class FollowedLog implements Job {
     return true
   }
 
-  #arrive(tail: RangeCopy): false {
+  #arrive(tail: RangeCopy, nowMs: number): boolean {
     const { end, version } = present(this.#bounds, 'a queued log has a goal')
     this.#tail = null
     if (end < tail.from) {
@@ -201,31 +313,48 @@ export class FollowedLog implements Job {
     this.#checkedVersion = version
     this.#wasUnwatched = false
     this.#currentAtMs = Math.max(this.#currentAtMs, this.#readingMs)
-    this.#append(tail.extents)
+    this.#append(tail)
     if (this.archived.end !== end) this.archived = { ...this.archived, end }
     if (this.archived.wholeCopyBytes === 0 && this.archived.extents.length > 0) {
       this.archived = { ...this.archived, wholeCopyBytes: sizeOf(this.archived.extents) }
     }
+    if (this.holes.open.length === 0) this.#damagedSinceMs = null
+    if (this.holes.isDue(nowMs) && this.#fillAfter(null, nowMs)) return true
     if (this.doubt === null) this.#renewalCount = this.#nextRenewalMs = 0
     return false
   }
 
-  #append(fresh: readonly Extent[]): void {
-    const last = fresh.at(-1)
-    if (last === undefined) return
+  /** Takes over what the tail has flushed. */
+  #append(tail: RangeCopy): void {
+    this.#noteHolesOf(tail)
+    const fresh = tail.extents.splice(0)
     const { end, extents } = this.archived
+    const ends = [fresh.at(-1), tail.skipped.at(-1)].map((last) => last?.offsetEnd ?? end)
+    if (fresh.length === 0 && Math.max(...ends) === end) return
     this.archived = {
       ...this.archived,
-      end: Math.max(end, last.offsetEnd),
+      end: Math.max(end, ...ends),
       extents: extents.concat(fresh),
       currentAtMs: this.#currentAtMs,
     }
   }
 
+  /** Takes over what the copy of a hole has flushed. */
+  #insert(filling: RangeCopy): void {
+    this.#noteHolesOf(filling)
+    if (filling.extents.length === 0) return
+    const extents = replacing(this.archived.extents, filling, filling.extents)
+    this.archived = { ...this.archived, extents }
+  }
+
+  #noteHolesOf({ from, next, skipped }: RangeCopy): void {
+    if (next > from) this.holes.replace({ offset: from, offsetEnd: next }, skipped, this.#askedMs)
+  }
+
   #renew(nowMs: number): boolean {
     const { start } = this.archived
     const { end } = present(this.#bounds, 'a queued log has a goal')
-    this.#tail = null
+    this.#tail = this.#filling = null
     if (end <= start) return false
     if (nowMs < this.#nextRenewalMs) {
       this.doubt = `The log ${this.log} drops its tombstones faster than it can be copied. Let it keep them longer.`
@@ -246,6 +375,7 @@ export class FollowedLog implements Job {
     if (start <= next) return this.#fail(`it starts at offset ${start}, but lacks ${next}`)
     this.doubt = `The log ${this.log} removed records while it was copied.`
     this.archived = startingAt(this.archived, start)
+    this.holes.fitTo(this.archived)
     this.#tail = null
     return start < until && this.#goOn()
   }
@@ -262,6 +392,7 @@ export class FollowedLog implements Job {
     const extents = tombstoneMs === null ? this.archived.extents.slice(0, -1) : []
     const end = extents.at(-1)?.offsetEnd
     this.archived = end === undefined ? emptyLog(start) : { ...this.archived, extents, end }
+    this.holes.fitTo(this.archived)
     this.doubt = `The log ${this.log} was cut while it was copied.`
     this.generation++
     return this.#goOn()
@@ -269,8 +400,14 @@ export class FollowedLog implements Job {
 
   async #fail(reason: string): Promise<false> {
     await this.flush()
-    this.#tail = null
+    this.#tail = this.#filling = this.#detour = null
     this.doubt = `Cannot read the log ${this.log}: ${reason}`
     return false
   }
+}
+
+/** For an answer that ends the work until the next reading. */
+function reasonOf(answer: Exclude<Fetched, { kind: 'batches' }>): string {
+  if (answer.kind === 'removed') return 'it removed records after the reading'
+  return answer.kind === 'diverged' ? 'it was cut after the reading' : answer.reason
 }

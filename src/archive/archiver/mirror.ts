@@ -1,14 +1,17 @@
 /** What the next point will hold. It lives as long as one writer, and goes on from that one's last point. */
 import { AssertionError } from '../../base/index.ts'
 import type { Clock } from '../../io/index.ts'
+import type { BadPack } from '../checking/faults.ts'
 import { isStampFile, stampFileOf } from '../format/stamps.ts'
-import type { Block, Gap, Point } from '../point.ts'
+import type { Block, Extent, Gap, Point } from '../point.ts'
 import type { Reading, Source } from '../source.ts'
 import type { ArchiveWriter } from '../writing/writer.ts'
 import { runJobs } from './fetching.ts'
 import { FollowedLog } from './followed-log.ts'
 import type { FollowTools } from './followed-log.ts'
+import { holesOf } from './holes.ts'
 import { emptyLog, gapsAfter, sparsePacksOf } from './rules.ts'
+import { salvage } from './salvage.ts'
 import { Stamper } from './stamper.ts'
 import { UpkeepQueue } from './upkeep.ts'
 
@@ -20,6 +23,7 @@ export interface MirrorOptions {
   readonly retentionMs: number
   /** A log that appears after so long without a reading has lost what it lacks. */
   readonly awayMs: number
+  readonly repairMs: number
   onRenewal(log: string): void
 }
 
@@ -41,7 +45,8 @@ export class Mirror {
   #fetched: FollowedLog[] = []
   /** The logs that may differ from the last point. */
   readonly #touched = new Set<FollowedLog>()
-  readonly #lostPacks = new Set<string>()
+  /** The gaps that are no holes: nothing will fill them. */
+  #closedGaps: readonly Gap[]
   #hasOtherChanges = false
   #readingDoubts: string[] = []
   #lastReadingMs: number | null
@@ -56,15 +61,20 @@ export class Mirror {
     this.#tools = {
       add: (bytes) => writer.add(bytes),
       markOf: (header) => source.markOf(header),
+      repairMs: options.repairMs,
       onRenewal: (log) => options.onRenewal(log),
     }
-    this.#upkeep = new UpkeepQueue(this.#tools)
+    this.#upkeep = new UpkeepQueue(this.#tools, writer.archive)
     this.#stamper = new Stamper(source.ancestry, writer)
     this.#files = new Map([...(writer.last?.files ?? [])].filter(([name]) => !isStampFile(name)))
     this.#lastReadingMs = writer.lastExact === null ? null : (writer.last?.timeMs ?? null)
+    const holes = new Set(writer.last === null ? [] : holesOf(writer.last))
+    const holesByLog = Map.groupBy(holes, ({ log }) => log)
+    this.#closedGaps = writer.last?.gaps.filter((gap) => !holes.has(gap)) ?? []
     for (const [name, log] of writer.last?.logs ?? []) {
       const pointEnd = writer.lastExact === null && log.extents.length === 0 ? null : log.end
-      this.#logs.set(name, new FollowedLog(this.#tools, name, log, pointEnd))
+      const known = { pointEnd, holes: holesByLog.get(name) ?? [] }
+      this.#logs.set(name, new FollowedLog(this.#tools, name, log, known))
     }
   }
 
@@ -91,9 +101,24 @@ export class Mirror {
     return this.#hasOtherChanges || [...this.#touched].some((x) => x.archived !== last?.get(x.log))
   }
 
-  /** From the next reading on, points do without these packs. */
-  noteLost(packs: Iterable<string>): void {
-    for (const pack of packs) this.#lostPacks.add(pack)
+  /** Makes the next point do without these packs. What is sound in them is kept. Call it between rounds. */
+  async leave(badPacks: ReadonlyMap<string, BadPack>): Promise<void> {
+    const packs = new Map(badPacks)
+    if (packs.size === 0) return
+    const isBad = ({ pack }: Block): boolean => packs.has(pack)
+    const logs = [...this.#logs.values()].filter(({ archived }) => archived.extents.some(isBad))
+    const bad = logs.flatMap(({ archived }) => archived.extents.filter(isBad))
+    const saved = new Map<Extent, Extent>()
+    for (const [pack, extents] of Map.groupBy(bad, (extent) => extent.pack)) {
+      if (packs.get(pack)?.isReadable !== true) continue
+      const copies = await salvage(this.writer.archive, this.#tools, pack, extents)
+      for (const [extent, copy] of copies) saved.set(extent, copy)
+    }
+    for (const log of logs) {
+      log.exchange((it) => (isBad(it) ? (saved.get(it) ?? null) : it), this.#clock.wallMs())
+      this.#touched.add(log)
+    }
+    this.#recopyFilesIn(new Set(packs.keys()))
   }
 
   /** Call it before {@link aim}: no point may hold a state that is later than its stamp. */
@@ -112,7 +137,6 @@ export class Mirror {
     this.#behind.clear()
     this.#fetched = []
     if (wasAway) for (const log of this.#logs.values()) log.noteAbsence()
-    if (this.#lostPacks.size > 0) this.#leaveLostPacks()
     for (const [name, bounds] of reading.logs) {
       if (bounds === null) {
         if (isSure) this.#readingDoubts.push(`The log ${name} cannot be reached.`)
@@ -149,15 +173,26 @@ export class Mirror {
       refill()
       return mustPause(fetchedBytes)
     })
+    let movedBytes = 0
+    for await (const { log, sizeBytes } of this.#upkeep.moves()) {
+      this.#touched.add(log)
+      if (mustPause((movedBytes += sizeBytes))) break
+    }
   }
 
+  /** Also returns the gaps that are news. */
   async commit(timeMs: number, doubts: readonly string[]): Promise<{ point: Point; gaps: Gap[] }> {
     const { writer } = this
     const nowMs = this.#clock.wallMs()
     const { retentionMs } = this.#options
-    const found = [...this.#touched].flatMap((log) => log.enterPoint(nowMs) ?? [])
+    const found = [...this.#touched].flatMap((log) => log.enterPoint(nowMs))
     const keptSinceMs = retentionMs < 0 ? -Infinity : nowMs - retentionMs
-    const gaps = gapsAfter(writer.last?.gaps ?? [], found, keptSinceMs)
+    this.#closedGaps = gapsAfter(this.#closedGaps, found, keptSinceMs)
+    const holes = [...this.#logs.values()].flatMap((log) => log.holes.open)
+    const gaps = [...this.#closedGaps, ...holes].sort((a, b) => a.noticedMs - b.noticedMs)
+    // An inexact point also lists the holes for which the source has yet to be asked.
+    const known = new Set(writer.lastExact?.gaps.map(keyOf))
+    if (doubts.length === 0) found.push(...holes.filter((hole) => !known.has(keyOf(hole))))
     const logs = new Map(Array.from(this.#logs, ([name, log]) => [name, log.archived]))
     const isBase = writer.isBaseDue
     const files = new Map(this.#files)
@@ -178,7 +213,8 @@ export class Mirror {
   /** A log that has just appeared may have been made with its start, as a restored topic is. */
   #add(name: string, start: number, isSeenLate: boolean): FollowedLog {
     const promisedFrom = this.writer.lastExact === null ? null : start
-    const log = new FollowedLog(this.#tools, name, emptyLog(start), isSeenLate ? 0 : promisedFrom)
+    const known = { pointEnd: isSeenLate ? 0 : promisedFrom, holes: [] }
+    const log = new FollowedLog(this.#tools, name, emptyLog(start), known)
     this.#logs.set(name, log)
     this.#touched.add(log)
     return log
@@ -187,6 +223,7 @@ export class Mirror {
   #dropMissing({ logs }: Reading): void {
     for (const [name, log] of this.#logs) {
       if (logs.has(name)) continue
+      this.#closedGaps = [...this.#closedGaps, ...log.holes.takeLost(), ...log.holes.open]
       this.#logs.delete(name)
       this.#touched.delete(log)
       this.#upkeep.forget(log)
@@ -224,19 +261,13 @@ export class Mirror {
     this.#recopyFilesIn(this.#upkeep.sparsePacks)
   }
 
-  #leaveLostPacks(): void {
-    for (const log of this.#logs.values()) {
-      if (!log.archived.extents.some(({ pack }) => this.#lostPacks.has(pack))) continue
-      log.dropCopy()
-      this.#touched.add(log)
-    }
-    this.#recopyFilesIn(this.#lostPacks)
-    this.#lostPacks.clear()
-  }
-
   #recopyFilesIn(packs: ReadonlySet<string>): void {
     for (const [name, blocks] of this.#files) {
       if (blocks.some(({ pack }) => packs.has(pack))) this.#fileVersions.delete(name)
     }
   }
+}
+
+function keyOf({ log, offset, offsetEnd }: Gap): string {
+  return `${offset} ${offsetEnd} ${log}`
 }

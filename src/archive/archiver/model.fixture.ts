@@ -28,6 +28,7 @@ interface Batch {
   entries: readonly Entry[]
   bytes?: Buffer | undefined
   horizonMs?: number
+  isDamaged?: boolean
 }
 
 export class ModelLog {
@@ -63,6 +64,15 @@ export class ModelLog {
       if (left.length < batch.entries.length) [batch.entries, batch.bytes] = [left, undefined]
     }
     this.batches = this.batches.filter(({ entries }) => entries.length > 0)
+  }
+
+  /** Makes a batch unreadable, by its index. */
+  damage(index: number): void {
+    Object.assign(this.batches[index] ?? {}, { isDamaged: true })
+  }
+
+  repair(): void {
+    for (const batch of this.batches) batch.isDamaged = false
   }
 
   removeBefore(offset: number): void {
@@ -184,7 +194,10 @@ export class ModelSource implements Source {
     }
     if (offset < log.start) return { log: name, kind: 'removed', start: log.start }
     const batches = log.batches.filter((x) => x.offsetEnd > offset).slice(0, this.batchesMax)
-    return { log: name, kind: 'batches', bytes: Buffer.concat(batches.map(bytesOf)) }
+    const damaged = batches.findIndex(({ isDamaged }) => isDamaged)
+    if (damaged === 0) return { log: name, kind: 'damaged', reason: 'its checksum is wrong' }
+    const sound = damaged < 0 ? batches : batches.slice(0, damaged)
+    return { log: name, kind: 'batches', bytes: Buffer.concat(sound.map(bytesOf)) }
   }
 }
 
@@ -195,14 +208,15 @@ export class Rig {
   readonly events: ArchiverEvent[] = []
   archiver: Archiver
   isBegun = false
+  /** For the next archiver that starts. */
+  readonly options: { -readonly [K in keyof ArchiverOptions]?: ArchiverOptions[K] }
   readonly #io
-  readonly #options: Partial<ArchiverOptions>
 
   /** The archiver's first round begins when time first passes. */
   constructor(seed = 1, options: Partial<ArchiverOptions> = {}) {
     this.world = new World({ seed })
     this.#io = this.world.machine('m').process('p').io
-    this.#options = options
+    this.options = { ...options }
     this.source = new ModelSource(this.#io.clock)
     this.store = new SimStore(this.#io.clock, { seed })
     this.archiver = this.#start()
@@ -244,6 +258,18 @@ export class Rig {
   /** Reads the point back from the store. */
   stateAt(point: Point): Promise<Map<string, string>> {
     return this.finish(this.#stateAt(point))
+  }
+
+  /** As a restore reads it, with nothing from the archiver's memory. Default: the newest exact point. */
+  restored(id?: string): Promise<Map<string, string>> {
+    const read = async () => {
+      const reader = await ArchiveReader.open(this.#io, this.store, {
+        id: this.archiver.status.line?.identity.id,
+      })
+      const { point } = await reader.choose({ id })
+      return this.#stateAt(await reader.load(point.id), reader)
+    }
+    return this.finish(read())
   }
 
   /** Each exact point that the store still has must be what a reading of its time has seen. */
@@ -288,10 +314,11 @@ export class Rig {
       kind: 'cluster',
       intervalMs: 10_000,
       retentionMs: -1,
+      checkIntervalMs: -1,
       isBegun: () => this.isBegun,
       onBegun: () => void (this.isBegun = true),
       onEvent: (event) => this.events.push(event),
-      ...this.#options,
+      ...this.options,
     })
     this.#io.clock.after(0, () => archiver.start())
     return archiver

@@ -21,6 +21,8 @@ export interface Scan {
   readonly holeEnd: number
   /** Why the batch at {@link reached} cannot be archived. */
   readonly problem: string | null
+  /** The problem is that the answer's first batch is damaged. */
+  readonly isDamaged: boolean
 }
 
 /** Takes the batches of the offsets [`from`, `until`). The first one may begin below `from`. */
@@ -30,12 +32,14 @@ export function scanBatches(bytes: Buffer, from: number, until: number): Scan {
   let [position, recordCount, oldestMs, newestMs] = [0, 0, Infinity, -Infinity]
   let [reached, holeEnd] = [from, -1]
   let problem: string | null = null
+  let isDamaged = false
 
   while (reached < until) {
     const damage = verifyBatch(bytes, position, bytes.length)
     if (damage !== null && bytes.length > 0) {
-      const isEndOfAnswer = damage.kind === 'partial' && position > 0
-      if (!isEndOfAnswer) problem = `the batch at offset ${reached} is damaged (${damage.message})`
+      // A later batch may only be cut short. The next answer begins with it.
+      isDamaged = position === 0
+      if (isDamaged) problem = `the batch at offset ${reached} is damaged (${damage.message})`
       break
     }
     const header = bytes.length === 0 ? null : readBatchHeader(bytes, position)
@@ -63,5 +67,5 @@ export function scanBatches(bytes: Buffer, from: number, until: number): Scan {
     first === null || last === null
       ? null
       : { bytes: bytes.subarray(0, position), first, last, recordCount, oldestMs, newestMs }
-  return { piece, reached, holeEnd, problem }
+  return { piece, reached, holeEnd, problem, isDamaged }
 }

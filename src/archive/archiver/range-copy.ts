@@ -4,6 +4,7 @@ import { offsetEndOf } from '../../records/index.ts'
 import type { BatchHeader } from '../../records/index.ts'
 import type { Block, Extent } from '../point.ts'
 import type { Want } from '../source.ts'
+import type { Offsets } from './holes.ts'
 import type { Piece, Scan } from './piece.ts'
 import { LARGE_EXTENT_BYTES } from './rules.ts'
 
@@ -27,7 +28,9 @@ export class RangeCopy {
   readonly from: number
   readonly until: number
   readonly extents: Extent[] = []
-  /** The copy is complete below this offset. */
+  /** The ranges that the source cannot read. No extent reaches across one. */
+  readonly skipped: Offsets[] = []
+  /** The copy is complete below this offset, but for {@link skipped}. */
   next: number
   recordCount = 0
   bufferedBytes = 0
@@ -81,6 +84,14 @@ export class RangeCopy {
     if (piece !== null)
       this.#pieces.push(isFull ? piece : { ...piece, bytes: Buffer.from(piece.bytes) })
     if (isFull) await this.flush()
+  }
+
+  /** Moves on behind damage that begins at {@link next}. */
+  async skipTo(offsetEnd: number): Promise<void> {
+    await this.flush()
+    const offset = this.next
+    this.next = Math.min(offsetEnd, this.until)
+    this.skipped.push({ offset, offsetEnd: this.next })
   }
 
   async flush(): Promise<void> {

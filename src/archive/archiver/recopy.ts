@@ -13,6 +13,7 @@ import { sizeOf } from '../point.ts'
 import type { Extent } from '../point.ts'
 import type { Fetched, Want } from '../source.ts'
 import { scanBatches } from './piece.ts'
+import type { Scan } from './piece.ts'
 import { RangeCopy, recordCountOf } from './range-copy.ts'
 import type { CopyTools } from './range-copy.ts'
 import { mayLackTombstone } from './rules.ts'
@@ -22,7 +23,7 @@ export type RecopyStep =
   /** Compaction or a cut has changed the range, and the copy is of no use. */
   | { readonly kind: 'changed' | 'diverged' }
   | { readonly kind: 'removed'; readonly start: number }
-  | { readonly kind: 'failed'; readonly reason: string }
+  | { readonly kind: 'failed' | 'damaged'; readonly reason: string }
 
 export interface RecopyRange {
   readonly from: number
@@ -47,6 +48,11 @@ export class Recopy {
     this.copy = new RangeCopy(tools, range.from, range.until, range.part?.previous)
   }
 
+  /** The offset that it asks for. */
+  get next(): number {
+    return (this.#secondLook ?? this.copy).next
+  }
+
   want(log: string): Want {
     const want = (this.#secondLook ?? this.copy).want(log)
     const { part } = this.range
@@ -60,22 +66,37 @@ export class Recopy {
     const current = this.#secondLook ?? this.copy
     const scan = scanBatches(answer.bytes, current.next, current.until)
     if (current.overlaps(scan)) return { kind: 'diverged' }
-    if (scan.problem !== null) return { kind: 'failed', reason: scan.problem }
+    if (scan.problem !== null) {
+      return { kind: scan.isDamaged ? 'damaged' : 'failed', reason: scan.problem }
+    }
     if (scan.holeEnd >= 0) {
       this.#hasHoles = true
       this.#isSuspect ||= current.followsBatch && mayLackTombstone(this.beganMs, nowMs, tombstoneMs)
     }
+    // A copy that is of no use must take no room in a pack.
+    if (scan.reached >= current.until && this.#lacksRecords(scan)) return { kind: 'changed' }
     if (current === this.copy) await current.keep(scan)
     else current.pass(scan)
     return { kind: current.isComplete ? this.#judge() : 'more' }
   }
 
+  /** Goes on behind damage in the source. */
+  async skipTo(offsetEnd: number): Promise<RecopyStep> {
+    const current = this.#secondLook ?? this.copy
+    await current.skipTo(offsetEnd)
+    return { kind: current.isComplete ? this.#judge() : 'more' }
+  }
+
+  /** Whether a part of a log, with its last batches `scan`, has lost a record since its old copy. */
+  #lacksRecords({ piece }: Scan): boolean {
+    const { part } = this.range
+    const recordCount = this.copy.recordCount + (piece?.recordCount ?? 0)
+    return part !== null && this.#hasHoles && recordCount !== recordCountOf(part.old)
+  }
+
   #judge(): 'more' | 'done' | 'changed' {
     const { from, until, recordCount } = this.copy
-    const { part } = this.range
-    if (part !== null) {
-      return !this.#hasHoles || recordCount === recordCountOf(part.old) ? 'done' : 'changed'
-    }
+    if (this.range.part !== null) return 'done'
     if (this.#secondLook !== null) {
       return this.#secondLook.recordCount === recordCount ? 'done' : 'changed'
     }

@@ -4,6 +4,7 @@ import { sleep } from '../../io/index.ts'
 import type { Clock } from '../../io/index.ts'
 import type { Source } from '../source.ts'
 import type { ArchiverEvent } from './contracts.ts'
+import { holesOf } from './holes.ts'
 import type { Mirror } from './mirror.ts'
 
 const READINGS_MAX = 6
@@ -83,5 +84,6 @@ async function writePoint(tools: RoundTools, mirror: Mirror, timeMs: number): Pr
   if (!mirror.isChanged && !becomesExact && !writer.isBaseDue) return
   const { point, gaps } = await mirror.commit(timeMs, doubts)
   tools.onEvent({ kind: 'point', point })
-  for (const gap of gaps) tools.onEvent({ kind: 'gap', gap })
+  const holes = new Set(gaps.length > 0 ? holesOf(point) : [])
+  for (const gap of gaps) tools.onEvent({ kind: 'gap', gap, isHole: holes.has(gap) })
 }

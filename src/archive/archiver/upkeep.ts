@@ -1,13 +1,16 @@
 /**
  * Keeps a log's copy small: merges small extents, moves extents out of packs that are mostly unused,
- * and refreshes a compacted log. All three copy a range anew from the source.
+ * and refreshes a compacted log. All three copy a range anew from the source. If compaction has
+ * changed a range in the middle of a log, the first two take its bytes from the archive instead.
  */
 import { present, retryDelayMs } from '../../base/index.ts'
+import type { Archive } from '../archive.ts'
 import { sizeOf } from '../point.ts'
 import type { Block } from '../point.ts'
 import type { Fetched, Want } from '../source.ts'
 import type { Job } from './fetching.ts'
 import type { FollowedLog } from './followed-log.ts'
+import { move } from './move.ts'
 import type { CopyTools } from './range-copy.ts'
 import { Recopy } from './recopy.ts'
 import { isRefreshDue, replacing, spanInPacks, spanToMerge } from './rules.ts'
@@ -19,22 +22,29 @@ const RETRY_DELAY_MS = { first: 10_000, max: 6 * 3_600_000 }
 /** The next piece of upkeep that a log needs, or null. */
 function spanToRecopy(log: FollowedLog, sparsePacks: ReadonlySet<string>): Span | null {
   const { extents } = log.archived
-  if (log.tombstoneMs !== null && isRefreshDue(log.archived)) {
+  const holeEnd = log.holes.open.at(-1)?.offsetEnd
+  if (holeEnd === undefined && log.tombstoneMs !== null && isRefreshDue(log.archived)) {
     return { index: 0, indexEnd: extents.length }
   }
-  return spanToMerge(extents) ?? spanInPacks(extents, sparsePacks)
+  // A range begins where the extent before it ends, and must not reach into a hole.
+  const first = holeEnd === undefined ? 0 : extents.filter((it) => it.offset < holeEnd).length + 1
+  const later = first === 0 ? extents : extents.slice(first)
+  const span = spanToMerge(later) ?? spanInPacks(later, sparsePacks)
+  return span && { index: first + span.index, indexEnd: first + span.indexEnd }
 }
 
 class Upkeep implements Job {
   readonly log: string
   /** After a failure, the time before which the log gets no other upkeep. Null if all went well. */
   retryAtMs: number | null = null
+  /** It has ended because compaction has changed its range. */
+  needsMove = false
   /** Failures in a row, with those of the log's earlier upkeep. */
   failureCount: number
   readonly #tools: CopyTools
   readonly #followed: FollowedLog
   readonly #generation: number
-  #recopy: Recopy
+  readonly #recopy: Recopy
   #isWhole = false
 
   constructor(
@@ -78,8 +88,8 @@ class Upkeep implements Job {
     if (kind === 'more') return true
     if (kind === 'done') return this.#replace()
     if (kind !== 'changed' || range.part === null) return this.#giveUp(nowMs)
-    this.#recopy = this.#begin({ index: 0, indexEnd: archived.extents.length }, nowMs)
-    return true
+    this.needsMove = true
+    return false
   }
 
   #begin({ index, indexEnd }: Span, nowMs: number): Recopy {
@@ -113,12 +123,15 @@ export class UpkeepQueue {
   readonly running = new Map<string, Upkeep>()
   sparsePacks: ReadonlySet<string> = new Set()
   readonly #tools: CopyTools
+  readonly #archive: Archive
+  readonly #toMove = new Set<FollowedLog>()
   readonly #candidates = new Set<FollowedLog>()
   readonly #failed = new Map<string, Upkeep>()
   /** All that {@link refill} has begun and not yet seen ended. */
   readonly #begun = new Map<FollowedLog, Upkeep>()
 
-  constructor(tools: CopyTools) {
+  constructor(tools: CopyTools, archive: Archive) {
+    this.#archive = archive
     this.#tools = tools
   }
 
@@ -128,6 +141,7 @@ export class UpkeepQueue {
 
   forget(log: FollowedLog): void {
     this.#candidates.delete(log)
+    this.#toMove.delete(log)
     this.#begun.delete(log)
     this.#failed.delete(log.log)
     this.running.delete(log.log)
@@ -141,7 +155,8 @@ export class UpkeepQueue {
       this.#begun.delete(log)
       if (upkeep.retryAtMs === null) this.#failed.delete(log.log)
       else this.#failed.set(log.log, upkeep)
-      this.#candidates.add(log)
+      if (upkeep.needsMove) this.#toMove.add(log)
+      else this.#candidates.add(log)
       ended.push(log)
     }
     for (const log of this.#candidates) {
@@ -149,7 +164,8 @@ export class UpkeepQueue {
       const failed = this.#failed.get(log.log)
       if (nowMs < (failed?.retryAtMs ?? 0)) continue
       this.#candidates.delete(log)
-      const span = this.#begun.has(log) ? null : spanToRecopy(log, this.sparsePacks)
+      const span =
+        this.#begun.has(log) || this.#toMove.has(log) ? null : spanToRecopy(log, this.sparsePacks)
       if (span === null) continue
       const failureCount = failed?.failureCount ?? 0
       const upkeep = new Upkeep(this.#tools, log, span, { nowMs, failureCount })
@@ -157,5 +173,19 @@ export class UpkeepQueue {
       this.running.set(log.log, upkeep)
     }
     return ended
+  }
+
+  /** Does the upkeep that needs the archive's own bytes, one log at a time. */
+  async *moves(): AsyncGenerator<{ log: FollowedLog; sizeBytes: number }> {
+    for (const log of this.#toMove) {
+      this.#toMove.delete(log)
+      const span = spanToRecopy(log, this.sparsePacks)
+      // The source serves a range that begins with the log, after the next point.
+      if (span === null || span.index === 0) continue
+      const moved = await move(this.#archive, this.#tools, log.archived.extents, span)
+      if (moved === null) continue
+      log.archived = { ...log.archived, extents: moved.extents }
+      yield { log, sizeBytes: moved.sizeBytes }
+    }
   }
 }

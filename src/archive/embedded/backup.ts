@@ -16,6 +16,7 @@ import type { Lineage } from './lineage.ts'
 import { LogSource } from './log-source.ts'
 
 const DEFAULTS = { intervalMs: 10_000, retentionMs: 7 * 86_400_000, closeMs: 30_000 }
+const CHECK_INTERVAL_MS = { min: 10, default: 7 * 86_400_000 }
 const INTERVAL_MS = { min: 10, max: 86_400_000 }
 const RETENTION_MS_MIN = 1_000
 /** A call to a folder has no timeout, so a round that is this late counts as failing. */
@@ -62,7 +63,12 @@ function settingsOf(options: BackupOptions) {
   if (!(typeof retentionMs === 'number' && retentionMs >= RETENTION_MS_MIN)) {
     throw invalid('retentionMs', retentionMs, `at least ${RETENTION_MS_MIN}, or Infinity`)
   }
-  return { intervalMs, retentionMs, key: keyOf(options) }
+  const { checkIntervalMs = CHECK_INTERVAL_MS.default } = options
+  if (!(typeof checkIntervalMs === 'number' && checkIntervalMs >= CHECK_INTERVAL_MS.min)) {
+    const wanted = `at least ${CHECK_INTERVAL_MS.min}, or Infinity`
+    throw invalid('checkIntervalMs', checkIntervalMs, wanted)
+  }
+  return { intervalMs, retentionMs, checkIntervalMs, key: keyOf(options) }
 }
 
 interface Parts {
@@ -107,7 +113,7 @@ class RunningBackup implements Backup {
   }
 
   status(): BackupStatus {
-    const { line, point, gaps, ...rest } = this.#archiver.status
+    const { line, point, gaps, holes: _, ...rest } = this.#archiver.status
     return {
       ...rest,
       otherArchives: line?.others ?? [],
@@ -207,7 +213,15 @@ class RunningBackup implements Backup {
     if (event.kind === 'warning') this.#tell('warn', 'backup.warning', event.message)
     if (event.kind === 'fork') this.#tell('error', 'backup.forked', `${path}: ${event.message}`)
     if (event.kind === 'point' && event.point.isExact) this.#source.noteArchived()
-    if (event.kind === 'gap') {
+    if (event.kind === 'damage') {
+      const message = `${event.message}. The backup copies again what ${path} still has`
+      this.#tell('error', 'backup.damaged', message)
+    }
+    if (event.kind === 'gap' && event.isHole) {
+      const { offset, offsetEnd } = event.gap
+      const message = `The backup lacks the offsets ${offset} to ${offsetEnd - 1}, which are damaged in ${path}`
+      this.#tell('error', 'backup.gap', message)
+    } else if (event.kind === 'gap') {
       const { offset, offsetEnd } = event.gap
       const message = `${path} removed the offsets ${offset} to ${offsetEnd - 1} before they were archived`
       // A program that truncates behind its snapshots does this all the time, and loses no state.

@@ -18,6 +18,11 @@ export interface BackupOptions extends StoreOptions {
   readonly intervalMs?: number
   /** How long points are kept. The newest one always stays. Default 7 days; may be Infinity. */
   readonly retentionMs?: number
+  /**
+   * All that the newest point needs is read back once in this time, and what is damaged is copied
+   * again. Default 7 days. With Infinity the objects are only listed, which finds the missing ones.
+   */
+  readonly checkIntervalMs?: number
 }
 
 export interface ArchiveOptions extends StoreOptions {
@@ -86,11 +91,15 @@ export interface RestoredLog extends BackupPoint {
 export interface BackupStatus {
   /** The archives of other histories of this log, which the backup neither continues nor cleans. */
   readonly otherArchives?: readonly string[]
-  /** The newest exact point. Null while none is known. */
+  /** The newest exact point. Null while none is known, and while it is broken. */
   readonly point: BackupPoint | null
+  /** `broken`: the newest exact point is damaged or gone. `unconfirmed`: the store cannot be read. */
+  readonly condition: 'whole' | 'unconfirmed' | 'broken'
+  /** All that {@link point} needs was written or read after this time. Null until the check has come round. */
+  readonly checkedAtMs: number | null
   /** How long ago the log's durable records were last known to be those of {@link point}. */
   readonly ageMs: number
-  /** Why the last attempt gave no exact point. Empty if all is well. */
+  /** Why the point is not whole, lacks damaged records, or has no successor. Empty if all is well. */
   readonly troubles: readonly string[]
   readonly gaps: readonly BackupGap[]
   readonly uploadedBytes: number
@@ -98,7 +107,7 @@ export interface BackupStatus {
   readonly failures: number
 }
 
-/** Records that the log removed before they were archived. */
+/** Records that the log removed before they were archived, or cannot read. */
 export interface BackupGap {
   readonly offset: number
   readonly offsetEnd: number

@@ -89,7 +89,7 @@ export class LogSource implements Source {
     const options = { maxBytes, offsetEndMax: offsetEnd, minOneBatch: true }
     const result = await this.#log.partition.read(offset, options)
     if (result.kind === 'batches') return { log, kind: 'batches', bytes: result.buffer }
-    if (result.kind === 'corrupt') return { log, kind: 'failed', reason: result.message }
+    if (result.kind === 'corrupt') return { log, kind: 'damaged', reason: result.message }
     if (offset < result.logStart) return { log, kind: 'removed', start: result.logStart }
     return { log, kind: 'failed', reason: `it ends at offset ${result.logEnd}` }
   }

@@ -12,6 +12,7 @@ export const CHANGES = 'changes/'
 export const CLAIMS = 'claims/'
 export const FLOORS = 'floors/'
 export const HOLDS = 'holds/'
+export const CHECKS = 'checks/'
 
 export const TOKEN_BYTES = 4
 const RUN_DIGITS = 10
@@ -22,6 +23,7 @@ const RUN = /^\d{10}-[0-9a-f]{8}$/
 const PLACE = /^\d{10}-[0-9a-f]{8}\.\d{10}$/
 const POINT = /^(bases|changes)\/((\d{10}-[0-9a-f]{8})\.(\d{10}))\.(\d{15})\.(exact|inexact)$/
 const POINT_ID = /^(\d{1,10})-([0-9a-f]{8})\.(\d{1,10})$/
+const CHECK = /^(\d{10}-[0-9a-f]{8}\.\d{10})\.(\d{15})(?:\.(\d{15})\.(.+))?$/
 const HOLD = /^(\d{15})\.[0-9a-f]+$/
 
 function digits(value: number, count: number): string {
@@ -103,4 +105,26 @@ export function holdName(untilMs: number, token: string): string {
 export function untilMsOfHold(name: string): number | null {
   const [, time] = HOLD.exec(name) ?? []
   return time === undefined ? null : Number(time)
+}
+
+/** How far the check of an archive has come. A *pass* reads the packs from the last name to the first. */
+export interface CheckProgress {
+  /** When the last pass that has ended began. */
+  readonly checkedAtMs: number | null
+  /** The pass that is under way, and the last pack that it has read. */
+  readonly pass: { readonly beganMs: number; readonly pack: string | null } | null
+}
+
+/** @param place of the newest point */
+export function checkName(place: string, { checkedAtMs, pass }: CheckProgress): string {
+  const timeOf = (ms: number): string => digits(Math.max(0, Math.floor(ms)), TIME_DIGITS)
+  const rest = pass?.pack ? `.${timeOf(pass.beganMs)}.${pass.pack}` : ''
+  return `${place}.${timeOf(checkedAtMs ?? 0)}${rest}`
+}
+
+export function parseCheckName(name: string): { place: string; progress: CheckProgress } | null {
+  const [, place, checkedAt, began, pack] = CHECK.exec(name) ?? []
+  if (place === undefined || (pack !== undefined && !isPlace(pack))) return null
+  const pass = pack === undefined ? null : { beganMs: Number(began), pack }
+  return { place, progress: { checkedAtMs: Number(checkedAt) || null, pass } }
 }

@@ -251,7 +251,8 @@ class Survey {
   }
 }
 
-async function faultOfPack(
+/** Null if the object is what was written. */
+export async function faultOfPack(
   { folder }: Archive,
   key: string,
   pack: Pack,

@@ -6,7 +6,7 @@ import type { Folder } from '../folder.ts'
 import { encodeClaim } from '../format/bodies.ts'
 import { Cipher } from '../format/cipher.ts'
 import { encodeIdentity } from '../format/identity.ts'
-import type { ArchiveKind } from '../format/identity.ts'
+import type { ArchiveIdentity, ArchiveKind, IdentityFile } from '../format/identity.ts'
 import type { ForkCause } from '../format/lines.ts'
 import {
   CLAIMS,
@@ -25,6 +25,8 @@ import { Catalog, readFloor } from '../reading/catalog.ts'
 import { readIdentity, unlock } from '../reading/find.ts'
 import { Replay } from '../reading/replay.ts'
 import { clean, ifPossible } from './cleaning.ts'
+
+const BASES_TRIED_MAX = 3
 
 export interface WriterOptions {
   /** Letters, digits, `.`, `_` and `-`. */
@@ -62,10 +64,25 @@ export interface Run {
   readonly lastExact: Point | null
 }
 
-/** Reads `archive.json`, and checks that it is the archive of these options. */
-export async function findOwnArchive(folder: Folder, options: WriterOptions): Promise<Archive> {
+/**
+ * Reads `archive.json`, and checks that it is the archive of these options. Writes it anew if only
+ * that file is lost.
+ *
+ * @param known what the file said before
+ */
+export async function findOwnArchive(
+  folder: Folder,
+  options: WriterOptions,
+  known?: ArchiveIdentity,
+): Promise<Archive> {
   const { id, kind, key, mayBegin } = options
-  const file = await readIdentity(folder)
+  const file = await readIdentity(folder).catch((error: unknown) => {
+    if (isDamage(error)) return error
+    throw error
+  })
+  const rewritten = file === null || isDamage(file) ? await rewrite(folder, options, known) : null
+  if (rewritten !== null) return rewritten
+  if (isDamage(file)) throw file
   if (file === null && mayBegin) return begin(folder, options)
   const object = folder.pathOf(IDENTITY)
   const start = `Cannot write to the archive at ${folder.store.url}`
@@ -80,15 +97,43 @@ export async function findOwnArchive(folder: Folder, options: WriterOptions): Pr
   return unlock({ folder, file }, key)
 }
 
-/** Two writers may begin at once. Their files differ only in the time, on which nothing rests. */
-async function begin(
+/** Null unless a base proves that the folder is mounted, is this archive's, and has this key. */
+async function rewrite(
   folder: Folder,
+  options: WriterOptions,
+  known: ArchiveIdentity | undefined,
+): Promise<Archive | null> {
+  const { bases } = await Catalog.read(folder)
+  const createdMs = known?.createdMs ?? bases[0]?.timeMs ?? 0
+  const file = identityFileOf(folder, { ...options, forkCause: known?.forkCause }, createdMs)
+  const archive = unlock({ folder, file }, options.key)
+  for (const base of bases.slice(-BASES_TRIED_MAX).toReversed()) {
+    try {
+      await getPoint(archive, base)
+    } catch (error) {
+      if (isDamage(error)) continue
+      throw error
+    }
+    await folder.put(IDENTITY, [encodeIdentity(file)])
+    options.onWarning(`${folder.pathOf(IDENTITY)} was damaged or missing, and is written anew`)
+    return archive
+  }
+  return null
+}
+
+function identityFileOf(
+  { deps }: Folder,
   { id, kind, key, forkCause }: WriterOptions,
-): Promise<Archive> {
-  const { clock, entropy } = folder.deps
-  const keyCheck = key === undefined ? null : new Cipher(key, id, entropy).keyCheck
-  const file = { id, kind, createdMs: clock.wallMs(), keyCheck, forkCause }
-  const archive = unlock({ folder, file }, key)
+  createdMs: number,
+): IdentityFile {
+  const keyCheck = key === undefined ? null : new Cipher(key, id, deps.entropy).keyCheck
+  return { id, kind, createdMs, keyCheck, forkCause }
+}
+
+/** Two writers may begin at once. Their files differ only in the time, on which nothing rests. */
+async function begin(folder: Folder, options: WriterOptions): Promise<Archive> {
+  const file = identityFileOf(folder, options, folder.deps.clock.wallMs())
+  const archive = unlock({ folder, file }, options.key)
   // If only this file was lost, the new one must not lock the old points out by another key.
   const base = (await Catalog.read(folder)).bases.at(-1)
   if (base !== undefined) await getPoint(archive, base)

@@ -58,6 +58,8 @@ export class ArchiveWriter {
   /** A base that sorts after this name is none of this writer's. */
   #basesEnd: string
   #chain: OpenChain | null = null
+  /** No point from this number on may build on an earlier one. */
+  #chainNumberEnd = 0
   #pendingPacks: ReadonlyMap<string, Pack> = new Map()
   /** A commit that fails leaves it set: its point may still appear, so its number is used up. */
   #isCommitting = false
@@ -93,6 +95,15 @@ export class ArchiveWriter {
     return new ArchiveWriter(archive, run, options)
   }
 
+  get archive(): Archive {
+    return this.#archive
+  }
+
+  /** Packs that the last point lacks, and a later one may use. */
+  get pendingPacks(): ReadonlyMap<string, Pack> {
+    return this.#pendingPacks
+  }
+
   get identity(): ArchiveIdentity {
     return this.#archive.identity
   }
@@ -109,13 +120,19 @@ export class ArchiveWriter {
   /** Whether the next point is a base. An idle archiver writes a point only then. */
   get isBaseDue(): boolean {
     const chain = this.#chain
-    if (chain === null) return true
+    if (chain === null || (this.#lastName?.number ?? 0) + 1 === this.#chainNumberEnd) return true
     const ageMs = this.#archive.folder.deps.clock.monotonicMs() - chain.startedMs
     return (
       ageMs >= Math.min(HOUR_MS, this.#retentionMs / 4) ||
       chain.changeCount >= CHANGE_COUNT_MAX ||
       chain.changeBytes > Math.max(chain.baseBytes, BASE_BYTES_MIN)
     )
+  }
+
+  /** Makes the next point that is begun a base, and returns its place. */
+  endChain(): string {
+    this.#chainNumberEnd = (this.#lastName?.number ?? 0) + Number(this.#isCommitting) + 1
+    return placeOf(this.run, this.#chainNumberEnd)
   }
 
   /** Whether `point` is of this run, and yet later than all that this writer has tried to store. */
@@ -182,16 +199,6 @@ export class ArchiveWriter {
     if (base?.isBase !== true || retentionMs === Infinity) return NOTHING_CLEANED
     const exactPlace = this.#lastExact === null ? null : placeOfId(this.#lastExact.id)
     return clean(this.#archive, this.#holds, { base, exactPlace, retentionMs })
-  }
-
-  /** The packs of the last point that the store does not list. It looks only if that is a base. */
-  async findLostPacks(): Promise<Set<string>> {
-    const lost = new Set(this.#lastName?.isBase === true ? this.#last?.packs.keys() : [])
-    if (lost.size === 0) return lost
-    for await (const pack of this.#archive.folder.list(PACKS)) lost.delete(pack)
-    // A folder that is not mounted has lost nothing.
-    if (lost.size > 0) await this.#findArchive()
-    return lost
   }
 
   /** Rejects if the archive is gone. Asks the store unless it has since `sinceMs` (monotonic). */
@@ -275,7 +282,7 @@ export class ArchiveWriter {
   async #findArchive(): Promise<void> {
     const { folder } = this.#archive
     const askedMs = folder.deps.clock.monotonicMs()
-    await findOwnArchive(folder, this.#options)
+    await findOwnArchive(folder, this.#options, this.identity)
     this.#seenMs = askedMs
   }
 

@@ -1,15 +1,26 @@
 /** The archiver's side of the service: it puts store, source and archiver together. */
 import { Archiver } from '../../archive/index.ts'
 import { AssertionError, describeBug, present } from '../../base/index.ts'
+import { within } from '../../io/index.ts'
 import type { Io } from '../../io/index.ts'
 import { ClusterSource } from '../source/cluster-source.ts'
 import type { ArchiverSetup, BrokerSide, Launched } from './link.ts'
+import { sharesDisk } from './shared-disk.ts'
 import { Watch } from './watch.ts'
 
+/** A leader asks the other replicas for a damaged batch as soon as it meets it. */
+const REPAIR_MS = 5_000
+/** Well below what the broker waits for an answer. */
+const LOOK_MS_MAX = 500
+
 export function startArchiving(io: Io, setup: ArchiverSetup, broker: BrokerSide): Launched {
-  const { nodeId, clusterId, key, intervalMs, retentionMs } = setup
+  const { nodeId, clusterId, key, intervalMs, retentionMs, checkIntervalMs } = setup
   const source = new ClusterSource(io, broker, nodeId)
   let { isBegun } = setup
+  let isOnLogDisk = false
+  const compareDisks = async (): Promise<void> => {
+    isOnLogDisk = await sharesDisk(io.disk, setup.store.url, setup.logDirs)
+  }
   const failed = Promise.withResolvers<string>()
   const opening = present(io.openStore, 'The node can open a store')(
     setup.store,
@@ -21,12 +32,16 @@ export function startArchiving(io: Io, setup: ArchiverSetup, broker: BrokerSide)
       ...(key && { key: Buffer.from(key) }),
       intervalMs,
       retentionMs,
+      checkIntervalMs,
+      repairMs: REPAIR_MS,
       isBegun: () => isBegun,
       onBegun() {
         isBegun = true
         return broker.noteBegun()
       },
       onEvent(event) {
+        // The folder may have been mounted meanwhile. It has just answered, so this will not hang.
+        if (event.kind === 'point') void compareDisks()
         // The archiver has then stopped for good. A new one keeps nothing of its state.
         if (event.kind === 'failure' && event.error instanceof AssertionError) {
           failed.resolve(describeBug(event.error))
@@ -34,13 +49,18 @@ export function startArchiving(io: Io, setup: ArchiverSetup, broker: BrokerSide)
       },
     })
     const watch: Watch = new Watch(io.clock, archiver, (news) => void broker.tell(news))
+    void compareDisks()
     archiver.start()
     return { store, archiver, watch }
   })
   opening.catch((error: unknown) => failed.resolve(String(error)))
   return {
     peer: {
-      standing: async (withEnds) => (await opening).watch.standing(withEnds),
+      async standing(withEnds) {
+        const { archiver, watch } = await opening
+        if (withEnds) await within(io.clock, LOOK_MS_MAX, archiver.look())
+        return { ...watch.standing(withEnds), sharesDisk: isOnLogDisk }
+      },
       setBegun: async (value) => void (isBegun = value),
       stop: async (finalPointMs) => (await opening).archiver.stop({ finalPointMs }),
     },

@@ -50,8 +50,9 @@ export class BackupService {
   /** Null unless this broker is the archiver. */
   async report(withEnds: boolean): Promise<ArchiverReport | null> {
     if (this.#elected === null) return null
-    const { line, point, ageMs, troubles, gaps } = await this.#elected.term.refresh(withEnds)
-    const { nodeId, store, key, intervalMs, retentionMs, metadata } = this.#node
+    const standing = await this.#elected.term.refresh(withEnds)
+    const { line, point, condition, checkedAtMs, sharesDisk, ageMs, troubles, gaps } = standing
+    const { nodeId, store, key, intervalMs, retentionMs, checkIntervalMs, metadata } = this.#node
     const candidates = archiverCandidates(metadata.image.cluster)
     return {
       role: 'archiver',
@@ -62,6 +63,9 @@ export class BackupService {
       retentionMs,
       ...(line && { line }),
       point,
+      condition,
+      check: { intervalMs: checkIntervalMs, checkedAtMs },
+      sharesDisk,
       ageMs,
       troubles,
       gaps,
@@ -91,7 +95,17 @@ export class BackupService {
     const how = key === undefined ? 'without encryption' : 'encrypted'
     const message = `Broker ${nodeId} archives the cluster's backup to ${store.url}, ${how}`
     io.telemetry.log('info', 'backup.elected', message, { url: store.url })
-    const setup = { nodeId, clusterId, store, key, intervalMs, retentionMs }
+    const { checkIntervalMs, logDirs } = this.#node
+    const setup = {
+      nodeId,
+      clusterId,
+      store,
+      key,
+      intervalMs,
+      retentionMs,
+      checkIntervalMs,
+      logDirs,
+    }
     const broker = this.#brokerSide()
     const term = new Term(io, () => this.#launch({ ...setup, isBegun: this.#begun.isSet }, broker))
     this.#elected = { term, removeMetrics: registerArchiverMetrics(io, term) }

@@ -25,13 +25,17 @@ export class Diary {
     if (news.kind === 'exact') this.#worked(news.pointId)
     else if (news.kind === 'troubles') this.#failed(news.troubles.join('; '))
     else if (news.kind === 'gap') {
-      const { offset, offsetEnd } = news.gap
+      const { offset, offsetEnd, hole } = news.gap
       const partition = partitionName(news.gap)
-      const message = `The backup has a gap: offsets ${offset} to ${offsetEnd - 1} of ${partition} were removed before they were archived`
+      const fate = hole ? 'are damaged in the cluster' : 'were removed before they were archived'
+      const message = `The backup has a gap: offsets ${offset} to ${offsetEnd - 1} of ${partition} ${fate}`
       telemetry.log('error', 'backup.gap', message, { partition, offset, offsetEnd })
     } else if (news.kind === 'fork') {
       const level = news.cause === 'restored' ? 'info' : 'error'
       telemetry.log(level, 'backup.forked', news.message, { archive: news.id })
+    } else if (news.kind === 'damage') {
+      const message = `${news.message}. The points that need it cannot be restored whole. The backup copies again what the cluster still has`
+      telemetry.log('error', 'backup.damaged', message)
     } else if (news.message !== this.#lastWarning) {
       this.#lastWarning = news.message
       telemetry.log('warn', 'backup.warning', news.message)
@@ -57,7 +61,7 @@ export class Diary {
     const { sinceMs = nowMs, toldMs = -Infinity, reason: told } = this.#failure ?? {}
     if (nowMs - toldMs < (reason === told ? REMIND_MS : NEW_REASON_MS)) return
     this.#failure = { sinceMs, toldMs: nowMs, reason }
-    const message = `The backup gets no new exact point, and keeps trying: ${reason}`
+    const message = `The backup is not in order, and keeps trying: ${reason}`
     this.#io.telemetry.log('warn', 'backup.failing', message)
   }
 }

@@ -11,6 +11,8 @@ export interface ArchiverSetup {
   readonly key: Uint8Array | undefined
   readonly intervalMs: number
   readonly retentionMs: number
+  readonly checkIntervalMs: number
+  readonly logDirs: readonly string[]
   readonly isBegun: boolean
 }
 
@@ -21,6 +23,7 @@ export interface BrokerSide extends Home {
 }
 
 export interface ArchiverSide {
+  /** @param withEnds a person asks, so the answer rests on a new listing if the store is quick */
   standing(withEnds: boolean): Promise<Standing>
   setBegun(isBegun: boolean): Promise<void>
   /** Tries a last point for that long. */
@@ -31,6 +34,9 @@ export interface Standing extends Pick<
   ArchiverReport,
   'line' | 'point' | 'ageMs' | 'troubles' | 'gaps'
 > {
+  readonly condition: NonNullable<ArchiverReport['condition']>
+  readonly checkedAtMs: number | null
+  readonly sharesDisk: boolean
   readonly uploadedBytes: number
   readonly requests: number
   readonly failures: number
@@ -49,7 +55,7 @@ export type News =
       readonly cause: ForkCause
       readonly message: string
     }
-  | { readonly kind: 'warning'; readonly message: string }
+  | { readonly kind: 'warning' | 'damage'; readonly message: string }
 
 /** An archiver that runs, in a thread or on the broker's loop. */
 export interface Launched {

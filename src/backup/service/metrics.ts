@@ -14,8 +14,26 @@ export function registerArchiverMetrics({ clock, telemetry }: Io, term: Term): (
       collect: () => [{ value: term.standing.ageMs / 1000 }],
     }),
     metrics.register({
+      name: 'highwater_backup_restorable',
+      help: '1 while the backup has an exact point that the store confirms, and in which no damage is known',
+      kind: 'gauge',
+      collect() {
+        const { point, condition } = term.standing
+        return [{ value: Number(point !== null && condition === 'whole') }]
+      },
+    }),
+    metrics.register({
+      name: 'highwater_backup_check_age_seconds',
+      help: 'All that the newest point needs was written or read within this time. Absent until the check has come round',
+      kind: 'gauge',
+      collect() {
+        const { checkedAtMs } = term.standing
+        return checkedAtMs === null ? [] : [{ value: (clock.wallMs() - checkedAtMs) / 1000 }]
+      },
+    }),
+    metrics.register({
       name: 'highwater_backup_gaps',
-      help: 'Ranges of records that were removed before they were archived',
+      help: 'Ranges of records that were removed or damaged before they were archived',
       kind: 'gauge',
       collect: () => [{ value: term.standing.gaps.length }],
     }),

@@ -25,7 +25,8 @@ export function reportedPoint({ id, timeMs, logs }: Point, withEnds: boolean): R
   return { id, timeMs, sizeBytes, ...(withEnds && { topics: [...topics.values()] }) }
 }
 
-export function reportedGap({ log, offset, offsetEnd, noticedMs }: Gap): ReportedGap {
-  const { topic, partition } = partitionOfLog(log) ?? { topic: log, partition: -1 }
-  return { topic, partition, offset, offsetEnd, noticedMs }
+export function reportedGap(gap: Gap, isHole: boolean): ReportedGap {
+  const { log, offset, offsetEnd, noticedMs } = gap
+  const { topic = log, topicId = '', partition = -1 } = partitionOfLog(log) ?? {}
+  return { topic, partition, offset, offsetEnd, noticedMs, ...(isHole && { hole: { topicId } }) }
 }

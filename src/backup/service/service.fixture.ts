@@ -26,7 +26,7 @@ export async function get(node: TestNode, path: string): Promise<string> {
 }
 
 export async function reportOf(node: TestNode): Promise<ArchiverReport> {
-  return JSON.parse(await get(node, '/api/backup?ends=true')) as ArchiverReport
+  return JSON.parse(await settle(node, get(node, '/api/backup?ends=true'))) as ArchiverReport
 }
 
 /** Where `t-0` ends in the store's newest exact point. */

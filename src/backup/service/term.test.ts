@@ -4,8 +4,12 @@ import type { Launched, Standing } from './link.ts'
 import { Term } from './term.ts'
 
 const point = { id: 'p', timeMs: 0, sizeBytes: 0 }
-const NEW = {
+const line = { id: 'a', createdMs: 0, fork: null, others: [] }
+const NEW: Standing = {
   point: null,
+  condition: 'whole',
+  checkedAtMs: null,
+  sharesDisk: false,
   ageMs: 0,
   troubles: [],
   gaps: [],
@@ -14,10 +18,10 @@ const NEW = {
   failures: 0,
 }
 
-test('a thread that crashes starts again, and neither the age nor a counter goes back', async () => {
+test('a thread that crashes starts again, promises no point meanwhile, and neither the age nor a counter goes back', async () => {
   const world = new World({ seed: 1 })
   const crashes: Array<(reason: string) => void> = []
-  const answers: Standing[] = [{ ...NEW, point, ageMs: 700 }, NEW]
+  const answers: Standing[] = [{ ...NEW, line, point, ageMs: 700 }, NEW]
   const launch = (): Launched => {
     const standing = async () => answers[crashes.length - 1] ?? new Promise<never>(() => {})
     return {
@@ -35,16 +39,20 @@ test('a thread that crashes starts again, and neither the age nor a counter goes
   }
   await refreshed()
   await crash('out of memory', 500)
-  expect((await refreshed()).troubles).toEqual([expect.stringContaining('out of memory')])
+  expect(await refreshed()).toMatchObject({
+    condition: 'unconfirmed',
+    troubles: [expect.stringContaining('out of memory')],
+  })
 
   await world.run({ forMs: 1_500 })
   const again = await refreshed()
-  expect(again).toMatchObject({ point, troubles: [], uploadedBytes: 10, failures: 1 })
+  expect(again).toMatchObject({ point: null, troubles: [], uploadedBytes: 10, failures: 1 })
   expect(again.ageMs).toBeGreaterThan(2_000)
 
   // The third thread hangs.
   await crash('again', 3_000)
   expect((await refreshed()).ageMs).toBeGreaterThan(6_000)
+  expect(term.standing.condition).toBe('unconfirmed')
   await world.settle(term.end(100), { forMs: 1_000 })
   expect(crashes).toHaveLength(3)
 })

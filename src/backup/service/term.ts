@@ -10,8 +10,20 @@ const RESTART_MS_MAX = 60_000
 const ANSWER_MS_MAX = 1_000
 /** What a stop may take beyond its last point. */
 const STOP_GRACE_MS = 500
+/** An older answer confirms no point. */
+const ANSWER_AGE_MS_MAX = 10_000
 
 const NO_COUNTS = { uploadedBytes: 0, requests: 0, failures: 0 }
+const NO_STANDING: Standing = {
+  point: null,
+  condition: 'whole',
+  checkedAtMs: null,
+  sharesDisk: false,
+  ageMs: 0,
+  troubles: [],
+  gaps: [],
+  ...NO_COUNTS,
+}
 
 export class Term {
   readonly #io: Pick<Io, 'clock' | 'telemetry'>
@@ -19,7 +31,7 @@ export class Term {
   #running: Launched | null = null
   #restart: Timer | null = null
   #crashCount = 0
-  #known: Standing = { point: null, ageMs: 0, troubles: [], gaps: [], ...NO_COUNTS }
+  #known = NO_STANDING
   #knownAtMs: number
   /** What the threads before the present one have counted. */
   #earlier = NO_COUNTS
@@ -33,8 +45,10 @@ export class Term {
 
   /** The archiver's last answer. Its age goes on, so that a thread that hangs is noticed. */
   get standing(): Standing {
-    const ageMs = this.#known.ageMs + this.#io.clock.monotonicMs() - this.#knownAtMs
-    return { ...this.#known, ageMs: Math.round(ageMs) }
+    const silentMs = this.#io.clock.monotonicMs() - this.#knownAtMs
+    const standing = { ...this.#known, ageMs: Math.round(this.#known.ageMs + silentMs) }
+    const isSilent = silentMs > ANSWER_AGE_MS_MAX && this.#running !== null
+    return isSilent ? unconfirmed(standing, 'The archiver does not answer') : standing
   }
 
   /** Asks the archiver for its {@link standing}. Never rejects. */
@@ -43,13 +57,11 @@ export class Term {
     const asked = running?.peer.standing(withEnds)
     const answer = asked && (await within(this.#io.clock, ANSWER_MS_MAX, asked))
     if (!answer || running !== this.#running) return this.standing
-    // A new thread knows no point until it has read the archive.
-    const hasRead = answer.line !== undefined || answer.point !== null
-    const { point, ageMs } = hasRead ? answer : this.standing
+    // A new thread knows no point until it has read the archive, but the backup has gone on ageing.
+    const { ageMs } = answer.line === undefined ? this.standing : answer
     this.#knownAtMs = this.#io.clock.monotonicMs()
     this.#known = {
       ...answer,
-      point,
       ageMs,
       uploadedBytes: this.#earlier.uploadedBytes + answer.uploadedBytes,
       requests: this.#earlier.requests + answer.requests,
@@ -94,8 +106,13 @@ export class Term {
     const delayMs = retryDelayMs(this.#crashCount++, RESTART_MS_MAX, RESTART_FIRST_MS)
     const message = `The archiver has crashed, and starts again in ${delayMs / 1000} s: ${reason}`
     telemetry.log('error', 'backup.crashed', message)
-    this.#known = { ...this.#known, troubles: [message], failures: this.#known.failures + 1 }
+    this.#known = { ...unconfirmed(this.#known, message), failures: this.#known.failures + 1 }
     this.#earlier = this.#known
     this.#restart = clock.after(delayMs, () => this.#start())
   }
+}
+
+function unconfirmed(standing: Standing, reason: string): Standing {
+  const condition = standing.condition === 'broken' ? 'broken' : 'unconfirmed'
+  return { ...standing, condition, troubles: [reason] }
 }

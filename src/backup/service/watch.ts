@@ -27,21 +27,24 @@ export class Watch {
     this.#timer = clock.after(LOOK_MS, () => this.#look())
   }
 
-  standing(withEnds: boolean): Standing {
-    const { line, point, gaps, ...figures } = this.#archiver.status
+  standing(withEnds: boolean): Omit<Standing, 'sharesDisk'> {
+    const { line, point, gaps, holes, ...figures } = this.#archiver.status
+    const holeSet = new Set(holes)
     return {
       ...figures,
       ...(line && { line: reportedLine(line) }),
       point: point && reportedPoint(point, withEnds),
       troubles: this.#troubles(),
-      gaps: gaps.map(reportedGap),
+      gaps: gaps.map((gap) => reportedGap(gap, holeSet.has(gap))),
     }
   }
 
   take(event: ArchiverEvent): void {
-    if (event.kind === 'gap') this.#tell({ kind: 'gap', gap: reportedGap(event.gap) })
-    else if (event.kind === 'warning' || event.kind === 'fork') this.#tell(event)
-    else if (event.kind === 'point' && event.point.isExact) this.#works(event.point.id)
+    if (event.kind === 'gap') this.#tell({ kind: 'gap', gap: reportedGap(event.gap, event.isHole) })
+    else if (event.kind === 'warning' || event.kind === 'damage') this.#tell(event)
+    else if (event.kind === 'fork') this.#tell(event)
+    else if (event.kind === 'renewal') this.#tell({ kind: 'warning', message: renewalText(event) })
+    else if (event.kind === 'point' && this.#troubles().length === 0) this.#works(event.point.id)
     else if (event.kind === 'failure') [this.#lastFailure, this.#isFailureNew] = [event.error, true]
   }
 
@@ -75,4 +78,8 @@ export class Watch {
     if (this.#isWorking !== true) this.#tell({ kind: 'exact', pointId })
     this.#isWorking = true
   }
+}
+
+function renewalText({ log }: { log: string }): string {
+  return `The backup copies all of the compacted log ${log} anew, because it may have missed a tombstone. If that happens often, raise the topic's delete.retention.ms`
 }

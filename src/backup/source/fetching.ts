@@ -154,6 +154,9 @@ function answerOf(
   // A broker that throttles a fetch leaves out the partitions.
   if (data === undefined) return failed(errorOfAll || errorCodes.THROTTLING_QUOTA_EXCEEDED)
   if (data.errorCode === errorCodes.OFFSET_OUT_OF_RANGE) return { kind: 'out of range', wanted }
+  if (data.errorCode === errorCodes.CORRUPT_MESSAGE) {
+    return { log, kind: 'damaged', reason: refusalBy(leader, data.errorCode) }
+  }
   if (data.errorCode !== 0) return failed(data.errorCode)
   const bytes = data.records ?? NO_BYTES
   // No bytes would mean that compaction has removed all up to the end.

@@ -98,7 +98,7 @@ export interface Exposure {
 }
 
 export interface AllDisksLost {
-  /** `lost`: there is no backup. `may lose`: a restore brings back all but the newest records. */
+  /** `lost`: no backup is known to help. `may lose`: a restore brings back all but the newest records. */
   verdict: 'lost' | 'may lose' | 'unknown'
   sentence: string
 }
@@ -117,6 +117,8 @@ export interface Plug {
   hasQuorum: boolean | null
   topics: Listed<Outcome & { topic: string }>
   cure: { text: string; flushTopics: readonly string[] } | null
+  /** For lost disks: whether the figures count a restore from the backup, as a sentence. */
+  restore: string | null
   /** The same failure in each rack alone, and on all nodes. */
   scenarios: ReadonlyArray<Outcome & { domain: string; nodes: readonly number[] }>
   unknown: readonly string[]

@@ -6,7 +6,6 @@ import type { Address } from '../../client/index.ts'
 import type { Broker, QuorumState } from '../../client/admin/index.ts'
 import type { HttpNodes } from '../../client/http/index.ts'
 import {
-  allDisksLost,
   exposureOf,
   gatherReadings,
   gatherSetup,
@@ -15,7 +14,7 @@ import {
   racksOf,
 } from '../../durability/index.ts'
 import type {
-  AllDisksLost,
+  GatheredBackup,
   PartitionExposure,
   Racks,
   Readings,
@@ -64,7 +63,7 @@ export class Cluster {
   /** The checks of `highwater doctor` that open no log. */
   readonly findings: Shared<Findings>
   readonly readings: Shared<AllReadings>
-  readonly allDisksLost: Shared<AllDisksLost>
+  readonly backup: Shared<GatheredBackup>
   readonly #link: UserLink | null
   readonly #shared = new Map<unknown, { client: ClusterClient; answer: Shared<unknown> }>()
 
@@ -78,7 +77,7 @@ export class Cluster {
     this.quorum = this.share(2_000, tryQuorum)
     this.findings = this.share(2_000, (client) => this.#check(client))
     this.readings = this.share(400, (client) => this.#readAllReplicas(client))
-    this.allDisksLost = this.share(5_000, (client) => this.#measureBackup(client))
+    this.backup = this.share(5_000, (client) => this.#measureBackup(client))
   }
 
   /** Where the nodes' HTTP routes are. Null: at their `http.listener`. */
@@ -170,9 +169,8 @@ export class Cluster {
     return { ...readings, exposure: exposureOf(readings.first, readings.second, racks, null) }
   }
 
-  async #measureBackup(client: ClusterClient): Promise<AllDisksLost> {
-    const { backup, unarchived } = await measureBackup(client, await this.nodes.get(), null)
-    return allDisksLost(backup, unarchived)
+  async #measureBackup(client: ClusterClient): Promise<GatheredBackup> {
+    return measureBackup(client, await this.nodes.get(), null)
   }
 
   async #findNodes(client: ClusterClient): Promise<Nodes> {

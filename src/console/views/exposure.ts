@@ -1,6 +1,14 @@
 /** What is on no disk now, and what a failure would cost. `highwater cluster exposure` uses the same arithmetic. */
 import * as v from 'valibot'
-import { EVERYTHING, exposureOf, forecast, NO_RACK, sumOf } from '../../durability/index.ts'
+import {
+  allDisksLost as lossOfAllDisks,
+  EVERYTHING,
+  exposureOf,
+  forecast,
+  NO_RACK,
+  restoreAfterLoss,
+  sumOf,
+} from '../../durability/index.ts'
 import type { Racks } from '../../durability/index.ts'
 import type { Views } from '../contract/index.ts'
 import { hasSettings, hiddenTexts, missingTexts } from '../core/cluster.ts'
@@ -51,7 +59,10 @@ export const exposure: Endpoint<Views['exposure']> = {
 export const allDisksLost: Endpoint<Views['allDisksLost']> = {
   query: v.object({}),
   everyMs: 1_000,
-  run: ({ cluster }) => cluster.allDisksLost.get(),
+  async run({ cluster }) {
+    const { backup, unarchived } = await cluster.backup.get()
+    return lossOfAllDisks(backup, unarchived)
+  },
 }
 
 export const plug: Endpoint<Views['plug']> = {
@@ -62,11 +73,12 @@ export const plug: Endpoint<Views['plug']> = {
   }),
   everyMs: 1_000,
   async run({ cluster }, { nodes, kind, order }) {
-    const [{ racks, down }, topics, quorum, readings] = await Promise.all([
+    const [{ racks, down }, topics, quorum, readings, saved] = await Promise.all([
       cluster.nodes.get(),
       cluster.topics.recent(),
       cluster.quorum.recent(),
       cluster.readings.get(),
+      kind === 'disk' ? cluster.backup.get() : null,
     ])
     const { missing } = readings
     const now = {
@@ -77,7 +89,15 @@ export const plug: Endpoint<Views['plug']> = {
       voters: quorum?.voters.map(({ id }) => id) ?? null,
       exposure: readings.exposure,
     }
-    const result = forecast(now, kind, new Set(nodes))
+    const outcomeOf = (ids: readonly number[]) => {
+      const failed = new Set(ids)
+      const restore = saved && restoreAfterLoss(saved.backup, saved.unarchived, failed)
+      return {
+        ...forecast(now, kind, failed, restore?.lacking),
+        restore: restore?.sentence ?? null,
+      }
+    }
+    const result = outcomeOf(nodes)
     const affected = inOrder(result.topics, order, {
       topic: (it) => it.topic,
       lost: (it) => (it.uncounted > 0 && it.records === 0 ? null : it.atWorst),
@@ -88,10 +108,7 @@ export const plug: Endpoint<Views['plug']> = {
       ...result,
       hasTopics: topics.length > 0,
       topics: firstOf(affected, TOPICS_SHOWN),
-      scenarios: domainsOf(racks).map((it) => ({
-        ...it,
-        ...forecast(now, kind, new Set(it.nodes)).total,
-      })),
+      scenarios: domainsOf(racks).map((it) => ({ ...it, ...outcomeOf(it.nodes).total })),
       unknown: [...missingTexts(missing), ...hiddenTexts(topics)],
     }
   },

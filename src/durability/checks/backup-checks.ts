@@ -26,22 +26,46 @@ export function checkBackup({ backup, brokers, nowMs }: BackupFacts, ageMsMax?: 
   if (backup.state !== 'on') return []
   const { archiver } = backup
   return [
+    ...notRestorable(archiver),
     ...oldPoint(archiver, ageMsMax ?? Math.max(3 * archiver.intervalMs, TAKEOVER_MS)),
     ...otherLines(archiver, nowMs),
+    ...holes(archiver),
     ...gaps(archiver, nowMs),
+    ...overdueCheck(archiver, nowMs),
+    ...sharedDisk(archiver),
     ...bystanders(archiver, brokers),
   ]
+}
+
+function notRestorable({ archiverId, condition = 'whole', troubles }: ArchiverReport): Finding[] {
+  if (condition === 'whole') return []
+  const evidence = troubles.map((cause) => `broker ${archiverId}: ${cause}`)
+  if (condition === 'unconfirmed') {
+    return findingOf(evidence, {
+      check: 'backup-unconfirmed',
+      severity: 'warning',
+      problem: 'The archiver cannot confirm that the newest point is still in the store',
+      advice: 'Mend the cause; the archiver then looks again by itself',
+    })
+  }
+  return findingOf(evidence, {
+    check: 'backup-broken',
+    severity: 'critical',
+    problem: 'The newest point of the backup is damaged or gone',
+    advice:
+      "The archiver copies again what a damaged object held. 'highwater backup verify' names the points that are whole",
+  })
 }
 
 /** Time enough for another broker to take over and write its first point. */
 const TAKEOVER_MS = 60_000
 
 function oldPoint(
-  { archiverId, point, ageMs, troubles }: ArchiverReport,
+  { archiverId, point, condition, ageMs, troubles }: ArchiverReport,
   ageMsMax: number,
 ): Finding[] {
   // A new archiver that cannot read the store does not know how old the backup is.
-  const isBlind = point === null && troubles.length > 0
+  const isBlind = point === null && troubles.length > 0 && condition !== 'broken'
   if (ageMs <= ageMsMax && !isBlind) return []
   const causes = troubles.length > 0 ? troubles : ['no error: it is still copying']
   return findingOf(
@@ -75,12 +99,23 @@ function otherLines({ line }: ArchiverReport, nowMs: number): Finding[] {
   )
 }
 
-/** Nothing closes a gap. So that the next one is noticed, it is only a note after this time. */
+function holes(archiver: ArchiverReport): Finding[] {
+  return findingOf(archiver.gaps.filter(({ hole }) => hole !== undefined).map(gapText), {
+    check: 'backup-hole',
+    severity: 'warning',
+    problem: 'These records are damaged in the cluster, so the backup lacks them',
+    advice:
+      "Start a replica that has them: the archiver asks again each minute. Or give them up with 'highwater topic trim'",
+  })
+}
+
+/** Nothing closes such a gap. So that the next one is noticed, it is only a note after this time. */
 const GAP_IS_NEW_MS = 24 * 3_600_000
 
 function gaps(archiver: ArchiverReport, nowMs: number): Finding[] {
-  const isNew = archiver.gaps.some(({ noticedMs }) => nowMs - noticedMs < GAP_IS_NEW_MS)
-  return findingOf(archiver.gaps.toReversed().map(gapText), {
+  const closed = archiver.gaps.filter(({ hole }) => hole === undefined)
+  const isNew = closed.some(({ noticedMs }) => nowMs - noticedMs < GAP_IS_NEW_MS)
+  return findingOf(closed.toReversed().map(gapText), {
     check: 'backup-gap',
     severity: isNew ? 'warning' : 'note',
     problem: 'These records were deleted before they were archived: no restore brings them back',
@@ -91,6 +126,29 @@ function gaps(archiver: ArchiverReport, nowMs: number): Finding[] {
 
 function gapText(gap: ReportedGap): string {
   return `${partitionName(gap)}: offsets ${gap.offset} to ${gap.offsetEnd - 1}, noticed ${isoTime(gap.noticedMs)}`
+}
+
+/** A check begins one interval after the last, and takes half of one. */
+function overdueCheck({ check, intervalMs }: ArchiverReport, nowMs: number): Finding[] {
+  const { checkedAtMs = null, intervalMs: everyMs = -1 } = check ?? {}
+  if (checkedAtMs === null || everyMs < 0) return []
+  if (nowMs - checkedAtMs <= 2 * (everyMs + intervalMs) + TAKEOVER_MS) return []
+  return findingOf([`it last came round from ${isoTime(checkedAtMs)} on`], {
+    check: 'backup-unchecked',
+    severity: 'note',
+    problem: 'The check of the archive is late, so damage may have gone unnoticed',
+    advice:
+      "It goes on while an archiver runs. 'highwater backup verify --time now' checks at once",
+  })
+}
+
+function sharedDisk({ sharesDisk, archiverId, url }: ArchiverReport): Finding[] {
+  return findingOf(sharesDisk === true ? [`broker ${archiverId}: ${url}`] : [], {
+    check: 'backup-same-disk',
+    severity: 'note',
+    problem: 'The backup lies on the same disk as the data: it helps only against mistakes',
+    advice: 'Point backup.url at a bucket, or at a folder on another machine',
+  })
 }
 
 function bystanders({ candidateIds }: ArchiverReport, brokers: readonly Broker[]): Finding[] {

@@ -9,13 +9,13 @@ import type { Address, ClusterClient } from '../../client/index.ts'
 import { END, offsetsOnNode, START } from '../../client/offsets/index.ts'
 import type { BackupReport } from '../../http/index.ts'
 import { backupOf, unarchivedOf } from '../backup.ts'
-import type { Backup, TopicBounds, Unarchived } from '../backup.ts'
+import type { Backup, TopicBounds, UnarchivedPartitions } from '../backup.ts'
 import { attempt } from './attempt.ts'
 
 export interface GatheredBackup {
   readonly backup: Backup
   /** Of the topics that the caller may describe. Empty unless the backup has a point. */
-  readonly unarchived: readonly Unarchived[]
+  readonly unarchived: readonly UnarchivedPartitions[]
 }
 
 /**
@@ -45,13 +45,14 @@ export async function measureBackup(
   topics: readonly string[] | null,
 ): Promise<GatheredBackup> {
   const backup = await readBackup(client, nodes, '?ends=true')
-  const point = backup.state === 'on' ? backup.archiver.point : null
+  const { point = null, gaps = [] } = backup.state === 'on' ? backup.archiver : {}
   if (point === null) return { backup, unarchived: [] }
   const failures: string[] = []
   const bounds = await attempt('the topics cannot be listed', failures, () =>
     readBounds(client, topics),
   )
-  return bounds === null ? unknown(failures) : { backup, unarchived: unarchivedOf(point, bounds) }
+  if (bounds === null) return unknown(failures)
+  return { backup, unarchived: unarchivedOf(point, gaps, bounds) }
 }
 
 /** Asks every node. One of an earlier version has no such route, and counts as silent. */

@@ -28,6 +28,7 @@ test('the variables of the image set it up', () => {
   expect(backupSettingsOf(settings)).toStrictEqual({
     store: { url: 's3://bucket/a/b', s3: { ...s3, credentials: 'keys' } },
     key: undefined,
+    checkIntervalMs: 604_800_000,
     intervalMs: 10_000,
     retentionMs: -1,
   })

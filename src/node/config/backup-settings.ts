@@ -8,6 +8,8 @@ export interface BackupSettings {
   readonly intervalMs: number
   /** -1 keeps every point. */
   readonly retentionMs: number
+  /** -1 reads nothing back. */
+  readonly checkIntervalMs: number
 }
 
 /**
@@ -24,6 +26,7 @@ export function backupSettingsOf(settings: BrokerSettings): BackupSettings | nul
     key: backupKeyOf(settings),
     intervalMs: settings.get('backup.interval.ms'),
     retentionMs: settings.get('backup.retention.ms'),
+    checkIntervalMs: settings.get('backup.check.interval.ms'),
   }
 }
 

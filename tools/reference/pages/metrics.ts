@@ -168,6 +168,10 @@ const ALERTS: Readonly<Record<string, readonly [healthy: string, otherwise: stri
     'about `backup.interval.ms` at most',
     'The backup falls behind: `highwater backup status` says why.',
   ],
+  highwater_backup_restorable: [
+    '1',
+    'Do not count on a restore: `highwater backup status` says why.',
+  ],
   highwater_backup_gaps: ['0', 'No point of the backup has some records.'],
   highwater_log_uncleanable: ['no sample', 'A compacted partition keeps growing.'],
   kafka_server_replicamanager_partitionswithlatetransactionscount: [

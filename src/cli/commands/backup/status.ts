@@ -3,7 +3,7 @@ import type { Command } from 'commander'
 import { formatAgo, formatSize, isoTime } from '../../../base/index.ts'
 import { listBrokers } from '../../../client/admin/index.ts'
 import type { ClusterClient } from '../../../client/index.ts'
-import { allDisksLost, checkBackup, gatherBackup } from '../../../durability/index.ts'
+import { allDisksLost, checkBackup, gatherBackup, restorableOf } from '../../../durability/index.ts'
 import type { ArchiverReport } from '../../../http/index.ts'
 import {
   durationArgument,
@@ -24,7 +24,7 @@ interface StatusOptions extends CommonOptions, HttpOptions {
 }
 
 const EXIT_CODE = `
-It exits with 0 only if the archiver reports a point that is new enough, and has within the last day neither noticed a gap
+It exits with 0 only if the archiver reports a point that is new enough and not known to be damaged, and has within the last day neither noticed a gap
 nor had to begin a new archive. So it exits with 1 also if the backup is off, or if the archiver cannot be asked. It asks the nodes, and does not read the store.
 `
 
@@ -60,8 +60,8 @@ async function show(client: ClusterClient, { http, maxAge, format }: StatusOptio
   const { backup, unarchived } = await gatherBackup(client, null, http ?? null)
   const loss = allDisksLost(backup, unarchived)
   const findings = checkBackup({ backup, brokers, nowMs: client.io.clock.wallMs() }, maxAge)
-  const isUpToDate =
-    loss.verdict === 'may lose' && findings.every(({ severity }) => severity === 'note')
+  const isRestorable = !('verdict' in restorableOf(backup))
+  const isUpToDate = isRestorable && findings.every(({ severity }) => severity === 'note')
   if (!isUpToDate) failPartly()
   const archiver = backup.state === 'on' ? backup.archiver : null
   if (format === 'json') {
@@ -70,6 +70,7 @@ async function show(client: ClusterClient, { http, maxAge, format }: StatusOptio
       state: backup.state,
       isUpToDate,
       archiver: plain,
+      unarchivedRecords: isRestorable ? unarchived.reduce((sum, it) => sum + it.records, 0) : null,
       allDisksLost: loss,
       findings,
     })
@@ -88,8 +89,16 @@ function linesOf(archiver: ArchiverReport): string[] {
     `Archiver:      broker ${archiverId}${others.length > 0 ? `; ${others.join(', ')} can take over` : ''}`,
     `Points:        every ${formatAgo(intervalMs)}, kept for ${retentionMs < 0 ? 'ever' : formatAgo(retentionMs)}`,
     `Newest point:  ${point === null ? 'none known' : `${point.id} of ${isoTime(point.timeMs)}, ${formatSize(point.sizeBytes)}`}`,
-    ...troubles.map((trouble) => `Last round:    ${trouble}`),
+    ...(archiver.check ? [`Checked:       ${checkText(archiver.check)}`] : []),
+    ...troubles.map((trouble) => `Trouble:       ${trouble}`),
   ]
+}
+
+function checkText({ intervalMs, checkedAtMs }: NonNullable<ArchiverReport['check']>): string {
+  if (intervalMs < 0) return 'only by listing, since backup.check.interval.ms is -1'
+  const last =
+    checkedAtMs === null ? 'not yet' : `all was written or read since ${isoTime(checkedAtMs)}`
+  return `${last}; it is read every ${formatAgo(intervalMs)}`
 }
 
 function withoutEnds({ point, ...rest }: ArchiverReport): ArchiverReport {

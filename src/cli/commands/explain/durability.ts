@@ -94,14 +94,14 @@ async function explainTopics(
   if (format === 'json') return printJson({ topics: explained, queues })
   for (const [index, explanation] of explained.entries()) {
     if (index > 0) printText('')
-    await print(explanation)
+    await print(explanation, backup.state !== 'off')
   }
   if (queues !== null) await printQueues(queues)
 }
 
-async function print(explained: Explained): Promise<void> {
+async function print(explained: Explained, hasBackup: boolean): Promise<void> {
   const { topic, acks, statements, notes } = explained
-  const rows = [...statements, rowOf(explained.allDisksLost)]
+  const rows = [...statements, rowOf(explained.allDisksLost, hasBackup)]
   printText(`Topic ${topic}, acknowledged with acks=${acks}`)
   await printTable<Row>(
     [
@@ -119,8 +119,8 @@ async function print(explained: Explained): Promise<void> {
   for (const text of notes) printText(text)
 }
 
-function rowOf({ verdict, sentence }: AllDisksLost): Row {
-  const value = verdict === 'lost' ? 'not set' : 'set'
+function rowOf({ verdict, sentence }: AllDisksLost, hasBackup: boolean): Row {
+  const value = hasBackup ? 'set' : 'not set'
   const because = verdict === 'unknown' ? [] : [{ key: 'backup.url', value, origin: 'brokers' }]
   return { title: 'loss of all disks', verdict, sentence: oneLine(sentence), because }
 }

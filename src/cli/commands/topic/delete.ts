@@ -3,6 +3,7 @@ import { counted } from '../../../base/index.ts'
 import { deleteTopics, topicLosses } from '../../../client/admin/index.ts'
 import { KafkaError } from '../../../client/index.ts'
 import type { ClusterClient } from '../../../client/index.ts'
+import { afterDeletion, gatherBackup } from '../../../durability/index.ts'
 import { errorCodes } from '../../../protocol/index.ts'
 import { examples, noteMissing, runCommand, withCommon } from '../../command-kit.ts'
 import type { CommonOptions } from '../../command-kit.ts'
@@ -13,6 +14,9 @@ import { printOutcomes } from '../../outcomes.ts'
 interface DeleteOptions extends CommonOptions, ConfirmOptions {
   readonly ifExists?: true
 }
+
+/** An HTTP port that a firewall hides must not hold up the question for long. */
+const FIND_TIMEOUT_MS = 2_000
 
 export function register(topic: Command): void {
   const command = withCommon(
@@ -26,7 +30,7 @@ export function register(topic: Command): void {
     .option('--if-exists', 'a missing topic is no failure')
     .addHelpText(
       'after',
-      "\nIf the cluster has a backup, 'highwater backup restore --topic' brings a deleted topic back.",
+      "\nThe question and --dry-run say whether 'highwater backup restore --topic' could bring a topic back.",
     )
     .addHelpText(
       'after',
@@ -75,10 +79,26 @@ async function lossOf(
     if (errorCode === errorCodes.UNKNOWN_TOPIC_OR_PARTITION && ifExists) continue
     noteMissing(new KafkaError(errorCode, `delete topic '${name ?? ''}'`))
   }
-  const losses = await topicLosses(client, existing)
+  const [losses, { backup, unarchived }] = await Promise.all([
+    topicLosses(client, existing),
+    gatherBackup(
+      client,
+      existing.map(({ name }) => name ?? ''),
+      null,
+      Math.min(client.timeoutMs, FIND_TIMEOUT_MS),
+    ),
+  ])
+  const restoreOf = (name: string): string => {
+    const { topicId = '' } = existing.find((it) => it.name === name) ?? {}
+    return afterDeletion(
+      backup,
+      topicId,
+      unarchived.find(({ topic }) => topic === name),
+    )
+  }
   return {
     question: `Delete ${counted(losses.length, 'topic')}?`,
-    lines: losses.map(({ sentence }) => sentence),
+    lines: losses.map(({ sentence, facts }) => `${sentence}. ${restoreOf(facts.name)}`),
     details: { topics: losses.map(({ facts }) => facts) },
   }
 }

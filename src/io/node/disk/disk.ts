@@ -152,7 +152,12 @@ async function existsLater(path: string): Promise<boolean> {
 }
 
 function fileStatOf(stats: Stats): FileStat {
-  return { kind: kindOf(stats), sizeBytes: stats.size, modifiedMs: stats.mtimeMs }
+  return {
+    kind: kindOf(stats),
+    sizeBytes: stats.size,
+    modifiedMs: stats.mtimeMs,
+    device: stats.dev,
+  }
 }
 
 async function listLater(path: string): Promise<DirectoryEntry[]> {

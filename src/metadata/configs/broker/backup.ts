@@ -22,6 +22,12 @@ export const backupConfigs = {
     or: -1,
     doc: 'How far back in time the cluster can be restored; -1 keeps every point. The newest exact point always stays.',
   }),
+  'backup.check.interval.ms': long(604_800_000, {
+    ...OWN,
+    min: 100,
+    or: -1,
+    doc: 'The archiver reads all that the newest point needs once in this time, and copies damaged records again. A store may charge for those reads. With -1 it only lists the objects, which finds the missing ones.',
+  }),
   'backup.encryption.key': {
     ...password({
       ...OWN,

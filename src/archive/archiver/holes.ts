@@ -1,0 +1,95 @@
+/**
+ * The *holes* of a log's copy: ranges between its start and its end that it lacks, because their
+ * pack was damaged, or because the source cannot read them. A point lists them among its gaps, so the
+ * next writer knows them too. The archiver asks for them until they are filled or the log drops them.
+ */
+import type { ArchivedLog, Gap, Point } from '../point.ts'
+
+/** A replica that has the range may come back. */
+const RETRY_MS = 60_000
+
+export interface Offsets {
+  readonly offset: number
+  readonly offsetEnd: number
+}
+
+/** Those of the point's gaps that are holes. The others lie below the start of their log. */
+export function holesOf({ gaps, logs }: Pick<Point, 'gaps' | 'logs'>): Gap[] {
+  return gaps.filter((gap) => {
+    const log = logs.get(gap.log)
+    if (log === undefined || gap.offset < log.start || gap.offsetEnd > log.end) return false
+    return !log.extents.some((it) => it.offset < gap.offsetEnd && gap.offset < it.offsetEnd)
+  })
+}
+
+export class Holes {
+  readonly #log: string
+  #open: readonly Gap[]
+  /** What the log has dropped since the last point, and so stays a gap. */
+  readonly #lost: Gap[] = []
+  #triedMs = -Infinity
+
+  constructor(log: string, open: readonly Gap[]) {
+    this.#log = log
+    this.#open = open
+  }
+
+  /** In the order of their offsets. */
+  get open(): readonly Gap[] {
+    return this.#open
+  }
+
+  isDue(nowMs: number): boolean {
+    return this.#open.length > 0 && Math.abs(nowMs - this.#triedMs) >= RETRY_MS
+  }
+
+  /** The source has been asked for all of them. */
+  noteTried(nowMs: number): void {
+    this.#triedMs = nowMs
+  }
+
+  /** Adds a range for which the source has not been asked yet. */
+  add({ offset, offsetEnd }: Offsets, nowMs: number): void {
+    const joined = this.#open.find((hole) => hole.offsetEnd === offset)?.offset ?? offset
+    const hole = { offset: joined, offsetEnd }
+    this.replace(hole, [hole], nowMs)
+    this.#triedMs = -Infinity
+  }
+
+  /** A copy of `range` has brought all of it but `found`. */
+  replace(range: Offsets, found: readonly Offsets[], nowMs: number): void {
+    if (this.#open.length + found.length === 0) return
+    const fresh = found.map(
+      ({ offset, offsetEnd }) =>
+        this.#open.find((it) => it.offset === offset && it.offsetEnd === offsetEnd) ?? {
+          log: this.#log,
+          offset,
+          offsetEnd,
+          noticedMs: nowMs,
+        },
+    )
+    const before = this.#within(0, range.offset)
+    this.#open = [...before, ...fresh, ...this.#within(range.offsetEnd, Infinity)]
+  }
+
+  /** Call it when the copy's start has moved on, or its end has gone back. */
+  fitTo({ start, end }: ArchivedLog): void {
+    if (this.#open.length === 0) return
+    this.#lost.push(...this.#within(0, start))
+    this.#open = this.#within(start, end)
+  }
+
+  takeLost(): Gap[] {
+    return this.#lost.splice(0)
+  }
+
+  #within(from: number, until: number): Gap[] {
+    return this.#open.flatMap((hole) => {
+      const [offset, offsetEnd] = [Math.max(hole.offset, from), Math.min(hole.offsetEnd, until)]
+      if (offset >= offsetEnd) return []
+      return offset === hole.offset && offsetEnd === hole.offsetEnd
+        ? hole
+        : { ...hole, offset, offsetEnd }
+    })
+  }
+}

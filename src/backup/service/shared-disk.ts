@@ -1,0 +1,25 @@
+/** Whether the backup's folder would be lost together with this broker's data. */
+import { fileURLToPath } from 'node:url'
+import { DiskError, statLater } from '../../io/index.ts'
+import type { Disk } from '../../io/index.ts'
+
+/** True if `url` is a folder on the file system of one of `logDirs`. Never rejects for the disk's sake. */
+export async function sharesDisk(
+  disk: Disk,
+  url: string,
+  logDirs: readonly string[],
+): Promise<boolean> {
+  if (!url.startsWith('file:')) return false
+  const deviceOf = async (path: string): Promise<number | undefined> => {
+    try {
+      return (await statLater(disk, path))?.device
+    } catch (error) {
+      if (error instanceof DiskError) return undefined
+      throw error
+    }
+  }
+  const device = await deviceOf(fileURLToPath(url))
+  if (device === undefined) return false
+  for (const dir of logDirs) if ((await deviceOf(dir)) === device) return true
+  return false
+}
