@@ -176,6 +176,7 @@ export class DiskLosses {
     const { world } = this.#client.process
     for (const endMs = world.nowMs + WHOLE_MS_MAX; !isEveryCopyIntact(this.#cluster);) {
       if (world.nowMs > endMs) throw new Violation('liveness', 'a replica stays out of sync')
+      for (const node of this.#cluster.nodes) removeRefusedJournal(node)
       await this.#client.sleep(50)
     }
   }
@@ -188,6 +189,17 @@ export class DiskLosses {
   #count(what: string): void {
     this.counts[what] = (this.counts[what] ?? 0) + 1
   }
+}
+
+/** A node refuses to start with a journal that it cannot read. The operator does what it advises. */
+function removeRefusedJournal(node: ClusterNode): void {
+  const path = /^Cannot replay (\S+): its first page/.exec(node.lastProblem?.message ?? '')?.[1]
+  if (path === undefined || node.isAlive) return
+  const { volume } = node.machine
+  const place = volume.find(path, 'remove')
+  volume.remove(place)
+  volume.beginDirectorySync(place.directory)()
+  node.lastProblem = null
 }
 
 function rollBack({ machine }: ClusterNode, to: DiskSnapshot | undefined, keepsMetadata: boolean) {
