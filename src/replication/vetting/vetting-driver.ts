@@ -327,7 +327,9 @@ export class Vetting {
 
   #pass({ topicId, index, suspect }: Case, partition: Partition, leaderEpoch: number): void {
     const { replica, log } = partition
-    if (log.logEnd < suspect.knownEnd) this.#reportLoss(replica.name, log.logEnd, suspect)
+    // A log that is gone may always have been empty.
+    const isCertain = suspect.knownEnd < Infinity || log.logEnd > 0
+    if (isCertain && log.logEnd < suspect.knownEnd) this.#reportLoss(replica.name, log.logEnd, suspect)
     replica.knownEnd = 0
     this.#passed.set(partition, leaderEpoch)
     this.forget(topicId, index)
