@@ -29,6 +29,7 @@ import type { LeaderEnv } from './leader/leader.ts'
 import { isVouchedFor } from './leader/tenure.ts'
 import { Vigil } from './leader/vigil.ts'
 import { TopicTraffic, UNTHROTTLED } from './local-replica.ts'
+import type { LocalReplica } from './local-replica.ts'
 import type {
   AlteredPartition,
   AlterPartition,
@@ -497,9 +498,14 @@ export class Partitions {
     else {
       // Whoever has forced this election has given the missing records up.
       if (image.leaderRecovering) partition.replica.knownEnd = 0
-      const options = { leaderId: leader, leaderEpoch, telemetry }
+      const options = { leaderId: leader, leaderEpoch, telemetry, onCaughtUp: this.#caughtUp }
       partition.follow(options, policy, (follower) => this.#fetchers.add(follower))
     }
+  }
+
+  readonly #caughtUp = (replica: LocalReplica): void => {
+    replica.knownEnd = 0
+    this.#vetting.forget(replica.topicId, replica.index)
   }
 
   #setThrottles({ replica }: Partition, { isr }: PartitionImage): void {

@@ -6,9 +6,18 @@ import type { TestNode } from './nodes.fixture.ts'
 
 const SEGMENT = '/a/t-0/00000000000000000000.log'
 const RECORDS = 5
-const SETTINGS = { 'min.insync.replicas': '2', 'log.flush.before.ack': 'true' }
-/** Longer than a replica waits for a broker that is down, and than checkpoints take. */
-const LONG_MS = 12_000
+const SETTINGS = {
+  'min.insync.replicas': '2',
+  'log.flush.before.ack': 'true',
+  'replica.high.watermark.checkpoint.interval.ms': '100',
+  'broker.session.timeout.ms': '2000',
+  'broker.heartbeat.interval.ms': '1000',
+  'metadata.max.idle.interval.ms': '0',
+  'log.dir.reserve.bytes': '0',
+  'log.flush.journal.bytes': '1048576',
+}
+/** Longer than a replica waits for a broker that is down. */
+const LONG_MS = 2_500
 
 /** A controller and three brokers with the partition `t-0`, which the first of them leads. */
 async function started(settings: Record<string, string> = {}) {
@@ -42,7 +51,8 @@ function shorten(node: TestNode, count: number): void {
 async function shortened(counts: readonly number[], settings: Record<string, string> = {}) {
   const brokers = await started(settings)
   await fill(brokers[0])
-  await brokers[0].pass(LONG_MS)
+  // The followers hear of the last commit, and all checkpoint it.
+  await brokers[0].pass(700)
   await killAll(brokers)
   for (const [i, node] of brokers.entries()) shorten(node, counts[i] ?? 0)
   return brokers

@@ -42,6 +42,8 @@ export interface FollowerOptions {
   readonly leaderId: number
   readonly leaderEpoch: number
   readonly telemetry: Telemetry
+  /** Called once, when the leader first has nothing more to send. */
+  readonly onCaughtUp?: (replica: LocalReplica) => void
 }
 
 export interface FollowerListener {
@@ -70,6 +72,7 @@ export class Follower {
   #leaderHighWatermark = -1
   readonly #telemetry: Telemetry
   #busy: Promise<void> | null = null
+  #onCaughtUp: FollowerOptions['onCaughtUp']
   #isOver = false
   #isFailed = false
   #loggedErrorCode = 0
@@ -80,6 +83,7 @@ export class Follower {
     this.leaderEpoch = options.leaderEpoch
     this.flushBeforeAck = replica.log.config.flushBeforeAck
     this.#telemetry = options.telemetry
+    this.#onCaughtUp = options.onCaughtUp
     this.#occupy(this.#prepare())
   }
 
@@ -251,6 +255,9 @@ export class Follower {
       if (result.kind === 'refused') return this.#refuseRecords(result.message)
       if (isEmpty && log.config.cleanupCompact) replica.firstCopyFrom = this.leaderId
       this.#noteGaps(records, logEnd, highWatermark)
+    } else if (log.logEnd >= highWatermark) {
+      this.#onCaughtUp?.(replica)
+      this.#onCaughtUp = undefined
     }
     this.#adoptOffsets(highWatermark, logStartOffset, sizeBytes)
     return 'ok'
@@ -261,10 +268,7 @@ export class Follower {
     const { replica } = this
     const { log } = replica
     this.#leaderHighWatermark = highWatermark
-    if (log.logEnd >= highWatermark) {
-      replica.firstCopyFrom = null
-      replica.knownEnd = 0
-    }
+    if (log.logEnd >= highWatermark) replica.firstCopyFrom = null
     const end = Math.min(highWatermark, log.logEnd)
     if (end > replica.highWatermark) replica.raiseHighWatermark(end, sizeBytes)
     if (logStartOffset > log.logStart) {

@@ -42,8 +42,6 @@ export class Suspect {
   knownEnd = 0
   /** Records may be missing without a trace. */
   isUnproven = false
-  /** The ISR has been without this replica, so a leader has checked its log when it is back in. */
-  wasOutOfSync = false
   /** The leader epoch of the running election; -1 before the first. */
   leaderEpoch = -1
   #firstEpoch = -1

@@ -116,18 +116,20 @@ export class Vetting {
     this.#goOn()
   }
 
-  /** Call it when a replica's metadata has changed. It is vetted once a leader has taken it back. */
-  see(topicId: Uuid, { index, leader, isr }: PartitionImage): void {
+  /** Call it when a replica's metadata has changed. */
+  see(topicId: Uuid, { index, leader, isr, elr, leaderRecovering }: PartitionImage): void {
     const suspect = this.#cases.size === 0 ? undefined : this.#suspect(topicId, index)
     if (suspect === undefined) return
     if (leader < 0 || leader === this.#env.nodeId) return this.#goOn()
     suspect.standAgain()
-    if (!isr.includes(this.#env.nodeId)) suspect.wasOutOfSync = true
-    else if (suspect.wasOutOfSync) this.forget(topicId, index)
+    // Only a leader that has checked its log takes it back. A forced election ends all waiting.
+    const isOut = ![...isr, ...elr].includes(this.#env.nodeId)
+    if (isOut || leaderRecovering) this.forget(topicId, index)
   }
 
+  /** The replica is no suspect any more: it has caught up with a leader, or is gone. */
   forget(topicId: Uuid, index: number): void {
-    this.#cases.delete(keyOf(topicId, index))
+    if (this.#cases.size > 0) this.#cases.delete(keyOf(topicId, index))
   }
 
   /** True if the controller must not hear that the replica's log dir is online. */
@@ -329,7 +331,8 @@ export class Vetting {
     const { replica, log } = partition
     // A log that is gone may always have been empty.
     const isCertain = suspect.knownEnd < Infinity || log.logEnd > 0
-    if (isCertain && log.logEnd < suspect.knownEnd) this.#reportLoss(replica.name, log.logEnd, suspect)
+    if (isCertain && log.logEnd < suspect.knownEnd)
+      this.#reportLoss(replica.name, log.logEnd, suspect)
     replica.knownEnd = 0
     this.#passed.set(partition, leaderEpoch)
     this.forget(topicId, index)
