@@ -87,3 +87,12 @@ export interface Gap {
 export function sizeOf(blocks: readonly Block[]): number {
   return blocks.reduce((sum, block) => sum + block.sizeBytes, 0)
 }
+
+/** Those of the point's gaps that are *holes*: they lie between the start and the end of a log. */
+export function holesOf({ gaps, logs }: Pick<Point, 'gaps' | 'logs'>): Gap[] {
+  return gaps.filter((gap) => {
+    const log = logs.get(gap.log)
+    if (log === undefined || gap.offset < log.start || gap.offsetEnd > log.end) return false
+    return !log.extents.some((it) => it.offset < gap.offsetEnd && gap.offset < it.offsetEnd)
+  })
+}

@@ -1,5 +1,5 @@
 /** What a restore leaves out of a damaged point, and what that means for a cluster. */
-import { ArchiveError, inStoredOrder, Salvage } from '../archive/index.ts'
+import { ArchiveError, inStoredOrder, isStandIn, Salvage } from '../archive/index.ts'
 import type { ArchiveReader, Hole, LogExtent, OnProgress, Point } from '../archive/index.ts'
 import { present, someOf } from '../base/index.ts'
 import type { TopicPartition } from '../base/index.ts'
@@ -40,16 +40,22 @@ const CONSEQUENCES = new Map([
   [SHARE_STATE_TOPIC, 'some share groups deliver records again, or have lost their place'],
 ])
 
-/** Reads nothing unless `skipDamaged` asks for it. */
+/**
+ * Reads nothing unless `skipDamaged` asks for it.
+ *
+ * @param point as `withStandIns` gives it
+ */
 export async function findDamage(
   reader: ArchiveReader,
   point: Point,
   logs: Iterable<string>,
   { skipDamaged = false, onSearch }: DamageOptions,
 ): Promise<Damage> {
-  if (skipDamaged === false) return { salvage: new Salvage(point), packs: [] }
-  let extents = inStoredOrder(point, logs)
-  if (skipDamaged !== true) {
+  const names = [...logs]
+  const holed = names.filter((log) => point.logs.get(log)?.extents.some(isStandIn))
+  const holes = inStoredOrder(point, holed).filter(isStandIn)
+  let extents = inStoredOrder(point, skipDamaged === false ? [] : names)
+  if (typeof skipDamaged !== 'boolean') {
     const unknown = skipDamaged.find((pack) => !point.packs.has(pack))
     if (unknown !== undefined) {
       const message = `Cannot skip ${JSON.stringify(unknown)}: the point ${point.id} has no such pack`
@@ -58,9 +64,11 @@ export async function findDamage(
     const named = new Set(skipDamaged)
     extents = extents.filter(({ pack }) => named.has(pack))
   }
-  const damaged = await reader.findDamaged(extents, onSearch)
+  const stored = extents.filter((extent) => !isStandIn(extent))
+  const damaged = await reader.findDamaged(stored, onSearch)
+  const lost = [...damaged, ...holes]
   return {
-    salvage: new Salvage(point, [...damaged, ...outdatedBy(damaged, point)]),
+    salvage: new Salvage(point, [...lost, ...outdatedBy(lost, point)]),
     packs: [...new Set(damaged.map(({ pack }) => pack))].sort(),
   }
 }
@@ -72,7 +80,8 @@ export async function findDamage(
  */
 function outdatedBy(damaged: readonly LogExtent[], point: Point): LogExtent[] {
   const ofStates = damaged.filter(({ log }) => log.startsWith(`${TRANSACTIONS_TOPIC}/`))
-  const lastOffsets = new Map(ofStates.map(({ log, offset }) => [log, offset]))
+  const inOrder = ofStates.toSorted((a, b) => a.offset - b.offset)
+  const lastOffsets = new Map(inOrder.map(({ log, offset }) => [log, offset]))
   return inStoredOrder(point, lastOffsets.keys()).filter(
     ({ log, offset }) => offset < (lastOffsets.get(log) ?? 0),
   )
@@ -94,7 +103,7 @@ export function* damageWarnings(
   const missing = missingRanges(damage)
   if (missing.length === 0) return
   const topics = [...new Set(missing.map(({ topic }) => topic))]
-  yield `The backup is damaged, so records are left out of ${someOf(topics)}. A transaction that had records or its marker among them is incomplete`
+  yield `The backup is damaged, or the cluster was, so records are left out of ${someOf(topics)}. A transaction that had records or its marker among them is incomplete`
   for (const [topic, consequence] of CONSEQUENCES) {
     if (topics.includes(topic)) yield `Records of ${topic} are left out, so ${consequence}`
   }

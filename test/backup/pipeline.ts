@@ -151,7 +151,7 @@ class Story {
       ofCluster('config', 'get', 'broker', String(archiverId), '--all'),
     ])
     assert.match(status.stdout, /does not know the key/)
-    assert.match(doctor.stdout, / [1-9][\d,]* records would be lost: the backup is [1-9]/)
+    assert.match(doctor.stdout, /The loss is unknown: the newest point cannot be confirmed/)
     if (isLong) assert.match(doctor.stdout, /backup-old[^]*does not know the key/)
     this.#s3.isRevoked = false
     await original.nextPoint()

@@ -38,16 +38,21 @@ export async function status(suite: Suite): Promise<void> {
   try {
     await suite.check('status: a backup that has every record is up to date', async () => {
       await hw('produce orders', 'a\nb\n')
-      await says('backup status', 0, /broker 1\n[^]*: 0 records would be lost/)
+      await says('backup status', 0, /broker 1\n[^]*same disk[^]* 0 records would be lost/)
     })
     await suite.check(
-      'status: a backup that has stopped shows its loss and its cause',
+      'status: a backup whose folder is gone promises nothing, and shows the cause',
       async () => {
         renameSync(folder, away)
         await hw('produce orders', 'c\nd\ne\n')
-        await says('backup status --max-age 1s', 1, /: 3 records [^]*backup-old.*\n.*folder/)
-        await says('explain durability -t orders', 0, /all disks\n +may lose: 3 records/)
-        await says('cluster exposure --format json', 0, /"verdict":"may lose","records":3,/)
+        await says(
+          'backup status',
+          1,
+          /Everything would be lost: .*whole[^]*backup-broken.*\n.*folder/,
+        )
+        await says('explain durability -t orders', 0, /all disks\n +lost: .*known to be whole/)
+        await says('cluster exposure --format json', 0, /"verdict":"lost","records":null,/)
+        await says('topic delete orders --dry-run', 0, /Do not count on a restore/)
       },
     )
     await suite.check('status: it is unknown if the archiver cannot be asked', async () => {
@@ -55,7 +60,9 @@ export async function status(suite: Suite): Promise<void> {
     })
     await suite.check('status: the backup catches up when the store is back', async () => {
       renameSync(away, folder)
-      await says('doctor --format json', 0, /"verdict":"may lose","records":0,/)
+      await says('backup status --json', 0, /"unarchivedRecords":0,/)
+      await says('doctor', 0, /backup-same-disk/)
+      await says('topic delete orders --dry-run', 0, /The backup can bring it back/)
     })
   } finally {
     await node.kill()

@@ -76,6 +76,8 @@ export const topicChecks: Checks = {
     await tab.go('manage?topic=kept')
     await tab.use('Delete…')
     await tab.sees(/The backup can bring it back.*--topic kept.*lacks no newer record/)
+    await tab.go('plug?kind=disk')
+    await tab.sees(/Up to 2 committed records[^]*No restore is counted: .*same disk/)
     assert.deepEqual(tab.faults, [])
     await tab.page.close()
     await site.stop()

@@ -3,7 +3,7 @@
  * pack was damaged, or because the source cannot read them. A point lists them among its gaps, so the
  * next writer knows them too. The archiver asks for them until they are filled or the log drops them.
  */
-import type { ArchivedLog, Gap, Point } from '../point.ts'
+import type { ArchivedLog, Gap } from '../point.ts'
 
 /** A replica that has the range may come back. */
 const RETRY_MS = 60_000
@@ -11,15 +11,6 @@ const RETRY_MS = 60_000
 export interface Offsets {
   readonly offset: number
   readonly offsetEnd: number
-}
-
-/** Those of the point's gaps that are holes. The others lie below the start of their log. */
-export function holesOf({ gaps, logs }: Pick<Point, 'gaps' | 'logs'>): Gap[] {
-  return gaps.filter((gap) => {
-    const log = logs.get(gap.log)
-    if (log === undefined || gap.offset < log.start || gap.offsetEnd > log.end) return false
-    return !log.extents.some((it) => it.offset < gap.offsetEnd && gap.offset < it.offsetEnd)
-  })
 }
 
 export class Holes {

@@ -3,15 +3,15 @@ import { AssertionError } from '../../base/index.ts'
 import type { Clock } from '../../io/index.ts'
 import type { BadPack } from '../checking/faults.ts'
 import { isStampFile, stampFileOf } from '../format/stamps.ts'
+import { holesOf } from '../point.ts'
 import type { Block, Extent, Gap, Point } from '../point.ts'
 import type { Reading, Source } from '../source.ts'
 import type { ArchiveWriter } from '../writing/writer.ts'
 import { runJobs } from './fetching.ts'
 import { FollowedLog } from './followed-log.ts'
 import type { FollowTools } from './followed-log.ts'
-import { holesOf } from './holes.ts'
+import { rescue } from './rescue.ts'
 import { emptyLog, gapsAfter, sparsePacksOf } from './rules.ts'
-import { salvage } from './salvage.ts'
 import { Stamper } from './stamper.ts'
 import { UpkeepQueue } from './upkeep.ts'
 
@@ -111,7 +111,7 @@ export class Mirror {
     const saved = new Map<Extent, Extent>()
     for (const [pack, extents] of Map.groupBy(bad, (extent) => extent.pack)) {
       if (packs.get(pack)?.isReadable !== true) continue
-      const copies = await salvage(this.writer.archive, this.#tools, pack, extents)
+      const copies = await rescue(this.writer.archive, this.#tools, extents)
       for (const [extent, copy] of copies) saved.set(extent, copy)
     }
     for (const log of logs) {

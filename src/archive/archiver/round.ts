@@ -2,9 +2,9 @@
 import { AssertionError, retryDelayMs } from '../../base/index.ts'
 import { sleep } from '../../io/index.ts'
 import type { Clock } from '../../io/index.ts'
+import { holesOf } from '../point.ts'
 import type { Source } from '../source.ts'
 import type { ArchiverEvent } from './contracts.ts'
-import { holesOf } from './holes.ts'
 import type { Mirror } from './mirror.ts'
 
 const READINGS_MAX = 6

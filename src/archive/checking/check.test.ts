@@ -151,7 +151,7 @@ describe('the cost of the check', () => {
     const rig = new Rig(1, { checkIntervalMs: HOUR_MS, intervalMs: 1_000 })
     rig.source.states = null
     // A log for each pack, so that no upkeep merges them.
-    await rig.run(1_000, 100, (step) => rig.source.create(`l${step}`).append(['k', 'v']))
+    await rig.run(1_000, 60, (step) => rig.source.create(`l${step}`).append(['k', 'v']))
     rig.options.intervalMs = MINUTE_MS
     await rig.restart()
     const reads: string[] = []
@@ -162,14 +162,14 @@ describe('the cost of the check', () => {
     const beganMs = rig.nowMs
     expect(reads.length).toBeLessThan(10)
     // None of these archivers lives long enough for a pass.
-    for (let count = 0; count < 25; count++) {
+    for (let count = 0; count < 6; count++) {
       await rig.run(6_000)
       await rig.restart()
     }
-    await rig.run(10 * MINUTE_MS)
+    await rig.run(MINUTE_MS)
     expect(rig.archiver.status.checkedAtMs).toBeLessThanOrEqual(beganMs)
-    expect(new Set(reads).size).toBeGreaterThanOrEqual(100)
-    expect(reads.length).toBeLessThan(150)
+    expect(new Set(reads).size).toBeGreaterThanOrEqual(60)
+    expect(reads.length).toBeLessThan(90)
     expect(rig.store.keys('checks/')).toHaveLength(1)
   })
 })

@@ -5,7 +5,7 @@
  * - A *pass* reads them, the newest pack first, and finds what is damaged. It begins once in each
  *   interval, and is spread out in time.
  *
- * It only finds. The archiver mends: see `archiver/salvage.ts`.
+ * It only finds. The archiver mends: see `Mirror.leave`.
  */
 import { retryDelayMs } from '../../base/index.ts'
 import { StoreError, within } from '../../io/index.ts'

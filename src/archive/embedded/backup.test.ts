@@ -3,6 +3,7 @@ import {
   mkdirSync,
   mkdtempSync,
   readdirSync,
+  readFileSync,
   renameSync,
   rmSync,
   writeFileSync,
@@ -224,4 +225,41 @@ it('refuses wrong options, a second backup, and a last point of a closed log', a
   const late = await startBackup(log, { url })
   await log.close()
   await expect(late.close()).rejects.toThrow('close the backup before the log')
+})
+
+function flip(path: string, text: string): void {
+  const bytes = readFileSync(path)
+  bytes.write('#', bytes.indexOf(text))
+  writeFileSync(path, bytes)
+}
+
+it('finds a flipped bit in an encrypted archive, and copies the records again', async () => {
+  const encryptionKey = Buffer.alloc(32, 1).toString('hex')
+  const { log, backup } = await start('a', { encryptionKey, intervalMs: 20, checkIntervalMs: 50 })
+  await log.commit('one')
+  await backup.archiveNow()
+  const [pack = ''] = readdirSync(at('store', backup.archive, 'packs'))
+  const path = at('store', backup.archive, 'packs', pack)
+  writeFileSync(path, readFileSync(path).toReversed())
+  const isTold = () => events.some(({ event }) => event === 'backup.damaged')
+  await expect.poll(isTold, { timeout: 60_000 }).toBe(true)
+  const { id } = await backup.archiveNow()
+  expect(await verifyArchive({ url, encryptionKey, point: id })).toMatchObject({ problems: [] })
+  expect(await restoreLog(at('b'), { url, encryptionKey })).toMatchObject({ end: 1, missing: [] })
+})
+
+it('archives around a damaged batch of the log, and restores the rest only on request', async () => {
+  const first = await openLog(at('a'))
+  for (const value of ['one', 'two', 'three']) await first.commit(value)
+  await first.close()
+  const segment = readdirSync(at('a'), { recursive: true, encoding: 'utf8' }).find((name) =>
+    name.endsWith('0.log'),
+  )
+  flip(at('a', segment ?? ''), 'two')
+  const { backup } = await start('a')
+  await expect(backup.archiveNow()).rejects.toThrow('lacks its offsets 1 to 1')
+  expect(backup.status()).toMatchObject({ point: { end: 3 }, gaps: [{ offset: 1 }] })
+  await expect(restoreLog(at('b'), { url })).rejects.toMatchObject({ code: 'DAMAGED' })
+  const { missing } = await restoreLog(at('b'), { url, skipDamaged: true, onEvent() {} })
+  expect(missing).toEqual([{ offset: 1, offsetEnd: 2 }])
 })

@@ -62,7 +62,7 @@ export interface Backup extends AsyncDisposable {
   status(): BackupStatus
   /**
    * Flushes the log, and resolves with a point that holds all that was appended before the call.
-   * Rejects with BackupError if that fails. The backup goes on all the same.
+   * Rejects with BackupError if that fails, also for damaged records. The backup goes on all the same.
    */
   archiveNow(): Promise<BackupPoint>
   /**

@@ -22,6 +22,7 @@ import type { Block, Point } from '../point.ts'
 import { inStoredOrder } from '../reading/blocks.ts'
 import type { ArchiveReader } from '../reading/reader.ts'
 import { Salvage } from '../reading/salvage.ts'
+import { isStandIn, withStandIns } from '../reading/stand-ins.ts'
 import { backupPointOf, LOG_NAME, warn } from './calls.ts'
 import type { RestoredLog, RestoreOptions } from './contracts.ts'
 import { BackupError, invalid } from './errors.ts'
@@ -53,7 +54,7 @@ export async function restoreLog(path: string, options: RestoreOptions): Promise
   return withHeldArchive(options, async (reader) => {
     if (disk.exists(path)) leftoversIn(disk, path)
     const { point: chosen, newerInexact } = await reader.choose(wish)
-    const point = await reader.load(chosen.id)
+    const point = withStandIns(await reader.load(chosen.id))
     const notes = [...point.doubts]
     if (newerInexact !== null) notes.push(`The point ${newerInexact.id} is newer, but inexact.`)
     for (const message of notes) warn(options, message)
@@ -114,7 +115,14 @@ async function contentOf(
 ): Promise<Content> {
   const lostOf = async <B extends Block>(blocks: readonly B[]): Promise<B[]> =>
     options.skipDamaged === true ? reader.findDamaged(blocks) : []
-  const salvage = new Salvage(point, await lostOf(inStoredOrder(point, [LOG_NAME])))
+  const extents = inStoredOrder(point, [LOG_NAME])
+  const holes = extents.filter(isStandIn)
+  if (holes[0] !== undefined && options.skipDamaged !== true) {
+    const message = `Cannot restore the point ${point.id} whole: it lacks the offsets ${holes[0].offset} to ${holes[0].offsetEnd - 1}, which were damaged in the log. skipDamaged restores the rest`
+    throw new BackupError('DAMAGED', message)
+  }
+  const damaged = await lostOf(extents.filter((extent) => !isStandIn(extent)))
+  const salvage = new Salvage(point, [...holes, ...damaged])
   const missing = salvage.holes.map(({ offset, offsetEnd }) => ({ offset, offsetEnd }))
   for (const { offset, offsetEnd } of missing) {
     warn(

@@ -1,6 +1,6 @@
 /** Decides everything about a restore, and refuses what must be refused, before anything is written. */
 import { dirname } from 'node:path'
-import { ArchiveError, sizeOf } from '../../archive/index.ts'
+import { ArchiveError, sizeOf, withStandIns } from '../../archive/index.ts'
 import type { ArchiveReader, Point, PointSummary } from '../../archive/index.ts'
 import { formatSize, partitionName, present, randomUuid } from '../../base/index.ts'
 import type { Io } from '../../io/index.ts'
@@ -124,7 +124,7 @@ async function choosePoint(
 ): Promise<{ point: Point; newerInexact: PointSummary | null }> {
   const id = pointId ?? (timeMs === undefined ? earlier?.pointId : undefined)
   const { point, newerInexact } = await reader.choose({ id, timeMs, mayBeInexact })
-  return { point: await reader.load(point.id), newerInexact }
+  return { point: withStandIns(await reader.load(point.id)), newerInexact }
 }
 
 /**

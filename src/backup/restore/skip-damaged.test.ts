@@ -1,7 +1,8 @@
 import { expect, it } from 'vitest'
 import { present } from '../../base/index.ts'
 import { buildEndTransactionMarker } from '../../records/index.ts'
-import { ALONE, clusterOf, fetchFrom, OLD_EPOCH, Scene } from './restoring.fixture.ts'
+import { logNameOf } from '../names.ts'
+import { ALONE, clusterOf, fetchFrom, OLD_EPOCH, Scene, topicIdOf } from './restoring.fixture.ts'
 
 const SKIP = { skipDamaged: true }
 const BOTH = 'broker,controller'
@@ -65,6 +66,26 @@ it('restores the rest, names what is missing, and uses no offset again', async (
   })
   expect((await read('whole')).records).toEqual(Buffer.concat(whole))
   expect(scene.complaints).toEqual([])
+})
+
+it('fills a hole that the point lists, so that no later marker commits an aborted transaction', async () => {
+  const scene = new Scene()
+  const producer = { producerId: 5, producerEpoch: 0 }
+  const inTxn = (offset: number) =>
+    scene.batch(offset, { ...producer, baseSequence: 0, transactional: true })
+  const commit = buildEndTransactionMarker(
+    { ...producer, commit: true, coordinatorEpoch: OLD_EPOCH },
+    { baseOffset: 3, leaderEpoch: OLD_EPOCH, timestampMs: scene.nowMs },
+  )
+  const log = logNameOf({ topic: 'txn', topicId: topicIdOf('txn'), partition: 0 })
+  const gaps = [{ log, offset: 1, offsetEnd: 2, noticedMs: 0 }]
+  await scene.archive({ txn: { batches: [inTxn(0), inTxn(2), commit] } }, { gaps })
+  expect((await scene.restore(1, ALONE)).missing).toMatchObject([{ offset: 1, offsetEnd: 2 }])
+  await scene.start(ALONE)
+  expect(await fetchFrom(scene, 1, 'txn')).toMatchObject({
+    lastStableOffset: 4,
+    abortedTransactions: [{ producerId: 5, firstOffset: 0 }],
+  })
 })
 
 it('gives all nodes the same holes, or refuses', async () => {

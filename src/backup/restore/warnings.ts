@@ -23,7 +23,7 @@ export function* pointWarnings(point: Point, newerInexact: PointSummary | null):
     return `offsets ${offset} to ${offsetEnd - 1} of ${partitionName(which.topic, which.partition)}`
   })
   if (gaps.length > 0) {
-    yield `The backup has gaps, because records were deleted before it could copy them: ${someOf(gaps)}`
+    yield `The backup has gaps, because records were deleted or damaged before it could copy them: ${someOf(gaps)}`
   }
 }
 

@@ -67,7 +67,7 @@ export function planTopic(point: Point, image: MetadataImage, topic: string): To
           .filter((gap) => gap.log === log)
           .map(
             ({ offset, offsetEnd }) =>
-              `The backup has a gap: offsets ${offset} to ${offsetEnd - 1} of partition ${index} were deleted before it could copy them.`,
+              `The backup has a gap: offsets ${offset} to ${offsetEnd - 1} of partition ${index} were deleted or damaged before it could copy them.`,
           ),
       ),
       ...unknown.map(([key]) => `The setting ${key} is left out: Highwater cannot apply it.`),

@@ -9,6 +9,7 @@
  * The mark is all the state that a restore has, and each step can be repeated. So an interrupted
  * restore goes on when it is run again, and two of the same point do no harm to each other.
  */
+import { withStandIns } from '../../archive/index.ts'
 import type { ArchiveReader, LogExtent, Point } from '../../archive/index.ts'
 import { isoTime } from '../../base/index.ts'
 import type { ClusterClient } from '../../client/index.ts'
@@ -98,7 +99,7 @@ async function restoreHeld(
 ): Promise<RestoredTopic> {
   const { topic, as: name, dryRun = false, onProgress = () => {} } = options
   const earlier = await lookAt(client, name)
-  const point = await findPoint(client, reader, options, earlier)
+  const point = withStandIns(await findPoint(client, reader, options, earlier))
   const metadata = await reader.readFile(point, METADATA_FILE)
   if (metadata === null) {
     throw new TopicRestoreError('NOT_IN_BACKUP', topic, `point ${point.id} has no metadata`)
