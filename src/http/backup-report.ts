@@ -46,8 +46,8 @@ export interface ReportedLine {
   /** What `--archive` takes. */
   readonly id: string
   readonly createdMs: number
-  /** Null for the cluster's first. `reason` completes "It was begun because". */
-  readonly fork: { readonly reason: string; readonly isAccident: boolean } | null
+  /** Completes "It was begun because". Null for the cluster's first. */
+  readonly forkReason: string | null
   /** The ids of the cluster's other archives, which it neither continues nor cleans. */
   readonly others: readonly string[]
 }
@@ -79,6 +79,6 @@ export interface ReportedGap {
 const FORK_IS_NEW_MS = 24 * 3_600_000
 
 /** Whether an accident has begun this line lately, so that somebody should look at the others. */
-export function isNewFork({ createdMs, fork, others }: ReportedLine, nowMs: number): boolean {
-  return fork?.isAccident === true && others.length > 0 && nowMs - createdMs < FORK_IS_NEW_MS
+export function isNewFork({ createdMs, forkReason, others }: ReportedLine, nowMs: number): boolean {
+  return forkReason !== null && others.length > 0 && nowMs - createdMs < FORK_IS_NEW_MS
 }

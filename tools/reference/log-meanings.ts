@@ -42,7 +42,7 @@ export const MEANINGS: Readonly<Record<string, Meaning>> = {
     'If no `backup.recovered` follows, mend what the message names. Producers are not affected.',
   ],
   'backup.forked': [
-    'The cluster does not descend from the newest point of its archive, and has begun another one beside it. That is an error unless it was restored.',
+    'The cluster does not descend from the newest point of its archive, and has begun another one beside it.',
     'Disks were lost, rolled back or cloned, or a partition has lost records. The older archive may have what the cluster lacks: see [lines](../operations/backup.md#lines).',
   ],
   'backup.gap': [

@@ -53,16 +53,14 @@ export class LineFinder {
       this.#writer = writer
       return { writer, parting, others: ids.filter((id) => id !== writer.identity.id).toReversed() }
     }
-    const partings: Divergence[] = []
+    let parting: Divergence | null = null
     let number = (lineNumbersOf(options.id, ids)[0] ?? 0) + 1
     for (const id of ids) {
       const outcome = this.#left.get(id) ?? (await this.#continue({ ...options, id }))
       if (outcome instanceof ArchiveWriter) return opened(outcome, null)
-      if (outcome instanceof Divergence) partings.push(outcome)
+      if (outcome instanceof Divergence) parting ??= outcome
       else if (id === ids[0]) number -= 1
     }
-    // A restored source also differs from the empty one that its nodes had made by themselves.
-    const parting = partings.find(({ kind }) => kind === 'restored') ?? partings[0] ?? null
     const writer = await ArchiveWriter.open(this.#deps, this.#store, {
       ...options,
       id: lineId(options.id, number),

@@ -9,16 +9,14 @@
  * - `replaced`: it has the id and none of the data, as after the loss of all disks.
  * - `rolled back`: it runs on an earlier state of the disks, such as a snapshot or a clone.
  * - `cut`: one of its logs has lost records that were archived.
- * - `restored`: it was restored from an archive, under the same id.
  */
-export const FORK_CAUSES = ['replaced', 'rolled back', 'cut', 'restored'] as const
+export const FORK_CAUSES = ['replaced', 'rolled back', 'cut'] as const
 export type ForkCause = (typeof FORK_CAUSES)[number]
 
 const CLAUSES: Record<ForkCause, string> = {
   replaced: 'the data was lost or replaced',
   'rolled back': 'the disks were rolled back or cloned',
   cut: 'a log had lost archived records',
-  restored: 'the data was restored',
 }
 
 const LATER_LINE = /^(.+)\.([2-9]|[1-9]\d{1,8})$/

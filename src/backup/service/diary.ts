@@ -31,8 +31,7 @@ export class Diary {
       const message = `The backup has a gap: offsets ${offset} to ${offsetEnd - 1} of ${partition} ${fate}`
       telemetry.log('error', 'backup.gap', message, { partition, offset, offsetEnd })
     } else if (news.kind === 'fork') {
-      const level = news.cause === 'restored' ? 'info' : 'error'
-      telemetry.log(level, 'backup.forked', news.message, { archive: news.id })
+      telemetry.log('error', 'backup.forked', news.message, { archive: news.id })
     } else if (news.kind === 'damage') {
       const message = `${news.message}. The points that need it cannot be restored whole. The backup copies again what the cluster still has`
       telemetry.log('error', 'backup.damaged', message)

@@ -34,7 +34,7 @@ function snapshot({ machine: { volume } }: TestNode, ...paths: string[]): () => 
 async function expectFork(node: TestNode, store: SimStore, reason: string, ends: unknown[]) {
   const { line, troubles } = await reportOf(node)
   expect({ ...line, troubles }).toMatchObject({ id: SECOND, others: [CLUSTER_ID], troubles: [] })
-  expect(line?.fork?.reason).toContain(reason)
+  expect(line?.forkReason).toContain(reason)
   expect(node.log.filter((text) => text.startsWith('error backup.forked'))).toHaveLength(1)
   expect(await settle(node, get(node, '/metrics'))).toMatch(/^highwater_backup_forked 1$/m)
   expect([

@@ -1,5 +1,4 @@
 /** What a broker and its archiver ask of each other. All of it is plain data, and may cross threads. */
-import type { ForkCause } from '../../archive/index.ts'
 import type { ArchiverReport, ReportedGap } from '../../http/index.ts'
 import type { StoreSettings } from '../../io/index.ts'
 import type { Home } from '../source/home.ts'
@@ -48,11 +47,10 @@ export type News =
   /** A round has ended without that. */
   | { readonly kind: 'troubles'; readonly troubles: readonly string[] }
   | { readonly kind: 'gap'; readonly gap: ReportedGap }
-  /** A new line was begun. After a restore that is no accident. */
+  /** A new line was begun. */
   | {
       readonly kind: 'fork'
       readonly id: string
-      readonly cause: ForkCause
       readonly message: string
     }
   | { readonly kind: 'warning' | 'damage'; readonly message: string }

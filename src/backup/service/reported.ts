@@ -6,8 +6,7 @@ import { partitionOfLog } from '../names.ts'
 
 export function reportedLine({ identity, others }: Line): ReportedLine {
   const { id, createdMs, forkCause } = identity
-  const fork = forkCause && { reason: clauseOf(forkCause), isAccident: forkCause !== 'restored' }
-  return { id, createdMs, fork: fork ?? null, others }
+  return { id, createdMs, forkReason: forkCause === undefined ? null : clauseOf(forkCause), others }
 }
 
 export function reportedPoint({ id, timeMs, logs }: Point, withEnds: boolean): ReportedPoint {

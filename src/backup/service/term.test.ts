@@ -4,7 +4,7 @@ import type { Launched, Standing } from './link.ts'
 import { Term } from './term.ts'
 
 const point = { id: 'p', timeMs: 0, sizeBytes: 0 }
-const line = { id: 'a', createdMs: 0, fork: null, others: [] }
+const line = { id: 'a', createdMs: 0, forkReason: null, others: [] }
 const NEW: Standing = {
   point: null,
   condition: 'whole',

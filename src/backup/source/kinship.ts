@@ -1,39 +1,28 @@
 /** How a cluster is related to an archived state, as far as their metadata tells. Pure. */
 import type { ForkCause } from '../../archive/index.ts'
-import type { MetadataImage, PartitionImage } from '../../metadata/index.ts'
+import type { MetadataImage } from '../../metadata/index.ts'
 
 /**
  * Null if `live` looks like a later state of `archived`. That is no proof: a cluster that was rolled
  * back counts its epochs up again, and may pass those of the archive.
  */
 export function compareMetadata(archived: MetadataImage, live: MetadataImage): ForkCause | null {
-  const pairs = [...partitionsOfBoth(archived, live)]
   const directories = new Set(directoriesOf(archived))
-  if (directories.size > 0 && !directoriesOf(live).some((id) => directories.has(id))) {
-    // A restore keeps the ids of topics, and raises their epochs.
-    const isRestored = pairs.some(([old, now]) => now.leaderEpoch > old.leaderEpoch)
-    return isRestored ? 'restored' : 'replaced'
-  }
+  if (directories.size > 0 && !directoriesOf(live).some((id) => directories.has(id)))
+    return 'replaced'
   const isBrokerBehind = [...archived.cluster.brokers.values()].some((old) => {
     const now = live.cluster.broker(old.id)
     return now !== undefined && now.incarnationId !== old.incarnationId && now.epoch <= old.epoch
   })
-  const isPartitionBehind = pairs.some(([old, now]) => now.leaderEpoch < old.leaderEpoch)
+  const isPartitionBehind = [...archived.topics].some(({ id, partitions }) => {
+    const now = live.topics.byId(id)?.partitions
+    return partitions.some(
+      ({ index, leaderEpoch }) => (now?.[index]?.leaderEpoch ?? Infinity) < leaderEpoch,
+    )
+  })
   return isBrokerBehind || isPartitionBehind ? 'rolled back' : null
 }
 
 function directoriesOf({ cluster }: MetadataImage): string[] {
   return [...cluster.brokers.values()].flatMap(({ directories }) => directories)
-}
-
-function* partitionsOfBoth(
-  archived: MetadataImage,
-  live: MetadataImage,
-): Generator<[PartitionImage, PartitionImage]> {
-  for (const { id, partitions } of archived.topics) {
-    for (const old of partitions) {
-      const now = live.topics.byId(id)?.partitions[old.index]
-      if (now !== undefined) yield [old, now]
-    }
-  }
 }

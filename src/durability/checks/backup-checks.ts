@@ -85,8 +85,9 @@ function oldPoint(
 
 function otherLines({ line }: ArchiverReport, nowMs: number): Finding[] {
   if (line === undefined) return []
-  const { id, createdMs, fork, others } = line
-  const origin = fork && `began the archive ${id} at ${isoTime(createdMs)}, because ${fork.reason}`
+  const { id, createdMs, forkReason, others } = line
+  const origin =
+    forkReason && `began the archive ${id} at ${isoTime(createdMs)}, because ${forkReason}`
   return findingOf(
     others.map((other) => `archive ${other}`),
     {
