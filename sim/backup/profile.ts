@@ -2,9 +2,10 @@
  * What a seed decides in the backup profile.
  *
  * Faults. Those of the cluster profile, except lost disks, rotting disks and large jumps of a clock.
- * `store.ts` and `readings.ts` add the faults of the store and of the archiver.
+ * `store.ts` and `readings.ts` add the faults of the store and of the archiver, and `accidents.ts`
+ * adds wiped, cloned and rolled-back disks and damaged objects.
  *
- * Checks. `checks.ts`, `audit.ts` and `restored.ts` list them.
+ * Checks. `checks.ts`, `audit.ts`, `restored.ts` and `lines.ts` list them.
  */
 import type { Prng } from '../../src/base/index.ts'
 import { describeCluster, drawOfSize, FAULT_KINDS, POWER_FAULT_KINDS } from '../cluster/profile.ts'
@@ -37,6 +38,9 @@ export type BackupFaultKind =
   | (typeof STORE_FAULT_KINDS)[number]
   | (typeof ARCHIVER_FAULT_KINDS)[number]
 
+/** What the next cluster with the original's id starts on. After a `restart` it has all that the last one had. */
+export type Accident = 'wipe' | 'rollback' | 'clone' | 'restart'
+
 export interface BackupProfile extends ClusterProfile {
   readonly backupFaultKinds: readonly BackupFaultKind[]
   /** The chance that an answer reaches the archiver late, which gives clients time between its steps. */
@@ -55,6 +59,8 @@ export interface BackupProfile extends ClusterProfile {
   readonly restoresEarly: boolean
   /** A deleted topic is brought back during the faults. */
   readonly revivesTopic: boolean
+  /** They follow the end of the original cluster. */
+  readonly accidents: readonly Accident[]
 }
 
 export function drawBackup(seed: number, bounds: ProfileBounds = {}): BackupProfile {
@@ -84,6 +90,7 @@ export function drawBackup(seed: number, bounds: ProfileBounds = {}): BackupProf
     ...cluster,
     ...own,
     seed,
+    accidents: drawAccidents(seed),
     nodes: cluster.nodes.map((node) => ({
       ...node,
       driftPpm: 0,
@@ -100,6 +107,12 @@ export function drawBackup(seed: number, bounds: ProfileBounds = {}): BackupProf
   }
 }
 
+function drawAccidents(seed: number): Accident[] {
+  const prng = new World({ seed }).prng('backup accidents')
+  const kinds = ['wipe', 'rollback', 'rollback', 'clone', 'restart'] as const
+  return Array.from({ length: prng.pick([0, 1, 2, 3]) }, () => prng.pick(kinds))
+}
+
 export function describeBackup(profile: BackupProfile): string {
   const { backupFaultKinds, lateChance, skewMs, transactionVersion, restoresEarly, revivesTopic } =
     profile
@@ -110,6 +123,7 @@ export function describeBackup(profile: BackupProfile): string {
     transactionVersion,
     restoresEarly,
     revivesTopic,
+    accidents: profile.accidents,
   }
   return `${JSON.stringify(own)} ${describeCluster(profile)}`
 }

@@ -1,9 +1,10 @@
 /**
  * Runs one seed of the backup profile. Clients work during faults. Then an exact point must come,
- * the original cluster is destroyed, and some points are restored.
+ * the original cluster is destroyed, and some points are restored. Then come the accidents.
  */
 import type { Point } from '../../src/archive/index.ts'
 import { metadataRecord, TRANSACTION_VERSION } from '../../src/metadata/index.ts'
+import { CLUSTER_ID } from '../cluster/cluster.ts'
 import { Nemesis } from '../cluster/nemesis.ts'
 import { keepRunning } from '../cluster/service-manager.ts'
 import { failureOf, World } from '../index.ts'
@@ -12,6 +13,7 @@ import { poisonReturnedMemory } from '../poison.ts'
 import { outcomeOf } from '../seeds.ts'
 import type { Outcome } from '../seeds.ts'
 import { Violation } from '../violation.ts'
+import { Accidents } from './accidents.ts'
 import { addTopic, keepChanging, keepRecreating } from './admin.ts'
 import { Audit } from './audit.ts'
 import { Copier } from './copier.ts'
@@ -29,8 +31,6 @@ import { keepCommitting, keepWriting } from './writers.ts'
 
 const RUN_MS_MAX = 15 * 60_000
 const IN_FLIGHT_MS_MAX = 10_000
-/** After the last fault, the cluster must recover and write an exact point within this time. */
-const RECOVERY_MS_MAX = 60_000
 /** The longest pause of a client between two writes. */
 const THINK_MS = 1_400
 /** One node costs a fifth of three. */
@@ -58,6 +58,7 @@ class BackupRun {
   readonly #readings: Readings
   readonly #store: Store
   readonly #revival: Revival
+  readonly #accidents: Accidents
   #isDestroyed = false
 
   constructor(scene: Scene) {
@@ -68,6 +69,7 @@ class BackupRun {
     this.#readings = new Readings(scene, this.#nemesis)
     this.#store = new Store(scene)
     this.#revival = new Revival(scene, this.#store)
+    this.#accidents = new Accidents(scene, this.#store)
     scene.onAnswered = (nodeId) => this.#nemesis.answered(nodeId)
     for (const node of cluster.nodes) {
       node.machine.jumpWall(this.#inspector.prng.int(-profile.skewMs, profile.skewMs))
@@ -88,12 +90,14 @@ class BackupRun {
     scene.spawn(isWorking)
     const isRestoring = this.#restoreEarly()
     scene.spawn(isRestoring)
+    this.#accidents.snapshotOriginal(scene.profile.operations * TICK_MS)
     await this.#storm()
     await this.#recover()
     scene.isOver = true
     const [early] = await Promise.all([isRestoring, isWorking])
     await this.#revival.check()
     this.#isDestroyed = true
+    this.#accidents.snapshotOriginal(0)
     for (const node of scene.cluster.nodes) node.powerCut()
     // A request that is still on its way may raise the floor above the oldest point.
     await this.#inspector.pause(IN_FLIGHT_MS_MAX)
@@ -107,6 +111,9 @@ class BackupRun {
       await site.restore(id)
       await site.check(history)
     }
+    const other = store.points.find(({ lineId }) => lineId !== CLUSTER_ID)
+    if (other !== undefined) throw new Violation('needless line', `${other.sender} has begun one`)
+    await this.#accidents.run()
   }
 
   /** Null in seeds without such a restore, or if the faults have stopped it. */
@@ -129,7 +136,7 @@ class BackupRun {
     for (const node of cluster.nodes) await node.format(featureLevel === 0 ? [] : [feature])
     for (const node of cluster.nodes) node.start()
     this.#scene.spawn(keepRunning(cluster, this.#inspector.client.process, () => this.#isDestroyed))
-    await this.#until('every node is up', () => cluster.nodes.every(({ isUp }) => isUp))
+    await this.#inspector.until('every node is up', () => cluster.nodes.every(({ isUp }) => isUp))
   }
 
   /** Resolves with the clients' loops. */
@@ -188,7 +195,7 @@ class BackupRun {
     this.#nemesis.heal()
     store.heal()
     const healedMs = this.#scene.wallMs
-    await this.#until('an exact point comes after the faults', async () => {
+    await this.#inspector.until('an exact point comes after the faults', async () => {
       if (!store.hasPoint) return false
       const points = await (await store.read(store.snapshot())).points()
       return points.some(({ isExact, timeMs }) => isExact && timeMs > healedMs)
@@ -218,16 +225,6 @@ class BackupRun {
     const others = afterTrouble.length > 0 ? afterTrouble : exact
     const third = prng.chance(0.4) ? [prng.pick(others)] : []
     return [...new Set([...exact.slice(0, 1), ...exact.slice(-1), ...third])]
-  }
-
-  async #until(what: string, condition: () => Promise<boolean> | boolean): Promise<void> {
-    const { world } = this.#scene
-    const endMs = world.nowMs + RECOVERY_MS_MAX
-    while (!(await condition())) {
-      if (world.nowMs > endMs)
-        throw new Violation('liveness', `a minute is too short until ${what}`)
-      await this.#inspector.pause(200)
-    }
   }
 }
 

@@ -3,14 +3,18 @@ import type { Prng } from '../../src/base/index.ts'
 import type { SimClient } from '../client.ts'
 import { Cluster } from '../cluster/cluster.ts'
 import type { ClusterNode } from '../cluster/cluster.ts'
+import type { NodePlan } from '../cluster/profile.ts'
 import { Router } from '../cluster/transactions/router.ts'
 import { clientOf } from '../cluster/workload.ts'
 import type { Machine, World } from '../index.ts'
+import { Violation } from '../violation.ts'
 import type { BackupProfile } from './profile.ts'
 import { BackupShadow } from './shadow.ts'
 import type { Act } from './shadow.ts'
 
 const REQUEST_MS = 6_000
+/** After the last fault, a cluster must recover and write an exact point within this time. */
+const RECOVERY_MS_MAX = 60_000
 
 export class Scene {
   readonly world: World
@@ -87,6 +91,27 @@ export class User extends Router {
   pause(fromMs: number, toMs = fromMs): Promise<void> {
     return this.client.sleep(this.prng.int(fromMs, toMs))
   }
+
+  async until(what: string, condition: () => Promise<boolean> | boolean): Promise<void> {
+    const { world } = this.scene
+    const endMs = world.nowMs + RECOVERY_MS_MAX
+    while (!(await condition())) {
+      if (world.nowMs > endMs)
+        throw new Violation('liveness', `a minute is too short until ${what}`)
+      await this.pause(200)
+    }
+  }
+}
+
+/** The same nodes on other machines, whose names begin with `name`. */
+export function plansOn(name: string, nodes: readonly NodePlan[]): NodePlan[] {
+  const rename = (text: string): string => text.replaceAll(/node(?=\d)/g, name)
+  return nodes.map((node) => ({
+    ...node,
+    host: rename(node.host),
+    driftPpm: 0,
+    properties: new Map([...node.properties].map(([key, value]) => [key, rename(value)])),
+  }))
 }
 
 /** The checks after each step would take a fifth of the time, and the other profiles make them. */

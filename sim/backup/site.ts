@@ -17,7 +17,7 @@ import { Violation } from '../violation.ts'
 import { momentOf } from './checks.ts'
 import { AUTHORIZER } from './profile.ts'
 import { checkRestored } from './restored.ts'
-import { skipInvariants, User } from './scene.ts'
+import { plansOn, skipInvariants, User } from './scene.ts'
 import type { Scene } from './scene.ts'
 import type { Store } from './store.ts'
 
@@ -35,15 +35,9 @@ export class Site {
 
   constructor(scene: Scene, store: Store, nodeCount: number) {
     const name = `site${scene.world.machines.length}-node`
-    const rename = (text: string): string => text.replaceAll(/node(?=\d)/g, name)
     this.#scene = scene
     this.#store = store
-    this.#plans = calmCluster(nodeCount, AUTHORIZER).nodes.map((node) => ({
-      ...node,
-      host: rename(node.host),
-      driftPpm: 0,
-      properties: new Map([...node.properties].map(([key, value]) => [key, rename(value)])),
-    }))
+    this.#plans = plansOn(name, calmCluster(nodeCount, AUTHORIZER).nodes)
     this.#cluster = new Cluster(scene.world, { nodes: this.#plans, disk: {} })
     for (const node of this.#cluster.nodes) node.onServing = () => skipInvariants(node)
     this.#user = new User(

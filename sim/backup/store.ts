@@ -1,5 +1,8 @@
 /** The store of a run: its faults, and a record of all that it has ever held. */
 import { ArchiveReader } from '../../src/archive/index.ts'
+import type { PointSummary } from '../../src/archive/index.ts'
+import { PACKS, parsePointKey, placeOfId, summaryOf } from '../../src/archive/format/names.ts'
+import { present } from '../../src/base/index.ts'
 import type { Prng } from '../../src/base/index.ts'
 import { sleep } from '../../src/io/index.ts'
 import type { ObjectStore } from '../../src/io/index.ts'
@@ -20,7 +23,16 @@ const FAULTS = {
 const LONG_OUTAGE_MS = [2 * EXPIRY_MS, 4 * EXPIRY_MS] as const
 const SNAPSHOTS_MAX = 2
 
+/** A point that somebody has sent to the store. */
+export interface WrittenPoint extends PointSummary {
+  readonly key: string
+  readonly lineId: string
+  readonly sender: string
+}
+
 export class Store {
+  /** In the order in which they arrived. */
+  readonly points: WrittenPoint[] = []
   /** The store as it was in the middle of a cleaning, as if the archiver had died there. */
   readonly snapshots: SimStore[] = []
   /** The processes that get their answers late, by name. */
@@ -30,6 +42,8 @@ export class Store {
   readonly #prng: Prng
   readonly #store: SimStore
   readonly #deleted = new Map<string, Buffer>()
+  /** The objects that were damaged, as they were before. */
+  readonly #undamaged = new Map<string, Buffer>()
   /** The machine that has last written a base. */
   #archiver: string | undefined
 
@@ -52,20 +66,20 @@ export class Store {
     return this.#store.copy()
   }
 
-  /** The same, as if nothing had ever been deleted. */
+  /** The same, as if nothing had ever been deleted or damaged. */
   history(): SimStore {
     const history = this.snapshot()
-    for (const [key, bytes] of this.#deleted) history.plant(key, bytes)
+    for (const [key, bytes] of [...this.#deleted, ...this.#undamaged]) history.plant(key, bytes)
     // A floor hides the points before it.
     for (const key of history.keys('/floors/')) history.drop(key)
     return history
   }
 
-  /** Opens the original cluster's archive. */
-  read(store: ObjectStore, { io } = this.#process): Promise<ArchiveReader> {
+  /** Opens an archive, by default the original cluster's. */
+  read(store: ObjectStore, { io } = this.#process, id = CLUSTER_ID): Promise<ArchiveReader> {
     const { key } = this.#scene.profile
     return ArchiveReader.open(io, store, {
-      id: CLUSTER_ID,
+      id,
       ...(key === null ? {} : { key: Buffer.from(key, 'hex') }),
     })
   }
@@ -100,6 +114,28 @@ export class Store {
     world.note(`nemesis: ${kind} for ${forMs} ms, ${store.condition}`)
   }
 
+  /** Flips a bit of an object that the point needs, or drops the object. */
+  async damage(lineId: string, pointId: string): Promise<void> {
+    const prng = this.#prng
+    const store = this.#store
+    const { packs } = await (await this.read(this.snapshot(), undefined, lineId)).load(pointId)
+    const place = present(placeOfId(pointId), 'it is an id')
+    const earlier = this.points.filter(
+      (it) => it.lineId === lineId && (placeOfId(it.id) ?? '') <= place,
+    )
+    const chain = earlier.slice(earlier.findLastIndex(({ key }) => key.includes('/bases/')))
+    const ofPacks = [...packs.keys()].map((pack) => `${lineId}/${PACKS}${pack}`)
+    const key = prng.pick(prng.pick([ofPacks, ofPacks, chain.map((it) => it.key)]))
+    if (store.keys(key).length === 0) return
+    const bytes = store.peek(key)
+    if (!this.#undamaged.has(key)) this.#undamaged.set(key, Buffer.from(bytes))
+    const isDropped = prng.chance(0.4)
+    if (isDropped) store.drop(key)
+    else store.flip(key, prng.int(0, bytes.length - 1))
+    this.#scene.world.note(`nemesis: ${key} is ${isDropped ? 'lost' : 'damaged'}`)
+    this.#scene.count('damaged objects')
+  }
+
   heal(): void {
     this.#store.condition = 'up'
     this.#store.faults = CALM
@@ -110,7 +146,12 @@ export class Store {
     const scene = this.#scene
     const store = this.#store
     scene.world.note(`store: ${sender}: ${operation} ${key}`)
-    if (operation === 'put' && key.includes('/bases/')) {
+    const [lineId = '', ...path] = key.split('/')
+    const point = operation === 'put' ? parsePointKey(path.join('/')) : null
+    if (point !== null && !this.points.some((it) => it.key === key)) {
+      this.points.push({ ...summaryOf(point), key, lineId, sender })
+    }
+    if (point?.isBase === true && !sender.startsWith('life')) {
       const [machine] = sender.split('/')
       if (machine !== (this.#archiver ?? machine)) scene.count('takeovers')
       this.#archiver = machine

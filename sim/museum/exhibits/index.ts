@@ -86,7 +86,9 @@ import { queueSkipsAfterALostTail } from './queue-skips-after-a-lost-tail.ts'
 import { offsetOutlivesItsRecords } from './offset-outlives-its-records.ts'
 import { noSecondLook } from './no-second-look.ts'
 import { offsetsReadLast } from './offsets-read-last.ts'
+import { archiveContinuedByAny } from './archive-continued-by-any.ts'
 import { archiveMissesTombstone } from './archive-misses-tombstone.ts'
+import { epochsTakenForHistory } from './epochs-taken-for-history.ts'
 import { gapNotReported } from './gap-not-reported.ts'
 import { cleaningIgnoresHolds } from './cleaning-ignores-holds.ts'
 import { producerIdsGivenAgain } from './producer-ids-given-again.ts'
@@ -182,6 +184,8 @@ export const exhibits: readonly Exhibit[] = [
   offsetsReadLast,
   archiveMissesTombstone,
   gapNotReported,
+  archiveContinuedByAny,
+  epochsTakenForHistory,
   cleaningIgnoresHolds,
   producerIdsGivenAgain,
 ]

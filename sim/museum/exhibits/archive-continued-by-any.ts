@@ -1,0 +1,18 @@
+import type { Exhibit } from '../exhibit.ts'
+import { hasOneNode } from '../needs.ts'
+
+export const archiveContinuedByAny: Exhibit = {
+  name: 'archive-continued-by-any',
+  title: 'A cluster continues the archive with its id, whatever history that holds',
+  source: 'litestream #781; Highwater at commit bd6eeabc',
+  profile: 'backup',
+  needs: (profile) => hasOneNode(profile) && profile.accidents[0] === 'wipe',
+  seeds: 5,
+  patches: [
+    {
+      file: 'src/archive/archiver/line-finder.ts',
+      find: 'if (!hasPoints) return',
+      replace: 'if (true) return',
+    },
+  ],
+}

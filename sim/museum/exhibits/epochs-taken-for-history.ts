@@ -1,0 +1,18 @@
+import type { Exhibit } from '../exhibit.ts'
+import { hasOneNode } from '../needs.ts'
+
+export const epochsTakenForHistory: Exhibit = {
+  name: 'epochs-taken-for-history',
+  title: 'A cluster that was rolled back continues its archive, because epochs and offsets fit',
+  source: 'Highwater at commit bd6eeabc',
+  profile: 'backup',
+  needs: (profile) => hasOneNode(profile) && profile.accidents.join() === 'restart,rollback',
+  seeds: 30,
+  patches: [
+    {
+      file: 'src/archive/archiver/line-finder.ts',
+      find: '(await this.#holds(stamp))',
+      replace: 'true',
+    },
+  ],
+}
