@@ -11,8 +11,8 @@ export const gapNotReported: Exhibit = {
   patches: [
     {
       file: 'src/archive/archiver/mirror.ts',
-      find: '?? [], found, keptSinceMs)',
-      replace: '?? [], [], keptSinceMs)',
+      find: 'this.#closedGaps, found, keptSinceMs)',
+      replace: 'this.#closedGaps, [], keptSinceMs)',
     },
   ],
 }
