@@ -25,6 +25,7 @@ export interface Source {
 
 /** How a source proves that it descends from a point. See `format/stamps.ts`. */
 export interface Ancestry {
+  /** Those that {@link keep} would replace come first, in their order. */
   stamps(): Promise<readonly string[]>
   /**
    * Stores stamps durably, where a snapshot or a loss of the source's disks takes them along. When it

@@ -7,14 +7,13 @@ import type { ConfigResource, ConfigsImage } from './image/configs.ts'
 
 export const STAMPS_KEY = 'backup.archive.stamps'
 
-/** Those of all brokers. */
-export function stampsIn(configs: ConfigsImage): string[] {
-  const stamps: string[] = []
+/** Those of all brokers, beginning with one broker's own. */
+export function stampsIn(configs: ConfigsImage, brokerId: number): string[] {
+  const lists = [configs.ofBroker(brokerId).get(STAMPS_KEY)]
   for (const { resource, values } of configs.resources()) {
-    if (resource.type !== configResourceTypes.BROKER) continue
-    stamps.push(...(values.get(STAMPS_KEY)?.split(',') ?? []))
+    if (resource.type === configResourceTypes.BROKER) lists.push(values.get(STAMPS_KEY))
   }
-  return stamps
+  return [...new Set(lists.flatMap((list) => list?.split(',') ?? []))]
 }
 
 /** Whether a resource has got other stamps, and nothing else. Nobody but the archiver acts on that. */

@@ -11,7 +11,7 @@ export const epochsTakenForHistory: Exhibit = {
   patches: [
     {
       file: 'src/archive/archiver/line-finder.ts',
-      find: '(await this.#holds(stamp))',
+      find: 'hasStamp(await this.#ancestry.stamps(), stamp)',
       replace: 'true',
     },
   ],

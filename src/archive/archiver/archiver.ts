@@ -255,7 +255,7 @@ export class Archiver {
     if (event.kind === 'point') {
       this.#troubles = event.point.doubts
       this.#takePointsOf(mirror.writer)
-      if (!this.#isCleaning) void this.#clean(mirror)
+      if (!this.#isCleaning && mirror.isProven) void this.#clean(mirror)
     }
     this.#emit(event)
   }

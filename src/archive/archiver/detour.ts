@@ -3,7 +3,7 @@
  * until one is sound, and then by halves. So it may take a few sound batches between two damaged
  * ranges for damage.
  */
-import { verifyBatch } from '../../records/index.ts'
+import { readBatchHeader, verifyBatch } from '../../records/index.ts'
 import type { Fetched, Want } from '../source.ts'
 
 export class Detour {
@@ -28,11 +28,13 @@ export class Detour {
     return { log, offset: this.#next, offsetEnd: this.#until, previous: null, expectedBytes: 1 }
   }
 
-  take(answer: Extract<Fetched, { kind: 'batches' | 'damaged' }>): void {
+  /** False if the source has been repaired meanwhile: the detour might end within a batch. */
+  take(answer: Extract<Fetched, { kind: 'batches' | 'damaged' }>): boolean {
     const { bytes = null } = answer.kind === 'batches' ? answer : {}
     const isSound = bytes !== null && (bytes.length === 0 || !verifyBatch(bytes, 0, bytes.length))
     if (isSound) this.#sound = this.#next
     else this.#damaged = this.#next
+    return !isSound || bytes.length === 0 || readBatchHeader(bytes, 0).baseOffset > this.#damaged
   }
 
   get #next(): number {

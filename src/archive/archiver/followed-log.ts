@@ -40,6 +40,8 @@ export class FollowedLog implements Job {
   #bounds: LogBounds | null = null
   /** The version of which the source has confirmed the last extent. */
   #checkedVersion: number | null = null
+  /** The source has answered about the last extent that an earlier run has copied. */
+  #wasCompared = false
   /** When the last reading began, or 0 if it had doubts. */
   #readingMs = 0
   /** As in {@link archived}, which is left alone while only this would change. */
@@ -75,6 +77,11 @@ export class FollowedLog implements Job {
 
   get tombstoneMs(): number | null {
     return this.#bounds?.tombstoneMs ?? null
+  }
+
+  /** False while the copy may be of another history than the source's. */
+  get isProven(): boolean {
+    return this.#wasCompared || this.archived.extents.length === 0
   }
 
   /** How many offsets are still to copy. */
@@ -192,8 +199,9 @@ export class FollowedLog implements Job {
 
   async #takeTail(answer: Fetched, nowMs: number): Promise<boolean> {
     const tail = present(this.#tail, 'a queued log has a copy')
-    if (answer.kind === 'damaged') return this.#meetDamage(tail.next, answer.reason, nowMs)
     if (answer.kind === 'failed') return this.#fail(answer.reason)
+    this.#wasCompared = true
+    if (answer.kind === 'damaged') return this.#meetDamage(tail.next, answer.reason, nowMs)
     if (answer.kind === 'removed') return this.#skipTo(answer.start)
     if (answer.kind === 'diverged') return this.#stepBack()
     const scan = scanBatches(answer.bytes, tail.next, tail.until)
@@ -258,7 +266,7 @@ export class FollowedLog implements Job {
 
   #takeProbe(detour: Detour, answer: Fetched, nowMs: number): Promise<boolean> {
     if (answer.kind !== 'batches' && answer.kind !== 'damaged') return this.#fail(reasonOf(answer))
-    detour.take(answer)
+    if (!detour.take(answer)) return this.#fail('it was repaired while it was read')
     return this.#followDetour(detour, nowMs)
   }
 

@@ -88,23 +88,25 @@ export class LineFinder {
     if (!hasPoints) return
     if (last === null) throw new Divergence('rolled back', `No point of ${id} can be read`)
     const stamp = stampOf(last)
-    const isTwins = this.#writer?.isOvertakenBy(last) === true
-    if (stamp !== null && !isTwins && (await this.#holds(stamp))) return
-    const cause = await this.#compare(last, readFile)
-    if (stamp === null && !isTwins && cause === null) return
+    const descends = async (): Promise<boolean> =>
+      stamp === null
+        ? (await this.#compare(last, readFile)) === null
+        : hasStamp(await this.#ancestry.stamps(), stamp)
+    if (this.#writer?.isOvertakenBy(last) !== true) {
+      if (await descends()) return
+      await this.#catchUp()
+      if (await descends()) return
+    }
     throw new Divergence(
-      cause ?? 'rolled back',
+      (await this.#compare(last, readFile)) ?? 'rolled back',
       `The data does not descend from the point ${last.id} of ${isoTime(last.timeMs)}, the newest of ${id}`,
     )
   }
 
-  async #holds(stamp: string): Promise<boolean> {
-    const held = await this.#ancestry.stamps()
-    if (hasStamp(held, stamp)) return true
-    // This node may not have heard of the stamp yet. It has, once it hears of a later one.
+  /** A node may not yet know all that the point's writer knew. It does, once it hears of a later stamp. */
+  async #catchUp(): Promise<void> {
     const later = `${this.#deps.entropy.randomBytes(TOKEN_BYTES).toString('hex')}.0`
-    await this.#ancestry.keep([...stampsToKeep(held), later])
-    return hasStamp(await this.#ancestry.stamps(), stamp)
+    await this.#ancestry.keep([...stampsToKeep(await this.#ancestry.stamps()), later])
   }
 
   async #compare(point: Point, readFile: Found['readFile']): Promise<ForkCause | null> {

@@ -63,6 +63,37 @@ test('a log that has lost archived records begins a line, unless it may be cut',
   }
 })
 
+test('a log that is out of reach proves nothing: points wait for it, and then nothing is cleaned', async () => {
+  const { rig, log } = await archived()
+  const other = rig.source.create('other')
+  await rig.run(MINUTE_MS, 3, () => log.append(['k', 'abandoned']))
+  await rig.finish(rig.archiver.stop())
+  const [pointCount, before] = [rig.points.length, contentOf(rig, 'a')]
+  log.cut(3)
+  log.isReachable = false
+  await rig.restart()
+  await rig.run(10_000, 5, () => other.append(['k', 'v']))
+  expect(rig.points).toHaveLength(pointCount)
+  await rig.run(MINUTE_MS, 10, () => other.append(['k', 'v']))
+  expect(rig.points.at(-1)?.doubts.join()).toContain('plain may be of another history')
+  expect(contentOf(rig, 'a')).toEqual(expect.arrayContaining(before))
+  log.isReachable = true
+  await rig.run(MINUTE_MS)
+  expect(forksOf(rig)).toEqual(['a.2 cut'])
+})
+
+test('a batch that is repaired while the copy goes around it is no cut', async () => {
+  const { rig, log } = await archived()
+  log.append(...Array.from({ length: 50 }, () => ['k', 'v'] as const))
+  log.append(['k', 'last'])
+  log.damage(2)
+  let fetchCount = 0
+  rig.source.beforeFetch = () => ++fetchCount === 4 && log.repair()
+  await rig.run(MINUTE_MS)
+  expect(forksOf(rig)).toEqual([])
+  expect((await rig.stateAt(rig.point)).get('plain')).toBe(log.state)
+})
+
 test('runs that store a stamp and get no point do not make the source forget its line', async () => {
   const { rig, log } = await archived()
   rig.store.intercept = ({ operation, key }) =>
@@ -81,6 +112,19 @@ test('a node that has not yet heard of the newest stamp asks before it begins a 
   const { keep } = ancestry
   rig.source.stamps = []
   ancestry.keep = (own) => keep.call(ancestry, [...own, ...stamps])
+  await rig.restart()
+  await rig.run(15_000)
+  expect(forksOf(rig)).toEqual([])
+})
+
+test('so does one whose archive has no stamps', async () => {
+  const rig = new Rig()
+  const { ancestry } = rig.source
+  let isBehind = false
+  ancestry.keep = async () => (isBehind = false)
+  ancestry.compare = async () => (isBehind ? 'rolled back' : null)
+  await rig.run(15_000)
+  isBehind = true
   await rig.restart()
   await rig.run(15_000)
   expect(forksOf(rig)).toEqual([])

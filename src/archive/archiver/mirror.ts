@@ -47,6 +47,10 @@ export class Mirror {
   readonly #touched = new Set<FollowedLog>()
   /** The gaps that are no holes: nothing will fill them. */
   #closedGaps: readonly Gap[]
+  /** The logs of the last run whose copies the source has not confirmed yet. */
+  #unproven: FollowedLog[]
+  /** By the monotonic clock. */
+  readonly #openedMs: number
   #hasOtherChanges = false
   #readingDoubts: string[] = []
   #lastReadingMs: number | null
@@ -76,6 +80,22 @@ export class Mirror {
       const known = { pointEnd, holes: holesByLog.get(name) ?? [] }
       this.#logs.set(name, new FollowedLog(this.#tools, name, log, known))
     }
+    this.#unproven = [...this.#logs.values()]
+    this.#openedMs = clock.monotonicMs()
+  }
+
+  /** Whether the source is known to have the history of each log that it has gone on with. */
+  get isProven(): boolean {
+    this.#unproven = this.#unproven.filter((log) => !log.isProven && this.#logs.has(log.log))
+    return this.#unproven.length === 0
+  }
+
+  /**
+   * Points wait for that proof, but not for ever: one log that stays out of reach must not keep all
+   * others out of the archive. Such points are inexact.
+   */
+  get awaitsProof(): boolean {
+    return !this.isProven && this.#clock.monotonicMs() - this.#openedMs < this.#options.awayMs
   }
 
   /** How many offsets are still to copy for the reading. */
@@ -92,6 +112,8 @@ export class Mirror {
       if (this.#behind.has(log)) doubts.push(`The log ${log} is still being copied.`)
       else if (doubt !== null) doubts.push(doubt)
     }
+    if (!this.isProven)
+      doubts.push(`The archive's ${this.#unproven[0]?.log} may be of another history.`)
     if (doubts.length <= DOUBTS_MAX) return doubts
     return [...doubts.slice(0, DOUBTS_MAX), `There are ${doubts.length - DOUBTS_MAX} more doubts.`]
   }

@@ -81,7 +81,8 @@ function asValue(error: unknown): Error {
 async function writePoint(tools: RoundTools, mirror: Mirror, timeMs: number): Promise<void> {
   const { doubts, writer } = mirror
   const becomesExact = doubts.length === 0 && writer.last?.isExact !== true
-  if (!mirror.isChanged && !becomesExact && !writer.isBaseDue) return
+  const isDue = mirror.isChanged || becomesExact || writer.isBaseDue
+  if (!isDue || mirror.awaitsProof) return
   const { point, gaps } = await mirror.commit(timeMs, doubts)
   tools.onEvent({ kind: 'point', point })
   const holes = new Set(gaps.length > 0 ? holesOf(point) : [])

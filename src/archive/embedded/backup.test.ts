@@ -161,6 +161,16 @@ it.each([
   expect(newest).toEqual(['0 first', '1 second', '2 third'])
 })
 
+it('an archive that was moved to another folder is continued', async () => {
+  const first = await start('log')
+  await first.backup.close()
+  await first.log.close()
+  renameSync(at('store'), at('moved'))
+  url = pathToFileURL(at('moved')).href
+  await (await start('log')).backup.close()
+  expect(await listArchives({ url })).toHaveLength(1)
+})
+
 it('a copy of a log that runs beside it gets an archive of its own', async () => {
   const original = await start('log')
   await original.log.commit('a')

@@ -189,7 +189,9 @@ class RunningBackup implements Backup {
   #ancestry(): Ancestry {
     const { url } = this.#parts.store
     return {
-      stamps: async () => this.#lineage.stamps[url] ?? [],
+      // An archive may have been moved here from another URL.
+      stamps: async () =>
+        [this.#lineage.stamps[url] ?? [], ...Object.values(this.#lineage.stamps)].flat(),
       keep: async (stamps) => {
         await this.#save({ stamps: { ...this.#lineage.stamps, [url]: stamps } })
         return true

@@ -36,7 +36,7 @@ export class StampKeeper {
   }
 
   get stamps(): string[] {
-    return stampsIn(this.#node.metadata.image.configs)
+    return stampsIn(this.#node.metadata.image.configs, this.#node.nodeId)
   }
 
   /** Resolves when this broker's metadata shows them, or with false if the controller refuses them. */
