@@ -37,6 +37,8 @@ export const JOURNAL = 'highwater.journal'
 export const CONTIGUOUS = 'highwater.contiguous'
 /** Also Highwater's own. Holds space for deleting data on a full disk, and outlives a clean stop. */
 export const RESERVE = 'highwater.reserve'
+/** In a partition's directory while its log lacks records that another replica may have. */
+export const LOST = 'highwater.lost'
 /** A restore from a backup writes this first. Nothing starts on a log dir that has it. */
 export const RESTORING = 'highwater.restoring'
 /** Its name once the restore is complete, until the node has first run. */

@@ -132,6 +132,7 @@ export class Partitions {
     this.#vetting = new Vetting(options, {
       current: (topicId, index) => this.#current(topicId, index),
       refresh: (topicId, index) => this.#refreshNow(topicId, index),
+      forgetLoss: ({ replica }) => this.#forgetLoss(replica),
       withdraw: ({ topicId, index }) => this.#directories.declareShort(topicId, index),
       offer: (topic, image) => {
         const opened = Promise.resolve(this.get(topic, image))
@@ -497,15 +498,21 @@ export class Partitions {
     } else if (leader < 0) partition.stand(leaderEpoch)
     else {
       // Whoever has forced this election has given the missing records up.
-      if (image.leaderRecovering) partition.replica.knownEnd = 0
+      if (image.leaderRecovering) this.#forgetLoss(partition.replica)
       const options = { leaderId: leader, leaderEpoch, telemetry, onCaughtUp: this.#caughtUp }
       partition.follow(options, policy, (follower) => this.#fetchers.add(follower))
     }
   }
 
   readonly #caughtUp = (replica: LocalReplica): void => {
-    replica.knownEnd = 0
+    this.#forgetLoss(replica)
     this.#vetting.forget(replica.topicId, replica.index)
+  }
+
+  #forgetLoss(replica: LocalReplica): void {
+    if (replica.knownEnd === 0) return
+    replica.knownEnd = 0
+    this.#options.logs.get(replica.log.topic, replica.index)?.forgetLoss()
   }
 
   #setThrottles({ replica }: Partition, { isr }: PartitionImage): void {

@@ -7,6 +7,7 @@ import { loadLog } from '../recovery/loader.ts'
 import { closedExtent } from './extent.ts'
 import type { LogExtent } from './extent.ts'
 import type { LogDir } from './log-dir.ts'
+import { readLostMark, writeLostMark } from './lost-mark.ts'
 import { closedError } from '../log-state.ts'
 import type { LogManagerOptions } from '../manager-options.ts'
 import { contentOf } from '../recovery/partition-dir.ts'
@@ -20,6 +21,8 @@ import {
 
 /** `found` on disk, `created` by this process, or `unlisted`: the metadata log. */
 export type Origin = 'found' | 'created' | 'unlisted'
+
+const DONE = Promise.resolve()
 
 /**
  * A partition's directory. It has a name and a topic id, but no offsets: those belong to the
@@ -35,7 +38,7 @@ export class StoredLog {
   home: LogDir
   /** The log, once it is open. */
   opened: PartitionLog | null = null
-  /** The end that the checkpoints had recorded, if the log has turned out shorter; otherwise 0. */
+  /** The end that the checkpoints had recorded, if the log has turned out shorter, until {@link forgetLoss}. */
   lostEnd = 0
   readonly #options: LogManagerOptions
   readonly #origin: Origin
@@ -44,6 +47,7 @@ export class StoredLog {
   /** Kept until the log opens, because nothing changes its files before. */
   #closedExtent: LogExtent | null = null
   #isClosed = false
+  #marking: Promise<void> = DONE
 
   constructor(home: LogDir, which: TopicPartition, origin: Origin, options: LogManagerOptions) {
     this.topic = which.topic
@@ -66,6 +70,16 @@ export class StoredLog {
   /** From `partition.metadata`; null when that file is missing or torn. Throws DiskError. */
   get topicId(): Uuid | null {
     return (this.#topicId ??= readPartitionMetadata(this.home.disk, this.dir))
+  }
+
+  /** The {@link lostEnd} that is on disk, also while the log is closed. 0 if it cannot be read. */
+  get markedLostEnd(): number {
+    try {
+      return readLostMark(this.home.disk, this.dir)
+    } catch (error) {
+      this.home.health.failed(error)
+      return 0
+    }
   }
 
   get content(): DirContent {
@@ -172,6 +186,7 @@ export class StoredLog {
   async #closeBy(close: (log: PartitionLog) => Promise<void>): Promise<void> {
     this.cancelOpening()
     if (this.opened === null) await this.#opening?.catch(() => undefined)
+    if (this.#marking !== DONE) await this.#marking
     if (this.opened !== null) await close(this.opened)
   }
 
@@ -234,7 +249,8 @@ export class StoredLog {
     // Keep the caller's string, which all partitions of the topic share.
     if (topicId === this.#topicId) this.#topicId = topicId
     const { configOf } = this.#options
-    const knownEnd = this.#knownEnd
+    const markedEnd = readLostMark(home.disk, path)
+    const knownEnd = Math.max(this.#knownEnd, markedEnd)
     const loaded = await loadLog({
       env: home,
       path,
@@ -252,9 +268,25 @@ export class StoredLog {
     this.opened = new PartitionLog(this, loaded, config === undefined ? configOf : null)
     this.#closedExtent = null
     if (this.opened.logEnd < knownEnd) this.#reportLostEnd(this.opened.logEnd, knownEnd)
+    if (this.lostEnd !== markedEnd) await this.#markLoss()
     this.#checkUsable()
     if (this.opened.damage.length > 0) home.damaged(name)
     return this.opened
+  }
+
+  /** The missing records are back, or were given up. */
+  forgetLoss(): void {
+    this.lostEnd = 0
+    if (!this.#isClosed) void this.#markLoss()
+  }
+
+  /** Never rejects: on a full disk, the loss is known only for as long as this process lives. */
+  #markLoss(): Promise<void> {
+    // Only a broker's partitions have other replicas to compare with.
+    if (this.#options.topicIdOf === undefined || this.#origin === 'unlisted') return this.#marking
+    return (this.#marking = this.#marking
+      .then(() => writeLostMark(this.home.disk, this.dir, this.lostEnd))
+      .catch((error: unknown) => void this.home.health.failed(error)))
   }
 
   /** How far the checkpoints say that the log has reached. */

@@ -155,6 +155,24 @@ describe('a replica that knows that it is short', () => {
     expect(await nextOffset(two, three)).toBe(RECORDS - 1)
   })
 
+  test.each([
+    ['before it has withdrawn', 0],
+    ['after it has withdrawn', LONG_MS],
+  ])('remembers how much it lacks through a clean restart %s', async (_, upMs) => {
+    const [two, three] = await shortened([2])
+    await two.start()
+    await two.pass(upMs)
+    await two.stop()
+    await two.start()
+    await two.pass(LONG_MS)
+    expect(imageOn(two)?.leader).toBe(-1)
+    await three.start()
+    await three.pass(LONG_MS)
+    expect(await nextOffset(two, three)).toBe(RECORDS)
+    await two.pass(1_000)
+    expect(two.disk.exists('/a/t-0/highwater.lost')).toBe(false)
+  })
+
   test('leads after a forced election if it is alone', async () => {
     const [two] = await shortened([2], { 'min.insync.replicas': '1' })
     await two.start()

@@ -31,6 +31,8 @@ interface Keeper {
   current(topicId: Uuid, index: number): Partition | undefined
   /** Gives the partition its role again. */
   refresh(topicId: Uuid, index: number): void
+  /** The replica's missing records are given up. */
+  forgetLoss(partition: Partition): void
   /** Tells the controller not to elect the replica. */
   withdraw(partition: Partition): void
   /** Opens the replica, and tells the controller that it can be elected. */
@@ -108,7 +110,7 @@ export class Vetting {
         suspect.isUnproven = true
         const isShort = image.directories[replicas.indexOf(nodeId)] === directoryIds.SHORT
         if (!isShort && (isHere || isDirectoryOnline(cluster, image, nodeId))) continue
-        suspect.knownEnd = Infinity
+        suspect.knownEnd = logs.get(topic.name, index)?.markedLostEnd || Infinity
         suspect.withdraw(suspect.unheard(image, cluster), null, clock.monotonicMs())
       }
     }
@@ -333,7 +335,7 @@ export class Vetting {
     const isCertain = suspect.knownEnd < Infinity || log.logEnd > 0
     if (isCertain && log.logEnd < suspect.knownEnd)
       this.#reportLoss(replica.name, log.logEnd, suspect)
-    replica.knownEnd = 0
+    this.#keeper.forgetLoss(partition)
     this.#passed.set(partition, leaderEpoch)
     this.forget(topicId, index)
   }
