@@ -42,7 +42,8 @@ const REACH: Partial<Record<string, string>> = {
   backup:
     'exact points, inexact points, gaps, new runs, takeovers, cleaned points, cleaned packs, ' +
     'deleted topics, restores, restores to another size, ' +
-    'interrupted restores, restores during the faults, revived topics',
+    'interrupted restores, restores during the faults, revived topics, ' +
+    'wipes, rollbacks, clones, restarts, new lines, damaged objects',
 }
 
 test.concurrent.for([...(IS_LATER ? LATER : FIRST)])(

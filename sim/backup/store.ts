@@ -162,7 +162,8 @@ export class Store {
     if (operation === 'list' && key.endsWith('/holds/') && store.keys(key).length > 0) {
       scene.count('cleanings beside a hold')
     }
-    if (operation !== 'delete' || key.includes('/holds/') || store.keys(key)[0] !== key) return
+    if (operation !== 'delete' || /\/(holds|checks)\//.test(key) || store.keys(key)[0] !== key)
+      return
     if (!this.#deleted.has(key))
       scene.count(key.includes('/packs/') ? 'cleaned packs' : 'cleaned points')
     this.#deleted.set(key, store.peek(key))

@@ -20,7 +20,7 @@ export type {
 } from './point.ts'
 export { inStoredOrder } from './reading/blocks.ts'
 export type { LogExtent } from './reading/blocks.ts'
-export { beginningOf, findArchives, warningOfLines } from './reading/find.ts'
+export { beginningOf, findArchives, findLines, warningOfLines } from './reading/find.ts'
 export { ArchiveReader } from './reading/reader.ts'
 export { Salvage } from './reading/salvage.ts'
 export type { Hole } from './reading/salvage.ts'

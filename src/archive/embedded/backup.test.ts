@@ -156,7 +156,7 @@ it.each([
   await expect(restored()).rejects.toMatchObject({ code: 'AMBIGUOUS' })
   const onEvent = (event: LogEvent) => events.push(event)
   expect(await restored({ archive, onEvent })).toEqual(['0 first', '1 abandoned'])
-  expect(events.at(-1)?.message).toContain('is not the newest of 2 histories')
+  expect(events.at(-1)?.message).toContain(`other histories in ${archive}.2 (begun`)
   const newest = await restored({ archive: backup.archive, onEvent })
   expect(newest).toEqual(['0 first', '1 second', '2 third'])
 })

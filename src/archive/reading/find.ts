@@ -42,12 +42,14 @@ export async function warningOfLines(
   store: ObjectStore,
   { id, kind }: ArchiveIdentity,
 ): Promise<string | null> {
-  const sourceId = sourceIdOf(id)
-  const ids = await findLines(deps, store, sourceId)
-  const others = ids.filter((other) => other !== id).toReversed()
+  const others = (await findLines(deps, store, sourceIdOf(id))).filter((other) => other !== id)
   if (others.length === 0) return null
-  const rank = ids[0] === id ? 'the newest' : 'not the newest'
-  return `The archive ${id} is ${rank} of ${others.length + 1} histories of this ${kind}. The store also has ${others.join(', ')}`
+  const texts = others.map(async (other) => {
+    // Damage in another archive must not stand in the way of this one.
+    const file = await readIdentity(new Folder(deps, store, `${other}/`)).catch(() => null)
+    return file === null ? other : `${other} (${beginningOf(file)})`
+  })
+  return `This reads the archive ${id}. The ${kind} has other histories in ${(await Promise.all(texts)).join(', ')}`
 }
 
 /** The ids of a source's lines, the newest first. */

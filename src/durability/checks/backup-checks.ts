@@ -86,16 +86,18 @@ function oldPoint(
 function otherLines({ line }: ArchiverReport, nowMs: number): Finding[] {
   if (line === undefined) return []
   const { id, createdMs, forkReason, others } = line
-  const origin =
-    forkReason && `began the archive ${id} at ${isoTime(createdMs)}, because ${forkReason}`
+  const problem =
+    forkReason === null
+      ? `Other copies of this cluster have begun archives beside its own, ${id}`
+      : `The cluster has left its backup at ${isoTime(createdMs)}, because ${forkReason}. It writes the archive ${id}, and what it has lost is only in these`
   return findingOf(
     others.map((other) => `archive ${other}`),
     {
       check: 'backup-forked',
       severity: isNewFork(line, nowMs) ? 'warning' : 'note',
-      problem: `The backup ${origin ?? `writes the archive ${id}`}. Other histories of this cluster may have records that it lacks`,
+      problem,
       advice:
-        "'highwater backup list' shows them, and 'highwater backup restore --archive ID' restores one. Nothing cleans them: delete their folders when you no longer need them",
+        "'highwater backup list' shows what each holds, and 'highwater backup restore --archive ID' restores it (in containers, begin with --prepare). Nothing cleans them: delete their folders when you no longer need them",
     },
   )
 }

@@ -7,6 +7,7 @@ import {
   ArchiveReader,
   beginningOf,
   findArchives,
+  findLines,
   sizeOf,
   sourceIdOf,
   warningOfLines,
@@ -28,6 +29,7 @@ import { note, withFormat } from '../../command-kit.ts'
 import type { FormatOptions } from '../../command-kit.ts'
 import { UsageError } from '../../failure.ts'
 import { nodeSources } from '../../node-sources.ts'
+import { oneLine } from '../../output.ts'
 import { InputError } from '../../text/input-error.ts'
 import { parseMoment, parseRelativeTime } from '../../text/time.ts'
 import { patienceOf } from './waiting.ts'
@@ -46,6 +48,8 @@ export interface OpenArchive {
   /** The store's. It holds no secret. */
   readonly url: string
 }
+
+const TOPICS_NAMED_MAX = 3
 
 /** Adds the options of {@link ArchiveOptions}. */
 export function withArchive(command: Command): Command {
@@ -108,11 +112,27 @@ export async function useArchive<T>(
       const reader = await openReader(io, store, options.archive, backupKeyOf(settings), likelyId)
       const warning = await warningOfLines(io, store, reader.identity)
       if (warning !== null) note(warning)
+      const clusterId = sources.findLast((source) => source.clusterId !== undefined)?.clusterId
+      if (clusterId !== undefined) await warnOfOwnArchives(io, store, clusterId, reader.identity)
       return body({ io, reader, url: store.url })
     })
   } finally {
     store.close()
   }
+}
+
+/** After a second loss, the archive that served for the first is out of date. */
+async function warnOfOwnArchives(
+  io: Io,
+  store: ObjectStore,
+  clusterId: string,
+  { id }: ArchiveIdentity,
+): Promise<void> {
+  const own = sourceIdOf(id) === clusterId ? [] : await findLines(io, store, clusterId)
+  if (own.length === 0) return
+  note(
+    `warning: The archive ${id} is not of the cluster that CLUSTER_ID names. That has written ${own.join(', ')}`,
+  )
 }
 
 async function openReader(
@@ -160,9 +180,13 @@ async function newestOf(
     const { point } = await reader.choose({ mayBeInexact: true })
     const { logs } = await reader.load(point.id)
     const topics = new Set([...logs.keys()].map((log) => partitionOfLog(log)?.topic ?? log))
-    const topicCount = [...topics].filter((topic) => !topic.startsWith('__')).length
+    const names = [...topics].filter((topic) => !topic.startsWith('__')).sort()
+    const more =
+      names.length > TOPICS_NAMED_MAX ? ` and ${names.length - TOPICS_NAMED_MAX} more` : ''
+    const held =
+      names.length === 0 ? 'no topics' : names.slice(0, TOPICS_NAMED_MAX).join(', ') + more
     const size = formatSize(sizeOf([...logs.values()].flatMap(({ extents }) => extents)))
-    return `newest point ${isoTime(point.timeMs)}: ${topicCount} ${topicCount === 1 ? 'topic' : 'topics'}, ${size}`
+    return `newest point ${isoTime(point.timeMs)}: ${size}, ${oneLine(held)}`
   } catch (error) {
     if (!(error instanceof ArchiveError)) throw error
     if (error.code === 'NO_POINT') return 'no point'
