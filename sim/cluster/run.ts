@@ -71,7 +71,7 @@ export class ClusterRun {
     )
     this.shadow.mayDelete = profile.deletesTopics
     this.shadow.preallocates = profile.preallocates
-    this.shadow.mayRot = profile.rottingNode !== null
+    this.shadow.mayRot = profile.rottingNode !== null || profile.diskLosses !== undefined
     const logDirs = this.cluster.nodes[0]?.logDirs ?? []
     const moves = logDirs.length > 1 ? [moveBetween(logDirs)] : []
     const all = [...(operations ?? usualOperations), ...moves]
@@ -105,7 +105,7 @@ export class ClusterRun {
     // Start the faults only when a topic exists.
     await this.#until(() => this.shadow.targets().length > 0 || failure !== null, WHOLE_MS_MAX)
     await this.#deposeCoordinator()
-    const isLosing = this.losses.run()
+    const isLosing = this.losses.run(() => this.#whatIsRotten())
     isLosing.catch((error: unknown) => (failure = error))
     const startMs = this.world.nowMs
     for (let faults = 0; !this.workload.isDone;) {

@@ -34,6 +34,7 @@ const METADATA_LOG = `${LOG_DIR}/${METADATA_LOG_DIRECTORY}`
 /** A drive that drops flushes of everything, or only those of the large files. */
 const DROPPED = [new RegExp(`^(?!${METADATA_LOG})`), /^(?!.*__cluster_metadata).*\.(log|journal)$/]
 const WHOLE_MS_MAX = 120_000
+const REPAIR_MS_MAX = 20_000
 const DARK_MS_MAX = 1_000
 
 export class DiskLosses {
@@ -53,14 +54,23 @@ export class DiskLosses {
     this.#prng = client.process.world.prng('losses')
   }
 
-  /** Throws {@link Violation} if the cluster does not become whole. */
-  async run(): Promise<void> {
+  /**
+   * Throws {@link Violation} if the cluster does not become whole.
+   *
+   * @param difference where the files of two replicas differ, or null
+   */
+  async run(difference: () => string | null): Promise<void> {
     const kinds: LossKind[] = ['rollback', 'rollback', 'dropped flushes', 'older folder']
     // Otherwise the lost folder may have the only copy of a record, and an operator has to decide.
     if (this.#profile.minInsyncReplicas > 1) kinds.push('lost folder')
     for (let i = 0; i < (this.#profile.diskLosses ?? 0); i++) {
       await this.#someTime()
       await this.#lose(this.#prng.pick(kinds))
+      // A copy with a hole is not intact. The last comparison reports one that stays.
+      for (let ms = 0; ms < REPAIR_MS_MAX && difference() !== null; ms += 500) {
+        await this.#client.sleep(500)
+      }
+      this.#nemesis.wake()
     }
   }
 
@@ -90,7 +100,6 @@ export class DiskLosses {
     await this.#goDown(victims, kind !== 'dropped flushes' && keepsMetadata, damages)
     await this.#comeBack(victims)
     this.#count(kind === 'dropped flushes' ? 'dropped flushes' : `${kind}s`)
-    this.#nemesis.wake()
   }
 
   /** Leaders, if there are any. Two only where a third replica stays intact. */

@@ -15,7 +15,10 @@ export function withDiskLosses(profile: ClusterProfile): ClusterProfile {
   const logDirs = prng.chance(0.5) ? [LOG_DIR] : [LOG_DIR, SECOND_LOG_DIR]
   const nodes = profile.nodes.map((node) => ({
     ...node,
-    properties: new Map(node.properties).set('log.dirs', logDirs.join(',')),
+    properties: new Map(node.properties)
+      .set('log.dirs', logDirs.join(','))
+      // Dropped flushes leave holes, and only the scrub finds those that no client reads.
+      .set('log.scrub.interval.ms', '2000'),
   }))
   return { ...profile, nodes, diskLosses: prng.int(1, 4) }
 }
