@@ -30,7 +30,7 @@ export interface StateMachineOptions<State extends object, Change, Result> exten
   readonly apply: (state: State, change: Change, offset: number) => Result
   /** Default: JSON, which refuses what it would not bring back, such as a Map or a Date. */
   readonly changeFormat?: Serializer<NoInfer<Change>>
-  /** For snapshots. Default: JSON, as for changes. */
+  /** For snapshots. Default: JSON, as for changes. It also refuses an object that is in two places. */
   readonly stateFormat?: Serializer<NoInfer<State>>
   /**
    * A snapshot is taken when the changes since the last one take this many bytes in the log, and at

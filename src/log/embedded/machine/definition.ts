@@ -22,8 +22,8 @@ export class Definition<State extends object, Change, Result> {
     this.snapshotBytes = options.snapshotBytes ?? SNAPSHOT_BYTES
     this.#path = path
     this.#options = options
-    this.#changes = options.changeFormat ?? exactJson()
-    this.#states = options.stateFormat ?? exactJson()
+    this.#changes = options.changeFormat ?? exactJson('split')
+    this.#states = options.stateFormat ?? exactJson('refuse')
   }
 
   /** Also tries the format on it, so that a wrong one shows now and not at the first snapshot. */

@@ -209,6 +209,39 @@ test.each<[unknown, string]>([
   await expect(list.commit(change)).rejects.toThrow(`JSON cannot hold ${what}`)
 })
 
+test('no snapshot splits an object that the state holds twice', async () => {
+  const { open, settle } = lists()
+  const apply = ({ items }: List, change: unknown): number =>
+    change === 'finish' ? (items[0] as unknown[]).push('done') : items.push(change, { change })
+  const list = await open({ apply })
+  await settle(list.commit([]))
+  await expect(settle(list.snapshot())).rejects.toMatchObject({
+    code: 'INVALID',
+    message: expect.stringContaining(
+      'JSON cannot hold the second reference to an object at items.1.change',
+    ),
+  })
+  await settle(list.commit('finish'))
+  await settle(list.close())
+  expect(list.state.items).toEqual([['done'], { change: ['done'] }])
+  expect((await open({ apply })).state).toEqual(list.state)
+})
+
+test('an object that a change holds twice is two objects, live and in a replay', async () => {
+  const { open, settle } = lists()
+  const apply = ({ items }: List, change: unknown): number => {
+    const [first, second] = change as [unknown[], unknown[]]
+    first.push('changed')
+    return items.push(first, second)
+  }
+  const list = await open({ apply })
+  const twice: unknown[] = []
+  await settle(list.commit([twice, twice]))
+  await settle(list.close())
+  expect(list.state.items).toEqual([['changed'], []])
+  expect((await open({ apply })).state).toEqual(list.state)
+})
+
 test('close finishes what has begun, and refuses the rest', async () => {
   const { open, settle } = lists()
   const list = await open({ snapshotBytes: 1 })
