@@ -4,6 +4,7 @@ import { NO_HISTORY } from '../coordinators/runtime/index.ts'
 import type { Histories, PartitionId } from '../coordinators/runtime/index.ts'
 import { sleep } from '../io/index.ts'
 import { isRestoring } from '../metadata/index.ts'
+import type { PartitionImage } from '../metadata/index.ts'
 import { OffsetForLeaderEpochRequest, OffsetForLeaderEpochResponse } from '../protocol/index.ts'
 import { findPartition } from './lookup.ts'
 import type { LeadingNode } from './lookup.ts'
@@ -12,6 +13,18 @@ import type { BatchedApi, ConnectTo } from './peer-calls.ts'
 
 /** A client waits meanwhile. This is enough for two nodes to hear of the same election. */
 const PATIENCE_MS = 500
+
+/** After a question in vain, commits ask none for this long: heartbeats queue up behind them. */
+const RESPITE_MS = 3_000
+
+/** Two questions in vain that are further apart say nothing about a leader in between. */
+const SILENCE_GAP_MS = 60_000
+
+/** The times of the first and the last question in vain since the last answer. */
+interface Silence {
+  readonly firstMs: number
+  readonly lastMs: number
+}
 
 interface Question {
   readonly topic: string
@@ -25,6 +38,9 @@ interface Question {
 export class PartitionHistories implements Histories {
   readonly #node: LeadingNode
   readonly #peers
+  /** By leader epoch. An election replaces the partition's image, and so ends both memories. */
+  readonly #ends = new WeakMap<PartitionImage, Map<number, number>>()
+  readonly #silences = new WeakMap<PartitionImage, Silence>()
 
   constructor(node: LeadingNode, connectTo: ConnectTo) {
     this.#node = node
@@ -32,14 +48,15 @@ export class PartitionHistories implements Histories {
   }
 
   epochOf(id: PartitionId): number {
-    return this.#find(id)?.leaderEpoch ?? NO_HISTORY
+    return this.#find(id)?.image.leaderEpoch ?? NO_HISTORY
   }
 
   /** A replica on this node spares the question, if it knows that the records are committed. */
-  vouchFor(id: PartitionId, offset: number): number | Promise<number | null> {
+  vouchFor(id: PartitionId, offset: number): number | null | Promise<number | null> {
     if (offset <= 0 || this.#find(id) === undefined) return NO_HISTORY
     const replica = this.#node.partitions.peek(id.topicId, id.partition)
     if (replica?.isUsable && offset <= replica.highWatermark) return replica.leaderEpoch
+    if (this.isSilent(id)) return null
     return this.#ask(id, null, 0).then((told) => {
       if (told === null) return null
       return offset <= told.end ? told.epoch : NO_HISTORY
@@ -47,9 +64,24 @@ export class PartitionHistories implements Histories {
   }
 
   async endOf(id: PartitionId, epoch: number, leaderEpochMin = 0): Promise<number | null> {
-    const current = this.#find(id)?.leaderEpoch
+    const current = this.#find(id)?.image.leaderEpoch
     if (current === undefined || current < epoch) return Infinity
     return (await this.#ask(id, epoch, leaderEpochMin))?.end ?? null
+  }
+
+  recallEndOf(id: PartitionId, epoch: number): number | undefined {
+    const found = this.#find(id)
+    return found && this.#ends.get(found.image)?.get(epoch)
+  }
+
+  isSilent(id: PartitionId): boolean {
+    const lastMs = this.#silenceOf(id)?.lastMs ?? -Infinity
+    return this.#node.io.clock.monotonicMs() - lastMs < RESPITE_MS
+  }
+
+  silenceMsOf(id: PartitionId): number {
+    const silence = this.#silenceOf(id)
+    return silence === undefined ? 0 : silence.lastMs - silence.firstMs
   }
 
   close(): void {
@@ -62,29 +94,57 @@ export class PartitionHistories implements Histories {
     const found = topic?.partitions[partition]
     if (topic === undefined || found === undefined) return undefined
     if (isRestoring(configs.ofTopic(topic.name))) return undefined
-    return { topic: topic.name, leader: found.leader, leaderEpoch: found.leaderEpoch }
+    return { topic: topic.name, image: found }
+  }
+
+  #silenceOf(id: PartitionId): Silence | undefined {
+    const found = this.#find(id)
+    return found && this.#silences.get(found.image)
   }
 
   /** @param wanted null for the leader's own epoch, which ends at the log end */
   async #ask(id: PartitionId, wanted: number | null, leaderEpochMin: number) {
     const { clock } = this.#node.io
     const endMs = clock.monotonicMs() + PATIENCE_MS
+    let asked: PartitionImage | undefined
     for (let retryCount = 0; clock.monotonicMs() < endMs; retryCount++) {
       const found = this.#find(id)
       if (found === undefined) return null
-      const { topic, leader, leaderEpoch: currentLeaderEpoch } = found
+      const { topic, image } = found
+      const { leader, leaderEpoch: currentLeaderEpoch } = image
       if (currentLeaderEpoch >= leaderEpochMin) {
-        if (leader < 0) return null
+        asked = image
+        if (leader < 0) break
         const epoch = wanted ?? currentLeaderEpoch
         const question = { topic, partition: id.partition, currentLeaderEpoch, leaderEpoch: epoch }
         const end = await (leader === this.#node.nodeId
           ? this.#askOwnLog(question)
           : this.#askPeer(leader, question, endMs))
-        if (end !== null) return { epoch, end }
+        if (end !== null) {
+          this.#noteAnswer(image, epoch, end)
+          return { epoch, end }
+        }
       }
       await sleep(clock, retryDelayMs(retryCount, PATIENCE_MS / 4))
     }
+    if (asked !== undefined) this.#noteSilence(asked)
     return null
+  }
+
+  #noteAnswer(image: PartitionImage, epoch: number, end: number): void {
+    this.#silences.delete(image)
+    // The end of the leader's own epoch still moves.
+    if (epoch >= image.leaderEpoch) return
+    const ends = this.#ends.get(image) ?? new Map<number, number>()
+    this.#ends.set(image, ends.set(epoch, end))
+  }
+
+  #noteSilence(image: PartitionImage): void {
+    const lastMs = this.#node.io.clock.monotonicMs()
+    const known = this.#silences.get(image)
+    const goesOn =
+      known !== undefined && (image.leader < 0 || lastMs - known.lastMs < SILENCE_GAP_MS)
+    this.#silences.set(image, { firstMs: goesOn ? known.firstMs : lastMs, lastMs })
   }
 
   async #askOwnLog(question: Question): Promise<number | null> {

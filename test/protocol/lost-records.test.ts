@@ -1,6 +1,7 @@
 /** Positions that outlive the records behind them. Node 1 coordinates, and never fails. */
-import { describe, expect, it } from 'vitest'
+import { describe, expect, it, vi } from 'vitest'
 import { deleteRecords } from '../../src/client/admin/index.ts'
+import { PeerCalls } from '../../src/leading/peer-calls.ts'
 import * as kafka from '../../src/protocol/index.ts'
 import { ManualProducer } from '../harness/transactions.ts'
 import { ACCEPT, GROUP, Queue, REJECT, RELEASE } from './queue.fixture.ts'
@@ -62,17 +63,26 @@ async function committed(queue: Queue, groupId: string, who: 'consumer' | 'tool'
   return found ? `${found.committedOffset}/${found.committedLeaderEpoch}` : groups[0]?.errorCode
 }
 
-async function commitInTransaction(queue: Queue, groupId: string, offset: number): Promise<void> {
+/** With `meanwhile`, it sends the offset before that and again after it. */
+async function commitInTransaction(
+  queue: Queue,
+  groupId: string,
+  offset: number,
+  meanwhile?: () => Promise<void>,
+): Promise<void> {
   const producer = await ManualProducer.start(queue.client, 'txn', 'jobs')
   const call = { ...producer.identity, groupId }
   const partitions = [{ partitionIndex: 0, committedOffset: offset, committedMetadata: '' }]
-  await queue.send(1, async (to) => {
-    await to.send(kafka.AddOffsetsToTxnRequest, kafka.AddOffsetsToTxnResponse, call)
-    const request = { ...call, topics: [{ name: 'jobs', partitions }] }
-    await to.send(kafka.TxnOffsetCommitRequest, kafka.TxnOffsetCommitResponse, request, {
-      version: 4,
+  const send = () =>
+    queue.send(1, async (to) => {
+      await to.send(kafka.AddOffsetsToTxnRequest, kafka.AddOffsetsToTxnResponse, call)
+      const request = { ...call, topics: [{ name: 'jobs', partitions }] }
+      await to.send(kafka.TxnOffsetCommitRequest, kafka.TxnOffsetCommitResponse, request, {
+        version: 4,
+      })
     })
-  })
+  await send()
+  await meanwhile?.().then(send)
   await producer.end('commit')
 }
 
@@ -129,6 +139,40 @@ describe('after an unclean election', () => {
       expect(await all()).toBe('10/-1 4/-1 4/-1 3/0 15/-1')
     }, LAYOUT))
 
+  it.each([
+    // The commit before the cut, the one after it, and the records that are written between them.
+    ['the same offset', [8, 0], [8, 0], 0, '4/-1'],
+    ['the same offset without an epoch', [8, -1], [8, -1], 0, '4/-1'],
+    ['the same offset of a log that has grown', [8, 0], [8, 0], 20, '4/-1'],
+    ['the same offset of a log that has grown, without an epoch', [8, -1], [8, -1], 20, '4/-1'],
+    ['a higher offset from before the cut', [3, 0], [10, 0], 0, '4/-1'],
+    ['a higher offset of a log that has grown', [8, 0], [10, 0], 20, '4/-1'],
+    ['the first offset of a group', [0, -1], [10, 0], 0, '4/-1'],
+    ['the same offset, read again', [8, 0], [8, 2], 20, '8/2'],
+    ['a reset beyond the end', [8, 0], [15, -1], 0, '15/-1'],
+  ] as const)('a commit of %s', (_name, before, after, count, fetched) =>
+    Queue.play(async (queue) => {
+      await leaveBehind(queue)
+      await commit(queue, 'g', before[0], before[1])
+      await loseTail(queue)
+      if (count > 0) await queue.produce(count)
+      await commit(queue, 'g', after[0], after[1])
+      await queue.produce(20)
+      expect(await committed(queue, 'g')).toBe(fetched)
+    }, LAYOUT),
+  )
+
+  it('a transaction hides no record with an offset that it repeats or commits late', () =>
+    Queue.play(async (queue) => {
+      await leaveBehind(queue)
+      await commit(queue, 'late', 3)
+      await commitInTransaction(queue, 'repeats', 10, () => loseTail(queue))
+      await commitInTransaction(queue, 'late', 10)
+      await queue.produce(20)
+      expect(await committed(queue, 'repeats')).toBe('4/-1')
+      expect(await committed(queue, 'late')).toBe('4/-1')
+    }, LAYOUT))
+
   it('a queue delivers all new records, and remembers what it has done below the cut', () =>
     Queue.play(async (queue) => {
       await leaveBehind(queue)
@@ -173,7 +217,70 @@ describe('after an unclean election', () => {
   )
 })
 
+describe('while a leader does not answer', () => {
+  it('a consumer waits for it only once and briefly, and anew in the next outage', () =>
+    Queue.play(async (queue) => {
+      await leaveBehind(queue)
+      await commit(queue, 'plain', 10)
+      await stop(queue, 2)
+      expect(await committed(queue, 'plain')).toBe(COORDINATOR_LOAD_IN_PROGRESS)
+      await queue.sleep(20_000)
+      expect(await committed(queue, 'plain')).toBe('10/-1')
+      await commit(queue, 'plain', 10)
+      await queue.sleep(70_000)
+      expect(await committed(queue, 'plain')).toBe('10/-1')
+      expect(queue.log.join()).toMatch(/group.offset_unchecked: .*'plain'.*jobs-0/)
+
+      await restart(queue, 3)
+      await queue.produce(20)
+      expect(await committed(queue, 'plain')).toBe('4/-1')
+      await stop(queue, 3)
+      expect(await committed(queue, 'plain')).toBe(COORDINATOR_LOAD_IN_PROGRESS)
+    }, LAYOUT))
+
+  it('an offset from before a cut keeps its own epoch', () =>
+    Queue.play(async (queue) => {
+      await leaveBehind(queue)
+      await commit(queue, 'g', 3, 0)
+      await loseTail(queue)
+      using questions = vi.spyOn(PeerCalls.prototype, 'ask')
+      questions.mockResolvedValue(null)
+      await commit(queue, 'g', 10, 0)
+      questions.mockRestore()
+      await queue.produce(20)
+      expect(await committed(queue, 'g')).toBe('4/-1')
+    }, LAYOUT))
+
+  it('only the first of several commits waits for it', () =>
+    Queue.play(async (queue) => {
+      await queue.produce(4)
+      using questions = vi.spyOn(PeerCalls.prototype, 'ask')
+      questions.mockReturnValue(new Promise(() => {}))
+      const waits: boolean[] = []
+      for (const offset of [1, 2, 3]) {
+        const startMs = queue.io.clock.monotonicMs()
+        await commit(queue, 'plain', offset)
+        waits.push(queue.io.clock.monotonicMs() - startMs >= 500)
+      }
+      expect(waits).toEqual([true, false, false])
+      await queue.sleep(3_000)
+      await commit(queue, 'plain', 4)
+      expect(questions).toHaveBeenCalledTimes(2)
+    }, LAYOUT))
+})
+
 describe('after a failover', () => {
+  it('tools that list offsets cost the new leader one question', () =>
+    Queue.play(async (queue) => {
+      await queue.produce(4)
+      await commit(queue, 'plain', 4)
+      await stop(queue, 2)
+      await queue.sleep(500)
+      using questions = vi.spyOn(PeerCalls.prototype, 'ask')
+      for (let i = 0; i < 3; i++) expect(await committed(queue, 'plain', 'tool')).toBe('4/-1')
+      expect(questions).toHaveBeenCalledTimes(1)
+    }, LAYOUT))
+
   it('a position that was set under a later leader stays where it is', () =>
     Queue.play(async (queue) => {
       await queue.produce(4)

@@ -143,6 +143,10 @@ export const MEANINGS: Readonly<Record<string, Meaning>> = {
     'Partitions have lost records that a group had read, in a power cut or an unclean election. Its consumers get the offsets of the cuts, and so read all records that were written since.',
     'Set `flush.before.ack=true` on the topic if it must not lose records.',
   ],
+  'group.offset_unchecked': [
+    'No leader has said whether some partitions still have the records that a group has read. Its consumers get the stored offsets, so that they can read their other partitions.',
+    'Bring the leaders back. If the partitions return without their last records, restart the consumers before they commit a later offset.',
+  ],
   'group.share.not_initialized': [
     'The share coordinator has not made the state of a share group for some partitions, so nobody is assigned them yet. The group tries again.',
     'Check that `__share_group_state` has leaders. If it is missing, there may be fewer brokers than `share.coordinator.state.topic.replication.factor`.',

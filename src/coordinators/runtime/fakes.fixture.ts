@@ -169,4 +169,7 @@ export const NO_HISTORIES: Histories = {
   epochOf: () => 0,
   vouchFor: () => NO_HISTORY,
   endOf: () => Promise.resolve(Infinity),
+  recallEndOf: () => undefined,
+  isSilent: () => false,
+  silenceMsOf: () => 0,
 }

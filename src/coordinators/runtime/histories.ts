@@ -31,7 +31,7 @@ export interface Histories {
    * The history epoch for a position that is about to be stored. {@link NO_HISTORY} if the log does
    * not reach it: then it counts no records that were read, and means what its author meant.
    */
-  vouchFor(id: PartitionId, offset: number): number | Promise<number | null>
+  vouchFor(id: PartitionId, offset: number): number | null | Promise<number | null>
   /**
    * Where the records of epochs after `epoch` begin, or else the log end. Infinity if the metadata
    * does not know that epoch, and while the topic is being restored.
@@ -39,4 +39,13 @@ export interface Histories {
    * @param leaderEpochMin the answer of a leader from before this epoch does not count
    */
   endOf(id: PartitionId, epoch: number, leaderEpochMin?: number): Promise<number | null>
+  /**
+   * What the leader that the metadata names has told {@link endOf} about an earlier epoch, if
+   * anything. That leader may have lost records since, so no consumer may start from this.
+   */
+  recallEndOf(id: PartitionId, epoch: number): number | undefined
+  /** True for a few seconds after a question in vain. {@link vouchFor} asks none then. */
+  isSilent(id: PartitionId): boolean
+  /** For how long the questions about the partition have gone unanswered, in its leader epoch. */
+  silenceMsOf(id: PartitionId): number
 }

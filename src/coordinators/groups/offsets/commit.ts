@@ -14,6 +14,7 @@ import { offsetCommitRecord } from '../records.ts'
 import { routed } from '../request.ts'
 import { historyEpochOf, vouchFor } from './history.ts'
 import type { Vouched } from './history.ts'
+import type { StoredOffset } from './stored.ts'
 
 /** From this version on, a missing group is GROUP_ID_NOT_FOUND instead of ILLEGAL_GENERATION. */
 const GROUP_ID_NOT_FOUND_SINCE = 9
@@ -93,7 +94,7 @@ function vouchForAll(
     for (const one of partitions) {
       if (one.refusal !== 0) continue
       const id = { topicId, partition: one.partitionIndex }
-      const vouched = vouchFor(options.histories, id, one.committedOffset)
+      const vouched = vouchFor(options.histories, id, positionOf(one))
       const note = (known: Vouched) => vouchers.set(keyOf(topicId, one), known)
       if (vouched instanceof Promise) questions.push(vouched.then(note))
       else note(vouched)
@@ -103,8 +104,12 @@ function vouchForAll(
 }
 
 /** A request may name a partition twice, with different offsets. */
-function keyOf(topicId: string, { partitionIndex, committedOffset }: CommittingPartition): string {
-  return `${partitionName(topicId, partitionIndex)}@${committedOffset}`
+function keyOf(topicId: string, one: CommittingPartition): string {
+  return `${partitionName(topicId, one.partitionIndex)}@${one.committedOffset}/${one.committedLeaderEpoch}`
+}
+
+function positionOf({ committedOffset, committedLeaderEpoch }: CommittingPartition) {
+  return { offset: committedOffset, leaderEpoch: committedLeaderEpoch }
 }
 
 async function commit(
@@ -161,8 +166,7 @@ function failedCommit(topics: readonly CommittingTopic[], errorCode: number) {
 export function onCommit(step: GroupStep, id: RequestId<CommitAnswer>, event: Committing): void {
   const errorCode = checkCommitter(step, event)
   step.producer = event.producer
-  const isMember = event.call.generationIdOrMemberEpoch >= 0
-  const before = step.state.offsets.committed.get(event.call.groupId)
+  const isConsumer = event.call.generationIdOrMemberEpoch >= 0 || event.producer !== null
   const topics = event.topics.map(({ name, topicId, partitions }) => ({
     name,
     topicId,
@@ -173,17 +177,20 @@ export function onCommit(step: GroupStep, id: RequestId<CommitAnswer>, event: Co
       if (refusal !== 0) return { partitionIndex, errorCode: refusal }
       const expireTimestampMs =
         event.call.retentionTimeMs === -1 ? -1 : step.nowMs + event.call.retentionTimeMs
+      const position = positionOf(partition)
+      const before = replacedBy(step, event, name, partitionIndex)
       const committed = {
-        offset: partition.committedOffset,
-        leaderEpoch: partition.committedLeaderEpoch,
+        offset: position.offset,
+        leaderEpoch: position.leaderEpoch,
         metadata: partition.committedMetadata ?? '',
         commitTimestampMs: step.nowMs,
         expireTimestampMs,
         topicId,
         historyEpoch: historyEpochOf(
+          position,
           event.vouchers?.get(keyOf(topicId, partition)),
-          isMember,
-          before?.get(name)?.get(partitionIndex),
+          isConsumer,
+          before?.topicId === topicId ? before : undefined,
         ),
       }
       step.append(offsetCommitRecord(event.call.groupId, name, partitionIndex, committed))
@@ -194,6 +201,19 @@ export function onCommit(step: GroupStep, id: RequestId<CommitAnswer>, event: Co
   // If every partition was refused, nothing is written and there is no commit to wait for.
   if (step.records.length === 0) step.answer(id, { topics })
   else step.answerWhenCommitted(id, { topics })
+}
+
+/** The offset that a commit replaces: the earlier one of its transaction, or else the committed one. */
+function replacedBy(
+  { state }: GroupStep,
+  { call, producer }: Committing,
+  topic: string,
+  partition: number,
+): StoredOffset | undefined {
+  const { committed, pending } = state.offsets
+  const find = (groups: typeof committed | undefined) =>
+    groups?.get(call.groupId)?.get(topic)?.get(partition)
+  return (producer && find(pending.get(producer.producerId))) ?? find(committed)
 }
 
 /** An offset beyond ±2^53 was rounded when it was decoded, so OffsetFetch would return another one. Only the two ends of int64 stay exact. */

@@ -2,7 +2,7 @@
  * Keeps a committed offset from hiding the records that a partition gets after it has lost others:
  * see `../../runtime/histories.ts`.
  *
- * The leader epoch that a client commits cannot serve for this. Many clients send none, and nobody
+ * The leader epoch that a client commits is only a hint for this. Many clients send none, and nobody
  * checks that it belongs to the offset.
  */
 import { partitionName } from '../../../base/index.ts'
@@ -12,38 +12,104 @@ import type { Histories, PartitionId } from '../../runtime/index.ts'
 import type { GroupOptions } from '../kind.ts'
 import type { StoredOffset } from './stored.ts'
 
-/** The history epoch of an offset that is about to be committed. */
-export interface Vouched {
-  readonly epoch: number
-  /** No leader has answered, so `epoch` is only the one that the metadata names. */
-  readonly isGuess: boolean
+/**
+ * How long consumers wait for a leader: enough for an election or a restart. Clients retry an
+ * OffsetFetch as a whole, also after the error of one partition, so the wait holds up all the others.
+ */
+const LEADER_WAIT_MS = 20_000
+
+/** Who has been given the cut in place of a stored offset. A consumer outranks a tool. */
+const rewoundFor = new WeakMap<StoredOffset, 'consumer' | 'tool'>()
+
+/** The log tells of each once, however often a consumer gets it without a leader's word. */
+const unchecked = new WeakSet<StoredOffset>()
+
+/** An offset as a client commits it. `leaderEpoch` is that of the record before it, or -1. */
+interface Position {
+  readonly offset: number
+  readonly leaderEpoch: number
 }
 
+/** What a partition's log says about an offset that is about to be committed. */
+export interface Vouched {
+  /** The partition's leader epoch. */
+  readonly epoch: number
+  /** Whether the log reaches the offset. Null: no leader has answered. */
+  readonly isReached: boolean | null
+  /** Where the client's leader epoch ends, if a later one has begun and the leader tells. */
+  readonly clientEpochEnd?: number
+}
+
+/** Returns a promise only if a leader must be asked. */
 export function vouchFor(
   histories: Histories,
   id: PartitionId,
-  offset: number,
+  { offset, leaderEpoch }: Position,
 ): Vouched | Promise<Vouched> {
-  const of = (epoch: number | null): Vouched => ({
-    epoch: epoch ?? histories.epochOf(id),
-    isGuess: epoch === null,
-  })
+  const of = (epoch: number | null): Vouched | Promise<Vouched> => {
+    if (epoch === null) return { epoch: histories.epochOf(id), isReached: null }
+    if (epoch === NO_HISTORY) return { epoch: histories.epochOf(id), isReached: false }
+    const vouched = { epoch, isReached: true }
+    if (leaderEpoch < 0 || leaderEpoch >= epoch) return vouched
+    const withEnd = (end: number | null): Vouched => ({
+      ...vouched,
+      clientEpochEnd: end ?? Infinity,
+    })
+    const known = histories.recallEndOf(id, leaderEpoch)
+    if (known !== undefined) return withEnd(known)
+    return histories.isSilent(id) ? vouched : histories.endOf(id, leaderEpoch).then(withEnd)
+  }
   const told = histories.vouchFor(id, offset)
   return told instanceof Promise ? told.then(of) : of(told)
 }
 
 /**
- * A leader is often silent just before its partition loses records. A member that has been reading
- * the log is believed then. Anybody else may have set the offset beyond the end on purpose.
+ * Chooses the history epoch of a commit. Too early an epoch may repeat records, but too late a one
+ * hides them. So an offset that may have been read before a cut gets an epoch from that time.
+ *
+ * @param isConsumer the commit comes from a member or a transaction
+ * @param before the offset that the commit replaces
  */
 export function historyEpochOf(
+  position: Position,
   vouched: Vouched | undefined,
-  isMember: boolean,
+  isConsumer: boolean,
   before: StoredOffset | undefined,
 ): number {
-  if (vouched === undefined) return NO_HISTORY
-  const isBelieved = !vouched.isGuess || (isMember && before?.historyEpoch !== undefined)
-  return isBelieved ? vouched.epoch : NO_HISTORY
+  if (vouched === undefined || position.offset <= 0) return NO_HISTORY
+  const epochBefore = before?.historyEpoch ?? NO_HISTORY
+  // Anybody else may have set the offset beyond the end on purpose.
+  const hasRead = isConsumer || position.leaderEpoch >= 0
+  if (before !== undefined && isOfSameHistory(position, vouched, hasRead, before))
+    return epochBefore
+  if (vouched.isReached === true) return vouched.epoch
+  if (!hasRead) return NO_HISTORY
+  if (vouched.isReached === null) {
+    // A leader is often silent just before its partition loses records, and just after.
+    if (epochBefore === NO_HISTORY) return NO_HISTORY
+    const claimed =
+      position.leaderEpoch < 0 ? Infinity : Math.max(position.leaderEpoch, epochBefore)
+    return Math.min(claimed, vouched.epoch)
+  }
+  // The client has read what the log lacks. Only a change of the leader epoch can explain that.
+  const readIn = epochBefore === NO_HISTORY ? position.leaderEpoch : epochBefore
+  return readIn < vouched.epoch ? Math.max(readIn, NO_HISTORY) : NO_HISTORY
+}
+
+/** True if nothing shows that the client has read a record of a later epoch than `before` has. */
+function isOfSameHistory(
+  { offset, leaderEpoch }: Position,
+  { isReached, clientEpochEnd = Infinity }: Vouched,
+  hasRead: boolean,
+  before: StoredOffset,
+): boolean {
+  if (before.historyEpoch === undefined || leaderEpoch > before.historyEpoch) return false
+  const told = rewoundFor.get(before)
+  const mayHaveReadAgain =
+    isReached !== false && (hasRead ? told === 'consumer' : told !== undefined)
+  if (offset === before.offset) return leaderEpoch >= 0 || !mayHaveReadAgain
+  // Some clients repeat one epoch with all later offsets, so it counts only if `before` is cut.
+  return !mayHaveReadAgain && leaderEpoch === before.historyEpoch && clientEpochEnd < before.offset
 }
 
 /** A stored offset that an OffsetFetch is about to return. */
@@ -51,15 +117,13 @@ export interface Claim extends TopicPartition {
   readonly stored: StoredOffset
 }
 
-/** The log tells of each once, however often it is fetched. */
-const reported = new WeakSet<StoredOffset>()
-
 /**
  * Finds the offsets that lie beyond the end of their history, and resolves with those ends by
  * `partitionName`. The stored offsets stay until the group commits again.
  *
  * @param mayConsume the caller may go on to read from these offsets. It gets null, and must ask again,
- *   if no leader tells about an offset that it cannot check by its own leader epoch (KIP-320).
+ *   if no leader tells about an offset that it cannot check by its own leader epoch (KIP-320), for up
+ *   to {@link LEADER_WAIT_MS}.
  */
 export async function findCuts(
   { histories, telemetry }: GroupOptions,
@@ -68,24 +132,48 @@ export async function findCuts(
   mayConsume: boolean,
 ): Promise<Map<string, number> | null> {
   const cuts = new Map<string, number>()
-  const news: string[] = []
-  const verdicts = claims.map(async ({ stored, ...place }) => {
-    const { topicId, offset, leaderEpoch, historyEpoch = NO_HISTORY } = stored
-    const id = { topicId, partition: place.partition }
+  const lost: Claim[] = []
+  const overdue: Claim[] = []
+  const verdicts = claims.map(async (claim) => {
+    const { topicId, offset, leaderEpoch, historyEpoch = NO_HISTORY } = claim.stored
+    const id = { topicId, partition: claim.partition }
     // A leader that has lost power stays in the metadata for a while, so a consumer needs its word.
     if (!mayConsume && histories.epochOf(id) <= historyEpoch) return true
-    const end = await histories.endOf(id, historyEpoch)
-    if (end === null) return !mayConsume || leaderEpoch >= 0
+    const known = mayConsume ? undefined : histories.recallEndOf(id, historyEpoch)
+    const end = known ?? (await histories.endOf(id, historyEpoch))
+    if (end === null) {
+      if (!mayConsume || leaderEpoch >= 0) return true
+      if (histories.silenceMsOf(id) < LEADER_WAIT_MS) return false
+      overdue.push(claim)
+      return true
+    }
     if (end >= offset) return true
-    cuts.set(partitionName(place), end)
-    if (!reported.has(stored)) news.push(`${partitionName(place)} from ${offset} to ${end}`)
-    reported.add(stored)
+    cuts.set(partitionName(claim), end)
+    lost.push(claim)
     return true
   })
-  const isJudged = (await Promise.all(verdicts)).every(Boolean)
+  if (!(await Promise.all(verdicts)).every(Boolean)) return null
+
+  const news = lost
+    .filter(({ stored }) => !rewoundFor.has(stored))
+    .map(
+      (one) => `${partitionName(one)} from ${one.stored.offset} to ${cuts.get(partitionName(one))}`,
+    )
+  for (const { stored } of lost) {
+    if (mayConsume || !rewoundFor.has(stored))
+      rewoundFor.set(stored, mayConsume ? 'consumer' : 'tool')
+  }
   if (news.length > 0) {
     const message = `The group '${groupId}' has read records that ${news.length} partitions have lost since. It goes back to where their logs were cut: ${news.slice(0, 10).join(', ')}`
     telemetry.log('warn', 'group.offset_rewound', message, { group: groupId })
   }
-  return isJudged ? cuts : null
+  const names = overdue
+    .filter(({ stored }) => !unchecked.has(stored))
+    .map((one) => partitionName(one))
+  for (const { stored } of overdue) unchecked.add(stored)
+  if (names.length > 0) {
+    const message = `The group '${groupId}' gets its stored offsets of ${names.length} partitions unchecked, because no leader has answered for ${LEADER_WAIT_MS} ms: ${names.slice(0, 10).join(', ')}`
+    telemetry.log('warn', 'group.offset_unchecked', message, { group: groupId })
+  }
+  return cuts
 }
