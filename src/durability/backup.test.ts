@@ -22,6 +22,7 @@ const ARCHIVER: ArchiverReport = {
   gaps: [],
   candidateIds: [1, 2],
 }
+const LINE = { id: 'c.2', createdMs: 9 * DAY_MS, forkReason: 'it was lost', others: ['c'] }
 const GAP = { topic: 'a', partition: 3, offset: 10, offsetEnd: 20, noticedMs: 9 * DAY_MS }
 
 const on = (change: Partial<ArchiverReport> = {}): Backup => ({
@@ -150,6 +151,10 @@ describe('the checks', () => {
     [on({ gaps: [{ ...GAP, noticedMs: 0, hole: { topicId: '' } }] }), /^warning backup-hole: a-3/],
     [on({ check: { intervalMs: 7 * DAY_MS, checkedAtMs: 0 } }), /^$/],
     [on({ check: { intervalMs: DAY_MS, checkedAtMs: 0 } }), /^note backup-unchecked/],
+    [on({ line: LINE }), /^warning backup-forked: archive c$/],
+    [on({ line: { ...LINE, createdMs: 8 * DAY_MS } }), /^note backup-forked/],
+    [on({ line: { ...LINE, forkReason: null } }), /^note backup-forked/],
+    [on({ line: { ...LINE, others: [] } }), /^$/],
     [on({ sharesDisk: true }), /^note backup-same-disk/],
     [on({ candidateIds: [1] }), /^note backup-no-takeover: broker 2$/],
   ])('find what is wrong, and nothing else (%#)', (backup, wanted) => {
