@@ -107,6 +107,23 @@ test.each([
   await expectFork(node, store, 'lost archived records', [2, 3])
 })
 
+test("a lone node gets an older copy of one partition's folder, and writes past the archive", async () => {
+  const { node, store } = await archived()
+  await node.stop()
+  const rollBack = snapshot(node, '/a/t-0')
+  await node.start()
+  await write(node)
+  await node.stop()
+  rollBack()
+  store.condition = 'down'
+  await node.start()
+  await expect.poll(() => node.produce('t'), { interval: 0 }).toBe(1)
+  await write(node)
+  store.condition = 'up'
+  await node.pass(6_000)
+  await expectFork(node, store, 'lost archived records', [2, 3])
+})
+
 test('a rollback that takes only a topic is no deletion of that topic', async () => {
   const { node, store } = await archived()
   const rollBack = snapshot(node, '/a', '/meta')

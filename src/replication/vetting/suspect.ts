@@ -13,7 +13,7 @@ export type Verdict =
   | { readonly kind: 'lead' }
   | { readonly kind: 'ask' }
   | { readonly kind: 'handOver'; readonly to: Copy }
-  /** Records are missing, and the `awaited` replicas may have them. */
+  /** Records are missing, and the `awaited` replicas may have them. If none, it only needs a new epoch. */
   | { readonly kind: 'withdraw'; readonly awaited: readonly number[] }
 
 export interface Situation {
@@ -23,6 +23,8 @@ export interface Situation {
   readonly minInsyncReplicas: number
   /** The topic prefers a leader to its records: `unclean.leader.election.enable`. */
   readonly mayLose: boolean
+  /** The replica may lead in the epoch in which it wrote what it has lost. */
+  readonly mayHaveOldEpoch: boolean
   readonly nowMs: number
   /** Since when the other brokers have had a controller to register with. */
   readonly sinceMs: number
@@ -102,6 +104,10 @@ export class Suspect {
     if (isShort && unheard.length > 0 && !mayLose && !this.#isForced) {
       return { kind: 'withdraw', awaited: unheard }
     }
+    // Clients, groups and the backup know new records from lost ones only by a new leader epoch.
+    if (isShort && situation.mayHaveOldEpoch && this.leaderEpoch === this.#firstEpoch) {
+      return { kind: 'withdraw', awaited: [] }
+    }
     return better === null ? { kind: 'lead' } : { kind: 'handOver', to: better }
   }
 
@@ -113,6 +119,7 @@ export class Suspect {
 
   /** True if another election may end otherwise than the one from which it withdrew. */
   hasNews({ replicas }: PartitionImage, cluster: ClusterImage, nowMs: number): boolean {
+    if (this.#awaited?.size === 0) return true
     return [...(this.#awaited ?? [])].some(([id, epochThen]) => {
       if (!replicas.includes(id) || cluster.broker(id) === undefined) return true
       const epoch = activeEpoch(cluster, id)

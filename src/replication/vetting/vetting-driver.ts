@@ -72,6 +72,7 @@ export class Vetting {
   readonly #connections = new Map<number, NodeConnection>()
   /** Until {@link start}: any log may have lost records without a trace. */
   #isAllUnproven = false
+  #isStopProven = false
   #sinceMs: number
   #pauseMs: number = PAUSE_MS[0]
   #timer: Timer | null = null
@@ -92,6 +93,7 @@ export class Vetting {
 
   /** See `Partitions.recall`. */
   recall(isStopProven: boolean): void {
+    this.#isStopProven = isStopProven
     this.#isAllUnproven = !isStopProven
     this.#sinceMs = this.#env.clock.monotonicMs()
   }
@@ -154,7 +156,8 @@ export class Vetting {
     const found = this.#open(topicId, index)
     found.suspect.knownEnd = Math.max(found.suspect.knownEnd, replica.knownEnd)
     // A restore sends again what a new leader lacks.
-    if (image.replicas.length === 1 || policy.isRestoring === true) {
+    const needsNothing = image.replicas.length === 1 && !this.#mayHaveOldEpoch(image)
+    if (needsNothing || policy.isRestoring === true) {
       this.#pass(found, partition, image.leaderEpoch)
       return true
     }
@@ -172,6 +175,11 @@ export class Vetting {
     this.#isClosed = true
     this.#timer?.cancel()
     this.#disconnect()
+  }
+
+  /** The only broker of a cluster keeps its leader epochs through a clean restart. */
+  #mayHaveOldEpoch({ replicas, leaderRecovering }: PartitionImage): boolean {
+    return this.#isStopProven && replicas.length === 1 && !leaderRecovering
   }
 
   #suspect(topicId: Uuid, index: number): Suspect | undefined {
@@ -309,6 +317,7 @@ export class Vetting {
       own,
       minInsyncReplicas,
       mayLose,
+      mayHaveOldEpoch: this.#mayHaveOldEpoch(image),
       nowMs,
       sinceMs: this.#sinceMs,
       patienceMs: this.#env.settings().get('broker.session.timeout.ms'),
@@ -342,6 +351,7 @@ export class Vetting {
 
   #report({ case: found, topic, own }: Elected, verdict: Verdict): void {
     if (verdict.kind !== 'handOver' && verdict.kind !== 'withdraw') return
+    if (verdict.kind === 'withdraw' && verdict.awaited.length === 0) return
     const name = partitionName(topic.name, found.index)
     const why =
       verdict.kind === 'handOver'
