@@ -61,11 +61,16 @@ export class Lines {
       known.set(point, contents)
       return contents
     }
-    const points = store.points
+    // A run without a claim has written under the mount point, and must have left nothing above it.
+    const points = store.points.filter(({ key, lineId, run }) => {
+      if (history.keys(`${lineId}/claims/${run}`).length > 0) return history.keys(key).length > 0
+      if (store.snapshot().keys(key).length === 0) return false
+      throw new Violation('mixed histories', `${key} is of a run that has begun in another folder`)
+    })
     for (const [name, life] of this.#lives) {
       const isOwn = ({ sender }: WrittenPoint): boolean => sender.startsWith(name)
       for (const [index, point] of points.entries()) {
-        if (!isOwn(point) || !history.keys(point.key).length) continue
+        if (!isOwn(point)) continue
         const where = `the point ${point.id} of ${point.lineId}, which ${name} has written,`
         const foreign = lackOf(present(life.contents, 'it has ended'), await read(point))
         if (foreign !== null) throw new Violation('mixed histories', `${where} has ${foreign}`)
@@ -75,7 +80,6 @@ export class Lines {
             at < index &&
             other.isExact &&
             other.lineId === point.lineId &&
-            history.keys(other.key).length > 0 &&
             (at < life.pointCount || isOwn(other)),
         )
         const lost = point.isExact && before ? lackOf(await read(point), await read(before)) : null

@@ -27,6 +27,7 @@ const SNAPSHOTS_MAX = 2
 export interface WrittenPoint extends PointSummary {
   readonly key: string
   readonly lineId: string
+  readonly run: string
   readonly sender: string
 }
 
@@ -149,7 +150,7 @@ export class Store {
     const [lineId = '', ...path] = key.split('/')
     const point = operation === 'put' ? parsePointKey(path.join('/')) : null
     if (point !== null && !this.points.some((it) => it.key === key)) {
-      this.points.push({ ...summaryOf(point), key, lineId, sender })
+      this.points.push({ ...summaryOf(point), key, lineId, run: point.run, sender })
     }
     if (point?.isBase === true && !sender.startsWith('life')) {
       const [machine] = sender.split('/')

@@ -109,9 +109,8 @@ test('runs that store a stamp and get no point do not make the source forget its
 test('a node that has not yet heard of the newest stamp asks before it begins a line', async () => {
   const { rig } = await archived()
   const { ancestry, stamps } = rig.source
-  const { keep } = ancestry
   rig.source.stamps = []
-  ancestry.keep = (own) => keep.call(ancestry, [...own, ...stamps])
+  ancestry.keep = async (own) => Boolean((rig.source.stamps = [...own, ...stamps]))
   await rig.restart()
   await rig.run(15_000)
   expect(forksOf(rig)).toEqual([])
@@ -156,6 +155,27 @@ test.each(['up', 'down'] as const)(
     expect((await rig.stateAt(rig.point)).get('plain')).toBe(log.state)
   },
 )
+
+test('a new source that has begun in an unmounted folder leaves the archive that the mount brings', async () => {
+  const { rig, log } = await archived()
+  await rig.finish(rig.archiver.stop())
+  const before = contentOf(rig, 'a')
+  rig.store.condition = 'unmounted'
+  rig.isBegun = false
+  rig.source.stamps = []
+  // Its second run sorts after the first of the mounted archive.
+  for (let runCount = 0; runCount < 2; runCount++) {
+    await rig.restart()
+    await rig.run(15_000)
+  }
+  // The mount comes at the worst moment, after the writer's last look.
+  rig.store.intercept = ({ operation, key }) => {
+    if (operation === 'put' && key.includes('changes/')) rig.store.condition = 'up'
+  }
+  await rig.run(MINUTE_MS, 10, () => log.append(['k', 'v']))
+  expect(forksOf(rig)).toEqual(['a.2 rolled back'])
+  expect(contentOf(rig, 'a')).toEqual(before)
+})
 
 test('a line whose points cannot be read is left alone', async () => {
   const { rig } = await archived()

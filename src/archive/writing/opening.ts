@@ -130,7 +130,7 @@ function identityFileOf(
   return { id, kind, createdMs, keyCheck, forkCause }
 }
 
-/** Two writers may begin at once. Their files differ only in the time, on which nothing rests. */
+/** Two writers may begin at once. Their files differ only in the time, and the one that has lost opens anew. */
 async function begin(folder: Folder, options: WriterOptions): Promise<Archive> {
   const file = identityFileOf(folder, options, folder.deps.clock.wallMs())
   const archive = unlock({ folder, file }, options.key)

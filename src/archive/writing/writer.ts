@@ -66,6 +66,8 @@ export class ArchiveWriter {
   /** When the last successful look for the archive began, by the monotonic clock. */
   #seenMs = -Infinity
   #isAbandoned = false
+  /** The folder shows another archive than at first, as when it is mounted late. */
+  #isDisplaced = false
   /** The first pack that no point knows. Null until a point is sent: one that fails may appear. */
   #packNumberEnd: number | null = null
 
@@ -214,6 +216,9 @@ export class ArchiveWriter {
     const keys = packs.map((pack) => PACKS + pack)
     if (this.#packNumberEnd === null) keys.push(CLAIMS + this.run)
     await ifPossible(async () => {
+      // The last point may have gone into that other archive, and would pass for its newest.
+      const last = this.#isDisplaced ? this.#lastName : null
+      if (last !== null && (await folder.get(CLAIMS + this.run)) === null) keys.unshift(last.key)
       for (const key of keys) await folder.delete(key)
     })
     folder.close()
@@ -282,7 +287,9 @@ export class ArchiveWriter {
   async #findArchive(): Promise<void> {
     const { folder } = this.#archive
     const askedMs = folder.deps.clock.monotonicMs()
-    await findOwnArchive(folder, this.#options, this.identity)
+    const { identity } = await findOwnArchive(folder, this.#options, this.identity)
+    this.#isDisplaced ||= identity.createdMs !== this.identity.createdMs
+    if (this.#isDisplaced) throw superseded(folder)
     this.#seenMs = askedMs
   }
 
