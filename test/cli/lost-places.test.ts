@@ -2,7 +2,9 @@
 import { cpSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
+import { setGroupOffsets } from '../../src/client/admin/index.ts'
 import type { TestCluster } from '../../src/testing/index.ts'
+import { TestClient } from '../harness/client.ts'
 import { MAIN } from '../harness/command.ts'
 import { HighwaterNode } from '../harness/highwater.ts'
 import { run, temporaryFolder } from '../harness/processes.ts'
@@ -34,12 +36,12 @@ function commandsOn({ bootstrap }: { readonly bootstrap: string }) {
   return { hw, json, evidenceOf }
 }
 
-it('a partition restored from an older copy: the group stands beyond its end', async () => {
+it('a partition restored from an older copy: the group misses no later record', async () => {
   // This test replaces files, so it needs a real node.
   const node = await HighwaterNode.create()
   await node.start()
   onTestFinished(() => node.stop())
-  const { hw, json, evidenceOf } = commandsOn(node)
+  const { hw } = commandsOn(node)
   await hw(['produce', 'restored'], 'a\nb\n')
   await node.stop()
   const folder = join(node.logDir, 'restored-0')
@@ -52,6 +54,18 @@ it('a partition restored from an older copy: the group stands beyond its end', a
   rmSync(folder, { recursive: true })
   cpSync(copy, folder, { recursive: true })
   await node.start()
+  await hw(['produce', 'restored'], 'f\ng\nh\ni\n')
+  expect((await hw(['consume', 'restored', '-G', 'ahead', '-e'])).stdout).toBe('f\ng\nh\ni\n')
+})
+
+it('a group whose offset was set beyond the end', async () => {
+  const kafka = await oneBroker()
+  const { hw, json, evidenceOf } = commandsOn(kafka)
+  await hw(['produce', 'restored'], 'a\nb\n')
+  const client = new TestClient(kafka.bootstrap)
+  onTestFinished(() => client.close())
+  const offsets = [{ topic: 'restored', partition: 0, offset: 5 }]
+  await setGroupOffsets(client, { group: 'ahead', kind: 'classic' }, offsets)
 
   const place = { committed: 5, start: 0, end: 2, lag: -3, outOfRange: 'beyond-end' }
   expect(await json(['group', 'describe', 'ahead'])).toMatchObject({

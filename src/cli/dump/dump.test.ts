@@ -210,7 +210,8 @@ describe('names', () => {
   it("of Highwater's own files are all known", () => {
     const own = Object.values<unknown>(names)
       .filter((name) => typeof name === 'string')
-      .filter((name) => name.startsWith('highwater.'))
+      // The last one begins the name of a folder.
+      .filter((name) => name.startsWith('highwater.') && name !== names.BEFORE_RESTORE)
     expect(own).toContain(names.CONTIGUOUS)
     expect(own.filter((name) => fileKind(`/data/${name}`) === null)).toEqual([])
   })
