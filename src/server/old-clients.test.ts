@@ -2,6 +2,7 @@
 import { describe, expect, test } from 'vitest'
 import { Turns } from '../io/index.ts'
 import { Verifier } from '../leading/index.ts'
+import { emptyImage } from '../metadata/index.ts'
 import { errorCodes, errorName } from '../protocol/index.ts'
 import type { TxnOffsetCommitResponse } from '../protocol/index.ts'
 import { buildBatch, readBatchHeader } from '../records/index.ts'
@@ -63,7 +64,11 @@ function leaderOf(topic: string, apiVersion: number, replies: readonly Reply[]) 
     image: () => ({ topics: { byName } }),
     partitions: { get: () => partition },
     transactions: { partitionFor },
-    groups: { partitionFor, ask: () => Promise.resolve({ topics: loading }) },
+    groups: {
+      partitionFor,
+      options: { topics: () => emptyImage.topics },
+      ask: () => Promise.resolve({ topics: loading }),
+    },
   } as unknown as Broker
   const verifier = new Verifier(node, node.transactions, () => Promise.resolve(connection))
   const broker = { ...node, verifier }
