@@ -113,7 +113,7 @@ export async function restore(suite: Suite): Promise<void> {
   await suite.check('a restored cluster never continues the old archive', async () => {
     const { stderr } = await backup('list', ...from)
     for (const { clusterId } of [original, restored]) {
-      expectText(stderr, new RegExp(`--archive ${clusterId} .* newest point \\d{4}-`))
+      expectText(stderr, new RegExp(`--archive ${clusterId}\\n.*begun.*\\n *newest point \\d{4}-`))
     }
     const data = newDir()
     await backupOk('restore', ...ofOriginal, '--data', data, '--nodes', '2', '--suspend-retention')
