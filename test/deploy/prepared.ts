@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 
 /** @param status the output of `backup status --json` */
 export function isAllArchived(status: string): boolean {
-  return (JSON.parse(status) as { allDisksLost: { records?: number } }).allDisksLost.records === 0
+  return (JSON.parse(status) as { unarchivedRecords: number | null }).unarchivedRecords === 0
 }
 
 /** @param output that of `backup restore --prepare` */
